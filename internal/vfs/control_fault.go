@@ -5,6 +5,7 @@ package vfs
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"strings"
 	"sync"
@@ -31,8 +32,8 @@ func init() {
 //
 //	OPS PATH WHAT
 //
-// OPS are names of operations with commas between them. PATH is a pattern as Rule has it, * for every name. WHAT is EIO, ENOSPC, or how
-// long the operation takes in addition: 150ms. Only operations that change the disk take longer.
+// OPS are names of operations with commas between them. PATH is a pattern as Rule has it, * for every name. WHAT is EIO, ENOSPC, how
+// long the operation takes in addition (150ms), or HANG: it waits until the line is gone. Only operations that change the disk take longer.
 type control struct {
 	fault *Fault
 	text  string // that is in force
@@ -50,16 +51,26 @@ type slowRule struct {
 	by time.Duration
 }
 
+// hang is the delay of HANG.
+const hang = time.Duration(math.MaxInt64)
+
 func (c *control) delay(e Event) {
+	by := c.delayOf(e)
+	for ; by == hang; by = c.delayOf(e) {
+		time.Sleep(controlEvery)
+	}
+	time.Sleep(by)
+}
+
+func (c *control) delayOf(e Event) (longest time.Duration) {
 	c.mu.Lock()
-	longest := time.Duration(0)
+	defer c.mu.Unlock()
 	for _, s := range c.mu.slow {
 		if s.matches(e.Op, e.Name) {
 			longest = max(longest, s.by)
 		}
 	}
-	c.mu.Unlock()
-	time.Sleep(longest)
+	return longest
 }
 
 func (c *control) follow(name string) {
@@ -113,6 +124,9 @@ func parseControl(text string) (fails []Rule, slow []slowRule, err error) {
 			rule.Err = syscall.EIO
 		case "ENOSPC":
 			rule.Err = syscall.ENOSPC
+		case "HANG":
+			slow = append(slow, slowRule{rule, hang})
+			continue
 		default:
 			by, err := time.ParseDuration(fields[2])
 			if err != nil {

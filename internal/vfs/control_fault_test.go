@@ -53,5 +53,10 @@ func TestControlDelays(t *testing.T) {
 		if a, b, d := took(f.Sync), took(func() error { return c.fault.SyncFS("/") }), took(write); a != time.Second || b != 150*time.Millisecond || d != 0 {
 			t.Error(a, b, d)
 		}
+		must(t, c.obey("Write * HANG\n"))
+		time.AfterFunc(time.Minute, func() { must(t, c.obey("")) })
+		if d := took(write); d < time.Minute || d > time.Minute+controlEvery {
+			t.Errorf("a write that hangs for a minute took %v", d)
+		}
 	})
 }
