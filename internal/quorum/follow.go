@@ -93,6 +93,9 @@ func (m *Member) Receive(msg Message) error {
 	t := m.lead.heard[from]
 	t.hear(m.core.match(from), m.log.last(), m.ticks)
 	m.lead.heard[from] = t
+	if from == m.core.Leader() {
+		m.led = m.ticks
+	}
 	m.noteRoute(&msg)
 	if s := msg.Raft.GetSnapshot(); s != nil {
 		return m.stepSnapshot(msg)

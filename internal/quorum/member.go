@@ -47,6 +47,7 @@ type Member struct {
 	routes  map[uint64]ids.NodeID // to members whose admission is still to be applied
 	dropped uint64                // messages that did not fit
 	ticks   uint64
+	led     uint64 // the tick at which the leader was heard last
 }
 
 // OpenMember reads what this node knows of the quorum and gives the newest snapshot, if there is one, to

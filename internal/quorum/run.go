@@ -67,15 +67,17 @@ func (n *Node) live() error {
 	if n.member.cfg.alone() {
 		return n.liveAlone(&r)
 	}
-	ticker := time.NewTicker(tickInterval)
-	defer ticker.Stop()
+	ticks := newTicker()
+	defer ticks.timer.Stop()
 	for {
+		ticks.restFor(n.member.Rest())
 		select {
 		case <-n.wake:
-		case <-ticker.C:
-			n.member.Tick()
-			n.readAgain(&r)
+			n.tick(ticks.take(), &r)
+		case <-ticks.timer.C:
+			n.tick(ticks.take(), &r)
 		case msg := <-n.transport.Received():
+			n.tick(ticks.take(), &r) // they passed before it came
 			if err := n.receive(msg); err != nil {
 				return err
 			}
@@ -85,6 +87,13 @@ func (n *Node) live() error {
 		if err := n.work(&r); err != nil {
 			return err
 		}
+	}
+}
+
+func (n *Node) tick(ticks int, r *reads) {
+	for range ticks {
+		n.member.Tick()
+		n.readAgain(r)
 	}
 }
 
