@@ -3,7 +3,8 @@
 // FS is what the log, the quorum and the data directories need of a file
 // system. OS is the real one. Mem is a file system in memory that knows which
 // bytes a power cut would keep; its CrashClone is the disk after such a cut.
-// Fault wraps another FS and makes chosen operations fail.
+// Fault wraps another FS and makes chosen operations fail. Watch wraps
+// one and tells when a disk does not answer.
 //
 // Durability, as Linux has it and Mem models it: bytes written are durable after
 // File.Sync of that file, or SyncFS of its file system. A name (made, renamed or

@@ -26,7 +26,10 @@ type callers [16]uintptr
 // siteOf has the Site of each stack that was met: to tell it takes longer than to find it here.
 var siteOf sync.Map
 
-// callSite is the nearest caller outside this file system's own code.
+// wrappers are the types whose methods pass a sync on.
+var wrappers = []string{"/vfs.(*Fault).", "/vfs.(*faultFile).", "/vfs.(*Watch).", "/vfs.(*watchedFile)."}
+
+// callSite is the nearest caller that is none of the wrappers.
 func callSite(op Op) Site {
 	var pcs callers
 	n := runtime.Callers(2, pcs[:])
@@ -45,7 +48,7 @@ func (pcs *callers) site(n int) Site {
 	frames := runtime.CallersFrames(pcs[:n])
 	for {
 		frame, more := frames.Next()
-		if !strings.Contains(frame.Function, "/vfs.(*Fault).") && !strings.Contains(frame.Function, "/vfs.(*faultFile).") || !more {
+		if !slices.ContainsFunc(wrappers, func(w string) bool { return strings.Contains(frame.Function, w) }) || !more {
 			return Site{
 				File: path.Join(path.Base(path.Dir(frame.File)), path.Base(frame.File)),
 				Func: frame.Function[strings.LastIndexByte(frame.Function, '/')+1:],
