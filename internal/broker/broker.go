@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -80,6 +81,8 @@ type Broker struct {
 	forward         *forwarder
 	server          *server.Server
 
+	disks    *vfs.Watch  // deps.FS
+	stalled  atomic.Bool // one of them has not answered for log.dir.stall.timeout.ms; stored by lookAtDisks
 	assigner *replica.Assigner
 	dirNews  chan struct{} // has a token when a data directory has failed, is full or has room again, and no heartbeat has said so
 
@@ -110,7 +113,9 @@ func New(cfg *config.Broker, deps Deps) (*Broker, error) {
 	if deps.Resolver == nil {
 		deps.Resolver = net.DefaultResolver
 	}
-	b := &Broker{cfg: cfg, deps: deps, newCluster: ids.NewUUID().String(), opened: make(chan struct{}), dirNews: make(chan struct{}, 1), failed: make(chan error, 1)}
+	disks := vfs.NewWatch(deps.FS, append(slices.Clone(cfg.LogDirs), cfg.MetadataLogDir))
+	deps.FS = disks
+	b := &Broker{cfg: cfg, deps: deps, disks: disks, newCluster: ids.NewUUID().String(), opened: make(chan struct{}), dirNews: make(chan struct{}, 1), failed: make(chan error, 1)}
 	if !cfg.Lone() && deps.Dial == nil {
 		return nil, errors.New("a node that is not its whole cluster needs a way to dial")
 	}
@@ -589,9 +594,11 @@ func (b *Broker) accept(context.Context) error {
 	}
 	stopCheckpoints := b.every(max(b.cfg.HighWatermarkCheckpoint, time.Second), b.checkpointHighWatermarks)
 	stopRetries := b.every(retryEvery, b.metadata.retry)
+	stopLooks := b.every(stallLook, b.lookAtDisks)
 	b.onStop(func(ctx context.Context) error {
 		stopCheckpoints()
 		stopRetries()
+		stopLooks()
 		b.coordinators.groups.Stop() // who waits for a rebalance is answered, or the server would wait with him
 		err := srv.Stop(ctx)
 		b.serve.Wait()

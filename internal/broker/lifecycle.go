@@ -38,6 +38,7 @@ type lifecycle struct {
 	known  func(context.Context) error
 	dirs   func() (offline, full []ids.DirectoryID)
 	news   <-chan struct{} // has a token when dirs says something else
+	silent func() bool     // no heartbeat is to be sent now
 	lost   func(error)     // told why the node is no broker any more; must not block
 	logger *slog.Logger
 
@@ -146,6 +147,9 @@ func (l *lifecycle) run(ctx context.Context) {
 		case <-tick.C:
 		case <-l.news:
 		case <-l.again:
+		}
+		if l.silent() {
+			continue
 		}
 		resp := l.beat(ctx)
 		if err := gone(l.node, resp.ErrorCode); err != nil {

@@ -52,6 +52,7 @@ func (b *Broker) register(ctx context.Context) error {
 		known:      b.quorum.ReadIndex,
 		dirs:       b.troubledDirs,
 		news:       b.dirNews,
+		silent:     b.silent,
 		lost:       b.fail,
 		logger:     b.deps.Logger,
 	}

@@ -75,6 +75,7 @@ type Broker struct {
 	FetchSessionSlots int32
 
 	RecoveryThreads               int
+	DirStallTimeout               time.Duration
 	RetentionCheckInterval        time.Duration
 	FlushCheckInterval            time.Duration // 0 is never
 	RecoveryCheckpointInterval    time.Duration
@@ -147,6 +148,7 @@ func (b *Broker) resolveStatic() {
 	b.FetchMaxBytes = int32(v.number("fetch.max.bytes"))
 	b.FetchSessionSlots = int32(v.number("max.incremental.fetch.session.cache.slots"))
 	b.RecoveryThreads = int(v.number("num.recovery.threads.per.data.dir"))
+	b.DirStallTimeout = milliseconds(v.number("log.dir.stall.timeout.ms"))
 	b.RetentionCheckInterval = milliseconds(v.number("log.retention.check.interval.ms"))
 	if n := v.number("log.flush.scheduler.interval.ms"); n > 0 && milliseconds(n) < maxInterval {
 		b.FlushCheckInterval = milliseconds(n)

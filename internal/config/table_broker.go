@@ -117,6 +117,8 @@ var brokerSettings = []Setting{
 		Doc: "Default of the topic setting cleanup.policy."},
 	{Name: "log.dir", Type: List, Default: "/tmp/kafka-logs",
 		Doc: "The data directory where log.dirs is not set."},
+	{Name: "log.dir.stall.timeout.ms", Type: Long, Unit: "ms", Default: "20000", Valid: atLeast(1000), Ours: true,
+		Doc: "A broker of a cluster whose disk has not answered a read, a write or any sync for this long closes its connections and sends no heartbeats until it does: it is fenced, and others lead its partitions."},
 	{Name: "log.dirs", Type: List, NoValue: true,
 		Doc: "The data directories, separated by commas. One that fails takes only its own partitions along."},
 	{Name: "log.flush.interval.messages", Type: Long, Default: forever, Valid: atLeast(1), Mode: ClusterWide,

@@ -126,6 +126,8 @@ func (s *Server) admitLocked(ip netip.Addr, limits ConnectionsMax, listener stri
 	switch {
 	case s.mu.stopping:
 		return &closeError{causeStopped, ErrStopped}
+	case s.mu.away != nil:
+		return &closeError{causeStopped, s.mu.away}
 	case toNodes && len(s.mu.toNodes) >= nodeConnectionsMax:
 		return &closeError{causeLimit, fmt.Errorf("there are %d connections to listeners for nodes", len(s.mu.toNodes))}
 	case toNodes:

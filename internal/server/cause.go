@@ -22,7 +22,7 @@ type causeKind uint8
 
 const (
 	causePeerClosed  causeKind = iota // the peer has ended the connection
-	causeStopped                      // the server stops
+	causeStopped                      // the server stops, or turns everybody away
 	causeIdle                         // nothing came for connections.max.idle.ms
 	causeIO                           // the connection broke
 	causeProtocol                     // another protocol than Kafka's

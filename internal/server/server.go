@@ -93,6 +93,7 @@ type Server struct {
 		listeners map[net.Listener]struct{}
 		nextID    uint64
 		stopping  bool
+		away      error // why every connection is refused; nil where none is
 	}
 }
 
@@ -177,6 +178,17 @@ func (s *Server) Stop(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	return fmt.Errorf("stopping the server: %d connections were not done in time: %w", s.closeAll(ctx.Err()), ctx.Err())
+}
+
+// TurnAway closes every connection, whatever its handler waits for, and every new one until it is called with nil. Peers go elsewhere
+// then at once, and not when their requests time out.
+func (s *Server) TurnAway(why error) {
+	s.mu.Lock()
+	s.mu.away = why
+	s.mu.Unlock()
+	if why != nil {
+		s.closeAll(why)
+	}
 }
 
 func (s *Server) closeAll(cause error) (count int) {

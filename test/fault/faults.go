@@ -19,6 +19,8 @@ type scenario struct {
 	strike func(ctx context.Context, r *run) error
 	linked bool // through proxies that can be cut
 	need   need
+	// bounded has the scenario fail where a partition acknowledges nothing for longer than stallMax: it may get on later by chance.
+	bounded bool
 }
 
 var scenarios = []scenario{
@@ -47,6 +49,8 @@ var scenarios = []scenario{
 	{name: "failing", what: "every change of a leader's disk fails", strike: ofLeader("failing-disk", true), need: needsControl},
 	{name: "partitions", what: "every change of the partitions on a leader's disk fails", strike: ofLeader("failing-partitions", true), need: needsControl},
 	{name: "disk", what: "every change of the active controller's disk fails", strike: ofController("failing-disk", true), need: needsControl},
+	{name: "hung", what: "every change of the partitions on a leader's disk hangs", strike: ofLeader("hung-partitions", true), need: needsControl, bounded: true},
+	{name: "hung-quorum", what: "every change of the active controller's disk hangs", strike: ofController("hung-disk", true), need: needsControl, bounded: true},
 }
 
 // ofLeader has something happen to a node that leads. Where through is set the others take over while it lasts.

@@ -84,6 +84,8 @@ var kinds = []*kind{
 	{name: "lossy-clients", need: needsNetwork, paths: map[string]quality{"from clients": lose, "to clients": lose}},
 	{name: "full", need: needsMount, process: true, begin: full, end: emptied},
 	{name: "slow-disk", need: needsControl, rule: slow},
+	{name: "hung-disk", need: needsControl, rule: changes + " * HANG\n"},
+	{name: "hung-partitions", need: needsControl, rule: changes + " %s/" + topic + "-*/* HANG\n"},
 	{name: "failing-disk", need: needsControl, process: true, rule: changes + " * EIO\n", end: again},
 	{name: "failing-partitions", need: needsControl, process: true, rule: changes + " %s/" + topic + "-*/* EIO\n", end: again},
 }
@@ -297,6 +299,9 @@ func (r *run) keep() error {
 	return errors.Join(errs...)
 }
 
+// takesEffect is how long a node may need to read its control file, and clients to get what was on its way before a fault: that is no progress.
+const takesEffect = 200 * time.Millisecond
+
 // hold has faults begin, lets them last, and has them end. Where through is set the clients get on meanwhile.
 func (r *run) hold(ctx context.Context, through bool, faults ...fault) (err error) {
 	defer func() {
@@ -308,6 +313,9 @@ func (r *run) hold(ctx context.Context, through bool, faults ...fault) (err erro
 		if err := r.begin(f); err != nil {
 			return err
 		}
+	}
+	if err := pause(ctx, takesEffect); err != nil {
+		return err
 	}
 	if through {
 		if err := r.progress(ctx); err != nil {

@@ -257,7 +257,10 @@ func (r *run) scenario(ctx context.Context, s scenario, d time.Duration) (outcom
 			if err := r.progress(ctx); err != nil {
 				return err
 			}
-			r.pauses = append(r.pauses, r.load.Acked.TakeLongestPause())
+			longest := r.load.Acked.TakeLongestPause()
+			if r.pauses = append(r.pauses, longest); s.bounded && longest.Length > stallMax {
+				return fmt.Errorf("without an acknowledgement for %v, more than %v", longest, stallMax)
+			}
 			if err := pause(ctx, time.Until(next)); err != nil {
 				return err
 			}

@@ -21,7 +21,8 @@ build_moldau
 code=(cmd internal go.mod go.sum test/fault test/history test/load test/nodes)
 commit=$(git -C "$root" log -1 --format=%h --abbrev=10 -- "${code[@]}")
 git -C "$root" diff --quiet HEAD -- "${code[@]}" || commit+="+$(git -C "$root" diff HEAD -- "${code[@]}" | sha256sum | cut -c1-7)"
-conf=$'offsets.topic.num.partitions=4\ngroup.initial.rebalance.delay.ms=0'"${BROKER_CONF:+$'\n'$BROKER_CONF}"
+# A disk counts as hung after 3 s, so that the faults of a schedule last long enough for it.
+conf=$'log.dir.stall.timeout.ms=3000\noffsets.topic.num.partitions=4\ngroup.initial.rebalance.delay.ms=0'"${BROKER_CONF:+$'\n'$BROKER_CONF}"
 for id in 1 2 3; do
   KAFKA_CONF=$conf "$kafka" properties "$work" "$port" 3 "$id" >"$work/node$id.properties"
 done

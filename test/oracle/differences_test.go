@@ -34,6 +34,7 @@ var differences = []expected{
 	{19, ``, `Configs\{ack\.durability\}\.$`, "ADR 0003: ack.durability is Moldau's own"},
 	{32, ``, `Configs\{ack\.durability\}\.|ConfigSynonyms\{log\.ack\.durability\}\.|Configs\{log\.ack\.durability\}\.`, "ADR 0003: ack.durability is Moldau's own"},
 	{32, ``, `Configs\{cluster\.secret\.file\}\.`, "ADR 0015: cluster.secret.file is Moldau's own"},
+	{32, ``, `Configs\{log\.dir\.stall\.timeout\.ms\}\.`, "ADR 0031: log.dir.stall.timeout.ms is Moldau's own"},
 	{32, ``, `Configs\{broker\.(heartbeat\.interval|session\.timeout)\.ms\}\.`, "ADR 0019: shorter by default"},
 	{19, ``, `Configs\{min\.insync\.replicas\}\.Source$`, "ADR 0004: Kafka sets min.insync.replicas for all brokers itself"},
 	{32, ``, `Configs\{min\.insync\.replicas\}\.`, "ADR 0004: Kafka sets min.insync.replicas for all brokers itself"},
