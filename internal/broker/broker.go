@@ -79,7 +79,7 @@ type Broker struct {
 	replication     *replication // nil on a lone node, and on one that is no broker
 	handlers        *handler.Handlers
 	forward         *forwarder
-	server          *server.Server
+	server          atomic.Pointer[server.Server] // of clients; nil until they are served
 
 	disks    *vfs.Watch  // deps.FS
 	stalled  atomic.Bool // one of them has not answered for log.dir.stall.timeout.ms; stored by lookAtDisks
@@ -127,7 +127,7 @@ func New(cfg *config.Broker, deps Deps) (*Broker, error) {
 func (b *Broker) Start(ctx context.Context) error {
 	ctx, b.giveUp = context.WithCancelCause(ctx)
 	defer b.giveUp(nil)
-	steps := []func(context.Context) error{b.listen, b.open, b.join, b.openLogs, b.belong}
+	steps := []func(context.Context) error{b.watchDisks, b.listen, b.open, b.join, b.openLogs, b.belong}
 	if b.cfg.Roles.Broker {
 		steps = append(steps, b.register, b.settle, b.listenToClients, b.unfence, b.accept, b.mayLeave)
 	}
@@ -139,15 +139,17 @@ func (b *Broker) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop stops the node: first clients, then decisions, then the logs.
+// Stop stops the node: first clients, then decisions, then the logs. It waits for a disk that is slow. For one that is stalled it does not:
+// it returns an error then, and the rest of the node stops when the disk answers, or with the process.
 func (b *Broker) Stop(ctx context.Context) error {
-	var err error
-	for len(b.stop) > 0 {
-		last := b.stop[len(b.stop)-1]
-		b.stop = b.stop[:len(b.stop)-1]
-		err = errors.Join(err, last(ctx))
-	}
-	return err
+	parts := b.stop
+	b.stop = nil
+	return b.unlessStalled(func() (err error) {
+		for _, stop := range slices.Backward(parts) {
+			err = errors.Join(err, stop(ctx))
+		}
+		return err
+	})
 }
 
 func (b *Broker) onStop(f func(context.Context) error) { b.stop = append(b.stop, f) }
@@ -588,17 +590,15 @@ func (b *Broker) accept(context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.server = srv
+	b.server.Store(srv)
 	for i, l := range b.listeners {
 		b.serve.Go(func() { b.watchListener(srv.Serve(l, b.cfg.Listeners[i].Name), b.cfg.Listeners[i]) })
 	}
-	stopCheckpoints := b.every(max(b.cfg.HighWatermarkCheckpoint, time.Second), b.checkpointHighWatermarks)
-	stopRetries := b.every(retryEvery, b.metadata.retry)
-	stopLooks := b.every(stallLook, b.lookAtDisks)
+	stopCheckpoints := every(&b.serve, max(b.cfg.HighWatermarkCheckpoint, time.Second), b.checkpointHighWatermarks)
+	stopRetries := every(&b.serve, retryEvery, b.metadata.retry)
 	b.onStop(func(ctx context.Context) error {
 		stopCheckpoints()
 		stopRetries()
-		stopLooks()
 		b.coordinators.groups.Stop() // who waits for a rebalance is answered, or the server would wait with him
 		err := srv.Stop(ctx)
 		b.serve.Wait()
@@ -610,10 +610,10 @@ func (b *Broker) accept(context.Context) error {
 // retryEvery is how often partitions are tried again that could not be opened.
 const retryEvery = 5 * time.Second
 
-// every calls f again and again until the function that it returns is called.
-func (b *Broker) every(pause time.Duration, f func()) (stop func()) {
+// every calls f again and again, on a goroutine of running, until the function that it returns is called.
+func every(running *sync.WaitGroup, pause time.Duration, f func()) (stop func()) {
 	done := make(chan struct{})
-	b.serve.Go(func() {
+	running.Go(func() {
 		tick := time.NewTicker(pause)
 		defer tick.Stop()
 		for {

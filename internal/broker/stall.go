@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"context"
 	"errors"
+	"sync"
 	"time"
 )
 
@@ -12,7 +14,19 @@ import (
 // stallLook is how often a broker looks whether its disks answer.
 const stallLook = time.Second
 
-var errStalled = errors.New("a disk of this broker does not answer")
+var errStalled = errors.New("the disk of a data directory does not answer")
+
+// watchDisks has the disks looked at from the first step of Start to the last of Stop.
+func (b *Broker) watchDisks(context.Context) error {
+	var looking sync.WaitGroup
+	stop := every(&looking, stallLook, b.lookAtDisks)
+	b.onStop(func(context.Context) error {
+		stop()
+		looking.Wait()
+		return nil
+	})
+	return nil
+}
 
 // lookAtDisks keeps Broker.stalled true to the disks, and acts when it changes.
 func (b *Broker) lookAtDisks() {
@@ -22,14 +36,17 @@ func (b *Broker) lookAtDisks() {
 	if b.stalled.Swap(stalled) == stalled {
 		return
 	}
+	srv := b.server.Load()
 	switch {
 	case !stalled:
-		b.server.TurnAway(nil)
+		if srv != nil {
+			srv.TurnAway(nil)
+		}
 		b.deps.Logger.Info("the disks of all data directories answer again")
-	case b.cfg.Lone():
-		b.deps.Logger.Error("the disk of a data directory does not answer, and requests wait for it: look at the device", "dir", dir, "seconds", waited.Seconds())
+	case srv == nil || b.cfg.Lone():
+		b.deps.Logger.Error("the disk of a data directory does not answer, and whatever needs it waits: look at the device", "dir", dir, "seconds", waited.Seconds())
 	default:
-		b.server.TurnAway(errStalled)
+		srv.TurnAway(errStalled)
 		b.deps.Logger.Error("the disk of a data directory does not answer; until it does this broker serves nobody, and others lead its partitions: "+
 			"look at the device, and where it is only slow raise log.dir.stall.timeout.ms", "dir", dir, "seconds", waited.Seconds())
 	}
@@ -37,3 +54,21 @@ func (b *Broker) lookAtDisks() {
 
 // silent tells whether the broker keeps its heartbeats back. Nobody could take over from a lone one.
 func (b *Broker) silent() bool { return b.stalled.Load() && !b.cfg.Lone() }
+
+// unlessStalled returns what f returns, or errStalled without waiting for f any longer.
+func (b *Broker) unlessStalled(f func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
+	look := time.NewTicker(stallLook)
+	defer look.Stop()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-look.C:
+			if b.stalled.Load() {
+				return errStalled
+			}
+		}
+	}
+}

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -55,7 +57,7 @@ func TestOthersLeadWhileADiskHangs(t *testing.T) {
 	c.unfenced(hung, 1, 2, 3)
 }
 
-// Nobody could take over from a lone broker, so that it goes on serving what needs no hung disk.
+// Nobody could take over from a lone broker, so that it goes on serving what needs no hung disk. Its stop does not wait for that disk.
 func TestALoneBrokerServesWhileADiskHangs(t *testing.T) {
 	c := newCluster(t)
 	c.voters = "1@" + c.control[0]
@@ -77,4 +79,15 @@ func TestALoneBrokerServesWhileADiskHangs(t *testing.T) {
 	if err := c.client(0, kgo.RecordDeliveryTimeout(clusterPatience)).ProduceSync(t.Context(), &kgo.Record{Topic: "u"}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
+	stopped := make(chan error, 1)
+	go func() { stopped <- c.nodes[0].Stop(context.Background()) }()
+	waitUntil(t, "the stop has ended", func() bool { return len(stopped) > 0 })
+	if err := <-stopped; !errors.Is(err, errStalled) {
+		t.Errorf("the stop says %v", err)
+	}
+	release()
+	waitUntil(t, "the rest of the node has stopped", func() bool {
+		lock, err := c.disks[0].Lock("/data/.lock")
+		return err == nil && lock.Close() == nil
+	})
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/config"
 )
 
-// stopTimeout bounds a clean stop; what is not closed by then is recovered at the next start.
+// stopTimeout bounds how long a stop waits for clients and other nodes. For its disks it waits as long as they answer.
 const stopTimeout = 30 * time.Second
 
 // reservedEnv are the variables with our prefix that are no settings of brokers.
