@@ -124,6 +124,12 @@ func (f fault) directions() map[direction]quality {
 // begin has a fault begin.
 func (r *run) begin(f fault) error {
 	r.now = append(r.now, f)
+	has := func(is func(*kind) bool) bool {
+		return slices.ContainsFunc(r.now, func(other fault) bool { return other.on == f.on && is(other.kind) })
+	}
+	if has(func(k *kind) bool { return k.name == "stopped" }) && has(func(k *kind) bool { return strings.Contains(k.rule, "HANG") }) {
+		r.hungStop[f.on] = true
+	}
 	return r.change(f, f.kind.begin)
 }
 
@@ -206,7 +212,12 @@ func killed(r *run, on int32) error {
 
 func start(r *run, on int32) error { return r.cluster.Node(on).Start() }
 
+// restart starts a node that was told to stop. One whose disk has hung since need not do so cleanly, and is killed as an orchestrator would.
 func restart(r *run, on int32) error {
+	if r.hungStop[on] {
+		r.hungStop[on] = false
+		return again(r, on)
+	}
 	return errors.Join(r.cluster.Node(on).AwaitEnd(), start(r, on))
 }
 

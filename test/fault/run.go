@@ -66,6 +66,8 @@ type run struct {
 	pauses  []load.Pause // the longest without an acknowledgement: of each fault of a scenario
 	failed  chan error   // the first of what the clients run into
 	log     *os.File     // which fault began and ended when
+
+	hungStop [nodes.Count + 1]bool // by node: its disk has hung since it was told to stop
 }
 
 func (s *stage) newRun(seed uint64) *run {
