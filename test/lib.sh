@@ -6,7 +6,7 @@
 #   start_kafka DIR PORT      starts Apache Kafka there; sets broker_pid
 #   start_moldau_cluster DIR PORT, start_kafka_cluster DIR PORT   three nodes on PORT and the two after it; set broker_pids, comma-separated
 #   three_are_whole BOOTSTRAP tells whether three brokers are up, and nothing is wrong with any
-#   need_room GB SECONDS      ends a benchmark at once whose loads of SECONDS each would fill the disk
+#   need_room GB NAME VALUE   ends a benchmark at once that would fill the disk, as it would not with less of that variable
 #   sound LOG...              fails where a broker tells of a bug of its own there, whether or not it went on
 #   stop_broker PID           SIGTERM, then SIGKILL after 30 s
 #   $work/pid, $work/pid.*    name more processes to stop at the end, for brokers that a subshell starts anew
@@ -19,10 +19,10 @@ started=()
 say() { printf '%s\n' "$*" >&2; }
 die() { say "$(basename "$0"): $*"; exit 1; }
 
-need_room() { # GB SECONDS
+need_room() { # GB NAME VALUE
   local free
   free=$(df --output=avail -BG "$work" | tail -1 | tr -dc 0-9)
-  [ "$free" -ge "$1" ] || die "$work has $free GB free and $1 are needed; free some, or set TMPDIR, or SECONDS_PER_RUN to less than $2"
+  [ "$free" -ge "$1" ] || die "$work has $free GB free and $1 are needed; free some, or set TMPDIR, or $2 to less than $3"
 }
 
 sound() { ! grep -m 3 -hE 'panic|^fatal error:|invariant broken' "$@" >&2; }

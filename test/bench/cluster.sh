@@ -9,7 +9,7 @@ set -euo pipefail
 source "$(dirname "$0")/../lib.sh"
 rounds=${1:-2} port=${PORT:-19292} warmup=${WARMUP:-0} out=$root/test/bench/results
 export RF=3 SECONDS_PER_RUN=${SECONDS_PER_RUN:-4} LOADS="produce consume reqs e2e" NO_GROUPS=1 DISK=$work
-need_room $((20 + SECONDS_PER_RUN * 6)) "$SECONDS_PER_RUN"
+need_room $((20 + SECONDS_PER_RUN * 6)) SECONDS_PER_RUN "$SECONDS_PER_RUN"
 mkdir -p "$out" && rm -f "$out"/cluster-*
 build_moldau
 bench=$work/bench

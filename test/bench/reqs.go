@@ -60,11 +60,7 @@ func runReqs(args []string) error {
 	if err != nil {
 		return err
 	}
-	var writes int64
-	if q.api == "produce" {
-		writes = written(q.duration)
-	}
-	m, err := c.loadMeter(writes)
+	m, err := c.loadMeter(q.writes(c.replication))
 	if err != nil {
 		return err
 	}
@@ -117,6 +113,17 @@ func (q *asking) flags(c *config) {
 	c.IntVar(&q.maxBytes, "fetch-bytes", 1<<20, "greatest answer to a fetch")
 	c.IntVar(&q.requests, "requests", 0, "stop a connection after so many; 0: only by -duration")
 	c.DurationVar(&q.duration, "duration", 10*time.Second, "how long to send")
+}
+
+// writes returns how many bytes the brokers write at most.
+func (q *asking) writes(replicas int) int64 {
+	switch {
+	case q.api != "produce":
+		return 0
+	case q.requests > 0:
+		return min(written(q.duration), int64(q.conns*q.requests)*int64(q.perBatch*q.size*replicas))
+	}
+	return written(q.duration)
 }
 
 // open connects the streams, each to the leader of its partition. Where it fails it returns

@@ -8,7 +8,7 @@ set -euo pipefail
 source "$(dirname "$0")/../lib.sh"
 rounds=${1:-3} port=${PORT:-19292} out=$root/test/bench/results
 # Up to 3 GB lie on the disk at once for each second of a load, and matrix.sh stops below 20 GB: better now than in the middle.
-need_room $((20 + ${SECONDS_PER_RUN:-8} * 4)) "${SECONDS_PER_RUN:-8}"
+need_room $((20 + ${SECONDS_PER_RUN:-8} * 4)) SECONDS_PER_RUN "${SECONDS_PER_RUN:-8}"
 mkdir -p "$out" && rm -f "$out"/*.jsonl
 [ -n "${BENCH_SELF:-}" ] || build_moldau
 bench=$work/bench

@@ -61,7 +61,7 @@ func runScales(args []string) error {
 	row(fmt.Sprintf("CPU a GB at %s partitions over that at 10", most), middle(many), manyCPUMost, "<=", len(many) > 0 && middle(many) <= manyCPUMost)
 	twelve := ratios(raw, "12", "1", rate)
 	row("MB/s of 12 partitions over one", middle(twelve), twelveRateLeast, ">=", len(twelve) > 0 && middle(twelve) >= twelveRateLeast)
-	fmt.Printf("\nOf each round: CPU %.3g times; MB/s %.3g times.\n", many, twelve)
+	fmt.Printf("\nOf each round, least first: CPU %.3g times; MB/s %.3g times.\n", many, twelve)
 	for _, of := range []string{"1", "10", "12", most} {
 		cpu, _ := median(raw, into(of), brokerCPU)
 		mbs, _ := median(raw, into(of), rate)
