@@ -128,16 +128,11 @@ func readRecord(r *reader) (Record, error) {
 	if t == 0 {
 		return nil, fmt.Errorf("%w: record type 0", ErrCorrupt)
 	}
-	var rec Record
-	if t <= uint64(typeLast) {
-		rec = newRecord(recordType(t))
-	}
-	if rec == nil {
-		return nil, newerError(fmt.Sprintf("record type %d", t))
-	}
-	if v > uint64(latestVersion(recordType(t))) {
+	format, ok := findFormat(t, v)
+	if !ok {
 		return nil, newerError(fmt.Sprintf("record type %d of version %d", t, v))
 	}
+	rec := format.new()
 	rec.readBody(&body, recordVersion(v))
 	body.tags(rec)
 	if body.err == nil && len(body.b) > 0 {

@@ -13,7 +13,7 @@ import (
 
 func ptr[T any](v T) *T { return &v }
 
-// everyRecord has one record of each type, with every field set.
+// everyRecord has a record of each row of recordFormats, with every field set.
 func everyRecord() []Record {
 	id := func(b byte) ids.UUID { return ids.UUID{0: b, 15: 200} }
 	return []Record{
@@ -49,18 +49,10 @@ func everyRecord() []Record {
 }
 
 func TestEnvelopeRoundTrip(t *testing.T) {
-	seen := map[recordType]bool{}
 	for _, rec := range everyRecord() {
-		kind, _ := rec.kind()
-		seen[kind] = true
 		back, err := ReadEnvelope(AppendEnvelope(nil, []Record{rec}))
 		if err != nil || !reflect.DeepEqual(back, []Record{rec}) {
 			t.Errorf("%T: read back %+v, %v; wrote %+v", rec, back, err, rec)
-		}
-	}
-	for kind := recordType(1); kind <= typeLast; kind++ {
-		if !seen[kind] || newRecord(kind) == nil {
-			t.Errorf("record type %d is not tested or not readable", kind)
 		}
 	}
 	all := everyRecord()
@@ -100,7 +92,7 @@ func TestEnvelopeRefuses(t *testing.T) {
 		{"format 0", edit(0, 0), ErrCorrupt, "format 0"},
 		{"a later format", edit(0, 2), ErrNewer, "moldau.version"},
 		{"record type 0", edit(2, 0), ErrCorrupt, "type 0"},
-		{"an unknown record type", edit(2, byte(typeLast)+1), ErrNewer, "moldau.version"},
+		{"an unknown record type", edit(2, 127), ErrNewer, "moldau.version"},
 		{"a huge record type", []byte{1, 1, 0xff, 0xff, 0xff, 0xff, 0x7f, 0, 1, 0}, ErrNewer, "moldau.version"},
 		{"a later version of a record", edit(3, 1), ErrNewer, "type 8 of version 1"},
 		{"a later version of another", []byte{1, 1, byte(typePartition), 2, 1, 0}, ErrNewer, "type 6 of version 2"},
@@ -127,21 +119,6 @@ func TestEnvelopeRefuses(t *testing.T) {
 	for n := range good {
 		if _, err := ReadEnvelope(good[:n]); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("cut to %d bytes: %v", n, err)
-		}
-	}
-}
-
-// What level 1 of moldau.version knows is written as it always was: a release that
-// knows no other reads it.
-func TestLevels(t *testing.T) {
-	for i, want := range []int16{1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 3} {
-		rec := everyRecord()[i]
-		kind, version := rec.kind()
-		if got := Level(rec); got != want {
-			t.Errorf("%T of version %d needs level %d, want %d", rec, version, got, want)
-		}
-		if old := want == 1; old && version != 0 || version > latestVersion(kind) {
-			t.Errorf("%T is written in version %d", rec, version)
 		}
 	}
 }

@@ -23,78 +23,8 @@ type Record interface {
 	// say what the record says.
 	kind() (recordType, recordVersion)
 	appendBody(dst []byte) []byte
-	// readBody reads a body of version v, which is at most the type's latestVersion.
+	// readBody reads a body of version v, which has a row in recordFormats.
 	readBody(r *reader, v recordVersion)
-}
-
-// Level returns the level of VersionFeature from which on a record may be written.
-func Level(rec Record) int16 {
-	switch t, v := rec.kind(); {
-	case t == typeBrokerChange && v > 0, t == typeRegisterBroker && v > 1:
-		return DirectoriesVersion
-	case t == typeBrokerChange, v > 0:
-		return ReplicationVersion
-	}
-	return 1
-}
-
-type recordType uint16
-type recordVersion uint16
-
-// Numbers of the record types on disk; one is never reused.
-const (
-	typeCluster          recordType = 1
-	typeFeatureLevel     recordType = 2
-	typeRegisterBroker   recordType = 3
-	typeUnregisterBroker recordType = 4
-	typeTopic            recordType = 5
-	typePartition        recordType = 6
-	typePartitionChange  recordType = 7
-	typeRemoveTopic      recordType = 8
-	typeConfig           recordType = 9
-	typeProducerIDs      recordType = 10
-	typeBrokerChange     recordType = 11
-	typeLast                        = typeBrokerChange
-)
-
-// latestVersion is the highest version of a type that this release reads.
-func latestVersion(t recordType) recordVersion {
-	switch t {
-	case typeRegisterBroker:
-		return 2
-	case typePartition, typePartitionChange, typeBrokerChange:
-		return 1
-	}
-	return 0
-}
-
-// newRecord returns an empty record of type t, nil where this release knows none.
-func newRecord(t recordType) Record {
-	switch t {
-	case typeCluster:
-		return new(ClusterRecord)
-	case typeFeatureLevel:
-		return new(FeatureLevelRecord)
-	case typeRegisterBroker:
-		return new(RegisterBrokerRecord)
-	case typeUnregisterBroker:
-		return new(UnregisterBrokerRecord)
-	case typeTopic:
-		return new(TopicRecord)
-	case typePartition:
-		return new(PartitionRecord)
-	case typePartitionChange:
-		return new(PartitionChangeRecord)
-	case typeRemoveTopic:
-		return new(RemoveTopicRecord)
-	case typeConfig:
-		return new(ConfigRecord)
-	case typeProducerIDs:
-		return new(ProducerIdsRecord)
-	case typeBrokerChange:
-		return new(BrokerChangeRecord)
-	}
-	return nil
 }
 
 // ClusterRecord names the cluster and the voters that it began with. It is in the

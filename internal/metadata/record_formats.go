@@ -1,0 +1,80 @@
+package metadata
+
+import "math"
+
+type recordType uint16
+type recordVersion uint16
+
+// Numbers of the record types on disk; one is never reused.
+const (
+	typeCluster          recordType = 1
+	typeFeatureLevel     recordType = 2
+	typeRegisterBroker   recordType = 3
+	typeUnregisterBroker recordType = 4
+	typeTopic            recordType = 5
+	typePartition        recordType = 6
+	typePartitionChange  recordType = 7
+	typeRemoveTopic      recordType = 8
+	typeConfig           recordType = 9
+	typeProducerIDs      recordType = 10
+	typeBrokerChange     recordType = 11
+)
+
+// recordFormat is one version of one record type.
+type recordFormat struct {
+	typ     recordType
+	version recordVersion
+	level   int16 // the lowest level of VersionFeature at which it may be written
+	new     func() Record
+}
+
+// recordFormats lists every record that this release reads or writes. There is no default: a
+// record without a row is rejected by the controller and by ReadEnvelope.
+//
+// A new type, or a new version of a type, needs a level that no release has supported yet.
+// Otherwise a cluster would write it while nodes that cannot read it are still members.
+var recordFormats = []recordFormat{
+	{typeCluster, 0, 1, newRecord[ClusterRecord]},
+	{typeFeatureLevel, 0, 1, newRecord[FeatureLevelRecord]},
+	{typeRegisterBroker, 0, 1, newRecord[RegisterBrokerRecord]},
+	{typeRegisterBroker, 1, ReplicationVersion, newRecord[RegisterBrokerRecord]},
+	{typeRegisterBroker, 2, DirectoriesVersion, newRecord[RegisterBrokerRecord]},
+	{typeUnregisterBroker, 0, 1, newRecord[UnregisterBrokerRecord]},
+	{typeTopic, 0, 1, newRecord[TopicRecord]},
+	{typePartition, 0, 1, newRecord[PartitionRecord]},
+	{typePartition, 1, ReplicationVersion, newRecord[PartitionRecord]},
+	{typePartitionChange, 0, 1, newRecord[PartitionChangeRecord]},
+	{typePartitionChange, 1, ReplicationVersion, newRecord[PartitionChangeRecord]},
+	{typeRemoveTopic, 0, 1, newRecord[RemoveTopicRecord]},
+	{typeConfig, 0, 1, newRecord[ConfigRecord]},
+	{typeProducerIDs, 0, 1, newRecord[ProducerIdsRecord]},
+	{typeBrokerChange, 0, ReplicationVersion, newRecord[BrokerChangeRecord]},
+	{typeBrokerChange, 1, DirectoriesVersion, newRecord[BrokerChangeRecord]},
+}
+
+func newRecord[T any, P interface {
+	*T
+	Record
+}]() Record {
+	return P(new(T))
+}
+
+// findFormat takes the numbers as they are on disk, where they may exceed 16 bits.
+func findFormat(typ, version uint64) (recordFormat, bool) {
+	for _, f := range recordFormats {
+		if uint64(f.typ) == typ && uint64(f.version) == version {
+			return f, true
+		}
+	}
+	return recordFormat{}, false
+}
+
+// Level returns the lowest level of VersionFeature at which rec may be written. For a record
+// that is missing from recordFormats it returns a level that no cluster reaches.
+func Level(rec Record) int16 {
+	typ, version := rec.kind()
+	if f, ok := findFormat(uint64(typ), uint64(version)); ok {
+		return f.level
+	}
+	return math.MaxInt16
+}
