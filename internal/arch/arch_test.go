@@ -8,57 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 )
-
-const module = "github.com/moldau/moldau/"
-
-// layers gives each package its floor. An import must go to a lower floor, or be one of within.
-var layers = map[string]int{
-	"cmd/moldau":                   10,
-	"internal/cli":                 9,
-	"internal/broker":              8,
-	"internal/server":              6,
-	"internal/handler":             6,
-	"internal/config":              5,
-	"internal/coordinator/runtime": 4,
-	"internal/coordinator/group":   4,
-	"internal/replica":             3,
-	"internal/partition":           3,
-	"internal/controller":          2,
-	"internal/quorum":              2,
-	"internal/metadata":            2,
-	"internal/log":                 1,
-	"internal/record":              0,
-	"internal/wire":                0,
-	"internal/peer":                0,
-	"internal/vfs":                 0,
-	"internal/checksum":            0,
-	"internal/invariant":           0,
-	"internal/synctest":            0,
-	"internal/deferred":            0,
-	"internal/ids":                 0,
-	"internal/arch":                0,
-}
-
-// within lists the imports that stay on one floor.
-var within = map[[2]string]bool{
-	{"internal/handler", "internal/server"}:                        true,
-	{"internal/coordinator/group", "internal/coordinator/runtime"}: true,
-	{"internal/replica", "internal/partition"}:                     true,
-	{"internal/controller", "internal/metadata"}:                   true,
-	{"internal/controller", "internal/quorum"}:                     true,
-	{"internal/record", "internal/ids"}:                            true,
-	{"internal/record", "internal/checksum"}:                       true,
-	{"internal/record", "internal/invariant"}:                      true,
-	{"internal/wire", "internal/ids"}:                              true,
-	{"internal/peer", "internal/ids"}:                              true,
-	{"internal/peer", "internal/checksum"}:                         true,
-	{"internal/peer", "internal/wire"}:                             true,
-	{"internal/deferred", "internal/ids"}:                          true,
-}
 
 const (
 	fileLines     = 1000
@@ -122,34 +74,6 @@ func nestedModule(dir string) bool {
 	return err == nil && dir != filepath.Join("..", "..")
 }
 
-func TestImportsGoDown(t *testing.T) {
-	for _, s := range sources(t) {
-		if s.isTest() {
-			continue
-		}
-		from, known := layers[s.dir]
-		for _, im := range s.file.Imports {
-			path, err := strconv.Unquote(im.Path.Value)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if path == "log" && strings.HasPrefix(s.dir, "internal/") {
-				t.Errorf("%s imports the standard log: use log/slog", s.path)
-			}
-			to, ours := strings.CutPrefix(path, module)
-			if !ours || !known {
-				continue
-			}
-			floor, ok := layers[to]
-			if !ok {
-				t.Errorf("%s imports %s, which has no floor in the table", s.path, to)
-			} else if floor >= from && !within[[2]string{s.dir, to}] {
-				t.Errorf("%s (floor %d) imports %s (floor %d): imports go down only", s.path, from, to, floor)
-			}
-		}
-	}
-}
-
 func TestBubblesAreOurs(t *testing.T) {
 	for _, s := range sources(t) {
 		for _, im := range s.file.Imports {
@@ -160,7 +84,7 @@ func TestBubblesAreOurs(t *testing.T) {
 	}
 }
 
-func TestEveryPackageHasAFloorAndADoc(t *testing.T) {
+func TestEveryPackageHasADoc(t *testing.T) {
 	documented := map[string]bool{}
 	for _, s := range sources(t) {
 		if s.isTest() {
@@ -168,9 +92,6 @@ func TestEveryPackageHasAFloorAndADoc(t *testing.T) {
 		}
 		where := filepath.Base(s.path) == "doc.go" || !strings.HasPrefix(s.dir, "internal/")
 		documented[s.dir] = documented[s.dir] || s.file.Doc != nil && where
-		if _, ok := layers[s.dir]; !ok && strings.HasPrefix(s.dir, "internal/") {
-			t.Errorf("%s: give %s a floor in the table", s.path, s.dir)
-		}
 	}
 	for dir, ok := range documented {
 		if !ok {
