@@ -9,7 +9,7 @@ import (
 
 // AlterConfigs: v0-v2, for topics and brokers
 func init() {
-	register(kmsg.AlterConfigs, 0, 2, alterConfigs, "of topics and brokers")
+	register(kmsg.AlterConfigs, 0, 2, alterConfigs, "topics and brokers")
 }
 
 func alterConfigs(h *Handlers, x *server.Exchange) {

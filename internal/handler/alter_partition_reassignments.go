@@ -9,7 +9,7 @@ import (
 //
 //	v1 the replication factor may be held fixed (KIP-860)
 func init() {
-	register(kmsg.AlterPartitionAssignments, 0, 1, alterPartitionReassignments, "to the brokers that a partition is on, in any order; to others it answers 35 until replicas can be moved")
+	register(kmsg.AlterPartitionAssignments, 0, 1, alterPartitionReassignments, "only reorders the current replicas; a move to other brokers returns UNSUPPORTED_VERSION")
 }
 
 func alterPartitionReassignments(h *Handlers, x *server.Exchange) {

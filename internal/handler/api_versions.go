@@ -19,7 +19,7 @@ import (
 // range of ApiVersions alone, and the connection stays.
 func init() {
 	register(kmsg.ApiVersions, 0, apiVersionsMax, apiVersions,
-		"a version beyond is answered in the form of version 0 with error 35")
+		"a newer version gets a version 0 response with UNSUPPORTED_VERSION")
 }
 
 const apiVersionsMax = 4

@@ -153,10 +153,10 @@ func (c *topicCreator) ask(batch []kmsg.CreateTopicsRequestTopic) {
 		}
 		switch {
 		case err == nil:
-			logger.Info("topic created on demand", "partitions", t.NumPartitions, "replication_factor", t.ReplicationFactor)
+			logger.Info("topic auto-created", "partitions", t.NumPartitions, "replication_factor", t.ReplicationFactor)
 		case errors.Is(err, kerr.TopicAlreadyExists): // somebody else was faster
 		case !c.refusals.Told(err.Error() + reason): // clients ask again, several times a second
-			logger.Warn("topic was not created on demand", "err", err, "reason", reason)
+			logger.Warn("topic auto-creation failed", "err", err, "reason", reason)
 		}
 	}
 }

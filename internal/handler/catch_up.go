@@ -27,7 +27,7 @@ func (h *Handlers) catchUp(x *server.Exchange) {
 	ctx, cancel := context.WithTimeout(context.Background(), catchUpMax) // a broker that stops sends clients on, to whoever leads now
 	defer cancel()
 	if err := h.CaughtUp(ctx); err != nil {
-		h.Logger.Debug("answered with metadata that may be old", "err", err)
+		h.Logger.Debug("responded with metadata that may be stale", "err", err)
 	}
 }
 

@@ -53,19 +53,19 @@ func compatibilityPage(t *testing.T) []byte {
 	var b bytes.Buffer
 	b.WriteString("# Compatibility with Apache Kafka\n\n" +
 		"<!-- Generated from the registry of internal/handler and from test/oracle by go generate; do not edit. -->\n\n" +
-		"These APIs are served, in every version that Apache Kafka 4.3 serves of them. A request of another API or version\n" +
-		"closes its connection, as it does there.\n\n" +
+		"Moldau supports the APIs below, each in every version that Apache Kafka 4.3 supports. A request for any other API or\n" +
+		"version closes the connection, as in Apache Kafka.\n\n" +
 		"| API | key | versions | remarks |\n| --- | --- | --- | --- |\n")
 	pairs := 0
 	for _, a := range APIs() {
 		fmt.Fprintf(&b, "| %s | %d | %d-%d | %s |\n", apiName(int16(a.Key)), int16(a.Key), a.Min, a.Max, a.Remark)
 		pairs += int(a.Max-a.Min) + 1
 	}
-	fmt.Fprintf(&b, "\n%d APIs, %d pairs of API and version.\n\n", len(APIs()), pairs)
-	b.WriteString("## Answers that differ\n\n" +
-		"`make oracle` sends every version of every API to Moldau and to Apache Kafka 4.3.1 and compares the answers. These\n" +
-		"differences are allowed, and no others; the list is that of `test/oracle`. An ADR is a page of [adr](adr/README.md).\n\n" +
-		"| reason | APIs |\n| --- | --- |\n")
+	fmt.Fprintf(&b, "\nIn total: %d APIs in %d versions.\n\n", len(APIs()), pairs)
+	b.WriteString("## Responses that differ\n\n" +
+		"`make oracle` sends every version of every API to Moldau and to Apache Kafka 4.3.1 and compares the responses. It\n" +
+		"allows only the differences below. The [design decisions](adr/README.md) (ADRs) give the reasons.\n\n" +
+		"| difference | APIs |\n| --- | --- |\n")
 	for _, d := range oracleDifferences(t) {
 		fmt.Fprintf(&b, "| %s | %s |\n", linkADR(t, d.reason), strings.Join(d.apis, ", "))
 	}

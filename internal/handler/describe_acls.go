@@ -18,7 +18,7 @@ func init() { register(kmsg.DescribeACLs, 1, 3, describeACLs, noAuthorizer) }
 const noAuthorizer = "no authorizer is configured"
 
 // errUnknownACLElement closes a connection as Kafka does, which checks while it parses.
-var errUnknownACLElement = errors.New("a resource type, pattern type, operation or permission of an ACL is 0, UNKNOWN")
+var errUnknownACLElement = errors.New("an ACL's resource type, pattern type, operation or permission is UNKNOWN (0)")
 
 func describeACLs(_ *Handlers, x *server.Exchange) {
 	var req kmsg.DescribeACLsRequest

@@ -11,7 +11,7 @@ import (
 //	v1 endpoint type (KIP-919); v2 fenced brokers (KIP-1073)
 func init() {
 	register(kmsg.DescribeCluster, 0, 2, describeCluster,
-		"of brokers; the listeners of controllers take no clients")
+		"brokers only; controller listeners do not accept clients")
 }
 
 // The kinds of endpoints that a client may ask for.
@@ -35,10 +35,10 @@ func describeCluster(h *Handlers, x *server.Exchange) {
 		h.describeClusterBrokers(x.Conn.Listener(), &req, resp)
 	case endpointControllers:
 		resp.ErrorCode = kerr.MismatchedEndpointType.Code
-		resp.ErrorMessage = kmsg.StringPtr("this listener tells of brokers only")
+		resp.ErrorMessage = kmsg.StringPtr("this is a broker listener; it cannot describe controller endpoints")
 	default:
 		resp.ErrorCode = kerr.UnsupportedEndpointType.Code
-		resp.ErrorMessage = kmsg.StringPtr("endpoint types are 1, brokers, and 2, controllers")
+		resp.ErrorMessage = kmsg.StringPtr("unknown endpoint type; use 1 (brokers) or 2 (controllers)")
 	}
 	reply(x, resp)
 }

@@ -18,7 +18,7 @@ import (
 //
 // Gaps: client metrics have no configs until they are built.
 func init() {
-	register(kmsg.DescribeConfigs, 1, 4, describeConfigs, "of topics, brokers, their loggers and groups")
+	register(kmsg.DescribeConfigs, 1, 4, describeConfigs, "topics, brokers, broker loggers and groups")
 }
 
 // plainGroupsMax is how many groups without configs of their own one request has described: anybody can make up millions.
@@ -70,7 +70,7 @@ func (h *Handlers) describe(asked *kmsg.DescribeConfigsRequestResource, plainGro
 	switch asked.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
 		if !validTopicName(asked.ResourceName) {
-			return nil, fmt.Errorf("%q is not a topic name: %w", asked.ResourceName, kerr.InvalidTopicException)
+			return nil, fmt.Errorf("%q is not a valid topic name: %w", asked.ResourceName, kerr.InvalidTopicException)
 		}
 		img := h.Image()
 		t, ok := img.Topic(asked.ResourceName)
@@ -94,18 +94,18 @@ func (h *Handlers) describe(asked *kmsg.DescribeConfigsRequestResource, plainGro
 		return h.describeLoggers(), nil
 	case kmsg.ConfigResourceTypeGroupConfig:
 		if asked.ResourceName == "" {
-			return nil, fmt.Errorf("no group is named: %w", kerr.InvalidRequest)
+			return nil, fmt.Errorf("the group name is empty: %w", kerr.InvalidRequest)
 		}
 		own := h.Image().Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: asked.ResourceName})
 		if len(own) == 0 {
 			*plainGroups++
 		}
 		if len(own) == 0 && *plainGroups > plainGroupsMax {
-			return nil, fmt.Errorf("more than %d groups without configs of their own: %w", plainGroupsMax, kerr.InvalidRequest)
+			return nil, fmt.Errorf("the request names more than %d groups that have no config overrides; split it: %w", plainGroupsMax, kerr.InvalidRequest)
 		}
 		return h.Config().DescribeGroup(own), nil
 	}
-	return nil, fmt.Errorf("resource type %d has no configs here, only topics (2), brokers (4), their loggers (8) and groups (32): %w", asked.ResourceType, kerr.InvalidRequest)
+	return nil, fmt.Errorf("resource type %d is not supported; use topic (2), broker (4), broker logger (8) or group (32): %w", asked.ResourceType, kerr.InvalidRequest)
 }
 
 func configAnswer(d *config.Described, req *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {

@@ -19,7 +19,7 @@ import (
 //
 // The metadata log is not listed, as in Kafka. Gap: no directory can be cordoned, so is_cordoned is false.
 func init() {
-	register(kmsg.DescribeLogDirs, 1, 5, describeLogDirs, "a partition without a record has size 0 in the directory that it will be in")
+	register(kmsg.DescribeLogDirs, 1, 5, describeLogDirs, "an empty partition is reported with size 0 in the directory it is assigned to")
 }
 
 // LogDirs tells of the data directories and of the logs in them; *log.Store does.

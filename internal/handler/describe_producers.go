@@ -47,12 +47,12 @@ func describeProducers(h *Handlers, x *server.Exchange) {
 // activeProducers returns what the log of a partition knows of its producers, by producer id.
 func (h *Handlers) activeProducers(topic string, number int32) ([]kmsg.DescribeProducersResponseTopicPartitionActiveProducer, error) {
 	if !validTopicName(topic) {
-		return nil, fmt.Errorf("this is not a topic name: %w", kerr.InvalidTopicException)
+		return nil, fmt.Errorf("invalid topic name: %w", kerr.InvalidTopicException)
 	}
 	part, err := h.Partitions.ByName([]byte(topic), number)
 	if err != nil {
 		if t, ok := h.Image().Topic(topic); ok && number >= 0 && int(number) < len(t.Partitions) {
-			return nil, fmt.Errorf("partition %s-%d is on other brokers: %w", topic, number, kerr.NotLeaderForPartition)
+			return nil, fmt.Errorf("this broker has no replica of partition %s-%d: %w", topic, number, kerr.NotLeaderForPartition)
 		}
 		return nil, err
 	}

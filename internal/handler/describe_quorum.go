@@ -60,7 +60,7 @@ func describeQuorum(h *Handlers, x *server.Exchange) {
 		p.ErrorCode, p.ErrorMessage = kerr.NotLeaderForPartition.Code, kmsg.StringPtr(err.Error())
 	case d.Leader != h.Node:
 		p.ErrorCode = kerr.NotLeaderForPartition.Code
-		p.ErrorMessage = kmsg.StringPtr("the metadata quorum has no leader that this node could ask; a majority of its voters has to run")
+		p.ErrorMessage = kmsg.StringPtr("this node cannot reach a leader of the metadata quorum; check that a majority of the voters is running")
 	default:
 		h.describeLeading(&d, &p)
 		resp.Nodes = h.quorumNodes(&d)
@@ -78,7 +78,7 @@ func quorumAnswer(topic string, p *kmsg.DescribeQuorumResponseTopicPartition) *k
 	return resp
 }
 
-var errNotTheQuestion = errors.New("a request describes partition 0 of " + metadataTopic + ", and that alone")
+var errNotTheQuestion = errors.New("the request must name only partition 0 of " + metadataTopic)
 
 // quorumUnknown answers what is not the one question.
 func quorumUnknown(req *kmsg.DescribeQuorumRequest) *kmsg.DescribeQuorumResponse {

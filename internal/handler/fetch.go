@@ -112,7 +112,7 @@ func (c *fetchCall) begin(h *Handlers, x *server.Exchange, s *fetchSession, req 
 	c.committed, c.anyReplica = req.IsolationLevel == readCommitted, replicaOf(req) == debugReplica
 	c.refused, c.topCode = nil, 0
 	if req.IsolationLevel != readUncommitted && req.IsolationLevel != readCommitted {
-		c.refused = fmt.Errorf("isolation level %d: %w", req.IsolationLevel, kerr.UnknownServerError)
+		c.refused = fmt.Errorf("unknown isolation level %d: %w", req.IsolationLevel, kerr.UnknownServerError)
 		c.topCode = kerr.UnknownServerError.Code
 		return
 	}
@@ -128,11 +128,11 @@ func followerOf(h *Handlers, x *server.Exchange, req *kmsg.FetchRequest) (ids.No
 	if from, ok := x.Conn.Node(); ok && int32(from.Node) == replica {
 		return from.Node, nil
 	}
-	const refused = "replica fetch refused"
+	const refused = "replica fetch rejected"
 	if !h.refusals.Told(refused) { // whoever it is: numbers are made up in no time
 		h.Logger.Warn(refused, "peer", x.Conn.RemoteAddr(), "replica", replica)
 	}
-	return ids.NoNode, fmt.Errorf("node %d fetches as a replica over a connection that is not that node's: %w", replica, kerr.ClusterAuthorizationFailed)
+	return ids.NoNode, fmt.Errorf("replica fetch for node %d on a connection that is not authenticated as that node: %w", replica, kerr.ClusterAuthorizationFailed)
 }
 
 // replicaOf is who a request says that it comes from.

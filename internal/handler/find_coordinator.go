@@ -21,7 +21,7 @@ import (
 //
 // Gap: key types 1, transactions, and 2, share groups, answer UNSUPPORTED_VERSION.
 func init() {
-	register(kmsg.FindCoordinator, 0, 6, findCoordinator, "of consumer groups; transactions and share groups answer 35 until they are built")
+	register(kmsg.FindCoordinator, 0, 6, findCoordinator, "consumer groups only; transaction and share coordinators return UNSUPPORTED_VERSION")
 }
 
 // The kinds of coordinators.
@@ -73,13 +73,13 @@ func (h *Handlers) coordinatorOf(x *server.Exchange, keyType int8, key string) (
 	switch keyType {
 	case keyTypeGroup:
 	case keyTypeTransaction, keyTypeShare:
-		const refused = "a producer with a transactional.id is refused: transactions are not built yet"
+		const refused = "rejected a producer with a transactional.id: transactions are not supported yet"
 		if keyType == keyTypeTransaction && !h.refusals.Told(refused) { // librdkafka asks for ever, and keeps the answer to itself
 			h.Logger.Warn(refused, "peer", x.Conn.RemoteAddr())
 		}
-		return ids.NoNode, none, fmt.Errorf("coordinators of key type %d are not built yet: %w", keyType, kerr.UnsupportedVersion)
+		return ids.NoNode, none, fmt.Errorf("coordinators of key type %d are not supported yet: %w", keyType, kerr.UnsupportedVersion)
 	default:
-		return ids.NoNode, none, fmt.Errorf("coordinators have the key types 0 to 2, not %d: %w", keyType, kerr.InvalidRequest)
+		return ids.NoNode, none, fmt.Errorf("unknown coordinator key type %d; valid types are 0 to 2: %w", keyType, kerr.InvalidRequest)
 	}
 	img := h.Image()
 	if _, ok := img.Topic(config.OffsetsTopic); !ok {
@@ -88,7 +88,7 @@ func (h *Handlers) coordinatorOf(x *server.Exchange, keyType int8, key string) (
 	}
 	p, ok := img.Partition(ids.TopicPartition{Topic: config.OffsetsTopic, Partition: h.groupPartition(key)})
 	if !ok || p.Leader == ids.NoNode {
-		return ids.NoNode, none, fmt.Errorf("the partition of %s has no leader: %w", config.OffsetsTopic, kerr.CoordinatorNotAvailable)
+		return ids.NoNode, none, fmt.Errorf("the group's partition of %s has no leader: %w", config.OffsetsTopic, kerr.CoordinatorNotAvailable)
 	}
 	_, e, err := reachable(img, p.Leader, x.Conn.Listener())
 	if err != nil {

@@ -85,7 +85,7 @@ func toGroup[T kmsg.Response](h *Handlers, x *server.Exchange, groupID string, m
 	h.askGroup(x, groupID, message, x.Alone(), func(response any, err error) {
 		resp, ok := response.(T)
 		if err == nil && !ok {
-			err = fmt.Errorf("the coordinator of group %q answers a %T with a %T: %w", groupID, message, response, kerr.UnknownServerError)
+			err = fmt.Errorf("the coordinator of group %q responded to a %T with a %T: %w", groupID, message, response, kerr.UnknownServerError)
 		}
 		answer(resp, err)
 	})
@@ -111,7 +111,7 @@ func (h *Handlers) askGroup(x *server.Exchange, groupID string, message kmsg.Req
 // beyond have no answer, but from OffsetFetch, and Java's admin client asks for them again.
 const groupsMax = 30_000
 
-const manyGroups = "the first 30,000 groups of a request are answered"
+const manyGroups = "at most 30,000 groups per request; the rest are omitted from the response"
 
 // firstGroups returns the groups that a request is about.
 func firstGroups[T any](named []T) []T {

@@ -138,7 +138,7 @@ func forItself(x *server.Exchange, broker int32) bool {
 	if ok && int32(from.Node) == broker {
 		return true
 	}
-	x.Close(fmt.Errorf("%s of broker %d by %v", kmsg.NameForKey(x.Key), broker, from))
+	x.Close(fmt.Errorf("%s request for broker %d was sent by another node (%v)", kmsg.NameForKey(x.Key), broker, from))
 	return false
 }
 

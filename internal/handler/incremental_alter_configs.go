@@ -13,7 +13,7 @@ import (
 
 // IncrementalAlterConfigs: v0-v1 (KIP-339), for topics, brokers, their loggers (KIP-412) and groups
 func init() {
-	register(kmsg.IncrementalAlterConfigs, 0, 1, incrementalAlterConfigs, "of topics, brokers, their loggers and groups")
+	register(kmsg.IncrementalAlterConfigs, 0, 1, incrementalAlterConfigs, "topics, brokers, broker loggers and groups")
 }
 
 func incrementalAlterConfigs(h *Handlers, x *server.Exchange) {
@@ -66,7 +66,7 @@ const resourcesMax = 200_000
 // alterable closes the connection of x where it has more resources.
 func alterable(x *server.Exchange, resources int) bool {
 	if resources > resourcesMax {
-		x.Close(fmt.Errorf("%s of %d resources, the limit is %d", kmsg.NameForKey(x.Key), resources, resourcesMax))
+		x.Close(fmt.Errorf("%s request has %d resources; the limit is %d", kmsg.NameForKey(x.Key), resources, resourcesMax))
 	}
 	return resources <= resourcesMax
 }

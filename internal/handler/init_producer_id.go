@@ -17,7 +17,7 @@ import (
 // Gap: with a transactional id it answers UNSUPPORTED_VERSION until transactions are built.
 func init() {
 	register(kmsg.InitProducerID, 0, 5, initProducerID,
-		"without a transactional id; with one it answers 35 until transactions are built")
+		"idempotent producers only; a transactional id returns UNSUPPORTED_VERSION")
 }
 
 func initProducerID(h *Handlers, x *server.Exchange) {
@@ -35,7 +35,7 @@ func initProducerID(h *Handlers, x *server.Exchange) {
 		defer cancel()
 		id, err := h.producerIDs.next(ctx)
 		if err != nil {
-			h.Logger.Debug("a producer gets no id, and asks again", "peer", x.Conn.RemoteAddr(), "cause", err)
+			h.Logger.Debug("could not allocate a producer id; the client will retry", "peer", x.Conn.RemoteAddr(), "cause", err)
 			resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code // Java producers before 3.9 take any other for the end
 			break
 		}

@@ -342,7 +342,7 @@ func TestInternalAPIsOfAnotherBroker(t *testing.T) {
 		}
 		b.stop()
 		for _, req := range internalRequests(broker) {
-			b.wantLogged("%s of broker %d by node %d", kmsg.NameForKey(req.Key()), broker, otherNode)
+			b.wantLogged("%s request for broker %d was sent by another node (node %d", kmsg.NameForKey(req.Key()), broker, otherNode)
 		}
 		if len(b.mu.nodes) != 0 {
 			t.Errorf("the controller was asked %v", b.mu.nodes)

@@ -16,7 +16,7 @@ import (
 //
 // Gaps: client metrics have no configs until they are built.
 func init() {
-	register(kmsg.ListConfigResources, 0, 1, listConfigResources, "client metrics have none")
+	register(kmsg.ListConfigResources, 0, 1, listConfigResources, "no client metrics resources are listed")
 }
 
 // configResourceTypes are the types that version 1 lists.

@@ -19,7 +19,7 @@ import (
 // Nothing is tiered, so the last two find nothing and earliest local is earliest.
 func init() {
 	register(kmsg.ListOffsets, 1, 11, listOffsets,
-		"nothing is tiered: latest tiered and pending upload find nothing, earliest local is earliest")
+		"no tiered storage: latest-tiered and earliest-pending-upload return no offset, and earliest-local equals earliest")
 }
 
 // The isolation levels of fetches and offset look-ups.
@@ -95,7 +95,7 @@ func countPartitions(req *kmsg.ListOffsetsRequest) map[ids.TopicPartition]int {
 func (h *Handlers) findOffset(topic string, p *kmsg.ListOffsetsRequestTopicPartition, version int16, committed bool) (partition.Found, error) {
 	none := partition.Found{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}
 	if since, special := timestampSince[p.Timestamp]; p.Timestamp < 0 && (!special || version < since) {
-		return none, fmt.Errorf("timestamp %d in version %d: %w", p.Timestamp, version, kerr.UnsupportedVersion)
+		return none, fmt.Errorf("timestamp %d is not supported in ListOffsets v%d: %w", p.Timestamp, version, kerr.UnsupportedVersion)
 	}
 	part, err := h.Partitions.ByName([]byte(topic), p.Partition)
 	if err != nil {

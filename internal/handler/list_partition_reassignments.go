@@ -10,7 +10,7 @@ import (
 // Partitions stay where they are, so none is ever on its way, whichever topics are asked for.
 // Kafka does not tell of unknown ones either.
 func init() {
-	register(kmsg.ListPartitionReassignments, 0, 0, listPartitionReassignments, "none is ever in progress")
+	register(kmsg.ListPartitionReassignments, 0, 0, listPartitionReassignments, "always empty")
 }
 
 func listPartitionReassignments(_ *Handlers, x *server.Exchange) {

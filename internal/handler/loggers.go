@@ -48,13 +48,13 @@ func (h *Handlers) alterLoggers(x *server.Exchange, r *kmsg.IncrementalAlterConf
 		}
 	}
 	if len(r.Configs) > 1 {
-		return fmt.Errorf("%s is altered twice: %w", rootLogger, kerr.InvalidRequest)
+		return fmt.Errorf("the request alters logger %s twice: %w", rootLogger, kerr.InvalidRequest)
 	}
 	if len(r.Configs) == 0 || validateOnly {
 		return nil
 	}
 	h.LogLevel.Set(min(h.LogLevel.Level(), to.Level)) // the log tells why it falls silent
-	h.Logger.Warn("a client changes what is logged", "least", to.name, "peer", x.Conn.RemoteAddr())
+	h.Logger.Warn("log level changed by a client", "least", to.name, "peer", x.Conn.RemoteAddr())
 	h.LogLevel.Set(to.Level)
 	return nil
 }
@@ -63,17 +63,17 @@ func (h *Handlers) alterLoggers(x *server.Exchange, r *kmsg.IncrementalAlterConf
 func alteredLevel(c *kmsg.IncrementalAlterConfigsRequestResourceConfig) (logLevel, error) {
 	switch {
 	case c.Op < kmsg.IncrementalAlterConfigOpSet || c.Op > kmsg.IncrementalAlterConfigOpSubtract:
-		return logLevel{}, fmt.Errorf("there is no operation %d: %w", c.Op, kerr.UnknownServerError)
+		return logLevel{}, fmt.Errorf("unknown config operation %d: %w", c.Op, kerr.UnknownServerError)
 	case c.Op != kmsg.IncrementalAlterConfigOpSet && c.Op != kmsg.IncrementalAlterConfigOpDelete:
-		return logLevel{}, fmt.Errorf("the level of a logger can only be set: %w", kerr.InvalidRequest)
+		return logLevel{}, fmt.Errorf("a logger supports only the SET operation: %w", kerr.InvalidRequest)
 	case c.Name != rootLogger:
-		return logLevel{}, fmt.Errorf("there is no logger %q, only %s: %w", c.Name, rootLogger, kerr.InvalidConfig)
+		return logLevel{}, fmt.Errorf("logger %q does not exist; the only logger is %s: %w", c.Name, rootLogger, kerr.InvalidConfig)
 	case c.Op == kmsg.IncrementalAlterConfigOpDelete || c.Value == nil:
-		return logLevel{}, fmt.Errorf("%s always has a level: %w", rootLogger, kerr.InvalidRequest)
+		return logLevel{}, fmt.Errorf("the level of logger %s cannot be removed: %w", rootLogger, kerr.InvalidRequest)
 	}
 	i := slices.IndexFunc(logLevels, func(l logLevel) bool { return l.name == *c.Value })
 	if i < 0 {
-		return logLevel{}, fmt.Errorf("%q is no level, only TRACE, DEBUG, INFO, WARN, ERROR and FATAL are: %w", *c.Value, kerr.InvalidConfig)
+		return logLevel{}, fmt.Errorf("%q is not a log level; use TRACE, DEBUG, INFO, WARN, ERROR or FATAL: %w", *c.Value, kerr.InvalidConfig)
 	}
 	return logLevels[i], nil
 }

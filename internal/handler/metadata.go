@@ -84,7 +84,7 @@ func checkMetadataTopics(req *kmsg.MetadataRequest) error {
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		if req.Version < 12 && t.TopicID != ids.ZeroUUID {
-			return fmt.Errorf("topics are asked for by id from version 12 on: %w", kerr.InvalidRequest)
+			return fmt.Errorf("topic ids require Metadata v12 or later: %w", kerr.InvalidRequest)
 		}
 		if t.Topic == nil && t.TopicID == ids.ZeroUUID || t.Topic == nil && req.Version < 12 {
 			return fmt.Errorf("topic %d of the request has neither a name nor an id: %w", i, kerr.InvalidRequest)

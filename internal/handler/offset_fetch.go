@@ -14,7 +14,7 @@ import (
 //	v2 all topics; v5 leader epoch (KIP-320); v7 RequireStable (KIP-447); v8 several groups (KIP-709);
 //	v9 member epochs (KIP-848); v10 topic ids (KIP-848)
 func init() {
-	register(kmsg.OffsetFetch, 1, 10, offsetFetch, "the first 30,000 groups of a request are answered, the others with COORDINATOR_LOAD_IN_PROGRESS")
+	register(kmsg.OffsetFetch, 1, 10, offsetFetch, "at most 30,000 groups per request; the rest get COORDINATOR_LOAD_IN_PROGRESS")
 }
 
 // manyGroupsSince is the first version of OffsetFetch that asks about several groups.

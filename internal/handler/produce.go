@@ -28,14 +28,14 @@ import (
 // Gaps: transactional batches answer as for a partition that is in no transaction.
 func init() {
 	register(kmsg.Produce, 0, 13, produce,
-		"versions 0 to 2 are advertised, as clients turn features off otherwise, and refused; a transactional batch is one of no transaction until transactions are built")
+		"versions 0 to 2 are advertised, because clients disable features otherwise, but rejected; transactional batches are rejected")
 	lookup(registry, int16(kmsg.Produce)).ServedFirst = 3
 }
 
 func produce(h *Handlers, x *server.Exchange) {
 	req, err := wire.ReadProduceRequest(x.Version, x.Body)
 	if err != nil {
-		x.Close(fmt.Errorf("request of Produce v%d cannot be decoded: %w", x.Version, err))
+		x.Close(fmt.Errorf("Produce v%d request cannot be decoded: %w", x.Version, err))
 		return
 	}
 	c := h.produceCalls.get(h)
@@ -96,7 +96,7 @@ func refuseProduce(req *wire.ProduceRequest) error {
 	for topics := req.Topics(); topics.Next(); {
 		for parts := topics.Partitions(); parts.Next(); {
 			if b, _, err := record.First(parts.Records); err == nil && b.Attributes().Transactional() {
-				return fmt.Errorf("a transactional batch without a transactional id: %w", kerr.TransactionalIDAuthorizationFailed)
+				return fmt.Errorf("the request has a transactional batch but no transactional id: %w", kerr.TransactionalIDAuthorizationFailed)
 			}
 		}
 	}
@@ -130,7 +130,7 @@ func (h *Handlers) findWritable(clientID string, t *wire.ProduceTopics, number i
 		p, err = h.Partitions.ByID(t.ID, number)
 	}
 	if err == nil && isInternal(p.TopicPartition().Topic) && clientID != adminClientID {
-		return nil, fmt.Errorf("%s is written by brokers alone: %w", p.TopicPartition().Topic, kerr.InvalidTopicException)
+		return nil, fmt.Errorf("clients cannot produce to internal topic %s: %w", p.TopicPartition().Topic, kerr.InvalidTopicException)
 	}
 	if err == nil {
 		err = p.Writable()

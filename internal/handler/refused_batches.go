@@ -110,7 +110,7 @@ func inTurn(conn *server.Conn, t *wire.ProduceTopics, p *wire.ProducePartitions,
 	}
 	first, known := r.batches[key]
 	if known && first.behind(b) && !l.KnowsProducer(b.ProducerID()) {
-		return fmt.Errorf("%w: producer %d sent sequence %d, expected %d, which was refused before", kerr.OutOfOrderSequenceNumber, b.ProducerID(), b.BaseSequence(), first.sequence)
+		return fmt.Errorf("%w: producer %d sent sequence %d, expected %d, which was rejected earlier", kerr.OutOfOrderSequenceNumber, b.ProducerID(), b.BaseSequence(), first.sequence)
 	}
 	delete(r.batches, key)
 	return nil

@@ -27,7 +27,7 @@ func (h *Handlers) succeeded() error {
 	if h.Counts() {
 		return nil
 	}
-	return fmt.Errorf("the session of this broker is over, and others may lead: %w", kerr.NotLeaderForPartition)
+	return fmt.Errorf("this broker's session with the controller has expired, so it may no longer be the leader: %w", kerr.NotLeaderForPartition)
 }
 
 // deserted returns an error for a write with acks=all that would wait in vain: one before it has, and is still not committed.

@@ -9,7 +9,7 @@ import (
 //
 // Gaps: a broker at work is refused.
 func init() {
-	register(kmsg.UnregisterBroker, 0, 0, unregisterBroker, "a broker at work is refused with error 42; Kafka forgets it")
+	register(kmsg.UnregisterBroker, 0, 0, unregisterBroker, "unregistering a running broker returns INVALID_REQUEST; Apache Kafka allows it")
 }
 
 func unregisterBroker(h *Handlers, x *server.Exchange) {

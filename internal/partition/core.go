@@ -212,7 +212,7 @@ func (c *Core) EnoughInSync() error {
 		return nil
 	}
 	if need := c.inSyncMin(); len(c.state.ISR) < need {
-		return fmt.Errorf("%d of at least %d replicas are in sync: %w", len(c.state.ISR), need, kerr.NotEnoughReplicas)
+		return fmt.Errorf("%d replicas are in sync, but min.insync.replicas requires %d: %w", len(c.state.ISR), need, kerr.NotEnoughReplicas)
 	}
-	return fmt.Errorf("replicas %v are in sync, and the controller wants more, as %v may still be elected: %w", c.state.ISR, c.state.ELR, kerr.NotEnoughReplicas)
+	return fmt.Errorf("in-sync replicas %v are below the controller's min.insync.replicas (eligible leader replicas: %v): %w", c.state.ISR, c.state.ELR, kerr.NotEnoughReplicas)
 }

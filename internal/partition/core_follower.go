@@ -11,7 +11,7 @@ import (
 )
 
 // ErrOutdated says that an answer is one to a fetch of another epoch, or from another offset, than this replica now has.
-var ErrOutdated = errors.New("the leader's answer is outdated")
+var ErrOutdated = errors.New("the leader's fetch response is stale")
 
 // Diverging tells a reader the end of the largest epoch that is not above the one
 // it fetched last (Fetch v12+).
@@ -94,7 +94,7 @@ func (c *Core) Follows(epoch ids.LeaderEpoch) bool {
 // FenceFollower checks that the answer to a fetch from an offset in an epoch still concerns this replica.
 func (c *Core) FenceFollower(epoch ids.LeaderEpoch, from ids.Offset) error {
 	if !c.Follows(epoch) || from != c.end {
-		return fmt.Errorf("%w: to a fetch from %d in epoch %d, not from %d in epoch %d", ErrOutdated, from, epoch, c.end, c.state.LeaderEpoch)
+		return fmt.Errorf("%w: it is for offset %d in epoch %d, but the replica is at offset %d in epoch %d", ErrOutdated, from, epoch, c.end, c.state.LeaderEpoch)
 	}
 	return nil
 }

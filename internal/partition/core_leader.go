@@ -114,10 +114,10 @@ func later(a, b time.Time) time.Time {
 func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time) (joins bool, err error) {
 	f := c.follower(r.Node)
 	if !c.Leads() || f == nil {
-		return false, fmt.Errorf("node %d is no follower: %w", r.Node, kerr.NotLeaderForPartition)
+		return false, fmt.Errorf("node %d is not a follower of this partition: %w", r.Node, kerr.NotLeaderForPartition)
 	}
 	if r.BrokerEpoch < f.epoch {
-		return false, fmt.Errorf("a fetch of node %d as of broker epoch %d comes after one of epoch %d: %w", r.Node, r.BrokerEpoch, f.epoch, kerr.NotLeaderForPartition)
+		return false, fmt.Errorf("fetch from node %d has stale broker epoch %d; the latest is %d: %w", r.Node, r.BrokerEpoch, f.epoch, kerr.NotLeaderForPartition)
 	}
 	c.leader.now = later(c.leader.now, now)
 	f.start = r.Start

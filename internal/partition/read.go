@@ -229,7 +229,7 @@ func (p *Partition) deleteRecords(before ids.Offset) (ids.Offset, error) {
 	}
 	l := p.Log()
 	if cfg := l.Config(); cfg.CompactPolicy && !cfg.DeletePolicy {
-		return ids.NoOffset, fmt.Errorf("cleanup.policy is compact alone: %w", kerr.PolicyViolation)
+		return ids.NoOffset, fmt.Errorf("cleanup.policy does not include delete: %w", kerr.PolicyViolation)
 	}
 	hw := l.HighWatermark()
 	if before == beforeHighWatermark {

@@ -23,5 +23,5 @@ stop_broker "$broker_pid"
 : >"$work/broker/moldau.log"
 start_moldau "$work/broker" "$port"
 ask fetch 100000 1s 0s
-line=$(grep 'loaded a partition' "$work/broker/moldau.log" | grep 'partition=__consumer_offsets-7 ')
+line=$(grep 'loaded partition' "$work/broker/moldau.log" | grep 'partition=__consumer_offsets-7 ')
 echo "the load itself: $(grep -o 'records=.*' <<<"$line")"

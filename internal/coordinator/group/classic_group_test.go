@@ -305,7 +305,7 @@ func TestRebalanceIsLogged(t *testing.T) {
 	join := joinMessage(8, "g", "")
 	join.InstanceID, join.Reason = kmsg.StringPtr("i"), kmsg.StringPtr("scaled up")
 	h.handle(request(join))
-	logged("a join", "level=INFO", "group=g", "generation=0", "members=1", `reason="member i-1 is new; client reason: scaled up"`)
+	logged("a join", "level=INFO", "group=g", "generation=0", "members=1", `reason="new member i-1 joined; client reason: scaled up"`)
 	h.handle(request(joinMessage(3, "g", "")))
 	h.wait(6*time.Second, func() {})
 	logged("another one and the generation")
@@ -320,7 +320,7 @@ func TestRebalanceIsLogged(t *testing.T) {
 	h.wait(3*time.Second, func() {})
 	out.Reset()
 	h.wait(10*time.Second, func() {})
-	logged("a session ends", `reason="the session of member c-3 ended after 10s"`, "members=0")
+	logged("a session ends", `reason="the session of member c-3 timed out after 10s"`, "members=0")
 }
 
 // What a shard does not know is answered all the same.

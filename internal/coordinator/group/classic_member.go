@@ -107,7 +107,7 @@ func (s *Shard) joinClassicMember(ev *event, c *groupChange, j *joinRequest, bef
 	}
 	if downgrade {
 		c.member = m
-		downgrade = s.downgrade(ev, c, cmp.Or(reason, "static member "+m.id+" is the last to come back with the classic protocol"))
+		downgrade = s.downgrade(ev, c, cmp.Or(reason, "static member "+m.id+", the last to use the consumer protocol, rejoined with the classic protocol"))
 		if !downgrade && changed {
 			m = s.reconcile(ev, c, epoch, changed, &owned)
 		}
@@ -260,7 +260,7 @@ func (s *Shard) leaveMembers(ev *event, g *consumerGroup, leaving []kmsg.LeaveGr
 		}
 	}
 	if len(gone) > 0 {
-		s.fence(ev, g, gone, fmt.Sprintf("member %s left, %d in all; client reason: %s", gone[0].id, len(gone), clientReason(leaving[0].Reason)))
+		s.fence(ev, g, gone, fmt.Sprintf("member %s left (%d left in total); client reason: %s", gone[0].id, len(gone), clientReason(leaving[0].Reason)))
 	}
 	return errs
 }

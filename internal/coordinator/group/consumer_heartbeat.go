@@ -78,7 +78,7 @@ func (s *Shard) beatConsumer(ev *event, h *consumerHeartbeat) (*kmsg.ConsumerGro
 		return nil, err
 	}
 	if !bump && c.upgraded != nil && (c.upgraded.state != stateStable || !c.covered(s.image())) {
-		bump, reason = true, "the classic group that it was had a rebalance to do"
+		bump, reason = true, "the group was upgraded from the classic protocol with a rebalance pending"
 	}
 	epoch := s.follow(ev, c, bump, reason)
 	after := s.reconcile(ev, c, epoch, changed, h.owned())
@@ -91,7 +91,7 @@ func (s *Shard) beatConsumer(ev *event, h *consumerHeartbeat) (*kmsg.ConsumerGro
 	}
 	if c.upgraded != nil {
 		if !ev.fits(s.limit()) { // who waits in the classic group would get the error of the append
-			return nil, cannotUpgrade(h.Group, "its records do not fit a batch")
+			return nil, cannotUpgrade(h.Group, "its records do not fit in one batch")
 		}
 		s.endClassic(ev, c.upgraded)
 	}
@@ -130,7 +130,7 @@ func (s *Shard) checkHeartbeat(h *consumerHeartbeat) error {
 			*h.ServerAssignor, strings.Join(known, ", ")))
 	}
 	if !h.fitsRecord() {
-		return invalid("a name is longer than fits a record")
+		return invalid("a name in the request is too long to be stored")
 	}
 	return nil
 }
@@ -321,12 +321,12 @@ func (s *Shard) changeSubscription(ev *event, c *groupChange, before *consumerMe
 	if !equalStrings(m.assignor, before.assignor) {
 		known := s.assignors()
 		if now := c.preferredAssignor(known); now != (&groupChange{group: g}).preferredAssignor(known) {
-			bump, reason = true, "most members ask for assignor "+now
+			bump, reason = true, "the preferred assignor changed to "+now
 		}
 	}
 	if !slices.Equal(m.topics, before.topics) {
 		changed, bump = true, true
-		reason = fmt.Sprintf("member %s subscribes to %d topics", m.id, len(m.topics))
+		reason = fmt.Sprintf("member %s changed its subscription to %d topics", m.id, len(m.topics))
 	}
 	was, now := before.regex, m.regex
 	if was != now {
@@ -336,7 +336,7 @@ func (s *Shard) changeSubscription(ev *event, c *groupChange, before *consumerMe
 		}
 		switch {
 		case now == "", g.resolved[now] != nil:
-			bump, reason = true, fmt.Sprintf("member %s subscribes by another regular expression", m.id)
+			bump, reason = true, fmt.Sprintf("member %s changed its subscription regex", m.id)
 		case g.regexes[now] == 0:
 			if _, _, err := compileRegex(now); err != nil {
 				return false, false, "", err
@@ -363,7 +363,7 @@ func (s *Shard) follow(ev *event, c *groupChange, bump bool, reason string) int3
 	switch {
 	case bump:
 	case hash != g.metadataHash:
-		reason = "topics that members subscribe to have changed"
+		reason = "the metadata of subscribed topics changed"
 	default:
 		return g.epoch
 	}
@@ -373,7 +373,7 @@ func (s *Shard) follow(ev *event, c *groupChange, bump bool, reason string) int3
 
 // bump writes that the group enters another epoch, which asks for a new target.
 func (s *Shard) bump(ev *event, g *consumerGroup, metadataHash int64, reason string) {
-	s.logger.Info("a group rebalances", "group", g.name, "epoch", g.epoch+1, "state", g.state(), "reason", reason, "members", len(g.members))
+	s.logger.Info("group is rebalancing", "group", g.name, "epoch", g.epoch+1, "state", g.state(), "reason", reason, "members", len(g.members))
 	ev.write(g.epochRecord(g.epoch+1, metadataHash))
 }
 

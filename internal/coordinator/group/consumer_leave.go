@@ -83,12 +83,12 @@ func (s *Shard) expireConsumer(ev *event, g *consumerGroup, key timerKey) {
 	// The member is there until its tombstones are written, which cancels this.
 	s.timers.schedule(key, ev.now, expireRetryMs)
 	because := map[timerKind]string{
-		sessionTimer:    "its session ended",
-		revocationTimer: fmt.Sprintf("it did not give up partitions within %d ms", m.rebalanceTimeoutMs),
-		joinTimer:       "it did not join again in time",
+		sessionTimer:    "its session timed out",
+		revocationTimer: fmt.Sprintf("it did not revoke its partitions within %d ms", m.rebalanceTimeoutMs),
+		joinTimer:       "it did not rejoin in time",
 		syncTimer:       "it did not sync in time",
 	}[key.kind]
-	s.fence(ev, g, []*consumerMember{m}, fmt.Sprintf("member %s is removed: %s", m.id, because))
+	s.fence(ev, g, []*consumerMember{m}, fmt.Sprintf("member %s was removed: %s", m.id, because))
 }
 
 // removeConsumerGroup forgets a group and its timers.

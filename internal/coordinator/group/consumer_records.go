@@ -61,7 +61,7 @@ func decodeConsumerKey(key []byte) (*consumerKey, error) {
 		k.name = r.String()
 	}
 	if !r.Ok() {
-		return nil, fmt.Errorf("the key of a record of a consumer group, of type %d and %d bytes: %w", k.kind, len(key), kbin.ErrNotEnoughData)
+		return nil, fmt.Errorf("consumer group record key (type %d, %d bytes): %w", k.kind, len(key), kbin.ErrNotEnoughData)
 	}
 	return k, nil
 }
@@ -220,17 +220,17 @@ func (s *Shard) replayConsumerRecord(k *consumerKey, value []byte) error {
 	}
 	r := &valueReader{Reader: kbin.Reader{Src: value}}
 	if version := r.Int16(); version != consumerValueVersion {
-		return fmt.Errorf("a record of type %d of group %q has version %d, which is not known", k.kind, k.group, version)
+		return fmt.Errorf("record of type %d for group %q has unknown version %d", k.kind, k.group, version)
 	}
 	if g == nil {
 		if have, ok := s.groups[k.group]; ok && s.loaded && !have.isSimple() {
-			return fmt.Errorf("a record of type %d of group %q, which is a classic group", k.kind, k.group)
+			return fmt.Errorf("consumer group record of type %d for classic group %q", k.kind, k.group)
 		}
 		s.removeGroup(k.group) // its tombstone was compacted away before this replica heard of it, or is in a damaged batch
 		g = newConsumerGroup(k.group)
 	}
 	if err := g.replay(k, r); err != nil {
-		return fmt.Errorf("a record of type %d of group %q: %w", k.kind, k.group, err)
+		return fmt.Errorf("record of type %d for group %q: %w", k.kind, k.group, err)
 	}
 	s.consumers[k.group] = g
 	return nil

@@ -172,7 +172,7 @@ func decodeGroupValue(value []byte) (*kmsg.GroupMetadataValue, error) {
 	v := kmsg.NewGroupMetadataValue()
 	v.Version = r.Int16()
 	if v.Version < 0 || v.Version > groupValueNewest {
-		return nil, fmt.Errorf("version %d is not known", v.Version)
+		return nil, fmt.Errorf("unknown version %d", v.Version)
 	}
 	r.flexible = v.Version >= groupValueFlexible
 	v.ProtocolType, v.Generation = r.text(), r.Int32()

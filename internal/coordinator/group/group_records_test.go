@@ -66,8 +66,8 @@ func TestReplayOfUnreadableRecords(t *testing.T) {
 	const static = "0003632d32 000169 000163 0000 0000ea60 00002710 000000016d 0000000163 "
 	for _, c := range []struct{ name, key, value, want string }{
 		{"no key", "", "00", "too short"},
-		{"a key that is cut off", "0002 0005 67", "00", "the key of a group"},
-		{"an offset's key that is cut off", "0001 0005 67", "00", "the key of a committed offset"},
+		{"a key that is cut off", "0002 0005 67", "00", "group metadata key"},
+		{"an offset's key that is cut off", "0001 0005 67", "00", "offset commit key"},
 		{"an offset that is cut off", "0001 000167 000174 00000000", "0003 00", "group \"g\", t-0"},
 		{"no value", "0002 000167", "", "the record of group \"g\""},
 		{"a value that is cut off", "0002 000167", generation + "00000001 0003632d", "the record of group \"g\""},

@@ -215,9 +215,9 @@ func (s *Shard) joinKnown(ev *event, g *classicGroup, j *joinRequest) {
 	case g.state == statePreparingRebalance:
 		s.rejoin(ev, g, m, j, "member "+m.id+" joined; client reason: "+j.reason())
 	case g.state == stateStable && g.leader == m.id:
-		s.rejoin(ev, g, m, j, "leader "+m.id+" joined again; client reason: "+j.reason())
+		s.rejoin(ev, g, m, j, "leader "+m.id+" rejoined; client reason: "+j.reason())
 	case !m.matches(j.Protocols):
-		s.rejoin(ev, g, m, j, "member "+m.id+" joined with other metadata; client reason: "+j.reason())
+		s.rejoin(ev, g, m, j, "member "+m.id+" rejoined with changed metadata; client reason: "+j.reason())
 	default:
 		// A follower of a stable group that is behind, or a member that has not received the answer to
 		// its join: the generation is good for it.
@@ -243,7 +243,7 @@ func (s *Shard) addMember(ev *event, g *classicGroup, id string, j *joinRequest)
 	g.add(m, j.ProtocolType)
 	g.setJoin(m, j.waiter())
 	g.timers.schedule(sessionKey(g.name, id), ev.now, newMemberJoinTimeoutMs)
-	s.rebalance(ev, g, "member "+id+" is new; client reason: "+j.reason())
+	s.rebalance(ev, g, "new member "+id+" joined; client reason: "+j.reason())
 }
 
 // rejoin has a member wait for the end of a rebalance.
@@ -277,7 +277,7 @@ func (s *Shard) replaceStatic(ev *event, g *classicGroup, old *member, id string
 	old.isNew = false // if it gives up it comes back to its place, not as another one
 	g.refreshSession(old, ev.now)
 	// In CompletingRebalance the leader may have been told of the old id, and would assign to it.
-	s.rebalance(ev, g, "static member "+id+" came back; client reason: "+j.reason())
+	s.rebalance(ev, g, "static member "+id+" rejoined; client reason: "+j.reason())
 }
 
 // keepsProtocol tells whether the group would elect the same protocol with what m says now.

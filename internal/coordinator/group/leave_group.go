@@ -59,7 +59,7 @@ func (s *Shard) leave(ev *event, g *classicGroup, leaving []kmsg.LeaveGroupReque
 		}
 	}
 	if left > 1 {
-		reason = fmt.Sprintf("%s; %d more left with it", reason, left-1)
+		reason = fmt.Sprintf("%s; %d other members also left", reason, left-1)
 	}
 	if left > 0 {
 		s.afterRemoval(ev, g, reason)

@@ -269,7 +269,7 @@ func (s *Shard) downgrade(ev *event, c *groupChange, reason string) bool {
 		*ev = before
 		return false
 	}
-	s.logger.Info("a consumer group becomes a classic group", "group", g.name, "reason", reason, "members", len(staying))
+	s.logger.Info("downgraded consumer group to a classic group", "group", g.name, "reason", reason, "members", len(staying))
 	ev.after(func() { s.enterClassic(ev, classic, reason) })
 	return true
 }

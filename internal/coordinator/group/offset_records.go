@@ -29,19 +29,19 @@ var errUnknownKey = errors.New("the record is of an unknown type")
 // release wrote.
 func decodeKey(key []byte) (any, error) {
 	if len(key) < versionBytes {
-		return nil, fmt.Errorf("a key of %d bytes is too short for a version", len(key))
+		return nil, fmt.Errorf("record key (%d bytes) is too short to hold a version", len(key))
 	}
 	switch version := int16(binary.BigEndian.Uint16(key)); version {
 	case legacyOffsetKeyVersion, offsetKeyVersion:
 		k := new(kmsg.OffsetCommitKey)
 		if err := k.ReadFrom(key); err != nil {
-			return nil, fmt.Errorf("the key of a committed offset, of %d bytes: %w", len(key), err)
+			return nil, fmt.Errorf("offset commit key (%d bytes): %w", len(key), err)
 		}
 		return k, nil
 	case groupKeyVersion:
 		k := new(kmsg.GroupMetadataKey)
 		if err := k.ReadFrom(key); err != nil {
-			return nil, fmt.Errorf("the key of a group, of %d bytes: %w", len(key), err)
+			return nil, fmt.Errorf("group metadata key (%d bytes): %w", len(key), err)
 		}
 		return k, nil
 	case consumerGroupKeyVersion, partitionMetadataKeyVersion, consumerMemberKeyVersion, targetMetadataKeyVersion,
@@ -55,18 +55,18 @@ func decodeKey(key []byte) (any, error) {
 // decodeOffsetValue reads any version. What a version lacks is -1, which kmsg leaves 0.
 func decodeOffsetValue(value []byte) (*kmsg.OffsetCommitValue, error) {
 	if len(value) < versionBytes {
-		return nil, fmt.Errorf("the value of a committed offset, of %d bytes, is too short for a version", len(value))
+		return nil, fmt.Errorf("offset commit value (%d bytes) is too short to hold a version", len(value))
 	}
 	version := int16(binary.BigEndian.Uint16(value))
 	if version < 0 || version > offsetValueVersion {
-		return nil, fmt.Errorf("the value of a committed offset has version %d, not one of 0 to %d", version, offsetValueVersion)
+		return nil, fmt.Errorf("offset commit value has version %d; supported versions are 0 to %d", version, offsetValueVersion)
 	}
 	v := new(kmsg.OffsetCommitValue)
 	if err := v.ReadFrom(value); err != nil {
-		return nil, fmt.Errorf("the value of a committed offset, of %d bytes: %w", len(value), err)
+		return nil, fmt.Errorf("offset commit value (%d bytes): %w", len(value), err)
 	}
 	if len(v.Metadata) > recordStringMax {
-		return nil, fmt.Errorf("the value of a committed offset has metadata of %d bytes, at most %d can be written", len(v.Metadata), recordStringMax)
+		return nil, fmt.Errorf("offset commit value has %d bytes of metadata; the limit is %d", len(v.Metadata), recordStringMax)
 	}
 	if version < leaderEpochVersion {
 		v.LeaderEpoch = noLeaderEpoch

@@ -27,7 +27,7 @@ func (s *Shard) completeIfJoined(ev *event, g *classicGroup) {
 
 // prepareRebalance begins a rebalance: all members have to join again.
 func (s *Shard) prepareRebalance(ev *event, g *classicGroup, reason string) {
-	s.logger.Info("a group rebalances", "group", g.name, "generation", g.generation, "state", g.state, "reason", reason, "members", len(g.members))
+	s.logger.Info("group is rebalancing", "group", g.name, "generation", g.generation, "state", g.state, "reason", reason, "members", len(g.members))
 	if g.state == stateCompletingRebalance {
 		for _, m := range g.members {
 			m.assignment = nil
@@ -110,7 +110,7 @@ func (s *Shard) expireSession(ev *event, g *classicGroup, id string) {
 	}
 	silent := time.Duration(m.sessionTimeoutMs) * time.Millisecond
 	s.removeMember(ev, g, m)
-	s.afterRemoval(ev, g, fmt.Sprintf("the session of member %s ended after %v", id, silent))
+	s.afterRemoval(ev, g, fmt.Sprintf("the session of member %s timed out after %v", id, silent))
 }
 
 // removeMember removes a member. Who waits for an answer in its name is told that it is unknown.

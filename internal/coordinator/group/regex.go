@@ -65,21 +65,21 @@ func compileRegex(pattern string) (*regexp.Regexp, int, error) {
 		return refuse(kerr.InvalidRegularExpression, fmt.Sprintf("SubscribedTopicRegex `%s` is not a valid regular expression: %v.", pattern, why))
 	}
 	if n := beyondASCII(pattern); n > regexUnicodeMax {
-		return nil, 0, invalid(fmt.Sprintf("it goes beyond ASCII %d times, %d are allowed", n, regexUnicodeMax))
+		return nil, 0, invalid(fmt.Sprintf("it has %d non-ASCII characters or classes; the limit is %d", n, regexUnicodeMax))
 	}
 	parsed, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
 		return nil, 0, invalid(err.(*syntax.Error).Code)
 	}
 	if n := writtenOut(parsed); n > regexWrittenOutMax {
-		return nil, 0, invalid(fmt.Sprintf("it needs about %d instructions, %d are allowed", n, regexInstructionsMax))
+		return nil, 0, invalid(fmt.Sprintf("it compiles to about %d instructions; the limit is %d", n, regexInstructionsMax))
 	}
 	program, err := syntax.Compile(parsed.Simplify())
 	if err != nil {
 		return nil, 0, invalid(err)
 	}
 	if n := len(program.Inst); n > regexInstructionsMax {
-		return nil, 0, invalid(fmt.Sprintf("it needs %d instructions, %d are allowed", n, regexInstructionsMax))
+		return nil, 0, invalid(fmt.Sprintf("it compiles to %d instructions; the limit is %d", n, regexInstructionsMax))
 	}
 	re, err := regexp.Compile(`^(?:` + pattern + `)$`)
 	if err != nil {
@@ -169,7 +169,7 @@ func (s *Shard) beginMatching(group string, patterns []string, now time.Time) {
 		return
 	}
 	m := &regexMatcher{img: s.image(), refused: func(err error) {
-		s.logger.Warn("a regular expression of a group stands for no topic", "group", group, "err", err)
+		s.logger.Warn("invalid subscription regex; it matches no topics", "group", group, "err", err)
 	}}
 	for _, pattern := range patterns {
 		m.matches = append(m.matches, patternMatches{pattern: pattern})
@@ -240,7 +240,7 @@ func (s *Shard) expireRegex(ev *event, g *consumerGroup) {
 	// Whoever has taken to an expression that matches nothing has given up what the others are to have.
 	orphans := g.targetEpoch == g.epoch && !c.covered(s.image())
 	if hash := s.metadataHash(c.topicNames()); changed || orphans || hash != g.metadataHash {
-		s.bump(ev, g, hash, "what the regular expressions of members match has changed")
+		s.bump(ev, g, hash, "the topics that match a subscription regex changed")
 	}
 }
 

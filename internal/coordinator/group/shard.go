@@ -129,7 +129,7 @@ func (s *Shard) Handle(t runtime.Ticket, req any, now time.Time) runtime.Effects
 	case *TopicsDeleted:
 		ev.write(s.topicsDeleted(r)...)
 	default:
-		s.logger.Error("a request is of a type that groups do not know", "type", fmt.Sprintf("%T", req))
+		s.logger.Error("group coordinator received an unknown request type", "type", fmt.Sprintf("%T", req))
 		ev.reply(t, nil)
 	}
 	return ev.out
@@ -164,7 +164,7 @@ func (s *Shard) handleMessage(ev *event, t runtime.Ticket, r *Request) {
 		ev.write(records...)
 		ev.reply(t, resp)
 	default:
-		s.logger.Error("a message is not one that a group gets", "type", fmt.Sprintf("%T", m))
+		s.logger.Error("group coordinator received an unknown message type", "type", fmt.Sprintf("%T", m))
 		ev.reply(t, nil)
 	}
 }
@@ -246,7 +246,7 @@ func (s *Shard) Loaded(now time.Time) runtime.Effects {
 			g.refreshSession(m, now)
 		}
 		if limit := s.cfg().MaxSize; len(g.members) > int(limit) {
-			s.prepareRebalance(ev, g, fmt.Sprintf("the group was loaded with more members than the %d that are allowed", limit))
+			s.prepareRebalance(ev, g, fmt.Sprintf("the loaded group has more than the maximum of %d members", limit))
 		}
 	}
 	for _, g := range s.consumers {

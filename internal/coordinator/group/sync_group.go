@@ -110,7 +110,7 @@ func (s *Shard) expireSync(ev *event, g *classicGroup) {
 	for _, m := range gone {
 		s.removeMember(ev, g, m)
 	}
-	s.afterRemoval(ev, g, "members joined and did not sync in time, first "+gone[0].id)
+	s.afterRemoval(ev, g, "members did not send SyncGroup in time, including "+gone[0].id)
 }
 
 func syncResponse(g *classicGroup, assignment []byte, version int16) *kmsg.SyncGroupResponse {

@@ -31,7 +31,7 @@ func (s *Shard) makeTarget(ev *event, g *consumerGroup, changed *groupChange, ep
 		}
 	}
 	ev.write(g.targetEpochRecord(epoch, ev.now.UnixMilli()))
-	s.logger.Debug("a group has a new target", "group", g.name, "epoch", epoch, "assignor", name, "members", len(members), "moved", records)
+	s.logger.Debug("computed a new target assignment", "group", g.name, "epoch", epoch, "assignor", name, "members", len(members), "moved", records)
 	return own
 }
 

@@ -185,7 +185,7 @@ func (l *life) discardLocked(cause error) {
 	}
 	l.endLocked(discarded)
 	if cause != nil {
-		l.runtime.cfg.Logger.Warn("coordinator: a partition is unavailable until the next election", "partition", l.name, "epoch", l.epoch, "err", cause)
+		l.runtime.cfg.Logger.Warn("coordinator: partition is unavailable until the next leader election", "partition", l.name, "epoch", l.epoch, "err", cause)
 	}
 }
 
@@ -259,8 +259,8 @@ func (l *life) refuseLocked(replies []Reply, err error) {
 func (l *life) replyLocked(r Reply) *call {
 	c := l.calls.reply(r)
 	if c == nil {
-		err := invariant.Check(false, "%s replied to ticket %d, which waits for no reply", l.name, r.To)
-		l.runtime.cfg.Logger.Error("coordinator: a reply is lost", "partition", l.name, "err", err)
+		err := invariant.Check(false, "%s replied to ticket %d, which is not pending", l.name, r.To)
+		l.runtime.cfg.Logger.Error("coordinator: dropped a response", "partition", l.name, "err", err)
 	}
 	return c
 }
@@ -286,7 +286,7 @@ func (l *life) appendLocked(timestamp int64, records []Record) error {
 	}
 	for i, r := range records {
 		if err := replay(l.mu.shard, r.Key, r.Value, timestamp); err != nil {
-			l.runtime.cfg.Logger.Error("coordinator: a shard refuses a record of its own",
+			l.runtime.cfg.Logger.Error("coordinator: failed to replay a record that it just wrote",
 				"partition", l.name, "offset", appended.BaseOffset+ids.Offset(i), "err", err)
 		}
 	}
@@ -316,15 +316,15 @@ func (l *life) batchBytesMax() int {
 func (l *life) tooLarge(records, size int) error {
 	policy := l.partition.Policy()
 	if size > int(policy.MaxMessageBytes) {
-		return fmt.Errorf("%d records for %s are a batch of %d bytes, and max.message.bytes of the topic, which can be raised, is %d: %w",
+		return fmt.Errorf("%d records for %s make a batch of %d bytes, above the topic's max.message.bytes of %d; raise that config: %w",
 			records, l.name, size, policy.MaxMessageBytes, kerr.MessageTooLarge)
 	}
-	return fmt.Errorf("%d records for %s are a batch of %d bytes, and segment.bytes of the topic, which can be raised, is %d: %w",
+	return fmt.Errorf("%d records for %s make a batch of %d bytes, above the topic's segment.bytes of %d; raise that config: %w",
 		records, l.name, size, policy.SegmentBytes, kerr.RecordListTooLarge)
 }
 
 func (l *life) fenced(epoch ids.LeaderEpoch) error {
-	return fmt.Errorf("the shard of %s is of epoch %d, the partition is in %d: %w", l.name, l.epoch, epoch, kerr.NotLeaderForPartition)
+	return fmt.Errorf("the coordinator of %s was loaded in leader epoch %d, but the partition is in epoch %d: %w", l.name, l.epoch, epoch, kerr.NotLeaderForPartition)
 }
 
 // lost tells whether an error of an append ends the life. A disk that is full does not: the shard is as its log is, and

@@ -38,23 +38,23 @@ func (l *life) load() {
 	ld := loader{life: l, shard: l.runtime.cfg.NewShard(l.number, l.batchBytesMax)}
 	err := ld.run()
 	if ld.refused > 0 {
-		logger.Error("coordinator: records were left out that the shard refuses", "count", ld.refused, "first", errors.Join(ld.refusals...))
+		logger.Error("coordinator: skipped invalid records while loading", "count", ld.refused, "first", errors.Join(ld.refusals...))
 	}
 	if err == nil && ld.lost > 0 {
-		logger.Error("coordinator: damaged records were left out, as no replica has them. What groups committed there last is gone: they go back to what they committed before, or begin as new groups do. "+
-			"Look with kafka-consumer-groups --describe, and set offsets with --reset-offsets", "at_most", ld.lost, "first", ld.damage)
+		logger.Error("coordinator: skipped corrupt records that no replica has. The offset commits in them are lost: affected groups resume from an earlier commit, or from auto.offset.reset. "+
+			"Check them with kafka-consumer-groups --describe, and correct them with --reset-offsets", "at_most", ld.lost, "first", ld.damage)
 	}
 	switch {
 	case err != nil && l.partition.Log().Err() != nil:
 		if l.abandon() {
-			logger.Error("coordinator: a partition cannot be read, its requests are refused until the next election", "err", err)
+			logger.Error("coordinator: failed to load partition; its requests are rejected until the next leader election", "err", err)
 		}
 	case err != nil:
 		if l.postpone() {
-			logger.Warn("coordinator: a partition cannot be read for now, and is loaded again soon", "err", err)
+			logger.Warn("coordinator: failed to load partition; retrying", "err", err)
 		}
 	case l.activate(ld.shard, ld.next):
-		logger.Info("coordinator: loaded a partition", "records", ld.records, "bytes", ld.bytes, "duration", time.Since(began))
+		logger.Info("coordinator: loaded partition", "records", ld.records, "bytes", ld.bytes, "duration", time.Since(began))
 	}
 }
 
@@ -147,7 +147,7 @@ func (ld *loader) run() error {
 			return err
 		}
 		if ld.next <= before {
-			return fmt.Errorf("reading %s at offset %d gave nothing", ld.life.name, before)
+			return fmt.Errorf("reading %s at offset %d returned no records", ld.life.name, before)
 		}
 	}
 }
@@ -171,7 +171,7 @@ func (ld *loader) leaveOut(l *log.Log, damage error) error {
 		return damage // which has passed
 	}
 	if ld.bytes == 0 && behind == l.EndOffset() && errors.Is(damage, syscall.EIO) {
-		return fmt.Errorf("nothing of %s can be read, which is taken for a fault of the whole disk. If that lasts, replace the disk and restore the directory of the partition from a backup: %w", ld.life.name, damage)
+		return fmt.Errorf("no part of %s can be read, which suggests a disk failure. If this persists, replace the disk and restore the partition directory from a backup: %w", ld.life.name, damage)
 	}
 	if ld.lost == 0 {
 		ld.damage = damage

@@ -68,7 +68,7 @@ func TestLoad(t *testing.T) {
 		t.Error("the values are others")
 	}
 	f.Stop() // so that the line is there
-	f.wantLogged(t, "level=INFO", "loaded a partition", "partition=__t-0 epoch=1 records=8 bytes=")
+	f.wantLogged(t, "level=INFO", "loaded partition", "partition=__t-0 epoch=1 records=8 bytes=")
 }
 
 // TestLoadedShardKeepsWhatItWasGiven: keys and values are not views of a buffer that is used again.
@@ -246,7 +246,7 @@ func TestUnreadablePartition(t *testing.T) {
 		f.Elected(0, 0)
 		synctest.Wait()
 		wantError(t, f.send(0, get{"a"}), kerr.NotCoordinator)
-		f.wantLogged(t, "level=ERROR", "cannot be read, its requests are refused until the next election", "partition=__t-0", "input/output error")
+		f.wantLogged(t, "level=ERROR", "failed to load partition; its requests are rejected until the next leader election", "partition=__t-0", "input/output error")
 	})
 }
 
@@ -331,7 +331,7 @@ func TestDamagedBatch(t *testing.T) {
 					f.want(t, get{fmt.Sprint("k", i)}, want)
 				}
 				f.want(t, put{"k", "new"}, "ok")
-				f.wantLogged(t, "level=ERROR", "damaged records were left out", fmt.Sprint("at_most=", tc.told), "--reset-offsets")
+				f.wantLogged(t, "level=ERROR", "skipped corrupt records", fmt.Sprint("at_most=", tc.told), "--reset-offsets")
 			})
 		})
 	}
@@ -379,7 +379,7 @@ func TestDiskThatFailsForAWhile(t *testing.T) {
 		f.Elected(0, 0)
 		time.Sleep(time.Hour)
 		wantError(t, f.send(0, get{"k0"}), kerr.CoordinatorLoadInProgress)
-		f.wantLogged(t, "level=WARN", "fault of the whole disk", "from a backup")
+		f.wantLogged(t, "level=WARN", "suggests a disk failure", "from a backup")
 		failing.Remove()
 		time.Sleep(time.Minute)
 		f.want(t, get{"k0"}, "here")
@@ -402,7 +402,7 @@ func TestBadSectorAtTheEnd(t *testing.T) {
 		}
 		f.want(t, get{"k5"}, "")
 		f.want(t, put{"k", "new"}, "ok")
-		f.wantLogged(t, "level=ERROR", "damaged records were left out", "at_most=2", "input/output error")
+		f.wantLogged(t, "level=ERROR", "skipped corrupt records", "at_most=2", "input/output error")
 	})
 }
 
@@ -418,7 +418,7 @@ func TestBatchThatWasWrittenDamaged(t *testing.T) {
 		f.Elected(0, 0)
 		synctest.Wait()
 		f.want(t, get{"b"}, "1")
-		f.wantLogged(t, "level=ERROR", "left out", "count=1", "record 1 of 2")
+		f.wantLogged(t, "level=ERROR", "skipped invalid records", "count=1", "record 1 of 2")
 	})
 }
 
@@ -461,7 +461,7 @@ func TestRefusedRecords(t *testing.T) {
 		f.Elected(0, 0)
 		synctest.Wait()
 		f.want(t, get{"a"}, "99")
-		f.wantLogged(t, "level=ERROR", "left out", "count=99", "offset 0: what is this", "offset 2: what is this", "records=100")
+		f.wantLogged(t, "level=ERROR", "skipped invalid records", "count=99", "offset 0: what is this", "offset 2: what is this", "records=100")
 		if strings.Contains(f.logged.String(), "offset 3") {
 			t.Fatal(f.logged.String())
 		}

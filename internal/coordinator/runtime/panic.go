@@ -48,7 +48,7 @@ func (l *life) surviveLocked(t Ticket) {
 		l.calls.settle(c, fmt.Errorf("the shard of %s panicked: %w", l.name, kerr.UnknownServerError))
 	}
 	if l.mu.state != active {
-		l.discardLocked(fmt.Errorf("the shard panicked when it was loaded: %v", p))
+		l.discardLocked(fmt.Errorf("the shard panicked while loading: %v", p))
 		return
 	}
 	l.endLocked(loading)

@@ -108,7 +108,7 @@ func TestPanicOfALoadedShard(t *testing.T) {
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		wantError(t, f.send(0, get{"a"}), kerr.NotCoordinator)
-		f.wantLogged(t, "unavailable until the next election", "of the log")
+		f.wantLogged(t, "unavailable until the next leader election", "of the log")
 		if made != 1 {
 			t.Fatalf("it was loaded %d times", made)
 		}
@@ -131,13 +131,13 @@ func TestPanicOfAReplay(t *testing.T) {
 		f.want(t, put{"a", "1"}, "ok")
 		f.want(t, put{"b", "1"}, "ok")
 		f.want(t, get{"a"}, "")
-		f.wantLogged(t, "refuses a record of its own", "of a record")
+		f.wantLogged(t, "failed to replay a record that it just wrote", "of a record")
 		f.prepare = refuse
 		f.partitions[0].SetState(alone(1))
 		f.Elected(0, 1)
 		synctest.Wait()
 		f.want(t, get{"a"}, "")
 		f.want(t, get{"b"}, "1")
-		f.wantLogged(t, "records were left out", "offset 0: panic: of a record")
+		f.wantLogged(t, "skipped invalid records", "offset 0: panic: of a record")
 	})
 }

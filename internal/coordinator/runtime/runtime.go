@@ -63,7 +63,7 @@ func (r *Runtime) Elected(number int32, epoch ids.LeaderEpoch) {
 	}
 	p, err := r.cfg.Partitions.ByName([]byte(r.cfg.Topic), number)
 	if err != nil {
-		r.cfg.Logger.Error("coordinator: an elected partition is not here, its requests are refused until the next election",
+		r.cfg.Logger.Error("coordinator: elected for a partition that is not open on this broker; its requests are rejected until the next leader election",
 			"partition", r.name(number), "epoch", epoch, "err", err)
 		r.Resigned(number)
 		return

@@ -104,7 +104,7 @@ func TestFailedAppendChangesNothing(t *testing.T) {
 				wantError(t, failed, tc.want)
 				wantError(t, held, tc.want)
 				if tc.want == kerr.UnknownServerError {
-					f.wantLogged(t, "level=WARN", "could not be written", tc.name+" of the topic, which can be raised")
+					f.wantLogged(t, "level=WARN", "could not be written", "above the topic's "+tc.name)
 				}
 				if lost := tc.heal == nil; other.ended() != lost {
 					t.Fatalf("whoever waits for something else was told: %v", other.ended())
@@ -146,7 +146,7 @@ func TestFailedSync(t *testing.T) {
 		synctest.Wait()
 		wantError(t, f.send(0, get{"a"}), kerr.NotCoordinator)
 		wantError(t, write, kerr.NotCoordinator)
-		f.wantLogged(t, "level=WARN", "unavailable until the next election", "partition=__t-0")
+		f.wantLogged(t, "level=WARN", "unavailable until the next leader election", "partition=__t-0")
 	})
 }
 
@@ -362,7 +362,7 @@ func TestShardThatRepliesToNobody(t *testing.T) {
 		t.Skip("panics with the tag invariants")
 	}
 	f.Each(put{"a", "1"})
-	f.wantLogged(t, "level=ERROR", "a reply is lost", "ticket 0")
+	f.wantLogged(t, "level=ERROR", "dropped a response", "ticket 0")
 	f.want(t, get{"a"}, "1")
 }
 
@@ -372,7 +372,7 @@ func TestShardThatRefusesItsOwnRecord(t *testing.T) {
 	f.elect(0, 0)
 	f.shard(0).onReplay = func() error { return errors.New("what is this") }
 	f.want(t, put{"a", "1"}, "ok")
-	f.wantLogged(t, "level=ERROR", "refuses a record of its own", "partition=__t-0 offset=0", "what is this")
+	f.wantLogged(t, "level=ERROR", "failed to replay a record that it just wrote", "partition=__t-0 offset=0", "what is this")
 }
 
 func TestManyClients(t *testing.T) {
