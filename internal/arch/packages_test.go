@@ -4,10 +4,11 @@ package arch
 // that is missing here fails the test. Nested modules are not covered.
 var packages = map[string]rule{
 	// Public packages. One that is a client of the broker is added as public(floor).
-	"embedded": layer(9),
+	"embedded": layer(9, "internal/inproc"),
 
 	"cmd/moldau":                   layer(10),
 	"internal/cli":                 layer(9),
+	"internal/inproc":              layer(9),
 	"internal/broker":              layer(8),
 	"internal/server":              layer(6),
 	"internal/handler":             layer(6, "internal/server"),

@@ -41,6 +41,11 @@ type Deps struct {
 	// LeaseClock goes on while the machine is suspended, unlike that of package time, as the controller's does; nil: time.Now.
 	LeaseClock func() time.Time
 	Resolver   Resolver // nil: net.DefaultResolver
+	// OpenFilesMax is how many files logs and connections may have open together, for a node that
+	// shares its process. 0 means nearly all that the process may open.
+	OpenFilesMax int
+	// NoReserve omits the file that holds back disk space in each data directory.
+	NoReserve bool
 }
 
 // following is how a node has the committed metadata: as a voter of the quorum, or as an observer.
@@ -112,6 +117,9 @@ func New(cfg *config.Broker, deps Deps) (*Broker, error) {
 	}
 	if deps.Resolver == nil {
 		deps.Resolver = net.DefaultResolver
+	}
+	if deps.OpenFilesMax == 0 {
+		deps.OpenFilesMax = openFilesMax()
 	}
 	disks := vfs.NewWatch(deps.FS, append(slices.Clone(cfg.LogDirs), cfg.MetadataLogDir))
 	deps.FS = disks
@@ -236,13 +244,13 @@ func (b *Broker) open(ctx context.Context) error {
 		Dirs:                          b.cfg.LogDirs,
 		MetadataDir:                   b.cfg.MetadataLogDir,
 		NodeID:                        b.cfg.NodeID,
-		OpenFilesMax:                  openFilesMax(),
+		OpenFilesMax:                  b.deps.OpenFilesMax,
 		RecoveryThreads:               b.cfg.RecoveryThreads,
 		RetentionCheckInterval:        b.cfg.RetentionCheckInterval,
 		FlushCheckInterval:            b.cfg.FlushCheckInterval,
 		RecoveryCheckpointInterval:    b.cfg.RecoveryCheckpointInterval,
 		StartOffsetCheckpointInterval: b.cfg.StartOffsetCheckpointInterval,
-		ReservedBytes:                 log.DefaultReservedBytes,
+		ReservedBytes:                 b.reservedBytes(),
 		Cleaner:                       func() log.CleanerConfig { return b.current.Load().Cleaner },
 		Config:                        func(string) log.Config { return b.cfg.Topic(nil).Log },
 		Logger:                        b.deps.Logger,
@@ -261,6 +269,13 @@ func (b *Broker) open(ctx context.Context) error {
 		return b.openLogs(ctx)
 	}
 	return nil
+}
+
+func (b *Broker) reservedBytes() int64 {
+	if b.deps.NoReserve {
+		return 0
+	}
+	return log.DefaultReservedBytes
 }
 
 // openLogs opens the logs of partitions. After a crash that can take minutes, for which the others need this node's vote.
@@ -541,7 +556,7 @@ func (b *Broker) limits() server.Config {
 	limits := server.DefaultConfig()
 	limits.RequestBytesMax = int(b.cfg.SocketRequestMaxBytes)
 	limits.IdleMax = b.cfg.ConnectionsMaxIdle
-	limits.ConnectionFilesMax = openFilesMax() / 5 * 4 // logs always have the others
+	limits.ConnectionFilesMax = b.deps.OpenFilesMax / 5 * 4 // logs always have the others
 	if len(b.cfg.Listeners) > 1 {
 		limits.ProtectedListener = b.cfg.InterBrokerListener
 	}
