@@ -87,7 +87,7 @@ func (r *reader) fail(format string, args ...any) {
 func (r *reader) uvarint() uint64 {
 	v, n := binary.Uvarint(r.b)
 	if n <= 0 {
-		r.fail("a number is cut short or too long")
+		r.fail("varint is truncated or too long")
 		return 0
 	}
 	r.b = r.b[n:]
@@ -97,7 +97,7 @@ func (r *reader) uvarint() uint64 {
 func (r *reader) varint() int64 {
 	v, n := binary.Varint(r.b)
 	if n <= 0 {
-		r.fail("a number is cut short or too long")
+		r.fail("varint is truncated or too long")
 		return 0
 	}
 	r.b = r.b[n:]
@@ -118,7 +118,7 @@ func (r *reader) node() ids.NodeID { return ids.NodeID(r.bounded(math.MinInt32, 
 
 func (r *reader) bytes(n uint64) []byte {
 	if n > uint64(len(r.b)) {
-		r.fail("%d bytes are announced where %d are left", n, len(r.b))
+		r.fail("length is %d but only %d bytes remain", n, len(r.b))
 		return nil
 	}
 	p := r.b[:n]
@@ -137,7 +137,7 @@ func (r *reader) byte() byte {
 func (r *reader) bool() bool {
 	b := r.byte()
 	if b > 1 {
-		r.fail("a truth value is %d", b)
+		r.fail("invalid boolean %d", b)
 	}
 	return b == 1
 }
@@ -175,7 +175,7 @@ func (r *reader) nullableCount(elementBytes int) int {
 
 func (r *reader) checkCount(n uint64, elementBytes int) int {
 	if n > uint64(len(r.b)/elementBytes) {
-		r.fail("%d elements are announced where %d bytes are left", n, len(r.b))
+		r.fail("array length is %d but only %d bytes remain", n, len(r.b))
 		return 0
 	}
 	return int(n)

@@ -13,7 +13,7 @@ import (
 
 // ErrInconsistent marks a record that does not fit the image it is replayed on: the
 // log is damaged or whoever decided had a bug.
-var ErrInconsistent = errors.New("metadata record does not fit")
+var ErrInconsistent = errors.New("metadata record is inconsistent with the current metadata")
 
 // Delta makes the next image out of one image and the records of one entry. It
 // copies what it changes and nothing else. After Replay failed it is of no use.
@@ -100,7 +100,7 @@ func (d *Delta) Replay(rec Record) error {
 	case *ProducerIdsRecord:
 		err = d.replayProducerIDs(rec)
 	default:
-		err = errors.New("no record of this package")
+		err = errors.New("unknown record type")
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %T: %w", ErrInconsistent, rec, err)
@@ -110,7 +110,7 @@ func (d *Delta) Replay(rec Record) error {
 
 func (d *Delta) replayCluster(rec *ClusterRecord) error {
 	if d.next.clusterID != "" {
-		return fmt.Errorf("cluster %s already has its id, %s is another", d.next.clusterID, rec.ClusterID)
+		return fmt.Errorf("the cluster id is %s and cannot change to %s", d.next.clusterID, rec.ClusterID)
 	}
 	if rec.ClusterID == "" {
 		return errors.New("the cluster id is empty")
@@ -212,17 +212,17 @@ func (d *Delta) setTopic(t *Topic) {
 
 func (d *Delta) replayTopic(rec *TopicRecord) error {
 	if rec.Name == "" || rec.TopicID.IsZero() {
-		return fmt.Errorf("topic %q of id %s lacks one of both", rec.Name, rec.TopicID)
+		return fmt.Errorf("topic %q with id %s needs both a name and an id", rec.Name, rec.TopicID)
 	}
 	if t, ok := d.next.Topic(rec.Name); ok {
 		return fmt.Errorf("topic %q exists with id %s", rec.Name, t.ID)
 	}
 	if t, ok := d.next.TopicByID(rec.TopicID); ok {
-		return fmt.Errorf("id %s is topic %q already", rec.TopicID, t.Name)
+		return fmt.Errorf("id %s already belongs to topic %q", rec.TopicID, t.Name)
 	}
 	d.editTopics()
 	if d.topics[rec.TopicID] != nil {
-		return fmt.Errorf("id %s was another topic before %q", rec.TopicID, rec.Name)
+		return fmt.Errorf("id %s belonged to a deleted topic and cannot be reused for %q", rec.TopicID, rec.Name)
 	}
 	t := &Topic{Name: rec.Name, ID: rec.TopicID}
 	d.topics[t.ID] = &topicChange{now: t}
@@ -253,7 +253,7 @@ func (d *Delta) replayPartition(rec *PartitionRecord) error {
 	}
 	switch n := int64(len(t.Partitions)); {
 	case rec.PartitionID < 0 || int64(rec.PartitionID) > n:
-		return fmt.Errorf("partition %d of topic %q, which has %d", rec.PartitionID, t.Name, n)
+		return fmt.Errorf("partition %d is out of range for topic %q with %d partitions", rec.PartitionID, t.Name, n)
 	case int64(rec.PartitionID) == n:
 		t.Partitions = append(t.Partitions, rec.Partition)
 		d.next.partitionCount++
@@ -269,7 +269,7 @@ func (d *Delta) replayPartitionChange(rec *PartitionChangeRecord) error {
 		return err
 	}
 	if rec.PartitionID < 0 || int(rec.PartitionID) >= len(t.Partitions) {
-		return fmt.Errorf("partition %d of topic %q, which has %d", rec.PartitionID, t.Name, len(t.Partitions))
+		return fmt.Errorf("partition %d is out of range for topic %q with %d partitions", rec.PartitionID, t.Name, len(t.Partitions))
 	}
 	p := &t.Partitions[rec.PartitionID]
 	if rec.Leader != NoLeaderChange {
@@ -343,7 +343,7 @@ func (d *Delta) setConfig(r ConfigResource, values map[string]string) {
 func (d *Delta) replayConfig(rec *ConfigRecord) error {
 	if rec.Resource.Type == ResourceTopic {
 		if _, ok := d.next.Topic(rec.Resource.Name); !ok {
-			return fmt.Errorf("there is no topic %q", rec.Resource.Name)
+			return fmt.Errorf("topic %q does not exist", rec.Resource.Name)
 		}
 	}
 	values := d.configs[rec.Resource]
@@ -364,7 +364,7 @@ func (d *Delta) replayConfig(rec *ConfigRecord) error {
 
 func (d *Delta) replayProducerIDs(rec *ProducerIdsRecord) error {
 	if rec.NextProducerID <= d.next.nextProducerID {
-		return fmt.Errorf("producer ids below %d are handed out already, not only those below %d",
+		return fmt.Errorf("the next producer id is %d and cannot be set to %d",
 			d.next.nextProducerID, rec.NextProducerID)
 	}
 	d.next.nextProducerID = rec.NextProducerID

@@ -114,7 +114,7 @@ func ReadResponseHeader(frame []byte, key, version int16) (correlationID int32, 
 		r.SkipTags()
 	}
 	if err := r.Err(); err != nil {
-		return 0, nil, fmt.Errorf("the header of an answer to API key %d version %d: %w", key, version, err)
+		return 0, nil, fmt.Errorf("response header of API key %d version %d: %w", key, version, err)
 	}
 	return correlationID, r.Rest(), nil
 }

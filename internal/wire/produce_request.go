@@ -58,7 +58,7 @@ func ReadProduceRequest(version int16, body []byte) (ProduceRequest, error) {
 		return ProduceRequest{}, fmt.Errorf("request of version %d: %w", version, err)
 	}
 	if partitions > emptyPartitionsMax+len(r.src)/batchBytesMin {
-		return ProduceRequest{}, fmt.Errorf("request of version %d: %w: %d partitions in %d bytes, which have no room for their batches", version, ErrMalformed, partitions, len(r.src))
+		return ProduceRequest{}, fmt.Errorf("request of version %d: %w: %d partitions in %d bytes, too few to hold their batches", version, ErrMalformed, partitions, len(r.src))
 	}
 	return req, nil
 }

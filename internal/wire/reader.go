@@ -59,7 +59,7 @@ func (r *Reader) fail(what string) {
 // Span returns the next n bytes, which cannot be appended to in place; nil where there are fewer.
 func (r *Reader) Span(n int) []byte {
 	if n < 0 || n > len(r.src)-r.off {
-		r.fail("length beyond the end")
+		r.fail("length exceeds the remaining bytes")
 		return nil
 	}
 	p := r.src[r.off : r.off+n : r.off+n]
@@ -112,7 +112,7 @@ func (r *Reader) Uvarint() uint32 {
 	var v uint64
 	for i := range 5 {
 		if r.off == len(r.src) {
-			r.fail("unfinished varint")
+			r.fail("truncated varint")
 			return 0
 		}
 		b := r.src[r.off]
@@ -125,7 +125,7 @@ func (r *Reader) Uvarint() uint32 {
 			return uint32(v)
 		}
 	}
-	r.fail("varint above 32 bits")
+	r.fail("varint overflows 32 bits")
 	return 0
 }
 
@@ -184,7 +184,7 @@ func (r *Reader) arrayLen(n, elementBytes int) int {
 		return 0
 	}
 	if n < 0 || n > r.Len()/elementBytes {
-		r.fail("array length beyond the end")
+		r.fail("array length exceeds the remaining bytes")
 		return 0
 	}
 	return n
