@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,7 +15,7 @@ import (
 )
 
 func (p *Program) cluster() *cobra.Command {
-	return group("cluster", "See whether a cluster is well, and list its brokers", p.clusterHealth(), p.clusterBrokers())
+	return group("cluster", "Check the health of a cluster, list its brokers and finalize upgrades", p.clusterHealth(), p.clusterBrokers(), p.clusterUpgrade())
 }
 
 // clusterView is what the brokers say about their cluster.
@@ -25,7 +26,10 @@ type clusterView struct {
 	quorumErr error                                // why
 	leaderErr error                                // why the leader of the quorum, a broker, could not be asked
 	topics    []kmsg.MetadataResponseTopic
-	dirs      []brokerDirs // cluster health alone asks
+
+	// Only cluster health fills in these.
+	dirs     []brokerDirs
+	features []brokerFeatures
 }
 
 // viewCluster asks the leader of the quorum where that is a broker and can be reached from here, as another may have been cut off
@@ -75,6 +79,18 @@ func describeMembers(ctx context.Context, broker kmsg.Requestor) (*kmsg.Describe
 	}
 	slices.SortFunc(resp.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return resp, nil
+}
+
+// askLiveBrokers calls ask in parallel for every broker that is not fenced.
+func askLiveBrokers[T any](members []kmsg.DescribeClusterResponseBroker, ask func(kmsg.DescribeClusterResponseBroker) T) []T {
+	live := slices.DeleteFunc(slices.Clone(members), func(b kmsg.DescribeClusterResponseBroker) bool { return b.IsFenced })
+	results := make([]T, len(live))
+	var asking sync.WaitGroup
+	for i, b := range live {
+		asking.Go(func() { results[i] = ask(b) })
+	}
+	asking.Wait()
+	return results
 }
 
 // listedBroker is one element of cluster brokers -o json.
@@ -141,7 +157,7 @@ func (p *Program) clusterBrokers() *cobra.Command {
 	client, output := clientFlags{p: p}, outputFlag{}
 	cmd := &cobra.Command{
 		Use:   "brokers",
-		Short: "List the brokers with their state and what they hold",
+		Short: "List the brokers with their state and their leader and replica counts",
 		Args:  names(0, 0, "no arguments"),
 		RunE: run(func(cmd *cobra.Command, _ []string) error {
 			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
@@ -150,10 +166,10 @@ func (p *Program) clusterBrokers() *cobra.Command {
 					return err
 				}
 				if v.quorumErr != nil {
-					fmt.Fprintf(p.Stderr, "no controller answers, so this may be old: %v\n", v.quorumErr)
+					fmt.Fprintf(p.Stderr, "no controller responded, so this list may be stale: %v\n", v.quorumErr)
 				}
 				if v.leaderErr != nil {
-					fmt.Fprintf(p.Stderr, "the controller, broker %d, does not answer here, so this may be old: %v\n", v.quorum.Leader, v.leaderErr)
+					fmt.Fprintf(p.Stderr, "the controller, broker %d, did not respond, so this list may be stale: %v\n", v.quorum.Leader, v.leaderErr)
 				}
 				return p.printBrokers(v, &output)
 			})
@@ -181,7 +197,7 @@ func (p *Program) printBrokers(v *clusterView, output *outputFlag) error {
 		return err
 	}
 	if v.quorum != nil && v.quorum.Leader >= 0 && !slices.ContainsFunc(brokers, func(b *listedBroker) bool { return b.Controller }) {
-		fmt.Fprintf(p.Stdout, "\nThe controller is node %d, which is no broker; moldau quorum status lists the voters.\n", v.quorum.Leader)
+		fmt.Fprintf(p.Stdout, "\nThe controller is node %d, a controller-only node; moldau quorum status lists the voters.\n", v.quorum.Leader)
 	}
 	return nil
 }

@@ -3,8 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,39 +30,32 @@ type troubledDir struct {
 
 // describeDirs asks all brokers that are up at once.
 func describeDirs(ctx context.Context, client *kgo.Client, members []kmsg.DescribeClusterResponseBroker) []brokerDirs {
-	up := slices.DeleteFunc(slices.Clone(members), func(b kmsg.DescribeClusterResponseBroker) bool { return b.IsFenced })
-	all := make([]brokerDirs, len(up))
-	var asking sync.WaitGroup
-	for i, b := range up {
-		asking.Go(func() {
-			req := kmsg.NewPtrDescribeLogDirsRequest()
-			req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // none; nil stands for all
-			all[i].broker = b
-			resp, err := req.RequestWith(ctx, client.Broker(int(b.NodeID)))
-			if all[i].err = err; err == nil {
-				all[i].dirs = resp.Dirs
-			}
-		})
-	}
-	asking.Wait()
-	return all
+	return askLiveBrokers(members, func(b kmsg.DescribeClusterResponseBroker) brokerDirs {
+		req := kmsg.NewPtrDescribeLogDirsRequest()
+		req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // none; nil stands for all
+		resp, err := req.RequestWith(ctx, client.Broker(int(b.NodeID)))
+		if err != nil {
+			return brokerDirs{broker: b, err: err}
+		}
+		return brokerDirs{broker: b, dirs: resp.Dirs}
+	})
 }
 
 func (h *health) judgeDirs(all []brokerDirs) {
 	for _, b := range all {
 		if b.err != nil {
-			h.wrong(fmt.Sprintf("broker %d is up and does not answer here (%v)", b.broker.NodeID, b.err),
-				fmt.Sprintf("see whether this machine reaches %s:%d, the address that it advertises", b.broker.Host, b.broker.Port))
+			h.wrong(fmt.Sprintf("broker %d is up but did not respond (%v)", b.broker.NodeID, b.err),
+				fmt.Sprintf("check that this machine can reach %s:%d, its advertised address", b.broker.Host, b.broker.Port))
 		}
 		for _, d := range b.dirs {
 			at := fmt.Sprintf("the data directory %s of broker %d", d.Dir, b.broker.NodeID)
 			switch {
 			case d.ErrorCode != 0:
 				h.FailedDirs = append(h.FailedDirs, troubledDir{b.broker.NodeID, d.Dir, -1})
-				h.wrong(fmt.Sprintf("%s has failed (%s)", at, kafkaName(kerr.ErrorForCode(d.ErrorCode))), "see in its log why, mend it, and start the broker again")
+				h.wrong(fmt.Sprintf("%s has failed (%s)", at, kafkaName(kerr.ErrorForCode(d.ErrorCode))), "check the broker's log for the cause, repair the disk, and restart the broker")
 			case d.UsableBytes >= 0 && d.UsableBytes < roomMin: // -1 where the broker does not tell
 				h.FullDirs = append(h.FullDirs, troubledDir{b.broker.NodeID, d.Dir, d.UsableBytes})
-				h.wrong(fmt.Sprintf("%s has %d MiB left: records are refused where a disk is full", at, d.UsableBytes>>20),
+				h.wrong(fmt.Sprintf("%s has %d MiB left: writes are rejected when a disk is full", at, d.UsableBytes>>20),
 					"delete topics, shorten their retention, or make the disk larger")
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,6 +32,11 @@ type health struct {
 	FailedDirs      []troubledDir       `json:"failed_dirs"`
 	FullDirs        []troubledDir       `json:"full_dirs"` // or nearly so
 	Problems        []problem           `json:"problems"`
+
+	// These do not affect Healthy.
+	Warnings            []problem        `json:"warnings"`
+	PendingUpgrades     []featureUpgrade `json:"pending_upgrades"`
+	SingleReplicaTopics []string         `json:"single_replica_topics"`
 }
 
 type troubledPartition struct {
@@ -55,9 +62,12 @@ func (p *Program) clusterHealth() *cobra.Command {
 	client, output := clientFlags{p: p}, outputFlag{}
 	cmd := &cobra.Command{
 		Use:   "health",
-		Short: "Say whether a cluster is well, what is wrong and what to do about it",
-		Long: `Say whether there is a controller, whether brokers are missing, and whether partitions have no leader, too few replicas in
-sync for acks=all, or fewer than they should have, and whether data directories have failed or are full. The exit status is 1 where something is wrong.`,
+		Short: "Check the health of a cluster and suggest what to do about problems",
+		Long: `Check for an active controller, missing brokers, partitions that have no leader, are under min.insync.replicas or are
+under-replicated, and data directories that have failed or are full. The exit status is 1 if there is a problem.
+
+Warnings do not change the exit status. They report an upgrade that is waiting for moldau cluster upgrade, and topics with
+only one replica on a cluster of several brokers.`,
 		Args: names(0, 0, "no arguments"),
 		RunE: run(func(cmd *cobra.Command, _ []string) error {
 			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
@@ -69,7 +79,10 @@ sync for acks=all, or fewer than they should have, and whether data directories 
 				if err != nil {
 					return err
 				}
-				v.dirs = describeDirs(ctx, client, v.members)
+				var asking sync.WaitGroup // in parallel: a broker that hangs uses up all the time
+				asking.Go(func() { v.dirs = describeDirs(ctx, client, v.members) })
+				asking.Go(func() { v.features = describeFeatures(ctx, client, v.members) })
+				asking.Wait()
 				return p.printHealth(judge(v, minISR), &output)
 			})
 		}),
@@ -122,7 +135,7 @@ func topicName(t kmsg.MetadataResponseTopic) string {
 func judge(v *clusterView, minISR map[string]int) *health {
 	h := &health{ClusterID: v.id, Controller: -1, Topics: len(v.topics), MissingBrokers: []int32{}, SilentVoters: []int32{},
 		WithoutLeader: []troubledPartition{}, UnderMinISR: []troubledPartition{}, UnderReplicated: []troubledPartition{},
-		FailedDirs: []troubledDir{}, FullDirs: []troubledDir{}, Problems: []problem{}}
+		FailedDirs: []troubledDir{}, FullDirs: []troubledDir{}, Problems: []problem{}, Warnings: []problem{}, SingleReplicaTopics: []string{}}
 	h.judgeQuorum(v)
 	h.judgeBrokers(v)
 	for _, t := range v.topics {
@@ -134,6 +147,8 @@ func judge(v *clusterView, minISR map[string]int) *health {
 	h.judgePartitions()
 	h.judgeOffsets(v.topics)
 	h.judgeDirs(v.dirs)
+	h.warnOfUpgrade(planUpgrade(v.members, v.features))
+	h.warnOfSingleReplicas(v.topics)
 	h.Healthy = len(h.Problems) == 0
 	return h
 }
@@ -158,23 +173,23 @@ func (h *health) judgeBrokers(v *clusterView) {
 	}
 	switch n := len(fenced); {
 	case n == 1:
-		h.wrong(fmt.Sprintf("broker %d is missing", fenced[0]), "start it, or see in its log why it cannot take part")
+		h.wrong(fmt.Sprintf("broker %d is missing", fenced[0]), startOne)
 	case n > 1:
-		h.wrong(fmt.Sprintf("%d brokers are missing: %s", n, nodeList(fenced)), "start them, or see in their logs why they cannot take part")
+		h.wrong(fmt.Sprintf("%d brokers are missing: %s", n, nodeList(fenced)), startSeveral)
 	}
 	if len(forgotten) > 0 {
-		h.wrong("brokers that are to hold replicas and are not registered: "+nodeList(forgotten),
-			"start each or, where it is gone for good, a node with its node.id and empty log.dirs, which fetches the replicas that others have")
+		h.wrong("brokers that are assigned replicas but are not registered: "+nodeList(forgotten),
+			"start them; replace one that is gone for good by a node with the same node.id and empty log.dirs, which copies the replicas from the other brokers")
 	}
 }
 
 func (h *health) judgeQuorum(v *clusterView) {
 	if v.quorumErr != nil || v.quorum == nil || v.quorum.Leader < 0 {
-		what := "no controller: nothing is created, no partition gets another leader, and brokers and leaders are told as they were before"
+		what := "no active controller: topics cannot be changed, leaders cannot fail over, and metadata may be stale"
 		if v.quorumErr != nil {
 			what += fmt.Sprintf(" (%v)", v.quorumErr)
 		}
-		h.wrong(what, "start nodes of controller.quorum.voters until most of them are there")
+		h.wrong(what, "start the nodes in controller.quorum.voters until a majority is up")
 		return
 	}
 	h.Controller, h.SilentVoters = v.quorum.Leader, v.quorum.silent()
@@ -182,11 +197,15 @@ func (h *health) judgeQuorum(v *clusterView) {
 	if silent == 0 {
 		return
 	}
-	what := fmt.Sprintf("voters of the quorum that are not heard of: %s (%d of %d)", nodeList(h.SilentVoters), silent, voters)
-	if silent >= (voters-1)/2 {
-		what += "; without one more there is no controller"
+	what, do := fmt.Sprintf("controller %d is unreachable", h.SilentVoters[0]), startOne
+	if silent > 1 {
+		what, do = fmt.Sprintf("controllers %s are unreachable", nodeList(h.SilentVoters)), startSeveral
 	}
-	h.wrong(what, "start them, or see in their logs why they cannot take part")
+	what += fmt.Sprintf(" (%d of %d voters are up)", voters-silent, voters)
+	if silent >= (voters-1)/2 {
+		what += "; one more failure loses the quorum"
+	}
+	h.wrong(what, do)
 }
 
 // judgePartition puts a partition into the first list that fits.
@@ -204,7 +223,7 @@ func (h *health) judgePartition(p troubledPartition) {
 // judgePartitions says what the lists of partitions mean.
 func (h *health) judgePartitions() {
 	if len(h.WithoutLeader) > 0 {
-		h.wrong(some(h.WithoutLeader, "no leader"), h.startReplicas(h.WithoutLeader, "see in the log of the controller why it elects none"))
+		h.wrong(some(h.WithoutLeader, "no leader"), h.startReplicas(h.WithoutLeader, "check the controller's log for why no leader is elected"))
 	}
 	var few, behind []troubledPartition
 	for _, p := range h.UnderMinISR {
@@ -215,10 +234,10 @@ func (h *health) judgePartitions() {
 		}
 	}
 	if len(few) > 0 {
-		h.wrong(some(few, "fewer replicas than min.insync.replicas (acks=all is refused while any is not in sync)"), "lower min.insync.replicas of these topics, or make them anew with more replicas")
+		h.wrong(some(few, "fewer replicas than min.insync.replicas (acks=all is rejected while any replica is out of sync)"), "lower min.insync.replicas of these topics, or recreate them with more replicas")
 	}
 	if len(behind) > 0 {
-		h.wrong(some(behind, "fewer in sync than min.insync.replicas (acks=all is refused)"), h.startReplicas(behind, catchingUp))
+		h.wrong(some(behind, "fewer in-sync replicas than min.insync.replicas (acks=all is rejected)"), h.startReplicas(behind, catchingUp))
 	}
 	if len(h.UnderReplicated) > 0 {
 		h.wrong(some(h.UnderReplicated, "replicas that are not in sync"), h.startReplicas(h.UnderReplicated, catchingUp))
@@ -228,18 +247,21 @@ func (h *health) judgePartitions() {
 // judgeOffsets finds a topic of the groups that was made as for one broker. No command gives it more replicas yet.
 func (h *health) judgeOffsets(topics []kmsg.MetadataResponseTopic) {
 	brokers := h.Brokers + len(h.MissingBrokers)
-	alone := func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.Replicas) == 1 }
 	if brokers > 1 && slices.ContainsFunc(topics, func(t kmsg.MetadataResponseTopic) bool {
-		return topicName(t) == config.OffsetsTopic && slices.ContainsFunc(t.Partitions, alone)
+		return topicName(t) == config.OffsetsTopic && hasSingleReplica(t)
 	}) {
-		h.wrong(config.OffsetsTopic+" has one replica: groups stand still while a broker is down, and lose their offsets with its disk",
+		h.wrong(config.OffsetsTopic+" has one replica: consumer groups stall while a broker is down, and lose their offsets with its disk",
 			fmt.Sprintf("start the brokers with offsets.topic.replication.factor=%d, stop the consumers, save their offsets (kafka-consumer-groups --reset-offsets --all-groups --all-topics "+
-				"--to-current --export), delete the topic, which the next group has made anew, and set the offsets again (--reset-offsets --from-file FILE --execute, with --group for each: "+
-				"--all-groups finds none by then)", min(brokers, 3)))
+				"--to-current --export), delete the topic (it is recreated on first use), and restore the offsets (--reset-offsets --from-file FILE --execute, with --group for each group: "+
+				"--all-groups finds none at that point)", min(brokers, 3)))
 	}
 }
 
-const catchingUp = "wait until the replicas have caught up; where one does not, see the log of its broker"
+const (
+	startOne     = "start it, or check its log for why it cannot join the cluster"
+	startSeveral = "start them, or check their logs for why they cannot join the cluster"
+	catchingUp   = "wait for the replicas to catch up; if one does not, check the log of its broker"
+)
 
 // startReplicas names the missing brokers that hold some of the partitions, or is otherwise where none of theirs is missing.
 func (h *health) startReplicas(partitions []troubledPartition, otherwise string) string {
@@ -253,27 +275,28 @@ func (h *health) startReplicas(partitions []troubledPartition, otherwise string)
 	case 0:
 		return otherwise
 	case 1:
-		return fmt.Sprintf("start broker %d, which holds replicas of them", start[0])
+		return fmt.Sprintf("start broker %d, which has replicas of these partitions", start[0])
 	}
-	return fmt.Sprintf("start the brokers %s, which hold replicas of them", nodeList(start))
+	return fmt.Sprintf("start brokers %s, which have replicas of these partitions", nodeList(start))
 }
-
-// namedPartitions is how many partitions a sentence names.
-const namedPartitions = 5
 
 // some says what partitions have, and names the first of them.
 func some(partitions []troubledPartition, have string) string {
-	text := "1 partition has " + have + ": "
-	if len(partitions) > 1 {
-		text = fmt.Sprintf("%d partitions have %s: ", len(partitions), have)
+	if len(partitions) == 1 {
+		return fmt.Sprintf("1 partition has %s: %s", have, partitions[0])
 	}
-	for i, p := range partitions[:min(len(partitions), namedPartitions)] {
-		if i > 0 {
-			text += ", "
-		}
-		text += p.String()
+	return fmt.Sprintf("%d partitions have %s: %s", len(partitions), have, firstNames(partitions))
+}
+
+// firstNames lists as many items as fit in a sentence, and counts the rest.
+func firstNames[T any](items []T) string {
+	const named = 5
+	var names []string
+	for _, item := range items[:min(len(items), named)] {
+		names = append(names, fmt.Sprint(item))
 	}
-	if more := len(partitions) - namedPartitions; more > 0 {
+	text := strings.Join(names, ", ")
+	if more := len(items) - named; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return text
@@ -298,6 +321,9 @@ func (p *Program) printHealth(h *health, output *outputFlag) error {
 	fmt.Fprintf(p.Stdout, "%s: %s, brokers up: %d, topics: %d, partitions: %d\n", word, controller, h.Brokers, h.Topics, h.Partitions)
 	for _, w := range h.Problems {
 		fmt.Fprintf(p.Stdout, "\n- %s\n  To do: %s\n", w.What, w.Do)
+	}
+	for _, w := range h.Warnings {
+		fmt.Fprintf(p.Stdout, "\n- Warning: %s\n  To do: %s\n", w.What, w.Do)
 	}
 	return verdict
 }

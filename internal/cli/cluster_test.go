@@ -37,7 +37,7 @@ func threeBrokers() *clusterView {
 
 // TestHealth: each thing that can be wrong is said, with what to do, and what is well is not.
 func TestHealth(t *testing.T) {
-	const logs = "start it, or see in its log why it cannot take part"
+	const logs = "start it, or check its log for why it cannot join the cluster"
 	offsets := kmsg.MetadataResponseTopic{Topic: kmsg.StringPtr("__consumer_offsets"),
 		Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: 1, Replicas: []int32{1}, ISR: []int32{1}}}}
 	for _, c := range []struct {
@@ -52,51 +52,51 @@ func TestHealth(t *testing.T) {
 			for i := range v.topics[0].Partitions {
 				v.topics[0].Partitions[i].ISR = []int32{1, 2}
 			}
-		}, 2, []problem{{"broker 3 is missing", logs}, {"2 partitions have replicas that are not in sync: t-0, t-1", "start broker 3, which holds replicas of them"}}},
+		}, 2, []problem{{"broker 3 is missing", logs}, {"2 partitions have replicas that are not in sync: t-0, t-1", "start broker 3, which has replicas of these partitions"}}},
 		{"a broker that is not registered", func(v *clusterView) {
 			v.members = v.members[:2]
 			v.topics[0].Partitions[1].ISR = []int32{2}
-		}, 2, []problem{{"brokers that are to hold replicas and are not registered: 3",
-			"start each or, where it is gone for good, a node with its node.id and empty log.dirs, which fetches the replicas that others have"}, {"1 partition has fewer in sync than min.insync.replicas (acks=all is refused): t-1", "start broker 3, which holds replicas of them"}}},
+		}, 2, []problem{{"brokers that are assigned replicas but are not registered: 3",
+			"start them; replace one that is gone for good by a node with the same node.id and empty log.dirs, which copies the replicas from the other brokers"}, {"1 partition has fewer in-sync replicas than min.insync.replicas (acks=all is rejected): t-1", "start broker 3, which has replicas of these partitions"}}},
 		{"no leader", func(v *clusterView) {
 			v.members[0].IsFenced, v.members[2].IsFenced = true, true
 			p := &v.topics[0].Partitions[0]
 			p.Leader, p.ISR, p.Replicas = -1, []int32{3}, []int32{3}
 			v.topics[0].Partitions[1].Replicas, v.topics[0].Partitions[1].ISR = []int32{2}, []int32{2}
-		}, 1, []problem{{"2 brokers are missing: 1,3", "start them, or see in their logs why they cannot take part"}, {"1 partition has no leader: t-0", "start broker 3, which holds replicas of them"}}},
+		}, 1, []problem{{"2 brokers are missing: 1,3", "start them, or check their logs for why they cannot join the cluster"}, {"1 partition has no leader: t-0", "start broker 3, which has replicas of these partitions"}}},
 		{"no leader although all are there", func(v *clusterView) { v.topics[0].Partitions[0].Leader = -1 }, 2,
-			[]problem{{"1 partition has no leader: t-0", "see in the log of the controller why it elects none"}}},
+			[]problem{{"1 partition has no leader: t-0", "check the controller's log for why no leader is elected"}}},
 		{"a replica that is behind", func(v *clusterView) { v.topics[0].Partitions[0].ISR = []int32{1, 3} }, 2,
 			[]problem{{"1 partition has replicas that are not in sync: t-0", catchingUp}}},
 		{"a config that asks for too much", func(*clusterView) {}, 4,
-			[]problem{{"2 partitions have fewer replicas than min.insync.replicas (acks=all is refused while any is not in sync): t-0, t-1", "lower min.insync.replicas of these topics, or make them anew with more replicas"}}},
-		{"offsets of groups on one broker", func(v *clusterView) { v.topics = append(v.topics, offsets) }, 2, []problem{{"__consumer_offsets has one replica: groups stand still while a broker is down, and lose their offsets with its disk",
+			[]problem{{"2 partitions have fewer replicas than min.insync.replicas (acks=all is rejected while any replica is out of sync): t-0, t-1", "lower min.insync.replicas of these topics, or recreate them with more replicas"}}},
+		{"offsets of groups on one broker", func(v *clusterView) { v.topics = append(v.topics, offsets) }, 2, []problem{{"__consumer_offsets has one replica: consumer groups stall while a broker is down, and lose their offsets with its disk",
 			"start the brokers with offsets.topic.replication.factor=3, stop the consumers, save their offsets (kafka-consumer-groups --reset-offsets --all-groups --all-topics " +
-				"--to-current --export), delete the topic, which the next group has made anew, and set the offsets again (--reset-offsets --from-file FILE --execute, with --group for each: " +
-				"--all-groups finds none by then)"}}},
+				"--to-current --export), delete the topic (it is recreated on first use), and restore the offsets (--reset-offsets --from-file FILE --execute, with --group for each group: " +
+				"--all-groups finds none at that point)"}}},
 		{"a lone broker with the offsets of groups", func(v *clusterView) {
 			v.members, v.quorum.Voters, v.quorum.Leader = v.members[:1], v.quorum.Voters[:1], 1
 			v.topics = []kmsg.MetadataResponseTopic{offsets}
 		}, 1, nil},
 		{"nobody who knows a controller", func(v *clusterView) { v.quorum, v.quorumErr = nil, errors.New("broker 1: b") }, 2,
-			[]problem{{"no controller: nothing is created, no partition gets another leader, and brokers and leaders are told as they were before (broker 1: b)", "start nodes of controller.quorum.voters until most of them are there"}}},
+			[]problem{{"no active controller: topics cannot be changed, leaders cannot fail over, and metadata may be stale (broker 1: b)", "start the nodes in controller.quorum.voters until a majority is up"}}},
 		{"a quorum without a leader", func(v *clusterView) { v.quorum.Leader = -1 }, 2,
-			[]problem{{"no controller: nothing is created, no partition gets another leader, and brokers and leaders are told as they were before", "start nodes of controller.quorum.voters until most of them are there"}}},
+			[]problem{{"no active controller: topics cannot be changed, leaders cannot fail over, and metadata may be stale", "start the nodes in controller.quorum.voters until a majority is up"}}},
 		{"a voter that was never heard of", func(v *clusterView) { v.quorum.Voters[0].HeardMs = -1 }, 2,
-			[]problem{{"voters of the quorum that are not heard of: 1 (1 of 3); without one more there is no controller", "start them, or see in their logs why they cannot take part"}}},
+			[]problem{{"controller 1 is unreachable (2 of 3 voters are up); one more failure loses the quorum", logs}}},
 		{"one of five voters, silent for long", func(v *clusterView) {
 			v.quorum.Voters = append(v.quorum.Voters, quorumNode{ID: 4, HeardMs: 94_999}, quorumNode{ID: 5, HeardMs: 94_998})
-		}, 2, []problem{{"voters of the quorum that are not heard of: 5 (1 of 5)", "start them, or see in their logs why they cannot take part"}}},
+		}, 2, []problem{{"controller 5 is unreachable (4 of 5 voters are up)", logs}}},
 		{"directories with room, and one that a broker says nothing of", func(v *clusterView) {
 			v.dirs = []brokerDirs{{broker: v.members[0], dirs: []kmsg.DescribeLogDirsResponseDir{{Dir: "/a", UsableBytes: 48 << 20}, {Dir: "/b", UsableBytes: -1}}}}
 		}, 2, nil},
 		{"a full directory and one that has failed", func(v *clusterView) {
 			v.dirs = []brokerDirs{{broker: v.members[1], dirs: []kmsg.DescribeLogDirsResponseDir{{Dir: "/a", UsableBytes: 48<<20 - 1}, {Dir: "/b", ErrorCode: kerr.KafkaStorageError.Code}}}}
 		}, 2, []problem{
-			{"the data directory /a of broker 2 has 47 MiB left: records are refused where a disk is full", "delete topics, shorten their retention, or make the disk larger"},
-			{"the data directory /b of broker 2 has failed (KAFKA_STORAGE_ERROR)", "see in its log why, mend it, and start the broker again"}}},
+			{"the data directory /a of broker 2 has 47 MiB left: writes are rejected when a disk is full", "delete topics, shorten their retention, or make the disk larger"},
+			{"the data directory /b of broker 2 has failed (KAFKA_STORAGE_ERROR)", "check the broker's log for the cause, repair the disk, and restart the broker"}}},
 		{"a broker that this machine does not reach", func(v *clusterView) { v.dirs = []brokerDirs{{broker: v.members[2], err: errors.New("no route")}} }, 2,
-			[]problem{{"broker 3 is up and does not answer here (no route)", "see whether this machine reaches 127.0.0.1:9094, the address that it advertises"}}},
+			[]problem{{"broker 3 is up but did not respond (no route)", "check that this machine can reach 127.0.0.1:9094, its advertised address"}}},
 		{"a broker that tells no times", func(v *clusterView) {
 			for i := range v.quorum.Voters {
 				v.quorum.Voters[i].HeardMs = -1
@@ -164,7 +164,7 @@ func TestBrokersTable(t *testing.T) {
 	// A controller that is no broker is in no row.
 	v.quorum.Leader = 7
 	out.Reset()
-	if err := (&Program{Stdout: &out}).printBrokers(v, &outputFlag{}); err != nil || !strings.Contains(out.String(), "\nThe controller is node 7, which is no broker;") || strings.Contains(out.String(), "up, controller") {
+	if err := (&Program{Stdout: &out}).printBrokers(v, &outputFlag{}); err != nil || !strings.Contains(out.String(), "\nThe controller is node 7, a controller-only node;") || strings.Contains(out.String(), "up, controller") {
 		t.Errorf("%v: %s", err, out.String())
 	}
 }
@@ -180,7 +180,7 @@ func TestQuorumTable(t *testing.T) {
 	}
 	want := `Node 2 leads, epoch 5, high watermark 40
 
-NODE ROLE ADDRESS LOG END BEHIND HEARD OF
+NODE ROLE ADDRESS LOG END BEHIND LAST CONTACT
 1 voter 127.0.0.1:9143 40 0 0s ago
 2 leader - 39 0 now
 3 voter - 38 1 never
@@ -218,12 +218,12 @@ func TestControllerOutOfReach(t *testing.T) {
 				return nil, syscall.ECONNREFUSED
 			}}
 			status := p.Main(t.Context(), []string{"cluster", "brokers", "-b", devAddress(1)})
-			if status != statusOK || !strings.Contains(out.String(), "up, controller") || !strings.HasPrefix(errOut.String(), "the controller, broker 2, does not answer here, so this may be old: ") {
+			if status != statusOK || !strings.Contains(out.String(), "up, controller") || !strings.HasPrefix(errOut.String(), "the controller, broker 2, did not respond, so this list may be stale: ") {
 				t.Errorf("silent %v: status %d, %s%s", silent, status, out.String(), errOut.String())
 			}
 			out.Reset()
 			status = p.Main(t.Context(), []string{"cluster", "health", "-b", devAddress(1)})
-			if status != statusError || !strings.Contains(out.String(), "controller 2, brokers up: 2") || !strings.Contains(out.String(), "broker 2 is up and does not answer here") {
+			if status != statusError || !strings.Contains(out.String(), "controller 2, brokers up: 2") || !strings.Contains(out.String(), "broker 2 is up but did not respond") {
 				t.Errorf("silent %v: status %d, %s", silent, status, out.String())
 			}
 		})

@@ -18,7 +18,7 @@ import (
 )
 
 func (p *Program) quorum() *cobra.Command {
-	return group("quorum", "Look at the nodes that decide about a cluster", p.quorumStatus())
+	return group("quorum", "Inspect the controller quorum", p.quorumStatus())
 }
 
 // quorumStatus is quorum status -o json.
@@ -68,7 +68,7 @@ func (p *Program) quorumStatus() *cobra.Command {
 	client, output := clientFlags{p: p}, outputFlag{}
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show who leads the quorum, who votes and who follows, and how far each is",
+		Short: "Show the leader, voters and observers of the quorum, and their lag",
 		Args:  names(0, 0, "no arguments"),
 		RunE: run(func(cmd *cobra.Command, _ []string) error {
 			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
@@ -78,7 +78,7 @@ func (p *Program) quorumStatus() *cobra.Command {
 				}
 				q, err := describeQuorum(ctx, client, members)
 				if err != nil {
-					return fmt.Errorf("the quorum cannot be described: %w; moldau cluster health says which brokers are there", err)
+					return fmt.Errorf("cannot describe the quorum: %w; run moldau cluster health to see which brokers are up", err)
 				}
 				return p.printQuorum(q, &output)
 			})
@@ -114,7 +114,7 @@ func describeQuorum(ctx context.Context, client *kgo.Client, members *kmsg.Descr
 	q, err := first(ctx, asked, func(ctx context.Context, id int32) (*quorumStatus, error) {
 		q, err := describeQuorumAt(ctx, own.Broker(int(id)))
 		if errors.Is(err, context.DeadlineExceeded) {
-			err = errors.New("no answer in time")
+			err = errors.New("timed out")
 		}
 		if err != nil {
 			return nil, fmt.Errorf("broker %d: %w", id, err)
@@ -149,7 +149,7 @@ func describeQuorumAt(ctx context.Context, broker kmsg.Requestor) (*quorumStatus
 		return nil, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.New("the answer is about another partition")
+		return nil, errors.New("the response does not describe the metadata partition")
 	}
 	p := &resp.Topics[0].Partitions[0]
 	if err := brokerError(p.ErrorCode, p.ErrorMessage); err != nil {
@@ -191,7 +191,7 @@ func (p *Program) printQuorum(q *quorumStatus, output *outputFlag) error {
 		leader = fmt.Sprintf("Node %d leads", q.Leader)
 	}
 	fmt.Fprintf(p.Stdout, "%s, epoch %d, high watermark %d\n\n", leader, q.Epoch, q.HighWatermark)
-	tab := newTable(p.Stdout, "NODE", "ROLE", "ADDRESS", "LOG END", "BEHIND", "HEARD OF")
+	tab := newTable(p.Stdout, "NODE", "ROLE", "ADDRESS", "LOG END", "BEHIND", "LAST CONTACT")
 	for _, n := range q.Voters {
 		role := "voter"
 		if n.ID == q.Leader {
