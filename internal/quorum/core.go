@@ -34,6 +34,7 @@ const (
 type Core struct {
 	raw     *raft.RawNode
 	storage *raft.MemoryStorage
+	log     raftLogger
 
 	id      uint64
 	leader  uint64 // raft id of who leads as far as this member knows, 0 for none
@@ -102,9 +103,10 @@ type Read struct {
 	Index  uint64
 }
 
-// NewCore starts a member from what its disk holds.
-func NewCore(stored Stored, logger *slog.Logger) (*Core, error) {
-	c := &Core{id: stored.ID, storage: raft.NewMemoryStorage(), applied: stored.Applied}
+// NewCore starts a member from what its disk holds. nodeOf maps a raft id to its node.id, for
+// messages.
+func NewCore(stored Stored, logger *slog.Logger, nodeOf func(uint64) ids.NodeID) (*Core, error) {
+	c := &Core{id: stored.ID, storage: raft.NewMemoryStorage(), applied: stored.Applied, log: raftLogger{logger, nodeOf}}
 	err := c.storage.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
 		ConfState: stored.Conf, Index: &stored.Snapshot.Index, Term: &stored.Snapshot.Term,
 	}})
@@ -124,7 +126,7 @@ func NewCore(stored Stored, logger *slog.Logger) (*Core, error) {
 		MaxSizePerMsg: messageBytesMax, MaxCommittedSizePerReady: applyBytesMax,
 		MaxInflightMsgs: inflightMessages, MaxInflightBytes: inflightBytes,
 		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
-		Logger: raftLogger{logger},
+		Logger: c.log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("starting raft: %w", err)
@@ -170,7 +172,7 @@ func (c *Core) Step(m *raftpb.Message) (err error) {
 		switch broken := recover().(type) {
 		case nil:
 		case raftPanic:
-			err = fmt.Errorf("%w: a message of raft id %d does not fit this log: %s", ErrDamaged, m.GetFrom(), string(broken))
+			err = fmt.Errorf("%w: a message from %s conflicts with the local log: %s", ErrDamaged, c.log.name(m.GetFrom()), string(broken))
 		default:
 			panic(broken)
 		}

@@ -261,7 +261,7 @@ func (m *Member) takeRole(entries []*raftpb.Entry) error {
 func (m *Member) vote(id uint64, entries []*raftpb.Entry) (err error) {
 	m.core, err = NewCore(Stored{
 		ID: id, State: m.hard, Snapshot: m.newest, Entries: entries, Applied: m.applied.Index, Conf: m.members.Conf,
-	}, m.cfg.Logger)
+	}, m.cfg.Logger, func(id uint64) ids.NodeID { return m.members.nodeOf(id) })
 	return err
 }
 
@@ -290,7 +290,8 @@ func (m *Member) Propose(data []byte) error {
 }
 
 // ReadIndex asks from which entry on a read sees everything that was answered before. ReadsDone
-// tells when that is applied, or never: whoever asks asks again.
+// tells when that is applied, or never: whoever asks asks again. The number must not repeat one
+// that this node used before, not even before a restart.
 func (m *Member) ReadIndex(number uint64) {
 	if m.core != nil {
 		m.core.ReadIndex(number)

@@ -3,6 +3,7 @@ package quorum
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"github.com/moldau/moldau/internal/ids"
@@ -60,7 +61,9 @@ func (n *Node) loop() error {
 }
 
 func (n *Node) live() error {
-	var r reads
+	// A response to a read of the previous process may still arrive, and carries an index that is
+	// too old for a read of this one. A random first number keeps the two from matching.
+	r := reads{number: rand.Uint64()}
 	if err := n.work(&r); err != nil { // applies again what had been committed
 		return err
 	}
