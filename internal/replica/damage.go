@@ -189,6 +189,17 @@ func (t *Table) away(dir ids.DirectoryID, img *metadata.Image) bool {
 	return ok && !dir.Reserved() && !slices.Contains(b.Dirs, dir)
 }
 
+// reportLoss is called for a replica that starts with a new, empty log. It logs an error if that
+// log replaces the partition's only copy.
+func (t *Table) reportLoss(local *metadata.LocalPartition, img *metadata.Image) {
+	before := local.Directory(t.cfg.Node)
+	if len(local.Replicas) == 1 && (before == metadata.GoneDirectory || t.away(before, img)) {
+		t.cfg.Logger.Error("the partition's records are lost: the log of its only replica is gone, and it restarts empty at offset 0. "+
+			"If a disk is not mounted, stop the broker and mount it; otherwise restore from a backup, or reset the offsets of its consumer groups",
+			"partition", local.TP.String(), "directory_id", before.String())
+	}
+}
+
 // Moved tells the controller of a replica that is in another directory now.
 func (t *Table) Moved(p *partition.Partition) {
 	if t.cfg.Places == nil {

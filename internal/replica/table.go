@@ -251,6 +251,9 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 			return nil, err
 		}
 	}
+	if !ours {
+		t.reportLoss(local, img)
+	}
 	p := partition.New(local.TopicID, t.cfg.Node, l, policy)
 	peers := t.cfg.Peers
 	if t.cfg.Standing != nil {
