@@ -475,14 +475,10 @@ func (b *Broker) Reconfigure(img *metadata.Image) {
 
 // settings says what the configs of a topic mean for its partitions.
 func (b *Broker) settings(img *metadata.Image, topic string) (log.Config, partition.Policy) {
-	replicas := 1
-	if t, ok := img.Topic(topic); ok && len(t.Partitions) > 0 {
-		replicas = len(t.Partitions[0].Replicas)
-	}
 	t := b.current.Load().Topic(img.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}))
 	return t.Log, partition.Policy{
 		Durability:           durabilities[t.AckDurability],
-		MinInSyncReplicas:    t.MinISR(replicas),
+		MinInSyncReplicas:    t.MinISR,
 		MaxMessageBytes:      min(t.Log.MaxMessageBytes, b.cfg.SocketRequestMaxBytes), // followers take no larger answers: see replicate
 		SegmentBytes:         t.Log.SegmentBytes,
 		TimestampBeforeMaxMs: t.TimestampBeforeMaxMs,

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/moldau/moldau/internal/metadata"
 )
 
 // Where a value comes from, with the numbers of the protocol (ConfigSource).
@@ -41,7 +43,6 @@ type Synonym struct {
 // DescribeTopic lists every config of a topic of that many replicas.
 func (b *Broker) DescribeTopic(overrides map[string]string, replicas int) []Described {
 	r := topicValues{overrides, &b.values}
-	topic := b.Topic(overrides)
 	var all []Described
 	for i := range topicSettings {
 		row := &topicSettings[i]
@@ -61,7 +62,7 @@ func (b *Broker) DescribeTopic(overrides map[string]string, replicas int) []Desc
 			d.Synonyms = slices.Insert(d.Synonyms, 0, Synonym{row.Name, d.Value, SourceTopic})
 		}
 		if row.Name == minISR && !r.explicit(minISR) {
-			d.setValue(strconv.Itoa(topic.MinISR(replicas)))
+			d.setValue(strconv.Itoa(metadata.DefaultMinISR(replicas)))
 			d.Synonyms = []Synonym{{minISR, d.Value, SourceDefault}}
 		}
 		d.setSource()

@@ -3,6 +3,7 @@ package config
 import (
 	"bufio"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -206,13 +207,14 @@ func TestMinISRFollowsReplicas(t *testing.T) {
 				t.Errorf("%v, %d replicas: %s from %d, want %s from %d", c.overrides, c.replicas, *d.Value, d.Source, c.want, c.source)
 			}
 		}
-		topic := c.broker.Topic(c.overrides)
-		if got := topic.MinISR(c.replicas); string(rune('0'+got)) != c.want {
-			t.Errorf("MinISR(%d) of %v is %d, want %s", c.replicas, c.overrides, got, c.want)
+		want, _ := strconv.Atoi(c.want)
+		if c.source == SourceDefault {
+			want = 0 // each partition derives its own
 		}
 		schema := NewSchema(func() *Broker { return c.broker })
-		if got := schema.MinISR(c.broker.values.dynamic.ClusterDefault, c.overrides, c.replicas); got != topic.MinISR(c.replicas) {
-			t.Errorf("the controller's MinISR(%d) of %v is %d, want %s", c.replicas, c.overrides, got, c.want)
+		broker, controller := c.broker.Topic(c.overrides).MinISR, schema.MinISR(c.broker.values.dynamic.ClusterDefault, c.overrides)
+		if broker != want || controller != want {
+			t.Errorf("%v: the broker has %d and the controller %d, want %d", c.overrides, broker, controller, want)
 		}
 	}
 }
@@ -248,13 +250,13 @@ func TestSchemaIsAhead(t *testing.T) {
 		minISR   int
 		unclean  bool
 	}{
-		{b, nil, 2, false},
+		{b, nil, 0, false},
 		{b, set, 1, true},
-		{b.With(Dynamic{ClusterDefault: set}), nil, 2, false},
+		{b.With(Dynamic{ClusterDefault: set}), nil, 0, false},
 		{b.With(Dynamic{ClusterDefault: set}), map[string]string{minISR: "3"}, 3, false},
 	} {
 		s := NewSchema(func() *Broker { return c.broker })
-		if least, unclean := s.MinISR(c.defaults, nil, 3), s.UncleanElection(c.defaults, nil); least != c.minISR || unclean != c.unclean {
+		if least, unclean := s.MinISR(c.defaults, nil), s.UncleanElection(c.defaults, nil); least != c.minISR || unclean != c.unclean {
 			t.Errorf("%v after %v: %d, %v", c.defaults, c.broker.values.dynamic.ClusterDefault, least, unclean)
 		}
 	}

@@ -184,11 +184,9 @@ func (s *Schema) IsList(resourceType int8, name string) (list, known bool) {
 	return row.Type == List, true
 }
 
-// MinISR is min.insync.replicas of a topic of that many replicas, where defaults is set for all brokers.
-func (s *Schema) MinISR(defaults, overrides map[string]string, replicas int) int {
-	r := topicValues{overrides, s.under(defaults)}
-	t := Topic{minISR: r.minISR()}
-	return t.MinISR(replicas)
+// MinISR is min.insync.replicas of a topic, 0 if not set. defaults is what is set for all brokers.
+func (s *Schema) MinISR(defaults, overrides map[string]string) int {
+	return topicValues{overrides, s.under(defaults)}.minISR()
 }
 
 // UncleanElection is unclean.leader.election.enable of a topic, where defaults is set for all brokers.

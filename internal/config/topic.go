@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/metadata"
 	"github.com/moldau/moldau/internal/record"
 )
 
@@ -25,15 +24,7 @@ type Topic struct {
 	Codec      record.Codec
 	Level      int // of compression.gzip.level and so on
 
-	minISR int32 // 0 where nothing is set
-}
-
-// MinISR returns min.insync.replicas of a topic of that many replicas.
-func (t *Topic) MinISR(replicas int) int {
-	if t.minISR > 0 {
-		return int(t.minISR)
-	}
-	return metadata.DefaultMinISR(replicas)
+	MinISR int // min.insync.replicas, 0 if not set: see metadata.MinISR
 }
 
 // compactedSegmentMax leaves room below the 2 GiB that a segment can have: compaction makes some batches larger.
@@ -83,16 +74,16 @@ func (b *Broker) Topic(overrides map[string]string) Topic {
 	stamp, _ := r.get("message.timestamp.type")
 	t.LogAppendTime = stamp.s == "LogAppendTime"
 	t.Recompress, t.Codec, t.Level = r.compression()
-	t.minISR = r.minISR()
+	t.MinISR = r.minISR()
 	return t
 }
 
 // minISR is min.insync.replicas, 0 where nothing is set.
-func (r topicValues) minISR() int32 {
+func (r topicValues) minISR() int {
 	if !r.explicit(minISR) {
 		return 0
 	}
-	return int32(r.number(minISR))
+	return int(r.number(minISR))
 }
 
 // compression says what stored batches are compressed with; recompress is false where that is the producer's affair.

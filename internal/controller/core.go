@@ -42,9 +42,9 @@ type ConfigSchema interface {
 	// ListDefault is what a list holds by default, elements separated by commas: the
 	// base of an APPEND or SUBTRACT where nothing is set.
 	ListDefault(resourceType int8, name string) string
-	// MinISR is min.insync.replicas of a topic of that many replicas for which overrides is
-	// set, where defaults is for all brokers.
-	MinISR(defaults, overrides map[string]string, replicas int) int
+	// MinISR is min.insync.replicas of a topic for which overrides is set, 0 if it is not set
+	// at any level. defaults is what is set for all brokers.
+	MinISR(defaults, overrides map[string]string) int
 	// UncleanElection is unclean.leader.election.enable of such a topic.
 	UncleanElection(defaults, overrides map[string]string) bool
 }

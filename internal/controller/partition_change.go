@@ -47,7 +47,7 @@ func (c *Core) changeUnder(set map[string]string, p *metadata.Partition) *partit
 	defaults := c.pending.Config(allBrokers)
 	return &partitionChange{
 		core: c, before: p, isr: p.ISR, leaving: ids.NoNode, joining: ids.NoNode,
-		minISR:  min(c.schema.MinISR(defaults, set, len(p.Replicas)), len(p.Replicas)),
+		minISR:  metadata.MinISR(c.schema.MinISR(defaults, set), len(p.Replicas)),
 		unclean: c.schema.UncleanElection(defaults, set),
 	}
 }

@@ -281,7 +281,7 @@ func (w *world) config(t *metadata.Topic) map[string]string {
 }
 
 func (w *world) minISR(t *metadata.Topic, p *metadata.Partition) int {
-	return min(testSchema{}.MinISR(w.core.committed.Config(allBrokers), w.config(t), len(p.Replicas)), len(p.Replicas))
+	return metadata.MinISR(testSchema{}.MinISR(w.core.committed.Config(allBrokers), w.config(t)), len(p.Replicas))
 }
 
 // accept commits a decision, or now and then has the quorum refuse it, and judges what it did.

@@ -104,13 +104,13 @@ func (testSchema) ListDefault(_ int8, name string) string {
 	return ""
 }
 
-func (testSchema) MinISR(defaults, overrides map[string]string, replicas int) int {
+func (testSchema) MinISR(defaults, overrides map[string]string) int {
 	for _, set := range []map[string]string{overrides, defaults} {
 		if n, err := strconv.Atoi(set[minISRConfig]); err == nil {
 			return n
 		}
 	}
-	return metadata.DefaultMinISR(replicas)
+	return 0
 }
 
 func (testSchema) UncleanElection(defaults, overrides map[string]string) bool {

@@ -147,7 +147,7 @@ func (b *broker) stop() {
 func (b *broker) settings(img *metadata.Image, topic string) (log.Config, partition.Policy) {
 	t := b.config.Topic(img.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}))
 	policy := partition.Policy{
-		MinInSyncReplicas: t.MinISR(1), MaxMessageBytes: t.Log.MaxMessageBytes, SegmentBytes: t.Log.SegmentBytes,
+		MinInSyncReplicas: t.MinISR, MaxMessageBytes: t.Log.MaxMessageBytes, SegmentBytes: t.Log.SegmentBytes,
 		TimestampBeforeMaxMs: t.TimestampBeforeMaxMs, TimestampAfterMaxMs: t.TimestampAfterMaxMs,
 		LogAppendTime: t.LogAppendTime, Recompress: t.Recompress, Codec: t.Codec, Level: t.Level,
 	}

@@ -280,3 +280,14 @@ func DefaultMinISR(replicationFactor int) int {
 	}
 	return 1
 }
+
+// MinISR returns the effective min.insync.replicas of a partition with the given number of
+// replicas; configured is 0 if the setting is not set at any level. The leader and the controller
+// must agree on it: a replica is an eligible leader only if the high watermark stopped when it
+// left the ISR.
+func MinISR(configured, replicas int) int {
+	if configured == 0 {
+		configured = DefaultMinISR(replicas)
+	}
+	return min(configured, replicas)
+}

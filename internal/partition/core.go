@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/metadata"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -32,7 +33,7 @@ type State struct {
 // Rules are what configs ask of a partition's replication.
 type Rules struct {
 	Durability        Durability
-	MinInSyncReplicas int
+	MinInSyncReplicas int           // 0 if not set: see metadata.MinISR
 	LagMax            time.Duration // replica.lag.time.max.ms
 }
 
@@ -172,7 +173,9 @@ func (c *Core) Advance() (ids.Offset, error) {
 }
 
 // inSyncMin is the effective min.insync.replicas, which never asks for more than there are replicas.
-func (c *Core) inSyncMin() int { return min(c.rules.MinInSyncReplicas, len(c.state.Replicas)) }
+func (c *Core) inSyncMin() int {
+	return metadata.MinISR(c.rules.MinInSyncReplicas, len(c.state.Replicas))
+}
 
 // FenceLeader checks a client's or follower's leader epoch against this replica's and
 // that it leads: 74 for an older epoch, 75 for a newer one, 6 where another leads (KIP-320).

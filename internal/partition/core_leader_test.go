@@ -75,7 +75,7 @@ func (c *cluster) wantChange(what string, isr ...ids.NodeID) ISRChange {
 }
 
 func TestHighWatermarkWaitsForTheISR(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityOS}, 1, 2)
+	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1, 2)
 	c.Appended(10)
 	c.wantHW("nobody has fetched", 0)
 	c.fetch(3, 10)
@@ -94,7 +94,7 @@ func TestHighWatermarkWaitsForTheISR(t *testing.T) {
 
 // TestAlone: who is not at work takes nothing over.
 func TestAlone(t *testing.T) {
-	c := newCluster(t, Rules{}, 1)
+	c := newCluster(t, Rules{MinInSyncReplicas: 1}, 1)
 	want := func(what string, want bool) {
 		t.Helper()
 		if c.alone() != want {
@@ -113,7 +113,7 @@ func TestAlone(t *testing.T) {
 }
 
 func TestUnattended(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityOS}, 1, 2)
+	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1, 2)
 	begun := c.now
 	if !c.Unattended(begun) {
 		t.Error("nobody has fetched yet")
@@ -169,7 +169,7 @@ func TestNothingIsCommittedWithoutTheEligible(t *testing.T) {
 }
 
 func TestWhoIsAskedForCounts(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityOS}, 1, 2)
+	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1, 2)
 	c.Appended(10)
 	c.fetch(2, 10)
 	if !c.fetch(3, 10) {
@@ -193,7 +193,7 @@ func TestWhoIsAskedForCounts(t *testing.T) {
 }
 
 func TestShrinkWaitsForTheMetadata(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityOS}, 1, 2, 3)
+	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1, 2, 3)
 	c.Appended(10)
 	c.fetch(2, 10)
 	c.fetch(3, 5)
@@ -235,7 +235,7 @@ func TestWhoLags(t *testing.T) {
 		}, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			c := newCluster(t, Rules{Durability: DurabilityOS}, 1, 2)
+			c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1, 2)
 			c.Appended(10)
 			c.now = c.now.Add(lagMax)
 			tc.run(c)
@@ -264,7 +264,7 @@ func TestWhoMayJoin(t *testing.T) {
 		{"who has got to the beginning of the epoch", func(c *cluster) { c.metadata(2, 1, 1, 2) }, FollowerFetch{3, 13, 20, 0}, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			c := newCluster(t, Rules{Durability: DurabilityOS}, 1, 2)
+			c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1, 2)
 			c.Appended(20)
 			c.fetch(2, 15)
 			c.wantHW("with one in sync", 15)
@@ -284,7 +284,7 @@ func TestWhoMayJoin(t *testing.T) {
 
 // TestHighWatermarkWaitsForWhoCatchesUp: under a stream of appends a follower would never have what a single replica calls committed.
 func TestHighWatermarkWaitsForWhoCatchesUp(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityOS}, 1)
+	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1)
 	c.fetch(2, 0)
 	c.Appended(10)
 	c.wantHW("who had all at its last fetch is waited for", 0)
@@ -316,7 +316,7 @@ func TestRefusedChanges(t *testing.T) {
 		{"no answer", errors.New("connection lost"), 0, 0, true, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			c := newCluster(t, Rules{Durability: DurabilityOS}, 1)
+			c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1)
 			c.fetch(2, 0)
 			change := c.wantChange("one has caught up", 1, 2)
 			delete(c.epochs, 2) // it counts for the change's sake alone
@@ -345,7 +345,7 @@ func TestRefusedChanges(t *testing.T) {
 // TestChangeThatWasNotSent: what no controller has been asked for is not in force, and a refusal of the first copy that was sent settles it.
 func TestChangeThatWasNotSent(t *testing.T) {
 	for _, lost := range []bool{false, true} {
-		c := newCluster(t, Rules{Durability: DurabilityOS}, 1)
+		c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1)
 		c.fetch(2, 0)
 		if lost {
 			change := c.wantChange("one has caught up", 1, 2)
@@ -365,7 +365,7 @@ func TestChangeThatWasNotSent(t *testing.T) {
 
 // TestControllerThatForgot: the metadata does not say what became of a change, because a controller answered by what it then lost.
 func TestControllerThatForgot(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityOS}, 1)
+	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1)
 	c.fetch(2, 0)
 	change := c.wantChange("one has caught up", 1, 2)
 	c.ISRAnswered(&change, kerr.InvalidUpdateVersion, c.now)
@@ -381,7 +381,7 @@ func TestControllerThatForgot(t *testing.T) {
 }
 
 func TestAnswerToAnOldChange(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityOS}, 1)
+	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1)
 	c.fetch(2, 0)
 	old := c.wantChange("one has caught up", 1, 2)
 	c.metadata(1, 1, 1)
@@ -394,7 +394,7 @@ func TestAnswerToAnOldChange(t *testing.T) {
 }
 
 func TestAutoWhileTheLastOneMayBeAlone(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityAuto}, 1, 2)
+	c := newCluster(t, Rules{Durability: DurabilityAuto, MinInSyncReplicas: 1}, 1, 2)
 	c.Appended(10)
 	c.fetch(2, 10)
 	c.wantHW("two machines have it", 10)
@@ -412,7 +412,7 @@ func TestAutoWhileTheLastOneMayBeAlone(t *testing.T) {
 }
 
 func TestFsyncOnEveryReplica(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityFsync}, 1, 2)
+	c := newCluster(t, Rules{Durability: DurabilityFsync, MinInSyncReplicas: 1}, 1, 2)
 	c.Appended(10)
 	c.fetch(2, 10)
 	c.wantHW("the follower has synced, the leader has not", 0)
@@ -424,7 +424,7 @@ func TestFsyncOnEveryReplica(t *testing.T) {
 }
 
 func TestFetchesThatDoNotCount(t *testing.T) {
-	c := newCluster(t, Rules{Durability: DurabilityOS}, 1, 2)
+	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1, 2)
 	c.Appended(10)
 	for _, f := range []FollowerFetch{{1, 11, 10, 0}, {4, 14, 10, 0}} {
 		if _, err := c.FollowerFetched(f, 0, c.now); !errors.Is(err, kerr.NotLeaderForPartition) {
@@ -456,7 +456,7 @@ func TestDeletedRecordsDoNotCount(t *testing.T) {
 		{"it has deleted it, too", 7, 7, 7},
 		{"it has more", 8, 3, 8},
 	} {
-		c := newCluster(t, Rules{Durability: DurabilityOS}, 1, 2)
+		c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1, 2)
 		c.Appended(10)
 		if _, err := c.FollowerFetched(FollowerFetch{2, 12, tc.from, tc.start}, 7, c.now); err != nil {
 			t.Fatal(err)

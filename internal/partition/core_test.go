@@ -127,6 +127,9 @@ func TestEnoughInSync(t *testing.T) {
 		{"never more than there are replicas", []ids.NodeID{1}, []ids.NodeID{1}, nil, 2, true},
 		{"as many as are asked for", []ids.NodeID{1, 2, 3}, []ids.NodeID{1, 3}, nil, 2, true},
 		{"too few", []ids.NodeID{1, 2, 3}, []ids.NodeID{1}, nil, 2, false},
+		{"the default of two replicas is one", []ids.NodeID{1, 2}, []ids.NodeID{1}, nil, 0, true},
+		{"the default of three replicas is two", []ids.NodeID{1, 2, 3}, []ids.NodeID{1}, nil, 0, false},
+		{"the default of five replicas is two", []ids.NodeID{1, 2, 3, 4, 5}, []ids.NodeID{1, 2}, nil, 0, true},
 		{"too few for the controller", []ids.NodeID{1, 2, 3}, []ids.NodeID{1}, []ids.NodeID{2}, 1, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

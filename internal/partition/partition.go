@@ -16,7 +16,7 @@ import (
 // Policy is what the configs of a topic ask of each of its partitions.
 type Policy struct {
 	Durability           Durability
-	MinInSyncReplicas    int
+	MinInSyncReplicas    int // 0 if not set: see metadata.MinISR
 	ReplicaLagMax        time.Duration
 	MaxMessageBytes      int32
 	SegmentBytes         int32

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/metadata"
 	"github.com/moldau/moldau/internal/partition"
 )
 
@@ -131,7 +132,7 @@ func (j *judge) saw(h *host, r *held) {
 // sawAdvance looks at a leader whose high watermark has moved.
 func (j *judge) sawAdvance(h *host, r *held) {
 	s, rules := r.core.State(), r.rules
-	if need := min(rules.MinInSyncReplicas, len(s.Replicas)); len(s.ISR) < need {
+	if need := metadata.MinISR(rules.MinInSyncReplicas, len(s.Replicas)); len(s.ISR) < need {
 		j.fail("partition %d: node %d commits with %v in sync, and %d have to be", r.number, h.node, s.ISR, need)
 	}
 	alone := rules.Durability == partition.DurabilityAuto && len(s.ISR) == 1
@@ -180,7 +181,7 @@ func (j *judge) acknowledged(h *host, r *held, a waiter) {
 				return
 			}
 		}
-		if need := min(r.rules.MinInSyncReplicas, len(decided.Replicas)); copies < need {
+		if need := metadata.MinISR(r.rules.MinInSyncReplicas, len(decided.Replicas)); copies < need {
 			j.fail("partition %d: node %d acknowledges what lies at %d, and %d replicas have it, not %d", r.number, h.node, o, copies, need)
 			return
 		}

@@ -175,7 +175,7 @@ func (j *judge) changed(number int, before, after *metadata.Image, asked bool) {
 		return
 	}
 	// Below min.insync.replicas the high watermark stands still: who leaves has everything, and stays eligible.
-	need := min(j.world.rulesAt(after, j.world.schema).MinInSyncReplicas, len(now.Replicas))
+	need := metadata.MinISR(j.world.rulesAt(after, j.world.schema).MinInSyncReplicas, len(now.Replicas))
 	for _, node := range eligible {
 		if len(now.ISR) < need && !slices.Contains(now.ISR, node) && !slices.Contains(now.ELR, node) {
 			j.fail("partition %d: node %d has everything and is not eligible any more: in sync %v, eligible %v, before %v and %v", number, node, now.ISR, now.ELR, was.ISR, was.ELR)
@@ -231,7 +231,7 @@ func (j *judge) sound(number int, p *metadata.Partition, img *metadata.Image) {
 			fail("one is in sync and not at work")
 		}
 	}
-	need := min(j.world.rulesAt(img, j.world.schema).MinInSyncReplicas, len(p.Replicas))
+	need := metadata.MinISR(j.world.rulesAt(img, j.world.schema).MinInSyncReplicas, len(p.Replicas))
 	switch {
 	case len(p.ISR) > 0 && !slices.Contains(p.ISR, p.Leader) || len(p.ISR) == 0 && p.Leader != ids.NoNode:
 		fail("the leader is not in sync")

@@ -166,7 +166,7 @@ func (w *world) newSchema(file []config.Entry) *config.Schema {
 func (w *world) rulesAt(img *metadata.Image, schema *config.Schema) partition.Rules {
 	rules := w.rules
 	defaults, set := img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker}), img.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topicName})
-	rules.MinInSyncReplicas = schema.MinISR(defaults, set, len(w.assigned[0]))
+	rules.MinInSyncReplicas = schema.MinISR(defaults, set)
 	return rules
 }
 
