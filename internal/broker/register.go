@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/controller"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/metadata"
@@ -164,9 +165,10 @@ func (b *Broker) unfence(ctx context.Context) error {
 	return nil
 }
 
-// mayLeave has Stop begin with handing over, while clients are still served.
+// mayLeave has Stop begin with handing over, while clients are still served. Without a controlled
+// shutdown the broker keeps its leaderships until the controller fences it.
 func (b *Broker) mayLeave(context.Context) error {
-	if !b.cfg.Lone() {
+	if b.cfg.ControlledShutdown && !b.cfg.Lone() {
 		b.onStop(func(ctx context.Context) error {
 			b.lifecycle.stop()
 			b.lifecycle.handOver(ctx)
@@ -180,8 +182,9 @@ func (b *Broker) mayLeave(context.Context) error {
 // where the configuration leaves it to the system.
 func (b *Broker) endpoints() []metadata.Endpoint {
 	var out []metadata.Endpoint
-	for i, a := range b.cfg.Advertised {
-		if a.Port == 0 && i < len(b.cfg.Listeners) {
+	for _, a := range b.cfg.Advertised {
+		i := slices.IndexFunc(b.cfg.Listeners, func(l config.Listener) bool { return l.Name == a.Name })
+		if a.Port == 0 {
 			a.Port = b.cfg.Listeners[i].Port
 		}
 		if a.Port == 0 && i < len(b.listeners) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -43,11 +44,11 @@ func (f *configFlags) addOverrides(cmd *cobra.Command) {
 func (f *configFlags) load(p *Program, given []config.Entry) (*config.Broker, error) {
 	var fromFile []config.Entry
 	if f.file != "" {
-		content, err := os.ReadFile(f.file)
-		if err != nil {
+		var err error
+		fromFile, err = config.LoadFile(f.file)
+		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 			return nil, fmt.Errorf("cannot read the settings: %w; name a file that is there and readable with --config", err)
-		}
-		if fromFile, err = config.ReadFile(f.file, content); err != nil {
+		} else if err != nil {
 			return nil, wrongSettings(err)
 		}
 	}

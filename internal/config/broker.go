@@ -47,6 +47,7 @@ type Broker struct {
 	Secret              peer.Secret   // of cluster.secret.file
 	SessionTimeout      time.Duration // a broker that is silent for longer is fenced
 	HeartbeatInterval   time.Duration
+	ControlledShutdown  bool // a broker that stops first moves its leaderships to others
 
 	// As filepath.Clean has them.
 	NamedLogDirs   []string // what log.dirs names
@@ -140,6 +141,7 @@ func (b *Broker) resolveStatic() {
 	b.DefaultReplicationFactor = int16(min(v.number("default.replication.factor"), 1<<15-1))
 	b.AutoCreateTopics = v.flag("auto.create.topics.enable")
 	b.DeleteTopicEnable = v.flag("delete.topic.enable")
+	b.ControlledShutdown = v.flag("controlled.shutdown.enable")
 	b.resolveGroups()
 	b.SocketRequestMaxBytes = int32(v.number("socket.request.max.bytes"))
 	if n := v.number("connections.max.idle.ms"); n >= 0 {
@@ -182,8 +184,7 @@ func (b *Broker) resolveGroups() {
 		ConsumerMaxSize:                int32(v.number("group.consumer.max.size")),
 		ConsumerMigrationPolicy:        strings.ToLower(v.str("group.consumer.migration.policy")),
 	}
-	assignors, _ := v.get("group.consumer.assignors")
-	b.Groups.ConsumerAssignors = assignors.list
+	b.Groups.ConsumerAssignors = assignorNames(v.list("group.consumer.assignors"))
 	protocols, _ := v.get("group.coordinator.rebalance.protocols")
 	b.ConsumerProtocol = slices.Contains(protocols.list, "consumer")
 }
@@ -309,13 +310,13 @@ func (b *Broker) resolveDirs() error {
 	}
 	b.NamedLogDirs = make([]string, len(dirs))
 	for i, dir := range dirs {
-		b.NamedLogDirs[i] = filepath.Clean(dir)
+		b.NamedLogDirs[i] = onDisk(filepath.Clean(dir))
 	}
 	b.LogDirs = slices.Clone(b.NamedLogDirs)
 	first := b.LogDirs[0]
 	b.MetadataLogDir = first
 	if dir := b.values.str("metadata.log.dir"); dir != "" && b.Roles.Controller {
-		b.MetadataLogDir = filepath.Clean(dir)
+		b.MetadataLogDir = onDisk(filepath.Clean(dir))
 	}
 	if !b.Roles.Broker {
 		b.LogDirs = []string{b.MetadataLogDir}
@@ -337,7 +338,7 @@ func (b *Broker) checkOverrides() error {
 // parseIPLimits reads HOST:COUNT elements.
 func parseIPLimits(text string) (map[string]int32, error) {
 	limits := make(map[string]int32)
-	for _, e := range splitList(strings.TrimSpace(text)) {
+	for _, e := range splitList(trimTrailingComma(text)) {
 		host, count, err := splitHostPort(e)
 		if err != nil || host == "" {
 			return nil, fmt.Errorf("%q is not HOST:COUNT", e)

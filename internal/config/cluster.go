@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net"
 	"net/netip"
@@ -58,6 +57,9 @@ func checkVoters(voters []Voter) error {
 	for i, v := range voters {
 		if v.Port == 0 || isAny(v.Host) {
 			return fmt.Errorf("%s cannot be dialled; give an address and a port that the others reach", v)
+		}
+		if err := checkHost(v.Host); err != nil {
+			return fmt.Errorf("%s: %w", v, err)
 		}
 		for _, other := range voters[:i] {
 			if v.ID == other.ID {
@@ -131,6 +133,30 @@ func (b *Broker) resolveBootstrap() error {
 		return b.problem(voters, "a broker has to be told where its controllers are; name all of them, ID@HOST:PORT each, or some in controller.quorum.bootstrap.servers, HOST:PORT each")
 	case !b.Roles.Controller && named == 0:
 		b.Bootstrap = list
+		return b.checkBootstrapAddresses()
+	}
+	return nil
+}
+
+// checkBootstrapAddresses requires one address that can work, which is enough to find the others,
+// and warns of the rest.
+func (b *Broker) checkBootstrapAddresses() error {
+	var errs []error
+	for _, address := range b.Bootstrap {
+		host, port, _ := splitHostPort(address)
+		err := checkHost(host)
+		if port == 0 {
+			err = errors.New("port 0 cannot be connected to; use the port of the controller's listener")
+		}
+		if err != nil {
+			errs = append(errs, b.problem("controller.quorum.bootstrap.servers", "%q: %v", address, err))
+		}
+	}
+	if len(errs) == len(b.Bootstrap) {
+		return errors.Join(errs...)
+	}
+	for _, err := range errs {
+		b.Warnings = append(b.Warnings, err.Error())
 	}
 	return nil
 }
@@ -219,7 +245,7 @@ func (b *Broker) resolveSecret() error {
 		return nil
 	}
 	var err error
-	if b.Secret, err = readSecret(path); err != nil {
+	if b.Secret, err = readSecret(onDisk(path)); err != nil {
 		return b.problem(name, "%v", err)
 	}
 	return nil
@@ -229,16 +255,11 @@ func (b *Broker) resolveSecret() error {
 const secretFileMax = 4 << 10
 
 func readSecret(path string) (peer.Secret, error) {
-	f, err := os.Open(path)
+	info, err := os.Stat(path) // opening a pipe would block
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			err = fmt.Errorf("%w; copy the file of another node there or, on the first, type: moldau secret new --out %s", err, path)
+			err = fmt.Errorf("%s does not exist; copy the file from another node or, on the first node, run: moldau secret new --out %[1]s", path)
 		}
-		return peer.Secret{}, err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
 		return peer.Secret{}, err
 	}
 	if !info.Mode().IsRegular() {
@@ -249,11 +270,15 @@ func readSecret(path string) (peer.Secret, error) {
 		return peer.Secret{}, fmt.Errorf("others can read or change %s, as its mode is %04o; type: chmod 600 %s, "+
 			"or give a secret that a container mounts the mode 0440 (Kubernetes: defaultMode: 0440, Docker Swarm: mode: 0440, Docker Compose: that of the file on the host)", path, mode, path)
 	}
-	content, err := io.ReadAll(io.LimitReader(f, secretFileMax))
+	content, err := readLimited(path, secretFileMax)
 	if err != nil {
 		return peer.Secret{}, err
 	}
-	secret, err := peer.ParseSecret(string(content))
+	text, err := decodeText(content)
+	if err != nil {
+		return peer.Secret{}, fmt.Errorf("%s: %w", path, err)
+	}
+	secret, err := peer.ParseSecret(text)
 	if err != nil {
 		return peer.Secret{}, fmt.Errorf("%s: %w; copy the file of another node there", path, err)
 	}

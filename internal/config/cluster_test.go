@@ -169,7 +169,7 @@ func TestClusterRefused(t *testing.T) {
 		{"controllers of a network", replaced("[::1]:9244", "0.0.0.0:9244"), "cluster.secret.file: it must be set, as the listener CONTROLLER://0.0.0.0:9244" + outside},
 		{"a voter elsewhere", replaced("3@localhost:9245", "3@elsewhere:9245"), "cluster.secret.file: it must be set, as the voter 3@elsewhere:9245" + outside},
 
-		{"no such secret", "node.id=1\ncluster.secret.file=/nowhere/s", "test.properties:2: cluster.secret.file: open /nowhere/s: no such file or directory; copy the file of another node there or, on the first, type: moldau secret new --out /nowhere/s"},
+		{"no such secret", "node.id=1\ncluster.secret.file=/nowhere/s", "test.properties:2: cluster.secret.file: /nowhere/s does not exist; copy the file from another node or, on the first node, run: moldau secret new --out /nowhere/s"},
 		{"a directory", "node.id=1\ncluster.secret.file=/", "test.properties:2: cluster.secret.file: / is no regular file"},
 		{"a secret that all can read", "node.id=1\ncluster.secret.file=" + secretFile(t, good, 0o604), "test.properties:2: cluster.secret.file: others can read or change "},
 		{"a secret that the group can change", "node.id=1\ncluster.secret.file=" + secretFile(t, good, 0o660), "test.properties:2: cluster.secret.file: others can read or change "},

@@ -21,7 +21,7 @@ func readTestdata(t *testing.T, name string) []Entry {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entries, err := ReadFile(name, content)
+	entries, err := parseFile(name, content)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,8 @@
 // data is (a security protocol, an authorizer, a policy, tiered storage) the setting is
 // refused instead.
 //
-// Goroutines, locks: none. Files: New reads cluster.secret.file; of all others callers hand over the contents.
+// Goroutines, locks: none. LoadFile reads a configuration file; New reads cluster.secret.file, and
+// the files and environment variables that config providers are asked for.
 //
 // Kafka counterpart: AbstractKafkaConfig, ServerLogConfigs, LogConfig, ConfigDef,
 // ServerTopicConfigSynonyms, DynamicBrokerConfig, ConfigHelper, KafkaConfigSchema.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,6 +20,31 @@ var groupSettings = []Setting{
 		Doc: "How often members of the consumer protocol send heartbeats."},
 	{Name: group.SessionTimeoutMs, Type: Int, Unit: "ms", Default: "45000", Valid: atLeast(1), Synonyms: []string{"group.consumer.session.timeout.ms"},
 		Doc: "A member of the consumer protocol that is silent for this long is removed."},
+}
+
+// assignorClasses maps the class names of Kafka's built-in assignors to their short names.
+var assignorClasses = map[string]string{
+	"org.apache.kafka.coordinator.group.assignor.UniformAssignor": "uniform",
+	"org.apache.kafka.coordinator.group.assignor.RangeAssignor":   "range",
+}
+
+// assignorNames returns the short names of a list of assignors, each once.
+func assignorNames(list []string) []string {
+	var names []string
+	for _, e := range list {
+		if name := cmp.Or(assignorClasses[e], e); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// assignors allows the built-in assignors, by short name or by class name.
+func assignors() valid {
+	short := someOf("uniform", "range")
+	return valid{short.text + ", or their class names", func(v value) string {
+		return short.check(value{list: assignorNames(v.list)})
+	}}
 }
 
 // boundNames returns the broker's settings that bound the one called name.

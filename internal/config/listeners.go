@@ -22,9 +22,26 @@ func parseListeners(list []string) ([]Listener, error) {
 		if !ok || name == "" || err != nil || port > 65535 || strings.ContainsAny(host, "/@ ") {
 			return nil, fmt.Errorf("%q is not NAME://HOST:PORT", e)
 		}
+		if err := checkHost(host); err != nil {
+			return nil, fmt.Errorf("%q: %w", e, err)
+		}
 		listeners = append(listeners, Listener{Name: strings.ToUpper(name), Host: host, Port: port})
 	}
 	return listeners, nil
+}
+
+// parseAdvertised parses advertised.listeners, in which a listener has one address.
+func parseAdvertised(list []string) ([]Listener, error) {
+	given, err := parseListeners(list)
+	for i, l := range given {
+		for _, other := range given[:i] {
+			if l.Name == other.Name && l != other {
+				return nil, fmt.Errorf("%s and %s have the same listener name, and a listener can advertise only one address; "+
+					"remove one, or add a listener with another name and port for it", other, l)
+			}
+		}
+	}
+	return given, err
 }
 
 // resolveListeners fills the listeners (Java: AbstractKafkaConfig and KafkaConfig.validateValues).
@@ -111,7 +128,7 @@ func bothFamilies(a, b string) bool {
 func (b *Broker) checkProtocols(all []Listener, controllers []string) error {
 	const name = "listener.security.protocol.map"
 	protocols := make(map[string]string)
-	for _, e := range splitList(strings.TrimSpace(b.values.str(name))) {
+	for _, e := range splitList(trimTrailingComma(b.values.str(name))) {
 		listener, protocol, ok := strings.Cut(e, ":")
 		listener, protocol = strings.ToUpper(strings.TrimSpace(listener)), strings.ToUpper(strings.TrimSpace(protocol))
 		if !ok || listener == "" || !slices.Contains(securityProtocols, protocol) {
@@ -145,7 +162,7 @@ func (b *Broker) resolveAdvertised(controllers []string) error {
 		}
 		return nil
 	}
-	given, err := parseListeners(b.values.list(name))
+	given, err := parseAdvertised(b.values.list(name))
 	if err != nil {
 		return b.problem(name, "%v", err)
 	}
@@ -178,7 +195,7 @@ func (b *Broker) resolveControllerAt() error {
 	if !b.values.explicit(name) {
 		return nil
 	}
-	given, err := parseListeners(b.values.list(name))
+	given, err := parseAdvertised(b.values.list(name))
 	if err != nil {
 		return b.problem(name, "%v", err)
 	}

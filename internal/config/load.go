@@ -4,20 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 )
-
-// ReadFile reads YAML where the file's name ends in .yaml or .yml, else properties.
-func ReadFile(file string, content []byte) ([]Entry, error) {
-	switch strings.ToLower(filepath.Ext(file)) {
-	case ".yaml", ".yml":
-		return ReadYAML(file, content)
-	}
-	return ReadProperties(file, content)
-}
 
 // envPrefix begins the variables of the environment that are settings.
 const envPrefix = "MOLDAU_"
@@ -55,28 +45,45 @@ func ReadOverrides(args []string) ([]Entry, error) {
 	return entries, nil
 }
 
-// New makes the configuration of a broker from layers of entries; a later layer wins.
-// Its error names everything that is wrong, each with its place.
+// New makes the configuration of a broker from layers of entries; a later layer wins. It resolves
+// the variables of config providers. Its error names everything that is wrong, each with its place.
 func New(layers ...[]Entry) (*Broker, error) {
 	l := loader{entries: make(map[string]Entry)}
 	for _, layer := range layers {
 		l.add(layer)
 	}
+	vars, err := resolveVariables(l.entries)
+	if err != nil {
+		return nil, err
+	}
+	b, err := l.broker(vars)
+	if err != nil {
+		err = vars.redactError(err)
+		for _, warning := range vars.literal { // often the cause
+			err = errors.Join(err, errors.New(warning))
+		}
+		return nil, err
+	}
+	for i, warning := range b.Warnings {
+		b.Warnings[i] = vars.redact(warning)
+	}
+	b.Warnings = append(b.Warnings, vars.literal...)
+	return b, nil
+}
+
+func (l *loader) broker(vars *variables) (*Broker, error) {
 	l.nodeID()
 	static := l.checkEntries()
 	if err := errors.Join(l.errs...); err != nil {
 		return nil, err
 	}
 	b := &Broker{values: values{static: static}, where: make(map[string]string)}
-	b.WithoutEffect, b.Warnings = l.withoutEffect, l.warnings
+	b.WithoutEffect, b.Warnings = slices.DeleteFunc(l.withoutEffect, vars.configuresProvider), l.warnings
 	for name, e := range l.entries {
 		b.where[name] = e.Where
 	}
 	b.values.merge()
-	if err := b.resolve(); err != nil {
-		return nil, err
-	}
-	return b, nil
+	return b, b.resolve()
 }
 
 // loader gathers what New is given.
@@ -130,11 +137,21 @@ func (l *loader) nodeID() {
 	l.entries["node.id"] = Entry{Name: "node.id", Value: old.Value, Where: old.Where}
 }
 
+// problemsMax bounds the work and the output for a file that is not a configuration at all.
+const problemsMax = 50
+
 // checkEntries judges each entry alone and returns the values of all.
 func (l *loader) checkEntries() map[string]string {
 	static := make(map[string]string)
 	for _, name := range slices.Sorted(maps.Keys(l.entries)) {
+		if len(l.errs) == problemsMax {
+			l.errs = append(l.errs, fmt.Errorf("stopped checking after %d problems", problemsMax))
+			break
+		}
 		e := l.entries[name]
+		if row := brokerByName[name]; row != nil && row.Type == List {
+			e.Value = trimTrailingComma(e.Value)
+		}
 		if err := l.checkEntry(e); err != nil {
 			l.errs = append(l.errs, fmt.Errorf("%s: %w", e.Where, err))
 			continue
@@ -149,7 +166,7 @@ func (l *loader) checkEntry(e Entry) error {
 	row := brokerByName[e.Name]
 	switch {
 	case row == nil && !withoutRow(e.Name):
-		return unknown("broker", e.Name, brokerNames)
+		return unknownBroker(e.Name, brokerNames)
 	case row == nil:
 		if err := refuseUnsafe(e.Name, e.Value); err != nil {
 			return err
@@ -184,7 +201,6 @@ var unsafe = map[string]struct{ harmless, missing string }{
 	"alter.config.policy.class.name":   {"", "policies are not built yet, so nothing would hold clients to it"},
 	"authorizer.class.name":            {"", "access control is not built yet, so everyone could do everything"},
 	"client.quota.callback.class":      {"", "quotas are not built yet"},
-	"config.providers":                 {"", "values from config providers are not built yet, so ${...} would stay as it is"},
 	"cordoned.log.dirs":                {"", "cordoning is not built yet, so new partitions would still go there"},
 	"create.topic.policy.class.name":   {"", "policies are not built yet, so nothing would hold clients to it"},
 	"remote.log.storage.system.enable": {"false", "tiered storage is not built yet"},

@@ -343,3 +343,26 @@ func TestWithLeavesOutWhatDoesNotFit(t *testing.T) {
 		}
 	}
 }
+
+func TestTrailingCommas(t *testing.T) {
+	b := newBroker(t, properties(t, "node.id=1\nprocess.roles=broker,controller,\nlog.dirs=/a, /b , \nlisteners=X://h:1,\nadvertised.listeners=X://out:1,\n"+
+		"listener.security.protocol.map=X:PLAINTEXT,\nmax.connections.per.ip.overrides=h:3,\nlog.cleanup.policy=compact,\ncontroller.quorum.voters=1@h:2,"))
+	if !slices.Equal(b.LogDirs, []string{"/a", "/b"}) || joinListeners(b.Advertised) != "X://out:1" || b.MaxConnectionsByIP["h"] != 3 || !b.Topic(nil).Log.CompactPolicy {
+		t.Errorf("%v, %v, %v, %+v", b.LogDirs, b.Advertised, b.MaxConnectionsByIP, b.Topic(nil).Log)
+	}
+	for _, text := range []string{"log.dirs=/a,,/b", "log.dirs=,", "log.cleanup.policy=,"} {
+		if _, err := New(properties(t, "node.id=1\n"+text)); err == nil {
+			t.Errorf("%s is accepted", text)
+		}
+	}
+}
+
+func TestAssignorsByClassName(t *testing.T) {
+	const class = "org.apache.kafka.coordinator.group.assignor."
+	b := newBroker(t, properties(t, "node.id=1\ngroup.consumer.assignors="+class+"RangeAssignor,"+class+"UniformAssignor,range"))
+	if got := b.Groups.ConsumerAssignors; !slices.Equal(got, []string{"range", "uniform"}) {
+		t.Errorf("assignors %v", got)
+	}
+	_, err := New(properties(t, "node.id=1\ngroup.consumer.assignors=com.example.RangeAssignor"))
+	wantError(t, err, `"com.example.RangeAssignor" is not one of uniform, range`)
+}

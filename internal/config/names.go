@@ -80,6 +80,44 @@ func listenerOverride(name string) (rest string, ok bool) {
 	return rest, true
 }
 
+// unknownBroker points to the broker's default for a setting of a topic or a group.
+func unknownBroker(name string, known []string) error {
+	kind, row := "topic", topicByName[plainName(name)]
+	if row == nil {
+		kind, row = "group", groupByName[plainName(name)]
+	}
+	switch {
+	case row == nil || brokerByName[row.Name] != nil:
+		return unknown("broker", name, known)
+	case len(row.Synonyms) == 0:
+		return fmt.Errorf("unknown broker config name %s: it is a %s config without a broker default; set it on the %[2]s instead", name, kind)
+	}
+	return fmt.Errorf("unknown broker config name %s: it is a %s config; did you mean %s?", name, kind, row.Synonyms[0])
+}
+
+// unknownTopic points to the topic's name for a setting of the broker.
+func unknownTopic(name string, known []string) error {
+	plain := plainName(name)
+	switch counterpart := topicCounterpart(plain); {
+	case topicByName[plain] != nil:
+	case counterpart != "":
+		return fmt.Errorf("unknown topic config name %s: it is a broker config; did you mean %s?", name, counterpart)
+	case brokerByName[plain] != nil || otherByName[plain] != nil:
+		return fmt.Errorf("unknown topic config name %s: it is a broker config and cannot be set per topic", name)
+	}
+	return unknown("topic", name, known)
+}
+
+// topicCounterpart returns the topic setting that a broker setting is the default of, or "".
+func topicCounterpart(broker string) string {
+	for i := range topicSettings {
+		if row := &topicSettings[i]; slices.Contains(row.Synonyms, broker) {
+			return row.Name
+		}
+	}
+	return ""
+}
+
 // unknown says that nobody knows name, and what may have been meant.
 func unknown(kind, name string, known []string) error {
 	if why, ok := removedNames[name]; ok || strings.HasPrefix(name, "zookeeper.") || strings.HasPrefix(name, "password.encoder.") {
@@ -87,6 +125,9 @@ func unknown(kind, name string, known []string) error {
 			why = removedNames["zookeeper.connect"]
 		}
 		return fmt.Errorf("%s was removed from Apache Kafka (%s); delete it", name, why)
+	}
+	if err := misplacedClientSetting(kind, name); err != nil {
+		return err
 	}
 	if near := nearest(name, known); near != "" {
 		return fmt.Errorf("unknown %s config name %s; did you mean %s?", kind, name, near)

@@ -15,12 +15,16 @@ type Entry struct {
 	Where       string
 }
 
-// ReadProperties reads the format of java.util.Properties, in UTF-8: comments begin with
+// ReadProperties reads the format of java.util.Properties (see decodeText): comments begin with
 // # or !, a backslash at the end of a line continues it, =, : or a space ends a name,
 // and \t \n \r \f \uXXXX are escapes.
 func ReadProperties(file string, content []byte) ([]Entry, error) {
+	text, err := decodeText(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
 	var entries []Entry
-	r := lineReader{rest: string(content)}
+	r := lineReader{rest: text}
 	for r.next() {
 		name, value, err := splitProperty(r.line)
 		if err != nil {
@@ -69,9 +73,6 @@ func (r *lineReader) natural() string {
 	} else {
 		line, r.rest = r.rest[:i], strings.TrimPrefix(r.rest[i:], "\r")
 		r.rest = strings.TrimPrefix(r.rest, "\n")
-		if strings.HasPrefix(line, "\uFEFF") && r.number == 1 {
-			line = line[len("\uFEFF"):]
-		}
 	}
 	return strings.TrimLeft(line, " \t\f")
 }
@@ -96,6 +97,9 @@ func splitProperty(line string) (name, value string, err error) {
 	}
 	if name, err = unescape(line[:end]); err != nil {
 		return "", "", err
+	}
+	if strings.Contains(name, "\x00") {
+		return "", "", errors.New("the line contains NUL bytes, so this is not a text file or its encoding is not supported; save it as UTF-8")
 	}
 	if name == "" {
 		return "", "", errors.New("there is no name before the value; write NAME=VALUE")

@@ -118,7 +118,7 @@ func TestReadYAML(t *testing.T) {
 		{"lists", "log.dirs: [/a, /b]\nlisteners:\n  - A://:1\n  - B://:2\n", []Entry{{"log.dirs", "/a,/b", "f.yaml:1"}, {"listeners", "A://:1,B://:2", "f.yaml:2"}}},
 		{"values stay as they are written", "a: 010\nb: yes\nc: \"\"\nd: 1_000\ne: 1e3\n", []Entry{{"a", "010", "f.yaml:1"}, {"b", "yes", "f.yaml:2"}, {"c", "", "f.yaml:3"}, {"d", "1_000", "f.yaml:4"}, {"e", "1e3", "f.yaml:5"}}},
 	} {
-		got, err := ReadFile("f.yaml", []byte(c.text))
+		got, err := parseFile("f.yaml", []byte(c.text))
 		if err != nil || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %v, %v; want %v", c.rule, got, err, c.want)
 		}
@@ -136,7 +136,7 @@ func TestReadYAMLRefuses(t *testing.T) {
 		{"two documents", "a: 1\n---\nb: 2\n", "f.yml: one document of settings is expected, and something follows it"},
 		{"no YAML", "a: [\n", "f.yml: yaml: "},
 	} {
-		got, err := ReadFile("f.yml", []byte(c.text))
+		got, err := parseFile("f.yml", []byte(c.text))
 		if err == nil || !strings.HasPrefix(err.Error(), c.want) {
 			t.Errorf("%s: %v, %v; want %s", c.rule, got, err, c.want)
 		}

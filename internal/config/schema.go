@@ -92,7 +92,7 @@ func checkDynamic(clusterDefault bool, name, text string, known []string) error 
 	case row == nil && withoutRow(name):
 		return fmt.Errorf("%s has no effect in this version, so it cannot be set while brokers run", name)
 	case row == nil:
-		return unknown("broker", name, known)
+		return unknownBroker(name, known)
 	case row.Mode == ReadOnly:
 		return fmt.Errorf("%s cannot be changed while brokers run; set it in the file and start the broker again", name)
 	case row.Fixed:

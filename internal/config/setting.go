@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -233,6 +234,12 @@ func splitList(text string) []string {
 		}
 	}
 	return list
+}
+
+// trimTrailingComma removes one comma that follows the last element of a list or a map.
+func trimTrailingComma(text string) string {
+	text = strings.TrimSpace(text)
+	return cmp.Or(strings.TrimSuffix(text, ","), text)
 }
 
 // text is how DescribeConfigs writes the value (Java: ConfigDef.convertToString).

@@ -9,15 +9,18 @@ import (
 // nameBytesMax is far above the longest name; what is longer is compared with nothing.
 const nameBytesMax = 200
 
+// typosMax is the largest edit distance of a typing error. Names further apart differ by a word.
+const typosMax = 3
+
 // nearest returns the name that was probably meant, "" where none is near. Case and
 // the choice between dots, dashes and underscores count nothing; beyond that one
-// character in four may be wrong. Known names are in lower case and have dots alone.
+// character in four may be wrong, up to typosMax. Known names are in lower case and have dots alone.
 func nearest(name string, known []string) string {
 	if len(name) > nameBytesMax {
 		return ""
 	}
 	plain := plainName(name)
-	best, bestDistance := "", max(1, len(plain)/4)+1
+	best, bestDistance := "", min(max(1, len(plain)/4), typosMax)+1
 	for _, k := range known {
 		if diff := len(k) - len(plain); diff >= bestDistance || -diff >= bestDistance {
 			continue

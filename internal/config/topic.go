@@ -1,7 +1,6 @@
 package config
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -193,14 +192,4 @@ func checkTopic(overrides map[string]string, hints *int) error {
 		}
 		return row.built(v)
 	})
-}
-
-// unknownTopic points at the broker's name of a setting where that was given for a topic.
-func unknownTopic(name string, known []string) error {
-	for i := range topicSettings {
-		if row := &topicSettings[i]; slices.Contains(row.Synonyms, name) {
-			return fmt.Errorf("unknown topic config name %s: that is a config of brokers; did you mean %s?", name, row.Name)
-		}
-	}
-	return unknown("topic", name, known)
 }

@@ -126,7 +126,7 @@ func TestValidateTopic(t *testing.T) {
 		{"min.insync.replicas", "0", "min.insync.replicas=0: it must be at least 1"},
 		{"message.downconversion.enable", "true", "unknown topic config name message.downconversion.enable"},
 		{"retention_m", "1", "unknown topic config name retention_m; did you mean retention.ms?"},
-		{"log.retention.ms", "1", "unknown topic config name log.retention.ms: that is a config of brokers; did you mean retention.ms?"},
+		{"log.retention.ms", "1", "unknown topic config name log.retention.ms: it is a broker config; did you mean retention.ms?"},
 	} {
 		hints := 1
 		err := s.ValidateTopic(map[string]string{c.name: c.value}, &hints)

@@ -1,0 +1,108 @@
+package config
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// fileBytesMax limits a configuration file, a file that a config provider reads, and the sum of
+// all values that providers supply. Real ones have a few KiB, certificate chains some more.
+const fileBytesMax = 4 << 20
+
+// LoadFile reads the configuration file with the given name, which may be a pipe. An error from
+// the file system is an *fs.PathError.
+func LoadFile(name string) ([]Entry, error) {
+	content, err := readLimited(name, fileBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	return parseFile(name, content)
+}
+
+// parseFile parses YAML if the file's name ends in .yaml or .yml, and properties otherwise.
+func parseFile(name string, content []byte) ([]Entry, error) {
+	switch strings.ToLower(filepath.Ext(name)) {
+	case ".yaml", ".yml":
+		return ReadYAML(name, content)
+	}
+	return ReadProperties(name, content)
+}
+
+// readLimited reads a whole file, and stops with an error as soon as it exceeds limit.
+func readLimited(name string, limit int) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
+	if err == nil && len(content) > limit {
+		err = fmt.Errorf("%s is larger than the limit of %d KiB; check that it is the right file", name, limit>>10)
+	}
+	return content, err
+}
+
+// decodeText returns the text of a file as UTF-8 without a byte order mark. UTF-16 is recognized
+// by its mark. Otherwise a line that is not valid UTF-8 is Latin-1, in which Java reads properties.
+// Lines are judged one by one, so that a comment in one encoding does not garble a value in another.
+func decodeText(content []byte) (string, error) {
+	switch {
+	case bytes.HasPrefix(content, []byte{0xff, 0xfe}):
+		return decodeUTF16(content[2:], binary.LittleEndian)
+	case bytes.HasPrefix(content, []byte{0xfe, 0xff}):
+		return decodeUTF16(content[2:], binary.BigEndian)
+	}
+	var text strings.Builder
+	for line := range bytes.Lines(bytes.TrimPrefix(content, []byte("\uFEFF"))) {
+		if utf8.Valid(line) {
+			text.Write(line)
+			continue
+		}
+		for _, c := range line {
+			text.WriteRune(rune(c))
+		}
+	}
+	return text.String(), nil
+}
+
+func decodeUTF16(content []byte, order binary.ByteOrder) (string, error) {
+	if len(content)%2 != 0 {
+		return "", errors.New("the file starts as UTF-16 but is truncated or mixes encodings; save it as UTF-8")
+	}
+	units := make([]uint16, len(content)/2)
+	for i := range units {
+		units[i] = order.Uint16(content[2*i:])
+	}
+	return string(utf16.Decode(units)), nil
+}
+
+// onDisk returns the spelling under which a configured path exists. Release 0.1.0 passed the bytes
+// of a Latin-1 file to the system undecoded, and the directories that it created must be found.
+func onDisk(path string) string {
+	var latin1 []byte
+	for _, r := range path {
+		if r > unicode.MaxLatin1 {
+			return path
+		}
+		latin1 = append(latin1, byte(r))
+	}
+	if string(latin1) == path {
+		return path
+	}
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(string(latin1)); err == nil {
+			return string(latin1)
+		}
+	}
+	return path
+}
