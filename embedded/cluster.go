@@ -8,14 +8,17 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/inproc"
 	"github.com/moldau/moldau/internal/vfs"
 )
 
+type node = inproc.Node[*broker.Broker]
+
 // A Cluster is one or more nodes that run in this process. Its methods are safe for concurrent use;
 // those that stop or start nodes run one at a time.
 type Cluster struct {
-	inner   *inproc.Cluster
+	inner   *inproc.Cluster[*broker.Broker]
 	tempDir string // removed by Close; "" with DataDir
 
 	mu     sync.Mutex
@@ -29,11 +32,7 @@ func New(ctx context.Context, opts ...Option) (*Cluster, error) {
 	if err != nil {
 		return nil, wrap(err)
 	}
-	inner, err := inproc.New(o.nodes, o.logger)
-	if err != nil {
-		return nil, wrap(err)
-	}
-	c := &Cluster{inner: inner}
+	c := &Cluster{inner: &inproc.Cluster[*broker.Broker]{New: broker.NewInProcess, Logger: o.logger, Settings: o.defaults()}}
 	if err := c.start(ctx, o); err != nil {
 		return nil, errors.Join(wrap(err), c.Close())
 	}
@@ -48,12 +47,15 @@ func (c *Cluster) start(ctx context.Context, o *options) error {
 	if o.dir == "" {
 		c.tempDir, c.inner.Disposable = dir, true
 	}
-	c.inner.Settings = o.defaults()
-	for _, n := range c.inner.Nodes {
-		n.FS, n.Dir, n.Settings = vfs.OS, nodeDir(dir, n.ID, o.nodes), o.settings
-		if _, err := n.Config(); err != nil {
+	for id := 1; id <= o.nodes; id++ {
+		n, err := c.inner.Add(id, inproc.Combined)
+		if err != nil {
 			return err
 		}
+		n.FS, n.Dir, n.Settings = vfs.OS, nodeDir(dir, id, o.nodes), o.settings
+	}
+	if _, err := c.inner.Nodes[0].Config(); err != nil { // once, and not as the error of some node
+		return err
 	}
 	if err := inproc.Start(ctx, c.inner.Nodes...); err != nil {
 		return err
@@ -68,14 +70,14 @@ func (c *Cluster) Addrs() []string { return addrs(c.inner.Nodes) }
 // Stop shuts down the nodes with these ids cleanly, or all nodes if no id is given. They first hand
 // their partitions to the nodes that remain. A node that is already down stays down.
 func (c *Cluster) Stop(ids ...int) error {
-	return c.with(ids, func(nodes []*inproc.Node) error { return inproc.Stop(nodes...) })
+	return c.with(ids, func(nodes []*node) error { return inproc.Stop(nodes...) })
 }
 
 // Crash ends the nodes with these ids as kill -9 would, or all nodes if no id is given. Their
 // connections close, they hand nothing over and they write nothing more. What they have already
 // written stays, synced or not: this is not a power failure.
 func (c *Cluster) Crash(ids ...int) error {
-	return c.with(ids, func(nodes []*inproc.Node) error {
+	return c.with(ids, func(nodes []*node) error {
 		for _, n := range nodes {
 			n.Crash()
 		}
@@ -90,10 +92,11 @@ func (c *Cluster) Crash(ids ...int) error {
 // A node cannot start without a majority of the cluster, so after a majority has gone down, restart
 // enough nodes in one call.
 func (c *Cluster) Restart(ctx context.Context, ids ...int) error {
-	return c.with(ids, func(nodes []*inproc.Node) error {
+	return c.with(ids, func(nodes []*node) error {
 		all := c.inner.Nodes
-		up := slices.DeleteFunc(slices.Clone(all), func(n *inproc.Node) bool {
-			return n.Broker() == nil && !slices.Contains(nodes, n)
+		up := slices.DeleteFunc(slices.Clone(all), func(n *node) bool {
+			_, running := n.Broker()
+			return !running && !slices.Contains(nodes, n)
 		})
 		if majority := len(all)/2 + 1; len(up) < majority {
 			return fmt.Errorf("only %d of %d nodes would run, and the controller quorum needs %d; restart more nodes in the same call",
@@ -126,7 +129,7 @@ func (c *Cluster) Close() error {
 }
 
 // with calls do with the lock held and the nodes that ids name, each once.
-func (c *Cluster) with(ids []int, do func([]*inproc.Node) error) error {
+func (c *Cluster) with(ids []int, do func([]*node) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -138,12 +141,12 @@ func (c *Cluster) with(ids []int, do func([]*inproc.Node) error) error {
 			return wrap(fmt.Errorf("there is no node %d; node ids go from 1 to %d", id, len(all)))
 		}
 	}
-	return wrap(do(slices.DeleteFunc(slices.Clone(all), func(n *inproc.Node) bool {
+	return wrap(do(slices.DeleteFunc(slices.Clone(all), func(n *node) bool {
 		return len(ids) > 0 && !slices.Contains(ids, n.ID)
 	})))
 }
 
-func addrs(nodes []*inproc.Node) []string {
+func addrs(nodes []*node) []string {
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, n.Addr)

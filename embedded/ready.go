@@ -12,12 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/inproc"
 )
 
 // prepare creates the topics of a cluster that has just started. It then waits for everything that
 // would make the first request of a client fail and be retried after a backoff.
-func prepare(ctx context.Context, nodes []*inproc.Node, topics []topic) error {
+func prepare(ctx context.Context, nodes []*node, topics []topic) error {
 	if err := awaitBrokers(ctx, nodes); err != nil { // or replicas are placed on fewer brokers
 		return err
 	}
@@ -49,7 +48,7 @@ func prepare(ctx context.Context, nodes []*inproc.Node, topics []topic) error {
 }
 
 // awaitBrokers returns once each of the nodes lists all of them in its metadata.
-func awaitBrokers(ctx context.Context, nodes []*inproc.Node) error {
+func awaitBrokers(ctx context.Context, nodes []*node) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addrs(nodes)...))
 	if err != nil {
 		return err
@@ -89,7 +88,7 @@ func metadata(ctx context.Context, b *kgo.Broker, topics []string) (*kmsg.Metada
 	return req.RequestWith(ctx, b)
 }
 
-func checkBrokers(ctx context.Context, b *kgo.Broker, nodes []*inproc.Node) error {
+func checkBrokers(ctx context.Context, b *kgo.Broker, nodes []*node) error {
 	resp, err := metadata(ctx, b, nil)
 	if err != nil {
 		return err

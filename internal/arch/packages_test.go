@@ -4,12 +4,12 @@ package arch
 // that is missing here fails the test. Nested modules are not covered.
 var packages = map[string]rule{
 	// Public packages. One that is a client of the broker is added as public(floor).
-	"embedded": layer(9, "internal/inproc"),
+	"embedded": layer(9),
 
 	"cmd/moldau":                   layer(10),
 	"internal/cli":                 layer(9),
-	"internal/inproc":              layer(9),
 	"internal/broker":              layer(8),
+	"internal/inproc":              layer(7),
 	"internal/server":              layer(6),
 	"internal/handler":             layer(6, "internal/server"),
 	"internal/config":              layer(5),

@@ -71,6 +71,7 @@ func createTopic(t *testing.T, b *Broker, topic string, partitions int32) {
 // What configs a topic had is not in its directories: whatever the defaults of the broker are, nothing of an adopted one is
 // removed before somebody asks for it.
 func TestAdoptedTopicKeepsEverything(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	from := started(t, disk, [2]string{"offsets.topic.num.partitions", "1"})
 	produce(t, from, "t")
@@ -116,6 +117,7 @@ func TestAdoptedTopicKeepsEverything(t *testing.T) {
 
 // Whoever finds partition directories that belong to no topic is told which they are.
 func TestStraysAreNamed(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	from := started(t, disk)
 	produce(t, from, "t")
@@ -153,6 +155,7 @@ func adopted(t *testing.T, disk vfs.FS, from *Broker) *Broker {
 
 // The producer ids in adopted logs are not given out again: the first record of a new producer would be taken for a retry.
 func TestNewProducerWritesToAdoptedTopic(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	from := started(t, disk)
 	createTopic(t, from, "t", 1)
@@ -166,6 +169,7 @@ func TestNewProducerWritesToAdoptedTopic(t *testing.T) {
 
 // A transaction whose coordinator stayed behind is aborted: nobody else could end it, and it would hold back all that follows.
 func TestAdoptionAbortsOpenTransactions(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	from := started(t, disk)
 	createTopic(t, from, "t", 1)
@@ -199,6 +203,7 @@ func TestAdoptionAbortsOpenTransactions(t *testing.T) {
 // Kafka notes a new leader epoch where the log ends, and opening a log forgets the epochs that have no batch. Clients have seen them
 // all, and take no metadata with an older one.
 func TestAdoptedPartitionLeadsAboveEveryEpoch(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	from := started(t, disk)
 	createTopic(t, from, "t", 1)
@@ -222,6 +227,7 @@ func TestAdoptedPartitionLeadsAboveEveryEpoch(t *testing.T) {
 
 // A topic has as many partitions as were adopted, so one that lacks some of those that are there is refused.
 func TestTopicIsAdoptedWhole(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		part func(disk vfs.FS) error
 		want string // in the error

@@ -3,8 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"net"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -14,57 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/quorum"
 	"github.com/moldau/moldau/internal/vfs"
 )
-
-// newTestBroker is a broker on any port of the loopback, with its data under /data.
-func newTestBroker(t *testing.T, fsys vfs.FS, settings ...[2]string) *Broker {
-	t.Helper()
-	var entries []config.Entry
-	usual := [][2]string{{"node.id", "1"}, {"listeners", "PLAINTEXT://127.0.0.1:0"}, {"log.dirs", "/data"}}
-	for _, kv := range append(usual, settings...) {
-		entries = append(entries, config.Entry{Name: kv[0], Value: kv[1], Where: "test"})
-	}
-	cfg, err := config.New(entries, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := New(cfg, Deps{FS: fsys, Listen: net.Listen, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
-
-func started(t *testing.T, fsys vfs.FS, settings ...[2]string) *Broker {
-	t.Helper()
-	b := newTestBroker(t, fsys, settings...)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := b.Start(ctx); err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
-
-func stopped(t *testing.T, b *Broker) {
-	t.Helper()
-	if err := b.Stop(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// clientOf returns a client of one broker, to be closed before that stops.
-func clientOf(t *testing.T, b *Broker, opts ...kgo.Opt) *kgo.Client {
-	t.Helper()
-	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(b.Addr()))...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cl
-}
 
 // produce creates a topic and writes some records to it.
 func produce(t *testing.T, b *Broker, topic string) {
@@ -122,6 +72,7 @@ func TestStartEndsWithTheMetadataLog(t *testing.T) {
 
 // A lone node founds no cluster in a directory of Apache Kafka whose disk fails at the first start: the next start would take that for Kafka's.
 func TestFailedFirstStartOnKafkasDirectories(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewFault(vfs.NewMem())
 	from := started(t, disk)
 	createTopic(t, from, "t", 1)
@@ -153,6 +104,7 @@ func TestFailedFirstStartOnKafkasDirectories(t *testing.T) {
 
 // A node with its directories in another order does not begin a cluster without topics, be it a broker too or not.
 func TestMetadataLogElsewhere(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	stopped(t, started(t, disk))
 	b := newTestBroker(t, disk)
@@ -169,6 +121,7 @@ func TestMetadataLogElsewhere(t *testing.T) {
 
 // Clients that give a change of topics no time are answered when it is made, not that their time is over.
 func TestTopicsWithoutTimeOut(t *testing.T) {
+	t.Parallel()
 	b := started(t, vfs.NewMem())
 	defer stopped(t, b)
 	cl := clientOf(t, b)
@@ -230,6 +183,7 @@ func contents(t *testing.T, fsys vfs.FS, dir string) map[string]string {
 // A start that is refused for the sake of the metadata log leaves every other file as it was, though the
 // logs would have to be checked after a crash, or would be marked as in use.
 func TestDamagedMetadataTouchesNothing(t *testing.T) {
+	t.Parallel()
 	for _, end := range []string{"clean", "killed"} {
 		t.Run(end, func(t *testing.T) {
 			disk := vfs.NewMem()

@@ -1,164 +1,78 @@
 package broker
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"math/rand/v2"
-	"net"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/inproc"
 	"github.com/moldau/moldau/internal/vfs"
 )
 
-// cluster is three nodes on the loopback interface, each with a disk that outlives it.
+// cluster is three nodes that are brokers and controllers. Node i has the id i+1.
 type cluster struct {
-	t       *testing.T
+	harness
 	clients [3]string // addresses of the listeners for clients
-	voters  string    // controller.quorum.voters
-	control [3]string
-	second  [3]string // addresses of another listener for clients, SECOND; "" for none
 	disks   [3]*vfs.Mem
 	faults  [3]*vfs.Fault // over disks, where a test has a disk fail; else nil
 	nodes   [3]*Broker    // nil while it does not run
-	// settings are those of every node, NAME, VALUE pairs.
-	settings []string
 }
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
-	c := &cluster{t: t}
+	c := &cluster{harness: newHarness(t)}
 	for i := range c.nodes {
-		c.clients[i], c.disks[i] = freeAddress(t), vfs.NewMem()
+		c.clients[i], c.disks[i] = c.add(i+1, inproc.Combined).Addr, vfs.NewMem()
 	}
-	c.moveControllers()
-	t.Cleanup(c.stopAll)
 	return c
 }
 
-// moveControllers has nodes that are started from now on reach each other at new addresses.
-func (c *cluster) moveControllers() {
-	c.t.Helper()
-	var voters []string
-	for i := range c.nodes {
-		c.control[i] = freeAddress(c.t)
-		voters = append(voters, fmt.Sprintf("%d@%s", i+1, c.control[i]))
+// node returns node i, ready to start on the disk that the test has given it.
+func (c *cluster) node(i int) *testNode {
+	n := c.Nodes[i]
+	if n.FS = c.disks[i]; c.faults[i] != nil {
+		n.FS = c.faults[i]
 	}
-	c.voters = strings.Join(voters, ",")
-}
-
-// nextPort is where freeAddress looks next, so that no two nodes get the same port.
-var nextPort = func() *atomic.Int32 {
-	n := new(atomic.Int32)
-	n.Store(26000 + rand.Int32N(3000))
 	return n
-}()
-
-// freeAddress returns an address whose port the system gives to nobody who dials: a node that is dialled
-// again after its end must not be found to be its dialer.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	for range 100 {
-		address := fmt.Sprintf("127.0.0.1:%d", nextPort.Add(1))
-		if l, err := net.Listen("tcp", address); err == nil {
-			l.Close()
-			return address
-		}
-	}
-	t.Fatal("no free port")
-	return ""
-}
-
-// broker makes node i, with settings over those that it has by itself.
-func (c *cluster) broker(i int, settings ...string) *Broker {
-	c.t.Helper()
-	set := map[string]string{
-		"node.id": fmt.Sprint(i + 1), "process.roles": "broker,controller", "log.dirs": "/data",
-		"controller.quorum.voters": c.voters, "controller.listener.names": "CONTROLLER",
-		"listeners":                      "PLAINTEXT://" + c.clients[i] + ",CONTROLLER://" + c.control[i],
-		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SECOND:PLAINTEXT,CONTROLLER:PLAINTEXT",
-	}
-	if c.second[i] != "" {
-		set["listeners"] += ",SECOND://" + c.second[i]
-	}
-	settings = append(slices.Clone(c.settings), settings...)
-	for j := 0; j < len(settings); j += 2 {
-		set[settings[j]] = settings[j+1]
-	}
-	var entries []config.Entry
-	for name, value := range set {
-		entries = append(entries, config.Entry{Name: name, Value: value, Where: "test"})
-	}
-	cfg, err := config.New(entries, nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	var disk vfs.FS = c.disks[i]
-	if c.faults[i] != nil {
-		disk = c.faults[i]
-	}
-	b, err := New(cfg, Deps{FS: disk, Listen: net.Listen, Dial: new(net.Dialer).DialContext, Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("node", i+1)})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return b
 }
 
 // start starts nodes at the same time and returns once all serve clients.
-func (c *cluster) start(nodes ...int) {
+func (c *cluster) start(indexes ...int) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
-	defer cancel()
-	errs := make(chan error, len(nodes))
-	for _, i := range nodes {
-		c.nodes[i] = c.broker(i)
-		go func() { errs <- c.nodes[i].Start(ctx) }()
+	var nodes []*testNode
+	for _, i := range indexes {
+		nodes = append(nodes, c.node(i))
 	}
-	for range nodes {
-		if err := <-errs; err != nil {
-			c.t.Fatal(err)
-		}
+	c.startNodes(nodes...)
+	for _, i := range indexes {
+		c.nodes[i], _ = c.Nodes[i].Broker()
 	}
 }
 
 func (c *cluster) stop(i int) {
 	c.t.Helper()
-	if err := c.nodes[i].Stop(context.Background()); err != nil {
-		c.t.Errorf("node %d: %v", i+1, err)
-	}
+	c.stopNodes(c.Nodes[i])
 	c.nodes[i] = nil
 }
 
 func (c *cluster) stopAll() {
-	for i, b := range c.nodes {
-		if b != nil {
-			c.stop(i)
-		}
+	for i := range c.nodes {
+		c.stop(i)
 	}
 }
 
 // client is a client that knows one node only.
 func (c *cluster) client(i int, opts ...kgo.Opt) *kgo.Client {
 	c.t.Helper()
-	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(c.clients[i]))...)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(cl.Close)
-	return cl
+	return c.clientAt(c.clients[i], opts...)
 }
 
 // leading waits until one of the nodes that run is the active controller, as each of them sees it.
@@ -206,6 +120,7 @@ func sameBrokers(node int, seen, want []int32) error {
 // Three nodes with nothing on their disks become one cluster; topics are created through each of them, and each finds what
 // it has created. Their partitions are spread, and clients find all of them wherever they begin.
 func TestThreeNodesFormACluster(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(2, 0, 1)
 	c.unfenced(0, 1, 2, 3)
@@ -269,6 +184,7 @@ func (c *cluster) leaders(cl *kgo.Client, topic string) map[int32]int {
 
 // Another node decides once the active controller has ended, and what was decided before is known to it.
 func TestControllerFailsOver(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	for n := range 3 {
@@ -293,6 +209,7 @@ func TestControllerFailsOver(t *testing.T) {
 
 // Two of three nodes check their logs. They vote meanwhile, so that the third, which has checked its own, serves clients.
 func TestVotesWhileLogsAreChecked(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	c.create("t", 3)
@@ -309,15 +226,17 @@ func TestVotesWhileLogsAreChecked(t *testing.T) {
 				<-release
 			}
 		})
-		c.nodes[i] = c.broker(i)
+		n := c.node(i)
 		go func() {
-			if err := c.nodes[i].Start(t.Context()); err != nil {
+			if err := n.Start(t.Context()); err != nil {
 				t.Error(err)
 			}
 			checked <- struct{}{}
 		}()
 	}
-	c.start(2)
+	if err := c.node(2).Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := kadm.NewClient(c.client(2)).CreateTopic(t.Context(), 1, 1, nil, "u"); err != nil {
 		t.Fatal(err)
 	}
@@ -332,10 +251,13 @@ func TestVotesWhileLogsAreChecked(t *testing.T) {
 
 // Brokers that ask who leads are told where controllers are configured to be, not where they were when the cluster began.
 func TestControllersThatHaveMoved(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	c.stopAll()
-	c.moveControllers()
+	for _, n := range c.Nodes {
+		n.ControllerAddr = c.reserveAddr()
+	}
 	c.start(0, 1, 2)
 	leader := c.leading()
 	for i, b := range c.nodes {
@@ -343,12 +265,12 @@ func TestControllersThatHaveMoved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d.LeaderAt != c.control[leader] {
-			t.Errorf("node %d says that the leader is at %s, and it is at %s", i+1, d.LeaderAt, c.control[leader])
+		if d.LeaderAt != c.Nodes[leader].ControllerAddr {
+			t.Errorf("node %d says that the leader is at %s, and it is at %s", i+1, d.LeaderAt, c.Nodes[leader].ControllerAddr)
 		}
 		for j, v := range d.Voters {
-			if v.Endpoint != c.control[j] {
-				t.Errorf("node %d says that node %d is at %s, and it is at %s", i+1, v.Node, v.Endpoint, c.control[j])
+			if v.Endpoint != c.Nodes[j].ControllerAddr {
+				t.Errorf("node %d says that node %d is at %s, and it is at %s", i+1, v.Node, v.Endpoint, c.Nodes[j].ControllerAddr)
 			}
 		}
 	}
@@ -356,9 +278,12 @@ func TestControllersThatHaveMoved(t *testing.T) {
 
 // Replicas are followed while brokers come, one after the other, to use another listener between them.
 func TestInterBrokerListenerChanges(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
-	for i := range c.second {
-		c.second[i] = freeAddress(t)
+	for _, n := range c.Nodes {
+		n.Settings = inproc.Settings(
+			"listeners", fmt.Sprintf("PLAINTEXT://%s,CONTROLLER://%s,SECOND://%s", n.Addr, n.ControllerAddr, c.reserveAddr()),
+			"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,SECOND:PLAINTEXT,CONTROLLER:PLAINTEXT")
 	}
 	c.settings = []string{"inter.broker.listener.name", "PLAINTEXT"}
 	c.start(0, 1, 2)
@@ -373,6 +298,7 @@ func TestInterBrokerListenerChanges(t *testing.T) {
 
 // A node whose disk was emptied joins again as a new member and broker, and has a vote once more.
 func TestEmptiedNodeJoinsAgain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	if _, err := kadm.NewClient(c.client(0)).CreateTopic(t.Context(), 2, 1, nil, "t"); err != nil {

@@ -55,6 +55,7 @@ func keepCommitting(ctx context.Context, t *testing.T, admin *kadm.Client, group
 // An offset that was acknowledged does not go back with a power cut, whatever the disk has of what was not synced; and
 // none comes that was not sent.
 func TestCommitsSurvivePowerCuts(t *testing.T) {
+	t.Parallel()
 	cuts := 25
 	if testing.Short() {
 		cuts = 6

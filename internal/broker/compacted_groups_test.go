@@ -178,6 +178,7 @@ func (h *hoard) members() {
 // What groups have committed, and who is in them, is the same after their topic was compacted and read anew, tombstones and
 // all: after a stop, and after a power cut.
 func TestCompactedGroupsAreWhatTheyWere(t *testing.T) {
+	t.Parallel()
 	settings := [][2]string{
 		{"offsets.topic.num.partitions", "1"}, {"offsets.topic.segment.bytes", "1048576"}, {"group.initial.rebalance.delay.ms", "0"},
 		{"log.cleaner.backoff.ms", "20"}, {"log.cleaner.min.cleanable.ratio", "0.01"}, {"log.cleaner.delete.retention.ms", "1"},

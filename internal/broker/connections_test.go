@@ -15,6 +15,7 @@ import (
 
 // Limits of connections hold as they are altered, and those of single hosts go before that of all.
 func TestConnectionLimitsAreOfNow(t *testing.T) {
+	t.Parallel()
 	b := started(t, vfs.NewMem())
 	defer stopped(t, b)
 	cl := clientOf(t, b)
@@ -40,6 +41,7 @@ func TestConnectionLimitsAreOfNow(t *testing.T) {
 
 // TestOverridesThatHaveGone: nobody is kept out who was named by a file that names nobody any more.
 func TestOverridesThatHaveGone(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	b := started(t, disk, [2]string{"max.connections.per.ip.overrides", "127.0.0.1:100"})
 	cl := clientOf(t, b)

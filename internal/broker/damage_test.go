@@ -9,6 +9,7 @@ import (
 
 // The damaged log of the last replica that is left is removed: an unclean election has the partition go on without its records.
 func TestDamagedLogIsRemoved(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	create := kmsg.NewPtrCreateTopicsRequest()

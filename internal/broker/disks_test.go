@@ -107,6 +107,7 @@ func (c *cluster) create(topic string, partitions int32) {
 
 // A directory that fails while its logs are opened is offline, and the broker starts without it.
 func TestDirectoryFailsAtStart(t *testing.T) {
+	t.Parallel()
 	disk, dirs := vfs.NewMem(), [2]string{"log.dirs", "/data,/more"}
 	b := started(t, disk, dirs)
 	cl := clientOf(t, b, kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
@@ -137,6 +138,7 @@ func TestDirectoryFailsAtStart(t *testing.T) {
 // One of a broker's directories fails: others lead and are in sync for what is in it, and only for that. After a restart with the directory
 // well again its replicas are fetched anew.
 func TestFailedDirectory(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.settings = []string{"log.dirs", "/data,/more"}
 	c.faults[0] = vfs.NewFault(c.disks[0])
@@ -179,13 +181,11 @@ func TestFailedDirectory(t *testing.T) {
 	if code := resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].ErrorCode; code != kerr.KafkaStorageError.Code {
 		t.Errorf("offsets in the failed directory: error %d", code)
 	}
-	select {
-	case err := <-c.nodes[0].Failed():
-		t.Errorf("the broker cannot go on: %v", err)
-	default:
+	if _, running := c.Nodes[0].Broker(); !running {
+		t.Errorf("the broker cannot go on: %v", c.Nodes[0].Stop())
 	}
 	restart := func() {
-		if err := c.nodes[0].Stop(context.Background()); err != nil {
+		if err := c.Nodes[0].Stop(); err != nil {
 			t.Log(err)
 		}
 		c.start(0)
@@ -221,11 +221,13 @@ func TestFailedDirectory(t *testing.T) {
 // A broker ends right after it has moved a replica that is alone in sync, and one of the two disks is gone. Where it is the former one it goes on leading with all records,
 // though nobody had heard of the move. Where it is the new one it does so once that is back, and not before.
 func TestDiskFailsAfterAnUntoldMove(t *testing.T) {
+	t.Parallel()
 	t.Run("former", func(t *testing.T) { testUntoldMove(t, false) })
 	t.Run("new", func(t *testing.T) { testUntoldMove(t, true) })
 }
 
 func testUntoldMove(t *testing.T, newGoes bool) {
+	t.Parallel()
 	c, tp := newCluster(t), ids.TopicPartition{Topic: "t"}
 	c.settings = []string{"log.dirs", "/data,/more", "metadata.log.dir", "/meta"}
 	c.faults[0] = vfs.NewFault(c.disks[0])
@@ -281,6 +283,7 @@ func testUntoldMove(t *testing.T, newGoes bool) {
 
 // A broker without any directory stops.
 func TestEveryDirectoryFails(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.settings = []string{"log.dirs", "/one,/two", "metadata.log.dir", "/meta"}
 	c.faults[2] = vfs.NewFault(c.disks[2])
@@ -290,19 +293,19 @@ func TestEveryDirectoryFails(t *testing.T) {
 		c.faults[2].Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpWrite, vfs.OpSync}, Path: dir + "/*/*", Err: syscall.EIO})
 	}
 	c.write("t", 4, 10)
-	select {
-	case err := <-c.nodes[2].Failed():
-		if !errors.Is(err, syscall.EIO) {
-			t.Errorf("it stops because %v", err)
-		}
-	case <-time.After(30 * time.Second):
-		t.Fatal("the broker goes on without a directory")
+	waitUntil(t, "the broker to stop without a directory", func() bool {
+		_, running := c.Nodes[2].Broker()
+		return !running
+	})
+	if err := c.Nodes[2].Stop(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("it stops because %v", err)
 	}
 	c.until(0, "t", "served without broker 3", func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 3 && !slices.Contains(p.ISR, 3) })
 }
 
 // A broker whose disk is full leads nothing and is out of sync, the others go on; when there is room again it catches up and leads.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.settings = []string{"leader.imbalance.check.interval.seconds", "1"}
 	c.start(0, 1, 2)
@@ -318,10 +321,8 @@ func TestFullDisk(t *testing.T) {
 		return p.Leader != 2 && p.Leader > 0 && !slices.Contains(p.ISR, 2)
 	})
 	c.write("t", partitions, 100)
-	select {
-	case err := <-c.nodes[1].Failed():
-		t.Errorf("the broker cannot go on: %v", err)
-	default:
+	if _, running := c.Nodes[1].Broker(); !running {
+		t.Errorf("the broker cannot go on: %v", c.Nodes[1].Stop())
 	}
 	c.disks[1].SetCapacity(int64(total))
 	c.until(0, "t", "in sync, and led by their preferred replicas", func(p kmsg.MetadataResponseTopicPartition) bool {
@@ -336,6 +337,7 @@ func TestFullDisk(t *testing.T) {
 
 // A topic is created through the node that was the active controller until its disk had no room for metadata, and others lead what it has led as a broker.
 func TestFullDiskOfTheController(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	for i := range c.faults {
 		c.faults[i] = vfs.NewFault(c.disks[i])
@@ -363,6 +365,7 @@ func TestFullDiskOfTheController(t *testing.T) {
 
 // The leader's replica is damaged: a follower finds out, the leader gives up leading, and fetches its replica again.
 func TestDamagedLeader(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	c.create("t", 1)
@@ -388,6 +391,7 @@ func TestDamagedLeader(t *testing.T) {
 // What has rotted on the disk of a leader is not served: a consumer meets it first, and gets it from another broker, which the
 // replica is fetched from again.
 func TestConsumerMeetsDamage(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.settings = []string{"leader.imbalance.check.interval.seconds", "1"}
 	c.start(0, 1, 2)
@@ -424,6 +428,7 @@ func TestConsumerMeetsDamage(t *testing.T) {
 
 // Where no other replica has them, damaged records are refused with an error that reaches the application, and the others are served.
 func TestDamageWithoutAnotherReplica(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	if _, err := kadm.NewClient(c.client(0)).CreateTopics(t.Context(), 1, 1, nil, "t"); err != nil {
@@ -457,6 +462,7 @@ func TestDamageWithoutAnotherReplica(t *testing.T) {
 
 // A follower that finds its own replica damaged when it opens has it fetched again.
 func TestDamagedFollower(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	c.create("t", 1)
@@ -476,6 +482,7 @@ func TestDamagedFollower(t *testing.T) {
 
 // DeleteRecords is answered once the records are gone on every broker.
 func TestDeleteRecordsOnEveryReplica(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	c.create("t", 1)
@@ -501,6 +508,7 @@ func TestDeleteRecordsOnEveryReplica(t *testing.T) {
 
 // TestStartOnAFullDisk: what a node has to write before it serves finds room where the reserve was, after a stop in good order and after a crash.
 func TestStartOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	for _, crash := range []bool{false, true} {
 		disk := vfs.NewMem()
 		b := started(t, disk)

@@ -79,6 +79,7 @@ func writeValues(t *testing.T, b *Broker, from, to int) {
 // A group of two reads everything; one leaves, the other reads on; after a restart the group goes on where it
 // has committed.
 func TestGroupGoesOnAfterARestart(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	b := started(t, disk, [2]string{"group.initial.rebalance.delay.ms", "100"})
 	produce(t, b, "t")

@@ -28,6 +28,7 @@ func (c *cluster) inSync(i int, topic string, want int) {
 
 // Records are on every replica, whoever leads: each broker ends in turn, the others go on, and it is in sync again after it has come back.
 func TestReplicationOutlivesEachBroker(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	admin := kadm.NewClient(c.client(0))
@@ -92,6 +93,7 @@ func (c *cluster) committed(group string, seeds kgo.Opt) (kadm.OffsetResponses, 
 
 // A group goes on after its coordinator is lost: what was committed is known to the next one, and does not go back.
 func TestGroupsOutliveTheirCoordinator(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	admin := kadm.NewClient(c.client(0))
@@ -138,6 +140,7 @@ func TestGroupsOutliveTheirCoordinator(t *testing.T) {
 // Every coordinator forgets the offsets of a topic that is deleted, whether or not its broker had a replica: a group reads the next
 // topic of that name from where it says, not from where the last one ended.
 func TestOffsetsOfADeletedTopicAreForgotten(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start(0, 1, 2)
 	// Later versions ask by topic id and are not told of topics that are gone.
@@ -174,6 +177,7 @@ func TestOffsetsOfADeletedTopicAreForgotten(t *testing.T) {
 
 // Whoever begins to lead is followed at once, though its followers are waiting for news of other partitions.
 func TestNewLeaderIsFollowedAtOnce(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.settings = []string{"replica.fetch.wait.max.ms", "120000", "replica.lag.time.max.ms", "240000"}
 	c.start(0, 1, 2)
@@ -206,6 +210,7 @@ func TestNewLeaderIsFollowedAtOnce(t *testing.T) {
 
 // The replicas of a partition get another order, of which every broker knows. Who leads goes on until the first of them is elected.
 func TestPreferredLeaderChanges(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.settings = []string{"auto.leader.rebalance.enable", "false", "broker.session.timeout.ms", "60000"}
 	c.start(0, 1, 2)
@@ -247,6 +252,7 @@ func TestPreferredLeaderChanges(t *testing.T) {
 
 // A batch that grows when compression.type takes it apart is refused where no follower would take the answer with it.
 func TestBatchesFitFollowers(t *testing.T) {
+	t.Parallel()
 	b := started(t, vfs.NewMem(), [2]string{"socket.request.max.bytes", "100000"}, [2]string{"message.max.bytes", "2147483647"},
 		[2]string{"compression.type", "uncompressed"})
 	defer stopped(t, b)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"os"
 	"strings"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/inproc"
 	"github.com/moldau/moldau/internal/metadata"
 	"github.com/moldau/moldau/internal/synctest"
 	"github.com/moldau/moldau/internal/vfs"
@@ -26,122 +26,61 @@ import (
 
 // split is a cluster of controllers and brokers that are nodes of their own: controllers have the ids 1 and up, brokers 11 and up.
 type split struct {
-	t           *testing.T
-	controllers int
-	nodes       map[int]*splitNode
-	settings    []string // of every node, NAME=VALUE
+	harness
+	nodes map[int]*splitNode
 }
 
 type splitNode struct {
-	address    string
-	advertised string // "" for address
-	disk       *vfs.Mem
-	*Broker    // nil while it does not run
+	node    *testNode
+	*Broker // nil while it does not run
 }
 
 func newSplit(t *testing.T, controllers int, settings ...string) *split {
 	t.Helper()
-	s := &split{t: t, controllers: controllers, nodes: make(map[int]*splitNode), settings: settings}
+	s := &split{harness: newHarness(t, settings...), nodes: make(map[int]*splitNode)}
 	for id := 1; id <= controllers; id++ {
-		s.node(id)
+		s.nodes[id] = &splitNode{node: s.add(id, config.Roles{Controller: true})}
 	}
-	t.Cleanup(func() {
-		for id, n := range s.nodes { // brokers first: they hand over to nobody otherwise
-			if n.Broker != nil && id > 10 {
-				s.stop(id)
-			}
-		}
-		for id, n := range s.nodes {
-			if n.Broker != nil {
-				s.stop(id)
-			}
-		}
-	})
 	return s
 }
 
-func (s *split) node(id int) *splitNode {
+// node returns a node, which it adds as a broker if it is new. Brokers find a single controller by
+// its address alone.
+func (s *split) node(id int) *testNode {
 	s.t.Helper()
 	if s.nodes[id] == nil {
-		s.nodes[id] = &splitNode{address: freeAddress(s.t), disk: vfs.NewMem()}
+		n := s.add(id, config.Roles{Broker: true})
+		if s.nodes[2] == nil {
+			n.Settings = inproc.Settings("controller.quorum.voters", "", "controller.quorum.bootstrap.servers", s.node(1).ControllerAddr)
+		}
+		s.nodes[id] = &splitNode{node: n}
 	}
-	return s.nodes[id]
-}
-
-// properties are those of a node. Brokers find lone controllers by their addresses alone.
-func (s *split) properties(id int) []string {
-	var voters, addresses []string
-	for c := 1; c <= s.controllers; c++ {
-		voters = append(voters, fmt.Sprintf("%d@%s", c, s.nodes[c].address))
-		addresses = append(addresses, s.nodes[c].address)
-	}
-	lines := []string{fmt.Sprintf("node.id=%d", id), "controller.listener.names=CONTROLLER", "log.dirs=/data", "controller.quorum.voters=" + strings.Join(voters, ",")}
-	switch {
-	case id <= s.controllers:
-		return append(lines, "process.roles=controller", "listeners=CONTROLLER://"+s.node(id).address)
-	case s.controllers == 1:
-		lines[3] = "controller.quorum.bootstrap.servers=" + strings.Join(addresses, ",")
-	}
-	if at := s.node(id).advertised; at != "" {
-		lines = append(lines, "advertised.listeners=PLAINTEXT://"+at)
-	}
-	return append(lines, "process.roles=broker", "listeners=PLAINTEXT://"+s.node(id).address)
-}
-
-// make makes a node that is not started.
-func (s *split) make(id int) *Broker {
-	s.t.Helper()
-	var entries []config.Entry
-	for _, line := range append(s.properties(id), s.settings...) {
-		name, value, _ := strings.Cut(line, "=")
-		entries = append(entries, config.Entry{Name: name, Value: value, Where: "test"})
-	}
-	cfg, err := config.New(entries)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	b, err := New(cfg, Deps{FS: s.node(id).disk, Listen: net.Listen, Dial: new(net.Dialer).DialContext, Logger: slog.New(slog.NewTextHandler(s.t.Output(), nil)).With("node", id)})
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return b
+	return s.nodes[id].node
 }
 
 // start starts nodes at the same time and returns once all are there.
-func (s *split) start(nodes ...int) {
+func (s *split) start(nodeIDs ...int) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
-	defer cancel()
-	errs := make(chan error, len(nodes))
-	for _, id := range nodes {
-		b := s.make(id)
-		s.nodes[id].Broker = b
-		go func() { errs <- b.Start(ctx) }()
+	var nodes []*testNode
+	for _, id := range nodeIDs {
+		nodes = append(nodes, s.node(id))
 	}
-	for range nodes {
-		if err := <-errs; err != nil {
-			s.t.Fatal(err)
-		}
+	s.startNodes(nodes...)
+	for _, n := range nodes {
+		s.nodes[n.ID].Broker, _ = n.Broker()
 	}
 }
 
 func (s *split) stop(id int) {
 	s.t.Helper()
-	if err := s.nodes[id].Stop(context.Background()); err != nil {
-		s.t.Errorf("node %d: %v", id, err)
-	}
+	s.stopNodes(s.node(id))
 	s.nodes[id].Broker = nil
 }
 
 // client is a client that knows one broker only.
 func (s *split) client(id int, opts ...kgo.Opt) *kgo.Client {
 	s.t.Helper()
-	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(s.nodes[id].address))...)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.t.Cleanup(cl.Close)
-	return cl
+	return s.clientAt(s.node(id).Addr, opts...)
 }
 
 // sees waits until a broker tells clients of just these brokers.
@@ -191,6 +130,7 @@ func (s *split) write(id int, topic string, partitions int32, records int) {
 // Three controllers and three brokers, and a fourth broker that comes and goes: controllers are no brokers, nothing is placed on
 // them, and brokers take any request of an administrator.
 func TestRolesApart(t *testing.T) {
+	t.Parallel()
 	s := newSplit(t, 3)
 	s.start(11, 3, 1, 12, 2, 13)
 	for _, id := range []int{1, 2, 3, 11, 12, 13} {
@@ -227,11 +167,12 @@ func TestRolesApart(t *testing.T) {
 
 // What the configs of a broker say together goes by its own file. A cleaner thread needs more than 1 MiB.
 func TestBrokersJudgeTheirOwnConfigs(t *testing.T) {
+	t.Parallel()
 	const buffer = "log.cleaner.dedupe.buffer.size"
-	s := newSplit(t, 1, "log.cleaner.threads=4")
+	s := newSplit(t, 1, "log.cleaner.threads", "4")
 	s.start(1)
 	for id, threads := range map[int]string{11: "1", 12: "8"} {
-		s.settings = []string{"log.cleaner.threads=" + threads}
+		s.settings = []string{"log.cleaner.threads", threads}
 		s.start(id)
 	}
 	for _, c := range []struct {
@@ -276,6 +217,7 @@ func TestBrokersJudgeTheirOwnConfigs(t *testing.T) {
 // What clients are told of roles: brokers alone are brokers, any of them is named as the controller, and the quorum's members
 // are its voters, with the brokers as observers.
 func TestRolesAreDescribed(t *testing.T) {
+	t.Parallel()
 	s := newSplit(t, 3)
 	s.start(1, 2, 3, 11, 12)
 	s.sees(11, 11, 12)
@@ -304,7 +246,8 @@ func TestRolesAreDescribed(t *testing.T) {
 // A lone controller, which brokers know by its address alone, and two brokers: each is stopped and comes back, on the disk that it
 // had, and nothing is lost.
 func TestLoneControllerOfTwoBrokers(t *testing.T) {
-	s := newSplit(t, 1, "metadata.log.max.record.bytes.between.snapshots=2000")
+	t.Parallel()
+	s := newSplit(t, 1, "metadata.log.max.record.bytes.between.snapshots", "2000")
 	s.start(11, 12, 1)
 	s.sees(12, 11, 12)
 	s.create(11, "t", 4, 2)
@@ -331,6 +274,7 @@ func TestLoneControllerOfTwoBrokers(t *testing.T) {
 
 // The listener of a controller answers nodes, about what controllers decide: anything else ends the connection, and nothing more.
 func TestControllerListenerServesControllers(t *testing.T) {
+	t.Parallel()
 	s := newSplit(t, 1)
 	s.start(1, 11)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -360,7 +304,7 @@ func TestControllerListenerServesControllers(t *testing.T) {
 	if resp, err := ask(fetch); err != nil || resp.(*kmsg.FetchResponse).ErrorCode != kerr.InvalidRequest.Code {
 		t.Errorf("a fetch of another topic: %+v, %v", resp, err)
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(s.nodes[1].address))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(s.node(1).ControllerAddr))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -375,6 +319,7 @@ func TestControllerListenerServesControllers(t *testing.T) {
 
 // Another controller decides when the active one ends, brokers follow it and stay unfenced.
 func TestControllersFailOver(t *testing.T) {
+	t.Parallel()
 	s := newSplit(t, 3)
 	s.start(1, 2, 3, 11, 12)
 	s.sees(11, 11, 12)
@@ -398,31 +343,30 @@ func TestControllersFailOver(t *testing.T) {
 
 // A broker whose process ends without a word is fenced at once, although it has no listener of controllers to be asked at.
 func TestLostBrokerIsFenced(t *testing.T) {
-	s := newSplit(t, 1, "broker.session.timeout.ms=60000", "broker.heartbeat.interval.ms=200")
+	t.Parallel()
+	s := newSplit(t, 1, "broker.session.timeout.ms", "60000", "broker.heartbeat.interval.ms", "200")
 	s.start(1, 11, 12)
 	s.sees(12, 11, 12)
-	lost, controller := s.nodes[11].Broker, s.nodes[1].Broker
+	controller := s.nodes[1].Broker
 	eventually(t, clusterPatience, func() error {
 		if known, _ := controller.metadata.Image().Broker(11); controller.nodes.addressOf(known) == "" {
 			return errors.New("the controller has not reached the broker")
 		}
 		return nil
 	})
-	for _, l := range lost.listeners { // as the end of its process does: what it listens on is closed, and its connections
-		l.Close()
-	}
-	lost.lifecycle.stop()
-	lost.nodes.close()
+	s.node(11).Crash()
 	s.sees(12, 12)
-	lost.quorum.Stop()
 }
 
 // A controller need not reach what brokers advertise to clients. Only where it has met a broker does a refusal tell that this has ended, and not where another
 // one answers.
 func TestControllerMeetsBrokers(t *testing.T) {
+	t.Parallel()
 	s := newSplit(t, 1)
-	s.node(11).advertised = freeAddress(t)
-	s.node(13).advertised = s.node(12).address
+	for id, addr := range map[int]string{11: s.reserveAddr(), 13: s.node(12).Addr} {
+		n := s.node(id)
+		n.Settings = append(n.Settings, inproc.Settings("advertised.listeners", "PLAINTEXT://"+addr)...)
+	}
 	s.start(1, 11, 12, 13)
 	controller := s.nodes[1].Broker
 	met := func(id ids.NodeID) string {
@@ -430,30 +374,29 @@ func TestControllerMeetsBrokers(t *testing.T) {
 		return controller.nodes.addressOf(broker)
 	}
 	eventually(t, clusterPatience, func() error {
-		if at := met(12); at != s.node(12).address {
+		if at := met(12); at != s.node(12).Addr {
 			return fmt.Errorf("broker 12 is reached at %q", at)
 		}
 		return nil
 	})
-	if met(11) != "" || met(13) != "" || controller.nodes.isAt(s.node(12).address, 13) {
+	if met(11) != "" || met(13) != "" || controller.nodes.isAt(s.node(12).Addr, 13) {
 		t.Errorf("broker 11 is reached at %q, broker 13 at %q", met(11), met(13))
 	}
 }
 
 // The controllers of one cluster do not take in a broker with the disk of another.
 func TestBrokerOfAnotherCluster(t *testing.T) {
+	t.Parallel()
 	one, other := newSplit(t, 1), newSplit(t, 1)
 	one.start(1, 11)
 	other.start(1)
 	one.stop(11)
 	// The broker's disk of one cluster, and the controllers of another.
-	other.node(11).disk = one.nodes[11].disk
-	b := other.make(11)
+	other.node(11).FS = one.node(11).FS
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	if err := b.Start(ctx); err == nil {
+	if err := other.node(11).Start(ctx); err == nil {
 		t.Error("a broker of another cluster was taken in")
-		_ = b.Stop(t.Context())
 	}
 	if got := other.nodes[1].metadata.Image(); got.ClusterID() == one.nodes[1].metadata.Image().ClusterID() {
 		t.Error("two clusters have one id")
@@ -531,6 +474,7 @@ func finalize(t *testing.T, cl *kgo.Client, level int16) error {
 // A feature is raised once every controller says that its release supports the level: one that does not run may be of an older one. It is taken back
 // all the same.
 func TestFeaturesWaitForEveryController(t *testing.T) {
+	t.Parallel()
 	s := newSplit(t, 3)
 	s.start(1, 2, 3, 11)
 	s.stop(3)
@@ -550,6 +494,7 @@ func TestFeaturesWaitForEveryController(t *testing.T) {
 
 // Controllers that are brokers have told what they support when they registered: one that does not run holds up no upgrade. A node alone asks nobody.
 func TestFeaturesOfControllersThatAreBrokers(t *testing.T) {
+	t.Parallel()
 	alone := started(t, vfs.NewMem())
 	defer stopped(t, alone)
 	one := clientOf(t, alone)

@@ -30,6 +30,7 @@ func hangs(disk *vfs.Fault) (hang, release func()) {
 
 // Others take over from a leader whose append does not return. Once it has, that broker has what they have, and not what it wrote so late.
 func TestOthersLeadWhileADiskHangs(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.settings = []string{"log.dir.stall.timeout.ms", "1000"}
 	for i := range c.faults {
@@ -59,35 +60,35 @@ func TestOthersLeadWhileADiskHangs(t *testing.T) {
 
 // Nobody could take over from a lone broker, so that it goes on serving what needs no hung disk. Its stop does not wait for that disk.
 func TestALoneBrokerServesWhileADiskHangs(t *testing.T) {
-	c := newCluster(t)
-	c.voters = "1@" + c.control[0]
-	c.settings = []string{"log.dir.stall.timeout.ms", "1000"}
-	c.faults[0] = vfs.NewFault(c.disks[0])
-	c.start(0)
-	cl := c.client(0)
+	t.Parallel()
+	disk := vfs.NewFault(vfs.NewMem())
+	b := started(t, disk, [2]string{"log.dir.stall.timeout.ms", "1000"})
+	cl, other := clientOf(t, b), clientOf(t, b, kgo.RecordDeliveryTimeout(clusterPatience))
+	defer cl.Close()
+	defer other.Close()
 	if _, err := kadm.NewClient(cl).CreateTopics(t.Context(), 1, 1, nil, "t", "u"); err != nil {
 		t.Fatal(err)
 	}
-	hang, release := hangs(c.faults[0])
+	hang, release := hangs(disk)
 	defer release()
 	hang()
 	cl.Produce(t.Context(), &kgo.Record{Topic: "t"}, nil)
-	waitUntil(t, "the disk counts as stalled", c.nodes[0].stalled.Load)
-	if c.nodes[0].silent() {
+	waitUntil(t, "the disk counts as stalled", b.stalled.Load)
+	if b.silent() {
 		t.Error("a lone broker sends no heartbeats")
 	}
-	if err := c.client(0, kgo.RecordDeliveryTimeout(clusterPatience)).ProduceSync(t.Context(), &kgo.Record{Topic: "u"}).FirstErr(); err != nil {
+	if err := other.ProduceSync(t.Context(), &kgo.Record{Topic: "u"}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	stopped := make(chan error, 1)
-	go func() { stopped <- c.nodes[0].Stop(context.Background()) }()
+	go func() { stopped <- b.Stop(context.Background()) }()
 	waitUntil(t, "the stop has ended", func() bool { return len(stopped) > 0 })
 	if err := <-stopped; !errors.Is(err, errStalled) {
 		t.Errorf("the stop says %v", err)
 	}
 	release()
 	waitUntil(t, "the rest of the node has stopped", func() bool {
-		lock, err := c.disks[0].Lock("/data/.lock")
+		lock, err := disk.Lock("/data/.lock")
 		return err == nil && lock.Close() == nil
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,38 +14,40 @@ import (
 	"github.com/moldau/moldau/internal/vfs"
 )
 
-// Cluster is a set of nodes with reserved addresses. Its fields are read whenever a node starts.
-type Cluster struct {
-	Nodes    []*Node        // Nodes[i].ID is i+1
-	Voters   int            // the first so many nodes are controllers; all, unless changed
+// Combined is the roles of a node that is both a broker and a controller.
+var Combined = config.Roles{Broker: true, Controller: true}
+
+// Cluster is a set of nodes with reserved addresses. Its fields are read whenever a node starts, so
+// they and the set of nodes may only change while none is starting.
+type Cluster[B Broker] struct {
+	New      func(*config.Broker, Env) (B, error) // broker.NewInProcess
+	Logger   *slog.Logger
 	Settings []config.Entry // of every node
 	// Disposable says that the data need not outlive the process: nothing is synced, and no disk
 	// space is held in reserve.
 	Disposable bool
 
-	releases []func() // of the ports
+	Nodes    []*Node[B] // in the order of Add
+	releases []func()   // of the ports
 }
 
-// New lays out a cluster and starts nothing. Each node has its data in /data of its own file system
-// in memory, unless its FS and Dir are changed.
-func New(nodes int, logger *slog.Logger) (*Cluster, error) {
-	c := &Cluster{Voters: nodes}
-	for id := 1; id <= nodes; id++ {
-		n := &Node{ID: id, FS: vfs.NewMem(), Dir: "/data", Logger: logger.With("node", id), cluster: c}
-		c.Nodes = append(c.Nodes, n)
-		var err error
-		if n.Addr, err = c.ReserveAddr(); err == nil && nodes > 1 {
-			n.ControllerAddr, err = c.ReserveAddr()
-		}
-		if err != nil {
-			return nil, errors.Join(err, c.Close())
-		}
+// Add lays out a node without starting it. Its data is in /data of its own file system in memory,
+// unless its FS and Dir are changed.
+func (c *Cluster[B]) Add(id int, roles config.Roles) (*Node[B], error) {
+	n := &Node[B]{ID: id, Roles: roles, FS: vfs.NewMem(), Dir: "/data", Logger: c.Logger.With("node", id), cluster: c}
+	var err error
+	if n.Addr, err = c.ReserveAddr(); err != nil {
+		return nil, err
 	}
-	return c, nil
+	if n.ControllerAddr, err = c.ReserveAddr(); err != nil {
+		return nil, err
+	}
+	c.Nodes = append(c.Nodes, n)
+	return n, nil
 }
 
 // ReserveAddr returns a loopback address that belongs to the cluster until it is closed.
-func (c *Cluster) ReserveAddr() (string, error) {
+func (c *Cluster[B]) ReserveAddr() (string, error) {
 	addr, release, err := reservePort()
 	if err != nil {
 		return "", fmt.Errorf("reserving a loopback port: %w", err)
@@ -54,22 +57,29 @@ func (c *Cluster) ReserveAddr() (string, error) {
 }
 
 // placement returns the settings that say where n is and which nodes it forms a cluster with.
-func (c *Cluster) placement(n *Node) []config.Entry {
+func (c *Cluster[B]) placement(n *Node[B]) []config.Entry {
 	own := Settings("node.id", strconv.Itoa(n.ID), "log.dirs", n.Dir)
-	listeners := "PLAINTEXT://" + n.Addr
-	if len(c.Nodes) == 1 {
-		return append(own, Settings("listeners", listeners)...)
+	if len(c.Nodes) == 1 && n.Roles == Combined {
+		return append(own, Settings("listeners", "PLAINTEXT://"+n.Addr)...)
 	}
-	var voters []string
-	for _, v := range c.Nodes[:c.Voters] {
-		voters = append(voters, fmt.Sprintf("%d@%s", v.ID, v.ControllerAddr))
+	var voters, roles, listeners []string
+	for _, v := range c.Nodes {
+		if v.Roles.Controller {
+			voters = append(voters, fmt.Sprintf("%d@%s", v.ID, v.ControllerAddr))
+		}
 	}
-	roles := "broker"
-	if n.ID <= c.Voters {
-		roles, listeners = "broker,controller", listeners+",CONTROLLER://"+n.ControllerAddr
+	if n.Roles.Broker {
+		roles, listeners = append(roles, "broker"), append(listeners, "PLAINTEXT://"+n.Addr)
 	}
-	return append(own, Settings("process.roles", roles, "listeners", listeners,
-		"controller.listener.names", "CONTROLLER", "controller.quorum.voters", strings.Join(voters, ","))...)
+	if n.Roles.Controller {
+		roles, listeners = append(roles, "controller"), append(listeners, "CONTROLLER://"+n.ControllerAddr)
+	}
+	return append(own, Settings(
+		"process.roles", strings.Join(roles, ","),
+		"listeners", strings.Join(listeners, ","),
+		"controller.listener.names", "CONTROLLER",
+		"controller.quorum.voters", strings.Join(voters, ","),
+	)...)
 }
 
 // Settings turns name, value pairs into entries.
@@ -83,7 +93,7 @@ func Settings(pairs ...string) []config.Entry {
 
 // Start starts nodes at the same time, as each waits for a quorum. If one fails, those that are
 // still starting give up, and the error is that of the first.
-func Start(ctx context.Context, nodes ...*Node) error {
+func Start[B Broker](ctx context.Context, nodes ...*Node[B]) error {
 	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	var first error
@@ -102,7 +112,7 @@ func Start(ctx context.Context, nodes ...*Node) error {
 }
 
 // Stop stops nodes cleanly, at the same time.
-func Stop(nodes ...*Node) error {
+func Stop[B Broker](nodes ...*Node[B]) error {
 	errs := make([]error, len(nodes))
 	var stopping sync.WaitGroup
 	for i, n := range nodes {
@@ -117,13 +127,15 @@ func Stop(nodes ...*Node) error {
 }
 
 // Close stops every node and releases the ports. Disposable nodes are crashed, which is quicker.
-func (c *Cluster) Close() error {
+func (c *Cluster[B]) Close() error {
 	if c.Disposable {
 		for _, n := range c.Nodes {
 			n.Crash()
 		}
 	}
-	err := Stop(c.Nodes...)
+	// Brokers go first, while there is a controller to hand their partitions to.
+	brokers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node[B]) bool { return n.Roles.Controller })
+	err := errors.Join(Stop(brokers...), Stop(c.Nodes...))
 	for _, release := range c.releases {
 		release()
 	}

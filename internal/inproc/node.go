@@ -4,35 +4,53 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 
-	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/server"
 	"github.com/moldau/moldau/internal/vfs"
 )
 
+// Broker is *broker.Broker. It is a type parameter so that the tests inside package broker can
+// import this package.
+type Broker interface {
+	Start(context.Context) error
+	Stop(context.Context) error
+	Failed() <-chan error
+}
+
+// Env is what one run of a node gets in place of the process's resources. See broker.Deps.
+type Env struct {
+	FS           vfs.FS
+	Listen       func(network, address string) (net.Listener, error)
+	Dial         func(ctx context.Context, network, address string) (net.Conn, error)
+	Logger       *slog.Logger
+	OpenFilesMax int
+	NoReserve    bool
+}
+
 // Node is one member of a Cluster, running or not. Its methods are safe for concurrent use. Its
 // exported fields are read by each Start, and may be changed between starts.
-type Node struct {
+type Node[B Broker] struct {
 	ID             int
+	Roles          config.Roles
 	Addr           string // for clients
-	ControllerAddr string // for other nodes; "" in a single-node cluster
+	ControllerAddr string // for other nodes
 	FS             vfs.FS
 	Dir            string         // log.dirs
 	Settings       []config.Entry // take precedence over those of the cluster
 	Logger         *slog.Logger
 
-	cluster *Cluster
+	cluster *Cluster[B]
 	mu      sync.Mutex
-	run     atomic.Pointer[run] // nil while the node is down; stored with mu held
-	failure error               // why the node stopped by itself, until Stop reports it
+	run     atomic.Pointer[run[B]] // nil while the node is down; stored with mu held
+	failure error                  // why the node stopped by itself, until Stop reports it
 }
 
 // run is a node from one start to the next stop or crash.
-type run struct {
-	broker  *broker.Broker
+type run[B Broker] struct {
+	broker  B
 	network network
 	disk    disk
 	crashed atomic.Bool
@@ -40,20 +58,29 @@ type run struct {
 }
 
 // Config returns the configuration that the node would start with now.
-func (n *Node) Config() (*config.Broker, error) {
+func (n *Node[B]) Config() (*config.Broker, error) {
 	return config.New(n.cluster.placement(n), n.cluster.Settings, n.Settings)
 }
 
-// Broker returns the running node, or nil.
-func (n *Node) Broker() *broker.Broker {
+// Broker returns the running node, if it is running.
+func (n *Node[B]) Broker() (b B, running bool) {
 	if r := n.run.Load(); r != nil {
-		return r.broker
+		return r.broker, true
 	}
-	return nil
+	return b, false
+}
+
+// NewBroker returns what Start would start, for a caller that starts and stops it by itself.
+func (n *Node[B]) NewBroker() (b B, err error) {
+	r, err := n.newRun()
+	if err != nil {
+		return b, err
+	}
+	return r.broker, nil
 }
 
 // Start returns once the node serves clients, which takes a majority of the controllers.
-func (n *Node) Start(ctx context.Context) error {
+func (n *Node[B]) Start(ctx context.Context) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.run.Load() != nil {
@@ -71,19 +98,18 @@ func (n *Node) Start(ctx context.Context) error {
 	return nil
 }
 
-func (n *Node) newRun() (*run, error) {
+func (n *Node[B]) newRun() (*run[B], error) {
 	cfg, err := n.Config()
 	if err != nil {
 		return nil, err
 	}
 	c := n.cluster
-	r := &run{disk: disk{FS: n.FS, noSync: c.Disposable}, ended: make(chan struct{})}
-	r.broker, err = broker.New(cfg, broker.Deps{
-		FS:        &r.disk,
-		Listen:    r.network.listen,
-		MayListen: server.MayListen,
-		Dial:      r.network.dial,
-		Logger:    slog.New(muteHandler{n.Logger.Handler(), &r.crashed}),
+	r := &run[B]{disk: disk{FS: n.FS, noSync: c.Disposable}, ended: make(chan struct{})}
+	r.broker, err = c.New(cfg, Env{
+		FS:     &r.disk,
+		Listen: r.network.listen,
+		Dial:   r.network.dial,
+		Logger: slog.New(muteHandler{n.Logger.Handler(), &r.crashed}),
 		// Half of the descriptors are left to the program that the cluster runs in.
 		OpenFilesMax: vfs.OpenFilesMax() / 2 / len(c.Nodes),
 		NoReserve:    c.Disposable,
@@ -92,7 +118,7 @@ func (n *Node) newRun() (*run, error) {
 }
 
 // watch stops a node that cannot go on, as its process would exit.
-func (n *Node) watch(r *run) {
+func (n *Node[B]) watch(r *run[B]) {
 	select {
 	case <-r.ended:
 	case err := <-r.broker.Failed():
@@ -107,7 +133,7 @@ func (n *Node) watch(r *run) {
 
 // Stop shuts the node down cleanly, after handing its partitions to other nodes. It also returns
 // the error of a node that has stopped by itself.
-func (n *Node) Stop() error {
+func (n *Node[B]) Stop() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	failure := n.failure
@@ -116,7 +142,7 @@ func (n *Node) Stop() error {
 }
 
 // Crash ends the node as kill -9 would: its connections close and nothing more is written.
-func (n *Node) Crash() {
+func (n *Node[B]) Crash() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	r := n.run.Load()
@@ -132,7 +158,7 @@ func (n *Node) Crash() {
 	_ = n.end(ctx) // every step of a clean shutdown fails now; this frees goroutines, files and locks
 }
 
-func (n *Node) end(ctx context.Context) error {
+func (n *Node[B]) end(ctx context.Context) error {
 	r := n.run.Swap(nil)
 	if r == nil {
 		return nil
