@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -153,4 +154,10 @@ func (l *osLock) Close() error {
 	return l.file.Close()
 }
 
-func (*osFS) Usage(dir string) (free, total uint64, err error) { return usage(dir) }
+func (*osFS) Usage(dir string) (free, total uint64, err error) {
+	free, total, err = usage(dir)
+	if err == nil && total == 0 {
+		return 0, 0, fmt.Errorf("the file system of %s does not report its size: %w", dir, errors.ErrUnsupported)
+	}
+	return free, total, err
+}

@@ -11,6 +11,9 @@ import (
 // syncData is F_FULLFSYNC, which os.File.Sync uses here: plain fsync stops at the drive's cache.
 func syncData(f *os.File) error { return f.Sync() }
 
+// lockFile needs one lock only: on macOS a flock and Apache Kafka's fcntl lock exclude each other.
+func lockFile(f *os.File) error { return flock(f) }
+
 func syncFS(*os.File) error { return fmt.Errorf("syncfs: %w", errors.ErrUnsupported) }
 
 func usage(dir string) (free, total uint64, err error) {

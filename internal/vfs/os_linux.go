@@ -29,22 +29,48 @@ func onFD(f *os.File, call func(fd int) error) error {
 	return errors.Join(err, callErr)
 }
 
-// syncReports tells whether syncfs reports a failed write-back, as it does since Linux 5.8.
+// lockFile takes two locks, which Linux keeps apart: the fcntl lock that Apache Kafka holds on its
+// data directories, and the flock that Moldau 0.1.0 holds. The first is an open file description
+// lock. Unlike a classic fcntl lock it excludes other holders in this process too, and survives
+// when one of them closes the file.
+func lockFile(f *os.File) error {
+	// Any other error means that the file system has no such locks, so Kafka holds none either.
+	if err := setRecordLock(f, unix.F_WRLCK); errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES) {
+		return ErrLocked
+	}
+	if err := flock(f); err == nil {
+		return nil
+	}
+	// Network file systems may implement flock as a record lock, which then conflicts with the one
+	// above. There the flock alone excludes both kinds of holder.
+	_ = setRecordLock(f, unix.F_UNLCK)
+	return flock(f)
+}
+
+// setRecordLock sets or clears an open file description lock on all of f, without waiting.
+func setRecordLock(f *os.File, kind int16) error {
+	return onFD(f, func(fd int) error { return unix.FcntlFlock(uintptr(fd), unix.F_OFD_SETLK, &unix.Flock_t{Type: kind}) })
+}
+
+// syncReports reports whether syncfs of the running kernel can be trusted.
 var syncReports = sync.OnceValue(func() bool {
 	var u unix.Utsname
-	if unix.Uname(&u) != nil {
-		return false
-	}
-	var major, minor int
-	if _, err := fmt.Sscanf(unix.ByteSliceToString(u.Release[:]), "%d.%d", &major, &minor); err != nil {
-		return false
-	}
-	return major > 5 || major == 5 && minor >= 8
+	return unix.Uname(&u) == nil && syncfsReportsErrors(unix.ByteSliceToString(u.Release[:]))
 })
+
+// syncfsReportsErrors reports whether syncfs of a kernel release returns every failure. It returns
+// failed write-backs since Linux 5.8, but failed journal commits only since 5.17.
+func syncfsReportsErrors(release string) bool {
+	var major, minor int
+	if _, err := fmt.Sscanf(release, "%d.%d", &major, &minor); err != nil {
+		return false
+	}
+	return major > 5 || major == 5 && minor >= 17
+}
 
 func syncFS(root *os.File) error {
 	if !syncReports() {
-		return fmt.Errorf("syncfs of this kernel reports no failures: %w", errors.ErrUnsupported)
+		return fmt.Errorf("syncfs does not report all failures before Linux 5.17: %w", errors.ErrUnsupported)
 	}
 	var st unix.Statfs_t
 	if err := onFD(root, func(fd int) error { return unix.Fstatfs(fd, &st) }); err != nil {

@@ -33,8 +33,8 @@ func OpenFilesMax() int {
 	return int(min(limit.Cur, 1<<30))
 }
 
-// lockFile takes a flock, which belongs to the open file: a second holder in this process is refused too.
-func lockFile(f *os.File) error {
+// flock takes a lock of flock(2), which belongs to the open file: a second holder in this process is refused too.
+func flock(f *os.File) error {
 	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return ErrLocked

@@ -41,7 +41,8 @@ type FS interface {
 	// Lock takes an exclusive lock that ends with the process or with Close; ErrLocked
 	// where somebody has it. The file is made where it is missing.
 	Lock(name string) (io.Closer, error)
-	// Usage returns the free and total bytes of the file system that holds dir.
+	// Usage returns the free and total bytes of the file system that holds dir, or
+	// errors.ErrUnsupported if it reports a size of 0, as ramfs and some FUSE mounts do.
 	Usage(dir string) (free, total uint64, err error)
 }
 
