@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/moldau/moldau/internal/checksum"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/record"
@@ -245,6 +247,13 @@ func (l *Log) requestFlushLocked() {
 func (l *Log) bornLocked() error {
 	if l.mu.born {
 		return nil
+	}
+	if err := checkNameFree(l.env.fs, l.dir); err != nil {
+		if !l.mu.nameTakenLogged {
+			l.mu.nameTakenLogged = true
+			l.env.logger.Error("cannot write to partition", "partition", l.tp.String(), "cause", err)
+		}
+		return fmt.Errorf("creating the directory of %s: %w: %w", l.tp, kerr.KafkaStorageError, err)
 	}
 	if err := l.env.fs.MkdirAll(l.dir); err != nil {
 		return l.ioError("creating the directory", err)

@@ -67,10 +67,11 @@ func writeOffsetCheckpoint(fsys vfs.FS, dir, name string, m map[ids.TopicPartiti
 	return writeFileAtomic(fsys, dir, name, encodeOffsetCheckpoint(m))
 }
 
-// readOffsetCheckpoint reads what writeOffsetCheckpoint or Kafka wrote. A missing file is an empty map.
+// readOffsetCheckpoint reads what writeOffsetCheckpoint or Kafka wrote. A missing file has no
+// entries, and neither has one of 0 bytes: Kafka creates its checkpoints empty.
 func readOffsetCheckpoint(fsys vfs.FS, dir, name string) (map[ids.TopicPartition]ids.Offset, error) {
 	content, err := readSmallFile(fsys, dir, name, checkpointBytesMax)
-	if err != nil || content == nil {
+	if err != nil || len(content) == 0 {
 		return nil, err
 	}
 	m, err := decodeOffsetCheckpoint(content)

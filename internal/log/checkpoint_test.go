@@ -53,7 +53,7 @@ func TestOffsetCheckpoint(t *testing.T) {
 
 func TestDamagedOffsetCheckpoints(t *testing.T) {
 	for content, complaint := range map[string]string{
-		"":                         "no version number",
+		"\n":                       "no version number",
 		"x\n0\n":                   "no version number",
 		"1\n0\n":                   "version is 1",
 		"0\n":                      "no number of entries",

@@ -98,9 +98,20 @@ func (c *logCleaner) look(now time.Time) time.Duration {
 	}
 	c.last = now
 	if cfg.Enable && c.ctx.Err() == nil {
+		c.rollOverdue(now)
 		c.begin(cfg, now)
 	}
 	return min(backoff, settingsInterval)
+}
+
+// rollOverdue rolls the active segments that hold records older than max.compaction.lag.ms. They
+// are cleaned once the roll has synced them.
+func (c *logCleaner) rollOverdue(now time.Time) {
+	for l := range c.store.All() {
+		if err := l.rollIfOverdue(now.UnixMilli()); err != nil && l.Err() == nil {
+			c.store.cfg.Logger.Warn("rolling a segment for max.compaction.lag.ms failed; retrying", "partition", l.tp.String(), "cause", err)
+		}
+	}
 }
 
 // begin has as many logs cleaned as are dirty enough, or as there may be threads.

@@ -416,3 +416,59 @@ func writeKeys(t *testing.T, l *Log, writer int, appending *sync.Mutex) {
 		}
 	}
 }
+
+func TestIdleSegmentIsCompactedAfterMaxLag(t *testing.T) {
+	const lag = 10 * time.Minute
+	for name, timestamp := range map[string]func() int64{
+		"current timestamps": func() int64 { return time.Now().UnixMilli() },
+		"future timestamps":  func() int64 { return testLongAfter.UnixMilli() },
+		"no timestamps":      func() int64 { return record.NoTimestamp },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCleanedStore(t, nil)
+				defer closedStore(t, c.Store)
+				cfg := DefaultConfig()
+				cfg.DeletePolicy, cfg.CompactPolicy, cfg.MinCleanableRatio = false, true, 1
+				cfg.MaxCompactionLagMs = lag.Milliseconds()
+				l := createdLog(t, c.Store, partition("t", 0))
+				l.SetConfig(cfg)
+				for _, value := range []string{"secret", "erased"} {
+					mustAppend(t, l, record.NewBuilder().Append(timestamp(), []byte("k"), []byte(value)).MustBuild())
+				}
+				l.SetHighWatermark(l.EndOffset())
+				time.Sleep(lag - time.Second)
+				wantValues(t, l, "secret", "erased")
+				aWhile()
+				aWhile()
+				aWhile()
+				wantValues(t, l, "erased")
+				time.Sleep(3 * lag)
+				if n := len(*l.segments.Load()); n != 2 {
+					t.Errorf("%d segments, want the cleaned one and an empty one", n)
+				}
+			})
+		})
+	}
+}
+
+func TestOldTimestampsRollOncePerMaxLag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCleanedStore(t, nil)
+		defer closedStore(t, c.Store)
+		cfg := DefaultConfig()
+		cfg.DeletePolicy, cfg.CompactPolicy, cfg.MaxCompactionLagMs = false, true, time.Hour.Milliseconds()
+		l := createdLog(t, c.Store, partition("t", 0))
+		l.SetConfig(cfg)
+		for range 5 {
+			mustAppend(t, l, record.NewBuilder().Append(1, []byte("k"), []byte("v")).MustBuild())
+			l.SetHighWatermark(l.EndOffset())
+			aWhile()
+		}
+		if base := l.active().base; base != 1 {
+			t.Errorf("the active segment begins at %d, want 1", base)
+		}
+		time.Sleep(time.Hour)
+		wantValues(t, l, "v")
+	})
+}

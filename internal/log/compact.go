@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"slices"
 	"syscall"
@@ -123,12 +124,36 @@ func (l *Log) planCleaning(now time.Time) (p cleaningPlan, empty bool, err error
 			}
 		}
 		if cfg.MaxCompactionLagMs < math.MaxInt64 {
-			if st.segments[i].firstMs, err = l.firstBatchMs(s); err != nil {
+			if st.segments[i].firstMs, err = l.dirtySinceMs(s, st.nowMs); err != nil {
 				return p, false, err
 			}
 		}
 	}
 	return planCleaning(&st, cfg), false, nil
+}
+
+// dirtySinceMs returns the time from which max.compaction.lag.ms counts for a segment: the
+// timestamp of its first batch, or the age of the segment if that is missing or in the future.
+func (l *Log) dirtySinceMs(s *segment, nowMs int64) (int64, error) {
+	if s.sizeBytes.Load() == 0 {
+		return nowMs, nil
+	}
+	if ms, err := l.firstBatchMs(s); err != nil || ms > 0 && ms <= nowMs {
+		return ms, err
+	}
+	l.mu.Lock()
+	createdMs := s.createdMs
+	l.mu.Unlock()
+	if createdMs > 0 {
+		return createdMs, nil
+	}
+	info, err := l.env.fs.Stat(s.path(logSuffix))
+	if errors.Is(err, fs.ErrNotExist) { // retention or a cleaning is renaming it
+		return nowMs, nil
+	} else if err != nil {
+		return 0, fmt.Errorf("reading the age of a segment: %w", err)
+	}
+	return info.ModTime().UnixMilli(), nil
 }
 
 // firstBatchMs returns the timestamp by which segment.ms counts, of any segment.

@@ -26,7 +26,7 @@ type segmentState struct {
 	base      ids.Offset
 	sizeBytes int64
 	newestMs  int64 // largest timestamp; asked for only with min.compaction.lag.ms
-	firstMs   int64 // timestamp of the first batch; asked for only with max.compaction.lag.ms
+	firstMs   int64 // see Log.dirtySinceMs; asked for only with max.compaction.lag.ms
 }
 
 // cleaningPlan is what a cleaning of a log would do: the keys of [dirty, end) take away older

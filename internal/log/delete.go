@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -177,8 +176,12 @@ func (l *Log) isSyncing() bool {
 
 // setAside renames a partition's directory and returns its new name, "" where it was never made.
 func (d *dataDir) setAside(tp ids.TopicPartition, suffix string) (name string, err error) {
+	path := filepath.Join(d.path, tp.String())
+	if isForeignDir(d.env.fs, path) && !d.isCheckpointed(tp) {
+		return "", nil
+	}
 	name = asideName(tp, suffix)
-	err = d.env.fs.Rename(filepath.Join(d.path, tp.String()), filepath.Join(d.path, name))
+	err = d.env.fs.Rename(path, filepath.Join(d.path, name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
@@ -317,12 +320,6 @@ func asideName(tp ids.TopicPartition, suffix string) string {
 	rand.Read(unique[:]) // never fails: crypto/rand ends the process instead
 	tail := fmt.Sprintf("-%d.%s%s", tp.Partition, hex.EncodeToString(unique[:]), suffix)
 	return tp.Topic[:min(len(tp.Topic), nameBytesMax-len(tail))] + tail
-}
-
-// partitionOfDeleted returns whose a directory was that Delete or Kafka renamed, its topic perhaps cut.
-func partitionOfDeleted(name string) ids.TopicPartition {
-	tp, _ := parsePartitionDir(name[:max(strings.LastIndexByte(name, '.'), 0)])
-	return tp
 }
 
 func (s *Store) remove(tp ids.TopicPartition) {

@@ -108,9 +108,10 @@ func (c *epochCache) write(fsys vfs.FS, dir string) error {
 }
 
 // readEpochCache reads the checkpoint of a partition; a missing one is an empty cache, and not found.
+// So is one of 0 bytes, which Kafka leaves for a replica that has had no epoch.
 func readEpochCache(fsys vfs.FS, dir string) (c epochCache, found bool, err error) {
 	content, err := readLogFile(fsys, dir, epochCheckpoint, epochCheckpointBytesMax)
-	if err != nil || content == nil {
+	if err != nil || len(content) == 0 {
 		return epochCache{}, false, err
 	}
 	if c, err = decodeEpochCache(content); err != nil {

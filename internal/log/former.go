@@ -96,7 +96,8 @@ func (s *Store) settleFormer() {
 
 // findFormer notes a log that is to be removed, if it says where it went, that is not there, and nothing else of the partition is.
 func (d *dataDir) findFormer(name string) error {
-	s, tp := d.store, partitionOfDeleted(name)
+	s := d.store
+	tp, _ := parseAsideDir(name)
 	s.mu.RLock()
 	_, noted := s.mu.former[tp]
 	s.mu.RUnlock()

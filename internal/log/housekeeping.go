@@ -89,6 +89,7 @@ func (s *Store) Start() {
 	}
 	c := &s.cfg
 	add(c.RetentionCheckInterval, firstRetentionAfter, s.retainAll)
+	add(c.ProducerExpirationInterval, c.ProducerExpirationInterval, s.expireProducers)
 	add(c.FlushCheckInterval, c.FlushCheckInterval, s.flushDue)
 	add(longTailsInterval, longTailsInterval, s.flushLongTails)
 	add(c.RecoveryCheckpointInterval, c.RecoveryCheckpointInterval, func(time.Time) { s.checkpointRecoveryPoints() })
@@ -217,7 +218,7 @@ func (d *dataDir) removeWhole(name string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return d.env.fs.RemoveAll(path)
+	return d.removeLogDir(path)
 }
 
 // retainAll applies retention. A log judges its errors by itself and fails its directory where it must.
@@ -231,6 +232,15 @@ func (s *Store) retainAll(now time.Time) {
 			}
 		}
 	})
+}
+
+// expireProducers forgets the producers that have been idle for producer.id.expiration.ms.
+func (s *Store) expireProducers(now time.Time) {
+	for l := range s.All() {
+		if l.Err() == nil { // an append to an offline log may hang with its lock held
+			l.expireProducers(now)
+		}
+	}
 }
 
 // flushDue asks for the syncs that flush.ms wants.

@@ -115,15 +115,17 @@ type Log struct {
 		stopCleaning func() // ends the cleaning that is under way; nil while there is none
 		cleanPauses  int    // of those who hold cleaning, or wait for it, and are no cleaning
 
-		asClosed       bool               // the files are as closeClean leaves them
-		born           bool               // the directory exists
-		metadataDirty  bool               // partition.metadata not synced
-		namesDirty     bool               // names in dir not synced
-		rootDirty      bool               // the name of dir not synced
-		snapshots      []producerSnapshot // of rolls and checkpoints, to be written by the next sync
-		unflushedSince int64              // wall clock ms of the first append after the last sync began; 0 for none
-		appendedMs     int64              // the append time of the last batch that says one
-		syncedEnd      ids.Offset         // where the last sync began
+		asClosed        bool               // the files are as closeClean leaves them
+		born            bool               // the directory exists
+		nameTakenLogged bool               // a foreign entry is in the way of the directory, and that was logged
+		metadataDirty   bool               // partition.metadata not synced
+		namesDirty      bool               // names in dir not synced
+		rootDirty       bool               // the name of dir not synced
+		snapshots       []producerSnapshot // of rolls and checkpoints, to be written by the next sync
+		unflushedSince  int64              // wall clock ms of the first append after the last sync began; 0 for none
+		lagRolledMs     int64              // wall clock ms of the last roll by rollIfOverdue
+		appendedMs      int64              // the append time of the last batch that says one
+		syncedEnd       ids.Offset         // where the last sync began
 	}
 
 	// waiting is those who wait for the durable end to move.

@@ -398,6 +398,9 @@ func (m *Move) announceLocked(at openOptions) error {
 // renameLocked gives the copy its name and opens it. An error says that it has not got it.
 func (m *Move) renameLocked(at openOptions) (*Log, error) {
 	tp, d := m.from.tp, m.to
+	if err := checkNameFree(d.env.fs, filepath.Join(d.path, tp.String())); err != nil {
+		return nil, fmt.Errorf("%w: %w", kerr.KafkaStorageError, err)
+	}
 	err := d.env.fs.Rename(m.future.dir, filepath.Join(d.path, tp.String()))
 	if err != nil && exhausted(err) {
 		return nil, d.writeFailed(err)
@@ -598,12 +601,12 @@ func (d *dataDir) dropCopies() error {
 		if !strings.HasSuffix(name, futureSuffix) {
 			continue
 		}
-		tp := partitionOfDeleted(name)
+		tp, _ := parseAsideDir(name)
 		if !slices.ContainsFunc(d.store.dirs, func(o *dataDir) bool { return o.err() == nil && o.has(tp.String()) }) {
 			d.store.cfg.Logger.Warn("copy of a partition that is in no data directory: left alone", "dir", d.path, "name", name)
 			continue
 		}
-		if err := d.env.fs.RemoveAll(filepath.Join(d.path, name)); err != nil {
+		if err := d.removeLogDir(filepath.Join(d.path, name)); err != nil {
 			return fmt.Errorf("removing %s: %w", name, err)
 		}
 		d.interrupted = append(d.interrupted, tp)

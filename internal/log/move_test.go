@@ -215,6 +215,7 @@ func TestMoveBringsNoProducerBack(t *testing.T) {
 	if _, err := m.Copy(); err != nil {
 		t.Fatal(err)
 	}
+	l.expireProducers(noDelay())
 	if err := l.retain(noDelay()); err != nil || len(l.ActiveProducers()) > 0 {
 		t.Fatalf("%v; %d producers", err, len(l.ActiveProducers()))
 	}

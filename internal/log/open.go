@@ -58,6 +58,7 @@ func (l *Log) load(opts openOptions) error {
 		return err
 	}
 	l.mu.born = err == nil
+	l.reportForeign(names)
 	l.untold.Store(slices.Contains(names, untoldFile))
 	if l.mu.born && !opts.clean {
 		// A crash says nothing about the names: the next sync makes them durable.
@@ -124,6 +125,8 @@ func (l *Log) loadSegments(names []string, opts openOptions) (segmentList, error
 	for _, name := range names {
 		base, suffix, ok := parseSegmentFileName(name)
 		switch {
+		case isForeignFile(name):
+			continue
 		case strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tmpSuffix):
 		case !ok || suffix == snapshotSuffix:
 			continue

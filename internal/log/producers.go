@@ -2,6 +2,7 @@ package log
 
 import (
 	"slices"
+	"time"
 
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/record"
@@ -128,6 +129,13 @@ func (l *Log) KnowsProducer(id ids.ProducerID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.producers.producers[id] != nil
+}
+
+// expireProducers forgets the producers that have been idle for producer.id.expiration.ms.
+func (l *Log) expireProducers(now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.producers.expire(now.UnixMilli(), l.config.Load().ProducerExpirationMs)
 }
 
 // ActiveProducers returns the producers that the log remembers, in no order.

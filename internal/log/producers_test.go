@@ -164,9 +164,7 @@ func TestSilentProducersAreForgottenAcrossRestarts(t *testing.T) {
 		e.closeClean(l)
 		l = e.mustOpen(DefaultConfig(), true)
 		time.Sleep(20 * time.Hour)
-		if err := l.retain(time.Now()); err != nil {
-			t.Fatal(err)
-		}
+		l.expireProducers(time.Now())
 		if n := len(l.ActiveProducers()); n != 0 {
 			t.Errorf("%d producers are remembered after 40 hours", n)
 		}
@@ -199,6 +197,7 @@ func TestForgottenProducersStayForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustAppend(t, l, idempotent(9, 2, 2))
+	l.expireProducers(noDelay())
 	if err := l.retain(noDelay()); err != nil || len(l.ActiveProducers()) > 0 {
 		t.Fatalf("%v; %d producers", err, len(l.ActiveProducers()))
 	}
@@ -214,9 +213,7 @@ func TestFollowersDoNotForgetProducersThatWrite(t *testing.T) {
 	if _, err := l.AppendAsFollower(b, nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.retain(time.Now()); err != nil {
-		t.Fatal(err)
-	}
+	l.expireProducers(time.Now())
 	if a, err := l.AppendAsLeader(idempotent(9, 0, 2), 1); err != nil || !a.Duplicate || a.BaseOffset != 0 {
 		t.Errorf("the same batch once more: %+v, %v", a, err)
 	}

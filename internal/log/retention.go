@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,8 +20,11 @@ type droppedFiles struct {
 	sinceMs int64
 }
 
+// futureSlackMs is how far a timestamp may lie ahead of the broker's clock without a warning.
+const futureSlackMs = 60 * 1000
+
 // retain drops the segments that retention does not want any more, oldest first and only below
-// the high watermark, forgets silent producers and removes what was dropped long enough ago.
+// the high watermark, and removes what was dropped long enough ago.
 // Java: UnifiedLog.deleteOldSegments.
 func (l *Log) retain(now time.Time) error {
 	if err := l.Err(); err != nil {
@@ -27,17 +32,15 @@ func (l *Log) retain(now time.Time) error {
 	}
 	nowMs := now.UnixMilli()
 	cfg := l.config.Load()
-	l.mu.Lock()
-	l.mu.producers.expire(nowMs, cfg.ProducerExpirationMs)
-	l.mu.Unlock()
 	truncations := l.truncations.Load()
-	n, start, err := l.outlived(cfg, nowMs)
+	old, err := l.outlived(cfg, nowMs)
 	if truncations != l.truncations.Load() {
-		n, err = 0, nil // the next pass sees what is left
+		old, err = expiredSegments{}, nil // the next pass sees what is left
 	}
-	if err == nil && n > 0 {
-		l.env.logger.Debug("dropping old segments", "log", l.tp, "segments", n, "start", start)
-		err = l.dropBelow(start, cfg, nowMs)
+	if err == nil && old.count > 0 {
+		l.env.logger.Info("retention is deleting segments", "log", l.tp, "segments", old.count, "bytes", old.bytes,
+			"start", old.start, "reason", strings.Join(old.reasons, ", "))
+		err = l.dropBelow(old.start, cfg, nowMs)
 	}
 	if errors.Is(err, kerr.OffsetOutOfRange) { // of a truncation that was faster
 		err = nil
@@ -57,38 +60,66 @@ func (l *Log) dropBelow(start ids.Offset, cfg *Config, nowMs int64) error {
 	return l.dropBelowStart(nowMs)
 }
 
-// outlived returns how many of the oldest segments may go and where the log then starts. What is appended meanwhile lies behind end, and stays.
-func (l *Log) outlived(cfg *Config, nowMs int64) (n int, start ids.Offset, err error) {
+// expiredSegments describes the oldest segments of a log, which retention may delete.
+type expiredSegments struct {
+	count   int
+	bytes   int64
+	start   ids.Offset // of the log without them
+	reasons []string
+}
+
+// outlived returns the segments that may go. What is appended meanwhile lies behind end, and stays.
+func (l *Log) outlived(cfg *Config, nowMs int64) (expiredSegments, error) {
 	end := l.EndOffset()
 	segs := *l.segments.Load()
-	start = l.StartOffset()
+	old := expiredSegments{start: l.StartOffset()}
 	excess := l.SizeBytes() - cfg.RetentionBytes
 	for i, s := range segs {
-		next, last := end, i == len(segs)-1
+		next, last, size := end, i == len(segs)-1, s.sizeBytes.Load()
 		if !last {
 			next = segs[i+1].base
 		}
-		if next > l.HighWatermark() || last && s.sizeBytes.Load() == 0 {
+		if next > l.HighWatermark() || last && size == 0 {
 			break
 		}
-		gone := !last && next <= l.StartOffset()
-		if cfg.DeletePolicy && !gone && cfg.RetentionBytes >= 0 {
-			gone = excess-s.sizeBytes.Load() >= 0
-		}
-		if cfg.DeletePolicy && !gone && cfg.RetentionMs >= 0 {
-			newest, err := l.newest(s)
-			if err != nil && !s.gone.Load() {
-				return 0, 0, err
+		var reason string
+		switch {
+		case !last && next <= l.StartOffset():
+			reason = "below the log start offset"
+		case !cfg.DeletePolicy:
+		case cfg.RetentionBytes >= 0 && excess-old.bytes-size >= 0:
+			reason = fmt.Sprintf("retention.bytes=%d", cfg.RetentionBytes)
+		case cfg.RetentionMs >= 0:
+			if expired, err := l.isExpired(s, cfg, nowMs); err != nil && !s.gone.Load() {
+				return expiredSegments{}, err
+			} else if expired {
+				reason = fmt.Sprintf("retention.ms=%d", cfg.RetentionMs)
 			}
-			gone = err == nil && nowMs-newest > cfg.RetentionMs
 		}
-		if !gone {
+		if reason == "" {
 			break
 		}
-		excess -= s.sizeBytes.Load()
-		n, start = n+1, max(start, next)
+		if !slices.Contains(old.reasons, reason) {
+			old.reasons = append(old.reasons, reason)
+		}
+		old.count, old.bytes, old.start = old.count+1, old.bytes+size, max(old.start, next)
 	}
-	return n, start, nil
+	return old, nil
+}
+
+// isExpired reports whether all records of a segment are older than retention.ms. It warns, once
+// for each segment, of a timestamp in the future: that also keeps all later segments.
+func (l *Log) isExpired(s *segment, cfg *Config, nowMs int64) (bool, error) {
+	newest, err := l.newest(s)
+	if err != nil {
+		return false, err
+	}
+	if newest-nowMs > futureSlackMs && !s.futureLogged.Swap(true) {
+		l.env.logger.Warn("a record timestamp in the future blocks time-based retention of this and all later segments; "+
+			"check the producers' clocks and message.timestamp.after.max.ms, and free the space with retention.bytes or by deleting records",
+			"log", l.tp, "segment", s.path(logSuffix), "timestamp", time.UnixMilli(newest).UTC().Format(time.RFC3339))
+	}
+	return nowMs-newest > cfg.RetentionMs, nil
 }
 
 // newest returns the largest timestamp of a segment, or where it has none when its file was last written.

@@ -2,6 +2,7 @@ package log
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -31,6 +32,34 @@ func (s *segment) waitedMs(timestamp, nowMs int64) int64 {
 		return timestamp - s.firstTimestamp
 	}
 	return nowMs - s.createdMs
+}
+
+// rollIfOverdue rolls the active segment of a compacted log if its first record is older than
+// max.compaction.lag.ms. The cleaner never touches the active segment, and without this only an
+// append would roll it.
+//
+// It rolls at most once per lag, so that a stream of old timestamps does not have the whole log
+// rewritten at every pass of the cleaner. No record waits longer than the lag for that.
+func (l *Log) rollIfOverdue(nowMs int64) error {
+	cfg, seg := l.config.Load(), l.active()
+	if !cfg.CompactPolicy || cfg.MaxCompactionLagMs == math.MaxInt64 || seg == nil || l.Err() != nil || l.Full() {
+		return nil
+	}
+	sinceMs, err := l.dirtySinceMs(seg, nowMs)
+	if err != nil || nowMs-sinceMs <= cfg.MaxCompactionLagMs {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.Err() != nil || l.active() != seg || seg.sizeBytes.Load() == 0 || l.mu.cleanPauses > 0 ||
+		nowMs >= l.mu.lagRolledMs && nowMs-l.mu.lagRolledMs <= cfg.MaxCompactionLagMs {
+		return nil
+	}
+	if _, err := l.rollLocked(l.EndOffset(), cfg, nowMs); err != nil {
+		return err
+	}
+	l.mu.lagRolledMs = nowMs
+	return nil
 }
 
 // rollLocked seals the active segment and makes a new one that begins at base. After an error the log

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -77,6 +78,8 @@ type segment struct {
 	// txnIndex is a txnIndexState. A reader who finds no file notes that, unless a writer has been there since.
 	txnIndex atomic.Int32
 
+	futureLogged atomic.Bool // retention has warned of a timestamp in the future
+
 	// The rest is guarded by Log.mu.
 
 	maxTimestamp     int64      // of its batches; noTimestamp while there is none
@@ -116,8 +119,16 @@ func segmentFileName(base ids.Offset, suffix string) string {
 }
 
 // parseSegmentFileName returns the base offset that name starts with and what follows the digits.
+// It accepts only the suffixes that a broker uses.
 func parseSegmentFileName(name string) (base ids.Offset, suffix string, ok bool) {
 	if len(name) < 20 || strings.ContainsAny(name[:20], "+-") {
+		return 0, "", false
+	}
+	kind := name[20:]
+	for _, stage := range [...]string{tmpSuffix, deletedSuffix, swapSuffix, cleanedSuffix} {
+		kind = strings.TrimSuffix(kind, stage)
+	}
+	if kind != snapshotSuffix && !slices.Contains(segmentSuffixes, kind) {
 		return 0, "", false
 	}
 	n, err := strconv.ParseInt(name[:20], 10, 64)

@@ -34,6 +34,7 @@ type StoreConfig struct {
 
 	// 0 is Kafka's default; below 0 is never.
 	RetentionCheckInterval        time.Duration // log.retention.check.interval.ms
+	ProducerExpirationInterval    time.Duration // producer.id.expiration.check.interval.ms
 	FlushCheckInterval            time.Duration // log.flush.scheduler.interval.ms; 0 is one second
 	RecoveryCheckpointInterval    time.Duration // log.flush.offset.checkpoint.interval.ms
 	StartOffsetCheckpointInterval time.Duration // log.flush.start.offset.checkpoint.interval.ms
@@ -67,6 +68,7 @@ func (c *StoreConfig) setDefaults() {
 		}
 	}
 	orDefault(&c.RetentionCheckInterval, 5*time.Minute)
+	orDefault(&c.ProducerExpirationInterval, 10*time.Minute)
 	orDefault(&c.FlushCheckInterval, time.Second)
 	orDefault(&c.RecoveryCheckpointInterval, time.Minute)
 	orDefault(&c.StartOffsetCheckpointInterval, time.Minute)
@@ -368,6 +370,9 @@ func (s *Store) makeWay(tp ids.TopicPartition, id ids.TopicID, await func(*forge
 		return err
 	}
 	for _, d := range s.dirs {
+		if err := d.checkNameFree(tp); err != nil {
+			return err
+		}
 		for d.err() == nil && s.isStale(formerLog{tp, d}) {
 			f := d.beginForgetting(tp)
 			if f == nil {

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -49,11 +48,12 @@ type dataDir struct {
 	lock  io.Closer
 
 	// Set by NewStore and Open, constant after them.
-	clean       bool   // closed cleanly the last time, or new
-	marked      *int64 // the broker epoch of cleanFile, nil where there was none
-	known       bool   // there was a meta.properties
-	kafkas      bool   // Apache Kafka had it until now, or its partitions: there was no meta.properties of ours
-	names       []string
+	clean       bool     // closed cleanly the last time, or new
+	marked      *int64   // the broker epoch of cleanFile, nil where there was none
+	known       bool     // there was a meta.properties
+	kafkas      bool     // Apache Kafka had it until now, or its partitions: there was no meta.properties of ours
+	names       []string // sorted: the entries that a broker created
+	foreign     []string // sorted: the other entries
 	id          ids.DirectoryID
 	interrupted []ids.TopicPartition   // partitions that were being moved here
 	twins       map[string]ids.TopicID // of the partitions that another directory has of another topic id
@@ -183,9 +183,11 @@ func (d *dataDir) acquire() (refused bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("locking data directory %s: %w", d.path, err)
 	}
-	if d.names, err = fsys.List(d.path); err != nil {
+	entries, err := fsys.List(d.path)
+	if err != nil {
 		return false, fmt.Errorf("listing data directory %s: %w", d.path, err)
 	}
+	d.classify(entries)
 	d.meta, d.metaFound, err = readMetaProperties(fsys, d.path)
 	return errors.Is(err, errDamagedFile), err
 }
@@ -222,42 +224,6 @@ func (d *dataDir) unlock() {
 func (d *dataDir) has(name string) bool {
 	_, found := slices.BinarySearch(d.names, name)
 	return found
-}
-
-// parsePartitionDir reads TOPIC-PARTITION.
-func parsePartitionDir(name string) (tp ids.TopicPartition, ok bool) {
-	dash := strings.LastIndexByte(name, '-')
-	if dash < 1 || len(name)-dash-1 > 10 {
-		return tp, false
-	}
-	var n int64
-	for _, c := range name[dash+1:] {
-		if c < '0' || c > '9' {
-			return tp, false
-		}
-		n = n*10 + int64(c-'0')
-	}
-	tp = ids.TopicPartition{Topic: name[:dash], Partition: int32(n)}
-	return tp, tp.String() == name
-}
-
-// isKnownName tells whether a broker, ours or Kafka's, may have made this name in a data directory.
-func isKnownName(name string) bool {
-	base := strings.TrimSuffix(name, tmpSuffix)
-	switch base {
-	case lockFile, cleanFile, reserveFile, metaPropertiesFile, recoveryPointCheckpoint, logStartCheckpoint, highWatermarkCheckpoint, cleanedCheckpoint,
-		"bootstrap.checkpoint", "lost+found", QuorumFile:
-		return true
-	}
-	if _, ok := parsePartitionDir(name); ok {
-		return true
-	}
-	for _, suffix := range []string{deleteSuffix, straySuffix, futureSuffix} {
-		if strings.HasSuffix(name, suffix) {
-			return true
-		}
-	}
-	return false
 }
 
 // markDirty takes the sign of a clean close away before anything is changed that a

@@ -3,6 +3,8 @@ package log
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/internal/ids"
@@ -63,20 +65,28 @@ func (d *dataDir) checkFormattable() error {
 		return fmt.Errorf("data directory %s holds a cluster's metadata (%s) but no %s to say whose: restore that file from a backup, or use an empty directory",
 			d.path, metadataLogName, metaPropertiesFile)
 	}
-	var foreign []string
-	for _, name := range d.names {
-		if !isKnownName(name) {
-			foreign = append(foreign, name)
-		}
+	dirs := slices.DeleteFunc(slices.Clone(d.foreign), func(name string) bool { return !d.suggestsWrongPath(name) })
+	if len(dirs) == 0 {
+		return nil
 	}
-	if len(foreign) > 0 {
-		if len(foreign) > 3 {
-			foreign = append(foreign[:3], "...")
-		}
-		return fmt.Errorf("%s is no data directory and not empty (%s): give log.dirs an empty directory", d.path, strings.Join(foreign, ", "))
+	if len(dirs) > 3 {
+		dirs = append(dirs[:3], "...")
 	}
-	return nil
+	return fmt.Errorf("%s is not a data directory and holds other directories (%s): set log.dirs to an empty directory", d.path, strings.Join(dirs, ", "))
 }
+
+// suggestsWrongPath reports whether a foreign entry of an unformatted directory is a sign that
+// log.dirs names the wrong place, such as a home directory. Files, hidden directories, those that
+// systems put on a new volume, and names that resemble a log's are not.
+func (d *dataDir) suggestsWrongPath(name string) bool {
+	if strings.ContainsAny(name[:1], ".$@#") || name == "System Volume Information" || logLikeName.MatchString(name) {
+		return false
+	}
+	info, err := d.env.fs.Stat(filepath.Join(d.path, name))
+	return err == nil && info.IsDir()
+}
+
+var logLikeName = regexp.MustCompile(`(-[0-9]+|` + deleteSuffix + `|` + straySuffix + `|` + futureSuffix + `)$`)
 
 // writeMeta makes the directory this node's where it is new, or was Apache Kafka's. The format is moldauFormat, or 0 while the gaps in its
 // logs are Kafka's.

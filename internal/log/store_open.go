@@ -97,6 +97,9 @@ func (s *Store) acquire() error {
 	}
 	for _, d := range s.dirs {
 		if d.err() == nil {
+			for _, name := range d.foreign {
+				s.cfg.Logger.Warn("ignoring an entry of a data directory that is unreadable or that no broker created", "dir", d.path, "name", name)
+			}
 			if err := d.own(); err != nil {
 				d.failAtOpen(err)
 			}
@@ -258,10 +261,8 @@ func (d *dataDir) open(ctx context.Context) (refused bool, err error) {
 		case ok:
 			tps = append(tps, tp)
 		case strings.HasSuffix(name, deleteSuffix):
-			tp := partitionOfDeleted(name)
+			tp, _ := parseAsideDir(name)
 			d.store.housekeeping.removeLater(d, name, tp, d.store.cfg.Config(tp.Topic).FileDeleteDelayMs)
-		case !isKnownName(name):
-			d.store.cfg.Logger.Warn("name in a data directory that no broker made: left alone", "dir", d.path, "name", name)
 		}
 	}
 	for _, m := range offsets {

@@ -1,12 +1,17 @@
 package log
 
 import (
+	"encoding/binary"
 	"errors"
 	"io/fs"
+	"math/rand/v2"
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/vfs"
 )
 
 // DefaultReservedBytes is what a broker keeps in reserve in each data directory.
@@ -19,8 +24,8 @@ const RoomAgain = 3
 // noRoomWaitMax is the longest that a directory stays full though bytes are free.
 const noRoomWaitMax = 10 * time.Second // other partitions are refused with the one that finds no room
 
-// reserveChunk is written at a time. A hole would reserve nothing.
-var reserveChunk [1 << 20]byte
+// reserveChunkBytes of the reserve are written at a time.
+const reserveChunkBytes = 1 << 20
 
 // room keeps a directory usable when its disk is full. A file of ReservedBytes holds some
 // space. Where that much is not free any more, or a write found none, the directory is full:
@@ -51,11 +56,12 @@ func (d *dataDir) noRoom(cause error) {
 func (r *room) check(d *dataDir, now time.Time) {
 	reserved := uint64(max(0, d.store.cfg.ReservedBytes))
 	free, _, err := d.env.fs.Usage(d.path)
-	if err != nil {
+	unknown := errors.Is(err, errors.ErrUnsupported) // only a failed write shows that such a disk is full
+	if err != nil && !unknown {
 		return // what is wrong with the disk shows where it is written
 	}
-	cause, enough := r.wanted.Swap(nil), free >= RoomAgain*reserved
-	short := cause != nil || free < reserved
+	cause, enough := r.wanted.Swap(nil), unknown || free >= RoomAgain*reserved
+	short := cause != nil || !unknown && free < reserved
 	switch {
 	case short && !r.full:
 		r.full = true
@@ -122,16 +128,39 @@ func (r *room) hold(d *dataDir) {
 		return
 	}
 	size, err := f.Size()
-	for err == nil && size < reserved {
-		var n int
-		n, err = f.WriteAt(reserveChunk[:min(int64(len(reserveChunk)), reserved-size)], size)
-		size += int64(n)
+	if err == nil && size > 0 && beginsWithZeros(f) {
+		size = 0 // as Moldau 0.1.0 wrote it
+	}
+	if err == nil && size < reserved {
+		err = fillRandom(f, d.id, size, reserved)
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		_ = d.writeFailed(err)
 		return
 	}
 	r.holding = true
+}
+
+// fillRandom writes random bytes to [from, to) of f. A hole would reserve no disk space, and
+// neither would zeros or a repeated chunk on a file system that compresses or deduplicates.
+func fillRandom(f vfs.File, dir ids.DirectoryID, from, to int64) error {
+	var seed [32]byte
+	binary.BigEndian.PutUint64(seed[copy(seed[:], dir[:]):], uint64(from))
+	random, chunk := rand.NewChaCha8(seed), make([]byte, min(reserveChunkBytes, to-from))
+	for ; from < to; from += int64(len(chunk)) {
+		chunk = chunk[:min(int64(len(chunk)), to-from)]
+		_, _ = random.Read(chunk) // never fails
+		if _, err := f.WriteAt(chunk, from); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func beginsWithZeros(f vfs.File) bool {
+	var head [8]byte
+	_, err := f.ReadAt(head[:], 0)
+	return err == nil && head == [8]byte{}
 }
 
 // release gives the reserved space back.

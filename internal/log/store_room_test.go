@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/s2"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/synctest"
@@ -244,4 +245,41 @@ func TestFullDiskClosesCleanly(t *testing.T) {
 		}
 		closedStore(t, s)
 	})
+}
+
+func TestDiskOfUnknownSizeIsFullOnlyAfterAFailedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem, cfg := smallDisk(8 << 20)
+		fault := vfs.NewFault(mem)
+		fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpUsage}, Err: errors.ErrUnsupported})
+		cfg.FS = fault
+		s := openedStore(t, cfg)
+		defer closedStore(t, s)
+		s.Start()
+		time.Sleep(2 * time.Second)
+		l := createdLog(t, s, partition("t", 0))
+		appendValues(t, l, "first")
+		full := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpWrite}, Err: syscall.ENOSPC})
+		if _, err := l.AppendAsLeader(storeBatch("x"), 3); !errors.Is(err, syscall.ENOSPC) {
+			t.Fatal(err)
+		}
+		full.Remove()
+		time.Sleep(noRoomWaitMax)
+		appendValues(t, l, "again")
+	})
+}
+
+func TestReserveDoesNotCompress(t *testing.T) {
+	for _, before := range []string{"", string(make([]byte, 2<<20))} {
+		mem, cfg := smallDisk(16 << 20)
+		cfg.ReservedBytes = 2 << 20
+		writeTestFile(t, mem, "/a/"+reserveFile, before)
+		s := openedStore(t, cfg)
+		s.checkRoom(time.Now())
+		reserve := readTestFile(t, mem, "/a/"+reserveFile)
+		if got := len(s2.Encode(nil, []byte(reserve))); got < 2<<20 || reserve[:1<<20] == reserve[1<<20:] {
+			t.Errorf("a reserve of %d bytes compresses to %d, or repeats itself", len(reserve), got)
+		}
+		closedStore(t, s)
+	}
 }

@@ -437,7 +437,7 @@ func TestAsideNamesFit(t *testing.T) {
 	if name := asideName(long, deleteSuffix); len(name) != nameBytesMax || !strings.HasSuffix(name, deleteSuffix) {
 		t.Fatalf("%d bytes: %s", len(name), name)
 	}
-	if got := partitionOfDeleted(asideName(partition("a.b-1", 3), deleteSuffix)); got != partition("a.b-1", 3) {
+	if got, _ := parseAsideDir(asideName(partition("a.b-1", 3), deleteSuffix)); got != partition("a.b-1", 3) {
 		t.Fatal(got)
 	}
 }
@@ -445,7 +445,7 @@ func TestAsideNamesFit(t *testing.T) {
 func TestParsePartitionDir(t *testing.T) {
 	for name, want := range map[string]string{
 		"t-0": "t/0", "a-b-12": "a-b/12", "-0": "", "t-": "", "t": "", "t-00": "", "t-+1": "", "t-2147483647": "t/2147483647",
-		"t-2147483648": "", "t-99999999999": "", "t-0.0123456789abcdef0123456789abcdef-delete": "", "t-0-delete": "",
+		"t-2147483648": "", "t-99999999999": "", "t-0.0123456789abcdef0123456789abcdef-delete": "", "t-0-delete": "", "Copy of t-0": "",
 	} {
 		got := ""
 		if tp, ok := parsePartitionDir(name); ok {

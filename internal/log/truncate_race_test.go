@@ -60,7 +60,7 @@ func (o *onDecision) Enabled(context.Context, slog.Level) bool { return true }
 func (o *onDecision) WithAttrs([]slog.Attr) slog.Handler       { return o }
 func (o *onDecision) WithGroup(string) slog.Handler            { return o }
 func (o *onDecision) Handle(_ context.Context, r slog.Record) error {
-	if r.Message == "dropping old segments" {
+	if r.Message == "retention is deleting segments" {
 		o.run()
 	}
 	return nil
@@ -93,11 +93,12 @@ func TestTruncationMeetsDeletion(t *testing.T) {
 			cfg := l.Config()
 			cfg.RetentionBytes = int64(racedEnd-start) * l.SizeBytes() / racedEnd
 			l.SetConfig(cfg)
-			n, decided, err := l.outlived(&cfg, time.Now().UnixMilli())
-			if err != nil || n == 0 {
+			old, err := l.outlived(&cfg, time.Now().UnixMilli())
+			if err != nil || old.count == 0 {
 				return l.StartOffset(), l.EndOffset(), err
 			}
 			err = l.retain(time.Now())
+			decided := old.start
 			if decided > cut {
 				decided = 0 // for another time
 			}

@@ -81,7 +81,7 @@ func startOf(c *Config, snapshotIndex uint64) (uint64, error) {
 	}
 	for _, name := range names { // in the order of their offsets
 		base, isLog := strings.CutSuffix(name, ".log")
-		if n, err := strconv.ParseUint(base, 10, 64); isLog && err == nil {
+		if n, err := strconv.ParseUint(base, 10, 64); isLog && err == nil && log.IsSegmentFile(name) {
 			if n == snapshotIndex+1 {
 				return n, nil
 			}

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/log"
 )
 
 // Member is one node's part in the metadata quorum, with its disk: it takes events, and carries
@@ -182,7 +183,7 @@ func (m *Member) beginAnew(after uint64) error {
 		return fmt.Errorf("listing the metadata directory: %w", err)
 	}
 	for _, name := range names {
-		if name[0] < '0' || name[0] > '9' && name != "leader-epoch-checkpoint" {
+		if !log.IsSegmentFile(name) && name != "leader-epoch-checkpoint" {
 			continue // not the log's
 		}
 		if err := m.cfg.FS.Remove(filepath.Join(m.dir, name)); err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -28,6 +29,9 @@ const (
 	snapshotDataBytesMax = snapshotFileBytesMax - 1<<20 // the rest is for who the members are
 	crcBytes             = 4
 )
+
+// snapshotFilePattern matches the names under which snapshots are stored, received and written.
+var snapshotFilePattern = regexp.MustCompile(`^(received-)?image-[0-9]{20}-[0-9]{10,}\.image(\.tmp)?$`)
 
 // snapshot is the state machine as it was when everything up to Position was applied.
 type snapshot struct {
@@ -76,7 +80,7 @@ func newestReceived(fsys vfs.FS, dir string) (snapshot, error) {
 	}
 	newest := ""
 	for _, name := range names {
-		if strings.HasPrefix(name, receivedPrefix) && strings.HasSuffix(name, snapshotSuffix) {
+		if strings.HasPrefix(name, receivedPrefix) && strings.HasSuffix(name, snapshotSuffix) && snapshotFilePattern.MatchString(name) {
 			newest = name
 		}
 	}
@@ -108,7 +112,7 @@ func readNewestSnapshot(fsys vfs.FS, dir string) (snapshot, error) {
 	}
 	newest := "" // names sort as their positions do
 	for _, name := range names {
-		if strings.HasPrefix(name, snapshotPrefix) && strings.HasSuffix(name, snapshotSuffix) {
+		if strings.HasPrefix(name, snapshotPrefix) && strings.HasSuffix(name, snapshotSuffix) && snapshotFilePattern.MatchString(name) {
 			newest = name
 		}
 	}
@@ -141,7 +145,7 @@ func removeSnapshotsBut(fsys vfs.FS, dir, kept string) error {
 		return fmt.Errorf("listing the metadata directory: %w", err)
 	}
 	for _, name := range names {
-		if name == kept || !strings.HasSuffix(name, snapshotSuffix) && !strings.HasSuffix(name, snapshotSuffix+vfs.TmpSuffix) {
+		if name == kept || !snapshotFilePattern.MatchString(name) {
 			continue
 		}
 		if err := fsys.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/log"
 	"github.com/moldau/moldau/internal/record"
 	"github.com/moldau/moldau/internal/vfs"
 )
@@ -28,7 +29,7 @@ func checkTail(fsys vfs.FS, dir string, commit, cut uint64) error {
 	for _, name := range names {
 		base, isLog := strings.CutSuffix(name, ".log")
 		n, err := strconv.ParseUint(base, 10, 64)
-		if !isLog || err != nil {
+		if !isLog || err != nil || !log.IsSegmentFile(name) {
 			continue
 		}
 		if n <= commit+1 {
