@@ -80,6 +80,13 @@ type inflater interface {
 	release()
 }
 
+// lenientInflater also reads payloads that Java's consumers cannot. Logs written by Moldau 0.1.0
+// may hold such batches, and must stay searchable and compactable.
+type lenientInflater interface {
+	// beStrict makes the inflater reject them, as Produce must. It is called before next.
+	beStrict()
+}
+
 // newInflater starts to decompress payload. No more than limit bytes are of interest:
 // an inflater that would need memory for more refuses with errInflates. Whoever
 // calls counts the bytes of the pieces against limit.
@@ -140,19 +147,41 @@ func putPiece(p *piece) {
 // there are processors: more at once would be no faster and hold more buffers.
 var inflating = make(chan struct{}, runtime.GOMAXPROCS(0))
 
-// startInflating waits for a place to decompress a payload in. What it returns
-// is for stopInflating.
-func startInflating(c Codec, payload []byte) (wide bool) {
-	if wide = c == Zstd && needsWideZstd(payload); wide {
+// Budget accounts for memory that is used on behalf of a request. Neither method waits.
+type Budget interface {
+	Charge(bytes int)
+	Discharge(bytes int)
+}
+
+// inflateSlot is a place in inflating, with the zstd window that its payload needs.
+type inflateSlot struct {
+	windowBytes int
+	budget      Budget // that the window is charged to; nil for none
+}
+
+// startInflating waits for a place to decompress a payload in, then charges its window to budget,
+// which may be nil. The caller releases the slot.
+func startInflating(c Codec, payload []byte, budget Budget) inflateSlot {
+	var s inflateSlot
+	if c == Zstd {
+		s = inflateSlot{zstdWindowNeeded(payload), budget}
+	}
+	if s.windowBytes > zstdWindowBytes {
 		wideZstd.Lock()
 	}
 	inflating <- struct{}{}
-	return wide
+	if s.budget != nil {
+		s.budget.Charge(s.windowBytes)
+	}
+	return s
 }
 
-func stopInflating(wide bool) {
+func (s inflateSlot) release() {
+	if s.budget != nil {
+		s.budget.Discharge(s.windowBytes)
+	}
 	<-inflating
-	if wide {
+	if s.windowBytes > zstdWindowBytes {
 		wideZstd.Unlock()
 	}
 }

@@ -11,8 +11,7 @@ func (b Batch) FindTimestamp(target int64, from ids.Offset) (offset ids.Offset, 
 		return ids.NoOffset, NoTimestamp, false, nil
 	}
 	if codec := b.Attributes().Codec(); codec != None {
-		wide := startInflating(codec, b.payload())
-		defer stopInflating(wide)
+		defer startInflating(codec, b.payload(), nil).release()
 	}
 	s, err := openStream(b, inflateStoredBytes)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 
 // The lz4 frame is read here and only its blocks by the library: blocks then
 // decompress straight from the batch, and the content checksum, which the batch's own
-// CRC makes needless and which Kafka's reader ignores too, costs nothing.
+// CRC makes needless and which Kafka's reader skips too, costs nothing.
 // Java: Lz4BlockInputStream.
 const (
 	lz4Magic          = 0x184d2204
@@ -21,6 +21,7 @@ const (
 	lz4Independent    = 1 << 5
 	lz4BlockChecksum  = 1 << 4
 	lz4ContentSize    = 1 << 3
+	lz4ContentSum     = 1 << 2
 	lz4FlagsReserved  = 0x03 // one reserved bit, and the dictionary that Kafka has none of
 	lz4BlockReserved  = 0x8f
 	lz4BlockCodeMin   = 4 // 64 KiB; each further code is four times as much, to 4 MiB
@@ -37,6 +38,8 @@ type lz4Inflater struct {
 	blockBytes int    // the most that one block decompresses to
 	out        *piece // where blocks go; nil before the first
 	done       bool
+	strict     bool
+	ended      bool // for Kafka's reader, which takes an empty stored block for the end mark too
 }
 
 func newLZ4Inflater(payload []byte) (inflater, error) {
@@ -74,13 +77,34 @@ func (z *lz4Inflater) readHeader() error {
 	return nil
 }
 
+func (z *lz4Inflater) beStrict() { z.strict = true }
+
 func (z *lz4Inflater) next() ([]byte, error) {
 	if z.done {
 		return nil, io.EOF
 	}
+	ended := z.ended
+	p, err := z.readBlock()
+	switch {
+	case ended && err != nil: // what followed the empty block was not a block, so that was the end
+		z.done = true
+		return nil, io.EOF
+	case ended && len(p) > 0 && z.strict:
+		return nil, fmt.Errorf("%w: lz4 frame has data after an empty block, which Java consumers cannot read", errCompressed)
+	}
+	return p, err
+}
+
+func (z *lz4Inflater) readBlock() ([]byte, error) {
 	size, err := z.uint32()
 	if err != nil {
 		return nil, err
+	}
+	if size&^lz4RawBlock == 0 && !z.ended {
+		if z.strict && z.flags&lz4ContentSum != 0 && len(z.src) < 4 {
+			return nil, fmt.Errorf("%w: lz4 frame lacks the content checksum that its header announces", errCompressed)
+		}
+		z.ended = true
 	}
 	if size == 0 { // the end mark; as Kafka's reader, this one looks at nothing behind it
 		z.done = true
@@ -93,7 +117,7 @@ func (z *lz4Inflater) next() ([]byte, error) {
 	}
 	block := z.src[:n]
 	z.src = z.src[n:]
-	if err := z.checkBlock(block); err != nil {
+	if err := z.checkBlock(block); err != nil && n > 0 {
 		return nil, err
 	}
 	if raw {

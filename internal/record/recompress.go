@@ -38,8 +38,7 @@ func (b Batch) Recompress(c Codec, level int, lim *Limits) (Batch, *Error) {
 // recompress returns the header of the batch as it is and its records compressed anew. It has a place for inflating until these
 // are in the memory of the result alone.
 func (b Batch) recompress(c Codec, level int, lim *Limits) ([]byte, *Error) {
-	wide := startInflating(b.Attributes().Codec(), b.payload())
-	defer stopInflating(wide)
+	defer startInflating(b.Attributes().Codec(), b.payload(), lim.Budget).release()
 	records, err := b.inflateAll(inflateLimit(len(b.payload()), lim.MaxMessageBytes))
 	if err != nil {
 		return nil, refuseRecords(err)

@@ -28,6 +28,7 @@ var snappyInflaters = sync.Pool{New: func() any { return new(snappyInflater) }}
 type snappyInflater struct {
 	src    []byte // what is left of the payload
 	framed bool
+	strict bool
 	limit  int64
 	out    *piece // nil before the first block
 }
@@ -35,13 +36,24 @@ type snappyInflater struct {
 func newSnappyInflater(payload []byte, limit int64) (inflater, error) {
 	s := snappyInflaters.Get().(*snappyInflater)
 	s.src, s.limit = payload, limit
-	if len(payload) >= xerialHeaderBytes && bytes.HasPrefix(payload, xerialMagic) {
-		s.framed, s.src = true, payload[xerialHeaderBytes:]
-	}
+	s.framed = hasXerialHeader(payload)
 	return s, nil
 }
 
+func hasXerialHeader(p []byte) bool {
+	return len(p) >= xerialHeaderBytes && bytes.HasPrefix(p, xerialMagic)
+}
+
+func (s *snappyInflater) beStrict() { s.strict = true }
+
 func (s *snappyInflater) next() ([]byte, error) {
+	// Streams may be concatenated. No block is so large that its size looks like the magic.
+	for s.framed && hasXerialHeader(s.src) {
+		if version := int32(binary.BigEndian.Uint32(s.src[len(xerialMagic):])); version < 1 && s.strict {
+			return nil, fmt.Errorf("%w: snappy stream of version %d, which Java consumers cannot read", errCompressed, version)
+		}
+		s.src = s.src[xerialHeaderBytes:]
+	}
 	if len(s.src) == 0 {
 		return nil, io.EOF
 	}

@@ -30,7 +30,8 @@ type Limits struct {
 	Compact        bool  // cleanup.policy has compact: every record needs a key
 	ProduceVersion int16 // zstd is refused below 7
 
-	Sums *checksum.Sums // of the bytes that the batch came in; nil for none
+	Sums   *checksum.Sums // of the bytes that the batch came in; nil for none
+	Budget Budget         // for zstd windows; nil for none
 }
 
 // zstdProduceVersion is the first version of Produce that may carry zstd (KIP-110).
@@ -181,14 +182,16 @@ type check struct {
 func checkRecords(b Batch, lim *Limits) *Error {
 	codec := b.Attributes().Codec()
 	if codec != None {
-		wide := startInflating(codec, b.payload())
-		defer stopInflating(wide)
+		defer startInflating(codec, b.payload(), lim.Budget).release()
 	}
 	s, err := openStream(b, readLimit(b, lim))
 	if err != nil {
 		return refuseRecords(err)
 	}
 	defer s.close()
+	if in, ok := s.rest.(lenientInflater); ok {
+		in.beStrict()
+	}
 	c := check{lim: lim, maxTimestamp: NoTimestamp}
 	if err := c.walk(b, &s); err != nil {
 		return err

@@ -13,10 +13,9 @@ import (
 //
 //   - Whole: it fits one pooled piece. That is nearly every batch, and the cheapest way.
 //   - Stream: it is larger, so it is taken block by block through a window.
-//   - Wide: as stream, but it asks for a window above zstdWindowBytes, up to the 128 MiB
-//     that Java's reader grants, and producers at the highest levels ask for that whatever they
-//     send. The memory is taken before the first byte comes out, so only one such
-//     batch is validated, or searched, at a time (wideZstd).
+//   - Wide: as stream, but it needs a window above zstdWindowBytes, up to the 128 MiB
+//     that Java's reader grants. The memory is taken before the first byte comes out, so only
+//     one such batch is validated, or searched, at a time (wideZstd).
 const (
 	zstdWindowBytes     = 8 << 20
 	zstdWideWindowBytes = 128 << 20
@@ -77,23 +76,12 @@ func (z *zstdInflater) open(payload []byte) (err error) {
 	// Where the destination ends inside a block the decoder blames the block, so that only
 	// the stream knows whether the payload is damaged or just large.
 	z.whole = nil
-	windowBytes := uint64(zstdWindowBytes)
-	if needsWideZstd(payload) {
-		windowBytes = zstdWideWindowBytes
+	if payload, err = shrinkZstdWindows(payload); err != nil {
+		return err
 	}
 	z.src.Reset(payload)
-	z.stream, err = zstd.NewReader(&z.src, zstd.WithDecoderConcurrency(1), zstd.WithDecodeBuffersBelow(0), zstd.WithDecoderMaxWindow(windowBytes))
+	z.stream, err = zstd.NewReader(&z.src, zstd.WithDecoderConcurrency(1), zstd.WithDecodeBuffersBelow(0), zstd.WithDecoderMaxWindow(zstdWideWindowBytes))
 	return err
-}
-
-// needsWideZstd tells whether the first frame asks for a window of the wide lane. That of
-// a later frame is refused in the stream lane: nobody makes such batches.
-func needsWideZstd(payload []byte) bool {
-	var h zstd.Header
-	if err := h.Decode(payload); err != nil {
-		return false
-	}
-	return h.WindowSize > zstdWindowBytes || h.SingleSegment && h.FrameContentSize > zstdWindowBytes
 }
 
 func (z *zstdInflater) next() ([]byte, error) {
