@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"net"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/cli"
 	"github.com/moldau/moldau/internal/config"
@@ -19,6 +21,7 @@ func deps(logger *slog.Logger) broker.Deps {
 
 func startBroker(ctx context.Context, cfg *config.Broker, logger *slog.Logger, level *slog.LevelVar) (cli.Broker, error) {
 	relaxTimers()
+	limitMemory(memlimit.FromCgroup, logger)
 	d := deps(logger)
 	d.LogLevel = level
 	b, err := broker.New(cfg, d)

@@ -140,6 +140,13 @@ func (x *Exchange) Later() {
 // Sums returns checksums of Body as it came, for Serve until it returns; nil for a small one and for those that hold no batches.
 func (x *Exchange) Sums() *checksum.Sums { return x.Conn.in.sums }
 
+// Charge counts memory that the handler uses for this request against Config.MemoryBytes, until
+// Discharge. It does not wait: other requests do, if the budget is used up.
+func (x *Exchange) Charge(bytes int) { x.Conn.memory.charge(bytes) }
+
+// Discharge undoes Charge. The handler calls it before it responds.
+func (x *Exchange) Discharge(bytes int) { x.Conn.memory.discharge(bytes) }
+
 // Alone tells, on the connection's goroutine, that the client waits for this answer before it
 // sends more, as far as its last requests show. A handler that has to wait for something may then
 // as well do it itself, on this goroutine.

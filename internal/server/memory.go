@@ -37,7 +37,7 @@ const bufferBytesMax = 128 << 10
 
 // memory is the budget and the pools that connections share: those of clients one, those of nodes another.
 //
-// The budget counts chunks in use and answers that are being sent. Chunks wait for it
+// The budget counts chunks in use, answers that are being sent and what handlers charge. Chunks wait for it
 // in turn, but those of the first class not behind larger ones, which have to leave them
 // a part, as large answers have to: requests of ordinary size are served however many large ones are on their way
 // over slow links, or answers. A connection that is in the middle of a frame and needs a larger chunk could

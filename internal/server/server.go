@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,12 +36,23 @@ func DefaultConfig() Config {
 	return Config{
 		RequestBytesMax: 100 << 20,
 		IdleMax:         10 * time.Minute,
-		MemoryBytes:     256 << 20,
+		MemoryBytes:     MemoryBudget(-1),
 	}
 }
 
-// memoryBytesMin lets some connections work at the same time.
-const memoryBytesMin = 16 << 20
+// MemoryBudget returns Config.MemoryBytes for a value of queued.max.request.bytes. For 0 or less it
+// is a quarter of Go's memory limit, and 256 MiB at most. It is never below 16 MiB.
+func MemoryBudget(configured int64) int64 {
+	if configured <= 0 {
+		configured = min(memoryBytesDefault, debug.SetMemoryLimit(-1)/4) // -1 only reads the limit
+	}
+	return max(configured, memoryBytesMin)
+}
+
+const (
+	memoryBytesDefault = 256 << 20
+	memoryBytesMin     = 16 << 20 // lets some connections work at the same time
+)
 
 // Validate says what cannot be.
 func (c *Config) Validate() error {
