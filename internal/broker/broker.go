@@ -246,6 +246,7 @@ func (b *Broker) open(ctx context.Context) error {
 		NodeID:                        b.cfg.NodeID,
 		OpenFilesMax:                  b.deps.OpenFilesMax,
 		RecoveryThreads:               b.cfg.RecoveryThreads,
+		ProducerExpirationInterval:    b.cfg.ProducerExpirationInterval,
 		RetentionCheckInterval:        b.cfg.RetentionCheckInterval,
 		FlushCheckInterval:            b.cfg.FlushCheckInterval,
 		RecoveryCheckpointInterval:    b.cfg.RecoveryCheckpointInterval,
@@ -550,6 +551,7 @@ func openFilesMax() int { return vfs.OpenFilesMax() / 16 * 15 }
 
 func (b *Broker) limits() server.Config {
 	limits := server.DefaultConfig()
+	limits.MemoryBytes = server.MemoryBudget(b.cfg.QueuedMaxRequestBytes)
 	limits.RequestBytesMax = int(b.cfg.SocketRequestMaxBytes)
 	limits.IdleMax = b.cfg.ConnectionsMaxIdle
 	limits.ConnectionFilesMax = b.deps.OpenFilesMax / 5 * 4 // logs always have the others

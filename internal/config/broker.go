@@ -67,6 +67,7 @@ type Broker struct {
 	ConsumerProtocol              bool // group.coordinator.rebalance.protocols has consumer
 
 	ConnectionsMaxIdle    time.Duration // 0 is for ever
+	QueuedMaxRequestBytes int64
 	SocketRequestMaxBytes int32
 	MaxConnections        int32
 	MaxConnectionsPerIP   int32
@@ -77,6 +78,7 @@ type Broker struct {
 
 	RecoveryThreads               int
 	DirStallTimeout               time.Duration
+	ProducerExpirationInterval    time.Duration // 0 is the default
 	RetentionCheckInterval        time.Duration
 	FlushCheckInterval            time.Duration // 0 is never
 	RecoveryCheckpointInterval    time.Duration
@@ -143,6 +145,7 @@ func (b *Broker) resolveStatic() {
 	b.DeleteTopicEnable = v.flag("delete.topic.enable")
 	b.ControlledShutdown = v.flag("controlled.shutdown.enable")
 	b.resolveGroups()
+	b.QueuedMaxRequestBytes = v.number("queued.max.request.bytes")
 	b.SocketRequestMaxBytes = int32(v.number("socket.request.max.bytes"))
 	if n := v.number("connections.max.idle.ms"); n >= 0 {
 		b.ConnectionsMaxIdle = max(time.Millisecond, milliseconds(n)) // 0 is at once, and 0 of the field for ever
@@ -151,6 +154,7 @@ func (b *Broker) resolveStatic() {
 	b.FetchSessionSlots = int32(v.number("max.incremental.fetch.session.cache.slots"))
 	b.RecoveryThreads = int(v.number("num.recovery.threads.per.data.dir"))
 	b.DirStallTimeout = milliseconds(v.number("log.dir.stall.timeout.ms"))
+	b.ProducerExpirationInterval = milliseconds(max(0, v.number("producer.id.expiration.check.interval.ms")))
 	b.RetentionCheckInterval = milliseconds(v.number("log.retention.check.interval.ms"))
 	if n := v.number("log.flush.scheduler.interval.ms"); n > 0 && milliseconds(n) < maxInterval {
 		b.FlushCheckInterval = milliseconds(n)

@@ -158,6 +158,7 @@ func appendOne(c *produceCall, p *partition.Partition, req *wire.ProduceRequest,
 		Compact:              policy.Compact,
 		ProduceVersion:       req.Version,
 		Sums:                 c.x.Sums(),
+		Budget:               c.x,
 	}
 	batch, invalid := record.Validate(records, &c.limits)
 	if invalid != nil {
