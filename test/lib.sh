@@ -60,10 +60,21 @@ moldau_properties() { # DIR PORT
   KAFKA_CONF="${BROKER_CONF:-}" "$kafka" properties "$1" "$2" 1 1 >"$1/server.properties"
 }
 
+# The one place where a script starts a node. Descriptor 8 is the lock of test/cluster/lib.sh, which no node may inherit.
+spawn_moldau() { # PROPERTIES LOG; sets broker_pid
+  "$moldau" server --config "$1" >>"$2" 2>&1 8>&- &
+  broker_pid=$!
+}
+
+cluster_properties() { # DIR PORT
+  local id
+  mkdir -p "$1"
+  for id in 1 2 3; do KAFKA_CONF="${BROKER_CONF:-}" "$kafka" properties "$1" "$2" 3 "$id" >"$1/node$id.properties"; done
+}
+
 start_moldau() { # DIR PORT
   moldau_properties "$1" "$2"
-  "$moldau" server --config "$1/server.properties" >>"$1/moldau.log" 2>&1 &
-  broker_pid=$!
+  spawn_moldau "$1/server.properties" "$1/moldau.log"
   started+=("$broker_pid")
   wait_port "$2" "$broker_pid" "$1/moldau.log"
 }
@@ -77,11 +88,11 @@ start_kafka() { # DIR PORT
 
 start_moldau_cluster() { # DIR PORT
   local id
-  mkdir -p "$1" && broker_pids=
+  cluster_properties "$1" "$2"
+  broker_pids=
   for id in 1 2 3; do
-    KAFKA_CONF="${BROKER_CONF:-}" "$kafka" properties "$1" "$2" 3 "$id" >"$1/node$id.properties"
-    "$moldau" server --config "$1/node$id.properties" >>"$1/node$id.log" 2>&1 &
-    started+=("$!") broker_pids+=${broker_pids:+,}$!
+    spawn_moldau "$1/node$id.properties" "$1/node$id.log"
+    started+=("$broker_pid") broker_pids+=${broker_pids:+,}$broker_pid
   done
   for id in 1 2 3; do wait_port $(($2 + id - 1)) "${started[-1]}" "$1/node$id.log"; done
   for _ in $(seq 150); do

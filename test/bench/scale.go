@@ -38,14 +38,14 @@ func runScale(args []string) error {
 		return err
 	}
 	defer cl.Close()
-	s := &scale{failover: &failover{cluster: newProcesses(c.Args(), *output), client: cl, nodes: *nodes, replicas: c.replication}}
+	s := &scale{failover: &failover{cluster: newCluster(*nodes, c.Args(), *output), client: cl, nodes: *nodes, replicas: c.replication}}
 	s.many = &many{config: c, client: cl, admin: kadm.NewClient(cl), perTopic: *perTopic, topics: make([]string, *topics), extra: map[string]any{}}
 	s.many.admin.SetTimeoutMillis(120_000)
 	for i := range s.many.topics {
 		s.many.topics[i] = fmt.Sprintf("%s-%d", c.topic, i)
 	}
-	defer s.cluster.stop()
-	if err := s.cluster.startAll(*nodes); err != nil {
+	defer s.stop()
+	if err := s.start(); err != nil {
 		return err
 	}
 	if err := s.failover.awaitCluster(ctx); err != nil {
@@ -91,16 +91,16 @@ func (s *scale) run(ctx context.Context, idle time.Duration) error {
 // watch notes the CPU of the busiest idle broker, in percent of a core, and what each of them holds.
 func (s *scale) watch(ctx context.Context, d time.Duration) error {
 	before := map[int]float64{}
-	for id, n := range s.cluster.running {
-		before[id] = measure.CPU([]int{n.Process.Pid})
+	for _, n := range s.cluster.Nodes {
+		before[n.ID] = measure.CPU([]int{n.Pid()})
 	}
 	if err := sleep(ctx, d); err != nil {
 		return err
 	}
 	busiest, largest := 0.0, int64(0)
-	for id, n := range s.cluster.running {
-		pids := []int{n.Process.Pid}
-		busiest = max(busiest, 100*(measure.CPU(pids)-before[id])/d.Seconds())
+	for _, n := range s.cluster.Nodes {
+		pids := []int{n.Pid()}
+		busiest = max(busiest, 100*(measure.CPU(pids)-before[n.ID])/d.Seconds())
 		largest = max(largest, measure.Hold(pids).RSS)
 	}
 	s.many.extra["idle_cpu_percent"], s.many.extra["idle_rss_mib"] = measure.Round(busiest), largest>>20
@@ -115,7 +115,7 @@ func (s *scale) loseOne(ctx context.Context) error {
 	}
 	other := int(victim)%s.nodes + 1
 	s.many.lap = time.Now()
-	if err := s.cluster.signal(int(victim), syscall.SIGKILL); err != nil {
+	if err := s.cluster.Node(victim).Signal(syscall.SIGKILL); err != nil {
 		return err
 	}
 	if err := s.many.step("led_again_s", func() error {
@@ -123,11 +123,11 @@ func (s *scale) loseOne(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	if err := s.cluster.still(ctx, int(victim)); err != nil {
+	if err := s.cluster.Node(victim).AwaitStill(ctx); err != nil {
 		return err
 	}
 	s.many.lap = time.Now()
-	if err := s.cluster.start(int(victim)); err != nil {
+	if err := s.cluster.Node(victim).Start(); err != nil {
 		return err
 	}
 	return s.many.step("back_in_sync_s", func() error { return s.await(ctx, other, s.inSync) })

@@ -9,15 +9,6 @@
 #   kills_told FILE           says what came of it
 kill_every=${KILL_EVERY:-0} down_for=${DOWN_FOR:-3}
 
-cluster_properties() { # DIR PORT
-  local id
-  mkdir -p "$1"
-  for id in 1 2 3; do
-    if [ "$broker" != kafka ]; then local -x KAFKA_CONF=${BROKER_CONF:-}; fi
-    "$kafka" properties "$1" "$2" 3 "$id" >"$1/node$id.properties"
-  done
-}
-
 start_cluster() { # DIR PORT
   local id pids
   cluster=$1 cluster_port=$2
@@ -37,9 +28,9 @@ start_node() { # ID
     "$kafka" again "$cluster" "$1" 8>&- | sed -n 's/^pid //p' >"$work/pid.$1"
     return
   fi
-  "$moldau" server --config "$cluster/node$1.properties" >>"$cluster/node$1.log" 2>&1 8>&- &
-  echo $! >"$work/pid.$1"
-  disown $! # that it is killed is no news
+  spawn_moldau "$cluster/node$1.properties" "$cluster/node$1.log"
+  echo "$broker_pid" >"$work/pid.$1"
+  disown "$broker_pid" # that it is killed is no news
 }
 
 kill_node() { # ID

@@ -7,13 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/moldau/moldau/test/history"
 	"github.com/moldau/moldau/test/load"
+	"github.com/moldau/moldau/test/nodes"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
@@ -26,9 +25,9 @@ func run(ctx context.Context, f *flags) error {
 		return err
 	}
 	defer file.Close()
-	b := &broker{flags: f}
-	defer b.kill()
-	if err := b.start(ctx); err != nil {
+	b := nodes.FromCommand(1, f.command, f.log)
+	defer b.Kill()
+	if err := start(ctx, f, b); err != nil {
 		return err
 	}
 	if err := createTopics(ctx, f); err != nil {
@@ -65,7 +64,7 @@ func run(ctx context.Context, f *flags) error {
 }
 
 // readEverything notes what is there at the end, and reads it again after a clean stop and start.
-func readEverything(ctx context.Context, f *flags, b *broker, out *history.Writer) error {
+func readEverything(ctx context.Context, f *flags, b *nodes.Node, out *history.Writer) error {
 	first, err := f.load.ReadAll(ctx)
 	if err != nil {
 		return err
@@ -79,15 +78,15 @@ func readEverything(ctx context.Context, f *flags, b *broker, out *history.Write
 	if err := errors.Join(readKeys(ctx, f, out), listDoomed(ctx, f, out)); err != nil {
 		return err
 	}
-	return errors.Join(out.Flush(), b.stop())
+	return errors.Join(out.Flush(), b.Stop())
 }
 
 // readAgain stops the broker cleanly, starts it and expects to read the same.
-func readAgain(ctx context.Context, f *flags, b *broker, first []history.Read) error {
-	if err := b.stop(); err != nil {
+func readAgain(ctx context.Context, f *flags, b *nodes.Node, first []history.Read) error {
+	if err := b.Stop(); err != nil {
 		return err
 	}
-	if err := b.start(ctx); err != nil {
+	if err := start(ctx, f, b); err != nil {
 		return err
 	}
 	second, err := f.load.ReadAll(ctx)
@@ -101,27 +100,27 @@ func readAgain(ctx context.Context, f *flags, b *broker, first []history.Read) e
 }
 
 // killOverAndOver kills the broker each time it has acknowledged something and its time is up.
-func killOverAndOver(ctx context.Context, f *flags, b *broker, failed <-chan error) error {
+func killOverAndOver(ctx context.Context, f *flags, b *nodes.Node, failed <-chan error) error {
 	acked := f.load.Acked
 	var down []time.Duration
 	begun := time.Now()
 	for kill := range f.kills {
 		before, up := acked.Total(), time.Now()
 		for acked.Total() == before || time.Since(up) < f.every {
+			if b.Ended() {
+				return fmt.Errorf("after %d kills the broker exited by itself (its output: %s)", kill, b.Log)
+			}
 			select {
 			case err := <-failed:
 				return fmt.Errorf("after %d kills: %w", kill, err)
-			case err := <-b.exited:
-				b.exited <- err
-				return fmt.Errorf("after %d kills the broker ended by itself: %v (its output: %s)", kill, err, b.flags.log)
 			case <-ctx.Done():
 				return fmt.Errorf("after %d kills and %v, %d acknowledged since the last: %w", kill, time.Since(begun), acked.Total()-before, ctx.Err())
 			case <-time.After(5 * time.Millisecond):
 			}
 		}
-		b.kill()
+		b.Kill()
 		dead := time.Now()
-		if err := b.start(ctx); err != nil {
+		if err := start(ctx, f, b); err != nil {
 			return fmt.Errorf("after %d kills: %w", kill+1, err)
 		}
 		down = append(down, time.Since(dead))
@@ -137,35 +136,17 @@ func killOverAndOver(ctx context.Context, f *flags, b *broker, failed <-chan err
 	return nil
 }
 
-// broker is the process under test. It belongs to the goroutine of run.
-type broker struct {
-	flags  *flags
-	cmd    *exec.Cmd
-	exited chan error
-}
-
-// start runs the broker and waits until it answers a client.
-func (b *broker) start(ctx context.Context) error {
-	out, err := os.OpenFile(b.flags.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
+// start runs the broker and waits until it responds to a client.
+func start(ctx context.Context, f *flags, b *nodes.Node) error {
+	if err := b.Start(); err != nil {
 		return err
 	}
-	defer out.Close()
-	b.cmd = exec.Command(b.flags.command[0], b.flags.command[1:]...)
-	b.cmd.Stdout, b.cmd.Stderr = out, out
-	b.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := b.cmd.Start(); err != nil {
-		return err
-	}
-	exited := make(chan error, 1)
-	go func(cmd *exec.Cmd) { exited <- cmd.Wait() }(b.cmd)
-	b.exited = exited
-	cl, err := b.flags.load.Client()
+	cl, err := f.load.Client()
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	for {
+	for !b.Ended() {
 		try, cancel := context.WithTimeout(ctx, time.Second)
 		err := cl.Ping(try)
 		cancel()
@@ -173,41 +154,12 @@ func (b *broker) start(ctx context.Context) error {
 			return nil
 		}
 		select {
-		case err := <-exited:
-			exited <- err
-			return fmt.Errorf("the broker ended by itself: %v (its output: %s)", err, b.flags.log)
 		case <-ctx.Done():
-			return fmt.Errorf("the broker does not answer: %w", ctx.Err())
+			return fmt.Errorf("the broker does not respond: %w", ctx.Err())
 		case <-time.After(2 * time.Millisecond):
 		}
 	}
-}
-
-// kill ends the broker without warning.
-func (b *broker) kill() {
-	if b.cmd == nil {
-		return
-	}
-	_ = b.cmd.Process.Kill() // gone already is as good
-	<-b.exited
-	b.cmd = nil
-}
-
-// stop ends the broker as an operator does.
-func (b *broker) stop() error {
-	if err := b.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		return err
-	}
-	err := <-b.exited
-	b.cmd = nil
-	var status *exec.ExitError
-	if errors.As(err, &status) && status.ExitCode() == 128+int(syscall.SIGTERM) { // how a JVM says it
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("the broker's clean end: %w", err)
-	}
-	return nil
+	return fmt.Errorf("the broker exited by itself (its output: %s)", b.Log)
 }
 
 func createTopics(ctx context.Context, f *flags) error {

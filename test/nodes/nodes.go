@@ -65,7 +65,7 @@ func (n *Node) Start(overrides ...string) error {
 	return nil
 }
 
-// Kill ends the process without warning.
+// Kill ends the process without warning, and returns once it is gone.
 func (n *Node) Kill() {
 	if n.cmd == nil {
 		return
@@ -74,6 +74,9 @@ func (n *Node) Kill() {
 	<-n.exited
 	n.cmd = nil
 }
+
+// Pid returns the process id of a node that was started.
+func (n *Node) Pid() int { return n.cmd.Process.Pid }
 
 // Stop ends the process as an operator does.
 func (n *Node) Stop() error {
@@ -85,7 +88,7 @@ func (n *Node) Stop() error {
 
 // Terminate tells the process to end as an operator does, and does not wait for that.
 func (n *Node) Terminate() error {
-	if err := n.signal(syscall.SIGTERM); err != nil {
+	if err := n.Signal(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("node %d: %w", n.ID, err)
 	}
 	return nil
@@ -96,6 +99,10 @@ func (n *Node) AwaitEnd() error {
 	select {
 	case err := <-n.exited:
 		n.cmd = nil
+		var status *exec.ExitError
+		if errors.As(err, &status) && status.ExitCode() == 128+int(syscall.SIGTERM) {
+			return nil // a JVM's status after a clean shutdown
+		}
 		if err != nil {
 			return fmt.Errorf("the clean end of node %d: %w", n.ID, err)
 		}
@@ -107,12 +114,13 @@ func (n *Node) AwaitEnd() error {
 }
 
 // Pause has the process stand still (SIGSTOP), with all its connections open.
-func (n *Node) Pause() error { return n.signal(syscall.SIGSTOP) }
+func (n *Node) Pause() error { return n.Signal(syscall.SIGSTOP) }
 
 // Continue ends a Pause.
-func (n *Node) Continue() error { return n.signal(syscall.SIGCONT) }
+func (n *Node) Continue() error { return n.Signal(syscall.SIGCONT) }
 
-func (n *Node) signal(s syscall.Signal) error {
+// Signal sends a signal to the process and does not wait for its effect.
+func (n *Node) Signal(s syscall.Signal) error {
 	if n.cmd == nil {
 		return fmt.Errorf("node %d does not run", n.ID)
 	}
