@@ -44,6 +44,7 @@ var packages = map[string]rule{
 	"test/cluster":           public(21),
 	"test/conformance/judge": public(21),
 	"test/crash":             public(21),
+	"test/docs":              public(21),
 	"test/fault":             layer(21),
 	"test/oracle":            public(21),
 	"test/upgrade":           public(21),

@@ -97,8 +97,8 @@ client_java() { # VERSION
   "$bin/javac" -d "$work/java-$version" -cp "$jars/*" "$here/java/Conform.java"
   if [ "$kill_every" -gt 0 ]; then
     local -x LEADERS_CHANGE=yes
-    note "java-$version" "Java's consumer goes on at the end of a topic that is created again with other leaders (KIP-320), with Apache Kafka too, so it reads before" \
-      "anything is written to the new one."
+    note "java-$version" "If a topic is recreated with other leaders, the Java consumer resumes at its end (KIP-320), as it does with Apache Kafka. The" \
+      "test therefore has it read before anything is written to the new topic."
   fi
   library "java-$version" "$bin/java" -Xmx700m -cp "$work/java-$version:$jars/*" Conform
 }
@@ -133,8 +133,8 @@ client_python() { # CLIENT NAME PROGRAM REQUIREMENT...
 librdkafka_keeps_leaders() { # CLIENT
   [ "$kill_every" -gt 0 ] || return 0
   undisturbed=recreate
-  note "$1" "librdkafka does not find the leaders of a topic that is created again where those of the old one had changed, with Apache Kafka too, and goes on at" \
-    "its end where they change right then (KIP-320), so no broker is killed meanwhile."
+  note "$1" "librdkafka does not find the leaders of a recreated topic if the old topic's leaders had changed, and resumes at the end if" \
+    "they change at that moment (KIP-320), as it does with Apache Kafka. No broker is killed during that step."
 }
 client_confluent_kafka() {
   local consumer_protocol=yes undisturbed=""
@@ -144,12 +144,13 @@ client_confluent_kafka() {
 client_kafka_python() {
   local make=(-no-null-headers -key-or-value)
   client_python kafka-python "kafka-python 3.0.12" with_kafka_python.py kafka-python==3.0.12 lz4 zstandard python-snappy
-  note kafka-python "kafka-python writes no header without a value, and no record that has neither a key nor a value. Its admin client asks one broker for the controller, and leaves it to the application to ask again where that one is down."
+  note kafka-python "kafka-python cannot write a header without a value, or a record with neither a key nor a value. Its admin client asks one" \
+    "broker for the controller, and the application must retry if that broker is down."
 }
 client_aiokafka() {
   local make=(-key-or-value)
   client_python aiokafka "aiokafka 0.14.0" with_aiokafka.py aiokafka==0.14.0 cramjam
-  note aiokafka "aiokafka writes no record that has neither a key nor a value."
+  note aiokafka "aiokafka cannot write a record with neither a key nor a value."
 }
 
 client_go() { # CLIENT PROGRAM MODULE NAME
@@ -161,13 +162,13 @@ client_franz_go() { local consumer_protocol=yes; client_go franz-go kgo github.c
 client_sarama() { sarama sarama ", newest version"; }
 client_sarama_2_8() { export SARAMA_VERSION=2.8.0; sarama sarama-2.8 ", V2_8_0_0"; }
 sarama() { # CLIENT VERSION
-  note "$1" "sarama leaves it to its application to commit and to join again where the coordinator of a group was down."
+  note "$1" "With sarama, the application must commit and rejoin after the group coordinator was down."
   client_go "$1" sarama github.com/IBM/sarama sarama "$2"
 }
 client_kafka_go() {
   local idempotence=no without=pause compare=-empty-is-null
   client_go kafka-go segmentio github.com/segmentio/kafka-go segmentio/kafka-go
-  note kafka-go "segmentio/kafka-go reads what is empty as null; what it writes another client reads right."
+  note kafka-go "segmentio/kafka-go reads empty keys and values as null. Other clients read its records correctly."
 }
 client_confluent_kafka_go() {
   needs gcc gcc
@@ -195,14 +196,16 @@ client_kafkajs() {
   if [ "$kill_every" -gt 0 ]; then
     local hand_over=-at-least-once undisturbed=positions
     local -x READS_AGAIN=yes
-    note kafkajs "KafkaJS begins again at what it has committed when the coordinator of its group is lost, with Apache Kafka too: records are read again, and what" \
-      "seek and pause said is forgotten, so no broker is killed while these are tried."
-    note kafkajs "KafkaJS can lose a part of what one call of send has for several partitions when a leader changes, so each call is for one partition."
+    note kafkajs "When the group coordinator is lost, KafkaJS restarts from its committed offsets, as it does with Apache Kafka. It rereads" \
+      "records and forgets seek and pause, so no broker is killed during those steps."
+    note kafkajs "KafkaJS can lose part of a send call that spans several partitions when a leader changes, so each call writes to one" \
+      "partition."
   fi
   NODE_PATH=$cache/npm-kafkajs/node_modules NODE24=$node24 library kafkajs bash -c '
     node=node; [ "${CODEC:-}" = zstd ] && node=$NODE24
     exec "$node" "$@"' node "$here/js/kafkajs.js"
-  note kafkajs "KafkaJS writes no header without a value, and reads in groups only; zstd is Node's own, 22.15 or newer."
+  note kafkajs "KafkaJS cannot write a header without a value, and consumes only in groups. For zstd it uses the codec of Node 22.15 or" \
+    "later."
 }
 client_confluent_kafka_javascript() {
   name confluent-kafka-javascript "confluent-kafka-javascript 1.10.1"
@@ -210,7 +213,7 @@ client_confluent_kafka_javascript() {
   CKJS_LINKING=dynamic npm_install confluent @confluentinc/kafka-javascript@1.10.1
   local make=(-no-null-headers) consumer_protocol=yes undisturbed=""
   librdkafka_keeps_leaders confluent-kafka-javascript
-  note confluent-kafka-javascript "confluent-kafka-javascript writes no header without a value."
+  note confluent-kafka-javascript "confluent-kafka-javascript cannot write a header without a value."
   NODE_PATH=$cache/npm-confluent/node_modules library confluent-kafka-javascript node "$here/js/confluent.js"
 }
 client_platformatic() {
@@ -218,10 +221,11 @@ client_platformatic() {
   npm_install node24 node@24
   npm_install platformatic @platformatic/kafka@2.12.1
   local without=pause hand_over=-at-least-once consumer_protocol=yes
-  note platformatic "@platformatic/kafka delivers what a fetch brings under way while the group rebalances: some records are read again."
+  note platformatic "@platformatic/kafka delivers the records of a fetch that was in flight during a rebalance, so some records are read twice."
   if [ "$kill_every" -gt 0 ]; then
     local undisturbed="consume positions member recreate"
-    note platformatic "@platformatic/kafka ends with an error where the broker that it reads from is gone, with Apache Kafka too, so none is killed while it reads."
+    note platformatic "@platformatic/kafka fails if the broker that it reads from goes down, as it does with Apache Kafka. No broker is killed while" \
+      "it reads."
   fi
   NODE_PATH=$cache/npm-platformatic/node_modules library platformatic "$node24" "$here/js/platformatic.js"
 }
@@ -268,7 +272,7 @@ client_kcat() {
     timeout 120 kcat -b "$bootstrap" -X auto.offset.reset=earliest -G "$run-kcat-group" -c "$n" -q -f '%o\n' "$run-kcat-none"
   done | cmp - <(seq 0 $((records - 1)))
   did kcat "group, classic" "one after the other"; did kcat "group, consumer" -
-  note kcat "kcat drops the record in its hand when a signal ends it, so no two of them share a group here."
+  note kcat "kcat drops its current record when a signal stops it, so the test never runs two of them in one group."
   kcat_positions
   crash_broker "$run-kcat-positions"
   recreated kcat kcat_writes kcat -C -b "$bootstrap" -X auto.offset.reset=earliest -o beginning -q -u -f 'record %p %o %s\n' -t
@@ -385,7 +389,7 @@ kafka_tools_offsets() {
   tail -1 "$out/perf"
   [ "$(offsets "$t-perf" -1)" = "$records" ]
   tool kafka-topics $at --delete --topic "$t-perf"
-  note kafka-tools "The console tools write to a topic of one partition, and only text: values are lines."
+  note kafka-tools "The console tools write only lines of text, to a topic with one partition."
   kafka_tools_group
 }
 
@@ -415,8 +419,8 @@ kafka_tools_group() {
   local consumer_protocol=yes
   if [ "$kill_every" -gt 0 ]; then
     local hand_over=-at-least-once
-    note kafka-tools "The console consumer leaves the commit of its positions to the client, which leaves out a partition whose leader has just changed (KIP-320):" \
-      "where the group rebalances in that moment, who has the partition next reads from the commit before."
+    note kafka-tools "The console consumer relies on auto-commit, which skips a partition whose leader has just changed (KIP-320). If the group" \
+      "rebalances at that moment, the next owner reads from the previous commit."
   fi
   group kafka-tools "$here/console.sh"
   recreated kafka-tools kafka_tools_write kafka_tools_read

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # run.sh lets the worlds of sim/cluster and sim/replication pass: members of the metadata quorum, then brokers that replicate partitions, with everything
 # that can go wrong between and below them, judged after every event. 200 seeds take about 40 s and 15 s on two cores.
-# WORLDS=whole is clusters of whole brokers with real clients, in virtual time, judged at the end (docs/acceptance/whole.md).
+# WORLDS=whole is clusters of whole brokers with real clients, in virtual time, judged at the end (docs/testing.md).
 #   SEED=1 N=200    which seeds; SEED alone: that one
 #   STEPS=5000      how many steps with faults a world of replication has before it heals; a step is one event: something arrives, is due or goes wrong
 #   HOURS=50        of virtual time, in place of N, of whole: a seed takes MINUTES=10 of it, and some seconds of a core
