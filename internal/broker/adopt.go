@@ -46,10 +46,10 @@ func (b *Broker) adopt(ctx context.Context, dir string) ([]Adopted, error) {
 		if len(b.cfg.Voters) > 1 {
 			why = fmt.Sprintf("controller.quorum.voters names %d nodes", len(b.cfg.Voters))
 		}
-		return nil, fmt.Errorf("topics are adopted on a lone node, and %s; records reach a cluster of several nodes through Apache Kafka's MirrorMaker 2", why)
+		return nil, fmt.Errorf("topics can only be adopted on a single-node cluster, but %s; for a multi-node cluster, use Apache Kafka's MirrorMaker 2", why)
 	}
 	if !slices.ContainsFunc(b.cfg.LogDirs, func(d string) bool { return samePath(d, dir) }) {
-		return nil, fmt.Errorf("%s is none of log.dirs=%s: copy the partition directories into one of these first", dir, strings.Join(b.cfg.LogDirs, ","))
+		return nil, fmt.Errorf("%s is not in log.dirs=%s: copy the partition directories into one of these first", dir, strings.Join(b.cfg.LogDirs, ","))
 	}
 	for _, step := range []func(context.Context) error{b.open, b.join, b.belong, b.register, b.unfence} {
 		if err := step(ctx); err != nil {
@@ -58,7 +58,7 @@ func (b *Broker) adopt(ctx context.Context, dir string) ([]Adopted, error) {
 	}
 	found := b.straysIn(dir)
 	if len(found) == 0 {
-		return nil, fmt.Errorf("%s has no partition directory that belongs to no topic yet", dir)
+		return nil, fmt.Errorf("%s has no unregistered partition directories to adopt", dir)
 	}
 	var out []Adopted
 	for _, topic := range slices.Sorted(maps.Keys(found)) {

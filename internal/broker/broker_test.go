@@ -48,7 +48,7 @@ func TestStartEndsWithTheMetadataLog(t *testing.T) {
 		},
 		"adoption": func(ctx context.Context, b *Broker) error {
 			_, err := Adopt(ctx, b.cfg, b.deps, "/data")
-			if err != nil && err.Error() == "/data has no partition directory that belongs to no topic yet" {
+			if err != nil && err.Error() == "/data has no unregistered partition directories to adopt" {
 				return nil // so far it has come
 			}
 			return err

@@ -26,7 +26,7 @@ func (b *Broker) reportStrays() {
 	if len(strays) == 0 {
 		return
 	}
-	advice := "a cluster of several nodes gets records of Apache Kafka through MirrorMaker 2, not from copied directories: remove them once nobody needs them"
+	advice := "a multi-node cluster cannot adopt copied directories: migrate with MirrorMaker 2, and remove them when they are no longer needed"
 	if b.cfg.Lone() {
 		advice = "register them with `moldau topic adopt`, or remove them"
 	}

@@ -86,7 +86,7 @@ func checkpointAdvice(name string) string {
 	const remove = "restore it from a backup, or remove it and start again: "
 	switch name {
 	case recoveryPointCheckpoint:
-		return remove + "every log of this directory is then checked from its beginning"
+		return remove + "every log of this directory is then recovered from its start"
 	case logStartCheckpoint:
 		return remove + "records deleted by DeleteRecords that are still in a segment can be read again"
 	case cleanedCheckpoint:
@@ -136,7 +136,7 @@ func decodeOffsetCheckpoint(content []byte) (map[ids.TopicPartition]ids.Offset, 
 		partition, err1 := strconv.ParseInt(string(f[1]), 10, 32)
 		offset, err2 := strconv.ParseInt(string(f[2]), 10, 64)
 		if err1 != nil || err2 != nil || partition < 0 || offset < 0 {
-			return nil, fmt.Errorf("line %d has a partition or an offset that is no number of 0 or more", n)
+			return nil, fmt.Errorf("line %d has a partition or an offset that is not a non-negative number", n)
 		}
 		tp := ids.TopicPartition{Topic: string(f[0]), Partition: int32(partition)}
 		if _, twice := m[tp]; twice {
@@ -163,15 +163,15 @@ func cutCheckpointHead(content []byte) (rest []byte, count int, err error) {
 	line, rest := cutLine(content)
 	version, err := strconv.Atoi(string(bytes.TrimSpace(line)))
 	if err != nil {
-		return nil, 0, errors.New("its first line is no version number")
+		return nil, 0, errors.New("its first line is not a version number")
 	}
 	if version != checkpointVersion {
-		return nil, 0, fmt.Errorf("its version is %d and this release knows version %d alone", version, checkpointVersion)
+		return nil, 0, fmt.Errorf("its version is %d and this release supports only version %d", version, checkpointVersion)
 	}
 	line, rest = cutLine(rest)
 	count, err = strconv.Atoi(string(bytes.TrimSpace(line)))
 	if err != nil || count < 0 {
-		return nil, 0, errors.New("its second line is no number of entries")
+		return nil, 0, errors.New("its second line is not a number of entries")
 	}
 	return rest, count, nil
 }

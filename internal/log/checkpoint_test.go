@@ -53,11 +53,11 @@ func TestOffsetCheckpoint(t *testing.T) {
 
 func TestDamagedOffsetCheckpoints(t *testing.T) {
 	for content, complaint := range map[string]string{
-		"\n":                       "no version number",
-		"x\n0\n":                   "no version number",
+		"\n":                       "not a version number",
+		"x\n0\n":                   "not a version number",
 		"1\n0\n":                   "version is 1",
-		"0\n":                      "no number of entries",
-		"0\n-1\n":                  "no number of entries",
+		"0\n":                      "not a number of entries",
+		"0\n-1\n":                  "not a number of entries",
 		"0\n2147483647\nt 0 7\n":   "says 2147483647 entries",
 		"0\n2\nt 0 7\n":            "says 2 entries and has 1",
 		"0\n1\nt 0 7\nt 1 0\n":     "says 1 entries and has 2",

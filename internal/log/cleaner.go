@@ -249,7 +249,7 @@ func (w *cleaningWorker) clean(chosen *chosenLog) {
 		return
 	}
 	if err := s.dirOf(l).cleanedOffsets.write(); err != nil && l.Err() == nil {
-		s.cfg.Logger.Warn("checkpoint failed and will be tried again", "dir", l.root, "file", cleanedCheckpoint, "cause", err)
+		s.cfg.Logger.Warn("checkpoint failed; retrying", "dir", l.root, "file", cleanedCheckpoint, "cause", err)
 	}
 	s.cfg.Logger.Info("log compacted", "partition", l.tp.String(), "why", chosen.why,
 		"dirty_from", stats.from, "dirty_to", stats.to, "keys", stats.keys,
@@ -257,7 +257,7 @@ func (w *cleaningWorker) clean(chosen *chosenLog) {
 		"bytes", stats.bytesRead, "bytes_kept", stats.bytesWritten, "dirty_bytes", stats.mapBytes,
 		"segments", stats.segments, "segments_kept", stats.made, "took", stats.took.Round(time.Millisecond))
 	if stats.keyless > 0 {
-		s.cfg.Logger.Warn("records without a key were removed: they have no place in a compacted log", "partition", l.tp.String(), "records", stats.keyless)
+		s.cfg.Logger.Warn("compaction removed records without a key", "partition", l.tp.String(), "records", stats.keyless)
 	}
 }
 
@@ -271,18 +271,18 @@ func (w *cleaningWorker) giveUp(l *Log, stats cleaningStats, err error) {
 	switch {
 	case l.Err() != nil: // told when it failed, or it was deleted
 	case errors.Is(err, errCleaningStopped), errors.Is(err, errSegmentGone):
-		logger.Debug("compaction stopped and will be tried again", "partition", l.tp.String(), "cause", err)
+		logger.Debug("compaction stopped; retrying", "partition", l.tp.String(), "cause", err)
 	case exhausted(err):
-		logger.Warn("compaction gave up for want of room and will be tried again", "partition", l.tp.String(), "cause", err)
+		logger.Warn("compaction ran out of disk space or file descriptors; retrying", "partition", l.tp.String(), "cause", err)
 	case isDiskFault(err):
 		_ = l.ioError("compacting", err) // fails the directory, which tells
 	default:
 		l.uncleanable.Store(true)
 		advice := "Restore its directory from a backup or another replica"
 		if errors.Is(err, errOutgrown) {
-			advice = "Nothing is lost of it: copy it to a topic with smaller segment.bytes"
+			advice = "No data is lost: copy it to a topic with smaller segment.bytes"
 		}
-		logger.Error("partition cannot be compacted and is left alone until this broker starts again; others go on. "+advice,
+		logger.Error("partition cannot be compacted and is skipped until this broker restarts; other partitions are not affected. "+advice,
 			"partition", l.tp.String(), "dir", l.dir, "dirty_from", stats.from, "cause", err)
 		if l.env.damaged != nil && errors.Is(err, ErrCorrupt) {
 			l.env.damaged(l, err)

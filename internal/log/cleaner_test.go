@@ -183,7 +183,7 @@ func TestCleanerOnBadDisks(t *testing.T) {
 		l := c.dirtyLog(t, "t", compactConfig(), 30)
 		full := c.fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpWrite}, Path: "*" + cleanedSuffix, Err: syscall.ENOSPC})
 		aWhile()
-		if full.Hits() == 0 || l.CleanedOffset() != 0 || c.Dirs()[0].Full || c.Dirs()[0].Err != nil || !strings.Contains(c.said.String(), "gave up for want of room") {
+		if full.Hits() == 0 || l.CleanedOffset() != 0 || c.Dirs()[0].Full || c.Dirs()[0].Err != nil || !strings.Contains(c.said.String(), "ran out of disk space") {
 			t.Errorf("%d hits, cleaned up to %d, %+v\n%s", full.Hits(), l.CleanedOffset(), c.Dirs()[0], c.said)
 		}
 		mustAppend(t, l, kv("k=more"))

@@ -306,7 +306,7 @@ func (c *cleaner) makeRoom(bytes int64) error {
 		return err
 	}
 	if free := c.limits.freeBytes(); free < bytes {
-		return fmt.Errorf("%w: cleaning %d bytes may need as much room, and %d are free", errDiskFull, bytes, free)
+		return fmt.Errorf("%w: cleaning %d bytes may need as much disk space, and %d are free", errDiskFull, bytes, free)
 	}
 	return nil
 }
@@ -594,7 +594,7 @@ func (c *cleaner) emit(made *segment, to *fileHandle, b record.Batch) error {
 		return err
 	}
 	if pos+int64(len(b)) > math.MaxInt32 {
-		return fmt.Errorf("writing what stays of segment %d: %w", made.base, errOutgrown)
+		return fmt.Errorf("writing the retained records of segment %d: %w", made.base, errOutgrown)
 	}
 	if err := made.makeIndexRoom(c.log.env.files, 1); err != nil {
 		return err

@@ -70,7 +70,7 @@ func (l *Log) swapIn(made *segment, old segmentList, end ids.Offset) error {
 func (l *Log) removeSnapshotsWithin(base, end ids.Offset) error {
 	err := removeProducerSnapshots(l.env.fs, l.dir, base+1, end)
 	if exhausted(err) {
-		l.env.logger.Warn("producer snapshots that nobody needs were not removed", "dir", l.dir, "cause", err)
+		l.env.logger.Warn("failed to remove obsolete producer snapshots", "dir", l.dir, "cause", err)
 		return nil
 	}
 	return err

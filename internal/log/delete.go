@@ -222,7 +222,7 @@ func (s *Store) isStale(former formerLog) bool {
 // the metadata is missed by the other controllers after three seconds (ADR 0023).
 const makeWayMax = time.Second
 
-var errSlowToForget = errors.New("slow to forget a former log of the name")
+var errSlowToForget = errors.New("still removing a previous log of this name")
 
 // forgetting is a run of forgetFormer, for all who need the names meanwhile, or what comes before it: the last sync of a deleted log.
 type forgetting struct {

@@ -55,7 +55,7 @@ const (
 
 // ErrSyncWaits says that there is no descriptor, or no room for a file, that a sync needs first. What has been appended is as it was, and the
 // sync is tried again by itself.
-var ErrSyncWaits = errors.New("a sync waits for room")
+var ErrSyncWaits = errors.New("sync is waiting for disk space or file descriptors")
 
 // notWritten is want of room for a file that a sync has to write first. It has cost nothing, and passes.
 type notWritten struct{ error }

@@ -147,11 +147,11 @@ func decodeEpochCache(content []byte) (epochCache, error) {
 		epoch, err1 := strconv.ParseInt(string(f[0]), 10, 32)
 		start, err2 := strconv.ParseInt(string(f[1]), 10, 64)
 		if err1 != nil || err2 != nil || epoch < 0 || start < 0 {
-			return epochCache{}, fmt.Errorf("line %d has an epoch or an offset that is no number of 0 or more", n)
+			return epochCache{}, fmt.Errorf("line %d has an epoch or an offset that is not a non-negative number", n)
 		}
 		e := epochEntry{ids.LeaderEpoch(epoch), ids.Offset(start)}
 		if k := len(c.entries); k > 0 && (c.entries[k-1].epoch >= e.epoch || c.entries[k-1].start >= e.start) {
-			return epochCache{}, fmt.Errorf("line %d does not rise above the one before it", n)
+			return epochCache{}, fmt.Errorf("line %d is not greater than the previous line", n)
 		}
 		c.entries = append(c.entries, e)
 	}

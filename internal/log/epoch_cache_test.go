@@ -117,8 +117,8 @@ func TestDamagedEpochCheckpoints(t *testing.T) {
 		"0\n1\n0\n":            "line 3 is not",
 		"0\n1\n-1 0\n":         "line 3 has",
 		"0\n1\n0 x\n":          "line 3 has",
-		"0\n2\n0 5\n1 5\n":     "line 4 does not rise",
-		"0\n2\n1 5\n1 6\n":     "line 4 does not rise",
+		"0\n2\n0 5\n1 5\n":     "line 4 is not greater",
+		"0\n2\n1 5\n1 6\n":     "line 4 is not greater",
 		"0\n2\n0 0\n":          "says 2 entries and has 1",
 		"0\n1000000000\n0 0\n": "says 1000000000 entries",
 	} {

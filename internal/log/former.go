@@ -43,7 +43,7 @@ func (m *Move) leaveWordLocked() error {
 		err = l.env.fs.SyncDir(l.root)
 	}
 	if err != nil {
-		return l.ioError("noting where it moves to", err)
+		return l.ioError("recording the destination of the move", err)
 	}
 	m.mu.left = true
 	return nil
@@ -86,7 +86,7 @@ func (s *Store) settleFormer() {
 				continue
 			}
 			if err := d.findFormer(name); isRotten(err) {
-				s.cfg.Logger.Warn("a log that is to be removed does not tell where it went", "dir", d.path, "name", name, "cause", err)
+				s.cfg.Logger.Warn("cannot read the move destination of a log that is pending deletion", "dir", d.path, "name", name, "cause", err)
 			} else if err != nil {
 				d.failAtOpen(err)
 			}
@@ -161,7 +161,7 @@ func (s *Store) takeFormer(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*
 	if s.AnyOffline() {
 		return nil, fmt.Errorf("log %s has moved to data directory %s, which is offline: %w", tp, f.to, kerr.KafkaStorageError)
 	}
-	s.cfg.Logger.Error("partition has moved to a data directory that is gone: it goes on with the copy that it left behind, without what was written since",
+	s.cfg.Logger.Error("partition was moved to a data directory that is gone; using the old copy, so records written since the move are lost",
 		"partition", tp.String(), "dir", f.dir.path, "gone", f.to.String())
 	if err := s.nameAgain(tp, f); err != nil {
 		return nil, err

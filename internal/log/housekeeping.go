@@ -189,7 +189,7 @@ func (d *dataDir) removeAll(due []removal) {
 		return
 	}
 	if err := d.forgetFormer(); err != nil && d.err() == nil {
-		d.store.cfg.Logger.Warn("checkpoints of deleted partitions failed and will be tried again", "dir", d.path, "cause", err)
+		d.store.cfg.Logger.Warn("checkpoints of deleted partitions failed; retrying", "dir", d.path, "cause", err)
 	}
 	for _, r := range due {
 		if d.store.isWanted(&r) {
@@ -199,7 +199,7 @@ func (d *dataDir) removeAll(due []removal) {
 		}
 		err := d.removeWhole(r.name)
 		if exhausted(err) {
-			d.store.cfg.Logger.Warn("removing a deleted partition failed and will be tried again", "dir", d.path, "name", r.name, "cause", err)
+			d.store.cfg.Logger.Warn("removing a deleted partition failed; retrying", "dir", d.path, "name", r.name, "cause", err)
 			r.due, r.failed = time.Now().Add(removalRetry), true
 			d.store.housekeeping.add(r)
 		} else if err != nil {
@@ -228,7 +228,7 @@ func (s *Store) retainAll(now time.Time) {
 	inParallel(retentionsMax, len(logs), func(i int) {
 		if l := logs[i]; l.Err() == nil {
 			if err := l.retain(now); err != nil {
-				s.cfg.Logger.Warn("retention failed and will be tried again", "partition", l.tp.String(), "cause", err)
+				s.cfg.Logger.Warn("retention failed; retrying", "partition", l.tp.String(), "cause", err)
 			}
 		}
 	})
@@ -287,7 +287,7 @@ func (s *Store) checkpointAll(which func(*dataDir) *checkpointFile) {
 		}
 		c := which(d)
 		if err := c.write(); err != nil && d.err() == nil {
-			s.cfg.Logger.Warn("checkpoint failed and will be tried again", "dir", d.path, "file", c.name, "cause", err)
+			s.cfg.Logger.Warn("checkpoint failed; retrying", "dir", d.path, "file", c.name, "cause", err)
 		}
 	}
 }
@@ -299,7 +299,7 @@ func (s *Store) removeDropped(now time.Time) {
 			continue
 		}
 		if err := l.removeDropped(now); err != nil {
-			s.cfg.Logger.Warn("removing old segments failed and will be tried again", "partition", l.tp.String(), "cause", err)
+			s.cfg.Logger.Warn("removing old segments failed; retrying", "partition", l.tp.String(), "cause", err)
 		}
 	}
 }

@@ -17,7 +17,7 @@ const (
 	metaPropertiesFile     = "meta.properties"
 	metaPropertiesBytesMax = 64 << 10
 	metaPropertiesVersion  = 1
-	metaPropertiesAdvice   = "restore it from a backup; where the directory holds nothing to keep, empty it and it is formatted again"
+	metaPropertiesAdvice   = "restore it from a backup; if the directory holds nothing to keep, empty it and it is formatted again"
 
 	// moldauFormat is the version of what a data directory of ours holds beside Kafka's
 	// files. A directory without the key was formatted by Apache Kafka.
@@ -94,7 +94,7 @@ func decodeMetaProperties(content []byte) (metaProperties, error) {
 		}
 	}
 	if version != strconv.Itoa(metaPropertiesVersion) {
-		return metaProperties{}, fmt.Errorf("its version is %q and this release knows version %d alone", version, metaPropertiesVersion)
+		return metaProperties{}, fmt.Errorf("its version is %q and this release supports only version %d", version, metaPropertiesVersion)
 	}
 	if m.NodeID < 0 {
 		return metaProperties{}, errors.New("it has no node.id")
@@ -110,7 +110,7 @@ func (m *metaProperties) set(p property) error {
 	case "node.id":
 		var n int64
 		if n, err = strconv.ParseInt(p.value, 10, 32); err != nil || n < 0 {
-			return fmt.Errorf("its node.id %q is no number of 0 or more", p.value)
+			return fmt.Errorf("its node.id %q is not a non-negative number", p.value)
 		}
 		m.NodeID = ids.NodeID(n)
 	case "directory.id":
@@ -120,7 +120,7 @@ func (m *metaProperties) set(p property) error {
 	case "moldau.format":
 		n, err := strconv.Atoi(p.value)
 		if err != nil || n < 1 {
-			return fmt.Errorf("its moldau.format %q is no number of 1 or more", p.value)
+			return fmt.Errorf("its moldau.format %q is not a positive number", p.value)
 		}
 		if n > moldauFormat {
 			return fmt.Errorf("its moldau.format is %d and this release knows up to %d: a later release wrote it", n, moldauFormat)

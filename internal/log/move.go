@@ -36,7 +36,7 @@ const switchWaitMax = 2 * time.Second
 var ErrMoveEnded = errors.New("the move has ended")
 
 // ErrCopyOutdated says that the log was cut since it was copied: Copy has to begin anew before the next Switch.
-var ErrCopyOutdated = errors.New("the log was cut since it was copied")
+var ErrCopyOutdated = errors.New("the log was truncated after it was copied")
 
 // Move copies a partition's log to another data directory, where it then goes on (KIP-113). It is
 // Kafka's future replica: TOPIC-PARTITION.UNIQUE-future until Switch.
@@ -125,7 +125,7 @@ func (s *Store) BeginMove(tp ids.TopicPartition, dir string) (*Move, error) {
 func (s *Store) onlineDir(dir string) (*dataDir, error) {
 	i := slices.IndexFunc(s.dirs[:len(s.cfg.Dirs)], func(d *dataDir) bool { return samePath(d.path, dir) })
 	if i < 0 {
-		return nil, fmt.Errorf("%s is none of log.dirs: %w", dir, kerr.LogDirNotFound)
+		return nil, fmt.Errorf("%s is not in log.dirs: %w", dir, kerr.LogDirNotFound)
 	}
 	return s.dirs[i], s.dirs[i].err()
 }
@@ -142,7 +142,7 @@ func (s *Store) forgetMoved(l *Log) error {
 	if s.AnyOffline() {
 		marked, err := s.dirOf(l).isMoved(l.tp.String())
 		if err != nil {
-			return l.ioError("looking whether it was moved", err)
+			return l.ioError("reading the move marker", err)
 		}
 		if marked {
 			return fmt.Errorf("a data directory that is offline may have a former copy: bring it back or take it out of log.dirs, and restart the broker: %w", kerr.KafkaStorageError)
@@ -161,7 +161,7 @@ func (l *Log) unmark(mark string) error {
 		err = l.env.fs.SyncDir(l.dir)
 	}
 	if err != nil {
-		return l.ioError("forgetting that it was moved", err)
+		return l.ioError("removing the move marker", err)
 	}
 	return nil
 }
@@ -180,7 +180,7 @@ func (l *Log) Told() {
 		return
 	}
 	if err := l.removeIfThere(filepath.Join(l.dir, untoldFile)); err != nil {
-		_ = l.ioError("noting where it is", err) // judged there
+		_ = l.ioError("recording the completed move", err) // judged there
 		return
 	}
 	l.untold.Store(false)
@@ -603,7 +603,7 @@ func (d *dataDir) dropCopies() error {
 		}
 		tp, _ := parseAsideDir(name)
 		if !slices.ContainsFunc(d.store.dirs, func(o *dataDir) bool { return o.err() == nil && o.has(tp.String()) }) {
-			d.store.cfg.Logger.Warn("copy of a partition that is in no data directory: left alone", "dir", d.path, "name", name)
+			d.store.cfg.Logger.Warn("keeping the future replica of a partition that is in no data directory", "dir", d.path, "name", name)
 			continue
 		}
 		if err := d.removeLogDir(filepath.Join(d.path, name)); err != nil {

@@ -174,7 +174,7 @@ type loader struct {
 
 const (
 	checkAllAdvice = "stop the broker, remove " + recoveryPointCheckpoint + " and " + cleanFile +
-		" from the data directory and start again: every log there is then checked from its beginning"
+		" from the data directory and start again: every log there is then recovered from its start"
 	// A backup ends where the log ended then.
 	olderCopyAdvice = "if it was restored from an older copy, " + checkAllAdvice
 )
@@ -321,7 +321,7 @@ func (ld *loader) loadAll() error {
 		next := ld.segments[i+1]
 		synced := ld.opts.clean || next.base <= ld.opts.recoveryPoint
 		if next.base < ld.end && synced {
-			return fmt.Errorf("%w: segment %s reaches over the beginning of the next one", ErrCorruptBelowRecovery, s.path(logSuffix))
+			return fmt.Errorf("%w: segment %s overlaps the next segment", ErrCorruptBelowRecovery, s.path(logSuffix))
 		}
 		if next.base < ld.end || next.base > ld.end && !synced && !ld.mayBeginAt(next.base) {
 			if err := ld.checkTorn(i, end); err != nil {
@@ -341,7 +341,7 @@ func (ld *loader) dropFrom(i int) error {
 		return nil
 	}
 	for _, s := range ld.segments[i:] {
-		l.env.logger.Warn("removing a segment behind the end of the log", "segment", s.path(logSuffix), "bytes", s.sizeBytes.Load())
+		l.env.logger.Warn("removing a segment beyond the end of the log", "segment", s.path(logSuffix), "bytes", s.sizeBytes.Load())
 		s.closeFiles(l.env.files)
 		for _, suffix := range segmentSuffixes {
 			if err := l.removeIfThere(s.path(suffix)); err != nil {
@@ -446,6 +446,6 @@ func (ld *loader) damaged(s *segment, pos int64, err error) error {
 	if err != nil && !errors.Is(err, ErrCorrupt) {
 		return err
 	}
-	return fmt.Errorf("%w: segment %s at position %d: %w; restore the file from a copy, or remove the partition's directory to give its records up",
+	return fmt.Errorf("%w: segment %s at position %d: %w; restore the file from a copy, or remove the partition's directory to discard its records",
 		ErrCorruptBelowRecovery, s.path(logSuffix), pos, err)
 }

@@ -12,7 +12,7 @@ import (
 const (
 	partitionMetadataFile     = "partition.metadata"
 	partitionMetadataBytesMax = 4096
-	partitionMetadataAdvice   = "restore it from another replica of the topic, or remove it if the topic has not been deleted since: where the partition has no other replica the log is then that of the topic of its name, else it is fetched again"
+	partitionMetadataAdvice   = "restore it from another replica of the topic, or remove it if the topic has not been deleted since: the log is then fetched again from another replica or, if there is none, assigned to the topic of its name"
 )
 
 // writePartitionMetadata notes in a partition's directory which life of the topic it
@@ -45,7 +45,7 @@ func decodePartitionMetadata(content []byte) (ids.TopicID, error) {
 		return ids.ZeroUUID, errors.New(`its first line does not begin with "version:"`)
 	}
 	if v := string(bytes.TrimSpace(version)); v != "0" {
-		return ids.ZeroUUID, fmt.Errorf("its version is %q and this release knows version 0 alone", v)
+		return ids.ZeroUUID, fmt.Errorf("its version is %q and this release supports only version 0", v)
 	}
 	second, rest := cutLine(rest)
 	text, ok := bytes.CutPrefix(second, []byte("topic_id:"))

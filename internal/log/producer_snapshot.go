@@ -155,10 +155,10 @@ func readProducerSnapshot(fsys vfs.FS, dir string, at ids.Offset) (map[ids.Produ
 
 func decodeProducerSnapshot(b []byte) (map[ids.ProducerID]*producerEntry, error) {
 	if len(b) < snapshotHeadBytes {
-		return nil, fmt.Errorf("it has %d bytes and its head alone has %d", len(b), snapshotHeadBytes)
+		return nil, fmt.Errorf("it has %d bytes but its header needs %d", len(b), snapshotHeadBytes)
 	}
 	if v := int16(binary.BigEndian.Uint16(b)); v != snapshotVersion {
-		return nil, fmt.Errorf("its version is %d and this release knows version %d alone", v, snapshotVersion)
+		return nil, fmt.Errorf("its version is %d and this release supports only version %d", v, snapshotVersion)
 	}
 	if stored, computed := binary.BigEndian.Uint32(b[snapshotCRCAt:]), checksum.Of(b[snapshotCRCFrom:]); stored != computed {
 		return nil, fmt.Errorf("its CRC is %08x and its content's is %08x", stored, computed)
@@ -214,7 +214,7 @@ func decodeProducerEntry(b []byte) (ids.ProducerID, *producerEntry, error) {
 	e.coordinatorEpoch = int32(binary.BigEndian.Uint32(b[34:]))
 	e.txnFirst = max(ids.NoOffset, ids.Offset(binary.BigEndian.Uint64(b[38:])))
 	if id < 0 || last.offsetDelta < 0 || last.lastOffset >= 0 && ids.Offset(last.offsetDelta) > last.lastOffset {
-		return 0, nil, fmt.Errorf("producer %d with offset %d and %d offsets before it in its batch cannot be", id, last.lastOffset, last.offsetDelta)
+		return 0, nil, fmt.Errorf("producer %d with offset %d and %d offsets before it in its batch is invalid", id, last.lastOffset, last.offsetDelta)
 	}
 	if last.lastOffset >= 0 {
 		e.add(last)

@@ -260,7 +260,7 @@ func (ld *loader) cutAborted(s *segment) error {
 // mayEnd refuses to let the log end where it does so far.
 func (ld *loader) mayEnd() error {
 	if ld.end < ld.opts.syncedTo {
-		return fmt.Errorf("%w: the log is whole up to offset %d, and was synced up to %d", ErrCorruptBelowRecovery, ld.end, ld.opts.syncedTo)
+		return fmt.Errorf("%w: the log is intact up to offset %d, and was synced up to %d", ErrCorruptBelowRecovery, ld.end, ld.opts.syncedTo)
 	}
 	return nil
 }
@@ -285,7 +285,7 @@ func (ld *loader) checkTorn(i int, pos int64) error {
 			return err
 		}
 		if found {
-			return fmt.Errorf("%w: the batch after offset %d is damaged, and segment %s has a valid one at position %d: this is no torn tail",
+			return fmt.Errorf("%w: the batch after offset %d is damaged, and segment %s has a valid one at position %d: this is not a torn write",
 				ErrCorrupt, ld.end-1, s.path(logSuffix), at)
 		}
 		pos = 0
@@ -295,14 +295,14 @@ func (ld *loader) checkTorn(i int, pos int64) error {
 
 // cutTail cuts a segment at pos, where its first invalid batch begins. No segment follows it any more.
 func (ld *loader) cutTail(s *segment, pos int64) error {
-	ld.log.env.logger.Warn("cutting a torn tail off a log", "segment", s.path(logSuffix), "position", pos, "bytes", s.sizeBytes.Load()-pos, "end", ld.end)
+	ld.log.env.logger.Warn("truncating an incomplete write at the end of a log", "segment", s.path(logSuffix), "position", pos, "bytes", s.sizeBytes.Load()-pos, "end", ld.end)
 	h, err := s.open(ld.log.env.files)
 	if err != nil {
 		return err
 	}
 	defer h.release()
 	if err := h.Truncate(pos); err != nil {
-		return fmt.Errorf("cutting the torn tail off segment %s: %w", s.path(logSuffix), err)
+		return fmt.Errorf("truncating the incomplete write at the end of segment %s: %w", s.path(logSuffix), err)
 	}
 	s.sizeBytes.Store(pos)
 	return nil
@@ -437,7 +437,7 @@ func (ld *loader) loadProducers() error {
 	}
 	ld.changed = ld.changed || above
 	for _, err := range broken {
-		l.env.logger.Warn("a producer snapshot is damaged; reading the batches behind an older one", "error", err)
+		l.env.logger.Warn("a producer snapshot is damaged; rebuilding producer state from an older one", "error", err)
 	}
 	from := l.mu.producers.mapEnd
 	if ld.opts.clean && !ld.replay && from == start && from < ld.end && len(broken) == 0 && !ld.changed {
@@ -528,7 +528,7 @@ func (ld *loader) replayProducers(state *producerState, s *segment, from, upTo i
 		pos += int64(head.SizeBytes)
 	}
 	if start := ld.opts.logStart; isUnreadable(err) && from < start && state.mapEnd < start {
-		l.env.logger.Warn("deleted records are damaged; what they say of producers is passed over", "segment", s.path(logSuffix), "position", pos, "error", err)
+		l.env.logger.Warn("deleted records are damaged; skipping them while rebuilding producer state", "segment", s.path(logSuffix), "position", pos, "error", err)
 		return ld.replayProducers(state, s, start, upTo)
 	}
 	if err != nil {

@@ -157,7 +157,7 @@ func (d *dataDir) takeOffline(cause error) (err error, first bool) {
 	for _, l := range append(s.all(d), s.copiesTo(d)...) {
 		_ = l.fail(err) // returns what it was given
 	}
-	s.cfg.Logger.Error("data directory is offline until this broker starts again: its partitions are not served",
+	s.cfg.Logger.Error("data directory is offline until this broker restarts: its partitions are not served",
 		"dir", d.path, "cause", cause)
 	return err, true
 }
@@ -233,10 +233,10 @@ func (d *dataDir) markDirty() error {
 		return nil
 	}
 	if err := d.store.cfg.FS.Remove(filepath.Join(d.path, cleanFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("removing the mark of a clean close: %w", err)
+		return fmt.Errorf("removing the clean shutdown marker: %w", err)
 	}
 	if err := d.store.cfg.FS.SyncDir(d.path); err != nil {
-		return fmt.Errorf("removing the mark of a clean close: %w", err)
+		return fmt.Errorf("removing the clean shutdown marker: %w", err)
 	}
 	return nil
 }
@@ -249,7 +249,7 @@ func (d *dataDir) readMark() (*int64, error) {
 	}
 	data, err := vfs.ReadFile(d.store.cfg.FS, filepath.Join(d.path, cleanFile), cleanMarkBytesMax)
 	if err != nil && !errors.Is(err, vfs.ErrTooLarge) {
-		return nil, fmt.Errorf("reading the mark of a clean close: %w", err)
+		return nil, fmt.Errorf("reading the clean shutdown marker: %w", err)
 	}
 	var mark cleanMark
 	if json.Unmarshal(data, &mark) != nil || mark.Version != 0 {

@@ -51,8 +51,8 @@ func (d *dataDir) checkOwner() error {
 			d.path, d.meta.NodeID, d.store.cfg.NodeID)
 	case d.meta.Format == 0 && d.has(metadataLogName):
 		return fmt.Errorf("data directory %s holds the cluster metadata of Apache Kafka (%s), which Moldau cannot take over: "+
-			"use an empty directory. For a lone node copy the partition directories there, without %s and %s, and register them with 'moldau topic adopt'; "+
-			"records reach a cluster of several nodes through MirrorMaker 2",
+			"use an empty directory. For a single-node cluster, copy the partition directories there, without %s and %s, and register them with 'moldau topic adopt'; "+
+			"for a multi-node cluster, use MirrorMaker 2",
 			d.path, metadataLogName, metadataLogName, metaPropertiesFile)
 	}
 	return nil
@@ -62,7 +62,7 @@ func (d *dataDir) checkOwner() error {
 // was one and has lost its meta.properties.
 func (d *dataDir) checkFormattable() error {
 	if d.has(metadataLogName) {
-		return fmt.Errorf("data directory %s holds a cluster's metadata (%s) but no %s to say whose: restore that file from a backup, or use an empty directory",
+		return fmt.Errorf("data directory %s holds a cluster's metadata (%s) but no %s: restore that file from a backup, or use an empty directory",
 			d.path, metadataLogName, metaPropertiesFile)
 	}
 	dirs := slices.DeleteFunc(slices.Clone(d.foreign), func(name string) bool { return !d.suggestsWrongPath(name) })
@@ -95,9 +95,9 @@ func (d *dataDir) writeMeta(format int) error {
 	switch {
 	case d.metaFound:
 	case d.holdsLogs():
-		d.store.cfg.Logger.Warn("data directory holds partitions but no "+metaPropertiesFile+": it gets one of this node", "dir", d.path)
+		d.store.cfg.Logger.Warn("data directory holds partitions but no "+metaPropertiesFile+"; creating one for this node", "dir", d.path)
 	default:
-		d.store.cfg.Logger.Info("data directory is new: if it held data before, its disk is not mounted", "dir", d.path)
+		d.store.cfg.Logger.Info("formatted empty data directory; if you expected data here, check that its disk is mounted", "dir", d.path)
 	}
 	want.NodeID, want.Format = d.store.cfg.NodeID, format
 	if want.DirectoryID.IsZero() {

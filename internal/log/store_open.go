@@ -212,7 +212,7 @@ func (s *Store) checkMetadataDir() error {
 	for _, d := range s.dirs[len(s.cfg.Dirs):] {
 		for _, name := range d.names {
 			if _, ok := parsePartitionDir(name); ok && name != metadataLogName {
-				return fmt.Errorf("%s is the metadata.log.dir and holds partitions, %s for one, but log.dirs does not name it: add %s to log.dirs, or move the partitions away that are not wanted",
+				return fmt.Errorf("%s is the metadata.log.dir and holds partitions, such as %s, but log.dirs does not name it: add %s to log.dirs, or move the partitions away that are not wanted",
 					d.path, name, d.path)
 			}
 		}
@@ -333,7 +333,7 @@ func (d *dataDir) readsNothing() error {
 // leaveTwin leaves a directory aside whose partition another data directory has too, of another topic id.
 func (d *dataDir) leaveTwin(tp ids.TopicPartition, twin leftDir) {
 	s := d.store
-	s.cfg.Logger.Warn("partition is in another data directory too, of another topic id: this directory is used if the other one turns out to be that of a deleted topic",
+	s.cfg.Logger.Warn("partition is also in another data directory, with a different topic id; this copy is used if the other belongs to a deleted topic",
 		"dir", filepath.Join(d.path, tp.String()), "topicID", twin.id.String())
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -68,10 +68,10 @@ func (r *room) check(d *dataDir, now time.Time) {
 		d.env.full.Store(true)
 		if enough {
 			r.delay(now)
-			d.store.cfg.Logger.Error("a write found no room though bytes are free: produce is refused for a while. See whether inodes or a quota are used up",
+			d.store.cfg.Logger.Error("a write ran out of space though the disk does not report being full: produce requests are rejected for a while. Check inodes and quotas",
 				"dir", d.path, "freeBytes", free, "cause", *cause)
 		} else {
-			d.store.cfg.Logger.Error("disk is full: produce is refused until there is room. Delete topics, shorten their retention, or make the disk larger",
+			d.store.cfg.Logger.Error("disk is full: produce requests are rejected until space is freed. Delete topics, shorten their retention, or make the disk larger",
 				"dir", d.path, "freeBytes", free, "wantedBytes", RoomAgain*reserved)
 		}
 		r.release(d)
@@ -81,7 +81,7 @@ func (r *room) check(d *dataDir, now time.Time) {
 	case r.full && enough && !now.Before(r.until):
 		r.full = false
 		d.env.full.Store(false)
-		d.store.cfg.Logger.Info("disk has room again: produce is accepted", "dir", d.path, "freeBytes", free)
+		d.store.cfg.Logger.Info("disk has free space again: accepting produce requests", "dir", d.path, "freeBytes", free)
 		r.told.Store(false)
 		r.hold(d)
 		d.store.roomChanged()

@@ -104,7 +104,7 @@ func (l *Log) halfWay(err error) error {
 	if err == nil || l.Err() != nil {
 		return err
 	}
-	return l.damaged(fmt.Errorf("%w: a truncation ended half way: %v", ErrCorrupt, err)) // not to be taken for one that passes
+	return l.damaged(fmt.Errorf("%w: a truncation failed partway: %v", ErrCorrupt, err)) // not to be taken for one that passes
 }
 
 // forgetCleaned lets what follows o count as dirty, in the checkpoint too before the log gets shorter: what is appended then would

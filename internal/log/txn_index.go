@@ -217,7 +217,7 @@ func (t abortedTxn) encode(b []byte) []byte {
 // decodeAborted reads the first entry of b, which has one whole entry at least.
 func decodeAborted(b []byte) (abortedTxn, error) {
 	if v := int16(binary.BigEndian.Uint16(b)); v != abortedTxnVersion {
-		return abortedTxn{}, fmt.Errorf("its version is %d and this release knows version %d alone", v, abortedTxnVersion)
+		return abortedTxn{}, fmt.Errorf("its version is %d and this release supports only version %d", v, abortedTxnVersion)
 	}
 	t := abortedTxn{
 		producerID:  ids.ProducerID(binary.BigEndian.Uint64(b[2:])),
@@ -226,10 +226,10 @@ func decodeAborted(b []byte) (abortedTxn, error) {
 		lastStable:  ids.Offset(binary.BigEndian.Uint64(b[26:])),
 	}
 	if t == (abortedTxn{}) {
-		return t, errors.New("it is of zeros, which a power cut leaves")
+		return t, errors.New("it is all zeros, as after a power failure")
 	}
 	if t.producerID < 0 || t.firstOffset < 0 || t.lastOffset < t.firstOffset || t.lastStable < 0 {
-		return abortedTxn{}, fmt.Errorf("producer %d, offsets %d to %d and last stable offset %d cannot be", t.producerID, t.firstOffset, t.lastOffset, t.lastStable)
+		return abortedTxn{}, fmt.Errorf("producer %d, offsets %d to %d and last stable offset %d are inconsistent", t.producerID, t.firstOffset, t.lastOffset, t.lastStable)
 	}
 	return t, nil
 }

@@ -64,5 +64,5 @@ func ParseCodec(name string) (Codec, error) {
 			return Codec(c), nil
 		}
 	}
-	return None, fmt.Errorf("%q is not a compression codec: take none, gzip, snappy, lz4 or zstd", name)
+	return None, fmt.Errorf("%q is not a compression codec: use none, gzip, snappy, lz4 or zstd", name)
 }

@@ -96,7 +96,7 @@ func (f *Filter) rebuild(b Batch, kept int, maxTimestamp int64, stamp bool) (Bat
 	codec := attributes.Codec()
 	out, err := compress(codec, DefaultLevel(codec), append(f.out[:0], b[:HeaderBytes]...), records)
 	if err != nil {
-		return nil, fmt.Errorf("compressing what stays of the batch at offset %d: %w", b.BaseOffset(), err)
+		return nil, fmt.Errorf("compressing the retained records of the batch at offset %d: %w", b.BaseOffset(), err)
 	}
 	if len(out)-lengthOverhead > math.MaxInt32 {
 		return nil, b.corrupt(0, errInflates)

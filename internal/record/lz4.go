@@ -67,7 +67,7 @@ func (z *lz4Inflater) readHeader() error {
 	case flags&lz4VersionMask != lz4Version || flags&lz4FlagsReserved != 0 || block&lz4BlockReserved != 0 || code < lz4BlockCodeMin:
 		return fmt.Errorf("%w: lz4 frame with flags %#02x and block descriptor %#02x", errCompressed, flags, block)
 	case flags&lz4Independent == 0:
-		return fmt.Errorf("%w: lz4 blocks that depend on each other, which Kafka's readers do not take", errCompressed)
+		return fmt.Errorf("%w: lz4 blocks that depend on each other, which Java consumers cannot read", errCompressed)
 	case len(p) <= end:
 		return fmt.Errorf("%w: lz4 frame header cut short", errCompressed)
 	case byte(xxh32(p[4:end])>>8) != p[end]:
@@ -113,7 +113,7 @@ func (z *lz4Inflater) readBlock() ([]byte, error) {
 	raw := size&lz4RawBlock != 0
 	n := int(size &^ lz4RawBlock)
 	if n > len(z.src) || n > z.blockBytes {
-		return nil, fmt.Errorf("%w: lz4 block of %d bytes where %d are left", errCompressed, n, len(z.src))
+		return nil, fmt.Errorf("%w: lz4 block of %d bytes, but only %d are left", errCompressed, n, len(z.src))
 	}
 	block := z.src[:n]
 	z.src = z.src[n:]

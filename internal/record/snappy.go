@@ -65,7 +65,7 @@ func (s *snappyInflater) next() ([]byte, error) {
 		size := int(binary.BigEndian.Uint32(block))
 		block = block[4:]
 		if size > len(block) {
-			return nil, fmt.Errorf("%w: snappy block of %d bytes where %d are left", errCompressed, size, len(block))
+			return nil, fmt.Errorf("%w: snappy block of %d bytes, but only %d are left", errCompressed, size, len(block))
 		}
 		block, s.src = block[:size], block[size:]
 	} else {

@@ -102,7 +102,7 @@ func splitOne(records []byte, lim *Limits) (Batch, *Error) {
 	}
 	b := Batch(records[:size:size])
 	if lim.ProduceVersion < zstdProduceVersion && size > attributesAt+1 && b.Attributes().Codec() == Zstd {
-		return nil, refuse(kerr.UnsupportedCompressionType, "Produce version %d may not carry zstd: it takes version %d", lim.ProduceVersion, zstdProduceVersion)
+		return nil, refuse(kerr.UnsupportedCompressionType, "Produce version %d does not support zstd, which requires version %d", lim.ProduceVersion, zstdProduceVersion)
 	}
 	// Less than a batch behind it is dropped, as Kafka drops it.
 	if size, err = sentSize(records[size:]); err != nil {

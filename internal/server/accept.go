@@ -112,7 +112,7 @@ func (s *Server) dropSilentLocked() {
 	}
 	delete(s.mu.conns, oldest)
 	delete(s.mu.toNodes, oldest)
-	oldest.closeLater(&closeError{causeNode, errors.New("no hello came, and others want to connect")})
+	oldest.closeLater(&closeError{causeNode, errors.New("no handshake received while other connections are waiting")})
 }
 
 // admitLocked says why there may not be one connection more. What clients may have is theirs: they cannot keep nodes out
@@ -133,7 +133,7 @@ func (s *Server) admitLocked(ip netip.Addr, limits ConnectionsMax, listener stri
 	case toNodes:
 		return nil
 	case files > 0 && len(s.mu.conns)-len(s.mu.toNodes) >= files:
-		return &closeError{causeLimit, fmt.Errorf("what the limit of open files leaves for connections of clients is %d: raise it (ulimit -n, LimitNOFILE= of a systemd unit)", files)}
+		return &closeError{causeLimit, fmt.Errorf("the open file limit allows only %d client connections: raise it (ulimit -n, LimitNOFILE= of a systemd unit)", files)}
 	case !protected && len(s.mu.conns)-len(s.mu.toNodes) >= limits.All:
 		return &closeError{causeLimit, fmt.Errorf("max.connections is %d", limits.All)}
 	case s.mu.perIP[ip] >= limits.PerIP:

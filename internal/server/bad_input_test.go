@@ -50,8 +50,8 @@ func TestBadInputIsClosedWithOneLine(t *testing.T) {
 		{name: "2^32-1 tags", sent: length(15) + "\x00\x03\x00\x09\x00\x00\x00\x01\xff\xff\xff\xff\xff\xff\x0f", cause: "malformed request header of API key 3 version 9"},
 		{name: "what the handler refuses", sent: string(request(keyMetadata, 1, 1, "refuse me")), cause: "the handler says no"},
 		{name: "what makes the handler panic", sent: string(request(keyMetadata, 1, 1, "panic")), bug: true, cause: "panic: a bug"},
-		{name: "what the handler forgets", sent: string(request(keyMetadata, 1, 1, "forget me")), bug: true, cause: "returned without an answer"},
-		{name: "an answer that no client reads", sent: string(request(keyMetadata, 1, 1, "say too much")), cause: "an answer to Metadata has a string that is longer"},
+		{name: "what the handler forgets", sent: string(request(keyMetadata, 1, 1, "forget me")), bug: true, cause: "returned without a response"},
+		{name: "an answer that no client reads", sent: string(request(keyMetadata, 1, 1, "say too much")), cause: "the response to Metadata has a string that is longer"},
 		{name: "refused later", sent: string(request(keyProduce, 1, 1, "refuse me later")), cause: "the handler says no later"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -278,7 +278,7 @@ func TestLogLinesAreBounded(t *testing.T) {
 		time.Sleep(logWindow + 2*sweepInterval)
 		synctest.Wait()
 		lines := h.log.lines()
-		if last := lines[len(lines)-1]; len(lines) != logLinesMax+2 || !strings.Contains(last, "not logged") || !strings.Contains(last, "count=990") {
+		if last := lines[len(lines)-1]; len(lines) != logLinesMax+2 || !strings.Contains(last, "were suppressed") || !strings.Contains(last, "count=990") {
 			t.Errorf("%d lines, the last is %q", len(lines), last)
 		}
 		nc.Close()

@@ -157,7 +157,7 @@ func (l *boundedLog) count(kind causeKind, now time.Time, lines int) (suppressed
 
 func (l *boundedLog) tellSuppressed(kind causeKind, n int) {
 	if n > 0 {
-		l.logger.Log(context.Background(), kind.level(), kind.event()+": more of the same cause were not logged", "count", n)
+		l.logger.Log(context.Background(), kind.level(), kind.event()+": further messages with the same cause were suppressed", "count", n)
 	}
 }
 

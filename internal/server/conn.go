@@ -173,7 +173,7 @@ func (c *Conn) ending(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && c.stopping(), errors.Is(err, errStopped):
 		c.drain()
-		return &closeError{causeStopped, errors.New("the server stops")}
+		return &closeError{causeStopped, errors.New("the server is shutting down")}
 	case errors.Is(err, io.EOF) && c.in.buffered() == 0:
 		c.drain()
 	default:

@@ -97,7 +97,7 @@ func (x *Exchange) Buffer() []byte {
 // by the connection, in any case. A body of nil is what kmsg makes of a string that is too long.
 func (x *Exchange) ReplyBody(body []byte, parts []Part) {
 	if body == nil {
-		x.Close(fmt.Errorf("an answer to %s has a string that is longer than Kafka allows", apiName(x.Key)))
+		x.Close(fmt.Errorf("the response to %s has a string that is longer than Kafka allows", apiName(x.Key)))
 		return
 	}
 	n := len(body)
@@ -198,5 +198,5 @@ func (x *Exchange) checkAnswered() error {
 	if x.state != statePending {
 		return nil
 	}
-	return invariant.Check(false, "the handler of %s version %d returned without an answer", apiName(x.Key), x.Version)
+	return invariant.Check(false, "the handler of %s version %d returned without a response", apiName(x.Key), x.Version)
 }

@@ -60,7 +60,7 @@ func (c *Conn) greet() error {
 	hello, err := c.takeHello()
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && !c.stopping():
-		return &closeError{causeNode, fmt.Errorf("no hello came in %v", handshakeTimeout)}
+		return &closeError{causeNode, fmt.Errorf("no handshake received within %v", handshakeTimeout)}
 	case err != nil:
 		return err
 	case c.in.buffered() > 0:
@@ -101,7 +101,7 @@ func (c *Conn) takeHello() ([]byte, error) {
 			c.in.take(wire.LengthBytes + n)
 			c.turnAway(version, correlationID)
 		}
-		return nil, &closeError{causeNode, fmt.Errorf("%s version %d on a listener that is for nodes alone; clients have others", apiName(key), version)}
+		return nil, &closeError{causeNode, fmt.Errorf("%s version %d on a controller listener; clients must use a broker listener", apiName(key), version)}
 	}
 	if n > peer.FrameBytesMax {
 		return nil, &closeError{causeNode, fmt.Errorf("%w: a hello of %d bytes, the limit is %d", wire.ErrFrameSize, n, peer.FrameBytesMax)}

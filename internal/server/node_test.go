@@ -183,11 +183,11 @@ func TestListenerForNodesRefuses(t *testing.T) {
 		hangUp     bool
 		cause      string // "" for no line
 	}{
-		{name: "a client", sent: string(request(keyMetadata, 1, 1, "x")), cause: "Metadata version 1 on a listener that is for nodes alone"},
-		{name: "ApiVersions", sent: string(request(18, 3, 1, "x")), cause: "ApiVersions version 3 on a listener that is for nodes alone"},
-		{name: "what only nodes may ask", sent: string(request(keyInternal, 0, 1, "x")), cause: "LeaderAndISR version 0 on a listener"},
-		{name: "a large Produce", sent: string(request(keyProduce, 1, 1, pattern(1<<20))), cause: "Produce version 1 on a listener"},
-		{name: "garbage", sent: "\x00\x00\x10\x00" + strings.Repeat("\xff", 100), cause: "API key -1 version -1 on a listener"},
+		{name: "a client", sent: string(request(keyMetadata, 1, 1, "x")), cause: "Metadata version 1 on a controller listener"},
+		{name: "ApiVersions", sent: string(request(18, 3, 1, "x")), cause: "ApiVersions version 3 on a controller listener"},
+		{name: "what only nodes may ask", sent: string(request(keyInternal, 0, 1, "x")), cause: "LeaderAndISR version 0 on a controller listener"},
+		{name: "a large Produce", sent: string(request(keyProduce, 1, 1, pattern(1<<20))), cause: "Produce version 1 on a controller listener"},
+		{name: "garbage", sent: "\x00\x00\x10\x00" + strings.Repeat("\xff", 100), cause: "API key -1 version -1 on a controller listener"},
 		{name: "TLS", sent: "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03 and so on", cause: "TLS hello on a plaintext listener"},
 		{name: "HTTP", sent: "GET / HTTP/1.1\r\n\r\n", cause: "HTTP request"},
 		{name: "no length", sent: "\x00\x00\x00\x00", cause: "impossible frame length"},
@@ -196,9 +196,9 @@ func TestListenerForNodesRefuses(t *testing.T) {
 		{name: "a hello that is too long", sent: frame(peer.Magic + "\x01" + pattern(peer.FrameBytesMax)), cause: "a hello of 1033 bytes, the limit is 1024"},
 		{name: "a hello and more", sent: hello + hello, cause: "more than a hello before the handshake"},
 		{name: "half a hello", sent: hello[:20], hangUp: true, cause: "closed in the middle of a frame, after 20 bytes"},
-		{name: "half a hello and then nothing", sent: hello[:20], cause: "no hello came in 5s"},
+		{name: "half a hello and then nothing", sent: hello[:20], cause: "no handshake received within 5s"},
 		{name: "a hello and then nothing", sent: hello, cause: "receiving a handshake: read pipe: i/o timeout"},
-		{name: "nothing", sent: "", cause: "no hello came in 5s"},
+		{name: "nothing", sent: "", cause: "no handshake received within 5s"},
 		{name: "the end", sent: "", hangUp: true},
 		{name: "a hello and the end", sent: hello, hangUp: true},
 	} {
@@ -258,7 +258,7 @@ func TestListenerForNodesTurnsClientsAway(t *testing.T) {
 				wantClosed(t, nc)
 				nc.Close()
 				k.stop()
-				if lines := k.log.lines(); len(lines) != 1 || !strings.Contains(lines[0], "on a listener that is for nodes alone") {
+				if lines := k.log.lines(); len(lines) != 1 || !strings.Contains(lines[0], "on a controller listener") {
 					t.Errorf("log: %q", lines)
 				}
 			})
@@ -295,7 +295,7 @@ func TestHelloOnAClientsListener(t *testing.T) {
 			nc := k.clients.dial()
 			go nc.Write([]byte(hello[:20]))
 			return nc
-		}, "no hello came in 5s"},
+		}, "no handshake received within 5s"},
 		{"of a handshake that stalls", func(t *testing.T, k *cluster) net.Conn {
 			nc := k.clients.dial()
 			mustWrite(t, nc, []byte(hello))

@@ -374,7 +374,7 @@ func (a *assembly) source(s Source) error {
 				err = io.ErrUnexpectedEOF
 			}
 			s.Suspect()
-			return &closeError{causeSource, fmt.Errorf("reading bytes %d to %d of %d of an answer: %w", off, off+len(p), n, err)}
+			return &closeError{causeSource, fmt.Errorf("reading bytes %d to %d of %d of a response: %w", off, off+len(p), n, err)}
 		}
 		*a.stage = (*a.stage)[:end]
 		off += len(p)

@@ -207,9 +207,9 @@ func TestConnectionLimits(t *testing.T) {
 		limits ConnectionsMax
 		files  int
 	}{
-		{"max.connections", ConnectionsMax{All: 2, PerIP: 100}, 0},
-		{"max.connections.per.ip", ConnectionsMax{All: 100, PerIP: 2}, 0},
-		{"what the limit of open files leaves for connections of clients", ConnectionsMax{All: 100, PerIP: 100}, 2},
+		{"max.connections is", ConnectionsMax{All: 2, PerIP: 100}, 0},
+		{"max.connections.per.ip is", ConnectionsMax{All: 100, PerIP: 2}, 0},
+		{"the open file limit allows only", ConnectionsMax{All: 100, PerIP: 100}, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			config := DefaultConfig()
@@ -248,7 +248,7 @@ func TestConnectionLimits(t *testing.T) {
 			if n := connected.Load(); n != 0 {
 				t.Errorf("told of %d connections that have ended", n)
 			}
-			if lines := h.log.lines(); len(lines) != 1 || !strings.Contains(lines[0], c.name+" is 2") || !strings.Contains(lines[0], "127.0.0.1") {
+			if lines := h.log.lines(); len(lines) != 1 || !strings.Contains(lines[0], c.name+" 2") || !strings.Contains(lines[0], "127.0.0.1") {
 				t.Errorf("log: %q", lines)
 			}
 		})

@@ -21,11 +21,11 @@ type watch struct {
 
 var (
 	errIdle       = errors.New("idle for connections.max.idle.ms")
-	errReadStall  = errors.New("the rest of a frame does not come")
-	errReadSlow   = errors.New("the rest of a frame comes too slowly")
-	errWriteStall = errors.New("the peer does not take its answers")
-	errParting    = errors.New("the request or its answer is not done, and the broker stops")
-	errWriteSlow  = errors.New("the peer takes its answers too slowly")
+	errReadStall  = errors.New("the request stalled before it was complete")
+	errReadSlow   = errors.New("the request is arriving too slowly")
+	errWriteStall = errors.New("the peer is not reading its responses")
+	errParting    = errors.New("the broker is shutting down with a request in progress")
+	errWriteSlow  = errors.New("the peer is reading its responses too slowly")
 )
 
 // sweep is the goroutine that closes connections on which nothing moves. It looks at
@@ -119,5 +119,5 @@ func stalled(moved uint64, since time.Duration, slow, stall error) error {
 	if moved > 0 {
 		return fmt.Errorf("%w: %d bytes in %v, while others wait for the memory that it holds", slow, moved, since)
 	}
-	return fmt.Errorf("%w: nothing moved for %v", stall, since)
+	return fmt.Errorf("%w: no progress for %v", stall, since)
 }

@@ -173,7 +173,7 @@ func (s *socket) sendOnce(fd int) (int, error) {
 	n, err := s.c.srv.pipes.send(fd, s.file, s.off, s.n)
 	switch {
 	case n == 0 && err == nil:
-		return 0, &closeError{causeSource, fmt.Errorf("a log file ends %d bytes before what the answer promises", s.n)}
+		return 0, &closeError{causeSource, fmt.Errorf("a log file ends %d bytes short of the size of the response", s.n)}
 	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.EINTR), err == nil:
 		return n, err
 	case errors.Is(err, unix.EIO): // which no socket says

@@ -43,7 +43,7 @@ const (
 )
 
 // errNotAside says that the kernel's threads do not sync a file, or not now.
-var errNotAside = errors.New("the kernel does not sync this file aside")
+var errNotAside = errors.New("the kernel cannot sync this file asynchronously")
 
 // aside has threads of the kernel sync files, while who wants it waits as for a socket. A goroutine in fdatasync(2) keeps its P
 // until Go's monitor thread takes it away: where all Ps are kept so, every other goroutine waits.

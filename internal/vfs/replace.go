@@ -12,7 +12,7 @@ import (
 const TmpSuffix = ".tmp"
 
 // ErrTooLarge is what ReadFile returns for a file that is larger than it may be.
-var ErrTooLarge = errors.New("the file is larger than it can be")
+var ErrTooLarge = errors.New("the file is too large")
 
 // ReplaceFile makes a file, or replaces it, so that a crash leaves the old or the new content
 // whole; the new one is durable when it returns.
