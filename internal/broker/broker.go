@@ -125,7 +125,7 @@ func New(cfg *config.Broker, deps Deps) (*Broker, error) {
 	deps.FS = disks
 	b := &Broker{cfg: cfg, deps: deps, disks: disks, newCluster: ids.NewUUID().String(), opened: make(chan struct{}), dirNews: make(chan struct{}, 1), failed: make(chan error, 1)}
 	if !cfg.Lone() && deps.Dial == nil {
-		return nil, errors.New("a node that is not its whole cluster needs a way to dial")
+		return nil, errors.New("a node of a multi-node cluster needs a dialer")
 	}
 	return b, nil
 }
@@ -299,7 +299,7 @@ func (b *Broker) checkMetadata(directory ids.DirectoryID) error {
 		return err
 	} else if dir != "" {
 		return fmt.Errorf("this node has a metadata log in %s and none in metadata.log.dir, which is %s (by default the first of log.dirs): set metadata.log.dir=%s, "+
-			"or remove the log where other controllers have the metadata and this one is to get them anew", dir, b.cfg.MetadataLogDir, filepath.Dir(dir))
+			"or, if other controllers have the metadata, remove that log so that this node fetches it again", dir, b.cfg.MetadataLogDir, filepath.Dir(dir))
 	}
 	switch {
 	case directory.IsZero() && !b.cfg.SoleVoter():
@@ -330,7 +330,7 @@ func (b *Broker) join(ctx context.Context) error {
 	b.metadata = newMetadataLog(b.cfg.NodeID, b.deps.Logger)
 	if !b.cfg.Lone() {
 		if b.cfg.Secret.IsZero() {
-			b.deps.Logger.Info("nodes trust whoever reaches them, as cluster.secret.file is not set: this node listens and dials on loopback addresses only")
+			b.deps.Logger.Info("cluster.secret.file is not set, so nodes do not authenticate each other; this node uses loopback addresses only")
 		}
 		b.nodes = newNodes(b.cfg, b.deps, b.identity)
 		b.onStop(func(context.Context) error { b.nodes.close(); return nil })
@@ -373,7 +373,7 @@ func (b *Broker) openQuorum(proposals *proposer) error {
 	}
 	directory := b.store.MetadataDirectory()
 	if directory.IsZero() {
-		return fmt.Errorf("a controller cannot do without the directory of its metadata log: mend its disk, then start again: %w", b.store.MetadataErr())
+		return fmt.Errorf("a controller cannot start without its metadata log directory; repair the disk, then restart: %w", b.store.MetadataErr())
 	}
 	var transport quorum.Transport // of several voters
 	if b.nodes != nil && b.nodes.network != nil {
@@ -644,6 +644,6 @@ func every(running *sync.WaitGroup, pause time.Duration, f func()) (stop func())
 // checkpointHighWatermarks writes replication-offset-checkpoint.
 func (b *Broker) checkpointHighWatermarks() {
 	if err := b.store.CheckpointHighWatermarks(); err != nil {
-		b.deps.Logger.Error("high watermarks cannot be written", "err", err)
+		b.deps.Logger.Error("cannot write the high watermark checkpoint", "err", err)
 	}
 }

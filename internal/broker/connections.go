@@ -63,7 +63,7 @@ func (c *connectionsByIP) lookUp(known *map[netip.Addr]int32, names map[string]i
 	for host, limit := range names {
 		ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		if err != nil {
-			logger.Warn("a host of max.connections.per.ip.overrides is not limited", "host", host, "err", err)
+			logger.Warn("cannot resolve a host in max.connections.per.ip.overrides; its override is not applied", "host", host, "err", err)
 		}
 		for _, ip := range ips {
 			all[ip.Unmap()] = limit
@@ -77,7 +77,7 @@ func (b *Broker) configure(now *config.Broker) {
 	before := b.current.Swap(now)
 	if before == nil || !slices.Equal(before.Ignored, now.Ignored) {
 		for _, problem := range now.Ignored {
-			b.deps.Logger.Error("dynamic configs of this broker are ignored, as they do not fit its file: change or delete them", "problem", problem)
+			b.deps.Logger.Error("ignoring dynamic configs that conflict with this broker's static configuration; change or delete them", "problem", problem)
 		}
 	}
 	if before == nil || !maps.Equal(before.MaxConnectionsByIP, now.MaxConnectionsByIP) {

@@ -56,7 +56,7 @@ func forwarded[Req kmsg.Request, Resp kmsg.Response](ctx context.Context, f *for
 				return answer
 			}
 			if err != nil {
-				f.logger.Debug("the controller was not reached", "controller", leader, "api", kmsg.NameForKey(req.Key()), "err", err)
+				f.logger.Debug("the controller is unreachable", "controller", leader, "api", kmsg.NameForKey(req.Key()), "err", err)
 			}
 		}
 		select {
@@ -94,17 +94,17 @@ func (f *forwarder) waitSeen(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, seenMax)
 	defer cancel()
 	if err := f.seen(ctx); err != nil && !errors.Is(err, context.Canceled) {
-		f.logger.Debug("answered before this broker has seen the change", "err", err)
+		f.logger.Debug("responded before this broker applied the change", "err", err)
 	}
 }
 
 func unreached(ctx context.Context, leader ids.NodeID) *controller.Refusal {
 	refusal := &controller.Refusal{Code: kerr.RequestTimedOut, Message: "no controller was elected in time: is a majority of controller.quorum.voters running?"}
 	if leader != ids.NoNode {
-		refusal.Message = "the active controller did not answer in time; it may still do so"
+		refusal.Message = "the active controller did not respond in time; the request may still take effect"
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
-		refusal.Message = "the request was given up"
+		refusal.Message = "the request was canceled"
 	}
 	return refusal
 }

@@ -31,9 +31,9 @@ func (b *Broker) hostname() string {
 	defer cancel()
 	if b.host, err = fullName(ctx, b.deps.Resolver, name); err != nil {
 		b.host = name
-		b.deps.Logger.Warn("this machine's name has no address, so that others may not find it; set advertised.listeners", "host", name, "err", err)
+		b.deps.Logger.Warn("this machine's host name does not resolve, so clients may not reach it; set advertised.listeners", "host", name, "err", err)
 	} else {
-		b.deps.Logger.Info("others are told to reach this node by its machine's name; advertised.listeners sets another", "host", b.host)
+		b.deps.Logger.Info("advertising this machine's host name; set advertised.listeners to use another address", "host", b.host)
 	}
 	return b.host
 }

@@ -70,7 +70,7 @@ func (l *lifecycle) register(ctx context.Context, req *kmsg.BrokerRegistrationRe
 			l.epoch = resp.BrokerEpoch
 			return nil
 		case errors.Is(err, kerr.RequestTimedOut):
-			l.logger.Warn("no controller has taken the registration yet; it is sent again", "err", err)
+			l.logger.Warn("no controller has accepted the registration yet; retrying", "err", err)
 			refused = time.Time{} // the next controller begins a new session for everybody
 		case !errors.Is(err, kerr.DuplicateBrokerRegistration) || time.Since(refused) > 2*session:
 			return fmt.Errorf("broker %d cannot register: %w", l.node, err)
@@ -159,9 +159,9 @@ func (l *lifecycle) run(ctx context.Context) {
 		err := kerr.ErrorForCode(resp.ErrorCode)
 		switch {
 		case err != nil && ctx.Err() == nil && !failing:
-			l.logger.Warn("heartbeat was not taken; it is sent again", "err", err)
+			l.logger.Warn("heartbeat failed; retrying", "err", err)
 		case err == nil && failing:
-			l.logger.Info("heartbeats are taken again")
+			l.logger.Info("heartbeats succeed again")
 		}
 		failing = err != nil
 		if now := l.pause(); now != pause {
@@ -283,14 +283,14 @@ func (l *lifecycle) handOver(ctx context.Context) {
 				err = context.Cause(ctx)
 			}
 		}
-		l.logger.Warn("this broker stops before others have taken over what it leads", "err", err)
+		l.logger.Warn("controlled shutdown did not complete; stopping before all leaderships have moved", "err", err)
 		return
 	}
 }
 
 // whileDecided returns a context that ends after handOverMax, or once there has been no controller for electedMax.
 func (l *lifecycle) whileDecided(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, stop := context.WithTimeoutCause(ctx, handOverMax, fmt.Errorf("it has waited for %v", handOverMax))
+	ctx, stop := context.WithTimeoutCause(ctx, handOverMax, fmt.Errorf("timed out after %v", handOverMax))
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		tick := time.NewTicker(handOverPause)

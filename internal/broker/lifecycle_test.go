@@ -323,7 +323,7 @@ func TestHeartbeatsThatFailAreToldOfOnce(t *testing.T) {
 		}
 		<-lost
 		l.stop()
-		if not, again := strings.Count(logged.String(), "heartbeat was not taken"), strings.Count(logged.String(), "heartbeats are taken again"); not != 2 || again != 2 {
+		if not, again := strings.Count(logged.String(), "heartbeat failed"), strings.Count(logged.String(), "heartbeats succeed again"); not != 2 || again != 2 {
 			t.Errorf("told %d times that they are not taken, %d times that they are again:\n%s", not, again, logged.String())
 		}
 	})
@@ -363,7 +363,7 @@ func TestHandOver(t *testing.T) {
 		warning    string
 	}{
 		{"another controller", 1, []kmsg.BrokerHeartbeatResponse{timedOut, timedOut, leads, {ShouldShutdown: true}}, 3 * handOverPause, ""},
-		{"no answer", 1, []kmsg.BrokerHeartbeatResponse{timedOut}, handOverMax, "it has waited for 5s"},
+		{"no answer", 1, []kmsg.BrokerHeartbeatResponse{timedOut}, handOverMax, "timed out after 5s"},
 		{"no controller", ids.NoNode, []kmsg.BrokerHeartbeatResponse{timedOut}, electedMax, "no controller is elected"},
 		{"another process", 1, []kmsg.BrokerHeartbeatResponse{{ErrorCode: kerr.StaleBrokerEpoch.Code}}, 0, "another process has registered"},
 		{"unregistered", 1, []kmsg.BrokerHeartbeatResponse{{ErrorCode: kerr.BrokerIDNotRegistered.Code}}, 0, "was unregistered"},

@@ -110,7 +110,7 @@ func (n *nodes) closeNetwork() {
 func (n *nodes) dial(ctx context.Context, node ids.NodeID) (net.Conn, error) {
 	at, known := n.place(node)
 	if !known {
-		return nil, fmt.Errorf("node %d is none of controller.quorum.voters", node)
+		return nil, fmt.Errorf("node %d is not in controller.quorum.voters", node)
 	}
 	if at.spare == "" {
 		return n.dialer(ctx, "tcp", at.address)

@@ -22,14 +22,14 @@ const waitTold = 5 * time.Second
 // belong returns once the quorum decides. A controller alone then knows and keeps which cluster it is of.
 func (b *Broker) belong(ctx context.Context) error {
 	if err := b.waitQuorum(ctx); err != nil {
-		return fmt.Errorf("the metadata quorum does not begin: %w", err)
+		return fmt.Errorf("the metadata quorum did not form: %w", err)
 	}
 	if b.cfg.Roles.Broker {
 		return nil // its registration tells
 	}
 	for b.metadata.Image().ClusterID() == "" { // the first decision is on its way
 		if err := b.quorum.ReadIndex(ctx); err != nil {
-			return fmt.Errorf("the metadata quorum decides nothing: %w", err)
+			return fmt.Errorf("the metadata quorum has not committed anything: %w", err)
 		}
 	}
 	return b.store.SetClusterID(b.metadata.Image().ClusterID())
@@ -61,7 +61,7 @@ func (b *Broker) register(ctx context.Context) error {
 		return err
 	}
 	if err := b.waitRegistered(ctx); err != nil {
-		return fmt.Errorf("broker %d waits for its registration: %w", b.cfg.NodeID, err)
+		return fmt.Errorf("broker %d was waiting for its registration: %w", b.cfg.NodeID, err)
 	}
 	b.store.SetBrokerEpoch(b.lifecycle.epoch)
 	return b.store.SetClusterID(b.metadata.Image().ClusterID())
@@ -102,11 +102,11 @@ func (b *Broker) tellWaiting(ctx context.Context) {
 		}
 	}
 	if err == nil && b.cfg.Roles.Controller && q.ClusterID != "" && !slices.Contains(voters, b.cfg.NodeID) {
-		b.deps.Logger.Error("this node cannot become a controller: the cluster has its controllers since it was founded, and their number does not change. "+
+		b.deps.Logger.Error("this node cannot become a controller: the set of controllers is fixed when a cluster is created. "+
 			"Set process.roles=broker here, and leave controller.quorum.voters as it was", "voters", voters)
 		return
 	}
-	b.deps.Logger.Info("waiting for the metadata quorum: a majority of its voters has to run, and at its first start all of them", b.controllersTold())
+	b.deps.Logger.Info("waiting for the metadata quorum: a majority of its voters must be running, and all of them on the first start", b.controllersTold())
 }
 
 // controllersTold is what this node was told of the controllers.

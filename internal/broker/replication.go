@@ -68,7 +68,7 @@ func (b *Broker) dialBroker(ctx context.Context, node ids.NodeID) (net.Conn, err
 	}
 	e, ok := known.Endpoint(b.cfg.InterBrokerListener)
 	if !ok {
-		return nil, fmt.Errorf("broker %d has no listener %s, which inter.broker.listener.name names here", node, b.cfg.InterBrokerListener)
+		return nil, fmt.Errorf("broker %d has no listener %s, which is this broker's inter.broker.listener.name", node, b.cfg.InterBrokerListener)
 	}
 	return b.deps.Dial(ctx, "tcp", net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
 }
@@ -99,7 +99,7 @@ type brokersOnly struct{ nodes *nodes }
 // Admit implements server.Peers.
 func (p brokersOnly) Admit(nc net.Conn, listener string, hello []byte) (peer.Identity, bool, error) {
 	if channel, ok := peer.HelloChannel(hello); !ok || channel != peer.ChannelBroker {
-		return peer.Identity{}, false, fmt.Errorf("a node has come to the listener %s for what is not served there", listener)
+		return peer.Identity{}, false, fmt.Errorf("a node connected to the listener %s for a service that it does not provide", listener)
 	}
 	return p.nodes.Admit(nc, listener, hello)
 }

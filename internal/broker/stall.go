@@ -14,7 +14,7 @@ import (
 // stallLook is how often a broker looks whether its disks answer.
 const stallLook = time.Second
 
-var errStalled = errors.New("the disk of a data directory does not answer")
+var errStalled = errors.New("the disk of a data directory is not responding")
 
 // watchDisks has the disks looked at from the first step of Start to the last of Stop.
 func (b *Broker) watchDisks(context.Context) error {
@@ -42,13 +42,13 @@ func (b *Broker) lookAtDisks() {
 		if srv != nil {
 			srv.TurnAway(nil)
 		}
-		b.deps.Logger.Info("the disks of all data directories answer again")
+		b.deps.Logger.Info("the disks of all data directories are responding again")
 	case srv == nil || b.cfg.Lone():
-		b.deps.Logger.Error("the disk of a data directory does not answer, and whatever needs it waits: look at the device", "dir", dir, "seconds", waited.Seconds())
+		b.deps.Logger.Error("the disk of a data directory is not responding, and requests that need it are blocked; check the device", "dir", dir, "seconds", waited.Seconds())
 	default:
 		srv.TurnAway(errStalled)
-		b.deps.Logger.Error("the disk of a data directory does not answer; until it does this broker serves nobody, and others lead its partitions: "+
-			"look at the device, and where it is only slow raise log.dir.stall.timeout.ms", "dir", dir, "seconds", waited.Seconds())
+		b.deps.Logger.Error("the disk of a data directory is not responding; until it recovers, this broker serves no clients and its partitions fail over; "+
+			"check the device, and if it is only slow, raise log.dir.stall.timeout.ms", "dir", dir, "seconds", waited.Seconds())
 	}
 }
 

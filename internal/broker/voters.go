@@ -35,7 +35,7 @@ func (b *Broker) votersSupport(ctx context.Context) ([]controller.VoterFeatures,
 		asked.Go(func() {
 			var err error
 			if answer.Features, err = b.supported(ctx, v.Node); err != nil {
-				b.deps.Logger.Warn("a controller does not say what its release supports", "controller", v.Node, "err", err)
+				b.deps.Logger.Warn("a controller did not report its supported features", "controller", v.Node, "err", err)
 			}
 		})
 	}

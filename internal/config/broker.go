@@ -244,7 +244,7 @@ func (b *Broker) checkCompactionLag() error {
 func (b *Broker) checkConnections() error {
 	const name = "max.connections.per.ip"
 	if b.MaxConnectionsPerIP == 0 && len(b.MaxConnectionsByIP) == 0 {
-		return b.problem(name, "0 keeps everybody out; name those who may connect in max.connections.per.ip.overrides, or set it to 1 or more")
+		return b.problem(name, "0 rejects every connection; list the allowed hosts in max.connections.per.ip.overrides, or set it to 1 or more")
 	}
 	return nil
 }
@@ -326,7 +326,7 @@ func (b *Broker) resolveDirs() error {
 		b.LogDirs = []string{b.MetadataLogDir}
 	}
 	if !b.values.explicit(name) && slices.Contains(b.LogDirs, first) {
-		b.Warnings = append(b.Warnings, fmt.Sprintf("log.dirs is not set, so data goes to %s, which may be cleared at any start of the machine; name a directory that stays", first))
+		b.Warnings = append(b.Warnings, fmt.Sprintf("log.dirs is not set, so data goes to %s, which may be cleared when the machine restarts; set log.dirs to a persistent directory", first))
 	}
 	return nil
 }

@@ -52,21 +52,21 @@ func parseVoters(list []string) ([]Voter, error) {
 // than one fewer, and a decision takes longer.
 func checkVoters(voters []Voter) error {
 	if n := len(voters); n != 1 && n != 3 && n != 5 {
-		return fmt.Errorf("it names %d voters; name one, three or five", len(voters))
+		return fmt.Errorf("it lists %d voters; list one, three or five", len(voters))
 	}
 	for i, v := range voters {
 		if v.Port == 0 || isAny(v.Host) {
-			return fmt.Errorf("%s cannot be dialled; give an address and a port that the others reach", v)
+			return fmt.Errorf("%s is not a reachable address; use a host and port that the other nodes can connect to", v)
 		}
 		if err := checkHost(v.Host); err != nil {
 			return fmt.Errorf("%s: %w", v, err)
 		}
 		for _, other := range voters[:i] {
 			if v.ID == other.ID {
-				return fmt.Errorf("node %d stands there twice, as %s and %s; every voter is a node of its own", v.ID, other, v)
+				return fmt.Errorf("node %d is listed twice, as %s and %s; each voter needs a unique node id", v.ID, other, v)
 			}
 			if v.Address() == other.Address() {
-				return fmt.Errorf("%s and %s have the same address; every voter needs one of its own", other, v)
+				return fmt.Errorf("%s and %s have the same address; each voter needs a unique address", other, v)
 			}
 		}
 	}
@@ -104,12 +104,12 @@ func (b *Broker) resolveVoters() error {
 	case err != nil:
 		return b.problem(name, "%v", err)
 	case !b.Roles.Controller && self:
-		return b.problem(name, "node %d is a voter there and process.roles is broker, and a broker alone is no voter; give it a node.id of its own, or the role controller too", b.NodeID)
+		return b.problem(name, "node %d is listed as a voter, but process.roles is broker; give this node another node.id, or add the controller role", b.NodeID)
 	case !b.Roles.Controller:
 	case len(voters) == 1 && !self:
 		return b.problem(name, "the voter is node %d and this is node.id=%d; both must be the same", voters[0].ID, b.NodeID)
 	case len(voters) > 1 && !self:
-		return b.problem(name, "this is node.id=%d, which is no voter, and process.roles is %s; a controller is one of the voters: set node.id to that of one, or process.roles to broker", b.NodeID, b.Roles)
+		return b.problem(name, "this is node.id=%d, which is not a voter, but process.roles is %s; a controller must be a voter: set node.id to the id of a voter, or process.roles to broker", b.NodeID, b.Roles)
 	case len(voters) == 0:
 		voters = []Voter{{ID: b.NodeID}}
 	}
@@ -128,9 +128,9 @@ func (b *Broker) resolveBootstrap() error {
 	}
 	switch named := len(b.values.list(voters)); {
 	case b.Roles.Controller && len(list) > 1 && named < 2:
-		return b.problem(name, "it names several controllers; name them in controller.quorum.voters too, ID@HOST:PORT each")
+		return b.problem(name, "it lists several controllers; also list them in controller.quorum.voters, as ID@HOST:PORT")
 	case !b.Roles.Controller && len(list) == 0 && named == 0:
-		return b.problem(voters, "a broker has to be told where its controllers are; name all of them, ID@HOST:PORT each, or some in controller.quorum.bootstrap.servers, HOST:PORT each")
+		return b.problem(voters, "a broker needs the addresses of its controllers; list all of them here as ID@HOST:PORT, or some in controller.quorum.bootstrap.servers as HOST:PORT")
 	case !b.Roles.Controller && named == 0:
 		b.Bootstrap = list
 		return b.checkBootstrapAddresses()
@@ -176,7 +176,7 @@ func (b *Broker) checkSoleController() error {
 	if b.hasControllerAt(host, port) {
 		return nil
 	}
-	return b.problem(name, "%s is not an address of this node's listener for controllers; name all controllers in controller.quorum.voters too, ID@HOST:PORT each", list[0])
+	return b.problem(name, "%s is not an address of this node's controller listener; also list all controllers in controller.quorum.voters, as ID@HOST:PORT", list[0])
 }
 
 // hasControllerAt tells whether an address is one of this node's listeners for controllers, as it listens or as it is advertised.
@@ -233,8 +233,8 @@ func (b *Broker) resolveCluster() error {
 // warnOfOneReplica is for who takes the file that Apache Kafka ships, which is for one node, to several.
 func (b *Broker) warnOfOneReplica() {
 	if b.Roles.Broker && b.OffsetsTopicReplicationFactor == 1 {
-		b.Warnings = append(b.Warnings, b.problem("offsets.topic.replication.factor", "with 1 replica of "+OffsetsTopic+" groups stand still while a broker is down, "+
-			"and lose their offsets with its disk; it gets no more later, so with several brokers set 3 (or 2 for two) on each before the first group joins").Error())
+		b.Warnings = append(b.Warnings, b.problem("offsets.topic.replication.factor", "with 1 replica of "+OffsetsTopic+" consumer groups stall while a broker is down, "+
+			"and lose their offsets if its disk fails; replicas cannot be added later, so set it to 3 (2 for two brokers) on every broker before the first group joins").Error())
 	}
 }
 
@@ -263,12 +263,12 @@ func readSecret(path string) (peer.Secret, error) {
 		return peer.Secret{}, err
 	}
 	if !info.Mode().IsRegular() {
-		return peer.Secret{}, fmt.Errorf("%s is no regular file", path)
+		return peer.Secret{}, fmt.Errorf("%s is not a regular file", path)
 	}
 	// The group may read it: that is how a container that is not root's gets it.
 	if mode := info.Mode().Perm(); mode&0o027 != 0 && runtime.GOOS != "windows" {
-		return peer.Secret{}, fmt.Errorf("others can read or change %s, as its mode is %04o; type: chmod 600 %s, "+
-			"or give a secret that a container mounts the mode 0440 (Kubernetes: defaultMode: 0440, Docker Swarm: mode: 0440, Docker Compose: that of the file on the host)", path, mode, path)
+		return peer.Secret{}, fmt.Errorf("other users can read or modify %s (mode %04o); run: chmod 600 %s, "+
+			"or, in a container, mount the secret with mode 0440 (Kubernetes: defaultMode: 0440, Docker Swarm: mode: 0440, Docker Compose: the mode of the file on the host)", path, mode, path)
 	}
 	content, err := readLimited(path, secretFileMax)
 	if err != nil {
@@ -280,7 +280,7 @@ func readSecret(path string) (peer.Secret, error) {
 	}
 	secret, err := peer.ParseSecret(text)
 	if err != nil {
-		return peer.Secret{}, fmt.Errorf("%s: %w; copy the file of another node there", path, err)
+		return peer.Secret{}, fmt.Errorf("%s: %w; copy the file from another node", path, err)
 	}
 	return secret, nil
 }
@@ -307,8 +307,8 @@ func (b *Broker) checkOnlyLoopback() error {
 	if outside == "" {
 		return nil
 	}
-	return b.problem("cluster.secret.file", "it must be set, as %s is not on a loopback address and nodes without a secret trust whoever reaches them; "+
-		"type: moldau secret new --out cluster.secret, and copy that file to every node", outside)
+	return b.problem("cluster.secret.file", "it must be set, because %s is not on a loopback address and nodes without a secret do not authenticate each other; "+
+		"run: moldau secret new --out cluster.secret, and copy that file to every node", outside)
 }
 
 func isLoopback(host string) bool {
@@ -327,8 +327,8 @@ func (b *Broker) checkControllerListener() error {
 	case len(b.values.list("controller.listener.names")) == 0:
 		return b.problem("controller.listener.names", "it must name a listener for the other voters; add the line controller.listener.names=CONTROLLER, and CONTROLLER://HOST:%d to listeners", port)
 	case len(b.ControllerListeners) > 0 && !slices.ContainsFunc(b.ControllerListeners, func(l Listener) bool { return l.Port == port }):
-		b.Warnings = append(b.Warnings, b.problem("controller.quorum.voters", "it tells the others to reach this node as %s, and %s has another port; "+
-			"that is right only where a port mapping leads from one to the other", b.Voters[self], b.ControllerListeners[0]).Error())
+		b.Warnings = append(b.Warnings, b.problem("controller.quorum.voters", "other nodes will connect to this node as %s, but %s has a different port; "+
+			"this works only if one port is mapped to the other", b.Voters[self], b.ControllerListeners[0]).Error())
 	}
 	return nil
 }

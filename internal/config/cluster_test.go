@@ -97,8 +97,8 @@ func TestSecretOfAContainer(t *testing.T) {
 // TestControllerBehindAPortMapping: the others reach it at another port than it listens on, which may be a slip, too.
 func TestControllerBehindAPortMapping(t *testing.T) {
 	b := newBroker(t, properties(t, strings.Replace(three("log.dirs=/d"), "[::1]:9244", "[::1]:9093", 1)))
-	const want = "test.properties:3: controller.quorum.voters: it tells the others to reach this node as 2@127.0.0.1:9244, and CONTROLLER://[::1]:9093 has another port; " +
-		"that is right only where a port mapping leads from one to the other"
+	const want = "test.properties:3: controller.quorum.voters: other nodes will connect to this node as 2@127.0.0.1:9244, but CONTROLLER://[::1]:9093 has a different port; " +
+		"this works only if one port is mapped to the other"
 	if !slices.Equal(b.Warnings, []string{want}) {
 		t.Errorf("%q", b.Warnings)
 	}
@@ -138,41 +138,41 @@ func TestSessionOfRareHeartbeats(t *testing.T) {
 func TestClusterRefused(t *testing.T) {
 	replaced := func(old, new string) string { return strings.Replace(three(), old, new, 1) }
 	const voters = "test.properties:2: controller.quorum.voters: "
-	const outside = " is not on a loopback address and nodes without a secret trust whoever reaches them; type: moldau secret new --out cluster.secret, and copy that file to every node"
+	const outside = " is not on a loopback address and nodes without a secret do not authenticate each other; run: moldau secret new --out cluster.secret, and copy that file to every node"
 	good := peer.NewSecret().Text()
 	for _, c := range []struct{ rule, text, want string }{
-		{"two voters", "node.id=1\ncontroller.quorum.voters=1@localhost:1,2@localhost:2", voters + "it names 2 voters; name one, three or five"},
-		{"four voters", "node.id=1\ncontroller.quorum.voters=1@a:1,2@a:2,3@a:3,4@a:4", voters + "it names 4 voters"},
-		{"seven voters", "node.id=1\ncontroller.quorum.voters=1@a:1,2@a:2,3@a:3,4@a:4,5@a:5,6@a:6,7@a:7", voters + "it names 7 voters"},
-		{"a node twice", replaced("3@localhost:9245", "2@localhost:9245"), voters + "node 2 stands there twice, as 2@127.0.0.1:9244 and 2@localhost:9245"},
+		{"two voters", "node.id=1\ncontroller.quorum.voters=1@localhost:1,2@localhost:2", voters + "it lists 2 voters; list one, three or five"},
+		{"four voters", "node.id=1\ncontroller.quorum.voters=1@a:1,2@a:2,3@a:3,4@a:4", voters + "it lists 4 voters"},
+		{"seven voters", "node.id=1\ncontroller.quorum.voters=1@a:1,2@a:2,3@a:3,4@a:4,5@a:5,6@a:6,7@a:7", voters + "it lists 7 voters"},
+		{"a node twice", replaced("3@localhost:9245", "2@localhost:9245"), voters + "node 2 is listed twice, as 2@127.0.0.1:9244 and 2@localhost:9245"},
 		{"an address twice", replaced("3@localhost:9245", "3@127.0.0.1:9244"), voters + "2@127.0.0.1:9244 and 3@127.0.0.1:9244 have the same address"},
-		{"no port", replaced("3@localhost:9245", "3@localhost:0"), voters + "3@localhost:0 cannot be dialled; give an address and a port that the others reach"},
-		{"no address", replaced("3@localhost:9245", "3@0.0.0.0:9245"), voters + "3@0.0.0.0:9245 cannot be dialled"},
+		{"no port", replaced("3@localhost:9245", "3@localhost:0"), voters + "3@localhost:0 is not a reachable address; use a host and port that the other nodes can connect to"},
+		{"no address", replaced("3@localhost:9245", "3@0.0.0.0:9245"), voters + "3@0.0.0.0:9245 is not a reachable address"},
 		{"an impossible port", replaced("3@localhost:9245", "3@localhost:65536"), voters + `"3@localhost:65536" is not ID@HOST:PORT`},
-		{"another node", replaced("node.id=2", "node.id=4"), voters + "this is node.id=4, which is no voter, and process.roles is broker,controller; a controller is one of the voters: set node.id to that of one, or process.roles to broker"},
+		{"another node", replaced("node.id=2", "node.id=4"), voters + "this is node.id=4, which is not a voter, but process.roles is broker,controller; a controller must be a voter: set node.id to the id of a voter, or process.roles to broker"},
 		{"one controller elsewhere", "node.id=1\ncontroller.quorum.bootstrap.servers=one:9093\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER",
-			"test.properties:2: controller.quorum.bootstrap.servers: one:9093 is not an address of this node's listener for controllers; name all controllers in controller.quorum.voters too, ID@HOST:PORT each"},
+			"test.properties:2: controller.quorum.bootstrap.servers: one:9093 is not an address of this node's controller listener; also list all controllers in controller.quorum.voters, as ID@HOST:PORT"},
 		{"one controller beside this host", "node.id=1\ncontroller.quorum.bootstrap.servers=one:9093\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\nadvertised.listeners=PLAINTEXT://two:9092",
 			"test.properties:2: controller.quorum.bootstrap.servers: one:9093 is not an address"},
-		{"nobody may connect", "node.id=1\nmax.connections.per.ip=0", "test.properties:2: max.connections.per.ip: 0 keeps everybody out"},
+		{"nobody may connect", "node.id=1\nmax.connections.per.ip=0", "test.properties:2: max.connections.per.ip: 0 rejects every connection"},
 		{"one controller at another port", "node.id=1\ncontroller.quorum.bootstrap.servers=localhost:9094\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER",
 			"test.properties:2: controller.quorum.bootstrap.servers: localhost:9094 is not an address"},
 		{"no listener for controllers", "node.id=2\ncontroller.quorum.voters=1@localhost:1,2@localhost:2,3@localhost:3\nlisteners=PLAINTEXT://localhost:9",
 			"controller.listener.names: it must name a listener for the other voters; add the line controller.listener.names=CONTROLLER, and CONTROLLER://HOST:2 to listeners"},
-		{"a listener for controllers that is none", replaced(",CONTROLLER://[::1]:9244", ""), "test.properties:4: controller.listener.names: CONTROLLER is not one of listeners; add CONTROLLER://HOST:PORT there"},
+		{"a listener for controllers that is none", replaced(",CONTROLLER://[::1]:9244", ""), "test.properties:4: controller.listener.names: CONTROLLER is not in listeners; add CONTROLLER://HOST:PORT there"},
 		{"heartbeats as rare as the session is long", "broker.heartbeat.interval.ms=3000\nbroker.session.timeout.ms=3000\n" + three(), "test.properties:1: broker.heartbeat.interval.ms: it must be less than broker.session.timeout.ms, which is 3000, or every broker would be fenced between two heartbeats"},
 		{"no heartbeats", "broker.heartbeat.interval.ms=0\n" + three(), "test.properties:1: broker.heartbeat.interval.ms=0: it must be at least 1"},
 		{"no session", "broker.session.timeout.ms=0\n" + three(), "test.properties:1: broker.session.timeout.ms=0: it must be at least 1"},
 
-		{"clients from everywhere", replaced("//127.0.0.1:9193", "//:9193"), "cluster.secret.file: it must be set, as the listener PLAINTEXT://:9193" + outside},
-		{"clients of a network", replaced("//127.0.0.1:9193", "//192.168.0.1:9193"), "cluster.secret.file: it must be set, as the listener PLAINTEXT://192.168.0.1:9193" + outside},
-		{"controllers of a network", replaced("[::1]:9244", "0.0.0.0:9244"), "cluster.secret.file: it must be set, as the listener CONTROLLER://0.0.0.0:9244" + outside},
-		{"a voter elsewhere", replaced("3@localhost:9245", "3@elsewhere:9245"), "cluster.secret.file: it must be set, as the voter 3@elsewhere:9245" + outside},
+		{"clients from everywhere", replaced("//127.0.0.1:9193", "//:9193"), "cluster.secret.file: it must be set, because the listener PLAINTEXT://:9193" + outside},
+		{"clients of a network", replaced("//127.0.0.1:9193", "//192.168.0.1:9193"), "cluster.secret.file: it must be set, because the listener PLAINTEXT://192.168.0.1:9193" + outside},
+		{"controllers of a network", replaced("[::1]:9244", "0.0.0.0:9244"), "cluster.secret.file: it must be set, because the listener CONTROLLER://0.0.0.0:9244" + outside},
+		{"a voter elsewhere", replaced("3@localhost:9245", "3@elsewhere:9245"), "cluster.secret.file: it must be set, because the voter 3@elsewhere:9245" + outside},
 
 		{"no such secret", "node.id=1\ncluster.secret.file=/nowhere/s", "test.properties:2: cluster.secret.file: /nowhere/s does not exist; copy the file from another node or, on the first node, run: moldau secret new --out /nowhere/s"},
-		{"a directory", "node.id=1\ncluster.secret.file=/", "test.properties:2: cluster.secret.file: / is no regular file"},
-		{"a secret that all can read", "node.id=1\ncluster.secret.file=" + secretFile(t, good, 0o604), "test.properties:2: cluster.secret.file: others can read or change "},
-		{"a secret that the group can change", "node.id=1\ncluster.secret.file=" + secretFile(t, good, 0o660), "test.properties:2: cluster.secret.file: others can read or change "},
+		{"a directory", "node.id=1\ncluster.secret.file=/", "test.properties:2: cluster.secret.file: / is not a regular file"},
+		{"a secret that all can read", "node.id=1\ncluster.secret.file=" + secretFile(t, good, 0o604), "test.properties:2: cluster.secret.file: other users can read or modify "},
+		{"a secret that the group can change", "node.id=1\ncluster.secret.file=" + secretFile(t, good, 0o660), "test.properties:2: cluster.secret.file: other users can read or modify "},
 		{"another file", "node.id=1\ncluster.secret.file=" + secretFile(t, "password", 0o600), "test.properties:2: cluster.secret.file: " + os.TempDir()},
 		{"no secret in the file", three("cluster.secret.file=" + secretFile(t, "", 0o600)), "test.properties:1: cluster.secret.file: "},
 	} {

@@ -144,7 +144,7 @@ func (b *Broker) DescribeClusterDefault() []Described {
 }
 
 func (s *Setting) describe() Described {
-	return Described{Name: s.Name, Type: s.Type, Sensitive: s.sensitive(), Doc: cmp.Or(s.Doc, "A setting of Apache Kafka that has no effect here yet.")}
+	return Described{Name: s.Name, Type: s.Type, Sensitive: s.sensitive(), Doc: cmp.Or(s.Doc, "An Apache Kafka setting that has no effect yet.")}
 }
 
 // sensitive tells whether values are never shown; what has no type may be a secret (Java: KafkaConfig.maybeSensitive).

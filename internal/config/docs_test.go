@@ -29,39 +29,71 @@ func TestDocs(t *testing.T) {
 	}
 }
 
+// docsHead has ' in place of backticks, and ’ for apostrophes.
 const docsHead = `# Configuration
 
 <!-- Generated from internal/config by go generate; do not edit. -->
 
-A broker reads one file, in the form of Kafka's ` + "`server.properties`" + ` or as YAML (names with dots, nested, or both), then
-environment variables, ` + "`MOLDAU_LOG_DIRS`" + ` for ` + "`log.dirs`" + `, then flags, ` + "`--override log.dirs=/data`" + `. A later source wins over
-an earlier one. In a file of properties the text is UTF-8.
+A node reads its settings from three sources. A later source takes precedence.
 
-A name of Apache Kafka 4.3 that is not below is accepted and does nothing yet; the broker lists such names when it starts.
-A name that nobody knows stops the start. So does one that would promise what is not built: a security protocol other than
-PLAINTEXT, an authorizer, a policy, tiered storage.
+1. One file: Kafka’s 'server.properties', or YAML with dotted or nested names.
+2. Environment variables: 'MOLDAU_LOG_DIRS' sets 'log.dirs'.
+3. Flags: '--override log.dirs=/data'.
 
-What counts for a topic is the first of: the topic's own config, the config of its broker and then of all brokers that
-were set while running, the broker's file, the default.
+A properties file can be UTF-8, Latin-1, or UTF-16 with a byte order mark. The file can have up to 4 MiB, and
+'cluster.secret.file' up to 4 KiB. A list or a map in a broker setting can end with a comma.
+
+An Apache Kafka 4.3 setting that is not listed below is accepted and has no effect yet; the node logs these names at
+startup. An unknown name stops the startup. So does a setting that relies on an unsupported feature: a security protocol
+other than PLAINTEXT, an authorizer, a policy or tiered storage.
+
+For a topic, the first of these that is set applies: the topic’s config, the dynamic config of its broker, the dynamic
+cluster-wide default, the broker’s static config, the default.
+
+## Config providers
+
+A static setting can take its value, or a part of it, from the environment or from another file:
+
+'''properties
+config.providers=env,file
+log.dirs=${env:DATA}/logs
+broker.rack=${file:/etc/site.properties:zone}
+'''
+
+| provider | variable | value | optional restriction |
+|---|---|---|---|
+| 'env' | '${env:NAME}' | an environment variable | 'config.providers.env.param.allowlist.pattern' |
+| 'file' | '${file:PATH:KEY}' | a property in a properties file | 'config.providers.file.param.allowed.paths' |
+| 'directory' | '${directory:PATH:FILE}' | the contents of a file | 'config.providers.directory.param.allowed.paths' |
+
+For another alias, set 'config.providers.ALIAS.class' to the class name of Kafka’s 'EnvVarConfigProvider',
+'FileConfigProvider' or 'DirectoryConfigProvider'. Other provider classes cannot be loaded.
+
+Variables are resolved once, at startup, and not in dynamic configs. One that cannot be resolved stops the startup. One
+whose provider is not in 'config.providers' is taken literally, with a warning. Each file, and all resolved values
+together, can have up to 4 MiB.
+
+Configuration errors and warnings show the variable instead of its value. An address or a directory that is in use still
+appears in the log, and DescribeConfigs returns the resolved values of settings that are not sensitive.
 `
 
 func docs() []byte {
 	var out bytes.Buffer
-	out.WriteString(docsHead)
-	out.WriteString("\n## Topics\n\nSet at creation or with IncrementalAlterConfigs.\n\n| name | type | default | valid | broker's name | what it does |\n|---|---|---|---|---|---|\n")
+	out.WriteString(strings.NewReplacer("'", "`", "’", "'").Replace(docsHead))
+	out.WriteString("\n## Topics\n\nSet at creation or with IncrementalAlterConfigs.\n\n| name | type | default | valid | broker setting | description |\n|---|---|---|---|---|---|\n")
 	for i := range topicSettings {
 		if s := &topicSettings[i]; !s.Internal {
 			fmt.Fprintf(&out, "| `%s` | %s | %s | %s | %s | %s |\n", s.Name, typeText(s), defaultText(s), s.Valid.text, codeList(s.Synonyms), docText(s))
 		}
 	}
-	out.WriteString("\n## Groups\n\nOf the consumer protocol; set with IncrementalAlterConfigs, whether or not the group is there, within the bounds of the broker's" +
-		" `group.consumer.min.*` and `group.consumer.max.*`.\n\n| name | type | default | valid | broker's name | what it does |\n|---|---|---|---|---|---|\n")
+	out.WriteString("\n## Groups\n\nThese apply to consumer protocol groups. Set them with IncrementalAlterConfigs, even before the group exists, within the bounds of the broker's" +
+		" `group.consumer.min.*` and `group.consumer.max.*`.\n\n| name | type | default | valid | broker setting | description |\n|---|---|---|---|---|---|\n")
 	for i := range groupSettings {
 		s := &groupSettings[i]
 		fmt.Fprintf(&out, "| `%s` | %s | %s | %s | %s | %s |\n", s.Name, typeText(s), defaultText(s), s.Valid.text, codeList(s.Synonyms), docText(s))
 	}
-	out.WriteString("\n## Brokers\n\n*Changes*: at a start only, for one broker while it runs (broker), or for all of them too (cluster).\n\n" +
-		"| name | type | default | valid | changes | what it does |\n|---|---|---|---|---|---|\n")
+	out.WriteString("\n## Brokers\n\n*Update mode*: read-only settings need a restart. The others can be changed dynamically for one broker (per-broker), or also as a default for all brokers (cluster-wide).\n\n" +
+		"| name | type | default | valid | update mode | description |\n|---|---|---|---|---|---|\n")
 	for i := range brokerSettings {
 		s := &brokerSettings[i]
 		if s.Internal {
@@ -100,19 +132,16 @@ func codeList(names []string) string {
 }
 
 func modeText(s *Setting) string {
-	switch {
-	case s.Mode == ReadOnly || s.Fixed:
-		return "start"
-	case s.Mode == PerBroker:
-		return "broker"
+	if s.Fixed {
+		return ReadOnly.String()
 	}
-	return "cluster"
+	return s.Mode.String()
 }
 
 func docText(s *Setting) string {
 	text := s.Doc
 	if s.NoEffect {
-		text += " *Without effect yet.*"
+		text += " *Has no effect yet.*"
 	}
 	if s.Ours {
 		text += " *Not in Apache Kafka.*"

@@ -15,11 +15,11 @@ import (
 // default, and two more of the broker its bounds: boundNames.
 var groupSettings = []Setting{
 	{Name: group.AssignmentIntervalMs, Type: Int, Unit: "ms", Default: "1000", Valid: atLeast(0), Synonyms: []string{"group.consumer.assignment.interval.ms"},
-		Doc: "How long the coordinator waits between two assignments of the group (KIP-1263)."},
+		Doc: "The minimum time between two assignment computations for the group (KIP-1263)."},
 	{Name: group.HeartbeatIntervalMs, Type: Int, Unit: "ms", Default: "5000", Valid: atLeast(1), Synonyms: []string{"group.consumer.heartbeat.interval.ms"},
-		Doc: "How often members of the consumer protocol send heartbeats."},
+		Doc: "How often consumer protocol members send heartbeats."},
 	{Name: group.SessionTimeoutMs, Type: Int, Unit: "ms", Default: "45000", Valid: atLeast(1), Synonyms: []string{"group.consumer.session.timeout.ms"},
-		Doc: "A member of the consumer protocol that is silent for this long is removed."},
+		Doc: "A consumer protocol member that sends no heartbeat for this long is removed from the group."},
 }
 
 // assignorClasses maps the class names of Kafka's built-in assignors to their short names.
@@ -79,10 +79,10 @@ func (b *Broker) checkGroups() error {
 		}
 	}
 	if len(b.Groups.ConsumerAssignors) == 0 {
-		return errors.New("group.consumer.assignors is empty, but has to name an assignor")
+		return errors.New("group.consumer.assignors is empty; list at least one assignor")
 	}
 	if c := &b.Groups; c.ConsumerHeartbeatIntervalMs.Default >= c.ConsumerSessionTimeoutMs.Default {
-		return fmt.Errorf("group.consumer.heartbeat.interval.ms=%d has to be less than group.consumer.session.timeout.ms=%d",
+		return fmt.Errorf("group.consumer.heartbeat.interval.ms=%d must be less than group.consumer.session.timeout.ms=%d",
 			c.ConsumerHeartbeatIntervalMs.Default, c.ConsumerSessionTimeoutMs.Default)
 	}
 	return nil
@@ -111,7 +111,7 @@ func (s *Schema) ValidateGroup(overrides map[string]string) error {
 		ms[name] = parsed.n
 	}
 	if ms[group.HeartbeatIntervalMs] >= ms[group.SessionTimeoutMs] {
-		return fmt.Errorf("%s=%d has to be less than %s=%d",
+		return fmt.Errorf("%s=%d must be less than %s=%d",
 			group.HeartbeatIntervalMs, ms[group.HeartbeatIntervalMs], group.SessionTimeoutMs, ms[group.SessionTimeoutMs])
 	}
 	return nil

@@ -18,7 +18,7 @@ func TestValidateGroup(t *testing.T) {
 		{map[string]string{"consumer.session.timeout.ms": "90001"}, "group.consumer.max.session.timeout.ms=90000"},
 		{map[string]string{"consumer.session.timeout.ms": "44999"}, "group.consumer.min.session.timeout.ms=45000"},
 		{map[string]string{"consumer.heartbeat.interval.ms": "4999"}, "group.consumer.min.heartbeat.interval.ms=5000"},
-		{map[string]string{"consumer.heartbeat.interval.ms": "45000"}, "has to be less than"},
+		{map[string]string{"consumer.heartbeat.interval.ms": "45000"}, "must be less than"},
 		{map[string]string{"consumer.assignment.interval.ms": "15001"}, "group.consumer.max.assignment.interval.ms=15000"},
 		{map[string]string{"consumer.assignment.interval.ms": "x"}, "whole number"},
 		{map[string]string{"consumer.sesion.timeout.ms": "1"}, "consumer.session.timeout.ms"},

@@ -77,19 +77,19 @@ func (b *Broker) checkRoleListeners(controllers []string) error {
 	const name = "controller.listener.names"
 	switch {
 	case b.Roles.Broker && len(b.Listeners) == 0:
-		return b.problem("listeners", "it must name a listener that is not one of controller.listener.names, for clients")
+		return b.problem("listeners", "it must include a client listener, one that is not in controller.listener.names")
 	case !b.Roles.Controller && len(b.ControllerListeners) > 0:
-		return b.problem("listeners", "%s is one of controller.listener.names, and process.roles is broker; a broker alone has no listener of controllers: delete it here", b.ControllerListeners[0])
+		return b.problem("listeners", "%s is in controller.listener.names, but process.roles is broker; a broker-only node has no controller listener: remove it from listeners", b.ControllerListeners[0])
 	case !b.Roles.Controller && len(controllers) == 0:
-		return b.problem(name, "it must name the listener of the controllers; add the line controller.listener.names=CONTROLLER")
+		return b.problem(name, "it must name the controller listener; add the line controller.listener.names=CONTROLLER")
 	case !b.Roles.Controller:
 		return nil
 	case !b.Roles.Broker && len(b.ControllerListeners) == 0:
-		return b.problem("listeners", "it must name a listener for the other nodes, one of controller.listener.names; set it to CONTROLLER://HOST:PORT, and controller.listener.names to CONTROLLER")
+		return b.problem("listeners", "it must include a controller listener, one that is in controller.listener.names; set it to CONTROLLER://HOST:PORT, and controller.listener.names to CONTROLLER")
 	case !b.Roles.Broker && len(b.Listeners) > 0:
-		return b.problem("listeners", "%s is not one of controller.listener.names, and process.roles is controller; a controller alone has no listener for clients: delete it here", b.Listeners[0])
+		return b.problem("listeners", "%s is not in controller.listener.names, but process.roles is controller; a controller-only node has no client listener: remove it from listeners", b.Listeners[0])
 	case len(controllers) > 0 && len(b.ControllerListeners) == 0:
-		return b.problem(name, "%s is not one of listeners; add %s://HOST:PORT there", controllers[0], controllers[0])
+		return b.problem(name, "%s is not in listeners; add %s://HOST:PORT there", controllers[0], controllers[0])
 	}
 	return nil
 }
@@ -107,10 +107,10 @@ func checkDistinct(all []Listener) error {
 	for i, l := range all {
 		for _, other := range all[:i] {
 			if l.Name == other.Name && !(l.Port == other.Port && bothFamilies(l.Host, other.Host)) {
-				return fmt.Errorf("%s stands there twice; every listener needs a name of its own", l.Name)
+				return fmt.Errorf("%s is listed twice; each listener needs a unique name", l.Name)
 			}
 			if l.Port == other.Port && l.Port != 0 && !bothFamilies(l.Host, other.Host) {
-				return fmt.Errorf("%s and %s have the same port; every listener needs one of its own", other, l)
+				return fmt.Errorf("%s and %s have the same port; each listener needs a unique port", other, l)
 			}
 		}
 	}
@@ -143,9 +143,9 @@ func (b *Broker) checkProtocols(all []Listener, controllers []string) error {
 		}
 		switch {
 		case !ok:
-			return b.problem(name, "it says nothing of the listener %s; add %s:PLAINTEXT", l.Name, l.Name)
+			return b.problem(name, "it has no entry for the listener %s; add %s:PLAINTEXT", l.Name, l.Name)
 		case protocol != plaintext:
-			return b.problem("listeners", "%s is a listener with %s, and encryption and authentication are not built yet; only PLAINTEXT is", l.Name, protocol)
+			return b.problem("listeners", "the listener %s uses %s, but encryption and authentication are not supported yet; use PLAINTEXT", l.Name, protocol)
 		}
 	}
 	return nil
@@ -173,18 +173,18 @@ func (b *Broker) resolveAdvertised(controllers []string) error {
 			continue // a listener that clients are not told of
 		}
 		if isAny(given[at].Host) {
-			return b.problem(name, "%s cannot be dialled; give a name or address that clients reach", given[at])
+			return b.problem(name, "%s is not a reachable address; use a host name or IP address that clients can connect to", given[at])
 		}
 		b.Advertised = append(b.Advertised, given[at])
 	}
 	for _, g := range given {
 		known := slices.ContainsFunc(b.Listeners, func(l Listener) bool { return l.Name == g.Name })
 		if !known && !slices.Contains(controllers, g.Name) {
-			return b.problem(name, "%s is not one of listeners; add it there or delete it here", g.Name)
+			return b.problem(name, "%s is not in listeners; add it there or remove it here", g.Name)
 		}
 	}
 	if len(b.Advertised) == 0 {
-		return b.problem(name, "no listener for clients is among them; add %s://HOST:PORT", b.Listeners[0].Name)
+		return b.problem(name, "it has no client listener; add %s://HOST:PORT", b.Listeners[0].Name)
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (b *Broker) resolveInterBroker() error {
 	advertised := func(l Listener) bool { return l.Name == chosen }
 	switch {
 	case chosen != "" && b.values.explicit("security.inter.broker.protocol"):
-		return b.problem(name, "security.inter.broker.protocol says the same; delete one of the two")
+		return b.problem(name, "security.inter.broker.protocol is also set; remove one of the two")
 	case chosen == "":
 		chosen = b.values.str("security.inter.broker.protocol")
 		if !slices.ContainsFunc(b.Advertised, advertised) && len(b.Advertised) == 1 {
@@ -227,7 +227,7 @@ func (b *Broker) resolveInterBroker() error {
 		}
 	}
 	if len(b.Advertised) > 0 && !slices.ContainsFunc(b.Advertised, advertised) {
-		return b.problem(name, "%s is not advertised; name one of the listeners that are", chosen)
+		return b.problem(name, "%s is not advertised; use a listener from advertised.listeners", chosen)
 	}
 	b.InterBrokerListener = chosen
 	return nil

@@ -105,7 +105,7 @@ func (l *loader) add(layer []Entry) {
 	seen := make(map[string]string)
 	for _, e := range layer {
 		if first, twice := seen[e.Name]; twice {
-			l.warnings = append(l.warnings, fmt.Sprintf("%s: %s was already given at %s; this one counts", e.Where, e.Name, first))
+			l.warnings = append(l.warnings, fmt.Sprintf("%s: %s was already set at %s; the later value takes precedence", e.Where, e.Name, first))
 		}
 		seen[e.Name] = e.Where
 		l.entries[e.Name] = e
@@ -190,7 +190,7 @@ func (l *loader) checkEntry(e Entry) error {
 // built refuses a value that asks for what is not built yet.
 func (s *Setting) built(v value) error {
 	if s.NotBuilt != "" && s.text(v) != s.Default {
-		return fmt.Errorf("%s=%s: %s is not built yet; only %s is", s.Name, s.text(v), s.NotBuilt, s.Default)
+		return fmt.Errorf("%s=%s: %s is not supported yet; the only allowed value is %s", s.Name, s.text(v), s.NotBuilt, s.Default)
 	}
 	return nil
 }
@@ -198,14 +198,14 @@ func (s *Setting) built(v value) error {
 // unsafe are names without a row whose values promise what is not kept: what they may
 // be set to all the same, and what is missing.
 var unsafe = map[string]struct{ harmless, missing string }{
-	"alter.config.policy.class.name":   {"", "policies are not built yet, so nothing would hold clients to it"},
-	"authorizer.class.name":            {"", "access control is not built yet, so everyone could do everything"},
-	"client.quota.callback.class":      {"", "quotas are not built yet"},
-	"cordoned.log.dirs":                {"", "cordoning is not built yet, so new partitions would still go there"},
-	"create.topic.policy.class.name":   {"", "policies are not built yet, so nothing would hold clients to it"},
-	"remote.log.storage.system.enable": {"false", "tiered storage is not built yet"},
-	"sasl.enabled.mechanisms":          {"", "authentication is not built yet, so nobody would be asked who they are"},
-	"ssl.client.auth":                  {"none", "encryption and authentication are not built yet"},
+	"alter.config.policy.class.name":   {"", "policies are not supported yet, so it would not be enforced"},
+	"authorizer.class.name":            {"", "authorization is not supported yet, so every request would be allowed"},
+	"client.quota.callback.class":      {"", "quotas are not supported yet"},
+	"cordoned.log.dirs":                {"", "cordoning is not supported yet, so new partitions would still be placed there"},
+	"create.topic.policy.class.name":   {"", "policies are not supported yet, so it would not be enforced"},
+	"remote.log.storage.system.enable": {"false", "tiered storage is not supported yet"},
+	"sasl.enabled.mechanisms":          {"", "authentication is not supported yet, so clients would not be authenticated"},
+	"ssl.client.auth":                  {"none", "encryption and authentication are not supported yet"},
 }
 
 func refuseUnsafe(name, value string) error {

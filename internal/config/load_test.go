@@ -72,7 +72,7 @@ func TestPrecedence(t *testing.T) {
 	if b.NumPartitions != 2 || b.FetchMaxBytes != 2222 || b.LogDirs[0] != "/flag=x" {
 		t.Errorf("%d %d %v", b.NumPartitions, b.FetchMaxBytes, b.LogDirs)
 	}
-	if want := []string{"test.properties:5: num.partitions was already given at test.properties:2; this one counts"}; !slices.Equal(b.Warnings, want) {
+	if want := []string{"test.properties:5: num.partitions was already set at test.properties:2; the later value takes precedence"}; !slices.Equal(b.Warnings, want) {
 		t.Errorf("warnings %v", b.Warnings)
 	}
 	for _, arg := range []string{"a", "=b", " =b"} {
@@ -145,10 +145,10 @@ func TestRefused(t *testing.T) {
 		{"no node id", "log.dirs=/a", "node.id: it must be set; add the line node.id=1"},
 		{"two ids", "node.id=1\nbroker.id=2", "test.properties:2: broker.id=2 is not node.id=1 (test.properties:1); delete broker.id"},
 		{"an unknown name", "node.id=1\nlog.dri=/a", "test.properties:2: unknown broker config name log.dri; did you mean log.dir?"},
-		{"a name of ZooKeeper's time", "zookeeper.connect=a", "test.properties:1: zookeeper.connect was removed from Apache Kafka (there is no ZooKeeper any more; controller.quorum.voters took its place); delete it"},
+		{"a name of ZooKeeper's time", "zookeeper.connect=a", "test.properties:1: zookeeper.connect was removed from Apache Kafka (ZooKeeper is no longer used; controller.quorum.voters replaces it); delete it"},
 		{"another of those", "password.encoder.secret=a", "test.properties:1: password.encoder.secret was removed from Apache Kafka"},
-		{"a name near another", "controlled.shutdown.retry.backoff.ms=1", "test.properties:1: controlled.shutdown.retry.backoff.ms was removed from Apache Kafka (a broker that stops waits until others lead); delete it"},
-		{"a name like nothing", "xyzzy=1", "test.properties:1: unknown broker config name xyzzy; docs/configuration.md lists all"},
+		{"a name near another", "controlled.shutdown.retry.backoff.ms=1", "test.properties:1: controlled.shutdown.retry.backoff.ms was removed from Apache Kafka (a stopping broker waits until its leaderships have moved); delete it"},
+		{"a name like nothing", "xyzzy=1", "test.properties:1: unknown broker config name xyzzy; see docs/configuration.md for the supported names"},
 		{"a type", "node.id=one", "test.properties:1: node.id=one: it must be a whole number of at most 32 bits"},
 		{"a range", "node.id=-1", "test.properties:1: node.id=-1: it must be at least 0"},
 		{"retention of nothing", "node.id=1\nlog.retention.ms=0", "test.properties:2: log.retention.ms=0: it must be at least 1, or -1 for no limit"},
@@ -158,31 +158,31 @@ func TestRefused(t *testing.T) {
 			"test.properties:2: log.cleaner.min.compaction.lag.ms: 9 is more than log.cleaner.max.compaction.lag.ms, which is 8"},
 		{"no time to lag", "node.id=1\nreplica.lag.time.max.ms=0", "test.properties:2: replica.lag.time.max.ms=0: it must be at least 1"},
 		{"a wait that counts as lag", "node.id=1\nreplica.lag.time.max.ms=499",
-			"test.properties:2: replica.lag.time.max.ms: replica.fetch.wait.max.ms=500 is more than replica.lag.time.max.ms=499; a replica that waits for records would not stay in sync"},
+			"test.properties:2: replica.lag.time.max.ms: replica.fetch.wait.max.ms=500 is more than replica.lag.time.max.ms=499; an idle follower would drop out of the ISR"},
 		{"a longer wait than lag", "node.id=1\nreplica.fetch.wait.max.ms=30001", "test.properties:2: replica.fetch.wait.max.ms: replica.fetch.wait.max.ms=30001 is more than replica.lag.time.max.ms=30000"},
-		{"an authorizer", "authorizer.class.name=a.B", "test.properties:1: authorizer.class.name=a.B: access control is not built yet, so everyone could do everything; delete the line to run without it"},
-		{"SASL", "sasl.enabled.mechanisms=PLAIN", "test.properties:1: sasl.enabled.mechanisms=PLAIN: authentication is not built yet"},
-		{"SASL of one listener", "listener.name.x.sasl.enabled.mechanisms=PLAIN", "test.properties:1: listener.name.x.sasl.enabled.mechanisms=PLAIN: authentication is not built yet"},
-		{"tiering", "remote.log.storage.system.enable=true", "test.properties:1: remote.log.storage.system.enable=true: tiered storage is not built yet"},
+		{"an authorizer", "authorizer.class.name=a.B", "test.properties:1: authorizer.class.name=a.B: authorization is not supported yet, so every request would be allowed; delete the line to run without it"},
+		{"SASL", "sasl.enabled.mechanisms=PLAIN", "test.properties:1: sasl.enabled.mechanisms=PLAIN: authentication is not supported yet"},
+		{"SASL of one listener", "listener.name.x.sasl.enabled.mechanisms=PLAIN", "test.properties:1: listener.name.x.sasl.enabled.mechanisms=PLAIN: authentication is not supported yet"},
+		{"tiering", "remote.log.storage.system.enable=true", "test.properties:1: remote.log.storage.system.enable=true: tiered storage is not supported yet"},
 		{"another voter", "node.id=1\ncontroller.quorum.voters=2@b:1", "test.properties:2: controller.quorum.voters: the voter is node 2 and this is node.id=1; both must be the same"},
 		{"a voter without port", "node.id=1\ncontroller.quorum.voters=1@a", `test.properties:2: controller.quorum.voters: "1@a" is not ID@HOST:PORT`},
-		{"several controllers", "node.id=1\ncontroller.quorum.bootstrap.servers=a:1,b:1", "test.properties:2: controller.quorum.bootstrap.servers: it names several controllers; name them in controller.quorum.voters too, ID@HOST:PORT each"},
+		{"several controllers", "node.id=1\ncontroller.quorum.bootstrap.servers=a:1,b:1", "test.properties:2: controller.quorum.bootstrap.servers: it lists several controllers; also list them in controller.quorum.voters, as ID@HOST:PORT"},
 		{"no directory", "node.id=1\nlog.dirs=", "test.properties:2: log.dirs: it must name at least one directory"},
 		{"a limit of connections", "node.id=1\nmax.connections.per.ip.overrides=a", `test.properties:2: max.connections.per.ip.overrides: "a" is not HOST:COUNT`},
 		{"a listener", "node.id=1\nlisteners=:9092", `test.properties:2: listeners: ":9092" is not NAME://HOST:PORT`},
 		{"a port", "node.id=1\nlisteners=PLAINTEXT://a:65536", `test.properties:2: listeners: "PLAINTEXT://a:65536" is not NAME://HOST:PORT`},
-		{"a name twice", "node.id=1\nlisteners=PLAINTEXT://a:1,plaintext://a:2", "test.properties:2: listeners: PLAINTEXT stands there twice"},
+		{"a name twice", "node.id=1\nlisteners=PLAINTEXT://a:1,plaintext://a:2", "test.properties:2: listeners: PLAINTEXT is listed twice"},
 		{"a port twice", "node.id=1\nlisteners=PLAINTEXT://a:1,X://b:1\nlistener.security.protocol.map=X:PLAINTEXT,PLAINTEXT:PLAINTEXT", "test.properties:2: listeners: PLAINTEXT://a:1 and X://b:1 have the same port"},
-		{"TLS", "node.id=1\nlisteners=SSL://a:1", "test.properties:2: listeners: SSL is a listener with SSL, and encryption and authentication are not built yet; only PLAINTEXT is"},
-		{"TLS by another name", "node.id=1\nlisteners=X://a:1\nlistener.security.protocol.map=X:SASL_SSL", "test.properties:2: listeners: X is a listener with SASL_SSL"},
-		{"a listener without protocol", "node.id=1\nlisteners=X://a:1", "listener.security.protocol.map: it says nothing of the listener X; add X:PLAINTEXT"},
+		{"TLS", "node.id=1\nlisteners=SSL://a:1", "test.properties:2: listeners: the listener SSL uses SSL, but encryption and authentication are not supported yet; use PLAINTEXT"},
+		{"TLS by another name", "node.id=1\nlisteners=X://a:1\nlistener.security.protocol.map=X:SASL_SSL", "test.properties:2: listeners: the listener X uses SASL_SSL"},
+		{"a listener without protocol", "node.id=1\nlisteners=X://a:1", "listener.security.protocol.map: it has no entry for the listener X; add X:PLAINTEXT"},
 		{"a protocol", "node.id=1\nlistener.security.protocol.map=PLAINTEXT:TLS", `test.properties:2: listener.security.protocol.map: "PLAINTEXT:TLS" is not LISTENER:PROTOCOL`},
-		{"no listener of controllers", "node.id=1\ncontroller.listener.names=C", "test.properties:2: controller.listener.names: C is not one of listeners; add C://HOST:PORT there"},
-		{"no listener of clients", "node.id=1\nlisteners=C://:1\ncontroller.listener.names=C", "test.properties:2: listeners: it must name a listener that is not one of controller.listener.names"},
-		{"every interface advertised", "node.id=1\nadvertised.listeners=PLAINTEXT://0.0.0.0:1", "test.properties:2: advertised.listeners: PLAINTEXT://0.0.0.0:1 cannot be dialled"},
-		{"another listener advertised", "node.id=1\nadvertised.listeners=PLAINTEXT://a:1,X://a:2", "test.properties:2: advertised.listeners: X is not one of listeners"},
+		{"no listener of controllers", "node.id=1\ncontroller.listener.names=C", "test.properties:2: controller.listener.names: C is not in listeners; add C://HOST:PORT there"},
+		{"no listener of clients", "node.id=1\nlisteners=C://:1\ncontroller.listener.names=C", "test.properties:2: listeners: it must include a client listener, one that is not in controller.listener.names"},
+		{"every interface advertised", "node.id=1\nadvertised.listeners=PLAINTEXT://0.0.0.0:1", "test.properties:2: advertised.listeners: PLAINTEXT://0.0.0.0:1 is not a reachable address"},
+		{"another listener advertised", "node.id=1\nadvertised.listeners=PLAINTEXT://a:1,X://a:2", "test.properties:2: advertised.listeners: X is not in listeners"},
 		{"no such listener of brokers", "node.id=1\ninter.broker.listener.name=X", "test.properties:2: inter.broker.listener.name: X is not advertised"},
-		{"the listener of brokers twice", "node.id=1\ninter.broker.listener.name=PLAINTEXT\nsecurity.inter.broker.protocol=PLAINTEXT", "test.properties:2: inter.broker.listener.name: security.inter.broker.protocol says the same"},
+		{"the listener of brokers twice", "node.id=1\ninter.broker.listener.name=PLAINTEXT\nsecurity.inter.broker.protocol=PLAINTEXT", "test.properties:2: inter.broker.listener.name: security.inter.broker.protocol is also set"},
 	} {
 		_, err := New(properties(t, c.text))
 		if err == nil || !strings.HasPrefix(err.Error(), c.want) {

@@ -33,20 +33,20 @@ const listenerPrefix = "listener.name."
 
 // removedNames are names that older Kafkas had, and what became of them.
 var removedNames = map[string]string{
-	"zookeeper.connect":                       "there is no ZooKeeper any more; controller.quorum.voters took its place",
-	"inter.broker.protocol.version":           "features took its place",
-	"log.message.format.version":              "every record has the format of version 2",
+	"zookeeper.connect":                       "ZooKeeper is no longer used; controller.quorum.voters replaces it",
+	"inter.broker.protocol.version":           "feature levels replace it",
+	"log.message.format.version":              "all records use format version 2",
 	"log.message.downconversion.enable":       "records are never converted to older formats",
-	"log.message.timestamp.difference.max.ms": "log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms took its place",
-	"broker.id.generation.enable":             "node.id is always given",
-	"reserved.broker.max.id":                  "node.id is always given",
-	"control.plane.listener.name":             "controller.listener.names took its place",
+	"log.message.timestamp.difference.max.ms": "log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms replace it",
+	"broker.id.generation.enable":             "node.id must always be set",
+	"reserved.broker.max.id":                  "node.id must always be set",
+	"control.plane.listener.name":             "controller.listener.names replaces it",
 	"offsets.commit.required.acks":            "commits always wait for all in-sync replicas",
-	"auto.include.jmx.reporter":               "metric.reporters took its place",
-	"group.coordinator.new.enable":            "there is one coordinator only",
-	"leader.imbalance.per.broker.percentage":  "every partition is given back to its preferred leader",
-	"controlled.shutdown.max.retries":         "a broker that stops waits until others lead",
-	"controlled.shutdown.retry.backoff.ms":    "a broker that stops waits until others lead",
+	"auto.include.jmx.reporter":               "metric.reporters replaces it",
+	"group.coordinator.new.enable":            "there is only one group coordinator implementation",
+	"leader.imbalance.per.broker.percentage":  "leadership always returns to the preferred leader",
+	"controlled.shutdown.max.retries":         "a stopping broker waits until its leaderships have moved",
+	"controlled.shutdown.retry.backoff.ms":    "a stopping broker waits until its leaderships have moved",
 }
 
 // withoutRow tells whether name is one of Kafka's that has no row in brokerSettings.
@@ -132,5 +132,5 @@ func unknown(kind, name string, known []string) error {
 	if near := nearest(name, known); near != "" {
 		return fmt.Errorf("unknown %s config name %s; did you mean %s?", kind, name, near)
 	}
-	return fmt.Errorf("unknown %s config name %s; docs/configuration.md lists all", kind, name)
+	return fmt.Errorf("unknown %s config name %s; see docs/configuration.md for the supported names", kind, name)
 }

@@ -127,13 +127,13 @@ func TestReadYAML(t *testing.T) {
 
 func TestReadYAMLRefuses(t *testing.T) {
 	for _, c := range []struct{ rule, text, want string }{
-		{"a list", "- a\n", "f.yml:1: settings are expected, each as NAME: VALUE"},
-		{"a name twice", "a.b: 1\na:\n  b: 2\n", "f.yml:3: a.b is already given in line 1; delete one of the two"},
+		{"a list", "- a\n", "f.yml:1: expected settings in the form NAME: VALUE"},
+		{"a name twice", "a.b: 1\na:\n  b: 2\n", "f.yml:3: a.b is already set on line 1; delete one of the two"},
 		{"no value", "a:\n", `f.yml:1: a: there is no value; write "" for an empty one, or delete the line`},
 		{"an alias", "a: &x 1\nb: *x\n", "f.yml:2: b: aliases are not allowed here; write the value out"},
 		{"a merge", "a: &x {b: 1}\n<<: *x\n", "f.yml:2: a name is expected before the colon"},
 		{"a list of lists", "a: [[1]]\n", "f.yml:1: a: the elements of a list must be plain values"},
-		{"two documents", "a: 1\n---\nb: 2\n", "f.yml: one document of settings is expected, and something follows it"},
+		{"two documents", "a: 1\n---\nb: 2\n", "f.yml: expected a single YAML document, but found more"},
 		{"no YAML", "a: [\n", "f.yml: yaml: "},
 	} {
 		got, err := parseFile("f.yml", []byte(c.text))

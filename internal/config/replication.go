@@ -40,5 +40,5 @@ func (b *Broker) checkReplication() error {
 	if !b.values.explicit(lag) {
 		name = wait
 	}
-	return b.problem(name, "%s=%d is more than %s=%d; a replica that waits for records would not stay in sync", wait, b.values.number(wait), lag, b.values.number(lag))
+	return b.problem(name, "%s=%d is more than %s=%d; an idle follower would drop out of the ISR", wait, b.values.number(wait), lag, b.values.number(lag))
 }

@@ -23,7 +23,7 @@ func TestKafkasFilesOfOneRole(t *testing.T) {
 	if want := (Listener{"CONTROLLER", "localhost", 9093}); c.ControllerAt != want {
 		t.Errorf("others are told %v", c.ControllerAt)
 	}
-	if _, err := New(readTestdata(t, "controller.properties")); err == nil || !strings.Contains(err.Error(), "cluster.secret.file: it must be set, as the listener CONTROLLER://:9093 is not on a loopback address") {
+	if _, err := New(readTestdata(t, "controller.properties")); err == nil || !strings.Contains(err.Error(), "cluster.secret.file: it must be set, because the listener CONTROLLER://:9093 is not on a loopback address") {
 		t.Errorf("a controller for everybody: %v", err)
 	}
 
@@ -84,29 +84,29 @@ func TestRoles(t *testing.T) {
 // What is not right for the role of a node is refused with one line that says what to change.
 func TestRolesRefused(t *testing.T) {
 	const voters, listeners = "test.properties:5: controller.quorum.voters: ", "test.properties:3: listeners: "
-	outside := " is not on a loopback address and nodes without a secret trust whoever reaches them"
+	outside := " is not on a loopback address and nodes without a secret do not authenticate each other"
 	for _, c := range []struct{ rule, text, want string }{
 		{"no such role", "node.id=1\nprocess.roles=witness", "test.properties:2: process.roles"},
 		{"a controller that is no voter", strings.Replace(aController, "node.id=2", "node.id=4", 1) + someVoters,
-			voters + "this is node.id=4, which is no voter, and process.roles is controller; a controller is one of the voters"},
+			voters + "this is node.id=4, which is not a voter, but process.roles is controller; a controller must be a voter"},
 		{"a lone controller of another id", aController + "controller.quorum.voters=1@localhost:9244", voters + "the voter is node 1 and this is node.id=2"},
 		{"a broker that is a voter", strings.Replace(aBroker, "node.id=7", "node.id=3", 1) + someVoters,
-			voters + "node 3 is a voter there and process.roles is broker, and a broker alone is no voter; give it a node.id of its own, or the role controller too"},
-		{"a broker without controllers", aBroker, "controller.quorum.voters: a broker has to be told where its controllers are"},
-		{"a broker of two voters", aBroker + "controller.quorum.voters=1@localhost:1,2@localhost:2", voters + "it names 2 voters"},
-		{"a voter without a port", aBroker + "controller.quorum.voters=1@localhost:0", voters + "1@localhost:0 cannot be dialled"},
+			voters + "node 3 is listed as a voter, but process.roles is broker; give this node another node.id, or add the controller role"},
+		{"a broker without controllers", aBroker, "controller.quorum.voters: a broker needs the addresses of its controllers"},
+		{"a broker of two voters", aBroker + "controller.quorum.voters=1@localhost:1,2@localhost:2", voters + "it lists 2 voters"},
+		{"a voter without a port", aBroker + "controller.quorum.voters=1@localhost:0", voters + "1@localhost:0 is not a reachable address"},
 		{"no address", aBroker + "controller.quorum.bootstrap.servers=localhost", "test.properties:5: controller.quorum.bootstrap.servers: \"localhost\" is not HOST:PORT"},
-		{"controllers that are not named", aController + "controller.quorum.bootstrap.servers=localhost:1,localhost:2", "test.properties:5: controller.quorum.bootstrap.servers: it names several controllers"},
+		{"controllers that are not named", aController + "controller.quorum.bootstrap.servers=localhost:1,localhost:2", "test.properties:5: controller.quorum.bootstrap.servers: it lists several controllers"},
 		{"a broker with a listener of controllers", strings.Replace(aBroker, ":9092", ":9092,CONTROLLER://localhost:9244", 1) + someVoters,
-			listeners + "CONTROLLER://localhost:9244 is one of controller.listener.names, and process.roles is broker"},
+			listeners + "CONTROLLER://localhost:9244 is in controller.listener.names, but process.roles is broker"},
 		{"a broker that names no listener of controllers", strings.Replace(aBroker, "controller.listener.names=CONTROLLER", "", 1) + someVoters,
-			"controller.listener.names: it must name the listener of the controllers"},
+			"controller.listener.names: it must name the controller listener"},
 		{"a controller with a listener for clients", strings.Replace(aController, ":9244", ":9244,PLAINTEXT://localhost:9092", 1) + someVoters,
-			listeners + "PLAINTEXT://localhost:9092 is not one of controller.listener.names, and process.roles is controller"},
+			listeners + "PLAINTEXT://localhost:9092 is not in controller.listener.names, but process.roles is controller"},
 		{"a controller without a listener", "node.id=2\nprocess.roles=controller\ncontroller.listener.names=CONTROLLER\n" + someVoters,
-			"listeners: it must name a listener for the other nodes, one of controller.listener.names"},
-		{"a broker of a network", strings.Replace(aBroker, "localhost", "", 1) + someVoters, "cluster.secret.file: it must be set, as the listener PLAINTEXT://:9092" + outside},
-		{"a controller elsewhere", aBroker + "controller.quorum.bootstrap.servers=elsewhere:1", "cluster.secret.file: it must be set, as the controller elsewhere:1" + outside},
+			"listeners: it must include a controller listener, one that is in controller.listener.names"},
+		{"a broker of a network", strings.Replace(aBroker, "localhost", "", 1) + someVoters, "cluster.secret.file: it must be set, because the listener PLAINTEXT://:9092" + outside},
+		{"a controller elsewhere", aBroker + "controller.quorum.bootstrap.servers=elsewhere:1", "cluster.secret.file: it must be set, because the controller elsewhere:1" + outside},
 		{"rare heartbeats", aBroker + someVoters + "broker.heartbeat.interval.ms=5000\nbroker.session.timeout.ms=5000", "test.properties:6: broker.heartbeat.interval.ms: it must be less than"},
 	} {
 		_, err := New(properties(t, c.text))

@@ -90,15 +90,15 @@ func checkDynamic(clusterDefault bool, name, text string, known []string) error 
 	row := brokerByName[name]
 	switch {
 	case row == nil && withoutRow(name):
-		return fmt.Errorf("%s has no effect in this version, so it cannot be set while brokers run", name)
+		return fmt.Errorf("%s has no effect in this version, so it cannot be set dynamically", name)
 	case row == nil:
 		return unknownBroker(name, known)
 	case row.Mode == ReadOnly:
-		return fmt.Errorf("%s cannot be changed while brokers run; set it in the file and start the broker again", name)
+		return fmt.Errorf("%s cannot be changed dynamically; set it in the configuration file and restart the broker", name)
 	case row.Fixed:
-		return fmt.Errorf("changing %s while brokers run is not built yet; set it in the file and start the broker again", name)
+		return fmt.Errorf("changing %s dynamically is not supported yet; set it in the configuration file and restart the broker", name)
 	case row.Mode == PerBroker && clusterDefault:
-		return fmt.Errorf("%s cannot be set for all brokers; name a broker", name)
+		return fmt.Errorf("%s cannot be set as a cluster-wide default; specify a broker id", name)
 	}
 	v, err := row.parse(text)
 	if err != nil {

@@ -120,7 +120,7 @@ func TestValidateTopic(t *testing.T) {
 		{"internal.segment.bytes", "-1", "internal.segment.bytes=-1: it must be at least 14"},
 		{"min.cleanable.dirty.ratio", "1.5", "min.cleanable.dirty.ratio=1.5: it must be between 0 and 1"},
 		{"max.compaction.lag.ms", "0", "max.compaction.lag.ms=0: it must be at least 1"},
-		{"remote.storage.enable", "true", "remote.storage.enable=true: tiered storage is not built yet"},
+		{"remote.storage.enable", "true", "remote.storage.enable=true: tiered storage is not supported yet"},
 		{"follower.replication.throttled.replicas", "x", `follower.replication.throttled.replicas=x: "x" is not PARTITION:BROKER`},
 		{"ack.durability", "disk", "ack.durability=disk: it must be one of auto, fsync, os"},
 		{"min.insync.replicas", "0", "min.insync.replicas=0: it must be at least 1"},
@@ -180,10 +180,10 @@ func TestValidateBroker(t *testing.T) {
 	s := NewSchema(func() *Broker { return b })
 	for _, c := range []struct{ name, value, want string }{
 		{"log.retention.ms", "5", ""}, {"message.max.bytes", "5", ""}, {"log.ack.durability", "os", ""}, {"log.cleaner.min.cleanable.ratio", "1", ""},
-		{"log.retention.hours", "5", "log.retention.hours cannot be changed while brokers run"},
-		{"num.partitions", "5", "num.partitions cannot be changed while brokers run"},
-		{"listeners", "PLAINTEXT://:1", "changing listeners while brokers run is not built yet"},
-		{"log.cleaner.threads", "2", ""}, {"log.cleaner.enable", "false", "log.cleaner.enable cannot be changed while brokers run"},
+		{"log.retention.hours", "5", "log.retention.hours cannot be changed dynamically"},
+		{"num.partitions", "5", "num.partitions cannot be changed dynamically"},
+		{"listeners", "PLAINTEXT://:1", "changing listeners dynamically is not supported yet"},
+		{"log.cleaner.threads", "2", ""}, {"log.cleaner.enable", "false", "log.cleaner.enable cannot be changed dynamically"},
 		{"listener.name.x.max.connections", "2", "listener.name.x.max.connections has no effect in this version"},
 		{"no.such.name", "2", "unknown broker config name no.such.name"},
 		{"message.max.bytes", "-1", "message.max.bytes=-1: it must be at least 0"},

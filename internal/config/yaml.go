@@ -22,13 +22,13 @@ func ReadYAML(file string, content []byte) ([]Entry, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	if err := decoder.Decode(&more); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%s: one document of settings is expected, and something follows it", file)
+		return nil, fmt.Errorf("%s: expected a single YAML document, but found more", file)
 	}
 	w := yamlWalker{file: file, seen: make(map[string]int)}
 	if root := doc.Content[0]; root.Kind == yaml.MappingNode {
 		w.mapping("", root)
 	} else if root.Tag != "!!null" {
-		w.refuse(root, "settings are expected, each as NAME: VALUE")
+		w.refuse(root, "expected settings in the form NAME: VALUE")
 	}
 	return w.entries, errors.Join(w.errs...)
 }
@@ -63,7 +63,7 @@ func (w *yamlWalker) mapping(prefix string, n *yaml.Node) {
 			continue
 		}
 		if line, twice := w.seen[name]; twice {
-			w.refuse(key, "%s is already given in line %d; delete one of the two", name, line)
+			w.refuse(key, "%s is already set on line %d; delete one of the two", name, line)
 			continue
 		}
 		w.seen[name] = key.Line

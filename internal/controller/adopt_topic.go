@@ -37,13 +37,13 @@ func (c *Core) AdoptTopic(a *AdoptTopic) ([]metadata.Record, *Refusal) {
 		return nil, refusal
 	}
 	if a.Name == metadataTopic {
-		return nil, refuse(kerr.InvalidRequest, "topic %s is the controller's own and cannot be adopted", metadataTopic)
+		return nil, refuse(kerr.InvalidRequest, "topic %s is reserved for the controller and cannot be adopted", metadataTopic)
 	}
 	if a.ID.Reserved() {
 		return nil, refuse(kerr.InvalidRequest, "%s cannot be the id of topic %q", a.ID, a.Name)
 	}
 	if t, ok := c.pending.TopicByID(a.ID); ok {
-		return nil, refuse(kerr.TopicAlreadyExists, "id %s of topic %q is that of topic %q already", a.ID, a.Name, t.Name)
+		return nil, refuse(kerr.TopicAlreadyExists, "id %s of topic %q already belongs to topic %q", a.ID, a.Name, t.Name)
 	}
 	if len(a.LatestEpochs) == 0 {
 		return nil, refuse(kerr.InvalidPartitions, "topic %q has no partition", a.Name)
@@ -57,7 +57,7 @@ func (c *Core) AdoptTopic(a *AdoptTopic) ([]metadata.Record, *Refusal) {
 	recs := append([]metadata.Record{&metadata.TopicRecord{Name: a.Name, TopicID: a.ID}}, topicConfigRecords(a.Name, a.Configs)...)
 	for i, latest := range a.LatestEpochs {
 		if latest < ids.NoLeaderEpoch || latest > math.MaxInt32-epochsSkipped {
-			return nil, refuse(kerr.InvalidRequest, "partition %d of topic %q cannot go on after leader epoch %d", i, a.Name, latest)
+			return nil, refuse(kerr.InvalidRequest, "partition %d of topic %q cannot continue after leader epoch %d", i, a.Name, latest)
 		}
 		p := metadata.Partition{
 			Replicas: []ids.NodeID{a.Node}, ISR: []ids.NodeID{a.Node}, Leader: a.Node, LeaderEpoch: latest + epochsSkipped,

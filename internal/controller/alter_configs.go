@@ -79,7 +79,7 @@ func (c *Core) alterAdmitted(req *kmsg.IncrementalAlterConfigsRequest, admitted 
 	for _, i := range admitted {
 		for _, cfg := range req.Resources[i].Configs {
 			if cfg.Op < opSet || cfg.Op > opSubtract {
-				refuseAll(refuse(kerr.UnknownServerError, "there is no operation %d: nothing is changed", cfg.Op))
+				refuseAll(refuse(kerr.UnknownServerError, "unknown operation %d; nothing was changed", cfg.Op))
 				return nil
 			}
 		}
@@ -128,27 +128,27 @@ func (c *Core) checkResource(node ids.NodeID, r *kmsg.IncrementalAlterConfigsReq
 		}
 	}
 	if nulls != nil {
-		return refuse(kerr.InvalidRequest, "there is no value for %s", strings.Join(nulls, ", "))
+		return refuse(kerr.InvalidRequest, "no value was given for %s", strings.Join(nulls, ", "))
 	}
 	switch int8(r.ResourceType) {
 	case metadata.ResourceBroker:
 		return c.checkBrokerResource(node, r)
 	case resourceBrokerLogger:
-		return refuse(kerr.InvalidRequest, "loggers are altered by their own broker, with IncrementalAlterConfigs only")
+		return refuse(kerr.InvalidRequest, "loggers can only be altered on their own broker, with IncrementalAlterConfigs")
 	case metadata.ResourceTopic, metadata.ResourceGroup, resourceClientMetrics:
 		return nil
 	}
-	return refuse(kerr.InvalidRequest, "there is no resource type %d", r.ResourceType)
+	return refuse(kerr.InvalidRequest, "unknown resource type %d", r.ResourceType)
 }
 
 func (c *Core) checkBrokerResource(node ids.NodeID, r *kmsg.IncrementalAlterConfigsRequestResource) *Refusal {
 	if r.ResourceName != "" {
 		id, err := strconv.ParseInt(r.ResourceName, 10, 32)
 		if err != nil {
-			return refuse(kerr.InvalidRequest, "broker %q is no number; name a broker id, or nothing for all brokers", r.ResourceName)
+			return refuse(kerr.InvalidRequest, "broker %q is not a number; specify a broker id, or an empty name for the cluster-wide default", r.ResourceName)
 		}
 		if ids.NodeID(id) != node {
-			return refuse(kerr.InvalidRequest, "this is broker %d: ask broker %d to alter its configuration", node, id)
+			return refuse(kerr.InvalidRequest, "this is broker %d; send the request to broker %d to alter its configuration", node, id)
 		}
 	}
 	for i := range r.Configs {
@@ -160,14 +160,14 @@ func (c *Core) checkBrokerResource(node ids.NodeID, r *kmsg.IncrementalAlterConf
 				return refuseNoList(cfg.Name)
 			}
 		default:
-			return refuse(kerr.InvalidRequest, "there is no operation %d (on %s)", cfg.Op, cfg.Name)
+			return refuse(kerr.InvalidRequest, "unknown operation %d (on %s)", cfg.Op, cfg.Name)
 		}
 	}
 	return nil
 }
 
 func refuseNoList(name string) *Refusal {
-	return refuse(kerr.InvalidConfig, "%s is no list: nothing can be appended to or subtracted from it", name)
+	return refuse(kerr.InvalidConfig, "%s is not a list, so it does not support append or subtract", name)
 }
 
 // alterResource decides on one resource.
@@ -273,7 +273,7 @@ func (c *Core) checkAltered(res metadata.ConfigResource, set map[string]string) 
 			return refuse(kerr.InvalidRequest, "%v", err)
 		}
 		if _, own := set[minISRConfig]; own && res.Name != "" && c.replicates() {
-			return refuse(kerr.InvalidConfig, "%s cannot be set for one broker, as who is eligible to lead depends on it: set it for all brokers, or for topics", minISRConfig)
+			return refuse(kerr.InvalidConfig, "%s cannot be set per broker, because leader eligibility depends on it; set it cluster-wide or per topic", minISRConfig)
 		}
 		return nil
 	}
@@ -290,12 +290,12 @@ func (c *Core) checkAltered(res metadata.ConfigResource, set map[string]string) 
 		}
 		return nil
 	}
-	return refuse(kerr.InvalidRequest, "%s is no configuration of %q", name, res.Name)
+	return refuse(kerr.InvalidRequest, "%s is not a config of %q", name, res.Name)
 }
 
 func (c *Core) checkAlteredTopic(name string, set map[string]string) *Refusal {
 	if name == "" {
-		return refuse(kerr.InvalidRequest, "no topic is named; defaults of all topics are configurations of brokers")
+		return refuse(kerr.InvalidRequest, "the topic name is empty; defaults for all topics are set as broker configs")
 	}
 	if refusal := checkTopicName(name); refusal != nil {
 		return refusal
@@ -304,7 +304,7 @@ func (c *Core) checkAlteredTopic(name string, set map[string]string) *Refusal {
 		return refuse(kerr.InvalidConfig, "%v", err)
 	}
 	if _, ok := c.pending.Topic(name); !ok {
-		return refuse(kerr.UnknownTopicOrPartition, "there is no topic %q", name)
+		return refuse(kerr.UnknownTopicOrPartition, "topic %q does not exist", name)
 	}
 	return nil
 }

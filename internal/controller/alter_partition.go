@@ -18,7 +18,7 @@ func (c *Core) AlterPartition(req *kmsg.AlterPartitionRequest) (*kmsg.AlterParti
 		return AlterPartitionRefused(req, refusal), nil
 	}
 	if !c.replicates() {
-		return AlterPartitionRefused(req, refuse(kerr.UnsupportedVersion, "the cluster's %s is %d, in-sync replicas change from %d on",
+		return AlterPartitionRefused(req, refuse(kerr.UnsupportedVersion, "the cluster's %s is %d, but ISR changes require level %d",
 			metadata.VersionFeature, c.level(), metadata.ReplicationVersion)), nil
 	}
 	resp := kmsg.NewPtrAlterPartitionResponse()
@@ -68,7 +68,7 @@ func (c *Core) alterable(leader ids.NodeID, id ids.TopicID, asked *kmsg.AlterPar
 	case asked.PartitionEpoch < p.PartitionEpoch:
 		return nil, nil, refuse(kerr.InvalidUpdateVersion, "partition %d of topic %q has partition epoch %d, not %d", asked.Partition, t.Name, p.PartitionEpoch, asked.PartitionEpoch)
 	case asked.LeaderRecoveryState != 0:
-		return nil, nil, refuse(kerr.InvalidRequest, "partition %d of topic %q has no leader that recovers", asked.Partition, t.Name)
+		return nil, nil, refuse(kerr.InvalidRequest, "partition %d of topic %q has no leader in the recovering state", asked.Partition, t.Name)
 	}
 	return t, p, c.checkISR(p, asked.NewEpochISR)
 }
@@ -81,13 +81,13 @@ func (c *Core) checkISR(p *metadata.Partition, isr []kmsg.AlterPartitionRequestT
 	}
 	for i, id := range nodes {
 		if !slices.Contains(p.Replicas, id) || slices.Contains(nodes[:i], id) {
-			return refuse(kerr.InvalidRequest, "in-sync replicas %v are not some of the replicas %v, each once", nodes, p.Replicas)
+			return refuse(kerr.InvalidRequest, "in-sync replicas %v must be a subset of the replicas %v, without duplicates", nodes, p.Replicas)
 		}
 	}
 	for i, id := range nodes {
 		b, ok := c.settled(id)
 		if !ok || !b.Active() || isr[i].BrokerEpoch != -1 && isr[i].BrokerEpoch != b.Epoch {
-			return refuse(kerr.IneligibleReplica, "broker %d of epoch %d is not at work", id, isr[i].BrokerEpoch)
+			return refuse(kerr.IneligibleReplica, "broker %d with epoch %d is fenced, shutting down or has a newer epoch", id, isr[i].BrokerEpoch)
 		}
 		if !slices.Contains(p.ISR, id) && !c.pending.MayJoin(b, p) {
 			return refuse(kerr.IneligibleReplica, "the directory of broker %d's replica is offline or full", id)

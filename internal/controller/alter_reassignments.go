@@ -36,7 +36,7 @@ type reassignment struct {
 func (r *reassignment) decide(topic string, asked *kmsg.AlterPartitionAssignmentsRequestTopicPartition) *Refusal {
 	t, ok := r.core.pending.Topic(topic)
 	if !ok {
-		return refuse(kerr.UnknownTopicOrPartition, "there is no such topic")
+		return refuse(kerr.UnknownTopicOrPartition, "the topic does not exist")
 	}
 	if asked.Partition < 0 || int(asked.Partition) >= len(t.Partitions) {
 		return refuse(kerr.UnknownTopicOrPartition, "topic %q has no partition %d", topic, asked.Partition)
@@ -56,7 +56,7 @@ func (r *reassignment) decide(topic string, asked *kmsg.AlterPartitionAssignment
 	moves := len(nodes) != len(have) || slices.ContainsFunc(nodes, func(id ids.NodeID) bool { return !slices.Contains(have, id) })
 	switch {
 	case !r.factorMayChange && len(nodes) != len(have):
-		return refuse(kerr.InvalidReplicationFactor, "partition %d of topic %q has %d replicas, not %d, and the request does not allow to change that",
+		return refuse(kerr.InvalidReplicationFactor, "partition %d of topic %q has %d replicas, not %d, and the request does not allow changing the replication factor",
 			asked.Partition, topic, len(have), len(nodes))
 	case moves:
 		return refuse(kerr.UnsupportedVersion, "partition %d of topic %q is on brokers %v and cannot be moved to %v: this release does not move replicas between brokers",

@@ -97,7 +97,7 @@ func (c *Core) checkRegistration(req *kmsg.BrokerRegistrationRequest, now time.T
 			id, req.ClusterID, c.pending.ClusterID())
 	}
 	if id < 0 || incarnation.IsZero() {
-		return refuse(kerr.InvalidRegistration, "broker %d with incarnation %s names itself by neither", id, incarnation)
+		return refuse(kerr.InvalidRegistration, "broker %d with incarnation %s is invalid: the id must not be negative and the incarnation must not be zero", id, incarnation)
 	}
 	if refusal := c.checkDirectories(id, directories(req.LogDirs)); refusal != nil {
 		return refusal
@@ -107,7 +107,7 @@ func (c *Core) checkRegistration(req *kmsg.BrokerRegistrationRequest, now time.T
 	}
 	before, known := c.pending.Broker(id)
 	if known && before.Incarnation != incarnation && before.Active() && c.replicates() && c.atWork(before, req, now) {
-		refusal := refuse(kerr.DuplicateBrokerRegistration, "another process is at work as broker %d: give this node a node.id of its own, or wait until the other one is fenced", id)
+		refusal := refuse(kerr.DuplicateBrokerRegistration, "another process is active as broker %d; give this node a unique node.id, or wait until the other one is fenced", id)
 		refusal.Session = c.config.SessionTimeout
 		return refusal
 	}
@@ -150,7 +150,7 @@ func (c *Core) checkDirectories(id ids.NodeID, dirs []ids.DirectoryID) *Refusal 
 		}
 		for _, dir := range dirs {
 			if slices.Contains(other.Dirs, dir) {
-				return refuse(kerr.InvalidRegistration, "log directory %s of broker %d is broker %d's", dir, id, other.ID)
+				return refuse(kerr.InvalidRegistration, "log directory %s of broker %d already belongs to broker %d", dir, id, other.ID)
 			}
 		}
 	}
@@ -164,7 +164,7 @@ func (c *Core) checkFeatures(req *kmsg.BrokerRegistrationRequest) *Refusal {
 			return f.Name == name && f.MinSupportedVersion <= level && level <= f.MaxSupportedVersion
 		})
 		if !supported {
-			return refuse(kerr.UnsupportedVersion, "the release of broker %d does not support level %d of feature %s, which the cluster has finalized: start a release that does",
+			return refuse(kerr.UnsupportedVersion, "the release of broker %d does not support level %d of feature %s, which the cluster has finalized: run a release that supports it",
 				req.BrokerID, level, name)
 		}
 	}

@@ -222,16 +222,16 @@ func asRefusal(err error) *Refusal {
 }
 
 func refuseTimedOut() *Refusal {
-	return refuse(kerr.RequestTimedOut, "the controller did not commit the request in time; it may still do so")
+	return refuse(kerr.RequestTimedOut, "the controller did not commit the request in time; it may still take effect")
 }
 
 func refuseNotController() *Refusal {
-	return refuse(kerr.NotController, "this node is not the active controller; ask again")
+	return refuse(kerr.NotController, "this node is not the active controller; retry the request")
 }
 
 // decided has a request of a client decided upon, and returns the answer, or what a refusal answers.
 func decided[Req, Resp any](ctx context.Context, c *Controller, req Req, refused func(Req, *Refusal) Resp, decide func(*Core) (Resp, []metadata.Record)) Resp {
-	return decidedAs(ctx, c, &operation{why: "a client asked"}, req, refused, decide)
+	return decidedAs(ctx, c, &operation{why: "client request"}, req, refused, decide)
 }
 
 // decidedAs is decided for an operation that lacks decide alone.
@@ -288,7 +288,7 @@ func (c *Controller) UpdateFeatures(ctx context.Context, req *kmsg.UpdateFeature
 	if c.deps.Voters != nil {
 		var err error
 		if others, err = c.deps.Voters(ctx); err != nil {
-			return UpdateFeaturesRefused(req, refuse(kerr.RequestTimedOut, "it is not known which nodes are controllers: %v", err))
+			return UpdateFeaturesRefused(req, refuse(kerr.RequestTimedOut, "cannot determine the controller nodes: %v", err))
 		}
 	}
 	return decided(ctx, c, req, UpdateFeaturesRefused, func(core *Core) (*kmsg.UpdateFeaturesResponse, []metadata.Record) {
@@ -345,7 +345,7 @@ func (c *Controller) BrokerRegistration(ctx context.Context, req *kmsg.BrokerReg
 	resp := kmsg.NewPtrBrokerRegistrationResponse()
 	id, incarnation := ids.NodeID(req.BrokerID), ids.UUID(req.IncarnationID)
 	refusal := c.do(ctx, &operation{
-		why: fmt.Sprintf("broker %d started again", id),
+		why: fmt.Sprintf("broker %d restarted", id),
 		decide: func(core *Core) (recs []metadata.Record) {
 			recs, refused = core.BrokerRegistration(req, time.Now())
 			return recs
@@ -364,7 +364,7 @@ func (c *Controller) BrokerRegistration(ctx context.Context, req *kmsg.BrokerReg
 	})
 	if refusal == nil && refused != nil {
 		refusal = refused
-		c.deps.Logger.Warn("broker may not register", "broker", int32(id), "incarnation", incarnation.String(), "err", refused)
+		c.deps.Logger.Warn("broker registration rejected", "broker", int32(id), "incarnation", incarnation.String(), "err", refused)
 	}
 	if refusal != nil {
 		return BrokerRegistrationRefused(req, refusal)
@@ -386,7 +386,7 @@ func (c *Controller) BrokerHeartbeat(ctx context.Context, req *kmsg.BrokerHeartb
 
 // AlterPartition changes who is in sync: see Core.AlterPartition.
 func (c *Controller) AlterPartition(ctx context.Context, req *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {
-	why := fmt.Sprintf("broker %d, the leader, says who has caught up, and who has lagged for replica.lag.time.max.ms", req.BrokerID)
+	why := fmt.Sprintf("leader %d reported followers that caught up or lagged for longer than replica.lag.time.max.ms", req.BrokerID)
 	return decidedAs(ctx, c, &operation{why: why}, req, AlterPartitionRefused, func(core *Core) (*kmsg.AlterPartitionResponse, []metadata.Record) {
 		return core.AlterPartition(req)
 	})

@@ -34,7 +34,7 @@ func (c *Core) CreatePartitions(req *kmsg.CreatePartitionsRequest) (*kmsg.Create
 func (c *Core) createPartitions(t *kmsg.CreatePartitionsRequestTopic, before int) ([]metadata.Record, *Refusal) {
 	topic, ok := c.pending.Topic(t.Topic)
 	if !ok {
-		return nil, refuse(kerr.UnknownTopicOrPartition, "there is no topic %q", t.Topic)
+		return nil, refuse(kerr.UnknownTopicOrPartition, "topic %q does not exist", t.Topic)
 	}
 	have := len(topic.Partitions)
 	add := int(t.Count) - have
@@ -42,11 +42,11 @@ func (c *Core) createPartitions(t *kmsg.CreatePartitionsRequestTopic, before int
 	case have == 0:
 		return nil, refuse(kerr.UnknownServerError, "topic %q has no partition to take the replication factor from", t.Topic)
 	case add == 0:
-		return nil, refuse(kerr.InvalidPartitions, "topic %q already has the partition count %d", t.Topic, have)
+		return nil, refuse(kerr.InvalidPartitions, "topic %q already has %d partitions", t.Topic, have)
 	case add < 0:
-		return nil, refuse(kerr.InvalidPartitions, "the partition count of topic %q is %d and can only grow, not become %d", t.Topic, have, t.Count)
+		return nil, refuse(kerr.InvalidPartitions, "the partition count of topic %q is %d and cannot be reduced to %d", t.Topic, have, t.Count)
 	case t.Topic == offsetsTopic:
-		return nil, refuse(kerr.InvalidTopicException, "topic %q keeps its %d partitions: with more of them many groups would be looked for where their offsets are not", t.Topic, have)
+		return nil, refuse(kerr.InvalidTopicException, "topic %q must keep its %d partitions: adding more would map groups to partitions that do not hold their offsets", t.Topic, have)
 	case t.Assignment != nil && len(t.Assignment) != add:
 		return nil, refuse(kerr.InvalidReplicaAssignment, "partitions to add to topic %q: %d, but partitions assigned: %d", t.Topic, add, len(t.Assignment))
 	case before+add > recordsMax:

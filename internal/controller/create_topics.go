@@ -51,7 +51,7 @@ func (c *Core) CreateTopics(req *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsRe
 		resp.Topics = append(resp.Topics, createTopicRefused(name, refuse(kerr.InvalidRequest, "topic %q is in the request more than once", name), &words))
 	}
 	if prohibited >= 0 {
-		resp.Topics = append(resp.Topics, createTopicRefused(metadataTopic, refuse(kerr.InvalidRequest, "topic %s is the controller's own and cannot be created", metadataTopic), &words))
+		resp.Topics = append(resp.Topics, createTopicRefused(metadataTopic, refuse(kerr.InvalidRequest, "topic %s is reserved for the controller and cannot be created", metadataTopic), &words))
 	}
 	if req.ValidateOnly {
 		recs = nil
@@ -140,10 +140,10 @@ func (c *Core) checkNewTopic(name string) *Refusal {
 		return refusal
 	}
 	if _, ok := c.pending.Topic(name); ok {
-		return refuse(kerr.TopicAlreadyExists, "topic %q exists already", name)
+		return refuse(kerr.TopicAlreadyExists, "topic %q already exists", name)
 	}
 	if other, ok := c.pending.CollidingTopic(name); ok {
-		return refuse(kerr.InvalidTopicException, "topic %q collides with topic %q: '.' and '_' are the same in names of metrics", name, other)
+		return refuse(kerr.InvalidTopicException, "topic %q collides with topic %q: '.' and '_' are equivalent in metric names", name, other)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (c *Core) newTopicConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]str
 		}
 	}
 	if nulls != nil {
-		return nil, refuse(kerr.InvalidConfig, "topic %q is given no value for %s", t.Topic, strings.Join(nulls, ", "))
+		return nil, refuse(kerr.InvalidConfig, "topic %q has no value for %s", t.Topic, strings.Join(nulls, ", "))
 	}
 	if len(configs) == 0 {
 		return nil, nil
@@ -186,10 +186,10 @@ func (c *Core) newTopicPartitions(t *kmsg.CreateTopicsRequestTopic, placed int) 
 	}
 	factor, count := t.ReplicationFactor, t.NumPartitions
 	if factor == 0 || factor < -1 {
-		return nil, refuse(kerr.InvalidReplicationFactor, "replication factor %d is not positive; -1 stands for the default", factor)
+		return nil, refuse(kerr.InvalidReplicationFactor, "replication factor %d is not positive; use -1 for the default", factor)
 	}
 	if count == 0 || count < -1 {
-		return nil, refuse(kerr.InvalidPartitions, "partition count %d is not positive; -1 stands for the default", count)
+		return nil, refuse(kerr.InvalidPartitions, "partition count %d is not positive; use -1 for the default", count)
 	}
 	if factor == -1 {
 		factor = c.config.ReplicationFactor
@@ -202,10 +202,10 @@ func (c *Core) newTopicPartitions(t *kmsg.CreateTopicsRequestTopic, placed int) 
 
 func (c *Core) assignedPartitions(t *kmsg.CreateTopicsRequestTopic) ([]metadata.Partition, *Refusal) {
 	if t.ReplicationFactor != -1 {
-		return nil, refuse(kerr.InvalidRequest, "partitions are assigned by hand, so the replication factor must be -1, not %d", t.ReplicationFactor)
+		return nil, refuse(kerr.InvalidRequest, "replicas are assigned manually, so the replication factor must be -1, not %d", t.ReplicationFactor)
 	}
 	if t.NumPartitions != -1 {
-		return nil, refuse(kerr.InvalidRequest, "partitions are assigned by hand, so their number must be -1, not %d", t.NumPartitions)
+		return nil, refuse(kerr.InvalidRequest, "replicas are assigned manually, so the partition count must be -1, not %d", t.NumPartitions)
 	}
 	parts := make([]metadata.Partition, len(t.ReplicaAssignment))
 	assigned := make(map[int32]bool, len(parts))

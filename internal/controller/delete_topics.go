@@ -75,7 +75,7 @@ func (c *Core) DeleteTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsRe
 		case d.name == nil && byName[t.Name]:
 			// The answer to the name says so.
 		case d.name != nil && byID[t.ID]:
-			resp.add(d.name, t.ID, refuse(kerr.InvalidRequest, "topic %q is in the request by its name and by its id", t.Name))
+			resp.add(d.name, t.ID, refuse(kerr.InvalidRequest, "topic %q is in the request both by name and by id", t.Name))
 		default:
 			resp.add(&t.Name, t.ID, nil)
 			recs = append(recs, &metadata.RemoveTopicRecord{TopicID: t.ID})
@@ -107,9 +107,9 @@ func checkDeletions(asked []topicDeletion) ([]*topicDeletion, *deleteTopicsRespo
 		d := &asked[i]
 		switch {
 		case d.name == nil && d.id.IsZero():
-			resp.add(nil, d.id, refuse(kerr.InvalidRequest, "a topic is given neither by its name nor by its id"))
+			resp.add(nil, d.id, refuse(kerr.InvalidRequest, "neither a topic name nor a topic id was given"))
 		case d.name != nil && !d.id.IsZero():
-			resp.add(d.name, d.id, refuse(kerr.InvalidRequest, "topic %q is given by its name and an id at once", *d.name))
+			resp.add(d.name, d.id, refuse(kerr.InvalidRequest, "topic %q is given with both a name and an id; use only one", *d.name))
 		default:
 			proper = append(proper, *d)
 		}
@@ -130,7 +130,7 @@ func (c *Core) topicToDelete(d *topicDeletion) (*metadata.Topic, *Refusal) {
 		if t, ok := c.pending.Topic(*d.name); ok {
 			return t, nil
 		}
-		return nil, refuse(kerr.UnknownTopicOrPartition, "there is no topic %q", *d.name)
+		return nil, refuse(kerr.UnknownTopicOrPartition, "topic %q does not exist", *d.name)
 	}
 	if t, ok := c.pending.TopicByID(d.id); ok {
 		return t, nil

@@ -49,12 +49,12 @@ func hasOfflineLogDir(req *kmsg.BrokerRegistrationRequest) (has bool) {
 
 // heartbeatWhy says for the log why a heartbeat changes leaders or in-sync replicas.
 func heartbeatWhy(req *kmsg.BrokerHeartbeatRequest) string {
-	why := fmt.Sprintf("broker %d asked", req.BrokerID)
+	why := fmt.Sprintf("heartbeat of broker %d", req.BrokerID)
 	if len(req.OfflineLogDirs) > 0 {
-		why = fmt.Sprintf("broker %d tells that log directories are offline: %v", req.BrokerID, directories(req.OfflineLogDirs))
+		why = fmt.Sprintf("broker %d reported offline log directories: %v", req.BrokerID, directories(req.OfflineLogDirs))
 	}
 	if full := fullLogDirs(req); len(full) > 0 {
-		why += fmt.Sprintf("; broker %d tells that log directories are full: %v", req.BrokerID, directories(full))
+		why += fmt.Sprintf("; broker %d reported full log directories: %v", req.BrokerID, directories(full))
 	}
 	return why
 }
@@ -166,7 +166,7 @@ func (c *Core) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) (*kms
 		return AssignReplicasToDirsRefused(req, refusal), nil
 	}
 	if !c.pending.KnowsDirectories() {
-		return AssignReplicasToDirsRefused(req, refuse(kerr.UnsupportedVersion, "the cluster's %s is %d, directories of replicas are known from %d on",
+		return AssignReplicasToDirsRefused(req, refuse(kerr.UnsupportedVersion, "the cluster's %s is %d, but directory assignments require level %d",
 			metadata.VersionFeature, c.level(), metadata.DirectoriesVersion)), nil
 	}
 	resp := kmsg.NewPtrAssignReplicasToDirsResponse()
@@ -220,7 +220,7 @@ func (a *assignment) place(id ids.TopicID, number int32, dir ids.DirectoryID) *R
 		return nil // late: the broker has another log by now
 	case !dir.Reserved() && p.Leader == ids.NoNode && a.core.anew(p, a.node) && a.core.pending.Elsewhere(p, a.node):
 		// Kept where it was it is not elected, not even uncleanly. Its broker tells again until somebody leads.
-		return refuse(kerr.LeaderNotAvailable, "partition %d of topic %q has no leader, and broker %d an empty replica in place of the one that it had: have another of %v lead, mend or replace its disks, or unregister it if it does not come back",
+		return refuse(kerr.LeaderNotAvailable, "partition %d of topic %q has no leader, and the replica on broker %d was replaced by an empty one; start another broker of %v, repair or replace its disks, or unregister it if it will not return",
 			number, t.Name, a.node, p.Replicas)
 	}
 	a.decided[p] = true
@@ -288,10 +288,10 @@ func assignWhy(req *kmsg.AssignReplicasToDirsRequest) string {
 	for i := range req.Directories {
 		switch req.Directories[i].ID {
 		case metadata.LostDirectory:
-			return fmt.Sprintf("broker %d has found its replica damaged", req.BrokerID)
+			return fmt.Sprintf("broker %d reported its replica as corrupt", req.BrokerID)
 		case metadata.GoneDirectory:
-			return fmt.Sprintf("broker %d has nothing left of its damaged replica", req.BrokerID)
+			return fmt.Sprintf("broker %d reported that its corrupt replica is gone", req.BrokerID)
 		}
 	}
-	return fmt.Sprintf("broker %d tells where its replica is", req.BrokerID)
+	return fmt.Sprintf("broker %d reported the directory of its replica", req.BrokerID)
 }

@@ -25,7 +25,7 @@ func (c *Core) ElectLeaders(req *kmsg.ElectLeadersRequest) (*kmsg.ElectLeadersRe
 		return resp, nil
 	}
 	if req.ElectionType != electPreferred && req.ElectionType != electUnclean {
-		return ElectLeadersRefused(req, refuse(kerr.InvalidRequest, "election type %d is neither 0, preferred, nor 1, unclean", req.ElectionType)), nil
+		return ElectLeadersRefused(req, refuse(kerr.InvalidRequest, "election type %d is neither 0 (preferred) nor 1 (unclean)", req.ElectionType)), nil
 	}
 	e := election{core: c, unclean: req.ElectionType == electUnclean, decided: make(map[*metadata.Partition]bool)}
 	if req.Topics == nil {
@@ -69,7 +69,7 @@ func (e *election) all(t *metadata.Topic) kmsg.ElectLeadersResponseTopic {
 func (e *election) named(topic string, number int32) *Refusal {
 	t, ok := e.core.pending.Topic(topic)
 	if !ok {
-		return refuse(kerr.UnknownTopicOrPartition, "there is no such topic")
+		return refuse(kerr.UnknownTopicOrPartition, "the topic does not exist")
 	}
 	if number < 0 || int(number) >= len(t.Partitions) {
 		return refuse(kerr.UnknownTopicOrPartition, "topic %q has no partition %d", topic, number)
@@ -81,7 +81,7 @@ func (e *election) named(topic string, number int32) *Refusal {
 func (e *election) elect(t *metadata.Topic, number int32) *Refusal {
 	p := &t.Partitions[number]
 	if !e.unclean && p.Leader == p.Replicas[0] || e.unclean && p.Leader != ids.NoNode || e.decided[p] {
-		return refuse(kerr.ElectionNotNeeded, "partition %d of topic %q has the leader that it needs", number, t.Name)
+		return refuse(kerr.ElectionNotNeeded, "partition %d of topic %q does not need an election", number, t.Name)
 	}
 	ch := e.core.change(t, p)
 	ch.preferred, ch.unclean = !e.unclean, e.unclean

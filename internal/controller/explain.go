@@ -15,7 +15,7 @@ func explain(logger *slog.Logger, before *metadata.Image, recs []metadata.Record
 	for _, rec := range recs {
 		switch rec := rec.(type) {
 		case *metadata.RegisterBrokerRecord:
-			logger.Info("broker registers", "broker", int32(rec.BrokerID), "incarnation", rec.IncarnationID.String(), "fenced", rec.Fenced, "clean", rec.CleanShutdown)
+			logger.Info("broker registered", "broker", int32(rec.BrokerID), "incarnation", rec.IncarnationID.String(), "fenced", rec.Fenced, "clean", rec.CleanShutdown)
 		case *metadata.BrokerChangeRecord:
 			explainBroker(logger, rec, why)
 		case *metadata.PartitionChangeRecord:
@@ -30,12 +30,12 @@ func explainBroker(logger *slog.Logger, rec *metadata.BrokerChangeRecord, why st
 	what := "broker is unfenced"
 	switch {
 	case rec.OfflineDirs != nil || rec.FullDirs != nil:
-		logger.Warn("log directories of a broker change", "broker", int32(rec.BrokerID), "offline", rec.OfflineDirs, "full", rec.FullDirs, "why", why)
+		logger.Warn("broker log directories changed", "broker", int32(rec.BrokerID), "offline", rec.OfflineDirs, "full", rec.FullDirs, "why", why)
 		return
 	case rec.Fenced:
 		what = "broker is fenced"
 	case rec.InControlledShutdown:
-		what = "broker leaves"
+		what = "broker is in controlled shutdown"
 	}
 	logger.Info(what, "broker", int32(rec.BrokerID), "epoch", rec.BrokerEpoch, "why", why)
 }
@@ -49,14 +49,14 @@ func explainPartition(logger *slog.Logger, t *metadata.Topic, rec *metadata.Part
 	if rec.ELR != nil {
 		elr = rec.ELR
 	}
-	level, what := slog.LevelInfo, "in-sync replicas change"
+	level, what := slog.LevelInfo, "in-sync replicas changed"
 	switch {
 	case rec.Replicas != nil:
-		level, what = slog.LevelDebug, "replicas change their order"
+		level, what = slog.LevelDebug, "replica order changed"
 	case rec.Directories != nil && rec.Leader == metadata.NoLeaderChange && rec.ISR == nil:
-		level, what = slog.LevelDebug, "replica is placed"
+		level, what = slog.LevelDebug, "replica assigned to a directory"
 	case rec.Leader == p.Leader && rec.ISR == nil:
-		level, what = slog.LevelDebug, "leader begins a new epoch"
+		level, what = slog.LevelDebug, "leader epoch bumped"
 	case rec.Leader == ids.NoNode:
 		level, what = slog.LevelWarn, "partition has no leader"
 	case rec.Leader != metadata.NoLeaderChange && len(p.Replicas) > 1 && !slices.Contains(p.ISR, rec.Leader) && !slices.Contains(p.ELR, rec.Leader):

@@ -120,7 +120,7 @@ func TestFeaturesThatAControllerLacks(t *testing.T) {
 		{"all support it", []VoterFeatures{{4, supported}, {5, supported}}, version, 3, ""},
 		{"one is of an older release", []VoterFeatures{{4, supported}, {5, older}}, version, 3, "the release of controller 5 does not support level 3 of feature moldau.version: "},
 		{"one has never heard of the feature", []VoterFeatures{{4, older}, {5, supported}}, group, 1, "the release of controller 4 does not support level 1 of feature group.version: "},
-		{"one does not answer", []VoterFeatures{{4, supported}, {5, nil}}, version, 3, "controller 5 does not say whether its release supports level 3 of feature moldau.version: "},
+		{"one does not answer", []VoterFeatures{{4, supported}, {5, nil}}, version, 3, "controller 5 did not report whether its release supports level 3 of feature moldau.version: "},
 		{"one answers that it supports nothing", []VoterFeatures{{4, []metadata.FeatureRange{}}}, version, 3, "the release of controller 4 "},
 		{"one that does not answer is a broker", []VoterFeatures{{3, nil}, {4, supported}}, version, 3, ""},
 		{"a broker was started with an older release", []VoterFeatures{{3, older}}, version, 3, "the release of controller 3 "},

@@ -51,7 +51,7 @@ func silence(b *metadata.Broker, s *session, now time.Time) string {
 	if s.gone {
 		return fmt.Sprintf("broker %d closed its connection and cannot be reached", b.ID)
 	}
-	return fmt.Sprintf("broker %d was silent for %v", b.ID, now.Sub(s.heard).Round(time.Millisecond))
+	return fmt.Sprintf("broker %d sent no heartbeat for %v", b.ID, now.Sub(s.heard).Round(time.Millisecond))
 }
 
 // settled returns a broker whose registration is committed and is the latest, so that

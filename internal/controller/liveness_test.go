@@ -69,8 +69,8 @@ func TestSilentBrokerIsFenced(t *testing.T) {
 			t.Fatalf("after a heartbeat: %+v", resp)
 		}
 		c.Stop()
-		for _, line := range []string{`msg="broker is fenced" broker=1`, `why="broker 1 was silent for 3`, `msg="partition has no leader" topic=a`,
-			`msg="broker is unfenced" broker=1`, `why="broker 1 asked"`, `msg="leader is elected" topic=a partition=0 leader=1 before=-1 epoch=2`} {
+		for _, line := range []string{`msg="broker is fenced" broker=1`, `why="broker 1 sent no heartbeat for 3`, `msg="partition has no leader" topic=a`,
+			`msg="broker is unfenced" broker=1`, `why="heartbeat of broker 1"`, `msg="leader is elected" topic=a partition=0 leader=1 before=-1 epoch=2`} {
 			if strings.Count(logged.String(), line) == 0 {
 				t.Errorf("no line has %s:\n%s", line, logged.String())
 			}
@@ -269,7 +269,7 @@ func TestRegistrationErrorTellsWhy(t *testing.T) {
 			t.Fatal(err)
 		}
 		err := RegistrationError(got)
-		if !errors.Is(err, kerr.DuplicateBrokerRegistration) || !strings.Contains(err.Error(), "another process is at work as broker 1") {
+		if !errors.Is(err, kerr.DuplicateBrokerRegistration) || !strings.Contains(err.Error(), "another process is active as broker 1") {
 			t.Fatal(err)
 		}
 	})

@@ -81,7 +81,7 @@ func (c *Controller) loop() {
 		}
 		select {
 		case <-c.stopping:
-			c.lose("the controller stops")
+			c.lose("the controller is stopping")
 			if c.next != nil {
 				c.decide(c.next)
 			}
@@ -158,8 +158,8 @@ func (c *Controller) survive(o *operation) (recs []metadata.Record, err error) {
 			if invariant.Enabled {
 				panic(p)
 			}
-			c.deps.Logger.Error("the controller panicked over a request", "what", o.why, "err", fmt.Errorf("panic: %v\n%s", p, debug.Stack()))
-			recs, err = nil, refuse(kerr.UnknownServerError, "the controller failed over this request; its log says why")
+			c.deps.Logger.Error("the controller panicked while handling a request", "what", o.why, "err", fmt.Errorf("panic: %v\n%s", p, debug.Stack()))
+			recs, err = nil, refuse(kerr.UnknownServerError, "the controller failed to handle this request; see its log")
 		}
 	}()
 	return o.decide(c.core), nil
@@ -201,7 +201,7 @@ func (c *Controller) decideUnasked(d Decision) bool {
 	}
 	err := c.accept(d.Records, d.Why)
 	if err != nil {
-		c.deps.Logger.Error("controller cannot do what it decided", "why", d.Why, "err", err)
+		c.deps.Logger.Error("controller failed to apply its own decision", "why", d.Why, "err", err)
 	}
 	return err == nil
 }
@@ -216,15 +216,15 @@ func (c *Controller) accept(recs []metadata.Record, why string) error {
 	if c.entry.Full() {
 		size := c.entry.SizeBytes()
 		c.entry.Rollback(mark)
-		return refuse(kerr.PolicyViolation, "the request makes %d changes of %d bytes, too much for one entry of the metadata log: send several smaller requests",
+		return refuse(kerr.PolicyViolation, "the request makes %d changes of %d bytes, too much for one metadata log entry: send several smaller requests",
 			len(recs), size)
 	}
 	offset := c.core.committed.Offset + ids.Offset(len(c.inFlight)) + 1
 	before := c.core.pending
 	if err := c.core.Accept(recs, offset, c.epoch); err != nil {
 		c.entry.Rollback(mark)
-		c.deps.Logger.Error("controller decided what cannot be, and refused the request", "err", err)
-		return refuse(kerr.UnknownServerError, "the decision was inconsistent and was dropped: %v", err)
+		c.deps.Logger.Error("controller generated invalid records; request rejected", "err", err)
+		return refuse(kerr.UnknownServerError, "the controller generated invalid records, which were dropped: %v", err)
 	}
 	c.untold = append(c.untold, acceptance{before, recs, why})
 	for _, rec := range recs {
@@ -259,7 +259,7 @@ func (c *Controller) propose() bool {
 	c.entry.Reset()
 	c.waiters, c.untold = nil, nil
 	if err := c.deps.Quorum.Propose(c.epoch, data); err != nil {
-		c.deps.Logger.Warn("quorum refused an entry of the controller", "epoch", c.epoch, "err", err)
+		c.deps.Logger.Warn("the quorum rejected a controller entry", "epoch", c.epoch, "err", err)
 		for _, o := range waiters {
 			o.done <- refuseNotController()
 		}
@@ -318,7 +318,7 @@ func (c *Controller) takeGone(b *goneBroker) {
 
 func (c *Controller) takeLeader(leader bool, epoch ids.LeaderEpoch) {
 	if c.leading && (!leader || epoch != c.epoch) {
-		c.lose("another epoch began")
+		c.lose("a new epoch started")
 	}
 	if !leader || c.leading {
 		return
@@ -327,9 +327,9 @@ func (c *Controller) takeLeader(leader bool, epoch ids.LeaderEpoch) {
 	c.mu.Lock()
 	close(c.mu.ready)
 	c.mu.Unlock()
-	c.deps.Logger.Info("controller leads", "epoch", epoch, "offset", c.core.committed.Offset)
+	c.deps.Logger.Info("controller is active", "epoch", epoch, "offset", c.core.committed.Offset)
 	c.core.Lead(time.Now())
-	if err := c.accept(c.core.Bootstrap(c.config.Founding()), "the cluster begins"); err == nil {
+	if err := c.accept(c.core.Bootstrap(c.config.Founding()), "cluster bootstrap"); err == nil {
 		c.propose()
 	}
 }
@@ -369,7 +369,7 @@ func (c *Controller) takeImage(img *metadata.Image, data []byte) {
 		c.waiting.CompleteUpTo(c.applied)
 		c.settle()
 	default:
-		c.deps.Logger.Error("the metadata log has an entry that this controller did not propose next", "offset", img.Offset, "epoch", c.epoch)
+		c.deps.Logger.Error("the metadata log has an unexpected entry that this controller did not propose", "offset", img.Offset, "epoch", c.epoch)
 		c.core.Commit(img, true)
 		c.lose("the log has an entry that it did not propose")
 	}

@@ -34,7 +34,7 @@ func (c *Core) place(count int, factor int16, placed int) ([]metadata.Partition,
 	}
 	if int(factor) > brokers {
 		return nil, refuse(kerr.InvalidReplicationFactor,
-			"%d replicas of a partition cannot be placed: the cluster has %d brokers; ask for fewer replicas or add brokers", factor, brokers)
+			"%d replicas of a partition cannot be placed: the cluster has %d brokers; lower the replication factor or add brokers", factor, brokers)
 	}
 	if refusal := c.checkFactor(int(factor)); refusal != nil {
 		return nil, refusal
@@ -54,7 +54,7 @@ func (c *Core) place(count int, factor int16, placed int) ([]metadata.Partition,
 // checkFactor refuses more replicas than this cluster can keep.
 func (c *Core) checkFactor(factor int) *Refusal {
 	if most := int(c.config.ReplicationMax); most > 0 && factor > most {
-		return refuse(kerr.InvalidReplicationFactor, "a partition is to have %d replicas: this release keeps at most %d", factor, most)
+		return refuse(kerr.InvalidReplicationFactor, "replication factor %d is too large: this release supports at most %d", factor, most)
 	}
 	return nil
 }

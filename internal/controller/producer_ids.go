@@ -20,7 +20,7 @@ func (c *Core) AllocateProducerIDs(node ids.NodeID, brokerEpoch int64) (first id
 	}
 	first = c.pending.NextProducerID()
 	if first > math.MaxInt64-producerIDBlock {
-		return ids.NoProducerID, 0, nil, refuse(kerr.UnknownServerError, "all 2^63 producer ids are handed out")
+		return ids.NoProducerID, 0, nil, refuse(kerr.UnknownServerError, "all 2^63 producer ids have been allocated")
 	}
 	rec := &metadata.ProducerIdsRecord{BrokerID: node, BrokerEpoch: brokerEpoch, NextProducerID: first + producerIDBlock}
 	return first, producerIDBlock, []metadata.Record{rec}, nil
@@ -35,7 +35,7 @@ func (c *Core) checkBrokerEpoch(node ids.NodeID, brokerEpoch int64) *Refusal {
 	}
 	latest, ok := c.pending.Broker(node)
 	if !ok || latest.Incarnation != b.Incarnation || b.Epoch != brokerEpoch {
-		return refuse(kerr.StaleBrokerEpoch, "epoch %d is not that of the registered broker %d: another process runs under this node.id", brokerEpoch, node)
+		return refuse(kerr.StaleBrokerEpoch, "epoch %d does not match the registration of broker %d: another process runs under this node.id", brokerEpoch, node)
 	}
 	return nil
 }

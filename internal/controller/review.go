@@ -30,7 +30,7 @@ func (c *Core) Review(now time.Time) Decision {
 	return Decision{Why: review, Records: recs}
 }
 
-const review = "the configuration of all brokers asks for it"
+const review = "cluster-wide config change"
 
 // reconfigured adds what the configurations of a topic, to be set, mean for its partitions: with a lower
 // min.insync.replicas the high watermark moves on without those that were eligible, and an unclean election may be

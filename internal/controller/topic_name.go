@@ -16,7 +16,7 @@ func checkTopicName(name string) *Refusal {
 	case name == "":
 		return refuse(kerr.InvalidTopicException, "a topic name must not be empty")
 	case name == "." || name == "..":
-		return refuse(kerr.InvalidTopicException, "%q names a directory and cannot name a topic", name)
+		return refuse(kerr.InvalidTopicException, "%q is not a valid topic name", name)
 	case len(name) > topicNameBytesMax:
 		return refuse(kerr.InvalidTopicException, "a topic name of %d characters is too long, at most %d are allowed", len(name), topicNameBytesMax)
 	}

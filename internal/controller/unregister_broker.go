@@ -15,12 +15,12 @@ func (c *Core) UnregisterBroker(req *kmsg.UnregisterBrokerRequest) (*kmsg.Unregi
 	id := ids.NodeID(req.BrokerID)
 	b, ok := c.pending.Broker(id)
 	if !ok {
-		return UnregisterBrokerRefused(req, refuse(kerr.BrokerIDNotRegistered, "there is no broker %d", id)), nil
+		return UnregisterBrokerRefused(req, refuse(kerr.BrokerIDNotRegistered, "broker %d is not registered", id)), nil
 	}
 	// The epoch of a registration that is not committed yet is only a guess.
 	known, ok := c.committed.Broker(id)
 	if !b.Fenced || !ok || known.Epoch != b.Epoch {
-		return UnregisterBrokerRefused(req, refuse(kerr.InvalidRequest, "broker %d is at work: stop it before it is unregistered", id)), nil
+		return UnregisterBrokerRefused(req, refuse(kerr.InvalidRequest, "broker %d is still active; stop it before you unregister it", id)), nil
 	}
 	// One that registered and never came to work may still lead what it held alone.
 	recs := c.withdrawAll(nil, id)

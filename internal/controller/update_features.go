@@ -71,7 +71,7 @@ func (c *Core) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, others 
 		}
 		return recs, nil
 	}
-	return nil, refuse(kerr.InvalidUpdateVersion, "there is no feature %q", u.Feature)
+	return nil, refuse(kerr.InvalidUpdateVersion, "unknown feature %q", u.Feature)
 }
 
 // checkSupport refuses a level at which a node could not go on: it would not know what the metadata says. Of a voter that does not say what it
@@ -79,7 +79,7 @@ func (c *Core) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, others 
 func (c *Core) checkSupport(feature string, level int16, others []VoterFeatures) *Refusal {
 	for b := range c.pending.Brokers() {
 		if !b.Supports(feature, level) {
-			return refuse(kerr.InvalidUpdateVersion, "the release of broker %d does not support level %d of feature %s: start one there that does, or unregister the broker",
+			return refuse(kerr.InvalidUpdateVersion, "the release of broker %d does not support level %d of feature %s: upgrade that node, or unregister the broker",
 				b.ID, level, feature)
 		}
 	}
@@ -88,10 +88,10 @@ func (c *Core) checkSupport(feature string, level int16, others []VoterFeatures)
 		switch {
 		case v.Features == nil && (registered || level == 0):
 		case v.Features == nil:
-			return refuse(kerr.InvalidUpdateVersion, "controller %d does not say whether its release supports level %d of feature %s: start it, on an empty disk if its own is lost, and ask again",
+			return refuse(kerr.InvalidUpdateVersion, "controller %d did not report whether its release supports level %d of feature %s: start it (on an empty disk if its own is lost) and retry",
 				v.Node, level, feature)
 		case !metadata.Supported(v.Features, feature, level):
-			return refuse(kerr.InvalidUpdateVersion, "the release of controller %d does not support level %d of feature %s: start one there that does", v.Node, level, feature)
+			return refuse(kerr.InvalidUpdateVersion, "the release of controller %d does not support level %d of feature %s: upgrade that node", v.Node, level, feature)
 		}
 	}
 	return nil
@@ -102,15 +102,15 @@ func checkUpdate(f metadata.Feature, level int16, u *kmsg.UpdateFeaturesRequestF
 	asked := u.MaxVersionLevel
 	switch {
 	case u.UpgradeType < updateUpgrade || u.UpgradeType > updateUnsafeDowngrade:
-		return refuse(kerr.InvalidUpdateVersion, "update type %d of feature %s is none of 1, 2 and 3", u.UpgradeType, f.Name)
+		return refuse(kerr.InvalidUpdateVersion, "update type %d of feature %s is not 1, 2 or 3", u.UpgradeType, f.Name)
 	case asked < f.Min || asked > f.Max:
 		return refuse(kerr.InvalidUpdateVersion, "level %d of feature %s is not between %d and %d", asked, f.Name, f.Min, f.Max)
 	case asked < level && u.UpgradeType == updateUpgrade && f.Lowers:
-		return refuse(kerr.InvalidUpdateVersion, "feature %s has level %d, and %d is no upgrade", f.Name, level, asked)
+		return refuse(kerr.InvalidUpdateVersion, "feature %s has level %d, and %d is not an upgrade", f.Name, level, asked)
 	case asked < level && !f.Lowers:
-		return refuse(kerr.InvalidUpdateVersion, "feature %s has level %d and cannot go back to %d", f.Name, level, asked)
+		return refuse(kerr.InvalidUpdateVersion, "feature %s has level %d and cannot be downgraded to %d", f.Name, level, asked)
 	case asked > level && u.UpgradeType != updateUpgrade:
-		return refuse(kerr.InvalidUpdateVersion, "feature %s has level %d, and %d is no downgrade", f.Name, level, asked)
+		return refuse(kerr.InvalidUpdateVersion, "feature %s has level %d, and %d is not a downgrade", f.Name, level, asked)
 	}
 	return nil
 }

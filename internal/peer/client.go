@@ -15,11 +15,11 @@ import (
 
 var (
 	// ErrUnreachable says that a request was not sent: there is no connection to the node.
-	ErrUnreachable = errors.New("the node is not reached")
+	ErrUnreachable = errors.New("the node is unreachable")
 	// ErrUnanswered says that the connection has ended before the answer came. The node may have carried the request out.
-	ErrUnanswered = errors.New("the connection has ended without an answer")
+	ErrUnanswered = errors.New("the connection closed without a response")
 	// ErrBusy says that a request was not sent: too many wait for the node already.
-	ErrBusy = errors.New("too many requests wait for the node")
+	ErrBusy = errors.New("too many requests are waiting for the node")
 )
 
 // ClientConfig is what a Client is told.
@@ -126,7 +126,7 @@ func (x *call) response(req kmsg.Request) (kmsg.Response, error) {
 	}
 	resp := req.ResponseKind()
 	if err := resp.ReadFrom(x.answer); err != nil {
-		return nil, fmt.Errorf("%w: an answer that cannot be decoded: %w", ErrFrame, err)
+		return nil, fmt.Errorf("%w: cannot decode the response: %w", ErrFrame, err)
 	}
 	return resp, nil
 }

@@ -271,7 +271,7 @@ func TestClientRefusesWhatIsNoAnswer(t *testing.T) {
 		reply func(c *asked, h wire.RequestHeader)
 		says  string
 	}{
-		{"the answer to another request", func(c *asked, h wire.RequestHeader) { c.send(header(h.CorrelationID + 1)) }, "where that to"},
+		{"the answer to another request", func(c *asked, h wire.RequestHeader) { c.send(header(h.CorrelationID + 1)) }, "got the response to request"},
 		{"no header", func(c *asked, _ wire.RequestHeader) { c.send([]byte("ab")) }, "malformed"},
 		{"no tags", func(c *asked, h wire.RequestHeader) { c.send(header(h.CorrelationID)[:4]) }, "malformed"},
 		{"too long an answer", func(c *asked, _ wire.RequestHeader) { _, _ = c.Write([]byte("\x00\x10\x00\x01")) }, "the limit is 1048576"},
@@ -514,7 +514,7 @@ func TestClientOfANodeThatIsAway(t *testing.T) {
 			t.Error(err)
 		}
 		synctest.Wait()
-		if l := a.log(); len(l) != 2 || !strings.Contains(l[0], "connection refused") || !strings.Contains(l[1], "reached again") {
+		if l := a.log(); len(l) != 2 || !strings.Contains(l[0], "connection refused") || !strings.Contains(l[1], "reachable again") {
 			t.Errorf("logged %q", l)
 		}
 		if _, err := a.Request(t.Context(), 3, heartbeat(1)); !errors.Is(err, ErrUnreachable) {
@@ -583,7 +583,7 @@ func TestClientIsRefused(t *testing.T) {
 			t.Errorf("logged %q", l)
 		}
 		a.local = local(3, "c", Secret{})
-		a.wantError(a.ask(t.Context(), 4), ErrWrongNode, "node 2 was dialled and node 3 answers")
+		a.wantError(a.ask(t.Context(), 4), ErrWrongNode, "address of node 2, but node 3 responded")
 	})
 }
 

@@ -234,7 +234,7 @@ func (r *reader) identity() (i Identity) {
 // end checks that nothing is left.
 func (r *reader) end(what string) error {
 	if r.bad || len(r.b) > 0 {
-		return fmt.Errorf("%w: it is no %s", ErrFrame, what)
+		return fmt.Errorf("%w: it is not a valid %s", ErrFrame, what)
 	}
 	return nil
 }

@@ -15,13 +15,13 @@ var (
 	// ErrSecret says that the two nodes do not have the same cluster secret.
 	ErrSecret = errors.New("the cluster secrets differ")
 	// ErrCluster says that the two nodes belong to different clusters.
-	ErrCluster = errors.New("another cluster")
+	ErrCluster = errors.New("cluster id mismatch")
 	// ErrVersion says that the two releases have no version of the handshake in common.
 	ErrVersion = errors.New("no common version")
 	// ErrWrongNode says that another node answers than was dialled, or one that calls itself by this node's id.
-	ErrWrongNode = errors.New("another node")
+	ErrWrongNode = errors.New("unexpected node")
 	// ErrRefused says that the other node has refused; its reason follows. Nothing proves that it is the other node's.
-	ErrRefused = errors.New("refused by the other node")
+	ErrRefused = errors.New("rejected by the other node")
 )
 
 // Local is this node's side of every handshake.
@@ -58,12 +58,12 @@ func (l *Local) suits(other *Identity, secret bool) error {
 	mine := &l.Identity
 	switch {
 	case secret == l.Secret.IsZero():
-		return fmt.Errorf("%w: node %d has %s, node %d has %s; cluster.secret.file names the same secret on all nodes or on none",
+		return fmt.Errorf("%w: node %d has %s, node %d has %s; set cluster.secret.file to the same secret on all nodes, or on none",
 			ErrSecret, mine.Node, has(!l.Secret.IsZero()), other.Node, has(secret))
 	case mine.Cluster != "" && other.Cluster != "" && mine.Cluster != other.Cluster:
-		return fmt.Errorf("%w: node %d is of cluster %s, node %d of %s", ErrCluster, mine.Node, mine.Cluster, other.Node, other.Cluster)
+		return fmt.Errorf("%w: node %d belongs to cluster %s, node %d to %s", ErrCluster, mine.Node, mine.Cluster, other.Node, other.Cluster)
 	case mine.Node == other.Node:
-		return fmt.Errorf("%w: both call themselves node %d; node.id has to differ, and an address must not lead a node to itself", ErrWrongNode, mine.Node)
+		return fmt.Errorf("%w: both ends are node %d; each node needs a unique node.id, and no other node's address may point to it", ErrWrongNode, mine.Node)
 	}
 	return nil
 }
@@ -111,17 +111,17 @@ func (d *Dialer) Challenge(body []byte) (proof []byte, acceptor Identity, err er
 		return nil, Identity{}, err
 	}
 	if c.version < versionMin || c.version > versionMax {
-		return nil, Identity{}, fmt.Errorf("%w: node %d has chosen version %d, this release speaks %d to %d", ErrVersion, c.identity.Node, c.version, versionMin, versionMax)
+		return nil, Identity{}, fmt.Errorf("%w: node %d chose version %d, this release supports %d to %d", ErrVersion, c.identity.Node, c.version, versionMin, versionMax)
 	}
 	if err := d.local.suits(&c.identity, c.secret); err != nil {
 		return nil, Identity{}, err
 	}
 	if d.want >= 0 && c.identity.Node != d.want {
-		return nil, Identity{}, fmt.Errorf("%w: node %d was dialled and node %d answers; one of them advertises a wrong address", ErrWrongNode, d.want, c.identity.Node)
+		return nil, Identity{}, fmt.Errorf("%w: connected to the address of node %d, but node %d responded; one of them advertises a wrong address", ErrWrongNode, d.want, c.identity.Node)
 	}
 	open := c.encodeOpen()
 	if mac := d.local.sign(acceptorLabel, d.hello, open); !hmac.Equal(mac[:], c.mac[:]) {
-		return nil, Identity{}, fmt.Errorf("%w: node %d does not have this node's", ErrSecret, c.identity.Node)
+		return nil, Identity{}, fmt.Errorf("%w: node %d does not have this node's secret", ErrSecret, c.identity.Node)
 	}
 	return encodeProof(d.local.sign(dialerLabel, d.hello, body)), c.identity, nil
 }
@@ -163,7 +163,7 @@ func (a *Acceptor) Hello(body []byte) (reply []byte, err error) {
 	}
 	version := min(h.versionMax, versionMax)
 	if version < versionMin || version < h.versionMin {
-		return nil, fmt.Errorf("%w: node %d speaks %d to %d, this release %d to %d", ErrVersion, h.identity.Node, h.versionMin, h.versionMax, versionMin, versionMax)
+		return nil, fmt.Errorf("%w: node %d supports %d to %d, this release %d to %d", ErrVersion, h.identity.Node, h.versionMin, h.versionMax, versionMin, versionMax)
 	}
 	if err := a.local.suits(&h.identity, h.secret); err != nil {
 		return nil, err
@@ -184,7 +184,7 @@ func (a *Acceptor) Proof(body []byte) (Identity, Channel, error) {
 		return Identity{}, 0, err
 	}
 	if want := a.local.sign(dialerLabel, a.hello, a.challenge); !hmac.Equal(want[:], mac[:]) {
-		return Identity{}, 0, fmt.Errorf("%w: who calls itself node %d does not have this node's", ErrSecret, a.dialer.Node)
+		return Identity{}, 0, fmt.Errorf("%w: the peer that claims to be node %d does not have this node's secret", ErrSecret, a.dialer.Node)
 	}
 	return a.dialer, a.channel, nil
 }

@@ -18,7 +18,7 @@ import (
 var ErrClosed = errors.New("the connections to other nodes are closed")
 
 // ErrDuplicate says that another directory of the same node is connected.
-var ErrDuplicate = errors.New("two nodes have one node.id")
+var ErrDuplicate = errors.New("two nodes have the same node.id")
 
 // LinksConfig is what Links are told.
 type LinksConfig struct {
@@ -91,7 +91,7 @@ func (l *Links) Serve(conn net.Conn, hello []byte) error {
 	stop := context.AfterFunc(l.ctx, func() { conn.Close() })
 	defer stop()
 	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
-		return fmt.Errorf("a connection of another node: %w", err)
+		return fmt.Errorf("connection from another node: %w", err)
 	}
 	in := &inbound{conn: conn}
 	defer l.leave(in) // also where the other node has gone before it heard that it may enter
@@ -106,7 +106,7 @@ func (l *Links) Serve(conn net.Conn, hello []byte) error {
 		return err
 	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
-		return fmt.Errorf("a connection of node %d: %w", from.Node, err)
+		return fmt.Errorf("connection from node %d: %w", from.Node, err)
 	}
 	for {
 		frame, err := receive(conn, l.cfg.FrameBytesMax)
@@ -135,7 +135,7 @@ func (l *Links) enter(in *inbound) error {
 	defer l.mu.Unlock()
 	old := l.mu.in[in.from.Node]
 	if old != nil && old.from.Directory != in.from.Directory {
-		return fmt.Errorf("%w: %v is connected, and now comes directory %s", ErrDuplicate, old.from, in.from.Directory)
+		return fmt.Errorf("%w: %v is already connected, and a new connection has directory %s", ErrDuplicate, old.from, in.from.Directory)
 	}
 	if old != nil {
 		old.conn.Close()

@@ -220,7 +220,7 @@ func TestLinksToANodeThatIsAway(t *testing.T) {
 		one.Send(2, []byte("new"))
 		want(t, two, "1: new")
 		lines := strings.Split(strings.TrimSpace(one.log()), "\n")
-		if len(lines) != 2 || !strings.Contains(lines[0], "connection refused") || !strings.Contains(lines[1], "reached again") {
+		if len(lines) != 2 || !strings.Contains(lines[0], "connection refused") || !strings.Contains(lines[1], "reachable again") {
 			t.Errorf("logged %q", lines)
 		}
 	})
@@ -236,7 +236,7 @@ func TestLinksRefuse(t *testing.T) {
 	}{
 		{"a wrong secret", local(1, "c", NewSecret()), "the cluster secrets differ: node 2 does not have this node's", "EOF"},
 		{"no secret", local(1, "c", Secret{}), "node 1 has none", "node 1 has none"},
-		{"another cluster", local(1, "d", s), "node 1 of d", "node 1 of d"},
+		{"another cluster", local(1, "d", s), "node 1 to d", "node 1 to d"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -273,7 +273,7 @@ func TestLinksTellNodesApart(t *testing.T) {
 		defer first.Close()
 		second.Send(2, []byte("second"))
 		want(t, two, "")
-		if !strings.Contains(second.log(), "two nodes have one node.id") || !errors.Is(two.ends()[0], ErrDuplicate) {
+		if !strings.Contains(second.log(), "two nodes have the same node.id") || !errors.Is(two.ends()[0], ErrDuplicate) {
 			t.Errorf("logged %q, ended with %v", second.log(), two.ends())
 		}
 

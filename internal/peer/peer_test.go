@@ -83,9 +83,9 @@ func TestHandshakeRefuses(t *testing.T) {
 		{name: "another secret", a: local(1, "c", s), b: local(2, "c", other), want: 2, dial: ErrSecret, says: "node 2 does not have this node's"},
 		{name: "a secret here alone", a: local(1, "c", s), b: local(2, "c", Secret{}), want: 2, accept: ErrSecret, dial: ErrRefused, says: "cluster.secret.file"},
 		{name: "a secret there alone", a: local(1, "c", Secret{}), b: local(2, "c", s), want: 2, accept: ErrSecret, dial: ErrRefused, says: "cluster.secret.file"},
-		{name: "another cluster", a: local(1, "c", s), b: local(2, "d", s), want: 2, accept: ErrCluster, dial: ErrRefused, says: "node 2 is of cluster d, node 1 of c"},
-		{name: "one's own node id", a: local(2, "c", s), b: local(2, "c", s), want: 2, accept: ErrWrongNode, dial: ErrRefused, says: "both call themselves node 2"},
-		{name: "a wrong address", a: local(1, "c", s), b: local(3, "c", s), want: 2, dial: ErrWrongNode, says: "node 2 was dialled and node 3 answers"},
+		{name: "another cluster", a: local(1, "c", s), b: local(2, "d", s), want: 2, accept: ErrCluster, dial: ErrRefused, says: "node 2 belongs to cluster d, node 1 to c"},
+		{name: "one's own node id", a: local(2, "c", s), b: local(2, "c", s), want: 2, accept: ErrWrongNode, dial: ErrRefused, says: "both ends are node 2"},
+		{name: "a wrong address", a: local(1, "c", s), b: local(3, "c", s), want: 2, dial: ErrWrongNode, says: "address of node 2, but node 3 responded"},
 		{name: "refused by who was dialled", a: local(1, "c", s), b: local(2, "c", s), want: 2, dial: ErrRefused, accept: busy, says: "node 1 is connected already",
 			check: func(Identity, Channel) error { return busy }},
 	} {
@@ -220,8 +220,8 @@ func TestSecretText(t *testing.T) {
 		t.Errorf("printed as %s", shown)
 	}
 	for _, c := range []struct{ text, says string }{
-		{"", `begins with "moldau-secret-1:"`},
-		{"password", `begins with "moldau-secret-1:"`},
+		{"", `must start with "moldau-secret-1:"`},
+		{"password", `must start with "moldau-secret-1:"`},
 		{secretPrefix + "!!!!", "not base64url"},
 		{secretPrefix + "c2hvcnQ", "5 bytes"},
 		{s.Text() + "QUFB", "35 bytes"},

@@ -39,7 +39,7 @@ func (r *reach) open(ctx context.Context) (conn net.Conn, stop func() bool, err 
 	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if conn, err = r.dial(dialing, r.to); err != nil {
-		return nil, nil, fmt.Errorf("dialling: %w", err)
+		return nil, nil, fmt.Errorf("connecting: %w", err)
 	}
 	// Closing is the only thing that ends a handshake early.
 	stop = context.AfterFunc(ctx, func() { conn.Close() })
@@ -61,7 +61,7 @@ func (r *reach) open(ctx context.Context) (conn net.Conn, stop func() bool, err 
 func (r *reach) reached() {
 	r.backoff = backoffMin
 	if r.problem != "" {
-		r.logger.Info("another node is reached again", "node", r.to)
+		r.logger.Info("node is reachable again", "node", r.to)
 	}
 	r.problem = ""
 }
@@ -72,7 +72,7 @@ func (r *reach) failed(ctx context.Context, err error) {
 		return
 	}
 	if problem := cause(err); problem != r.problem {
-		r.logger.Warn("another node cannot be reached; it is tried again", "node", r.to, "error", err)
+		r.logger.Warn("node is unreachable; retrying", "node", r.to, "error", err)
 		r.problem = problem
 	}
 	select {

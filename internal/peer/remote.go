@@ -319,14 +319,14 @@ func (r *remote) takeAnswers(conn *answering) error {
 func (r *remote) answered(frame []byte, memory *Memory) error {
 	x := r.oldest()
 	if x == nil {
-		return fmt.Errorf("%w: an answer to no request", ErrFrame)
+		return fmt.Errorf("%w: a response without a request", ErrFrame)
 	}
 	id, body, err := wire.ReadResponseHeader(frame, x.key, x.version)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrFrame, err)
 	case id != x.correlationID:
-		return fmt.Errorf("%w: the answer to request %d where that to %d was due", ErrFrame, id, x.correlationID)
+		return fmt.Errorf("%w: got the response to request %d, expected %d", ErrFrame, id, x.correlationID)
 	}
 	r.pop()
 	x.finish(body, memory, nil)

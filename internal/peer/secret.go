@@ -33,7 +33,7 @@ func NewSecret() Secret {
 func ParseSecret(text string) (Secret, error) {
 	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), secretPrefix)
 	if !ok {
-		return Secret{}, fmt.Errorf("a cluster secret begins with %q", secretPrefix)
+		return Secret{}, fmt.Errorf("a cluster secret must start with %q", secretPrefix)
 	}
 	key, err := base64.RawURLEncoding.DecodeString(encoded)
 	if err != nil {

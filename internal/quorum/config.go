@@ -45,13 +45,13 @@ func (c *Config) check() error {
 	case len(c.Voters) == 0:
 		return errors.New("the metadata quorum has no voters")
 	case c.NodeID < 0 || !c.alone() && slices.Max(c.Voters) >= admittedIDs-1:
-		return fmt.Errorf("the voters of the metadata quorum are %v, and this is node %d: of several voters each has a node.id of 0 to %d", c.Voters, c.NodeID, admittedIDs-2)
+		return fmt.Errorf("the voters of the metadata quorum are %v, and this is node %d: in a quorum of several voters, each node.id must be between 0 and %d", c.Voters, c.NodeID, admittedIDs-2)
 	case !slices.Contains(c.Voters, c.NodeID):
-		return fmt.Errorf("the voters of the metadata quorum are %v, and node %d is none of them", c.Voters, c.NodeID)
+		return fmt.Errorf("the voters of the metadata quorum are %v, and node %d is not one of them", c.Voters, c.NodeID)
 	case len(slices.Compact(slices.Sorted(slices.Values(c.Voters)))) != len(c.Voters):
-		return fmt.Errorf("the voters of the metadata quorum are %v: one is there twice", c.Voters)
+		return fmt.Errorf("the voters of the metadata quorum are %v: one is listed twice", c.Voters)
 	case !c.alone() && (c.DirectoryID.IsZero() || c.ClusterID == ""):
-		return fmt.Errorf("node %d of the voters %v was told no directory id or no cluster id", c.NodeID, c.Voters)
+		return fmt.Errorf("node %d of the voters %v has no directory id or no cluster id", c.NodeID, c.Voters)
 	}
 	if c.SnapshotBytes <= 0 {
 		c.SnapshotBytes = DefaultSnapshotBytes
@@ -70,8 +70,8 @@ func (c *Config) remedy() string {
 	if c.alone() {
 		return "restore the whole metadata directory from one backup"
 	}
-	return fmt.Sprintf("empty all of %s, not that directory alone: the node then joins again as a new member, and fetches its replicas. "+
-		"Partitions that have no other replica are lost with it", c.Dir)
+	return fmt.Sprintf("empty all of %s, not only that directory: the node then rejoins as a new member and fetches its replicas. "+
+		"Partitions that have no other replica will be lost", c.Dir)
 }
 
 // StateMachine is what the quorum agrees on. Its methods are called by one goroutine, in the

@@ -263,15 +263,15 @@ func (c *Core) Done() error {
 	if !raft.IsEmptySnap(rd.Snapshot) {
 		bare := proto.CloneOf(rd.Snapshot.GetMetadata())
 		if err := c.storage.ApplySnapshot(&raftpb.Snapshot{Metadata: bare}); err != nil {
-			return fmt.Errorf("keeping a snapshot: %w", err)
+			return fmt.Errorf("storing a snapshot: %w", err)
 		}
 	}
 	if err := c.storage.Append(rd.Entries); err != nil {
-		return fmt.Errorf("keeping entries: %w", err)
+		return fmt.Errorf("storing entries: %w", err)
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
 		if err := c.storage.SetHardState(rd.HardState); err != nil {
-			return fmt.Errorf("keeping the state: %w", err)
+			return fmt.Errorf("storing the raft state: %w", err)
 		}
 	}
 	for _, entry := range rd.CommittedEntries {
@@ -313,10 +313,10 @@ func (c *Core) Applied() (Position, error) {
 // Compact lets go of the entries up to p, which a snapshot has in it.
 func (c *Core) Compact(p Position, conf *raftpb.ConfState) error {
 	if _, err := c.storage.CreateSnapshot(p.Index, conf, nil); err != nil {
-		return fmt.Errorf("noting the snapshot at %d: %w", p.Index, err)
+		return fmt.Errorf("recording the snapshot at %d: %w", p.Index, err)
 	}
 	if err := c.storage.Compact(p.Index); err != nil {
-		return fmt.Errorf("letting go of the entries up to %d: %w", p.Index, err)
+		return fmt.Errorf("compacting the entries up to %d: %w", p.Index, err)
 	}
 	return nil
 }

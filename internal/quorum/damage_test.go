@@ -115,10 +115,10 @@ func TestDamagedDirectoriesAreRefusedAsTheyAre(t *testing.T) {
 		{"the snapshot gone", true, remove(image), ErrDamaged, "its snapshot ends with 0"},
 		{"a flipped bit in the snapshot", true, edit(image, func(s string) string { return flip(s, 60) }), ErrDamaged, "checksum"},
 		{"a torn snapshot", true, edit(image, func(s string) string { return s[:20] }), ErrDamaged, "20 bytes"},
-		{"quorum-state from before the snapshot", true, edit(state, func(string) string { return string(storedState{State: State{1, 2, 1}}.encode()) }), ErrDamaged, "knows of 1 committed"},
-		{"batches that are no entries", false, edit(segment, func(s string) string { return s + string(foreignBatch(12)) }), ErrForeign, "is no entry"},
+		{"quorum-state from before the snapshot", true, edit(state, func(string) string { return string(storedState{State: State{1, 2, 1}}.encode()) }), ErrDamaged, "records 1 committed"},
+		{"batches that are no entries", false, edit(segment, func(s string) string { return s + string(foreignBatch(12)) }), ErrForeign, "is not a metadata entry"},
 		{"an entry of an unknown kind", false, edit(segment, func(s string) string { return s + string(kindBatch(12, 9)) }), ErrForeign, "kind 9"},
-		{"an entry missing", false, edit(segment, func(s string) string { return s + string(entryBytes(t, 13, 1, "x")) }), ErrDamaged, "entry 12 was due"},
+		{"an entry missing", false, edit(segment, func(s string) string { return s + string(entryBytes(t, 13, 1, "x")) }), ErrDamaged, "entry 12 was expected"},
 		{"a term going back", false, edit(segment, func(s string) string {
 			return s + string(entryBytes(t, 12, 5, "x")) + string(entryBytes(t, 13, 4, "x"))
 		}), ErrDamaged, "after term 5"},

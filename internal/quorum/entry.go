@@ -49,7 +49,7 @@ func appendEntry(dst []byte, entry *raftpb.Entry, group uint64, timestampMs int6
 	case t == raftpb.EntryConfChangeV2:
 		value = withKind(kindConfiguration, value)
 	case t != raftpb.EntryNormal:
-		return nil, fmt.Errorf("entry %d is of raft's type %s, which this release cannot write", entry.GetIndex(), t)
+		return nil, fmt.Errorf("entry %d has raft entry type %s, which this release cannot write", entry.GetIndex(), t)
 	case len(value) == 0:
 		value = []byte{kindOpening}
 	}
@@ -73,7 +73,7 @@ func readEntry(b record.Batch) (entry *raftpb.Entry, group uint64, err error) {
 		return nil, 0, fmt.Errorf("%w: the batch at offset %d fails its checksum", ErrDamaged, b.BaseOffset())
 	}
 	if b.BaseOffset() < 1 || b.LeaderEpoch() < 1 || b.Count() != 1 || b.LastOffsetDelta() != 0 {
-		return nil, 0, fmt.Errorf("%w: the batch at offset %d, epoch %d, with %d records is no entry", ErrForeign, b.BaseOffset(), b.LeaderEpoch(), b.Count())
+		return nil, 0, fmt.Errorf("%w: the batch at offset %d, epoch %d, with %d records is not a metadata entry", ErrForeign, b.BaseOffset(), b.LeaderEpoch(), b.Count())
 	}
 	if b.Attributes().Control() {
 		return nil, 0, fmt.Errorf("%w: the batch at offset %d is a control batch, as Apache Kafka writes them", ErrForeign, b.BaseOffset())
@@ -100,7 +100,7 @@ func readEntry(b record.Batch) (entry *raftpb.Entry, group uint64, err error) {
 		entryType = raftpb.EntryConfChangeV2
 		data = append([]byte(nil), r.Value[1:]...)
 	default:
-		return nil, 0, fmt.Errorf("%w: the record at offset %d is of kind %d, which this release does not know", ErrForeign, b.BaseOffset(), kind)
+		return nil, 0, fmt.Errorf("%w: the record at offset %d has kind %d, which this release does not support", ErrForeign, b.BaseOffset(), kind)
 	}
 	return entryOf(uint64(b.BaseOffset()), uint64(b.LeaderEpoch()), entryType, data), group, nil
 }

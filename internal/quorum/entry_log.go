@@ -101,7 +101,7 @@ func (l *entryLog) append(entries []*raftpb.Entry) error {
 	first := ids.Offset(entries[0].GetIndex())
 	if first < l.log.EndOffset() {
 		if err := l.log.TruncateTo(first); err != nil {
-			return fmt.Errorf("giving up metadata entries from %d on: %w", first, err)
+			return fmt.Errorf("truncating metadata entries from %d: %w", first, err)
 		}
 	}
 	nowMs := time.Now().UnixMilli() // for people who read the log; nothing is decided by it
@@ -185,7 +185,7 @@ func readEntries(batches []byte, after Position) ([]*raftpb.Entry, error) {
 			return nil, err
 		}
 		if e.GetIndex() != after.Index+1 || e.GetTerm() < after.Term {
-			return nil, fmt.Errorf("%w: entry %d of term %d where entry %d was due, after term %d", ErrDamaged, e.GetIndex(), e.GetTerm(), after.Index+1, after.Term)
+			return nil, fmt.Errorf("%w: entry %d of term %d where entry %d was expected, after term %d", ErrDamaged, e.GetIndex(), e.GetTerm(), after.Index+1, after.Term)
 		}
 		entries, rest, after = append(entries, e), more, Position{e.GetIndex(), e.GetTerm()}
 	}
@@ -195,7 +195,7 @@ func readEntries(batches []byte, after Position) ([]*raftpb.Entry, error) {
 // restart lets go of every entry: the next one follows a snapshot that came from elsewhere.
 func (l *entryLog) restart(after uint64) error {
 	if err := l.log.TruncateFullyAndStartAt(ids.Offset(after + 1)); err != nil {
-		return fmt.Errorf("beginning the metadata entries anew after %d: %w", after, err)
+		return fmt.Errorf("restarting the metadata log after %d: %w", after, err)
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func (l *entryLog) restart(after uint64) error {
 // truncate lets go of the entries behind an index.
 func (l *entryLog) truncate(after uint64) error {
 	if err := l.log.TruncateTo(ids.Offset(after + 1)); err != nil {
-		return fmt.Errorf("giving up metadata entries behind %d: %w", after, err)
+		return fmt.Errorf("truncating metadata entries after %d: %w", after, err)
 	}
 	return nil
 }
@@ -215,7 +215,7 @@ func (l *entryLog) committed(commit uint64) { l.log.SetHighWatermark(ids.Offset(
 // without a new, empty segment.
 func (l *entryLog) cut(below uint64) error {
 	if err := l.log.AdvanceStart(ids.Offset(below)); err != nil {
-		return fmt.Errorf("cutting the metadata entries below %d: %w", below, err)
+		return fmt.Errorf("deleting metadata entries below %d: %w", below, err)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ var (
 	ErrStopped = errors.New("the metadata quorum is stopped on this node")
 
 	// ErrOverloaded says that more is proposed than may wait; what waits goes on.
-	ErrOverloaded = errors.New("too many metadata changes wait to be written")
+	ErrOverloaded = errors.New("too many metadata changes are waiting to be written")
 
 	// ErrTooLarge says that one proposal is larger than an entry may be.
 	ErrTooLarge = errors.New("the metadata change is too large for one entry")

@@ -99,7 +99,7 @@ func (n *Node) fetch(ctx context.Context, asked *kmsg.FetchRequestTopicPartition
 		}
 		// A snapshot may have replaced what was to be read.
 		if !errors.Is(err, kerr.OffsetOutOfRange) || n.readableNow() == r {
-			n.cfg.Logger.Error("committed metadata cannot be read for another node", "error", err)
+			n.cfg.Logger.Error("cannot read committed metadata for another node", "error", err)
 			return s, kerr.KafkaStorageError
 		}
 	}

@@ -106,7 +106,7 @@ func (m *Member) Receive(msg Message) error {
 // stepCore says what to do where the two logs do not fit.
 func (m *Member) stepCore(msg *raftpb.Message) error {
 	if err := m.core.Step(msg); err != nil {
-		return fmt.Errorf("%w; the disk of one of the two has gone back to an older state. If it is this node's, %s", err, m.cfg.remedy())
+		return fmt.Errorf("%w; the disk of one of the two nodes was rolled back to an older state. If it is this node's, %s", err, m.cfg.remedy())
 	}
 	return nil
 }
@@ -285,7 +285,7 @@ func (m *Member) takeTail() error {
 func (m *Member) takeEntries(batches []byte) (bool, error) {
 	entries, err := readEntries(batches, m.applied)
 	if err != nil {
-		m.cfg.Logger.Debug("metadata entries that do not follow the log", "error", err)
+		m.cfg.Logger.Debug("dropped metadata entries that do not continue the log", "error", err)
 		return false, nil // an answer to an earlier question, or out of order
 	}
 	if len(entries) == 0 {

@@ -99,7 +99,7 @@ func (m *Member) open() error {
 		m.members = firstMembership(founders)
 	}
 	if nodes := m.members.voters(); !slices.Equal(nodes, slices.Sorted(slices.Values(m.cfg.Voters))) {
-		m.cfg.Logger.Warn("other nodes vote than are configured: a list of voters counts when a cluster begins", "voters", nodes, "configured", m.cfg.Voters)
+		m.cfg.Logger.Warn("the quorum's voters differ from controller.quorum.voters, which only applies when a cluster is first created", "voters", nodes, "configured", m.cfg.Voters)
 	}
 	m.hard, m.cutting = state.State, state.cut > 0
 	m.applied, m.newest = snap.Position, snap.Position
@@ -123,7 +123,7 @@ func (m *Member) makeDir() error {
 		return nil
 	}
 	if err := m.cfg.FS.MkdirAll(m.dir); err != nil {
-		return fmt.Errorf("making the metadata directory: %w", err)
+		return fmt.Errorf("creating the metadata directory: %w", err)
 	}
 	return nil
 }
@@ -135,9 +135,9 @@ func (m *Member) openStanding() error {
 	case err != nil:
 		return fmt.Errorf("%w; %s", err, m.cfg.remedy())
 	case m.cfg.alone() && found:
-		return fmt.Errorf("%w: %s belongs to a quorum of several voters, and node %d was told that it is the only one", ErrForeign, m.dir, m.cfg.NodeID)
+		return fmt.Errorf("%w: %s belongs to a quorum of several voters, but node %d is configured as the only voter", ErrForeign, m.dir, m.cfg.NodeID)
 	case found && s.Identity != m.cfg.self():
-		return fmt.Errorf("%w: %s is of node %d, directory %s, and this is node %d, directory %s: is it another node's disk?",
+		return fmt.Errorf("%w: %s belongs to node %d, directory %s, but this is node %d, directory %s: is it another node's disk?",
 			ErrForeign, m.dir, s.Node, s.Directory, m.cfg.NodeID, m.cfg.DirectoryID)
 	}
 	if m.standing = s; found && s.role != forming {
@@ -187,7 +187,7 @@ func (m *Member) beginAnew(after uint64) error {
 			continue // not the log's
 		}
 		if err := m.cfg.FS.Remove(filepath.Join(m.dir, name)); err != nil {
-			return fmt.Errorf("removing what a snapshot replaces: %w", err)
+			return fmt.Errorf("removing files that a snapshot replaces: %w", err)
 		}
 	}
 	l, err := openEntryLog(&m.cfg, after+1, 0)
@@ -203,11 +203,11 @@ func (m *Member) beginAnew(after uint64) error {
 func (m *Member) openLog(state storedState, found bool, snap snapshot) error {
 	switch {
 	case !found && m.standing.id > 0:
-		return m.forgetful("it has a %s that says that it has voted, and no %s", memberFile, stateFile)
+		return m.forgetful("it has a %s that records a vote, but no %s", memberFile, stateFile)
 	case !found && snap.Index > 0:
 		return m.forgetful("it has a snapshot of %d entries and no %s", snap.Index, stateFile)
 	case state.Commit < snap.Index:
-		return m.forgetful("its %s knows of %d committed entries, and its snapshot has %d", stateFile, state.Commit, snap.Index)
+		return m.forgetful("its %s records %d committed entries, but its snapshot has %d", stateFile, state.Commit, snap.Index)
 	}
 	if m.standing.role == voter {
 		if err := checkTail(m.cfg.FS, m.dir, state.Commit, state.cut); err != nil {
@@ -222,7 +222,7 @@ func (m *Member) openLog(state storedState, found bool, snap snapshot) error {
 	case !found && last > 0:
 		return m.forgetful("it has entries up to %d and no %s", last, stateFile)
 	case last < state.Commit:
-		return m.forgetful("its log ends with entry %d, and %d had been committed", last, state.Commit)
+		return m.forgetful("its log ends with entry %d, but %d had been committed", last, state.Commit)
 	case first > snap.Index+1:
 		return m.forgetful("its log begins with entry %d, and its snapshot ends with %d", first, snap.Index)
 	}
@@ -233,7 +233,7 @@ func (m *Member) openLog(state storedState, found bool, snap snapshot) error {
 }
 
 func (m *Member) forgetful(format string, args ...any) error {
-	return fmt.Errorf("%w %s: %s; it would forget what it has promised: %s", ErrDamaged, m.dir, fmt.Sprintf(format, args...), m.cfg.remedy())
+	return fmt.Errorf("%w %s: %s; voting with it could lose committed metadata: %s", ErrDamaged, m.dir, fmt.Sprintf(format, args...), m.cfg.remedy())
 }
 
 // takeRole begins as what quorum-member says.
@@ -243,8 +243,8 @@ func (m *Member) takeRole(entries []*raftpb.Entry) error {
 	case m.cfg.alone():
 		return m.vote(RaftID(m.cfg.NodeID), entries)
 	case m.standing.role == forming && used:
-		return fmt.Errorf("%w: %s is that of a sole voter, which stays one, and the voters named here are %v: name node %d alone again, or give it empty directories; "+
-			"records reach a cluster of several nodes through Apache Kafka's MirrorMaker 2", ErrForeign, m.dir, m.cfg.Voters, m.cfg.NodeID)
+		return fmt.Errorf("%w: %s belongs to a single-voter quorum, which cannot grow, but the configured voters are %v; make node %d the only voter again, or give it empty directories; "+
+			"to copy records to a multi-node cluster, use Apache Kafka's MirrorMaker 2", ErrForeign, m.dir, m.cfg.Voters, m.cfg.NodeID)
 	case m.standing.role == forming:
 		return nil
 	case m.standing.role == voter:

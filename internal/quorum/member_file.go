@@ -76,7 +76,7 @@ func (m *Member) hasJoined() (bool, error) {
 func (m *Member) checkNew() error {
 	joined, err := m.hasJoined()
 	if joined {
-		return m.forgetful("it is empty, and this node has been of a quorum with what was in it")
+		return m.forgetful("it is empty, but this node has been a quorum member with its former contents")
 	}
 	return err
 }
@@ -111,10 +111,10 @@ func decodeStanding(text string) (standing, error) {
 		return s, fmt.Errorf("its first lines: %w", err)
 	}
 	if version != memberVersion {
-		return s, fmt.Errorf("its version is %d and this release knows version %d alone", version, memberVersion)
+		return s, fmt.Errorf("its version is %d but this release supports only version %d", version, memberVersion)
 	}
 	if s.role != forming && s.role != voter && s.role != follower && s.role != succeeded || (s.role == voter || s.role == succeeded) != (s.id > 0) {
-		return s, fmt.Errorf("a %q of raft id %d cannot be", s.role, s.id)
+		return s, fmt.Errorf("role %q with raft id %d is invalid", s.role, s.id)
 	}
 	var err error
 	if s.Directory, err = ids.ParseUUID(directory); err != nil {
@@ -135,7 +135,7 @@ func decodeStanding(text string) (standing, error) {
 	}
 	// What was read is written again: that covers the CRC, and every byte besides.
 	if text != string(s.encode()) {
-		return s, errors.New("its checksum does not fit its lines")
+		return s, errors.New("its checksum does not match its contents")
 	}
 	return s, nil
 }

@@ -158,7 +158,7 @@ func (m *Membership) found(data []byte) error {
 func (m *Membership) admit(index uint64, data []byte) error {
 	_, peers, rest, err := readPeers(data)
 	if err == nil && (len(peers) != 1 || len(rest) > 0) {
-		err = fmt.Errorf("it admits %d members, with %d bytes behind them", len(peers), len(rest))
+		err = fmt.Errorf("it admits %d members, with %d trailing bytes", len(peers), len(rest))
 	}
 	if err != nil {
 		return err
@@ -249,7 +249,7 @@ func appendText(dst []byte, s string) []byte {
 	return append(binary.BigEndian.AppendUint16(dst, uint16(len(s))), s...)
 }
 
-var errShort = errors.New("the members end early")
+var errShort = errors.New("the member list is truncated")
 
 const peerBytes = 8 + 4 + 16 + 2 // and the endpoint
 
@@ -274,7 +274,7 @@ func readPeers(b []byte) (clusterID string, peers map[uint64]Peer, rest []byte, 
 			return "", nil, nil, err
 		}
 		if _, twice := peers[id]; twice || p.Node < 0 {
-			return "", nil, nil, fmt.Errorf("raft id %d of node %d cannot be", id, p.Node)
+			return "", nil, nil, fmt.Errorf("raft id %d of node %d is invalid", id, p.Node)
 		}
 		peers[id] = p
 	}

@@ -22,7 +22,7 @@ const (
 )
 
 // ErrMessage is a message that cannot be read.
-var ErrMessage = errors.New("malformed message of the metadata quorum")
+var ErrMessage = errors.New("malformed metadata quorum message")
 
 // Append appends the message as it travels (docs/format/quorum.md).
 func (m *Message) Append(dst []byte) ([]byte, error) {
@@ -34,7 +34,7 @@ func (m *Message) Append(dst []byte) ([]byte, error) {
 	case m.Raft != nil:
 		b, err := proto.MarshalOptions{}.MarshalAppend(append(dst, carriesRaft), m.Raft)
 		if err != nil {
-			return nil, fmt.Errorf("encoding a message of raft: %w", err)
+			return nil, fmt.Errorf("encoding a raft message: %w", err)
 		}
 		return b, nil
 	case m.Ask != nil:
@@ -49,7 +49,7 @@ func (m *Message) Append(dst []byte) ([]byte, error) {
 func DecodeMessage(b []byte) (m Message, err error) {
 	r := messageReader{b: b}
 	if version := r.byte(); !r.bad && version != messageVersion {
-		return Message{}, fmt.Errorf("%w: its version is %d and this release knows version %d alone", ErrMessage, version, messageVersion)
+		return Message{}, fmt.Errorf("%w: its version is %d but this release supports only version %d", ErrMessage, version, messageVersion)
 	}
 	m.ClusterID, m.From, m.To = r.text(), r.identity(), r.node()
 	switch r.byte() {

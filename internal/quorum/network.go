@@ -54,7 +54,7 @@ func NewNetwork(cfg NetworkConfig) *Network {
 func (n *Network) Send(m Message) {
 	frame, err := m.Append(nil)
 	if err != nil {
-		n.logger.Error("a message of the metadata quorum is not sent", "node", m.To, "error", err)
+		n.logger.Error("failed to send a metadata quorum message", "node", m.To, "error", err)
 		return
 	}
 	n.links.Send(m.To, frame)
@@ -72,7 +72,7 @@ func (n *Network) Close() { n.links.Close() }
 func (n *Network) receive(from peer.Identity, frame []byte) {
 	m, err := DecodeMessage(frame)
 	if err == nil && (m.From != Identity{from.Node, from.Directory}) {
-		err = fmt.Errorf("%w: node %d speaks as node %d with directory %s", ErrMessage, from.Node, m.From.Node, m.From.Directory)
+		err = fmt.Errorf("%w: node %d claims to be node %d with directory %s", ErrMessage, from.Node, m.From.Node, m.From.Directory)
 	}
 	if err != nil {
 		n.noteUnread(from, err)
@@ -92,5 +92,5 @@ func (n *Network) noteUnread(from peer.Identity, err error) {
 		return
 	}
 	n.mu.unread[from.Node] = struct{}{}
-	n.logger.Warn("dropped a message of the metadata quorum, and others like it", "node", from.Node, "error", err)
+	n.logger.Warn("dropped a metadata quorum message; similar ones are not logged", "node", from.Node, "error", err)
 }

@@ -264,7 +264,7 @@ func TestNetworkDropsWhatIsNotTheSenders(t *testing.T) {
 	send(Message{From: Identity{3, ids.UUID{3}}, Ask: ask})
 	send(Message{From: Identity{2, ids.UUID{9}}, Ask: ask})
 	n.receive(from, []byte("garbage"))
-	if len(n.received) != 0 || strings.Count(logged.String(), "\n") != 1 || !strings.Contains(logged.String(), "node 2 speaks as node 3") {
+	if len(n.received) != 0 || strings.Count(logged.String(), "\n") != 1 || !strings.Contains(logged.String(), "node 2 claims to be node 3") {
 		t.Errorf("%d messages, logged %q", len(n.received), logged.String())
 	}
 	for range receivedMax + 10 {

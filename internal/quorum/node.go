@@ -177,7 +177,7 @@ func (n *Node) Status() Status {
 // of their proposals, or not at all if leadership ends. Nobody may change data from now on.
 func (n *Node) Propose(epoch ids.LeaderEpoch, data []byte) error {
 	if len(data) == 0 || len(data) > EntryBytesMax {
-		return fmt.Errorf("%w: it has %d bytes of at least 1 and at most %d", ErrTooLarge, len(data), EntryBytesMax)
+		return fmt.Errorf("%w: it has %d bytes, and must have between 1 and %d", ErrTooLarge, len(data), EntryBytesMax)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -183,7 +183,7 @@ func (o *Observer) step() error {
 // tell logs what is new of a problem. That a node is not reached at all is in the log already.
 func (o *Observer) tell(asked ids.NodeID, err error) {
 	if problem := err.Error(); problem != o.told && !errors.Is(err, context.DeadlineExceeded) {
-		o.cfg.Logger.Debug("the metadata log is asked for elsewhere", "node", asked, "error", err)
+		o.cfg.Logger.Debug("metadata fetch failed; trying another controller", "node", asked, "error", err)
 		o.told = problem
 	}
 }
@@ -203,7 +203,7 @@ func (o *Observer) takeIn(n news) error {
 				return fmt.Errorf("applying metadata entry %d: %w", c.Index, err)
 			}
 		default:
-			return fmt.Errorf("metadata entry %d is of kind %d, which this release does not know", c.Index, c.Kind)
+			return fmt.Errorf("metadata entry %d has kind %d, which this release does not support", c.Index, c.Kind)
 		}
 	}
 	return nil

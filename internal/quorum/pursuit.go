@@ -45,7 +45,7 @@ type news struct {
 }
 
 // errAnswer is an answer that an observer cannot use; another controller may have a better one.
-var errAnswer = errors.New("an answer of no use")
+var errAnswer = errors.New("unusable response")
 
 func newPursuit(self Identity, controllers []ids.NodeID) *pursuit {
 	return &pursuit{self: self, controllers: controllers, leader: ids.NoNode, epoch: ids.NoLeaderEpoch}
@@ -132,7 +132,7 @@ func (p *pursuit) hearFetch(resp *kmsg.FetchResponse) (news, error) {
 	leader, epoch := ids.NodeID(a.CurrentLeader.LeaderID), ids.LeaderEpoch(a.CurrentLeader.LeaderEpoch)
 	switch err := kerr.ErrorForCode(a.ErrorCode); {
 	case epoch < p.epoch:
-		return news{}, fmt.Errorf("%w: epoch %d is over, %d has begun", errAnswer, epoch, p.epoch)
+		return news{}, fmt.Errorf("%w: epoch %d is stale, the current one is %d", errAnswer, epoch, p.epoch)
 	case errors.Is(err, kerr.NotLeaderForPartition):
 		if leader >= 0 && leader != p.target() {
 			p.leader, p.epoch, p.followed = leader, epoch, false
@@ -141,7 +141,7 @@ func (p *pursuit) hearFetch(resp *kmsg.FetchResponse) (news, error) {
 		}
 		return news{idle: true, leaderAt: leaderAt(resp, leader), answered: ids.NoNode}, nil
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		return news{}, fmt.Errorf("the committed metadata of the controllers ends at %d and this broker has seen it up to %d; were they set back? Start the broker again",
+		return news{}, fmt.Errorf("the controllers' committed metadata ends at %d, but this broker has seen it up to %d; if they were restored from a backup, restart this broker",
 			a.HighWatermark, p.taken.Index+1)
 	case err != nil:
 		return news{}, fmt.Errorf("%w: %w", errAnswer, err)
@@ -152,7 +152,7 @@ func (p *pursuit) hearFetch(resp *kmsg.FetchResponse) (news, error) {
 	if a.SnapshotID.EndOffset > 0 {
 		id := Position{uint64(a.SnapshotID.EndOffset - 1), uint64(a.SnapshotID.Epoch)}
 		if id.Index <= p.taken.Index {
-			return news{}, fmt.Errorf("%w: a snapshot of what is taken already", errAnswer)
+			return news{}, fmt.Errorf("%w: the snapshot is already applied", errAnswer)
 		}
 		if p.partial == nil || p.partial.Position != id {
 			p.partial = &partial{Position: id}
@@ -200,7 +200,7 @@ func (p *pursuit) hearSnapshot(resp *kmsg.FetchSnapshotResponse) (news, error) {
 	}
 	whole, err := decodeSnapshot(s.content)
 	if err == nil && whole.Position != s.Position {
-		err = fmt.Errorf("it is of index %d and term %d", whole.Index, whole.Term)
+		err = fmt.Errorf("it has index %d and term %d", whole.Index, whole.Term)
 	}
 	if err != nil {
 		return news{}, fmt.Errorf("%w: snapshot at %d: %w", errAnswer, s.Index, err)

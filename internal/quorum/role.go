@@ -85,7 +85,7 @@ func (m *Member) consider(who Identity, ask *Ask) error {
 	}
 	m.lead.changed = m.ticks
 	if id := m.members.admitted(who); id != 0 && !m.members.votes(id) {
-		m.cfg.Logger.Info("replacing a voter of the metadata quorum by a new directory of its node", "node", who.Node,
+		m.cfg.Logger.Info("replacing a metadata quorum voter with the new directory of its node", "node", who.Node,
 			"directory", who.Directory.String(), "old_raft_id", old, "raft_id", id)
 		return m.offer(m.core.ProposeChange(replacement(old, id, m.members.Peers[id])))
 	}
@@ -120,7 +120,7 @@ func (m *Member) become(id uint64) error {
 	if err := writeStanding(m.cfg.FS, m.dir, s); err != nil {
 		return mayWait(err)
 	}
-	m.cfg.Logger.Info("this directory is a voter of the metadata quorum", "raft_id", id)
+	m.cfg.Logger.Info("this node is now a voter of the metadata quorum", "node", m.cfg.NodeID, "raft_id", id)
 	m.standing = s
 	entries, err := m.log.entries(max(m.newest.Index+1, m.log.first()))
 	if err != nil {
@@ -182,7 +182,7 @@ func (m *Member) retire() error {
 	if err := writeStanding(m.cfg.FS, m.dir, s); err != nil {
 		return mayWait(err)
 	}
-	m.cfg.Logger.Warn("this directory is no voter of the metadata quorum any more", "raft_id", m.standing.id)
+	m.cfg.Logger.Warn("this node is no longer a voter of the metadata quorum", "node", m.cfg.NodeID, "raft_id", m.standing.id)
 	m.standing, m.core, m.reads = s, nil, nil
 	m.follow = newFollowing()
 	if err := m.noteLeading(0); err != nil {
@@ -218,9 +218,9 @@ func (m *Member) fits(msg *Message) bool {
 	reason := ""
 	switch {
 	case msg.ClusterID != "" && m.members.founded() && msg.ClusterID != m.members.ClusterID:
-		reason = fmt.Sprintf("it is of cluster %s", msg.ClusterID)
+		reason = fmt.Sprintf("it belongs to cluster %s", msg.ClusterID)
 	case !slices.Contains(m.cfg.Voters, msg.From.Node):
-		reason = "its sender is none of the configured voters"
+		reason = "its sender is not a configured voter"
 	case msg.Raft != nil:
 		reason = m.misaddressed(msg)
 	}
@@ -231,7 +231,7 @@ func (m *Member) fits(msg *Message) bool {
 	k := misfit{msg.From, reason}
 	if _, logged := m.misfits[k]; !logged && len(m.misfits) < misfitsMax {
 		m.misfits[k] = struct{}{}
-		m.cfg.Logger.Warn("dropped a message of the metadata quorum, and others like it", "node", msg.From.Node,
+		m.cfg.Logger.Warn("dropped a metadata quorum message; similar ones are not logged", "node", msg.From.Node,
 			"directory", msg.From.Directory.String(), "reason", reason)
 	}
 	return false
@@ -270,17 +270,17 @@ const misfitsMax = 100
 func (m *Member) misaddressed(msg *Message) string {
 	from := msg.Raft.GetFrom()
 	if m.core == nil || msg.Raft.GetTo() != m.core.id {
-		return "it is for another raft id"
+		return "it is addressed to another quorum membership of this node"
 	}
 	known, found := m.members.Peers[from]
 	switch {
 	case found && known.Identity != msg.From:
-		return "its raft id belongs to another directory"
+		return "the sender's quorum membership belongs to another directory"
 	case found:
 	case from > admittedID(m.applied.Index):
 		// admitted by an entry that is still to come
 	case m.members.founded():
-		return "its raft id is no member any more"
+		return "the sender is no longer a quorum member"
 	case from != RaftID(msg.From.Node) || !slices.ContainsFunc(m.standing.with, func(p Peer) bool { return p.Identity == msg.From }):
 		return "its directory is not the one that the quorum was formed with"
 	}

@@ -240,7 +240,7 @@ func (n *Node) workInPresence() (bool, error) {
 	n.presence.begin(said)
 	worked, err := n.member.Work()
 	if took := n.presence.end(); took > electionTimeout {
-		n.cfg.Logger.Warn("the metadata log has waited for its disk", "seconds", took.Seconds())
+		n.cfg.Logger.Warn("slow disk write to the metadata log", "seconds", took.Seconds())
 	}
 	return worked, err
 }
@@ -251,13 +251,13 @@ func (n *Node) workWithRoom() (bool, error) {
 	if !DiskFull(err) {
 		return worked, err
 	}
-	n.cfg.Logger.Error("metadata changes wait until there is room", "error", err)
+	n.cfg.Logger.Error("the disk of the metadata log is full; metadata changes are blocked until space is freed", "error", err)
 	heard := make(chan struct{})
 	n.mu.Lock()
 	n.mu.heard = heard
 	n.mu.Unlock()
 	if worked, err = n.awaitRoom(); err == nil {
-		n.cfg.Logger.Info("there is room for metadata changes again")
+		n.cfg.Logger.Info("disk space is available again; metadata changes have resumed")
 		n.mu.Lock()
 		n.mu.readers = append(n.mu.readers, heard)
 		n.mu.Unlock()

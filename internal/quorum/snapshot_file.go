@@ -63,7 +63,7 @@ func writeReceived(fsys vfs.FS, dir string, p Position, content []byte) error {
 func finishReceived(fsys vfs.FS, dir string, p Position) error {
 	name := snapshotName(p)
 	if err := fsys.Rename(filepath.Join(dir, receivedPrefix+name), filepath.Join(dir, name)); err != nil {
-		return fmt.Errorf("naming a received metadata snapshot: %w", err)
+		return fmt.Errorf("renaming a received metadata snapshot: %w", err)
 	}
 	if err := fsys.SyncDir(dir); err != nil {
 		return fmt.Errorf("syncing the name of a received metadata snapshot: %w", err)
@@ -129,7 +129,7 @@ func readNewestSnapshot(fsys vfs.FS, dir string) (snapshot, error) {
 		s, err = decodeSnapshot(content)
 	}
 	if err == nil && snapshotName(s.Position) != newest {
-		err = fmt.Errorf("it is of index %d and term %d", s.Index, s.Term)
+		err = fmt.Errorf("it has index %d and term %d", s.Index, s.Term)
 	}
 	if err != nil {
 		return snapshot{}, fmt.Errorf("%w: snapshot %s: %w", ErrDamaged, path, err)
@@ -181,19 +181,19 @@ func appendCRC(b []byte) []byte {
 
 func decodeSnapshot(content []byte) (snapshot, error) {
 	if len(content) < snapshotHeadBytes+crcBytes {
-		return snapshot{}, fmt.Errorf("it has %d bytes, fewer than any can have", len(content))
+		return snapshot{}, fmt.Errorf("it has %d bytes, too few for a snapshot", len(content))
 	}
 	b, crc := content[:len(content)-crcBytes], binary.BigEndian.Uint32(content[len(content)-crcBytes:])
 	if !bytes.HasPrefix(b, []byte(snapshotMagic)) {
-		return snapshot{}, errors.New("it does not begin as a metadata snapshot does")
+		return snapshot{}, errors.New("it has no metadata snapshot header")
 	}
 	b = b[len(snapshotMagic):]
 	version := binary.BigEndian.Uint16(b)
 	if version != snapshotVersion && version != snapshotVersionAlone {
-		return snapshot{}, fmt.Errorf("its version is %d and this release knows versions %d and %d", version, snapshotVersionAlone, snapshotVersion)
+		return snapshot{}, fmt.Errorf("its version is %d but this release supports only versions %d and %d", version, snapshotVersionAlone, snapshotVersion)
 	}
 	if computed := checksum.Of(content[:len(content)-crcBytes]); computed != crc {
-		return snapshot{}, fmt.Errorf("its checksum is %08x and its content's is %08x", crc, computed)
+		return snapshot{}, fmt.Errorf("its checksum is %08x but that of its contents is %08x", crc, computed)
 	}
 	s := snapshot{Position: Position{binary.BigEndian.Uint64(b[2:]), binary.BigEndian.Uint64(b[10:])}, members: Membership{Conf: new(raftpb.ConfState), Peers: make(map[uint64]Peer)}}
 	votersBytes := binary.BigEndian.Uint32(b[18:])
@@ -206,7 +206,7 @@ func decodeSnapshot(content []byte) (snapshot, error) {
 		return snapshot{}, fmt.Errorf("its voters: %w", err)
 	}
 	if s.Index == 0 || s.Term == 0 || len(m.Conf.GetVoters()) == 0 {
-		return snapshot{}, fmt.Errorf("index %d, term %d and %d voters cannot be", s.Index, s.Term, len(m.Conf.GetVoters()))
+		return snapshot{}, fmt.Errorf("index %d, term %d and %d voters are invalid", s.Index, s.Term, len(m.Conf.GetVoters()))
 	}
 	s.data = b[votersBytes:]
 	if version == snapshotVersionAlone {

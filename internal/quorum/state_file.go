@@ -45,7 +45,7 @@ func readState(fsys vfs.FS, dir string) (s storedState, found bool, err error) {
 	}
 	if bytes.HasPrefix(bytes.TrimSpace(content), []byte("{")) {
 		return storedState{}, true, fmt.Errorf("%w: %s was written by Apache Kafka, whose metadata log Moldau cannot continue; "+
-			"start with an empty data directory. A lone node takes the partitions over with \"moldau topic adopt\", a cluster of several nodes the records through MirrorMaker 2", ErrForeign, path)
+			"start with an empty data directory. A single-node cluster can take over the partitions with \"moldau topic adopt\"; for a multi-node cluster, copy the records with MirrorMaker 2", ErrForeign, path)
 	}
 	s, err = decodeState(content)
 	if err != nil {
@@ -81,7 +81,7 @@ func decodeState(content []byte) (storedState, error) {
 	case "version " + strconv.Itoa(stateVersionCut):
 		fields = append(fields, field{"cut", &s.cut})
 	default:
-		return s, fmt.Errorf("its first line is %q and this release knows versions %d and %d", version, stateVersion, stateVersionCut)
+		return s, fmt.Errorf("its first line is %q but this release supports only versions %d and %d", version, stateVersion, stateVersionCut)
 	}
 	for _, f := range fields {
 		var line string
@@ -95,7 +95,7 @@ func decodeState(content []byte) (storedState, error) {
 	}
 	// What was read is written again: that covers the CRC, and every byte besides.
 	if text != string(s.encode()) {
-		return storedState{}, errors.New("its checksum does not fit its lines")
+		return storedState{}, errors.New("its checksum does not match its contents")
 	}
 	return s, nil
 }

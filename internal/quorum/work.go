@@ -97,7 +97,7 @@ func (m *Member) persist(e *Effects) error {
 		end = e.Restore.GetMetadata().GetIndex()
 	}
 	if state.Commit > end {
-		return fmt.Errorf("entry %d counts as committed, and the log ends with %d", state.Commit, end)
+		return fmt.Errorf("entry %d is marked as committed, but the log ends at %d", state.Commit, end)
 	}
 	if err := writeState(m.cfg.FS, m.dir, storedState{State: state}); err != nil {
 		return mayWait(err)
@@ -208,7 +208,7 @@ func (m *Member) apply(c *Committed) error {
 			return fmt.Errorf("changing the members of the metadata quorum: %w", err)
 		}
 	default:
-		return fmt.Errorf("metadata entry %d is of kind %d, which this release does not know", c.Index, c.Kind)
+		return fmt.Errorf("metadata entry %d has kind %d, which this release does not support", c.Index, c.Kind)
 	}
 	m.applied = c.Position
 	return nil
@@ -238,13 +238,13 @@ func (m *Member) maySnapshot() error {
 		return fmt.Errorf("taking a metadata snapshot at %d: %w", m.applied.Index, err)
 	}
 	if len(data) > m.snapshotMax {
-		m.cfg.Logger.Error("the metadata is too large for a snapshot, and its log grows: delete topics or configs that nobody needs", "bytes", len(data), "max", m.snapshotMax)
+		m.cfg.Logger.Error("the metadata is too large for a snapshot, so its log keeps growing; delete unused topics or configs", "bytes", len(data), "max", m.snapshotMax)
 		m.snapshotBytes = int64(len(data))
 		return nil
 	}
 	err = writeSnapshot(m.cfg.FS, m.dir, snapshot{m.applied, m.members, data})
 	if isFull(err) {
-		m.cfg.Logger.Warn("no room for a metadata snapshot; the log grows until the next one", "error", err)
+		m.cfg.Logger.Warn("not enough disk space for a metadata snapshot; the log grows until the next one", "error", err)
 		return nil
 	}
 	if err != nil {
@@ -262,7 +262,7 @@ func (m *Member) maySnapshot() error {
 		err = removeSnapshotsBut(m.cfg.FS, m.dir, snapshotName(m.newest))
 	}
 	if isFull(err) {
-		m.cfg.Logger.Warn("what a metadata snapshot replaces stays until the next one", "error", err)
+		m.cfg.Logger.Warn("failed to remove files that a metadata snapshot replaces; retrying at the next snapshot", "error", err)
 		return nil
 	}
 	return err

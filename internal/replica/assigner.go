@@ -128,7 +128,7 @@ func (a *Assigner) send(ctx context.Context) bool {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		a.cfg.Logger.Debug("the controller has not taken where replicas are; it is told again", "cause", err)
+		a.cfg.Logger.Debug("failed to report replica directories to the controller; retrying", "cause", err)
 		return false
 	}
 	return a.answered(batch, AssignRefusals(resp))
@@ -176,12 +176,12 @@ func (a *Assigner) judged(key PartitionKey, refusal error) {
 	case !errors.Is(refusal, kerr.LeaderNotAvailable):
 		delete(a.leaderless, key)
 		if refusal != nil {
-			a.cfg.Logger.Debug("the controller does not want to know where a replica is", "topic", key.Topic.String(), "partition", key.Partition, "cause", refusal)
+			a.cfg.Logger.Debug("the controller rejected a directory assignment", "topic", key.Topic.String(), "partition", key.Partition, "cause", refusal)
 		}
 	case !a.leaderless[key]:
 		a.leaderless[key] = true
-		a.cfg.Logger.Warn("partition has no leader; what the replica here had is gone, or was damaged, and others may have records. "+
-			"Start their brokers, mend or replace their disks, and unregister those that do not come back; if nobody leads then, an unclean election decides which records are left",
+		a.cfg.Logger.Warn("partition has no leader: the local replica is lost or corrupt, and other replicas may still have records. "+
+			"Start their brokers, repair or replace their disks, and unregister brokers that will not return; if there is still no leader, an unclean election decides which records remain",
 			"partition", ids.TopicPartition{Topic: a.cfg.TopicName(key.Topic), Partition: key.Partition}.String())
 	}
 }

@@ -587,7 +587,7 @@ func TestControllerThatDoesNotAnswer(t *testing.T) {
 		}
 		time.Sleep(2 * lagMax)
 		synctest.Wait()
-		if said, again := strings.Count(c.logged.String(), "level=WARN"), strings.Count(c.logged.String(), "answered again"); said != 1 || again != 1 {
+		if said, again := strings.Count(c.logged.String(), "level=WARN"), strings.Count(c.logged.String(), "responds to ISR changes again"); said != 1 || again != 1 {
 			t.Errorf("%d warnings, %d times over:\n%.2000s", said, again, c.logged.String())
 		}
 	})

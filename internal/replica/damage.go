@@ -27,13 +27,13 @@ func (t *Table) Damaged(tp ids.TopicPartition, cause error) {
 	}
 	if p.Log().Err() == nil && !t.mayGiveUp(p) {
 		if t.kept(damagedLog{p.Log(), tp, cause}) {
-			t.cfg.Logger.Error("records are damaged, and no other replica can take over: they are not served, those before and behind them are. Restore the directory from a backup, or have consumers go on behind them",
+			t.cfg.Logger.Error("records are damaged and no other replica can take over; earlier and later records are still served. Restore the directory from a backup, or move consumers past the damaged records",
 				"partition", tp.String(), "cause", cause)
 		}
 		return
 	}
 	if len(p.State().Replicas) < 2 || t.cfg.Places == nil {
-		t.cfg.Logger.Error("partition is offline: its log is damaged, and has no other replica. Restore its directory from a backup, or delete the topic", "partition", tp.String(), "cause", cause)
+		t.cfg.Logger.Error("partition is offline: its log is damaged and there is no other replica. Restore its directory from a backup, or delete the topic", "partition", tp.String(), "cause", cause)
 		return
 	}
 	p.Log().GiveUp(cause)
@@ -84,7 +84,7 @@ func (t *Table) giveUpKept() {
 }
 
 func (t *Table) lost(key PartitionKey, tp ids.TopicPartition, cause error) {
-	t.cfg.Logger.Error("replica is offline: its log is damaged. It is deleted and fetched again once another broker leads the partition and answers", "partition", tp.String(), "cause", cause)
+	t.cfg.Logger.Error("replica is offline: its log is damaged. It will be deleted and fetched again once another broker leads the partition and responds", "partition", tp.String(), "cause", cause)
 	t.cfg.Places.Assign(key, metadata.LostDirectory)
 }
 
@@ -117,9 +117,9 @@ func (t *Table) deleteLost(local *metadata.LocalPartition, img *metadata.Image) 
 		if t.cfg.Places != nil && !t.cfg.Logs.AnyOffline() {
 			t.cfg.Places.Assign(PartitionKey{local.TopicID, local.TP.Partition}, metadata.GoneDirectory)
 		}
-		return false, fmt.Errorf("its log was damaged and is gone, and no other broker leads: %w", kerr.KafkaStorageError)
+		return false, fmt.Errorf("its log was damaged and is gone, and no other broker is the leader: %w", kerr.KafkaStorageError)
 	case !t.cfg.Followers.Answers(local):
-		return false, fmt.Errorf("its log is damaged, and stays until node %d answers, which leads now: %w", local.Leader, kerr.KafkaStorageError)
+		return false, fmt.Errorf("its log is damaged, and is kept until the new leader, node %d, responds: %w", local.Leader, kerr.KafkaStorageError)
 	}
 	if err := t.cfg.Logs.Replace(local.TP); err != nil {
 		return false, fmt.Errorf("delete a damaged log: %w", err)
@@ -133,7 +133,7 @@ func (t *Table) mayReturn(local *metadata.LocalPartition, img *metadata.Image) e
 	if local.Leader != ids.NoNode || slices.Contains(local.LastKnownELR, t.cfg.Node) || !img.Elsewhere(&local.Partition, t.cfg.Node) {
 		return nil
 	}
-	return fmt.Errorf("its log is damaged, and nobody leads: have another of %v lead, or unregister those that do not come back: %w", local.Replicas, kerr.KafkaStorageError)
+	return fmt.Errorf("its log is damaged, and the partition has no leader; start another broker of %v, or unregister those that will not return: %w", local.Replicas, kerr.KafkaStorageError)
 }
 
 // offline tells whether the log of a replica that is not here may be in a directory that is offline: another one must not
@@ -159,7 +159,7 @@ func (t *Table) movedAway(local *metadata.LocalPartition, img *metadata.Image) e
 		t.cfg.Places.Assign(PartitionKey{local.TopicID, local.TP.Partition}, to)
 	}
 	if tell || t.cfg.Logs.AnyOffline() {
-		return fmt.Errorf("its log has moved to data directory %s, which is not there: %w", to, kerr.KafkaStorageError)
+		return fmt.Errorf("its log has moved to data directory %s, which is missing: %w", to, kerr.KafkaStorageError)
 	}
 	return nil
 }

@@ -234,7 +234,7 @@ func (l *leaderFetch) answered(resp kmsg.Response, in *peer.Memory, err error) {
 	defer l.owner.workers.Done()
 	answer, ok := resp.(*kmsg.FetchResponse)
 	if err == nil && !ok {
-		err = fmt.Errorf("a fetch is answered with a %T", resp)
+		err = fmt.Errorf("unexpected response of type %T to a fetch", resp)
 	}
 	if l.noteOutcome(err); err != nil {
 		l.mu.Lock()
@@ -300,9 +300,9 @@ func (l *leaderFetch) noteOutcome(err error) {
 	logger := l.owner.cfg.Logger
 	switch {
 	case err != nil && !l.failing:
-		logger.Warn("replicas cannot be fetched from their leader; it is tried again", "leader", l.leader, "cause", err)
+		logger.Warn("cannot fetch from the leader; retrying", "leader", l.leader, "cause", err)
 	case err == nil && l.failing:
-		logger.Info("replicas are fetched from their leader again", "leader", l.leader)
+		logger.Info("fetching from the leader has resumed", "leader", l.leader)
 	}
 	l.failing = err != nil
 }
@@ -393,7 +393,7 @@ func (l *leaderFetch) carryOutOne(t *toFollow) error {
 	var err error
 	switch {
 	case t.Err != nil:
-		l.logger(t).Debug("the leader refuses a fetch", "offset", t.From, "cause", t.Err)
+		l.logger(t).Debug("the leader rejected a fetch", "offset", t.From, "cause", t.Err)
 	case t.cuts():
 		err = l.cut(t)
 	default:
@@ -409,13 +409,13 @@ func (l *leaderFetch) carryOutOne(t *toFollow) error {
 func (l *leaderFetch) cut(t *toFollow) (err error) {
 	logger, lost := l.logger(t), false
 	if t.Restart {
-		logger.Info("the leader's log does not have what follows this replica's; it begins anew", "offset", t.From, "logStart", t.LogStart)
+		logger.Info("the fetch offset is outside the leader's log; restarting the replica from an empty log", "offset", t.From, "logStart", t.LogStart)
 		lost, err = t.p.RestartAsFollower(t.Epoch, t.From, t.LogStart)
 	} else if lost, err = t.p.TruncateAsFollower(t.Epoch, t.From, *t.Diverging); err == nil {
-		logger.Info("the log differed from the leader's and was cut", "offset", t.From, "end", t.p.Log().EndOffset())
+		logger.Info("the log diverged from the leader's and was truncated", "offset", t.From, "end", t.p.Log().EndOffset())
 	}
 	if lost {
-		logger.Warn("records that were committed are gone, as the leader does not have them", "end", t.p.Log().EndOffset())
+		logger.Warn("committed records were truncated because the leader does not have them", "end", t.p.Log().EndOffset())
 	}
 	return err
 }
@@ -432,5 +432,5 @@ func (l *leaderFetch) failed(t *toFollow, err error) {
 	if first {
 		level = slog.LevelError
 	}
-	l.owner.cfg.Logger.Log(context.Background(), level, "what the leader sent cannot be followed; it is tried again", "partition", t.p.TopicPartition().String(), "leader", l.leader, "cause", err)
+	l.owner.cfg.Logger.Log(context.Background(), level, "cannot apply the leader's fetch response; retrying", "partition", t.p.TopicPartition().String(), "leader", l.leader, "cause", err)
 }

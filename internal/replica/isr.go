@@ -20,7 +20,7 @@ type Alteration struct {
 }
 
 // errUnanswered says that the controller's answer leaves a partition out.
-var errUnanswered = errors.New("the controller's answer does not name the partition")
+var errUnanswered = errors.New("the controller's response does not include the partition")
 
 // AlterPartitionRequest asks the controller for changes, those of a topic together.
 func AlterPartitionRequest(node ids.NodeID, brokerEpoch int64, changes []Alteration) *kmsg.AlterPartitionRequest {

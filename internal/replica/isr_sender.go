@@ -157,7 +157,7 @@ func (s *ISRSender) send(ctx context.Context) (agreed bool) {
 		err := answers[i]
 		if err != nil && silent == nil {
 			agreed = false
-			s.cfg.Logger.Warn("a change of the in-sync replicas is not agreed to", "partition", p.TopicPartition().String(), "epoch", changes[i].LeaderEpoch, "partitionEpoch", changes[i].PartitionEpoch, "cause", err)
+			s.cfg.Logger.Warn("the controller rejected an ISR change", "partition", p.TopicPartition().String(), "epoch", changes[i].LeaderEpoch, "partitionEpoch", changes[i].PartitionEpoch, "cause", err)
 		}
 		if p.ISRAnswered(&changes[i].ISRChange, err) {
 			s.Want(p)
@@ -170,9 +170,9 @@ func (s *ISRSender) send(ctx context.Context) (agreed bool) {
 func (s *ISRSender) noteOutcome(err error) {
 	switch {
 	case err != nil && !s.failing:
-		s.cfg.Logger.Warn("changes of the in-sync replicas are not answered by a controller; they are sent again", "cause", err)
+		s.cfg.Logger.Warn("no controller responds to ISR changes; retrying", "cause", err)
 	case err == nil && s.failing:
-		s.cfg.Logger.Info("changes of the in-sync replicas are answered again")
+		s.cfg.Logger.Info("the controller responds to ISR changes again")
 	}
 	s.failing = err != nil
 }
@@ -195,4 +195,4 @@ func (s *ISRSender) ask(ctx context.Context, changes []Alteration) (answers []er
 // unanswered is no answer at all, whatever Kafka error the cause wraps: what became of the request is not known.
 type unanswered struct{ cause error }
 
-func (u unanswered) Error() string { return "no answer from the controller: " + u.cause.Error() }
+func (u unanswered) Error() string { return "no response from the controller: " + u.cause.Error() }

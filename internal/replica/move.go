@@ -75,7 +75,7 @@ func (m *Mover) Move(tp ids.TopicPartition, dir string) error {
 func (m *Mover) Resume() {
 	for tp, dir := range m.moves.Interrupted() {
 		if err := m.Move(tp, dir); err != nil {
-			m.logger.Warn("an interrupted move is given up", "partition", tp.String(), "dir", dir, "cause", err)
+			m.logger.Warn("abandoned an interrupted replica move", "partition", tp.String(), "dir", dir, "cause", err)
 		}
 	}
 }
@@ -108,7 +108,7 @@ func (m *Mover) giveUp(move *log.Move, dir string, cause error) {
 	if _, err := m.table.ByName([]byte(tp.Topic), tp.Partition); err != nil || errors.Is(cause, log.ErrMoveEnded) {
 		return
 	}
-	m.logger.Error("a replica was not moved to another data directory; alter its directory again to try again", "partition", tp.String(), "dir", dir, "cause", cause)
+	m.logger.Error("failed to move a replica to another data directory; request the move again to retry", "partition", tp.String(), "dir", dir, "cause", cause)
 }
 
 func (m *Mover) next(dir string) (move *log.Move, ok bool) {
@@ -134,7 +134,7 @@ func (m *Mover) run(move *log.Move) error {
 		return err
 	}
 	m.table.Moved(p)
-	m.logger.Info("a replica has moved to another data directory", "partition", move.TopicPartition().String(), "dir", p.Log().DataDir())
+	m.logger.Info("moved a replica to another data directory", "partition", move.TopicPartition().String(), "dir", p.Log().DataDir())
 	return move.Finish()
 }
 

@@ -31,7 +31,7 @@ func (t *Table) failed(local *metadata.LocalPartition, cause error) {
 		}
 		return
 	}
-	next := "it is tried again every few seconds"
+	next := "retrying every few seconds"
 	if errors.Is(cause, log.ErrCorrupt) {
 		next = "restore its directory from a backup and restart the broker, or delete the topic"
 	}
@@ -57,7 +57,7 @@ func (t *Table) Retry(img *metadata.Image) (led []metadata.LocalPartition) {
 			led = append(led, local)
 		}
 		if _, err := t.ByID(local.TopicID, local.TP.Partition); err == nil {
-			t.cfg.Logger.Info("partition that could not be opened is served", "partition", local.TP.String())
+			t.cfg.Logger.Info("partition opened after an earlier failure and is served again", "partition", local.TP.String())
 		}
 	}
 	t.cfg.Logs.RetryDeletions()

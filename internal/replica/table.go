@@ -96,7 +96,7 @@ func (t *Table) ByName(name []byte, number int32) (*partition.Partition, error) 
 	known := t.mu.byName[string(name)]
 	if known == nil {
 		// Without the name, which is as long as a client likes, and may be asked for with thousands of partitions.
-		return nil, fmt.Errorf("partition %d of a topic that is not here: %w", number, kerr.UnknownTopicOrPartition)
+		return nil, fmt.Errorf("partition %d of a topic that is not on this broker: %w", number, kerr.UnknownTopicOrPartition)
 	}
 	return known.partitionLocked(number)
 }
@@ -235,14 +235,14 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 			l = nil
 		}
 	case ours && l.TopicID().IsZero() && len(local.Replicas) > 1: // of a lone replica it is the only copy
-		return nil, fmt.Errorf("%w: partition.metadata is missing in %s, which may be that of a deleted topic", log.ErrCorrupt, l.Dir())
+		return nil, fmt.Errorf("%w: partition.metadata is missing in %s, which may belong to a deleted topic", log.ErrCorrupt, l.Dir())
 	}
 	if l == nil && t.offline(local, img) {
 		return nil, fmt.Errorf("its log is in a data directory that is offline: %w", kerr.KafkaStorageError)
 	}
 	if l != nil && !ours {
 		if err := t.cfg.Logs.Delete(local.TP); err != nil {
-			return nil, fmt.Errorf("delete the log of topic id %s, whose name topic id %s has now: %w", l.TopicID(), local.TopicID, err)
+			return nil, fmt.Errorf("delete the log of topic id %s, whose name now belongs to topic id %s: %w", l.TopicID(), local.TopicID, err)
 		}
 	}
 	if l == nil || l.TopicID() != local.TopicID { // not there, or to get its id
@@ -282,7 +282,7 @@ func (t *Table) remove(gone *metadata.LocalPartition) {
 		return // never made, or of another topic
 	}
 	if err := t.cfg.Logs.Delete(gone.TP); err != nil {
-		t.cfg.Logger.Error("deleted partition leaves its log behind", "partition", gone.TP.String(), "err", err)
+		t.cfg.Logger.Error("failed to remove the log of a deleted partition", "partition", gone.TP.String(), "err", err)
 	}
 }
 

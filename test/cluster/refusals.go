@@ -134,7 +134,7 @@ func (s *suite) otherDisk(ctx context.Context) (string, error) {
 	if err := c.Node(3).Stop(); err != nil {
 		return "", err
 	}
-	if err := s.refusedInPlace(ctx, 3, `another cluster`, "log.dirs="+s.other.Node(3).Data); err != nil {
+	if err := s.refusedInPlace(ctx, 3, `cluster id mismatch`, "log.dirs="+s.other.Node(3).Data); err != nil {
 		return "", err
 	}
 	if err := c.Node(3).Start(); err != nil {
@@ -151,7 +151,7 @@ func (s *suite) duplicateNode(ctx context.Context) (string, error) {
 	}
 	id := c.Others(before.Leader)[0]
 	double, overrides := s.stranger("duplicate", id)
-	if err := s.refused(ctx, double, id, `two nodes have one node\.id`, append(overrides, "controller.quorum.voters="+s.voters(map[int32]string{id: s.strangerAt()}))...); err != nil {
+	if err := s.refused(ctx, double, id, `two nodes have the same node\.id`, append(overrides, "controller.quorum.voters="+s.voters(map[int32]string{id: s.strangerAt()}))...); err != nil {
 		return "", err
 	}
 	if err := c.Complete(ctx); err != nil {

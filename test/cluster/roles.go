@@ -144,10 +144,10 @@ func (a *apart) refusesWrongRoles(ctx context.Context) (string, error) {
 		return "", err
 	}
 	for override, why := range map[string]string{
-		"node.id=4":                          "node 4 is a voter there and process.roles is broker",
+		"node.id=4":                          "node 4 is listed as a voter, but process.roles is broker",
 		"process.roles=controller":           "process.roles is controller",
-		"process.roles=broker,controller":    "this is node.id=3, which is no voter",
-		"listeners=CONTROLLER://127.0.0.1:1": "it must name a listener that is not one of controller.listener.names",
+		"process.roles=broker,controller":    "this is node.id=3, which is not a voter",
+		"listeners=CONTROLLER://127.0.0.1:1": "it must include a client listener, one that is not in controller.listener.names",
 	} {
 		from := n.Said()
 		if err := n.Start(override); err != nil {

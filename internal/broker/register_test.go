@@ -1,0 +1,25 @@
+package broker
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/metadata"
+)
+
+func TestAdvertisedPortZeroIsThePortOfTheSameListener(t *testing.T) {
+	cfg, err := config.New([]config.Entry{
+		{Name: "node.id", Value: "1"},
+		{Name: "listeners", Value: "HIDDEN://localhost:9091,PLAINTEXT://localhost:9092"},
+		{Name: "listener.security.protocol.map", Value: "HIDDEN:PLAINTEXT,PLAINTEXT:PLAINTEXT"},
+		{Name: "advertised.listeners", Value: "PLAINTEXT://localhost:0"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []metadata.Endpoint{{Listener: "PLAINTEXT", Host: "localhost", Port: 9092}}
+	if got := (&Broker{cfg: cfg}).endpoints(); !slices.Equal(got, want) {
+		t.Errorf("endpoints %v, want %v", got, want)
+	}
+}
