@@ -32,7 +32,7 @@ func runStalls(args []string) error {
 		}
 		results = append(results, r)
 	}
-	fmt.Println("| fault | cluster | times | partitions | median | p99 | max | verdict |")
+	fmt.Println("| fault | cluster | times | partitions | median | p99 | max | target |")
 	fmt.Println("| --- | --- | --- | --- | --- | --- | --- | --- |")
 	missed := 0
 	for _, b := range stallBars {
@@ -50,7 +50,7 @@ func runStalls(args []string) error {
 		}
 	}
 	if missed > 0 {
-		return fmt.Errorf("%d bars MISSED", missed)
+		return fmt.Errorf("%d targets missed", missed)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ type limiter struct {
 
 func runLimits(args []string) error {
 	fs := flag.NewFlagSet("limits", flag.ExitOnError)
-	only := fs.String("only", "mem,disk,net,sched,broker", "sections to measure")
+	only := fs.String("only", "mem,disk,net,sched,broker", "sections to measure; sync is the 4 KiB append of the disk section alone")
 	dir := fs.String("dir", os.TempDir(), "directory for the disk section's file")
 	reps := fs.Int("reps", 5, "repetitions of each measurement")
 	mib := fs.Int("mib", 512, "MiB moved per repetition")
@@ -46,7 +46,7 @@ func runLimits(args []string) error {
 		return servePeer(*serve, *dir, *relay)
 	}
 	l := &limiter{reps: *reps, dir: *dir, total: *mib << 20, out: json.NewEncoder(os.Stdout)}
-	sections := map[string]func() error{"mem": l.memory, "disk": l.disk, "net": l.network, "sched": l.sched, "broker": l.broker}
+	sections := map[string]func() error{"mem": l.memory, "disk": l.disk, "net": l.network, "sched": l.sched, "broker": l.broker, "sync": l.smallSync}
 	for name := range strings.SplitSeq(*only, ",") {
 		section, ok := sections[name]
 		if !ok {

@@ -1,58 +1,165 @@
 #!/usr/bin/env bash
-# run.sh [ROUNDS] measures Moldau against Apache Kafka 4.3.1 in turn and prints ratios and the project's bars.
-# Moldau runs twice: with log.ack.durability=os (what Kafka does) and with its defaults, but for how soon files
-# of deleted topics go. Results: test/bench/results/.
-# Exit status 1 where a bar of the durability=os run is missed. ROUNDS: 3. SECONDS_PER_RUN: 8. PORT: 19292 and up.
-# BROKER_BIN measures that binary; BENCH_SELF=1 puts a second Apache Kafka in Moldau's place, to try the script.
+# run.sh compares Moldau with a warmed-up Apache Kafka at equal durability and prints the ratios.
+# README.md describes the method. A missed target is reported; only a failed load fails the script.
+#   NODES=1            1 or 3 brokers on each side; with 3, every partition has three replicas
+#   ROUNDS=3           measured runs of each load; the report has their medians
+#   SECONDS_PER_RUN=4  duration of one run
+#   WARMUP_LIMIT=120   seconds after which the warm-up of one load gives up; the report says so
+#   LOADS="fetch e2e"  only these loads (loads.sh); by default all that the report shows
+#   BROKER_BIN=PATH    measure this binary instead of building one
+# Results go to test/bench/results/single or test/bench/results/cluster.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
-rounds=${1:-3} port=${PORT:-19292} out=$root/test/bench/results
-# Up to 3 GB lie on the disk at once for each second of a load, and matrix.sh stops below 20 GB: better now than in the middle.
-need_room $((20 + ${SECONDS_PER_RUN:-8} * 4)) SECONDS_PER_RUN "${SECONDS_PER_RUN:-8}"
-mkdir -p "$out" && rm -f "$out"/*.jsonl
-[ -n "${BENCH_SELF:-}" ] || build_moldau
-bench=$work/bench
-(cd "$root/test/bench" && go build -o "$bench" .)
+here=$(cd "$(dirname "$0")" && pwd)
 
-# Files go a second after their topic, not a minute: that may be in the middle of another load, and would count as its CPU time.
-export KAFKA_CONF=log.segment.delete.delay.ms=1000
-start_ours() { # DIR PORT CONF
-  if [ -n "${BENCH_SELF:-}" ]; then start_kafka "$1" "$2"; else BROKER_CONF=$KAFKA_CONF$'\n'$3 start_moldau "$1" "$2"; fi
+# Whatever needs the network happens first. Then the script restarts in a network namespace that
+# has only a loopback device, where a broker can listen on 0.0.0.0 without being reachable.
+if [ -z "${BENCH_ISOLATED:-}" ]; then
+  [ -n "${BROKER_BIN:-}" ] || make -s -C "$here/../.." build
+  (cd "$here" && CGO_ENABLED=0 go build -o ../../bin/bench .)
+  "$here/../kafka/kafka.sh" install >/dev/null
+  export BROKER_BIN=${BROKER_BIN:-$here/../../bin/moldau} BENCH_ISOLATED=no
+  isolate=(unshare --net)
+  [ "$(id -u)" = 0 ] || isolate+=(--map-root-user)
+  if "${isolate[@]}" ip link set lo up; then
+    BENCH_ISOLATED=yes exec "${isolate[@]}" sh -c 'ip link set lo up && exec "$0"' "$0"
+  fi
+fi
+
+source "$here/../lib.sh"
+source "$here/loads.sh"
+build_moldau
+bench=$root/bin/bench port=${PORT:-19292} rounds=${ROUNDS:-3} warmup_limit=${WARMUP_LIMIT:-120}
+RF=${NODES:-1} SECONDS_PER_RUN=${SECONDS_PER_RUN:-4} DISK=$work
+case $RF in
+  1)
+    out=$here/results/single durable=auto target_flags=()
+    loads="pipelined one-in-flight apiversions metadata offset-commit e2e raw-64k raw-1m produce fetch fanout partitions-5000"
+    ;;
+  3) # With two or more in-sync replicas, auto does not wait for the disk: fsync does.
+    out=$here/results/cluster durable=fsync target_flags=(-cluster)
+    loads="one-in-flight e2e raw-64k produce"
+    ;;
+  *) die "NODES is $RF; it must be 1 or 3" ;;
+esac
+loads=${LOADS:-$loads}
+need_room $((20 + SECONDS_PER_RUN * 3)) SECONDS_PER_RUN "$SECONDS_PER_RUN"
+rm -rf "$out" && mkdir -p "$out/warmup"
+
+declare -A brokers_of pids_of
+start() { # NAME kafka|moldau PORT
+  if [ "$RF" = 1 ]; then
+    "start_$2" "$work/$1" "$3"
+    brokers_of[$1]=127.0.0.1:$3 pids_of[$1]=$broker_pid
+  else
+    "start_$2_cluster" "$work/$1" "$3"
+    brokers_of[$1]=127.0.0.1:$3,127.0.0.1:$(($3 + 1)),127.0.0.1:$(($3 + 2)) pids_of[$1]=$broker_pids
+  fi
 }
 
-measure() { # NAME PORT PID
-  "$root/test/bench/matrix.sh" "$bench" "127.0.0.1:$2" "$3" 1 >>"$out/$1.jsonl"
-  kill -0 "$3" 2>/dev/null || KEEP=1 die "the broker $1 ended; its log is in $work/$1"
+# use CONFIGURATION points the loads at its brokers and sets their durability.
+use() {
+  local name setting
+  case $1 in
+    kafka) name=kafka setting=log.flush.interval.messages=9223372036854775807 ;; # the default
+    kafka-flush) name=kafka setting=log.flush.interval.messages=1 ;;
+    os | auto | fsync) name=moldau setting=log.ack.durability=$1 ;;
+    wildcard) name=wildcard setting=log.ack.durability=os ;;
+  esac
+  brokers=${brokers_of[$name]} pids=${pids_of[$name]}
+  call configure -config "$setting"
 }
 
-"$bench" limits -only disk -reps 3 -dir "$work" >"$out/limits.jsonl"
-start_kafka "$work/kafka" "$port"; kafka_pid=$broker_pid
-start_ours "$work/os" $((port + 100)) log.ack.durability=os; os_pid=$broker_pid
-start_ours "$work/defaults" $((port + 200)) ''; defaults_pid=$broker_pid
+# configurations LOAD lists what the load runs against. Durability does not affect reads, and the
+# congestion control only affects loads in which a broker sends records.
+configurations() {
+  echo kafka os
+  case $1 in
+    apiversions | metadata | fetch | consume) ;;
+    *) if [ "$RF" = 1 ]; then echo kafka-flush auto; else echo kafka-flush fsync auto; fi ;;
+  esac
+  case $RF:$1 in
+    3:* | *:fetch | *:consume | *:fanout* | *:e2e*) [ "$BENCH_ISOLATED" = no ] || echo wildcard ;;
+  esac
+}
 
-export NO_GROUPS='' DISK=$work
-"$bench" serves -brokers "127.0.0.1:$((port + 100))" -key 11 2>/dev/null || NO_GROUPS=1
-for round in $(seq "$rounds"); do
-  say "round $round of $rounds"
-  "$bench" limits -only net -reps 3 -mib 256 -dir "$work" >>"$out/limits.jsonl" # beside idle brokers
-  "$bench" limits -only broker -reps 3 -dir "$work" >>"$out/limits.jsonl"
-  measure kafka "$port" "$kafka_pid"
-  measure os $((port + 100)) "$os_pid"
-  measure defaults $((port + 200)) "$defaults_pid"
-done
+# run_once LOAD runs the load and waits until its files are gone, so that the next run does not
+# pay for them.
+runs=0
+run_once() {
+  local deadline
+  topic=bench-$((++runs))-$1
+  run_load "$1"
+  deadline=$((SECONDS + 300))
+  while compgen -G "$work/*/node?/$topic*" >/dev/null; do
+    [ "$SECONDS" -lt "$deadline" ] || KEEP=1 die "the files of deleted topic $topic are still in $work after 300 s"
+    sleep 0.1
+  done
+  sync -f "$work"
+}
+
+warm_up() { # CONFIGURATION LOAD
+  local file=$out/warmup/$1-$2.jsonl begun=$SECONDS result=settled why
+  use "$1"
+  while true; do
+    run_once "$2" >>"$file"
+    if why=$("$bench" warm "$file" 2>&1); then break; fi
+    if [ $((SECONDS - begun)) -ge "$warmup_limit" ]; then
+      result="NOT settled: ${why#bench warm: }"
+      break
+    fi
+  done
+  echo "| $2 | $1 | $(wc -l <"$file") | $((SECONDS - begun)) | $result |" | tee -a "$out/warmup/table.md" >&2
+}
+
+measure() { # LOAD
+  local configuration
+  for configuration in $(configurations "$1"); do
+    if [[ $configuration == kafka* ]]; then warm_up "$configuration" "$1"; fi
+  done
+  if [ "$1" = e2e ]; then "$bench" settle -dir "$work"; fi
+  for _ in $(seq "$rounds"); do
+    for configuration in $(configurations "$1"); do
+      use "$configuration"
+      run_once "$1" >>"$out/$configuration.jsonl"
+    done
+  done
+}
+
+table() { # TITLE MOLDAU KAFKA [FLAGS...]
+  [ -s "$out/$2.jsonl" ] || return 0
+  printf '\n## %s\n\n' "$1"
+  "$bench" targets "${target_flags[@]}" "${@:4}" "$out/$2.jsonl" "$out/$3.jsonl"
+}
 
 report() {
-  local status=0 mode
-  echo "commit $(git -C "$root" rev-parse --short HEAD 2>/dev/null || echo unknown), $rounds rounds, $(nproc) cores"
-  for mode in os defaults; do
-    printf '\n## Moldau, log.ack.durability: %s\n\n' "$mode"
-    "$bench" bars -limits "$out/limits.jsonl" "$out/$mode.jsonl" "$out/kafka.jsonl" || [ "$mode" = defaults ] || status=1
-    printf '\n'
-    "$bench" ratio "$out/$mode.jsonl" "$out/kafka.jsonl"
-  done
-  return "$status"
+  echo "Brokers on each side: $RF. Medians of $rounds runs of $SECONDS_PER_RUN s. Cores: $(nproc)." \
+    "System congestion control: $(cat /proc/sys/net/ipv4/tcp_congestion_control)."
+  echo "A ratio is Moldau's figure divided by Apache Kafka's. The floor is the ratio of a program that only moves the bytes."
+  echo "Kafka's JIT is the share of Kafka's CPU that its compiler threads used in the measured runs."
+  table "No fsync: ack.durability=os and Kafka's defaults" os kafka -limits "$out/limits.jsonl"
+  table "With fsync: ack.durability=$durable and Kafka's flush.messages=1" "$durable" kafka-flush
+  table "Defaults on both sides, which are different guarantees" auto kafka
+  table "No fsync, and Moldau keeps the system's congestion control" wildcard kafka
+  if [ "$BENCH_ISOLATED" = no ]; then
+    printf '\nNot measured: Moldau with the congestion control of the system. That needs unshare, ip and network namespaces.\n'
+  fi
+  printf '\n## Warm-up of Apache Kafka\n\n| load | configuration | runs | seconds | result |\n| --- | --- | --- | --- | --- |\n'
+  cat "$out/warmup/table.md"
 }
-status=0
-report >"$out/report.md" || status=1
+
+"$bench" limits -only sync,broker -reps 3 -dir "$work" >"$out/limits.jsonl"
+# These settings only shorten the waits between runs.
+no_waits=$'log.segment.delete.delay.ms=100\ngroup.initial.rebalance.delay.ms=0'
+KAFKA_CONF=$no_waits$'\nlog.initial.task.delay.ms=100' start kafka kafka "$port"
+BROKER_CONF=$no_waits start moldau moldau $((port + 100))
+if [ "$BENCH_ISOLATED" = yes ]; then
+  # Only a listener that is bound to a loopback address switches to Reno (ADR 0013).
+  "$moldau" secret new --out "$work/cluster.secret" >/dev/null # a cluster on other addresses needs one
+  LISTEN_HOST=0.0.0.0 BROKER_CONF=$no_waits$'\n'cluster.secret.file=$work/cluster.secret start wildcard moldau $((port + 200))
+fi
+for load in $loads; do
+  say "measuring $load ($SECONDS s since the start)"
+  measure "$load"
+done
+report >"$out/report.md"
 cat "$out/report.md"
-exit "$status"

@@ -13,10 +13,10 @@ var scaleBars = []struct {
 	name, what string
 	most       float64
 }{
-	{"create_s", "partitions made and led, s", 30},
+	{"create_s", "all partitions created and have a leader, s", 30},
 	{"idle_cpu_percent", "CPU of the busiest idle broker, % of a core", 5},
-	{"led_again_s", "all led again after a kill, s", 3},
-	{"back_in_sync_s", "back in sync after its start, s", 10},
+	{"led_again_s", "all partitions have a leader again after a kill, s", 3},
+	{"back_in_sync_s", "restarted broker back in sync, s", 10},
 }
 
 // What one partition costs beside others, in raw produce of 64 KiB batches.
@@ -42,8 +42,8 @@ func runScales(args []string) error {
 		return fmt.Errorf("%s has %d results, not one", args[0], len(found))
 	}
 	extra := found[0].Extra
-	fmt.Printf("%v topics of %v partitions; idle brokers hold %v MiB at most.\n\n", found[0].Flags["topics"], found[0].Flags["per-topic"], extra["idle_rss_mib"])
-	fmt.Println("| what | found | bar | verdict |")
+	fmt.Printf("%v topics of %v partitions; an idle broker uses at most %v MiB.\n\n", found[0].Flags["topics"], found[0].Flags["per-topic"], extra["idle_rss_mib"])
+	fmt.Println("| figure | measured | target | result |")
 	fmt.Println("| --- | --- | --- | --- |")
 	missed := 0
 	row := func(what string, v, bar float64, sign string, met bool) {
@@ -58,17 +58,17 @@ func runScales(args []string) error {
 	}
 	most := mostPartitions(raw)
 	many := ratios(raw, most, "10", brokerCPU)
-	row(fmt.Sprintf("CPU a GB at %s partitions over that at 10", most), middle(many), manyCPUMost, "<=", len(many) > 0 && middle(many) <= manyCPUMost)
+	row(fmt.Sprintf("CPU per GB at %s partitions, relative to 10", most), middle(many), manyCPUMost, "<=", len(many) > 0 && middle(many) <= manyCPUMost)
 	twelve := ratios(raw, "12", "1", rate)
-	row("MB/s of 12 partitions over one", middle(twelve), twelveRateLeast, ">=", len(twelve) > 0 && middle(twelve) >= twelveRateLeast)
-	fmt.Printf("\nOf each round, least first: CPU %.3g times; MB/s %.3g times.\n", many, twelve)
+	row("MB/s with 12 partitions, relative to one", middle(twelve), twelveRateLeast, ">=", len(twelve) > 0 && middle(twelve) >= twelveRateLeast)
+	fmt.Printf("\nRatios of each round, sorted: CPU %.3g, MB/s %.3g.\n", many, twelve)
 	for _, of := range []string{"1", "10", "12", most} {
 		cpu, _ := median(raw, into(of), brokerCPU)
 		mbs, _ := median(raw, into(of), rate)
 		fmt.Printf("%s partitions: %.4g CPU-s/GB, %.4g MB/s (medians).\n", of, cpu, mbs)
 	}
 	if missed > 0 {
-		return fmt.Errorf("%d bars MISSED", missed)
+		return fmt.Errorf("%d targets missed", missed)
 	}
 	return nil
 }

@@ -13,8 +13,8 @@ field() { python3 -c 'import json,sys; d=json.load(open(sys.argv[1]))
 for k in sys.argv[2].split("."): d=d[k]
 print(d)' "$1" "$2"; }
 bar() { # WHAT VALUE LIMIT UNIT
-  local verdict=pass
-  if awk -v a="$2" -v b="$3" 'BEGIN{exit !(a>b)}'; then verdict=MISSED missed=1; fi
+  local verdict=met
+  if awk -v a="$2" -v b="$3" 'BEGIN{exit !(a>b)}'; then verdict=missed missed=1; fi
   echo "| $1 | $2 $4 | <= $3 $4 | $verdict |"
 }
 ready() { # DIR RESULT: starts a broker that stays
@@ -23,7 +23,7 @@ ready() { # DIR RESULT: starts a broker that stays
   pid=$(field "$2" extra.pid); started+=("$pid")
 }
 
-echo "| what | measured | bar | verdict |"
+echo "| figure | measured | target | result |"
 echo "| --- | --- | --- | --- |"
 for i in 1 2 3 4 5; do
   moldau_properties "$work/empty$i" "$port"
@@ -41,8 +41,8 @@ idle_threads=$(field "$work/many.json" extra.threads) idle_files=$(field "$work/
 stop_broker "$pid"
 ready "$work/many" "$work/reopened.json" 5s
 bar "$partitions never written partitions: RSS" "$(field "$work/reopened.json" extra.rss_mb)" 150 MB
-bar "  threads more than without" $(($(field "$work/reopened.json" extra.threads) - idle_threads)) 16 ""
-bar "  open files more than without" $(($(field "$work/reopened.json" extra.open_files) - idle_files)) 16 ""
+bar "  additional threads" $(($(field "$work/reopened.json" extra.threads) - idle_threads)) 16 ""
+bar "  additional open files" $(($(field "$work/reopened.json" extra.open_files) - idle_files)) 16 ""
 bar "  reopened after a clean stop" "$(field "$work/reopened.json" extra.ready_ms)" 2000 ms
 stop_broker "$pid"
 
@@ -52,8 +52,8 @@ ready "$work/written" "$work/written.json" 0s
 stop_broker "$pid"
 ready "$work/written" "$work/rewritten.json" 5s
 bar "$partitions idle partitions with a record each: RSS" "$(field "$work/rewritten.json" extra.rss_mb)" 150 MB
-bar "  threads more than without" $(($(field "$work/rewritten.json" extra.threads) - idle_threads)) 16 ""
-bar "  open files more than without" $(($(field "$work/rewritten.json" extra.open_files) - idle_files)) 16 ""
+bar "  additional threads" $(($(field "$work/rewritten.json" extra.threads) - idle_threads)) 16 ""
+bar "  additional open files" $(($(field "$work/rewritten.json" extra.open_files) - idle_files)) 16 ""
 bar "  reopened after a clean stop" "$(field "$work/rewritten.json" extra.ready_ms)" 2000 ms
 stop_broker "$pid"
 

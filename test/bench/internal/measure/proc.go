@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -47,15 +48,38 @@ func procUsage(pids []int) usage {
 		if err != nil {
 			continue
 		}
-		// The command name may hold spaces: count fields from its closing bracket.
-		f := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+2:]))
-		user, _ := strconv.ParseFloat(f[11], 64)
-		sys, _ := strconv.ParseFloat(f[12], 64)
-		u.cpu += (user + sys) / clockTick
-		u.sys += sys / clockTick
+		user, sys := cpuSeconds(stat)
+		u.cpu += user + sys
+		u.sys += sys
 		u.diskWrite += procField(pid, "io", "write_bytes:")
 	}
 	return u
+}
+
+// cpuSeconds extracts the user and system time from the stat file of a process or thread.
+func cpuSeconds(stat []byte) (user, sys float64) {
+	// The command name may hold spaces: count fields from its closing bracket.
+	f := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+2:]))
+	user, _ = strconv.ParseFloat(f[11], 64)
+	sys, _ = strconv.ParseFloat(f[12], 64)
+	return user / clockTick, sys / clockTick
+}
+
+// compilerCPU returns the CPU seconds that HotSpot's JIT compiler threads have used in the given
+// processes. It is 0 for a process that is not a JVM.
+func compilerCPU(pids []int) float64 {
+	var total float64
+	for _, pid := range pids {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
+		for _, name := range threads {
+			// The kernel truncates "C2 CompilerThread0" to 15 bytes.
+			if stat, err := os.ReadFile(name); err == nil && bytes.Contains(stat, []byte(" CompilerThre)")) {
+				user, sys := cpuSeconds(stat)
+				total += user + sys
+			}
+		}
+	}
+	return total
 }
 
 // resetPeakRSS makes VmHWM start again from the present size, where the kernel lets us.
