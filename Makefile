@@ -1,110 +1,156 @@
-# Every target works from a clean clone. Suites that need other programs install them themselves.
+# Every target works from a clean clone. Suites that need other programs install them.
+# `make help` prints the text after each ## and the headings after each ##@.
 SHELL := /bin/bash
 BIN := bin/moldau
 
-.PHONY: all build run test race lint sim sim-whole docs conformance conformance-cluster suites suites-cluster frameworks oracle oracle-record behaviour crash cluster cluster-tools fault fault-random fault-rolling bench bench-failover bench-cluster bench-scale weight groups files compaction badinput fuzz full clean
+CORES := $(shell getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)
+# Lint and the simulators use the same -trimpath and tag, so that all share Go's build cache. Many
+# tests wait for timeouts instead of computing, so more of them run at once than there are cores.
+GO_TEST = go test -trimpath -tags invariants -timeout 30m -p $$(($(CORES) + 1)) -parallel $$(($(CORES) + 6))
+
+# The race detector covers every package except these, which are slow under it and gain nothing:
+# the seeded simulators and the checks of the source tree.
+NO_RACE := sim|sim/cluster|sim/replication|internal/arch
+RACE_PACKAGES = $$(go list ./... | grep -vE '^github.com/moldau/moldau/($(NO_RACE))$$')
+# These tests of internal/log enumerate thousands of cases and need minutes under the race detector.
+# make test runs them without it, and make race-long with it.
+RACE_LONG_ONLY := TestPowerCutsDuringCompaction|TestPowerCutsAfterAnOvertakenCleaning|TestEverySyncOfACompactionIsNeeded|TestPowerLossKeepsWhatWasSynced|TestUncheckedRanges
+
+.PHONY: $(shell sed -nE 's/^([a-z][a-z-]*):.*/\1/p' $(MAKEFILE_LIST))
 
 all: build
 
-build:
+##@ Everyday
+
+help: ## List the targets
+	@awk -F':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+build: ## Build bin/moldau
 	CGO_ENABLED=0 go build -trimpath -o $(BIN) ./cmd/moldau
 
-run: build          ## a broker on 127.0.0.1:9092 with its data in a temporary directory
+run: build ## Start a broker on 127.0.0.1:9092 with its data in a temporary directory
 	$(BIN) dev
 
-test:               ## everything that needs nothing but Go
-	CGO_ENABLED=0 go test ./...
+test: ## Run the Go tests in their short form, with invariant checks; needs only Go
+	CGO_ENABLED=0 $(GO_TEST) -short ./...
 
-race:               ## layers 0 to 4 and the server under the race detector (needs a C compiler)
-	go test -race $(RACEFLAGS) ./internal/ids/... ./internal/invariant/... ./internal/deferred/... ./internal/synctest/... ./internal/vfs/... ./internal/wire/... ./internal/peer/... \
-	  ./internal/record/... ./internal/log/... ./internal/metadata/... ./internal/quorum/... ./internal/controller/... \
-	  ./internal/partition/... ./internal/replica/... ./internal/coordinator/... ./internal/server/...
+race: ## Run the short tests under the race detector; needs a C compiler
+	CGO_ENABLED=1 $(GO_TEST) -race -short -skip '^($(RACE_LONG_ONLY))$$' $(RACE_PACKAGES)
 
-lint:               ## gofmt, vet for three systems, staticcheck, the table of layers
+lint: ## Run gofmt, go vet and staticcheck, and type-check for macOS and Windows
 	./.ci/lint
 
-sim:                ## the metadata quorum, then replication, in simulated worlds; SEED=7 N=1 for one seed, RESULTS=DIR to go on where a run was interrupted
-	test/sim/run.sh
-
-sim-whole:          ## whole brokers and clients for HOURS=50 of virtual time, about an hour of one core; RESULTS=DIR to go on where a run was interrupted
-	WORLDS=whole HOURS=$(or $(HOURS),50) test/sim/run.sh
-
-docs:               ## the pages that come from tables in the code
+docs: ## Regenerate the pages that come from tables in the code
 	go generate ./internal/config ./internal/handler
 
-oracle:             ## every advertised (API, version) against Apache Kafka's recorded answers, and against Apache Kafka itself
+docs-test: ## Run the commands of the README and the quickstart in order; needs kcat
+	CGO_ENABLED=0 go test -trimpath -tags invariants,manual -timeout 30m -count=1 ./test/docs
+
+test-times: ## List the 30 slowest tests of make test
+	@set -o pipefail; CGO_ENABLED=0 $(GO_TEST) -short -v ./... | sed -nE 's/^--- ([A-Z]+): (.*) \((.*)\)$$/\3 \1 \2/p' | sort -rn | sed -n 1,30p
+
+ci: ## Run the checks that every commit on main must pass (.ci/run)
+	./.ci/run
+
+clean: ## Remove bin/
+	rm -rf bin
+
+##@ Long forms
+
+full: test-long race-long lint-full docs-test upgrade sim sim-whole fuzz oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
+
+test-long: ## Run the Go tests in their long form
+	CGO_ENABLED=0 $(GO_TEST) ./...
+
+race-long: ## Run the long form under the race detector
+	CGO_ENABLED=1 $(GO_TEST) -timeout 2h -race $(RACE_PACKAGES)
+
+lint-full: ## Like lint, and also vet for macOS, Windows and all nested modules
+	./.ci/lint --full
+
+upgrade: ## Open the released binary's data, and upgrade a cluster under load; needs the git history
+	test/upgrade/run.sh
+
+FUZZTIME ?= 60s
+fuzz: ## Run each fuzz target for FUZZTIME=60s
+	./.ci/fuzz $(FUZZTIME)
+
+sim: ## Simulate the quorum and replication with 200 seeds; SEED=7 replays one, RESULTS=DIR makes the run resumable
+	test/sim/run.sh
+
+sim-whole: ## Simulate whole brokers and clients for HOURS=50 of virtual time (about one core-hour)
+	WORLDS=whole HOURS=$(or $(HOURS),50) test/sim/run.sh
+
+##@ Compatibility with Apache Kafka
+
+oracle: ## Compare every API version's responses with Apache Kafka's, recorded and live
 	test/oracle/run.sh
 
-behaviour:          ## scenarios of clients, against Apache Kafka and against Moldau
+behaviour: ## Run the same client scenarios against Apache Kafka and Moldau
 	test/behaviour/run.sh
 
-conformance:        ## clients that other people wrote; RECORDS=1000 for a short run, CLIENTS="kcat java-4.4.0" for some
+conformance: ## Run third-party clients; RECORDS=1000 shortens it, CLIENTS="kcat java-4.4.0" selects clients
 	test/conformance/run.sh $(CLIENTS)
 
-conformance-cluster: ## the same against three nodes, of which one is killed every 20 s; CLIENTS= as above, RESULTS=DIR to go on where a run ended
+conformance-cluster: ## Run those clients against three nodes, killing one every 20 s
 	NODES=3 KILL_EVERY=$${KILL_EVERY-20} test/conformance/run.sh $(CLIENTS)
 
-frameworks:         ## frameworks that other people wrote, against a batch computation; FRAMEWORKS="spark" for some
+frameworks: ## Run Spark, Kafka Streams, Connect and MirrorMaker; FRAMEWORKS="spark" selects some
 	test/frameworks/run.sh $(FRAMEWORKS)
 
-suites:             ## suites that other people wrote, from the packages that carry them; SUITES="kgo" for some
+suites: ## Run the test suites of client libraries; SUITES="kgo" selects some
 	test/suites/run.sh $(SUITES)
 
-suites-cluster:     ## franz-go's tests against three nodes with three replicas; KILL_EVERY=20 to have one killed every 20 s
+suites-cluster: ## Run franz-go's tests against three nodes; KILL_EVERY=20 kills one every 20 s
 	NODES=3 test/suites/run.sh kgo
 
-crash:              ## kill -9 under load, and power cuts simulated
+files: ## Check that Apache Kafka's tools read Moldau's files, and that Moldau reads Kafka's
+	test/files/run.sh
+
+compaction: ## Compare the result of compaction with Apache Kafka's; RECORDS=50000 shortens it
+	test/compaction/run.sh
+
+cluster-tools: ## Run Apache Kafka's admin tools against three nodes, one of which is killed
+	test/cluster/tools.sh
+
+##@ Failures
+
+badinput: ## Check that each kind of bad input gets one clear error message
+	test/badinput/run.sh
+
+crash: ## Kill a broker with SIGKILL under load, and simulate power loss
 	test/crash/run.sh
 	test/crash/powerloss.sh
 
-cluster:            ## three nodes as processes: form, lose members and get them back, refuse strangers
+cluster: ## Run three node processes through startup, failures, recovery and misconfiguration
 	test/cluster/run.sh
 
-cluster-tools:      ## Apache Kafka's own tools look after three nodes of which one is killed
-	test/cluster/tools.sh
-
-fault:              ## three nodes under load that lose their lives, their links and their disks; SEED=7 SECONDS=600 for another and a longer run
+fault: ## Inject process, network and disk faults into three nodes under load; SEED=7 SECONDS=600 vary it
 	test/fault/run.sh
 
 SCHEDULES ?= 100
-fault-random:       ## minutes of all those faults at random, SCHEDULES of them from SEED on; LIMIT=9m for a slice, the next run goes on
+fault-random: ## Run SCHEDULES=100 random one-minute fault schedules; LIMIT=9m stops early, and the next run resumes
 	SCHEDULES=$(SCHEDULES) test/fault/run.sh
 
-fault-rolling:      ## the brokers restart in turn under Java, librdkafka and franz-go, which must not notice
+fault-rolling: ## Check that Java, librdkafka and franz-go clients see no errors in a rolling restart
 	test/fault/rolling.sh
 
-bench:              ## Moldau and Apache Kafka in turn, as ratios
+##@ Benchmarks (see docs/performance.md)
+
+bench: ## Compare one broker with a warmed-up Apache Kafka at equal durability
 	test/bench/run.sh
 
-bench-failover:     ## how long partitions cannot be written to when brokers of three are killed or halted, beside Apache Kafka
+bench-cluster: ## Make the same comparison with three brokers and three replicas
+	NODES=3 test/bench/run.sh
+
+bench-failover: ## Measure how long writes stall when a broker is killed or paused, beside Apache Kafka
 	test/bench/failover.sh
 
-bench-cluster:      ## three brokers beside three of Apache Kafka, every partition replicated, in turn
-	test/bench/cluster.sh
-
-bench-scale:        ## three brokers with 10,000 partitions: made, idle, one lost and back, and the cost of each
+bench-scale: ## Measure three brokers with 10,000 partitions: creation, idle cost, failover and writes
 	test/bench/scale.sh
 
-weight:             ## start, memory, idle partitions and connections
+weight: ## Measure startup time and memory with many idle partitions and connections
 	test/bench/weight.sh
 
-groups:             ## groups of many members, many groups, many committed offsets
+groups: ## Measure large groups, many groups and many committed offsets
 	test/groups/run.sh
-
-files:              ## Apache Kafka's tools read our files, and we read Apache Kafka's
-	test/files/run.sh
-
-compaction:         ## what compaction leaves, beside Apache Kafka's; RECORDS=50000 for a short run
-	test/compaction/run.sh
-
-badinput:           ## what goes wrong gets one clear message
-	test/badinput/run.sh
-
-FUZZTIME ?= 60s
-fuzz:               ## each fuzz target for FUZZTIME
-	./.ci/fuzz $(FUZZTIME)
-
-full: test race lint sim sim-whole fuzz oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling weight bench-failover bench-cluster bench-scale bench   ## all acceptance
-
-clean:
-	rm -rf bin

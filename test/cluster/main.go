@@ -28,6 +28,7 @@ func main() {
 	dir := flag.String("dir", "", "the directory with the properties, where data and logs go too")
 	port := flag.Int("port", 19292, "the first port, below the ephemeral range")
 	limit := flag.Duration("limit", 10*time.Minute, "give up after this long")
+	first := flag.Int("scenarios", 0, "run only the first N scenarios; 0 runs all")
 	flag.Parse()
 	ctx, cancel := context.WithTimeout(context.Background(), *limit)
 	defer cancel()
@@ -38,7 +39,7 @@ func main() {
 		other:   &cluster{nodes.New(*moldau, filepath.Join(*dir, "other"), *port+10)},
 		dir:     *dir,
 	}
-	err := s.run(ctx)
+	err := s.run(ctx, *first)
 	s.cluster.KillAll()
 	s.other.KillAll()
 	if err != nil {
@@ -61,8 +62,8 @@ type scenario struct {
 	run  func(ctx context.Context) (note string, err error)
 }
 
-func (s *suite) run(ctx context.Context) error {
-	for _, sc := range []scenario{
+func (s *suite) run(ctx context.Context, first int) error {
+	for i, sc := range []scenario{
 		{"started one after the other, the nodes form a cluster", s.formsInOrder},
 		{"so they do in another order, with their last one late", s.formsLate},
 		{"topics are created through every broker, and all of them know each", s.createsEverywhere},
@@ -80,6 +81,9 @@ func (s *suite) run(ctx context.Context) error {
 		{"a fourth controller is told that it cannot be one", s.fourthController},
 		{"controllers and brokers that are nodes of their own", s.rolesApart},
 	} {
+		if first > 0 && i == first {
+			break
+		}
 		note, err := sc.run(ctx)
 		if err == nil {
 			fmt.Printf("ok     %s%s\n", sc.what, note)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # run.sh has three nodes form a cluster, lose members and get them back, and refuse who does not belong to it: about 2 min.
-# PORT: 19292 and up. Where something fails, data and logs stay, and their place is printed.
+# SCENARIOS=5 runs only the first five. PORT: 19292 and up. Where something fails, data and logs stay, and their place is printed.
 set -euo pipefail
 source "$(dirname "$0")/../lib.sh"
 port=${PORT:-19292}
@@ -15,6 +15,6 @@ for cluster in cluster other; do
   done
 done
 status=0
-"$work/run" -moldau "$moldau" -dir "$work" -port "$port" || status=$?
+"$work/run" -moldau "$moldau" -dir "$work" -port "$port" -scenarios "${SCENARIOS:-0}" || status=$?
 [ "$status" = 0 ] || KEEP=1
 exit "$status"

@@ -51,10 +51,10 @@ export results scratch commit
 end=$((first + n))
 status=0
 for world in $worlds; do
-  tags=() size=25 limit=60m length=$STEPS
+  tags=(-tags invariants) size=25 limit=60m length=$STEPS
   [ "$world" = whole ] && tags=(-tags synctests,invariants) size=5 limit=20m length=${MINUTES}m
   export limit length
-  (cd "$root" && go test -c "${tags[@]}" -o "$scratch/$world.test" "./sim/$world")
+  (cd "$root" && CGO_ENABLED=0 go test -c -trimpath "${tags[@]}" -o "$scratch/$world.test" "./sim/$world")
   for ((at = first; at < end; at += size)); do
     echo "$world $at $((end - at < size ? end - at : size))"
   done >"$scratch/slices"
