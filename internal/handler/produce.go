@@ -35,7 +35,7 @@ func init() {
 func produce(h *Handlers, x *server.Exchange) {
 	req, err := wire.ReadProduceRequest(x.Version, x.Body)
 	if err != nil {
-		x.Close(fmt.Errorf("Produce v%d request cannot be decoded: %w", x.Version, err))
+		x.Close(fmt.Errorf("cannot decode Produce v%d request: %w", x.Version, err))
 		return
 	}
 	c := h.produceCalls.get(h)
