@@ -1,67 +1,16 @@
 package cli
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// fromKind says how --from names a place.
-type fromKind int
-
-const (
-	fromStart  fromKind = iota
-	fromEnd             // offset records before it
-	fromNumber          // offset
-	fromTime            // the first record at time or later
-)
-
-// fromOffset is a parsed --from.
-type fromOffset struct {
-	kind   fromKind
-	offset int64
-	time   time.Time
-}
-
-func parseFrom(text string) (fromOffset, error) {
-	switch {
-	case text == "start":
-		return fromOffset{kind: fromStart}, nil
-	case text == "end":
-		return fromOffset{kind: fromEnd}, nil
-	case strings.HasPrefix(text, "@"):
-		t, err := parseTime(text[1:], time.Now())
-		return fromOffset{kind: fromTime, time: t}, err
-	}
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil {
-		return fromOffset{}, usagef("--from %s: it must be start, end, an offset, -N or @TIME", text)
-	}
-	if n < 0 {
-		return fromOffset{kind: fromEnd, offset: -n}, nil
-	}
-	return fromOffset{kind: fromNumber, offset: n}, nil
-}
-
-func parseTime(text string, now time.Time) (time.Time, error) {
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms >= 0 {
-		return time.UnixMilli(ms), nil
-	}
-	if d, err := time.ParseDuration(text); err == nil && d < 0 {
-		return now.Add(d), nil
-	}
-	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02"} {
-		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, usagef("--from @%s: it must be a date (2026-01-31), RFC 3339 (2026-01-31T12:00:00Z), milliseconds since 1970, or -15m for so long ago", text)
-}
 
 // readRange is what is to be read of one partition; end is exclusive and was the log's
 // end before the reading began.
@@ -76,7 +25,7 @@ func newReadRanges(topics []string, partitions []int32, from fromOffset, starts,
 		ranges[topic] = make(map[int32]*readRange)
 		for _, wanted := range partitions {
 			if _, ok := ends[topic][wanted]; !ok {
-				return nil, fmt.Errorf("topic %q has no partition %d, it has %d of them", topic, wanted, len(ends[topic]))
+				return nil, fmt.Errorf("topic %q has no partition %d; its partitions are 0 to %d", topic, wanted, len(ends[topic])-1)
 			}
 		}
 		for partition, end := range ends[topic] {
@@ -134,4 +83,83 @@ func (r readRanges) unread() map[string][]int32 {
 		}
 	}
 	return left
+}
+
+// ranges finds out which offsets of which partitions there are to read, and the topic ids that those
+// offsets belong to.
+func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []int32, from fromOffset) (readRanges, map[string]kadm.TopicID, error) {
+	var ranges readRanges
+	ids := make(map[string]kadm.TopicID)
+	err := f.admin(ctx, func(ctx context.Context, admin *kadm.Client) error {
+		details, err := admin.ListTopics(ctx, topics...)
+		if err != nil {
+			return fmt.Errorf("reading metadata: %w", err)
+		}
+		for name, d := range details {
+			ids[name] = d.ID
+		}
+		starts, err := listOffsets(ctx, admin.ListStartOffsets, topics, partitions)
+		if err != nil {
+			return err
+		}
+		ends, err := listOffsets(ctx, admin.ListEndOffsets, topics, partitions)
+		if err != nil {
+			return err
+		}
+		var times kadm.ListedOffsets
+		if from.kind == fromTime {
+			after := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
+				return admin.ListOffsetsAfterMilli(ctx, from.timestampMs, topics...)
+			}
+			if times, err = listOffsets(ctx, after, topics, partitions); err != nil {
+				return err
+			}
+		}
+		ranges, err = newReadRanges(topics, partitions, from, starts, ends, times)
+		return err
+	})
+	return ranges, ids, err
+}
+
+// listOffsets asks for offsets of all partitions of topics and refuses the answer where one has none that is to be
+// read: of partitions, or any where these are none.
+func listOffsets(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics []string, partitions []int32) (kadm.ListedOffsets, error) {
+	listed, err := list(ctx, topics...)
+	if failed := (*kadm.ShardErrors)(nil); errors.As(err, &failed) && listed != nil {
+		noteFailed(listed, failed)
+	} else if err != nil {
+		return nil, fmt.Errorf("listing offsets: %w", err)
+	}
+	for _, topic := range topics {
+		for _, partition := range slices.Sorted(maps.Keys(listed[topic])) {
+			switch o := listed[topic][partition]; {
+			case o.Err == nil:
+			case partition < 0:
+				return nil, topicProblem(topic, o.Err, "")
+			case len(partitions) == 0:
+				return nil, fmt.Errorf("partition %d of topic %q cannot be read now (%s); select other partitions with --partition", partition, topic, kafkaName(o.Err))
+			case slices.Contains(partitions, partition):
+				return nil, fmt.Errorf("partition %d of topic %q cannot be read now (%s)", partition, topic, kafkaName(o.Err))
+			}
+		}
+	}
+	return listed, nil
+}
+
+// noteFailed gives the partitions that nobody could be asked for, as they have no leader, the error that says so.
+func noteFailed(listed kadm.ListedOffsets, failed *kadm.ShardErrors) {
+	for _, e := range failed.Errs {
+		req, ok := e.Req.(*kmsg.ListOffsetsRequest)
+		if !ok {
+			continue
+		}
+		for _, t := range req.Topics {
+			if listed[t.Topic] == nil {
+				listed[t.Topic] = make(map[int32]kadm.ListedOffset)
+			}
+			for _, p := range t.Partitions {
+				listed[t.Topic][p.Partition] = kadm.ListedOffset{Topic: t.Topic, Partition: p.Partition, Err: e.Err}
+			}
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,10 +103,10 @@ func usagef(format string, args ...any) error {
 }
 
 // errSilent ends a command with status 1 after it has said itself what is wrong.
-var errSilent = errors.New("said already")
+var errSilent = errors.New("already reported")
 
 // errInterrupted ends a command that was told to stop before it had done all of its work.
-var errInterrupted = errors.New("interrupted before the end")
+var errInterrupted = errors.New("interrupted before completion")
 
 // run makes a cobra function of f whose errors are not errors of usage.
 func run(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
@@ -133,6 +134,12 @@ func (p *Program) root() *cobra.Command {
 		Args:          noSuchCommand,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if cmd.HasSubCommands() { // the flag probably belongs to a subcommand that does not exist
+			return cmp.Or(noSuchCommand(cmd, cmd.Flags().Args()), err)
+		}
+		return err
+	})
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.AddCommand(p.dev(), p.server(), p.topic(), p.partition(), p.put(), p.cat(), p.cluster(), p.quorum(), p.secret(), p.debug(), p.version())
 	return root
@@ -156,7 +163,7 @@ func noSuchCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("there is no command %q", cmd.CommandPath()+" "+args[0])
+	text := fmt.Sprintf("unknown command %q", cmd.CommandPath()+" "+args[0])
 	if cmd.SuggestionsMinimumDistance <= 0 {
 		cmd.SuggestionsMinimumDistance = 2
 	}
@@ -172,9 +179,9 @@ func names(least, most int, what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) < least:
-			return usagef("%s: it takes %s", cmd.CommandPath(), what)
+			return usagef("missing argument; %s takes %s", cmd.CommandPath(), what)
 		case most >= 0 && len(args) > most:
-			return usagef("%s: %q is too much; it takes %s", cmd.CommandPath(), args[most], what)
+			return usagef("unexpected argument %q; %s takes %s", args[most], cmd.CommandPath(), what)
 		}
 		return nil
 	}

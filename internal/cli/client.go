@@ -7,9 +7,11 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -29,6 +31,7 @@ type clientFlags struct {
 	p       *Program
 	brokers string
 	timeout time.Duration
+	dials   dialLog // of all clients that dial returns
 }
 
 func (f *clientFlags) add(cmd *cobra.Command) {
@@ -36,33 +39,54 @@ func (f *clientFlags) add(cmd *cobra.Command) {
 	if v, set := f.p.getenv(brokersEnv); set && v != "" {
 		brokers = v
 	}
-	cmd.Flags().StringVarP(&f.brokers, "brokers", "b", brokers, "addresses of brokers, HOST:PORT separated by commas ($"+brokersEnv+")")
-	cmd.Flags().DurationVar(&f.timeout, "timeout", 10*time.Second, "how long to wait for a broker's answer")
+	cmd.Flags().StringVarP(&f.brokers, "brokers", "b", brokers, "bootstrap brokers, HOST:PORT separated by commas ($"+brokersEnv+")")
+	cmd.Flags().DurationVar(&f.timeout, "timeout", 10*time.Second, "how long to wait for a broker's response")
 	_ = cmd.RegisterFlagCompletionFunc("brokers", cobra.NoFileCompletions)
 }
 
-func (f *clientFlags) seeds() []string {
+// seeds parses --brokers.
+func (f *clientFlags) seeds() ([]string, error) {
 	var seeds []string
-	for s := range strings.SplitSeq(f.brokers, ",") {
-		if s = strings.TrimSpace(s); s == "" {
-			continue
+	for _, text := range strings.FieldsFunc(f.brokers, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
+		seed, err := parseSeed(text)
+		if err != nil {
+			return nil, usagef("--brokers %s: %v", text, err)
 		}
-		if _, _, err := net.SplitHostPort(s); err != nil {
-			s = net.JoinHostPort(strings.Trim(s, "[]"), defaultPort)
-		}
-		seeds = append(seeds, s)
+		seeds = append(seeds, seed)
 	}
-	return seeds
+	if len(seeds) == 0 {
+		return nil, usagef("--brokers %q names no broker", f.brokers)
+	}
+	return seeds, nil
+}
+
+// parseSeed turns [LISTENER://]HOST[:PORT] into HOST:PORT. Like Kafka's tools it ignores the listener
+// name, unless that names a protocol that this client does not speak.
+func parseSeed(text string) (string, error) {
+	if scheme, rest, ok := strings.Cut(text, "://"); ok {
+		if slices.Contains([]string{"SSL", "SASL_SSL", "SASL_PLAINTEXT", "HTTP", "HTTPS"}, strings.ToUpper(scheme)) {
+			return "", fmt.Errorf("%s is not supported; give the HOST:PORT of a PLAINTEXT listener", scheme)
+		}
+		text = strings.TrimSuffix(rest, "/")
+	}
+	host, port, err := net.SplitHostPort(text)
+	if err != nil {
+		host, port = strings.Trim(text, "[]"), defaultPort
+	}
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		return "", errors.New("the port must be a number between 1 and 65535")
+	}
+	return net.JoinHostPort(host, port), nil
 }
 
 // dial connects to the first of --brokers that answers, and learns there of the others: a client that is given all asks one after
 // the other, and one that takes connections and stands still would keep it until the time is up.
 func (f *clientFlags) dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
-	seeds := f.seeds()
-	switch len(seeds) {
-	case 0:
-		return nil, usagef("--brokers %q names no broker", f.brokers)
-	case 1:
+	seeds, err := f.seeds()
+	if err != nil {
+		return nil, err
+	}
+	if len(seeds) == 1 {
 		return f.dialOne(ctx, seeds[0], opts...)
 	}
 	seed, err := first(ctx, seeds, func(ctx context.Context, seed string) (string, error) {
@@ -83,7 +107,7 @@ func (f *clientFlags) dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, e
 func (f *clientFlags) dialOne(ctx context.Context, seed string, opts ...kgo.Opt) (*kgo.Client, error) {
 	opts = append([]kgo.Opt{
 		kgo.SeedBrokers(seed), kgo.ClientID("moldau"), kgo.SoftwareNameAndVersion("moldau", softwareVersion(f.p.Version)),
-		kgo.DialTimeout(f.timeout), kgo.RetryTimeout(f.timeout), kgo.MetadataMinAge(100 * time.Millisecond),
+		kgo.DialTimeout(f.timeout), kgo.RetryTimeout(f.timeout), kgo.MetadataMinAge(100 * time.Millisecond), kgo.WithHooks(&f.dials),
 	}, opts...)
 	if f.p.Dial != nil {
 		opts = append(opts, kgo.Dialer(f.p.Dial))
@@ -133,9 +157,9 @@ func (f *clientFlags) unreachable(where string, err error) error {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("nothing listens at %s; start a broker there (moldau dev), or name another with --brokers", where)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%s did not answer within %v; is it a Kafka port, without TLS? Name another with --brokers, or wait longer with --timeout", where, f.timeout)
+		return fmt.Errorf("%s did not respond within %v; check that it is a Kafka listener without TLS, name another with --brokers, or wait longer with --timeout", where, f.timeout)
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-		return fmt.Errorf("%s closed the connection (%w); is it a Kafka port, without TLS and SASL? Name another with --brokers", where, err)
+		return fmt.Errorf("%s closed the connection (%w); check that it is a Kafka listener without TLS or SASL, or name another with --brokers", where, err)
 	}
 	return fmt.Errorf("cannot reach a broker at %s: %w; name another with --brokers", where, err)
 }
@@ -200,16 +224,34 @@ func (f *clientFlags) administer(ctx context.Context, client *kgo.Client, do fun
 	admin.SetTimeoutMillis(int32(f.timeout.Milliseconds()))
 	err := do(asking, admin)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		return fmt.Errorf("no answer came within %v, so that it is not known what was done; look, or wait longer with --timeout", f.timeout+answerGrace)
+		err = fmt.Errorf("no response within %v, so the outcome is unknown; check it, or wait longer with --timeout", f.timeout+answerGrace)
+	}
+	if err != nil && ctx.Err() == nil {
+		return errors.Join(err, f.dials.unreachable())
 	}
 	return err
+}
+
+// fetchTopics returns fresh metadata of topics, without creating any.
+func fetchTopics(ctx context.Context, broker kmsg.Requestor, names []string) ([]kmsg.MetadataResponseTopic, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	for _, name := range names {
+		t := kmsg.NewMetadataRequestTopic()
+		t.Topic = &name
+		req.Topics = append(req.Topics, t)
+	}
+	resp, err := req.RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Topics, nil
 }
 
 // topicProblem makes a sentence of an error of one topic; message is the broker's own, if any.
 func topicProblem(topic string, err error, message string) error {
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return fmt.Errorf("there is no topic %q; moldau topic ls lists all, moldau topic create makes one", topic)
+		return fmt.Errorf("topic %q does not exist; list topics with moldau topic ls, or create it with moldau topic create", topic)
 	case message != "":
 		return fmt.Errorf("topic %q: %s (%s)", topic, message, kafkaName(err))
 	}

@@ -83,3 +83,23 @@ func TestListOffsetsWithoutLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestSeeds(t *testing.T) {
+	for brokers, want := range map[string]string{
+		"a, b:1 c:2":                          "a:9092 b:1 c:2",
+		"::1,[::2],[::3]:1":                   "[::1]:9092 [::2]:9092 [::3]:1",
+		"PLAINTEXT://a:1,internal://[::1]:2/": "a:1 [::1]:2",
+		"kafka://a":                           "a:9092",
+		"a:1,SASL_SSL://b:2":                  "--brokers SASL_SSL://b:2: SASL_SSL is not supported; give the HOST:PORT of a PLAINTEXT listener",
+		"a:90920":                             "--brokers a:90920: the port must be a number between 1 and 65535",
+	} {
+		seeds, err := (&clientFlags{brokers: brokers}).seeds()
+		got := strings.Join(seeds, " ")
+		if err != nil {
+			got = err.Error()
+		}
+		if got != want {
+			t.Errorf("%s: %s, want %s", brokers, got, want)
+		}
+	}
+}

@@ -22,23 +22,23 @@ func compactionOf(configs map[string]string) *compaction {
 	if !slices.Contains(policies, "compact") {
 		return nil
 	}
-	c := &compaction{Keeps: "the last record of each key"}
+	c := &compaction{Keeps: "the latest record of each key"}
 	if slices.Contains(policies, "delete") {
 		c.Keeps += ", until retention deletes it"
 	}
-	c.Cleaned = "more than " + configs["min.cleanable.dirty.ratio"] + " of a log is new since the last time"
+	c.Cleaned = "more than " + configs["min.cleanable.dirty.ratio"] + " of the log is uncompacted"
 	if least := millis(configs["min.compaction.lag.ms"]); least == forEver {
-		c.Cleaned = "never, as min.compaction.lag.ms is for ever"
+		c.Cleaned = "never, as min.compaction.lag.ms is unlimited"
 	} else if least > 0 {
-		c.Cleaned += fmt.Sprintf("; records younger than %v are left out", least)
+		c.Cleaned += fmt.Sprintf("; records younger than %v are not compacted", least)
 	}
 	if most := millis(configs["max.compaction.lag.ms"]); most > 0 && most != forEver {
 		c.Cleaned += fmt.Sprintf("; at the latest %v after a record was written", most)
 	}
 	if stay := millis(configs["delete.retention.ms"]); stay == forEver {
-		c.Tombstones = "stay for ever"
+		c.Tombstones = "are kept forever"
 	} else {
-		c.Tombstones = fmt.Sprintf("stay for %v after the first cleaning that sees them", stay)
+		c.Tombstones = fmt.Sprintf("are kept for %v after the first compaction that sees them", stay)
 	}
 	return c
 }

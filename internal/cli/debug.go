@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,8 +16,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// wholeFileBytesMax bounds the files that dump-log reads into memory: snapshots and text.
+const wholeFileBytesMax = 256 << 20
+
 func (p *Program) debug() *cobra.Command {
-	return group("debug", "Look into files of a broker, offline", p.dumpLog())
+	return group("debug", "Inspect a broker's files offline", p.dumpLog())
 }
 
 func (p *Program) dumpLog() *cobra.Command {
@@ -25,10 +29,12 @@ func (p *Program) dumpLog() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dump-log FILE...",
 		Short: "Print and check segments, their indexes and producer snapshots",
-		Long: `Print what is in .log, .index, .timeindex, .txnindex and .snapshot files, of Moldau or of Apache Kafka, and check it:
-batches whole, in order and with the right CRC, index entries rising and pointing at the batch that they name.
-The exit status is 1 where a file is damaged. Files are only read.
-Checkpoints and partition.metadata are text and printed as they are.`,
+		Long: `Print and verify .log, .index, .timeindex, .txnindex and .snapshot files of Moldau or Apache Kafka. Batches
+must be complete, in order and have a valid CRC; index entries must increase and point to the right batch.
+Checkpoint files and partition.metadata are printed as text.
+
+Files are never modified. The exit status is 1 if a file is corrupt. A batch may be up to 1 GiB, also when
+decompressed; a snapshot or a text file up to 256 MiB.`,
 		Example: "  moldau debug dump-log --records /data/orders-0/00000000000000000000.log",
 		Args:    names(1, -1, "at least one file"),
 		RunE: run(func(cmd *cobra.Command, files []string) error {
@@ -49,7 +55,7 @@ Checkpoints and partition.metadata are text and printed as they are.`,
 			return errors.Join(append(errs, d.out.Flush())...)
 		}),
 	}
-	cmd.Flags().BoolVarP(&records, "records", "r", false, "print the records of each batch too")
+	cmd.Flags().BoolVarP(&records, "records", "r", false, "also print the records of each batch")
 	output.add(cmd, "text", "json")
 	return cmd
 }
@@ -71,7 +77,10 @@ func (d *dumper) file(name string, several bool) error {
 		dump = d.text
 	}
 	if dump == nil {
-		return errors.New("its name does not end in .log, .index, .timeindex, .txnindex, .snapshot, .metadata or -checkpoint")
+		return errors.New("unknown file type; the name must end in .log, .index, .timeindex, .txnindex, .snapshot, .metadata or -checkpoint")
+	}
+	if info, err := os.Stat(name); err == nil && info.Mode()&fs.ModeDevice != 0 { // it may never end
+		return errors.New("it is a device; name a file")
 	}
 	if several && d.json == nil {
 		fmt.Fprintf(d.out, "%s:\n", name)
@@ -112,9 +121,27 @@ func readFullAt(r io.ReaderAt, p []byte, at int64) error {
 	return err
 }
 
+// readWhole reads a file, which may be a pipe, and fails as soon as it exceeds wholeFileBytesMax.
+func readWhole(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	tooLarge := fmt.Errorf("it is larger than the limit of %d MiB for its type; check that it is the right file", wholeFileBytesMax>>20)
+	if info, err := f.Stat(); err == nil && info.Size() > wholeFileBytesMax {
+		return nil, tooLarge
+	}
+	content, err := io.ReadAll(io.LimitReader(f, wholeFileBytesMax+1))
+	if len(content) > wholeFileBytesMax {
+		return nil, tooLarge
+	}
+	return content, err
+}
+
 // text prints a small file of lines.
 func (d *dumper) text(name string) error {
-	content, err := os.ReadFile(name)
+	content, err := readWhole(name)
 	if err != nil {
 		return err
 	}

@@ -34,8 +34,11 @@ func (p *Program) dev() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a broker on this machine, no configuration needed",
-		Long: `Run a broker for development at 127.0.0.1:9092. Its data is in a temporary directory that goes when it stops,
-or in --data, which stays. With --nodes 3 it is a cluster of three processes, at this port and those after it.`,
+		Long: `Run a broker for development at 127.0.0.1:9092. Its data is in a temporary directory that is deleted
+on exit, unless --data names a directory to keep it in.
+
+--nodes 3 runs a cluster of three processes. The brokers listen on --port and the ports after it,
+which must be free. The controllers take the next free ports.`,
 		Args: names(0, 0, "no arguments"),
 		RunE: run(func(cmd *cobra.Command, _ []string) error {
 			outliveReaders()
@@ -47,7 +50,7 @@ or in --data, which stays. With --nodes 3 it is a cluster of three processes, at
 				return usagef("--port %d: it must be between 0 and 65535", flags.port)
 			}
 			if strings.Contains(flags.data, ",") {
-				return usagef("--data %s: a comma separates directories in the settings; name one without", flags.data)
+				return usagef("--data %s: the path must not contain a comma, which separates the directories of log.dirs", flags.data)
 			}
 			if err := flags.checkNodes(); err != nil {
 				return err
@@ -69,14 +72,14 @@ or in --data, which stays. With --nodes 3 it is a cluster of three processes, at
 				return printWelcome(p.Stdout, []string{b.Addr()}, strings.Join(cfg.LogDirs, ", "), cfg.LogDirs[0] != dir || flags.data != "")
 			})
 			if errors.Is(err, syscall.EADDRINUSE) {
-				err = fmt.Errorf("%w; --port names another", err)
+				err = fmt.Errorf("%w; choose another port with --port", err)
 			}
 			return err
 		}),
 	}
-	cmd.Flags().IntVar(&flags.port, "port", 9092, "the port to listen on; 0 lets the system choose")
-	cmd.Flags().IntVar(&flags.nodes, "nodes", 1, "how many nodes: 1, 3 or 5")
-	cmd.Flags().StringVar(&flags.data, "data", "", "a directory for the data, which stays when the broker stops")
+	cmd.Flags().IntVar(&flags.port, "port", 9092, "port to listen on; 0 picks a free one")
+	cmd.Flags().IntVar(&flags.nodes, "nodes", 1, "number of nodes: 1, 3 or 5")
+	cmd.Flags().StringVar(&flags.data, "data", "", "data directory, which is kept on exit")
 	_ = cmd.MarkFlagDirname("data")
 	flags.addOverrides(cmd)
 	flags.logs.add(cmd, "warn")
@@ -90,7 +93,7 @@ func (f *devFlags) dataDir() (dir string, remove func(), err error) {
 		return dir, func() {}, err
 	}
 	if dir, err = os.MkdirTemp("", "moldau-dev-"); err != nil {
-		return "", nil, fmt.Errorf("making a directory for the data: %w; name one with --data", err)
+		return "", nil, fmt.Errorf("cannot create a temporary data directory: %w; name one with --data", err)
 	}
 	return dir, func() { os.RemoveAll(dir) }, nil
 }
@@ -127,7 +130,7 @@ func devSetting(name, value string) config.Entry {
 func devAddress(port int) string { return net.JoinHostPort(devHost, strconv.Itoa(port)) }
 
 var welcome = template.Must(template.New("welcome").Parse(`Moldau is ready at {{.Addr}}
-Data is in {{.Dir}}{{if .Stays}}, and stays there{{else}}, and goes when this stops (Ctrl-C){{end}}
+Data is in {{.Dir}}{{if .Stays}} and is kept on exit{{else}} and is deleted on exit (Ctrl-C){{end}}
 
   moldau   echo hello | moldau put words{{.Flag}} && moldau cat words -e{{.Flag}}
   kcat     echo hello | kcat -b {{.Addr}} -t words -P && kcat -b {{.Addr}} -t words -C -e

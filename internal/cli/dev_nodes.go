@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,14 +39,51 @@ func (f *devFlags) checkNodes() error {
 	case f.nodes != 1 && f.nodes != 3 && f.nodes != 5:
 		return usagef("--nodes %d: it must be 1, 3 or 5", f.nodes)
 	case f.nodes > 1 && (f.port == 0 || f.port+2*f.nodes-1 > 65535):
-		return usagef("--port %d: %d nodes take %d ports from this one on, so it must be between 1 and %d", f.port, f.nodes, 2*f.nodes, 65536-2*f.nodes)
+		return usagef("--port %d: %d nodes need %d ports starting at this one, so it must be between 1 and %d", f.port, f.nodes, 2*f.nodes, 65536-2*f.nodes)
 	}
 	return nil
 }
 
-// devNodes lays out a cluster: clients' ports first, then those of the nodes among themselves.
-func devNodes(first, count int, dir string) []*devNode {
-	controller := func(id int) string { return devAddress(first + count + id - 1) }
+// listening reports whether a process accepts connections at a port of dev. Trying to bind it would
+// miss a listener on the wildcard address on some systems.
+func (p *Program) listening(ctx context.Context, port int) bool {
+	dial := p.Dial
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	conn, err := dial(ctx, "tcp", devAddress(port))
+	if err != nil {
+		return false
+	}
+	conn.Close()
+	return true
+}
+
+// controllerPorts checks that the brokers' ports are free, and returns the next free ones after them.
+// Without the check, the readiness probe could take another cluster on those ports for this one.
+func (p *Program) controllerPorts(ctx context.Context, first, count int) ([]int, error) {
+	var free []int
+	for port := first; port <= math.MaxUint16 && len(free) < count; port++ {
+		switch taken, broker := p.listening(ctx, port), port < first+count; {
+		case broker && taken:
+			return nil, fmt.Errorf("cannot start the cluster: %s is already in use, perhaps by another broker; stop that process, or choose %d free ports in a row with --port",
+				devAddress(port), count)
+		case !broker && !taken:
+			free = append(free, port)
+		}
+	}
+	if len(free) < count {
+		return nil, fmt.Errorf("cannot start the cluster: there are no %d free ports for the controllers above %d; choose a lower --port", count, first+count-1)
+	}
+	return free, nil
+}
+
+// devNodes lays out a cluster with one node for each controller port, and brokers from port first on.
+func devNodes(first int, controllerPorts []int, dir string) []*devNode {
+	count := len(controllerPorts)
+	controller := func(id int) string { return devAddress(controllerPorts[id-1]) }
 	var voters []string
 	for id := 1; id <= count; id++ {
 		voters = append(voters, strconv.Itoa(id)+"@"+controller(id))
@@ -69,7 +108,7 @@ func devNodes(first, count int, dir string) []*devNode {
 func (n *devNode) command(ctx context.Context, p *Program, flags *devFlags) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("finding this program, to start it for each node: %w", err)
+		return nil, fmt.Errorf("cannot find the moldau executable to start the nodes with: %w", err)
 	}
 	args := []string{"server", "--log-format", flags.logs.format, "--log-level", flags.logs.level}
 	for _, e := range slices.Concat(n.defaults, n.settings) {
@@ -100,7 +139,7 @@ func (f *devFlags) checkOverrides(nodes []*devNode) error {
 	for _, o := range overrides {
 		for _, e := range nodes[0].settings {
 			if o.Name == e.Name {
-				return usagef("--override %s: with --nodes every node has its own", o.Name)
+				return usagef("--override %s: it cannot be overridden with --nodes, which sets it for each node", o.Name)
 			}
 		}
 	}
@@ -127,17 +166,30 @@ func (n *devNode) run(started chan<- error, ended chan<- endedNode) {
 	ended <- endedNode{n, err}
 }
 
-// devCluster runs the nodes until ctx is done or none is left. One that ends is reported and the others go on; before all
-// are there it ends them too.
-func (p *Program) devCluster(ctx context.Context, flags *devFlags, dir string) error {
-	nodes := devNodes(flags.port, flags.nodes, dir)
+// planNodes lays out the cluster and checks the configuration of each node.
+func (p *Program) planNodes(ctx context.Context, flags *devFlags, dir string) ([]*devNode, error) {
+	ports, err := p.controllerPorts(ctx, flags.port, flags.nodes)
+	if err != nil {
+		return nil, err
+	}
+	nodes := devNodes(flags.port, ports, dir)
 	if err := flags.checkOverrides(nodes); err != nil {
-		return err
+		return nil, err
 	}
 	for _, n := range nodes {
 		if _, err := flags.load(p, slices.Concat(n.defaults, n.settings)); err != nil {
-			return err
+			return nil, err
 		}
+	}
+	return nodes, nil
+}
+
+// devCluster runs the nodes until ctx is done or none is left. One that ends is reported and the others go on; before all
+// are there it ends them too.
+func (p *Program) devCluster(ctx context.Context, flags *devFlags, dir string) error {
+	nodes, err := p.planNodes(ctx, flags, dir)
+	if err != nil {
+		return err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -193,7 +245,7 @@ func (c *devRun) run(ctx context.Context, welcome func() error) error {
 		}
 	}
 	if ctx.Err() == nil {
-		c.errs = append(c.errs, errors.New("no node is left"))
+		c.errs = append(c.errs, errors.New("all nodes have exited"))
 	}
 	return errors.Join(c.errs...)
 }
@@ -209,10 +261,10 @@ func (c *devRun) nodeEnded(ctx context.Context, e endedNode, ready bool) {
 			c.errs = append(c.errs, fmt.Errorf("node %d did not stop cleanly: %s", e.id, how))
 		}
 	case !ready:
-		c.errs = append(c.errs, fmt.Errorf("node %d ended before the cluster was there: %s; it says why above", e.id, how))
+		c.errs = append(c.errs, fmt.Errorf("node %d exited before the cluster was ready: %s; see its output above", e.id, how))
 		c.stop()
 	default:
-		fmt.Fprintf(c.out, "node %d at %s ended: %s; %d of %d nodes go on\n", e.id, e.addr, how, c.running, len(c.addrs))
+		fmt.Fprintf(c.out, "node %d at %s exited: %s; %d of %d nodes are still running\n", e.id, e.addr, how, c.running, len(c.addrs))
 	}
 }
 

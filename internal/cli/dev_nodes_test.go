@@ -2,9 +2,13 @@ package cli
 
 import (
 	"bytes"
+	"context"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -31,5 +35,21 @@ func TestPrefixed(t *testing.T) {
 	}
 	if len(p.line) > lineMax || strings.Count(out.String(), "\n") != 1 {
 		t.Errorf("%d bytes are kept, %d lines are written", len(p.line), strings.Count(out.String(), "\n"))
+	}
+}
+
+func TestControllersTakeFreePorts(t *testing.T) {
+	p := &Program{Dial: func(_ context.Context, _, address string) (net.Conn, error) {
+		if address != devAddress(9096) && address != devAddress(65535) {
+			return nil, syscall.ECONNREFUSED
+		}
+		conn, _ := net.Pipe()
+		return conn, nil
+	}}
+	if got, err := p.controllerPorts(t.Context(), 9092, 3); err != nil || !slices.Equal(got, []int{9095, 9097, 9098}) {
+		t.Errorf("%v, %v", got, err)
+	}
+	if got, err := p.controllerPorts(t.Context(), 65530, 3); err == nil {
+		t.Errorf("controllers on %v, with only two free ports left", got)
 	}
 }

@@ -18,7 +18,6 @@ import (
 const (
 	offsetEntryBytes   = 8  // int32 offset less the segment's base, int32 position
 	timeEntryBytes     = 12 // int64 timestamp, int32 offset less the segment's base
-	snapshotBytesMax   = 256 << 20
 	segmentNameDigits  = 20
 	indexEntriesAtOnce = 4096
 )
@@ -31,7 +30,7 @@ func baseOffset(name string) (ids.Offset, error) {
 	stem, _, _ := strings.Cut(filepath.Base(name), ".")
 	n, err := strconv.ParseInt(stem, 10, 64)
 	if err != nil || len(stem) != segmentNameDigits || n < 0 {
-		return 0, errors.New("its name is no offset of 20 digits, so its entries have no base")
+		return 0, errors.New("the file name must be the 20-digit base offset, which the entries are relative to")
 	}
 	return ids.Offset(n), nil
 }
@@ -52,7 +51,7 @@ func entries(name string, size int, each func(n int, e []byte) error) error {
 		}
 		for e := buf[:read]; len(e) > 0; e = e[size:] {
 			if len(e) < size {
-				return fmt.Errorf("it ends within entry %d", n)
+				return fmt.Errorf("the file is truncated in entry %d", n)
 			}
 			if string(e[:size]) == zeros && (n > 0 || read == len(buf)) {
 				if err := onlyZeros(f, int64(n)*int64(size)); !errors.Is(err, io.EOF) {
@@ -181,14 +180,7 @@ type dumpedProducer struct {
 
 // snapshot prints a .snapshot file.
 func (d *dumper) snapshot(name string) error {
-	info, err := os.Stat(name)
-	if err != nil {
-		return err
-	}
-	if info.Size() > snapshotBytesMax {
-		return fmt.Errorf("it has %d bytes, more than any producer snapshot", info.Size())
-	}
-	content, err := os.ReadFile(name)
+	content, err := readWhole(name)
 	if err != nil {
 		return err
 	}

@@ -88,6 +88,9 @@ func readBatch(f *os.File, pos int64) (record.Batch, error) {
 	if left := info.Size() - pos; int64(h.SizeBytes) > left {
 		return nil, fmt.Errorf("%w: the file has %d bytes of %d", record.ErrTruncated, left, h.SizeBytes)
 	}
+	if h.SizeBytes > maxBatchBytes {
+		return nil, fmt.Errorf("the batch has %d bytes, more than the limit of 1 GiB", h.SizeBytes)
+	}
 	b := make([]byte, h.SizeBytes)
 	if err := readFullAt(f, b, pos); err != nil {
 		return nil, err
@@ -102,7 +105,7 @@ func onlyZeros(f *os.File, pos int64) error {
 	for at := pos; ; at += int64(len(buf)) {
 		n, err := f.ReadAt(buf, at)
 		if left := len(bytes.TrimLeft(buf[:n], "\x00")); left > 0 {
-			return fmt.Errorf("%w: zeros, and then something else at byte %d", record.ErrCorrupt, at+int64(n-left))
+			return fmt.Errorf("%w: a run of zeros is followed by data at byte %d", record.ErrCorrupt, at+int64(n-left))
 		}
 		if err != nil {
 			return err
@@ -132,7 +135,7 @@ func (d *dumper) batch(pos int64, b record.Batch) error {
 		}
 	}
 	if !v.CRCValid {
-		return fmt.Errorf("the CRC of the batch at offset %d is wrong", h.BaseOffset)
+		return fmt.Errorf("the CRC of the batch at offset %d does not match", h.BaseOffset)
 	}
 	return recordsErr
 }
@@ -165,20 +168,29 @@ func timeText(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
+// dumpedFieldBytes is about the memory that a dumped record or header takes besides its content.
+const dumpedFieldBytes = 128
+
 func dumpRecords(b record.Batch) ([]dumpedRecord, error) {
 	var all []dumpedRecord
+	size := 0
 	for r, err := range b.Records() {
 		if err != nil {
 			return all, err
 		}
+		size += len(r.Key) + len(r.Value) + dumpedFieldBytes
 		v := dumpedRecord{Offset: r.Offset}
 		v.TimestampMs = &r.Timestamp
 		v.Key, v.KeyBase64 = jsonBytes(r.Key)
 		v.Value, v.ValueBase64 = jsonBytes(r.Value)
 		for h := range r.Headers() {
+			size += len(h.Key) + len(h.Value) + dumpedFieldBytes
 			header := jsonHeader{Name: h.Key}
 			header.Value, header.ValueBase64 = jsonBytes(h.Value)
 			v.Headers = append(v.Headers, header)
+		}
+		if size > maxBatchBytes {
+			return all, errors.New("the records of the batch take more than the limit of 1 GiB in memory; omit --records")
 		}
 		all = append(all, v)
 	}

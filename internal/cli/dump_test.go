@@ -127,11 +127,11 @@ func TestDumpDamaged(t *testing.T) {
 		content []byte
 		want    string
 	}{
-		{"a wrong CRC", flipped, "at byte 0: the CRC of the batch at offset 5 is wrong"},
+		{"a wrong CRC", flipped, "at byte 0: the CRC of the batch at offset 5 does not match"},
 		{"cut short", segment[:len(segment)-1], "at byte "},
 		{"a torn head", segment[:90], "at byte 82: the batch is cut short"},
 		{"no batch", []byte(strings.Repeat("hello", 20)), "at byte 0: not a record batch"},
-		{"a hole", append(append(bytes.Clone(segment), make([]byte, 300_000)...), segment...), fmt.Sprintf("then something else at byte %d", len(segment)+300_007)},
+		{"a hole", append(append(bytes.Clone(segment), make([]byte, 300_000)...), segment...), fmt.Sprintf("followed by data at byte %d", len(segment)+300_007)},
 		{"offsets that go back", backward, "the batch at offset 5 follows one that ends at 8"},
 	} {
 		_, errOut, status := dump(t, nil, segmentName, map[string][]byte{segmentName: c.content})
@@ -166,7 +166,7 @@ func TestDumpIndexes(t *testing.T) {
 		{"beyond the segment", indexName, offsetEntry(3, 99999), "offset 8 at byte 99999\n", "entry 0: the segment has no batch at byte 99999"},
 		{"falling", indexName, append(offsetEntry(2, 82), offsetEntry(1, 90)...), "offset 7 at byte 82\noffset 6 at byte 90\n", "entry 1: offset 6 at byte 90 follows offset 7 at byte 82"},
 		{"a hole", indexName, append(append(offsetEntry(2, 82), make([]byte, 80)...), 1), "offset 7 at byte 82\n", "entry 1: "},
-		{"torn", indexName, offsetEntry(2, 82)[:5], "", "it ends within entry 0"},
+		{"torn", indexName, offsetEntry(2, 82)[:5], "", "the file is truncated in entry 0"},
 		{"times", timeName, append(timeEntry(stamp, 0), timeEntry(stamp+2, 2)...), "2023-11-14T22:13:20.000Z offset 5\n2023-11-14T22:13:20.002Z offset 7\n", ""},
 		{"falling times", timeName, append(timeEntry(stamp, 0), timeEntry(stamp, 2)...), "2023-11-14T22:13:20.000Z offset 5\n2023-11-14T22:13:20.000Z offset 7\n", "entry 1: timestamp 1700000000000 of offset 7 follows"},
 	} {
@@ -175,10 +175,10 @@ func TestDumpIndexes(t *testing.T) {
 			t.Errorf("%s: status %d\n%s%s\nwant\n%s%s", c.rule, status, out, errOut, c.out, c.err)
 		}
 	}
-	if _, errOut, status := dump(t, nil, "x.index", map[string][]byte{"x.index": nil}); status != 1 || !strings.Contains(errOut, "its name is no offset of 20 digits") {
+	if _, errOut, status := dump(t, nil, "x.index", map[string][]byte{"x.index": nil}); status != 1 || !strings.Contains(errOut, "the file name must be the 20-digit base offset") {
 		t.Errorf("status %d, %s", status, errOut)
 	}
-	if _, errOut, status := dump(t, nil, "x.txt", map[string][]byte{"x.txt": nil}); status != 1 || !strings.Contains(errOut, "its name does not end in .log") {
+	if _, errOut, status := dump(t, nil, "x.txt", map[string][]byte{"x.txt": nil}); status != 1 || !strings.Contains(errOut, "the name must end in .log") {
 		t.Errorf("status %d, %s", status, errOut)
 	}
 	if out, _, status := dump(t, nil, "partition.metadata", map[string][]byte{"partition.metadata": []byte("version: 0\ntopic_id: x\n")}); status != 0 || out != "version: 0\ntopic_id: x\n" {

@@ -2,11 +2,7 @@ package cli
 
 import (
 	"encoding/base64"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -63,68 +59,15 @@ func jsonBytes(b []byte) (text, base *string) {
 func bytesOf(name string, text, base *string) ([]byte, error) {
 	switch {
 	case base != nil && text != nil:
-		return nil, fmt.Errorf("%s and %s_base64 are both given; give one", name, name)
+		return nil, fmt.Errorf("%s and %s_base64 are both set; remove one", name, name)
 	case base != nil:
 		b, err := base64.StdEncoding.DecodeString(*base)
 		if err != nil {
-			return nil, fmt.Errorf("%s_base64 is no base64: %w", name, err)
+			return nil, fmt.Errorf("%s_base64 is not valid base64: %w", name, err)
 		}
 		return append([]byte{}, b...), nil
 	case text != nil:
 		return []byte(*text), nil
 	}
 	return nil, nil
-}
-
-// noPartition lets the partitioner choose.
-const noPartition = -1
-
-// record makes a record to produce. The topic and the offset are of the place where the
-// record was read, and do not count.
-func (j *jsonRecord) record() (*kgo.Record, error) {
-	r := &kgo.Record{Partition: noPartition}
-	var err error
-	if r.Key, err = bytesOf("key", j.Key, j.KeyBase64); err != nil {
-		return nil, err
-	}
-	if r.Value, err = bytesOf("value", j.Value, j.ValueBase64); err != nil {
-		return nil, err
-	}
-	for _, h := range j.Headers {
-		value, err := bytesOf("value", h.Value, h.ValueBase64)
-		if err != nil {
-			return nil, fmt.Errorf("header %q: %w", h.Name, err)
-		}
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: value})
-	}
-	if j.Partition != nil {
-		r.Partition = *j.Partition
-	}
-	if j.TimestampMs != nil {
-		r.Timestamp = time.UnixMilli(*j.TimestampMs)
-	}
-	return r, nil
-}
-
-// readJSON returns the function that reads the next record, io.EOF after the last.
-func readJSON(in io.Reader) func() (*kgo.Record, error) {
-	decoder := json.NewDecoder(in)
-	decoder.DisallowUnknownFields()
-	n := 0
-	return func() (*kgo.Record, error) {
-		n++
-		var j jsonRecord
-		err := decoder.Decode(&j)
-		if errors.Is(err, io.EOF) {
-			return nil, io.EOF
-		}
-		var r *kgo.Record
-		if err == nil {
-			r, err = j.record()
-		}
-		if err != nil {
-			return nil, fmt.Errorf("record %d of the input: %w; moldau put --help shows the fields", n, err)
-		}
-		return r, nil
-	}
 }

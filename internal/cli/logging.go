@@ -11,8 +11,8 @@ import (
 type logFlags struct{ format, level string }
 
 func (f *logFlags) add(cmd *cobra.Command, level string) {
-	cmd.Flags().StringVar(&f.format, "log-format", "text", "how to log to standard error: text or json")
-	cmd.Flags().StringVar(&f.level, "log-level", level, "the least that is logged: debug, info, warn or error")
+	cmd.Flags().StringVar(&f.format, "log-format", "text", "format of the log on standard error: text or json")
+	cmd.Flags().StringVar(&f.level, "log-level", level, "minimum log level: debug, info, warn or error")
 	_ = cmd.RegisterFlagCompletionFunc("log-format", cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("log-level", cobra.FixedCompletions([]string{"debug", "info", "warn", "error"}, cobra.ShellCompDirectiveNoFileComp))
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func (p *Program) partition() *cobra.Command {
-	return group("partition", "See where partitions are and who leads them, and have the preferred leaders lead again", p.partitionList(), p.partitionLeader())
+	return group("partition", "List partitions and elect preferred leaders", p.partitionList(), p.partitionLeader())
 }
 
 // listedPartition is one element of partition ls -o json.
@@ -52,9 +52,11 @@ func (p *Program) partitionList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ls [TOPIC...]",
 		Aliases: []string{"list"},
-		Short:   "List partitions: their leaders, their replicas and which of these are in sync",
-		Long: `List the partitions of all topics, or of those that are named. ELR are the replicas that are not in sync and have nevertheless
-all that is committed: one of them may lead when no replica is in sync. Of several flags one has to fit.`,
+		Short:   "List partitions with their leaders, replicas and in-sync replicas",
+		Long: `List the partitions of the named topics, or of all topics. A partition is listed if it matches any filter.
+
+ELR are the eligible leader replicas: they are out of sync but have all committed records, so one of
+them can become the leader if no replica is in sync.`,
 		Example: "  moldau partition ls --under-replicated --leaderless",
 		Args:    names(0, -1, ""),
 		RunE: run(func(cmd *cobra.Command, names []string) error {
@@ -76,10 +78,10 @@ all that is committed: one of them may lead when no replica is in sync. Of sever
 	client.add(cmd)
 	output.add(cmd, "table", "json")
 	cmd.ValidArgsFunction = client.completeTopics
-	cmd.Flags().BoolVar(&filter.underReplicated, "under-replicated", false, "those with replicas that are not in sync")
-	cmd.Flags().BoolVar(&filter.leaderless, "leaderless", false, "those without a leader")
-	cmd.Flags().BoolVar(&filter.notPreferred, "not-preferred", false, "those that another than their first replica leads")
-	cmd.Flags().BoolVar(&internal, "internal", false, "list those of the broker's own topics too")
+	cmd.Flags().BoolVar(&filter.underReplicated, "under-replicated", false, "list partitions with out-of-sync replicas")
+	cmd.Flags().BoolVar(&filter.leaderless, "leaderless", false, "list partitions without a leader")
+	cmd.Flags().BoolVar(&filter.notPreferred, "not-preferred", false, "list partitions that are not led by their preferred replica")
+	cmd.Flags().BoolVar(&internal, "internal", false, "include internal topics")
 	return cmd
 }
 
@@ -166,14 +168,14 @@ func (p *Program) partitionLeader() *cobra.Command {
 	client, output, all := clientFlags{p: p}, outputFlag{}, false
 	cmd := &cobra.Command{
 		Use:   "leader TOPIC[:PARTITION]...",
-		Short: "Have the first replica of partitions lead them again",
-		Long: `Have the first replica of each partition, its preferred leader, lead it again, where it is in sync. The cluster does so by itself
-too (auto.leader.rebalance.enable).`,
+		Short: "Move the leadership of partitions back to their preferred replicas",
+		Long: `Elect the preferred replica, the first in the replica list, as the leader of each partition if it is in
+sync. The cluster also does this periodically (auto.leader.rebalance.enable).`,
 		Example: "  moldau partition leader orders payments:3\n  moldau partition leader --all",
 		Args:    names(0, -1, ""),
 		RunE: run(func(cmd *cobra.Command, args []string) error {
 			if all == (len(args) > 0) {
-				return usagef("it takes at least one TOPIC[:PARTITION], or --all")
+				return usagef("give either at least one TOPIC[:PARTITION] or --all")
 			}
 			return client.admin(cmd.Context(), func(ctx context.Context, admin *kadm.Client) error {
 				set, err := partitionsOf(ctx, admin, args)
@@ -194,7 +196,7 @@ too (auto.leader.rebalance.enable).`,
 	client.add(cmd)
 	output.add(cmd, "table", "json")
 	cmd.ValidArgsFunction = client.completeTopics
-	cmd.Flags().BoolVar(&all, "all", false, "the partitions of all topics")
+	cmd.Flags().BoolVar(&all, "all", false, "elect leaders for the partitions of all topics")
 	return cmd
 }
 
@@ -268,9 +270,9 @@ func (p *Program) printElected(results kadm.ElectLeadersResults, output *outputF
 	if len(list) > 0 {
 		tab := newTable(p.Stdout, "TOPIC", "PARTITION", "RESULT")
 		for _, e := range list {
-			result := "the preferred replica leads now"
+			result := "preferred leader elected"
 			if !e.Elected {
-				result = "it led already"
+				result = "already led by the preferred replica"
 			}
 			tab.row(e.Topic, e.Partition, result)
 		}

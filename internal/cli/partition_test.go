@@ -54,8 +54,8 @@ func TestElected(t *testing.T) {
 		0: {Topic: "b", Partition: 0, Err: kerr.ElectionNotNeeded},
 	}, "a": {10: {Topic: "a", Partition: 10}}}, &outputFlag{})
 	const want = `TOPIC  PARTITION  RESULT
-a      10         the preferred replica leads now
-b      0          it led already
+a      10         preferred leader elected
+b      0          already led by the preferred replica
 `
 	const refused = `topic "b:1": broker 3 is not in sync (PREFERRED_LEADER_NOT_AVAILABLE)`
 	if err == nil || err.Error() != refused || out.String() != want {

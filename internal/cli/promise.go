@@ -36,40 +36,40 @@ func promises(configs map[string]string, replicas int) []promise {
 	switch durability(configs) {
 	case "fsync":
 		all.Answered = "every in-sync replica has synced it to disk"
-		all.Survives = "a killed process; power loss of the whole site"
+		all.Survives = "a process crash; power loss of the whole site"
 	case "auto":
 		all.Answered, all.Survives = autoPromise(replicas, least)
 	default:
 		all.Answered = "the operating system of every in-sync replica has it"
-		all.Survives = "a killed process; lost with the power of its machine"
+		all.Survives = "a process crash, but not power loss"
 		if replicas > 1 {
-			all.Survives = "a killed process; the loss of a machine while another is in sync"
+			all.Survives = "a process crash; the loss of a machine while another is in sync"
 		}
 	}
 	if least > 1 {
-		all.Answered += "; refused where fewer than " + strconv.Itoa(least) + " are in sync"
+		all.Answered += "; rejected if fewer than " + strconv.Itoa(least) + " are in sync"
 	}
-	leaders := "a killed process; lost with the leader's machine"
+	leaders := "a process crash, but not the loss of the leader's machine"
 	if replicas > 1 {
-		leaders = "lost where another replica leads before it has fetched it, as after a killed process"
+		leaders = "nothing if leadership moves to a replica that has not fetched it, as after a crash"
 	}
 	return []promise{
 		all,
 		{"1", "the leader's operating system has it", leaders},
-		{"0", "never", "nothing is promised"},
+		{"0", "never", "nothing is guaranteed"},
 	}
 }
 
 func autoPromise(replicas, minISR int) (answered, survives string) {
 	if replicas == 1 {
-		return "its one replica has synced it to disk", "a killed process; power loss"
+		return "the only replica has synced it to disk", "a process crash; power loss"
 	}
-	answered = "the operating system of every in-sync replica has it; where only one is in sync, once that one has synced it to disk"
+	answered = "the operating system of every in-sync replica has it; if only one is in sync, it has also synced it to disk"
 	switch {
 	case replicas == 2:
-		return answered, "a killed process; the loss of one machine while both are in sync"
+		return answered, "a process crash; the loss of one machine while both are in sync"
 	case minISR < 2:
-		return answered, "a killed process; the loss of a machine while another is in sync"
+		return answered, "a process crash; the loss of a machine while another is in sync"
 	}
-	return answered, "a killed process; the loss of any one machine, disk included"
+	return answered, "a process crash; the loss of any one machine, disk included"
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -11,80 +10,100 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/synctest"
 )
 
-func TestPutInput(t *testing.T) {
-	for _, c := range []struct {
-		rule   string
-		flags  putFlags
-		in     string
-		values []string
-		want   string
-	}{
-		{"lines", putFlags{}, "a\n\nb c\r\nlast", nil, "null=a null= null=b c\r null=last"},
-		{"nothing", putFlags{}, "", nil, ""},
-		{"values", putFlags{}, "unread", []string{"a", ""}, "null=a null="},
-		{"a key for all", putFlags{key: "k", keyGiven: true}, "a\nb\n", nil, "k=a k=b"},
-		{"an empty key", putFlags{keyGiven: true}, "a", nil, "=a"},
-		{"a separator", putFlags{separator: "::"}, "k::v::w\nx\n::y\n", nil, "k=v::w null=x =y"},
-		{"a separator that is no text", putFlags{separator: `\t`}, "k\tv\nx\\ty\n", nil, `k=v null=x\ty`},
-		{"a separator of all kinds", putFlags{separator: `%k\\\x3a{`}, `a%k\:{b`, nil, "a=b"},
-		{"a tombstone", putFlags{key: "k", keyGiven: true, null: true}, "unread", nil, "k=null"},
-		{"a partition", putFlags{partition: 3, partitionGiven: true}, "a", nil, "null=a@3"},
-		{"headers", putFlags{headers: []string{"a=b=c", "d="}}, "x", nil, "null=x[a=b=c][d=]"},
-		{"a format", putFlags{format: `%k %v\n`}, "k v\nl w\n", nil, "k=v l=w"},
-		{"a format without the last line end", putFlags{format: `%k %v\n`}, "k v\nl w", nil, "k=v l=w"},
-		{"a format over several lines", putFlags{format: "%k\n%v\n"}, "k\nv\nl\nw", nil, "k=v l=w"},
-		{"a format with partitions", putFlags{format: `%p %v\n`}, "2 v\n", nil, "null=v@2"},
-		{"JSON", putFlags{format: "json"}, `{"key":"k","value":"v","partition":2}{"value":"w"}`, nil, "k=v@2 null=w"},
-		{"JSON without its partitions", putFlags{format: "json", partition: noPartition, partitionGiven: true}, `{"value":"v","partition":2}`, nil, "null=v"},
+func TestCopyKeepsOldTimestamps(t *testing.T) {
+	t.Parallel()
+	b := startCluster(t, embedded.Topic("old", 1))
+	const records = `{"topic":"old","partition":0,"offset":0,"timestamp_ms":0,"key":"","value":null}
+{"topic":"old","partition":0,"offset":1,"timestamp_ms":1500000000000,"key":"k","value":"v","headers":[{"name":"h","value":""}]}
+`
+	if got := b.ok(records, "put", "old", "-f", "json"); got.stderr != "2 records written to old\n" {
+		t.Errorf("put to an existing topic: %q", got.stderr)
+	}
+	got := b.ok(b.ok("", "cat", "old", "-e", "-o", "json").stdout, "put", "copy", "-f", "json")
+	if want := "topic \"copy\" did not exist and was created\n2 records written to copy\n"; got.stderr != want {
+		t.Errorf("put to a new topic: %q, want %q", got.stderr, want)
+	}
+	if got, want := b.ok("", "cat", "copy", "-e", "-o", "json").stdout, strings.ReplaceAll(records, `"old"`, `"copy"`); got != want {
+		t.Errorf("the copy is\n%swant\n%s", got, want)
+	}
+}
+
+func TestPutNamesRecordAndReason(t *testing.T) {
+	t.Parallel()
+	b := startCluster(t, embedded.Topic("lines", 1), embedded.Topic("latest", 1, "cleanup.policy=compact"),
+		embedded.Topic("small", 1, "max.message.bytes=2000"), embedded.Topic("recent", 1, "message.timestamp.before.max.ms=60000"))
+	long := func(n int) string { return strings.Repeat("x", n) + "\n" }
+	for _, c := range []struct{ args, in, want string }{
+		{"lines", "a\nb\n" + long(1_500_000) + "d\n", "2 records written to lines\nmoldau: line 3: the record is too large for a batch of 1000012 bytes"},
+		{"small --batch-bytes 1024", long(1020), "line 1: the record is too large for a batch of 1024 bytes"},
+		{"small", "a\n" + long(3000), `line 2: the record of 3000 bytes is too large for topic "small" (MESSAGE_TOO_LARGE); raise its max.message.bytes, which is 2000`},
+		{"latest -K :", "a:1\n\nb\n", `line 3: the record has no key, and topic "latest" is compacted`},
+		{"recent -f json", "{}\n{\"timestamp_ms\":1000}", "line 2: timestamp 1000 (1970-01-01T00:00:01.000Z) is further from the broker's clock than topic \"recent\" allows with message.timestamp.before.max.ms=60000"},
+		{"small -f json", "{}\n{\"partition\":7}", "everything before line 2 was written\nmoldau: line 2: topic \"small\" has no such partition"},
+		{"typo -p 7", "a\n", "topic \"typo\" did not exist and was created\n0 records written to typo\n"},
 	} {
-		next, err := c.flags.source(strings.NewReader(c.in), c.values)
-		if err != nil {
-			t.Errorf("%s: %v", c.rule, err)
-			continue
+		if got := b.run(c.in, append([]string{"put"}, strings.Fields(c.args)...)...); got.status != statusError || !strings.Contains(got.stderr, c.want) {
+			t.Errorf("put %s: status %d, %s\nwant %s", c.args, got.status, got.stderr, c.want)
 		}
-		if got, err := collect(next); err != nil || got != c.want {
-			t.Errorf("%s: %q, %v; want %q", c.rule, got, err, c.want)
-		}
+	}
+	if got := b.ok("", "cat", "lines", "-e").stdout; got != "a\nb\n" {
+		t.Errorf("after an oversized line 3 the topic holds %q", got)
 	}
 }
 
-// TestPutTornInput: what ends within a record says which one that is.
-func TestPutTornInput(t *testing.T) {
-	flags := putFlags{format: `%k\t%v\n`}
-	next, err := flags.source(strings.NewReader("k\tv\nl"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err := collect(next); err == nil || !strings.Contains(err.Error(), "record 2: ") {
-		t.Errorf("%q, %v", got, err)
+func TestDescribeGap(t *testing.T) {
+	result := &putResult{written: 6, failed: []*delivery{{index: 4, at: position{line: 5}}}}
+	if got, want := describeGap(result), "the first record that failed is line 5; everything before it was written, and 2 later records too"; got != want {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
 
-func collect(next func() (*kgo.Record, error)) (string, error) {
-	var all []string
-	for {
-		r, err := next()
-		if errors.Is(err, io.EOF) {
-			return strings.Join(all, " "), nil
-		}
-		if err != nil {
-			return "", err
-		}
-		text := orNullText(r.Key) + "=" + orNullText(r.Value)
-		if r.Partition != noPartition {
-			text += fmt.Sprintf("@%d", r.Partition)
-		}
-		for _, h := range r.Headers {
-			text += fmt.Sprintf("[%s=%s]", h.Key, h.Value)
-		}
-		all = append(all, text)
+// The record is above franz-go's default limits for requests and responses.
+func TestPutAndCatLargeRecord(t *testing.T) {
+	b := startCluster(t, embedded.Config("socket.request.max.bytes", "200000000"), embedded.Topic("t", 1, "max.message.bytes=200000000", "ack.durability=os"))
+	value := strings.Repeat("x", defaultRequestBytes+1000) + "\n"
+	b.ok(value, "put", "t", "--batch-bytes", fmt.Sprint(maxBatchBytes), "--timeout", "1m")
+	if got := b.ok("", "cat", "t", "-e", "--timeout", "1m").stdout; got != value {
+		t.Errorf("read %d bytes, wrote %d", len(got), len(value))
+	}
+}
+
+// silentProgram is connected to a fake broker that never acknowledges a record.
+func silentProgram(stdin io.Reader, stderr io.Writer) *Program {
+	cfg := &config.Broker{NodeID: 1, Listeners: []config.Listener{{Port: 1}}, Voters: []config.Voter{{ID: 1}}, NumPartitions: 2}
+	return &Program{Stdin: stdin, Stdout: io.Discard, Stderr: stderr, Dial: func(context.Context, string, string) (net.Conn, error) {
+		return dialFake(cfg, ""), nil
+	}}
+}
+
+// put gives up after twice --timeout, whatever the timestamps, and reads only so much meanwhile.
+func TestPutGivesUp(t *testing.T) {
+	const want = "record 1 was not acknowledged within 20s"
+	for _, c := range []struct{ partition, timestamp string }{
+		{"1", "1"},
+		{"0", "9000000000000"}, // it has no leader
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var stderr bytes.Buffer
+			in := &repeated{text: c.timestamp + " " + strings.Repeat("x", 500_000) + "\n"}
+			begin := time.Now()
+			status := silentProgram(in, &stderr).Main(t.Context(), []string{"put", "t", "-b", devAddress(1), "-p", c.partition, "-f", `%d %v\n`})
+			took := time.Since(begin)
+			time.Sleep(time.Minute) // until the reader and the fake have noticed that put is gone
+			if status != statusError || took < 20*time.Second || took > 22*time.Second || !strings.Contains(stderr.String(), want) {
+				t.Errorf("status %d after %v: %s\nwant %s", status, took, stderr.String(), want)
+			}
+			if in.read > bufferBytes+2<<20 {
+				t.Errorf("read %d bytes that no broker took", in.read)
+			}
+		})
 	}
 }
 
@@ -99,37 +118,16 @@ func TestGivenPartitioner(t *testing.T) {
 	}
 }
 
-// Where too few replicas are in sync, and where no broker answers, the client knows no more than that time is over.
-func TestPutProblem(t *testing.T) {
-	for _, c := range []struct {
-		err  error
-		want string
-	}{
-		{nil, ""},
-		{kgo.ErrRecordTimeout, "moldau cluster health says what is wrong"},
-		{fmt.Errorf("%w, last err: %w", kgo.ErrRecordTimeout, kerr.UnknownTopicOrPartition), `there is no topic "t"`},
-		{fmt.Errorf("%w (uncompressed_bytes=9)", kerr.MessageTooLarge), "raise --batch-bytes, and max.message.bytes of the topic"},
-		{kerr.InvalidRecord, "INVALID_RECORD"},
-	} {
-		if got := fmt.Sprint(putProblem("t", c.err)); !strings.Contains(got, c.want) {
-			t.Errorf("%v is told as %s", c.err, got)
-		}
-	}
-}
-
 // TestPutIsInterruptedWithoutAnswer: what is on its way has a moment to be acknowledged, and no more.
 func TestPutIsInterruptedWithoutAnswer(t *testing.T) {
-	cfg := &config.Broker{NodeID: 1, Listeners: []config.Listener{{Port: 1}}, Voters: []config.Voter{{ID: 1}}, NumPartitions: 2}
 	synctest.Test(t, func(t *testing.T) {
 		var errOut bytes.Buffer
-		p := &Program{Stdout: io.Discard, Stderr: &errOut, Dial: func(context.Context, string, string) (net.Conn, error) {
-			return dialFake(cfg, ""), nil
-		}}
+		p := silentProgram(nil, &errOut)
 		ctx, cancel := context.WithCancel(t.Context())
 		begin := time.Now()
 		time.AfterFunc(time.Second, cancel)
 		status := p.Main(ctx, []string{"put", "-b", devAddress(1), "-p", "1", "t", "x"})
-		if took := time.Since(begin); status != statusError || took > time.Second+2*answerGrace || !strings.Contains(errOut.String(), "a record was not acknowledged") {
+		if took := time.Since(begin); status != statusError || took > time.Second+2*answerGrace || !strings.Contains(errOut.String(), "record 1 was not acknowledged before put was interrupted") {
 			t.Errorf("status %d after %v: %s", status, took, errOut.String())
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -102,22 +103,23 @@ func describeQuorum(ctx context.Context, client *kgo.Client, members *kmsg.Descr
 	if err := own.Ping(ctx); err != nil {
 		return nil, err
 	}
-	var asked []int32
+	asked := make(map[string]kmsg.Requestor)
 	for _, b := range members.Brokers {
 		if !b.IsFenced { // one that is cannot know better
-			asked = append(asked, b.NodeID)
+			asked[fmt.Sprintf("broker %d", b.NodeID)] = own.Broker(int(b.NodeID))
 		}
 	}
 	if len(asked) == 0 {
 		return nil, errors.New("every broker is fenced")
 	}
-	q, err := first(ctx, asked, func(ctx context.Context, id int32) (*quorumStatus, error) {
-		q, err := describeQuorumAt(ctx, own.Broker(int(id)))
+	asked["bootstrap broker"] = own.SeedBrokers()[0] // reachable even if the advertised addresses are not
+	q, err := first(ctx, slices.Collect(maps.Keys(asked)), func(ctx context.Context, name string) (*quorumStatus, error) {
+		q, err := describeQuorumAt(ctx, asked[name])
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = errors.New("timed out")
 		}
 		if err != nil {
-			return nil, fmt.Errorf("broker %d: %w", id, err)
+			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		return q, nil
 	})

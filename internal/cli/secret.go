@@ -13,16 +13,16 @@ import (
 )
 
 func (p *Program) secret() *cobra.Command {
-	return group("secret", "Make the secret that the nodes of a cluster know each other by", p.secretNew())
+	return group("secret", "Manage the secret that authenticates the nodes of a cluster to each other", p.secretNew())
 }
 
 func (p *Program) secretNew() *cobra.Command {
 	var out string
 	cmd := &cobra.Command{
 		Use:   "new",
-		Short: "Make a secret",
-		Long: `Make a secret, for a file that every node of a cluster has, that only its owner can read, and that
-cluster.secret.file names. Whoever knows the secret can be a node of the cluster.`,
+		Short: "Generate a cluster secret",
+		Long: `Generate a cluster secret. Every node needs the same secret in a file that only its owner can read,
+named by cluster.secret.file. Anyone who knows the secret can join the cluster as a node.`,
 		Example: "  moldau secret new --out cluster.secret",
 		Args:    names(0, 0, "no arguments"),
 		RunE: run(func(*cobra.Command, []string) error {
@@ -37,11 +37,11 @@ cluster.secret.file names. Whoever knows the secret can be a node of the cluster
 			if abs, err := filepath.Abs(out); err == nil {
 				out = abs
 			}
-			_, err := fmt.Fprintf(p.Stderr, "The secret is in %s. Copy the file to every node, and set there:\n  cluster.secret.file=%s\n", out, out)
+			_, err := fmt.Fprintf(p.Stderr, "The secret is in %s. Copy the file to every node and set:\n  cluster.secret.file=%s\n", out, out)
 			return err
 		}),
 	}
-	cmd.Flags().StringVar(&out, "out", "", "the file to make, for its owner alone; standard output where not given")
+	cmd.Flags().StringVar(&out, "out", "", "file to create, readable only by its owner; standard output if not given")
 	_ = cmd.MarkFlagFilename("out")
 	return cmd
 }
@@ -51,10 +51,10 @@ cluster.secret.file names. Whoever knows the secret can be a node of the cluster
 func writeSecret(name, text string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s is there already, and may be the secret of a cluster; name another file with --out", name)
+		return fmt.Errorf("%s already exists and may be the secret of a cluster; name another file with --out", name)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot make the secret's file: %w; name another with --out", err)
+		return fmt.Errorf("cannot create the secret file: %w; name another with --out", err)
 	}
 	_, err = f.WriteString(text)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {

@@ -30,13 +30,13 @@ type configFlags struct {
 }
 
 func (f *configFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&f.file, "config", "c", "", "the file of settings: Kafka's server.properties, or YAML (.yaml, .yml)")
+	cmd.Flags().StringVarP(&f.file, "config", "c", "", "configuration file: Kafka's server.properties, or YAML (.yaml, .yml)")
 	_ = cmd.MarkFlagFilename("config", "properties", "yaml", "yml")
 	f.addOverrides(cmd)
 }
 
 func (f *configFlags) addOverrides(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.overrides, "override", nil, "a setting that counts more than the file, NAME=VALUE; may be repeated")
+	cmd.Flags().StringArrayVar(&f.overrides, "override", nil, "setting that takes precedence over the file and the environment, NAME=VALUE; may be repeated")
 }
 
 // load reads the settings of the file, over them those of the environment, over them
@@ -47,7 +47,7 @@ func (f *configFlags) load(p *Program, given []config.Entry) (*config.Broker, er
 		var err error
 		fromFile, err = config.LoadFile(f.file)
 		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
-			return nil, fmt.Errorf("cannot read the settings: %w; name a file that is there and readable with --config", err)
+			return nil, fmt.Errorf("cannot read the configuration: %w; check the path given with --config", err)
 		} else if err != nil {
 			return nil, wrongSettings(err)
 		}
@@ -66,7 +66,7 @@ func (f *configFlags) load(p *Program, given []config.Entry) (*config.Broker, er
 // wrongSettings puts every problem on a line of its own.
 func wrongSettings(err error) error {
 	if lines := err.Error(); strings.Contains(lines, "\n") {
-		return fmt.Errorf("the settings have several problems:\n  %s", strings.ReplaceAll(lines, "\n", "\n  "))
+		return fmt.Errorf("the configuration has several problems:\n  %s", strings.ReplaceAll(lines, "\n", "\n  "))
 	}
 	return err
 }
@@ -77,9 +77,10 @@ func (p *Program) server() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "server",
 		Short: "Run a broker or a controller with a configuration file",
-		Long: `Run a node: a broker, a controller or both, as process.roles says. The file may be the server.properties of Apache Kafka as it is, or YAML. Variables of the
-environment count more than the file (MOLDAU_LOG_DIRS for log.dirs), --override more than both.
-An empty data directory is made ready by itself. SIGTERM stops cleanly.`,
+		Long: `Run a node: a broker, a controller or both, depending on process.roles. The configuration file may be
+an unchanged server.properties of Apache Kafka, or YAML. Environment variables (MOLDAU_LOG_DIRS for
+log.dirs) take precedence over the file, and --override over both.
+An empty data directory is formatted automatically. SIGTERM shuts the node down cleanly.`,
 		Example: "  moldau server --config server.properties --override log.dirs=/data",
 		Args:    names(0, 0, "no arguments"),
 		RunE: run(func(cmd *cobra.Command, _ []string) error {
@@ -110,7 +111,7 @@ func outliveReaders() { signal.Ignore(syscall.SIGPIPE) }
 func (p *Program) serve(ctx context.Context, cfg *config.Broker, logger *slog.Logger, level *slog.LevelVar, ready func(Broker) error) error {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // for good: stop scripts and service managers send more than one
 	if len(cfg.WithoutEffect) > 0 {
-		logger.Info("settings without effect yet", "names", strings.Join(cfg.WithoutEffect, ","))
+		logger.Info("ignoring settings that are not implemented", "names", strings.Join(cfg.WithoutEffect, ","))
 	}
 	for _, w := range cfg.Warnings {
 		logger.Warn(w)
@@ -129,7 +130,7 @@ func (p *Program) serve(ctx context.Context, cfg *config.Broker, logger *slog.Lo
 		case <-ctx.Done():
 			logger.Info("stopping")
 		case why := <-b.Failed():
-			runErr = fmt.Errorf("the broker cannot go on: %w", why)
+			runErr = fmt.Errorf("the broker failed: %w", why)
 		}
 	}
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)

@@ -59,7 +59,7 @@ func (p *Program) topicList() *cobra.Command {
 	}
 	client.add(cmd)
 	output.add(cmd, "table", "json")
-	cmd.Flags().BoolVar(&internal, "internal", false, "list the broker's own topics too")
+	cmd.Flags().BoolVar(&internal, "internal", false, "include internal topics")
 	return cmd
 }
 
@@ -92,8 +92,9 @@ func (p *Program) topicCreate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME...",
 		Short: "Create topics",
-		Long: `Create topics. Each replica of a partition is on a broker of its own. Three stand the loss of any one of these, with what was
-acknowledged to acks=all; moldau topic describe says what is promised.`,
+		Long: `Create topics. Each replica of a partition is placed on a different broker. With three replicas,
+records acknowledged with acks=all survive the loss of any one broker. moldau topic describe shows
+a topic's durability guarantees.`,
 		Example: "  moldau topic create orders -p 8 -c retention.ms=86400000\n  moldau topic create payments -p 8 -r 3",
 		Args:    names(1, -1, "at least one topic"),
 		RunE: run(func(cmd *cobra.Command, names []string) error {
@@ -113,18 +114,35 @@ acknowledged to acks=all; moldau topic describe says what is promised.`,
 				if err != nil {
 					return fmt.Errorf("creating topics: %w", err)
 				}
+				defer p.warnOfOneReplica(ctx, admin, created.Sorted())
 				return p.printCreated(created.Sorted(), &flags, &output)
 			})
 		}),
 	}
 	client.add(cmd)
 	output.add(cmd, "table", "json")
-	cmd.Flags().Int32VarP(&flags.partitions, "partitions", "p", -1, "how many partitions; -1 is the broker's num.partitions")
-	cmd.Flags().Int16VarP(&flags.replicas, "replicas", "r", -1, "how many replicas; -1 is the broker's default.replication.factor")
-	cmd.Flags().StringArrayVarP(&flags.configs, "config", "c", nil, "a config of the topic, NAME=VALUE; may be repeated")
-	cmd.Flags().BoolVar(&flags.ifNotExists, "if-not-exists", false, "a topic that is there already is no error")
-	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "only check whether they could be created")
+	cmd.Flags().Int32VarP(&flags.partitions, "partitions", "p", -1, "number of partitions; -1 uses the broker's num.partitions")
+	cmd.Flags().Int16VarP(&flags.replicas, "replicas", "r", -1, "replication factor; -1 uses the broker's default.replication.factor")
+	cmd.Flags().StringArrayVarP(&flags.configs, "config", "c", nil, "topic config, NAME=VALUE; may be repeated")
+	cmd.Flags().BoolVar(&flags.ifNotExists, "if-not-exists", false, "do not fail if a topic already exists")
+	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "validate the request without creating anything")
 	return cmd
+}
+
+// warnOfOneReplica warns of new topics that are not replicated although the cluster has the brokers.
+func (p *Program) warnOfOneReplica(ctx context.Context, admin *kadm.Client, topics []kadm.CreateTopicResponse) {
+	topics = slices.DeleteFunc(topics, func(t kadm.CreateTopicResponse) bool { return t.Err != nil || t.ReplicationFactor != 1 })
+	if len(topics) == 0 {
+		return
+	}
+	brokers, err := admin.ListBrokers(ctx)
+	if err != nil || len(brokers) < 2 {
+		return // the topics exist either way, and cluster health warns too
+	}
+	for _, t := range topics {
+		fmt.Fprintf(p.Stderr, "warning: topic %q has one replica on a cluster of %d brokers: a partition is unavailable while its broker is down, "+
+			"and is lost with that broker's disk; create the topic with --replicas %d\n", t.Topic, len(brokers), min(len(brokers), 3))
+	}
 }
 
 // keyValues reads NAME=VALUE arguments of a flag.
@@ -175,10 +193,10 @@ func (p *Program) printCreated(topics []kadm.CreateTopicResponse, flags *createF
 			result := "created"
 			switch {
 			case t.Existed:
-				tab.row(t.Name, "-", "-", "was there already")
+				tab.row(t.Name, "-", "-", "already exists")
 				continue
 			case flags.dryRun:
-				result = "could be created"
+				result = "would be created"
 			}
 			tab.row(t.Name, t.Partitions, t.Replicas, result)
 		}
@@ -207,7 +225,7 @@ func (p *Program) topicRemove() *cobra.Command {
 	client.add(cmd)
 	output.add(cmd, "table", "json")
 	cmd.ValidArgsFunction = client.completeTopics
-	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "a topic that is not there is no error")
+	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a topic does not exist")
 	return cmd
 }
 
@@ -236,7 +254,7 @@ func (p *Program) printDeleted(topics kadm.DeleteTopicResponses, ifExists bool, 
 		for _, t := range list {
 			result := "deleted"
 			if !t.Existed {
-				result = "was not there"
+				result = "does not exist"
 			}
 			tab.row(t.Name, result)
 		}

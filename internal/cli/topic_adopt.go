@@ -27,13 +27,13 @@ func (p *Program) topicAdopt() *cobra.Command {
 	var logs logFlags
 	cmd := &cobra.Command{
 		Use:   "adopt DIR",
-		Short: "Register partitions that were copied from a stopped Kafka",
-		Long: `Register the partition directories (TOPIC-0, TOPIC-1, ...) in DIR that came from a stopped Apache Kafka, under
-the id in their partition.metadata. DIR is a data directory of the broker that --config describes, or,
-without --config, the --data directory of moldau dev. The broker must be stopped.
+		Short: "Register partitions that were copied from a stopped Kafka broker",
+		Long: `Register the partition directories (TOPIC-0, TOPIC-1, ...) that were copied to DIR from a stopped Apache
+Kafka broker, with the topic id in their partition.metadata. DIR is a data directory of the broker that
+--config describes or, without --config, the --data directory of moldau dev. The broker must be stopped.
 
-The configs of the topics are not among the files. What is adopted keeps every record, __consumer_offsets the last of each key,
-until you give the topics those that they had.`,
+Partition directories do not contain topic configs. Until you restore those, adopted topics retain
+all records, and __consumer_offsets is compacted.`,
 		Example: `  cp -r /kafka-logs/orders-* /data && moldau topic adopt /data --config server.properties`,
 		Args:    names(1, 1, "one directory"),
 		RunE: run(func(cmd *cobra.Command, args []string) error {
@@ -93,6 +93,6 @@ func (p *Program) printAdopted(adopted []Adopted, output *outputFlag) error {
 }
 
 const adoptedAdvice = `
-The configs that the topics had are not among the files. Carry over with kafka-configs --alter what
-kafka-configs --describe prints of them in the old cluster; until then these hold.
+Partition directories do not contain topic configs, so the configs above apply. To restore the originals,
+run kafka-configs --describe on the old cluster and kafka-configs --alter on this one.
 `

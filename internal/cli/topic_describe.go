@@ -41,7 +41,7 @@ func (p *Program) topicDescribe() *cobra.Command {
 	client, output, all := clientFlags{p: p}, outputFlag{}, false
 	cmd := &cobra.Command{
 		Use:   "describe NAME...",
-		Short: "Show partitions, configs, what an acknowledgement promises and what compaction does",
+		Short: "Show the partitions, configs, durability guarantees and compaction of topics",
 		Args:  names(1, -1, "at least one topic"),
 		RunE: run(func(cmd *cobra.Command, names []string) error {
 			return client.admin(cmd.Context(), func(ctx context.Context, admin *kadm.Client) error {
@@ -56,7 +56,7 @@ func (p *Program) topicDescribe() *cobra.Command {
 	client.add(cmd)
 	output.add(cmd, "table", "json")
 	cmd.ValidArgsFunction = client.completeTopics
-	cmd.Flags().BoolVarP(&all, "all", "a", false, "show the configs that are defaults too")
+	cmd.Flags().BoolVarP(&all, "all", "a", false, "include configs that have their default value")
 	return cmd
 }
 
@@ -125,9 +125,9 @@ func orEmpty(nodes []int32) []int32 {
 // sourceWords says where a config comes from, for people.
 var sourceWords = map[string]string{
 	"DYNAMIC_TOPIC_CONFIG":          "topic",
-	"DYNAMIC_BROKER_CONFIG":         "broker, set while running",
-	"DYNAMIC_DEFAULT_BROKER_CONFIG": "all brokers, set while running",
-	"STATIC_BROKER_CONFIG":          "broker's file",
+	"DYNAMIC_BROKER_CONFIG":         "dynamic broker config",
+	"DYNAMIC_DEFAULT_BROKER_CONFIG": "dynamic cluster default",
+	"STATIC_BROKER_CONFIG":          "static broker config",
 	"DEFAULT_CONFIG":                "default",
 }
 
@@ -161,7 +161,7 @@ func (p *Program) printDescribedTopic(t *describedTopic) error {
 	}
 	fmt.Fprintln(p.Stdout)
 	if len(t.Configs) == 0 {
-		fmt.Fprintln(p.Stdout, "Nothing is set for this topic; -a shows what holds.")
+		fmt.Fprintln(p.Stdout, "All configs have their default values; -a shows them.")
 	} else {
 		tab = newTable(p.Stdout, "CONFIG", "VALUE", "SET BY")
 		for _, c := range t.Configs {
@@ -179,15 +179,15 @@ func (p *Program) printDescribedTopic(t *describedTopic) error {
 			return err
 		}
 	}
-	fmt.Fprintf(p.Stdout, "\nWhat an acknowledgement promises (ack.durability %s):\n", t.Durability)
-	tab = newTable(p.Stdout, "ACKS", "ANSWERED WHEN", "SURVIVES")
+	fmt.Fprintf(p.Stdout, "\nDurability guarantees (ack.durability %s):\n", t.Durability)
+	tab = newTable(p.Stdout, "ACKS", "ACKNOWLEDGED WHEN", "SURVIVES")
 	for _, row := range t.Promises {
 		tab.row(row.Acks, row.Answered, row.Survives)
 	}
 	if err := tab.flush(); err != nil || t.Compaction == nil {
 		return err
 	}
-	fmt.Fprintln(p.Stdout, "\nWhat compaction does:")
+	fmt.Fprintln(p.Stdout, "\nCompaction:")
 	tab = newTable(p.Stdout, "KEEPS", "CLEANED WHEN", "TOMBSTONES")
 	tab.row(t.Compaction.Keeps, t.Compaction.Cleaned, t.Compaction.Tombstones)
 	return tab.flush()

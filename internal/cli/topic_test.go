@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/embedded"
 )
 
 func ptr(s string) *string { return &s }
@@ -42,14 +44,14 @@ PARTITION  LEADER  REPLICAS  IN SYNC
 
 CONFIG        VALUE     SET BY
 retention.ms  5         topic
-segment.ms    6         broker's file
-secret        (hidden)  broker, set while running
+segment.ms    6         static broker config
+secret        (hidden)  dynamic broker config
 
-What an acknowledgement promises (ack.durability auto):
-ACKS  ANSWERED WHEN  SURVIVES
-all  the operating system of every in-sync replica has it; where only one is in sync, once that one has synced it to disk; refused where fewer than 2 are in sync  a killed process; the loss of any one machine, disk included
-1  the leader's operating system has it  lost where another replica leads before it has fetched it, as after a killed process
-0  never  nothing is promised
+Durability guarantees (ack.durability auto):
+ACKS  ACKNOWLEDGED WHEN  SURVIVES
+all  the operating system of every in-sync replica has it; if only one is in sync, it has also synced it to disk; rejected if fewer than 2 are in sync  a process crash; the loss of any one machine, disk included
+1  the leader's operating system has it  nothing if leadership moves to a replica that has not fetched it, as after a crash
+0  never  nothing is guaranteed
 `
 	if got := squeeze(out.String()); got != squeeze(want) {
 		t.Errorf("%s\nwant\n%s", got, want)
@@ -58,7 +60,7 @@ all  the operating system of every in-sync replica has it; where only one is in 
 		t.Errorf("%d configs with --all, want %d", len(all.Configs), len(configs))
 	}
 	out.Reset() // log.retention.hours in the broker's file makes a retention.ms whose source is a default, as in Apache Kafka
-	if err := p.printDescribedTopic(&describedTopic{}); err != nil || !strings.Contains(out.String(), "\nNothing is set for this topic; -a shows what holds.\n") {
+	if err := p.printDescribedTopic(&describedTopic{}); err != nil || !strings.Contains(out.String(), "\nAll configs have their default values; -a shows them.\n") {
 		t.Errorf("%s%v", out.String(), err)
 	}
 }
@@ -70,13 +72,13 @@ func TestDescribeCompaction(t *testing.T) {
 		policy, ratio, least, most, tombstones string
 		want                                   compaction
 	}{
-		{"compact", "0.5", "0", "9223372036854775807", day, compaction{"the last record of each key",
-			"more than 0.5 of a log is new since the last time", "stay for 24h0m0s after the first cleaning that sees them"}},
-		{"compact,delete", "0.01", "60000", day, "0", compaction{"the last record of each key, until retention deletes it",
-			"more than 0.01 of a log is new since the last time; records younger than 1m0s are left out; at the latest 24h0m0s after a record was written",
-			"stay for 0s after the first cleaning that sees them"}},
-		{"compact", "0.5", "9223372036854775807", "9223372036854775807", "9223372036854775807", compaction{"the last record of each key",
-			"never, as min.compaction.lag.ms is for ever", "stay for ever"}},
+		{"compact", "0.5", "0", "9223372036854775807", day, compaction{"the latest record of each key",
+			"more than 0.5 of the log is uncompacted", "are kept for 24h0m0s after the first compaction that sees them"}},
+		{"compact,delete", "0.01", "60000", day, "0", compaction{"the latest record of each key, until retention deletes it",
+			"more than 0.01 of the log is uncompacted; records younger than 1m0s are not compacted; at the latest 24h0m0s after a record was written",
+			"are kept for 0s after the first compaction that sees them"}},
+		{"compact", "0.5", "9223372036854775807", "9223372036854775807", "9223372036854775807", compaction{"the latest record of each key",
+			"never, as min.compaction.lag.ms is unlimited", "are kept forever"}},
 	} {
 		values := map[string]string{"cleanup.policy": c.policy, "min.cleanable.dirty.ratio": c.ratio, "min.compaction.lag.ms": c.least,
 			"max.compaction.lag.ms": c.most, "delete.retention.ms": c.tombstones}
@@ -88,7 +90,7 @@ func TestDescribeCompaction(t *testing.T) {
 		if err := (&Program{Stdout: &out}).printDescribedTopic(&describedTopic{Compaction: got}); err != nil {
 			t.Fatal(err)
 		}
-		want := squeeze("\nWhat compaction does:\nKEEPS CLEANED WHEN TOMBSTONES\n" + c.want.Keeps + " " + c.want.Cleaned + " " + c.want.Tombstones + "\n")
+		want := squeeze("\nCompaction:\nKEEPS CLEANED WHEN TOMBSTONES\n" + c.want.Keeps + " " + c.want.Cleaned + " " + c.want.Tombstones + "\n")
 		if !strings.HasSuffix(squeeze(out.String()), want) {
 			t.Errorf("%s\nwant at the end\n%s", out.String(), want)
 		}
@@ -114,19 +116,19 @@ func TestPromises(t *testing.T) {
 		replicas           int
 		answered, survives string // of acks=all
 	}{
-		{map[string]string{"ack.durability": "auto"}, 1, "its one replica has synced it to disk", "a killed process; power loss"},
-		{map[string]string{"ack.durability": "auto", "min.insync.replicas": "2"}, 1, "its one replica has synced it to disk", "a killed process; power loss"},
-		{map[string]string{"ack.durability": "auto"}, 2, "the operating system of every in-sync replica has it; where only one", "a killed process; the loss of one machine while both are in sync"},
-		{map[string]string{"ack.durability": "auto", "min.insync.replicas": "2"}, 3, "the operating system of every in-sync replica has it; where only one", "a killed process; the loss of any one machine, disk included"},
-		{map[string]string{"ack.durability": "auto", "min.insync.replicas": "1"}, 3, "the operating system of every in-sync replica has it; where only one", "a killed process; the loss of a machine while another is in sync"},
-		{map[string]string{"ack.durability": "fsync"}, 3, "every in-sync replica has synced it to disk", "a killed process; power loss of the whole site"},
-		{map[string]string{"ack.durability": "os", "flush.messages": "1"}, 1, "every in-sync replica has synced it to disk", "a killed process; power loss of the whole site"},
-		{map[string]string{"ack.durability": "os"}, 1, "the operating system of every in-sync replica has it", "a killed process; lost with the power of its machine"},
-		{nil, 3, "the operating system of every in-sync replica has it", "a killed process; the loss of a machine while another is in sync"},
-		{map[string]string{"ack.durability": "fsync", "min.insync.replicas": "2"}, 3, "every in-sync replica has synced it to disk; refused where fewer than 2 are in sync", "a killed process; power loss of the whole site"},
+		{map[string]string{"ack.durability": "auto"}, 1, "the only replica has synced it to disk", "a process crash; power loss"},
+		{map[string]string{"ack.durability": "auto", "min.insync.replicas": "2"}, 1, "the only replica has synced it to disk", "a process crash; power loss"},
+		{map[string]string{"ack.durability": "auto"}, 2, "the operating system of every in-sync replica has it; if only one", "a process crash; the loss of one machine while both are in sync"},
+		{map[string]string{"ack.durability": "auto", "min.insync.replicas": "2"}, 3, "the operating system of every in-sync replica has it; if only one", "a process crash; the loss of any one machine, disk included"},
+		{map[string]string{"ack.durability": "auto", "min.insync.replicas": "1"}, 3, "the operating system of every in-sync replica has it; if only one", "a process crash; the loss of a machine while another is in sync"},
+		{map[string]string{"ack.durability": "fsync"}, 3, "every in-sync replica has synced it to disk", "a process crash; power loss of the whole site"},
+		{map[string]string{"ack.durability": "os", "flush.messages": "1"}, 1, "every in-sync replica has synced it to disk", "a process crash; power loss of the whole site"},
+		{map[string]string{"ack.durability": "os"}, 1, "the operating system of every in-sync replica has it", "a process crash, but not power loss"},
+		{nil, 3, "the operating system of every in-sync replica has it", "a process crash; the loss of a machine while another is in sync"},
+		{map[string]string{"ack.durability": "fsync", "min.insync.replicas": "2"}, 3, "every in-sync replica has synced it to disk; rejected if fewer than 2 are in sync", "a process crash; power loss of the whole site"},
 	} {
 		rows := promises(c.configs, c.replicas)
-		if strings.Contains(rows[0].Answered, "refused") != (c.replicas > 1 && c.configs["min.insync.replicas"] == "2") {
+		if strings.Contains(rows[0].Answered, "rejected") != (c.replicas > 1 && c.configs["min.insync.replicas"] == "2") {
 			t.Errorf("%v, %d replicas: %s", c.configs, c.replicas, rows[0].Answered)
 		}
 		if all := rows[0]; len(rows) != 3 || all.Acks != "all" || !strings.HasPrefix(all.Answered, c.answered) || all.Survives != c.survives {
@@ -155,7 +157,7 @@ func TestResultsOfTopics(t *testing.T) {
 	created := []kadm.CreateTopicResponse{{Topic: "a", NumPartitions: 3, ReplicationFactor: 1}, {Topic: "b", Err: kerr.TopicAlreadyExists},
 		{Topic: "c", Err: kerr.InvalidConfig, ErrMessage: "no such thing"}}
 	err := p.printCreated(created, &createFlags{ifNotExists: true}, &outputFlag{})
-	if want := "NAME PARTITIONS REPLICAS RESULT\na 3 1 created\nb - - was there already\n"; squeeze(out.String()) != want {
+	if want := "NAME PARTITIONS REPLICAS RESULT\na 3 1 created\nb - - already exists\n"; squeeze(out.String()) != want {
 		t.Errorf("%s", out.String())
 	}
 	if err == nil || err.Error() != `topic "c": no such thing (INVALID_CONFIG)` {
@@ -166,10 +168,22 @@ func TestResultsOfTopics(t *testing.T) {
 	}
 	out.Reset()
 	deleted := kadm.DeleteTopicResponses{"a": {Topic: "a"}, "b": {Topic: "b", Err: kerr.UnknownTopicOrPartition}}
-	if err := p.printDeleted(deleted, true, &outputFlag{}); err != nil || squeeze(out.String()) != "NAME RESULT\na deleted\nb was not there\n" {
+	if err := p.printDeleted(deleted, true, &outputFlag{}); err != nil || squeeze(out.String()) != "NAME RESULT\na deleted\nb does not exist\n" {
 		t.Errorf("%s %v", out.String(), err)
 	}
-	if err := p.printDeleted(deleted, false, &outputFlag{}); err == nil || !strings.HasPrefix(err.Error(), `there is no topic "b"; moldau topic ls`) {
+	if err := p.printDeleted(deleted, false, &outputFlag{}); err == nil || !strings.HasPrefix(err.Error(), `topic "b" does not exist; list topics`) {
 		t.Errorf("%v", err)
+	}
+}
+
+func TestCreateWarnsOfOneReplica(t *testing.T) {
+	t.Parallel()
+	single, three := startCluster(t), startCluster(t, embedded.Nodes(3))
+	const want = `warning: topic "one" has one replica on a cluster of 3 brokers`
+	if got := three.ok("", "topic", "create", "one", "-r", "1").stderr; !strings.HasPrefix(got, want) {
+		t.Errorf("%q, want %s", got, want)
+	}
+	if got := three.ok("", "topic", "create", "two", "-r", "2").stderr + single.ok("", "topic", "create", "one").stderr; got != "" {
+		t.Errorf("needless warning: %s", got)
 	}
 }

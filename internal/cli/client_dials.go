@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// dialLog remembers the advertised addresses that a command has never been able to connect to. The
+// client retries those silently, so that a wrong advertised.listeners otherwise looks like a timeout.
+type dialLog struct {
+	mu      sync.Mutex
+	reached map[string]bool
+	failed  map[string]error
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (l *dialLog) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.reached == nil {
+		l.reached, l.failed = make(map[string]bool), make(map[string]error)
+	}
+	op, dialing := errors.AsType[*net.OpError](err)
+	switch {
+	case err == nil:
+		l.reached[address] = true
+		delete(l.failed, address)
+	case broker.NodeID >= 0 && dialing && op.Op == "dial" && !l.reached[address] && !errors.Is(err, context.Canceled): // seeds have negative ids
+		l.failed[address] = fmt.Errorf("broker %d advertises %s, which cannot be reached from here (%w); if that broker is running, correct its advertised.listeners",
+			broker.NodeID, address, op.Err)
+	}
+}
+
+// unreachable describes each such address, or returns nil.
+func (l *dialLog) unreachable() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var errs []error
+	for _, address := range slices.Sorted(maps.Keys(l.failed)) {
+		errs = append(errs, l.failed[address])
+	}
+	return errors.Join(errs...)
+}

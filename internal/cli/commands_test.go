@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/embedded"
+)
+
+// commandTimeout turns a command that hangs into a failure.
+const commandTimeout = time.Minute
+
+// testCluster runs commands against an embedded cluster.
+type testCluster struct {
+	t       *testing.T
+	brokers string
+	client  *kgo.Client
+}
+
+func startCluster(t *testing.T, opts ...embedded.Option) *testCluster {
+	t.Helper()
+	addrs := embedded.Start(t, opts...).Addrs()
+	client, err := kgo.NewClient(kgo.SeedBrokers(addrs...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return &testCluster{t, strings.Join(addrs, ","), client}
+}
+
+// outcome is what a command printed, and its exit status.
+type outcome struct {
+	stdout, stderr string
+	status         int
+}
+
+// runningCommand is a command whose output can be read while it runs.
+type runningCommand struct {
+	stdout, stderr lockedBuffer
+	status         chan int
+}
+
+func (c *testCluster) start(args ...string) *runningCommand { return c.startWith(nil, args) }
+
+func (c *testCluster) startWith(stdin io.Reader, args []string) *runningCommand {
+	r := &runningCommand{status: make(chan int, 1)}
+	p := &Program{Stdin: stdin, Stdout: &r.stdout, Stderr: &r.stderr, Environ: []string{brokersEnv + "=" + c.brokers}}
+	ctx, cancel := context.WithTimeout(c.t.Context(), commandTimeout)
+	go func() {
+		defer cancel()
+		r.status <- p.Main(ctx, args)
+	}()
+	return r
+}
+
+func (r *runningCommand) wait() outcome {
+	status := <-r.status
+	return outcome{r.stdout.String(), r.stderr.String(), status}
+}
+
+func (c *testCluster) run(stdin string, args ...string) outcome {
+	return c.startWith(strings.NewReader(stdin), args).wait()
+}
+
+// ok runs a command that must succeed.
+func (c *testCluster) ok(stdin string, args ...string) outcome {
+	c.t.Helper()
+	got := c.run(stdin, args...)
+	if got.status != statusOK {
+		c.t.Fatalf("moldau %s: status %d: %s", strings.Join(args, " "), got.status, got.stderr)
+	}
+	return got
+}
+
+// await polls until done returns true.
+func (c *testCluster) await(what string, done func() bool) {
+	c.t.Helper()
+	for deadline := time.Now().Add(commandTimeout); !done(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			c.t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}
+
+type lockedBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
+}
