@@ -15,7 +15,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 # has only a loopback device, where a broker can listen on 0.0.0.0 without being reachable.
 if [ -z "${BENCH_ISOLATED:-}" ]; then
   [ -n "${BROKER_BIN:-}" ] || make -s -C "$here/../.." build
-  (cd "$here" && CGO_ENABLED=0 go build -o ../../bin/bench .)
+  (cd "$here" && CGO_ENABLED=0 go build -trimpath -o ../../bin/bench .)
   "$here/../kafka/kafka.sh" install >/dev/null
   export BROKER_BIN=${BROKER_BIN:-$here/../../bin/moldau} BENCH_ISOLATED=no
   isolate=(unshare --net)
@@ -97,13 +97,13 @@ run_once() {
   sync -f "$work"
 }
 
-warm_up() { # CONFIGURATION LOAD
+warm_up() { # CONFIGURATION LOAD LIMIT_SECONDS
   local file=$out/warmup/$1-$2.jsonl begun=$SECONDS result=settled why
   use "$1"
   while true; do
     run_once "$2" >>"$file"
     if why=$("$bench" warm "$file" 2>&1); then break; fi
-    if [ $((SECONDS - begun)) -ge "$warmup_limit" ]; then
+    if [ $((SECONDS - begun)) -ge "$3" ]; then
       result="NOT settled: ${why#bench warm: }"
       break
     fi
@@ -114,7 +114,10 @@ warm_up() { # CONFIGURATION LOAD
 measure() { # LOAD
   local configuration
   for configuration in $(configurations "$1"); do
-    if [[ $configuration == kafka* ]]; then warm_up "$configuration" "$1"; fi
+    case $configuration in
+      kafka) warm_up kafka "$1" "$warmup_limit" ;;
+      kafka-flush) warm_up kafka-flush "$1" $((warmup_limit / 4)) ;; # the same JVM, and mostly the same code
+    esac
   done
   if [ "$1" = e2e ]; then "$bench" settle -dir "$work"; fi
   for _ in $(seq "$rounds"); do
@@ -154,7 +157,8 @@ KAFKA_CONF=$no_waits$'\nlog.initial.task.delay.ms=100' start kafka kafka "$port"
 BROKER_CONF=$no_waits start moldau moldau $((port + 100))
 if [ "$BENCH_ISOLATED" = yes ]; then
   # Only a listener that is bound to a loopback address switches to Reno (ADR 0013).
-  "$moldau" secret new --out "$work/cluster.secret" >/dev/null # a cluster on other addresses needs one
+  # A cluster on any other address needs a secret.
+  output=$("$moldau" secret new --out "$work/cluster.secret" 2>&1) || die "$output"
   LISTEN_HOST=0.0.0.0 BROKER_CONF=$no_waits$'\n'cluster.secret.file=$work/cluster.secret start wildcard moldau $((port + 200))
 fi
 for load in $loads; do
