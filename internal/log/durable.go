@@ -195,8 +195,8 @@ func (l *Log) tellDurable(end ids.Offset) {
 		return
 	}
 	l.wakeSyncWaiters()
-	if l.onDurable != nil {
-		l.onDurable(l.DurableEnd())
+	if f := l.onDurable.Load(); f != nil {
+		(*f)(l.DurableEnd())
 	}
 }
 
@@ -289,8 +289,8 @@ func (l *Log) syncNamed(name string) error {
 }
 
 // OnDurable has f called with the new durable end after each successful sync, by the
-// syncer, without locks held. To be set before the log is used.
-func (l *Log) OnDurable(f func(end ids.Offset)) { l.onDurable = f }
+// syncer, without locks held. A sync that ends at the same time may not call f.
+func (l *Log) OnDurable(f func(end ids.Offset)) { l.onDurable.Store(&f) }
 
 // RequestSync asks the group commit to make durable what has been appended, and does not wait.
 func (l *Log) RequestSync() { l.env.sync.request(l) }

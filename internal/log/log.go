@@ -94,7 +94,7 @@ type Log struct {
 
 	damageTold atomic.Int64 // wall clock ms when damage that a read had met was told last; 0 for never
 
-	onDurable func(end ids.Offset) // set before use
+	onDurable atomic.Pointer[func(end ids.Offset)] // may be set while a sync is running
 
 	untold atomic.Bool // there is an untoldFile
 	idLost bool        // it was synced once, or is Kafka's, and its partition.metadata is gone; set before use

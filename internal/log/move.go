@@ -341,7 +341,7 @@ func (m *Move) switchOver() (*Log, error) {
 		return nil, err
 	}
 	l.StartEpoch(m.from.LatestEpoch())
-	l.onDurable = m.from.onDurable
+	l.onDurable.Store(m.from.onDurable.Load())
 	m.mu.switched = l
 	s, tp := m.store, m.from.tp
 	s.mu.Lock()
