@@ -77,7 +77,7 @@ func (b *Broker) DescribeBroker() []Described {
 	for _, table := range [][]Setting{brokerSettings, kafkaSettings} {
 		for i := range table {
 			row := &table[i]
-			if parsed, set := b.values.of(row); !row.Internal && (set || !row.OnlySet) {
+			if parsed, set := b.values.of(row); !row.Internal && (!row.OnlySet || b.values.explicit(row.Name)) {
 				all = append(all, b.describe(row, parsed, set))
 			}
 		}
