@@ -11,6 +11,8 @@ GO_TEST = go test -trimpath -tags invariants -timeout 30m -p $$(($(CORES) + 1)) 
 # The race detector covers every package except these, which are slow under it and gain nothing:
 # the seeded simulators and the checks of the source tree.
 NO_RACE := sim|sim/cluster|sim/replication|internal/arch
+# Without this, every process that a test starts sleeps for a second before it exits.
+export GORACE ?= atexit_sleep_ms=0
 RACE_PACKAGES = $$(go list ./... | grep -vE '^github.com/moldau/moldau/($(NO_RACE))$$')
 # These tests of internal/log enumerate thousands of cases and need minutes under the race detector.
 # make test runs them without it, and make race-long with it.
