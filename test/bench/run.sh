@@ -4,7 +4,7 @@
 #   NODES=1            1 or 3 brokers on each side; with 3, every partition has three replicas
 #   ROUNDS=3           measured runs of each load; the report has their medians
 #   SECONDS_PER_RUN=4  duration of one run
-#   WARMUP_LIMIT=120   seconds after which the warm-up of one load gives up; the report says so
+#   WARMUP_LIMIT=300   seconds after which the warm-up of one load gives up; the report says so
 #   LOADS="fetch e2e"  only these loads (loads.sh); by default all that the report shows
 #   BROKER_BIN=PATH    measure this binary instead of building one
 # Results go to test/bench/results/single or test/bench/results/cluster.
@@ -28,7 +28,7 @@ fi
 source "$here/../lib.sh"
 source "$here/loads.sh"
 build_moldau
-bench=$root/bin/bench port=${PORT:-19292} rounds=${ROUNDS:-3} warmup_limit=${WARMUP_LIMIT:-120}
+bench=$root/bin/bench port=${PORT:-19292} rounds=${ROUNDS:-3} warmup_limit=${WARMUP_LIMIT:-300}
 RF=${NODES:-1} SECONDS_PER_RUN=${SECONDS_PER_RUN:-4} DISK=$work
 case $RF in
   1)
