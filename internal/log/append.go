@@ -21,6 +21,12 @@ import (
 // When it returns an error the log is as it was. One that wraps a Kafka error of the producer's
 // state (45, 47, 48) is the producer's fault; others wrap kerr.KafkaStorageError.
 func (l *Log) AppendAsLeader(b record.Batch, epoch ids.LeaderEpoch) (Appended, error) {
+	return l.AppendGuarded(b, epoch, TxnGuard{})
+}
+
+// AppendGuarded is AppendAsLeader for a batch or marker of a transaction, which must also meet the
+// conditions of guard.
+func (l *Log) AppendGuarded(b record.Batch, epoch ids.LeaderEpoch, guard TxnGuard) (Appended, error) {
 	nowMs := time.Now().UnixMilli()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -29,6 +35,9 @@ func (l *Log) AppendAsLeader(b record.Batch, epoch ids.LeaderEpoch) (Appended, e
 	}
 	if b.ProducerID() != ids.NoProducerID {
 		dup, isDup, err := l.mu.producers.check(b, nowMs, true)
+		if err == nil && !isDup {
+			err = l.checkGuardLocked(b, guard)
+		}
 		if err != nil {
 			return Appended{}, fmt.Errorf("appending to %s: %w", l.tp, err)
 		}
@@ -51,6 +60,7 @@ func (l *Log) AppendAsLeader(b record.Batch, epoch ids.LeaderEpoch) (Appended, e
 	if err := l.appendRunLocked(&r, nowMs); err != nil {
 		return Appended{}, err
 	}
+	l.tripGuardsLocked(b, guard)
 	l.requestFlushLocked()
 	return Appended{BaseOffset: b.BaseOffset(), LastOffset: b.LastOffset(), LogStart: l.StartOffset(), Epoch: epoch, TimestampMs: b.MaxTimestamp()}, nil
 }

@@ -676,7 +676,7 @@ func TestReplacedSegmentIsNotOpenedByItsName(t *testing.T) {
 	if _, err := old.offsets.open(e.files, old, false); !errors.Is(err, errSegmentGone) {
 		t.Errorf("the index: %v", err)
 	}
-	if err := old.aborted(e.fs, func(abortedTxn) bool { return true }); !errors.Is(err, errSegmentGone) {
+	if err := old.aborted(e.fs, 0, func(abortedTxn) bool { return true }); !errors.Is(err, errSegmentGone) {
 		t.Errorf("the transaction index: %v", err)
 	}
 }

@@ -83,6 +83,9 @@ type Log struct {
 	unsettled     atomic.Int64 // first marker of a transaction that is not yet replicated to its end: unstable moves above it; noUnstable for none
 	latestEpoch   atomic.Int32
 
+	// abortedWaits is set while mu.aborted may have entries, so that readers rarely take mu.
+	abortedWaits atomic.Bool
+
 	// savedStart is the log start that a crash leaves. Segments below it may go.
 	savedStart atomic.Int64
 

@@ -44,6 +44,10 @@ type producerEntry struct {
 	timestamp        int64             // of the last batch or marker, the records' time; for DescribeProducers and snapshots
 	txnFirst         ids.Offset        // first offset of the open transaction, NoOffset without one
 
+	// lastMarker is where this replica, as the leader, last appended a marker that did not raise the
+	// epoch; NoOffset if it has not. It is in no snapshot: a TxnGuard does not outlive a leader epoch.
+	lastMarker ids.Offset
+
 	// seenMs is this broker's time when the producer last wrote. Expiry goes by it, not by the
 	// records' time as in Kafka, where a producer that writes old records is forgotten while it writes.
 	seenMs int64
@@ -219,7 +223,7 @@ func (s *producerState) entry(id ids.ProducerID) *producerEntry {
 }
 
 func newProducerEntry() *producerEntry {
-	return &producerEntry{epoch: ids.NoProducerEpoch, coordinatorEpoch: -1, timestamp: record.NoTimestamp, txnFirst: ids.NoOffset}
+	return &producerEntry{epoch: ids.NoProducerEpoch, coordinatorEpoch: -1, timestamp: record.NoTimestamp, txnFirst: ids.NoOffset, lastMarker: ids.NoOffset}
 }
 
 func (s *producerState) put(id ids.ProducerID, e *producerEntry) {

@@ -24,6 +24,7 @@ func (l *Log) noteProducerLocked(seg *segment, b record.Batch) {
 	}
 	if done != nil && done.aborted {
 		l.mu.aborted = append(l.mu.aborted, abortedIn{seg, done.abortedTxn})
+		l.abortedWaits.Store(true)
 	}
 	if b.Attributes().Transactional() {
 		l.updateUnstableLocked()
@@ -46,7 +47,10 @@ func (l *Log) flushAbortedLocked() error {
 		l.mu.namesDirty = true
 		l.mu.aborted = l.mu.aborted[1:]
 	}
-	l.mu.aborted = nil
+	if l.mu.aborted != nil {
+		l.mu.aborted = nil
+		l.abortedWaits.Store(false)
+	}
 	return nil
 }
 
@@ -87,9 +91,12 @@ func (l *Log) AbortedTxns(from, to ids.Offset) ([]AbortedTxn, error) {
 
 // abortedIn returns the aborted transactions that have anything in [from, to), by their markers.
 func (l *Log) abortedIn(segs segmentList, from, to ids.Offset) ([]abortedTxn, error) {
-	l.mu.Lock()
-	waiting := append([]abortedIn(nil), l.mu.aborted...)
-	l.mu.Unlock()
+	var waiting []abortedIn
+	if l.abortedWaits.Load() {
+		l.mu.Lock()
+		waiting = slices.Clone(l.mu.aborted)
+		l.mu.Unlock()
+	}
 	var out []abortedTxn
 	add := func(t abortedTxn) bool {
 		if t.lastOffset >= from && t.firstOffset < to {
@@ -100,7 +107,7 @@ func (l *Log) abortedIn(segs segmentList, from, to ids.Offset) ([]abortedTxn, er
 	// The marker of a transaction that reaches into the range may lie in a later segment.
 	for _, s := range segs[max(segs.floor(from), 0):] {
 		more := true
-		err := s.aborted(l.env.fs, func(t abortedTxn) bool {
+		err := s.aborted(l.env.fs, from, func(t abortedTxn) bool {
 			more = add(t)
 			return more
 		})

@@ -75,8 +75,9 @@ type segment struct {
 	// that what a reader learnt before the cut is never believed after it. nil until needed.
 	places atomic.Pointer[placeTable]
 
-	// txnIndex is a txnIndexState. A reader who finds no file notes that, unless a writer has been there since.
-	txnIndex atomic.Int32
+	// txnIndex summarizes the transaction index; nil until needed. Readers load it, and whoever
+	// changes the file replaces it under Log.mu.
+	txnIndex atomic.Pointer[txnSummary]
 
 	futureLogged atomic.Bool // retention has warned of a timestamp in the future
 

@@ -269,6 +269,7 @@ func (l *Log) cutAtLocked(kept, newest segmentList, end ids.Offset, position int
 		return err
 	}
 	cut, err := truncateAborted(l.env.fs, last.path(txnIndexSuffix), end)
+	last.forgetTxnSummary()
 	if err != nil {
 		return err
 	}

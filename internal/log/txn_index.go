@@ -30,25 +30,6 @@ const (
 	txnIndexAdvice = "to have it rebuilt, " + checkAllAdvice
 )
 
-// txnIndexState is what a segment knows of the file of its transaction index.
-type txnIndexState int32
-
-const (
-	txnIndexUnknown txnIndexState = iota
-	txnIndexMissing
-	txnIndexWritten
-)
-
-// addAborted is appendAborted for a segment of a log. Log.mu is held.
-func (s *segment) addAborted(fsys vfs.FS, t abortedTxn) error {
-	s.txnIndex.Store(int32(txnIndexWritten)) // before there is a file
-	if err := appendAborted(fsys, s.path(txnIndexSuffix), t); err != nil {
-		return err
-	}
-	s.txnDirty = true
-	return nil
-}
-
 // appendAborted adds an entry to the index at path, which is made where it is missing.
 // A torn entry at its end is written over. The entry is durable after the next sync of the segment.
 func appendAborted(fsys vfs.FS, path string, t abortedTxn) error {
@@ -74,25 +55,11 @@ func appendAborted(fsys vfs.FS, path string, t abortedTxn) error {
 // returns false. A missing index has none: most segments see no aborted transaction.
 func readAborted(fsys vfs.FS, path string, each func(abortedTxn) bool) error {
 	f, err := fsys.Open(path)
-	return scanAborted(f, err, path, each)
+	return scanAborted(f, err, path, 0, each)
 }
 
-// aborted is readAborted for a segment of a log that is in use.
-func (s *segment) aborted(fsys vfs.FS, each func(abortedTxn) bool) error {
-	if txnIndexState(s.txnIndex.Load()) == txnIndexMissing && !s.gone.Load() {
-		return nil
-	}
-	f, err := s.openFile(fsys.Open, txnIndexSuffix)
-	if errors.Is(err, errSegmentGone) {
-		return err
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		s.txnIndex.CompareAndSwap(int32(txnIndexUnknown), int32(txnIndexMissing))
-	}
-	return scanAborted(f, err, s.path(txnIndexSuffix), each)
-}
-
-func scanAborted(f vfs.File, err error, path string, each func(abortedTxn) bool) error {
+// scanAborted reads entries from byte pos on. f and err are the results of opening path.
+func scanAborted(f vfs.File, err error, path string, pos int64, each func(abortedTxn) bool) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -100,9 +67,9 @@ func scanAborted(f vfs.File, err error, path string, each func(abortedTxn) bool)
 		return fmt.Errorf("opening transaction index %s: %w", path, err)
 	}
 	defer f.Close()
-	var b [128 * abortedTxnBytes]byte
+	var b [txnBlockEntries * abortedTxnBytes]byte
 	previous := ids.NoOffset
-	for pos := int64(0); ; {
+	for {
 		n, err := f.ReadAt(b[:], pos)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("reading transaction index %s: %w", path, asUnreadable(err))
