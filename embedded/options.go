@@ -130,6 +130,8 @@ func (o *options) defaults() []config.Entry {
 		"default.replication.factor", replicas,
 		"offsets.topic.replication.factor", replicas,
 		"offsets.topic.num.partitions", strconv.Itoa(o.nodes),
+		"transaction.state.log.replication.factor", replicas,
+		"transaction.state.log.num.partitions", strconv.Itoa(o.nodes),
 		"group.initial.rebalance.delay.ms", "0",
 		"broker.heartbeat.interval.ms", "100", // a starting node is unfenced by a heartbeat
 	)

@@ -15,6 +15,8 @@ var packages = map[string]rule{
 	"internal/config":              layer(5),
 	"internal/coordinator/runtime": layer(4),
 	"internal/coordinator/group":   layer(4, "internal/coordinator/runtime"),
+	"internal/coordinator/txn":     layer(4, "internal/coordinator/runtime"),
+	"internal/coordinator/markers": layer(4, "internal/coordinator/runtime", "internal/coordinator/txn"),
 	"internal/replica":             layer(3, "internal/partition"),
 	"internal/partition":           layer(3),
 	"internal/controller":          layer(2, "internal/metadata", "internal/quorum"),
@@ -48,6 +50,7 @@ var packages = map[string]rule{
 	"test/fault":             layer(21),
 	"test/oracle":            public(21),
 	"test/upgrade":           public(21),
+	"test/transactions":      public(21),
 	"test/load":              public(20, "test/history"),
 	"test/nodes":             public(20),
 	// The checker shares no code with the broker or with the clients that it checks.

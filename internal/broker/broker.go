@@ -428,8 +428,8 @@ func (b *Broker) followPartitions() {
 	}
 	b.mover = replica.NewMover(b.table, b.store, b.deps.Logger)
 	b.onStop(func(context.Context) error { b.mover.Stop(); return nil })
-	b.coordinators = newCoordinators(b.cfg.NodeID, b.table, b.current.Load, b.metadata.coming.Load, b.deps.Logger)
-	b.onStop(func(context.Context) error { b.coordinators.groups.Stop(); return nil })
+	b.coordinators = b.newCoordinators()
+	b.onStop(func(context.Context) error { b.coordinators.stop(); return nil })
 	b.metadata.followers.partitions, b.metadata.followers.coordinators = b.table, b.coordinators
 }
 
@@ -534,7 +534,10 @@ func (b *Broker) serveRequests() {
 		}
 		deps.Partitions, deps.LogDirs, deps.MoveReplica = located{b.table, b.metadata.Image}, b.store, b.mover.Move
 		deps.Controller, deps.ToController, deps.Groups = b.forward, b.forward.toController, b.coordinators.groups
-		deps.Counts = b.counts
+		deps.Transactions, deps.Markers, deps.Counts = b.coordinators.transactions, b.coordinators.markers, b.counts
+		if b.replication != nil {
+			deps.ToBroker = b.replication.verifications.Request
+		}
 	}
 	b.handlers = handler.New(deps)
 	b.onStop(func(context.Context) error { b.handlers.Stop(); return nil })
@@ -612,7 +615,7 @@ func (b *Broker) accept(context.Context) error {
 	b.onStop(func(ctx context.Context) error {
 		stopCheckpoints()
 		stopRetries()
-		b.coordinators.groups.Stop() // who waits for a rebalance is answered, or the server would wait with him
+		b.coordinators.stop() // who waits for a rebalance is answered, or the server would wait with him
 		err := srv.Stop(ctx)
 		b.serve.Wait()
 		return err

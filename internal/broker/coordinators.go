@@ -1,33 +1,82 @@
 package broker
 
 import (
-	"log/slog"
+	"context"
+	"time"
 
 	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/coordinator/group"
+	"github.com/moldau/moldau/internal/coordinator/markers"
 	"github.com/moldau/moldau/internal/coordinator/runtime"
+	"github.com/moldau/moldau/internal/coordinator/txn"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/metadata"
 )
 
+// txnCommitTimeout is how long the transaction coordinator waits for the in-sync replicas before it
+// responds with COORDINATOR_NOT_AVAILABLE.
+const txnCommitTimeout = 5 * time.Second
+
 // coordinators have the shards of the partitions of internal topics that this broker leads.
 type coordinators struct {
-	node   ids.NodeID
-	groups *runtime.Runtime
+	node                 ids.NodeID
+	groups, transactions *runtime.Runtime
+	byTopic              map[string]*runtime.Runtime // all of the above; not changed
+	markers              *markers.Writer
 }
 
-// newCoordinators returns coordinators that have no partition yet. current and image give the broker's configuration
-// and the metadata of now.
-func newCoordinators(node ids.NodeID, partitions runtime.Partitions, current func() *config.Broker, image func() *metadata.Image, logger *slog.Logger) *coordinators {
-	return &coordinators{node: node, groups: runtime.New(runtime.Config{
+// newCoordinators returns coordinators that have no partition yet.
+func (b *Broker) newCoordinators() *coordinators {
+	c := &coordinators{node: b.cfg.NodeID}
+	c.markers = &markers.Writer{
+		Partitions:  located{b.table, b.metadata.Image},
+		Coordinator: func(topic string) *runtime.Runtime { return c.byTopic[topic] },
+		Lease:       b.counts,
+	}
+	c.groups, c.transactions = b.newGroupCoordinator(), b.newTransactionCoordinator(c.markers)
+	c.byTopic = map[string]*runtime.Runtime{config.OffsetsTopic: c.groups, config.TransactionsTopic: c.transactions}
+	return c
+}
+
+func (b *Broker) newGroupCoordinator() *runtime.Runtime {
+	return runtime.New(runtime.Config{
 		Topic:      config.OffsetsTopic,
-		Partitions: partitions,
+		Partitions: b.table,
 		NewShard: func(number int32, batchBytesMax func() int) runtime.Shard {
-			return group.New(func() group.Config { return current().Groups }, image, batchBytesMax, logger, number)
+			return group.New(func() group.Config { return b.current.Load().Groups }, b.metadata.coming.Load, batchBytesMax, b.deps.Logger, number)
 		},
-		CommitTimeout: current().OffsetsCommitTimeout,
-		Logger:        logger,
-	})}
+		CommitTimeout: b.cfg.OffsetsCommitTimeout,
+		DataLoss: "The offset commits in them are lost: affected groups resume from an earlier commit, or from auto.offset.reset. " +
+			"Check them with kafka-consumer-groups --describe, and correct them with --reset-offsets",
+		Logger: b.deps.Logger,
+	})
+}
+
+// newTransactionCoordinator sets no DataLoss: without one of its records, a coordinator could abort
+// a transaction that some partitions have committed.
+func (b *Broker) newTransactionCoordinator(local *markers.Writer) *runtime.Runtime {
+	sender := &markers.Sender{Node: b.cfg.NodeID, Local: local, Image: b.metadata.coming.Load, Logger: b.deps.Logger}
+	if b.replication != nil {
+		sender.Remote = b.replication.markers.Request
+	}
+	return runtime.New(runtime.Config{
+		Topic:      config.TransactionsTopic,
+		Partitions: b.table,
+		NewShard: func(_ int32, batchBytesMax func() int) runtime.Shard {
+			return txn.New(txn.Deps{
+				Config:        b.cfg.Transactions,
+				EpochPerTxn:   func() bool { return b.metadata.coming.Load().EpochPerTxn() },
+				BatchBytesMax: batchBytesMax,
+				Logger:        b.deps.Logger,
+			})
+		},
+		CommitTimeout: txnCommitTimeout,
+		Send: func(ctx context.Context, epoch ids.LeaderEpoch, message any) any {
+			sender.Send(ctx, epoch, message.(*txn.Markers))
+			return message
+		},
+		Logger: b.deps.Logger,
+	})
 }
 
 // Apply follows a change of the metadata, after the table of partitions has. A group may have offsets of any topic,
@@ -35,15 +84,11 @@ func newCoordinators(node ids.NodeID, partitions runtime.Partitions, current fun
 func (c *coordinators) Apply(delta *metadata.Delta, _ *metadata.Image) {
 	changes := delta.LocalChanges(c.node)
 	for i := range changes.Deleted {
-		if gone := &changes.Deleted[i]; gone.TP.Topic == config.OffsetsTopic {
-			c.groups.Resigned(gone.TP.Partition)
-		}
+		c.resigned(changes.Deleted[i].TP)
 	}
 	c.Elected(changes.Leaders)
 	for i := range changes.Followers {
-		if led := &changes.Followers[i]; led.TP.Topic == config.OffsetsTopic {
-			c.groups.Resigned(led.TP.Partition)
-		}
+		c.resigned(changes.Followers[i].TP)
 	}
 	var deleted []group.DeletedTopic
 	for _, gone := range delta.DeletedTopics() {
@@ -57,8 +102,20 @@ func (c *coordinators) Apply(delta *metadata.Delta, _ *metadata.Image) {
 // Elected has the shards loaded of the partitions among these that have some.
 func (c *coordinators) Elected(led []metadata.LocalPartition) {
 	for i := range led {
-		if led := &led[i]; led.TP.Topic == config.OffsetsTopic {
-			c.groups.Elected(led.TP.Partition, led.LeaderEpoch)
+		if r := c.byTopic[led[i].TP.Topic]; r != nil {
+			r.Elected(led[i].TP.Partition, led[i].LeaderEpoch)
 		}
 	}
+}
+
+func (c *coordinators) resigned(tp ids.TopicPartition) {
+	if r := c.byTopic[tp.Topic]; r != nil {
+		r.Resigned(tp.Partition)
+	}
+}
+
+// stop discards every shard. Transactions go first, since they write markers to groups.
+func (c *coordinators) stop() {
+	c.transactions.Stop()
+	c.groups.Stop()
 }

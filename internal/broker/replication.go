@@ -19,6 +19,9 @@ type replication struct {
 	isr      *replica.ISRSender
 	fetches  *peer.Client // to the inter-broker listeners of leaders
 	changes  *peer.Client // of in-sync replicas, to the controller
+
+	// A verification may wait for markers, so the two must not share a connection.
+	markers, verifications *peer.Client // to the inter-broker listeners
 }
 
 // replicate makes what follows and is followed, before there is a partition.
@@ -29,6 +32,7 @@ func (b *Broker) replicate() {
 		Local: b.identity, Dial: b.dialBroker, RequestsMax: requestsMax, QueueBytesMax: requestBytesMax,
 		ResponseBytesMax: max(int(cfg.FetchResponseBytes), int(b.cfg.SocketRequestMaxBytes)) + responseBytesMax, Logger: b.deps.Logger,
 	})
+	r.markers, r.verifications = b.newBrokerClient(), b.newBrokerClient()
 	r.changes = b.nodes.newClient(b.deps)
 	r.fetchers = replica.NewFetchers(replica.FetchersConfig{
 		FetcherConfig: replica.FetcherConfig{
@@ -46,7 +50,16 @@ func (b *Broker) replicate() {
 		r.fetchers.Stop()
 		r.changes.Close()
 		r.fetches.Close()
+		r.markers.Close()
+		r.verifications.Close()
 		return nil
+	})
+}
+
+func (b *Broker) newBrokerClient() *peer.Client {
+	return peer.NewClient(peer.ClientConfig{
+		Local: b.identity, Dial: b.dialBroker, RequestsMax: requestsMax, QueueBytesMax: requestBytesMax,
+		ResponseBytesMax: responseBytesMax, Logger: b.deps.Logger,
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/coordinator/group"
+	"github.com/moldau/moldau/internal/coordinator/txn"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/log"
 	"github.com/moldau/moldau/internal/peer"
@@ -65,6 +66,10 @@ type Broker struct {
 	OffsetsCommitTimeout          time.Duration // of whatever a group coordinator writes
 	Groups                        group.Config
 	ConsumerProtocol              bool // group.coordinator.rebalance.protocols has consumer
+
+	Transactions            txn.Config
+	TransactionTimeoutMaxMs int32
+	VerifyTxnPartitions     bool // transaction.partition.verification.enable; dynamic
 
 	ConnectionsMaxIdle    time.Duration // 0 is for ever
 	QueuedMaxRequestBytes int64
@@ -145,6 +150,7 @@ func (b *Broker) resolveStatic() {
 	b.DeleteTopicEnable = v.flag("delete.topic.enable")
 	b.ControlledShutdown = v.flag("controlled.shutdown.enable")
 	b.resolveGroups()
+	b.resolveTransactions()
 	b.QueuedMaxRequestBytes = v.number("queued.max.request.bytes")
 	b.SocketRequestMaxBytes = int32(v.number("socket.request.max.bytes"))
 	if n := v.number("connections.max.idle.ms"); n >= 0 {
@@ -197,6 +203,7 @@ func (b *Broker) resolveGroups() {
 func (b *Broker) resolveDynamic() {
 	v := &b.values
 	b.Groups.ConsumerAssignmentIntervalMs = v.bounded("group.consumer.assignment.interval.ms")
+	b.VerifyTxnPartitions = v.flag("transaction.partition.verification.enable")
 	b.MaxConnections = int32(v.number("max.connections"))
 	b.MaxConnectionsPerIP = int32(v.number("max.connections.per.ip"))
 	b.MaxConnectionsByIP, _ = parseIPLimits(v.str("max.connections.per.ip.overrides"))

@@ -4,7 +4,6 @@ package config
 // JmxReporter), in the order of the alphabet: accepted in a file and described as Kafka does, without effect yet. None can be changed while
 // the broker runs, whatever its Mode. Where Kafka knows no type either, there is none, and the value may be a secret.
 var kafkaSettings = []Setting{
-	{Name: "add.partitions.to.txn.retry.backoff.max.ms", Type: Int, Default: "100"},
 	{Name: "add.partitions.to.txn.retry.backoff.ms", Type: Int, Default: "20"},
 	{Name: "allow.everyone.if.no.acl.found", NoValue: true, OnlySet: true},
 	{Name: "alter.config.policy.class.name", Type: Class, NoValue: true},
@@ -239,16 +238,9 @@ var kafkaSettings = []Setting{
 	{Name: "super.users", NoValue: true, OnlySet: true},
 	{Name: "telemetry.max.bytes", Type: Int, Default: "1048576"},
 	{Name: "transaction.abort.timed.out.transaction.cleanup.interval.ms", Type: Int, Default: "10000"},
-	{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000"},
-	{Name: "transaction.partition.verification.enable", Type: Boolean, Default: "true", Mode: ClusterWide},
 	{Name: "transaction.remove.expired.transaction.cleanup.interval.ms", Type: Int, Default: "3600000"},
 	{Name: "transaction.state.log.load.buffer.size", Type: Int, Default: "5242880"},
-	{Name: "transaction.state.log.min.isr", Type: Int, Default: "2"},
-	{Name: "transaction.state.log.num.partitions", Type: Int, Default: "50"},
-	{Name: "transaction.state.log.replication.factor", Type: Short, Default: "3"},
-	{Name: "transaction.state.log.segment.bytes", Type: Int, Default: "104857600"},
 	{Name: "transaction.two.phase.commit.enable", Type: Boolean, Default: "false"},
-	{Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000"},
 	{Name: "unclean.leader.election.interval.ms", Type: Long, NoValue: true, OnlySet: true},
 	{Name: "unstable.api.versions.enable", Type: Boolean, NoValue: true, OnlySet: true},
 	{Name: "unstable.feature.versions.enable", Type: Boolean, NoValue: true, OnlySet: true},

@@ -3,6 +3,8 @@ package config
 // brokerSettings are the settings of a broker that have an effect, those that give topics a default, and
 // those without effect that Kafka's tools set while brokers run, in the order of the alphabet.
 var brokerSettings = []Setting{
+	{Name: "add.partitions.to.txn.retry.backoff.max.ms", Type: Int, Unit: "ms", Default: "100",
+		Doc: "How long a request of a transactional producer waits for the markers of its previous transaction before it gets CONCURRENT_TRANSACTIONS."},
 	{Name: "advertised.listeners", Type: List, NoValue: true,
 		Doc: "The addresses that clients and other brokers are given, as NAME://HOST:PORT, one per listener. Defaults to listeners, with this machine's canonical host name for a listener on all interfaces."},
 	{Name: "auto.create.topics.enable", Type: Boolean, Default: "true",
@@ -245,6 +247,20 @@ var brokerSettings = []Setting{
 		Doc: "The security protocol between brokers. Only PLAINTEXT is supported."},
 	{Name: "socket.request.max.bytes", Type: Int, Unit: "bytes", Default: "104857600", Valid: atLeast(1),
 		Doc: "The maximum size of a request. The broker closes a connection that sends a larger one."},
+	{Name: "transaction.max.timeout.ms", Type: Int, Unit: "ms", Default: "900000",
+		Doc: "The highest transaction.timeout.ms that a producer may ask for."},
+	{Name: "transaction.partition.verification.enable", Type: Boolean, Default: "true", Mode: ClusterWide,
+		Doc: "Whether a leader checks with the transaction coordinator that a partition is part of a transaction before it appends to it. Without the check, a late batch can leave a transaction hanging."},
+	{Name: "transaction.state.log.min.isr", Type: Int, Default: "2",
+		Doc: "min.insync.replicas of __transaction_state when it is created."},
+	{Name: "transaction.state.log.num.partitions", Type: Int, Default: "50",
+		Doc: "The number of partitions of __transaction_state when it is created."},
+	{Name: "transaction.state.log.replication.factor", Type: Short, Default: "3",
+		Doc: "The replication factor of __transaction_state when it is created. A node that is also a controller lowers it to the size of the cluster."},
+	{Name: "transaction.state.log.segment.bytes", Type: Int, Unit: "bytes", Default: "104857600",
+		Doc: "segment.bytes of __transaction_state when it is created; at least 1 MiB."},
+	{Name: "transactional.id.expiration.ms", Type: Int, Unit: "ms", Default: "604800000",
+		Doc: "How long a transactional id is kept after its last transaction."},
 	{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", Mode: ClusterWide,
 		Doc: "Default of the topic setting of the same name."},
 }

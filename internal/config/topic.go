@@ -175,6 +175,9 @@ func (b *Broker) AdoptedTopicConfigs(topic string) map[string]string {
 	if topic == OffsetsTopic {
 		return b.OffsetsTopicConfigs()
 	}
+	if topic == TransactionsTopic {
+		return b.TransactionsTopicLayout().Configs
+	}
 	return map[string]string{"cleanup.policy": "delete", "retention.bytes": "-1", "retention.ms": "-1"}
 }
 

@@ -52,7 +52,9 @@ func (h *Handlers) createOnDemand(x *server.Exchange, name string) {
 	t.NumPartitions, t.ReplicationFactor = h.Config().OnDemand()
 	switch {
 	case name == config.OffsetsTopic:
-		t = h.offsetsTopic()
+		t = h.coordinatorTopic(&groupCoordinator)
+	case name == config.TransactionsTopic && h.Image().HasTransactions():
+		t = h.coordinatorTopic(&transactionCoordinator)
 	case isInternal(name):
 		return // of coordinators that are not built yet: they know what it has to be like
 	}
@@ -170,7 +172,7 @@ func (c *topicCreator) peer(topic string) net.Addr {
 
 // isInternal tells whether a topic belongs to the brokers (Topic.INTERNAL_TOPICS).
 func isInternal(topic string) bool {
-	return topic == config.OffsetsTopic || topic == "__transaction_state" || topic == "__share_group_state"
+	return topic == config.OffsetsTopic || topic == config.TransactionsTopic || topic == "__share_group_state"
 }
 
 const topicNameMax = 249 // bytes

@@ -26,7 +26,7 @@ func (n *leaderHints) leaderOf(h *Handlers, x *server.Exchange, code int16, name
 		return wire.LeaderIDAndEpoch{}
 	}
 	p := &t.Partitions[number]
-	if p.Leader == h.Node && code == kerr.NotLeaderForPartition.Code && h.succeeded() != nil {
+	if p.Leader == h.Node && code == kerr.NotLeaderForPartition.Code && h.lease().Check() != nil {
 		return wire.LeaderIDAndEpoch{}
 	}
 	n.note(img, p.Leader, x.Conn.Listener())

@@ -88,7 +88,7 @@ func TestUnservedCloses(t *testing.T) {
 	}
 	c := b.dial()
 	defer c.close()
-	c.send(kmsg.NewPtrAddPartitionsToTxnRequest())
+	c.send(kmsg.NewPtrCreateDelegationTokenRequest())
 	c.wantClosed()
 }
 

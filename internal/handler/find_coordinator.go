@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/metadata"
 	"github.com/moldau/moldau/internal/server"
@@ -19,9 +18,9 @@ import (
 // Where the topic of the coordinator is not there yet, it is made behind the answer, COORDINATOR_NOT_AVAILABLE, and the
 // client asks again.
 //
-// Gap: key types 1, transactions, and 2, share groups, answer UNSUPPORTED_VERSION.
+// Gap: key type 2, share groups, answers UNSUPPORTED_VERSION.
 func init() {
-	register(kmsg.FindCoordinator, 0, 6, findCoordinator, "consumer groups only; transaction and share coordinators return UNSUPPORTED_VERSION")
+	register(kmsg.FindCoordinator, 0, 6, findCoordinator, "share coordinators return UNSUPPORTED_VERSION")
 }
 
 // The kinds of coordinators.
@@ -72,27 +71,32 @@ func (h *Handlers) coordinatorOf(x *server.Exchange, keyType int8, key string) (
 	var none metadata.Endpoint
 	switch keyType {
 	case keyTypeGroup:
-	case keyTypeTransaction, keyTypeShare:
-		const refused = "rejected a producer with a transactional.id: transactions are not supported yet"
-		if keyType == keyTypeTransaction && !h.refusals.Told(refused) { // librdkafka asks for ever, and keeps the answer to itself
+	case keyTypeTransaction:
+		if h.Image().HasTransactions() {
+			break
+		}
+		const refused = "rejected a producer with a transactional.id: run moldau cluster upgrade to enable transactions"
+		if !h.refusals.Told(refused) { // librdkafka asks for ever, and keeps the answer to itself
 			h.Logger.Warn(refused, "peer", x.Conn.RemoteAddr())
 		}
+		return ids.NoNode, none, errTransactionsOff
+	case keyTypeShare:
 		return ids.NoNode, none, fmt.Errorf("coordinators of key type %d are not supported yet: %w", keyType, kerr.UnsupportedVersion)
 	default:
 		return ids.NoNode, none, fmt.Errorf("unknown coordinator key type %d; valid types are 0 to 2: %w", keyType, kerr.InvalidRequest)
 	}
-	img := h.Image()
-	if _, ok := img.Topic(config.OffsetsTopic); !ok {
-		h.createOnDemand(x, config.OffsetsTopic)
-		return ids.NoNode, none, fmt.Errorf("%s is being created: %w", config.OffsetsTopic, kerr.CoordinatorNotAvailable)
+	img, kind := h.Image(), coordinatorKinds[keyType]
+	if _, ok := img.Topic(kind.topic); !ok {
+		h.createOnDemand(x, kind.topic)
+		return ids.NoNode, none, fmt.Errorf("%s is being created: %w", kind.topic, kerr.CoordinatorNotAvailable)
 	}
-	p, ok := img.Partition(ids.TopicPartition{Topic: config.OffsetsTopic, Partition: h.groupPartition(key)})
-	if !ok || p.Leader == ids.NoNode {
-		return ids.NoNode, none, fmt.Errorf("the group's partition of %s has no leader: %w", config.OffsetsTopic, kerr.CoordinatorNotAvailable)
-	}
-	_, e, err := reachable(img, p.Leader, x.Conn.Listener())
+	leader, err := h.coordinatorNode(kind, key)
 	if err != nil {
-		return ids.NoNode, none, fmt.Errorf("broker %d is starting, or has no listener %s: %w", p.Leader, x.Conn.Listener(), kerr.CoordinatorNotAvailable)
+		return ids.NoNode, none, err
 	}
-	return p.Leader, e, nil
+	_, e, err := reachable(img, leader, x.Conn.Listener())
+	if err != nil {
+		return ids.NoNode, none, fmt.Errorf("broker %d is starting, or has no listener %s: %w", leader, x.Conn.Listener(), kerr.CoordinatorNotAvailable)
+	}
+	return leader, e, nil
 }

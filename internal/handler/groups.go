@@ -2,60 +2,19 @@ package handler
 
 import (
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"unicode/utf16"
 
-	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/coordinator/group"
 	"github.com/moldau/moldau/internal/server"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Groups is the group coordinator of this broker: the partitions of __consumer_offsets that it leads.
-type Groups interface {
-	// Request has the shard of a partition answer a *group.Request. Where alone is true it may wait for a disk.
-	Request(partition int32, req any, alone bool, answer func(response any, err error))
-	// Ask has every shard answer. Where there is an error some of the responses are missing.
-	Ask(req any, answer func(responses []any, err error))
-}
-
 const groupOperations int32 = 1<<opRead | 1<<opDescribe | 1<<opDelete | 1<<opDescribeConfigs | 1<<opAlterConfigs
-
-// groupPartition returns the partition of __consumer_offsets that a group belongs to.
-func (h *Handlers) groupPartition(groupID string) int32 {
-	n := h.Config().OffsetsTopicPartitions
-	if t, ok := h.Image().Topic(config.OffsetsTopic); ok {
-		n = int32(len(t.Partitions))
-	}
-	return javaHash(groupID) % n
-}
-
-// offsetsTopic is the topic of the group coordinator as it has to be made.
-func (h *Handlers) offsetsTopic() kmsg.CreateTopicsRequestTopic {
-	cfg := h.Config()
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = config.OffsetsTopic, cfg.OffsetsTopicPartitions, cfg.OffsetsTopicReplicationFactor
-	if cfg.Roles.Controller { // where controllers are nodes of their own nobody knows how many brokers are still to come: as in Kafka it takes that many
-		brokers := int16(0)
-		for range h.Image().Brokers() {
-			brokers++
-		}
-		t.ReplicationFactor = min(t.ReplicationFactor, max(brokers, int16(len(cfg.Voters)))) // those that are still to come are waited for
-	}
-	configs := cfg.OffsetsTopicConfigs()
-	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		value := configs[name]
-		c := kmsg.NewCreateTopicsRequestTopicConfig()
-		c.Name, c.Value = name, &value
-		t.Configs = append(t.Configs, c)
-	}
-	return t
-}
 
 // javaHash is String.hashCode made positive as Kafka's Utils.abs does. It is over UTF-16.
 func javaHash(s string) int32 {
@@ -104,7 +63,7 @@ func needsGroupID(message kmsg.Request) bool {
 // askGroup asks about one group. alone is not for a request that names several: its groups share syncs.
 func (h *Handlers) askGroup(x *server.Exchange, groupID string, message kmsg.Request, alone bool, answer func(any, error)) {
 	req := &group.Request{ClientID: x.ClientID, ClientHost: javaHost(x.Conn.RemoteAddr()), Message: message}
-	h.Groups.Request(h.groupPartition(groupID), req, alone, answer)
+	h.Groups.Request(h.coordinatorPartition(&groupCoordinator, groupID), req, alone, answer)
 }
 
 // groupsMax is how many groups one request is about: anybody can make up millions, and each takes memory until all are answered. Those

@@ -71,8 +71,12 @@ type Deps struct {
 	Controller      Controller
 	LocalController Controller
 	Nodes           Nodes // nil where no other nodes are admitted
-	Groups          Groups
-	Counts          func() bool // whether no others can lead yet what this broker leads
+	Groups          Coordinator
+	Transactions    Coordinator
+	Markers         MarkerWriter
+	// ToBroker sends a request to another broker; nil in a single-node cluster.
+	ToBroker func(context.Context, ids.NodeID, kmsg.Request) (kmsg.Response, error)
+	Counts   func() bool // whether no others can lead yet what this broker leads
 	// CaughtUp returns once Image has everything that had been decided anywhere when it was called; nil where nobody else decides.
 	CaughtUp func(context.Context) error
 	Quorum   Quorum

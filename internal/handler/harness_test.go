@@ -109,7 +109,7 @@ func startBrokerOn(t testing.TB, fs vfs.FS, dirs string, settings ...string) *br
 	b.table = replica.NewTable(replica.Config{Node: testNode, Logs: b.store, Settings: b.settings, Logger: discard})
 	b.apply(
 		&metadata.ClusterRecord{ClusterID: testCluster, Voters: testVoters},
-		&metadata.FeatureLevelRecord{Name: metadata.VersionFeature, FeatureLevel: metadata.LatestVersion},
+		&metadata.FeatureLevelRecord{Name: metadata.VersionFeature, FeatureLevel: metadata.TransactionsVersion - 1}, // it has no transaction coordinator
 		&metadata.RegisterBrokerRecord{
 			BrokerID: testNode, IncarnationID: ids.NewUUID(), BrokerEpoch: metadata.EpochOfEntry,
 			Endpoints: []metadata.Endpoint{{Listener: testListener, Host: testHost, Port: testPort}},

@@ -4,48 +4,47 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/moldau/moldau/internal/coordinator/txn"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/server"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// InitProducerId: v0-v5, for producers without a transactional id (KIP-98)
+// InitProducerId: v0-v5 (KIP-98)
 //
 //	v3 producer id and epoch to go on from (KIP-360); v4 PRODUCER_FENCED; v5 TRANSACTION_ABORTABLE (KIP-890)
-//
-// Gap: with a transactional id it answers UNSUPPORTED_VERSION until transactions are built.
-func init() {
-	register(kmsg.InitProducerID, 0, 5, initProducerID,
-		"idempotent producers only; a transactional id returns UNSUPPORTED_VERSION")
-}
+func init() { register(kmsg.InitProducerID, 0, 5, initProducerID, "") }
+
+const initProducerIDFencedSince = 4
 
 func initProducerID(h *Handlers, x *server.Exchange) {
-	var req kmsg.InitProducerIDRequest
-	if !decode(x, &req) {
+	req := kmsg.NewPtrInitProducerIDRequest()
+	if !decode(x, req) {
 		return
 	}
+	result := h.initProducer(x, req)
 	resp := kmsg.NewPtrInitProducerIDResponse()
-	resp.ProducerID, resp.ProducerEpoch = int64(ids.NoProducerID), int16(ids.NoProducerEpoch)
-	switch {
-	case (req.ProducerID == int64(ids.NoProducerID)) != (req.ProducerEpoch == int16(ids.NoProducerEpoch)):
-		resp.ErrorCode = kerr.InvalidRequest.Code
-	case req.TransactionalID == nil:
-		ctx, cancel := context.WithTimeout(x.Context(), decisionPatience) // for its turn, too: without a controller many wait
-		defer cancel()
-		id, err := h.producerIDs.next(ctx)
-		if err != nil {
-			h.Logger.Debug("could not allocate a producer id; the client will retry", "peer", x.Conn.RemoteAddr(), "cause", err)
-			resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code // Java producers before 3.9 take any other for the end
-			break
-		}
-		resp.ProducerID, resp.ProducerEpoch = int64(id), 0
-	case *req.TransactionalID == "":
-		resp.ErrorCode = kerr.InvalidRequest.Code
-	default:
-		resp.ErrorCode = kerr.UnsupportedVersion.Code
-	}
+	resp.ErrorCode = txnErrorCode(result.Err, x.Version, initProducerIDFencedSince)
+	resp.ProducerID, resp.ProducerEpoch = int64(result.Producer.ID), int16(result.Producer.Epoch)
 	reply(x, resp)
+}
+
+func (h *Handlers) initProducer(x *server.Exchange, req *kmsg.InitProducerIDRequest) txn.Result {
+	result, before := txn.Result{Producer: txn.NoProducer}, producerOf(req.ProducerID, req.ProducerEpoch)
+	switch id, timeoutMs := req.TransactionalID, req.TransactionTimeoutMillis; {
+	case (before.ID == ids.NoProducerID) != (before.Epoch == ids.NoProducerEpoch):
+		result.Err = kerr.InvalidRequest
+	case id == nil:
+		if result.Producer.ID, result.Err = h.newProducerID(x); result.Err == nil {
+			result.Producer.Epoch = 0
+		}
+	case *id != "" && (timeoutMs <= 0 || timeoutMs > h.Config().TransactionTimeoutMaxMs):
+		result.Err = kerr.InvalidTransactionTimeout
+	default:
+		result = h.callTxn(x, *id, before, txn.Init{TimeoutMs: timeoutMs})
+	}
+	return result
 }
 
 // producerIDs hands out the producer ids of one block of this broker after the other (KIP-730).

@@ -24,32 +24,43 @@ func offsetCommit(h *Handlers, x *server.Exchange) {
 	if !decode(x, req) {
 		return
 	}
-	if slices.ContainsFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return h.committed(&t, x.Version) == nil }) {
-		h.catchUp(x)
-	}
-	refused := kmsg.NewPtrOffsetCommitResponse()
-	known := req.Topics[:0:0]
-	for i := range req.Topics {
-		t := req.Topics[i]
-		if t.Partitions = h.commitable(&t, x.Version, refused); len(t.Partitions) > 0 {
-			known = append(known, t)
-		}
-	}
-	if req.Topics = known; len(known) == 0 {
+	refused := h.keepCommitable(x, req)
+	if len(req.Topics) == 0 {
 		reply(x, refused)
 		return
 	}
 	toGroup(h, x, req.Group, req, func(resp *kmsg.OffsetCommitResponse, err error) {
-		if err != nil {
-			resp = kmsg.NewPtrOffsetCommitResponse()
-			for i := range req.Topics {
-				for j := range req.Topics[i].Partitions {
-					answerCommit(resp, &req.Topics[i], req.Topics[i].Partitions[j].Partition, code(err))
-				}
+		reply(x, commitResponse(req, refused, resp, err))
+	})
+}
+
+// keepCommitable removes the partitions that do not exist from req, and returns their response.
+func (h *Handlers) keepCommitable(x *server.Exchange, req *kmsg.OffsetCommitRequest) (refused *kmsg.OffsetCommitResponse) {
+	if slices.ContainsFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return h.committed(&t, req.Version) == nil }) {
+		h.catchUp(x)
+	}
+	refused = kmsg.NewPtrOffsetCommitResponse()
+	known := req.Topics[:0:0]
+	for _, t := range req.Topics {
+		if t.Partitions = h.commitable(&t, req.Version, refused); len(t.Partitions) > 0 {
+			known = append(known, t)
+		}
+	}
+	req.Topics = known
+	return refused
+}
+
+// commitResponse joins refused with the coordinator's response to req, or with its error.
+func commitResponse(req *kmsg.OffsetCommitRequest, refused, resp *kmsg.OffsetCommitResponse, err error) *kmsg.OffsetCommitResponse {
+	if err != nil {
+		resp = kmsg.NewPtrOffsetCommitResponse()
+		for i := range req.Topics {
+			for j := range req.Topics[i].Partitions {
+				answerCommit(resp, &req.Topics[i], req.Topics[i].Partitions[j].Partition, code(err))
 			}
 		}
-		reply(x, mergeCommits(refused, resp))
-	})
+	}
+	return mergeCommits(refused, resp)
 }
 
 // committed returns the topic that offsets are committed of, nil where this broker does not know it, or not yet.

@@ -124,7 +124,7 @@ func noOffset(partition int32, errorCode int16) kmsg.OffsetFetchResponseGroupTop
 
 // fetchOffsets asks for the offsets of one group.
 func (h *Handlers) fetchOffsets(x *server.Exchange, g *kmsg.OffsetFetchRequestGroup, stable bool, answer func(kmsg.OffsetFetchResponseGroup)) {
-	if h.succeeded() != nil {
+	if h.lease().Check() != nil {
 		out := kmsg.NewOffsetFetchResponseGroup()
 		out.Group, out.ErrorCode = g.Group, notCoordinator(x)
 		answer(out)

@@ -40,7 +40,7 @@ func offsetForLeaderEpoch(h *Handlers, x *server.Exchange) {
 func (h *Handlers) endOfEpoch(topic string, p *kmsg.OffsetForLeaderEpochRequestTopicPartition) (ids.LeaderEpoch, ids.Offset, error) {
 	part, err := h.Partitions.ByName([]byte(topic), p.Partition)
 	if err == nil {
-		err = h.succeeded()
+		err = h.lease().Check()
 	}
 	if err != nil {
 		return ids.NoLeaderEpoch, ids.NoOffset, err

@@ -41,7 +41,7 @@ func TestReplicasOfTheOffsetsTopic(t *testing.T) {
 			t.Fatal(err)
 		}
 		h := &Handlers{Deps: Deps{Config: func() *config.Broker { return cfg }, Image: func() *metadata.Image { return img.Apply(1, 1) }}}
-		if got := h.offsetsTopic().ReplicationFactor; got != c.want {
+		if got := h.coordinatorTopic(&groupCoordinator).ReplicationFactor; got != c.want {
 			t.Errorf("%s of %q, %s wanted: %d replicas, want %d", c.roles, c.voters, c.replicas, got, c.want)
 		}
 	}

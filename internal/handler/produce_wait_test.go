@@ -88,7 +88,7 @@ func TestProduceWhereOthersMayLead(t *testing.T) {
 		req := produceRequest(10, -1, "t", values("x"))
 		req.TimeoutMillis = 30_000
 		wantCode(t, "cut off", only(t, ask[*kmsg.ProduceResponse](producer, req)).ErrorCode, kerr.NotLeaderForPartition)
-		if took := time.Since(begin); took < 5*time.Second || took > 5*time.Second+standingLook {
+		if took := time.Since(begin); took < 5*time.Second || took > 5*time.Second+partition.LeaseCheckInterval {
 			t.Errorf("answered after %s", took)
 		}
 		for range 2 { // the client has found no other leader

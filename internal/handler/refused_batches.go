@@ -8,10 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
 	"github.com/moldau/moldau/internal/record"
 	"github.com/moldau/moldau/internal/server"
-	"github.com/moldau/moldau/internal/wire"
 )
 
 // A log takes any sequence number from a producer that it does not know. Of several batches that such a one has on their way, the first may
@@ -70,17 +68,17 @@ func forgetRefused(conn *server.Conn) {
 	}
 }
 
-func keyOfBatch(t *wire.ProduceTopics, p *wire.ProducePartitions) (refusedKey, record.Batch, bool) {
-	b, _, err := record.First(p.Records)
-	if err != nil || b.Magic() != 2 || b.ProducerID() == ids.NoProducerID || len(t.Name) > topicNameMax {
+func keyOfBatch(t *produceTopic, p *produceBatch) (refusedKey, record.Batch, bool) {
+	b, _, err := record.First(p.records)
+	if err != nil || b.Magic() != 2 || b.ProducerID() == ids.NoProducerID || len(t.name) > topicNameMax {
 		return refusedKey{}, nil, false
 	}
-	return refusedKey{string(t.Name), t.ID, p.Partition, b.ProducerID()}, b, true
+	return refusedKey{string(t.name), t.id, p.out.Partition, b.ProducerID()}, b, true
 }
 
 // noteRefused remembers that the batch at hand got an error.
-func noteRefused(conn *server.Conn, t *wire.ProduceTopics, p *wire.ProducePartitions, code int16) {
-	if !kerr.IsRetriable(kerr.ErrorForCode(code)) {
+func noteRefused(conn *server.Conn, t *produceTopic, p *produceBatch) {
+	if !kerr.IsRetriable(kerr.ErrorForCode(p.out.ErrorCode)) {
 		return
 	}
 	key, b, ok := keyOfBatch(t, p)
@@ -99,7 +97,7 @@ func noteRefused(conn *server.Conn, t *wire.ProduceTopics, p *wire.ProducePartit
 }
 
 // inTurn returns an error for a batch that comes behind a refused one, which has to come again first.
-func inTurn(conn *server.Conn, t *wire.ProduceTopics, p *wire.ProducePartitions, l *log.Log) error {
+func inTurn(conn *server.Conn, t *produceTopic, p *produceBatch) error {
 	r, _ := conn.State.(*refusedBatches)
 	if r == nil {
 		return nil
@@ -109,7 +107,7 @@ func inTurn(conn *server.Conn, t *wire.ProduceTopics, p *wire.ProducePartitions,
 		return nil
 	}
 	first, known := r.batches[key]
-	if known && first.behind(b) && !l.KnowsProducer(b.ProducerID()) {
+	if known && first.behind(b) && !p.partition.Log().KnowsProducer(b.ProducerID()) {
 		return fmt.Errorf("%w: producer %d sent sequence %d, expected %d, which was rejected earlier", kerr.OutOfOrderSequenceNumber, b.ProducerID(), b.BaseSequence(), first.sequence)
 	}
 	delete(r.batches, key)

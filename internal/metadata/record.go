@@ -7,7 +7,7 @@ import "github.com/moldau/moldau/internal/ids"
 const VersionFeature = "moldau.version"
 
 // LatestVersion is the highest level of VersionFeature that this release knows.
-const LatestVersion int16 = 3
+const LatestVersion int16 = 4
 
 // ReplicationVersion is the level of VersionFeature from which on brokers are fenced
 // and partitions remember eligible leaders.
@@ -16,6 +16,10 @@ const ReplicationVersion int16 = 2
 // DirectoriesVersion is the level of VersionFeature from which on it counts in which of its
 // directories a broker has a replica, and which of them have failed or are full (KIP-858).
 const DirectoriesVersion int16 = 3
+
+// TransactionsVersion is the level of VersionFeature from which brokers coordinate transactions:
+// they write __transaction_state, and send each other markers and verifications.
+const TransactionsVersion int16 = 4
 
 // Record is one change of the metadata. The types of this file are all there are.
 type Record interface {

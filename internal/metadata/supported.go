@@ -5,6 +5,19 @@ import "slices"
 // GroupFeature is Kafka's feature that at level 1 lets clients use the consumer protocol (KIP-848).
 const GroupFeature = "group.version"
 
+// TransactionFeature is Kafka's feature by which producers choose their transaction protocol.
+const TransactionFeature = "transaction.version"
+
+// EpochPerTxnLevel is the level of TransactionFeature from which a producer gets a new epoch with
+// every transaction, and brokers add partitions for it (KIP-890).
+const EpochPerTxnLevel int16 = 2
+
+// HasTransactions reports whether brokers coordinate transactions.
+func (img *Image) HasTransactions() bool { return img.features[VersionFeature] >= TransactionsVersion }
+
+// EpochPerTxn reports whether the cluster has transaction.version 2.
+func (img *Image) EpochPerTxn() bool { return img.features[TransactionFeature] >= EpochPerTxnLevel }
+
 // Feature is a feature that this release can finalize, with the range of its levels.
 type Feature struct {
 	Name     string
@@ -33,7 +46,11 @@ func Supported(ranges []FeatureRange, feature string, level int16) bool {
 
 // SupportedFeatures returns what ApiVersions advertises (KIP-584). A new cluster finalizes the highest levels.
 func SupportedFeatures() []Feature {
-	return []Feature{{Name: VersionFeature, Min: 1, Max: LatestVersion}, {Name: GroupFeature, Max: 1, Lowers: true}}
+	return []Feature{
+		{Name: VersionFeature, Min: 1, Max: LatestVersion},
+		{Name: GroupFeature, Max: 1, Lowers: true},
+		{Name: TransactionFeature, Max: EpochPerTxnLevel, Lowers: true},
+	}
 }
 
 // Endpoint returns where clients reach the broker through the listener of that name.

@@ -164,7 +164,7 @@ func TestSyncOfWhatCameBeforeAnISRChange(t *testing.T) {
 		f := newFixture(t, DurabilityAuto)
 		f.SetState(pair(self, 1))
 		time.Sleep(time.Second) // and the follower lags
-		if _, err := f.append(oneRecord(), AcksAll); err != nil {
+		if _, err := f.append(oneRecord(), AcksAll, log.TxnGuard{}); err != nil {
 			t.Fatal(err)
 		}
 		if change, ok := f.ChangeISR(); !ok || len(change.ISR) != 1 {

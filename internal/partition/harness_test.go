@@ -157,3 +157,12 @@ func (w *told) ended() bool {
 		return false
 	}
 }
+
+// appendAndSync appends with acks=all as a caller who has nothing else to do until the commit.
+func (f *fixture) appendAndSync(b record.Batch) (log.Appended, error) {
+	appended, unsynced, err := f.AppendUnsynced(b, AcksAll, log.TxnGuard{})
+	if unsynced {
+		f.Log().SyncHere()
+	}
+	return appended, err
+}

@@ -57,14 +57,14 @@ func TestCommittedOnceDurable(t *testing.T) {
 func TestAppendAndSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, DurabilityAuto)
-		if a, err := f.AppendAndSync(oneRecord(), AcksAll); err != nil || f.Log().HighWatermark() != a.LastOffset+1 {
+		if a, err := f.appendAndSync(oneRecord()); err != nil || f.Log().HighWatermark() != a.LastOffset+1 {
 			t.Fatalf("%+v, %v, high watermark %d", a, err, f.Log().HighWatermark())
 		}
 		release := f.stall()
 		defer release()
 		first := f.wait(f.put(t))
 		synctest.Wait()
-		a, err := f.AppendAndSync(oneRecord(), AcksAll)
+		a, err := f.appendAndSync(oneRecord())
 		if err != nil || f.Log().HighWatermark() != 1 {
 			t.Fatalf("%v, high watermark %d during the other's sync", err, f.Log().HighWatermark())
 		}
@@ -83,7 +83,7 @@ func TestNewestWhileOneIsUncommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, DurabilityAuto)
 		at := func(ms int64) record.Batch { return record.NewBuilder().Append(ms, nil, []byte("x")).MustBuild() }
-		if _, err := f.AppendAndSync(at(100), AcksAll); err != nil {
+		if _, err := f.appendAndSync(at(100)); err != nil {
 			t.Fatal(err)
 		}
 		release := f.stall()

@@ -295,7 +295,7 @@ func (c *Conn) admitsLocked(key int16) bool {
 	return !full && c.startsLocked(key)
 }
 
-// startsLocked tells whether a request of this API starts while the awaited answers are outstanding (ADR 0014). Both
+// startsLocked tells whether a request of this API starts while the awaited answers are outstanding (ADR 0014). Those
 // that do only add to a log, in the order in which they are served. A commit waits for whatever else is there: behind
 // a JoinGroup it would otherwise be judged by the generation that the join is about to end.
 func (c *Conn) startsLocked(key int16) bool {
@@ -306,6 +306,10 @@ func (c *Conn) startsLocked(key int16) bool {
 		return !slices.ContainsFunc(c.mu.awaited, func(x *Exchange) bool {
 			return x.Key != wire.KeyProduce && x.Key != wire.KeyOffsetCommit
 		})
+	case wire.KeyAddPartitionsToTxn, wire.KeyWriteTxnMarkers: // a broker sends them for many producers
+		if c.node.Load() != nil {
+			return true
+		}
 	}
 	return len(c.mu.awaited) == 0
 }

@@ -10,9 +10,11 @@ import (
 
 // API keys that framing and the order of a connection must know.
 const (
-	KeyProduce      int16 = 0
-	KeyOffsetCommit int16 = 8
-	KeyApiVersions  int16 = 18
+	KeyProduce            int16 = 0
+	KeyOffsetCommit       int16 = 8
+	KeyApiVersions        int16 = 18
+	KeyAddPartitionsToTxn int16 = 24
+	KeyWriteTxnMarkers    int16 = 27
 )
 
 // ErrHeader is a request header that cannot be read.

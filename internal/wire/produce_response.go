@@ -1,8 +1,6 @@
 package wire
 
 import (
-	"slices"
-
 	"github.com/moldau/moldau/internal/ids"
 )
 
@@ -88,19 +86,6 @@ func AppendProducePartition(dst []byte, version int16, p *ProducePartitionRespon
 		return AppendNoTags(dst)
 	}
 	return appendLeaderTag(append(dst, 1), 0, p.CurrentLeader)
-}
-
-// producePartitionBytes is the size of a partition without errors and tags in the versions that have leader hints.
-const producePartitionBytes = 4 + 2 + 8 + 8 + 8 + 1 + 1
-
-// InsertProduceLeader names the leader of a partition whose answer was appended at at, without messages and CurrentLeader, and moves
-// what follows. version >= ProduceLeaderHints.
-func InsertProduceLeader(body []byte, at int, leader LeaderIDAndEpoch) []byte {
-	if !leader.Known {
-		return body
-	}
-	tags := at + producePartitionBytes
-	return slices.Replace(body, tags, tags+1, appendLeaderTag([]byte{1}, 0, leader)...)
 }
 
 // AppendProduceTopicEnd ends a topic.

@@ -271,23 +271,6 @@ func TestProduceResponseIsWhatKmsgWrites(t *testing.T) {
 	}
 }
 
-// A leader that is named afterwards makes the same bytes as one that was known from the beginning.
-func TestInsertProduceLeader(t *testing.T) {
-	p := ProducePartitionResponse{Partition: 3, ErrorCode: 6, BaseOffset: -1, LogAppendTimeMs: -1, LogStartOffset: 7}
-	leader := LeaderIDAndEpoch{Known: true, ID: 5, Epoch: 9}
-	for version := int16(ProduceLeaderHints); version <= 13; version++ {
-		for _, with := range []LeaderIDAndEpoch{{}, leader} {
-			p.CurrentLeader = LeaderIDAndEpoch{}
-			got := AppendProducePartition([]byte("before"), version, &p)
-			got = InsertProduceLeader(append(got, "behind"...), len("before"), with)
-			p.CurrentLeader = with
-			if want := append(AppendProducePartition([]byte("before"), version, &p), "behind"...); !slices.Equal(got, want) {
-				t.Errorf("v%d %+v:\n got %x\nwant %x", version, with, got, want)
-			}
-		}
-	}
-}
-
 func randomProducePartition(r *rand.Rand, version int16) (*ProducePartitionResponse, kmsg.ProduceResponseTopicPartition) {
 	ours := &ProducePartitionResponse{
 		Partition: int32(r.Uint32()), ErrorCode: int16(r.Uint32()), BaseOffset: ids.Offset(r.Uint64()),

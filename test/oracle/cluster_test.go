@@ -45,7 +45,7 @@ func (s *suite) apiVersions() {
 
 func (s *suite) metadata() {
 	s.make("meta", 3)
-	unknown, bad, internal := s.topic("nosuch"), "not a name!", "__transaction_state"
+	unknown, bad, internal := s.topic("nosuch"), "not a name!", "__share_group_state"
 	meta := s.topic("meta")
 	ask := func(v int16, auto bool, topics ...kmsg.MetadataRequestTopic) *kmsg.MetadataRequest {
 		req := kmsg.NewPtrMetadataRequest()

@@ -142,7 +142,7 @@ func (d *dumper) key(v reflect.Value, i int) string {
 	if m, ok := v.Interface().(kmsg.ConsumerGroupDescribeResponseGroupMember); ok { // of classic groups the order says something
 		return d.text("MemberID", m.MemberID, v)
 	}
-	for _, name := range []string{"Topic", "TopicID", "Group", "Key", "Partition", "ApiKey", "Name", "Feature", "ResourceName", "NodeID"} {
+	for _, name := range []string{"Topic", "TopicID", "Group", "Key", "Partition", "ApiKey", "Name", "Feature", "ResourceName", "NodeID", "TransactionalID"} {
 		f := v.FieldByName(name)
 		if !f.IsValid() || name == "Topic" && f.IsZero() {
 			continue
@@ -203,7 +203,7 @@ func (d *dumper) list(name string, f, parent reflect.Value) string {
 		}
 		parts = append(parts, s)
 	}
-	if name == "SubscribedTopics" { // a hash set of Kafka's, in whatever order
+	if name == "SubscribedTopics" || parent.Type() == reflect.TypeFor[kmsg.DescribeTransactionsResponseTransactionStateTopic]() { // a hash set of Kafka's, in whatever order
 		sort.Strings(parts)
 	}
 	return "[" + strings.Join(parts, " ") + "]"
@@ -255,6 +255,9 @@ func (d *dumper) text(name, v string, parent reflect.Value) string {
 
 var nodeFields = map[string]bool{"NodeID": true, "Leader": true, "LeaderID": true, "ControllerID": true, "ReplicaID": true, "Replicas": true, "ISR": true, "OfflineReplicas": true}
 
+// clockFields may hold a time that the broker chose.
+var clockFields = map[string]bool{"LogAppendTime": true, "StartTimestamp": true, "LastTimestamp": true}
+
 // quorumMasks hide where the metadata log of a broker is, and when, in DescribeQuorum.
 var quorumMasks = map[string]string{
 	"LeaderEpoch": "<epoch>", "HighWatermark": "<offset>", "LogEndOffset": "<offset>",
@@ -273,7 +276,7 @@ func (d *dumper) number(name string, n int64, parent reflect.Value) string {
 		return ""
 	case (name == "TotalBytes" || name == "UsableBytes") && n > 0:
 		return "<bytes>"
-	case name == "LogAppendTime" && n > time.Now().Add(-24*time.Hour).UnixMilli(): // of the broker's clock
+	case clockFields[name] && n > time.Now().Add(-24*time.Hour).UnixMilli(): // of the broker's clock
 		return "<time>"
 	case name == "Port":
 		return "<port>"
@@ -296,16 +299,26 @@ func batches(b []byte) string {
 		if n > len(b) {
 			break
 		}
-		parts = append(parts, fmt.Sprintf("base:%d,epoch:%d,attr:%d,last:%d,count:%d,bytes:%d,crc:%08x",
+		parts = append(parts, fmt.Sprintf("base:%d,epoch:%d,attr:%d,last:%d,count:%d,bytes:%d,%s",
 			binary.BigEndian.Uint64(b), int32(binary.BigEndian.Uint32(b[12:])), binary.BigEndian.Uint16(b[21:]),
-			binary.BigEndian.Uint32(b[23:]), binary.BigEndian.Uint32(b[57:]), n,
-			crc32.Checksum(b[21:n], crc32.MakeTable(crc32.Castagnoli))))
+			binary.BigEndian.Uint32(b[23:]), binary.BigEndian.Uint32(b[57:]), n, content(b[:n])))
 		b = b[n:]
 	}
 	if len(b) > 0 {
 		parts = append(parts, fmt.Sprintf("and %d bytes", len(b)))
 	}
 	return "[" + strings.Join(parts, " ") + "]"
+}
+
+// content sums up what the producer of a batch wrote. Of a batch in a transaction it leaves out the
+// producer id and the time, which the broker may have chosen.
+func content(b []byte) string {
+	table := crc32.MakeTable(crc32.Castagnoli)
+	if binary.BigEndian.Uint16(b[21:])&transactionalBit == 0 {
+		return fmt.Sprintf("crc:%08x", crc32.Checksum(b[21:], table))
+	}
+	return fmt.Sprintf("producerEpoch:%d,sequence:%d,records:%08x",
+		binary.BigEndian.Uint16(b[51:]), int32(binary.BigEndian.Uint32(b[53:])), crc32.Checksum(b[61:], table))
 }
 
 // keepOnly drops the lines under paths that are not wanted.

@@ -30,6 +30,7 @@ func (s *suite) groups() {
 	s.describeGroups()
 	s.listGroups()
 	s.offsetDelete()
+	s.txnOffsetsOfMember("classic group", "g", member, generation)
 	s.leaveGroup()
 	s.deleteGroups(member)
 }

@@ -87,8 +87,10 @@ func (s *suite) run() {
 	s.describeTopicPartitions()
 	s.deleteRecords()
 	s.deleteTopics()
+	s.transactions()
 	s.groups()
 	s.consumerGroups()
+	s.txnOffsets()
 	s.truncated()
 	s.unknown()
 }

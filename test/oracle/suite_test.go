@@ -14,7 +14,7 @@ import (
 // versions are the ranges that Kafka 4.3 serves of the APIs that Moldau has.
 var versions = map[int16][2]int16{
 	0: {0, 13}, 1: {4, 18}, 2: {1, 11}, 3: {0, 13}, 8: {2, 10}, 9: {1, 10}, 10: {0, 6}, 11: {0, 9}, 12: {0, 4}, 13: {0, 5}, 14: {0, 5}, 15: {0, 6}, 16: {0, 5}, 18: {0, 4}, 19: {2, 7}, 20: {1, 6}, 21: {0, 2}, 22: {0, 5},
-	23: {2, 4}, 29: {1, 3}, 30: {1, 3}, 31: {1, 3}, 32: {1, 4}, 33: {0, 2}, 34: {1, 2}, 35: {1, 5}, 37: {0, 3}, 42: {0, 2}, 43: {0, 2}, 44: {0, 1}, 45: {0, 1}, 46: {0, 0}, 47: {0, 0}, 55: {0, 2}, 57: {0, 2}, 60: {0, 2}, 61: {0, 0}, 64: {0, 0}, 68: {0, 1}, 69: {0, 1}, 74: {0, 1}, 75: {0, 0},
+	23: {2, 4}, 24: {0, 5}, 25: {0, 4}, 26: {0, 5}, 27: {1, 2}, 28: {0, 5}, 29: {1, 3}, 30: {1, 3}, 31: {1, 3}, 32: {1, 4}, 33: {0, 2}, 34: {1, 2}, 35: {1, 5}, 37: {0, 3}, 42: {0, 2}, 43: {0, 2}, 44: {0, 1}, 45: {0, 1}, 46: {0, 0}, 47: {0, 0}, 55: {0, 2}, 57: {0, 2}, 60: {0, 2}, 61: {0, 0}, 64: {0, 0}, 65: {0, 0}, 66: {0, 2}, 68: {0, 1}, 69: {0, 1}, 74: {0, 1}, 75: {0, 0},
 }
 
 type pair struct{ key, version int16 }
@@ -34,6 +34,7 @@ type suite struct {
 	invalid map[pair]int
 	last    map[pair][]byte // payload of the last valid request
 	correl  int32
+	txnIDs  int // how many transactional ids are in use
 }
 
 func newSuite(t *testing.T, address string) *suite {
@@ -135,6 +136,8 @@ func (s *suite) await(conn net.Conn, req kmsg.Request) (kmsg.Response, []line) {
 		lines = keepOnly(lines, s.d.ofThisRun)
 	case 16:
 		lines = keepOnly(lines, ofThisRunsGroups)
+	case 66:
+		lines = keepOnly(lines, listedTxn)
 	case 74:
 		lines = keepOnly(lines, listed)
 	}

@@ -22,11 +22,16 @@ const (
 // offsetCommit decides on versions 2 to 10. What the group refuses is refused for every partition; metadata that is too
 // long for its own partition alone. Java: OffsetMetadataManager.commitOffset.
 func (s *Shard) offsetCommit(m *kmsg.OffsetCommitRequest, now time.Time) (*kmsg.OffsetCommitResponse, []runtime.Record) {
+	return s.commitUnless(s.checkOffsetCommit(m, now), m, now)
+}
+
+// commitUnless returns the records of a commit, or responds with refusal if that is not nil.
+func (s *Shard) commitUnless(refusal error, m *kmsg.OffsetCommitRequest, now time.Time) (*kmsg.OffsetCommitResponse, []runtime.Record) {
 	resp := m.ResponseKind().(*kmsg.OffsetCommitResponse)
 	resp.Topics = make([]kmsg.OffsetCommitResponseTopic, 0, len(m.Topics))
 	c := offsetCommit{
 		group:       m.Group,
-		refusal:     errorCode(s.checkOffsetCommit(m, now)),
+		refusal:     errorCode(refusal),
 		metadataMax: int(s.cfg().OffsetMetadataMaxBytes),
 		nowMs:       now.UnixMilli(),
 		expireMs:    expireTimestampMs(m, now),

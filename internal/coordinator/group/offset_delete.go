@@ -28,7 +28,7 @@ func (s *Shard) offsetDelete(m *kmsg.OffsetDeleteRequest) (*kmsg.OffsetDeleteRes
 			a := kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition}
 			if reads {
 				a.ErrorCode = kerr.GroupSubscribedToTopic.Code
-			} else if !records.full() && s.offsets.get(m.Group, t.Topic, p.Partition) != nil {
+			} else if !records.full() && (s.offsets.get(m.Group, t.Topic, p.Partition) != nil || s.pending.has(m.Group, t.Topic, p.Partition)) {
 				records.add(offsetTombstone(m.Group, t.Topic, p.Partition))
 			}
 			answer.Partitions = append(answer.Partitions, a)

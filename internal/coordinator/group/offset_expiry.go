@@ -80,14 +80,14 @@ func (e *offsetExpiry) group(s *Shard, name string) {
 	if !expires {
 		return
 	}
-	stays := false
+	stays := len(s.pending.byGroup[name]) > 0
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
 		if readsTopic(g, topic) {
 			continue // and the group stays, for it has members
 		}
 		var expired []int32
 		for partition, c := range topics[topic] {
-			if e.expired(c, rule) {
+			if e.expired(c, rule) && !s.pending.has(name, topic, partition) { // a tombstone would cancel the pending commit
 				expired = append(expired, partition)
 			} else {
 				stays = true

@@ -11,13 +11,17 @@ import (
 )
 
 // offsetFetch answers versions 1 to 10 in the form of version 8. An offset counts until its tombstone is written, however old
-// it is. No offset is part of a transaction, so all are stable (KIP-447).
+// it is. RequireStable withholds those that an open transaction may change (KIP-447).
 // Java: OffsetMetadataManager.fetchOffsets, fetchAllOffsets.
 func (s *Shard) offsetFetch(m *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	resp := m.ResponseKind().(*kmsg.OffsetFetchResponse)
 	resp.Groups = make([]kmsg.OffsetFetchResponseGroup, 0, len(m.Groups))
 	for i := range m.Groups {
-		resp.Groups = append(resp.Groups, s.fetchGroup(&m.Groups[i]))
+		g := s.fetchGroup(&m.Groups[i])
+		if m.RequireStable {
+			s.pending.withhold(&g)
+		}
+		resp.Groups = append(resp.Groups, g)
 	}
 	return resp
 }

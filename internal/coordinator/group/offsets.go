@@ -85,18 +85,24 @@ func (s *Shard) hasOffsets(group string) bool { return len(s.offsets.groups[grou
 func (s *Shard) replayOffset(key *kmsg.OffsetCommitKey, value *kmsg.OffsetCommitValue, _ int64) error {
 	if value == nil {
 		s.offsets.remove(key.Group, key.Topic, key.Partition)
+		s.pending.remove(key.Group, ids.TopicPartition{Topic: key.Topic, Partition: key.Partition})
 		return nil
 	}
 	s.ensureGroup(key.Group)
-	s.offsets.put(key.Group, key.Topic, key.Partition, committedOffset{
+	s.offsets.put(key.Group, key.Topic, key.Partition, offsetOf(value))
+	supersede(s.pending.of(key.Group, key.Topic, key.Partition))
+	return nil
+}
+
+func offsetOf(value *kmsg.OffsetCommitValue) committedOffset {
+	return committedOffset{
 		offset:            value.Offset,
 		commitTimestampMs: value.CommitTimestamp,
 		expireTimestampMs: value.ExpireTimestamp,
 		metadata:          value.Metadata,
 		topicID:           value.TopicID,
 		leaderEpoch:       value.LeaderEpoch,
-	})
-	return nil
+	}
 }
 
 // offsetTombstones returns the records that remove every offset of a group, or more than a batch takes.
@@ -109,6 +115,11 @@ func (s *Shard) offsetTombstones(group string) []runtime.Record {
 				return records.list
 			}
 			records.add(offsetTombstone(group, topic, partition))
+		}
+	}
+	for _, tp := range s.pending.partitions(group) {
+		if !records.full() && s.offsets.get(group, tp.Topic, tp.Partition) == nil {
+			records.add(offsetTombstone(group, tp.Topic, tp.Partition))
 		}
 	}
 	return records.list
@@ -134,7 +145,7 @@ func (s *Shard) removeDeleted() []runtime.Record {
 		for _, topic := range s.offsets.deletedOf(group) {
 			partitions := s.offsets.groups[group][topic]
 			for _, partition := range slices.Sorted(maps.Keys(partitions)) {
-				if !s.offsets.isDeleted(topic, partitions[partition].topicID) {
+				if !s.offsets.isDeleted(topic, partitions[partition].topicID) || s.pendingOfLiveTopic(group, topic, partition) {
 					continue
 				}
 				r := offsetTombstone(group, topic, partition)

@@ -3,6 +3,7 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/coordinator/runtime"
 	"github.com/moldau/moldau/internal/ids"
 )
 
@@ -19,6 +20,9 @@ type Request struct {
 	ClientID   string
 	ClientHost string // as Kafka prints it: "/127.0.0.1"
 	Message    kmsg.Request
+
+	// Txn makes an OffsetCommitRequest, of version 9, a TxnOffsetCommit (KIP-447).
+	Txn *runtime.Txn
 }
 
 // ListGroups asks a shard for its groups, filtered as ListGroups v5 says. The reply is a []kmsg.ListGroupsResponseGroup.

@@ -32,12 +32,13 @@ type Shard struct {
 	groups    map[string]*classicGroup
 	consumers map[string]*consumerGroup
 	offsets   offsetStore
+	pending   pendingOffsets
 	timers    timers
 	hashes    topicHashes
 	loaded    bool // until then Replay makes groups; from then on it brings up to date those that live
 }
 
-var _ runtime.Shard = (*Shard)(nil)
+var _ runtime.TransactionalShard = (*Shard)(nil)
 
 // New returns the shard of a partition, without anything in it. cfg and image give what is to be gone by at each event, and
 // batchBytesMax what all its records together may take.
@@ -154,6 +155,10 @@ func (s *Shard) handleMessage(ev *event, t runtime.Ticket, r *Request) {
 	case *kmsg.DeleteGroupsRequest:
 		ev.reply(t, s.deleteGroups(ev, m))
 	case *kmsg.OffsetCommitRequest:
+		if r.Txn != nil {
+			ev.reply(t, s.txnOffsetCommit(ev, m, r.Txn))
+			return
+		}
 		resp, records := s.offsetCommit(m, ev.now)
 		ev.write(records...)
 		ev.reply(t, resp)

@@ -92,7 +92,7 @@ func newFixture(t testing.TB, n int32, d partition.Durability) *fixture {
 		f.partitions[number].SetState(alone(0))
 	}
 	f.Runtime = New(Config{
-		Topic: "__t", Partitions: f.partitions, NewShard: f.newShard, Logger: slog.New(slog.NewTextHandler(&f.logged, nil)),
+		Topic: "__t", Partitions: f.partitions, NewShard: f.newShard, DataLoss: "Values are lost", Logger: slog.New(slog.NewTextHandler(&f.logged, nil)),
 	})
 	t.Cleanup(f.Stop) // before the logs are closed
 	return f
@@ -266,6 +266,8 @@ func (k *kv) Handle(t Ticket, req any, _ time.Time) Effects {
 		return Effects{Applied: func() { k.due = r.at }, Replies: []Reply{{t, "ok"}}}
 	case note:
 		return Effects{Records: []Record{{[]byte(r.key), []byte("noted")}}}
+	case announce:
+		return Effects{Records: []Record{{[]byte("announced"), []byte("x")}}, Sends: []any{"news"}}
 	case fault:
 		panic("a fault of the shard")
 	}

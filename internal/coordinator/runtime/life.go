@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -9,7 +10,6 @@ import (
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/partition"
-	"github.com/moldau/moldau/internal/record"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -44,6 +44,10 @@ type life struct {
 		due   time.Time   // for which timer is set; zero where it is not
 		retry time.Time   // before which no tick is to be, after one that failed
 		watch *time.Timer // set while replies may be waiting, to expire
+
+		// ctx ends when the active shard is discarded, and with it the messages that it is sending.
+		ctx    context.Context
+		cancel context.CancelFunc
 
 		told []any // while loading, for the shard to handle once it is loaded
 
@@ -116,7 +120,13 @@ func (l *life) tell(req any) {
 func (l *life) handleLocked(t Ticket, req any) {
 	defer l.surviveLocked(t)
 	now := time.Now()
-	_ = l.carryOutLocked(now, l.mu.shard.Handle(t, req, now)) // has been told to whom it concerns
+	var effects Effects
+	if m, ok := req.(*Marker); ok {
+		effects = Effects{marker: m, Replies: []Reply{{To: t}}}
+	} else {
+		effects = l.mu.shard.Handle(t, req, now)
+	}
+	_ = l.carryOutLocked(now, effects) // has been told to whom it concerns
 	l.armLocked()
 }
 
@@ -129,6 +139,7 @@ func (l *life) activate(shard Shard, end ids.Offset) bool {
 		return false
 	}
 	l.mu.shard, l.mu.end, l.mu.timer, l.mu.lone = shard, end, nil, time.Time{}
+	l.mu.ctx, l.mu.cancel = context.WithCancel(context.Background())
 	l.loadedLocked()
 	for l.mu.state == active && len(l.mu.told) > 0 {
 		req := l.mu.told[0]
@@ -194,6 +205,9 @@ func (l *life) endLocked(next state) {
 	l.mu.state, l.mu.shard, l.mu.due = next, nil, time.Time{}
 	l.stopTimerLocked()
 	l.stopWatchLocked()
+	if l.mu.cancel != nil {
+		l.mu.cancel()
+	}
 	l.calls.failAll(l.notCoordinator())
 }
 
@@ -217,8 +231,8 @@ func (l *life) readyLocked() error {
 // have, too, or else the log of this broker.
 func (l *life) carryOutLocked(now time.Time, effects Effects) error {
 	var err error
-	if len(effects.Records) > 0 {
-		err = l.appendLocked(now.UnixMilli(), effects.Records)
+	if len(effects.Records) > 0 || effects.marker != nil {
+		err = l.writeLocked(now.UnixMilli(), &effects)
 		l.mu.warned = l.mu.warned && err != nil
 	}
 	if err != nil {
@@ -235,6 +249,9 @@ func (l *life) carryOutLocked(now time.Time, effects Effects) error {
 	}
 	if len(effects.Replies) > 0 {
 		l.watchLocked(l.runtime.cfg.CommitTimeout)
+	}
+	for _, message := range effects.Sends {
+		l.sendLocked(message)
 	}
 	return nil
 }
@@ -263,74 +280,6 @@ func (l *life) replyLocked(r Reply) *call {
 		l.runtime.cfg.Logger.Error("coordinator: dropped a response", "partition", l.name, "err", err)
 	}
 	return c
-}
-
-// appendLocked appends records as one batch and replays them, or returns an error and has changed nothing
-// of the shard.
-func (l *life) appendLocked(timestamp int64, records []Record) error {
-	batch, err := l.batch(timestamp, records)
-	if err != nil {
-		return err
-	}
-	// A newer epoch that the runtime was not told of yet: what others wrote meanwhile is not in the shard.
-	if _, epoch := l.partition.Leader(); epoch > l.epoch {
-		return l.fenced(epoch)
-	}
-	appended, unsynced, err := l.partition.AppendUnsynced(batch, partition.AcksAll)
-	if err != nil {
-		return err
-	}
-	l.mu.unsynced = l.mu.unsynced || unsynced
-	if epoch := batch.LeaderEpoch(); epoch > l.epoch {
-		return l.fenced(epoch)
-	}
-	for i, r := range records {
-		if err := replay(l.mu.shard, r.Key, r.Value, timestamp); err != nil {
-			l.runtime.cfg.Logger.Error("coordinator: failed to replay a record that it just wrote",
-				"partition", l.name, "offset", appended.BaseOffset+ids.Offset(i), "err", err)
-		}
-	}
-	l.mu.end = appended.LastOffset + 1
-	return nil
-}
-
-// batch makes one batch of records, which must not be larger than the topic allows.
-func (l *life) batch(timestamp int64, records []Record) (record.Batch, error) {
-	b := record.NewBuilder()
-	limit := l.batchBytesMax()
-	for i, r := range records {
-		b.Append(timestamp, r.Key, r.Value)
-		if b.SizeBytes() > limit {
-			return nil, l.tooLarge(i+1, b.SizeBytes())
-		}
-	}
-	return b.Build(record.None)
-}
-
-func (l *life) batchBytesMax() int {
-	policy := l.partition.Policy()
-	return int(min(policy.MaxMessageBytes, policy.SegmentBytes))
-}
-
-// tooLarge is the error of a batch that has size bytes with its first records.
-func (l *life) tooLarge(records, size int) error {
-	policy := l.partition.Policy()
-	if size > int(policy.MaxMessageBytes) {
-		return fmt.Errorf("%d records for %s make a batch of %d bytes, above the topic's max.message.bytes of %d; raise that config: %w",
-			records, l.name, size, policy.MaxMessageBytes, kerr.MessageTooLarge)
-	}
-	return fmt.Errorf("%d records for %s make a batch of %d bytes, above the topic's segment.bytes of %d; raise that config: %w",
-		records, l.name, size, policy.SegmentBytes, kerr.RecordListTooLarge)
-}
-
-func (l *life) fenced(epoch ids.LeaderEpoch) error {
-	return fmt.Errorf("the coordinator of %s was loaded in leader epoch %d, but the partition is in epoch %d: %w", l.name, l.epoch, epoch, kerr.NotLeaderForPartition)
-}
-
-// lost tells whether an error of an append ends the life. A disk that is full does not: the shard is as its log is, and
-// goes on when there is room.
-func (l *life) lost(err error) bool {
-	return errors.Is(err, kerr.NotLeaderForPartition) || l.partition.Log().Err() != nil
 }
 
 // armLocked sets the timer to when the shard is due.

@@ -30,6 +30,9 @@ const (
 // errEnded says that the life has ended before it was loaded.
 var errEnded = errors.New("discarded while loading")
 
+// errNoSkipping says that a load met damage that Config.DataLoss does not let it skip.
+var errNoSkipping = errors.New("the state would be wrong without these records")
+
 // load replays the log into a new shard and makes it active.
 func (l *life) load() {
 	defer l.runtime.background.Done()
@@ -41,13 +44,17 @@ func (l *life) load() {
 		logger.Error("coordinator: skipped invalid records while loading", "count", ld.refused, "first", errors.Join(ld.refusals...))
 	}
 	if err == nil && ld.lost > 0 {
-		logger.Error("coordinator: skipped corrupt records that no replica has. The offset commits in them are lost: affected groups resume from an earlier commit, or from auto.offset.reset. "+
-			"Check them with kafka-consumer-groups --describe, and correct them with --reset-offsets", "at_most", ld.lost, "first", ld.damage)
+		logger.Error("coordinator: skipped corrupt records that no replica has. "+l.runtime.cfg.DataLoss, "at_most", ld.lost, "first", ld.damage)
 	}
 	switch {
 	case err != nil && l.partition.Log().Err() != nil:
 		if l.abandon() {
 			logger.Error("coordinator: failed to load partition; its requests are rejected until the next leader election", "err", err)
+		}
+	case errors.Is(err, errNoSkipping):
+		if l.postpone() {
+			logger.Error("coordinator: partition is damaged and stays unloaded. Move its leadership to a replica that is intact, "+
+				"or stop the broker and restore the partition directory from a backup", "err", err)
 		}
 	case err != nil:
 		if l.postpone() {
@@ -113,8 +120,7 @@ type loader struct {
 	shard Shard
 	buf   []byte
 	next  ids.Offset // of what is read
-	done  ids.Offset // everything below has been replayed, or is gone, or in txns
-	txns  openTxns
+	done  ids.Offset // everything below has been replayed, or is gone
 
 	records, bytes int64
 	refused        int
@@ -139,6 +145,9 @@ func (ld *loader) run() error {
 		}
 		if err != nil && ld.life.partition.Log() != l {
 			continue // moved to another data directory
+		}
+		if errors.Is(err, log.ErrCorrupt) && !ld.maySkip() {
+			return fmt.Errorf("%w: %w", errNoSkipping, err)
 		}
 		if errors.Is(err, log.ErrCorrupt) && ld.life.leavesOut(err) {
 			err = ld.leaveOut(l, err)
@@ -203,7 +212,7 @@ func (ld *loader) read(l *log.Log) error {
 		return nil
 	}
 	if err := ld.replayAll(s); err != nil {
-		if !errors.Is(err, errEnded) {
+		if !errors.Is(err, errEnded) && !errors.Is(err, errNoSkipping) {
 			err = errors.Join(err, l.Verify(s)) // which has another replica lead where this one is damaged
 		}
 		return err
@@ -232,8 +241,7 @@ func (ld *loader) replayAll(s log.Slice) error {
 	return nil
 }
 
-// replay takes in a batch. The shard is given what a transaction wrote once that has committed: what aborted, or is still open
-// at the end of the log, is in no answer of a coordinator.
+// replay takes in a batch.
 func (ld *loader) replay(b record.Batch) error {
 	if !b.CheckCRC() {
 		return fmt.Errorf("the batch at offset %d fails its checksum: %w", b.BaseOffset(), record.ErrCorrupt)
@@ -245,7 +253,9 @@ func (ld *loader) replay(b record.Batch) error {
 		err = ld.replayData(b)
 	}
 	if err != nil {
-		ld.refuse(b.BaseOffset(), err) // it was written so
+		if err := ld.refuse(b.BaseOffset(), err); err != nil { // it was written so
+			return err
+		}
 	}
 	ld.bytes += int64(len(b))
 	ld.next, ld.done = b.NextOffset(), b.NextOffset()
@@ -253,6 +263,10 @@ func (ld *loader) replay(b record.Batch) error {
 }
 
 func (ld *loader) replayData(b record.Batch) error {
+	producer := ids.NoProducerID
+	if b.Attributes().Transactional() {
+		producer = b.ProducerID()
+	}
 	for r, err := range b.Records() {
 		if err != nil {
 			return err
@@ -260,14 +274,11 @@ func (ld *loader) replayData(b record.Batch) error {
 		if r.Offset < ld.done { // deleted, or replayed
 			continue
 		}
+		ld.records++
 		key, value := owned(r.Key, r.Value)
-		loaded := loadedRecord{r.Offset, r.Timestamp, key, value}
-		if b.Attributes().Transactional() {
-			ld.txns.add(b.ProducerID(), loaded)
-			continue
+		if err := replay(ld.shard, producer, Record{key, value}, r.Timestamp); err != nil && ld.refuse(r.Offset, err) != nil {
+			return err
 		}
-		ld.txns.pass(loaded)
-		ld.give(loaded)
 	}
 	return nil
 }
@@ -281,24 +292,21 @@ func (ld *loader) endTxn(b record.Batch) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range ld.txns.end(m.ProducerID, m.Commit) {
-		ld.give(r)
-	}
-	return nil
+	return replayMarker(ld.shard, m)
 }
 
-func (ld *loader) give(r loadedRecord) {
-	ld.records++
-	if err := replay(ld.shard, r.key, r.value, r.timestamp); err != nil {
-		ld.refuse(r.offset, err)
-	}
-}
+func (ld *loader) maySkip() bool { return ld.life.runtime.cfg.DataLoss != "" }
 
-func (ld *loader) refuse(o ids.Offset, err error) {
+// refuse notes an invalid record, or returns the error that ends the load if none may be skipped.
+func (ld *loader) refuse(o ids.Offset, err error) error {
+	if !ld.maySkip() {
+		return fmt.Errorf("%w: %w", errNoSkipping, err)
+	}
 	ld.refused++
 	if ld.refused <= refusedLogged {
 		ld.refusals = append(ld.refusals, fmt.Errorf("offset %d: %w", o, err))
 	}
+	return nil
 }
 
 // owned copies a key and a value, of which nil stays nil, into memory of their own.

@@ -331,7 +331,7 @@ func TestDamagedBatch(t *testing.T) {
 					f.want(t, get{fmt.Sprint("k", i)}, want)
 				}
 				f.want(t, put{"k", "new"}, "ok")
-				f.wantLogged(t, "level=ERROR", "skipped corrupt records", fmt.Sprint("at_most=", tc.told), "--reset-offsets")
+				f.wantLogged(t, "level=ERROR", "skipped corrupt records", fmt.Sprint("at_most=", tc.told), "Values are lost")
 			})
 		})
 	}

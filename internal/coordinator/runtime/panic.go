@@ -7,7 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/record"
 )
 
 // A shard that panicked, or could not be read, is loaded again after a reloadPause, the next time in the same epoch after two, and so on up to reloadPausesMax:
@@ -25,14 +27,34 @@ func panicError(p any) error {
 	return fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 }
 
-// replay gives a record to a shard. A panic is an error like others, so that the log can be loaded whatever is in it.
-func replay(shard Shard, key, value []byte, timestamp int64) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = panicError(p)
-		}
-	}()
-	return shard.Replay(key, value, timestamp)
+// recovered is deferred by what replays. A panic is an error like others, so that the log can be
+// loaded whatever is in it.
+func recovered(err *error) {
+	if p := recover(); p != nil {
+		*err = panicError(p)
+	}
+}
+
+// replay gives a record to a shard. producer is NoProducerID outside of a transaction.
+func replay(shard Shard, producer ids.ProducerID, r Record, timestamp int64) (err error) {
+	defer recovered(&err)
+	if producer == ids.NoProducerID {
+		return shard.Replay(r.Key, r.Value, timestamp)
+	}
+	transactional, ok := shard.(TransactionalShard)
+	if !ok {
+		return fmt.Errorf("the record is part of a transaction of producer %d, which this topic cannot hold", producer)
+	}
+	return transactional.ReplayPending(producer, r.Key, r.Value)
+}
+
+// replayMarker gives a marker to a shard, if it takes part in transactions.
+func replayMarker(shard Shard, m record.EndTxnMarker) (err error) {
+	defer recovered(&err)
+	if transactional, ok := shard.(TransactionalShard); ok {
+		transactional.ReplayMarker(m.ProducerID, m.Commit)
+	}
+	return nil
 }
 
 // surviveLocked is deferred by what has the shard decide. Nobody knows what a panic leaves of a shard, so it is given up and loaded

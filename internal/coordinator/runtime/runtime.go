@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -26,7 +27,13 @@ type Config struct {
 	NewShard func(number int32, batchBytesMax func() int) Shard
 	// CommitTimeout is how long a reply waits to be committed before COORDINATOR_NOT_AVAILABLE (15) takes its place; 0 is for ever.
 	CommitTimeout time.Duration
-	Logger        *slog.Logger // nil: nothing is logged
+	// Send delivers one of Effects.Sends and returns its result. It may block, but must return soon
+	// after ctx ends. epoch is the leader epoch of the shard. nil if shards send nothing.
+	Send func(ctx context.Context, epoch ids.LeaderEpoch, message any) (result any)
+	// DataLoss, if set, lets a load skip invalid records and corrupt ones that no replica has, and
+	// tells the operator what that means. If it is empty, such a partition stays unloaded.
+	DataLoss string
+	Logger   *slog.Logger // nil: nothing is logged
 }
 
 // Runtime runs the shards of one coordinator on this broker.
@@ -39,7 +46,7 @@ type Runtime struct {
 		stopped bool
 	}
 
-	// background counts the goroutines that load, and the timers that are set or run.
+	// background counts the goroutines that load or send, and the timers that are set or run.
 	background sync.WaitGroup
 }
 

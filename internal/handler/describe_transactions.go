@@ -1,0 +1,44 @@
+package handler
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/coordinator/txn"
+	"github.com/moldau/moldau/internal/server"
+)
+
+// DescribeTransactions: v0 (KIP-664)
+func init() {
+	register(kmsg.DescribeTransactions, 0, 0, describeTransactions, "only the first 30,000 transactional ids of a request are described")
+}
+
+func describeTransactions(h *Handlers, x *server.Exchange) {
+	var req kmsg.DescribeTransactionsRequest
+	if !decode(x, &req) {
+		return
+	}
+	named := slices.DeleteFunc(firstGroups(req.TransactionalIDs), again[string]())
+	x.Later()
+	x.FreeBody()
+	resp := kmsg.NewPtrDescribeTransactionsResponse()
+	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(named))
+	all := newGather(len(named), func() { reply(x, resp) })
+	for i, id := range named {
+		answer := func(response any, err error) {
+			state, _ := response.(kmsg.DescribeTransactionsResponseTransactionState)
+			if err != nil {
+				state.TransactionalID, state.ErrorCode = id, code(err)
+			}
+			resp.TransactionStates[i] = state
+			all.end()
+		}
+		if err := h.checkTransactionalID(id); err != nil {
+			answer(nil, err)
+			continue
+		}
+		h.Transactions.Request(h.coordinatorPartition(&transactionCoordinator, id), &txn.Describe{TransactionalID: id}, false, answer)
+	}
+	all.end()
+}

@@ -1,0 +1,90 @@
+package handler
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/coordinator/txn"
+	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/server"
+)
+
+// ListTransactions: v0-v2 (KIP-664)
+//
+//	v1 filter by duration (KIP-994); v2 filter by pattern (KIP-1152)
+func init() {
+	register(kmsg.ListTransactions, 0, 2, listTransactions, "a pattern may have up to 1,000 bytes")
+}
+
+// txnPatternBytesMax bounds a pattern, whose compiled form can be a thousand times as large.
+const txnPatternBytesMax = 1000
+
+func listTransactions(h *Handlers, x *server.Exchange) {
+	req := kmsg.NewPtrListTransactionsRequest()
+	if !decode(x, req) {
+		return
+	}
+	resp := kmsg.NewPtrListTransactionsResponse()
+	list := &txn.List{OlderThanMs: req.DurationFilterMillis}
+	var err error
+	if list.Pattern, err = txnPattern(req.TransactionalIDPattern); err != nil {
+		resp.ErrorCode = kerr.InvalidRegularExpression.Code
+		reply(x, resp)
+		return
+	}
+	list.States, resp.UnknownStateFilters = txnStates(req.StateFilters)
+	if len(req.ProducerIDFilters) > 0 {
+		list.ProducerIDs = make(map[ids.ProducerID]bool)
+		for _, id := range req.ProducerIDFilters {
+			list.ProducerIDs[ids.ProducerID(id)] = true
+		}
+	}
+	x.Later()
+	x.FreeBody()
+	h.Transactions.Ask(list, func(responses []any, err error) {
+		if resp.ErrorCode = code(err); err == nil { // some of the transactions would look like all
+			for _, r := range responses {
+				resp.TransactionStates = append(resp.TransactionStates, r.([]kmsg.ListTransactionsResponseTransactionState)...)
+			}
+		}
+		slices.SortFunc(resp.TransactionStates, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
+			return cmp.Compare(a.TransactionalID, b.TransactionalID)
+		})
+		reply(x, resp)
+	})
+}
+
+// txnPattern compiles a pattern that must match a whole transactional id. It returns nil for none.
+func txnPattern(pattern *string) (*regexp.Regexp, error) {
+	switch {
+	case pattern == nil || *pattern == "":
+		return nil, nil
+	case len(*pattern) > txnPatternBytesMax:
+		return nil, kerr.InvalidRegularExpression
+	}
+	if _, err := regexp.Compile(*pattern); err != nil { // by itself, or "a)(b" would pass
+		return nil, err
+	}
+	return regexp.Compile("^(?:" + *pattern + ")$")
+}
+
+// txnStates returns the states of these names, nil for no names, and the names that are of none.
+func txnStates(names []string) (states map[kmsg.TransactionState]bool, unknown []string) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	states = make(map[kmsg.TransactionState]bool)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if state, err := kmsg.ParseTransactionState(name); err == nil && state.String() == name {
+			states[state] = true
+		} else {
+			unknown = append(unknown, name)
+		}
+	}
+	return states, unknown
+}

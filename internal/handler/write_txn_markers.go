@@ -1,0 +1,81 @@
+package handler
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/coordinator/runtime"
+	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/metadata"
+	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/server"
+)
+
+// WriteTxnMarkers: v1-v2
+//
+//	v2 transaction version (KIP-1228)
+//
+// Coordinators send it, and operators who abort a hanging transaction (KIP-664).
+func init() { register(kmsg.WriteTxnMarkers, 1, 2, writeTxnMarkers, "") }
+
+// MarkerWriter appends a marker to partitions of this broker, and reports when it is committed.
+type MarkerWriter interface {
+	Write(m *runtime.Marker, partitions []ids.TopicPartition, done func(errs []error))
+}
+
+func writeTxnMarkers(h *Handlers, x *server.Exchange) {
+	var req kmsg.WriteTxnMarkersRequest
+	if !decode(x, &req) {
+		return
+	}
+	x.Later()
+	x.FreeBody()
+	resp := kmsg.NewPtrWriteTxnMarkersResponse()
+	resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(req.Markers))
+	all := newGather(len(req.Markers), func() { reply(x, resp) })
+	for i := range req.Markers {
+		m := &req.Markers[i]
+		h.writeMarker(m, func(errs []error) {
+			resp.Markers[i] = markerResult(m, errs)
+			all.end()
+		})
+	}
+	all.end()
+}
+
+func (h *Handlers) writeMarker(m *kmsg.WriteTxnMarkersRequestMarker, done func(errs []error)) {
+	var partitions []ids.TopicPartition
+	for _, t := range m.Topics {
+		partitions = ids.AppendPartitions(partitions, t.Topic, t.Partitions)
+	}
+	switch {
+	case !h.Coming().HasTransactions():
+		done(slices.Repeat([]error{errTransactionsOff}, len(partitions)))
+	case m.ProducerID < 0 || m.ProducerEpoch < 0:
+		done(slices.Repeat([]error{kerr.InvalidRequest}, len(partitions)))
+	default:
+		h.Markers.Write(&runtime.Marker{
+			EndTxnMarker: record.EndTxnMarker{
+				ProducerID: ids.ProducerID(m.ProducerID), ProducerEpoch: ids.ProducerEpoch(m.ProducerEpoch),
+				Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch,
+			},
+			EpochPerTxn: int16(m.TransactionVersion) >= metadata.EpochPerTxnLevel,
+		}, partitions, done)
+	}
+}
+
+// markerResult pairs errs with the partitions of m, in the order of the request.
+func markerResult(m *kmsg.WriteTxnMarkersRequestMarker, errs []error) kmsg.WriteTxnMarkersResponseMarker {
+	out := kmsg.WriteTxnMarkersResponseMarker{ProducerID: m.ProducerID}
+	for _, t := range m.Topics {
+		topic := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
+		for i, n := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: n, ErrorCode: code(errs[i])})
+		}
+		errs = errs[len(t.Partitions):]
+		out.Topics = append(out.Topics, topic)
+	}
+	return out
+}
