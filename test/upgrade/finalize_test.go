@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/test/nodes"
@@ -48,8 +49,12 @@ func TestClusterUpgrade(t *testing.T) {
 		t.Fatalf("refusals and a dry run changed the finalized features from %v to %v", old.finalized, now)
 	}
 
+	if err := c.commitTransaction(); !errors.Is(err, kerr.UnsupportedVersion) {
+		t.Errorf("a transaction before the upgrade is finalized: %v, want UNSUPPORTED_VERSION", err)
+	}
 	c.mustRun(current, "cluster", "upgrade")
 	c.awaitFinalized()
+	must(t, c.commitTransaction())
 	if out := c.mustRun(current, "cluster", "health"); strings.Contains(out, "upgrade") {
 		t.Errorf("cluster health still reports an upgrade:\n%s", out)
 	}
@@ -59,6 +64,22 @@ func TestClusterUpgrade(t *testing.T) {
 	if c.features(1).finalized["moldau.version"] > old.supported["moldau.version"] {
 		c.expectNoWayBack(c.Node(3), released)
 	}
+}
+
+// commitTransaction writes a record in a transaction, and reads it as a read_committed consumer.
+func (c *cluster) commitTransaction() error {
+	ctx, cancel := context.WithTimeout(c.t.Context(), nodes.Patience)
+	defer cancel()
+	client, _ := c.client(kgo.TransactionalID("upgrade"), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("transactional"),
+		kgo.ConsumeTopics("transactional"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	defer client.Close()
+	if _, _, err := client.ProducerID(ctx); err != nil {
+		return err
+	}
+	must(c.t, client.BeginTransaction())
+	must(c.t, client.ProduceSync(ctx, kgo.StringRecord("once")).FirstErr())
+	must(c.t, client.EndTransaction(ctx, kgo.TryCommit))
+	return client.PollFetches(ctx).Err()
 }
 
 func (c *cluster) expectRefusal(reason string) {

@@ -22,7 +22,7 @@ public class WordCount {
             .mapValues(Object::toString)
             .to("counts", Produced.with(Serdes.String(), Serdes.String()));
 
-        KafkaStreams streams = new KafkaStreams(builder.build(), config(args[0], args[1]));
+        KafkaStreams streams = new KafkaStreams(builder.build(), config(args[0], args[1], args[2]));
         CountDownLatch ended = new CountDownLatch(1);
         streams.setStateListener((state, before) -> {
             System.out.println(state);
@@ -38,12 +38,12 @@ public class WordCount {
         }
     }
 
-    private static Properties config(String bootstrap, String stateDir) {
+    private static Properties config(String bootstrap, String stateDir, String guarantee) {
         Properties p = new Properties();
         p.put(StreamsConfig.APPLICATION_ID_CONFIG, "word-count");
         p.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap);
         p.put(StreamsConfig.STATE_DIR_CONFIG, stateDir);
-        p.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.AT_LEAST_ONCE);
+        p.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, guarantee);
         p.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         p.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         p.put(StreamsConfig.NUM_STREAM_THREADS_CONFIG, 2);
