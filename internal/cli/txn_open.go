@@ -1,0 +1,221 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/config"
+)
+
+// txnBatch is how many partitions or transactional ids one request asks about.
+const txnBatch = 1000
+
+// openTxn is a transaction that is open in one partition. The earliest one of a partition holds
+// its last stable offset.
+type openTxn struct {
+	txnPartition
+	StartOffset     int64 `json:"start_offset"`
+	ProducerID      int64 `json:"producer_id"`
+	ProducerEpoch   int16 `json:"producer_epoch"`
+	LastTimestampMs int64 `json:"last_timestamp_ms"` // of the producer's last record
+
+	leader           int32
+	coordinatorEpoch int32                      // of the producer's last marker, or -1
+	owner            *kadm.DescribedTransaction // set by findOwners; nil if the transaction is hanging
+}
+
+// partitionLeaders returns the leader of every partition of topics, -1 for none.
+func partitionLeaders(topics []kmsg.MetadataResponseTopic) map[txnPartition]int32 {
+	leaders := make(map[txnPartition]int32)
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			leaders[txnPartition{topicName(t), p.Partition}] = p.Leader
+		}
+	}
+	return leaders
+}
+
+// findOpenTxns asks all leaders at once, in half of the time that is left. It returns what they
+// report, sorted, and an error if some partitions could not be checked.
+func findOpenTxns(ctx context.Context, client *kgo.Client, leaders map[txnPartition]int32) ([]openTxn, error) {
+	ctx, cancel := halfTime(ctx)
+	defer cancel()
+	led := make(map[int32][]txnPartition)
+	for _, p := range slices.SortedFunc(maps.Keys(leaders), txnPartition.compare) {
+		led[leaders[p]] = append(led[leaders[p]], p)
+	}
+	var (
+		mu     sync.Mutex // guards open and failed
+		open   []openTxn
+		failed = make(map[txnPartition]error)
+		asking sync.WaitGroup
+	)
+	for leader, partitions := range led {
+		asking.Go(func() {
+			for batch := range slices.Chunk(partitions, txnBatch) {
+				found, errs := describeOpenTxns(ctx, client, leader, batch)
+				mu.Lock()
+				open = append(open, found...)
+				maps.Copy(failed, errs)
+				mu.Unlock()
+			}
+		})
+	}
+	asking.Wait()
+	slices.SortFunc(open, func(a, b openTxn) int {
+		return cmp.Or(a.compare(b.txnPartition), cmp.Compare(a.StartOffset, b.StartOffset))
+	})
+	if unchecked := slices.SortedFunc(maps.Keys(failed), txnPartition.compare); len(unchecked) > 0 {
+		return open, fmt.Errorf("cannot read the producers of %s (%s)", firstNames(unchecked), kafkaName(failed[unchecked[0]]))
+	}
+	return open, nil
+}
+
+// describeOpenTxns asks one leader about partitions, which are sorted.
+func describeOpenTxns(ctx context.Context, client *kgo.Client, leader int32, partitions []txnPartition) (open []openTxn, failed map[txnPartition]error) {
+	req := kmsg.NewPtrDescribeProducersRequest()
+	for i, p := range partitions {
+		if i == 0 || p.Topic != partitions[i-1].Topic {
+			req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: p.Topic})
+		}
+		last := &req.Topics[len(req.Topics)-1]
+		last.Partitions = append(last.Partitions, p.Partition)
+	}
+	var resp *kmsg.DescribeProducersResponse
+	var err error = kerr.LeaderNotAvailable
+	if leader >= 0 {
+		resp, err = req.RequestWith(ctx, client.Broker(int(leader)))
+	}
+	failed = make(map[txnPartition]error)
+	if err != nil {
+		for _, p := range partitions {
+			failed[p] = err
+		}
+		return nil, failed
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			at := txnPartition{t.Topic, p.Partition}
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				failed[at] = err
+			}
+			for _, a := range p.ActiveProducers {
+				if a.CurrentTxnStartOffset >= 0 {
+					open = append(open, openTxn{at, a.CurrentTxnStartOffset, a.ProducerID, int16(a.ProducerEpoch), a.LastTimestamp, leader, a.CoordinatorEpoch, nil})
+				}
+			}
+		}
+	}
+	return open, failed
+}
+
+// findOwners sets the owner of each transaction that a coordinator is going to end, and leaves out
+// those that have ended meanwhile. The others are hanging: a coordinator has a partition in a
+// transaction from before its first batch until after its marker, and these were open both before
+// and after the coordinators said that they do not have them. No clock is involved.
+func findOwners(ctx context.Context, client *kgo.Client, open []openTxn) ([]openTxn, error) {
+	if len(open) == 0 {
+		return nil, nil
+	}
+	active, err := describeActiveTxns(ctx, client, open)
+	if err != nil {
+		return nil, err
+	}
+	open, suspects := slices.Clone(open), make(map[txnPartition]int32)
+	for i := range open {
+		t := &open[i]
+		if owner := active[t.ProducerID]; owner != nil && owner.Topics.Lookup(t.Topic, t.Partition) {
+			t.owner = owner
+		} else {
+			suspects[t.txnPartition] = t.leader
+		}
+	}
+	again, err := findOpenTxns(ctx, client, suspects)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(open, func(t openTxn) bool {
+		return t.owner == nil && !slices.ContainsFunc(again, func(a openTxn) bool {
+			return a.txnPartition == t.txnPartition && a.StartOffset == t.StartOffset
+		})
+	}), nil
+}
+
+// describeActiveTxns returns the incomplete transactions of the producers of open, by producer id.
+func describeActiveTxns(ctx context.Context, client *kgo.Client, open []openTxn) (map[int64]*kadm.DescribedTransaction, error) {
+	var producerIDs []int64
+	for _, t := range open {
+		producerIDs = append(producerIDs, t.ProducerID)
+	}
+	slices.Sort(producerIDs)
+	listed, err := listAllTxns(ctx, client, slices.Compact(producerIDs))
+	if err != nil {
+		return nil, err
+	}
+	active := make(map[int64]*kadm.DescribedTransaction)
+	for batch := range slices.Chunk(listed.TransactionalIDs(), txnBatch) {
+		described, err := kadm.NewClient(client).DescribeTransactions(ctx, batch...)
+		if err != nil {
+			return nil, fmt.Errorf("describing transactions: %w", err)
+		}
+		for _, t := range described {
+			if t.Err != nil && !errors.Is(t.Err, kerr.TransactionalIDNotFound) {
+				return nil, fmt.Errorf("describing transactional id %q: %w", t.TxnID, t.Err)
+			}
+			if slices.Contains([]string{"Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"}, t.State) {
+				active[t.ProducerID] = &t
+			}
+		}
+	}
+	return active, nil
+}
+
+// listAllTxns lists the transactional ids of these producers, or of all. Each broker lists only what
+// it coordinates, so the result is complete only if every coordinator stayed in place meanwhile.
+func listAllTxns(ctx context.Context, client *kgo.Client, producerIDs []int64) (kadm.ListedTransactions, error) {
+	before, err := coordinatorEpochs(ctx, client)
+	if err != nil || len(before) == 0 {
+		return nil, err
+	}
+	listed, err := kadm.NewClient(client).ListTransactions(ctx, producerIDs, nil)
+	if err != nil {
+		return nil, fmt.Errorf("not every transaction coordinator responds: %w", err)
+	}
+	after, err := coordinatorEpochs(ctx, client)
+	if err == nil && !maps.Equal(before, after) {
+		err = errors.New("a transaction coordinator moved while transactions were listed")
+	}
+	return listed, err
+}
+
+// coordinatorEpochs returns the leader epochs of the partitions of __transaction_state, none if it
+// does not exist, and an error if one has no leader.
+func coordinatorEpochs(ctx context.Context, client *kgo.Client) (map[int32]int32, error) {
+	topics, err := fetchTopics(ctx, client, []string{config.TransactionsTopic})
+	if err != nil {
+		return nil, fmt.Errorf("reading metadata: %w", err)
+	}
+	epochs := make(map[int32]int32)
+	for _, t := range topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return nil, topicProblem(config.TransactionsTopic, err, "")
+		}
+		for _, p := range t.Partitions {
+			if p.Leader < 0 {
+				return nil, fmt.Errorf("%s-%d has no leader, so its transactions are unknown", config.TransactionsTopic, p.Partition)
+			}
+			epochs[p.Partition] = p.LeaderEpoch
+		}
+	}
+	return epochs, nil
+}
