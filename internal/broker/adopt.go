@@ -8,14 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/controller"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/log"
 	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/record"
 )
 
 // Adopted is a topic that Adopt registered.
@@ -60,9 +58,23 @@ func (b *Broker) adopt(ctx context.Context, dir string) ([]Adopted, error) {
 	if len(found) == 0 {
 		return nil, fmt.Errorf("%s has no unregistered partition directories to adopt", dir)
 	}
+	return b.adoptTopics(ctx, found)
+}
+
+// adoptTopics registers __transaction_state last: its coordinator starts at once, and takes a
+// partition that is not registered for deleted.
+func (b *Broker) adoptTopics(ctx context.Context, found map[string]map[int32]*log.Log) ([]Adopted, error) {
+	txns, err := b.inquireTxns(found)
+	if err != nil {
+		return nil, fmt.Errorf("read topic %s: %w", config.TransactionsTopic, err)
+	}
+	topics := slices.Sorted(maps.Keys(found))
+	if i := slices.Index(topics, config.TransactionsTopic); i >= 0 {
+		topics = append(slices.Delete(topics, i, i+1), config.TransactionsTopic)
+	}
 	var out []Adopted
-	for _, topic := range slices.Sorted(maps.Keys(found)) {
-		a, err := b.adoptTopic(ctx, topic, found[topic])
+	for _, topic := range topics {
+		a, err := b.adoptTopic(ctx, topic, found[topic], txns)
 		if err != nil {
 			return out, fmt.Errorf("adopt topic %s: %w", topic, err)
 		}
@@ -94,11 +106,12 @@ func (b *Broker) straysIn(dir string) map[string]map[int32]*log.Log {
 }
 
 // adoptTopic registers one topic. Its partitions must count up from 0 and agree on the topic's id.
-func (b *Broker) adoptTopic(ctx context.Context, topic string, logs map[int32]*log.Log) (Adopted, error) {
+func (b *Broker) adoptTopic(ctx context.Context, topic string, logs map[int32]*log.Log, txns *adoptedTxns) (Adopted, error) {
 	if err := b.checkWhole(topic, logs); err != nil {
 		return Adopted{}, err
 	}
 	a := &controller.AdoptTopic{Name: topic, Node: b.cfg.NodeID, Directory: metadata.UnassignedDirectory, Configs: b.cfg.AdoptedTopicConfigs(topic)}
+	a.NextProducerID = txns.NextProducerID()
 	for p := range int32(len(logs)) {
 		l := logs[p]
 		if l == nil {
@@ -110,7 +123,7 @@ func (b *Broker) adoptTopic(ctx context.Context, topic string, logs map[int32]*l
 		if l.TopicID() != a.ID {
 			return Adopted{}, fmt.Errorf("partition %d has topic id %s, partition 0 has %s: they come from different topics", p, l.TopicID(), a.ID)
 		}
-		if err := abortTxns(l); err != nil {
+		if err := txns.end(l); err != nil {
 			return Adopted{}, err
 		}
 		a.LatestEpochs = append(a.LatestEpochs, l.LatestEpoch())
@@ -140,19 +153,4 @@ func (b *Broker) checkWhole(topic string, logs map[int32]*log.Log) error {
 		}
 	}
 	return nil
-}
-
-// abortTxns ends the transactions that are open in a log, durably. Their coordinator has stayed with Kafka: open for
-// ever, they would hold back read_committed consumers and compaction.
-func abortTxns(l *log.Log) error {
-	for _, p := range l.ActiveProducers() {
-		if p.CurrentTxnFirstOffset < 0 {
-			continue
-		}
-		marker := record.EndTxnMarker{ProducerID: p.ID, ProducerEpoch: p.Epoch, CoordinatorEpoch: max(p.CoordinatorEpoch, 0)}
-		if _, err := l.AppendAsLeader(marker.Build(time.Now().UnixMilli()), l.LatestEpoch()); err != nil {
-			return fmt.Errorf("abort the transaction of producer %d: %w", p.ID, err)
-		}
-	}
-	return l.Sync()
 }

@@ -33,7 +33,10 @@ Kafka broker, with the topic id in their partition.metadata. DIR is a data direc
 --config describes or, without --config, the --data directory of moldau dev. The broker must be stopped.
 
 Partition directories do not contain topic configs. Until you restore those, adopted topics retain
-all records, and __consumer_offsets is compacted.`,
+all records, and __consumer_offsets and __transaction_state are compacted.
+
+If transactions were in progress, copy every partition of __transaction_state as well, so that each ends
+as Kafka decided. Without them, all open transactions are aborted, even those that Kafka was committing.`,
 		Example: `  cp -r /kafka-logs/orders-* /data && moldau topic adopt /data --config server.properties`,
 		Args:    names(1, 1, "one directory"),
 		RunE: run(func(cmd *cobra.Command, args []string) error {
