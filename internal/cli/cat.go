@@ -21,6 +21,9 @@ Without -e, partitions that are added later and topics that are recreated are re
   (2026-01-31, '2026-01-31 12:00'), RFC 3339 (2026-01-31T12:00:00Z), milliseconds since 1970,
   or a time before now (-15m, -2h, -1d).
 
+--isolation committed leaves out the records of aborted transactions, and stops before the first open one:
+the end of a partition is then its last stable offset. -N counts offsets, which transaction markers take too.
+
 -f is a franz-go record format: %t topic, %p partition, %o offset, %k key, %v value, %d timestamp,
 %h{...} headers, \n and \t. The default is the value and a newline. -o json prints one line per
 record, which moldau put -f json reads:
@@ -37,6 +40,17 @@ type catFlags struct {
 	count      int64
 	format     string
 	exitAtEnd  bool
+	isolation  string
+}
+
+// committed reports whether cat reads with the isolation level read_committed.
+func (f *catFlags) committed() bool { return f.isolation == "committed" }
+
+func (f *catFlags) isolationLevel() kgo.IsolationLevel {
+	if f.committed() {
+		return kgo.ReadCommitted()
+	}
+	return kgo.ReadUncommitted()
 }
 
 func (p *Program) cat() *cobra.Command {
@@ -53,6 +67,9 @@ func (p *Program) cat() *cobra.Command {
 			if cmd.Flags().Changed("count") && flags.count < 1 {
 				return usagef("--count %d: it must be 1 or more", flags.count)
 			}
+			if !flags.committed() && flags.isolation != "uncommitted" {
+				return usagef("--isolation %s: it must be committed or uncommitted", flags.isolation)
+			}
 			return p.runCat(cmd.Context(), &client, &flags, &output, topics)
 		}),
 	}
@@ -64,6 +81,7 @@ func (p *Program) cat() *cobra.Command {
 	cmd.Flags().Int64VarP(&flags.count, "count", "n", 0, "exit after this many records")
 	cmd.Flags().StringVarP(&flags.format, "format", "f", "", `output format of a record (default "%v\n")`)
 	cmd.Flags().BoolVarP(&flags.exitAtEnd, "exit", "e", false, "exit at the current end of the topics")
+	cmd.Flags().StringVar(&flags.isolation, "isolation", "uncommitted", "which records of transactions to print: committed, or uncommitted for all")
 	return cmd
 }
 
@@ -80,7 +98,7 @@ func (p *Program) runCat(ctx context.Context, conn *clientFlags, flags *catFlags
 	if from.warning != "" {
 		warn(from.warning)
 	}
-	ranges, ids, err := conn.ranges(ctx, topics, flags.partitions, from)
+	ranges, ids, err := conn.ranges(ctx, topics, flags.partitions, from, flags.committed())
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func (c *consumer) run(ctx context.Context) error {
 	}
 	var err error
 	c.client, err = c.conn.dial(ctx, kgo.ConsumePartitions(c.ranges.offsets()), kgo.KeepControlRecords(), kgo.FetchMaxWait(pollInterval),
-		kgo.BrokerMaxReadBytes(maxBatchBytes), kgo.MaxDecompressBatchBytes(maxBatchBytes),
+		kgo.BrokerMaxReadBytes(maxBatchBytes), kgo.MaxDecompressBatchBytes(maxBatchBytes), kgo.FetchIsolationLevel(c.flags.isolationLevel()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())) // the default resumes by timestamp, which can skip records
 	if err != nil {
 		return err
@@ -224,21 +224,23 @@ func (c *consumer) checkUnread(ctx context.Context) error {
 	return nil
 }
 
-// skipCompacted advances a range over offsets whose records were compacted away, and reports whether
-// there is a record left to read in it.
+// skipCompacted advances a range over offsets whose records were compacted away or aborted, and
+// reports whether there is a record left to read in it.
 func (c *consumer) skipCompacted(ctx context.Context, topic string, partition int32) (bool, error) {
 	for rr := c.ranges[topic][partition]; rr.next < rr.end; {
-		raw, err := fetchOnce(ctx, c.prober, topic, partition, rr.next)
+		raw, err := fetchOnce(ctx, c.prober, topic, partition, rr.next, c.flags.committed())
 		if err != nil {
 			return false, fmt.Errorf("partition %d of topic %q cannot be read now (%s)", partition, topic, kafkaName(err))
 		}
-		opts := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: rr.next}
+		opts := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: rr.next, IsolationLevel: c.flags.isolationLevel()}
 		fetched, next := kgo.ProcessFetchPartition(opts, raw, kgo.DefaultDecompressor(), nil)
 		switch {
 		case fetched.Err != nil:
 			return true, nil // the client will report it
 		case len(fetched.Records) > 0:
 			next = fetched.Records[0].Offset
+		case len(raw.RecordBatches) == 0 && c.flags.committed():
+			next = raw.LastStableOffset
 		case len(raw.RecordBatches) == 0:
 			next = raw.HighWatermark
 		}

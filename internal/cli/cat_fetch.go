@@ -18,7 +18,7 @@ const fetchOnceBytes = 1 << 20
 
 // fetchOnce fetches undecoded batches from a partition's leader, for what the consuming client does
 // not pass on. It does not wait for new records.
-func fetchOnce(ctx context.Context, client *kgo.Client, topic string, partition int32, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
+func fetchOnce(ctx context.Context, client *kgo.Client, topic string, partition int32, offset int64, committed bool) (*kmsg.FetchResponseTopicPartition, error) {
 	topics, err := fetchTopics(ctx, client, []string{topic})
 	if err != nil {
 		return nil, err
@@ -37,6 +37,9 @@ func fetchOnce(ctx context.Context, client *kgo.Client, topic string, partition 
 	t.Topic, t.TopicID, t.Partitions = topic, topics[0].TopicID, []kmsg.FetchRequestTopicPartition{p}
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxBytes, req.Topics = fetchOnceBytes, []kmsg.FetchRequestTopic{t}
+	if committed {
+		req.IsolationLevel = 1
+	}
 	resp, err := req.RequestWith(ctx, client.Broker(int(partitions[i].Leader)))
 	switch {
 	case err != nil:
@@ -69,7 +72,7 @@ func (f *timestampFixer) fix(ctx context.Context, client *kgo.Client, timeout ti
 	if _, ok := f.exact[r.Offset]; !ok || f.topic != r.Topic || f.partition != r.Partition {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		raw, err := fetchOnce(ctx, client, r.Topic, r.Partition, r.Offset)
+		raw, err := fetchOnce(ctx, client, r.Topic, r.Partition, r.Offset, false)
 		if err != nil {
 			return fmt.Errorf("reading the timestamp at offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err)
 		}

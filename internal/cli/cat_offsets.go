@@ -87,7 +87,7 @@ func (r readRanges) unread() map[string][]int32 {
 
 // ranges finds out which offsets of which partitions there are to read, and the topic ids that those
 // offsets belong to.
-func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []int32, from fromOffset) (readRanges, map[string]kadm.TopicID, error) {
+func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []int32, from fromOffset, committed bool) (readRanges, map[string]kadm.TopicID, error) {
 	var ranges readRanges
 	ids := make(map[string]kadm.TopicID)
 	err := f.admin(ctx, func(ctx context.Context, admin *kadm.Client) error {
@@ -102,7 +102,11 @@ func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []
 		if err != nil {
 			return err
 		}
-		ends, err := listOffsets(ctx, admin.ListEndOffsets, topics, partitions)
+		listEnds := admin.ListEndOffsets
+		if committed && from.kind == fromEnd {
+			listEnds = admin.ListCommittedOffsets
+		}
+		ends, err := listOffsets(ctx, listEnds, topics, partitions)
 		if err != nil {
 			return err
 		}
@@ -115,10 +119,24 @@ func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []
 				return err
 			}
 		}
-		ranges, err = newReadRanges(topics, partitions, from, starts, ends, times)
-		return err
+		if ranges, err = newReadRanges(topics, partitions, from, starts, ends, times); err != nil || !committed {
+			return err
+		}
+		return ranges.endAtStable(ctx, admin, topics, partitions)
 	})
 	return ranges, ids, err
+}
+
+// endAtStable lowers the ends of the ranges to the last stable offsets. A range that starts above
+// one keeps its start.
+func (r readRanges) endAtStable(ctx context.Context, admin *kadm.Client, topics []string, partitions []int32) error {
+	stable, err := listOffsets(ctx, admin.ListCommittedOffsets, topics, partitions)
+	stable.Each(func(o kadm.ListedOffset) {
+		if rr := r[o.Topic][o.Partition]; rr != nil {
+			rr.end = min(rr.end, o.Offset)
+		}
+	})
+	return err
 }
 
 // listOffsets asks for offsets of all partitions of topics and refuses the answer where one has none that is to be

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,7 +28,10 @@ or UTF-32 with a byte order mark is converted to UTF-8. Any other -f is a franz-
 such as '%k\t%v\n', and reads the input byte for byte: use -f '%v\n' to keep CR and byte order marks.
 
 A record may be as large as --batch-bytes, and its text in a -f format 8 times as large. put stops at
-the first record that fails, or that is not acknowledged within twice --timeout, and names it.`
+the first record that fails, or that is not acknowledged within twice --timeout, and names it.
+
+With --atomic the input is one transaction: consumers that read committed records (moldau cat --isolation
+committed) see all of it or none. It must be written within --transaction-timeout of its first record.`
 
 // maxBatchBytes is the largest request or response that franz-go handles.
 const maxBatchBytes = 1 << 30
@@ -43,6 +47,8 @@ type putFlags struct {
 	codec, acks    string
 	null           bool
 	batchBytesMax  int32
+	atomic         bool
+	txnTimeout     time.Duration
 }
 
 func (p *Program) put() *cobra.Command {
@@ -58,6 +64,9 @@ func (p *Program) put() *cobra.Command {
 		Args: names(1, -1, "a topic"),
 		RunE: run(func(cmd *cobra.Command, args []string) error {
 			flags.keyGiven, flags.partitionGiven = cmd.Flags().Changed("key"), cmd.Flags().Changed("partition")
+			if cmd.Flags().Changed("transaction-timeout") && !flags.atomic {
+				return usagef("--transaction-timeout needs --atomic")
+			}
 			return p.runPut(cmd.Context(), &client, &flags, &output, args[0], args[1:])
 		}),
 	}
@@ -82,14 +91,24 @@ func (p *Program) runPut(ctx context.Context, conn *clientFlags, flags *putFlags
 	if err != nil {
 		return err
 	}
-	producer := newProducer(topic, conn.timeout, report.acknowledged, stopReading)
+	acknowledged := report.acknowledged
+	var txn *atomicPut
+	if flags.atomic {
+		txn = newAtomicPut(flags.txnTimeout, report)
+		acknowledged, opts = txn.acknowledged, append(opts, txn.options()...)
+	}
+	producer := newProducer(topic, conn.timeout, acknowledged, stopReading)
 	client, err := conn.dial(ctx, append(opts, kgo.WithHooks(producer))...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 	report.begin(ctx, client)
-	return report.finish(ctx, client, producer.run(ctx, reading, client, source))
+	produce := func() *putResult { return producer.run(ctx, reading, client, source) }
+	if txn != nil {
+		return txn.run(ctx, client, produce)
+	}
+	return report.finish(ctx, client, produce())
 }
 
 func (f *putFlags) add(cmd *cobra.Command) {
@@ -103,6 +122,8 @@ func (f *putFlags) add(cmd *cobra.Command) {
 	fl.StringVar(&f.acks, "acks", "all", "acknowledgements to wait for: all (every in-sync replica), 1 (the leader) or 0 (none)")
 	fl.BoolVar(&f.null, "null", false, "write one record with a null value, a tombstone for its key")
 	fl.Int32Var(&f.batchBytesMax, "batch-bytes", 1_000_012, "maximum size of a batch, and so of a record; at most 1 GiB")
+	fl.BoolVar(&f.atomic, "atomic", false, "write all of the input or none, in one transaction")
+	fl.DurationVar(&f.txnTimeout, "transaction-timeout", time.Minute, "how long the transaction of --atomic may take before the broker aborts it")
 }
 
 // options checks the flags and turns them into client options.
@@ -117,6 +138,9 @@ func (f *putFlags) options() ([]kgo.Opt, error) {
 		return nil, usagef("--batch-bytes %d: it must be between 1024 and %d", f.batchBytesMax, maxBatchBytes)
 	}
 	opts := append(producerOptions(f.batchBytesMax), kgo.ProducerBatchCompression(codec))
+	if f.atomic {
+		return opts, f.checkAtomic()
+	}
 	switch f.acks {
 	case "all", "-1":
 		// Without this the client retries for ever a record that was in flight when its broker died.
@@ -129,6 +153,16 @@ func (f *putFlags) options() ([]kgo.Opt, error) {
 		return nil, usagef("--acks %s: it must be all, 1 or 0", f.acks)
 	}
 	return opts, nil
+}
+
+func (f *putFlags) checkAtomic() error {
+	switch {
+	case f.acks != "all" && f.acks != "-1":
+		return usagef("--atomic needs --acks all")
+	case f.txnTimeout < time.Millisecond || f.txnTimeout > 24*time.Hour:
+		return usagef("--transaction-timeout %v: it must be between 1ms and 24h", f.txnTimeout)
+	}
+	return nil
 }
 
 func (f *putFlags) parseHeaders() ([]kgo.RecordHeader, error) {
