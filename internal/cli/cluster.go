@@ -30,6 +30,7 @@ type clusterView struct {
 	// Only cluster health fills in these.
 	dirs     []brokerDirs
 	features []brokerFeatures
+	txns     clusterTxns
 }
 
 // viewCluster asks the leader of the quorum where that is a broker and can be reached from here, as another may have been cut off

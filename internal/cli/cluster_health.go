@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,6 +33,8 @@ type health struct {
 	FailedDirs      []troubledDir       `json:"failed_dirs"`
 	FullDirs        []troubledDir       `json:"full_dirs"` // or nearly so
 	Problems        []problem           `json:"problems"`
+
+	StuckTransactions []openTxn `json:"stuck_transactions"` // each holds back a last stable offset
 
 	// These do not affect Healthy.
 	Warnings            []problem        `json:"warnings"`
@@ -64,7 +67,8 @@ func (p *Program) clusterHealth() *cobra.Command {
 		Use:   "health",
 		Short: "Check the health of a cluster and suggest what to do about problems",
 		Long: `Check for an active controller, missing brokers, partitions that have no leader, are under min.insync.replicas or are
-under-replicated, and data directories that have failed or are full. The exit status is 1 if there is a problem.
+under-replicated, data directories that have failed or are full, and stuck transactions that block read_committed
+consumers. The exit status is 1 if there is a problem.
 
 Warnings do not change the exit status. They report an upgrade that is waiting for moldau cluster upgrade, and topics with
 only one replica on a cluster of several brokers.`,
@@ -82,6 +86,7 @@ only one replica on a cluster of several brokers.`,
 				var asking sync.WaitGroup // in parallel: a broker that hangs uses up all the time
 				asking.Go(func() { v.dirs = describeDirs(ctx, client, v.members) })
 				asking.Go(func() { v.features = describeFeatures(ctx, client, v.members) })
+				asking.Go(func() { v.txns = findStuckTxns(ctx, client, v.topics, time.Now()) })
 				asking.Wait()
 				return p.printHealth(judge(v, minISR), &output)
 			})
@@ -147,6 +152,7 @@ func judge(v *clusterView, minISR map[string]int) *health {
 	h.judgePartitions()
 	h.judgeOffsets(v.topics)
 	h.judgeDirs(v.dirs)
+	h.judgeTxns(v.txns)
 	h.warnOfUpgrade(planUpgrade(v.members, v.features))
 	h.warnOfSingleReplicas(v.topics)
 	h.Healthy = len(h.Problems) == 0
@@ -210,6 +216,9 @@ func (h *health) judgeQuorum(v *clusterView) {
 
 // judgePartition puts a partition into the first list that fits.
 func (h *health) judgePartition(p troubledPartition) {
+	if p.Topic == config.TransactionsTopic { // its default of 2 is no mistake on a single node
+		p.MinISR = min(p.MinISR, len(p.Replicas))
+	}
 	switch {
 	case p.Leader < 0:
 		h.WithoutLeader = append(h.WithoutLeader, p)
