@@ -8,6 +8,8 @@ const (
 	metadataTopic = "__cluster_metadata"
 	// offsetsTopic has a group in the partition that its name and their number say.
 	offsetsTopic = "__consumer_offsets"
+	// transactionsTopic maps transactional ids to its partitions in the same way.
+	transactionsTopic = "__transaction_state"
 )
 
 // checkTopicName refuses what cannot name a topic, for it also names a directory.

@@ -52,6 +52,18 @@ func (h *Handlers) coordinatorNode(kind *coordinatorKind, key string) (ids.NodeI
 	return p.Leader, nil
 }
 
+// ledPartitions returns how many partitions of a coordinator's topic this broker leads.
+func (h *Handlers) ledPartitions(kind *coordinatorKind) (n int) {
+	if t, ok := h.Coming().Topic(kind.topic); ok {
+		for i := range t.Partitions {
+			if t.Partitions[i].Leader == h.Node {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 // coordinatorTopic returns the request that creates a coordinator's topic.
 func (h *Handlers) coordinatorTopic(kind *coordinatorKind) kmsg.CreateTopicsRequestTopic {
 	cfg := h.Config()

@@ -43,10 +43,15 @@ func listTransactions(h *Handlers, x *server.Exchange) {
 			list.ProducerIDs[ids.ProducerID(id)] = true
 		}
 	}
+	led := h.ledPartitions(&transactionCoordinator)
 	x.Later()
 	x.FreeBody()
 	h.Transactions.Ask(list, func(responses []any, err error) {
-		if resp.ErrorCode = code(err); err == nil { // some of the transactions would look like all
+		// A tool would take a transaction that is left out for one that hangs.
+		if err == nil && len(responses) < led {
+			err = kerr.CoordinatorLoadInProgress
+		}
+		if resp.ErrorCode = code(err); err == nil {
 			for _, r := range responses {
 				resp.TransactionStates = append(resp.TransactionStates, r.([]kmsg.ListTransactionsResponseTransactionState)...)
 			}
