@@ -37,6 +37,8 @@ func addPartitionsToTxn(h *Handlers, x *server.Exchange) {
 		for _, topic := range t.Topics {
 			partitions[i] = ids.AppendPartitions(partitions[i], topic.Topic, topic.Partitions)
 		}
+		slices.SortFunc(partitions[i], ids.TopicPartition.Compare) // here, and not under the shard's lock
+		partitions[i] = slices.Compact(partitions[i])
 	}
 	if slices.ContainsFunc(partitions, func(p []ids.TopicPartition) bool { return slices.ContainsFunc(p, h.unknownPartition) }) {
 		h.catchUp(x)

@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,7 +19,13 @@ import (
 //	v2 transaction version (KIP-1228)
 //
 // Coordinators send it, and operators who abort a hanging transaction (KIP-664).
-func init() { register(kmsg.WriteTxnMarkers, 1, 2, writeTxnMarkers, "") }
+func init() {
+	register(kmsg.WriteTxnMarkers, 1, 2, writeTxnMarkers, "a request for more than 500,000 markers closes the connection")
+}
+
+// markersMax bounds the appends of one request. With the default max.message.bytes, a transaction
+// has about a quarter as many partitions at most.
+const markersMax = 500_000
 
 // MarkerWriter appends a marker to partitions of this broker, and reports when it is committed.
 type MarkerWriter interface {
@@ -28,6 +35,10 @@ type MarkerWriter interface {
 func writeTxnMarkers(h *Handlers, x *server.Exchange) {
 	var req kmsg.WriteTxnMarkersRequest
 	if !decode(x, &req) {
+		return
+	}
+	if n := countMarkers(&req); n > markersMax {
+		x.Close(fmt.Errorf("a WriteTxnMarkers request has %d markers, and the limit is %d", n, markersMax))
 		return
 	}
 	x.Later()
@@ -43,6 +54,15 @@ func writeTxnMarkers(h *Handlers, x *server.Exchange) {
 		})
 	}
 	all.end()
+}
+
+func countMarkers(req *kmsg.WriteTxnMarkersRequest) (n int) {
+	for _, m := range req.Markers {
+		for _, t := range m.Topics {
+			n += len(t.Partitions)
+		}
+	}
+	return n
 }
 
 func (h *Handlers) writeMarker(m *kmsg.WriteTxnMarkersRequestMarker, done func(errs []error)) {

@@ -51,7 +51,9 @@ func (l *Log) checkGuardLocked(b record.Batch, g TxnGuard) error {
 				kerr.InvalidProducerEpoch, id, b.ProducerEpoch())
 		}
 	case g.taken && g.leaderEpoch != l.LatestEpoch():
-		return fmt.Errorf("%w: the leader changed while the transaction was verified", kerr.NotLeaderForPartition)
+		// Producers retry this code. NOT_LEADER_OR_FOLLOWER would tell a coordinator, which may well
+		// be of the new epoch, that it has lost its partition.
+		return fmt.Errorf("%w: the leader epoch changed while the transaction was verified", kerr.NotEnoughReplicas)
 	case g.taken && e != nil && e.lastMarker >= g.end && g.EpochPerTxn:
 		return fmt.Errorf("%w: a transaction of producer %d ended while this batch was verified", kerr.ConcurrentTransactions, id)
 	case g.taken && e != nil && e.lastMarker >= g.end:

@@ -61,7 +61,7 @@ func TestGuardFailsAfterAMarker(t *testing.T) {
 	wantAppend(t, l, batchInTxn(7, 0, 1), guard, kerr.InvalidTxnState)
 	guard, _ = l.GuardTxn(7, 0)
 	l.StartEpoch(1)
-	wantAppend(t, l, batchInTxn(7, 0, 1), guard, kerr.NotLeaderForPartition)
+	wantAppend(t, l, batchInTxn(7, 0, 1), guard, kerr.NotEnoughReplicas)
 }
 
 func TestEpochPerTxn(t *testing.T) {

@@ -49,7 +49,7 @@ func ReadProduceRequest(version int16, body []byte) (ProduceRequest, error) {
 	req.topics = r.src[r.off:]
 	topics, partitions := ProduceTopics{version: version, left: req.topicCount, r: r}, 0
 	for topics.Next() {
-		partitions += topics.PartitionCount
+		partitions += max(1, topics.PartitionCount) // an empty topic takes memory too
 	}
 	if version >= produceFlexible {
 		topics.r.SkipTags()

@@ -28,7 +28,7 @@ check_transaction_tools() {
   [ -n "$id" ] || fail "kafka-transactions lists no committed transaction"
   "${transactions[@]}" describe --transactional-id "$id" >"$work/described"
   grep -q CompleteCommit "$work/described" || fail "kafka-transactions does not describe $id"
-  "$kafka" kafka-dump-log --transaction-log-decoder --files "$(find "$work/broker" -path '*/__transaction_state-*' -name '*.log' -size +0 | paste -sd,)" >"$work/dump"
+  "$kafka" kafka-dump-log --transaction-log-decoder --files "$(find "$work/broker" -path '*/__transaction_state-*' -name '*.log' -size +0 | paste -sd,)" >"$work/dump" 2>&1
   grep -q "\"transactionalId\":\"$id\"" "$work/dump" || fail "kafka-dump-log does not decode __transaction_state"
 }
 

@@ -14,8 +14,9 @@ import (
 	"github.com/moldau/moldau/internal/partition"
 )
 
-// commitTimeout is how long a marker waits for the in-sync replicas before REQUEST_TIMED_OUT.
-const commitTimeout = 5 * time.Second
+// commitTimeout is how long a marker waits for the in-sync replicas before REQUEST_TIMED_OUT. It is
+// below attemptTimeout, so that responses that queue behind a slow one still reach their senders.
+const commitTimeout = 3 * time.Second
 
 // Writer writes markers to the partitions that this broker leads.
 type Writer struct {

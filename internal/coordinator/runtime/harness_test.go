@@ -266,6 +266,8 @@ func (k *kv) Handle(t Ticket, req any, _ time.Time) Effects {
 		return Effects{Applied: func() { k.due = r.at }, Replies: []Reply{{t, "ok"}}}
 	case note:
 		return Effects{Records: []Record{{[]byte(r.key), []byte("noted")}}}
+	case *Txn:
+		return Effects{Records: []Record{{[]byte("pending"), []byte("x")}}, Txn: r, Replies: []Reply{{t, "ok"}}}
 	case announce:
 		return Effects{Records: []Record{{[]byte("announced"), []byte("x")}}, Sends: []any{"news"}}
 	case fault:

@@ -59,3 +59,14 @@ func TestDamageKeepsAPartitionUnloadedWithoutDataLoss(t *testing.T) {
 		}
 	})
 }
+
+func TestGuardOfAnEarlierEpochFailsOnlyItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, 1, partition.DurabilityOS)
+		guard, _ := f.partitions[0].Log().GuardTxn(7, 0)
+		f.elect(0, 1)
+		synctest.Wait()
+		wantError(t, f.send(0, &Txn{ProducerID: 7, Guard: guard}), kerr.CoordinatorNotAvailable)
+		f.want(t, put{"a", "1"}, "ok")
+	})
+}
