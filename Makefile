@@ -59,13 +59,16 @@ clean: ## Remove bin/
 
 ##@ Long forms
 
-full: test-long race-long lint-full docs-test upgrade sim sim-whole fuzz oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full docs-test upgrade transactions sim sim-whole fuzz oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
 
 race-long: ## Run the long form under the race detector
 	CGO_ENABLED=1 $(GO_TEST) -timeout 2h -race $(RACE_PACKAGES)
+
+transactions: ## Copy a topic exactly once while nodes crash 200 times
+	CGO_ENABLED=0 $(GO_TEST) -count=1 -run TestReadProcessWrite ./test/transactions -crashes 200
 
 lint-full: ## Like lint, and also vet for macOS, Windows and all nested modules
 	./.ci/lint --full
