@@ -54,6 +54,7 @@ func TestClusterUpgrade(t *testing.T) {
 	}
 	c.mustRun(current, "cluster", "upgrade")
 	c.awaitFinalized()
+	c.createTopic("transactional", 1)
 	must(t, c.commitTransaction())
 	if out := c.mustRun(current, "cluster", "health"); strings.Contains(out, "upgrade") {
 		t.Errorf("cluster health still reports an upgrade:\n%s", out)
@@ -70,7 +71,7 @@ func TestClusterUpgrade(t *testing.T) {
 func (c *cluster) commitTransaction() error {
 	ctx, cancel := context.WithTimeout(c.t.Context(), nodes.Patience)
 	defer cancel()
-	client, _ := c.client(kgo.TransactionalID("upgrade"), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("transactional"),
+	client, _ := c.client(kgo.TransactionalID("upgrade"), kgo.DefaultProduceTopic("transactional"),
 		kgo.ConsumeTopics("transactional"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer client.Close()
 	if _, _, err := client.ProducerID(ctx); err != nil {
