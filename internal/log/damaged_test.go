@@ -154,7 +154,10 @@ func TestAdviceOnADamagedTransactionIndex(t *testing.T) {
 		t.Fatal(want, err)
 	}
 	index := (*l.segments.Load())[0].path(txnIndexSuffix)
+	closedStore(t, s) // an open log has the entries in memory, and would not read them again
 	writeTestFile(t, mem, index, strings.Repeat("x", abortedTxnBytes))
+	s = openedStore(t, crashConfig(mem))
+	l = s.Log(partition("t", 0))
 	_, damage := l.AbortedTxns(0, l.EndOffset())
 	if !errors.Is(damage, errDamagedFile) {
 		t.Fatal(damage)
