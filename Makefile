@@ -59,7 +59,7 @@ clean: ## Remove bin/
 
 ##@ Long forms
 
-full: test-long race-long lint-full docs-test upgrade transactions sim sim-whole fuzz oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full docs-test upgrade transactions sim sim-whole fuzz oracle streams-oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -90,6 +90,9 @@ sim-whole: ## Simulate whole brokers and clients for HOURS=50 of virtual time (a
 
 oracle: ## Compare every API version's responses with Apache Kafka's, recorded and live
 	test/oracle/run.sh
+
+streams-oracle: ## Check the recorded outputs that the streams package must match against Kafka Streams; needs a JDK
+	test/streams/oracle/record.sh check
 
 behaviour: ## Run the same client scenarios against Apache Kafka and Moldau
 	test/behaviour/run.sh

@@ -49,6 +49,7 @@ var packages = map[string]rule{
 	"test/docs":              public(21),
 	"test/fault":             layer(21),
 	"test/oracle":            public(21),
+	"test/streams/oracle":    public(21),
 	"test/upgrade":           public(21),
 	"test/transactions":      public(21),
 	"test/load":              public(20, "test/history"),
