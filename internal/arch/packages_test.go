@@ -6,6 +6,14 @@ var packages = map[string]rule{
 	// Public packages. One that is a client of the broker is added as public(floor).
 	"embedded": layer(9),
 
+	"streams/streamstest":       public(6),
+	"streams":                   public(5),
+	"streams/internal/query":    public(3),
+	"streams/internal/topology": public(2),
+	"streams/internal/operator": public(2),
+	"streams/internal/task":     public(1),
+	"streams/internal/state":    public(0),
+
 	"cmd/moldau":                   layer(10),
 	"internal/cli":                 layer(9),
 	"internal/broker":              layer(8),

@@ -1,0 +1,88 @@
+package operator
+
+import (
+	"github.com/moldau/moldau/streams/internal/state"
+	"github.com/moldau/moldau/streams/internal/task"
+)
+
+// KeyValues is a Table whose keys are the encoded keys of its rows.
+//
+// With a time to live, every row has a timer. An update leaves the timer alone, which saves two
+// writes: when it fires early, it is set again.
+type KeyValues[K, V any] struct {
+	*Table[K, V]
+	key    Serde[K]
+	keyBuf []byte
+	ttl    int64
+	timers *state.Timers
+}
+
+// NewKeyValues returns the rows of table by key. If ttl is positive, a row is deleted when stream
+// time has passed its time by that much.
+func NewKeyValues[K, V any](table *Table[K, V], key Serde[K], ttl int64) *KeyValues[K, V] {
+	kv := &KeyValues[K, V]{Table: table, key: key, ttl: ttl}
+	if ttl > 0 {
+		kv.timers = state.NewTimers(table.Store, state.SpaceTimers)
+		expire := kv.expire
+		table.task.OnAdvance(func() { kv.timers.Fire(table.task.StreamTime(), expire) })
+	}
+	return kv
+}
+
+// StoreKey returns the key in the store, which is valid until the next call.
+func (kv *KeyValues[K, V]) StoreKey(key K) []byte {
+	kv.keyBuf = Encode(kv.task, kv.key, append(kv.keyBuf[:0], state.SpaceData), key)
+	return kv.keyBuf
+}
+
+// Key decodes a key of the store.
+func (kv *KeyValues[K, V]) Key(storeKey []byte) K {
+	return Decode(kv.task, kv.key, storeKey[1:], "stored key")
+}
+
+// Get returns the row of key.
+func (kv *KeyValues[K, V]) Get(key K) Row[V] { return kv.Row(kv.Store.Get(kv.StoreKey(key))) }
+
+// Entry returns the entry of key, for Row and Write.
+func (kv *KeyValues[K, V]) Entry(key K) *state.Entry { return kv.Store.Entry(kv.StoreKey(key)) }
+
+// Put writes row, or deletes the key if the row is not OK.
+func (kv *KeyValues[K, V]) Put(key K, row Row[V]) { kv.Write(kv.Entry(key), key, row) }
+
+// Write is Table.Write with the time to live.
+func (kv *KeyValues[K, V]) Write(e *state.Entry, key K, row Row[V]) {
+	if kv.timers != nil && row.OK && (e.Value() == nil || row.Time < state.ReadTime(e.Value())) {
+		kv.timers.Set(row.Time+kv.ttl, e.Key())
+	}
+	kv.Table.Write(e, key, row)
+}
+
+func (kv *KeyValues[K, V]) expire(_ int64, storeKey []byte) {
+	e := kv.Store.Entry(storeKey)
+	if e.Value() == nil {
+		return
+	}
+	deadline := state.ReadTime(e.Value()) + kv.ttl
+	if deadline > kv.task.StreamTime() {
+		kv.timers.Set(deadline, storeKey)
+		return
+	}
+	kv.task.Try(func() { kv.Table.Write(e, kv.Key(storeKey), Row[V]{Time: deadline}) })
+}
+
+// KeyValueCodec reads the store of a KeyValues from outside of its task.
+type KeyValueCodec[K, V any] struct {
+	Key   Serde[K]
+	Value Serde[V]
+}
+
+// Lookup returns a function that reads rows from r, for the steps of t.
+func (c KeyValueCodec[K, V]) Lookup(t *task.Task, r state.Reader) func(K) Row[V] {
+	var buf []byte
+	return func(key K) Row[V] {
+		buf = Encode(t, c.Key, append(buf[:0], state.SpaceData), key)
+		row, err := DecodeRow(c.Value, r.Get(buf))
+		t.Check(err)
+		return row
+	}
+}

@@ -1,0 +1,149 @@
+package operator
+
+import (
+	"unsafe"
+
+	"github.com/moldau/moldau/streams/internal/state"
+	"github.com/moldau/moldau/streams/internal/task"
+)
+
+// TableConfig says how a Table keeps and emits its rows.
+type TableConfig[V any] struct {
+	Store string
+	Value Serde[V]
+	// NeedOld says that a step downstream reads Change.Old.
+	NeedOld bool
+	// EveryUpdate turns coalescing off.
+	EveryUpdate bool
+}
+
+// Table writes rows into entries of a store and emits the changes. The caller lays out the keys. A
+// stored row is its time followed by its value.
+//
+// When the task coalesces, changes are held until its Flush, which emits one for each key, in the
+// order of their first writes.
+type Table[K, V any] struct {
+	Store *state.Store
+
+	task *task.Task
+	cfg  TableConfig[V]
+	out  *task.Outlet[Change[K, V]]
+	buf  []byte
+	held []heldChange[K] // an entry's Tag is its index plus one
+}
+
+type heldChange[K any] struct {
+	key    K
+	entry  *state.Entry
+	old    []byte // the committed row
+	time   int64
+	origin task.Origin
+}
+
+// NewTable returns a table that emits to out. The step that owns it is opening.
+func NewTable[K, V any](t *task.Task, cfg TableConfig[V], out *task.Outlet[Change[K, V]]) *Table[K, V] {
+	w := &Table[K, V]{Store: t.Store(cfg.Store), task: t, cfg: cfg, out: out}
+	t.OnFlush(w.flush)
+	return w
+}
+
+// Row decodes a stored row, or nil.
+func (w *Table[K, V]) Row(stored []byte) Row[V] {
+	row, err := DecodeRow(w.cfg.Value, stored)
+	w.task.Check(err)
+	return row
+}
+
+// DecodeRow decodes a stored row, or nil.
+func DecodeRow[V any](serde Serde[V], stored []byte) (Row[V], error) {
+	if stored == nil {
+		return Row[V]{}, nil
+	}
+	value, err := serde.Decode(stored[state.TimeBytes:])
+	if err != nil {
+		return Row[V]{}, DecodeError[V]("stored value", err)
+	}
+	return Row[V]{value, state.ReadTime(stored), true}, nil
+}
+
+// Save stores row in e, or deletes e if the row is not OK, and emits nothing.
+func (w *Table[K, V]) Save(e *state.Entry, row Row[V]) {
+	if !row.OK {
+		w.Store.Set(e, nil)
+		return
+	}
+	w.buf = Encode(w.task, w.cfg.Value, state.AppendTime(w.buf[:0], row.Time), row.Value)
+	w.Store.Set(e, w.buf)
+}
+
+// Write saves row in e, the entry of key, and emits the change now or at the next Flush.
+func (w *Table[K, V]) Write(e *state.Entry, key K, row Row[V]) {
+	switch {
+	case !w.out.Used():
+		w.Save(e, row)
+	case w.cfg.EveryUpdate || !w.task.Coalesce():
+		old := w.oldRow(e.Value())
+		w.Save(e, row)
+		w.out.Emit(Change[K, V]{key, row, old})
+	default:
+		w.hold(e, key, row)
+	}
+}
+
+func (w *Table[K, V]) oldRow(stored []byte) Row[V] {
+	if !w.cfg.NeedOld {
+		return Row[V]{}
+	}
+	return w.Row(stored)
+}
+
+func (w *Table[K, V]) hold(e *state.Entry, key K, row Row[V]) {
+	old := e.Value()
+	w.Save(e, row)
+	if e.Tag == 0 {
+		h := heldChange[K]{key: key, entry: e, old: old}
+		w.held = append(w.held, h)
+		e.Tag = int32(len(w.held))
+		w.Store.Charge(int(unsafe.Sizeof(h)) + len(e.Key()) + len(old))
+	}
+	h := &w.held[e.Tag-1]
+	h.time, h.origin = row.Time, w.task.Current.Origin
+}
+
+// Release emits the change that is held for e, if any. A caller that is about to drop a row with
+// Save calls it first, so that the row's last value is emitted and its removal is not.
+func (w *Table[K, V]) Release(e *state.Entry) {
+	if e.Tag == 0 {
+		return
+	}
+	current := w.task.Current
+	h := &w.held[e.Tag-1]
+	e.Tag = 0
+	w.task.Try(func() { w.emit(h) })
+	h.entry = nil
+	w.task.Current = current
+}
+
+func (w *Table[K, V]) flush() {
+	for i := range w.held {
+		if e := w.held[i].entry; e != nil {
+			w.Release(e)
+		}
+	}
+	w.held = nil
+}
+
+func (w *Table[K, V]) emit(h *heldChange[K]) {
+	stored := h.entry.Value()
+	if stored == nil && h.old == nil {
+		return
+	}
+	// The input record is gone, so a dead letter has the value that failed in its place.
+	w.task.Current = task.Current{Origin: h.origin}
+	if stored != nil {
+		w.task.Current.Value = stored[state.TimeBytes:]
+	}
+	row := w.Row(stored)
+	row.Time = h.time
+	w.out.Emit(Change[K, V]{h.key, row, w.oldRow(h.old)})
+}

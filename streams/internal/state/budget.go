@@ -1,0 +1,32 @@
+package state
+
+import "sync/atomic"
+
+// Budget limits the heap that the caches of many stores use together. Uncommitted writes cannot
+// be evicted, so the owner of the stores enforces it: when the budget is Full, it commits, and
+// then trims every store to the same Share. It is safe for concurrent use.
+type Budget struct {
+	limit int64
+	used  atomic.Int64
+}
+
+// NewBudget returns a budget of limit bytes.
+func NewBudget(limit int64) *Budget { return &Budget{limit: limit} }
+
+// Used returns the estimated bytes that the caches use.
+func (b *Budget) Used() int64 { return b.used.Load() }
+
+// Full reports whether processing must stop for a commit.
+func (b *Budget) Full() bool { return b.used.Load() > b.limit }
+
+// Share returns the fraction of its cache that each store may keep after a commit. It leaves at
+// least a quarter of the budget for the writes of the next one.
+func (b *Budget) Share() float64 {
+	used := b.used.Load()
+	if used <= b.limit/4*3 {
+		return 1
+	}
+	return float64(b.limit/8*5) / float64(used)
+}
+
+func (b *Budget) free() int64 { return b.limit - b.used.Load() }

@@ -1,0 +1,51 @@
+package state
+
+// Flush returns the writes since the last commit, one for each key, for the changelog. Their bytes
+// never change. The next call on s must be Commit, with the same writes, or Close.
+func (s *Store) Flush() []Pair {
+	if s.time != s.committedTime {
+		s.Put([]byte{spaceClock}, AppendTime(nil, s.time))
+	}
+	writes := make([]Pair, 0, len(s.dirty))
+	for _, e := range s.dirty {
+		// A key that came and went between two commits leaves no trace.
+		if e.value != nil || e.stored {
+			writes = append(writes, Pair{e.Key(), e.value})
+		}
+	}
+	return writes
+}
+
+// Commit applies the writes that Flush returned to the backend, together with checkpoint. After an
+// error the caller must Close s.
+func (s *Store) Commit(writes []Pair, checkpoint []byte) error {
+	if err := s.committed.Backend.Apply(writes, checkpoint); err != nil {
+		return err
+	}
+	for _, e := range s.dirty {
+		e.dirty, e.stored, e.Tag = false, true, 0
+		if e.value == nil {
+			s.remove(e)
+		}
+	}
+	s.dirty = nil
+	s.committedTime = s.time
+	s.budget.used.Add(-s.charged)
+	s.charged = 0
+	return nil
+}
+
+// Trim evicts entries until the cache has the given share of its size, first those that were not
+// used since the last Trim. It is called between a commit and the next record.
+func (s *Store) Trim(share float64) {
+	keep := int64(share * float64(s.cached))
+	for pass := 0; pass < 2 && s.cached > keep; pass++ {
+		for _, e := range s.entries {
+			if s.cached > keep && !e.used && !e.dirty {
+				s.complete = s.complete && e.value == nil
+				s.remove(e)
+			}
+			e.used = false
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package state
+
+import (
+	"bytes"
+	"encoding/binary"
+	"unsafe"
+)
+
+// The first byte of a key is its namespace. An operator that needs more namespaces numbers them
+// from SpaceOperator.
+const (
+	spaceClock    byte = 0
+	SpaceData     byte = 1
+	SpaceTimers   byte = 2
+	SpaceOperator byte = 3
+)
+
+// TimeBytes is the length of an encoded time.
+const TimeBytes = 8
+
+// AppendTime appends a time in milliseconds, so that bytes sort as times do, negative ones too.
+func AppendTime(dst []byte, ms int64) []byte {
+	return binary.BigEndian.AppendUint64(dst, uint64(ms)^1<<63)
+}
+
+// ReadTime decodes the time that b starts with.
+func ReadTime(b []byte) int64 { return int64(binary.BigEndian.Uint64(b) ^ 1<<63) }
+
+// PrefixEnd returns the first key after all that start with prefix, or nil if there is none.
+func PrefixEnd(prefix []byte) []byte {
+	end := bytes.Clone(prefix)
+	for i := len(end) - 1; i >= 0; i-- {
+		if end[i]++; end[i] != 0 {
+			return end[:i+1]
+		}
+	}
+	return nil
+}
+
+// before reports whether key is below the exclusive bound to, where nil is the end.
+func before(key string, to []byte) bool { return to == nil || key < string(to) }
+
+// asBytes views a key as bytes, which nobody may change.
+func asBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
+// asString views bytes as a string for the length of a lookup.
+func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -1,0 +1,90 @@
+package state
+
+import (
+	"bytes"
+	"iter"
+)
+
+// Reader reads a store: a task reads through its [Store], everybody else through a [View]. Callers
+// do not change the slices that they get. Its methods panic with a [Failure].
+type Reader interface {
+	// Get returns the value of key, or nil.
+	Get(key []byte) []byte
+	// Scan yields the keys in [from, to) in order. A nil to means the end.
+	Scan(from, to []byte) iter.Seq2[[]byte, []byte]
+}
+
+// Failure is the panic of a store that cannot be read. No error policy applies to it.
+type Failure struct{ Err error }
+
+// Catch runs read and returns the Failure that it panics with as an error.
+func Catch(read func()) (err error) {
+	defer func() {
+		switch r := recover().(type) {
+		case nil:
+		case Failure:
+			err = r.Err
+		default:
+			panic(r)
+		}
+	}()
+	read()
+	return nil
+}
+
+// Scans read in chunks, so that no lock or iterator is held while the caller's loop runs. Chunks
+// start small because most scans are short.
+const (
+	firstChunk    = 8
+	maxChunk      = 256
+	maxChunkBytes = 1 << 20
+)
+
+// View reads the committed content of a store. It is safe for concurrent use.
+type View struct{ Backend Backend }
+
+// Get implements Reader.
+func (v View) Get(key []byte) []byte {
+	value, err := v.Backend.Get(key)
+	if err != nil {
+		panic(Failure{err})
+	}
+	return value
+}
+
+// Scan implements Reader. It is no snapshot: it may see a commit that happens meanwhile.
+func (v View) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		for next := from; ; {
+			chunk, more := v.chunk(next, to, maxChunk)
+			for _, p := range chunk {
+				if !yield(p.Key, p.Value) {
+					return
+				}
+			}
+			if !more {
+				return
+			}
+			next = successor(chunk[len(chunk)-1].Key)
+		}
+	}
+}
+
+// chunk copies the first pairs of [from, to). If more is true, it returns at least one.
+func (v View) chunk(from, to []byte, limit int) (chunk []Pair, more bool) {
+	size := 0
+	err := v.Backend.Scan(from, to, func(key, value []byte) bool {
+		both := bytes.Join([][]byte{key, value}, nil)
+		chunk = append(chunk, Pair{both[:len(key):len(key)], both[len(key):]})
+		size += len(both)
+		more = len(chunk) >= limit || size >= maxChunkBytes
+		return !more
+	})
+	if err != nil {
+		panic(Failure{err})
+	}
+	return chunk, more
+}
+
+// successor returns the smallest key above key.
+func successor(key []byte) []byte { return append(key[:len(key):len(key)], 0) }

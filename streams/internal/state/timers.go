@@ -1,0 +1,59 @@
+package state
+
+import "math"
+
+// Timers is a queue of keys ordered by time, kept in one namespace of a store. A store has one
+// Timers for each such namespace.
+type Timers struct {
+	store *Store
+	space byte
+	next  int64 // no timer is earlier
+	key   []byte
+}
+
+// NewTimers returns the timers in a namespace of store.
+func NewTimers(store *Store, space byte) *Timers {
+	return &Timers{store: store, space: space, next: math.MinInt64}
+}
+
+// timerSet is the value of a timer; stored values cannot be empty.
+var timerSet = []byte{1}
+
+// Set adds a timer for key at the given time, unless it exists.
+func (t *Timers) Set(ms int64, key []byte) {
+	t.store.Put(t.encode(ms, key), timerSet)
+	t.next = min(t.next, ms)
+}
+
+// Cancel removes the timer for key at the given time, if it exists.
+func (t *Timers) Cancel(ms int64, key []byte) { t.store.Put(t.encode(ms, key), nil) }
+
+// Fire removes the timers up to and including now, ordered by time and key, and calls fire with
+// each. fire may set and cancel timers. It costs one comparison when none is due.
+func (t *Timers) Fire(now int64, fire func(ms int64, key []byte)) {
+	for t.next <= now && t.next != math.MaxInt64 {
+		t.fireOnce(now, fire)
+	}
+}
+
+func (t *Timers) fireOnce(now int64, fire func(ms int64, key []byte)) {
+	// left is the earliest time that this scan has not passed, also when fire panics.
+	left := t.next
+	t.next = math.MaxInt64
+	defer func() { t.next = min(t.next, left) }()
+
+	for key := range t.store.Scan(AppendTime([]byte{t.space}, left), []byte{t.space + 1}) {
+		left = ReadTime(key[1:])
+		if left > now || t.next <= left {
+			return
+		}
+		t.store.Put(key, nil)
+		fire(left, key[1+TimeBytes:])
+	}
+	left = math.MaxInt64
+}
+
+func (t *Timers) encode(ms int64, key []byte) []byte {
+	t.key = append(AppendTime(append(t.key[:0], t.space), ms), key...)
+	return t.key
+}

@@ -1,0 +1,194 @@
+package task
+
+import (
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Source is the typed half of an input.
+type Source interface {
+	// Decode decodes r, keeps the result and returns its event time in milliseconds.
+	Decode(r *kgo.Record) int64
+	// Emit passes on the record that was decoded last.
+	Emit()
+}
+
+// SourceConfig describes a topic that a step reads.
+type SourceConfig struct {
+	Topic Topic
+	// First makes the input win ties, so that a table is updated before a record with the same
+	// timestamp looks it up.
+	First bool
+	// PartitionKey returns the bytes of a key that decide its partition. If it is not nil, the
+	// task counts the records that are on another partition than Java's producer would choose.
+	PartitionKey func(key []byte) []byte
+}
+
+// Input is the queue of a task's records from one topic.
+type Input struct {
+	// Topic is the name on the brokers.
+	Topic string
+	// Behind is set by the task's owner while the partition has, or may have, records that were
+	// not added yet. The task does not process its other inputs while this one is empty and
+	// behind, because the missing records may be older.
+	Behind bool
+
+	cfg        SourceConfig
+	step       *Step
+	source     Source
+	partitions int32
+	processed  *atomic.Int64
+
+	queue    []*kgo.Record
+	bytes    int
+	decoded  bool  // source holds queue[0]
+	headTime int64 // of queue[0], if decoded
+	position kgo.EpochOffset
+}
+
+// Origin is what later work keeps of an input record.
+type Origin struct {
+	input     *Input // nil in a punctuator
+	Partition int32
+	Offset    int64
+	Headers   []kgo.RecordHeader // for the output; a processor may replace them
+}
+
+// Topic returns the topic of the record, or "".
+func (o Origin) Topic() string {
+	if o.input == nil {
+		return ""
+	}
+	return o.input.Topic
+}
+
+// Current is an Origin with the bytes that its dead letter would have.
+type Current struct {
+	Origin
+	Key, Value []byte
+}
+
+var noRecord = Current{Origin: Origin{Offset: -1}}
+
+// AddSource gives the task an input, which the opening step reads.
+func (t *Task) AddSource(cfg SourceConfig, source Source) {
+	in := &Input{Topic: cfg.Topic.In(t.cfg.App), cfg: cfg, step: t.step, source: source}
+	in.position = kgo.EpochOffset{Epoch: -1, Offset: -1}
+	in.processed = t.Counter(Processed)
+	in.partitions = t.cfg.Output.Topic(in.Topic).Partitions
+	at := len(t.inputs)
+	for cfg.First && at > 0 && !t.inputs[at-1].cfg.First {
+		at--
+	}
+	t.inputs = slices.Insert(t.inputs, at, in)
+}
+
+// Inputs returns one input for each source topic of the sub-topology.
+func (t *Task) Inputs() []*Input { return t.inputs }
+
+// Add queues records, which belong to the task from now on.
+func (in *Input) Add(records ...*kgo.Record) {
+	in.queue = append(in.queue, records...)
+	for _, r := range records {
+		in.bytes += recordBytes(r)
+	}
+}
+
+// Buffered returns the number of queued records and an estimate of their memory.
+func (in *Input) Buffered() (records, bytes int) { return len(in.queue), in.bytes }
+
+// Position returns the offset after the last record that was processed or skipped, or -1.
+func (in *Input) Position() kgo.EpochOffset { return in.position }
+
+func (in *Input) pop() {
+	r := in.queue[0]
+	in.queue[0] = nil
+	in.queue = in.queue[1:]
+	in.bytes -= recordBytes(r)
+	in.decoded = false
+	in.position = kgo.EpochOffset{Epoch: r.LeaderEpoch, Offset: r.Offset + 1}
+}
+
+// recordOverhead is the size of a kgo.Record and of the pointers to it.
+const recordOverhead = 192
+
+func recordBytes(r *kgo.Record) int { return recordOverhead + payloadBytes(r.Key, r.Value, r.Headers) }
+
+// Process processes queued records, oldest first, until none is ready, the cache budget is full
+// or interrupt is set. It returns how many it took from the inputs.
+func (t *Task) Process(interrupt *atomic.Bool) (taken int, err error) {
+	err = t.run(func() {
+		for t.err == nil && t.processOne() {
+			taken++
+			if interrupt.Load() || t.cfg.Budget.Full() {
+				return
+			}
+		}
+	})
+	return taken, err
+}
+
+// processOne takes one record, unless none is ready.
+func (t *Task) processOne() bool {
+	var next *Input
+	for _, in := range t.inputs {
+		if len(in.queue) == 0 {
+			if in.Behind {
+				return false
+			}
+			continue
+		}
+		if !in.decoded {
+			if t.decode(in); !in.decoded {
+				in.pop()
+				return true
+			}
+		}
+		if next == nil || in.headTime < next.headTime {
+			next = in
+		}
+	}
+	if next == nil {
+		return false
+	}
+	t.advance(next.headTime)
+	t.setCurrent(next)
+	next.source.Emit()
+	next.pop()
+	next.processed.Add(1)
+	t.punctuate(t.byStream, t.streamTime)
+	return true
+}
+
+var errNoTimestamp = errors.New("the record's time is missing or before 1970; give the topic a time function with WithTime, or fix the one it has")
+
+// decode leaves in.decoded false if the policy skips the record.
+func (t *Task) decode(in *Input) {
+	defer t.leave(t.enter(in.step))
+	r := t.setCurrent(in)
+	if in.headTime = in.source.Decode(r); in.headTime < 0 {
+		t.Check(errNoTimestamp)
+	}
+	if in.cfg.PartitionKey != nil && r.Key != nil {
+		t.checkPlacement(in, r)
+	}
+	in.decoded = true
+}
+
+func (t *Task) setCurrent(in *Input) *kgo.Record {
+	r := in.queue[0]
+	t.Current = Current{Origin{in, r.Partition, r.Offset, r.Headers}, r.Key, r.Value}
+	return r
+}
+
+func (t *Task) checkPlacement(in *Input, r *kgo.Record) {
+	want := t.sender.partitionOf(in.cfg.PartitionKey(r.Key), in.partitions)
+	if want != r.Partition && t.Counter(Misplaced).Add(1) == 1 {
+		t.cfg.Logger.Warn("a key is on another partition than Java's producer would choose, so joins and queries may miss it; "+
+			"use the murmur2 partitioner in the producer, or call Repartition",
+			"topic", in.Topic, "partition", r.Partition, "offset", r.Offset, "expected_partition", want)
+	}
+}

@@ -1,0 +1,149 @@
+package task
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Output takes the records of tasks. Tasks call it concurrently.
+type Output interface {
+	// Topic describes a topic that the topology reads or writes. It does not block.
+	Topic(name string) TopicInfo
+	// Send takes over a record that has its partition set.
+	Send(r *kgo.Record)
+}
+
+// TopicInfo is what a task knows of a topic.
+type TopicInfo struct {
+	Partitions int32
+	// MaxBatchBytes is the largest uncompressed batch that can be sent to the topic.
+	MaxBatchBytes int
+}
+
+// Message is a record that a step sends.
+type Message struct {
+	Key, Value []byte // nil for null
+	// PartitionKey decides the partition in place of Key, if it is not nil.
+	PartitionKey []byte
+	Time         int64
+	Headers      []kgo.RecordHeader
+}
+
+// Destination is a topic that a task writes.
+type Destination struct {
+	task  *Task
+	topic string
+	info  TopicInfo
+	// keyless counts the bytes of records without a key. They go to one partition after the
+	// other, in runs long enough to fill a batch.
+	keyless int64
+}
+
+const (
+	keylessRunBytes = 64 << 10
+	// Upper bounds of what the batch format adds to a single record, and to each of its headers.
+	batchOverhead  = 128
+	headerOverhead = 10
+)
+
+// Destination returns the task's way to write to topic.
+func (t *Task) Destination(topic Topic) *Destination {
+	d := &Destination{task: t, topic: topic.In(t.cfg.App), keyless: int64(t.cfg.Partition) * keylessRunBytes}
+	d.refresh()
+	t.destinations = append(t.destinations, d)
+	return d
+}
+
+func (d *Destination) refresh() { d.info = d.task.cfg.Output.Topic(d.topic) }
+
+// Send sends a copy of m, unless it is too large for the topic.
+func (d *Destination) Send(m Message) error {
+	size := payloadBytes(m.Key, m.Value, m.Headers)
+	if limit := d.info.MaxBatchBytes - batchOverhead; size > limit {
+		return fmt.Errorf("the output has %d bytes, and topic %q takes at most %d; raise the topic's max.message.bytes", size, d.topic, limit)
+	}
+	s := &d.task.sender
+	r := s.newRecord()
+	r.Topic, r.Timestamp, r.Headers = d.topic, time.UnixMilli(m.Time), m.Headers
+	r.Key, r.Value = s.clone(m.Key), s.clone(m.Value)
+	switch {
+	case m.PartitionKey != nil:
+		r.Partition = s.partitionOf(m.PartitionKey, d.info.Partitions)
+	case m.Key != nil:
+		r.Partition = s.partitionOf(m.Key, d.info.Partitions)
+	default:
+		r.Partition = int32(d.keyless / keylessRunBytes % int64(d.info.Partitions))
+		d.keyless += int64(size + headerOverhead)
+	}
+	d.task.cfg.Output.Send(r)
+	return nil
+}
+
+func payloadBytes(key, value []byte, headers []kgo.RecordHeader) int {
+	size := len(key) + len(value)
+	for _, h := range headers {
+		size += headerOverhead + len(h.Key) + len(h.Value)
+	}
+	return size
+}
+
+// sender makes a task's output records. It carves them and their bytes out of larger blocks,
+// which saves three allocations a record.
+type sender struct {
+	records []kgo.Record
+	bytes   []byte
+
+	partitioner kgo.TopicPartitioner
+	probe       kgo.Record
+}
+
+const (
+	recordsPerBlock = 32
+	bytesPerBlock   = 8 << 10
+)
+
+func (s *sender) newRecord() *kgo.Record {
+	if len(s.records) == 0 {
+		s.records = make([]kgo.Record, recordsPerBlock)
+	}
+	r := &s.records[0]
+	s.records = s.records[1:]
+	return r
+}
+
+// clone keeps null and empty apart.
+func (s *sender) clone(b []byte) []byte {
+	if len(b) == 0 || len(b) > bytesPerBlock/8 {
+		return append(b[:0:0], b...)
+	}
+	if len(b) > len(s.bytes) {
+		s.bytes = make([]byte, bytesPerBlock)
+	}
+	n := copy(s.bytes, b)
+	b, s.bytes = s.bytes[:n:n], s.bytes[n:]
+	return b
+}
+
+func (s *sender) partitionOf(key []byte, partitions int32) int32 {
+	if s.partitioner == nil {
+		s.partitioner = kgo.StickyKeyPartitioner(nil).ForTopic("")
+	}
+	s.probe.Key = key
+	return int32(s.partitioner.Partition(&s.probe, int(partitions)))
+}
+
+// PartitionOf returns the partition that Java's producer chooses for a key that is not nil.
+func PartitionOf(key []byte, partitions int32) int32 {
+	return new(sender).partitionOf(key, partitions)
+}
+
+// PartitionKeyOf returns the function that picks the bytes of a key that decide its partition.
+// Those are all of them, unless the key's serde has a PartitionKey method.
+func PartitionKeyOf(keySerde any) func(key []byte) []byte {
+	if p, ok := keySerde.(interface{ PartitionKey(key []byte) []byte }); ok {
+		return p.PartitionKey
+	}
+	return func(key []byte) []byte { return key }
+}

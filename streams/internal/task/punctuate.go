@@ -1,0 +1,74 @@
+package task
+
+import "time"
+
+// schedule is a punctuator. Times are in milliseconds.
+type schedule struct {
+	next, interval int64
+	now            int64 // the argument of fire
+	fire           func()
+}
+
+// EveryStreamTime calls fn after the first record, and then after each record with which stream
+// time reaches a new multiple of interval.
+func (t *Task) EveryStreamTime(interval int64, fn func(now int64)) {
+	t.byStream = append(t.byStream, t.newSchedule(0, interval, fn))
+}
+
+// EveryWallClock calls fn in the first Tick after each interval.
+func (t *Task) EveryWallClock(interval int64, fn func(now int64)) {
+	t.byClock = append(t.byClock, t.newSchedule(t.now.UnixMilli()+interval, interval, fn))
+}
+
+func (t *Task) newSchedule(first, interval int64, fn func(now int64)) *schedule {
+	s := &schedule{next: first, interval: interval}
+	s.fire = t.bind(func() { fn(s.now) })
+	return s
+}
+
+// punctuate fires the due schedules, each once however many intervals it has missed.
+func (t *Task) punctuate(schedules []*schedule, now int64) {
+	for _, s := range schedules {
+		if s.next <= now {
+			s.next += ((now-s.next)/s.interval + 1) * s.interval
+			s.now = now
+			s.fire()
+		}
+	}
+}
+
+// OnAdvance adds a function that runs when stream time grows, before the record that moved it.
+func (t *Task) OnAdvance(fn func()) { t.advancers = append(t.advancers, t.bind(fn)) }
+
+func (t *Task) advance(ms int64) {
+	if ms > t.streamTime {
+		t.streamTime = ms
+		for _, fn := range t.advancers {
+			fn()
+		}
+	}
+}
+
+// OnTick adds a function to every Tick.
+func (t *Task) OnTick(tick func()) { t.tickers = append(t.tickers, t.bind(tick)) }
+
+// Tick tells the task the wall-clock time. Its owner calls it about ten times a second or more,
+// also when there is no input.
+func (t *Task) Tick(now time.Time) error {
+	t.now, t.caughtUp = now, true
+	for _, in := range t.inputs {
+		t.caughtUp = t.caughtUp && len(in.queue) == 0 && !in.Behind
+	}
+	return t.run(func() {
+		for _, tick := range t.tickers {
+			tick()
+		}
+		t.punctuate(t.byClock, now.UnixMilli())
+	})
+}
+
+// Now returns the time of the last Tick.
+func (t *Task) Now() time.Time { return t.now }
+
+// CaughtUp reports whether the task had processed all of its input at the last Tick.
+func (t *Task) CaughtUp() bool { return t.caughtUp }

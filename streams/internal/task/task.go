@@ -1,0 +1,157 @@
+package task
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/moldau/moldau/streams/internal/state"
+)
+
+// Step is a node of a topology, as a task runs it.
+type Step struct {
+	Name string
+	// Open creates the step's state in a task, and subscribes to the outlets of its parents.
+	Open func(*Task)
+}
+
+// Topic names a topic of a topology.
+type Topic struct {
+	Name     string
+	Internal bool // the application owns it
+}
+
+// In returns the name that the topic has on the brokers when application app uses it.
+func (t Topic) In(app string) string {
+	if t.Internal {
+		return app + "-" + t.Name
+	}
+	return t.Name
+}
+
+// Config is what a task is made of.
+type Config struct {
+	App       string
+	Partition int32
+	Steps     []*Step // parents before their children
+	Stores    map[string]*state.Store
+	Globals   map[string]state.Reader
+	Budget    *state.Budget
+	Output    Output
+	Policy    Policy
+	// Coalesce lets tables hold their updates until Flush, and emit only the last of each key.
+	Coalesce bool
+	// StreamTime is Task.StreamTime at the last commit, or state.NoTime.
+	StreamTime int64
+	Now        time.Time
+	Counters   *Counters
+	Logger     *slog.Logger
+}
+
+// Task is one sub-topology on one partition.
+type Task struct {
+	cfg    Config
+	ctx    context.Context
+	cancel context.CancelFunc
+	locals map[any]any
+
+	inputs       []*Input
+	destinations []*Destination
+	sender       sender
+	deadLetters  *Destination
+
+	flushers  []func()
+	tickers   []func()
+	advancers []func()
+	byStream  []*schedule
+	byClock   []*schedule
+
+	streamTime int64
+	now        time.Time
+	caughtUp   bool
+
+	step *Step // the one that is running
+	// Current is the input record behind what the steps are processing. A step that defers work
+	// saves it, and puts it back when it carries on.
+	Current Current
+	err     error
+}
+
+// New opens the steps. The task's Context has the values of ctx and ends with it or with Close.
+func New(ctx context.Context, cfg Config) (*Task, error) {
+	t := &Task{cfg: cfg, locals: map[any]any{}, streamTime: cfg.StreamTime, now: cfg.Now, Current: noRecord}
+	t.ctx, t.cancel = context.WithCancel(ctx)
+	if cfg.Policy.DeadLetter != "" {
+		t.deadLetters = t.Destination(Topic{Name: cfg.Policy.DeadLetter})
+	}
+	for _, step := range cfg.Steps {
+		if err := t.open(step); err != nil {
+			t.Close()
+			return nil, err
+		}
+	}
+	return t, nil
+}
+
+// Close ends the task's Context. It leaves the stores to their owner.
+func (t *Task) Close() { t.cancel() }
+
+// Flush emits everything that steps hold back. Afterwards the output and the stores reflect
+// exactly the records before the inputs' positions, and the owner commits or closes the stores
+// before it calls the task again.
+func (t *Task) Flush() error {
+	return t.run(func() {
+		for _, flush := range t.flushers {
+			flush()
+		}
+		for _, d := range t.destinations {
+			d.refresh()
+		}
+	})
+}
+
+// StreamTime returns the highest timestamp that the task has processed, or state.NoTime.
+func (t *Task) StreamTime() int64 { return t.streamTime }
+
+// Context is for the calls that steps make.
+func (t *Task) Context() context.Context { return t.ctx }
+
+// Partition returns the partition of the task's inputs and stores.
+func (t *Task) Partition() int32 { return t.cfg.Partition }
+
+// Store returns the task's partition of the named store.
+func (t *Task) Store(name string) *state.Store { return t.cfg.Stores[name] }
+
+// Global returns the named global store.
+func (t *Task) Global(name string) state.Reader { return t.cfg.Globals[name] }
+
+// Coalesce reports whether tables may hold their updates until Flush.
+func (t *Task) Coalesce() bool { return t.cfg.Coalesce }
+
+// OnFlush adds a function to Flush, after those of the opening step's parents.
+func (t *Task) OnFlush(flush func()) { t.flushers = append(t.flushers, t.bind(flush)) }
+
+// bind returns a function that runs fn as the step that is running now.
+func (t *Task) bind(fn func()) func() {
+	step := t.step
+	return func() {
+		defer t.leave(t.enter(step))
+		t.Current = noRecord
+		fn()
+	}
+}
+
+// Local returns the task's value for key, which create makes on first use. Steps use it while they
+// open, to find what they share.
+func Local[T any](t *Task, key any, create func() T) T {
+	type typed struct {
+		key any
+		_   *T
+	}
+	value, ok := t.locals[typed{key: key}]
+	if !ok {
+		value = create()
+		t.locals[typed{key: key}] = value
+	}
+	return value.(T)
+}

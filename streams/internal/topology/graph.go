@@ -1,0 +1,126 @@
+package topology
+
+import (
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+
+	"github.com/moldau/moldau/streams/internal/state"
+	"github.com/moldau/moldau/streams/internal/task"
+)
+
+// Node is a step and its place in the graph.
+type Node struct {
+	task.Step
+	Kind    string
+	Parents []*Node
+	Source  *Topic // the topic that it reads, or nil
+	Sink    *Topic // the topic that it writes, or nil
+	Stores  []*Store
+	Global  *Store // the global store that it reads, or nil
+	// Keyed says that the node needs all records of a key in one task, so all topics upstream of
+	// it must be co-partitioned.
+	Keyed bool
+}
+
+// Topic is a topic that nodes read or write.
+type Topic struct {
+	task.Topic
+	// Partitions is the number that the user chose for an internal topic, or 0.
+	Partitions int32
+	// Keyed is set by Build on a source topic upstream of a keyed node.
+	Keyed bool
+}
+
+// InternalBatchBytes is the max.message.bytes of changelog and repartition topics: room for the
+// largest entry of a store.
+const InternalBatchBytes = state.MaxEntryBytes + 1<<10
+
+// Store is a state store. A task has one partition of each store of its sub-topology.
+type Store struct {
+	Name string
+	// Layout describes everything that decides how the stored bytes are read: the kind of store,
+	// its types and its windows. State that was written under another layout may not fit.
+	Layout   string
+	InMemory bool
+	// Global says that every instance holds all of the store, and fills it from its source topic.
+	// It has no changelog.
+	Global bool
+	// Query is what a typed query needs to read the store, or nil.
+	Query any
+}
+
+// Changelog returns the topic that backs the store.
+func (s *Store) Changelog() task.Topic {
+	return task.Topic{Name: s.Name + "-changelog", Internal: true}
+}
+
+// Graph is a topology under construction. Its fields are unexported because streams.Builder is
+// defined as this type. The zero value is empty.
+type Graph struct {
+	nodes  []*Node
+	names  map[string]bool
+	serdes map[reflect.Type]any
+	policy task.Policy
+	errs   []error
+}
+
+// Names become part of topic names, which have at most 249 characters.
+var validName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,100}$`)
+
+// CheckName returns an error unless name can name an application, a node or a store.
+func CheckName(name string) error {
+	if !validName.MatchString(name) || name == "." || name == ".." {
+		return fmt.Errorf("the name %q is not valid: use 1 to 100 letters, digits, '.', '_' and '-'", name)
+	}
+	return nil
+}
+
+// Add adds a node that the user did not name. Nothing that is stored may depend on its name.
+func (g *Graph) Add(kind string, parents ...*Node) *Node {
+	n := &Node{Kind: kind, Parents: parents}
+	n.Name = fmt.Sprintf("%s#%d", kind, len(g.nodes))
+	g.nodes = append(g.nodes, n)
+	return n
+}
+
+// AddNamed adds a node with the user's name.
+func (g *Graph) AddNamed(name, kind string, parents ...*Node) *Node {
+	n := g.Add(kind, parents...)
+	if err := CheckName(name); err != nil {
+		g.Fail(n.Name, "%w", err)
+		return n
+	}
+	n.Name = name
+	if g.names[name] {
+		g.Fail(name, "the name is used twice; give each node its own")
+	}
+	if g.names == nil {
+		g.names = map[string]bool{}
+	}
+	g.names[name] = true
+	return n
+}
+
+// Fail records why the named node cannot work. Build returns all such errors.
+func (g *Graph) Fail(node, format string, args ...any) {
+	err := fmt.Errorf("node %q: %w", node, fmt.Errorf(format, args...))
+	if !slices.ContainsFunc(g.errs, func(e error) bool { return e.Error() == err.Error() }) {
+		g.errs = append(g.errs, err)
+	}
+}
+
+// SetPolicy sets the error policy of all tasks.
+func (g *Graph) SetPolicy(p task.Policy) { g.policy = p }
+
+// Register makes serde the one for type t.
+func (g *Graph) Register(t reflect.Type, serde any) {
+	if g.serdes == nil {
+		g.serdes = map[reflect.Type]any{}
+	}
+	g.serdes[t] = serde
+}
+
+// Serde returns the serde that was registered for type t, or nil.
+func (g *Graph) Serde(t reflect.Type) any { return g.serdes[t] }

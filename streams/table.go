@@ -1,0 +1,148 @@
+package streams
+
+import (
+	"github.com/moldau/moldau/streams/internal/operator"
+	"github.com/moldau/moldau/streams/internal/task"
+	"github.com/moldau/moldau/streams/internal/topology"
+)
+
+// Table is the latest value of each key, and the stream of its updates. Each task has the keys of
+// its partition.
+type Table[K, V any] struct {
+	b     *Builder
+	node  *topology.Node
+	key   Serde[K]
+	value Serde[V] // nil if none is known
+	// lookup returns a function that reads the table's current rows in a task.
+	lookup func(*task.Task) func(K) operator.Row[V]
+	// needOld makes the table's changes carry their old values, which costs a decode.
+	needOld func()
+}
+
+func (t Table[K, V]) outlet(tk *task.Task) *task.Outlet[operator.Change[K, V]] {
+	return task.OutletOf[operator.Change[K, V]](tk, &t.node.Step)
+}
+
+// materialize gives the named node a key-value store, and returns its table. In each task, open
+// subscribes to the node's parents and writes the rows.
+func materialize[K, V any](b *Builder, node *topology.Node, key Serde[K], value Serde[V], opts []StoreOption,
+	open func(*task.Task, *operator.KeyValues[K, V]),
+) Table[K, V] {
+	cfg := newStoreConfig(opts)
+	cfg.check(b, node.Name, true)
+	table := Table[K, V]{b: b, node: node, key: require(b, node.Name, key), value: require(b, node.Name, value)}
+	node.Keyed = true
+	node.Stores = []*topology.Store{keyValueStore(node.Name, cfg, table.key, table.value)}
+
+	rows := operator.TableConfig[V]{Store: node.Name, Value: table.value, EveryUpdate: cfg.everyUpdate}
+	rowsIn := func(t *task.Task) *operator.KeyValues[K, V] {
+		return task.Local(t, node, func() *operator.KeyValues[K, V] {
+			return operator.NewKeyValues(operator.NewTable(t, rows, table.outlet(t)), table.key, cfg.ttl.Milliseconds())
+		})
+	}
+	node.Open = func(t *task.Task) { open(t, rowsIn(t)) }
+	table.lookup = func(t *task.Task) func(K) operator.Row[V] { return rowsIn(t).Get }
+	table.needOld = func() { rows.NeedOld = true }
+	return table
+}
+
+func keyValueStore[K, V any](name string, cfg storeConfig, key Serde[K], value Serde[V]) *topology.Store {
+	codec := operator.KeyValueCodec[K, V]{Key: key, Value: value}
+	return cfg.store(name, codec, "key-value", layoutOf("key", key), layoutOf("value", value))
+}
+
+// TableFrom reads a topic as a table: a record sets its key, and a tombstone deletes it.
+func TableFrom[K, V any](b *Builder, topic Topic[K, V], name string, opts ...StoreOption) Table[K, V] {
+	return from(b, topic, true).ToTable(name, opts...)
+}
+
+// ToTable keeps the last value of each key, in the order of offsets. A tombstone deletes its key.
+func (s Stream[K, V]) ToTable(name string, opts ...StoreOption) Table[K, V] {
+	s = s.partitioned(name, name, s.key)
+	node := s.b.graph().AddNamed(name, "table", s.node)
+	return materialize(s.b, node, s.key, s.value, opts, func(t *task.Task, rows *operator.KeyValues[K, V]) {
+		dropped := t.Counter(task.Dropped)
+		s.outlet(t).Subscribe(func(r operator.Record[K, V]) {
+			if r.NullKey {
+				dropped.Add(1)
+				return
+			}
+			rows.Put(r.Key, operator.Row[V]{Value: r.Value, Time: r.Time, OK: !r.NullValue})
+		})
+	})
+}
+
+// Stream returns the table's updates. A deletion is a tombstone.
+func (t Table[K, V]) Stream() Stream[K, V] {
+	s := Stream[K, V]{b: t.b, node: t.b.graph().Add("to-stream", t.node), key: t.key, value: t.value}
+	s.node.Open = func(tk *task.Task) {
+		out := s.outlet(tk)
+		t.outlet(tk).Subscribe(func(c operator.Change[K, V]) {
+			out.Emit(operator.Record[K, V]{Key: c.Key, Value: c.New.Value, Time: c.New.Time, NullValue: !c.New.OK})
+		})
+	}
+	return s
+}
+
+// Filter returns the rows for which keep returns true. A row that stops passing is deleted. The
+// result has no store, so keep is called again for old values and lookups, and must give the same
+// answer each time.
+func (t Table[K, V]) Filter(keep func(K, V) bool) Table[K, V] {
+	t.needOld()
+	return view(t, "table-filter", t.value, true, func(key K, value V) (V, bool) { return value, keep(key, value) })
+}
+
+// MapTable replaces the value of each row. The result has no store, so fn is called again for old
+// values and lookups, and must give the same result each time. To query the result, store it with
+// Stream and ToTable.
+func MapTable[K, V, R any](t Table[K, V], fn func(K, V) R) Table[K, R] {
+	return view(t, "map-table", serdeFor[R](t.b, t.value), false, func(key K, value V) (R, bool) { return fn(key, value), true })
+}
+
+// view returns a table that is computed from t row by row. If quiet is set, it drops the changes
+// of keys that it had no row for, and has none for.
+func view[K, V, R any](t Table[K, V], kind string, value Serde[R], quiet bool, fn func(K, V) (R, bool)) Table[K, R] {
+	apply := func(key K, row operator.Row[V]) operator.Row[R] {
+		if row.OK {
+			if value, ok := fn(key, row.Value); ok {
+				return operator.Row[R]{Value: value, Time: row.Time, OK: true}
+			}
+		}
+		return operator.Row[R]{Time: row.Time}
+	}
+	v := Table[K, R]{b: t.b, node: t.b.graph().Add(kind, t.node), key: t.key, value: value, needOld: t.needOld}
+	v.lookup = func(tk *task.Task) func(K) operator.Row[R] {
+		get := t.lookup(tk)
+		return func(key K) operator.Row[R] { return apply(key, get(key)) }
+	}
+	v.node.Open = func(tk *task.Task) {
+		out := v.outlet(tk)
+		t.outlet(tk).Subscribe(func(c operator.Change[K, V]) {
+			change := operator.Change[K, R]{Key: c.Key, New: apply(c.Key, c.New), Old: apply(c.Key, c.Old)}
+			if !quiet || change.New.OK || change.Old.OK {
+				out.Emit(change)
+			}
+		})
+	}
+	return v
+}
+
+// GlobalTable is a table of which every instance has all keys, so that a stream can look up any of
+// them without being repartitioned. It is read to its end before processing starts, and follows its
+// topic from then on, without regard to the event time of other topics.
+type GlobalTable[K, V any] struct {
+	store *topology.Store
+	codec operator.KeyValueCodec[K, V]
+}
+
+// GlobalTableFrom reads a topic as a global table. It has no changelog but the topic itself, which
+// should be compacted.
+func GlobalTableFrom[K, V any](b *Builder, topic Topic[K, V], name string, opts ...StoreOption) GlobalTable[K, V] {
+	if cfg := newStoreConfig(opts); cfg.hasTTL {
+		cfg.check(b, name, false)
+	}
+	node := From(b, topic).ToTable(name, opts...).node
+	// The one task gets all partitions, so it does not matter where a key is.
+	node.Keyed, node.Stores[0].Global = false, true
+	return GlobalTable[K, V]{node.Stores[0], operator.KeyValueCodec[K, V]{Key: topic.key, Value: topic.value}}
+}

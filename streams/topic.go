@@ -1,0 +1,162 @@
+package streams
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/streams/internal/operator"
+	"github.com/moldau/moldau/streams/internal/task"
+	"github.com/moldau/moldau/streams/internal/topology"
+)
+
+// Topic is a topic with the types of its keys and values. It is a value that topologies and tests
+// can share.
+type Topic[K, V any] struct {
+	name  string
+	key   Serde[K]
+	value Serde[V]
+	time  func(V) time.Time
+}
+
+// NewTopic describes a topic. It does not create it.
+func NewTopic[K, V any](name string, key Serde[K], value Serde[V]) Topic[K, V] {
+	return Topic[K, V]{name: name, key: key, value: value}
+}
+
+// WithTime returns a topic whose records have the event time that fn finds in their values, in
+// place of their Kafka timestamps. Tombstones keep their timestamps. A time before 1970, such as
+// the zero time, fails the record.
+func (t Topic[K, V]) WithTime(fn func(V) time.Time) Topic[K, V] {
+	t.time = fn
+	return t
+}
+
+// Name returns the topic's name.
+func (t Topic[K, V]) Name() string { return t.name }
+
+// KeySerde returns the serde of the topic's keys.
+func (t Topic[K, V]) KeySerde() Serde[K] { return t.key }
+
+// ValueSerde returns the serde of the topic's values.
+func (t Topic[K, V]) ValueSerde() Serde[V] { return t.value }
+
+// external returns the topic for the topology, in which node uses it.
+func (t Topic[K, V]) external(b *Builder, node *topology.Node) *topology.Topic {
+	if t.key == nil || t.value == nil {
+		b.graph().Fail(node.Name, "topic %q lacks a serde; make it with NewTopic and two serdes", t.name)
+	}
+	return &topology.Topic{Topic: task.Topic{Name: t.name}}
+}
+
+// From reads a topic as a stream. A topology reads a topic once; the stream can be used any
+// number of times. The application starts at the topic's beginning, and reads only committed
+// records.
+func From[K, V any](b *Builder, topic Topic[K, V]) Stream[K, V] { return from(b, topic, false) }
+
+func from[K, V any](b *Builder, topic Topic[K, V], table bool) Stream[K, V] {
+	node := b.graph().Add("source")
+	node.Source = topic.external(b, node)
+	return topic.read(b, node, table)
+}
+
+// read makes node, which has its Source set, the source of a stream.
+func (t Topic[K, V]) read(b *Builder, node *topology.Node, table bool) Stream[K, V] {
+	s := Stream[K, V]{b: b, node: node, key: t.key, value: t.value}
+	node.Open = func(tk *task.Task) {
+		cfg := task.SourceConfig{Topic: node.Source.Topic, First: table}
+		if node.Source.Keyed && !node.Source.Internal {
+			cfg.PartitionKey = task.PartitionKeyOf(t.key)
+		}
+		tk.AddSource(cfg, &source[K, V]{topic: t, task: tk, out: s.outlet(tk)})
+	}
+	return s
+}
+
+type source[K, V any] struct {
+	topic Topic[K, V]
+	task  *task.Task
+	out   *task.Outlet[operator.Record[K, V]]
+	head  operator.Record[K, V]
+}
+
+func (s *source[K, V]) Decode(raw *kgo.Record) int64 {
+	r := operator.Record[K, V]{Time: raw.Timestamp.UnixMilli(), NullKey: raw.Key == nil, NullValue: raw.Value == nil}
+	if !r.NullKey {
+		r.Key = operator.Decode(s.task, s.topic.key, raw.Key, "key")
+	}
+	if !r.NullValue {
+		r.Value = operator.Decode(s.task, s.topic.value, raw.Value, "value")
+		if s.topic.time != nil {
+			r.Time = s.topic.time(r.Value).UnixMilli()
+		}
+	}
+	s.head = r
+	return r.Time
+}
+
+func (s *source[K, V]) Emit() { s.out.Emit(s.head) }
+
+// To writes the stream to a topic, which must exist. Records have their event time as timestamp,
+// and the headers of the input record that they came from.
+func (s Stream[K, V]) To(topic Topic[K, V]) {
+	node := s.b.graph().Add("sink", s.node)
+	node.Sink = topic.external(s.b, node)
+	topic.write(s, node)
+}
+
+// write makes node, which has its Sink set, write s.
+func (t Topic[K, V]) write(s Stream[K, V], node *topology.Node) {
+	partitionKey := task.PartitionKeyOf(t.key)
+	node.Open = func(tk *task.Task) {
+		destination := tk.Destination(node.Sink.Topic)
+		var key, value []byte
+		s.outlet(tk).Subscribe(func(r operator.Record[K, V]) {
+			m := task.Message{Time: r.Time, Headers: tk.Current.Headers}
+			if !r.NullKey {
+				key = operator.Encode(tk, t.key, key[:0], r.Key)
+				m.Key, m.PartitionKey = key, partitionKey(key)
+			}
+			if !r.NullValue {
+				value = operator.Encode(tk, t.value, value[:0], r.Value)
+				m.Value = value
+			}
+			tk.Check(destination.Send(m))
+		})
+	}
+}
+
+// maxPartitions limits the partitions that Repartition asks for.
+const maxPartitions = 100_000
+
+// Repartition sends the stream through the internal topic APP-name-repartition, so that each key
+// is on the partition that Java's producer would choose. If partitions is 0, the topic has as many
+// as those that it is joined with, or else as the stream's source.
+//
+// Steps repartition by themselves after a change of keys. Call Repartition to share one topic
+// among several steps, to change the parallelism, or to mend input that is partitioned otherwise.
+func (s Stream[K, V]) Repartition(name string, partitions int) Stream[K, V] {
+	sink := s.b.graph().AddNamed(name, "repartition", s.node)
+	if partitions < 0 || partitions > maxPartitions {
+		s.b.graph().Fail(name, "it cannot have %d partitions; use 1 to %d, or 0 to have the number chosen", partitions, maxPartitions)
+	}
+	return s.through(sink, name, name, int32(partitions), s.key)
+}
+
+// partitioned returns s with all records of a key in one task. If that takes a repartition topic,
+// it is named after topic and its keys are written by key. owner names the node that needs it.
+func (s Stream[K, V]) partitioned(owner, topic string, key Serde[K]) Stream[K, V] {
+	if !s.rekeyed {
+		return s
+	}
+	return s.through(s.b.graph().Add("repartition", s.node), owner, topic, 0, key)
+}
+
+func (s Stream[K, V]) through(sink *topology.Node, owner, name string, partitions int32, key Serde[K]) Stream[K, V] {
+	topic := Topic[K, V]{key: require(s.b, owner, key), value: require(s.b, owner, s.value)}
+	sink.Sink = &topology.Topic{Topic: task.Topic{Name: name + "-repartition", Internal: true}, Partitions: partitions}
+	topic.write(s, sink)
+	source := s.b.graph().Add("source")
+	source.Source = sink.Sink
+	return topic.read(s.b, source, false)
+}
