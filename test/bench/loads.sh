@@ -8,7 +8,7 @@
 # before the large loads have disturbed the machine.
 all_loads="pipelined one-in-flight apiversions metadata offset-commit e2e e2e-10k produce-paced
   raw-64k raw-1m produce produce-100b produce-idempotent produce-lz4 consume fetch
-  fanout fanout-paced partitions-1000 partitions-5000"
+  txn txn-one-producer fetch-committed fanout fanout-paced partitions-1000 partitions-5000"
 
 topic=bench-$$
 
@@ -16,9 +16,10 @@ call() { # COMMAND FLAGS...
   timeout 300 "$bench" "$@" -brokers "$brokers" -pid "$pids" -rf "${RF:-1}"
 }
 
-# run_load NAME prints the load's result as one line of JSON, and deletes its topics.
+# run_load NAME prints the load's result as JSON, one line per measurement, and deletes its topics.
 run_load() {
-  local seconds=${SECONDS_PER_RUN:-8}
+  local seconds=${SECONDS_PER_RUN:-8} bytes level
+  local three=(-topic "$topic" -partitions 3)
   local six=(-topic "$topic" -partitions 6)
   local timed=("${six[@]}" -duration "${seconds}s")
   local paced=("${six[@]}" -warmup 1s -duration "$((1 + 2 * seconds))s")
@@ -47,6 +48,16 @@ run_load() {
     fetch) # reads 1 GB that was just written, so every broker serves it from the page cache
       call reqs -topic "$topic" -partitions 2 -api produce -conns 2 -depth 4 -records 1000 -requests 500 >/dev/null
       call reqs -topic "$topic" -api fetch -conns 2 -depth 2 -duration "${seconds}s"
+      ;;
+    txn) call txn "${three[@]}" -producers 16 -duration "${seconds}s" ;;
+    txn-one-producer) call txn "${three[@]}" -producers 1 -duration "${seconds}s" ;;
+    fetch-committed) # four results: two response sizes at both isolation levels, from the same log
+      call txn "${three[@]}" -producers 16 -transactions 5000 -abort-every 10 >/dev/null
+      for bytes in 1048576 16384; do
+        for level in uncommitted committed; do
+          call reqs -topic "$topic" -api fetch -isolation "$level" -fetch-bytes "$bytes" -conns 2 -depth 2 -duration "${seconds}s"
+        done
+      done
       ;;
     fanout) call fanout "${six[@]}" -groups 4 -records 300000 ;;
     fanout-paced) call fanout "${six[@]}" -groups 4 -records 60000 -rate 5000 -linger 1ms -warmup 2s ;;

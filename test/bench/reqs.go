@@ -93,7 +93,7 @@ func runReqs(args []string) error {
 
 // asking is what the reqs command sends.
 type asking struct {
-	api            string
+	api, isolation string
 	conns, depth   int
 	rotate         bool
 	size, perBatch int
@@ -111,6 +111,7 @@ func (q *asking) flags(c *config) {
 	c.IntVar(&q.perBatch, "records", 64, "records of a batch, for produce")
 	c.IntVar(&q.acks, "acks", -1, "1 or -1 (all), for produce")
 	c.IntVar(&q.maxBytes, "fetch-bytes", 1<<20, "greatest answer to a fetch")
+	c.StringVar(&q.isolation, "isolation", "uncommitted", "committed or uncommitted, for fetch")
 	c.IntVar(&q.requests, "requests", 0, "stop a connection after so many; 0: only by -duration")
 	c.DurationVar(&q.duration, "duration", 10*time.Second, "how long to send")
 }
@@ -202,7 +203,11 @@ func (q *asking) request(s *stream, topic string, partitions []int32, first map[
 	case "produce":
 		req = s.produce(topic, partitions, int16(q.acks), q.perBatch, q.size)
 	case "fetch":
-		req = s.fetch(topic, partition, first[partition], q.depth, q.maxBytes)
+		level, ok := map[string]int8{"uncommitted": 0, "committed": 1}[q.isolation]
+		if !ok {
+			return nil, fmt.Errorf("-isolation is %q; it must be committed or uncommitted", q.isolation)
+		}
+		req = s.fetch(topic, partition, first[partition], q.depth, q.maxBytes, level)
 	case "metadata":
 		m := kmsg.NewMetadataRequest()
 		t := kmsg.NewMetadataRequestTopic()
@@ -313,7 +318,7 @@ func (s *stream) commit(topic string, partition int32) kmsg.Request {
 }
 
 // fetch reads a partition from its start, each slot with a place of its own, and begins again at its end.
-func (s *stream) fetch(topic string, partition int32, first int64, depth, maxBytes int) kmsg.Request {
+func (s *stream) fetch(topic string, partition int32, first int64, depth, maxBytes int, isolation int8) kmsg.Request {
 	s.fixed = false
 	offsets := make([]int64, depth)
 	for i := range offsets {
@@ -325,6 +330,7 @@ func (s *stream) fetch(topic string, partition int32, first int64, depth, maxByt
 	t.Topic, t.Partitions = topic, append(t.Partitions, p)
 	req := kmsg.NewFetchRequest()
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = 500, 1, int32(maxBytes)
+	req.IsolationLevel = isolation
 	req.SessionEpoch, req.Topics = -1, append(req.Topics, t)
 	s.ask = func(slot int) kmsg.Request {
 		req.Topics[0].Partitions[0].FetchOffset = offsets[slot]

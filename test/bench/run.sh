@@ -34,16 +34,18 @@ case $RF in
   1)
     out=$here/results/single durable=auto target_flags=()
     loads="pipelined one-in-flight apiversions metadata offset-commit e2e raw-64k raw-1m produce fetch fanout partitions-5000"
+    loads+=" txn txn-one-producer fetch-committed"
     ;;
   3) # With two or more in-sync replicas, auto does not wait for the disk: fsync does.
     out=$here/results/cluster durable=fsync target_flags=(-cluster)
-    loads="one-in-flight e2e raw-64k produce"
+    loads="one-in-flight e2e raw-64k produce txn txn-one-producer"
     ;;
   *) die "NODES is $RF; it must be 1 or 3" ;;
 esac
 loads=${LOADS:-$loads}
 need_room $((20 + SECONDS_PER_RUN * 3)) SECONDS_PER_RUN "$SECONDS_PER_RUN"
 rm -rf "$out" && mkdir -p "$out/warmup"
+touch "$out/limits.jsonl" "$out/warmup/table.md"
 
 declare -A brokers_of pids_of
 start() { # NAME kafka|moldau PORT
@@ -63,6 +65,7 @@ use() {
     kafka) name=kafka setting=log.flush.interval.messages=9223372036854775807 ;; # the default
     kafka-flush) name=kafka setting=log.flush.interval.messages=1 ;;
     os | auto | fsync) name=moldau setting=log.ack.durability=$1 ;;
+    isolation) name=moldau setting=log.ack.durability=os ;;
     wildcard) name=wildcard setting=log.ack.durability=os ;;
   esac
   brokers=${brokers_of[$name]} pids=${pids_of[$name]}
@@ -72,6 +75,10 @@ use() {
 # configurations LOAD lists what the load runs against. Durability does not affect reads, and the
 # congestion control only affects loads in which a broker sends records.
 configurations() {
+  if [ "$1" = fetch-committed ]; then # compares Moldau with itself
+    echo isolation
+    return
+  fi
   echo kafka os
   case $1 in
     apiversions | metadata | fetch | consume) ;;
@@ -143,6 +150,10 @@ report() {
   table "With fsync: ack.durability=$durable and Kafka's flush.messages=1" "$durable" kafka-flush
   table "Defaults on both sides, which are different guarantees" auto kafka
   table "No fsync, and Moldau keeps the system's congestion control" wildcard kafka
+  if [ -s "$out/isolation.jsonl" ]; then
+    printf '\n## Moldau alone: fetches from a log in which every tenth transaction is aborted\n\n'
+    "$bench" isolation "$out/isolation.jsonl"
+  fi
   if [ "$BENCH_ISOLATED" = no ]; then
     printf '\nNot measured: Moldau with the congestion control of the system. That needs unshare, ip and network namespaces.\n'
   fi
@@ -150,7 +161,10 @@ report() {
   cat "$out/warmup/table.md"
 }
 
-"$bench" limits -only sync,broker -reps 3 -dir "$work" >"$out/limits.jsonl"
+loads_with_floor=' (fanout|produce|raw-64k|one-in-flight) '
+if [[ " $loads " =~ $loads_with_floor ]]; then
+  "$bench" limits -only sync,broker -reps 3 -dir "$work" >"$out/limits.jsonl"
+fi
 # These settings only shorten the waits between runs.
 no_waits=$'log.segment.delete.delay.ms=100\ngroup.initial.rebalance.delay.ms=0'
 KAFKA_CONF=$no_waits$'\nlog.initial.task.delay.ms=100' start kafka kafka "$port"

@@ -45,11 +45,18 @@ func p99(r *measure.Result) float64 {
 
 func seconds(r *measure.Result) float64 { return r.Seconds }
 
-// perRequest is the broker's CPU in microseconds a request.
-func perRequest(r *measure.Result) float64 {
-	v, _ := r.Extra["broker_us_per_request"].(float64)
-	return v
+// extra returns the figure that only some loads report under the given name.
+func extra(name string) func(*measure.Result) float64 {
+	return func(r *measure.Result) float64 {
+		v, _ := r.Extra[name].(float64)
+		return v
+	}
 }
+
+var (
+	perRequest     = extra("broker_us_per_request")
+	perTransaction = extra("broker_us_per_transaction")
+)
 
 var (
 	clientProduce = is("produce", map[string]string{"size": "1024", "idempotent": "", "compression": "", "rate": ""})
@@ -57,8 +64,10 @@ var (
 	mediumBatches = is("reqs", map[string]string{"api": "produce", "records": "64"})
 	pipelined     = is("reqs", map[string]string{"api": "produce", "records": "1", "depth": "32"})
 	oneInFlight   = is("reqs", map[string]string{"api": "produce", "records": "1", "depth": "1"})
-	rawFetch      = is("reqs", map[string]string{"api": "fetch"})
+	rawFetch      = is("reqs", map[string]string{"api": "fetch", "isolation": ""})
 	endToEnd      = is("e2e", map[string]string{"rate": "1000"})
+	txnsInTurn    = is("txn", map[string]string{"producers": "16"})
+	txnsOfOne     = is("txn", map[string]string{"producers": "1"})
 )
 
 var singleNodeComparisons = []comparison{
@@ -92,6 +101,15 @@ var clusterComparisons = []comparison{
 	{"end to end at 1,000 records/s: p99", endToEnd, p99, "us", 0.2, ""},
 }
 
+// txnComparisons have the same targets for one broker and for three.
+var txnComparisons = []comparison{
+	{"transactions: first record to commit, p50", txnsInTurn, p50, "us", 0.5, ""},
+	{"transactions: EndTxn alone, p50", txnsInTurn, extra("end_txn_p50_us"), "us", 0.5, ""},
+	{"transactions: broker CPU", txnsInTurn, perTransaction, "us/transaction", 0.3, ""},
+	{"transactions of one producer: first record to commit, p50", txnsOfOne, p50, "us", 0.5, ""},
+	{"transactions of one producer: throughput", txnsOfOne, extra("transactions_s"), "1/s", 0, ""},
+}
+
 const peakMemoryTarget = 0.15
 
 // runTargets compares two files of results, with one row for each figure that both have. A missed
@@ -122,7 +140,7 @@ func runTargets(args []string) error {
 	}
 	fmt.Println("| load | Moldau | Apache Kafka | ratio | target | floor | Kafka's JIT |")
 	fmt.Println("| --- | --- | --- | --- | --- | --- | --- |")
-	for _, c := range comparisons {
+	for _, c := range slices.Concat(comparisons, txnComparisons) {
 		fmt.Print(c.row(ours, theirs, machine.least(c.floor)))
 	}
 	if a, k := peak(ours), peak(theirs); a > 0 && k > 0 {
