@@ -106,6 +106,7 @@ run_once() {
 
 warm_up() { # CONFIGURATION LOAD LIMIT_SECONDS
   local file=$out/warmup/$1-$2.jsonl begun=$SECONDS result=settled why
+  [ ! -s "$file" ] || return 0 # done for an earlier load
   use "$1"
   while true; do
     run_once "$2" >>"$file"
@@ -119,11 +120,12 @@ warm_up() { # CONFIGURATION LOAD LIMIT_SECONDS
 }
 
 measure() { # LOAD
-  local configuration
+  # One producer spends its time backing off, and would not warm a JVM up.
+  local configuration warmup_load=${1/txn-one-producer/txn}
   for configuration in $(configurations "$1"); do
     case $configuration in
-      kafka) warm_up kafka "$1" "$warmup_limit" ;;
-      kafka-flush) warm_up kafka-flush "$1" $((warmup_limit / 4)) ;; # the same JVM, and mostly the same code
+      kafka) warm_up kafka "$warmup_load" "$warmup_limit" ;;
+      kafka-flush) warm_up kafka-flush "$warmup_load" $((warmup_limit / 4)) ;; # the same JVM, and mostly the same code
     esac
   done
   if [ "$1" = e2e ]; then "$bench" settle -dir "$work"; fi
@@ -151,7 +153,7 @@ report() {
   table "Defaults on both sides, which are different guarantees" auto kafka
   table "No fsync, and Moldau keeps the system's congestion control" wildcard kafka
   if [ -s "$out/isolation.jsonl" ]; then
-    printf '\n## Moldau alone: fetches from a log in which every tenth transaction is aborted\n\n'
+    printf '\n## Moldau alone: fetches from a log in which every fifth transaction is aborted\n\n'
     "$bench" isolation "$out/isolation.jsonl"
   fi
   if [ "$BENCH_ISOLATED" = no ]; then
