@@ -81,7 +81,7 @@ func (l *Log) AbortedTxns(from, to ids.Offset) ([]AbortedTxn, error) {
 		if err != nil {
 			return nil, l.readError(err)
 		}
-		var out []AbortedTxn
+		out := slices.Grow([]AbortedTxn(nil), len(found))
 		for _, t := range found {
 			out = append(out, AbortedTxn{t.producerID, t.firstOffset})
 		}

@@ -4,29 +4,47 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"sync/atomic"
 
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/vfs"
 )
 
-// txnBlockEntries is how many entries of a transaction index are read at a time.
-const txnBlockEntries = 128
+const (
+	// txnBlockEntries is how many entries of a transaction index are read at a time.
+	txnBlockEntries = 128
+	// txnBlocksCached is how many full blocks a segment keeps for consumers that are behind.
+	txnBlocksCached = 4
+)
 
 // txnSummary is what a segment keeps in memory of its transaction index, so that a read_committed
-// fetch near the end of the log opens no file and one further back reads only the blocks that it
-// needs. It takes at most 4 KiB, plus 8 bytes for each full block.
+// fetch near the end of the log opens no file and one further back reads each block once. It takes
+// at most 4 KiB for the tail and for each cached block, plus 8 bytes for each full block.
 //
-// A summary is immutable. Its successor may share its arrays, since entries are only appended.
+// A summary is immutable but for its cache. Its successor may share its arrays and its cache, since
+// entries are only appended.
 type txnSummary struct {
-	loaded bool         // if not, nothing is known of the file
-	blocks []ids.Offset // the last marker of each full block
-	tail   []abortedTxn // the entries after the last full block
+	loaded bool           // if not, nothing is known of the file
+	blocks []ids.Offset   // the last marker of each full block
+	tail   []abortedTxn   // the entries after the last full block
+	cache  *txnBlockCache // nil while there is no full block
+}
+
+// txnBlockCache holds the full blocks that were read last, block n in slot n % txnBlocksCached.
+type txnBlockCache [txnBlocksCached]atomic.Pointer[txnBlock]
+
+type txnBlock struct {
+	number  int
+	entries []abortedTxn
 }
 
 // with returns the summary of the same index with one more entry.
 func (s txnSummary) with(t abortedTxn) txnSummary {
 	if s.tail = append(s.tail, t); len(s.tail) == txnBlockEntries {
 		s.blocks, s.tail = append(s.blocks, t.lastOffset), nil
+		if s.cache == nil {
+			s.cache = new(txnBlockCache)
+		}
 	}
 	return s
 }
@@ -67,15 +85,43 @@ func (s *segment) aborted(fsys vfs.FS, from ids.Offset, each func(abortedTxn) bo
 	if err != nil {
 		return err
 	}
-	if block, _ := slices.BinarySearch(summary.blocks, from); block < len(summary.blocks) {
-		return s.scanTxnIndex(fsys, block, each)
-	}
-	for _, t := range summary.tail {
-		if !each(t) {
-			break
+	first, _ := slices.BinarySearch(summary.blocks, from)
+	for n := first; n <= len(summary.blocks); n++ {
+		entries, err := s.txnBlock(fsys, summary, n)
+		if err != nil {
+			return err
+		}
+		for _, t := range entries {
+			if !each(t) {
+				return nil
+			}
 		}
 	}
 	return nil
+}
+
+// txnBlock returns the entries of block n. The block after the full ones is the tail.
+//
+// A truncation may change the file under the read. It also replaces the summary, so whatever is
+// cached then is not found by later readers.
+func (s *segment) txnBlock(fsys vfs.FS, summary *txnSummary, n int) ([]abortedTxn, error) {
+	if n == len(summary.blocks) {
+		return summary.tail, nil
+	}
+	slot := &summary.cache[n%txnBlocksCached]
+	if b := slot.Load(); b != nil && b.number == n {
+		return b.entries, nil
+	}
+	entries := make([]abortedTxn, 0, txnBlockEntries)
+	err := s.scanTxnIndex(fsys, n, func(t abortedTxn) bool {
+		entries = append(entries, t)
+		return len(entries) < txnBlockEntries
+	})
+	if err != nil {
+		return nil, err
+	}
+	slot.Store(&txnBlock{n, entries})
+	return entries, nil
 }
 
 // txnSummary returns the summary, for which the first caller reads and checks the whole file.
