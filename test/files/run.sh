@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # run.sh has Apache Kafka's kafka-dump-log read the files that Moldau wrote, after a clean stop and after a kill -9, and
-# has Moldau adopt and serve partitions that Apache Kafka wrote. About 3 min. PORT: 19692 and up.
+# has Moldau adopt and serve partitions that Apache Kafka wrote, also with transactions (transactions.sh). About 4 min. PORT: 19692 and up.
 #   DUMP_ONLY=DIR   only dump the partitions in DIR (a log directory of any broker) and look for complaints
 #   BROKER=kafka    Apache Kafka's own files, to try the script; it adopts nothing then
 set -euo pipefail
@@ -118,3 +118,6 @@ done
 "$kafka" kafka-topics --bootstrap-server "127.0.0.1:$((port + 20))" --describe --topic adopted-none | grep -qF "TopicId: $id" ||
   die "the adopted topic has another id than $id"
 echo "topic adopt: partitions of Apache Kafka are served, byte for byte, under their topic id"
+
+stop_broker "$broker_pid"
+BROKER_BIN=$moldau "$root/test/files/transactions.sh"
