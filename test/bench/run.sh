@@ -107,6 +107,8 @@ run_once() {
 warm_up() { # CONFIGURATION LOAD LIMIT_SECONDS
   local file=$out/warmup/$1-$2.jsonl begun=$SECONDS result=settled why
   [ ! -s "$file" ] || return 0 # done for an earlier load
+  # A JVM needs many transactions, and setting up the producers of each run takes seconds.
+  [ "$2" != txn ] || local SECONDS_PER_RUN=$((5 * SECONDS_PER_RUN))
   use "$1"
   while true; do
     run_once "$2" >>"$file"

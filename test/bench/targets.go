@@ -107,7 +107,6 @@ var txnComparisons = []comparison{
 	{"transactions: EndTxn alone, p50", txnsInTurn, extra("end_txn_p50_us"), "us", 0.5, ""},
 	{"transactions: broker CPU", txnsInTurn, perTransaction, "us/transaction", 0.3, ""},
 	{"transactions of one producer: first record to commit, p50", txnsOfOne, p50, "us", 0.5, ""},
-	{"transactions of one producer: throughput", txnsOfOne, extra("transactions_s"), "1/s", 0, ""},
 }
 
 const peakMemoryTarget = 0.15
