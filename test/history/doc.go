@@ -22,6 +22,8 @@
 //	P who partition ms                an application is told of an acknowledgement, or given records
 //	F who text / N who text           an error reaches it / its client tells it something that it need not act on
 //
+// A TxnHistory is the separate history of a read-process-write pipeline. It is kept in memory, and has its own Check.
+//
 // A producer numbers its records per partition from 0 upwards. Writer has a lock of its own; the rest is pure. There is
 // no counterpart in Kafka; the idea is Redpanda's consistency tests.
 package history
