@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -13,49 +12,61 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/pipeline"
 )
 
 var crashes = flag.Int("crashes", 3, "how many times a node crashes in each test")
 
-const (
-	keys = 12
-	// patience bounds a wait for progress, which takes a few seconds at most.
-	patience = 2 * time.Minute
-)
+// patience bounds a wait for progress, which takes a few seconds at most.
+const patience = 2 * time.Minute
 
 // Processors copy a topic in transactions while they abort, die and are replaced, and while nodes
 // crash. A read_committed consumer must see every record once, in order per key.
 func TestReadProcessWrite(t *testing.T) {
-	for name, opts := range map[string][]kgo.Opt{
-		"transaction.version 2": nil,
-		"clients before 4.0":    {kgo.MaxVersions(kversion.V3_5_0())},
-	} {
+	for name, legacy := range map[string]bool{"transaction.version 2": false, "clients before 4.0": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := embedded.Start(t, embedded.Nodes(3), embedded.Topic("in", 3), embedded.Topic("out", 3))
-			ctx, stop := context.WithCancel(t.Context())
-			var processors sync.WaitGroup
-			defer processors.Wait()
-			defer stop()
-			for id := range 2 {
-				processors.Go(func() { process(ctx, t, c, id, opts) })
-			}
-			p := newPipeline(t, c)
+			c := embedded.Start(t, embedded.Nodes(3))
+			p, err := pipeline.Start(t.Context(), pipeline.Config{Options: clientOpts(c), Rate: 400, Timeout: patience})
+			must(t, err)
+			defer p.Close()
+			stopProcessors := startProcessors(t, c, p, legacy)
+			defer stopProcessors()
 			for crash := range *crashes {
 				node := 1 + crash%3
-				p.feed(600)
-				p.await(p.fed - 400) // so that the node crashes while transactions are under way
+				await(t, p.Probe()) // so that the node crashes while transactions are under way
 				must(t, c.Crash(node))
-				p.await(p.fed)
+				await(t, p.Probe())
 				must(t, c.Restart(t.Context(), node))
-				p.awaitInSync()
+				awaitInSync(t, c)
 			}
-			p.feed(keys) // a duplicate of the last records would come before these
-			p.await(p.fed)
+			verdict, err := p.Finish(t.Context(), stopProcessors)
+			must(t, err)
+			t.Log(verdict)
 		})
+	}
+}
+
+func startProcessors(t *testing.T, c *embedded.Cluster, p *pipeline.Pipeline, legacy bool) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var processors sync.WaitGroup
+	for id := range uint64(2) {
+		processor := &pipeline.Processor{
+			TransactionalID: fmt.Sprint("copy-", id), Legacy: legacy, Rand: rand.New(rand.NewPCG(1, id)), Record: p.Record, Logf: t.Logf,
+			Options: clientOpts(c, kgo.TransactionTimeout(5*time.Second), kgo.HeartbeatInterval(100*time.Millisecond),
+				kgo.SessionTimeout(6*time.Second), kgo.RebalanceTimeout(6*time.Second)),
+		}
+		processors.Go(func() {
+			if err := processor.Run(ctx); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	return func() {
+		cancel()
+		processors.Wait()
 	}
 }
 
@@ -73,111 +84,35 @@ func clientOpts(c *embedded.Cluster, opts ...kgo.Opt) []kgo.Opt {
 	}, opts...)
 }
 
-// process runs one incarnation of a processor after the other.
-func process(ctx context.Context, t *testing.T, c *embedded.Cluster, id int, opts []kgo.Opt) {
-	random := rand.New(rand.NewPCG(1, uint64(id)))
-	for ctx.Err() == nil {
-		s, err := kgo.NewGroupTransactSession(append(clientOpts(c,
-			kgo.TransactionalID(fmt.Sprint("copy-", id)), kgo.TransactionTimeout(5*time.Second), kgo.DefaultProduceTopic("out"),
-			kgo.ConsumerGroup("copy"), kgo.ConsumeTopics("in"), kgo.HeartbeatInterval(100*time.Millisecond),
-			kgo.SessionTimeout(6*time.Second), kgo.RebalanceTimeout(6*time.Second),
-		), opts...)...)
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		_, _, err = s.Client().ProducerID(ctx) // aborts what the incarnation before left open
-		for err == nil && ctx.Err() == nil {
-			err = copyOnce(ctx, s, random.IntN(20))
-		}
-		s.Close()
-	}
-}
-
-// copyOnce is one transaction. An error ends the incarnation, with its transaction still open.
-func copyOnce(ctx context.Context, s *kgo.GroupTransactSession, fate int) error {
-	var copies []*kgo.Record
-	for r := range s.PollRecords(ctx, 20).RecordsAll() {
-		copies = append(copies, &kgo.Record{Key: r.Key, Value: r.Value})
-	}
-	if len(copies) == 0 {
-		return nil
-	}
-	if err := s.Begin(); err != nil {
-		return err
-	}
-	if err := s.ProduceSync(ctx, copies...).FirstErr(); err != nil {
-		return err
-	}
-	if fate == 0 {
-		return context.Canceled
-	}
-	_, err := s.End(ctx, kgo.TransactionEndTry(fate > 3))
-	return err
-}
-
-// pipeline writes the input and checks the output. Record n has key n%keys and value n.
-type pipeline struct {
-	*testing.T
-	client    *kgo.Client
-	fed, seen int
-	next      [keys]int // the value that each key has next
-}
-
-func newPipeline(t *testing.T, c *embedded.Cluster) *pipeline {
-	client, err := kgo.NewClient(clientOpts(c, kgo.DefaultProduceTopic("in"), kgo.ConsumeTopics("out"))...)
-	must(t, err)
-	t.Cleanup(client.Close)
-	p := &pipeline{T: t, client: client}
-	for key := range keys {
-		p.next[key] = key
-	}
-	return p
-}
-
-func (p *pipeline) feed(n int) {
-	var records []*kgo.Record
-	for end := p.fed + n; p.fed < end; p.fed++ {
-		records = append(records, kgo.KeyStringRecord(strconv.Itoa(p.fed%keys), strconv.Itoa(p.fed)))
-	}
-	must(p.T, p.client.ProduceSync(p.Context(), records...).FirstErr())
-}
-
-// await reads until n records have arrived.
-func (p *pipeline) await(n int) {
-	ctx, cancel := context.WithTimeout(p.Context(), patience)
-	defer cancel()
-	for p.seen < n {
-		if ctx.Err() != nil {
-			p.Fatalf("%d of %d records arrived; expected next: %v", p.seen, n, p.next)
-		}
-		for r := range p.client.PollFetches(ctx).RecordsAll() {
-			value, err := strconv.Atoi(string(r.Value))
-			must(p.T, err)
-			if want := p.next[value%keys]; value != want {
-				p.Fatalf("out-%d has %d at offset %d, want %d", r.Partition, value, r.Offset, want)
-			}
-			p.next[value%keys] += keys
-			p.seen++
+// await returns once done returns nil.
+func await(t *testing.T, done func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); done() != nil; time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			must(t, done())
 		}
 	}
 }
 
 // awaitInSync returns once every partition can lose another replica.
-func (p *pipeline) awaitInSync() {
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(p.Context(), p.client)
-		inSync := err == nil
-		for i := 0; inSync && i < len(resp.Topics); i++ {
-			for _, partition := range resp.Topics[i].Partitions {
-				inSync = inSync && len(partition.ISR) == 3
+func awaitInSync(t *testing.T, c *embedded.Cluster) {
+	client, err := kgo.NewClient(clientOpts(c)...)
+	must(t, err)
+	defer client.Close()
+	await(t, func() error {
+		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client)
+		if err != nil {
+			return err
+		}
+		for _, topic := range resp.Topics {
+			for _, partition := range topic.Partitions {
+				if len(partition.ISR) < 3 {
+					return fmt.Errorf("%s-%d has the in-sync replicas %v", *topic.Topic, partition.Partition, partition.ISR)
+				}
 			}
 		}
-		if inSync {
-			return
-		}
-	}
-	p.Fatal("replicas did not get in sync")
+		return nil
+	})
 }
 
 // An open transaction outlives a crash of the only node, with its pending offsets.
@@ -201,7 +136,12 @@ func TestOpenTransactionSurvivesACrash(t *testing.T) {
 		t.Fatalf("before the commit the last stable offset is %v, %v", stable, err)
 	}
 	must(t, client.EndTransaction(ctx, kgo.TryCommit))
-	newPipeline(t, c).await(1)
+	client.AddConsumeTopics("out")
+	polling, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if fetches := client.PollFetches(polling); fetches.NumRecords() != 1 || string(fetches.Records()[0].Value) != "0" {
+		t.Fatalf("after the commit a consumer gets %v, %v", fetches.Records(), fetches.Err())
+	}
 	if offsets, err := admin.FetchOffsets(kadm.RequireStable(ctx), "g"); err != nil || offsets["in"][0].At != 7 {
 		t.Fatalf("after the commit the group has %v, %v", offsets, err)
 	}
