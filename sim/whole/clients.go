@@ -34,11 +34,19 @@ const (
 
 // client is a kgo client that knows all nodes.
 func (w *world) client(from *machine.Process, opts ...kgo.Opt) *kgo.Client {
+	cl, err := kgo.NewClient(append(w.clientOptions(from), opts...)...)
+	if err != nil {
+		panic(err) // the options are wrong
+	}
+	return cl
+}
+
+func (w *world) clientOptions(from *machine.Process) []kgo.Opt {
 	var seeds []string
 	for _, n := range w.nodes {
 		seeds = append(seeds, n.address())
 	}
-	cl, err := kgo.NewClient(append([]kgo.Opt{
+	return []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(),
 		kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, patience)
@@ -46,11 +54,7 @@ func (w *world) client(from *machine.Process, opts ...kgo.Opt) *kgo.Client {
 			return from.Dial(ctx, network, address)
 		}),
 		kgo.RequestTimeoutOverhead(patience), kgo.MetadataMinAge(250 * time.Millisecond), kgo.ConsiderMissingTopicDeletedAfter(time.Hour),
-	}, opts...)...)
-	if err != nil {
-		panic(err) // the options are wrong
 	}
-	return cl
 }
 
 // producer writes to topics, idempotently, and waits for all in-sync replicas. Its fields are those of the goroutine of run.

@@ -8,6 +8,8 @@
 // end the judge of test/history compares what is there with what was acknowledged, and all replicas have to be the same to the byte. What
 // topics of ack.durability=auto and os lose with the power of all machines is counted; it must be the end of a log, and nothing acknowledged since.
 //
+// The read-process-write workload of test/pipeline runs beside these clients, on its own topics, and has its own history.
+//
 // The seed decides what happens when, but goroutines run as they like: a seed that failed may have to be run some times before it fails again. It
 // prints its last events.
 //

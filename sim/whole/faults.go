@@ -62,13 +62,17 @@ func (w *world) drawEvent() func(*node, vfs.Event) bool {
 	ofLog := func(e vfs.Event) bool {
 		return strings.HasSuffix(e.Name, ".log") && !strings.Contains(e.Name, "__cluster_metadata")
 	}
-	switch w.rng.IntN(5) {
+	switch w.rng.IntN(8) {
 	case 0, 1:
 		return func(_ *node, e vfs.Event) bool { return e.Op == vfs.OpSync && ofLog(e) }
 	case 2:
 		return func(_ *node, e vfs.Event) bool { return e.Op == vfs.OpWrite && ofLog(e) }
 	case 3:
 		return func(_ *node, e vfs.Event) bool { return strings.Contains(e.Name, "__cluster_metadata") }
+	case 4:
+		return func(_ *node, e vfs.Event) bool { return strings.Contains(e.Name, "__transaction_state") }
+	case 5, 6:
+		return func(_ *node, e vfs.Event) bool { return w.txns.isMarker(e) }
 	}
 	return func(*node, vfs.Event) bool { return true }
 }

@@ -207,6 +207,11 @@ func (n *node) config() []config.Entry {
 	add("auto.create.topics.enable", "false")
 	add("log.ack.durability", n.world.durability)
 	add("offsets.topic.num.partitions", "3")
+	add("transaction.state.log.num.partitions", "3")
+	add("group.consumer.min.session.timeout.ms", "10000")
+	add("group.consumer.session.timeout.ms", "10000")
+	add("group.consumer.min.heartbeat.interval.ms", "1000")
+	add("group.consumer.heartbeat.interval.ms", "1000")
 	add("log.segment.bytes", "1048576")
 	add("log.cleaner.backoff.ms", "86400000") // what was compacted is not the same to the byte
 	add("metadata.log.max.record.bytes.between.snapshots", "20000")

@@ -17,9 +17,10 @@ type Outcome struct {
 	Cuts      int // of the power of all machines
 	Starts    int // of brokers
 	Verdict   *history.Verdict
-	Lost      map[string]int // acknowledged records, by topic that may lose some
-	GaveUp    int            // records that clients gave up
-	Longest   time.Duration  // until all partitions were in use again
+	Txns      *history.TxnVerdict // nil if the world failed before its end
+	Lost      map[string]int      // acknowledged records, by topic that may lose some
+	GaveUp    int                 // records that clients gave up
+	Longest   time.Duration       // until all partitions were in use again
 	Trace     string
 	Violation error // the first one
 }
@@ -29,8 +30,8 @@ func (o *Outcome) String() string {
 	for _, n := range o.Lost {
 		lost += n
 	}
-	return fmt.Sprintf("recovered within %v: %d nodes, %d virtual seconds, %d faults, %d cuts of all power, %d starts, %d records acknowledged, %d read meanwhile, %d commits, %d answers, %d lost with all power, %d given up",
-		o.Longest.Round(time.Millisecond), o.Nodes, int(o.Lasted.Seconds()), o.Faults, o.Cuts, o.Starts, o.Verdict.Acked, o.Verdict.Seen, o.Verdict.Commits, o.Verdict.Answers, lost, o.GaveUp)
+	return fmt.Sprintf("recovered within %v: %d nodes, %d virtual seconds, %d faults, %d cuts of all power, %d starts, %d records acknowledged, %d read meanwhile, %d commits, %d answers, %d lost with all power, %d given up, %v",
+		o.Longest.Round(time.Millisecond), o.Nodes, int(o.Lasted.Seconds()), o.Faults, o.Cuts, o.Starts, o.Verdict.Acked, o.Verdict.Seen, o.Verdict.Commits, o.Verdict.Answers, lost, o.GaveUp, o.Txns)
 }
 
 // Options say what a world is.
@@ -49,6 +50,7 @@ func Run(seed uint64, opts Options) Outcome {
 		GaveUp: w.records.mu.failed, Longest: w.longest, Violation: w.failure(), Verdict: &history.Verdict{},
 	}
 	if o.Violation == nil {
+		o.Txns = w.txns.verdict
 		o.Verdict, o.Lost = w.verdict()
 		if !o.Verdict.OK() {
 			var all []string

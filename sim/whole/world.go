@@ -64,6 +64,7 @@ type world struct {
 	writers    *machine.Process
 	readers    *machine.Process
 	records    *records
+	txns       *transactions
 	trap       atomic.Pointer[trap]
 
 	// frail tells that a machine has lost its power lately, and not all has been replicated again.
@@ -159,8 +160,14 @@ func (w *world) run(lasts time.Duration) {
 	for _, n := range w.nodes {
 		w.start(n)
 	}
-	if err := w.createTopics(); err != nil {
+	defer w.close()
+	err := w.createTopics()
+	if err == nil {
+		err = w.startTransactions()
+	}
+	if err != nil {
 		w.failf("a new cluster: %w", err)
+		return
 	}
 	until := time.Now().Add(lasts)
 	stopWriting := make(chan struct{})
@@ -170,6 +177,7 @@ func (w *world) run(lasts time.Duration) {
 		w.cycle(until)
 	}
 	close(stopWriting)
+	w.finishTransactions()
 	w.writing.Wait()
 	if w.failure() == nil {
 		w.catchUp()
@@ -179,7 +187,6 @@ func (w *world) run(lasts time.Duration) {
 	if w.failure() == nil {
 		w.finish()
 	}
-	w.close()
 }
 
 func (w *world) startClients(ctx context.Context, stopWriting <-chan struct{}) {
@@ -277,12 +284,16 @@ func (w *world) heal() {
 }
 
 // awaitRecovery waits until every broker serves, something that was sent from now on has been acknowledged, read and consumed in each
-// partition, and all replicas are in sync.
+// partition, transactions have copied new input, and all replicas are in sync.
 func (w *world) awaitRecovery() {
 	began := time.Now()
 	goals := make(map[int32]int64)
+	copied := w.txns.Probe()
 	for {
 		missing := w.missing(began, goals)
+		if err := copied(); missing == "" && err != nil {
+			missing = err.Error()
+		}
 		if missing == "" {
 			break
 		}

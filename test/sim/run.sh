@@ -19,7 +19,7 @@ n=${N:-$([ -n "${SEED:-}" ] && echo 1 || { [ -n "${HOURS:-}" ] && echo $((HOURS 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 export STEPS=${STEPS:-5000}
-code=("$root/go.mod" "$root/internal" "$root/sim" "$root/test/history")
+code=("$root/go.mod" "$root/internal" "$root/sim" "$root/test/history" "$root/test/pipeline")
 commit=$(git -C "$root" log -1 --format=%h --abbrev=10 -- "${code[@]}")
 [ -z "$(git -C "$root" status --porcelain -- "${code[@]}")" ] || RESULTS=""
 results=${RESULTS:-$scratch/results}
