@@ -59,7 +59,7 @@ clean: ## Remove bin/
 
 ##@ Long forms
 
-full: test-long race-long lint-full docs-test upgrade transactions sim sim-whole fuzz oracle streams-oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full docs-test upgrade transactions sim sim-whole fuzz oracle streams-oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling fault-transactions weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -142,6 +142,9 @@ fault-random: ## Run SCHEDULES=100 random one-minute fault schedules; LIMIT=9m s
 
 fault-rolling: ## Check that Java, librdkafka and franz-go clients see no errors in a rolling restart
 	test/fault/rolling.sh
+
+fault-transactions: ## Check exactly-once processing while brokers and processors are killed for DURATION=10m
+	test/fault/transactions.sh
 
 ##@ Benchmarks (see docs/performance.md)
 

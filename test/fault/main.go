@@ -5,6 +5,7 @@
 //	fault -moldau bin/moldau -dir DIR -port 21300 -seed 1 -seconds 120
 //	fault -moldau bin/moldau -dir DIR -port 21300 -seed 1 -schedules 100 -results FILE
 //	fault -moldau bin/moldau -dir DIR -port 21300 -rounds 3 -with 'java=java -cp CP Rolling'
+//	fault -moldau bin/moldau -dir DIR -port 21300 -transactions 10m
 //
 // DIR holds node1.properties to node3.properties. Idempotent producers write with acks=all to a topic of three replicas, of which
 // two have to be in sync; groups consume and commit; a reader reads everything. Each scenario has a new cluster and a part of
@@ -13,6 +14,8 @@
 // its data. A schedule that fails is noted in FILE, and leaves its data beside FILE.
 //
 // With -rounds brokers are restarted in turn under applications of several clients (rolling.sh), which say what they are told.
+//
+// With -transactions a read-process-write pipeline runs while brokers and processors are killed (transactions.sh).
 //
 // With -isolated the process has network, mount and process namespaces of its own: run.sh sees to that. Without it faults of links are
 // not run.
@@ -45,6 +48,8 @@ func main() {
 	rounds := flag.Int("rounds", 0, "restart all brokers in turn so many times under applications, and run no scenario")
 	between := flag.Duration("pause", 0, "how long the cluster is left alone between two of these restarts")
 	application := flag.Bool("application", false, "be an application of franz-go; BOOTSTRAP TOPIC PARTITIONS RATE")
+	transactions := flag.Duration("transactions", 0, "kill brokers and transactional processors for this long, and run no scenario; extends -limit")
+	processor := flag.Int("processor", -1, "be the transactional processor with this number; BOOTSTRAP")
 	var with []string
 	flag.Func("with", "one more application, NAME=COMMAND", func(c string) error {
 		with = append(with, c)
@@ -56,11 +61,20 @@ func main() {
 		exitOn(runApplication(flag.Args()))
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), *limit)
+	if *processor >= 0 {
+		exitOn(runProcessor(*processor, flag.Arg(0), *seed))
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), *limit+*transactions)
 	defer cancel()
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	exitOn(s.prepare(*isolated))
+	if *transactions > 0 {
+		exitOn(s.transactions(ctx, *seed, *transactions))
+		fmt.Println("ok: the output equals the input, once and in order per key")
+		return
+	}
 	if *rounds > 0 {
 		apps, err := applications(with)
 		exitOn(err)

@@ -8,13 +8,17 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/internal/record"
 	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/pipeline"
 )
 
-// compareReplicas wants the batches of each partition to be the same, byte for byte, in the data directories of the nodes, which do not run.
+var comparedTopics = []string{topic, pipeline.InputTopic, pipeline.OutputTopic, "__consumer_offsets", "__transaction_state"}
+
+// compareReplicas wants the batches of each partition to be the same, byte for byte, in the data directories of the nodes, which must be idle or stopped.
 // Where one segment ends and the next begins may differ.
 func compareReplicas(dir string) (string, error) {
 	logs, err := filepath.Glob(filepath.Join(dir, "node1", "*-*"))
@@ -25,7 +29,7 @@ func compareReplicas(dir string) (string, error) {
 	var differ []error
 	for _, path := range logs {
 		partition := filepath.Base(path)
-		if !strings.HasPrefix(partition, topic+"-") && !strings.HasPrefix(partition, "__consumer_offsets-") {
+		if !slices.Contains(comparedTopics, partition[:strings.LastIndexByte(partition, '-')]) {
 			continue
 		}
 		first, err := batches(path)

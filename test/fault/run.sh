@@ -18,7 +18,7 @@ port=${PORT:-19392} results=${RESULTS:-$root/test/fault/results} schedules=${SCH
 limit=${LIMIT:-$([ "$schedules" = 0 ] && echo 30m || echo 5h)}
 build_moldau
 (cd "$root" && go test -tags fault ./internal/vfs >&2 && CGO_ENABLED=0 go build -tags fault -o "$work/faulty" ./cmd/moldau && go build -o "$work/run" ./test/fault)
-code=(cmd internal go.mod go.sum test/fault test/history test/load test/nodes)
+code=(cmd internal go.mod go.sum test/fault test/history test/load test/nodes test/pipeline)
 commit=$(git -C "$root" log -1 --format=%h --abbrev=10 -- "${code[@]}")
 git -C "$root" diff --quiet HEAD -- "${code[@]}" || commit+="+$(git -C "$root" diff HEAD -- "${code[@]}" | sha256sum | cut -c1-7)"
 # A disk counts as hung after 3 s, so that the faults of a schedule last long enough for it.
