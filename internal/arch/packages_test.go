@@ -13,6 +13,9 @@ var packages = map[string]rule{
 	"streams/internal/operator": public(2),
 	"streams/internal/task":     public(1),
 	"streams/internal/state":    public(0),
+	"streams/internal/topics":   public(3),
+	"streams/internal/disk":     public(1),
+	"streams/internal/assign":   public(0),
 
 	"cmd/moldau":                   layer(10),
 	"internal/cli":                 layer(9),

@@ -1,0 +1,12 @@
+// Package assign decides which member of an application's group runs which task, and which keeps a
+// standby copy of its state. It is pure: the same input, in any order, gives the same result.
+//
+// Active tasks are placed by these rules, each of which gives way to those before it:
+//
+//  1. Members differ by at most one task, overall and within each sub-topology.
+//  2. As few tasks as possible leave their owner.
+//  3. Stateful tasks go to the members that have the least to restore.
+//
+// That is a minimum-cost flow, and solving it exactly is what makes a rebalance end: the second
+// round, after the revocations of the first, finds that it need not move anything else.
+package assign

@@ -1,0 +1,78 @@
+package assign
+
+import (
+	"cmp"
+	"slices"
+)
+
+// placeStandbys sets the standbys of each stateful plan. Standbys stay where they are unless that
+// is uneven. New ones prefer members with state, and then spread the tasks of one member over all
+// others, so that an even assignment after its failure can use them.
+func placeStandbys(plans []*plan, members, standbys int) {
+	standbys = max(0, min(standbys, members-1))
+	plans = slices.DeleteFunc(slices.Clone(plans), func(p *plan) bool { return !p.task.Stateful })
+	s := standbyLoad{total: make([]int, members), behind: map[[2]int]int{}}
+	for _, p := range plans {
+		byLag := slices.SortedStableFunc(slices.Values(p.followers), func(a, b int) int { return p.restore[a] - p.restore[b] })
+		for _, m := range byLag {
+			if m != p.active && len(p.standbys) < standbys {
+				p.standbys = append(p.standbys, m)
+				s.count(p, m, 1)
+			}
+		}
+	}
+	for _, p := range plans {
+		for len(p.standbys) < standbys {
+			m := s.best(p, func(int) bool { return true })
+			p.standbys = append(p.standbys, m)
+			s.count(p, m, 1)
+		}
+	}
+	// Moving a standby that has no state yet costs nothing, so those go first.
+	for s.even(plans, true) || s.even(plans, false) {
+	}
+}
+
+type standbyLoad struct {
+	total  []int          // by member
+	behind map[[2]int]int // by active member and standby member
+}
+
+func (s *standbyLoad) count(p *plan, member, delta int) {
+	s.total[member] += delta
+	s.behind[[2]int{p.active, member}] += delta
+}
+
+// best returns the allowed member that is best for one more standby of p, or nobody.
+func (s *standbyLoad) best(p *plan, allowed func(member int) bool) int {
+	best := nobody
+	for m := range s.total {
+		if m == p.active || !allowed(m) || slices.Contains(p.standbys, m) {
+			continue
+		}
+		if best == nobody || cmp.Or(
+			p.restoreCost(m)-p.restoreCost(best),
+			s.behind[[2]int{p.active, m}]-s.behind[[2]int{p.active, best}],
+			s.total[m]-s.total[best]) < 0 {
+			best = m
+		}
+	}
+	return best
+}
+
+// even moves standbys to members that have at least two fewer, and reports whether it moved any.
+func (s *standbyLoad) even(plans []*plan, coldOnly bool) (moved bool) {
+	for _, p := range plans {
+		for i, from := range p.standbys {
+			if coldOnly && p.restoreCost(from) != coldCost {
+				continue
+			}
+			if to := s.best(p, func(m int) bool { return s.total[m] < s.total[from]-1 }); to != nobody {
+				s.count(p, from, -1)
+				s.count(p, to, 1)
+				p.standbys[i], moved = to, true
+			}
+		}
+	}
+	return moved
+}

@@ -1,0 +1,191 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/streams/internal/task"
+)
+
+// defaultMaxMessageBytes is assumed for a topic whose settings the application may not read.
+const defaultMaxMessageBytes = 1048588
+
+// metadata describes a topic that exists.
+type metadata struct {
+	name       string
+	id         [16]byte
+	partitions int32
+	leader     int32 // of partition 0; negative if there is none
+}
+
+// describe returns those of the topics that exist, and are not hidden by one of the ignored errors.
+// It asks a broker each time, while kadm would answer from the client's cache.
+func (p *preparer) describe(ctx context.Context, names []string, ignored ...error) (map[string]metadata, error) {
+	found := map[string]metadata{}
+	if len(names) == 0 {
+		return found, nil
+	}
+	req := kmsg.NewPtrMetadataRequest()
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, p.client)
+	if err != nil {
+		return nil, fmt.Errorf("cannot look up topics: %w", err)
+	}
+	for _, t := range resp.Topics {
+		err := kerr.ErrorForCode(t.ErrorCode)
+		if t.Topic == nil || err == kerr.UnknownTopicOrPartition || slices.Contains(ignored, err) {
+			continue
+		}
+		if err == nil && len(t.Partitions) == 0 {
+			err = kerr.LeaderNotAvailable
+		}
+		if err != nil {
+			return nil, fmt.Errorf("cannot look up topic %q: %w", *t.Topic, err)
+		}
+		m := metadata{name: *t.Topic, id: t.TopicID, partitions: int32(len(t.Partitions))}
+		for _, partition := range t.Partitions {
+			if partition.Partition == 0 {
+				m.leader = partition.Leader
+			}
+		}
+		found[m.name] = m
+	}
+	return found, nil
+}
+
+// create creates internal topics. It does not mind if another instance was faster.
+func (p *preparer) create(ctx context.Context, needs []need) error {
+	if len(needs) == 0 {
+		return nil
+	}
+	req := kmsg.NewPtrCreateTopicsRequest()
+	for _, t := range needs {
+		topic := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: t.partitions, ReplicationFactor: -1}
+		if p.Replicas > 0 {
+			topic.ReplicationFactor = p.Replicas
+		}
+		for name, value := range t.kind.settings() {
+			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+		}
+		req.Topics = append(req.Topics, topic)
+	}
+	resp, err := req.RequestWith(ctx, p.client)
+	if err != nil {
+		return fmt.Errorf("cannot create internal topics: %w", err)
+	}
+	for _, t := range resp.Topics {
+		switch err := kerr.ErrorForCode(t.ErrorCode); err {
+		case nil:
+			p.Logger.Info("created internal topic", "topic", t.Topic, "partitions", t.NumPartitions)
+		case kerr.TopicAlreadyExists:
+		case kerr.InvalidReplicationFactor:
+			return fmt.Errorf("cannot create internal topic %q: %w; start more brokers or lower Replicas", t.Topic, explained(err, t.ErrorMessage))
+		default:
+			return fmt.Errorf("cannot create internal topic %q: %w", t.Topic, explained(err, t.ErrorMessage))
+		}
+	}
+	return nil
+}
+
+func explained(err error, message *string) error {
+	if message == nil || *message == "" {
+		return err
+	}
+	return fmt.Errorf("%w (%s)", err, *message)
+}
+
+// inspect describes topics that should exist, and checks the internal ones.
+func (p *preparer) inspect(ctx context.Context, needs []need) (map[string]Topic, error) {
+	found, err := p.describe(ctx, namesOf(needs))
+	if err != nil {
+		return nil, err
+	}
+	settings, err := p.describeSettings(ctx, namesOf(needs))
+	if err != nil {
+		return nil, err
+	}
+	topics := map[string]Topic{}
+	for _, t := range needs {
+		m, ok := found[t.name]
+		if !ok {
+			return nil, fmt.Errorf("topic %q is not yet known to all brokers", t.name)
+		}
+		if t.kind != "" {
+			if err := p.checkInternal(t, m, settings[t.name]); err != nil {
+				return nil, err
+			}
+		}
+		limit, err := strconv.Atoi(settings[t.name][maxMessageBytes])
+		if err != nil {
+			limit = defaultMaxMessageBytes
+		}
+		topics[t.name] = Topic{task.TopicInfo{Partitions: m.partitions, MaxBatchBytes: limit}, m.id}
+	}
+	return topics, nil
+}
+
+// describeSettings leaves out the topics whose settings the application may not read.
+func (p *preparer) describeSettings(ctx context.Context, names []string) (map[string]map[string]string, error) {
+	settings := map[string]map[string]string{}
+	if len(names) == 0 {
+		return settings, nil
+	}
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range names {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
+	}
+	resp, err := req.RequestWith(ctx, p.client)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the settings of topics: %w", err)
+	}
+	for _, r := range resp.Resources {
+		if err := kerr.ErrorForCode(r.ErrorCode); errors.Is(err, kerr.TopicAuthorizationFailed) {
+			continue
+		} else if err != nil {
+			return nil, fmt.Errorf("cannot read the settings of topic %q: %w", r.ResourceName, err)
+		}
+		settings[r.ResourceName] = map[string]string{}
+		for _, c := range r.Configs {
+			if c.Value != nil {
+				settings[r.ResourceName][c.Name] = *c.Value
+			}
+		}
+	}
+	return settings, nil
+}
+
+func (p *preparer) checkInternal(t need, m metadata, settings map[string]string) error {
+	if t.kind == manifestKind && (m.partitions != 1 || settings != nil && settings[cleanupPolicy] != "compact") {
+		return permanentf("topic %q cannot be the application's manifest, which has one partition and cleanup.policy=compact; "+
+			"if the topic has another purpose, rename the application", t.name)
+	}
+	if m.partitions != t.partitions {
+		return permanentf("internal topic %q has %d partitions, and %s now needs %d: the partitions of an input or the topology have changed; "+
+			"undo that, or %s", t.name, m.partitions, t.user, t.partitions, p.resetAdvice())
+	}
+	if settings == nil {
+		return permanentf("cannot check internal topic %q: %w; allow the application DescribeConfigs on it", t.name, kerr.TopicAuthorizationFailed)
+	}
+	required := t.kind.required()
+	for _, name := range slices.Sorted(maps.Keys(required)) {
+		switch value, ok := settings[name]; {
+		case !ok || value == required[name]:
+		case name == cleanupPolicy:
+			return permanentf("internal topic %q of %s has %s=%s, with which it loses records; set it to %s if none is lost yet, or %s",
+				t.name, t.user, name, value, required[name], p.resetAdvice())
+		default:
+			p.warn("an internal topic has a setting with which it may lose or reject records; change it",
+				"topic", t.name, "setting", name, "value", value, "expected", required[name])
+		}
+	}
+	return nil
+}

@@ -1,0 +1,136 @@
+package topics
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/streams/internal/topology"
+)
+
+// The manifest has a record for each fact, not one for all, so that instances with different
+// topologies cannot overwrite each other's claims. internal/cli reads the same format.
+const (
+	manifestSuffix  = "-streams-manifest"
+	manifestVersion = 1
+
+	topicKey   = "topic:" // followed by the name of an internal topic
+	storeKey   = "store:" // followed by the name of a store
+	sourcesKey = "sources"
+)
+
+// entry is the value of a record of the manifest.
+type entry struct {
+	Version int      `json:"version"`
+	Kind    kind     `json:"kind,omitempty"`   // of a topic
+	Layout  string   `json:"layout,omitempty"` // of a store
+	Global  bool     `json:"global,omitempty"` // of a store
+	Topics  []string `json:"topics,omitempty"` // of sources
+}
+
+type manifest struct {
+	topic   metadata
+	entries map[string]entry
+}
+
+func (m *manifest) claims(topic string) bool {
+	_, ok := m.entries[topicKey+topic]
+	return ok
+}
+
+// foreignError says that a topic with the name of a manifest holds something else.
+type foreignError struct {
+	topic  string
+	offset int64
+}
+
+func (e foreignError) Error() string {
+	return fmt.Sprintf("topic %q cannot be the application's manifest: the record at offset %d is not part of one; "+
+		"if the topic has another purpose, rename the application", e.topic, e.offset)
+}
+
+// openManifest reads the application's manifest, which it creates if necessary.
+func (p *preparer) openManifest(ctx context.Context) (*manifest, error) {
+	t := need{name: p.App + manifestSuffix, user: "the application", kind: manifestKind, partitions: 1}
+	found, err := p.describe(ctx, []string{t.name})
+	if err != nil {
+		return nil, err
+	}
+	if _, ok := found[t.name]; !ok {
+		if err := p.create(ctx, []need{t}); err != nil {
+			return nil, err
+		}
+		return nil, fmt.Errorf("topic %q is not yet known to all brokers", t.name)
+	}
+	if _, err := p.inspect(ctx, []need{t}); err != nil {
+		return nil, err
+	}
+	return p.readManifest(ctx, found[t.name])
+}
+
+func (p *preparer) readManifest(ctx context.Context, topic metadata) (*manifest, error) {
+	records, err := fetchAll(ctx, p.client, topic)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read topic %q: %w", topic.name, err)
+	}
+	m := &manifest{topic: topic, entries: map[string]entry{}}
+	for _, r := range records {
+		if r.Value == nil {
+			delete(m.entries, string(r.Key))
+			continue
+		}
+		var e entry
+		err := json.Unmarshal(r.Value, &e)
+		key := string(r.Key)
+		if e.Version > manifestVersion {
+			return nil, permanentf("manifest %q has format %d, and this version of the library reads format %d; run the newer version",
+				topic.name, e.Version, manifestVersion)
+		}
+		known := key == sourcesKey || strings.HasPrefix(key, topicKey) || strings.HasPrefix(key, storeKey)
+		if err != nil || e.Version != manifestVersion || !known {
+			return nil, permanentError{foreignError{topic.name, r.Offset}}
+		}
+		m.entries[key] = e
+	}
+	return m, nil
+}
+
+// changes returns the records that make m describe t. Entries of earlier topologies stay.
+func (m *manifest) changes(t *topology.Topology, internal []need) []kmsg.Record {
+	var records []kmsg.Record
+	set := func(key string, e entry) {
+		if e.Version = manifestVersion; !reflect.DeepEqual(m.entries[key], e) {
+			value, _ := json.Marshal(e) // An entry always encodes.
+			records = append(records, kmsg.Record{Key: []byte(key), Value: value})
+		}
+	}
+	set(sourcesKey, entry{Topics: sourcesOf(t)})
+	for _, topic := range internal {
+		set(topicKey+topic.name, entry{Kind: topic.kind})
+	}
+	for _, sub := range slices.Concat(t.Subtopologies, t.Globals) {
+		for _, s := range sub.Stores {
+			set(storeKey+s.Name, entry{Layout: s.Layout, Global: s.Global})
+		}
+	}
+	return records
+}
+
+// sourcesOf returns the user's topics that the group reads, in order.
+func sourcesOf(t *topology.Topology) []string {
+	var names []string
+	for _, sub := range t.Subtopologies {
+		for _, topic := range sub.Sources {
+			if !topic.Internal {
+				names = append(names, topic.Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
