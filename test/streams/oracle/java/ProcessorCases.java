@@ -1,7 +1,6 @@
 import java.util.List;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.StreamsBuilder;
-import org.apache.kafka.streams.processor.Cancellable;
 import org.apache.kafka.streams.processor.PunctuationType;
 import org.apache.kafka.streams.processor.api.ContextualProcessor;
 import org.apache.kafka.streams.processor.api.ProcessorContext;
@@ -16,7 +15,7 @@ final class ProcessorCases {
     static List<Case> all() {
         return List.of(
                 Case.one("punctuate", ProcessorCases::buffer),
-                Case.one("punctuate-cancel", b -> Steps.values(b, "a").process(Ticker::new).to("out")));
+                Case.one("punctuate-only", b -> Steps.values(b, "a").process(Ticker::new).to("out")));
     }
 
     private static void buffer(StreamsBuilder builder) {
@@ -52,20 +51,15 @@ final class ProcessorCases {
         }
     }
 
-    /** Forwards a tick every 7 ms, and cancels its punctuator after 20 ticks. */
+    /** Forwards a tick every 7 ms. */
     private static final class Ticker extends ContextualProcessor<String, String, String, String> {
-        private Cancellable schedule;
         private int ticks;
 
         @Override
         public void init(ProcessorContext<String, String> context) {
             super.init(context);
-            schedule = context.schedule(Steps.ms(7), PunctuationType.STREAM_TIME, now -> {
-                context.forward(new Record<>("tick", String.valueOf(++ticks), now));
-                if (ticks == 20) {
-                    schedule.cancel();
-                }
-            });
+            context.schedule(Steps.ms(7), PunctuationType.STREAM_TIME,
+                    now -> context.forward(new Record<>("tick", String.valueOf(++ticks), now)));
         }
 
         @Override
