@@ -31,6 +31,8 @@ undisturbed_by() { [[ " ${undisturbed:-} " != *" $1 "* ]] || echo alone; }
 library() { # CLIENT COMMAND...
   local client=$1 codec last idempotent again written topic want=$work/$1.want; shift
   local -a make=("${make[@]}") list
+  transactions "$client" "$@"
+  if only_transactions; then return; fi
   read -ra list <<<"${codecs:-none gzip snappy lz4 zstd}"
   last=${list[-1]}
   "$judge" make -n "$records" "${make[@]}" "$want"
@@ -105,7 +107,7 @@ client_java() { # VERSION
 client_java_4_4_0() {
   local consumer_protocol=yes
   client_java 4.4.0
-  java_groups 4.4.0
+  only_transactions || java_groups 4.4.0
 }
 client_java_4_3_1() { local consumer_protocol=yes; client_java 4.3.1; }
 java_groups() { # VERSION: groups by regular expression, with a static member, and one on its way from one protocol to the other
@@ -244,6 +246,8 @@ client_kcat() {
   name kcat "kcat (librdkafka)"
   needs kcat kcat
   name kcat "$(kcat -V 2>/dev/null | sed -n 's/.*Version \([^ ]*\) .*librdkafka \([^ ]*\).*/kcat \1 (librdkafka \2)/p')"
+  transactions kcat kcat_verbs
+  if only_transactions; then return; fi
   auto_create=true crash_broker
   local codec topic dir=$work/kcat lines=$work/kcat.lines want=$work/kcat.want
   local opts=(-b "$bootstrap" -X acks=all -X message.max.bytes=1048588 -X enable.idempotence=true)
@@ -332,6 +336,8 @@ recreated() { # CLIENT WRITE READ...; WRITE gets the topic as argument and its r
 
 client_kafka_tools() {
   name kafka-tools "Apache Kafka's tools 4.3.1"
+  kafka_tools_transactions
+  if only_transactions; then return; fi
   local topic=$run-tools at="--bootstrap-server $bootstrap" out=$work/tools want=$work/tools.want n
   mkdir -p "$out"
   tool() { timeout 300 "$kafka" "$@"; }

@@ -2,6 +2,7 @@
 # run.sh [CLIENT...] has real clients of other people write to a broker and read back what they wrote.
 # Clients: those of everyone below (default: all). Each is installed here, and does what package conform under go/ says.
 #   RECORDS=100000        records that each client writes with each codec
+#   ONLY=transactions     runs only the step in transactions.sh
 #   BOOTSTRAP=HOST:PORT   a broker that runs already; else BROKER=moldau (default) or kafka is started. PORT: 19492
 #   NODES=3               three brokers, and three replicas of everything, instead of one
 #   KILL_EVERY=20         with three: one after the other is killed every 20 s with SIGKILL, and started again DOWN_FOR=3 seconds later
@@ -13,11 +14,12 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
 records=${RECORDS:-100000} port=${PORT:-19492} run=c$$
-nodes=${NODES:-1}
+nodes=${NODES:-1} only=${ONLY:-}
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/moldau-conformance
 results=${RESULTS:-$work/results}
 commit=$(git -C "$root" describe --always --dirty --exclude '*')
 source "$here/clients.sh"
+source "$here/transactions.sh"
 source "$here/../cluster/lib.sh"
 source "$here/brokers.sh"
 mkdir -p "$cache" "$results"
@@ -32,7 +34,10 @@ for client in "${clients[@]}"; do
   [[ " ${everyone[*]} " == *" $client "* ]] || die "no client $client; there are ${everyone[*]}"
 done
 [ "$(cat "$results/records" 2>/dev/null || echo "$records")" = "$records" ] || die "$results is of runs with $(cat "$results/records") records"
+[ -z "$only" ] || only_transactions || die "ONLY=$only is not a step that can run alone; use ONLY=transactions"
+[ "$(cat "$results/only" 2>/dev/null || echo "$only")" = "$only" ] || die "$results is of runs with ONLY=$(cat "$results/only"); use another RESULTS"
 echo "$records" >"$results/records"
+echo "$only" >"$results/only"
 for client in "${clients[@]}"; do
   rm -f "$results/$client".*
   : >"$results/$client.tsv"
@@ -133,13 +138,14 @@ X
   local n title
   for n in 1 3; do
     title="## One broker"; [ "$n" = 1 ] || title="## Three brokers"
-    if [ "$n" = "$nodes" ]; then
+    if [ "$n" = "$nodes" ] && ! only_transactions; then
       printf '\n%s\n\n' "$title"
       table
     else
       kept_part "$title"
     fi
   done
+  if [ "$nodes" = 1 ]; then transactions_section; else kept_part "## Transactions"; fi
 }
 kept_part() { # TITLE
   [ ! -f "$doc" ] || awk -v title="$1" '
@@ -154,6 +160,7 @@ if [ -n "$doc" ]; then
   document >"$work/doc"
   cp "$work/doc" "$doc"
 fi
-table
+only_transactions || { table; echo; }
+transactions_table
 if [ "$kill_every" -gt 0 ]; then kills_told "$results/kills"; fi
 exit "$status"

@@ -22,6 +22,7 @@ import org.apache.kafka.common.serialization.*;
 public class Conform {
     static final short REPLICAS = Short.parseShort(System.getenv().getOrDefault("REPLICAS", "1"));
     static final int PARTITIONS = 3, SEEK_TO = 100, PAUSED_AT = 150, READ_OTHERS = 100, OLD_RECORDS = 300, NEW_RECORDS = 30;
+    static final int TRANSACTION_RECORDS = 30;
     static final long PATIENCE_MS = 120_000;
 
     public static void main(String[] a) throws Exception {
@@ -32,6 +33,8 @@ public class Conform {
             case "member": member(bootstrap, topic, a[3], a[4]); break;
             case "positions": positions(bootstrap, topic, a[3], Arrays.copyOfRange(a, 4, a.length)); break;
             case "recreate": recreate(bootstrap, topic); break;
+            case "transact": transact(bootstrap, topic); break;
+            case "committed": committed(bootstrap, topic); break;
             default: throw new IllegalArgumentException(a[0]);
         }
     }
@@ -233,6 +236,27 @@ public class Conform {
         while (!consumer.assignment().stream().allMatch(tp -> consumer.position(tp) == 0)) {
             if (System.currentTimeMillis() > deadline) throw new IllegalStateException("not at the beginning of the new topic");
             consumer.poll(Duration.ofMillis(100));
+        }
+    }
+
+    static void transact(String bootstrap, String topic) throws Exception {
+        Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "transactional.id", topic);
+        try (KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer())) {
+            producer.initTransactions();
+            for (String prefix : List.of("first", "aborted", "last")) {
+                producer.beginTransaction();
+                write(producer, topic, prefix, TRANSACTION_RECORDS);
+                if (prefix.equals("aborted")) producer.abortTransaction();
+                else producer.commitTransaction();
+            }
+        }
+    }
+
+    static void committed(String bootstrap, String topic) {
+        Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "isolation.level", "read_committed", "auto.offset.reset", "earliest");
+        try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+            consumer.assign(allOf(topic));
+            print(consumer, "last", TRANSACTION_RECORDS);
         }
     }
 

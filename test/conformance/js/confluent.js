@@ -146,4 +146,20 @@ async function recreate(bootstrap, topic) {
   await consumer.disconnect();
 }
 
-conform.main({ produce, consume, member, positions, recreate });
+async function transact(bootstrap, topic) {
+  const producer = connect(bootstrap).producer({ kafkaJS: { transactionalId: topic } });
+  await producer.connect();
+  await conform.transact(() => producer.transaction(), (transaction, messages) => transaction.send({ topic, messages }));
+  await producer.disconnect();
+}
+
+// committed relies on the client's default isolation level, which is read_committed.
+async function committed(bootstrap, topic) {
+  const consumer = await join(connect(bootstrap), topic, `${topic}-reader`), steps = new conform.Steps();
+  const last = steps.until(conform.printed('last', conform.transactionRecords));
+  await consumer.run({ eachMessage: async ({ partition, message }) => steps.take(partition, message.offset, message.value) });
+  await last;
+  await consumer.disconnect();
+}
+
+conform.main({ produce, consume, member, positions, recreate, transact, committed });

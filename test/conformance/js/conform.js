@@ -108,6 +108,16 @@ const printed = (prefix, n) => {
   };
 };
 
+const transactionRecords = 30;
+// transact writes the three transactions. begin starts one, and send(transaction, records) waits for the acknowledgements.
+async function transact(begin, send) {
+  for (const prefix of ['first', 'aborted', 'last']) {
+    const transaction = await begin();
+    await send(transaction, text(prefix, transactionRecords));
+    await (prefix === 'aborted' ? transaction.abort() : transaction.commit());
+  }
+}
+
 const stdinEnds = () => new Promise((resolve) => { process.stdin.resume(); process.stdin.on('end', resolve); });
 
 const main = (verbs) => {
@@ -116,4 +126,4 @@ const main = (verbs) => {
   verbs[verb](...args).then(() => exit(0), (e) => { console.error(inspect(e, { depth: 8 })); exit(1); });
 };
 
-module.exports = { replicas, addresses, partitions, all, seekTo, pausedAt, oldRecords, newRecords, committedIn, text, records, batches, Got, Steps, firstSeen, whilePaused, resumed, printed, stdinEnds, main };
+module.exports = { replicas, addresses, partitions, all, seekTo, pausedAt, oldRecords, newRecords, committedIn, text, records, batches, Got, Steps, firstSeen, whilePaused, resumed, printed, transactionRecords, transact, stdinEnds, main };

@@ -130,4 +130,18 @@ async function print(next, prefix, n) {
   }
 }
 
-conform.main({ produce, consume, member, positions, recreate });
+async function transact(bootstrap, topic) {
+  const producer = new Producer({ ...base(bootstrap), idempotent: true, transactionalId: topic });
+  const send = (transaction, records) => transaction.send({ messages: records.map((r) => ({ topic, ...r })) });
+  await conform.transact(() => producer.beginTransaction(), send);
+  await producer.close();
+}
+
+// committed relies on the client's default isolation level, which is read_committed.
+async function committed(bootstrap, topic) {
+  const consumer = newConsumer(bootstrap, `${topic}-reader`);
+  await print((await fromEarliest(consumer, topic))[Symbol.asyncIterator](), 'last', conform.transactionRecords);
+  await consumer.close(true);
+}
+
+conform.main({ produce, consume, member, positions, recreate, transact, committed });

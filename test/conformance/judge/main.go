@@ -6,6 +6,7 @@
 //	judge lines FILE                    the records of partition 0 as lines for a console producer
 //	judge blobs DIR FILE                values as files in DIR, and the records that kcat makes of them
 //	judge format                        the FORMAT for kcat
+//	judge transactions [-uncommitted] <OUT   checks what a consumer read of the verb transact
 //	judge times WANT                    the times that a client looks up
 //	judge positions [-without X,Y] WANT <OUT   judges seek, pause, offsets by time and lag; X and Y the client does not offer
 //	judge recreate <OUT                 judges a consumer whose topic was deleted and created again
@@ -28,7 +29,7 @@ import (
 
 func main() {
 	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage: judge make|compare|kcat|lines|blobs|format|times|positions|recreate|group ...")
+		fmt.Fprintln(os.Stderr, "usage: judge make|compare|kcat|lines|blobs|format|transactions|times|positions|recreate|group ...")
 		os.Exit(2)
 	}
 	if err := run(os.Args[1], os.Args[2:]); err != nil {
@@ -41,7 +42,7 @@ func main() {
 type options struct {
 	n, partitions                            int
 	text, noTimes, noNullHeaders, keyOrValue bool
-	emptyIsNull, atLeastOnce                 bool
+	emptyIsNull, atLeastOnce, uncommitted    bool
 	without                                  string
 }
 
@@ -82,6 +83,7 @@ var commands = map[string]struct {
 			return err
 		})
 	}},
+	"transactions": {0, func(o options, _ []string) error { return judgeTransactions(os.Stdin, o.uncommitted) }},
 	"recreate": {0, func(options, []string) error {
 		return printRow("recreated topic", func() (string, error) { return judgeRecreate(os.Stdin) })
 	}},
@@ -106,6 +108,7 @@ func run(name string, args []string) error {
 	fs.BoolVar(&o.keyOrValue, "key-or-value", false, "make no record that has neither")
 	fs.StringVar(&o.without, "without", "", "what the client does not offer, with commas")
 	fs.BoolVar(&o.atLeastOnce, "at-least-once", false, "a record may be there again: the client cannot hand over cleanly, or what writes is not idempotent")
+	fs.BoolVar(&o.uncommitted, "uncommitted", false, "transactions: the consumer used read_uncommitted")
 	fs.Parse(args)
 	command, ok := commands[name]
 	if !ok || command.args >= 0 && command.args != fs.NArg() {

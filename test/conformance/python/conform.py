@@ -11,6 +11,8 @@ REPLICAS = int(os.environ.get("REPLICAS", 1))
 MAX_BYTES = 1048588
 SEEK_TO, PAUSED_AT, READ_OTHERS = 100, 150, 100
 OLD_RECORDS, NEW_RECORDS = 300, 30
+TRANSACTIONS = [("first", True), ("aborted", False), ("last", True)]  # prefix, and whether it commits
+TRANSACTION_RECORDS = 30
 PATIENCE = 120  # seconds
 
 

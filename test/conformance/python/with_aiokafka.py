@@ -166,5 +166,26 @@ async def recreate(bootstrap, topic):
     await admin.close()
 
 
-verbs = {"produce": produce, "consume": consume, "member": member, "positions": positions, "recreate": recreate}
+async def transact(bootstrap: str, topic: str) -> None:
+    async with AIOKafkaProducer(bootstrap_servers=bootstrap, transactional_id=topic) as producer:
+        for prefix, commit in conform.TRANSACTIONS:
+            await producer.begin_transaction()
+            await write_text(producer, topic, conform.text(prefix, conform.TRANSACTION_RECORDS))
+            if commit:
+                await producer.commit_transaction()
+            else:
+                await producer.abort_transaction()
+
+
+async def committed(bootstrap: str, topic: str) -> None:
+    async with new_consumer(bootstrap, isolation_level="read_committed") as consumer:
+        consumer.assign(all_of(topic))
+        last = conform.Printed("last", conform.TRANSACTION_RECORDS)
+        await each(consumer, lambda r: last.done(r.partition, r.offset, r.value))
+
+
+verbs = {
+    "produce": produce, "consume": consume, "member": member, "positions": positions, "recreate": recreate,
+    "transact": transact, "committed": committed,
+}
 asyncio.run(verbs[sys.argv[1]](*sys.argv[2:]))

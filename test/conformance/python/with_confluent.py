@@ -180,4 +180,29 @@ def recreate(bootstrap, topic):
     consumer.close()
 
 
-{"produce": produce, "consume": consume, "member": member, "positions": positions, "recreate": recreate}[sys.argv[1]](*sys.argv[2:])
+def transact(bootstrap: str, topic: str) -> None:
+    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": topic})
+    producer.init_transactions()
+    for prefix, commit in conform.TRANSACTIONS:
+        producer.begin_transaction()
+        write_text(producer, topic, conform.text(prefix, conform.TRANSACTION_RECORDS))
+        if commit:
+            producer.commit_transaction()
+        else:
+            producer.abort_transaction()
+
+
+def committed(bootstrap: str, topic: str) -> None:
+    """Relies on librdkafka's default isolation level, which is read_committed."""
+    consumer = new_consumer(bootstrap)
+    consumer.assign(every_partition(topic, lambda p: OFFSET_BEGINNING))
+    last = conform.Printed("last", conform.TRANSACTION_RECORDS)
+    each(consumer, lambda m: last.done(m.partition(), m.offset(), m.value()))
+    consumer.close()
+
+
+verbs = {
+    "produce": produce, "consume": consume, "member": member, "positions": positions, "recreate": recreate,
+    "transact": transact, "committed": committed,
+}
+verbs[sys.argv[1]](*sys.argv[2:])

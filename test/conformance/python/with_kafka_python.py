@@ -157,4 +157,29 @@ def recreate(bootstrap, topic):
     consumer.close()
 
 
-{"produce": produce, "consume": consume, "member": member, "positions": positions, "recreate": recreate}[sys.argv[1]](*sys.argv[2:])
+def transact(bootstrap: str, topic: str) -> None:
+    producer = KafkaProducer(bootstrap_servers=bootstrap, transactional_id=topic)
+    producer.init_transactions()
+    for prefix, commit in conform.TRANSACTIONS:
+        producer.begin_transaction()
+        write_text(producer, topic, conform.text(prefix, conform.TRANSACTION_RECORDS))
+        if commit:
+            producer.commit_transaction()
+        else:
+            producer.abort_transaction()
+    producer.close()
+
+
+def committed(bootstrap: str, topic: str) -> None:
+    consumer = new_consumer(bootstrap, isolation_level="read_committed")
+    consumer.assign(all_of(topic))
+    last = conform.Printed("last", conform.TRANSACTION_RECORDS)
+    each(consumer, lambda r: last.done(r.partition, r.offset, r.value))
+    consumer.close()
+
+
+verbs = {
+    "produce": produce, "consume": consume, "member": member, "positions": positions, "recreate": recreate,
+    "transact": transact, "committed": committed,
+}
+verbs[sys.argv[1]](*sys.argv[2:])

@@ -21,6 +21,7 @@ const patience = 30 * time.Second // for one request
 func main() {
 	conform.Main(map[string]func(context.Context, []string) error{
 		"produce": produce, "consume": consume, "member": member, "positions": positions, "recreate": recreate,
+		"transact": transact, "committed": committed,
 	})
 }
 

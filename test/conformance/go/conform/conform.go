@@ -11,6 +11,13 @@
 //	                                               OFFSET" and "lag P COMMITTED END LAG"; "- pause" for what there is no way to do
 //	recreate BOOTSTRAP TOPIC                       see judgeRecreate
 //
+// A client that has transactions also has
+//
+//	transact BOOTSTRAP TOPIC    writes the Transactions with the transactional id TOPIC, and ends each one after
+//	                            its records are acknowledged
+//	committed BOOTSTRAP TOPIC   reads with read_committed until it has the last transaction, and prints
+//	                            "record PARTITION OFFSET VALUE" for each record
+//
 // BOOTSTRAP is one address or several with commas. The variable REPLICAS is how many each partition gets, 1 by default.
 package conform
 

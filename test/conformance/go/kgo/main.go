@@ -24,6 +24,7 @@ import (
 func main() {
 	conform.Main(map[string]func(context.Context, []string) error{
 		"produce": produce, "consume": consume, "member": member, "positions": positions, "recreate": recreate,
+		"transact": transact, "committed": committed,
 		"load": load, "create": createTopic, "delete": deleteTopic, "ready": ready, "leader": leader, "count": count,
 	})
 }

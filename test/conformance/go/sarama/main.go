@@ -22,6 +22,7 @@ import (
 func main() {
 	conform.Main(map[string]func(context.Context, []string) error{
 		"produce": produce, "consume": consume, "member": member, "positions": positions, "recreate": recreate,
+		"transact": transact, "committed": committed,
 	})
 }
 

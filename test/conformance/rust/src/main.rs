@@ -25,6 +25,7 @@ const PAUSED_AT: i64 = 150;
 const READ_OTHERS: usize = 100;
 const OLD_RECORDS: usize = 300;
 const NEW_RECORDS: usize = 30;
+const TRANSACTION_RECORDS: usize = 30;
 const REQUEST: Duration = Duration::from_secs(30);
 const PATIENCE: Duration = Duration::from_secs(120);
 
@@ -37,6 +38,8 @@ fn main() -> Result<()> {
         ["member", bootstrap, topic, group, protocol] => member(bootstrap, topic, group, protocol),
         ["positions", bootstrap, topic, group, ref times @ ..] => positions(bootstrap, topic, group, times),
         ["recreate", bootstrap, topic] => recreate(bootstrap, topic),
+        ["transact", bootstrap, topic] => transact(bootstrap, topic),
+        ["committed", bootstrap, topic] => committed(bootstrap, topic),
         _ => Err("usage: VERB BOOTSTRAP TOPIC ...".into()),
     }
 }
@@ -396,6 +399,28 @@ fn recreate(bootstrap: &str, topic: &str) -> Result<()> {
     println!("recreated");
     write(&producer, topic, texts("new", NEW_RECORDS))?;
     print_records(&consumer, "new", NEW_RECORDS)
+}
+
+fn transact(bootstrap: &str, topic: &str) -> Result<()> {
+    let producer: BaseProducer<Deliveries> = config(bootstrap).set("transactional.id", topic).create_with_context(Deliveries::default())?;
+    producer.init_transactions(REQUEST)?;
+    for (prefix, commit) in [("first", true), ("aborted", false), ("last", true)] {
+        producer.begin_transaction()?;
+        write(&producer, topic, texts(prefix, TRANSACTION_RECORDS))?;
+        if commit {
+            producer.commit_transaction(REQUEST)?;
+        } else {
+            producer.abort_transaction(REQUEST)?;
+        }
+    }
+    Ok(())
+}
+
+/// Relies on librdkafka's default isolation level, which is read_committed.
+fn committed(bootstrap: &str, topic: &str) -> Result<()> {
+    let consumer = new_consumer(bootstrap, topic, "unused", "classic")?;
+    consumer.assign(&every_partition(topic, |_| Offset::Beginning)?)?;
+    print_records(&consumer, "last", TRANSACTION_RECORDS)
 }
 
 /// Prints records until there were n whose value begins with prefix.
