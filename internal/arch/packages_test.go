@@ -45,6 +45,8 @@ var packages = map[string]rule{
 	"internal/ids":                 layer(0),
 	"internal/arch":                layer(0),
 
+	"examples/transactions/go": public(21),
+
 	// Simulators and test programs are above the product, so nothing in it can import them.
 	"sim":             layer(21),
 	"sim/cluster":     layer(21),

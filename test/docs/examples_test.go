@@ -1,0 +1,50 @@
+package docs
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The code on the transactions page must be an excerpt of the programs that `make frameworks` runs.
+func TestTransactionsPageQuotesTheExamples(t *testing.T) {
+	programs := map[string]string{
+		"go":     "examples/transactions/go/main.go",
+		"java":   "examples/transactions/java/src/main/java/Uppercase.java",
+		"python": "examples/transactions/python/uppercase.py",
+	}
+	quoted := map[string]bool{}
+	for _, block := range splitMarkdown(readFile(t, filepath.Join(root, "docs", "transactions.md"))) {
+		program, ok := programs[block.language]
+		if !ok || block.text == "" {
+			continue
+		}
+		quoted[block.language] = true
+		if !isExcerpt(block.text, readFile(t, filepath.Join(root, program))) {
+			t.Errorf("docs/transactions.md:%d: the code differs from %s; copy it from there", block.line, program)
+		}
+	}
+	for language, program := range programs {
+		if !quoted[language] {
+			t.Errorf("docs/transactions.md has no code from %s", program)
+		}
+	}
+}
+
+// isExcerpt reports whether the lines of code are consecutive lines of source, either as they are or
+// indented by one level.
+func isExcerpt(code, source string) bool {
+	for _, indent := range []string{"", "\t", "    "} {
+		indented := "\n"
+		for line := range strings.Lines(code) {
+			if line != "\n" {
+				indented += indent
+			}
+			indented += line
+		}
+		if strings.Contains("\n"+source, indented) {
+			return true
+		}
+	}
+	return false
+}
