@@ -24,6 +24,27 @@ install() { # PACKAGE: of Debian
 command -v kcat >/dev/null || install kcat
 "$kafka" install >/dev/null
 
+# These runs are too short to repay the optimizing compiler or a concurrent collector.
+cheap_jvm=(-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC)
+
+jdk_bin() { # prints the directory of java and javac
+  local java; java=$(ls /usr/lib/jvm/temurin-*/bin/java 2>/dev/null | tail -1 || true)
+  dirname "$(readlink -f "${java:-$(command -v java)}")"
+}
+
+# build_java compiles a program against the dependencies of a POM. It sets java to the command that
+# runs a class of the program.
+build_java() { # POM SOURCE
+  local jars; jars=$cache/jars-$(cksum <"$1" | cut -d' ' -f1)
+  if [ ! -f "$jars/.done" ]; then
+    mvn -q -B -f "$1" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$jars" >&2
+    touch "$jars/.done"
+  fi
+  "$(jdk_bin)/javac" -proc:none -d "$work/classes" -cp "$jars/*" "$2"
+  java=("$(jdk_bin)/java" "${cheap_jvm[@]}" -Xmx512m -Djava.io.tmpdir="$work"
+    -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$work/classes:$jars/*")
+}
+
 start_broker() {
   if [ "${BROKER:-moldau}" = kafka ]; then
     start_kafka "$work/broker" "$port"
@@ -92,6 +113,21 @@ produce() { # BOOTSTRAP TOPIC [OPTIONS...]: lines of key, tab, value
 
 fetch() { # BOOTSTRAP TOPIC FORMAT: all that the topic holds, each partition in its order
   timeout 120 kcat -C -b "$1" -t "$2" -o beginning -e -q -X check.crcs=true -f "$3" 2>>"$work/kcat.log"
+}
+
+# count prints how many records a consumer with the given isolation level reads from a topic.
+count() { # TOPIC committed|uncommitted
+  timeout 120 kcat -C -b "$bootstrap" -t "$1" -o beginning -e -q -X isolation.level="read_$2" -X fetch.wait.max.ms=10 \
+    -f '\n' 2>>"$work/kcat.log" | wc -l
+}
+has_committed() { [ "$(count "$1" committed)" -ge $((records * $2 / 100)) ]; } # TOPIC PERCENT of the records
+aborted() { echo $(($(count "$1" uncommitted) - $(count "$1" committed))); } # TOPIC; includes open transactions
+
+# equal_by_key reports whether a topic's committed records are the lines of a file, in order for each key.
+equal_by_key() { # FILE TOPIC
+  sort -s -k1,1 "$1" >"$work/want"
+  fetch "$bootstrap" "$2" '%k\t%s\n' | sort -s -k1,1 >"$work/got"
+  equal "$work/want" "$work/got"
 }
 
 # events prints lines of key, tab, value, the same every time: 500 keys, and values with a number of their own and an amount.

@@ -39,9 +39,7 @@ lines() {
     print "" } }'
 }
 
-java=$(ls /usr/lib/jvm/temurin-*/bin/java 2>/dev/null | tail -1 || true)
-javac=$(dirname "$(readlink -f "${java:-$(command -v java)}")")/javac
-"$javac" -d "$work/classes" -cp "$("$kafka" install)/*" "$here/streams/WordCount.java"
+"$(jdk_bin)/javac" -d "$work/classes" -cp "$("$kafka" install)/*" "$here/streams/WordCount.java"
 lines >"$work/lines"
 start_broker
 create_topic lines 3
