@@ -42,6 +42,9 @@ race: ## Run the short tests under the race detector; needs a C compiler
 lint: ## Run gofmt, go vet and staticcheck, and type-check for macOS and Windows
 	./.ci/lint
 
+lint-python: ## Run ruff and mypy on the Python files added since the first release
+	./.ci/lint-python
+
 docs: ## Regenerate the pages that come from tables in the code
 	go generate ./internal/config ./internal/handler
 
@@ -59,7 +62,7 @@ clean: ## Remove bin/
 
 ##@ Long forms
 
-full: test-long race-long lint-full docs-test upgrade transactions sim sim-whole fuzz oracle streams-oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling fault-transactions weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python docs-test upgrade transactions sim sim-whole fuzz oracle streams-oracle behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling fault-transactions weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -97,13 +100,13 @@ streams-oracle: ## Check the recorded outputs that the streams package must matc
 behaviour: ## Run the same client scenarios against Apache Kafka and Moldau
 	test/behaviour/run.sh
 
-conformance: ## Run third-party clients; RECORDS=1000 shortens it, CLIENTS="kcat java-4.4.0" selects clients
+conformance: ## Run third-party clients; RECORDS=1000 shortens it, CLIENTS="kcat java-4.4.0" selects clients, ONLY=transactions that step
 	test/conformance/run.sh $(CLIENTS)
 
 conformance-cluster: ## Run those clients against three nodes, killing one every 20 s
 	NODES=3 KILL_EVERY=$${KILL_EVERY-20} test/conformance/run.sh $(CLIENTS)
 
-frameworks: ## Run Spark, Kafka Streams, Connect and MirrorMaker; FRAMEWORKS="spark" selects some
+frameworks: ## Run Spark, Flink, Spring, Kafka Streams, Connect, MirrorMaker and the transaction examples; FRAMEWORKS="spark" selects some
 	test/frameworks/run.sh $(FRAMEWORKS)
 
 suites: ## Run the test suites of client libraries; SUITES="kgo" selects some
