@@ -51,10 +51,10 @@ run_load() {
       ;;
     txn) call txn "${three[@]}" -producers 16 -duration "${seconds}s" ;;
     txn-one-producer) call txn "${three[@]}" -producers 1 -duration "${seconds}s" ;;
-    fetch-committed) # four results: two response sizes at both isolation levels, from the same log
+    fetch-committed) # two response sizes at both isolation levels, from the same log
       call txn "${three[@]}" -producers 16 -transactions 10000 -abort-every 5 >/dev/null
       for bytes in 1048576 16384; do
-        for level in uncommitted committed; do
+        for level in uncommitted committed committed uncommitted; do # so that a drift cancels out
           call reqs -topic "$topic" -api fetch -isolation "$level" -fetch-bytes "$bytes" -conns 2 -depth 2 -duration "${seconds}s"
         done
       done
