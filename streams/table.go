@@ -15,6 +15,8 @@ type Table[K, V any] struct {
 	value Serde[V] // nil if none is known
 	// lookup returns a function that reads the table's current rows in a task.
 	lookup func(*task.Task) func(K) operator.Row[V]
+	// watch subscribes the opening step to every change of what lookup returns, without coalescing.
+	watch func(*task.Task, func(operator.Change[K, V]))
 	// needOld makes the table's changes carry their old values, which costs a decode.
 	needOld func()
 }
@@ -42,6 +44,7 @@ func materialize[K, V any](b *Builder, node *topology.Node, key Serde[K], value 
 	}
 	node.Open = func(t *task.Task) { open(t, rowsIn(t)) }
 	table.lookup = func(t *task.Task) func(K) operator.Row[V] { return rowsIn(t).Get }
+	table.watch = func(t *task.Task, receive func(operator.Change[K, V])) { rowsIn(t).Watch(receive) }
 	table.needOld = func() { rows.NeedOld = true }
 	return table
 }
@@ -113,17 +116,23 @@ func view[K, V, R any](t Table[K, V], kind string, value Serde[R], quiet bool, f
 	v := Table[K, R]{b: t.b, node: t.b.graph().Add(kind, t.node), key: t.key, value: value, needOld: t.needOld}
 	v.lookup = func(tk *task.Task) func(K) operator.Row[R] {
 		get := t.lookup(tk)
-		return func(key K) operator.Row[R] { return apply(key, get(key)) }
+		return func(key K) operator.Row[R] {
+			if row := apply(key, get(key)); row.OK {
+				return row
+			}
+			return operator.Row[R]{}
+		}
 	}
-	v.node.Open = func(tk *task.Task) {
-		out := v.outlet(tk)
-		t.outlet(tk).Subscribe(func(c operator.Change[K, V]) {
+	forward := func(receive func(operator.Change[K, R])) func(operator.Change[K, V]) {
+		return func(c operator.Change[K, V]) {
 			change := operator.Change[K, R]{Key: c.Key, New: apply(c.Key, c.New), Old: apply(c.Key, c.Old)}
 			if !quiet || change.New.OK || change.Old.OK {
-				out.Emit(change)
+				receive(change)
 			}
-		})
+		}
 	}
+	v.watch = func(tk *task.Task, receive func(operator.Change[K, R])) { t.watch(tk, forward(receive)) }
+	v.node.Open = func(tk *task.Task) { t.outlet(tk).Subscribe(forward(v.outlet(tk).Emit)) }
 	return v
 }
 

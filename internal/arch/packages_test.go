@@ -9,6 +9,7 @@ var packages = map[string]rule{
 	"streams/streamstest":       public(6),
 	"streams":                   public(5),
 	"streams/internal/query":    public(3),
+	"streams/internal/join":     public(3),
 	"streams/internal/topology": public(2),
 	"streams/internal/operator": public(2),
 	"streams/internal/task":     public(1),

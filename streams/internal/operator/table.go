@@ -25,11 +25,12 @@ type TableConfig[V any] struct {
 type Table[K, V any] struct {
 	Store *state.Store
 
-	task *task.Task
-	cfg  TableConfig[V]
-	out  *task.Outlet[Change[K, V]]
-	buf  []byte
-	held []heldChange[K] // an entry's Tag is its index plus one
+	task     *task.Task
+	cfg      TableConfig[V]
+	out      *task.Outlet[Change[K, V]]
+	watchers *task.Outlet[Change[K, V]]
+	buf      []byte
+	held     []heldChange[K] // an entry's Tag is its index plus one
 }
 
 type heldChange[K any] struct {
@@ -42,7 +43,7 @@ type heldChange[K any] struct {
 
 // NewTable returns a table that emits to out. The step that owns it is opening.
 func NewTable[K, V any](t *task.Task, cfg TableConfig[V], out *task.Outlet[Change[K, V]]) *Table[K, V] {
-	w := &Table[K, V]{Store: t.Store(cfg.Store), task: t, cfg: cfg, out: out}
+	w := &Table[K, V]{Store: t.Store(cfg.Store), task: t, cfg: cfg, out: out, watchers: task.NewOutlet[Change[K, V]](t)}
 	t.OnFlush(w.flush)
 	return w
 }
@@ -78,17 +79,26 @@ func (w *Table[K, V]) Save(e *state.Entry, row Row[V]) {
 
 // Write saves row in e, the entry of key, and emits the change now or at the next Flush.
 func (w *Table[K, V]) Write(e *state.Entry, key K, row Row[V]) {
-	switch {
-	case !w.out.Used():
-		w.Save(e, row)
-	case w.cfg.EveryUpdate || !w.task.Coalesce():
-		old := w.oldRow(e.Value())
-		w.Save(e, row)
-		w.out.Emit(Change[K, V]{key, row, old})
-	default:
+	hold := w.out.Used() && w.task.Coalesce() && !w.cfg.EveryUpdate
+	emit := w.out.Used() && !hold
+	change := Change[K, V]{Key: key, New: row}
+	if emit || w.watchers.Used() {
+		change.Old = w.oldRow(e.Value())
+	}
+	if hold {
 		w.hold(e, key, row)
+	} else {
+		w.Save(e, row)
+	}
+	w.watchers.Emit(change)
+	if emit {
+		w.out.Emit(change)
 	}
 }
+
+// Watch gives the opening step every change at once, also while the table coalesces. A step that
+// looks rows up needs that: a row that it has seen may come and go between two flushes.
+func (w *Table[K, V]) Watch(receive func(Change[K, V])) { w.watchers.Subscribe(receive) }
 
 func (w *Table[K, V]) oldRow(stored []byte) Row[V] {
 	if !w.cfg.NeedOld {

@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 	"unsafe"
 )
 
@@ -25,6 +26,20 @@ func AppendTime(dst []byte, ms int64) []byte {
 
 // ReadTime decodes the time that b starts with.
 func ReadTime(b []byte) int64 { return int64(binary.BigEndian.Uint64(b) ^ 1<<63) }
+
+// AddTime returns ms + d for a time that is not negative, or the highest time if that overflows.
+func AddTime(ms, d int64) int64 { return ms + min(d, math.MaxInt64-max(ms, 0)) }
+
+// AppendKey appends key behind its length, so that it is no prefix of another key's encoding.
+func AppendKey(dst, key []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(key))), key...)
+}
+
+// CutKey splits b, which starts with what AppendKey wrote, into the key and the rest.
+func CutKey(b []byte) (key, rest []byte) {
+	length, n := binary.Uvarint(b)
+	return b[n : n+int(length)], b[n+int(length):]
+}
 
 // PrefixEnd returns the first key after all that start with prefix, or nil if there is none.
 func PrefixEnd(prefix []byte) []byte {

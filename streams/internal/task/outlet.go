@@ -13,8 +13,11 @@ type child[T any] struct {
 
 // OutletOf returns the outlet that step has in t for values of type T.
 func OutletOf[T any](t *Task, step *Step) *Outlet[T] {
-	return Local(t, step, func() *Outlet[T] { return &Outlet[T]{task: t} })
+	return Local(t, step, func() *Outlet[T] { return NewOutlet[T](t) })
 }
+
+// NewOutlet returns a further outlet, which its owner hands to its children.
+func NewOutlet[T any](t *Task) *Outlet[T] { return &Outlet[T]{task: t} }
 
 // Subscribe makes the opening step a child of the outlet.
 func (o *Outlet[T]) Subscribe(receive func(T)) {

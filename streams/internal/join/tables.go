@@ -1,0 +1,31 @@
+package join
+
+import "github.com/moldau/moldau/streams/internal/operator"
+
+// Tables joins two tables by key. Each change computes the key's result from the current rows of
+// both sides, so a change that failed is made good by the next.
+type Tables[K, L, R, O any] struct {
+	Kind Kind
+	Join Func[K, L, R, O]
+}
+
+// Open subscribes the opening step to both tables.
+func (j Tables[K, L, R, O]) Open(left Table[K, L], right Table[K, R], result *operator.KeyValues[K, O]) {
+	update := func(key K, l operator.Row[L], r operator.Row[R]) {
+		row := operator.Row[O]{Time: max(l.Time, r.Time), OK: j.Kind.Yields(l.OK, r.OK)}
+		if row.OK {
+			row.Value = j.Join(key, l, r)
+		}
+		writeRow(result, key, row, !l.OK && !r.OK)
+	}
+	left.Watch(func(c operator.Change[K, L]) {
+		if r := right.Get(c.Key); r.OK || !c.New.OK || j.Kind != Inner {
+			update(c.Key, c.New, r)
+		}
+	})
+	right.Watch(func(c operator.Change[K, R]) {
+		if l := left.Get(c.Key); l.OK || !c.New.OK || j.Kind == Outer {
+			update(c.Key, l, c.New)
+		}
+	})
+}
