@@ -31,7 +31,7 @@ func memorySizes(memory int64) (cache, memTable int64) {
 func (e *engine) options(fs vfs.FS, cfg Config) *pebble.Options {
 	cache, memTable := memorySizes(cfg.MemoryBytes)
 	o := &pebble.Options{
-		FS:                 reportingFS{fs, e.fail},
+		FS:                 &guardFS{FS: fs, fail: e.fail},
 		Logger:             logger{cfg.Logger, e.fail},
 		FormatMajorVersion: pebble.FormatTableFormatV6,
 		DisableWAL:         true,
@@ -70,8 +70,8 @@ func (l logger) logf(level slog.Level, format string, args []any) {
 	}
 }
 
-// Fatalf returns. The callers that a failing disk can reach then return an error or go on without
-// harm: a MANIFEST that misses an edit names tables that are gone, which the next Open detects.
+// Fatalf stops the engine and returns. guardFS keeps a failing disk away from those callers that
+// cannot go on from here.
 func (l logger) Fatalf(format string, args ...any) {
 	for _, arg := range args {
 		if err, ok := arg.(error); ok {
@@ -80,33 +80,4 @@ func (l logger) Fatalf(format string, args ...any) {
 		}
 	}
 	l.fail(fmt.Errorf(format, args...))
-}
-
-// reportingFS takes the errors of syncing a directory away from Pebble, which panics on them when it
-// switches to a new MANIFEST, on a goroutine of its own.
-type reportingFS struct {
-	vfs.FS
-	fail func(error)
-}
-
-func (fs reportingFS) Unwrap() vfs.FS { return fs.FS }
-
-func (fs reportingFS) OpenDir(name string) (vfs.File, error) {
-	dir, err := fs.FS.OpenDir(name)
-	if err != nil {
-		return nil, err
-	}
-	return reportingDir{dir, fs.fail}, nil
-}
-
-type reportingDir struct {
-	vfs.File
-	fail func(error)
-}
-
-func (d reportingDir) Sync() error {
-	if err := d.File.Sync(); err != nil {
-		d.fail(err)
-	}
-	return nil
 }
