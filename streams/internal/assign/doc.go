@@ -9,4 +9,7 @@
 //
 // That is a minimum-cost flow, and solving it exactly is what makes a rebalance end: the second
 // round, after the revocations of the first, finds that it need not move anything else.
+//
+// A move that would stop a task for long is deferred until its next owner has warmed up as a
+// standby. The same keeps a dead member's tasks with their standbys even if that is uneven.
 package assign

@@ -13,7 +13,7 @@ func placeStandbys(plans []*plan, members, standbys int) {
 	plans = slices.DeleteFunc(slices.Clone(plans), func(p *plan) bool { return !p.task.Stateful })
 	s := standbyLoad{total: make([]int, members), behind: map[[2]int]int{}}
 	for _, p := range plans {
-		byLag := slices.SortedStableFunc(slices.Values(p.followers), func(a, b int) int { return p.restore[a] - p.restore[b] })
+		byLag := slices.SortedStableFunc(slices.Values(p.followers), func(a, b int) int { return p.restoreCost(a) - p.restoreCost(b) })
 		for _, m := range byLag {
 			if m != p.active && len(p.standbys) < standbys {
 				p.standbys = append(p.standbys, m)
