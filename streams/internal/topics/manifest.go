@@ -22,6 +22,7 @@ const (
 	topicKey   = "topic:" // followed by the name of an internal topic
 	storeKey   = "store:" // followed by the name of a store
 	sourcesKey = "sources"
+	resetKey   = "reset" // written when a reset begins, which ends by deleting the manifest
 )
 
 // entry is the value of a record of the manifest.
@@ -70,7 +71,15 @@ func (p *preparer) openManifest(ctx context.Context) (*manifest, error) {
 	if _, err := p.inspect(ctx, []need{t}); err != nil {
 		return nil, err
 	}
-	return p.readManifest(ctx, found[t.name])
+	m, err := p.readManifest(ctx, found[t.name])
+	if err != nil {
+		return nil, err
+	}
+	if _, ok := m.entries[resetKey]; ok {
+		return nil, permanentf("a reset of the application has not finished, so its offsets and its state may disagree; "+
+			"wait for it, or run `moldau streams reset %s` again", p.App)
+	}
+	return m, nil
 }
 
 func (p *preparer) readManifest(ctx context.Context, topic metadata) (*manifest, error) {
@@ -91,7 +100,7 @@ func (p *preparer) readManifest(ctx context.Context, topic metadata) (*manifest,
 			return nil, permanentf("manifest %q has format %d, and this version of the library reads format %d; run the newer version",
 				topic.name, e.Version, manifestVersion)
 		}
-		known := key == sourcesKey || strings.HasPrefix(key, topicKey) || strings.HasPrefix(key, storeKey)
+		known := key == sourcesKey || key == resetKey || strings.HasPrefix(key, topicKey) || strings.HasPrefix(key, storeKey)
 		if err != nil || e.Version != manifestVersion || !known {
 			return nil, permanentError{foreignError{topic.name, r.Offset}}
 		}

@@ -1,0 +1,206 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func (p *Program) streams() *cobra.Command {
+	return group("streams", "Manage applications of the Streams library", p.streamsReset())
+}
+
+// streamsReset is what streams reset does, and its output with -o json.
+type streamsReset struct {
+	App     string       `json:"app"`
+	DryRun  bool         `json:"dry_run"`
+	Topics  []resetTopic `json:"topics"`  // the manifest is last
+	Sources []string     `json:"sources"` // read from their start at the next run
+}
+
+type resetTopic struct {
+	Name    string `json:"name"`
+	Kind    string `json:"kind"`
+	Existed bool   `json:"existed"`
+	// KeptFor is another application that claims the topic, which is therefore not deleted.
+	KeptFor string `json:"kept_for,omitempty"`
+}
+
+func (p *Program) streamsReset() *cobra.Command {
+	client, output, dryRun := clientFlags{p: p}, outputFlag{}, false
+	cmd := &cobra.Command{
+		Use:   "reset APP",
+		Short: "Delete an application's state and offsets, so that it starts from the beginning",
+		Long: `Delete the changelog and repartition topics of an application and the offsets of its consumer group.
+At its next start it discards its local state and reads its input topics from the beginning.
+
+Stop all instances first. Input and output topics are left as they are, so the results are written to the
+output topics once more. If the command fails, run it again: the application does not start until it
+has finished.`,
+		Example: "  moldau streams reset wordcount --dry-run\n  moldau streams reset wordcount",
+		Args:    names(1, 1, "one application"),
+		RunE: run(func(cmd *cobra.Command, args []string) error {
+			// An idempotent write would ignore the timeout once it is sent.
+			cl, err := client.dial(cmd.Context(), kgo.DisableIdempotentWrite())
+			if err != nil {
+				return err
+			}
+			defer cl.Close()
+			return client.administer(cmd.Context(), cl, func(ctx context.Context, admin *kadm.Client) error {
+				reset, err := planStreamsReset(ctx, cl, args[0])
+				if err != nil {
+					return err
+				}
+				if reset.DryRun = dryRun; !dryRun {
+					if err := reset.apply(ctx, cl, admin); err != nil {
+						return fmt.Errorf("the reset did not finish: %w; fix that and run the command again", err)
+					}
+				}
+				if output.json() {
+					return printJSON(p.Stdout, reset)
+				}
+				return p.printStreamsReset(reset)
+			})
+		}),
+	}
+	client.add(cmd)
+	output.add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.completeStreamsApps
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted, without deleting anything")
+	return cmd
+}
+
+func planStreamsReset(ctx context.Context, client *kgo.Client, app string) (*streamsReset, error) {
+	existing, err := existingTopics(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	if !existing[app+manifestSuffix] {
+		return nil, fmt.Errorf("there is no Streams application %q: its manifest, topic %q, does not exist; "+
+			"check the name, unless it has never run or was already reset", app, app+manifestSuffix)
+	}
+	m, err := readStreamsManifest(ctx, client, app)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkNoMembers(ctx, kadm.NewClient(client), app); err != nil {
+		return nil, err
+	}
+	reset := &streamsReset{App: app, Sources: append([]string{}, m.sources...)}
+	for _, t := range m.topics {
+		t.Existed = existing[t.Name]
+		if t.KeptFor, err = otherClaimant(ctx, client, app, t.Name, existing); err != nil {
+			return nil, err
+		}
+		reset.Topics = append(reset.Topics, t)
+	}
+	reset.Topics = append(reset.Topics, resetTopic{Name: app + manifestSuffix, Kind: "manifest", Existed: true})
+	return reset, nil
+}
+
+func existingTopics(ctx context.Context, client *kgo.Client) (map[string]bool, error) {
+	topics, err := fetchTopics(ctx, client, nil)
+	if err != nil {
+		return nil, fmt.Errorf("listing topics: %w", err)
+	}
+	existing := map[string]bool{}
+	for _, t := range topics {
+		if t.Topic != nil {
+			existing[*t.Topic] = true
+		}
+	}
+	return existing, nil
+}
+
+func checkNoMembers(ctx context.Context, admin *kadm.Client, app string) error {
+	groups, err := admin.DescribeGroups(ctx, app)
+	if err = errors.Join(err, groups[app].Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return fmt.Errorf("describing group %q: %w", app, err)
+	}
+	var hosts []string
+	for _, m := range groups[app].Members {
+		hosts = append(hosts, strings.TrimPrefix(m.ClientHost, "/"))
+	}
+	if len(hosts) > 0 {
+		slices.Sort(hosts)
+		return fmt.Errorf("application %q is running on %s; stop all instances and try again "+
+			"(one that was killed counts until its session times out)", app, strings.Join(slices.Compact(hosts), ", "))
+	}
+	return nil
+}
+
+// apply deletes the manifest last, so that another run finds whatever is left.
+func (r *streamsReset) apply(ctx context.Context, client *kgo.Client, admin *kadm.Client) error {
+	if err := markStreamsReset(ctx, client, r.App); err != nil {
+		return err
+	}
+	// The broker refuses this if an instance has joined since the check.
+	if _, err := admin.DeleteGroup(ctx, r.App); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return fmt.Errorf("deleting group %q: %w", r.App, err)
+	}
+	var names []string
+	for _, t := range r.Topics {
+		if t.KeptFor == "" {
+			names = append(names, t.Name)
+		}
+	}
+	last := len(names) - 1
+	if err := deleteTopicsIfExist(ctx, admin, names[:last]); err != nil {
+		return err
+	}
+	return deleteTopicsIfExist(ctx, admin, names[last:])
+}
+
+func deleteTopicsIfExist(ctx context.Context, admin *kadm.Client, names []string) error {
+	deleted, err := admin.DeleteTopics(ctx, names...)
+	if err != nil {
+		return fmt.Errorf("deleting topics: %w", err)
+	}
+	for _, t := range deleted.Sorted() {
+		if t.Err != nil && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
+			return fmt.Errorf("deleting %w", topicProblem(t.Topic, t.Err, t.ErrMessage))
+		}
+	}
+	return nil
+}
+
+func (p *Program) printStreamsReset(r *streamsReset) error {
+	deleted := "deleted"
+	if r.DryRun {
+		deleted = "would be deleted"
+	}
+	tab := newTable(p.Stdout, "NAME", "KIND", "RESULT")
+	tab.row(r.App, "group offsets", deleted)
+	for _, t := range r.Topics {
+		switch {
+		case !t.Existed:
+			tab.row(t.Name, t.Kind, "does not exist")
+		case t.KeptFor != "":
+			tab.row(t.Name, t.Kind, "kept for application "+t.KeptFor)
+		default:
+			tab.row(t.Name, t.Kind, deleted)
+		}
+	}
+	return tab.flush()
+}
+
+func (f *clientFlags) completeStreamsApps(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	topics, directive := f.completeTopics(cmd, nil, prefix)
+	var apps []string
+	for _, topic := range topics {
+		if app, ok := strings.CutSuffix(topic, manifestSuffix); ok {
+			apps = append(apps, app)
+		}
+	}
+	return apps, directive
+}

@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// The manifest of a Streams application is described in docs/format/streams-state.md. The library
+// has its own reader, in streams/internal/topics, where a test runs this one against it.
+const (
+	manifestSuffix  = "-streams-manifest"
+	manifestVersion = 1
+)
+
+type streamsManifest struct {
+	topics  []resetTopic // by name
+	sources []string
+}
+
+type manifestEntry struct {
+	Version int      `json:"version"`
+	Kind    string   `json:"kind,omitempty"`
+	Topics  []string `json:"topics,omitempty"`
+}
+
+var errNoManifest = errors.New("is not the manifest of a Streams application")
+
+func readStreamsManifest(ctx context.Context, client *kgo.Client, app string) (*streamsManifest, error) {
+	entries := map[string]manifestEntry{}
+	topic := app + manifestSuffix
+	for offset, end := int64(0), int64(1); offset < end; {
+		raw, err := fetchOnce(ctx, client, topic, 0, offset, false)
+		if err != nil {
+			return nil, fmt.Errorf("reading topic %q: %w; nothing was deleted, try again", topic, err)
+		}
+		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: topic}, raw, kgo.DefaultDecompressor(), nil)
+		if fetched.Err != nil {
+			return nil, fmt.Errorf("reading topic %q: %w", topic, fetched.Err)
+		}
+		for _, r := range fetched.Records {
+			if r.Value == nil {
+				delete(entries, string(r.Key))
+			} else if entries[string(r.Key)], err = parseManifestRecord(app, r); err != nil {
+				return nil, err
+			}
+		}
+		offset, end = next, fetched.HighWatermark
+	}
+	m := &streamsManifest{sources: entries["sources"].Topics}
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
+		if name, ok := strings.CutPrefix(key, "topic:"); ok {
+			m.topics = append(m.topics, resetTopic{Name: name, Kind: entries[key].Kind})
+		}
+	}
+	return m, nil
+}
+
+// parseManifestRecord accepts a claim only to a name that an internal topic of app can have.
+func parseManifestRecord(app string, r *kgo.Record) (manifestEntry, error) {
+	var e manifestEntry
+	err := json.Unmarshal(r.Value, &e)
+	if e.Version > manifestVersion {
+		return e, fmt.Errorf("manifest %q has format %d, and this moldau reads format %d; use a newer one", r.Topic, e.Version, manifestVersion)
+	}
+	key := string(r.Key)
+	valid := key == "sources" || key == "reset" || strings.HasPrefix(key, "store:")
+	if name, ok := strings.CutPrefix(key, "topic:"+app+"-"); ok {
+		valid = (e.Kind == "changelog" || e.Kind == "repartition") && strings.HasSuffix(name, "-"+e.Kind)
+	}
+	if err != nil || e.Version != manifestVersion || !valid {
+		return e, fmt.Errorf("topic %q %w (see its record at offset %d), so nothing was deleted", r.Topic, errNoManifest, r.Offset)
+	}
+	return e, nil
+}
+
+// otherClaimant returns another application whose manifest has the topic, or "". Two can only have
+// claimed it if they first started at the same moment.
+func otherClaimant(ctx context.Context, client *kgo.Client, app, topic string, existing map[string]bool) (string, error) {
+	for i, c := range topic {
+		other := topic[:i]
+		if c != '-' || other == app || !existing[other+manifestSuffix] {
+			continue
+		}
+		m, err := readStreamsManifest(ctx, client, other)
+		if errors.Is(err, errNoManifest) {
+			continue
+		}
+		if err != nil {
+			return "", err
+		}
+		if slices.ContainsFunc(m.topics, func(t resetTopic) bool { return t.Name == topic }) {
+			return other, nil
+		}
+	}
+	return "", nil
+}
+
+// markStreamsReset keeps the application from starting until its manifest is deleted.
+func markStreamsReset(ctx context.Context, client *kgo.Client, app string) error {
+	value, err := json.Marshal(manifestEntry{Version: manifestVersion})
+	if err == nil {
+		err = client.ProduceSync(ctx, &kgo.Record{Topic: app + manifestSuffix, Key: []byte("reset"), Value: value}).FirstErr()
+	}
+	if err != nil {
+		return fmt.Errorf("writing topic %q: %w", app+manifestSuffix, err)
+	}
+	return nil
+}

@@ -1,0 +1,144 @@
+package cli
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/embedded"
+)
+
+// startStreamsApp returns a cluster on which application "shop" has run. Its topic "shop-own-changelog"
+// only looks like an internal one.
+func startStreamsApp(t *testing.T, opts ...embedded.Option) *testCluster {
+	for _, topic := range streamsAppTopics {
+		opts = append(opts, embedded.Topic(topic, 1))
+	}
+	c := startCluster(t, opts...)
+	c.putManifest("shop", "sources", `{"version":1,"topics":["orders"]}`)
+	c.putManifest("shop", "topic:shop-eu-sums-changelog", `{"version":1,"kind":"changelog"}`)
+	c.putManifest("shop", "topic:shop-gone-changelog", `{"version":1,"kind":"changelog"}`)
+	c.putManifest("shop", "topic:shop-items-repartition", `{"version":1,"kind":"repartition"}`)
+	c.putManifest("shop", "store:eu-sums", `{"version":1,"layout":"table"}`)
+	var offsets kadm.Offsets
+	offsets.AddOffset("orders", 0, 0, -1)
+	if err := kadm.NewClient(c.client).CommitAllOffsets(t.Context(), "shop", offsets); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+var streamsAppTopics = []string{"orders", "shop-eu-sums-changelog", "shop-items-repartition", "shop-own-changelog", "shop-streams-manifest"}
+
+func (c *testCluster) putManifest(app, key, value string) {
+	c.t.Helper()
+	c.ok(value+"\n", "put", app+manifestSuffix, "--key", key)
+}
+
+func (c *testCluster) expectStreamsApp(hasOffsets bool, topics ...string) {
+	c.t.Helper()
+	var listed []listedTopic
+	if err := json.Unmarshal([]byte(c.ok("", "topic", "ls", "-o", "json").stdout), &listed); err != nil {
+		c.t.Fatal(err)
+	}
+	if !slices.EqualFunc(listed, topics, func(t listedTopic, name string) bool { return t.Name == name }) {
+		c.t.Errorf("topics %v, want %q", listed, topics)
+	}
+	offsets, err := kadm.NewClient(c.client).FetchOffsets(c.t.Context(), "shop")
+	if _, got := offsets.Lookup("orders", 0); err != nil || got != hasOffsets {
+		c.t.Errorf("offsets %v, %v; want some: %v", offsets, err, hasOffsets)
+	}
+}
+
+func (c *testCluster) expectResetFails(app, text string) {
+	c.t.Helper()
+	if got := c.run("", "streams", "reset", app); got.status != statusError || !strings.Contains(got.stderr, text) {
+		c.t.Fatalf("got %+v, want an error with %q", got, text)
+	}
+}
+
+func TestStreamsReset(t *testing.T) {
+	t.Parallel()
+	c := startStreamsApp(t)
+	if got := c.ok("", "__complete", "streams", "reset", "").stdout; got != "shop\n:4\n" {
+		t.Errorf("completion: %q", got)
+	}
+	want := `NAME                    KIND           RESULT
+shop                    group offsets  would be deleted
+shop-eu-sums-changelog  changelog      would be deleted
+shop-gone-changelog     changelog      does not exist
+shop-items-repartition  repartition    would be deleted
+shop-streams-manifest   manifest       would be deleted
+`
+	if got := c.ok("", "streams", "reset", "shop", "--dry-run").stdout; got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	c.expectStreamsApp(true, streamsAppTopics...)
+
+	var got, wantJSON any
+	_ = json.Unmarshal([]byte(`{"app": "shop", "dry_run": false, "sources": ["orders"], "topics": [
+		{"name": "shop-eu-sums-changelog", "kind": "changelog", "existed": true},
+		{"name": "shop-gone-changelog", "kind": "changelog", "existed": false},
+		{"name": "shop-items-repartition", "kind": "repartition", "existed": true},
+		{"name": "shop-streams-manifest", "kind": "manifest", "existed": true}]}`), &wantJSON)
+	if err := json.Unmarshal([]byte(c.ok("", "streams", "reset", "shop", "-o", "json").stdout), &got); err != nil || !reflect.DeepEqual(got, wantJSON) {
+		t.Errorf("got %v, %v; want %v", got, err, wantJSON)
+	}
+	c.expectStreamsApp(false, "orders", "shop-own-changelog")
+	c.expectResetFails("shop", `there is no Streams application "shop"`)
+}
+
+func TestStreamsResetRefusesARunningApplication(t *testing.T) {
+	t.Parallel()
+	c := startStreamsApp(t)
+	instance, err := kgo.NewClient(kgo.SeedBrokers(c.brokers), kgo.ConsumerGroup("shop"), kgo.ConsumeTopics("orders"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer instance.Close()
+	c.await("the instance to join", func() bool { _, generation := instance.GroupMetadata(); return generation > 0 })
+	c.expectResetFails("shop", `application "shop" is running on 127.0.0.1`)
+	c.expectStreamsApp(true, streamsAppTopics...)
+}
+
+func TestStreamsResetRefusesAManifestThatItDoesNotUnderstand(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ key, value, want string }{
+		{"topic:orders", `{"version":1,"kind":"changelog"}`, "is not the manifest"},
+		{"topic:shop-orders", `{"version":1,"kind":"orders"}`, "is not the manifest"},
+		{"sources", "text", "is not the manifest"},
+		{"sources", `{"version":2}`, "has format 2"},
+	} {
+		c := startStreamsApp(t)
+		c.putManifest("shop", tt.key, tt.value)
+		c.expectResetFails("shop", tt.want)
+		c.expectStreamsApp(true, streamsAppTopics...)
+	}
+}
+
+func TestStreamsResetKeepsATopicThatAnotherApplicationClaims(t *testing.T) {
+	t.Parallel()
+	c := startStreamsApp(t, embedded.Topic("shop-eu-streams-manifest", 1))
+	c.putManifest("shop-eu", "topic:shop-eu-sums-changelog", `{"version":1,"kind":"changelog"}`)
+	if got := c.ok("", "streams", "reset", "shop").stdout; !strings.Contains(got, "kept for application shop-eu") {
+		t.Errorf("got\n%s", got)
+	}
+	c.expectStreamsApp(false, "orders", "shop-eu-streams-manifest", "shop-eu-sums-changelog", "shop-own-changelog")
+}
+
+func TestStreamsResetFinishesWhatAnEarlierOneLeft(t *testing.T) {
+	t.Parallel()
+	c := startStreamsApp(t)
+	c.putManifest("shop", "reset", `{"version":1}`)
+	if _, err := kadm.NewClient(c.client).DeleteGroup(t.Context(), "shop"); err != nil {
+		t.Fatal(err)
+	}
+	c.ok("", "topic", "rm", "shop-eu-sums-changelog")
+	c.ok("", "streams", "reset", "shop")
+	c.expectStreamsApp(false, "orders", "shop-own-changelog")
+}
