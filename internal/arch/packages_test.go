@@ -6,8 +6,14 @@ var packages = map[string]rule{
 	// Public packages. One that is a client of the broker is added as public(floor).
 	"embedded": layer(9),
 
-	"streams/streamstest":       public(6),
-	"streams":                   public(5),
+	"streams/streamstest":       public(8),
+	"streams":                   public(7),
+	"streams/internal/runtime":  public(6),
+	"streams/internal/produce":  public(5),
+	"streams/internal/restore":  public(3),
+	"streams/internal/group":    public(1),
+	"streams/internal/fetch":    public(1),
+	"streams/internal/cluster":  public(0),
 	"streams/internal/query":    public(3),
 	"streams/internal/join":     public(3),
 	"streams/internal/topology": public(2),

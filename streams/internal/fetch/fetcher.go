@@ -1,0 +1,206 @@
+package fetch
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/streams/internal/cluster"
+)
+
+// Fetcher fills cursors. It is safe for concurrent use.
+type Fetcher struct {
+	client *kgo.Client
+	log    *slog.Logger
+	limit  int
+
+	changed chan struct{} // asks Run to look at the cursors again
+
+	mu         sync.Mutex
+	cursors    map[cluster.Partition]*Cursor
+	leaders    map[cluster.Partition]leader
+	busy       map[int32]bool // brokers with a fetch in flight
+	refreshing bool           // a metadata request is in flight
+	clock      uint64
+	failing    time.Time // since when some partition has had no usable leader; zero if all have one
+	failure    error     // the last reason for that
+}
+
+type leader struct {
+	broker, epoch int32
+	usable        bool
+}
+
+// New returns a fetcher whose cursors together buffer about limit bytes, or two batches each if
+// that is more. Nothing else may fetch through client.
+func New(client *kgo.Client, limit int64, log *slog.Logger) *Fetcher {
+	return &Fetcher{
+		client: client, log: log, limit: int(min(limit, 1<<30)), changed: make(chan struct{}, 1),
+		cursors: map[cluster.Partition]*Cursor{}, leaders: map[cluster.Partition]leader{}, busy: map[int32]bool{},
+	}
+}
+
+// Open returns a cursor at offset, where 0 means the start of the partition, wherever that is. A
+// partition has one cursor at a time. wake is called when Read or Behind may have something new to
+// say, and must not block.
+func (f *Fetcher) Open(p cluster.Partition, topicID [16]byte, offset int64, wake func()) *Cursor {
+	c := &Cursor{Partition: p, fetcher: f, topicID: topicID, wake: wake, position: offset, next: offset}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.cursors[p] = c
+	f.replan()
+	return c
+}
+
+// Close stops fetching for the cursor.
+func (c *Cursor) Close() {
+	c.fetcher.mu.Lock()
+	defer c.fetcher.mu.Unlock()
+	if c.fetcher.cursors[c.Partition] == c {
+		delete(c.fetcher.cursors, c.Partition)
+	}
+}
+
+func (f *Fetcher) replan() {
+	select {
+	case f.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Run fetches until ctx ends or a broker rejects a request for good, and returns the reason.
+func (f *Fetcher) Run(ctx context.Context) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	defer fail(nil)
+	start := func(request func() error) {
+		requests.Go(func() {
+			if err := request(); err != nil {
+				fail(err)
+			}
+			f.replan()
+		})
+	}
+	for {
+		fetches, leaderless := f.plan()
+		for _, r := range fetches {
+			start(func() error { return f.fetch(ctx, r) })
+		}
+		if len(leaderless) > 0 {
+			start(func() error { return f.findLeaders(ctx, leaderless) })
+		}
+		select {
+		case <-f.changed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// Bounds of what one fetch asks of a partition.
+const (
+	minPartitionBytes = 16 << 10
+	maxPartitionBytes = 2 << 20
+)
+
+// plan returns the fetches to send now, and the topics whose leaders to look up.
+func (f *Fetcher) plan() (fetches []*request, leaderless map[string]bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	// A cursor is fetched while it holds no more than one fetch brings, so it holds at most two.
+	share := min(max(f.limit/2/max(len(f.cursors), 1), minPartitionBytes), maxPartitionBytes)
+	byBroker := map[int32][]*Cursor{}
+	leaderless = map[string]bool{}
+	for p, c := range f.cursors {
+		if l := f.leaders[p]; !l.usable {
+			leaderless[p.Topic] = true
+		} else if !f.busy[l.broker] {
+			byBroker[l.broker] = append(byBroker[l.broker], c)
+		}
+	}
+	for broker, cursors := range byBroker {
+		if r := f.newRequest(broker, cursors, share); len(r.cursors) > 0 {
+			f.busy[broker], fetches = true, append(fetches, r)
+		}
+	}
+	if len(leaderless) == 0 || f.refreshing {
+		return fetches, nil
+	}
+	f.refreshing = true
+	return fetches, leaderless
+}
+
+// metadataInterval is the least time between two metadata requests.
+const metadataInterval = 100 * time.Millisecond
+
+func (f *Fetcher) findLeaders(ctx context.Context, topics map[string]bool) error {
+	req := kmsg.NewPtrMetadataRequest()
+	for topic := range topics {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	}
+	resp, err := req.RequestWith(ctx, f.client)
+	if err == nil {
+		err = f.setLeaders(resp)
+	}
+	if cluster.Permanent(err) {
+		return err
+	}
+	f.replan()
+	if cluster.Sleep(ctx, metadataInterval) != nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.refreshing = false
+	if err != nil {
+		f.failure = err
+	}
+	f.reportOutage()
+	return nil
+}
+
+func (f *Fetcher) setLeaders(resp *kmsg.MetadataResponse) (err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, t := range resp.Topics {
+		if t.Topic == nil {
+			continue
+		}
+		if t.ErrorCode != 0 && !cluster.Permanent(err) {
+			err = fmt.Errorf("reading topic %q: %w", *t.Topic, kerr.ErrorForCode(t.ErrorCode))
+		}
+		for _, p := range t.Partitions {
+			// A broker with old metadata must not send the fetcher back to a deposed leader.
+			at := cluster.Partition{Topic: *t.Topic, Number: p.Partition}
+			if old, ok := f.leaders[at]; p.Leader >= 0 && (!ok || p.LeaderEpoch >= old.epoch) {
+				f.leaders[at] = leader{p.Leader, p.LeaderEpoch, true}
+			}
+		}
+	}
+	return err
+}
+
+// reportOutage logs when a partition has been unreadable for a while.
+func (f *Fetcher) reportOutage() {
+	const patience = 15 * time.Second
+	for _, c := range f.cursors {
+		if c.current {
+			continue
+		}
+		if f.failing.IsZero() {
+			f.failing = time.Now()
+		} else if time.Since(f.failing) > patience {
+			f.log.Warn("cannot read a partition; retrying", "topic", c.Topic, "partition", c.Number, "err", f.failure)
+			f.failing = time.Now()
+		}
+		return
+	}
+	f.failing = time.Time{}
+}

@@ -1,0 +1,171 @@
+package group
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/streams/internal/assign"
+	"github.com/moldau/moldau/streams/internal/cluster"
+)
+
+// candidate is a member as the leader sees it.
+type candidate struct {
+	subscription
+	id          string
+	generation  int32
+	owns        bool   // it claims a partition
+	fingerprint string // empty if its subscription cannot be read
+}
+
+func newCandidate(member kmsg.JoinGroupResponseMember) candidate {
+	c := candidate{id: member.MemberID}
+	var m kmsg.ConsumerMemberMetadata
+	if m.ReadFrom(member.ProtocolMetadata) != nil {
+		return c
+	}
+	c.generation, c.owns = m.Generation, len(m.OwnedPartitions) > 0
+	if json.Unmarshal(m.UserData, &c.subscription) == nil && c.Version == version {
+		c.fingerprint = c.Topology.fingerprint()
+	}
+	return c
+}
+
+// lead assigns the tasks of a generation.
+func (m *Member) lead(ctx context.Context, members []kmsg.JoinGroupResponseMember) (plan []kmsg.SyncGroupRequestGroupAssignment, instances []string) {
+	var candidates []candidate
+	for _, member := range members {
+		candidates = append(candidates, newCandidate(member))
+		if member.InstanceID != nil {
+			instances = append(instances, *member.InstanceID)
+		}
+	}
+	assignments := distribute(candidates, func(changelogs []cluster.Partition) map[cluster.Partition]int64 {
+		// A rebalance must not wait for a partition without a leader.
+		ctx, cancel := context.WithTimeout(ctx, min(time.Second, m.cfg.SessionTimeout/4))
+		defer cancel()
+		ends, _ := cluster.ListOffsets(ctx, m.cfg.Client, cluster.HighWatermark, changelogs...)
+		return ends
+	})
+	for _, c := range candidates {
+		plan = append(plan, kmsg.SyncGroupRequestGroupAssignment{MemberID: c.id, MemberAssignment: assignments[c.id].encode(c.Topology)})
+	}
+	return plan, instances
+}
+
+// endsFunc returns the ends of those changelog partitions that it can find.
+type endsFunc func([]cluster.Partition) map[cluster.Partition]int64
+
+// distribute gives tasks to the members that run the prevailing topology. The tasks of different
+// topologies may overlap in their topics and stores, so the group runs only one at a time.
+func distribute(candidates []candidate, ends endsFunc) map[string]Assignment {
+	newest := prevailing(candidates)
+	var running []candidate
+	blocked := false
+	assignments := map[string]Assignment{}
+	for _, c := range candidates {
+		runs := c.fingerprint != "" && c.fingerprint == newest.fingerprint
+		assignments[c.id] = Assignment{Version: version, Nonce: c.Nonce, Excluded: !runs}
+		if runs {
+			running = append(running, c)
+		}
+		// A member rejoins when it has released its tasks.
+		blocked = blocked || !runs && c.owns
+	}
+	if blocked || len(running) == 0 {
+		return assignments
+	}
+	tasks := commonTasks(running)
+	// A task that is to move needs no follow-up from here: its owner rejoins when it releases it.
+	result, _ := assign.Assign(tasks, membersOf(running, sizes(running, tasks, ends)), newest.Standbys)
+	var owners []Owner
+	for _, c := range running {
+		owners = append(owners, Owner{c.Address, idsOf(result[c.id].Active)})
+	}
+	for i, c := range running {
+		a := assignments[c.id]
+		a.Active, a.Standby, a.Owners = owners[i].Tasks, idsOf(result[c.id].Standby), owners
+		assignments[c.id] = a
+	}
+	return assignments
+}
+
+// prevailing returns the newest of the members whose topology the most members run.
+func prevailing(candidates []candidate) (best candidate) {
+	votes := map[string]int{}
+	for _, c := range candidates {
+		if c.fingerprint != "" {
+			votes[c.fingerprint]++
+		}
+	}
+	for _, c := range candidates {
+		if more := votes[c.fingerprint] - votes[best.fingerprint]; more > 0 || more == 0 && c.Started > best.Started {
+			best = c
+		}
+	}
+	return best
+}
+
+// commonTasks returns the tasks that all members know. Those of added partitions start once every
+// member has noticed them.
+func commonTasks(running []candidate) (tasks []assign.Task) {
+	t := running[0].Topology
+	for name, sub := range t {
+		n := sub.tasks()
+		for _, c := range running {
+			n = min(n, c.Topology[name].tasks())
+		}
+		for partition := range n {
+			tasks = append(tasks, t.task(TaskID{name, partition}))
+		}
+	}
+	return tasks
+}
+
+// sizes returns the sum of the changelog ends of each task, or at least what any member has.
+func sizes(running []candidate, tasks []assign.Task, ends endsFunc) map[TaskID]int64 {
+	owner := map[cluster.Partition]TaskID{}
+	var changelogs []cluster.Partition
+	for _, task := range tasks {
+		for topic := range running[0].Topology[task.Group].Changelogs {
+			p := cluster.Partition{Topic: topic, Number: task.Partition}
+			changelogs, owner[p] = append(changelogs, p), TaskID{task.Group, task.Partition}
+		}
+	}
+	size := map[TaskID]int64{}
+	for p, end := range ends(changelogs) {
+		size[owner[p]] += end
+	}
+	for _, c := range running {
+		for _, s := range c.State {
+			size[s.TaskID] = max(size[s.TaskID], s.Offsets)
+		}
+	}
+	return size
+}
+
+func membersOf(running []candidate, size map[TaskID]int64) (members []assign.Member) {
+	for _, c := range running {
+		m := assign.Member{ID: c.id, Generation: c.generation, Lag: map[assign.Task]int64{}}
+		for _, s := range c.State {
+			m.Lag[c.Topology.task(s.TaskID)] = size[s.TaskID] - s.Offsets
+		}
+		for _, id := range c.Active {
+			m.Active = append(m.Active, c.Topology.task(id))
+		}
+		for _, id := range c.Standby {
+			m.Standby = append(m.Standby, c.Topology.task(id))
+		}
+		members = append(members, m)
+	}
+	return members
+}
+
+func idsOf(tasks []assign.Task) (ids []TaskID) {
+	for _, task := range tasks {
+		ids = append(ids, TaskID{task.Group, task.Partition})
+	}
+	return ids
+}

@@ -1,0 +1,6 @@
+// Package produce writes an instance's output and changelogs, and commits its input offsets with
+// them: in one transaction, or after them.
+//
+// A [Producer] does not recover from errors. After any failure its owner closes it, drops what it
+// has not committed, and opens another, which ends the transaction that the first has left.
+package produce

@@ -1,0 +1,52 @@
+package restore
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/moldau/moldau/streams/internal/state"
+)
+
+// Checkpoint says which records of a topic a backend reflects.
+type Checkpoint struct {
+	TopicID [16]byte
+	// Time is when the backend last had all committed records, or was empty. The brokers keep the
+	// tombstones that it lacks for at least delete.retention.ms from then.
+	Time time.Time
+	// Offsets has the next offset of the changelog partition, or of each partition of a global
+	// table's topic.
+	Offsets []int64
+}
+
+const (
+	checkpointVersion = 1
+	offsetsAt         = 1 + 16 + 8
+)
+
+// RefreshInterval is how often the Time of an idle backend's checkpoint is renewed.
+const RefreshInterval = time.Hour
+
+// Encode returns the checkpoint as docs/format/streams-state.md describes it.
+func (c Checkpoint) Encode() []byte {
+	data := append(make([]byte, 0, offsetsAt+8*len(c.Offsets)), checkpointVersion)
+	data = binary.BigEndian.AppendUint64(append(data, c.TopicID[:]...), uint64(c.Time.UnixMilli()))
+	for _, offset := range c.Offsets {
+		data = binary.BigEndian.AppendUint64(data, uint64(offset))
+	}
+	return data
+}
+
+// Load returns the checkpoint of a backend. It has no Offsets if the backend has none, or one of
+// an unknown version, or one for another topic than topicID: then the backend is of no use.
+func Load(backend state.Backend, topicID [16]byte) (Checkpoint, error) {
+	c := Checkpoint{TopicID: topicID, Time: time.Now()}
+	data, err := backend.Checkpoint()
+	if err != nil || len(data) < offsetsAt || data[0] != checkpointVersion || [16]byte(data[1:]) != topicID {
+		return c, err
+	}
+	c.Time = time.UnixMilli(int64(binary.BigEndian.Uint64(data[1+16:])))
+	for data = data[offsetsAt:]; len(data) >= 8; data = data[8:] {
+		c.Offsets = append(c.Offsets, int64(binary.BigEndian.Uint64(data)))
+	}
+	return c, nil
+}

@@ -1,0 +1,182 @@
+package runtime
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/streams/internal/cluster"
+	"github.com/moldau/moldau/streams/internal/fetch"
+	"github.com/moldau/moldau/streams/internal/produce"
+	"github.com/moldau/moldau/streams/internal/restore"
+	"github.com/moldau/moldau/streams/internal/state"
+	"github.com/moldau/moldau/streams/internal/task"
+	"github.com/moldau/moldau/streams/internal/topology"
+)
+
+// active is a running task with its inputs and stores. It belongs to the worker that gives it a
+// turn, and to the processor while the pool is paused.
+type active struct {
+	*layout
+	producer *produce.Producer
+	log      *slog.Logger
+
+	task   *task.Task
+	inputs []*input
+	stores []*store
+	sent   bool        // it has output that is not committed
+	closed atomic.Bool // for queries
+
+	schedule // guarded by the pool's mutex
+}
+
+// input feeds a task from a partition.
+type input struct {
+	*task.Input
+	cursor   *fetch.Cursor
+	internal bool
+	records  []*kgo.Record // the last that were added, of which the queue has a tail
+
+	committed atomic.Int64
+	purged    int64
+}
+
+type store struct {
+	*restore.Store
+	cache *state.Store
+
+	// These are set during a commit.
+	writes []state.Pair
+	last   *kgo.Record // of the changelog
+}
+
+// Send implements the rest of task.Output.
+func (a *active) Send(r *kgo.Record) {
+	a.sent = true
+	a.producer.Send(r)
+}
+
+func (p *processor) openActive(s *slot) (_ *active, err error) {
+	a := &active{layout: p.layout, producer: p.producer, log: p.log}
+	defer func() {
+		if err != nil {
+			a.close()
+		}
+	}()
+	sub := p.layout.subtopologies[s.id.Subtopology]
+	cfg := p.taskConfig(sub, a)
+	cfg.Partition, cfg.Budget, cfg.Coalesce = s.id.Partition, p.budget, true
+	for _, restored := range s.replica.Stores {
+		cache, err := state.Open(restored.Backend, p.budget)
+		if err != nil {
+			return nil, fmt.Errorf("opening store %q, partition %d: %w", restored.Name, s.id.Partition, err)
+		}
+		a.stores, cfg.Stores[restored.Name] = append(a.stores, &store{Store: restored, cache: cache}), cache
+	}
+	for _, position := range s.committed {
+		cfg.StreamTime = max(cfg.StreamTime, decodeMetadata(position.Metadata))
+	}
+	if a.task, err = task.New(p.ctx, cfg); err != nil {
+		return nil, err
+	}
+	for _, in := range a.task.Inputs() {
+		// A source with fewer partitions than there are tasks has nothing for this one.
+		if position, ok := s.committed[cluster.Partition{Topic: in.Topic, Number: s.id.Partition}]; ok {
+			a.inputs = append(a.inputs, p.openInput(a, sub, in, position))
+		}
+	}
+	return a, nil
+}
+
+func (s *session) taskConfig(sub *topology.Subtopology, output task.Output) task.Config {
+	cfg := task.Config{
+		App: s.cfg.App, Steps: sub.Steps(), Stores: map[string]*state.Store{}, Globals: map[string]state.Reader{},
+		Output: output, Policy: s.cfg.Topology.Policy, StreamTime: state.NoTime, Now: time.Now(), Counters: &s.Counters, Logger: s.log,
+	}
+	for name, backend := range s.globals {
+		cfg.Globals[name] = state.View{Backend: backend}
+	}
+	return cfg
+}
+
+func (p *processor) openInput(a *active, sub *topology.Subtopology, queue *task.Input, from cluster.Position) *input {
+	offset := max(from.Offset, 0)
+	in := &input{Input: queue, purged: offset}
+	in.committed.Store(offset)
+	in.internal = slices.ContainsFunc(sub.Sources, func(t *topology.Topic) bool { return t.Internal && t.In(p.cfg.App) == in.Topic })
+	in.cursor = p.fetcher.Open(from.Partition, p.layout.Topics[in.Topic].ID, offset, func() { p.pool.wake(a) })
+	return in
+}
+
+func (a *active) close() {
+	a.closed.Store(true)
+	if a.task != nil {
+		a.task.Close()
+	}
+	for _, in := range a.inputs {
+		in.cursor.Close()
+	}
+	for _, s := range a.stores {
+		s.cache.Close()
+	}
+}
+
+// turn processes the next records, and reports whether there may be more.
+func (a *active) turn(interrupt *atomic.Bool, tick bool) (more bool, err error) {
+	for _, in := range a.inputs {
+		if err := in.refill(a.log); err != nil {
+			return false, err
+		}
+	}
+	taken, err := a.task.Process(interrupt)
+	if err == nil && tick {
+		err = a.task.Tick(time.Now())
+	}
+	return taken > 0, err
+}
+
+// refill decodes more records once the queue is empty, so few are decoded at any time.
+func (in *input) refill(log *slog.Logger) error {
+	if queued, _ := in.Buffered(); queued == 0 {
+		records, err := in.cursor.Read()
+		for errors.Is(err, fetch.ErrOutOfRange) {
+			log.Warn("the position is not in the partition any more, so records were deleted before they were processed; "+
+				"going on from the partition's start", "err", err)
+			records, err = in.cursor.Read()
+		}
+		if err != nil {
+			return err
+		}
+		in.records = records
+		in.Add(records...)
+	}
+	in.Behind = in.cursor.Behind()
+	return nil
+}
+
+// position returns the offset to commit. After the last record it is the cursor's, which is past
+// markers and aborted records.
+func (in *input) position() int64 {
+	if queued, _ := in.Buffered(); queued > 0 {
+		return in.records[len(in.records)-queued].Offset
+	}
+	return in.cursor.Position()
+}
+
+// lag returns the offsets that are not committed yet, or -1 if that is not known. It is safe for
+// concurrent use.
+func (a *active) lag() (lag int64) {
+	for _, in := range a.inputs {
+		end := in.cursor.End()
+		if end < 0 {
+			return -1
+		}
+		lag += max(end-in.committed.Load(), 0)
+	}
+	return lag
+}

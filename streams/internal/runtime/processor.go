@@ -1,0 +1,169 @@
+package runtime
+
+import (
+	"context"
+	"maps"
+	goruntime "runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/moldau/moldau/streams/internal/cluster"
+	"github.com/moldau/moldau/streams/internal/group"
+	"github.com/moldau/moldau/streams/internal/produce"
+	"github.com/moldau/moldau/streams/internal/restore"
+)
+
+const (
+	tickInterval         = 50 * time.Millisecond
+	housekeepingInterval = 30 * time.Second
+)
+
+// processor runs the assigned tasks for as long as nothing fails. Its fields belong to the
+// goroutine in run.
+type processor struct {
+	*session
+	term *group.Term
+	// ctx ends with the term or with the first error, which fail reports.
+	ctx     context.Context
+	fail    context.CancelCauseFunc
+	helpers sync.WaitGroup
+
+	producer *produce.Producer
+	restorer *restore.Restorer
+	pool     *pool
+
+	assignment *group.Assignment // the one that slots reflects
+	slots      map[group.TaskID]*slot
+	restored   chan *slot
+}
+
+// process runs a processor. It returns nil after the last commit of an orderly stop.
+func (s *session) process() error {
+	p := &processor{session: s, term: s.member.Term(), slots: map[group.TaskID]*slot{}, restored: make(chan *slot)}
+	p.ctx, p.fail = context.WithCancelCause(p.term.Context())
+	defer p.fail(nil)
+	p.publish()
+	if err := p.openProducer(); err != nil {
+		if s.stop.Err() != nil {
+			return nil
+		}
+		return err
+	}
+	workers := goruntime.GOMAXPROCS(0)
+	p.restorer = &restore.Restorer{
+		Local: s.local, Fetcher: s.fetcher, Logger: s.log, Slots: make(chan struct{}, min(workers, 4)), Restored: &s.Metrics.Restored,
+	}
+	p.pool = startPool(workers, s.budget, p.fail)
+	defer p.close()
+	err := p.run()
+	if err != nil {
+		// An earlier error, if there is one, has caused this one.
+		p.fail(err)
+		return context.Cause(p.ctx)
+	}
+	return nil
+}
+
+func (p *processor) openProducer() (err error) {
+	cfg := produce.Config{
+		Client: p.cfg.Client, Group: p.cfg.App, TransactionTimeout: p.transactionTimeout(),
+		Topics: p.layout.Topics, BufferBytes: p.cfg.share(produceShare), Logger: p.log, Fail: p.fail,
+	}
+	if p.cfg.ExactlyOnce {
+		cfg.TransactionalID = p.transactionalID(p.id)
+	}
+	// There is nothing to commit yet, so a stop need not wait for the brokers.
+	defer context.AfterFunc(p.stop, func() { p.fail(nil) })()
+	p.producer, err = produce.Open(p.ctx, cfg)
+	return err
+}
+
+func (p *processor) run() error {
+	tick, housekeeping, commit := time.NewTicker(tickInterval), time.NewTicker(housekeepingInterval), time.NewTimer(p.cfg.CommitInterval)
+	err := p.reconcile()
+	for err == nil {
+		select {
+		case <-p.ctx.Done():
+			err = context.Cause(p.ctx)
+		case <-p.stop.Done():
+			return p.commit()
+		case <-p.term.Changed():
+			p.Metrics.Rebalances.Add(1)
+			err = p.reconcile()
+		case restored := <-p.restored:
+			err = p.activate(restored)
+		case <-tick.C:
+			p.pool.tick()
+		case <-housekeeping.C:
+			p.purgeRepartitions()
+			err = p.dropUnused(time.Now())
+		case <-p.pool.full:
+			err = p.commit()
+			commit.Reset(p.cfg.CommitInterval)
+		case <-commit.C:
+			err = p.commit()
+			commit.Reset(p.cfg.CommitInterval)
+		}
+		p.pool.resume()
+	}
+	return err
+}
+
+// reconcile makes the slots match the latest assignment. Tasks that stay are not disturbed.
+func (p *processor) reconcile() error {
+	assignment := p.term.Assignment()
+	if assignment == nil {
+		return nil
+	}
+	var leaving []*slot
+	for id, s := range p.slots {
+		if s.standby && !slices.Contains(assignment.Standby, id) || !s.standby && !slices.Contains(assignment.Active, id) {
+			leaving = append(leaving, s)
+		}
+	}
+	if slices.ContainsFunc(leaving, func(s *slot) bool { return s.active != nil }) {
+		if err := p.commit(); err != nil {
+			return err
+		}
+	}
+	for _, s := range leaving {
+		p.closeSlot(s)
+	}
+	for _, id := range slices.Concat(assignment.Active, assignment.Standby) {
+		if p.slots[id] == nil {
+			p.openSlot(id, !slices.Contains(assignment.Active, id))
+		}
+	}
+	p.assignment = assignment
+	p.publish()
+	p.term.Release(assignment.Active)
+	p.log.Info("tasks are assigned", "active", len(assignment.Active), "standby", len(assignment.Standby), "instances", len(assignment.Owners))
+	return nil
+}
+
+// activate starts a task whose stores are restored.
+func (p *processor) activate(s *slot) error {
+	<-s.done
+	active, err := p.openActive(s)
+	if err != nil {
+		return cluster.Fatal(err)
+	}
+	s.active = active
+	p.pool.add(active)
+	p.publish()
+	return nil
+}
+
+// close drops all that is not committed.
+func (p *processor) close() {
+	p.fail(nil)
+	p.pool.close()
+	for _, s := range slices.Collect(maps.Values(p.slots)) {
+		p.closeSlot(s)
+	}
+	p.assignment = nil
+	p.publish()
+	p.helpers.Wait()
+	p.producer.Close()
+}

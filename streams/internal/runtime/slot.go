@@ -1,0 +1,91 @@
+package runtime
+
+import (
+	"context"
+
+	"github.com/moldau/moldau/streams/internal/cluster"
+	"github.com/moldau/moldau/streams/internal/group"
+	"github.com/moldau/moldau/streams/internal/restore"
+)
+
+// slot is an assigned task. It starts with a goroutine that restores its stores: for ever if it is
+// a standby, and otherwise until the task can become active.
+type slot struct {
+	id      group.TaskID
+	standby bool
+	replica *restore.Replica
+	cancel  context.CancelFunc
+	done    chan struct{} // closed when the goroutine has ended
+
+	committed map[cluster.Partition]cluster.Position // set by the goroutine
+	active    *active
+}
+
+func (p *processor) openSlot(id group.TaskID, standby bool) {
+	ctx, cancel := context.WithCancel(p.ctx)
+	s := &slot{id: id, standby: standby, replica: p.restorer.NewReplica(p.layout.stores(id)), cancel: cancel, done: make(chan struct{})}
+	p.slots[id] = s
+	go func() {
+		defer close(s.done)
+		defer s.replica.Close()
+		if err := p.restore(ctx, s); err != nil {
+			if ctx.Err() == nil {
+				p.fail(cluster.Fatal(err))
+			}
+			return
+		}
+		select {
+		case p.restored <- s:
+		case <-ctx.Done():
+		}
+	}()
+}
+
+// restore brings the stores of an active task to exactly the state that belongs to its committed
+// offsets. The order of its steps is what makes that so:
+//
+//  1. The task was assigned in a generation that its last owner is not in, or after that owner
+//     released it. From then on the coordinator rejects that owner's offsets, and no transaction
+//     commits without offsets.
+//  2. A transaction whose offsets were accepted before may still commit. The offsets are stable
+//     only once it has ended.
+//  3. So the changelogs' high watermarks, taken after that, are beyond every record that will ever
+//     be committed. The last stable offset is not, because a commit's markers arrive one by one.
+//  4. Reading committed records up to there waits for every transaction that is still open.
+func (p *processor) restore(ctx context.Context, s *slot) error {
+	if s.standby {
+		return s.replica.Follow(ctx, nil)
+	}
+	log := p.log.With("task", s.id.Subtopology, "partition", s.id.Partition)
+	err := cluster.Retry(ctx, log, "get stable offsets", func() (err error) {
+		s.committed, err = cluster.StableOffsets(ctx, p.client, p.cfg.App, p.layout.inputs(s.id))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	var changelogs []cluster.Partition
+	for _, store := range s.replica.Stores {
+		changelogs = append(changelogs, store.Changelog)
+	}
+	var ends map[cluster.Partition]int64
+	err = cluster.Retry(ctx, log, "find the ends of the changelogs", func() (err error) {
+		ends, err = cluster.ListOffsets(ctx, p.client, cluster.HighWatermark, changelogs...)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return s.replica.Follow(ctx, ends)
+}
+
+// closeSlot drops what the task has not committed. If it is active, the pool is paused or closed.
+func (p *processor) closeSlot(s *slot) {
+	s.cancel()
+	<-s.done
+	if s.active != nil {
+		p.pool.remove(s.active)
+		s.active.close()
+	}
+	delete(p.slots, s.id)
+}
