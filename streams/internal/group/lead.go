@@ -33,16 +33,23 @@ func newCandidate(member kmsg.JoinGroupResponseMember) candidate {
 	return c
 }
 
+// leadership is what the leader keeps of the generation that it has assigned.
+type leadership struct {
+	instances []string // of all members
+	followUp  bool     // some task is not where it should be yet
+}
+
 // lead assigns the tasks of a generation.
-func (m *Member) lead(ctx context.Context, members []kmsg.JoinGroupResponseMember) (plan []kmsg.SyncGroupRequestGroupAssignment, instances []string) {
+func (m *Member) lead(ctx context.Context, members []kmsg.JoinGroupResponseMember) (plan []kmsg.SyncGroupRequestGroupAssignment, led *leadership) {
+	led = new(leadership)
 	var candidates []candidate
 	for _, member := range members {
 		candidates = append(candidates, newCandidate(member))
 		if member.InstanceID != nil {
-			instances = append(instances, *member.InstanceID)
+			led.instances = append(led.instances, *member.InstanceID)
 		}
 	}
-	assignments := distribute(candidates, func(changelogs []cluster.Partition) map[cluster.Partition]int64 {
+	assignments, followUp := distribute(candidates, func(changelogs []cluster.Partition) map[cluster.Partition]int64 {
 		// A rebalance must not wait for a partition without a leader.
 		ctx, cancel := context.WithTimeout(ctx, min(time.Second, m.cfg.SessionTimeout/4))
 		defer cancel()
@@ -52,7 +59,8 @@ func (m *Member) lead(ctx context.Context, members []kmsg.JoinGroupResponseMembe
 	for _, c := range candidates {
 		plan = append(plan, kmsg.SyncGroupRequestGroupAssignment{MemberID: c.id, MemberAssignment: assignments[c.id].encode(c.Topology)})
 	}
-	return plan, instances
+	led.followUp = followUp
+	return plan, led
 }
 
 // endsFunc returns the ends of those changelog partitions that it can find.
@@ -60,7 +68,7 @@ type endsFunc func([]cluster.Partition) map[cluster.Partition]int64
 
 // distribute gives tasks to the members that run the prevailing topology. The tasks of different
 // topologies may overlap in their topics and stores, so the group runs only one at a time.
-func distribute(candidates []candidate, ends endsFunc) map[string]Assignment {
+func distribute(candidates []candidate, ends endsFunc) (_ map[string]Assignment, followUp bool) {
 	newest := prevailing(candidates)
 	var running []candidate
 	blocked := false
@@ -75,11 +83,10 @@ func distribute(candidates []candidate, ends endsFunc) map[string]Assignment {
 		blocked = blocked || !runs && c.owns
 	}
 	if blocked || len(running) == 0 {
-		return assignments
+		return assignments, blocked
 	}
 	tasks := commonTasks(running)
-	// A task that is to move needs no follow-up from here: its owner rejoins when it releases it.
-	result, _ := assign.Assign(tasks, membersOf(running, sizes(running, tasks, ends)), newest.Standbys)
+	result, followUp := assign.Assign(tasks, membersOf(running, sizes(running, tasks, ends)), newest.Standbys)
 	var owners []Owner
 	for _, c := range running {
 		owners = append(owners, Owner{c.Address, idsOf(result[c.id].Active)})
@@ -89,7 +96,7 @@ func distribute(candidates []candidate, ends endsFunc) map[string]Assignment {
 		a.Active, a.Standby, a.Owners = owners[i].Tasks, idsOf(result[c.id].Standby), owners
 		assignments[c.id] = a
 	}
-	return assignments
+	return assignments, followUp
 }
 
 // prevailing returns the newest of the members whose topology the most members run.

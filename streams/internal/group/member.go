@@ -77,7 +77,7 @@ func (m *Member) startTerm(ctx context.Context) {
 // returns the reason.
 func (m *Member) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		var led []string
+		var led *leadership
 		err := cluster.Retry(ctx, m.cfg.Logger, "join the group", func() (err error) {
 			led, err = m.join(ctx)
 			return m.check(ctx, err)
@@ -121,8 +121,8 @@ func (m *Member) check(ctx context.Context, err error) error {
 
 var errOldAssignment = errors.New("the assignment was made for an earlier subscription, or by an incompatible version")
 
-// join gets an assignment. If the member leads, it returns the instance IDs of all members.
-func (m *Member) join(ctx context.Context) (led []string, err error) {
+// join gets an assignment. led is nil unless the member has made it.
+func (m *Member) join(ctx context.Context) (led *leadership, err error) {
 	select {
 	case <-m.rejoin:
 	default:
@@ -193,23 +193,34 @@ func (m *Member) sync(ctx context.Context, nonce string, plan []kmsg.SyncGroupRe
 	return nil
 }
 
-// heartbeatInterval is also how long a member takes to notice a rebalance.
-const heartbeatInterval = 300 * time.Millisecond
+const (
+	// heartbeatInterval is also how long a member takes to notice a rebalance.
+	heartbeatInterval = 300 * time.Millisecond
+	// followUpInterval is how often the leader looks whether the next owner of a task has warmed
+	// up. A rebalance that moves nothing does not disturb the tasks.
+	followUpInterval = 3 * time.Second
+)
 
 // stay sends heartbeats until the member must rejoin.
-func (m *Member) stay(ctx context.Context, led []string) error {
+func (m *Member) stay(ctx context.Context, led *leadership) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var duties sync.WaitGroup
 	defer duties.Wait()
 	defer cancel()
+	var followUp <-chan time.Time
 	if led != nil {
-		duties.Go(func() { m.cfg.Led(ctx, led) })
+		duties.Go(func() { m.cfg.Led(ctx, led.instances) })
+		if led.followUp {
+			followUp = time.After(followUpInterval)
+		}
 	}
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-m.rejoin:
+			return nil
+		case <-followUp:
 			return nil
 		case <-time.After(min(heartbeatInterval, m.cfg.SessionTimeout/5)):
 		}

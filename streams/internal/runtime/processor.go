@@ -135,10 +135,12 @@ func (p *processor) reconcile() error {
 			p.openSlot(id, !slices.Contains(assignment.Active, id))
 		}
 	}
+	if old := p.assignment; old == nil || !slices.Equal(old.Active, assignment.Active) || !slices.Equal(old.Standby, assignment.Standby) {
+		p.log.Info("tasks are assigned", "active", len(assignment.Active), "standby", len(assignment.Standby), "instances", len(assignment.Owners))
+	}
 	p.assignment = assignment
 	p.publish()
 	p.term.Release(assignment.Active)
-	p.log.Info("tasks are assigned", "active", len(assignment.Active), "standby", len(assignment.Standby), "instances", len(assignment.Owners))
 	return nil
 }
 
