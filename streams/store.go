@@ -64,9 +64,12 @@ func (c storeConfig) store(name string, query any, layout ...string) *topology.S
 
 // layoutOf describes stored values of type T by that type and their format.
 func layoutOf[T any](what string, serde Serde[T]) string {
-	format := "a custom serde"
+	return fmt.Sprintf("%s %v as %s", what, reflect.TypeFor[T](), formatOf(serde))
+}
+
+func formatOf(serde any) string {
 	if known, ok := serde.(interface{ format() string }); ok {
-		format = known.format()
+		return known.format()
 	}
-	return fmt.Sprintf("%s %v as %s", what, reflect.TypeFor[T](), format)
+	return "a custom serde"
 }

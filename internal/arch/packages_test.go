@@ -16,6 +16,7 @@ var packages = map[string]rule{
 	"streams/internal/cluster":  public(0),
 	"streams/internal/query":    public(3),
 	"streams/internal/join":     public(3),
+	"streams/internal/window":   public(3),
 	"streams/internal/topology": public(2),
 	"streams/internal/operator": public(2),
 	"streams/internal/task":     public(1),

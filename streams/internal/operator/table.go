@@ -24,6 +24,9 @@ type TableConfig[V any] struct {
 // order of their first writes.
 type Table[K, V any] struct {
 	Store *state.Store
+	// KeyAt is set if the time of a row is part of its key, as the end of a session is, so that an
+	// entry stands for one key after another. It returns key with another time.
+	KeyAt func(key K, time int64) K
 
 	task     *task.Task
 	cfg      TableConfig[V]
@@ -67,18 +70,24 @@ func DecodeRow[V any](serde Serde[V], stored []byte) (Row[V], error) {
 	return Row[V]{value, state.ReadTime(stored), true}, nil
 }
 
-// Save stores row in e, or deletes e if the row is not OK, and emits nothing.
-func (w *Table[K, V]) Save(e *state.Entry, row Row[V]) {
-	if !row.OK {
-		w.Store.Set(e, nil)
-		return
-	}
-	w.buf = Encode(w.task, w.cfg.Value, state.AppendTime(w.buf[:0], row.Time), row.Value)
-	w.Store.Set(e, w.buf)
+// AppendRow appends the stored form of a row that is OK.
+func (w *Table[K, V]) AppendRow(dst []byte, row Row[V]) []byte {
+	return Encode(w.task, w.cfg.Value, state.AppendTime(dst, row.Time), row.Value)
 }
 
-// Write saves row in e, the entry of key, and emits the change now or at the next Flush.
+// Write stores row in e, the entry of key, or deletes e if the row is not OK. It emits the change
+// now or at the next Flush.
 func (w *Table[K, V]) Write(e *state.Entry, key K, row Row[V]) {
+	var stored []byte
+	if row.OK {
+		w.buf = w.AppendRow(w.buf[:0], row)
+		stored = w.buf
+	}
+	w.WriteStored(e, key, row, stored)
+}
+
+// WriteStored is Write for a caller that has the stored form of the row, or nil for a deletion.
+func (w *Table[K, V]) WriteStored(e *state.Entry, key K, row Row[V], stored []byte) {
 	hold := w.out.Used() && w.task.Coalesce() && !w.cfg.EveryUpdate
 	emit := w.out.Used() && !hold
 	change := Change[K, V]{Key: key, New: row}
@@ -86,14 +95,20 @@ func (w *Table[K, V]) Write(e *state.Entry, key K, row Row[V]) {
 		change.Old = w.oldRow(e.Value())
 	}
 	if hold {
-		w.hold(e, key, row)
+		w.hold(e, key, row.Time, stored)
 	} else {
-		w.Save(e, row)
+		w.Store.Set(e, stored)
 	}
 	w.watchers.Emit(change)
 	if emit {
 		w.out.Emit(change)
 	}
+}
+
+// Announce emits a change at once, for a caller that writes its rows to the store itself.
+func (w *Table[K, V]) Announce(change Change[K, V]) {
+	w.watchers.Emit(change)
+	w.out.Emit(change)
 }
 
 // Watch gives the opening step every change at once, also while the table coalesces. A step that
@@ -107,9 +122,9 @@ func (w *Table[K, V]) oldRow(stored []byte) Row[V] {
 	return w.Row(stored)
 }
 
-func (w *Table[K, V]) hold(e *state.Entry, key K, row Row[V]) {
+func (w *Table[K, V]) hold(e *state.Entry, key K, time int64, stored []byte) {
 	old := e.Value()
-	w.Save(e, row)
+	w.Store.Set(e, stored)
 	if e.Tag == 0 {
 		h := heldChange[K]{key: key, entry: e, old: old}
 		w.held = append(w.held, h)
@@ -117,11 +132,11 @@ func (w *Table[K, V]) hold(e *state.Entry, key K, row Row[V]) {
 		w.Store.Charge(int(unsafe.Sizeof(h)) + len(e.Key()) + len(old))
 	}
 	h := &w.held[e.Tag-1]
-	h.time, h.origin = row.Time, w.task.Current.Origin
+	h.time, h.origin = time, w.task.Current.Origin
 }
 
-// Release emits the change that is held for e, if any. A caller that is about to drop a row with
-// Save calls it first, so that the row's last value is emitted and its removal is not.
+// Release emits the change that is held for e, if any. A caller that is about to drop a row from
+// the store calls it first, so that the row's last value is emitted and its removal is not.
 func (w *Table[K, V]) Release(e *state.Entry) {
 	if e.Tag == 0 {
 		return
@@ -153,7 +168,17 @@ func (w *Table[K, V]) emit(h *heldChange[K]) {
 	if stored != nil {
 		w.task.Current.Value = stored[state.TimeBytes:]
 	}
-	row := w.Row(stored)
-	row.Time = h.time
-	w.out.Emit(Change[K, V]{h.key, row, w.oldRow(h.old)})
+	change := Change[K, V]{h.key, w.Row(stored), w.oldRow(h.old)}
+	change.New.Time = h.time
+	if w.KeyAt != nil {
+		change.Key = w.KeyAt(h.key, h.time)
+		if h.old != nil && state.ReadTime(h.old) != h.time {
+			oldTime := state.ReadTime(h.old)
+			w.out.Emit(Change[K, V]{w.KeyAt(h.key, oldTime), Row[V]{Time: oldTime}, change.Old})
+			if change.Old = (Row[V]{}); stored == nil {
+				return
+			}
+		}
+	}
+	w.out.Emit(change)
 }

@@ -55,8 +55,8 @@ func (v View) Get(key []byte) []byte {
 // Scan implements Reader. It is no snapshot: it may see a commit that happens meanwhile.
 func (v View) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
-		for next := from; ; {
-			chunk, more := v.chunk(next, to, maxChunk)
+		for next, limit := from, firstChunk; ; limit = min(2*limit, maxChunk) {
+			chunk, more := v.chunk(next, to, limit)
 			for _, p := range chunk {
 				if !yield(p.Key, p.Value) {
 					return

@@ -104,6 +104,9 @@ func (s *Store) Entry(key []byte) *Entry {
 	return s.insert(key, value, value != nil)
 }
 
+// Cached returns the entry of key if the cache has one, and otherwise nil.
+func (s *Store) Cached(key []byte) *Entry { return s.entries[string(key)] }
+
 // Put writes a copy of value without reading the key first. A nil value deletes the key.
 func (s *Store) Put(key, value []byte) {
 	e := s.entries[string(key)]
@@ -111,7 +114,7 @@ func (s *Store) Put(key, value []byte) {
 		if value == nil && s.complete {
 			return
 		}
-		checkSize(len(key) + len(value))
+		CheckSize(len(key) + len(value))
 		e = s.insert(key, nil, !s.complete)
 	}
 	s.Set(e, value)
@@ -119,7 +122,7 @@ func (s *Store) Put(key, value []byte) {
 
 // Set writes a copy of value, which is nil to delete the key and otherwise not empty.
 func (s *Store) Set(e *Entry, value []byte) {
-	checkSize(len(e.key) + len(value))
+	CheckSize(len(e.key) + len(value))
 	s.writes++
 	// A clean value may be shared with the backend or the changelog's producer.
 	if e.dirty && len(value) == len(e.value) {
@@ -136,7 +139,8 @@ func (s *Store) Set(e *Entry, value []byte) {
 	}
 }
 
-func checkSize(n int) {
+// CheckSize panics with ErrTooLarge if a key and a value of n bytes together cannot be written.
+func CheckSize(n int) {
 	if n > MaxEntryBytes {
 		panic(fmt.Errorf("%w: %d bytes, and the limit is %d; spread it over several keys", ErrTooLarge, n, MaxEntryBytes))
 	}

@@ -36,6 +36,7 @@ public final class Recorder {
         recorder.writeFamily("processors", ProcessorCases.all());
         recorder.writeFamily("joins", JoinCases.all());
         recorder.writeFamily("windows", WindowCases.all());
+        recorder.writeFamily("window-stores", WindowStoreCases.all());
     }
 
     private void writeInputs() throws IOException {
