@@ -156,8 +156,12 @@ func sizes(running []candidate, tasks []assign.Task, ends endsFunc) map[TaskID]i
 func membersOf(running []candidate, size map[TaskID]int64) (members []assign.Member) {
 	for _, c := range running {
 		m := assign.Member{ID: c.id, Generation: c.generation, Lag: map[assign.Task]int64{}}
+		// A member without a task's state has the whole changelog to read.
+		for id, n := range size {
+			m.Lag[c.Topology.task(id)] = n
+		}
 		for _, s := range c.State {
-			m.Lag[c.Topology.task(s.TaskID)] = size[s.TaskID] - s.Offsets
+			m.Lag[c.Topology.task(s.TaskID)] -= s.Offsets
 		}
 		for _, id := range c.Active {
 			m.Active = append(m.Active, c.Topology.task(id))

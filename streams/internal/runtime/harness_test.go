@@ -2,10 +2,10 @@ package runtime_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"strings"
 	"sync"
@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
@@ -116,7 +117,7 @@ func (e *env) output(topic string) *output {
 	return &output{env: e, consumer: consumer, latest: map[string]string{}}
 }
 
-func (o *output) await(check func() error) {
+func (o *output) until(check func() error) {
 	o.Helper()
 	o.eventually(func() error {
 		ctx, cancel := context.WithTimeout(o.Context(), 10*time.Millisecond)
@@ -131,7 +132,7 @@ func (o *output) await(check func() error) {
 // awaitValues waits for n records, and returns the values of all that came.
 func (o *output) awaitValues(n int) (values []string) {
 	o.Helper()
-	o.await(func() error {
+	o.until(func() error {
 		return expect(len(o.records) >= n, "the output has %d records, want %d", len(o.records), n)
 	})
 	for _, r := range o.records {
@@ -143,7 +144,7 @@ func (o *output) awaitValues(n int) (values []string) {
 // awaitCounts waits until the first keys all have the count want. A higher count fails at once.
 func (o *output) awaitCounts(keys, want int) {
 	o.Helper()
-	o.await(func() (err error) {
+	o.until(func() (err error) {
 		for i := range keys {
 			got := 0
 			_, _ = fmt.Sscan(o.latest[fmt.Sprint("key", i)], &got)
@@ -211,11 +212,7 @@ func (e *env) startIn(dir string, define func(*streams.Builder), opts ...streams
 // wait returns the result of Run.
 func (i *instance) wait() error {
 	i.env.Helper()
-	select {
-	case <-i.done:
-	case <-time.After(patience):
-		i.env.Fatal("Run does not return")
-	}
+	i.env.await(i.done, "Run to return")
 	return i.err
 }
 
@@ -311,7 +308,7 @@ type network struct {
 	down  bool
 	conns map[net.Conn]bool
 	// hold is called with the API key of each request, before that is sent.
-	hold func(key int16)
+	hold func(key kmsg.Key)
 }
 
 var errCutOff = &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("the test has cut off the instance")}
@@ -336,7 +333,7 @@ func (n *network) dial(ctx context.Context, protocol, address string) (net.Conn,
 func (n *network) cut() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for conn := range maps.Keys(n.conns) {
+	for conn := range n.conns {
 		_ = conn.Close()
 	}
 	n.down, n.conns = true, nil
@@ -348,10 +345,38 @@ func (n *network) connect() {
 	n.down = false
 }
 
-func (n *network) onRequest(hold func(key int16)) {
+func (n *network) onRequest(hold func(key kmsg.Key)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.hold = hold
+}
+
+// freezeAt holds the first request with the given key and all after it, as if the process were
+// paused. frozen is closed when that begins, and thaw ends it.
+func (i *instance) freezeAt(key kmsg.Key) (frozen <-chan struct{}, thaw func()) {
+	began, ended := make(chan struct{}), make(chan struct{})
+	begin, thaw := sync.OnceFunc(func() { close(began) }), sync.OnceFunc(func() { close(ended) })
+	i.env.Cleanup(thaw)
+	i.network.onRequest(func(k kmsg.Key) {
+		if k == key {
+			begin()
+		}
+		select {
+		case <-began:
+			<-ended
+		default:
+		}
+	})
+	return began, thaw
+}
+
+func (e *env) await(event <-chan struct{}, what string) {
+	e.Helper()
+	select {
+	case <-event:
+	case <-time.After(patience):
+		e.Fatal("still waiting for " + what)
+	}
 }
 
 type heldConn struct {
@@ -365,7 +390,7 @@ func (c heldConn) Write(request []byte) (int, error) {
 	hold := c.network.hold
 	c.network.mu.Unlock()
 	if hold != nil {
-		hold(int16(request[4])<<8 | int16(request[5]))
+		hold(kmsg.Key(binary.BigEndian.Uint16(request[4:])))
 	}
 	return c.Conn.Write(request)
 }

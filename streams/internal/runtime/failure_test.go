@@ -1,0 +1,147 @@
+package runtime_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/streams"
+)
+
+var (
+	discard = slog.New(slog.DiscardHandler)
+	errBad  = errors.New("bad value")
+)
+
+func rejectBad(policy streams.ErrorPolicy) func(*streams.Builder) {
+	return func(b *streams.Builder) {
+		b.OnError(policy)
+		streams.TryMapValues(streams.From(b, in), func(_, value string) (string, error) {
+			return value, expect(value != "bad", "%w", errBad)
+		}).To(out)
+	}
+}
+
+func TestErrorPolicies(t *testing.T) {
+	e := newEnv(t, 1, embedded.Topic("dead", 1))
+	good := e.output("out")
+	produce := func() { e.produce(record("in", "k", "a"), record("in", "k", "bad"), record("in", "k", "b")) }
+
+	produce()
+	err := e.start(rejectBad(streams.Stop()), streams.ExactlyOnce()).wait()
+	if failed, ok := errors.AsType[*streams.RecordError](err); !ok || failed.Topic != "in" || failed.Offset != 1 || !errors.Is(err, errBad) {
+		t.Fatalf("Run returned %v, want a RecordError for offset 1", err)
+	}
+
+	skipping := e.start(rejectBad(streams.Skip()), streams.ExactlyOnce())
+	good.awaitValues(2)
+	skipping.stop()
+	skipping.wantMetric("skipped_records_total", 1)
+
+	produce()
+	sending := e.start(rejectBad(streams.DeadLetter("dead")), streams.ExactlyOnce())
+	got, dead := good.awaitValues(4), e.output("dead").awaitValues(1)
+	if !slices.Equal(got, []string{"a", "b", "a", "b"}) || !slices.Equal(dead, []string{"bad"}) {
+		t.Errorf("the output is %q, and the dead letters are %q", got, dead)
+	}
+	sending.awaitTasks(1, 0)
+	sending.wantMetric("dead_lettered_records_total", 1)
+	sending.wantMetric("processed_records_total", 3)
+	sending.wantMetric("tasks", 1)
+	sending.wantMetric("phase", 1)
+}
+
+func TestRejectedWriteStopsTheApplication(t *testing.T) {
+	eachGuarantee(t, func(t *testing.T, guarantee streams.Option) {
+		e := newEnv(t, 1, embedded.Topic("prices", 1, "cleanup.policy=compact"))
+		e.produce(&kgo.Record{Topic: "in", Value: []byte("no key")})
+		e.start(func(b *streams.Builder) { streams.From(b, in).To(prices) }, guarantee).awaitError(`topic "prices"`, "needs a key")
+		if offsets, err := e.admin.FetchOffsets(t.Context(), "app"); len(offsets) > 0 {
+			t.Errorf("the group has committed %v (%v), so the record is lost", offsets, err)
+		}
+	})
+}
+
+func TestStopFinishesConcurrentCalls(t *testing.T) {
+	e := newEnv(t, 1)
+	called, release := make(chan struct{}), make(chan struct{})
+	a := e.start(func(b *streams.Builder) {
+		streams.MapConcurrent(streams.From(b, in), "slow", 1, func(ctx context.Context, _, value string) (string, error) {
+			close(called)
+			<-release
+			return value, ctx.Err()
+		}).To(out)
+	}, streams.ExactlyOnce(), streams.CommitInterval(time.Minute))
+	e.produce(record("in", "k", "x"))
+	e.await(called, "the call")
+	a.cancel()
+	close(release)
+	e.must(a.wait())
+	e.output("out").awaitValues(1)
+}
+
+func TestStopWhileBrokersAreDown(t *testing.T) {
+	e := newEnv(t, 1)
+	a := e.start(count(), streams.CommitInterval(time.Hour))
+	e.produceKeys(keys)
+	e.eventually(func() error { return expect(a.Stats().Processed == keys, "the records are not processed") })
+	a.network.cut()
+	a.stop()
+	a.awaitLog("stopping without a last commit")
+	e.wantEachOnce(e.startIn(a.dir, count()), 1, 1)
+}
+
+func TestStartWaitsForBrokers(t *testing.T) {
+	e := newEnv(t, 1)
+	e.must(e.cluster.Stop())
+	a, b := e.start(copyThrough), e.start(copyThrough)
+	a.awaitLog("cannot reach a broker")
+	b.stop()
+	e.must(e.cluster.Restart(t.Context()))
+	a.awaitTasks(1, 0)
+	if err := a.Run(t.Context()); err == nil {
+		t.Error("a second Run returned no error")
+	}
+}
+
+func TestGroupOfOtherConsumers(t *testing.T) {
+	e := newEnv(t, 1)
+	e.produceKeys(1)
+	e.newClient(kgo.ConsumerGroup("app"), kgo.ConsumeTopics("in")).PollFetches(t.Context())
+	e.start(copyThrough).awaitError("give the application another name")
+}
+
+func TestOptionErrors(t *testing.T) {
+	for want, opt := range map[string]streams.Option{
+		"at least one host:port":     streams.Brokers(),
+		"addresses in Brokers":       streams.Brokers("host:port"),
+		"name a directory":           streams.StateDir(""),
+		"CommitInterval is 0s":       streams.CommitInterval(0),
+		"at least 16 MiB":            streams.MemoryBudget(256),
+		"Standbys is -1":             streams.Standbys(-1),
+		"Replicas is 0":              streams.Replicas(0),
+		"SessionTimeout is 6ns":      streams.SessionTimeout(6),
+		"Logger is nil":              streams.Logger(nil),
+		"kgo.ConsumerGroup":          streams.ClientOptions(kgo.ConsumerGroup("g")),
+		"kgo.ConsumeTopics":          streams.ClientOptions(kgo.ConsumeTopics("t")),
+		"kgo.TransactionalID":        streams.ClientOptions(kgo.TransactionalID("t")),
+		"kgo.DisableIdempotentWrite": streams.ClientOptions(kgo.DisableIdempotentWrite()),
+		"kgo.ManualFlushing":         streams.ClientOptions(kgo.ManualFlushing()),
+	} {
+		// The dialer keeps a client that an option sets to work off the network.
+		offline := streams.ClientOptions(kgo.Dialer(refuse))
+		if _, err := streams.New("app", copyThrough, streams.StateDir(t.TempDir()), offline, opt); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("New returned %v, want an error with %q", err, want)
+		}
+	}
+}
+
+func refuse(context.Context, string, string) (net.Conn, error) { return nil, errCutOff }
