@@ -122,7 +122,7 @@ func existingTopics(ctx context.Context, client *kgo.Client) (map[string]bool, e
 func checkNoMembers(ctx context.Context, admin *kadm.Client, app string) error {
 	groups, err := admin.DescribeGroups(ctx, app)
 	if err = errors.Join(err, groups[app].Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return fmt.Errorf("describing group %q: %w", app, err)
+		return fmt.Errorf("describing group %q: %w; nothing was deleted, try again", app, err)
 	}
 	var hosts []string
 	for _, m := range groups[app].Members {

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,8 +41,8 @@ type Topic struct {
 const (
 	// retryFor is how long Prepare retries before it returns an error that is not permanent.
 	retryFor = 15 * time.Second
-	// missingFor is how long a user's topic may be unknown: it may have been created just now.
-	missingFor = time.Second
+	// missingFor is how long a user's topic may be unknown if the controller cannot be asked.
+	missingFor = 5 * time.Second
 	minBackoff = 10 * time.Millisecond
 	maxBackoff = 500 * time.Millisecond
 )
@@ -98,7 +99,7 @@ func (p *preparer) attempt(ctx context.Context) (*Layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.checkExternal(external, found); err != nil {
+	if err := p.checkExternal(ctx, external, found); err != nil {
 		return nil, err
 	}
 	partitions, err := p.Topology.Resolve(func(topic string) int32 { return found[topic].partitions })
@@ -121,17 +122,23 @@ func (p *preparer) attempt(ctx context.Context) (*Layout, error) {
 	return &Layout{Partitions: partitions, Topics: topics}, nil
 }
 
-func (p *preparer) checkExternal(external []need, found map[string]metadata) error {
+// checkExternal tells a missing topic from one that is so new that the broker has not heard of it.
+// Only the controller knows, and the way to ask it is to validate the topic's creation.
+func (p *preparer) checkExternal(ctx context.Context, external []need, found map[string]metadata) error {
+	missing := slices.DeleteFunc(slices.Clone(external), func(t need) bool { return found[t.name].partitions > 0 })
+	if len(missing) == 0 {
+		return nil
+	}
+	validated, err := p.admin.ValidateCreateTopics(ctx, 1, 1, nil, namesOf(missing)...)
 	var errs []error
-	for _, t := range external {
-		if _, ok := found[t.name]; !ok {
-			errs = append(errs, fmt.Errorf("topic %q of %s does not exist; create it, for example with `moldau topic create %s`", t.name, t.user, t.name))
+	for _, t := range missing {
+		refusal := cmp.Or(err, validated[t.name].Err)
+		if errors.Is(refusal, kerr.TopicAlreadyExists) || refusal != nil && time.Since(p.start) < missingFor {
+			return fmt.Errorf("topic %q is not yet known to all brokers", t.name)
 		}
+		errs = append(errs, fmt.Errorf("topic %q of %s does not exist; create it, for example with `moldau topic create %s`", t.name, t.user, t.name))
 	}
-	if len(errs) > 0 && time.Since(p.start) > missingFor {
-		return permanentError{errors.Join(errs...)}
-	}
-	return errors.Join(errs...)
+	return permanentError{errors.Join(errs...)}
 }
 
 // prepareInternal changes nothing but the manifest's topic until all checks have passed.

@@ -220,6 +220,14 @@ func TestMissingTopicsAreNotCreated(t *testing.T) {
 	f.expectTopics("in")
 }
 
+func TestTopicThatOnlyTheControllerKnowsIsNotMissing(t *testing.T) {
+	f := newFixture(t)
+	p := &preparer{admin: f.admin} // It started long ago.
+	if err := p.checkExternal(t.Context(), []need{{name: "in"}}, nil); err == nil || Permanent(err) {
+		t.Errorf("got %v, want an error that is retried", err)
+	}
+}
+
 func TestTopicsThatCannotWork(t *testing.T) {
 	f := newFixture(t)
 	named := func(app string) shape { return counter.with(func(s *shape) { s.app = app }) }
