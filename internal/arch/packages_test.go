@@ -41,6 +41,7 @@ var packages = map[string]rule{
 	"internal/controller":          layer(2, "internal/metadata", "internal/quorum"),
 	"internal/quorum":              layer(2),
 	"internal/metadata":            layer(2),
+	"internal/balance":             layer(1),
 	"internal/log":                 layer(1),
 	"internal/record":              layer(0, "internal/ids", "internal/checksum", "internal/invariant"),
 	"internal/wire":                layer(0, "internal/ids"),

@@ -38,8 +38,9 @@ type lifecycle struct {
 	known  func(context.Context) error
 	dirs   func() (offline, full []ids.DirectoryID)
 	news   <-chan struct{} // has a token when dirs says something else
-	silent func() bool     // no heartbeat is to be sent now
-	lost   func(error)     // told why the node is no broker any more; must not block
+	usage  usageReporter
+	silent func() bool // no heartbeat is to be sent now
+	lost   func(error) // told why the node is no broker any more; must not block
 	logger *slog.Logger
 
 	epoch  int64                     // set by register
@@ -203,8 +204,10 @@ func (l *lifecycle) say(ctx context.Context, wantShutDown bool) *kmsg.BrokerHear
 		req.OfflineLogDirs = append(req.OfflineLogDirs, dir)
 	}
 	controller.SetFullLogDirs(req, full)
+	l.usage.attach(req)
 	sent, to := l.now(), l.controller()
 	resp := l.to.BrokerHeartbeat(answered, req)
+	l.usage.answered(resp)
 	if resp.ErrorCode == 0 {
 		l.told.Store(int64(controller.SessionTimeout(&resp.UnknownTags)))
 	}

@@ -52,6 +52,7 @@ func (b *Broker) register(ctx context.Context) error {
 		now:        b.deps.LeaseClock,
 		known:      b.quorum.ReadIndex,
 		dirs:       b.troubledDirs,
+		usage:      usageReporter{measure: b.measureUsage},
 		news:       b.dirNews,
 		silent:     b.silent,
 		lost:       b.fail,

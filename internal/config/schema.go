@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/moldau/moldau/internal/balance"
 	"github.com/moldau/moldau/internal/metadata"
 )
 
@@ -193,6 +196,19 @@ func (s *Schema) MinISR(defaults, overrides map[string]string) int {
 func (s *Schema) UncleanElection(defaults, overrides map[string]string) bool {
 	enabled, _ := topicValues{overrides, s.under(defaults)}.get("unclean.leader.election.enable")
 	return enabled.b
+}
+
+// Balancer returns the balancer's settings. defaults is what is set for all brokers.
+func (s *Schema) Balancer(defaults map[string]string) balance.Settings {
+	v := s.under(defaults)
+	// Larger values would overflow a Duration, and mean never as well.
+	replaceAfter := min(v.number("balancer.replace.down.broker.after.ms"), math.MaxInt64/int64(time.Millisecond))
+	return balance.Settings{
+		Auto:           v.flag("balancer.enable"),
+		MovesPerBroker: int(v.number("balancer.max.moves.per.broker")),
+		ReplaceAfter:   time.Duration(replaceAfter) * time.Millisecond,
+		LeaderRacks:    v.list("preferred.leader.racks"),
+	}
 }
 
 // under returns the broker's values where defaults is set for all brokers: the controller decides ahead of what is

@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -11,26 +9,36 @@ import (
 )
 
 // AlterPartitionReassignments decides on versions 0 and 1 (Java:
-// ReplicationControlManager.alterPartitionReassignments). A partition stays on the
-// brokers that it is on. In another order the first of them is its preferred leader,
-// which is done with one record: no reassignment is ever in progress. A change that is
-// one of too many gets POLICY_VIOLATION.
+// ReplicationControlManager.alterPartitionReassignments). A move starts at once, and pins its
+// partition. A change that is one of too many gets POLICY_VIOLATION.
 func (c *Core) AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) (*kmsg.AlterPartitionAssignmentsResponse, []metadata.Record) {
 	if len(req.Topics) == 0 {
 		resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 		resp.ErrorMessage = kmsg.StringPtr("")
 		return resp, nil
 	}
-	r := reassignment{core: c, factorMayChange: req.Version == 0 || req.AllowReplicationFactorChange, ordered: make(map[*metadata.Partition][]ids.NodeID)}
-	return answerReassignments(req, r.decide), r.recs
+	r := reassignment{
+		core: c, factorMayChange: req.Version == 0 || req.AllowReplicationFactorChange,
+		room: c.roomLeft(), decided: map[*metadata.Partition]metadata.Record{},
+	}
+	resp := answerReassignments(req, r.decide)
+	var recs []metadata.Record
+	for _, p := range r.order {
+		if rec := r.decided[p]; rec != nil {
+			recs = append(recs, rec)
+		}
+	}
+	return resp, recs
 }
 
-// reassignment is one request on its way.
+// reassignment is one request on its way. If it names a partition twice, the last change that is
+// granted counts.
 type reassignment struct {
 	core            *Core
 	factorMayChange bool
-	recs            []metadata.Record
-	ordered         map[*metadata.Partition][]ids.NodeID // the replicas of those of recs: a partition may be named twice
+	room            room
+	decided         map[*metadata.Partition]metadata.Record // nil for no change
+	order           []*metadata.Partition                   // the keys of decided
 }
 
 func (r *reassignment) decide(topic string, asked *kmsg.AlterPartitionAssignmentsRequestTopicPartition) *Refusal {
@@ -41,44 +49,70 @@ func (r *reassignment) decide(topic string, asked *kmsg.AlterPartitionAssignment
 	if asked.Partition < 0 || int(asked.Partition) >= len(t.Partitions) {
 		return refuse(kerr.UnknownTopicOrPartition, "topic %q has no partition %d", topic, asked.Partition)
 	}
-	if asked.Replicas == nil {
-		return refuse(kerr.NoReassignmentInProgress, "partition %d of topic %q is not being reassigned", asked.Partition, topic)
+	at := located{t, int(asked.Partition), &t.Partitions[asked.Partition]}
+	_, again := r.decided[at.p]
+	if !again && len(r.order) >= recordsMax {
+		return refuseTooMany(len(r.order) + 1)
 	}
-	nodes, refusal := r.core.assignable(asked.Replicas)
+	ch, refusal := r.change(at, asked.Replicas)
 	if refusal != nil {
 		return refusal
 	}
-	p := &t.Partitions[asked.Partition]
-	have := p.Replicas
-	if ordered, ok := r.ordered[p]; ok {
-		have = ordered
+	if r.decided[at.p] = nil; !again {
+		r.order = append(r.order, at.p)
 	}
-	moves := len(nodes) != len(have) || slices.ContainsFunc(nodes, func(id ids.NodeID) bool { return !slices.Contains(have, id) })
-	switch {
-	case !r.factorMayChange && len(nodes) != len(have):
-		return refuse(kerr.InvalidReplicationFactor, "partition %d of topic %q has %d replicas, not %d, and the request does not allow changing the replication factor",
-			asked.Partition, topic, len(have), len(nodes))
-	case moves:
-		return refuse(kerr.UnsupportedVersion, "partition %d of topic %q is on brokers %v and cannot be moved to %v: this release does not move replicas between brokers",
-			asked.Partition, topic, have, nodes)
-	case slices.Equal(nodes, have):
-		return nil
-	case len(r.recs) >= recordsMax:
-		return refuseTooMany(len(r.recs) + 1)
+	for _, rec := range ch.appendTo(nil, t, at.index) {
+		r.decided[at.p] = rec
 	}
-	r.ordered[p] = nodes
-	r.recs = append(r.recs, inOrder(t.ID, asked.Partition, p, nodes))
 	return nil
 }
 
-// inOrder returns the record that puts the replicas of p into another order, each in the directory that it is in. Who leads goes on in the same epoch
-// (Java: PartitionChangeBuilder).
-func inOrder(topic ids.TopicID, number int32, p *metadata.Partition, nodes []ids.NodeID) *metadata.PartitionChangeRecord {
-	rec := &metadata.PartitionChangeRecord{TopicID: topic, PartitionID: number, Leader: metadata.NoLeaderChange, Replicas: nodes}
-	for _, id := range nodes {
-		rec.Directories = append(rec.Directories, p.Directory(id))
+// change returns the change to the given replicas; nil ones cancel.
+func (r *reassignment) change(at located, replicas []int32) (*partitionChange, *Refusal) {
+	c := r.core
+	if replicas == nil && at.p.Move == nil {
+		return nil, refuse(kerr.NoReassignmentInProgress, "partition %d of topic %q is not being reassigned", at.index, at.t.Name)
 	}
-	return rec
+	if replicas == nil {
+		return c.cancelMove(at.t, at.p), nil
+	}
+	target, refusal := c.assignable(replicas)
+	if refusal != nil {
+		return nil, refusal
+	}
+	if have := len(at.p.Target()); !r.factorMayChange && len(target) != have {
+		return nil, refuse(kerr.InvalidReplicationFactor, "partition %d of topic %q has %d replicas, not %d, and the request does not allow changing the replication factor",
+			at.index, at.t.Name, have, len(target))
+	}
+	added := metadata.Except(target, at.p.Replicas)
+	if !c.pending.CanGrow() && (added != nil || len(target) != len(at.p.Replicas)) {
+		return nil, c.refuseMoves()
+	}
+	if refusal := r.admit(at, added); refusal != nil {
+		return nil, refusal
+	}
+	return c.startMove(at.t, at.p, target, false), nil
+}
+
+// admit checks the brokers that are to get a new replica, and reserves its space.
+func (r *reassignment) admit(at located, added []ids.NodeID) *Refusal {
+	if refusal := r.core.checkNotDraining(added); refusal != nil {
+		return refusal
+	}
+	size := r.core.sizeOf(at)
+	for _, id := range added {
+		if b, _ := r.core.pending.Broker(id); !b.Active() {
+			return refuse(kerr.InvalidReplicaAssignment, "partition %d of topic %q cannot move to broker %d, which is fenced or shutting down; start it first", at.index, at.t.Name, id)
+		}
+		if r.room[id] < size {
+			return refuse(kerr.InvalidReplicaAssignment, "partition %d of topic %q has %d bytes, and broker %d has room for %d; free disk space, or choose another broker",
+				at.index, at.t.Name, size, id, max(r.room[id], 0))
+		}
+	}
+	for _, id := range added {
+		r.room[id] -= size
+	}
+	return nil
 }
 
 // answerReassignments answers every partition of a request with what judge says.

@@ -19,14 +19,15 @@ func (c *Core) Balance(now time.Time) Decision {
 		return Decision{}
 	}
 	var recs []metadata.Record
+	leaderRacks := c.settings().LeaderRacks
 	for t := range c.pending.Topics() {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if p.Leader == p.Replicas[0] || !slices.Contains(p.ISR, p.Replicas[0]) {
+			if preferred := c.byPreference(p.Replicas, leaderRacks)[0]; p.Leader == preferred || !slices.Contains(p.ISR, preferred) {
 				continue
 			}
 			if len(recs) >= decidedAtOnce {
-				return Decision{Why: balance, Records: recs}
+				return Decision{Why: preferredInSync, Records: recs}
 			}
 			ch := c.change(t, p)
 			ch.preferred, ch.unclean = true, false
@@ -34,7 +35,7 @@ func (c *Core) Balance(now time.Time) Decision {
 		}
 	}
 	c.balanced = now
-	return Decision{Why: balance, Records: recs}
+	return Decision{Why: preferredInSync, Records: recs}
 }
 
-const balance = "the preferred replica is in sync"
+const preferredInSync = "the preferred replica is in sync"

@@ -20,6 +20,7 @@ func (c *Core) BrokerHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) 
 	}
 	c.session(id, now).hear(now, ids.Offset(req.CurrentMetadataOffset))
 	resp := kmsg.NewPtrBrokerHeartbeatResponse()
+	c.exchangeUsage(c.session(id, now), req, resp, now)
 	setSessionTimeout(&resp.UnknownTags, c.config.SessionTimeout)
 	resp.IsCaughtUp = req.CurrentMetadataOffset >= req.BrokerEpoch
 	b, ok := c.settled(id)

@@ -46,8 +46,9 @@ func (c *Core) BrokerRegistration(req *kmsg.BrokerRegistrationRequest, now time.
 	if known {
 		rec.CleanShutdown = c.stoppedCleanly(before, req.PreviousBrokerEpoch, rec.LogDirs)
 		rec.OfflineDirs = c.missing(before, req, rec.LogDirs)
+		return c.restarted(rec), nil
 	}
-	return c.restarted(rec), nil
+	return append(c.restarted(rec), c.joined(id)...), nil
 }
 
 func registrationRecord(req *kmsg.BrokerRegistrationRequest) *metadata.RegisterBrokerRecord {

@@ -170,6 +170,9 @@ func (s *script) look() {
 			d = s.core.Balance(s.now)
 		}
 		if len(d.Records) == 0 {
+			d = s.moveReplicas()
+		}
+		if len(d.Records) == 0 {
 			return
 		}
 		s.printf("%v: %s\n", s.now.Sub(testTime), d.Why)
@@ -321,6 +324,9 @@ func partitionText(p *metadata.Partition) string {
 	}
 	if p.LastKnownELR != nil {
 		text += fmt.Sprintf(" last known %v", p.LastKnownELR)
+	}
+	if p.Move != nil {
+		text += placementText(p.Placement)
 	}
 	return text
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/balance"
 	"github.com/moldau/moldau/internal/deferred"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/metadata"
@@ -275,8 +276,14 @@ func (c *Controller) ElectLeaders(ctx context.Context, req *kmsg.ElectLeadersReq
 	})
 }
 
-// AlterPartitionReassignments puts replicas into another order: see Core.AlterPartitionReassignments.
+// AlterPartitionReassignments moves replicas, or runs the balancer command that the request
+// carries: see Core.AlterPartitionReassignments and Core.Command.
 func (c *Controller) AlterPartitionReassignments(ctx context.Context, req *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
+	if cmd, err := balance.Attached[balance.Command](&req.UnknownTags); err != nil {
+		return AlterPartitionReassignmentsRefused(req, refuse(kerr.InvalidRequest, "%v", err))
+	} else if cmd != nil {
+		return c.command(ctx, req, cmd)
+	}
 	return decided(ctx, c, req, AlterPartitionReassignmentsRefused, func(core *Core) (*kmsg.AlterPartitionAssignmentsResponse, []metadata.Record) {
 		return core.AlterPartitionReassignments(req)
 	})

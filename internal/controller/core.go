@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/balance"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/metadata"
 )
@@ -47,6 +48,8 @@ type ConfigSchema interface {
 	MinISR(defaults, overrides map[string]string) int
 	// UncleanElection is unclean.leader.election.enable of such a topic.
 	UncleanElection(defaults, overrides map[string]string) bool
+	// Balancer returns the balancer's settings. defaults is what is set for all brokers.
+	Balancer(defaults map[string]string) balance.Settings
 }
 
 // TopicConfig is one configuration of a topic as CreateTopics answers it. Source is
@@ -89,6 +92,7 @@ type Core struct {
 	sessions map[ids.NodeID]*session
 	looked   time.Time // the last Look
 	balanced time.Time // when Balance last had nothing left to do
+	nextPlan time.Time // before which AutoBalance does not plan
 	reviewed time.Time // when Review last had; zero where it is due
 }
 

@@ -82,6 +82,10 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) {
 		s.change(t, lines)
 	case "reassign":
 		s.reassign(t, version, d.HasArg("fixed"), lines)
+	case "balancer":
+		s.balancer(t, d.Input)
+	case "usage":
+		s.usage(t, lines)
 	case "update-features":
 		s.updateFeatures(t, validateOnly, lines)
 	case "unregister":
@@ -145,6 +149,9 @@ func recordText(rec metadata.Record) string {
 		}
 		if r.Directories != nil {
 			text += fmt.Sprintf(" dirs %v", shortIDs(r.Directories))
+		}
+		if r.Placement != nil {
+			text += " placement" + placementText(*r.Placement)
 		}
 		return text
 	case *metadata.RemoveTopicRecord:

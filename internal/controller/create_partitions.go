@@ -54,7 +54,7 @@ func (c *Core) createPartitions(t *kmsg.CreatePartitionsRequestTopic, before int
 	case before+add > recordsMax:
 		return nil, refuse(kerr.UnknownServerError, "the request adds %d partitions, at most %d are allowed at once: send several smaller requests", before+add, recordsMax)
 	}
-	parts, refusal := c.morePartitions(t, len(topic.Partitions[0].Replicas), add, before)
+	parts, refusal := c.morePartitions(t, len(topic.Partitions[0].Target()), add, before)
 	if refusal != nil {
 		return nil, refusal
 	}

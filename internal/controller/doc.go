@@ -13,5 +13,5 @@
 // Kafka counterpart: QuorumController with its ReplicationControlManager,
 // ConfigurationControlManager, ClusterControlManager and ProducerIdControlManager,
 // BrokerHeartbeatManager, and the checks of ControllerApis and ConfigAdminManager. Left
-// out: moves to other brokers, failed directories, ACLs, quotas.
+// out: ACLs, quotas.
 package controller

@@ -80,7 +80,8 @@ func (e *election) named(topic string, number int32) *Refusal {
 // elect decides on one partition that exists.
 func (e *election) elect(t *metadata.Topic, number int32) *Refusal {
 	p := &t.Partitions[number]
-	if !e.unclean && p.Leader == p.Replicas[0] || e.unclean && p.Leader != ids.NoNode || e.decided[p] {
+	preferred := e.core.byPreference(p.Replicas, e.core.settings().LeaderRacks)[0]
+	if !e.unclean && p.Leader == preferred || e.unclean && p.Leader != ids.NoNode || e.decided[p] {
 		return refuse(kerr.ElectionNotNeeded, "partition %d of topic %q does not need an election", number, t.Name)
 	}
 	ch := e.core.change(t, p)
@@ -91,7 +92,7 @@ func (e *election) elect(t *metadata.Topic, number int32) *Refusal {
 	case !elected && e.unclean:
 		return refuse(kerr.EligibleLeadersNotAvailable, "none of the replicas %v of partition %d of topic %q is available", p.Replicas, number, t.Name)
 	case !elected:
-		return refuse(kerr.PreferredLeaderNotAvailable, "broker %d, preferred for partition %d of topic %q, is not available or not in sync", p.Replicas[0], number, t.Name)
+		return refuse(kerr.PreferredLeaderNotAvailable, "broker %d, preferred for partition %d of topic %q, is not available or not in sync", preferred, number, t.Name)
 	case len(e.recs) >= recordsMax:
 		return refuseTooMany(len(e.recs) + 1)
 	}

@@ -101,19 +101,18 @@ func TestElectionsRefused(t *testing.T) {
 // TestReassignmentsAtOnce: a request changes as much as any other, and what is beyond that is refused by itself.
 func TestReassignmentsAtOnce(t *testing.T) {
 	c := coreWithBrokers(t, 2)
-	_, recs := c.CreateTopics(&kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{newTopic("a", 1, 2)}})
-	mustAccept(t, c, recs)
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "a"}}
-	for i := range recordsMax + 1 {
-		to := []int32{2, 1}
-		if i%2 > 0 {
-			to = []int32{1, 2}
+	for name, count := range map[string]int32{"a": recordsMax / 2, "b": recordsMax/2 + 1} {
+		_, recs := c.CreateTopics(&kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{newTopic(name, count, 1)}})
+		mustAccept(t, c, recs)
+		topic := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: name}
+		for i := range count {
+			topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: i, Replicas: []int32{2, 1}})
 		}
-		req.Topics[0].Partitions = append(req.Topics[0].Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Replicas: to})
+		req.Topics = append(req.Topics, topic)
 	}
 	resp, recs := c.AlterPartitionReassignments(req)
-	for i, p := range resp.Topics[0].Partitions {
+	for i, p := range append(resp.Topics[0].Partitions, resp.Topics[1].Partitions...) {
 		if refused := p.ErrorCode == kerr.PolicyViolation.Code; refused != (i == recordsMax) || !refused && p.ErrorCode != 0 {
 			t.Fatalf("change %d is answered with %d", i, p.ErrorCode)
 		}

@@ -18,8 +18,10 @@ func explain(logger *slog.Logger, before *metadata.Image, recs []metadata.Record
 			logger.Info("broker registered", "broker", int32(rec.BrokerID), "incarnation", rec.IncarnationID.String(), "fenced", rec.Fenced, "clean", rec.CleanShutdown)
 		case *metadata.BrokerChangeRecord:
 			explainBroker(logger, rec, why)
+		case *metadata.BalancerRecord:
+			logger.Info("balancer state changed", "joined", rec.Joined, "draining", rec.Draining, "why", why)
 		case *metadata.PartitionChangeRecord:
-			if t, ok := before.TopicByID(rec.TopicID); ok {
+			if t, ok := before.TopicByID(rec.TopicID); ok && !explainMove(logger, t, rec, why) {
 				explainPartition(logger, t, rec, why)
 			}
 		}
@@ -40,6 +42,27 @@ func explainBroker(logger *slog.Logger, rec *metadata.BrokerChangeRecord, why st
 	logger.Info(what, "broker", int32(rec.BrokerID), "epoch", rec.BrokerEpoch, "why", why)
 }
 
+// explainMove logs rec and returns true, if rec changes the move of a partition.
+func explainMove(logger *slog.Logger, t *metadata.Topic, rec *metadata.PartitionChangeRecord, why string) bool {
+	p := &t.Partitions[rec.PartitionID]
+	attrs := []any{"topic", t.Name, "partition", rec.PartitionID, "from", originalOf(p), "why", why}
+	switch {
+	case rec.Placement == nil:
+		return false
+	case rec.Placement.Move != nil && rec.Placement.Move.Started:
+		logger.Info("reassignment started", append(attrs, "to", rec.Placement.Move.Target)...)
+	case rec.Placement.Move != nil:
+		logger.Debug("reassignment queued", append(attrs, "to", rec.Placement.Move.Target)...)
+	case rec.Replicas == nil && !p.Moving():
+		logger.Debug("partition stays where it is", attrs...)
+	case rec.Replicas == nil:
+		logger.Info("reassignment ended", append(attrs, "replicas", p.Replicas)...)
+	default:
+		logger.Info("reassignment ended", append(attrs, "replicas", rec.Replicas)...)
+	}
+	return true
+}
+
 func explainPartition(logger *slog.Logger, t *metadata.Topic, rec *metadata.PartitionChangeRecord, why string) {
 	p := &t.Partitions[rec.PartitionID]
 	isr, elr := p.ISR, p.ELR
@@ -52,7 +75,7 @@ func explainPartition(logger *slog.Logger, t *metadata.Topic, rec *metadata.Part
 	level, what := slog.LevelInfo, "in-sync replicas changed"
 	switch {
 	case rec.Replicas != nil:
-		level, what = slog.LevelDebug, "replica order changed"
+		level, what = slog.LevelDebug, "replicas changed"
 	case rec.Directories != nil && rec.Leader == metadata.NoLeaderChange && rec.ISR == nil:
 		level, what = slog.LevelDebug, "replica assigned to a directory"
 	case rec.Leader == p.Leader && rec.ISR == nil:

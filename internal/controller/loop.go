@@ -179,8 +179,20 @@ func (c *Controller) look() {
 		}
 		c.decideUnasked(c.core.Review(now))
 		c.decideUnasked(c.core.Balance(now))
+		c.moveReplicas(now)
 	}
 	c.propose()
+}
+
+// moveReplicas takes reassignments a step further.
+func (c *Controller) moveReplicas(now time.Time) {
+	plan, err := c.core.AutoBalance(now)
+	if err != nil {
+		c.deps.Logger.Warn("the balancer found no plan and will try again", "err", err)
+	}
+	c.decideUnasked(plan)
+	c.decideUnasked(c.core.CompleteMoves())
+	c.decideUnasked(c.core.StartMoves())
 }
 
 // expire fences who is gone or silent.

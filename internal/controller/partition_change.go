@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/moldau/moldau/internal/ids"
@@ -22,7 +23,9 @@ type partitionChange struct {
 	isr    []ids.NodeID // to be; not changed in place
 	minISR int
 
-	directories []ids.DirectoryID // to be, nil for as they are
+	directories []ids.DirectoryID   // to be, nil for as they are
+	replicas    []ids.NodeID        // to be
+	placement   *metadata.Placement // to be, nil for as it is
 
 	leaving   ids.NodeID // counts as not available, ids.NoNode for nobody
 	lost      bool       // leaving may have lost records
@@ -44,12 +47,36 @@ func (c *Core) topicConfig(t *metadata.Topic) map[string]string {
 
 // changeUnder is change for a topic for which set is configured.
 func (c *Core) changeUnder(set map[string]string, p *metadata.Partition) *partitionChange {
-	defaults := c.pending.Config(allBrokers)
 	return &partitionChange{
-		core: c, before: p, isr: p.ISR, leaving: ids.NoNode, joining: ids.NoNode,
-		minISR:  metadata.MinISR(c.schema.MinISR(defaults, set), len(p.Replicas)),
-		unclean: c.schema.UncleanElection(defaults, set),
+		core: c, before: p, isr: p.ISR, replicas: p.Replicas, leaving: ids.NoNode, joining: ids.NoNode,
+		minISR:  c.minISR(set, p.ReplicationFactor()),
+		unclean: c.schema.UncleanElection(c.pending.Config(allBrokers), set),
 	}
+}
+
+// minISR returns min.insync.replicas of a partition whose topic has the configs set.
+func (c *Core) minISR(set map[string]string, replicationFactor int) int {
+	return metadata.MinISR(c.schema.MinISR(c.pending.Config(allBrokers), set), replicationFactor)
+}
+
+// setReplicas aims at other replicas, or another order. Those that stay keep their directories.
+func (ch *partitionChange) setReplicas(replicas []ids.NodeID, placement metadata.Placement) {
+	if !slices.Equal(replicas, ch.before.Replicas) {
+		ch.replicas, ch.directories = replicas, ch.directoriesOf(replicas)
+	}
+	if !reflect.DeepEqual(placement, ch.before.Placement) {
+		ch.placement = &placement
+	}
+}
+
+func (ch *partitionChange) directoriesOf(replicas []ids.NodeID) []ids.DirectoryID {
+	dirs := make([]ids.DirectoryID, len(replicas))
+	for i, id := range replicas {
+		if dirs[i] = ch.before.Directory(id); !slices.Contains(ch.before.Replicas, id) {
+			dirs[i] = ch.core.firstDirectory(id)
+		}
+	}
+	return dirs
 }
 
 // appendTo adds the record of the change where it changes anything.
@@ -89,12 +116,12 @@ func (ch *partitionChange) record() *metadata.PartitionChangeRecord {
 	}
 	rec := &metadata.PartitionChangeRecord{
 		Leader: metadata.NoLeaderChange, ISR: changed(p.ISR, isr), ELR: changed(p.ELR, elr), LastKnownELR: changed(p.LastKnownELR, last),
-		Directories: ch.directories,
+		Replicas: changed(p.Replicas, ch.replicas), Directories: ch.directories, Placement: ch.placement,
 	}
 	if leader != p.Leader || ch.renewed && leader != ids.NoNode {
 		rec.Leader = leader
 	}
-	if rec.Leader == metadata.NoLeaderChange && rec.ISR == nil && rec.ELR == nil && rec.LastKnownELR == nil && rec.Directories == nil {
+	if rec.Leader == metadata.NoLeaderChange && rec.ISR == nil && rec.ELR == nil && rec.LastKnownELR == nil && rec.Directories == nil && rec.Placement == nil {
 		return nil
 	}
 	return rec
@@ -115,7 +142,7 @@ func changed(before, now []ids.NodeID) []ids.NodeID {
 func (ch *partitionChange) eligible() []ids.NodeID {
 	var elr []ids.NodeID
 	for _, id := range slices.Concat(ch.before.ELR, ch.before.ISR) {
-		if !slices.Contains(ch.isr, id) && !slices.Contains(elr, id) && !(ch.lost && id == ch.leaving) {
+		if slices.Contains(ch.replicas, id) && !slices.Contains(ch.isr, id) && !slices.Contains(elr, id) && !(ch.lost && id == ch.leaving) {
 			elr = append(elr, id)
 		}
 	}
@@ -128,14 +155,15 @@ func (ch *partitionChange) elect(isr, elr, last []ids.NodeID) (leader ids.NodeID
 	valid := func(id ids.NodeID) bool {
 		return ch.available(id) && (slices.Contains(isr, id) || len(isr) == 0 && slices.Contains(elr, id))
 	}
-	if ch.preferred && valid(p.Replicas[0]) {
-		return p.Replicas[0], false
-	}
-	if valid(p.Leader) {
+	if !ch.preferred && valid(p.Leader) {
 		return p.Leader, false
 	}
-	if i := slices.IndexFunc(p.Replicas, valid); i >= 0 {
-		return p.Replicas[i], false
+	candidates := ch.core.byPreference(ch.replicas, ch.core.settings().LeaderRacks)
+	if !valid(candidates[0]) && valid(p.Leader) {
+		return p.Leader, false
+	}
+	if i := slices.IndexFunc(candidates, valid); i >= 0 {
+		return candidates[i], false
 	}
 	if p.Leader != ch.leaving && slices.Contains(isr, p.Leader) {
 		return p.Leader, false // it registers, and holds the partition alone: see BrokerRegistration
@@ -143,8 +171,10 @@ func (ch *partitionChange) elect(isr, elr, last []ids.NodeID) (leader ids.NodeID
 	if len(isr) == 0 && len(elr) == 0 && len(last) > 0 && ch.available(last[0]) {
 		return last[0], true
 	}
-	if i := slices.IndexFunc(p.Replicas, ch.available); i >= 0 && ch.unclean {
-		return p.Replicas[i], true
+	// A replica that a move is still filling has the least.
+	candidates = slices.Concat(metadata.Except(candidates, p.Adding()), common(candidates, p.Adding()))
+	if i := slices.IndexFunc(candidates, ch.available); i >= 0 && ch.unclean {
+		return candidates[i], true
 	}
 	return ids.NoNode, false
 }
@@ -160,6 +190,6 @@ func (ch *partitionChange) placed() *metadata.Partition {
 		return ch.before
 	}
 	p := *ch.before
-	p.Directories = ch.directories
+	p.Replicas, p.Directories = ch.replicas, ch.directories
 	return &p
 }

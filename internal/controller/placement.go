@@ -15,11 +15,12 @@ import (
 // evenly as one large one; followers go round from there, one broker further with every
 // round, so that no two brokers share all their partitions. Replicas of a partition are
 // in as many racks as there are. Brokers without room, and then those that are not at work, get
-// replicas only where the others do not suffice.
+// replicas only where the others do not suffice. Brokers that are being drained get none.
 func (c *Core) place(count int, factor int16, placed int) ([]metadata.Partition, *Refusal) {
 	var live, full, fenced []*metadata.Broker
 	for b := range c.pending.Brokers() {
 		switch {
+		case slices.Contains(c.pending.Balancer().Draining, b.ID):
 		case !b.Active():
 			fenced = append(fenced, b)
 		case b.WithoutRoom():
@@ -40,13 +41,14 @@ func (c *Core) place(count int, factor int16, placed int) ([]metadata.Partition,
 		return nil, refusal
 	}
 	live, full, fenced = alternateRacks(live), alternateRacks(full), alternateRacks(fenced)
+	leaderRacks := c.settings().LeaderRacks
 	parts := make([]metadata.Partition, count)
 	for i := range parts {
 		var s spread
 		s.over(live, placed+i, int(factor))
 		s.over(full, placed+i, int(factor))
 		s.over(fenced, placed+i, int(factor))
-		parts[i] = c.newPartition(s.replicas)
+		parts[i] = c.newPartition(s.replicas, leaderRacks)
 	}
 	return parts, nil
 }
@@ -119,24 +121,40 @@ func (s *spread) over(brokers []*metadata.Broker, i, factor int) {
 
 // newPartition begins a partition on replicas, of which at least one is available:
 // all that are available are in sync, the first of them leads.
-func (c *Core) newPartition(replicas []ids.NodeID) metadata.Partition {
+func (c *Core) newPartition(replicas []ids.NodeID, leaderRacks []string) metadata.Partition {
 	p := metadata.Partition{Replicas: replicas, Directories: make([]ids.DirectoryID, len(replicas))}
 	for i, id := range replicas {
-		b, ok := c.pending.Broker(id)
-		if ok && b.Active() {
+		if b, ok := c.pending.Broker(id); ok && b.Active() {
 			p.ISR = append(p.ISR, id)
 		}
-		// A broker with several directories chooses for itself (KIP-858).
-		p.Directories[i] = metadata.UnassignedDirectory
-		if ok && len(b.Dirs) == 1 {
-			p.Directories[i] = b.Dirs[0]
-		}
+		p.Directories[i] = c.firstDirectory(id)
 	}
 	p.Leader = ids.NoNode
 	if len(p.ISR) > 0 {
-		p.Leader = p.ISR[0]
+		p.Leader = c.byPreference(p.ISR, leaderRacks)[0]
 	}
 	return p
+}
+
+// firstDirectory returns the directory of a new replica. A broker with several chooses for itself
+// (KIP-858).
+func (c *Core) firstDirectory(id ids.NodeID) ids.DirectoryID {
+	if b, ok := c.pending.Broker(id); ok && len(b.Dirs) == 1 {
+		return b.Dirs[0]
+	}
+	return metadata.UnassignedDirectory
+}
+
+// byPreference orders replicas as candidates for leader: those in leaderRacks come first.
+func (c *Core) byPreference(replicas []ids.NodeID, leaderRacks []string) []ids.NodeID {
+	if len(leaderRacks) == 0 {
+		return replicas
+	}
+	preferred := slices.DeleteFunc(slices.Clone(replicas), func(id ids.NodeID) bool {
+		b, ok := c.pending.Broker(id)
+		return !ok || !slices.Contains(leaderRacks, rackOf(b))
+	})
+	return append(preferred, metadata.Except(replicas, preferred)...)
 }
 
 // assign makes the partition that a client has assigned by hand. factor is the
@@ -153,7 +171,11 @@ func (c *Core) assign(replicas []int32, factor int) (metadata.Partition, *Refusa
 	if refusal := c.checkFactor(len(nodes)); refusal != nil {
 		return metadata.Partition{}, refusal
 	}
-	p := c.newPartition(nodes)
+	if refusal := c.checkNotDraining(nodes); refusal != nil {
+		return metadata.Partition{}, refusal
+	}
+	p := c.newPartition(nodes, c.settings().LeaderRacks)
+	p.Pinned = c.pending.CanGrow()
 	if p.Leader == ids.NoNode {
 		return p, refuse(kerr.InvalidReplicaAssignment, "a partition is assigned to brokers %v, none of which is available", replicas)
 	}
@@ -176,6 +198,13 @@ func (c *Core) assignable(replicas []int32) ([]ids.NodeID, *Refusal) {
 		}
 	}
 	return nodes, nil
+}
+
+func (c *Core) checkNotDraining(nodes []ids.NodeID) *Refusal {
+	if draining := common(nodes, c.pending.Balancer().Draining); len(draining) > 0 {
+		return refuse(kerr.InvalidReplicaAssignment, "a partition is assigned to broker %d, which is being drained; choose another, or run moldau cluster drain --cancel %[1]d", draining[0])
+	}
+	return nil
 }
 
 func partitionRecords(id ids.TopicID, first int, parts []metadata.Partition) []metadata.Record {

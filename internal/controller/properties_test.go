@@ -261,16 +261,26 @@ func TestDecisionsCanBeReplayed(t *testing.T) {
 				c.Commit(c.pending, true)
 			}
 		}
+		moves := 0
 		for topic := range c.pending.Topics() {
 			if checkTopicName(topic.Name) != nil || len(topic.Partitions) == 0 {
 				t.Fatalf("topic %+v", topic)
 			}
 			for i, p := range topic.Partitions {
-				if len(p.Replicas) == 0 || len(p.Replicas) != len(topic.Partitions[0].Replicas) || len(p.Directories) != len(p.Replicas) ||
+				if len(p.Replicas) == 0 || len(p.Directories) != len(p.Replicas) ||
 					len(p.ISR) == 0 != (p.Leader == ids.NoNode) || len(p.ISR) > 0 && !slices.Contains(p.ISR, p.Leader) {
 					t.Fatalf("partition %d of topic %s: %+v", i, topic.Name, p)
 				}
+				if metadata.Except(slices.Concat(p.ISR, p.ELR, p.Target(), originalOf(&p)), p.Replicas) != nil {
+					t.Fatalf("partition %d of topic %s relies on a broker that has no replica: %+v, %+v", i, topic.Name, p, p.Move)
+				}
+				if p.Move != nil {
+					moves++
+				}
 			}
+		}
+		if moves != c.pending.MoveCount() {
+			t.Fatalf("%d partitions have a move, and the image counts %d", moves, c.pending.MoveCount())
 		}
 	})
 }

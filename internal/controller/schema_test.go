@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/balance"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/metadata"
 )
@@ -119,6 +120,15 @@ func (testSchema) UncleanElection(defaults, overrides map[string]string) bool {
 		return own == "true"
 	}
 	return defaults[name] == "true"
+}
+
+func (testSchema) Balancer(defaults map[string]string) balance.Settings {
+	s := balance.Settings{Auto: defaults["balancer.enable"] != "false", MovesPerBroker: 2, ReplaceAfter: -1}
+	if after, err := time.ParseDuration(defaults["balancer.replace.after"]); err == nil {
+		s.ReplaceAfter = after
+	}
+	s.LeaderRacks = strings.Fields(defaults["preferred.leader.racks"])
+	return s
 }
 
 // testID has n in its first bytes, so that texts of identifiers in a test differ early.

@@ -20,6 +20,10 @@ type session struct {
 	// left is the offset at which others know that the broker leads nothing any more, 0
 	// where it does not leave.
 	left ids.Offset
+
+	usage    Usage
+	reported time.Time // when usage came, or zero
+	asked    time.Time // since when a plan has been waiting for usage, or zero
 }
 
 func (s *session) hear(now time.Time, offset ids.Offset) {

@@ -23,7 +23,7 @@ func (c *Core) UnregisterBroker(req *kmsg.UnregisterBrokerRequest) (*kmsg.Unregi
 		return UnregisterBrokerRefused(req, refuse(kerr.InvalidRequest, "broker %d is still active; stop it before you unregister it", id)), nil
 	}
 	// One that registered and never came to work may still lead what it held alone.
-	recs := c.withdrawAll(nil, id)
+	recs := c.withdrawAll(c.forgotten(id), id)
 	return kmsg.NewPtrUnregisterBrokerResponse(), append(recs, &metadata.UnregisterBrokerRecord{BrokerID: id, BrokerEpoch: b.Epoch})
 }
 

@@ -8,8 +8,10 @@ import (
 // AlterPartitionReassignments: v0-v1 (KIP-455)
 //
 //	v1 the replication factor may be held fixed (KIP-860)
+//
+// The request may carry a balance.Command.
 func init() {
-	register(kmsg.AlterPartitionAssignments, 0, 1, alterPartitionReassignments, "only reorders the current replicas; a move to other brokers returns UNSUPPORTED_VERSION")
+	register(kmsg.AlterPartitionAssignments, 0, 1, alterPartitionReassignments, "refuses a new replica on a broker that is fenced, being drained or short of disk space")
 }
 
 func alterPartitionReassignments(h *Handlers, x *server.Exchange) {

@@ -78,7 +78,7 @@ func (h *Handlers) describe(asked *kmsg.DescribeConfigsRequestResource, plainGro
 			return nil, fmt.Errorf("topic %q does not exist: %w", asked.ResourceName, kerr.UnknownTopicOrPartition)
 		}
 		own := img.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: t.Name})
-		return h.Config().DescribeTopic(own, len(t.Partitions[0].Replicas)), nil
+		return h.Config().DescribeTopic(own, t.Partitions[0].ReplicationFactor()), nil
 	case kmsg.ConfigResourceTypeBroker:
 		if asked.ResourceName == "" {
 			return h.Config().DescribeClusterDefault(), nil

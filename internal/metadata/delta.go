@@ -99,6 +99,8 @@ func (d *Delta) Replay(rec Record) error {
 		err = d.replayConfig(rec)
 	case *ProducerIdsRecord:
 		err = d.replayProducerIDs(rec)
+	case *BalancerRecord:
+		d.next.balancer = BalancerRecord{orNil(rec.Joined), orNil(rec.Draining)}
 	default:
 		err = errors.New("unknown record type")
 	}
@@ -258,8 +260,10 @@ func (d *Delta) replayPartition(rec *PartitionRecord) error {
 		t.Partitions = append(t.Partitions, rec.Partition)
 		d.next.partitionCount++
 	default:
+		d.next.moveCount -= moves(&t.Partitions[rec.PartitionID])
 		t.Partitions[rec.PartitionID] = rec.Partition
 	}
+	d.next.moveCount += moves(&rec.Partition)
 	return nil
 }
 
@@ -272,6 +276,13 @@ func (d *Delta) replayPartitionChange(rec *PartitionChangeRecord) error {
 		return fmt.Errorf("partition %d is out of range for topic %q with %d partitions", rec.PartitionID, t.Name, len(t.Partitions))
 	}
 	p := &t.Partitions[rec.PartitionID]
+	d.next.moveCount -= moves(p)
+	p.change(rec)
+	d.next.moveCount += moves(p)
+	return nil
+}
+
+func (p *Partition) change(rec *PartitionChangeRecord) {
 	if rec.Leader != NoLeaderChange {
 		p.Leader = rec.Leader
 		p.LeaderEpoch++
@@ -291,8 +302,10 @@ func (d *Delta) replayPartitionChange(rec *PartitionChangeRecord) error {
 	if rec.LastKnownELR != nil {
 		p.LastKnownELR = orNil(rec.LastKnownELR)
 	}
+	if rec.Placement != nil {
+		p.Placement = *rec.Placement
+	}
 	p.PartitionEpoch++
-	return nil
 }
 
 // orNil makes an empty list nil.
@@ -313,6 +326,9 @@ func (d *Delta) replayRemoveTopic(rec *RemoveTopicRecord) error {
 	byID.Delete(string(t.ID[:]))
 	d.next.unified.Delete(unifiedKey(t.Name, t.Name))
 	d.next.partitionCount -= len(t.Partitions)
+	for i := range t.Partitions {
+		d.next.moveCount -= moves(&t.Partitions[i])
+	}
 	if c := d.topics[t.ID]; c != nil {
 		c.now = nil
 	} else {

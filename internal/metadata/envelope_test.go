@@ -45,6 +45,12 @@ func everyRecord() []Record {
 		&BrokerChangeRecord{BrokerID: 1, BrokerEpoch: 300, Fenced: true, InControlledShutdown: true},
 		&BrokerChangeRecord{BrokerID: 1, BrokerEpoch: 300, OfflineDirs: []ids.DirectoryID{id(6)}, FullDirs: []ids.DirectoryID{}},
 		&RegisterBrokerRecord{BrokerID: 2, IncarnationID: id(5), BrokerEpoch: 301, FullDirs: []ids.DirectoryID{id(6), id(7)}},
+		&PartitionRecord{TopicID: id(9), Partition: Partition{Replicas: []ids.NodeID{2, 1}, Placement: Placement{
+			Pinned: true, Move: &Move{Original: []ids.NodeID{1}, Target: []ids.NodeID{2}, Started: true},
+		}}},
+		&PartitionChangeRecord{TopicID: id(9), Leader: NoLeaderChange, Placement: &Placement{Move: &Move{Original: []ids.NodeID{1}, Target: []ids.NodeID{2, 3}, Planned: true}}},
+		&PartitionChangeRecord{TopicID: id(9), Leader: NoLeaderChange, Placement: &Placement{}},
+		&BalancerRecord{Joined: []ids.NodeID{4}, Draining: []ids.NodeID{1, 2}},
 	}
 }
 
@@ -95,7 +101,7 @@ func TestEnvelopeRefuses(t *testing.T) {
 		{"an unknown record type", edit(2, 127), ErrNewer, "moldau.version"},
 		{"a huge record type", []byte{1, 1, 0xff, 0xff, 0xff, 0xff, 0x7f, 0, 1, 0}, ErrNewer, "moldau.version"},
 		{"a later version of a record", edit(3, 1), ErrNewer, "type 8 of version 1"},
-		{"a later version of another", []byte{1, 1, byte(typePartition), 2, 1, 0}, ErrNewer, "type 6 of version 2"},
+		{"a later version of another", []byte{1, 1, byte(typePartition), 3, 1, 0}, ErrNewer, "type 6 of version 3"},
 		{"a later level of moldau.version", AppendEnvelope(nil, []Record{&FeatureLevelRecord{Name: VersionFeature, FeatureLevel: LatestVersion + 1}}), ErrNewer, "of moldau.version is unknown"},
 		{"a body that is too short", edit(4, 16), ErrCorrupt, ""},
 		{"a body that is too long", edit(4, 18), ErrCorrupt, ""},

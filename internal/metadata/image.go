@@ -22,6 +22,8 @@ type Image struct {
 	features       map[string]int16
 	nextProducerID ids.ProducerID
 	partitionCount int
+	moveCount      int
+	balancer       BalancerRecord
 
 	// Nodes of these trees are shared between images: see edit.
 	topics     btree.Map[string, *Topic]   // by name
@@ -66,6 +68,8 @@ type Partition struct {
 	// LastKnownELR has the last leader of a partition without ISR, where it may have lost
 	// records; it may lead again where no replica is left that cannot. Nil for none.
 	LastKnownELR []ids.NodeID
+
+	Placement
 }
 
 // UnassignedDirectory stands for a directory that the broker has yet to choose (KIP-858).
@@ -219,6 +223,9 @@ func (img *Image) yieldCluster(yield func(Record) bool) bool {
 		if !yield(&FeatureLevelRecord{Name: name, FeatureLevel: img.features[name]}) {
 			return false
 		}
+	}
+	if !img.balancer.empty() && !yield(new(img.balancer)) {
+		return false
 	}
 	if img.nextProducerID == 0 {
 		return true

@@ -7,7 +7,7 @@ import "github.com/moldau/moldau/internal/ids"
 const VersionFeature = "moldau.version"
 
 // LatestVersion is the highest level of VersionFeature that this release knows.
-const LatestVersion int16 = 4
+const LatestVersion int16 = 5
 
 // ReplicationVersion is the level of VersionFeature from which on brokers are fenced
 // and partitions remember eligible leaders.
@@ -21,7 +21,11 @@ const DirectoriesVersion int16 = 3
 // they write __transaction_state, and send each other markers and verifications.
 const TransactionsVersion int16 = 4
 
-// Record is one change of the metadata. The types of this file are all there are.
+// GrowthVersion is the level of VersionFeature from which replicas can move between brokers, and
+// the voters of the quorum can change.
+const GrowthVersion int16 = 5
+
+// Record is one change of the metadata. recordFormats lists the types.
 type Record interface {
 	// kind tells the type on disk and the version that is written: the lowest that can
 	// say what the record says.
@@ -124,6 +128,7 @@ type PartitionChangeRecord struct {
 	Directories  []ids.DirectoryID
 	ELR          []ids.NodeID // empty, as opposed to nil, for none from now on
 	LastKnownELR []ids.NodeID // likewise
+	Placement    *Placement
 }
 
 // RemoveTopicRecord deletes a topic with its partitions and its configuration.

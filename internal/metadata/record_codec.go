@@ -27,10 +27,16 @@ func (b *BrokerChangeRecord) kind() (recordType, recordVersion) {
 }
 
 func (p *PartitionRecord) kind() (recordType, recordVersion) {
+	if p.Placement != (Placement{}) {
+		return typePartition, 2
+	}
 	return typePartition, versionOneIf(p.ELR != nil || p.LastKnownELR != nil)
 }
 
 func (p *PartitionChangeRecord) kind() (recordType, recordVersion) {
+	if p.Placement != nil {
+		return typePartitionChange, 2
+	}
 	return typePartitionChange, versionOneIf(p.ELR != nil || p.LastKnownELR != nil)
 }
 
@@ -152,8 +158,12 @@ func (p *PartitionRecord) appendBody(dst []byte) []byte {
 	dst = binary.AppendVarint(dst, int64(p.LeaderEpoch))
 	dst = binary.AppendVarint(dst, int64(p.PartitionEpoch))
 	dst = appendDirectories(dst, p.Directories)
-	if _, v := p.kind(); v > 0 {
+	_, v := p.kind()
+	if v > 0 {
 		dst = appendNodes(appendNodes(dst, p.ELR), p.LastKnownELR)
+	}
+	if v > 1 {
+		dst = appendPlacement(dst, p.Placement)
 	}
 	return dst
 }
@@ -170,6 +180,9 @@ func (p *PartitionRecord) readBody(r *reader, v recordVersion) {
 	if v > 0 {
 		p.ELR, p.LastKnownELR = r.nodes(), r.nodes()
 	}
+	if v > 1 {
+		p.Placement = r.placement()
+	}
 }
 
 func (p *PartitionChangeRecord) appendBody(dst []byte) []byte {
@@ -179,8 +192,12 @@ func (p *PartitionChangeRecord) appendBody(dst []byte) []byte {
 	dst = appendNodes(dst, p.ISR)
 	dst = appendNodes(dst, p.Replicas)
 	dst = appendDirectories(dst, p.Directories)
-	if _, v := p.kind(); v > 0 {
+	_, v := p.kind()
+	if v > 0 {
 		dst = appendNodes(appendNodes(dst, p.ELR), p.LastKnownELR)
+	}
+	if v > 1 {
+		dst = appendPlacement(dst, *p.Placement)
 	}
 	return dst
 }
@@ -194,6 +211,9 @@ func (p *PartitionChangeRecord) readBody(r *reader, v recordVersion) {
 	p.Directories = r.directories()
 	if v > 0 {
 		p.ELR, p.LastKnownELR = r.nodes(), r.nodes()
+	}
+	if v > 1 {
+		p.Placement = new(r.placement())
 	}
 }
 

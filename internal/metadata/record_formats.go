@@ -18,6 +18,7 @@ const (
 	typeConfig           recordType = 9
 	typeProducerIDs      recordType = 10
 	typeBrokerChange     recordType = 11
+	typeBalancer         recordType = 12
 )
 
 // recordFormat is one version of one record type.
@@ -43,13 +44,16 @@ var recordFormats = []recordFormat{
 	{typeTopic, 0, 1, newRecord[TopicRecord]},
 	{typePartition, 0, 1, newRecord[PartitionRecord]},
 	{typePartition, 1, ReplicationVersion, newRecord[PartitionRecord]},
+	{typePartition, 2, GrowthVersion, newRecord[PartitionRecord]},
 	{typePartitionChange, 0, 1, newRecord[PartitionChangeRecord]},
 	{typePartitionChange, 1, ReplicationVersion, newRecord[PartitionChangeRecord]},
+	{typePartitionChange, 2, GrowthVersion, newRecord[PartitionChangeRecord]},
 	{typeRemoveTopic, 0, 1, newRecord[RemoveTopicRecord]},
 	{typeConfig, 0, 1, newRecord[ConfigRecord]},
 	{typeProducerIDs, 0, 1, newRecord[ProducerIdsRecord]},
 	{typeBrokerChange, 0, ReplicationVersion, newRecord[BrokerChangeRecord]},
 	{typeBrokerChange, 1, DirectoriesVersion, newRecord[BrokerChangeRecord]},
+	{typeBalancer, 0, GrowthVersion, newRecord[BalancerRecord]},
 }
 
 func newRecord[T any, P interface {

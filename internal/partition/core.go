@@ -27,7 +27,16 @@ type State struct {
 	LeaderEpoch    ids.LeaderEpoch
 	PartitionEpoch int32
 	Replicas, ISR  []ids.NodeID
-	ELR            []ids.NodeID // eligible leader replicas (KIP-966): out of sync, with all that is committed
+	ELR            []ids.NodeID   // eligible leader replicas (KIP-966): out of sync, with all that is committed
+	Move           *metadata.Move // the reassignment, or nil
+}
+
+// ReplicationFactor is metadata.Partition.ReplicationFactor.
+func (s State) ReplicationFactor() int {
+	if s.Move != nil {
+		return len(s.Move.Original)
+	}
+	return len(s.Replicas)
 }
 
 // Rules are what configs ask of a partition's replication.
@@ -120,10 +129,19 @@ func (c *Core) End() ids.Offset { return c.end }
 // HighWatermark returns how far records are committed, as far as this replica knows.
 func (c *Core) HighWatermark() ids.Offset { return c.highWatermark }
 
+// durability returns the rule in force. While a partition moves to a single replica, "auto" syncs
+// everywhere: that replica must have its records on disk by the time it is the only one.
+func (c *Core) durability() Durability {
+	if m := c.state.Move; c.rules.Durability == DurabilityAuto && m != nil && m.Started && len(m.Target) == 1 {
+		return DurabilityFsync
+	}
+	return c.rules.Durability
+}
+
 // GatedBySync tells whether records become committed only once they are synced here. Where this replica
 // may be the only one in sync already, because it asked for that, it counts as such.
 func (c *Core) GatedBySync() bool {
-	switch c.rules.Durability {
+	switch c.durability() {
 	case DurabilityFsync:
 		return true
 	case DurabilityOS:
@@ -174,7 +192,7 @@ func (c *Core) Advance() (ids.Offset, error) {
 
 // inSyncMin is the effective min.insync.replicas, which never asks for more than there are replicas.
 func (c *Core) inSyncMin() int {
-	return metadata.MinISR(c.rules.MinInSyncReplicas, len(c.state.Replicas))
+	return metadata.MinISR(c.rules.MinInSyncReplicas, c.state.ReplicationFactor())
 }
 
 // FenceLeader checks a client's or follower's leader epoch against this replica's and

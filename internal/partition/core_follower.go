@@ -83,7 +83,7 @@ func BeginsBelow(batches []byte, start, end ids.Offset) (base ids.Offset, begins
 // MayFetch tells whether a fetch from this replica's end says no more than the leader makes of it: where acks=all waits for syncs of every
 // replica in sync, that everything below is synced.
 func (c *Core) MayFetch() bool {
-	return c.rules.Durability != DurabilityFsync || c.durable >= c.end
+	return c.durability() != DurabilityFsync || c.durable >= c.end
 }
 
 // Follows tells whether this replica follows a leader in that epoch.

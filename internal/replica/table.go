@@ -201,6 +201,7 @@ func (t *Table) adopt(local *metadata.LocalPartition, img *metadata.Image) (led 
 		PartitionEpoch: local.PartitionEpoch,
 		Replicas:       local.Replicas,
 		ISR:            local.ISR,
+		Move:           local.Move,
 		ELR:            local.ELR,
 	})
 	switch {

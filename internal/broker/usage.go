@@ -1,0 +1,56 @@
+package broker
+
+import (
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/controller"
+)
+
+// usageReporter tells the balancer what is on this broker's disks, when the controller asks. It
+// measures in the background, because a slow disk must not delay heartbeats.
+type usageReporter struct {
+	measure   func() *controller.Usage // nil: nothing is reported
+	measuring atomic.Bool
+	measured  atomic.Pointer[controller.Usage] // until a heartbeat takes it
+}
+
+// attach adds the last measurement to a heartbeat, once.
+func (r *usageReporter) attach(req *kmsg.BrokerHeartbeatRequest) {
+	if usage := r.measured.Swap(nil); usage != nil {
+		controller.SetUsage(req, *usage)
+	}
+}
+
+// answered starts a measurement if the controller asks for one.
+func (r *usageReporter) answered(resp *kmsg.BrokerHeartbeatResponse) {
+	if r.measure != nil && controller.UsageWanted(resp) && r.measuring.CompareAndSwap(false, true) {
+		go func() {
+			defer r.measuring.Store(false)
+			r.measured.Store(r.measure())
+		}()
+	}
+}
+
+func (b *Broker) measureUsage() *controller.Usage {
+	usage := &controller.Usage{FreeBytes: -1, Sizes: map[controller.PartitionID]int64{}}
+	for l := range b.store.All() {
+		if size := l.SizeBytes(); size > 0 {
+			usage.Sizes[controller.PartitionID{Topic: l.TopicID(), Partition: l.TopicPartition().Partition}] = size
+		}
+	}
+	// Directories that report the same total and nearly the same free space are taken to share a volume.
+	seen := map[[2]int64]bool{}
+	for _, d := range b.store.Dirs() {
+		if d.Err != nil {
+			continue
+		}
+		total, usable := b.store.Volume(d.Path)
+		if volume := [2]int64{total, usable >> 26}; usable >= 0 && !seen[volume] {
+			seen[volume] = true
+			usage.FreeBytes = max(usage.FreeBytes, 0) + usable
+		}
+	}
+	return usage
+}
