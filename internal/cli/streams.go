@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (p *Program) streams() *cobra.Command {
@@ -155,7 +157,29 @@ func (r *streamsReset) apply(ctx context.Context, client *kgo.Client, admin *kad
 	if err := deleteTopicsIfExist(ctx, admin, names[:last]); err != nil {
 		return err
 	}
-	return deleteTopicsIfExist(ctx, admin, names[last:])
+	if err := deleteTopicsIfExist(ctx, admin, names[last:]); err != nil {
+		return err
+	}
+	for _, broker := range client.DiscoveredBrokers() {
+		awaitDeletion(ctx, broker, names[last])
+	}
+	return nil
+}
+
+// deletionWait limits the wait for one broker, which may hang or may know a new topic of that name.
+const deletionWait = 3 * time.Second
+
+// awaitDeletion waits until a broker has heard that a topic is deleted, and so of all earlier
+// deletions. An application that starts right after the reset would otherwise see its old topics.
+func awaitDeletion(ctx context.Context, broker kmsg.Requestor, topic string) {
+	ctx, cancel := context.WithTimeout(ctx, deletionWait)
+	defer cancel()
+	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+		topics, err := fetchTopics(ctx, broker, []string{topic})
+		if err != nil || len(topics) == 0 || topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
+			return
+		}
+	}
 }
 
 func deleteTopicsIfExist(ctx context.Context, admin *kadm.Client, names []string) error {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -8,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
 )
@@ -141,4 +144,22 @@ func TestStreamsResetFinishesWhatAnEarlierOneLeft(t *testing.T) {
 	c.ok("", "topic", "rm", "shop-eu-sums-changelog")
 	c.ok("", "streams", "reset", "shop")
 	c.expectStreamsApp(false, "orders", "shop-own-changelog")
+}
+
+// laggingBroker still knows a topic for a number of requests.
+type laggingBroker struct{ stale int }
+
+func (b *laggingBroker) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+	var topic kmsg.MetadataResponseTopic
+	if b.stale--; b.stale < 0 {
+		topic.ErrorCode = kerr.UnknownTopicOrPartition.Code
+	}
+	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}}, nil
+}
+
+func TestStreamsResetWaitsForABrokerThatLags(t *testing.T) {
+	b := &laggingBroker{stale: 2}
+	if awaitDeletion(t.Context(), b, "shop-streams-manifest"); b.stale != -1 {
+		t.Errorf("returned after %d requests, want 3", 2-b.stale)
+	}
 }
