@@ -46,8 +46,8 @@ func joinTables[K, L, R, O any](left Table[K, L], right Table[K, R], name string
 // is none. The result follows the changes of both tables, which need not be co-partitioned.
 //
 // Changes travel through two internal topics, so the result trails its inputs and may leave out
-// intermediate values. It never pairs a left row with a right row that it does not refer to. If a
-// function fails and the policy is to skip, the key keeps its previous result until the next change.
+// intermediate values. If a function fails and the policy is to skip, the key keeps its previous
+// result until the next change.
 func JoinForeignKey[K, L, F, R, O any](left Table[K, L], right Table[F, R], name string,
 	foreignKey func(K, L) (F, bool), fn func(key K, left L, right R) O, opts ...StoreOption,
 ) Table[K, O] {
