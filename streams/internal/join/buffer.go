@@ -28,7 +28,7 @@ func (s side) other() side { return 1 - s }
 // After every sweepEvery records, the next sweepLength stored ones are checked for expiry. At four
 // checks for each record, about a quarter of a store is expired when its input is steady.
 const (
-	sweepEvery  = 64
+	sweepEvery  = 250
 	sweepLength = 4 * sweepEvery
 )
 
@@ -106,17 +106,22 @@ func (b *buffer) between(key []byte, s side, first, last int64) iter.Seq2[[]byte
 }
 
 func (b *buffer) sweep() {
-	checked := 0
-	for storeKey := range b.store.Scan(b.cursor, recordsEnd) {
+	from, checked := b.cursor, 0
+	b.cursor = recordsStart
+	// Deleting within the loop would make the scan look each further key up again.
+	var expired [][]byte
+	for storeKey := range b.store.Scan(from, recordsEnd) {
 		if checked++; checked > sweepLength {
 			b.cursor = storeKey
-			return
+			break
 		}
 		if _, s, ms := parsePosition(storeKey); ms < b.oldest(s) {
-			b.store.Put(storeKey, nil)
+			expired = append(expired, bytes.Clone(storeKey))
 		}
 	}
-	b.cursor = recordsStart
+	for _, storeKey := range expired {
+		b.store.Put(storeKey, nil)
+	}
 }
 
 // appendPosition appends a record's store key, up to its number.

@@ -176,8 +176,9 @@ func TestExpiredRecordsAreDeleted(t *testing.T) {
 			c.restart(w)
 		}
 	}
-	// 1,000 records are within the retention, and 500 of them have a timer.
-	if n := c.count("join"); n < 1400 || n > 1900 {
-		t.Errorf("the store has %d keys, want about 1,700", n)
+	// 1,000 records are within the retention, 500 of them have a timer, and a round of the sweep
+	// takes 500 records.
+	if n := c.count("join"); n < 1500 || n > 2010 {
+		t.Errorf("the store has %d keys, want 1,500 to about 2,000", n)
 	}
 }

@@ -3,8 +3,6 @@ package state
 import (
 	"bytes"
 	"iter"
-
-	"github.com/tidwall/btree"
 )
 
 // Scan implements Reader. The loop may write to the store: it never gets a key that was deleted or
@@ -19,10 +17,10 @@ func (s *Store) scan(from, to []byte, yield func(key, value []byte) bool) {
 		s.buildIndex()
 	}
 	var buffer [firstChunk]Pair
+	chunk := buffer[:0]
 	for limit := firstChunk; ; limit = min(2*limit, maxChunk) {
-		var chunk []Pair
 		if s.complete {
-			chunk, from = s.cachedChunk(buffer[:0], from, to, limit)
+			chunk, from = s.cachedChunk(chunk[:0], from, to, limit)
 		} else {
 			chunk, from = s.mergedChunk(from, to, limit)
 		}
@@ -46,10 +44,12 @@ func (s *Store) scan(from, to []byte, yield func(key, value []byte) bool) {
 // cachedChunk appends the first entries of [from, to) to chunk, deleted ones too. It returns
 // where the next chunk starts, or nil after the last.
 func (s *Store) cachedChunk(chunk []Pair, from, to []byte, limit int) (_ []Pair, next []byte) {
-	s.index.Ascend(asString(from), func(key string, e *Entry) bool {
-		if !before(key, to) {
+	end := indexedAs(asString(to), nil)
+	s.index.Ascend(indexedAs(asString(from), nil), func(item indexed) bool {
+		if to != nil && !item.less(end) {
 			return false
 		}
+		e := item.entry
 		if len(chunk) == limit {
 			next = e.Key()
 			return false
@@ -93,16 +93,17 @@ func (s *Store) mergedChunk(from, to []byte, limit int) (chunk []Pair, next []by
 // buildIndex orders the cache. A scan of the backend costs ten times one of the cache, so it also
 // loads the whole store, if that fits into a quarter of what is left of the budget.
 func (s *Store) buildIndex() {
-	s.index = new(btree.Map[string, *Entry])
+	s.index = newIndex()
 	for key, e := range s.entries {
-		s.index.Set(key, e)
+		s.index.Set(indexedAs(key, e))
+		s.account(inlineOverhead)
 	}
 	if s.complete {
 		return
 	}
 	room := s.budget.free() / 4
 	err := s.committed.Backend.Scan(nil, nil, func(key, value []byte) bool {
-		room -= int64(entryOverhead + len(key) + len(value))
+		room -= int64(entryOverhead + inlineOverhead + len(key) + len(value))
 		return room >= 0
 	})
 	if err != nil {

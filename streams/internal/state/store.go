@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-
-	"github.com/tidwall/btree"
 )
 
 // MaxEntryBytes limits a key and its value together. A changelog accepts records of this size.
@@ -29,7 +27,7 @@ type Store struct {
 	budget    *Budget
 
 	entries map[string]*Entry
-	index   *btree.Map[string, *Entry] // entries in order; nil until the first Scan
+	index   *index // entries in order; nil until the first Scan
 	dirty   []*Entry
 	// complete says that entries has every key of the backend, so reads need not go there.
 	complete bool
@@ -170,7 +168,8 @@ func (s *Store) insert(key, value []byte, stored bool) *Entry {
 	e := &Entry{key: string(key), value: value, stored: stored}
 	s.entries[e.key] = e
 	if s.index != nil {
-		s.index.Set(e.key, e)
+		s.index.Set(indexedAs(e.key, e))
+		s.account(inlineOverhead)
 	}
 	s.account(e.size())
 	return e
@@ -179,7 +178,8 @@ func (s *Store) insert(key, value []byte, stored bool) *Entry {
 func (s *Store) remove(e *Entry) {
 	delete(s.entries, e.key)
 	if s.index != nil {
-		s.index.Delete(e.key)
+		s.index.Delete(indexedAs(e.key, e))
+		s.account(-inlineOverhead)
 	}
 	s.account(-e.size())
 }
