@@ -239,3 +239,21 @@ func TestHotForeignKeyIsSentOnceForEachCommitAndInChunks(t *testing.T) {
 		t.Errorf("%d results, want %d", results, subscribers)
 	}
 }
+
+func TestWindowedTablesJoin(t *testing.T) {
+	d, l, r, output := start(t, func(b *streams.Builder) {
+		count := func(topic streams.Topic[string, string]) streams.Table[streams.Windowed[string], int64] {
+			return streams.WindowBy(streams.From(b, topic), streams.Tumbling(10*ms)).Count(topic.Name())
+		}
+		ratios := streams.JoinTables(count(lefts), count(rights), "join",
+			func(_ streams.Windowed[string], l, r int64) string { return fmt.Sprint(l, "/", r) })
+		streams.KeyBy(ratios.Stream(), func(w streams.Windowed[string], _ string) string { return w.Key }).To(out)
+	}, streamstest.Partitions(3), streamstest.CommitEvery(100))
+	l.SendAt(time.UnixMilli(1), "k", "v")
+	r.SendAt(time.UnixMilli(2), "k", "v")
+	l.SendAt(time.UnixMilli(3), "k", "v")
+	l.SendAt(time.UnixMilli(50), "k", "v")
+	r.SendAt(time.UnixMilli(51), "k", "v")
+	d.Commit()
+	expect(t, output, "2/1@3", "1/1@51")
+}
