@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"reflect"
 	"slices"
 	"time"
@@ -51,10 +52,15 @@ func Sleep(ctx context.Context, d time.Duration) error {
 // Retry calls try until it succeeds, fails with a Permanent error, or ctx ends. If that takes
 // more than a few seconds, it logs what it is doing, and then again every half minute.
 func Retry(ctx context.Context, log *slog.Logger, what string, try func() error) error {
+	return RetryUnless(ctx, log, what, Permanent, try)
+}
+
+// RetryUnless is Retry that also returns the errors for which hopeless is true.
+func RetryUnless(ctx context.Context, log *slog.Logger, what string, hopeless func(error) bool, try func() error) error {
 	report := time.Now().Add(3 * time.Second)
 	for failures := 0; ; failures++ {
 		err := try()
-		if err == nil || Permanent(err) {
+		if err == nil || Permanent(err) || hopeless(err) {
 			return err
 		}
 		if ctx.Err() == nil && time.Now().After(report) {
@@ -66,6 +72,10 @@ func Retry(ctx context.Context, log *slog.Logger, what string, try func() error)
 		}
 	}
 }
+
+// Unresponsive reports whether err says that a broker has a connection but does not respond on it.
+// A client keeps such a broker as its coordinator, so it takes a new client to find the next.
+func Unresponsive(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
 type permanent struct{ error }
 

@@ -73,19 +73,19 @@ func (m *Member) startTerm(ctx context.Context) {
 	m.term.ctx, m.term.end = context.WithCancelCause(ctx)
 }
 
-// Run takes part in the group until ctx ends or the coordinator rejects the member for good, and
-// returns the reason.
+// Run takes part in the group until ctx ends, or the coordinator rejects the member for good or is
+// unresponsive, and returns the reason.
 func (m *Member) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		var led *leadership
-		err := cluster.Retry(ctx, m.cfg.Logger, "join the group", func() (err error) {
+		err := cluster.RetryUnless(ctx, m.cfg.Logger, "join the group", cluster.Unresponsive, func() (err error) {
 			led, err = m.join(ctx)
 			return m.check(ctx, err)
 		})
 		if err == nil {
 			err = m.check(ctx, m.stay(ctx, led))
 		}
-		if cluster.Permanent(err) {
+		if cluster.Permanent(err) || cluster.Unresponsive(err) {
 			return fmt.Errorf("group %q: %w", m.cfg.Group, err)
 		}
 	}
@@ -225,7 +225,7 @@ func (m *Member) stay(ctx context.Context, led *leadership) error {
 		case <-time.After(min(heartbeatInterval, m.cfg.SessionTimeout/5)):
 		}
 		err := m.heartbeat(ctx)
-		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable {
+		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable || cluster.Unresponsive(err) {
 			return err
 		}
 	}

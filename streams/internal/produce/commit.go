@@ -45,7 +45,7 @@ func (p *Producer) Commit(term *group.Term, positions []cluster.Position) error 
 
 // asMember retries commit while the group changes its generation or its coordinator.
 func (p *Producer) asMember(ctx context.Context, term *group.Term, commit func(group.Credentials) error) error {
-	err := p.retry(ctx, func() error {
+	err := p.retry(ctx, "commit offsets", func() error {
 		member, err := term.Credentials(ctx)
 		if err != nil {
 			return err
@@ -64,17 +64,12 @@ var transient = []*kerr.Error{
 	kerr.RebalanceInProgress, kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.FencedInstanceID, kerr.ConcurrentTransactions,
 }
 
-// retry calls try until it succeeds, or a broker says that the producer cannot go on.
-func (p *Producer) retry(ctx context.Context, try func() error) error {
-	var last error
-	err := cluster.Retry(ctx, p.cfg.Logger, "commit", func() error {
-		last = try()
-		if code, ok := errors.AsType[*kerr.Error](last); ok && !code.Retriable && !slices.Contains(transient, code) {
-			return nil
-		}
-		return last
-	})
-	return cmp.Or(err, last)
+// retry calls try until it succeeds, or it takes another producer to go on.
+func (p *Producer) retry(ctx context.Context, what string, try func() error) error {
+	return cluster.RetryUnless(ctx, p.cfg.Logger, what, func(err error) bool {
+		code, ok := errors.AsType[*kerr.Error](err)
+		return ok && !code.Retriable && !slices.Contains(transient, code) || cluster.Unresponsive(err)
+	}, try)
 }
 
 func (p *Producer) commitOffsets(ctx context.Context, m group.Credentials, positions []cluster.Position) error {

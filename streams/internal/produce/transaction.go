@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // transaction is what the producer needs to add offsets to the client's transaction. The client
@@ -25,12 +27,13 @@ type transaction struct {
 }
 
 func (p *Producer) initTransactions() error {
-	err := p.retry(p.ctx, func() error {
+	err := p.retry(p.ctx, "start transactions", func() error {
 		resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(p.ctx, p.client)
 		if err != nil {
 			return err
 		}
-		p.txn.implicit = slices.ContainsFunc(resp.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+		// The client decides the same way whether it adds partitions itself.
+		p.txn.implicit = p.maxVersion(kmsg.TxnOffsetCommit) >= 5 && slices.ContainsFunc(resp.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
 			return f.Name == "transaction.version" && f.MaxVersionLevel >= 2
 		})
 		_, _, err = p.client.ProducerID(p.ctx)
@@ -43,6 +46,16 @@ func (p *Producer) initTransactions() error {
 		return err
 	}
 	return p.begin()
+}
+
+// maxVersion returns the highest version of a request that the client's options allow.
+func (p *Producer) maxVersion(key kmsg.Key) int16 {
+	versions, _ := p.client.OptValue(kgo.MaxVersions).(*kversion.Versions)
+	if versions == nil {
+		return math.MaxInt16
+	}
+	version, _ := versions.LookupMaxKeyVersion(int16(key))
+	return version
 }
 
 // begin begins a transaction in the client. The brokers learn of it with its first record.
@@ -59,7 +72,7 @@ func (p *Producer) addOffsets(ctx context.Context) error {
 	}
 	req := kmsg.NewPtrAddOffsetsToTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = p.cfg.TransactionalID, p.txn.producerID, p.txn.epoch, p.cfg.Group
-	return p.retry(ctx, func() error {
+	return p.retry(ctx, "add offsets to the transaction", func() error {
 		resp, err := req.RequestWith(ctx, p.client)
 		if err != nil {
 			return err

@@ -5,7 +5,7 @@
 //   - An [Instance] owns the state directory, from Run to its return. It stops on an error that no
 //     retry cures.
 //   - A session has one layout of the topics, the global tables and the membership in the group.
-//     It starts again when a topic changes or the state on disk is damaged.
+//     It starts again when a topic changes, the state on disk is damaged or the coordinator hangs.
 //   - A processor has a producer and the tasks. It starts again when a write or a commit fails or
 //     the membership is lost. That is the only way to roll back: uncommitted state is in the
 //     tasks' caches alone, and the next processor reads offsets and changelogs from the brokers.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
@@ -206,6 +207,14 @@ func TestBrokerFailures(t *testing.T) {
 	a.awaitTasks(5, 0)
 	e.produceKeys(keys)
 	e.output("out").awaitCounts(keys, 4)
+}
+
+func TestTransactionsBeforeKIP890(t *testing.T) {
+	e := newEnv(t, 1)
+	e.produceKeys(keys)
+	a := e.start(count(), streams.ExactlyOnce(), streams.ClientOptions(kgo.MaxVersions(kversion.V3_5_0())))
+	e.wantEachOnce(a, 1, 1)
+	a.wantMetric("recoveries_total", 0)
 }
 
 func TestLagReachesZeroAndIdleCommitsNothing(t *testing.T) {

@@ -99,6 +99,18 @@ func TestStopWhileBrokersAreDown(t *testing.T) {
 	e.wantEachOnce(e.startIn(a.dir, count()), 1, 1)
 }
 
+func TestCoordinatorHangs(t *testing.T) {
+	e := newEnv(t, 1, embedded.Nodes(3))
+	a := e.start(count(), streams.ExactlyOnce(), streams.ClientOptions(kgo.RequestTimeoutOverhead(time.Second)))
+	a.awaitTasks(1, 0)
+	coordinator := e.admin.FindGroupCoordinators(t.Context(), "app")["app"]
+	e.must(coordinator.Err)
+	a.network.hang(e.cluster.Addrs()[coordinator.NodeID-1])
+	e.must(e.cluster.Stop(int(coordinator.NodeID)))
+	e.produceKeys(keys)
+	e.wantEachOnce(a, 1, 1)
+}
+
 func TestStartWaitsForBrokers(t *testing.T) {
 	e := newEnv(t, 1)
 	e.must(e.cluster.Stop())

@@ -307,6 +307,7 @@ type network struct {
 	mu    sync.Mutex
 	down  bool
 	conns map[net.Conn]bool
+	hung  string // the address of a broker that accepts connections and does nothing else
 	// hold is called with the API key of each request, before that is sent.
 	hold func(key kmsg.Key)
 }
@@ -314,6 +315,10 @@ type network struct {
 var errCutOff = &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("the test has cut off the instance")}
 
 func (n *network) dial(ctx context.Context, protocol, address string) (net.Conn, error) {
+	if n.swallows(address) {
+		conn, _ := net.Pipe()
+		return conn, nil
+	}
 	conn, err := new(net.Dialer).DialContext(ctx, protocol, address)
 	if err != nil {
 		return nil, err
@@ -337,6 +342,23 @@ func (n *network) cut() {
 		_ = conn.Close()
 	}
 	n.down, n.conns = true, nil
+}
+
+func (n *network) hang(address string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for conn := range n.conns {
+		if conn.RemoteAddr().String() == address {
+			_ = conn.Close()
+		}
+	}
+	n.hung = address
+}
+
+func (n *network) swallows(address string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.hung == address
 }
 
 func (n *network) connect() {

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -10,6 +11,13 @@ import (
 	"github.com/moldau/moldau/streams/internal/disk"
 	"github.com/moldau/moldau/streams/internal/group"
 	"github.com/moldau/moldau/streams/internal/restore"
+)
+
+// Tests shorten these.
+var (
+	housekeepingInterval = 30 * time.Second
+	// keepUnused is how long the state of a task stays after the task has left, in case it returns.
+	keepUnused = 10 * time.Minute
 )
 
 // purgeRepartitions deletes the committed records of repartition topics, which have no retention.
@@ -31,7 +39,7 @@ func (p *processor) purgeRepartitions() {
 		return
 	}
 	p.helpers.Go(func() {
-		ctx, cancel := context.WithTimeout(p.ctx, housekeepingInterval)
+		ctx, cancel := context.WithTimeout(p.ctx, 30*time.Second)
 		defer cancel()
 		deleted, err := kadm.NewClient(p.client).DeleteRecords(ctx, offsets)
 		if err == nil {
@@ -42,9 +50,6 @@ func (p *processor) purgeRepartitions() {
 		}
 	})
 }
-
-// keepUnused is how long the state of a task stays after the task has left, in case it returns.
-const keepUnused = 10 * time.Minute
 
 // dropUnused drops the local state that no task has used for keepUnused.
 func (p *processor) dropUnused(now time.Time) error {
@@ -61,13 +66,14 @@ func (p *processor) dropUnused(now time.Time) error {
 		if store != nil && (store.Global || p.slots[group.TaskID{Subtopology: p.layout.homes[store], Partition: partition.Partition}] != nil) {
 			continue
 		}
-		if since, ok := p.unused[partition]; !ok {
-			unused[partition] = now
-		} else if now.Sub(since) < keepUnused {
+		if since := cmp.Or(p.unused[partition], now); now.Sub(since) < keepUnused {
 			unused[partition] = since
-		} else if err := p.local.Drop(partition); err != nil {
+			continue
+		}
+		if err := p.local.Drop(partition); err != nil {
 			return cluster.Fatal(err)
 		}
+		p.log.Info("dropped the state of a task that has left", "store", partition.Store, "partition", partition.Partition)
 	}
 	p.unused = unused
 	return nil

@@ -14,10 +14,7 @@ import (
 	"github.com/moldau/moldau/streams/internal/restore"
 )
 
-const (
-	tickInterval         = 50 * time.Millisecond
-	housekeepingInterval = 30 * time.Second
-)
+const tickInterval = 50 * time.Millisecond
 
 // processor runs the assigned tasks for as long as nothing fails. Its fields belong to the
 // goroutine in run.
