@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -107,9 +108,10 @@ func TestSuccessorWaitsForACommitUnderWay(t *testing.T) {
 		return expect(s.Phase == streams.Restoring && (asked.Load() > 1 || s.Tasks[0].Lag >= 0), "the status is %+v", s)
 	})
 	// The frozen instance's EndTxn arrives.
-	open, err := e.admin.DescribeTransactions(t.Context())
+	described, err := e.admin.DescribeTransactions(t.Context())
 	e.must(err)
-	txn := open.Sorted()[0]
+	all := described.Sorted()
+	txn := all[slices.IndexFunc(all, func(d kadm.DescribedTransaction) bool { return d.State == "Ongoing" })]
 	end := kmsg.EndTxnRequest{TransactionalID: txn.TxnID, ProducerID: txn.ProducerID, ProducerEpoch: txn.ProducerEpoch, Commit: true}
 	if resp, err := end.RequestWith(t.Context(), e.client); err != nil || resp.ErrorCode != 0 {
 		t.Fatalf("EndTxn returned %+v, %v", resp, err)

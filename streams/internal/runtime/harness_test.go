@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -20,6 +21,15 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
 )
+
+func TestMain(m *testing.M) {
+	// The tests mostly wait for timeouts, so more run at once than there are cores. The flag on the
+	// command line still takes precedence.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
 
 // patience bounds every wait, so that a broken test ends.
 const patience = time.Minute

@@ -48,7 +48,6 @@ func startPool(workers int, budget *state.Budget, fail func(error)) *pool {
 
 func (p *pool) runWorker(interrupt *atomic.Bool) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	for !p.closed {
 		if p.paused || len(p.queue) == 0 || p.waitForCommit() {
 			p.work.Wait()
@@ -70,6 +69,7 @@ func (p *pool) runWorker(interrupt *atomic.Bool) {
 			p.idle.Broadcast()
 		}
 	}
+	p.mu.Unlock()
 }
 
 func (p *pool) turn(a *active, interrupt *atomic.Bool, tick bool) (more bool) {
