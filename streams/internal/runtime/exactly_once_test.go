@@ -1,10 +1,12 @@
 package runtime_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/internal/cluster"
 	"github.com/moldau/moldau/streams/internal/produce"
 )
 
@@ -66,13 +69,39 @@ func TestAbortedTransactionIsRolledBack(t *testing.T) {
 	a.wantMetric("restored_records_total", 0)
 }
 
+// onResponse is a client hook that calls fn after each response to a request with the key.
+type onResponse struct {
+	key kmsg.Key
+	fn  func()
+}
+
+func (h onResponse) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if kmsg.Key(key) == h.key {
+		h.fn()
+	}
+}
+
 // The successor is at-least-once, so it does not fence the producer: only the group's generation
 // stands in the zombie's way.
 func TestZombieCannotCommit(t *testing.T) {
 	e := newEnv(t, 1)
-	zombie := e.start(count(), streams.ExactlyOnce(), shortSession, noTimeout)
+	answered := make(chan struct{})
+	hook := onResponse{kmsg.TxnOffsetCommit, sync.OnceFunc(func() { close(answered) })}
+	zombie := e.start(count(), streams.ExactlyOnce(), shortSession, noTimeout, streams.ClientOptions(kgo.WithHooks(hook)))
 	zombie.awaitTasks(1, 0)
 	frozen, thaw := zombie.freezeAt(kmsg.TxnOffsetCommit)
+	// The zombie must not learn from a heartbeat that it has lost its task.
+	deaf, hear := context.WithCancel(t.Context())
+	defer hear()
+	zombie.network.onRequest(func(key kmsg.Key) {
+		select {
+		case <-frozen:
+			if key == kmsg.Heartbeat {
+				<-deaf.Done()
+			}
+		default:
+		}
+	})
 	e.produceKeys(keys)
 	e.await(frozen, "the commit")
 
@@ -83,6 +112,14 @@ func TestZombieCannotCommit(t *testing.T) {
 		return expect(s.Phase == streams.Restoring && s.Tasks[0].Lag >= 0, "the status is %+v", s)
 	})
 	thaw()
+	e.await(answered, "the response to the commit")
+	// Had the coordinator accepted the offsets, they would be pending or committed now.
+	input := cluster.Partition{Topic: "in"}
+	client := e.newClient(cluster.Options("test", nil)...)
+	if got, err := cluster.StableOffsets(t.Context(), client, "app", []cluster.Partition{input}); got[input].Offset != -1 {
+		t.Fatalf("the zombie's offsets were accepted: %v, %v", got, err)
+	}
+	hear()
 	zombie.awaitLog("rolling back")
 	e.wantEachOnce(successor, 1, 1)
 }

@@ -100,15 +100,18 @@ func TestStopWhileBrokersAreDown(t *testing.T) {
 }
 
 func TestCoordinatorHangs(t *testing.T) {
-	e := newEnv(t, 1, embedded.Nodes(3))
+	e := newEnv(t, 2, embedded.Nodes(3))
 	a := e.start(count(), streams.ExactlyOnce(), streams.ClientOptions(kgo.RequestTimeoutOverhead(time.Second)))
-	a.awaitTasks(1, 0)
+	a.awaitTasks(2, 0)
 	coordinator := e.admin.FindGroupCoordinators(t.Context(), "app")["app"]
 	e.must(coordinator.Err)
 	a.network.hang(e.cluster.Addrs()[coordinator.NodeID-1])
 	e.must(e.cluster.Stop(int(coordinator.NodeID)))
+	// The instance shares its tasks only if it finds the new coordinator.
+	e.start(count(), streams.ExactlyOnce())
+	a.awaitTasks(1, 0)
 	e.produceKeys(keys)
-	e.wantEachOnce(a, 1, 1)
+	e.output("out").awaitCounts(keys, 1)
 }
 
 func TestStartWaitsForBrokers(t *testing.T) {

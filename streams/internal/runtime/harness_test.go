@@ -318,8 +318,8 @@ type network struct {
 	down  bool
 	conns map[net.Conn]bool
 	hung  string // the address of a broker that accepts connections and does nothing else
-	// hold is called with the API key of each request, before that is sent.
-	hold func(key kmsg.Key)
+	// holds are called in order with the API key of each request, before that is sent.
+	holds []func(key kmsg.Key)
 }
 
 var errCutOff = &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("the test has cut off the instance")}
@@ -380,7 +380,7 @@ func (n *network) connect() {
 func (n *network) onRequest(hold func(key kmsg.Key)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.hold = hold
+	n.holds = append(n.holds, hold)
 }
 
 // freezeAt holds the first request with the given key and all after it, as if the process were
@@ -419,9 +419,9 @@ type heldConn struct {
 // Write relies on the client writing each request with one call.
 func (c heldConn) Write(request []byte) (int, error) {
 	c.network.mu.Lock()
-	hold := c.network.hold
+	holds := c.network.holds
 	c.network.mu.Unlock()
-	if hold != nil {
+	for _, hold := range holds {
 		hold(kmsg.Key(binary.BigEndian.Uint16(request[4:])))
 	}
 	return c.Conn.Write(request)
