@@ -43,8 +43,14 @@ type recording struct {
 func sameAsJava(t *testing.T, family string, all cases) {
 	eachRecording(t, family, all, func(t *testing.T, r recording) {
 		r.compare(t, "without restarts", r.replay(t, nil))
-		r.compare(t, "with restarts", r.replay(t, (*streamstest.Driver).Restart))
+		r.compare(t, "with restarts", r.replay(t, tickAndRestart))
 	})
+}
+
+// tickAndRestart lets the tasks delete their expired state, and opens them anew from the rest.
+func tickAndRestart(d *streamstest.Driver) {
+	d.Advance(0)
+	d.Restart()
 }
 
 // eachRecording runs check as a subtest for each case and input in a file of testdata. Java and Go
