@@ -93,7 +93,7 @@ func Standbys(n int) Option {
 func Advertise(addr string) Option { return func(c *config) { c.Advertise = addr } }
 
 // Replicas sets the replication factor of the internal topics that the application creates. The
-// default is that of the brokers.
+// default is the highest of the topics that it reads and writes, or the brokers' default if that is 1.
 func Replicas(n int) Option {
 	return func(c *config) {
 		c.require(n >= 1 && n <= math.MaxInt16, "Replicas is %d; use 1 up to the number of brokers", n)

@@ -97,8 +97,8 @@ func (s *source[K, V]) Decode(raw *kgo.Record) int64 {
 
 func (s *source[K, V]) Emit() { s.out.Emit(s.head) }
 
-// To writes the stream to a topic, which must exist. Records have their event time as timestamp,
-// and the headers of the input record that they came from.
+// To writes the stream to a topic, which must exist unless the brokers create topics automatically.
+// Records have their event time as timestamp, and the headers of the input record that they came from.
 func (s Stream[K, V]) To(topic Topic[K, V]) {
 	node := s.b.graph().Add("sink", s.node)
 	node.Sink = topic.external(s.b, node)

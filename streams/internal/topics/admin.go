@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 
@@ -22,6 +23,7 @@ type metadata struct {
 	name       string
 	id         [16]byte
 	partitions int32
+	replicas   int16 // of the partition with the fewest, because a reassignment adds some for a while
 	leader     int32 // of partition 0; negative if there is none
 }
 
@@ -51,8 +53,9 @@ func (p *preparer) describe(ctx context.Context, names []string, ignored ...erro
 		if err != nil {
 			return nil, fmt.Errorf("cannot look up topic %q: %w", *t.Topic, err)
 		}
-		m := metadata{name: *t.Topic, id: t.TopicID, partitions: int32(len(t.Partitions))}
+		m := metadata{name: *t.Topic, id: t.TopicID, partitions: int32(len(t.Partitions)), replicas: math.MaxInt16}
 		for _, partition := range t.Partitions {
+			m.replicas = min(m.replicas, int16(len(partition.Replicas)))
 			if partition.Partition == 0 {
 				m.leader = partition.Leader
 			}
@@ -60,6 +63,17 @@ func (p *preparer) describe(ctx context.Context, names []string, ignored ...erro
 		found[m.name] = m
 	}
 	return found, nil
+}
+
+// autoCreate asks the brokers to create topics, as a producer does. They may not allow it.
+func (p *preparer) autoCreate(ctx context.Context, names []string) error {
+	req := kmsg.NewPtrMetadataRequest()
+	req.AllowAutoTopicCreation = true
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	_, err := req.RequestWith(ctx, p.client)
+	return err
 }
 
 // create creates internal topics. It does not mind if another instance was faster.

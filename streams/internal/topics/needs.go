@@ -25,6 +25,7 @@ type need struct {
 	user       string // who needs it, for messages
 	kind       kind
 	partitions int32 // of an internal topic
+	read       bool  // a source reads this topic of the user
 }
 
 func namesOf(needs []need) []string {
@@ -37,22 +38,24 @@ func namesOf(needs []need) []string {
 
 func externalTopics(t *topology.Topology) []need {
 	var needs []need
-	add := func(name, user string) {
-		if !slices.ContainsFunc(needs, func(t need) bool { return t.name == name }) {
-			needs = append(needs, need{name: name, user: user})
+	add := func(name, user string, read bool) {
+		if i := slices.IndexFunc(needs, func(t need) bool { return t.name == name }); i < 0 {
+			needs = append(needs, need{name: name, user: user, read: read})
+		} else if read {
+			needs[i].read = true
 		}
 	}
 	for _, sub := range slices.Concat(t.Subtopologies, t.Globals) {
 		for _, n := range sub.Nodes {
 			for _, topic := range []*topology.Topic{n.Source, n.Sink} {
 				if topic != nil && !topic.Internal {
-					add(topic.Name, fmt.Sprintf("node %q", n.Name))
+					add(topic.Name, fmt.Sprintf("node %q", n.Name), topic == n.Source)
 				}
 			}
 		}
 	}
 	if t.Policy.DeadLetter != "" {
-		add(t.Policy.DeadLetter, "the dead-letter policy")
+		add(t.Policy.DeadLetter, "the dead-letter policy", false)
 	}
 	return needs
 }
@@ -62,11 +65,11 @@ func internalTopics(app string, t *topology.Topology, partitions *topology.Parti
 	for _, sub := range t.Subtopologies {
 		for _, n := range sub.Nodes {
 			if n.Source != nil && n.Source.Internal {
-				needs = append(needs, need{n.Source.In(app), fmt.Sprintf("node %q", n.Name), repartitionKind, partitions.Topics[n.Source]})
+				needs = append(needs, need{n.Source.In(app), fmt.Sprintf("node %q", n.Name), repartitionKind, partitions.Topics[n.Source], false})
 			}
 		}
 		for _, s := range sub.Stores {
-			needs = append(needs, need{s.Changelog().In(app), fmt.Sprintf("store %q", s.Name), changelogKind, partitions.Tasks[sub]})
+			needs = append(needs, need{s.Changelog().In(app), fmt.Sprintf("store %q", s.Name), changelogKind, partitions.Tasks[sub], false})
 		}
 	}
 	return needs

@@ -21,7 +21,7 @@ import (
 type Config struct {
 	App      string // also the ID of its consumer group
 	Topology *topology.Topology
-	Replicas int16 // of new internal topics; 0 means the brokers' default
+	Replicas int16 // of new internal topics; 0 means as many as the user's topics have
 	Logger   *slog.Logger
 }
 
@@ -43,8 +43,10 @@ const (
 	retryFor = 15 * time.Second
 	// missingFor is how long a user's topic may be unknown if the controller cannot be asked.
 	missingFor = 5 * time.Second
-	minBackoff = 10 * time.Millisecond
-	maxBackoff = 500 * time.Millisecond
+	// autoCreateFor is how long the brokers get to create an output.
+	autoCreateFor = 2 * time.Second
+	minBackoff    = 10 * time.Millisecond
+	maxBackoff    = 500 * time.Millisecond
 )
 
 // Prepare checks the user's topics, creates or checks the internal ones, warns if the topology does
@@ -87,10 +89,11 @@ func permanentf(format string, args ...any) error { return permanentError{fmt.Er
 
 type preparer struct {
 	Config
-	client *kgo.Client
-	admin  *kadm.Client
-	start  time.Time
-	warned map[string]bool
+	client      *kgo.Client
+	admin       *kadm.Client
+	start       time.Time
+	warned      map[string]bool
+	autoCreated time.Time // when the brokers were asked to create the missing outputs
 }
 
 func (p *preparer) attempt(ctx context.Context) (*Layout, error) {
@@ -102,6 +105,7 @@ func (p *preparer) attempt(ctx context.Context) (*Layout, error) {
 	if err := p.checkExternal(ctx, external, found); err != nil {
 		return nil, err
 	}
+	p.Replicas = cmp.Or(p.Replicas, replicasLike(found))
 	partitions, err := p.Topology.Resolve(func(topic string) int32 { return found[topic].partitions })
 	if err != nil {
 		return nil, permanentError{err}
@@ -122,12 +126,33 @@ func (p *preparer) attempt(ctx context.Context) (*Layout, error) {
 	return &Layout{Partitions: partitions, Topics: topics}, nil
 }
 
+// replicasLike returns the replication factor that makes state as durable as the user's topics, or
+// 0 for the brokers' default if none of them is replicated.
+func replicasLike(topics map[string]metadata) (replicas int16) {
+	for _, t := range topics {
+		if t.replicas > 1 {
+			replicas = max(replicas, t.replicas)
+		}
+	}
+	return replicas
+}
+
 // checkExternal tells a missing topic from one that is so new that the broker has not heard of it.
 // Only the controller knows, and the way to ask it is to validate the topic's creation.
 func (p *preparer) checkExternal(ctx context.Context, external []need, found map[string]metadata) error {
 	missing := slices.DeleteFunc(slices.Clone(external), func(t need) bool { return found[t.name].partitions > 0 })
 	if len(missing) == 0 {
 		return nil
+	}
+	// A missing source is a mistake. Outputs are created if the brokers allow it, as for any producer.
+	if !slices.ContainsFunc(missing, func(t need) bool { return t.read }) {
+		if p.autoCreated.IsZero() {
+			p.autoCreated = time.Now()
+		}
+		// Kafka creates them after it has answered that they are unknown.
+		if err := p.autoCreate(ctx, namesOf(missing)); err != nil || time.Since(p.autoCreated) < autoCreateFor {
+			return cmp.Or(err, fmt.Errorf("topic %q does not exist yet", missing[0].name))
+		}
 	}
 	validated, err := p.admin.ValidateCreateTopics(ctx, 1, 1, nil, namesOf(missing)...)
 	var errs []error

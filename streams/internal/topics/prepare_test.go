@@ -210,7 +210,7 @@ func TestInstancesStartAtOnce(t *testing.T) {
 	}
 }
 
-func TestMissingTopicsAreNotCreated(t *testing.T) {
+func TestNothingIsCreatedIfASourceIsMissing(t *testing.T) {
 	f := newFixture(t, embedded.Config("auto.create.topics.enable", "true"))
 	_, err := f.admin.DeleteTopic(t.Context(), "out")
 	f.check(err)
@@ -223,7 +223,7 @@ func TestMissingTopicsAreNotCreated(t *testing.T) {
 func TestTopicThatOnlyTheControllerKnowsIsNotMissing(t *testing.T) {
 	f := newFixture(t)
 	p := &preparer{admin: f.admin} // It started long ago.
-	if err := p.checkExternal(t.Context(), []need{{name: "in"}}, nil); err == nil || Permanent(err) {
+	if err := p.checkExternal(t.Context(), []need{{name: "in", read: true}}, nil); err == nil || Permanent(err) {
 		t.Errorf("got %v, want an error that is retried", err)
 	}
 }
@@ -317,6 +317,32 @@ func TestPermanent(t *testing.T) {
 	} {
 		if got := Permanent(fmt.Errorf("wrapped: %w", err)); got != want {
 			t.Errorf("Permanent(%v) = %v", err, got)
+		}
+	}
+}
+
+func TestOutputsAreCreatedIfTheBrokersAllowIt(t *testing.T) {
+	withDeadLetters := counter.with(func(s *shape) { s.deadLetter = "dead" })
+	t.Run("allowed", func(t *testing.T) {
+		if layout := newFixture(t).prepare(withDeadLetters); layout.Topics["dead"].Partitions != 1 {
+			t.Errorf("the dead-letter topic is %+v", layout.Topics["dead"])
+		}
+	})
+	t.Run("not allowed", func(t *testing.T) {
+		newFixture(t, embedded.Config("auto.create.topics.enable", "false")).refuse(withDeadLetters, "moldau topic create dead")
+	})
+}
+
+func TestStateHasAsManyReplicasAsTheInput(t *testing.T) {
+	f := newFixture(t, embedded.Nodes(3), embedded.Config("default.replication.factor", "1"))
+	_, err := f.admin.CreateTopic(t.Context(), 2, 3, nil, "replicated")
+	f.check(err)
+	f.prepare(counter.with(func(s *shape) { s.source = "replicated" }))
+	topics, err := kadm.NewClient(f.newClient()).ListTopics(t.Context(), "app-counts-changelog", "app-words-repartition", "app-streams-manifest")
+	f.check(err)
+	for name, topic := range topics {
+		if n := topic.Partitions.NumReplicas(); n != 3 {
+			t.Errorf("topic %s has %d replicas, want 3", name, n)
 		}
 	}
 }
