@@ -71,14 +71,14 @@ func broken(released, current, corrected facts) []string {
 	return list
 }
 
-// describeInterface collects the facts of this source tree. Another kind of interface, such as the
-// exported API of public Go packages, is one more call here.
+// describeInterface collects the facts of this source tree.
 func describeInterface(t *testing.T, released facts) facts {
 	f := facts{}
 	describeCommand(t, f, nil)
 	describeSettings(t, f, released)
 	describeInvocations(t, f)
 	describeJSONTags(t, f)
+	describeGoAPI(t, f)
 	return f
 }
 
