@@ -55,6 +55,11 @@ var packages = map[string]rule{
 	"internal/arch":                layer(0),
 
 	"examples/transactions/go": public(21),
+	"examples/wordcount":       public(21),
+	"examples/sessions":        public(21),
+	"examples/inventory":       public(21),
+	"examples/payments":        public(21),
+	"examples/logalerts":       public(21),
 
 	// Simulators and test programs are above the product, so nothing in it can import them.
 	"sim":             layer(21),
