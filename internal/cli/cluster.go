@@ -15,7 +15,8 @@ import (
 )
 
 func (p *Program) cluster() *cobra.Command {
-	return group("cluster", "Check the health of a cluster, list its brokers and finalize upgrades", p.clusterHealth(), p.clusterBrokers(), p.clusterUpgrade())
+	return group("cluster", "Check, balance, resize and upgrade a cluster", p.clusterHealth(), p.clusterBrokers(), p.clusterUpgrade(),
+		p.clusterBalance(), p.clusterDrain(), p.clusterUnregister(), p.clusterReplicate(), p.clusterRestartCheck())
 }
 
 // clusterView is what the brokers say about their cluster.
@@ -27,7 +28,8 @@ type clusterView struct {
 	leaderErr error                                // why the leader of the quorum, a broker, could not be asked
 	topics    []kmsg.MetadataResponseTopic
 
-	// Only cluster health fills in these.
+	// Only the commands that need these fill them in.
+	adding   additions
 	dirs     []brokerDirs
 	features []brokerFeatures
 	txns     clusterTxns
@@ -65,6 +67,16 @@ func (v *clusterView) ask(ctx context.Context, broker kmsg.Requestor) error {
 	}
 	v.id, v.members, v.topics = members.ClusterID, members.Brokers, resp.Topics
 	return nil
+}
+
+// askAdditions finds out which replicas are being added, if any replica is out of sync.
+func (v *clusterView) askAdditions(ctx context.Context, broker kmsg.Requestor) {
+	for _, t := range v.topics {
+		if slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) < len(p.Replicas) }) {
+			v.adding = listAdditions(ctx, broker, func() { _ = v.ask(ctx, broker) }) // a failure leaves the earlier view
+			return
+		}
+	}
 }
 
 // describeMembers lists the brokers that are registered, by their ids.

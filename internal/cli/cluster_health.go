@@ -79,6 +79,7 @@ only one replica on a cluster of several brokers.`,
 				if err != nil {
 					return err
 				}
+				v.askAdditions(ctx, broker)
 				minISR, err := describeMinISR(ctx, broker, v.topics)
 				if err != nil {
 					return err
@@ -146,7 +147,8 @@ func judge(v *clusterView, minISR map[string]int) *health {
 	for _, t := range v.topics {
 		h.Partitions += len(t.Partitions)
 		for _, p := range t.Partitions {
-			h.judgePartition(troubledPartition{topicName(t), p.Partition, p.Leader, orEmpty(p.Replicas), orEmpty(p.ISR), minISR[topicName(t)]})
+			replicas := established(p.Replicas, p.ISR, v.adding.of(topicName(t), p.Partition))
+			h.judgePartition(troubledPartition{topicName(t), p.Partition, p.Leader, orEmpty(replicas), orEmpty(p.ISR), minISR[topicName(t)]})
 		}
 	}
 	h.judgePartitions()
@@ -185,7 +187,7 @@ func (h *health) judgeBrokers(v *clusterView) {
 	}
 	if len(forgotten) > 0 {
 		h.wrong("brokers that are assigned replicas but are not registered: "+nodeList(forgotten),
-			"start them; replace one that is gone for good by a node with the same node.id and empty log.dirs, which copies the replicas from the other brokers")
+			"start them; if one is gone for good, run moldau cluster drain ID, or replace it by a node with the same node.id and empty log.dirs")
 	}
 }
 
@@ -243,7 +245,7 @@ func (h *health) judgePartitions() {
 		}
 	}
 	if len(few) > 0 {
-		h.wrong(some(few, "fewer replicas than min.insync.replicas (acks=all is rejected while any replica is out of sync)"), "lower min.insync.replicas of these topics, or recreate them with more replicas")
+		h.wrong(some(few, "fewer replicas than min.insync.replicas (acks=all is rejected while any replica is out of sync)"), "lower min.insync.replicas of these topics, or add replicas with moldau topic alter TOPIC -r N")
 	}
 	if len(behind) > 0 {
 		h.wrong(some(behind, "fewer in-sync replicas than min.insync.replicas (acks=all is rejected)"), h.startReplicas(behind, catchingUp))
@@ -253,16 +255,14 @@ func (h *health) judgePartitions() {
 	}
 }
 
-// judgeOffsets finds a topic of the groups that was made as for one broker. No command gives it more replicas yet.
+// judgeOffsets finds a topic of the groups that was made as for one broker.
 func (h *health) judgeOffsets(topics []kmsg.MetadataResponseTopic) {
 	brokers := h.Brokers + len(h.MissingBrokers)
 	if brokers > 1 && slices.ContainsFunc(topics, func(t kmsg.MetadataResponseTopic) bool {
 		return topicName(t) == config.OffsetsTopic && hasSingleReplica(t)
 	}) {
 		h.wrong(config.OffsetsTopic+" has one replica: consumer groups stall while a broker is down, and lose their offsets with its disk",
-			fmt.Sprintf("start the brokers with offsets.topic.replication.factor=%d, stop the consumers, save their offsets (kafka-consumer-groups --reset-offsets --all-groups --all-topics "+
-				"--to-current --export), delete the topic (it is recreated on first use), and restore the offsets (--reset-offsets --from-file FILE --execute, with --group for each group: "+
-				"--all-groups finds none at that point)", min(brokers, 3)))
+			fmt.Sprintf("run moldau topic alter %s -r %d", config.OffsetsTopic, min(brokers, 3)))
 	}
 }
 

@@ -57,7 +57,7 @@ func TestHealth(t *testing.T) {
 			v.members = v.members[:2]
 			v.topics[0].Partitions[1].ISR = []int32{2}
 		}, 2, []problem{{"brokers that are assigned replicas but are not registered: 3",
-			"start them; replace one that is gone for good by a node with the same node.id and empty log.dirs, which copies the replicas from the other brokers"}, {"1 partition has fewer in-sync replicas than min.insync.replicas (acks=all is rejected): t-1", "start broker 3, which has replicas of these partitions"}}},
+			"start them; if one is gone for good, run moldau cluster drain ID, or replace it by a node with the same node.id and empty log.dirs"}, {"1 partition has fewer in-sync replicas than min.insync.replicas (acks=all is rejected): t-1", "start broker 3, which has replicas of these partitions"}}},
 		{"no leader", func(v *clusterView) {
 			v.members[0].IsFenced, v.members[2].IsFenced = true, true
 			p := &v.topics[0].Partitions[0]
@@ -68,12 +68,14 @@ func TestHealth(t *testing.T) {
 			[]problem{{"1 partition has no leader: t-0", "check the controller's log for why no leader is elected"}}},
 		{"a replica that is behind", func(v *clusterView) { v.topics[0].Partitions[0].ISR = []int32{1, 3} }, 2,
 			[]problem{{"1 partition has replicas that are not in sync: t-0", catchingUp}}},
+		{"a replica that a move is adding, and one that is behind", func(v *clusterView) {
+			v.topics[0].Partitions[0].ISR, v.topics[0].Partitions[1].ISR = []int32{1, 2}, []int32{2}
+			v.adding = additions{{Topic: "t", Partition: 0}: {3}, {Topic: "t", Partition: 1}: {3}}
+		}, 1, []problem{{"1 partition has replicas that are not in sync: t-1", catchingUp}}},
 		{"a config that asks for too much", func(*clusterView) {}, 4,
-			[]problem{{"2 partitions have fewer replicas than min.insync.replicas (acks=all is rejected while any replica is out of sync): t-0, t-1", "lower min.insync.replicas of these topics, or recreate them with more replicas"}}},
+			[]problem{{"2 partitions have fewer replicas than min.insync.replicas (acks=all is rejected while any replica is out of sync): t-0, t-1", "lower min.insync.replicas of these topics, or add replicas with moldau topic alter TOPIC -r N"}}},
 		{"offsets of groups on one broker", func(v *clusterView) { v.topics = append(v.topics, offsets) }, 2, []problem{{"__consumer_offsets has one replica: consumer groups stall while a broker is down, and lose their offsets with its disk",
-			"start the brokers with offsets.topic.replication.factor=3, stop the consumers, save their offsets (kafka-consumer-groups --reset-offsets --all-groups --all-topics " +
-				"--to-current --export), delete the topic (it is recreated on first use), and restore the offsets (--reset-offsets --from-file FILE --execute, with --group for each group: " +
-				"--all-groups finds none at that point)"}}},
+			"run moldau topic alter __consumer_offsets -r 3"}}},
 		{"a lone broker with the offsets of groups", func(v *clusterView) {
 			v.members, v.quorum.Voters, v.quorum.Leader = v.members[:1], v.quorum.Voters[:1], 1
 			v.topics = []kmsg.MetadataResponseTopic{offsets}

@@ -138,7 +138,7 @@ func TestWarningsLeaveTheClusterHealthy(t *testing.T) {
 		`run moldau cluster upgrade once every node runs the new release and you no longer need to go back
 
 - Warning: 1 topic has only one replica (a partition is unavailable while its broker is down, and lost with its disk): t
-  To do: if the records matter, copy them to a topic created with -r 3; set default.replication.factor=3 for new topics
+  To do: run moldau cluster replicate -r 3, or moldau topic alter TOPIC -r 3 for some of them; set default.replication.factor=3 for new topics
 `
 	if err != nil || out.String() != want {
 		t.Errorf("%v:\n%s\nwant\n%s", err, out.String(), want)

@@ -46,7 +46,7 @@ func (h *health) warnOfSingleReplicas(topics []kmsg.MetadataResponseTopic) {
 		what = fmt.Sprintf("%d topics have", n)
 	}
 	h.warn(what+" only one replica (a partition is unavailable while its broker is down, and lost with its disk): "+firstNames(h.SingleReplicaTopics),
-		fmt.Sprintf("if the records matter, copy them to a topic created with -r %[1]d; set default.replication.factor=%[1]d for new topics", min(brokers, 3)))
+		fmt.Sprintf("run moldau cluster replicate -r %[1]d, or moldau topic alter TOPIC -r %[1]d for some of them; set default.replication.factor=%[1]d for new topics", min(brokers, 3)))
 }
 
 func hasSingleReplica(t kmsg.MetadataResponseTopic) bool {

@@ -18,7 +18,8 @@ import (
 )
 
 func (p *Program) partition() *cobra.Command {
-	return group("partition", "List partitions and elect preferred leaders", p.partitionList(), p.partitionLeader())
+	return group("partition", "List and move partitions, and elect preferred leaders",
+		p.partitionList(), p.partitionLeader(), p.partitionMove(), p.partitionMoves())
 }
 
 // listedPartition is one element of partition ls -o json.
@@ -31,20 +32,53 @@ type listedPartition struct {
 	ISR         []int32 `json:"isr"`
 	ELR         []int32 `json:"elr"` // of those not in sync, who has all that is committed (KIP-966)
 	LastELR     []int32 `json:"last_known_elr"`
+	Adding      []int32 `json:"adding,omitempty"` // the replicas that a move is still copying
 }
 
 // partitionFilter says which partitions are listed: those for which one of the conditions that are set holds, or all.
 type partitionFilter struct {
 	underReplicated, leaderless, notPreferred bool
+
+	inLeaderRacks []int32 // the brokers in preferred.leader.racks
 }
 
 func (f *partitionFilter) takes(p *listedPartition) bool {
-	if *f == (partitionFilter{}) {
+	if !f.underReplicated && !f.leaderless && !f.notPreferred {
 		return true
 	}
-	return f.underReplicated && len(p.ISR) < len(p.Replicas) ||
+	replicas := except(p.Replicas, p.Adding)
+	preferred := slices.IndexFunc(replicas, func(id int32) bool { return slices.Contains(f.inLeaderRacks, id) })
+	return f.underReplicated && len(p.ISR) < len(replicas) ||
 		f.leaderless && p.Leader < 0 ||
-		f.notPreferred && len(p.Replicas) > 0 && p.Leader != p.Replicas[0]
+		f.notPreferred && len(replicas) > 0 && p.Leader != replicas[max(0, preferred)]
+}
+
+// brokersInLeaderRacks returns the brokers whose rack is in preferred.leader.racks.
+func brokersInLeaderRacks(ctx context.Context, admin *kadm.Client) (in []int32, err error) {
+	brokers, err := admin.ListBrokers(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing the brokers: %w", err)
+	}
+	brokers = slices.DeleteFunc(brokers, func(b kadm.BrokerDetail) bool { return b.Rack == nil })
+	if len(brokers) == 0 {
+		return nil, nil
+	}
+	described, err := admin.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
+	if err != nil || len(described) == 0 {
+		return nil, fmt.Errorf("reading preferred.leader.racks from broker %d: %w", brokers[0].NodeID, err)
+	}
+	var racks []string
+	for _, c := range described[0].Configs {
+		if c.Key == "preferred.leader.racks" {
+			racks = strings.Split(c.MaybeValue(), ",")
+		}
+	}
+	for _, b := range brokers {
+		if slices.ContainsFunc(racks, func(rack string) bool { return strings.TrimSpace(rack) == *b.Rack }) {
+			in = append(in, b.NodeID)
+		}
+	}
+	return in, nil
 }
 
 func (p *Program) partitionList() *cobra.Command {
@@ -60,8 +94,13 @@ them can become the leader if no replica is in sync.`,
 		Example: "  moldau partition ls --under-replicated --leaderless",
 		Args:    names(0, -1, ""),
 		RunE: run(func(cmd *cobra.Command, names []string) error {
-			return client.answering(cmd.Context(), func(ctx context.Context, _ *kgo.Client, broker kmsg.Requestor) error {
-				all, err := describePartitions(ctx, broker, names, internal)
+			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) (err error) {
+				if filter.notPreferred {
+					if filter.inLeaderRacks, err = brokersInLeaderRacks(ctx, kadm.NewClient(client)); err != nil {
+						return err
+					}
+				}
+				all, err := describeMovingPartitions(ctx, broker, names, internal)
 				list := []listedPartition{}
 				for i := range all {
 					if filter.takes(&all[i]) {
@@ -83,6 +122,20 @@ them can become the leader if no replica is in sync.`,
 	cmd.Flags().BoolVar(&filter.notPreferred, "not-preferred", false, "list partitions that are not led by their preferred replica")
 	cmd.Flags().BoolVar(&internal, "internal", false, "include internal topics")
 	return cmd
+}
+
+// describeMovingPartitions is describePartitions with the replicas that moves are adding.
+func describeMovingPartitions(ctx context.Context, broker kmsg.Requestor, names []string, internal bool) ([]listedPartition, error) {
+	list, err := describePartitions(ctx, broker, names, internal)
+	if !slices.ContainsFunc(list, func(p listedPartition) bool { return len(p.ISR) < len(p.Replicas) }) {
+		return list, err
+	}
+	adding := listAdditions(ctx, broker, func() { list, err = describePartitions(ctx, broker, names, internal) })
+	for i := range list {
+		p := &list[i]
+		p.Adding = except(p.Replicas, established(p.Replicas, p.ISR, adding.of(p.Topic, p.Partition)))
+	}
+	return list, err
 }
 
 // describePartitions returns the partitions of the named topics, of all where none is named, and the errors of those that
@@ -125,7 +178,7 @@ func describePartitions(ctx context.Context, broker kmsg.Requestor, names []stri
 			}
 			for _, p := range t.Partitions {
 				list = append(list, listedPartition{*t.Topic, p.Partition, p.LeaderID, p.LeaderEpoch, orEmpty(p.Replicas), orEmpty(p.ISR),
-					orEmpty(p.EligibleLeaderReplicas), orEmpty(p.LastKnownELR)})
+					orEmpty(p.EligibleLeaderReplicas), orEmpty(p.LastKnownELR), nil})
 			}
 		}
 		next := resp.NextCursor
@@ -145,7 +198,7 @@ func (p *Program) printPartitions(list []listedPartition, output *outputFlag) er
 	tab := newTable(p.Stdout, "TOPIC", "PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "ELR")
 	for i := range list {
 		l := &list[i]
-		tab.row(l.Topic, l.Partition, leaderWord(l.Leader), l.LeaderEpoch, nodeList(l.Replicas), nodeList(l.ISR), nodeList(l.ELR))
+		tab.row(l.Topic, l.Partition, leaderWord(l.Leader), l.LeaderEpoch, replicaList(l.Replicas, l.Adding), nodeList(l.ISR), nodeList(l.ELR))
 	}
 	return tab.flush()
 }
@@ -169,8 +222,8 @@ func (p *Program) partitionLeader() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "leader TOPIC[:PARTITION]...",
 		Short: "Move the leadership of partitions back to their preferred replicas",
-		Long: `Elect the preferred replica, the first in the replica list, as the leader of each partition if it is in
-sync. The cluster also does this periodically (auto.leader.rebalance.enable).`,
+		Long: `Elect the preferred replica as the leader of each partition if it is in sync. That is the first in the replica
+list, or the first in preferred.leader.racks. The cluster also does this periodically (auto.leader.rebalance.enable).`,
 		Example: "  moldau partition leader orders payments:3\n  moldau partition leader --all",
 		Args:    names(0, -1, ""),
 		RunE: run(func(cmd *cobra.Command, args []string) error {

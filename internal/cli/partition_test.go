@@ -31,6 +31,19 @@ func TestPartitionFilter(t *testing.T) {
 	}
 }
 
+func TestPartitionFilterKnowsMovesAndLeaderRacks(t *testing.T) {
+	moving := &listedPartition{Leader: 1, Replicas: []int32{4, 1, 2}, ISR: []int32{1, 2}, Adding: []int32{4}}
+	if f := (partitionFilter{underReplicated: true, notPreferred: true}); f.takes(moving) {
+		t.Error("a partition is listed because of a replica that is being added")
+	}
+	f := partitionFilter{notPreferred: true, inLeaderRacks: []int32{2, 3}}
+	for leader, want := range map[int32]bool{1: true, 2: false, 3: true} {
+		if got := f.takes(&listedPartition{Leader: leader, Replicas: []int32{1, 2, 3}}); got != want {
+			t.Errorf("leader %d: listed = %v, want %v", leader, got, want)
+		}
+	}
+}
+
 func TestPartitionsTable(t *testing.T) {
 	var out bytes.Buffer
 	err := (&Program{Stdout: &out}).printPartitions([]listedPartition{

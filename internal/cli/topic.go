@@ -16,8 +16,8 @@ import (
 )
 
 func (p *Program) topic() *cobra.Command {
-	return group("topic", "List, create, describe, remove and adopt topics",
-		p.topicList(), p.topicCreate(), p.topicDescribe(), p.topicRemove(), p.topicAdopt())
+	return group("topic", "List, create, describe, alter, remove and adopt topics",
+		p.topicList(), p.topicCreate(), p.topicDescribe(), p.topicAlter(), p.topicRemove(), p.topicAdopt())
 }
 
 // listedTopic is one element of topic ls -o json.
@@ -141,7 +141,7 @@ func (p *Program) warnOfOneReplica(ctx context.Context, admin *kadm.Client, topi
 	}
 	for _, t := range topics {
 		fmt.Fprintf(p.Stderr, "warning: topic %q has one replica on a cluster of %d brokers: a partition is unavailable while its broker is down, "+
-			"and is lost with that broker's disk; create the topic with --replicas %d\n", t.Topic, len(brokers), min(len(brokers), 3))
+			"and is lost with that broker's disk; run moldau topic alter %s -r %d\n", t.Topic, len(brokers), t.Topic, min(len(brokers), 3))
 	}
 }
 

@@ -29,6 +29,7 @@ type describedPartition struct {
 	Replicas    []int32 `json:"replicas"`
 	ISR         []int32 `json:"isr"`
 	Offline     []int32 `json:"offline"`
+	Adding      []int32 `json:"adding,omitempty"` // the replicas that a move is adding
 }
 
 type describedConfig struct {
@@ -82,6 +83,7 @@ func describeTopics(ctx context.Context, admin *kadm.Client, names []string, all
 	if err != nil {
 		return nil, errors.Join(append(errs, fmt.Errorf("reading configs: %w", err))...)
 	}
+	moving := describeMoves(ctx, admin, details)
 	var topics []describedTopic
 	for _, name := range found {
 		c, err := configs.On(name, nil)
@@ -92,15 +94,35 @@ func describeTopics(ctx context.Context, admin *kadm.Client, names []string, all
 			errs = append(errs, topicProblem(name, err, c.ErrMessage))
 			continue
 		}
-		topics = append(topics, describeTopic(details[name], c.Configs, all))
+		topics = append(topics, describeTopic(details[name], c.Configs, moving[name], all))
 	}
 	return topics, errors.Join(errs...)
 }
 
-func describeTopic(d kadm.TopicDetail, configs []kadm.Config, all bool) describedTopic {
+// describeMoves returns the moves of the partitions that have a replica out of sync, or none if
+// the controller does not respond promptly.
+func describeMoves(ctx context.Context, admin *kadm.Client, topics kadm.TopicDetails) kadm.ListPartitionReassignmentsResponses {
+	var set kadm.TopicsSet
+	topics.EachPartition(func(p kadm.PartitionDetail) {
+		if len(p.ISR) < len(p.Replicas) {
+			set.Add(p.Topic, p.Partition)
+		}
+	})
+	ctx, cancel := context.WithTimeout(ctx, additionsPatience)
+	defer cancel()
+	moving, _ := admin.ListPartitionReassignments(ctx, set)
+	return moving
+}
+
+func describeTopic(d kadm.TopicDetail, configs []kadm.Config, moving map[int32]kadm.ListPartitionReassignmentsResponse, all bool) describedTopic {
 	t := describedTopic{Name: d.Topic, ID: topicID(d.ID), Internal: d.IsInternal, Configs: []describedConfig{}}
+	factor := 0 // the lowest of any partition, without the replicas that are being added
 	for _, p := range d.Partitions.Sorted() {
-		t.Partitions = append(t.Partitions, describedPartition{p.Partition, p.Leader, p.LeaderEpoch, orEmpty(p.Replicas), orEmpty(p.ISR), orEmpty(p.OfflineReplicas)})
+		adding := moving[p.Partition].AddingReplicas
+		if n := len(except(p.Replicas, adding)); factor == 0 || n < factor {
+			factor = n
+		}
+		t.Partitions = append(t.Partitions, describedPartition{p.Partition, p.Leader, p.LeaderEpoch, orEmpty(p.Replicas), orEmpty(p.ISR), orEmpty(p.OfflineReplicas), adding})
 	}
 	values := make(map[string]string)
 	for _, c := range configs {
@@ -110,7 +132,7 @@ func describeTopic(d kadm.TopicDetail, configs []kadm.Config, all bool) describe
 		}
 	}
 	t.Durability = durability(values)
-	t.Promises = promises(values, d.Partitions.NumReplicas())
+	t.Promises = promises(values, factor)
 	t.Compaction = compactionOf(values)
 	return t
 }
@@ -154,7 +176,7 @@ func (p *Program) printDescribedTopic(t *describedTopic) error {
 		if part.Leader >= 0 {
 			leader = fmt.Sprint(part.Leader)
 		}
-		tab.row(part.Partition, leader, nodeList(part.Replicas), nodeList(part.ISR))
+		tab.row(part.Partition, leader, replicaList(part.Replicas, part.Adding), nodeList(part.ISR))
 	}
 	if err := tab.flush(); err != nil {
 		return err

@@ -33,7 +33,7 @@ func TestDescribeTable(t *testing.T) {
 	}
 	var out bytes.Buffer
 	p := &Program{Stdout: &out}
-	if err := p.printDescribed([]describedTopic{describeTopic(sampleTopic(1, 2, 3), configs, false)}, &outputFlag{}); err != nil {
+	if err := p.printDescribed([]describedTopic{describeTopic(sampleTopic(1, 2, 3), configs, nil, false)}, &outputFlag{}); err != nil {
 		t.Fatal(err)
 	}
 	want := `Topic orders, id AQAAAAAAAAAAAAAAAAAAAA
@@ -56,7 +56,7 @@ all  the operating system of every in-sync replica has it; if only one is in syn
 	if got := squeeze(out.String()); got != squeeze(want) {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}
-	if all := describeTopic(sampleTopic(1), configs, true); len(all.Configs) != len(configs) {
+	if all := describeTopic(sampleTopic(1), configs, nil, true); len(all.Configs) != len(configs) {
 		t.Errorf("%d configs with --all, want %d", len(all.Configs), len(configs))
 	}
 	out.Reset() // log.retention.hours in the broker's file makes a retention.ms whose source is a default, as in Apache Kafka

@@ -1,0 +1,182 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/ids"
+)
+
+func (p *Program) clusterDrain() *cobra.Command {
+	flags, fewerRacks := moveFlags{client: clientFlags{p: p}}, false
+	cmd := &cobra.Command{
+		Use:   "drain ID...",
+		Short: "Move all replicas off brokers, so that they can be stopped for good",
+		Long: `Move all replicas off the named brokers, pinned ones too, and wait until the brokers can be stopped for good.
+They get no new replicas until they are unregistered or the drain is cancelled. A broker that is down can be
+drained too: its replicas are copied from the others.
+
+The controller runs the moves, so they go on if this command is interrupted. Run it again to wait for them.`,
+		Example: "  moldau cluster drain 4 --dry-run\n  moldau cluster drain 4",
+		Args:    names(1, -1, "at least one broker id"),
+		RunE: run(func(cmd *cobra.Command, args []string) error {
+			brokers, err := parseBrokerIDs(args)
+			if err != nil {
+				return err
+			}
+			command := balance.Command{Action: balance.Drain, Brokers: convertIDs[ids.NodeID](brokers), FewerRacks: fewerRacks}
+			job := moveJob{
+				inScope:    func(m move) bool { return overlap(m.From, brokers) || overlap(m.To, brokers) },
+				reached:    func(_ string, _ int32, replicas []int32) bool { return !overlap(replicas, brokers) },
+				finish:     func(ctx context.Context, m *mover) (string, error) { return m.afterDrain(ctx, brokers) },
+				cancelWith: "moldau cluster drain " + strings.Join(args, " ") + " --cancel",
+			}
+			if flags.cancel {
+				command.Action, job.finish = balance.Undrain, nil
+			}
+			return flags.plan(cmd.Context(), command, job)
+		}),
+	}
+	flags.add(cmd, "cancel the unfinished moves, and let the brokers have replicas again")
+	cmd.ValidArgsFunction = flags.client.completeBrokers
+	cmd.Flags().BoolVar(&fewerRacks, "allow-fewer-racks", false, fewerRacksUsage)
+	return cmd
+}
+
+// afterDrain says what is left to do in order to retire brokers that have no replicas.
+func (m *mover) afterDrain(ctx context.Context, brokers []int32) (string, error) {
+	var v *clusterView
+	err := m.request(ctx, func(ctx context.Context, _ *kadm.Client) (err error) {
+		v, _, err = viewCluster(ctx, m.client, m.client)
+		return err
+	})
+	if err != nil {
+		return "", fmt.Errorf("the drain has finished, but the next steps are unknown: %w; run the command again", err)
+	}
+	var lines []string
+	for _, id := range brokers {
+		lines = append(lines, fmt.Sprintf("Broker %d has no replicas. %s", id, v.stepsToRetire(id)))
+	}
+	return strings.Join(lines, "\n"), nil
+}
+
+func (v *clusterView) stepsToRetire(id int32) string {
+	var steps []string
+	if v.quorum == nil {
+		steps = append(steps, "check with moldau quorum status that it is not a voter")
+	} else if v.isVoter(id) {
+		steps = append(steps, "check with moldau quorum status that the controller quorum can spare it, because it is a voter")
+	}
+	if b, registered := v.member(id); registered {
+		if !b.IsFenced {
+			steps = append(steps, "stop it")
+		}
+		steps = append(steps, fmt.Sprintf("run moldau cluster unregister %d", id))
+	}
+	if len(steps) == 0 {
+		return "Nothing is left to do."
+	}
+	return "Next: " + strings.Join(steps, ", then ") + "."
+}
+
+func (v *clusterView) isVoter(id int32) bool {
+	return v.quorum != nil && slices.ContainsFunc(v.quorum.Voters, func(n quorumNode) bool { return n.ID == id })
+}
+
+func (v *clusterView) member(id int32) (b kmsg.DescribeClusterResponseBroker, registered bool) {
+	i := slices.IndexFunc(v.members, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == id })
+	if i < 0 {
+		return b, false
+	}
+	return v.members[i], true
+}
+
+// unregisteredBroker is cluster unregister -o json.
+type unregisteredBroker struct {
+	ID int32 `json:"id"`
+}
+
+func (p *Program) clusterUnregister() *cobra.Command {
+	client, output, force := clientFlags{p: p}, outputFlag{}, false
+	cmd := &cobra.Command{
+		Use:   "unregister ID",
+		Short: "Remove a broker that is stopped for good from the cluster",
+		Long: `Remove a stopped broker from the cluster, so that it is no longer reported as missing. Drain it first.
+If it is started again, it registers as a new broker.`,
+		Args: names(1, 1, "one broker id"),
+		RunE: run(func(cmd *cobra.Command, args []string) error {
+			brokers, err := parseBrokerIDs(args)
+			if err != nil {
+				return err
+			}
+			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
+				if err := unregister(ctx, client, broker, brokers[0], force); err != nil {
+					return fmt.Errorf("cannot unregister broker %d: %w", brokers[0], err)
+				}
+				if output.json() {
+					return printJSON(p.Stdout, unregisteredBroker{brokers[0]})
+				}
+				fmt.Fprintf(p.Stdout, "Unregistered broker %d.\n", brokers[0])
+				return nil
+			})
+		}),
+	}
+	client.add(cmd)
+	output.add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.completeBrokers
+	cmd.Flags().BoolVar(&force, "force", false, "unregister it even if it still has replicas, which stay assigned to it")
+	return cmd
+}
+
+func unregister(ctx context.Context, client *kgo.Client, broker kmsg.Requestor, id int32, force bool) error {
+	v, broker, err := viewCluster(ctx, client, broker)
+	if err != nil {
+		return err
+	}
+	for _, b := range v.brokers() {
+		if b.ID == id && b.Replicas > 0 && !force {
+			return fmt.Errorf("it still has %s; run moldau cluster drain %d first, or give --force", countOf(b.Replicas, "replica"), id)
+		}
+		if b.ID == id && b.State == brokerUp { // Apache Kafka would accept it
+			return fmt.Errorf("it is still up; stop it, and wait until moldau cluster brokers lists it as %s", brokerFenced)
+		}
+	}
+	req := kmsg.NewPtrUnregisterBrokerRequest()
+	req.BrokerID = id
+	resp, err := req.RequestWith(ctx, broker)
+	if err != nil {
+		return err
+	}
+	return brokerError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// completeBrokers offers the ids of the registered brokers, within a second.
+func (f *clientFlags) completeBrokers(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	f.timeout = time.Second
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
+	defer cancel()
+	var offered []string
+	_ = f.answering(ctx, func(ctx context.Context, _ *kgo.Client, broker kmsg.Requestor) error {
+		members, err := describeMembers(ctx, broker)
+		if err != nil {
+			return err
+		}
+		for _, b := range members.Brokers {
+			if id := strconv.Itoa(int(b.NodeID)); !slices.Contains(args, id) {
+				offered = append(offered, id)
+			}
+		}
+		return nil
+	})
+	return offered, cobra.ShellCompDirectiveNoFileComp
+}

@@ -1,0 +1,297 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/broker"
+	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/inproc"
+)
+
+// startMovable starts a cluster whose nodes the test can stop.
+func startMovable(t *testing.T, opts ...embedded.Option) (*testCluster, *embedded.Cluster) {
+	t.Helper()
+	nodes := embedded.Start(t, opts...)
+	client, err := kgo.NewClient(kgo.SeedBrokers(nodes.Addrs()...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return &testCluster{t, strings.Join(nodes.Addrs(), ","), client}, nodes
+}
+
+func decoded[T any](c *testCluster, args ...string) (v T) {
+	c.t.Helper()
+	if err := json.Unmarshal([]byte(c.ok("", append(args, "-o", "json")...).stdout), &v); err != nil {
+		c.t.Fatal(err)
+	}
+	return v
+}
+
+// expect runs a command line, and checks its exit status and that it printed each of want.
+func (c *testCluster) expect(status int, line string, want ...string) {
+	c.t.Helper()
+	got := c.run("", strings.Fields(line)...)
+	text := squeeze(got.stdout) + got.stderr
+	if got.status != status || slices.ContainsFunc(want, func(w string) bool { return !strings.Contains(text, w) }) {
+		c.t.Fatalf("moldau %s: status %d:\n%s\nwant status %d and %q", line, got.status, text, status, want)
+	}
+}
+
+// awaitReplicas waits until the brokers have these numbers of replicas, in the order of their ids.
+func (c *testCluster) awaitReplicas(want ...int) {
+	c.t.Helper()
+	c.await(fmt.Sprint("replica counts ", want), func() bool {
+		return slices.EqualFunc(decoded[[]listedBroker](c, "cluster", "brokers"), want, func(b listedBroker, n int) bool { return b.Replicas == n })
+	})
+}
+
+// throttles returns the throttle configs that are set on the topic and on broker 1.
+func (c *testCluster) throttles(topic string) (set []string) {
+	c.t.Helper()
+	admin := kadm.NewClient(c.client)
+	topics, err := admin.DescribeTopicConfigs(c.t.Context(), topic)
+	brokers, err2 := admin.DescribeBrokerConfigs(c.t.Context(), 1)
+	if err := errors.Join(err, err2); err != nil {
+		c.t.Fatal(err)
+	}
+	for _, entry := range slices.Concat(topics[0].Configs, brokers[0].Configs) {
+		if strings.Contains(entry.Key, ".throttled.") && entry.Source != kmsg.ConfigSourceDefaultConfig && entry.Value != nil {
+			set = append(set, entry.Key+"="+*entry.Value)
+		}
+	}
+	slices.Sort(set)
+	return set
+}
+
+// startGrowable starts three nodes, and lays out a fourth, a broker-only node, for the test to start.
+func startGrowable(t *testing.T) (*testCluster, *inproc.Node[*broker.Broker]) {
+	t.Helper()
+	nodes := &inproc.Cluster[*broker.Broker]{New: broker.NewInProcess, Logger: slog.New(slog.DiscardHandler), Disposable: true,
+		Settings: inproc.Settings("broker.heartbeat.interval.ms", "100")}
+	t.Cleanup(func() {
+		if err := nodes.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	for id := 1; id <= 4; id++ {
+		if _, err := nodes.Add(id, config.Roles{Broker: true, Controller: id <= 3}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := inproc.Start(t.Context(), nodes.Nodes[:3]...); err != nil {
+		t.Fatal(err)
+	}
+	return &testCluster{t: t, brokers: nodes.Nodes[0].Addr}, nodes.Nodes[3]
+}
+
+func TestAddAndDrainBroker(t *testing.T) {
+	t.Parallel()
+	const total = 24 // replicas
+	c, fourth := startGrowable(t)
+	c.awaitReplicas(0, 0, 0)
+	c.await("a topic on three brokers", func() bool { return c.run("", "topic", "create", "t", "-p", "8", "-r", "3").status == statusOK })
+	records := strings.Repeat("record\n", 100)
+	c.ok(records, "put", "t")
+
+	// The new broker gets its share without any command.
+	if err := fourth.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c.await("even replicas and leaders", func() bool {
+		brokers := decoded[[]listedBroker](c, "cluster", "brokers")
+		return len(brokers) == 4 && !slices.ContainsFunc(brokers, func(b listedBroker) bool {
+			return b.Replicas != total/4 || b.InSync != total/4 || b.Leads != 2
+		})
+	})
+	c.expect(statusOK, "partition moves --wait")
+
+	c.expect(statusError, "cluster drain 9", "broker 9 is not registered")
+	c.expect(statusError, "cluster drain 3 4", "INVALID_REPLICATION_FACTOR")
+	c.expect(statusError, "cluster unregister 4", "run moldau cluster drain 4 first")
+	if plan := decoded[moveResult](c, "cluster", "drain", "4", "--dry-run"); plan.State != movesDryRun || len(plan.Moves) != total/4 {
+		t.Fatalf("the plan for %d replicas is %+v", total/4, plan)
+	}
+	c.expect(statusOK, "partition moves", "No moves are under way.")
+
+	c.expect(statusOK, "cluster drain 4", fmt.Sprintf("Finished %d moves.", total/4), "Broker 4 has no replicas. Next: stop it, then run moldau cluster unregister 4.")
+	c.awaitReplicas(total/3, total/3, total/3, 0)
+	c.expect(statusOK, "cluster balance")
+	c.awaitReplicas(total/3, total/3, total/3, 0)
+	c.expect(statusError, "cluster unregister 4", "it is still up")
+	c.expect(statusOK, "cluster drain 4 --cancel", "Cancelled 0 moves.")
+	c.expect(statusOK, "cluster balance", "Finished ")
+	c.awaitReplicas(total/4, total/4, total/4, total/4)
+
+	if err := fourth.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	c.expect(statusError, "cluster restart-check 1", "NOT safe to stop node 1 now", "would fall below min.insync.replicas")
+	c.expect(statusOK, "cluster drain 4", "run moldau cluster unregister 4")
+	c.expect(statusOK, "cluster unregister 4", "Unregistered broker 4.")
+	c.awaitReplicas(total/3, total/3, total/3)
+	if got := c.ok("", "cat", "t", "-e").stdout; got != records {
+		t.Errorf("read %d bytes after the moves, want %d", len(got), len(records))
+	}
+}
+
+func TestChangeReplicationFactor(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, embedded.Nodes(3), embedded.Config("default.replication.factor", "1"),
+		embedded.Config("offsets.topic.replication.factor", "1"), embedded.Topic("a", 3), embedded.Topic("b", 3))
+	c.ok("one\ntwo\n", "put", "a")
+	factors := func(want map[string]int) func() bool {
+		return func() bool {
+			return !slices.ContainsFunc(decoded[[]listedPartition](c, "partition", "ls", "--internal"), func(p listedPartition) bool {
+				return want[p.Topic] != 0 && len(p.ISR) != want[p.Topic]
+			})
+		}
+	}
+	c.expect(statusError, "cluster restart-check 2", "would go offline", "moldau topic alter")
+	c.expect(statusError, "topic alter a -r 4", "INVALID_REPLICATION_FACTOR")
+	c.expect(statusError, "topic alter missing -r 2", `topic "missing" does not exist`)
+	c.expect(statusOK, "topic alter a -r 3", "Finished 3 moves.")
+	c.expect(statusOK, "cluster replicate -r 2", "Finished 6 moves.")
+	c.await("the raised factors", factors(map[string]int{"a": 3, "b": 2, "__consumer_offsets": 2}))
+	c.expect(statusOK, "cluster replicate --no-wait", "Started 6 moves", "moldau partition moves --wait")
+	c.expect(statusOK, "partition moves --wait", "No moves are under way.")
+	c.await("three replicas", factors(map[string]int{"a": 3, "b": 3, "__consumer_offsets": 3}))
+	c.expect(statusOK, "cluster restart-check 2", "Safe to stop node 2 now")
+	c.expect(statusOK, "topic alter a -r 1", "Finished 3 moves.")
+	c.await("the lowered factor", factors(map[string]int{"a": 1, "b": 3}))
+}
+
+func TestMovePartition(t *testing.T) {
+	t.Parallel()
+	c, nodes := startMovable(t, embedded.Nodes(3), embedded.Config("default.replication.factor", "1"), embedded.Topic("t", 1))
+	c.ok("one\ntwo\n", "put", "t")
+	c.expect(statusError, "partition move t:1 --to 1", "partition t:1 does not exist")
+	c.expect(statusError, "partition move t --to 1,9 --throttle 1MiB", "INVALID_REPLICA_ASSIGNMENT")
+	c.await("no throttle after a rejected move", func() bool { return c.throttles("t") == nil })
+	c.expect(statusOK, "partition move t --to 3")
+	c.expect(statusOK, "partition move t:0 --to 1 --dry-run", "t 0 3 1 ", "Dry run: 1 move would copy")
+
+	// The move cannot finish while the only replica is down.
+	if err := nodes.Stop(3); err != nil {
+		t.Fatal(err)
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	r := &runningCommand{status: make(chan int, 1)}
+	p := &Program{Stdout: &r.stdout, Stderr: &r.stderr}
+	go func() {
+		r.status <- p.Main(ctx, strings.Fields("partition move t --to 1 --throttle 1MiB -b "+c.brokers))
+	}()
+	c.await("the blocked move", func() bool { return strings.Contains(r.stderr.String(), "because the partition has no leader: t-0") })
+	interrupt()
+	if got := r.wait(); got.status != statusError || !strings.Contains(got.stderr, "the moves go on") || !strings.Contains(got.stderr, "moldau partition move t --cancel") {
+		t.Errorf("interrupted: %+v", got)
+	}
+	want := []string{"follower.replication.throttled.rate=1048576", followerThrottled + "=0:1", "leader.replication.throttled.rate=1048576", leaderThrottled + "=0:3"}
+	c.await("the throttle", func() bool { return slices.Equal(c.throttles("t"), want) })
+	c.expect(statusOK, "partition moves", "t 0 3 1 operator", "blocked: the partition has no leader")
+	c.expect(statusOK, "partition ls t", "1,3 (adding 1)")
+	c.expect(statusOK, "topic describe t", "1,3 (adding 1)", "the only replica")
+	c.expect(statusOK, "partition move t --cancel", "Cancelled 1 move.")
+	c.await("no throttle after a cancellation", func() bool { return c.throttles("t") == nil })
+
+	// A command that waits outlasts the loss of the whole cluster.
+	r = c.start(strings.Fields("partition move t --to 1,2 --throttle 1MiB --timeout 2s")...)
+	c.await("the blocked move", func() bool { return strings.Contains(r.stderr.String(), "blocked") })
+	if err := nodes.Crash(); err != nil {
+		t.Fatal(err)
+	}
+	c.await("the retry", func() bool { return strings.Contains(r.stderr.String(), "retrying") })
+	if err := nodes.Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.wait(); got.status != statusOK || got.stdout != "Finished 1 move.\n" {
+		t.Fatalf("after the restart: %+v", got)
+	}
+	c.await("no throttle after the move", func() bool { return c.throttles("t") == nil })
+	if got := c.ok("", "cat", "t", "-e").stdout; got != "one\ntwo\n" {
+		t.Errorf("read %q after the move", got)
+	}
+}
+
+func TestProgress(t *testing.T) {
+	for terminal, want := range map[bool]string{
+		false: "0 of 2 moves done, 4.0 MiB left\nblocked, because broker 4 is down: t-1\n1 of 2 moves done, 1.0 MiB left, about 2s\n",
+		true: "\r\x1b[K[                ] 0 of 2 moves done, 4.0 MiB left\r\x1b[Kblocked, because broker 4 is down: t-1\n" +
+			"\r\x1b[K[========        ] 1 of 2 moves done, 2.0 MiB left, about 1s\r\x1b[K[============    ] 1 of 2 moves done, 1.0 MiB left, about 2s",
+	} {
+		var out bytes.Buffer
+		p, start := (&Program{Stderr: &out}).newProgress(), time.Now()
+		p.terminal = terminal
+		first := move{Topic: "t", Bytes: 2 << 20, BytesLeft: 2 << 20}
+		second := move{Topic: "t", Partition: 1, Bytes: 2 << 20, BytesLeft: 2 << 20}
+		p.update(start, []move{first, second})
+		second.Blocked = "broker 4 is down"
+		p.update(start.Add(time.Second), []move{second})
+		second.BytesLeft = 1 << 20
+		p.update(start.Add(6*time.Second), []move{second})
+		if out.String() != want {
+			t.Errorf("terminal %v:\n%q\nwant\n%q", terminal, out.String(), want)
+		}
+	}
+}
+
+func TestByteRate(t *testing.T) {
+	for text, want := range map[string]byteRate{"500": 500, "50MiB": 50 << 20, "2kb/s": 2000, "0": 0, "-1": 0, "5M": 0, "1.5GB": 0, "": 0, "9999999999999GiB": 0} {
+		var got byteRate
+		if err := got.Set(text); got != want || (err != nil) != (want == 0) {
+			t.Errorf("%q: %d, %v; want %d", text, got, err, want)
+		}
+	}
+}
+
+func TestRestartCheck(t *testing.T) {
+	const (
+		quorum  = "the controller quorum would have 1 of 3 voters, and it needs 2"
+		underT0 = "1 partition would fall below min.insync.replicas and reject acks=all: t-0"
+		under   = "2 partitions would fall below min.insync.replicas and reject acks=all: t-0, t-1"
+	)
+	for _, tt := range []struct {
+		name   string
+		nodes  []int32
+		change func(v *clusterView)
+		want   []string
+	}{
+		{"healthy", []int32{1}, func(*clusterView) {}, nil},
+		{"two at once", []int32{1, 2}, func(*clusterView) {}, []string{quorum, under}},
+		{"another replica is behind", []int32{1}, func(v *clusterView) { v.topics[0].Partitions[0].ISR = []int32{1, 2} }, []string{underT0}},
+		{"its own replica is behind", []int32{3}, func(v *clusterView) { v.topics[0].Partitions[0].ISR = []int32{1} }, nil},
+		{"the last in sync", []int32{1}, func(v *clusterView) { v.topics[0].Partitions[0].ISR = []int32{1} }, []string{"1 partition would go offline: t-0"}},
+		{"a silent voter", []int32{1}, func(v *clusterView) { v.quorum.Voters[2].HeardMs = -1 }, []string{quorum}},
+		{"a broker that has just died", []int32{1}, func(v *clusterView) {
+			v.dirs = []brokerDirs{{broker: v.members[2], err: errors.New("refused")}}
+		}, []string{quorum, under}},
+		{"a new replica of a partition that had one", []int32{2}, func(v *clusterView) {
+			v.topics[0].Partitions[0].ISR, v.adding = []int32{1, 2}, additions{{Topic: "t"}: {2, 3}}
+		}, nil},
+		{"no controller", []int32{1}, func(v *clusterView) { v.quorum = nil }, []string{"there is no active controller, so leaders cannot fail over"}},
+	} {
+		v := threeBrokers()
+		tt.change(v)
+		c, err := checkRestart(v, map[string]int{"t": 2}, tt.nodes)
+		if err != nil || c.Safe != (tt.want == nil) || !slices.EqualFunc(c.Problems, tt.want, func(p problem, what string) bool { return p.What == what }) {
+			t.Errorf("%s: %+v, %v; want %q", tt.name, c, err, tt.want)
+		}
+	}
+	if _, err := checkRestart(threeBrokers(), nil, []int32{9}); err == nil {
+		t.Error("an unknown node is accepted")
+	}
+}

@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The pause between two looks at the moves grows from the first to the second.
+const (
+	movePollMin = 50 * time.Millisecond
+	movePollMax = time.Second
+)
+
+// wait shows the progress of the moves in scope until none is left. It outlasts the loss of the
+// controller or of any broker, as the moves do. known are the moves that were there at first.
+func (m *mover) wait(ctx context.Context, known []move, inScope func(move) bool) error {
+	bar := m.p.newProgress()
+	defer bar.clear()
+	for _, mv := range known {
+		bar.bytes[mv.String()] = mv.Bytes
+	}
+	failing := false
+	for pause := movePollMin; ; pause = min(2*pause, movePollMax) {
+		asked := time.Now()
+		moves, err := m.list(ctx, inScope)
+		// A long list is work for the controller, so it is asked less often.
+		rest := max(pause, min(4*time.Since(asked), progressLineEvery))
+		switch {
+		case err == nil && len(moves) == 0:
+			return nil
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.Is(err, kerr.ClusterAuthorizationFailed):
+			return err
+		case err == nil:
+			m.measure(ctx, moves)
+			bar.update(time.Now(), moves)
+		case !failing:
+			bar.note("the controller did not respond; retrying (%v)", err)
+		}
+		if failing = err != nil; failing {
+			m.client.ForceMetadataRefresh()
+			rest = pause
+		}
+		if err := sleep(ctx, rest); err != nil {
+			return err
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}
+
+// placed reports whether a partition has the replicas that a command asked for.
+type placed func(topic string, partition int32, replicas []int32) bool
+
+// verify checks that the moves, which are gone, reached their goal: someone else may have cancelled
+// them. A broker's metadata lags behind the controller's, so it looks for up to --timeout.
+func (m *mover) verify(ctx context.Context, reached placed) error {
+	for deadline := time.Now().Add(m.timeout); ; {
+		topics, err := m.topics(ctx)
+		var missed []move
+		for _, t := range topics {
+			for _, p := range t.Partitions {
+				if !reached(topicName(t), p.Partition, p.Replicas) {
+					missed = append(missed, move{Topic: topicName(t), Partition: p.Partition})
+				}
+			}
+		}
+		if len(missed) > 0 {
+			err = fmt.Errorf("partitions that do not have the requested replicas, because they are new or their moves were cancelled: %s; run the command again", firstNames(missed))
+		}
+		if err == nil || time.Now().After(deadline) {
+			return err
+		}
+		if err := sleep(ctx, 2*movePollMin); err != nil {
+			return err
+		}
+	}
+}
+
+// topics returns fresh metadata of all topics.
+func (m *mover) topics(ctx context.Context) (topics []kmsg.MetadataResponseTopic, err error) {
+	err = m.request(ctx, func(ctx context.Context, _ *kadm.Client) error {
+		topics, err = fetchTopics(ctx, m.client, nil)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading metadata: %w", err)
+	}
+	return topics, nil
+}

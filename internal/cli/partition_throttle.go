@@ -1,0 +1,217 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Kafka's replication throttle (KIP-73) is a rate on each broker, and on each topic a list of the
+// replicas that it applies to, as PARTITION:BROKER.
+const (
+	leaderThrottled   = "leader.replication.throttled.replicas"
+	followerThrottled = "follower.replication.throttled.replicas"
+)
+
+var throttleRates = []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate"}
+
+// byteRate is a flag in bytes per second.
+type byteRate int64
+
+var byteUnits = map[string]int64{"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
+
+func (r *byteRate) Set(text string) error {
+	text = strings.TrimSuffix(strings.ToLower(text), "/s")
+	digits := strings.TrimRight(text, "kmgib")
+	n, err := strconv.ParseInt(digits, 10, 64)
+	unit := byteUnits[text[len(digits):]]
+	if err != nil || n < 1 || unit == 0 || n > math.MaxInt64/unit {
+		return errors.New("it must be a whole number above 0, optionally followed by kB, MB, GB, KiB, MiB or GiB")
+	}
+	*r = byteRate(n * unit)
+	return nil
+}
+
+func (r *byteRate) String() string { return strconv.FormatInt(int64(*r), 10) }
+func (r *byteRate) Type() string   { return "rate" }
+
+// throttledReplicas holds the entries of the two lists, by topic and config name.
+type throttledReplicas map[string]map[string][]string
+
+// describeThrottles reads the lists of the topics. A topic that is gone has none.
+func describeThrottles(ctx context.Context, admin *kadm.Client, topics []string) (throttledReplicas, error) {
+	all := throttledReplicas{}
+	for batch := range slices.Chunk(topics, minISRBatch) {
+		described, err := admin.DescribeTopicConfigs(ctx, batch...)
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range described {
+			all[t.Name] = map[string][]string{}
+			for _, c := range t.Configs {
+				if (c.Key == leaderThrottled || c.Key == followerThrottled) && c.MaybeValue() != "" {
+					all[t.Name][c.Key] = strings.Split(strings.ReplaceAll(c.MaybeValue(), " ", ""), ",")
+				}
+			}
+		}
+	}
+	return all, nil
+}
+
+// writeThrottles replaces the two lists of a topic.
+func writeThrottles(ctx context.Context, admin *kadm.Client, topic string, lists map[string][]string) error {
+	var changes []kadm.AlterConfig
+	for _, name := range []string{leaderThrottled, followerThrottled} {
+		change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name}
+		if entries := lists[name]; slices.Contains(entries, "*") {
+			continue // it covers every replica, and cannot be mixed with entries
+		} else if len(entries) > 0 {
+			change.Op, change.Value = kadm.SetConfig, new(strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ","))
+		}
+		changes = append(changes, change)
+	}
+	return alterError(admin.AlterTopicConfigs(ctx, changes, topic))
+}
+
+func alterError(results kadm.AlterConfigsResponses, err error) error {
+	for _, r := range results {
+		if err == nil && r.Err != nil {
+			err = fmt.Errorf("%s: %w %s", r.Name, r.Err, r.ErrMessage)
+		}
+	}
+	return err
+}
+
+// changeRates applies op to both rates on those brokers that are up and chosen.
+func changeRates(ctx context.Context, admin *kadm.Client, op kadm.IncrementalOp, value *string, chosen func(int32) bool) error {
+	up, err := admin.ListBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	brokers := slices.DeleteFunc(up.NodeIDs(), func(id int32) bool { return !chosen(id) })
+	if len(brokers) == 0 {
+		return nil // no brokers would stand for the cluster-wide default
+	}
+	var changes []kadm.AlterConfig
+	for _, name := range throttleRates {
+		changes = append(changes, kadm.AlterConfig{Op: op, Name: name, Value: value})
+	}
+	return alterError(admin.AlterBrokerConfigs(ctx, changes, brokers...))
+}
+
+// setThrottle limits what the old replicas of the moves send, and what the new ones fetch.
+func (m *mover) setThrottle(ctx context.Context, moves []move, rate byteRate) error {
+	var set kadm.TopicsSet
+	involved := map[int32]bool{}
+	for _, mv := range moves {
+		set.Add(mv.Topic, mv.Partition)
+	}
+	err := m.request(ctx, func(ctx context.Context, admin *kadm.Client) error {
+		lists, err := describeThrottles(ctx, admin, set.Topics())
+		if err != nil {
+			return err
+		}
+		for _, mv := range moves {
+			for name, brokers := range map[string][]int32{leaderThrottled: mv.From, followerThrottled: except(mv.To, mv.From)} {
+				for _, id := range brokers {
+					lists[mv.Topic][name] = append(lists[mv.Topic][name], fmt.Sprintf("%d:%d", mv.Partition, id))
+					involved[id] = true
+				}
+			}
+		}
+		for topic := range set {
+			if err := writeThrottles(ctx, admin, topic, lists[topic]); err != nil {
+				return err
+			}
+		}
+		return changeRates(ctx, admin, kadm.SetConfig, new(rate.String()), func(id int32) bool { return involved[id] })
+	})
+	if err != nil {
+		return fmt.Errorf("setting the throttle failed, so no move was started: %w", err)
+	}
+	return nil
+}
+
+// unthrottle takes the partitions in set that are not moving out of the lists. If that leaves no
+// throttled replica in the cluster, it also removes the brokers' rates. justSet says that this
+// command wrote the lists, which a broker may not show yet.
+func (m *mover) unthrottle(ctx context.Context, set kadm.TopicsSet, justSet bool) error {
+	err := m.request(ctx, func(ctx context.Context, admin *kadm.Client) error {
+		moves, err := listReassignments(ctx, m.client, m.timeout)
+		if err != nil {
+			return err
+		}
+		var idle kadm.TopicsSet
+		set.Each(func(topic string, partition int32) { idle.Add(topic, partition) })
+		for _, mv := range moves {
+			idle.Delete(mv.Topic, mv.Partition)
+		}
+		lists, err := describeThrottles(ctx, admin, idle.Topics())
+		if err != nil {
+			return err
+		}
+		changed := false
+		for topic := range lists {
+			if lists.remove(topic, idle) || justSet {
+				if err := writeThrottles(ctx, admin, topic, lists[topic]); err != nil {
+					return err
+				}
+				changed = true
+			}
+		}
+		if !changed {
+			return nil
+		}
+		return m.removeUnusedRates(ctx, admin, lists)
+	})
+	if err != nil {
+		return fmt.Errorf("removing the throttle: %w; run the command again", err)
+	}
+	return nil
+}
+
+// remove drops the entries of a topic's partitions in set, and reports whether there were any.
+func (t throttledReplicas) remove(topic string, set kadm.TopicsSet) (removed bool) {
+	for name, entries := range t[topic] {
+		t[topic][name] = slices.DeleteFunc(entries, func(entry string) bool {
+			number, _, _ := strings.Cut(entry, ":")
+			partition, err := strconv.ParseInt(number, 10, 32)
+			return err == nil && set.Lookup(topic, int32(partition))
+		})
+		removed = removed || len(t[topic][name]) < len(entries)
+	}
+	return removed
+}
+
+// removeUnusedRates removes the brokers' rates unless a topic still has throttled replicas.
+// written has the lists that were just stored.
+func (m *mover) removeUnusedRates(ctx context.Context, admin *kadm.Client, written throttledReplicas) error {
+	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, m.client)
+	if err != nil {
+		return err
+	}
+	var topics []string
+	for _, t := range metadata.Topics {
+		topics = append(topics, topicName(t))
+	}
+	all, err := describeThrottles(ctx, admin, topics)
+	if err != nil {
+		return err
+	}
+	for topic, lists := range all {
+		if newer, ok := written[topic]; ok {
+			lists = newer
+		}
+		if len(lists[leaderThrottled])+len(lists[followerThrottled]) > 0 {
+			return nil
+		}
+	}
+	return changeRates(ctx, admin, kadm.DeleteConfig, nil, func(int32) bool { return true })
+}
