@@ -8,7 +8,7 @@ import (
 const (
 	// sampleSize is the number of replicas among which a move is chosen. Looking at all of a
 	// broker's replicas for each move would take minutes in a large cluster.
-	sampleSize = 24
+	sampleSize = 12
 	// sameSizeBytes is a difference in size that is not worth a worse spread of topics.
 	sameSizeBytes = 1 << 20
 	// Bytes count as even while no broker is above the mean by a tenth and by slackBytes. Below

@@ -112,10 +112,14 @@ type broker struct {
 	leaders int
 }
 
+// partition has all that choosing a move reads in one place. A plan samples millions of them at
+// random, and its time goes into cache misses.
 type partition struct {
+	on     []*broker
+	inline [3]*broker // backs on, for the usual replication factors
+	Bytes  int64
+	topic  int
 	*Partition
-	topic int
-	on    []*broker
 }
 
 func newCluster(in Input) *cluster {
@@ -134,12 +138,13 @@ func newCluster(in Input) *cluster {
 	for i := range in.Partitions {
 		p := &c.partitions[i]
 		p.Partition, p.topic = &in.Partitions[i], topics.of(in.Partitions[i].Name.Topic)
-		p.on = make([]*broker, len(p.Replicas))
-		for j, id := range p.Replicas {
-			if p.on[j] = brokers[id]; p.on[j] == nil {
-				p.on[j] = add(Broker{ID: id, State: Down})
+		p.on, p.Bytes = p.inline[:0], p.Partition.Bytes
+		for _, id := range p.Replicas {
+			if brokers[id] == nil {
+				add(Broker{ID: id, State: Down})
 			}
-			p.on[j].gain(p)
+			p.on = append(p.on, brokers[id])
+			brokers[id].gain(p)
 		}
 	}
 	return c
