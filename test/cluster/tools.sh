@@ -219,8 +219,34 @@ reassignments() {
   leaders tools-pair 2 2 3
   prefer 0 1,2
   leaders tools-pair 1 2 3
-  [ "$broker" = moldau ] || return 0
-  refused 'cannot be moved to' reassign tools-one 0 2 --execute # until it is built
+}
+
+# moves has the tool plan a move of a new topic from broker 1 to broker 3, and run it with a throttle.
+moves() {
+  create tools-moved 1,1 1
+  seq 1000 | "$moldau" put tools-moved -b "$bootstrap"
+  echo '{"version":1,"topics":[{"topic":"tools-moved"}]}' >"$work/topics.json"
+  at kafka-reassign-partitions --generate --topics-to-move-json-file "$work/topics.json" --broker-list 3 |
+    grep '^{' | tail -1 >"$work/plan.json"
+  matches 'Successfully started partition reassignments' "$(planned --execute --throttle 1000000)"
+  matches 'leader.replication.throttled.replicas=[01]:1,[01]:1' "$(at kafka-topics --describe --topic tools-moved)"
+}
+planned() { at kafka-reassign-partitions --reassignment-json-file "$work/plan.json" "$@"; } # ARGS...
+moved() {
+  local out
+  out=$(planned --verify)
+  equal 2 "$(grep -c 'Reassignment of partition tools-moved-[01] is complete' <<<"$out")"
+  matches 'Clearing topic-level throttles on topic tools-moved' "$out"
+  leaders tools-moved 3 3
+  equal "$(seq 1000)" "$("$moldau" cat tools-moved -e -b "$bootstrap" | sort -n)"
+  at kafka-topics --delete --topic tools-moved
+}
+# cancelled starts a move that cannot finish, because its only source, broker 2, is down.
+cancelled() {
+  matches 'Successfully started' "$(reassign tools-one 1 3 --execute)"
+  matches '^tools-one-1: replicas: 3,2. adding: 3. removing: 2.$' "$(at kafka-reassign-partitions --list)"
+  matches 'Successfully cancelled partition reassignment for: tools-one-1' "$(reassign tools-one 1 3 --cancel --preserve-throttles)"
+  matches '^No partition reassignments found.$' "$(at kafka-reassign-partitions --list)"
 }
 
 unregistered() {
@@ -292,6 +318,8 @@ check "kafka-metadata-quorum describe --replication" replication 1 2 3
 check "kafka-log-dirs" directories
 check "kafka-replica-verification" verification
 check "kafka-reassign-partitions" reassignments
+check "kafka-reassign-partitions --generate, and --execute with a throttle" moves
+eventually "kafka-reassign-partitions --verify" moved
 check "kafka-cluster unregister of nobody" unregister_unknown
 
 kill_node 2
@@ -301,6 +329,7 @@ check "broker 2 down: kafka-broker-api-versions of two" api_versions 1 3
 check "broker 2 down: kafka-leader-election preferred is refused" preferred_down
 eventually "broker 2 down: kafka-metadata-quorum describe --replication" replication 1 3
 check "broker 2 down: kafka-log-dirs of it is refused" refused 'brokers do not exist.*2' at kafka-log-dirs --describe --broker-list 1,2,3
+check "broker 2 down: kafka-reassign-partitions --cancel" cancelled
 check "broker 2 down: load goes on" load_goes_on
 start_node 2
 eventually "broker 2 back: kafka-topics: nothing is amiss" lists_of_whole
