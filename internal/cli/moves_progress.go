@@ -58,7 +58,7 @@ func (p *progress) update(now time.Time, moves []move) {
 	}
 	p.reportBlocked(moves)
 	done := len(p.bytes) - len(moves)
-	line := fmt.Sprintf("%d of %d moves done, %s left%s", done, len(p.bytes), formatBytes(left), p.estimate(now, left))
+	line := fmt.Sprintf("%d of %s done, %s left%s", done, countOf(len(p.bytes), "move"), formatBytes(left), p.estimate(now, left))
 	switch {
 	case p.terminal:
 		filled := barWidth * done / max(1, len(p.bytes))
