@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/log"
 )
 
@@ -13,8 +14,12 @@ const straysNamed = 20
 // reportStrays tells of partition directories that belong to no topic of this cluster.
 // They stay as they are: somebody copied them there, or will want to know.
 func (b *Broker) reportStrays() {
+	for tp := range b.store.Damaged() {
+		b.deleteIfMoved(tp)
+	}
 	var strays []string
 	for _, l := range b.store.Found() {
+		b.deleteIfMoved(l.TopicPartition())
 		stray, err := b.forgetStray(l)
 		if err != nil {
 			b.deps.Logger.Error("stray partition cannot be closed", "partition", l.TopicPartition().String(), "err", err)
@@ -32,6 +37,27 @@ func (b *Broker) reportStrays() {
 	}
 	b.deps.Logger.Warn("partition directories belong to no topic and are left alone; "+advice, "count", len(strays),
 		"dirs", strings.Join(strays[:min(len(strays), straysNamed)], ","))
+}
+
+// deleteIfMoved deletes the log of a replica that was moved to another broker while this one was
+// down. It keeps a log that does not name its topic, and that of a partition without a leader,
+// which may be all that is left of it.
+func (b *Broker) deleteIfMoved(tp ids.TopicPartition) {
+	b.metadata.applying.Lock()
+	defer b.metadata.applying.Unlock()
+	img := b.metadata.coming.Load()
+	p, known := img.Partition(tp)
+	if !known || !img.CanGrow() || slices.Contains(p.Replicas, b.cfg.NodeID) || p.Leader == ids.NoNode {
+		return
+	}
+	if t, _ := img.Topic(tp.Topic); !b.store.Holds(tp, t.ID) || b.store.Holds(tp, ids.ZeroUUID) {
+		return
+	}
+	if err := b.store.Delete(tp); err != nil {
+		b.deps.Logger.Error("failed to delete a replica that has moved to another broker", "partition", tp.String(), "err", err)
+		return
+	}
+	b.deps.Logger.Info("deleted a replica that moved to another broker while this one was down", "partition", tp.String(), "replicas", p.Replicas)
 }
 
 // forgetStray closes a log if it is a stray. The metadata does not move between the two, but does not wait for the disk either.

@@ -110,6 +110,12 @@ func (c *Core) alter(recs []metadata.Record, t *metadata.Topic, p *metadata.Part
 ) []metadata.Record {
 	ch := c.change(t, p)
 	ch.isr = isrNodes(asked.NewEpochISR)
+	if p.Survivor() != ids.NoNode && len(ch.isr) == len(p.ISR) && metadata.Except(ch.isr, p.ISR) == nil {
+		if ch = c.confirmMove(t, p); ch == nil {
+			answer.ErrorCode = kerr.IneligibleReplica.Code
+			return recs
+		}
+	}
 	answer.LeaderID, answer.LeaderEpoch, answer.PartitionEpoch = int32(p.Leader), int32(p.LeaderEpoch), p.PartitionEpoch
 	for _, id := range ch.isr {
 		answer.ISR = append(answer.ISR, int32(id))

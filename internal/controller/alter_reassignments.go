@@ -103,6 +103,9 @@ func (r *reassignment) admit(at located, added []ids.NodeID) *Refusal {
 	for _, id := range added {
 		if b, _ := r.core.pending.Broker(id); !b.Active() {
 			return refuse(kerr.InvalidReplicaAssignment, "partition %d of topic %q cannot move to broker %d, which is fenced or shutting down; start it first", at.index, at.t.Name, id)
+		} else if len(b.OfflineDirs) > 0 {
+			return refuse(kerr.InvalidReplicaAssignment, "partition %d of topic %q cannot move to broker %d, which has an offline log directory; "+
+				"repair it or remove it from log.dirs, and restart the broker", at.index, at.t.Name, id)
 		}
 		if r.room[id] < size {
 			return refuse(kerr.InvalidReplicaAssignment, "partition %d of topic %q has %d bytes, and broker %d has room for %d; free disk space, or choose another broker",

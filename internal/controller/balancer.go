@@ -73,7 +73,7 @@ func (c *Core) brokersToPlan(leaving []ids.NodeID) []balance.Broker {
 		planned := balance.Broker{ID: b.ID, Rack: rackOf(b), FreeBytes: left[b.ID], PreferLeaders: slices.Contains(racks, rackOf(b))}
 		if slices.Contains(leaving, b.ID) {
 			planned.State = balance.Leaving
-		} else if !b.Active() {
+		} else if !b.Active() || len(b.OfflineDirs) > 0 {
 			planned.State = balance.Down
 		}
 		brokers = append(brokers, planned)
@@ -109,6 +109,8 @@ func (c *Core) blocked(p *metadata.Partition) string {
 			return fmt.Sprintf("broker %d is down", id)
 		} else if b.WithoutRoom() {
 			return fmt.Sprintf("the disks of broker %d are full", id)
+		} else if len(b.OfflineDirs) > 0 {
+			return fmt.Sprintf("broker %d has an offline log directory", id)
 		}
 	}
 	return ""

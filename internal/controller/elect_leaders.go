@@ -85,7 +85,7 @@ func (e *election) elect(t *metadata.Topic, number int32) *Refusal {
 		return refuse(kerr.ElectionNotNeeded, "partition %d of topic %q does not need an election", number, t.Name)
 	}
 	ch := e.core.change(t, p)
-	ch.preferred, ch.unclean = !e.unclean, e.unclean
+	ch.preferred, ch.unclean, ch.requested = !e.unclean, e.unclean, true
 	recs := ch.appendTo(nil, t, int(number))
 	elected := len(recs) > 0 && recs[0].(*metadata.PartitionChangeRecord).Leader >= 0
 	switch {

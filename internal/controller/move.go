@@ -37,11 +37,14 @@ func (c *Core) startMove(t *metadata.Topic, p *metadata.Partition, target []ids.
 
 	ch := c.change(t, p)
 	next.Directories = ch.directoriesOf(next.Replicas)
-	if c.mayComplete(t, &next) {
+	if next.Survivor() == ids.NoNode && c.mayComplete(t, &next) {
 		c.complete(ch, t, &next)
-	} else {
-		ch.setReplicas(next.Replicas, next.Placement)
+		return ch
 	}
+	ch.setReplicas(next.Replicas, next.Placement)
+	// A dropped replica deletes its log when it learns of that, which may be after it was added
+	// again: its fetches until then must not count. For a survivor, see confirmMove.
+	ch.renewed = metadata.Except(p.Replicas, next.Replicas) != nil || next.Survivor() != p.Survivor() && next.Survivor() != ids.NoNode
 	return ch
 }
 
@@ -83,13 +86,27 @@ func (c *Core) complete(ch *partitionChange, t *metadata.Topic, p *metadata.Part
 func (c *Core) CompleteMoves() Decision {
 	var recs []metadata.Record
 	for at := range c.moves {
-		if at.p.Move.Started && c.mayComplete(at.t, at.p) && len(recs) < recordsMax {
+		if at.p.Move.Started && at.p.Survivor() == ids.NoNode && c.mayComplete(at.t, at.p) && len(recs) < recordsMax {
 			ch := c.change(at.t, at.p)
 			c.complete(ch, at.t, at.p)
 			recs = ch.appendTo(recs, at.t, at.index)
 		}
 	}
 	return Decision{Why: "the new replicas are in sync", Records: recs}
+}
+
+// confirmMove returns the change that completes a move to a single replica, or nil.
+//
+// That replica must have its log on disk before the others delete theirs, and only the leader can
+// know when it has. Such a move starts a leader epoch, in which replicas sync before they fetch.
+// The leader confirms it by proposing the ISR as it is (partition.Core.MoveConfirmable).
+func (c *Core) confirmMove(t *metadata.Topic, p *metadata.Partition) *partitionChange {
+	if !c.mayComplete(t, p) {
+		return nil
+	}
+	ch := c.change(t, p)
+	c.complete(ch, t, p)
+	return ch
 }
 
 // cancelMove returns the change that cancels the move of p.

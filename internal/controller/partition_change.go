@@ -34,6 +34,7 @@ type partitionChange struct {
 	preferred bool       // the first replica leads where it can
 	renewed   bool       // the leader begins a new epoch even if it stays
 	unclean   bool       // any available replica leads where no other can
+	requested bool       // an operator asked for the election
 }
 
 // change returns a change of p, a partition of t, that aims at what there is.
@@ -171,8 +172,12 @@ func (ch *partitionChange) elect(isr, elr, last []ids.NodeID) (leader ids.NodeID
 	if len(isr) == 0 && len(elr) == 0 && len(last) > 0 && ch.available(last[0]) {
 		return last[0], true
 	}
-	// A replica that a move is still filling has the least.
-	candidates = slices.Concat(metadata.Except(candidates, p.Adding()), common(candidates, p.Adding()))
+	// A replica that a move is still filling has the least. Only an operator elects it, or a restart
+	// during one of the balancer's moves would truncate a partition that had no other replica.
+	filling := slices.DeleteFunc(slices.Clone(candidates), func(id ids.NodeID) bool { return !p.Filling(id) })
+	if candidates = metadata.Except(candidates, filling); ch.requested {
+		candidates = append(candidates, filling...)
+	}
 	if i := slices.IndexFunc(candidates, ch.available); i >= 0 && ch.unclean {
 		return candidates[i], true
 	}

@@ -64,6 +64,28 @@ func (p *Partition) Removing() []ids.NodeID {
 	return Except(p.Replicas, p.Move.Target)
 }
 
+// Filling reports whether a move has added the replica on node, and that replica is not known to
+// have the committed records.
+func (p *Partition) Filling(node ids.NodeID) bool {
+	return p.Move != nil && !slices.Contains(p.Move.Original, node) &&
+		!slices.Contains(p.ISR, node) && !slices.Contains(p.ELR, node) && !slices.Contains(p.LastKnownELR, node)
+}
+
+// OnlyCopy reports whether p has no replica but that on node, apart from those that a move is
+// still filling.
+func (p *Partition) OnlyCopy(node ids.NodeID) bool {
+	return !slices.ContainsFunc(p.Replicas, func(id ids.NodeID) bool { return id != node && !p.Filling(id) })
+}
+
+// Survivor returns the replica that a started move leaves as the only one, or ids.NoNode if the
+// move leaves several or removes none.
+func (p *Partition) Survivor() ids.NodeID {
+	if p.Moving() && len(p.Move.Target) == 1 && len(p.Replicas) > 1 {
+		return p.Move.Target[0]
+	}
+	return ids.NoNode
+}
+
 // Except returns the nodes that are not among others, or nil.
 func Except(nodes, others []ids.NodeID) (rest []ids.NodeID) {
 	for _, id := range nodes {

@@ -70,7 +70,8 @@ type Core struct {
 	// Invariant: highWatermark <= end; never moves back but for a truncation, and never while this replica leads.
 	highWatermark ids.Offset
 
-	leader leaderState // meaningful while this replica leads
+	leader  leaderState // meaningful while this replica leads
+	catchUp catchUp     // meaningful while it follows
 }
 
 // NewCore returns the core of a replica on node whose log ends at end, is durable
@@ -96,6 +97,9 @@ func (c *Core) SetState(s State, now time.Time) bool {
 	}
 	before := c.state
 	c.state = s
+	if s.LeaderEpoch > before.LeaderEpoch {
+		c.catchUp = catchUp{copyEnd: c.end}
+	}
 	switch {
 	case !c.Leads():
 		c.leader = leaderState{}

@@ -83,6 +83,14 @@ func BeginsBelow(batches []byte, start, end ids.Offset) (base ids.Offset, begins
 // MayFetch tells whether a fetch from this replica's end says no more than the leader makes of it: where acks=all waits for syncs of every
 // replica in sync, that everything below is synced.
 func (c *Core) MayFetch() bool {
+	if c.filling() && c.durability() != DurabilityOS {
+		if c.catchUp.lag == lagBehind {
+			return true // a fetch from below the high watermark cannot get it into the ISR
+		}
+		if c.durable < min(c.catchUp.copyEnd, c.end) {
+			return false
+		}
+	}
 	return c.durability() != DurabilityFsync || c.durable >= c.end
 }
 
@@ -103,6 +111,7 @@ func (c *Core) FenceFollower(epoch ids.LeaderEpoch, from ids.Offset) error {
 // how far they are here.
 func (c *Core) Replicated(end, leaderHighWatermark ids.Offset) ids.Offset {
 	c.Appended(end)
+	c.catchUp.responded(c.end, leaderHighWatermark)
 	c.highWatermark = max(c.highWatermark, min(leaderHighWatermark, c.end))
 	return c.highWatermark
 }

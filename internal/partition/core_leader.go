@@ -107,7 +107,7 @@ func later(a, b time.Time) time.Time {
 }
 
 // FollowerFetched notes a fetch that fits this replica's leader epoch and log, which begins at start (see FenceLeader and Divergence). The high
-// watermark may advance now. joins tells that the follower may be in sync and is not, so that ChangeISR should be called.
+// watermark may advance now. joins tells that the follower may be in sync and is not, or that a move may complete, so that ChangeISR should be called.
 //
 // A follower that has nothing but records which lie below start, where they were deleted, does not count before it has deleted them too: whether
 // they are the same cannot be told any more, and it might come to lead with them.
@@ -132,7 +132,7 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 	}
 	f.epoch, f.end = r.BrokerEpoch, r.From
 	f.fetched, f.leaderEnd = c.leader.now, c.end
-	return c.leader.change == nil && c.mayJoin(f), nil
+	return c.leader.change == nil && c.mayJoin(f) || c.MoveConfirmable(), nil
 }
 
 // LowWatermark returns the lowest start of the logs of the replicas at work, of which this one's is given: NoOffset where one
@@ -243,7 +243,7 @@ func (c *Core) wantedISR() *ISRChange {
 		}
 		changed = changed || in != stays
 	}
-	if !changed {
+	if !changed && !c.MoveConfirmable() {
 		return nil
 	}
 	return &ISRChange{LeaderEpoch: c.state.LeaderEpoch, PartitionEpoch: c.state.PartitionEpoch, ISR: wanted}

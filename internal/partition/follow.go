@@ -121,6 +121,7 @@ type Position struct {
 	Start     ids.Offset
 	Ready     bool // see Core.MayFetch
 	Full      bool // there is no room for what a fetch would bring
+	Filling   bool // a move has added this replica, and it is not in sync yet
 }
 
 // Position returns where this replica's next fetch goes on, false where it does not follow a leader in that epoch. Where it
@@ -139,7 +140,7 @@ func (p *Partition) Position(epoch ids.LeaderEpoch) (Position, bool) {
 	if !ready {
 		l.RequestSync()
 	}
-	return Position{End: l.EndOffset(), LastEpoch: l.LatestEpoch(), Start: l.StartOffset(), Ready: ready, Full: l.Full()}, true
+	return Position{End: l.EndOffset(), LastEpoch: l.LatestEpoch(), Start: l.StartOffset(), Ready: ready, Full: l.Full(), Filling: p.mu.core.filling()}, true
 }
 
 // Replicated is a leader's answer that brings records, or none.

@@ -259,7 +259,7 @@ func TestLeaderThatStartsWithinABatch(t *testing.T) {
 	if l.StartOffset() != 12 || l.EndOffset() != 17 || l.HighWatermark() != 12 {
 		t.Fatalf("%d to %d, high watermark %d", l.StartOffset(), l.EndOffset(), l.HighWatermark())
 	}
-	if pos, ok := f.Position(1); !ok || pos != (Position{17, 1, 12, true, false}) {
+	if pos, ok := f.Position(1); !ok || pos != (Position{End: 17, LastEpoch: 1, Start: 12, Ready: true, Full: false}) {
 		t.Fatalf("%+v, %v", pos, ok)
 	}
 }

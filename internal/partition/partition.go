@@ -154,6 +154,7 @@ func (p *Partition) SetState(s State) {
 	}
 	p.advance()
 	p.syncIfNeeded()
+	p.confirmMove()
 	p.tellAll()
 	p.starts.tell()
 }
@@ -215,6 +216,19 @@ func (p *Partition) Close(err error) {
 // durable is the log's hook after each sync.
 func (p *Partition) durable(ids.Offset) {
 	p.advance()
+	p.confirmMove()
+}
+
+// confirmMove has the controller told if a move was waiting for this leader's sync.
+func (p *Partition) confirmMove() {
+	p.mu.RLock()
+	p.progress.Lock()
+	due := p.mu.core.MoveConfirmable()
+	p.progress.Unlock()
+	p.mu.RUnlock()
+	if due && p.peers.ISRWanted != nil {
+		p.peers.ISRWanted(p)
+	}
 }
 
 // advance moves the high watermark as far as it goes, and tells those who waited for that. gated tells whether syncs hold it back.

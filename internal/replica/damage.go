@@ -32,7 +32,7 @@ func (t *Table) Damaged(tp ids.TopicPartition, cause error) {
 		}
 		return
 	}
-	if len(p.State().Replicas) < 2 || t.cfg.Places == nil {
+	if p.State().Placed().OnlyCopy(t.cfg.Node) || t.cfg.Places == nil {
 		t.cfg.Logger.Error("partition is offline: its log is damaged and there is no other replica. Restore its directory from a backup, or delete the topic", "partition", tp.String(), "cause", cause)
 		return
 	}
@@ -143,7 +143,8 @@ func (t *Table) offline(local *metadata.LocalPartition, img *metadata.Image) boo
 	if !ok || !img.KnowsDirectories() || local.Directory(t.cfg.Node) == metadata.LostDirectory {
 		return false
 	}
-	return t.cfg.Logs.AnyOffline() && !b.Holds(&local.Partition)
+	// A replica that a move adds may have been here before, and was not deleted from a failed disk.
+	return t.cfg.Logs.AnyOffline() && (!b.Holds(&local.Partition) || local.Filling(t.cfg.Node))
 }
 
 // movedAway returns an error where a log is in a directory that is not there, and another one must not be made. The controller may still have the replica where it was
@@ -193,7 +194,7 @@ func (t *Table) away(dir ids.DirectoryID, img *metadata.Image) bool {
 // log replaces the partition's only copy.
 func (t *Table) reportLoss(local *metadata.LocalPartition, img *metadata.Image) {
 	before := local.Directory(t.cfg.Node)
-	if len(local.Replicas) == 1 && (before == metadata.GoneDirectory || t.away(before, img)) {
+	if local.OnlyCopy(t.cfg.Node) && (before == metadata.GoneDirectory || t.away(before, img)) {
 		t.cfg.Logger.Error("the partition's records are lost: the log of its only replica is gone, and it restarts empty at offset 0. "+
 			"If a disk is not mounted, stop the broker and mount it; otherwise restore from a backup, or reset the offsets of its consumer groups",
 			"partition", local.TP.String(), "directory_id", before.String())

@@ -386,7 +386,9 @@ func (l *leaderFetch) follows(t *toFollow) {
 		return
 	}
 	pos, ok := t.p.Position(t.Epoch)
-	t.unsynced = ok && !pos.Ready // and has been asked for
+	// The sync has been asked for. That of a whole copy may take seconds, for which the other
+	// partitions of this leader must not wait.
+	t.unsynced = ok && !pos.Ready && !pos.Filling
 }
 
 func (l *leaderFetch) carryOutOne(t *toFollow) error {

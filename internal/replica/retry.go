@@ -25,7 +25,7 @@ func (t *Table) failed(local *metadata.LocalPartition, cause error) {
 	}
 	t.mu.Unlock()
 	key := PartitionKey{local.TopicID, local.TP.Partition}
-	if errors.Is(cause, log.ErrCorrupt) && len(local.Replicas) > 1 && t.cfg.Places != nil {
+	if errors.Is(cause, log.ErrCorrupt) && !local.OnlyCopy(t.cfg.Node) && t.cfg.Places != nil {
 		if local.Directory(t.cfg.Node) != metadata.LostDirectory {
 			t.lost(key, local.TP, cause)
 		}

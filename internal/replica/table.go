@@ -130,7 +130,7 @@ func (k *topic) partitionLocked(number int32) (*partition.Partition, error) {
 func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
 	changes := delta.LocalChanges(t.cfg.Node)
 	for i := range changes.Deleted {
-		t.remove(&changes.Deleted[i])
+		t.remove(&changes.Deleted[i], img)
 	}
 	for _, here := range [][]metadata.LocalPartition{changes.Leaders, changes.Followers} {
 		t.noteTopics(here, img)
@@ -235,7 +235,7 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 		if deleted {
 			l = nil
 		}
-	case ours && l.TopicID().IsZero() && len(local.Replicas) > 1: // of a lone replica it is the only copy
+	case ours && l.TopicID().IsZero() && !local.OnlyCopy(t.cfg.Node):
 		return nil, fmt.Errorf("%w: partition.metadata is missing in %s, which may belong to a deleted topic", log.ErrCorrupt, l.Dir())
 	}
 	if l == nil && t.offline(local, img) {
@@ -272,12 +272,16 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 }
 
 // remove ends a partition that this broker has no more, and deletes its log.
-func (t *Table) remove(gone *metadata.LocalPartition) {
+func (t *Table) remove(gone *metadata.LocalPartition, img *metadata.Image) {
 	if p := t.take(gone); p != nil {
 		if t.cfg.Followers != nil {
 			t.cfg.Followers.Unfollow(p)
 		}
-		p.Close(kerr.UnknownTopicOrPartition)
+		why := kerr.UnknownTopicOrPartition
+		if _, moved := img.TopicByID(gone.TopicID); moved {
+			why = kerr.NotLeaderForPartition
+		}
+		p.Close(why)
 	}
 	if _, away := t.cfg.Logs.MovedTo(gone.TP, gone.TopicID); !away && !t.cfg.Logs.Holds(gone.TP, gone.TopicID) {
 		return // never made, or of another topic

@@ -76,7 +76,14 @@ type waiter struct {
 	first    recordID
 }
 
-func (h *host) replicaOf(p int) bool { return slices.Contains(h.world.assigned[p], h.node) }
+// open makes the replica of a partition from what its disk has.
+func (h *host) open(p int) {
+	d := h.disks[p]
+	r := &held{number: p, disk: d, core: partition.NewCore(h.node, d.end(), d.durable, max(d.highWatermark, d.start)), judged: ids.NoLeaderEpoch, leads: ids.NoLeaderEpoch}
+	r.core.SetStanding(func(node ids.NodeID) int64 { return h.standing(p, node) })
+	r.shown, r.state = r.core.HighWatermark(), r.core.State()
+	h.replicas[p] = r
+}
 
 // start runs the broker on what its disks have.
 func (h *host) start() {
@@ -87,14 +94,8 @@ func (h *host) start() {
 	}
 	h.applied = w.rng.IntN(w.quorum.end() + 1) // its own log of the metadata goes on there
 	h.view = h.applied
-	for p, d := range h.disks {
-		if !h.replicaOf(p) {
-			continue
-		}
-		r := &held{number: p, disk: d, core: partition.NewCore(h.node, d.end(), d.durable, max(d.highWatermark, d.start)), judged: ids.NoLeaderEpoch, leads: ids.NoLeaderEpoch}
-		r.core.SetStanding(func(node ids.NodeID) int64 { return h.standing(p, node) })
-		r.shown, r.state = r.core.HighWatermark(), r.core.State()
-		h.replicas[p] = r
+	for p := range h.disks {
+		h.open(p)
 	}
 	w.tracef("node %d starts, stopped in order in epoch %d", h.node, h.closed)
 	w.incarnations++
@@ -208,6 +209,7 @@ func (h *host) apply(delta *metadata.Delta, img *metadata.Image) {
 	rules := h.world.rulesAt(img, h.world.brokers)
 	if opened {
 		h.configure(rules)
+		h.dropMoved(img)
 	}
 	h.show(delta)
 	h.settle() // replica.Table tells partitions of new configs last, and they go on in between
@@ -229,9 +231,15 @@ func (h *host) configure(rules partition.Rules) {
 // show tells the partitions what the metadata says of them.
 func (h *host) show(delta *metadata.Delta) {
 	changes := delta.LocalChanges(h.node)
+	for _, local := range changes.Deleted {
+		h.drop(int(local.TP.Partition))
+	}
 	for _, local := range slices.Concat(changes.Leaders, changes.Followers) {
 		r := h.replicas[local.TP.Partition]
-		state := partition.State{Leader: local.Leader, LeaderEpoch: local.LeaderEpoch, PartitionEpoch: local.PartitionEpoch, Replicas: local.Replicas, ISR: local.ISR, ELR: local.ELR}
+		if now, _ := h.image().Partition(local.TP); !slices.Contains(now.Replicas, h.node) {
+			continue // an older image, shown again
+		}
+		state := partition.State{Leader: local.Leader, LeaderEpoch: local.LeaderEpoch, PartitionEpoch: local.PartitionEpoch, Replicas: local.Replicas, ISR: local.ISR, ELR: local.ELR, Move: local.Move}
 		if !r.core.SetState(state, h.world.clock()) {
 			continue
 		}
@@ -366,10 +374,7 @@ func (h *host) kill(powerCut bool) {
 	if h.process == nil && !powerCut {
 		return
 	}
-	for p, d := range h.disks {
-		if !h.replicaOf(p) {
-			continue
-		}
+	for _, d := range h.disks {
 		if powerCut {
 			h.lost = d.powerCut(h.world.rng) || h.lost
 		} else {

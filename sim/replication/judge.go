@@ -14,6 +14,7 @@ type judge struct {
 	world      *world
 	partitions []judged
 	acks       int
+	moves      int   // that dropped an in-sync replica
 	failure    error // the first one
 }
 
@@ -132,7 +133,7 @@ func (j *judge) saw(h *host, r *held) {
 // sawAdvance looks at a leader whose high watermark has moved.
 func (j *judge) sawAdvance(h *host, r *held) {
 	s, rules := r.core.State(), r.rules
-	if need := metadata.MinISR(rules.MinInSyncReplicas, len(s.Replicas)); len(s.ISR) < need {
+	if need := metadata.MinISR(rules.MinInSyncReplicas, s.ReplicationFactor()); len(s.ISR) < need {
 		j.fail("partition %d: node %d commits with %v in sync, and %d have to be", r.number, h.node, s.ISR, need)
 	}
 	alone := rules.Durability == partition.DurabilityAuto && len(s.ISR) == 1
@@ -181,7 +182,7 @@ func (j *judge) acknowledged(h *host, r *held, a waiter) {
 				return
 			}
 		}
-		if need := metadata.MinISR(r.rules.MinInSyncReplicas, len(decided.Replicas)); copies < need {
+		if need := metadata.MinISR(r.rules.MinInSyncReplicas, min(decided.ReplicationFactor(), r.core.State().ReplicationFactor())); copies < need {
 			j.fail("partition %d: node %d acknowledges what lies at %d, and %d replicas have it, not %d", r.number, h.node, o, copies, need)
 			return
 		}

@@ -159,14 +159,15 @@ func (j *judge) changed(number int, before, after *metadata.Image, asked bool) {
 	tp := topicPartition(number)
 	was, _ := before.Partition(tp)
 	now, _ := after.Partition(tp)
-	j.world.tracef("controller: at %d partition %d has leader %d, epoch %d.%d, in sync %v, eligible %v, last %v", after.Offset, number, now.Leader, now.LeaderEpoch, now.PartitionEpoch, now.ISR, now.ELR, now.LastKnownELR)
+	j.world.tracef("controller: at %d partition %d has leader %d, epoch %d.%d, in sync %v, eligible %v, last %v, replicas %v, move %v", after.Offset, number, now.Leader, now.LeaderEpoch, now.PartitionEpoch, now.ISR, now.ELR, now.LastKnownELR, now.Replicas, now.Move)
+	j.dropped(number, was, now)
 	if now.PartitionEpoch <= was.PartitionEpoch || now.LeaderEpoch < was.LeaderEpoch || now.Leader != was.Leader && now.LeaderEpoch == was.LeaderEpoch {
 		j.fail("partition %d: leader %d of epoch %d.%d comes after leader %d of epoch %d.%d", number, now.Leader, now.LeaderEpoch, now.PartitionEpoch, was.Leader, was.LeaderEpoch, was.PartitionEpoch)
 	}
 	eligible := slices.DeleteFunc(slices.Concat(was.ISR, was.ELR), func(node ids.NodeID) bool {
 		b, ok := after.Broker(node)
 		crashed := ok && b.Epoch == int64(after.Offset) && !b.CleanShutdown
-		return crashed || now.Directory(node) != was.Directory(node) // it is with this change that it may have lost records, or has lost all
+		return crashed || !slices.Contains(now.Replicas, node) || now.Directory(node) != was.Directory(node) // it is with this change that it may have lost records, or has lost all
 	})
 	if now.LeaderEpoch > was.LeaderEpoch && now.Leader != ids.NoNode && !j.elected(number, was, now, eligible, asked) {
 		known := &j.partitions[number]
@@ -175,7 +176,7 @@ func (j *judge) changed(number int, before, after *metadata.Image, asked bool) {
 		return
 	}
 	// Below min.insync.replicas the high watermark stands still: who leaves has everything, and stays eligible.
-	need := metadata.MinISR(j.world.rulesAt(after, j.world.schema).MinInSyncReplicas, len(now.Replicas))
+	need := metadata.MinISR(j.world.rulesAt(after, j.world.schema).MinInSyncReplicas, now.ReplicationFactor())
 	for _, node := range eligible {
 		if len(now.ISR) < need && !slices.Contains(now.ISR, node) && !slices.Contains(now.ELR, node) {
 			j.fail("partition %d: node %d has everything and is not eligible any more: in sync %v, eligible %v, before %v and %v", number, node, now.ISR, now.ELR, was.ISR, was.ELR)
@@ -186,8 +187,9 @@ func (j *judge) changed(number int, before, after *metadata.Image, asked bool) {
 // elected looks at an election of somebody, and tells whether it loses nothing that was promised.
 func (j *judge) elected(number int, was, now *metadata.Partition, eligible []ids.NodeID, asked bool) (clean bool) {
 	again := now.Leader == was.Leader
+	moved := now.Move != was.Move || !slices.Equal(now.Replicas, was.Replicas) // which may begin an epoch
 	switch {
-	case !again && slices.Contains(eligible, now.Leader):
+	case (!again || moved) && slices.Contains(eligible, now.Leader):
 		return true
 	case again && len(was.ISR) == 1, len(eligible) == 0 && slices.Contains(was.LastKnownELR, now.Leader):
 		// It alone may have everything. What it has lost, with no other machine to have it, is not promised, but where all is synced.
@@ -231,7 +233,7 @@ func (j *judge) sound(number int, p *metadata.Partition, img *metadata.Image) {
 			fail("one is in sync and not at work")
 		}
 	}
-	need := metadata.MinISR(j.world.rulesAt(img, j.world.schema).MinInSyncReplicas, len(p.Replicas))
+	need := metadata.MinISR(j.world.rulesAt(img, j.world.schema).MinInSyncReplicas, p.ReplicationFactor())
 	switch {
 	case len(p.ISR) > 0 && !slices.Contains(p.ISR, p.Leader) || len(p.ISR) == 0 && p.Leader != ids.NoNode:
 		fail("the leader is not in sync")

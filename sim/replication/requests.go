@@ -167,17 +167,9 @@ func (s *seat) elect(kind int8) {
 
 // reorder has any replica of a partition be the preferred one.
 func (s *seat) reorder(partition int) {
-	p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-	p.Partition = int32(partition)
-	for _, i := range s.world.rng.Perm(len(s.world.assigned[partition])) {
-		p.Replicas = append(p.Replicas, int32(s.world.assigned[partition][i]))
-	}
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topicName, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{p}}}
-	s.client(false, func(c *controller.Core) []metadata.Record {
-		_, recs := c.AlterPartitionReassignments(req)
-		return recs
-	})
+	order := slices.Clone(s.world.partition(partition).Target())
+	s.world.rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	s.reassign(partition, order)
 }
 
 func (s *seat) unregister(node ids.NodeID) {

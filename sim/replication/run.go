@@ -12,12 +12,13 @@ type Outcome struct {
 	Unclean   int // elections that may have lost something
 	Starts    int
 	Cuts      int // of logs, because the leader's was another
+	Moves     int // that dropped an in-sync replica
 	Trace     string
 	Violation error // the first one
 }
 
 func (o *Outcome) String() string {
-	return fmt.Sprintf("%d nodes, %d events, %d records, %d acks, %d epochs, %d unclean, %d starts, %d cuts", o.Nodes, o.Events, o.Records, o.Acks, o.Epochs, o.Unclean, o.Starts, o.Cuts)
+	return fmt.Sprintf("%d nodes, %d events, %d records, %d acks, %d epochs, %d unclean, %d starts, %d cuts, %d moves", o.Nodes, o.Events, o.Records, o.Acks, o.Epochs, o.Unclean, o.Starts, o.Cuts, o.Moves)
 }
 
 // Run lets the world of a seed pass: that many steps with faults, and then as many as it takes to heal. A step is an event, something
@@ -29,7 +30,7 @@ func Run(seed uint64, steps int) Outcome {
 	if w.judge.failure == nil {
 		w.heal()
 	}
-	o := Outcome{Nodes: len(w.hosts), Events: w.happened, Acks: w.judge.acks, Cuts: w.cuts, Trace: w.Trace(), Violation: w.judge.failure}
+	o := Outcome{Nodes: len(w.hosts), Events: w.happened, Acks: w.judge.acks, Cuts: w.cuts, Moves: w.judge.moves, Trace: w.Trace(), Violation: w.judge.failure}
 	for p := range w.judge.partitions {
 		known := &w.judge.partitions[p]
 		o.Records += len(known.committed)

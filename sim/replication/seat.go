@@ -258,6 +258,8 @@ func (s *seat) look() {
 	if s.mayServe() {
 		s.accept(p, s.core.Review(now).Records, false)
 		s.accept(p, s.core.Balance(now).Records, false)
+		s.accept(p, s.core.CompleteMoves().Records, false)
+		s.accept(p, s.core.StartMoves().Records, false)
 	}
 	s.propose(p)
 	s.world.judge.looked(s)

@@ -55,7 +55,7 @@ type world struct {
 	schema     *config.Schema // of the controllers
 	brokers    *config.Schema // their files may differ
 	judge      *judge
-	assigned   [][]ids.NodeID  // the replicas of each partition
+	assigned   [][]ids.NodeID  // the first replicas of each partition
 	rules      partition.Rules // but for MinInSyncReplicas, which changes
 	unclean    bool            // unclean.leader.election.enable
 	emptied    bool            // a disk was lost whole
@@ -146,6 +146,9 @@ func (w *world) found() {
 	w.at(w.rng.IntN(second), w.disturbNetwork)
 	w.at(w.rng.IntN(second), w.disturbHosts)
 	w.at(w.rng.IntN(2*second), w.administer)
+	if w.rng.IntN(3) > 0 {
+		w.at(w.rng.IntN(second), w.moveReplicas)
+	}
 }
 
 // partition is what is decided of one.
@@ -295,7 +298,7 @@ func (w *world) heal() {
 func (w *world) whole() bool {
 	for p := range partitions {
 		a := w.partition(p)
-		if a.Leader != a.Replicas[0] || len(a.ISR) != len(a.Replicas) {
+		if a.Move != nil || a.Leader != a.Replicas[0] || len(a.ISR) != len(a.Replicas) {
 			return false
 		}
 		leader := w.hosts[a.Leader]
