@@ -417,7 +417,7 @@ func (b *Broker) follow(proposals *proposer) {
 func (b *Broker) followPartitions() {
 	table := replica.Config{Node: b.cfg.NodeID, Logs: b.store, Settings: b.settings, Logger: b.deps.Logger}
 	if r := b.replication; r != nil {
-		table.Peers = partition.Peers{ISRWanted: r.isr.Want}
+		table.Peers = b.peers()
 		table.Standing = b.metadata.standing
 		table.Followers = r.fetchers
 	}
@@ -476,7 +476,9 @@ func (b *Broker) Reconfigure(img *metadata.Image) {
 
 // settings says what the configs of a topic mean for its partitions.
 func (b *Broker) settings(img *metadata.Image, topic string) (log.Config, partition.Policy) {
-	t := b.current.Load().Topic(img.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}))
+	cfg, overrides := b.current.Load(), img.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic})
+	t := cfg.Topic(overrides)
+	leaderThrottled, followerThrottled := cfg.ThrottledReplicas(overrides)
 	return t.Log, partition.Policy{
 		Durability:           durabilities[t.AckDurability],
 		MinInSyncReplicas:    t.MinISR,
@@ -490,6 +492,8 @@ func (b *Broker) settings(img *metadata.Image, topic string) (log.Config, partit
 		Recompress:           t.Recompress,
 		Codec:                t.Codec,
 		Level:                t.Level,
+		LeaderThrottled:      leaderThrottled,
+		FollowerThrottled:    followerThrottled,
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/partition"
 	"github.com/moldau/moldau/internal/peer"
 	"github.com/moldau/moldau/internal/replica"
+	"github.com/moldau/moldau/internal/throttle"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -54,6 +55,19 @@ func (b *Broker) replicate() {
 		r.verifications.Close()
 		return nil
 	})
+}
+
+// peers returns what partitions need in order to replicate. All share the throttles.
+func (b *Broker) peers() partition.Peers {
+	leader := func() int64 { return b.current.Load().Throttles.Leader }
+	follower := func() int64 { return b.current.Load().Throttles.Follower }
+	balancer := func() int64 { return b.current.Load().Throttles.Balancer }
+	return partition.Peers{
+		ISRWanted:      b.replication.isr.Want,
+		Send:           partition.Limiters{Listed: throttle.NewLimiter(leader), Planned: throttle.NewLimiter(balancer)},
+		Receive:        partition.Limiters{Listed: throttle.NewLimiter(follower), Planned: throttle.NewLimiter(balancer)},
+		FollowersServe: b.cfg.Replication.RackAware,
+	}
 }
 
 func (b *Broker) newBrokerClient() *peer.Client {

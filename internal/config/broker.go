@@ -93,6 +93,7 @@ type Broker struct {
 	ProducerIDExpirationMs        int64
 	Cleaner                       log.CleanerConfig
 	Replication                   Replication
+	Throttles                     Throttles
 
 	// WithoutEffect are the names that were given and do nothing yet, sorted.
 	WithoutEffect []string
@@ -203,6 +204,7 @@ func (b *Broker) resolveGroups() {
 func (b *Broker) resolveDynamic() {
 	v := &b.values
 	b.Groups.ConsumerAssignmentIntervalMs = v.bounded("group.consumer.assignment.interval.ms")
+	b.resolveThrottles()
 	b.VerifyTxnPartitions = v.flag("transaction.partition.verification.enable")
 	b.MaxConnections = int32(v.number("max.connections"))
 	b.MaxConnectionsPerIP = int32(v.number("max.connections.per.ip"))

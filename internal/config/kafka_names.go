@@ -136,7 +136,6 @@ var kafkaSettings = []Setting{
 	{Name: "remote.log.storage.manager.class.path", Type: String, NoValue: true},
 	{Name: "remote.log.storage.manager.impl.prefix", Type: String, Default: "rsm.config."},
 	{Name: "remote.log.storage.system.enable", Type: Boolean, Default: "false"},
-	{Name: "replica.selector.class", Type: String, NoValue: true},
 	{Name: "replica.socket.receive.buffer.bytes", Type: Int, Default: "65536"},
 	{Name: "replica.socket.timeout.ms", Type: Int, Default: "30000"},
 	{Name: "replication.quota.window.num", Type: Int, Default: "11"},

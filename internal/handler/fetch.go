@@ -26,9 +26,9 @@ import (
 // A replica is answered if its connection has proved to be that node's. -2, Kafka's debug reader, is served like a consumer,
 // and by followers too: it compares replicas.
 //
-// Gaps: consumers are served by leaders only.
+// A consumer that names its rack may be sent to a follower there: see fetch_rack.go.
 func init() {
-	register(kmsg.Fetch, 4, 18, fetch, "consumers are served by leaders")
+	register(kmsg.Fetch, 4, 18, fetch, "")
 }
 
 const (
@@ -78,11 +78,13 @@ type fetchCall struct {
 	anyReplica         bool  // the debug reader
 	refused            error // of every partition
 	topCode            int16 // error code of the whole answer
+	rack               rackRoute
 
 	results []fetchResult // what was read, in the order of the session's queue
 	bytes   int           // of all results
 	ready   int           // what counts towards minBytes
 	urgent  bool          // a result that must not wait: a diverging epoch, or an error, but for damage and, beside other partitions, what no topic has
+	heldFor time.Duration // until a throttle may release records that it withheld; 0 if none did
 	moved   []int32       // scratch: keys with news
 	parts   []server.Part
 	hints   leaderHints
@@ -94,6 +96,9 @@ type fetchResult struct {
 	res     partition.FetchResult
 	err     error
 	unknown bool // err says that there is no such partition here
+
+	redirected  bool // the consumer is to read from readReplica instead
+	readReplica ids.NodeID
 }
 
 var fetchCalls = sync.Pool{New: func() any { return &fetchCall{} }}
@@ -110,7 +115,7 @@ func (c *fetchCall) begin(h *Handlers, x *server.Exchange, s *fetchSession, req 
 		c.wait = min(c.wait, idleMax) // nobody notices meanwhile that the client has gone
 	}
 	c.committed, c.anyReplica = req.IsolationLevel == readCommitted, replicaOf(req) == debugReplica
-	c.refused, c.topCode = nil, 0
+	c.refused, c.topCode, c.rack = nil, 0, h.routeByRack(x, req.Rack)
 	if req.IsolationLevel != readUncommitted && req.IsolationLevel != readCommitted {
 		c.refused = fmt.Errorf("unknown isolation level %d: %w", req.IsolationLevel, kerr.UnknownServerError)
 		c.topCode = kerr.UnknownServerError.Code
@@ -161,7 +166,11 @@ func (c *fetchCall) run() {
 	wait, another := c.patience()
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
+	deadline := time.Now().Add(wait)
 	for over := false; !over && !c.enough(); {
+		if c.heldFor > 0 {
+			timer.Reset(min(c.heldFor, time.Until(deadline)))
+		}
 		c.s.park(c.results)
 		c.release() // a parked fetch holds no segment
 		select {
@@ -204,6 +213,7 @@ func (c *fetchCall) enough() bool { return c.urgent || c.ready >= c.minBytes }
 // ask on and on for a topic that was deleted.
 func (c *fetchCall) read() {
 	c.results, c.bytes, c.ready, c.urgent = c.results[:0], 0, 0, len(c.s.partitions) == 0
+	c.heldFor = 0
 	absent := false
 	for _, p := range c.s.queue {
 		r := fetchResult{p: p}
@@ -218,7 +228,7 @@ func (c *fetchCall) read() {
 		unknown := !known && c.s.follower == ids.NoNode && (errors.Is(r.err, kerr.UnknownTopicOrPartition) || errors.Is(r.err, kerr.UnknownTopicID))
 		absent = absent || unknown
 		refused := r.err != nil && !unknown && !errors.Is(r.err, kerr.CorruptMessage) // aiokafka asks again and again for what is damaged
-		if refused || r.res.Diverging != nil || c.s.follower != ids.NoNode && p.startMoved(&r) {
+		if refused || r.res.Diverging != nil || r.redirected || c.s.follower != ids.NoNode && c.followerAwaits(&r) {
 			c.urgent = true
 		}
 		c.ready += c.readable(&r)
@@ -226,6 +236,15 @@ func (c *fetchCall) read() {
 		c.results = append(c.results, r)
 	}
 	c.urgent = c.urgent || absent && !c.s.reads()
+}
+
+// followerAwaits reports whether a follower must get a result at once. Throttled records have been
+// counted, so they must not be read a second time.
+func (c *fetchCall) followerAwaits(r *fetchResult) bool {
+	if r.p.startMoved(r) || r.res.Throttled && r.res.Slice.Len() > 0 {
+		return true
+	}
+	return c.s.id != noSession && r.res.HighWatermark != r.p.sentHighWatermark && c.h.Config().Replication.RackAware
 }
 
 // readable is what a result counts towards minBytes, before it is counted in bytes. Where more is left than may go, that is all that
@@ -265,6 +284,13 @@ func (c *fetchCall) readOne(r *fetchResult) error {
 		AtLeastOne:       c.bytes == 0,
 		ReadCommitted:    c.committed,
 		AnyReplica:       c.anyReplica,
+		Nearby:           c.rack.nearby,
+	}
+	if c.rack.inRack != nil {
+		r.readReplica = p.part.ReadReplica(p.from, c.rack.inRack)
+		if r.redirected = r.readReplica != ids.NoNode; r.redirected {
+			req.MaxBytes, req.AtLeastOne = 0, false
+		}
 	}
 	var err error
 	r.res, err = p.part.Read(&req)
@@ -293,6 +319,9 @@ func (c *fetchCall) readAsFollower(r *fetchResult) error {
 		MaxBytes:         c.room(p),
 		AtLeastOne:       c.bytes == 0,
 	})
+	if held := r.res.HeldFor; held > 0 && (c.heldFor == 0 || held < c.heldFor) {
+		c.heldFor = held
+	}
 	if err != nil {
 		c.s.forgetReplica(p)
 	}
@@ -367,6 +396,9 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 		for _, a := range r.res.Aborted {
 			out.Aborted = append(out.Aborted, wire.AbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset})
 		}
+	}
+	if r.redirected && r.err == nil {
+		out.PreferredReadReplica = r.readReplica
 	}
 	if d := r.res.Diverging; d != nil {
 		out.DivergingEpoch = wire.DivergingEpoch{Known: true, Epoch: d.Epoch, EndOffset: d.End}

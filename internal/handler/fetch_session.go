@@ -138,7 +138,7 @@ func (p *sessionPartition) sameTopic(o *sessionPartition) bool {
 
 // news tells whether an incremental answer has to name the partition.
 func (p *sessionPartition) news(r *fetchResult) bool {
-	return r.err != nil || r.res.Slice.Len() > 0 || r.res.Diverging != nil ||
+	return r.err != nil || r.res.Slice.Len() > 0 || r.res.Diverging != nil || r.redirected ||
 		r.res.HighWatermark != p.sentHighWatermark || r.res.LogStart != p.sentLogStart
 }
 

@@ -59,7 +59,7 @@ func (p *Partition) serveFollower(req *FollowerRead) (res FetchResult, c consequ
 	}
 	if c, err = p.noteFetchLocked(req); err == nil {
 		res.HighWatermark, res.LastStable = c.hw, p.Log().LastStableOffset()
-		res.Slice, err = p.sliceForLocked(req)
+		err = p.throttledReadLocked(req, &res)
 	}
 	return res, c, err
 }
@@ -122,6 +122,10 @@ type Position struct {
 	Ready     bool // see Core.MayFetch
 	Full      bool // there is no room for what a fetch would bring
 	Filling   bool // a move has added this replica, and it is not in sync yet
+
+	// A throttle allows a fetch of BytesMax at most, or none for HeldFor. Both are 0 without one.
+	BytesMax int32
+	HeldFor  time.Duration
 }
 
 // Position returns where this replica's next fetch goes on, false where it does not follow a leader in that epoch. Where it
@@ -135,12 +139,16 @@ func (p *Partition) Position(epoch ids.LeaderEpoch) (Position, bool) {
 	l := p.Log()
 	p.progress.Lock()
 	p.mu.core.Durable(l.DurableEnd())
-	ready := p.mu.core.MayFetch()
+	ready, limiter := p.mu.core.MayFetch(), p.receiveLimiterLocked()
 	p.progress.Unlock()
 	if !ready {
 		l.RequestSync()
 	}
-	return Position{End: l.EndOffset(), LastEpoch: l.LatestEpoch(), Start: l.StartOffset(), Ready: ready, Full: l.Full(), Filling: p.mu.core.filling()}, true
+	pos := Position{End: l.EndOffset(), LastEpoch: l.LatestEpoch(), Start: l.StartOffset(), Ready: ready, Full: l.Full(), Filling: p.mu.core.filling()}
+	if limiter != nil {
+		pos.BytesMax, pos.HeldFor = limiter.Allow(time.Now())
+	}
+	return pos, true
 }
 
 // Replicated is a leader's answer that brings records, or none.
@@ -193,6 +201,9 @@ func (p *Partition) replicateLocked(r *Replicated, batches []byte) (hw ids.Offse
 		_, err = l.AppendAsFollower(batches, r.Sums) // which may have appended some of them
 	}
 	p.progress.Lock()
+	if limiter := p.receiveLimiterLocked(); limiter != nil {
+		limiter.Record(len(batches))
+	}
 	before := p.mu.core.highWatermark
 	hw = p.mu.core.Replicated(l.EndOffset(), r.HighWatermark)
 	if hw > before {

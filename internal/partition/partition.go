@@ -29,6 +29,10 @@ type Policy struct {
 	Recompress bool
 	Codec      record.Codec
 	Level      int
+
+	// These report whether the topic lists this broker's replica of a partition as throttled, when it
+	// leads and when it follows. nil lists none.
+	LeaderThrottled, FollowerThrottled func(partition int32) bool
 }
 
 func (p *Policy) rules() Rules {
@@ -40,6 +44,11 @@ type Peers struct {
 	Standing Standing
 	// ISRWanted is told that ChangeISR may have something for the controller. No lock of the partition is held.
 	ISRWanted func(*Partition)
+
+	Send, Receive Limiters
+	// FollowersServe says that consumers read from followers, whose fetches are therefore woken for a
+	// new high watermark.
+	FollowersServe bool
 }
 
 // Partition is one replica of one partition on this broker.
@@ -275,7 +284,11 @@ func (p *Partition) advanced(hw ids.Offset, moved bool, err error) {
 // was answered finds its records with its next fetch, though that reads only what has news.
 func (p *Partition) moved(hw ids.Offset) {
 	p.readers.tellAny()
-	p.replicas.mention() // a follower's fetch waits for records, and brings the high watermark with them or when its time is over
+	if p.peers.FollowersServe {
+		p.replicas.tellAny()
+	} else {
+		p.replicas.mention() // a follower's fetch waits for records, and brings the high watermark with them or when its time is over
+	}
 	p.committed.CompleteUpTo(hw)
 }
 
@@ -298,7 +311,8 @@ func (p *Partition) Watch(w *Watch, key int32) { p.readers.add(w, key) }
 // Unwatch ends what Watch began.
 func (p *Partition) Unwatch(w *Watch, key int32) { p.readers.remove(w, key) }
 
-// WatchAsFollower is Watch for a follower's fetch, which is told of appends too, and not woken for a higher high watermark.
+// WatchAsFollower is Watch for a follower's fetch, which is told of appends too, and woken for a higher high watermark only
+// with Peers.FollowersServe.
 func (p *Partition) WatchAsFollower(w *Watch, key int32) { p.replicas.add(w, key) }
 
 // UnwatchAsFollower ends what WatchAsFollower began.

@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/log"
@@ -18,6 +19,10 @@ type FetchRequest struct {
 	AtLeastOne       bool // return the first batch whole even where it is over MaxBytes (KIP-74)
 	ReadCommitted    bool
 	AnyReplica       bool // answer though another leads, with what this replica knows to be committed
+
+	// Nearby is set for a consumer in this broker's rack, which an in-sync follower serves too for as
+	// long as that lease is valid.
+	Nearby Lease
 }
 
 // FetchResult is the answer for one partition. Its Slice holds a reference of a
@@ -29,6 +34,11 @@ type FetchResult struct {
 	LogStart      ids.Offset
 	Aborted       []log.AbortedTxn
 	Diverging     *Diverging // set instead of data where the reader's log is another than ours
+
+	// Throttled says that a throttle applied to a follower's read. HeldFor is how long it withholds
+	// the records, 0 if it does not.
+	Throttled bool
+	HeldFor   time.Duration
 }
 
 // Read returns what a fetch may see: whole batches below the high watermark, or below
@@ -44,11 +54,16 @@ func (p *Partition) Read(req *FetchRequest) (FetchResult, error) {
 }
 
 func (p *Partition) readLocked(req *FetchRequest) (FetchResult, error) {
-	fence := p.mu.core.FenceLeader
-	if req.AnyReplica {
-		fence = p.mu.core.FenceEpoch
+	var fence error
+	switch {
+	case req.AnyReplica:
+		fence = p.mu.core.FenceEpoch(req.CurrentEpoch)
+	case req.Nearby != nil:
+		fence = p.fenceNearbyLocked(req)
+	default:
+		fence = p.mu.core.FenceLeader(req.CurrentEpoch)
 	}
-	if err := p.fencedLocked(fence(req.CurrentEpoch)); err != nil {
+	if err := p.fencedLocked(fence); err != nil {
 		return FetchResult{HighWatermark: -1, LastStable: -1, LogStart: -1}, err
 	}
 	res := FetchResult{HighWatermark: p.Log().HighWatermark(), LastStable: p.Log().LastStableOffset(), LogStart: p.Log().StartOffset()}

@@ -188,6 +188,9 @@ func (b *fetchBuilder) add(p *followed, pos partition.Position, ok bool) {
 	case b.now.Before(p.until):
 		b.leaveOut(p)
 		b.lookAgain(p, p.until)
+	case pos.HeldFor > 0:
+		b.leaveOut(p)
+		b.lookAgain(p, b.now.Add(pos.HeldFor))
 	case !pos.Ready:
 		b.leaveOut(p)
 		b.lookAgain(p, b.now.Add(backoffFirst))
@@ -201,6 +204,9 @@ func (b *fetchBuilder) add(p *followed, pos partition.Position, ok bool) {
 func (b *fetchBuilder) bytes(pos partition.Position) int32 {
 	if pos.Full {
 		return 1
+	}
+	if pos.BytesMax > 0 {
+		return min(pos.BytesMax, b.cfg.PartitionBytes)
 	}
 	return b.cfg.PartitionBytes
 }

@@ -1,0 +1,59 @@
+package broker
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/inproc"
+)
+
+// lastSource records which broker a client last read a batch from.
+type lastSource struct{ node atomic.Int32 }
+
+func (s *lastSource) OnFetchBatchRead(b kgo.BrokerMetadata, _ string, _ int32, _ kgo.FetchBatchMetrics) {
+	s.node.Store(b.NodeID)
+}
+
+// Followers' fetches wait for longer than the test does, so each record arrives only if the leader
+// tells them of the new high watermark at once.
+func TestConsumersReadFromTheirRack(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.settings = []string{
+		"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector", "transaction.state.log.num.partitions", "1",
+		"replica.fetch.wait.max.ms", "120000", "replica.lag.time.max.ms", "240000",
+	}
+	for i, rack := range []string{"a", "b", "c"} {
+		c.Nodes[i].Settings = inproc.Settings("broker.rack", rack)
+	}
+	c.start(0, 1, 2)
+	c.createOn("t", []int32{1})
+	c.move("t", 1, 2, 3)
+	producer := c.producer("t", kgo.TransactionalID("p"))
+	transact := func(value string, end kgo.TransactionEndTry) {
+		c.must(producer.BeginTransaction())
+		c.send(producer, value)
+		c.must(producer.EndTransaction(t.Context(), end))
+	}
+	transact("aborted", kgo.TryAbort)
+	ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
+	defer cancel()
+	for rack, want := range map[string]int32{"a": 1, "b": 2, "c": 3, "elsewhere": 1} {
+		var source lastSource
+		from := kgo.NewOffset().At(int64(c.logOf(0, "t").HighWatermark()))
+		consumer := c.client(0, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(from), kgo.Rack(rack), kgo.WithHooks(&source),
+			kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		for _, value := range []string{rack + "1", rack + "2"} {
+			transact("aborted", kgo.TryAbort)
+			transact(value, kgo.TryCommit)
+			fetches := consumer.PollFetches(ctx)
+			c.must(fetches.Err())
+			if got := fetches.Records(); len(got) != 1 || string(got[0].Value) != value || source.node.Load() != want {
+				t.Fatalf("rack %s: read %d records from node %d, want only %q from node %d", rack, len(got), source.node.Load(), value, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,35 @@
+package handler
+
+import (
+	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/partition"
+	"github.com/moldau/moldau/internal/server"
+)
+
+// rackRoute is what a consumer's client.rack means for its fetch (KIP-392). The zero value has
+// leaders serve it.
+type rackRoute struct {
+	// nearby is set if this broker is in the consumer's rack, and so serves it as a follower too.
+	nearby partition.Lease
+	// inRack is set if this broker, as a leader, sends the consumer to the followers that it accepts.
+	inRack func(ids.NodeID) bool
+}
+
+// routeByRack routes a fetch. Followers serve their rack whatever their own replica.selector.class
+// is, so that it can be set one broker at a time. A leader without a lease redirects nobody: if the
+// controller is down, the followers have none either and would send the consumer back.
+func (h *Handlers) routeByRack(x *server.Exchange, rack string) rackRoute {
+	switch {
+	case rack == "":
+		return rackRoute{}
+	case rack == h.Config().Rack:
+		return rackRoute{nearby: h.lease()}
+	case !h.Config().Replication.RackAware || !h.lease()():
+		return rackRoute{}
+	}
+	listener := x.Conn.Listener()
+	return rackRoute{inRack: func(node ids.NodeID) bool {
+		b, _, err := reachable(h.Image(), node, listener)
+		return err == nil && b.Rack != nil && *b.Rack == rack
+	}}
+}
