@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -34,6 +35,8 @@ type Cursor struct {
 	current    bool   // the last fetch succeeded, so end is up to date
 	batchBytes int    // the size of the last batch that was seen
 	served     uint64 // when it last got data, on fetcher.clock
+	// failing is when it was found unreadable or last reported so, and zero after a good fetch.
+	failing time.Time
 }
 
 // chunk is whole batches from one response. A chunk without data is a move to the log's start.

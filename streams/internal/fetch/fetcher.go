@@ -28,8 +28,7 @@ type Fetcher struct {
 	busy       map[int32]bool // brokers with a fetch in flight
 	refreshing bool           // a metadata request is in flight
 	clock      uint64
-	failing    time.Time // since when some partition has had no usable leader; zero if all have one
-	failure    error     // the last reason for that
+	failure    error // the last reason why a partition could not be read
 }
 
 type leader struct {
@@ -162,7 +161,7 @@ func (f *Fetcher) findLeaders(ctx context.Context, topics map[string]bool) error
 	if err != nil {
 		f.failure = err
 	}
-	f.reportOutage()
+	f.reportOutage(time.Now())
 	return nil
 }
 
@@ -187,20 +186,20 @@ func (f *Fetcher) setLeaders(resp *kmsg.MetadataResponse) (err error) {
 	return err
 }
 
-// reportOutage logs when a partition has been unreadable for a while.
-func (f *Fetcher) reportOutage() {
+// reportOutage logs one of the partitions that have been unreadable for a while.
+func (f *Fetcher) reportOutage(now time.Time) {
 	const patience = 15 * time.Second
+	reported := false
 	for _, c := range f.cursors {
-		if c.current {
-			continue
-		}
-		if f.failing.IsZero() {
-			f.failing = time.Now()
-		} else if time.Since(f.failing) > patience {
+		if !c.current && !c.failing.IsZero() && now.Sub(c.failing) > patience {
 			f.log.Warn("cannot read a partition; retrying", "topic", c.Topic, "partition", c.Number, "err", f.failure)
-			f.failing = time.Now()
+			reported = true
+			break
 		}
-		return
 	}
-	f.failing = time.Time{}
+	for _, c := range f.cursors {
+		if !c.current && (reported || c.failing.IsZero()) {
+			c.failing = now
+		}
+	}
 }

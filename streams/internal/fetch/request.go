@@ -125,7 +125,7 @@ func (f *Fetcher) deliver(c *Cursor, p *kmsg.FetchResponseTopicPartition, respon
 	}
 	f.mu.Lock()
 	news := !c.current || c.end != p.LastStableOffset
-	c.current, c.end = true, p.LastStableOffset
+	c.current, c.end, c.failing = true, p.LastStableOffset, time.Time{}
 	c.batchBytes = cmp.Or(lastSize, c.batchBytes)
 	if next > c.next {
 		c.chunks = append(c.chunks, chunk{data, len(data), p.AbortedTransactions, next})
