@@ -37,13 +37,19 @@ type Config struct {
 // The shares of the memory budget, in percent. The rest is for decoded records and for the copies
 // that a commit makes. The garbage collector lets the heap grow to twice what is live.
 const (
-	cacheShare   = 35
-	diskShare    = 25
-	fetchShare   = 8
-	produceShare = 8
+	cacheShare   = 45
+	diskShare    = 20
+	fetchShare   = 5
+	produceShare = 5
 )
 
-func (c Config) share(percent int64) int64 { return c.MemoryBytes / 100 * percent }
+// fixedBytes is set aside, up to a quarter of the budget, for what does not shrink with it: the
+// program's code, the clients and the batches in flight.
+const fixedBytes = 16 << 20
+
+func (c Config) share(percent int64) int64 {
+	return (c.MemoryBytes - min(fixedBytes, c.MemoryBytes/4)) / 100 * percent
+}
 
 // Instance is one instance of an application. It is safe for concurrent use.
 type Instance struct {

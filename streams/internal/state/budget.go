@@ -20,10 +20,11 @@ func (b *Budget) Used() int64 { return b.used.Load() }
 func (b *Budget) Full() bool { return b.used.Load() > b.limit }
 
 // Share returns the fraction of its cache that each store may keep after a commit. It leaves at
-// least a quarter of the budget for the writes of the next one.
+// least an eighth of the budget for the writes of the next one. It trims late because the first
+// eviction makes a store incomplete, and every scan and every read of a new key then goes to disk.
 func (b *Budget) Share() float64 {
 	used := b.used.Load()
-	if used <= b.limit/4*3 {
+	if used <= b.limit/8*7 {
 		return 1
 	}
 	return float64(b.limit/8*5) / float64(used)

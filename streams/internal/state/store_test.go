@@ -163,6 +163,21 @@ func TestTrimKeepsTheBudgetAndTheHotKeys(t *testing.T) {
 	}
 }
 
+func TestAStoreThatFitsIsNeverRead(t *testing.T) {
+	backend, budget := &counting{}, NewBudget(100*entryOverhead)
+	s := open(t, backend, budget)
+	for i := range 80 {
+		s.Put([]byte{SpaceOperator, byte(i)}, []byte("v"))
+	}
+	commit(t, s)
+	s.Trim(budget.Share())
+	before := backend.gets
+	s.Get([]byte("absent"))
+	if backend.gets != before {
+		t.Errorf("a store that fills %d of %d bytes was read from its backend", budget.Used(), 100*entryOverhead)
+	}
+}
+
 type counting struct {
 	Memory
 	gets int
