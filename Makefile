@@ -62,7 +62,7 @@ clean: ## Remove bin/
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python docs-test upgrade transactions sim sim-whole fuzz oracle streams-oracle streams-examples behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling fault-transactions weight bench-failover bench-cluster bench-scale bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python docs-test upgrade transactions sim sim-whole fuzz oracle streams-oracle streams-examples behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling fault-transactions streams-fire weight bench-failover bench-cluster bench-scale bench-streams bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -152,6 +152,9 @@ fault-rolling: ## Check that Java, librdkafka and franz-go clients see no errors
 fault-transactions: ## Check exactly-once processing while brokers and processors are killed for DURATION=10m
 	test/fault/transactions.sh
 
+streams-fire: ## Check the streams package exactly once under kills for DURATION=10m, and its memory budget
+	test/streams/fire/run.sh
+
 ##@ Benchmarks (see docs/performance.md)
 
 bench: ## Compare one broker with a warmed-up Apache Kafka at equal durability
@@ -165,6 +168,9 @@ bench-failover: ## Measure how long writes stall when a broker is killed or paus
 
 bench-scale: ## Measure three brokers with 10,000 partitions: creation, idle cost, failover and writes
 	test/bench/scale.sh
+
+bench-streams: ## Compare the streams package's CPU time and memory with Kafka Streams'; needs a JDK
+	test/streams/bench/run.sh
 
 weight: ## Measure startup time and memory with many idle partitions and connections
 	test/bench/weight.sh

@@ -78,6 +78,8 @@ var packages = map[string]rule{
 	"test/fault":             layer(21),
 	"test/oracle":            public(21),
 	"test/streams/oracle":    public(21),
+	"test/streams/bench":     public(21),
+	"test/streams/fire":      public(21),
 	"test/upgrade":           public(21),
 	"test/transactions":      public(21),
 	"test/load":              public(20, "test/history"),

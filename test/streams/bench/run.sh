@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# run.sh measures the streams package beside Kafka Streams 4.3.1, against one Moldau node. It needs a JDK and
+# about 10 minutes. A missed target is reported and does not fail the script.
+#   WORKLOADS="map join"   some of: map count-100k count-1m join exactly-once resume
+#   SIDES=go               only one library: go or java
+#   PROFILES=/some/dir     where the Go workers write CPU profiles
+#   PORT=20292             the broker's port
+set -euo pipefail
+source "$(dirname "$0")/../../lib.sh"
+port=${PORT:-20292} sides=${SIDES:-go java}
+build_moldau
+(cd "$root" && CGO_ENABLED=0 go build -o "$work/bench" ./test/streams/bench)
+if [[ $sides == *java* ]]; then
+  javac -proc:none -d "$work/classes" -cp "$("$kafka" install)/*" "$root/test/streams/bench/Worker.java"
+fi
+BROKER_CONF=$'log.ack.durability=os\ngroup.initial.rebalance.delay.ms=0' start_moldau "$work/broker" "$port"
+CP=$work/classes "$work/bench" -brokers "127.0.0.1:$port" -dir "$work" -kafka "$kafka" -workloads "${WORKLOADS:-}" -sides "$sides"
