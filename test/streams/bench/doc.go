@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command bench measures the CPU time and memory of package streams beside Kafka Streams.
 //
 // It writes the input topics, and runs each workload once on each side, in a worker process:

@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command fire tests package streams with real processes. run.sh starts it.
 //
 // "fire faults" runs an aggregation and a windowed join exactly once, on three instances and three
