@@ -30,8 +30,7 @@ replica is dropped only when the new ones are in sync. Moldau's balancer leaves 
 
 --throttle sets Kafka's replication throttle for these partitions. The command removes their throttle when the
 moves have finished or are cancelled. The moves go on after --no-wait or an interruption, and so does the
-throttle: run the command again to wait and remove it. This command also works with Apache Kafka.
-Moldau's brokers store the throttle, but do not apply it yet.`,
+throttle: run the command again to wait and remove it. This command also works with Apache Kafka.`,
 		Example: "  moldau partition move orders:0 --to 4,2,3 --throttle 50MiB\n  moldau partition move orders:0 --cancel",
 		Args:    names(1, -1, "at least one TOPIC[:PARTITION]"),
 		RunE: run(func(cmd *cobra.Command, args []string) (err error) {
