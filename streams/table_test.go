@@ -3,6 +3,7 @@ package streams_test
 import (
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -111,5 +112,28 @@ func TestQueryOfTheWrongStore(t *testing.T) {
 	}
 	if _, err := streams.QueryTable[string, int](state, "word-counts"); err == nil || !strings.Contains(err.Error(), "value int64") {
 		t.Errorf("got %v, want the store's types", err)
+	}
+}
+
+func TestCoalescedUpdatesOfOrderedInputAreNotLate(t *testing.T) {
+	d := streamstest.New(t, func(b *streams.Builder) {
+		updates := streams.From(b, lines).Count("n").Stream()
+		streams.WindowBy(updates, streams.Tumbling(time.Second)).Count("updates")
+	}, streamstest.CommitEvery(3))
+	for i, key := range []string{"a", "b", "a"} {
+		streamstest.Input(d, lines).SendAt(time.Unix(int64(i+1), 0), key, "")
+	}
+	if late := d.Stats().Late; late != 0 {
+		t.Errorf("%d updates were late", late)
+	}
+}
+
+func TestTTLAtTheEndOfTime(t *testing.T) {
+	d := streamstest.New(t, func(b *streams.Builder) { streams.From(b, lines).Count("n", streams.TTL(time.Hour)) })
+	for _, before := range []int64{10, 5} {
+		streamstest.Input(d, lines).SendAt(time.UnixMilli(math.MaxInt64-before), "k", "")
+	}
+	if got := tableOf[int64](t, d, "n")["k"]; got != 2 {
+		t.Errorf("the count is %d, want 2", got)
 	}
 }

@@ -52,7 +52,7 @@ func (kv *KeyValues[K, V]) Put(key K, row Row[V]) { kv.Write(kv.Entry(key), key,
 // Write is Table.Write with the time to live.
 func (kv *KeyValues[K, V]) Write(e *state.Entry, key K, row Row[V]) {
 	if kv.timers != nil && row.OK && (e.Value() == nil || row.Time < state.ReadTime(e.Value())) {
-		kv.timers.Set(row.Time+kv.ttl, e.Key())
+		kv.timers.Set(state.AddTime(row.Time, kv.ttl), e.Key())
 	}
 	kv.Table.Write(e, key, row)
 }
@@ -62,7 +62,7 @@ func (kv *KeyValues[K, V]) expire(_ int64, storeKey []byte) {
 	if e.Value() == nil {
 		return
 	}
-	deadline := state.ReadTime(e.Value()) + kv.ttl
+	deadline := state.AddTime(state.ReadTime(e.Value()), kv.ttl)
 	if deadline > kv.task.StreamTime() {
 		kv.timers.Set(deadline, storeKey)
 		return

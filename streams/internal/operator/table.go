@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"slices"
 	"unsafe"
 
 	"github.com/moldau/moldau/streams/internal/state"
@@ -21,7 +22,8 @@ type TableConfig[V any] struct {
 // stored row is its time followed by its value.
 //
 // When the task coalesces, changes are held until its Flush, which emits one for each key, in the
-// order of their first writes.
+// order of their last writes. So the changes of input that is in order are in order too, and no
+// window downstream finds them late.
 type Table[K, V any] struct {
 	Store *state.Store
 	// KeyAt is set if the time of a row is part of its key, as the end of a session is, so that an
@@ -34,6 +36,7 @@ type Table[K, V any] struct {
 	watchers *task.Outlet[Change[K, V]]
 	buf      []byte
 	held     []heldChange[K] // an entry's Tag is its index plus one
+	writes   uint32          // since the last flush
 }
 
 type heldChange[K any] struct {
@@ -42,6 +45,7 @@ type heldChange[K any] struct {
 	old    []byte // the committed row
 	time   int64
 	origin task.Origin
+	write  uint32 // the number of its last write
 }
 
 // NewTable returns a table that emits to out. The step that owns it is opening.
@@ -132,7 +136,8 @@ func (w *Table[K, V]) hold(e *state.Entry, key K, time int64, stored []byte) {
 		w.Store.Charge(int(unsafe.Sizeof(h)) + len(e.Key()) + len(old))
 	}
 	h := &w.held[e.Tag-1]
-	h.time, h.origin = time, w.task.Current.Origin
+	w.writes++
+	h.time, h.origin, h.write = time, w.task.Current.Origin, w.writes
 }
 
 // Release emits the change that is held for e, if any. A caller that is about to drop a row from
@@ -150,12 +155,18 @@ func (w *Table[K, V]) Release(e *state.Entry) {
 }
 
 func (w *Table[K, V]) flush() {
+	// Each element is the number of a write followed by an index, because integers sort fastest.
+	order := make([]uint64, len(w.held))
 	for i := range w.held {
-		if e := w.held[i].entry; e != nil {
+		order[i] = uint64(w.held[i].write)<<32 | uint64(i)
+	}
+	slices.Sort(order)
+	for _, i := range order {
+		if e := w.held[uint32(i)].entry; e != nil {
 			w.Release(e)
 		}
 	}
-	w.held = nil
+	w.held, w.writes = nil, 0
 }
 
 func (w *Table[K, V]) emit(h *heldChange[K]) {
