@@ -24,11 +24,12 @@ func build(define func(*Builder)) (*topology.Topology, error) {
 }
 
 // ErrorPolicy says what happens to a record that cannot be processed: it does not decode, has no
-// valid time, makes a function fail or panic, or leads to an output or a state entry that is too
-// large.
+// valid time, makes a function fail or panic, leads to a state entry that is too large, or to an
+// output that its topic would reject for its size, its timestamp or its lack of a key.
 //
 // When a record is skipped, only the node that failed and its children miss it. What other nodes
-// did with it stands.
+// did with it stands, and so does what a processor has written or emitted before it failed. A row
+// of a table on which the function of [Table.Filter], [MapTable] or [GroupBy] fails counts as deleted.
 type ErrorPolicy struct {
 	policy     task.Policy
 	deadLetter bool

@@ -48,6 +48,7 @@ var badOrders = []struct{ value, node, message string }{
 	{`{"Item": `, "source#0", "decoding the value as streams_test.order"},
 	{`{"Item": "no time"}`, "source#0", "time is missing or before 1970"},
 	{`{"At": "1969-12-31T23:59:59Z"}`, "source#0", "time is missing or before 1970"},
+	{`{"At": "9999-12-31T00:00:00Z"}`, "sink#2", "after the year 2262"},
 	{orderOf("error"), "map-values#1", "refused"},
 	{orderOf("panic"), "map-values#1", "panic: boom"},
 	{orderOf("large"), "sink#2", `topic "items" takes at most`},
@@ -159,5 +160,43 @@ func TestProcessorCannotSwallowAStop(t *testing.T) {
 	})
 	if err := streamstest.Input(d, lines).Try(streams.Record[string, string]{}); err == nil {
 		t.Error("the topology went on")
+	}
+}
+
+func TestSkippedRowLeavesDerivedTablesConsistent(t *testing.T) {
+	type table = streams.Table[string, string]
+	// number panics on a value that is not a digit.
+	number := func(v string) int64 { return []int64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}[v[0]-'0'] }
+	group := func(_, v string) (string, string) { return "all", v }
+	sum := func(rows table, group func(_, v string) (string, string), number func(string) int64) streams.Table[string, int64] {
+		return streams.AggregateTable(streams.GroupBy(rows, group), "sum",
+			func(n int64, _, v string) int64 { return n + number(v) }, func(n int64, _, v string) int64 { return n - number(v) })
+	}
+	lenient := func(v string) int64 { return int64(v[0]) - '0' }
+	for name, derive := range map[string]func(table) streams.Table[string, int64]{
+		"Filter": func(rows table) streams.Table[string, int64] {
+			return sum(rows.Filter(func(_, v string) bool { return number(v) > 0 }), group, lenient)
+		},
+		"GroupBy": func(rows table) streams.Table[string, int64] {
+			return sum(rows, func(k, v string) (string, string) { number(v); return group(k, v) }, lenient)
+		},
+		"AggregateTable": func(rows table) streams.Table[string, int64] { return sum(rows, group, number) },
+	} {
+		d := streamstest.New(t, func(b *streams.Builder) {
+			b.OnError(streams.Skip())
+			derive(streams.TableFrom(b, lines, "rows")).Stream().To(counts)
+		})
+		var got []int64
+		for _, v := range []string{"1", "bad", "5", "7"} {
+			streamstest.Input(d, lines).Send("k", v)
+			got = append(got, streamstest.Latest(streamstest.Output(d, counts))["all"])
+		}
+		skipped := int64(1)
+		if name == "AggregateTable" {
+			skipped = 2 // by add and by subtract
+		}
+		if want := []int64{1, 0, 5, 7}; !slices.Equal(got, want) || d.Stats().Skipped != skipped {
+			t.Errorf("%s: the sums are %v with %d skipped, want %v with %d", name, got, d.Stats().Skipped, want, skipped)
+		}
 	}
 }

@@ -28,21 +28,25 @@ func GroupBy[K, V, K2, V2 any](t Table[K, V], fn func(K, V) (K2, V2)) GroupedTab
 		t.outlet(tk).Subscribe(func(c operator.Change[K, V]) {
 			leave := operator.Record[K2, operator.Delta[V2]]{Time: c.New.Time}
 			enter := leave
-			if leave.Value.HasOld = c.Old.OK; c.Old.OK {
+			// A row on which fn fails is in no group, also when it comes again as the old one.
+			leave.Value.HasOld = c.Old.OK && tk.Attempt(func() {
 				leave.Key, leave.Value.Old = fn(c.Key, c.Old.Value)
 				oldBytes = operator.Encode(tk, key, oldBytes[:0], leave.Key)
+			})
+			if c.New.OK {
+				tk.Try(func() {
+					enter.Key, enter.Value.New = fn(c.Key, c.New.Value)
+					newBytes = operator.Encode(tk, key, newBytes[:0], enter.Key)
+					enter.Value.HasNew = true
+				})
 			}
-			if enter.Value.HasNew = c.New.OK; c.New.OK {
-				enter.Key, enter.Value.New = fn(c.Key, c.New.Value)
-				newBytes = operator.Encode(tk, key, newBytes[:0], enter.Key)
-			}
-			if c.Old.OK && c.New.OK && bytes.Equal(oldBytes, newBytes) {
+			if leave.Value.HasOld && enter.Value.HasNew && bytes.Equal(oldBytes, newBytes) {
 				// One record, so that the aggregate is never seen without the row.
 				enter.Value.Old, enter.Value.HasOld = leave.Value.Old, true
-			} else if c.Old.OK {
+			} else if leave.Value.HasOld {
 				out.Emit(leave)
 			}
-			if c.New.OK {
+			if enter.Value.HasNew {
 				out.Emit(enter)
 			}
 		})
@@ -85,17 +89,30 @@ func foldGroups[K, V, A any](g GroupedTable[K, V], name string, serde Serde[A], 
 	in = in.partitioned(name, name, in.key)
 	node := in.b.graph().AddNamed(name, "aggregate-table", in.node)
 	return materialize(in.b, node, in.key, serde, opts, func(t *task.Task, rows *operator.KeyValues[K, A]) {
+		fold := func(stored []byte, key K, d operator.Delta[V], ms int64) operator.Row[A] {
+			row := rows.Row(stored)
+			if d.HasOld && row.OK {
+				row.Value = subtract(row.Value, key, d.Old)
+			}
+			if d.HasNew {
+				row.Value, row.OK = add(row, key, d.New), true
+			}
+			row.Time = max(row.Time, ms)
+			return row
+		}
 		in.outlet(t).Subscribe(func(r operator.Record[K, operator.Delta[V]]) {
-			entry := rows.Entry(r.Key)
-			row := rows.Row(entry.Value())
-			if r.Value.HasOld && row.OK {
-				row.Value = subtract(row.Value, r.Key, r.Value.Old)
+			entry, d := rows.Entry(r.Key), r.Value
+			var row operator.Row[A]
+			if t.Attempt(func() { row = fold(entry.Value(), r.Key, d, r.Time) }) {
+				rows.Write(entry, r.Key, row)
+				return
 			}
-			if r.Value.HasNew {
-				row.Value, row.OK = add(row, r.Key, r.Value.New), true
+			// A value that fails must not take the other with it, or the aggregate stays wrong.
+			for _, half := range []operator.Delta[V]{{Old: d.Old, HasOld: d.HasOld}, {New: d.New, HasNew: d.HasNew}} {
+				if half.HasOld || half.HasNew {
+					t.Try(func() { rows.Write(entry, r.Key, fold(entry.Value(), r.Key, half, r.Time)) })
+				}
 			}
-			row.Time = max(row.Time, r.Time)
-			rows.Write(entry, r.Key, row)
 		})
 	})
 }

@@ -123,16 +123,19 @@ func view[K, V, R any](t Table[K, V], kind string, value Serde[R], quiet bool, f
 			return operator.Row[R]{}
 		}
 	}
-	forward := func(receive func(operator.Change[K, R])) func(operator.Change[K, V]) {
+	forward := func(tk *task.Task, receive func(operator.Change[K, R])) func(operator.Change[K, V]) {
 		return func(c operator.Change[K, V]) {
-			change := operator.Change[K, R]{Key: c.Key, New: apply(c.Key, c.New), Old: apply(c.Key, c.Old)}
+			// A row on which fn fails is absent, also when it comes again as the old one.
+			change := operator.Change[K, R]{Key: c.Key, New: operator.Row[R]{Time: c.New.Time}}
+			tk.Try(func() { change.New = apply(c.Key, c.New) })
+			tk.Attempt(func() { change.Old = apply(c.Key, c.Old) })
 			if !quiet || change.New.OK || change.Old.OK {
 				receive(change)
 			}
 		}
 	}
-	v.watch = func(tk *task.Task, receive func(operator.Change[K, R])) { t.watch(tk, forward(receive)) }
-	v.node.Open = func(tk *task.Task) { t.outlet(tk).Subscribe(forward(v.outlet(tk).Emit)) }
+	v.watch = func(tk *task.Task, receive func(operator.Change[K, R])) { t.watch(tk, forward(tk, receive)) }
+	v.node.Open = func(tk *task.Task) { t.outlet(tk).Subscribe(forward(tk, v.outlet(tk).Emit)) }
 	return v
 }
 

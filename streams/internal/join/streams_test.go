@@ -1,6 +1,7 @@
 package join_test
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -158,10 +159,20 @@ func TestClosedRecordDoesNotTakeTheHeadersOfAnother(t *testing.T) {
 }
 
 func TestWindowsAtTheEndOfTime(t *testing.T) {
-	_, l, r, output := start(t, streamJoin(join.Left, streams.Within(time.Hour)))
-	l.SendAt(time.UnixMilli(math.MaxInt64-2), "k", "a")
-	r.SendAt(time.UnixMilli(math.MaxInt64-1), "k", "x")
-	expect(t, output, fmt.Sprint("a+x@", int64(math.MaxInt64-1)))
+	var got []record // no topic takes such times
+	d := streamstest.New(t, func(b *streams.Builder) {
+		streams.LeftJoin(streams.From(b, lefts), streams.From(b, rights), "join", streams.Within(time.Hour),
+			func(_, l string, r *string) string { return l + "+" + *r },
+		).ForEach(func(_ context.Context, r record) error {
+			got = append(got, r)
+			return nil
+		})
+	})
+	streamstest.Input(d, lefts).SendAt(time.UnixMilli(math.MaxInt64-2), "k", "a")
+	streamstest.Input(d, rights).SendAt(time.UnixMilli(math.MaxInt64-1), "k", "x")
+	if len(got) != 1 || got[0].Value != "a+x" || got[0].Time.UnixMilli() != math.MaxInt64-1 {
+		t.Errorf("got %+v", got)
+	}
 }
 
 // No key comes twice, and restarts are more frequent than a round of the sweep.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
@@ -61,13 +62,36 @@ func TestErrorPolicies(t *testing.T) {
 
 func TestRejectedWriteStopsTheApplication(t *testing.T) {
 	eachGuarantee(t, func(t *testing.T, guarantee streams.Option) {
-		e := newEnv(t, 1, embedded.Topic("prices", 1, "cleanup.policy=compact"))
+		e := newEnv(t, 1, embedded.Topic("prices", 1))
+		a := e.start(func(b *streams.Builder) { streams.From(b, in).To(prices) }, guarantee)
+		a.awaitTasks(1, 0)
+		// The application has read the settings, so it is the broker that rejects the record.
+		_, err := e.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, "prices")
+		e.must(err)
 		e.produce(&kgo.Record{Topic: "in", Value: []byte("no key")})
-		e.start(func(b *streams.Builder) { streams.From(b, in).To(prices) }, guarantee).awaitError(`topic "prices"`, "needs a key")
+		a.awaitError(`writing to topic "prices"`, "needs a key")
 		if offsets, err := e.admin.FetchOffsets(t.Context(), "app"); len(offsets) > 0 {
 			t.Errorf("the group has committed %v (%v), so the record is lost", offsets, err)
 		}
 	})
+}
+
+func TestPolicyAppliesToOutputThatTheTopicWouldReject(t *testing.T) {
+	e := newEnv(t, 1, embedded.Topic("prices", 1, "cleanup.policy=compact", "message.timestamp.before.max.ms=3600000"))
+	timed := in.WithTime(func(offset string) time.Time {
+		d, _ := time.ParseDuration(offset)
+		return time.Now().Add(d)
+	})
+	e.produce(&kgo.Record{Topic: "in", Value: []byte("0s")})
+	for _, offset := range []string{"2h", "-2h", "1m"} {
+		e.produce(record("in", "k", offset))
+	}
+	a := e.start(func(b *streams.Builder) {
+		b.OnError(streams.Skip())
+		streams.From(b, timed).To(prices)
+	})
+	e.output("prices").awaitValues(1)
+	a.wantMetric("skipped_records_total", 3)
 }
 
 func TestStopFinishesConcurrentCalls(t *testing.T) {

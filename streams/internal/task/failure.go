@@ -55,6 +55,17 @@ func (t *Task) Try(fn func()) {
 	fn()
 }
 
+// Attempt runs fn, which neither uses a store nor emits, and reports whether it succeeded. If the
+// policy skips records, a failure is not counted or reported: the caller has done that for the same
+// input before, or is about to. Otherwise it fails the step.
+func (t *Task) Attempt(fn func()) (ok bool) {
+	if t.cfg.Policy.Skip {
+		defer func() { _ = recover() }()
+	}
+	fn()
+	return true
+}
+
 // PanicError describes a value that a user's function panicked with. It is called while the
 // panicking frames are still on the stack.
 func PanicError(recovered any) error {

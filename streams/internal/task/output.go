@@ -2,6 +2,7 @@ package task
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,6 +21,11 @@ type TopicInfo struct {
 	Partitions int32
 	// MaxBatchBytes is the largest uncompressed batch that can be sent to the topic.
 	MaxBatchBytes int
+	// Compacted says that the topic rejects records without a key.
+	Compacted bool
+	// MaxBefore and MaxAfter are how many milliseconds a timestamp may be before and after the
+	// brokers' clock, or 0 for no limit.
+	MaxBefore, MaxAfter int64
 }
 
 // Message is a record that a step sends.
@@ -58,11 +64,18 @@ func (t *Task) Destination(topic Topic) *Destination {
 
 func (d *Destination) refresh() { d.info = d.task.cfg.Output.Topic(d.topic) }
 
-// Send sends a copy of m, unless it is too large for the topic.
+// Send sends a copy of m, unless the topic would reject it. A rejection by a broker would stop
+// the application whatever the error policy, and again after each restart.
 func (d *Destination) Send(m Message) error {
 	size := payloadBytes(m.Key, m.Value, m.Headers)
 	if limit := d.info.MaxBatchBytes - batchOverhead; size > limit {
 		return fmt.Errorf("the output has %d bytes, and topic %q takes at most %d; raise the topic's max.message.bytes", size, d.topic, limit)
+	}
+	if d.info.Compacted && m.Key == nil {
+		return fmt.Errorf("the output has a null key, and topic %q is compacted, so it needs a key in every record", d.topic)
+	}
+	if err := d.checkTime(m.Time); err != nil {
+		return err
 	}
 	s := &d.task.sender
 	r := s.newRecord()
@@ -78,6 +91,24 @@ func (d *Destination) Send(m Message) error {
 		d.keyless += int64(size + headerOverhead)
 	}
 	d.task.cfg.Output.Send(r)
+	return nil
+}
+
+// maxTimestamp is the last millisecond that the client can send, as it counts in nanoseconds.
+const maxTimestamp = math.MaxInt64 / 1_000_000
+
+func (d *Destination) checkTime(ms int64) error {
+	const outside = "the output has the time %v, which is more than the %s of topic %q, %d, from now; fix the record's time or raise the setting"
+	now := d.task.now.UnixMilli()
+	switch before, after := d.info.MaxBefore, d.info.MaxAfter; {
+	case ms > maxTimestamp:
+		return fmt.Errorf("the output has the time %d, which is after the year 2262; times are in milliseconds since 1970", ms)
+	case before > 0 && now-ms > before:
+		return fmt.Errorf(outside, time.UnixMilli(ms).UTC(), "message.timestamp.before.max.ms", d.topic, before)
+	// The task's clock stands still during a slow call.
+	case after > 0 && ms-now > after && ms-time.Now().UnixMilli() > after:
+		return fmt.Errorf(outside, time.UnixMilli(ms).UTC(), "message.timestamp.after.max.ms", d.topic, after)
+	}
 	return nil
 }
 

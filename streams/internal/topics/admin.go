@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -142,9 +143,22 @@ func (p *preparer) inspect(ctx context.Context, needs []need) (map[string]Topic,
 		if err != nil {
 			limit = defaultMaxMessageBytes
 		}
-		topics[t.name] = Topic{task.TopicInfo{Partitions: m.partitions, MaxBatchBytes: limit}, m.id}
+		info := task.TopicInfo{Partitions: m.partitions, MaxBatchBytes: limit}
+		if t.kind == "" {
+			addRecordRules(&info, settings[t.name])
+		}
+		topics[t.name] = Topic{info, m.id}
 	}
 	return topics, nil
+}
+
+// addRecordRules adds what a user's topic asks of keys and timestamps. A missing setting asks nothing.
+func addRecordRules(info *task.TopicInfo, settings map[string]string) {
+	info.Compacted = strings.Contains(settings[cleanupPolicy], "compact")
+	if settings["message.timestamp.type"] == "CreateTime" {
+		info.MaxBefore, _ = strconv.ParseInt(settings["message.timestamp.before.max.ms"], 10, 64)
+		info.MaxAfter, _ = strconv.ParseInt(settings["message.timestamp.after.max.ms"], 10, 64)
+	}
 }
 
 // describeSettings leaves out the topics whose settings the application may not read.
