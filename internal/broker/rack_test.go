@@ -17,14 +17,11 @@ func (s *lastSource) OnFetchBatchRead(b kgo.BrokerMetadata, _ string, _ int32, _
 	s.node.Store(b.NodeID)
 }
 
-// Followers' fetches wait for longer than the test does, so each record arrives only if the leader
-// tells them of the new high watermark at once.
 func TestConsumersReadFromTheirRack(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.settings = []string{
 		"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector", "transaction.state.log.num.partitions", "1",
-		"replica.fetch.wait.max.ms", "120000", "replica.lag.time.max.ms", "240000",
 	}
 	for i, rack := range []string{"a", "b", "c"} {
 		c.Nodes[i].Settings = inproc.Settings("broker.rack", rack)

@@ -36,3 +36,16 @@ func TestFollowerServesItsRack(t *testing.T) {
 	f.SetState(behind)
 	read("out of sync", 0, true, kerr.NotLeaderForPartition)
 }
+
+func TestServingFollowersAreWokenForTheHighWatermark(t *testing.T) {
+	f := newFixture(t, DurabilityOS)
+	f.SetPeers(Peers{FollowersServe: true})
+	f.SetState(pair(self, 1))
+	f.put(t)
+	follower := NewWatch()
+	f.WatchAsFollower(follower, 1)
+	f.mustFetch(t, 1, 1, 1)
+	if len(follower.C) != 1 {
+		t.Error("a higher high watermark does not wake the follower's fetch")
+	}
+}
