@@ -62,7 +62,7 @@ clean: ## Remove bin/
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python docs-test upgrade transactions sim sim-whole fuzz oracle streams-oracle streams-examples behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling fault-transactions streams-fire weight bench-failover bench-cluster bench-scale bench-streams bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python docs-test upgrade transactions sim sim-whole fuzz oracle streams-oracle streams-examples behaviour conformance conformance-cluster suites suites-cluster frameworks files compaction badinput groups crash cluster cluster-tools fault fault-random fault-rolling fault-transactions fault-growth streams-fire weight bench-failover bench-cluster bench-scale bench-streams bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -151,6 +151,9 @@ fault-rolling: ## Check that Java, librdkafka and franz-go clients see no errors
 
 fault-transactions: ## Check exactly-once processing while brokers and processors are killed for DURATION=10m
 	test/fault/transactions.sh
+
+fault-growth: ## Check exactly-once processing while brokers are added, drained and killed
+	test/fault/growth.sh
 
 streams-fire: ## Check the streams package exactly once under kills for DURATION=10m, and its memory budget
 	test/streams/fire/run.sh

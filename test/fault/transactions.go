@@ -24,18 +24,23 @@ const (
 	inputRate  = 200 // records per second
 )
 
+// A disturbance is what happens to the brokers of a txnRun. killing ends when its time is over.
+type disturbance func(r *txnRun, ctx, killing context.Context) error
+
 // txnRun is a read-process-write pipeline whose brokers and processors are killed.
 type txnRun struct {
 	*run
 	pipeline *pipeline.Pipeline
+	disturb  disturbance
 
 	// Owned by the goroutine that kills brokers. A coordinator counts if it was chosen as one.
 	brokerKills, txnCoordinatorKills, groupCoordinatorKills, clusterKills int
 }
 
-// transactions runs the pipeline with kills for d, checks it, and prints the counts.
-func (s *stage) transactions(ctx context.Context, seed uint64, d time.Duration) error {
-	r := &txnRun{run: s.newRun(seed)}
+// transactions runs the pipeline under disturb, checks it, and prints the counts. Processors are
+// killed until disturb returns, but for at most d.
+func (s *stage) transactions(ctx context.Context, seed uint64, d time.Duration, disturb disturbance) error {
+	r := &txnRun{run: s.newRun(seed), disturb: disturb}
 	tearDown, err := r.setUp(func(need) bool { return false })
 	if err != nil {
 		return err
@@ -87,12 +92,12 @@ func (r *txnRun) processAndCheck(ctx context.Context, seed uint64, d time.Durati
 			}
 		})
 	}
-	if err := r.killBrokers(ctx, killing); err != nil {
+	if err := r.disturb(r, ctx, killing); err != nil {
 		return errors.Join(err, context.Cause(ctx))
 	}
+	stopKilling()
 	verdict, err := r.pipeline.Finish(ctx, stopProcessors)
-	fmt.Printf("kills in %v: %d of one broker (%d aimed at a transaction coordinator, %d at the group coordinator), %d of all brokers, %v of the processors\n",
-		d, r.brokerKills, r.txnCoordinatorKills, r.groupCoordinatorKills, r.clusterKills, kills)
+	fmt.Println("kills of the processors:", kills)
 	if verdict != nil {
 		fmt.Println("history:", verdict)
 	}
@@ -129,6 +134,8 @@ func (r *txnRun) killBrokers(ctx, killing context.Context) error {
 			return err
 		}
 	}
+	fmt.Printf("kills: %d of one broker (%d aimed at a transaction coordinator, %d at the group coordinator), %d of all brokers\n",
+		r.brokerKills, r.txnCoordinatorKills, r.groupCoordinatorKills, r.clusterKills)
 	return r.cluster.Await(ctx, "the cluster is healthy", r.cluster.Well)
 }
 
