@@ -76,10 +76,11 @@ func answerFake(cfg *config.Broker, nc net.Conn, dir string) error {
 	switch resp := resp.(type) {
 	case *kmsg.ApiVersionsResponse:
 		for key, version := range map[kmsg.Key]int16{kmsg.ApiVersions: 3, kmsg.Metadata: 12, kmsg.DescribeCluster: 2, kmsg.DescribeQuorum: 2, kmsg.ListOffsets: 7, kmsg.Fetch: 12,
-			kmsg.InitProducerID: 4, kmsg.Produce: 9} {
+			kmsg.InitProducerID: 4, kmsg.Produce: 9, kmsg.AlterPartitionAssignments: 0, kmsg.ListPartitionReassignments: 0} {
 			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: version})
 		}
 	case *kmsg.MetadataResponse:
+		resp.ControllerID = int32(cfg.NodeID)
 		for i, v := range cfg.Voters {
 			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(v.ID), Host: devHost, Port: first + int32(i)})
 		}
@@ -90,6 +91,9 @@ func answerFake(cfg *config.Broker, nc net.Conn, dir string) error {
 			}
 			resp.Topics = []kmsg.MetadataResponseTopic{{Topic: kmsg.StringPtr("t"), Partitions: partitions}}
 		}
+	case *kmsg.ListPartitionReassignmentsResponse:
+		resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{{Topic: "moving", Partitions: []kmsg.ListPartitionReassignmentsResponseTopicPartition{
+			{Replicas: []int32{3, 2, 1}, AddingReplicas: []int32{3}, RemovingReplicas: []int32{1}}}}}
 	case *kmsg.ProduceResponse:
 		_, _ = io.Copy(io.Discard, nc)
 		return io.EOF

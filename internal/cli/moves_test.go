@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -224,6 +225,44 @@ func TestMovePartition(t *testing.T) {
 	c.await("no throttle after the move", func() bool { return c.throttles("t") == nil })
 	if got := c.ok("", "cat", "t", "-e").stdout; got != "one\ntwo\n" {
 		t.Errorf("read %q after the move", got)
+	}
+}
+
+func TestCancelPlannedMoves(t *testing.T) {
+	t.Parallel()
+	c, nodes := startMovable(t, embedded.Nodes(3), embedded.Config("default.replication.factor", "1"),
+		embedded.Config("offsets.topic.replication.factor", "1"), embedded.Topic("t", 1))
+	c.expect(statusOK, "partition move t --to 3")
+	if err := nodes.Stop(3); err != nil { // which blocks every move of t
+		t.Fatal(err)
+	}
+	c.await("no leader", func() bool { return decoded[[]listedPartition](c, "partition", "ls", "t")[0].Leader < 0 })
+	c.expect(statusOK, "topic alter t -r 2 --no-wait", "Started 1 move", "moldau topic alter t --cancel")
+	c.expect(statusOK, "partition moves t", "balancer", "blocked: the partition has no leader")
+	c.expect(statusOK, "topic alter t --cancel", "Cancelled 1 move.")
+	c.expect(statusOK, "partition moves", "No moves are under way.")
+
+	// A drain whose moves someone else cancels must not report success.
+	drain := c.start("cluster", "drain", "3", "--timeout", "3s")
+	c.await("the blocked drain", func() bool { return strings.Contains(drain.stderr.String(), "blocked") })
+	c.expect(statusOK, "cluster balance --cancel", "Cancelled ", "being drained: 3")
+	if got := drain.wait(); got.status != statusError || !strings.Contains(got.stderr, "t-0; run the command again") {
+		t.Errorf("the cancelled drain: %+v", got)
+	}
+}
+
+func TestClusterWithoutBalancer(t *testing.T) {
+	cfg := &config.Broker{NodeID: 1, Listeners: []config.Listener{{Port: 1}}, Voters: []config.Voter{{ID: 1}}}
+	dir := t.TempDir()
+	for line, want := range map[string]string{
+		"cluster balance": "moldau: the cluster has no balancer",
+		"partition moves": "moving 0 2,1 3,2 operator",
+	} {
+		var out bytes.Buffer
+		p := &Program{Stdout: &out, Stderr: &out, Dial: func(context.Context, string, string) (net.Conn, error) { return dialFake(cfg, dir), nil }}
+		if p.Main(t.Context(), strings.Fields(line+" -b "+devAddress(1))); !strings.Contains(squeeze(out.String()), want) {
+			t.Errorf("moldau %s: %s\nwant %q", line, out.String(), want)
+		}
 	}
 }
 
