@@ -16,16 +16,27 @@ const DefaultSnapshotBytes = 20 << 20
 // Config is what a member is told.
 type Config struct {
 	NodeID ids.NodeID
-	Voters []ids.NodeID // of the first quorum, this node among them
 	FS     vfs.FS
 	Dir    string // the data directory that holds __cluster_metadata-0; somebody else has locked it
+
+	// Voters are the nodes that found a new quorum, this one among them. Once the quorum exists, its
+	// committed membership decides who votes. Empty on a node that joins an existing quorum.
+	Voters []ids.NodeID
+	// Contacts are more nodes that a member without a vote may ask for the log. A negative id stands
+	// for an address whose node is unknown.
+	Contacts []ids.NodeID
 
 	// Of a quorum of several voters.
 	DirectoryID ids.DirectoryID // of Dir; durable before anybody hears of it
 	ClusterID   string          // what the first leader calls the cluster
 	Endpoint    string          // where the other voters reach this node
-	// Endpoints is where this node reaches the others. It counts for more than what they said when they became members: they may have moved.
+	// Endpoints are the configured addresses of other nodes. See endpointOf.
 	Endpoints map[ids.NodeID]string
+	// Cluster returns the cluster id that the state machine has applied, and whether the cluster's
+	// feature level allows voters to be added, removed and moved. Nil means that it never does.
+	Cluster func() (id string, dynamic bool)
+	// AddressesChanged is called, on the member's goroutine, with each new set of addresses. It may be nil.
+	AddressesChanged func(Addresses)
 
 	// SnapshotBytes is how many bytes of entries are applied before the next snapshot at most; more
 	// where the last snapshot was larger, so that writing snapshots costs no more than writing entries. Fewer do where it was small.
@@ -34,24 +45,30 @@ type Config struct {
 	Logger        *slog.Logger
 }
 
-// alone tells whether the quorum has this voter and no other.
-func (c *Config) alone() bool { return len(c.Voters) == 1 }
+// foundsAlone reports whether an empty directory starts a quorum of which it is the only voter.
+func (c *Config) foundsAlone() bool { return len(c.Voters) == 1 }
 
 func (c *Config) self() Identity { return Identity{c.NodeID, c.DirectoryID} }
 
 // check fills in what was left out.
 func (c *Config) check() error {
 	switch {
-	case len(c.Voters) == 0:
+	case len(c.Voters) == 0 && len(c.Contacts) == 0:
 		return errors.New("the metadata quorum has no voters")
-	case c.NodeID < 0 || !c.alone() && slices.Max(c.Voters) >= admittedIDs-1:
-		return fmt.Errorf("the voters of the metadata quorum are %v, and this is node %d: in a quorum of several voters, each node.id must be between 0 and %d", c.Voters, c.NodeID, admittedIDs-2)
-	case !slices.Contains(c.Voters, c.NodeID):
+	case c.NodeID < 0 || len(c.Voters) > 1 && slices.Max(c.Voters) > founderIDMax:
+		return fmt.Errorf("the voters of the metadata quorum are %v, and this is node %d: in a quorum of several voters, each node.id must be between 0 and %d", c.Voters, c.NodeID, founderIDMax)
+	case len(c.Voters) > 0 && !slices.Contains(c.Voters, c.NodeID):
 		return fmt.Errorf("the voters of the metadata quorum are %v, and node %d is not one of them", c.Voters, c.NodeID)
 	case len(slices.Compact(slices.Sorted(slices.Values(c.Voters)))) != len(c.Voters):
 		return fmt.Errorf("the voters of the metadata quorum are %v: one is listed twice", c.Voters)
-	case !c.alone() && (c.DirectoryID.IsZero() || c.ClusterID == ""):
+	case !c.foundsAlone() && (c.DirectoryID.IsZero() || c.ClusterID == ""):
 		return fmt.Errorf("node %d of the voters %v has no directory id or no cluster id", c.NodeID, c.Voters)
+	}
+	if c.Cluster == nil {
+		c.Cluster = func() (string, bool) { return "", false }
+	}
+	if c.AddressesChanged == nil {
+		c.AddressesChanged = func(Addresses) {}
 	}
 	if c.SnapshotBytes <= 0 {
 		c.SnapshotBytes = DefaultSnapshotBytes
@@ -67,11 +84,15 @@ func (c *Config) check() error {
 
 // remedy says what to do with a directory that must not vote.
 func (c *Config) remedy() string {
-	if c.alone() {
-		return "restore the whole metadata directory from one backup"
+	if !c.foundsAlone() {
+		return fmt.Sprintf("empty all of %s, not only that directory: the node then rejoins as a new member and fetches its replicas. "+
+			"Partitions that have no other replica will be lost", c.Dir)
 	}
-	return fmt.Sprintf("empty all of %s, not only that directory: the node then rejoins as a new member and fetches its replicas. "+
-		"Partitions that have no other replica will be lost", c.Dir)
+	const restore = "restore the whole metadata directory from one backup"
+	if joined, _ := c.hasJoined(); !joined {
+		return restore
+	}
+	return fmt.Sprintf("if the quorum has other voters, empty all of %s and start the node with --join; otherwise %s", c.Dir, restore)
 }
 
 // StateMachine is what the quorum agrees on. Its methods are called by one goroutine, in the

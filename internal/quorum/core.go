@@ -17,7 +17,7 @@ import (
 
 const (
 	// An election takes 40 ticks, so that few members draw the same timeout (libraries with
-	// fewer show split votes). The only voter is never ticked.
+	// fewer show split votes). A node without a transport is never ticked.
 	electionTicks  = 40
 	heartbeatTicks = 4
 
@@ -45,6 +45,8 @@ type Core struct {
 	// been handed out; 0 otherwise. Before, entries of earlier terms may still be on their way.
 	leading uint64
 	elected uint64 // the term that this member has won, 0 while it does not lead
+
+	changing bool // this leader has proposed a change of voters that is not applied yet
 
 	snapshots []sentSnapshot
 	ready     *raft.Ready // handed out as Effects and not acknowledged by Done
@@ -101,6 +103,7 @@ type Effects struct {
 type Read struct {
 	Number uint64 // as ReadIndex was told
 	Index  uint64
+	For    ids.NodeID // the node without a vote that asked, or NoNode for this member's own read
 }
 
 // NewCore starts a member from what its disk holds. nodeOf maps a raft id to its node.id, for
@@ -187,7 +190,9 @@ func (c *Core) Propose(data []byte) error { return refused(c.raw.Propose(data)) 
 
 // ProposeChange offers a change of who votes.
 func (c *Core) ProposeChange(cc *raftpb.ConfChangeV2) error {
-	return refused(c.raw.ProposeConfChange(cc))
+	err := c.raw.ProposeConfChange(cc)
+	c.changing = c.changing || err == nil
+	return refused(err)
 }
 
 func refused(err error) error {
@@ -201,6 +206,24 @@ func refused(err error) error {
 // get lost, and leaders change.
 func (c *Core) ReadIndex(number uint64) {
 	c.raw.ReadIndex(binary.BigEndian.AppendUint64(nil, number))
+}
+
+// ReadIndexFor is ReadIndex on behalf of a node that has no vote. Only a leader may call it.
+func (c *Core) ReadIndexFor(node ids.NodeID, number uint64) {
+	c.raw.ReadIndex(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, number), uint32(node)))
+}
+
+// readsOf decodes the contexts that ReadIndex and ReadIndexFor gave to raft, and drops any other.
+func readsOf(states []raft.ReadState) (reads []Read) {
+	for _, s := range states {
+		switch ctx := s.RequestCtx; len(ctx) {
+		case 8:
+			reads = append(reads, Read{binary.BigEndian.Uint64(ctx), s.Index, ids.NoNode})
+		case 12:
+			reads = append(reads, Read{binary.BigEndian.Uint64(ctx), s.Index, ids.NodeID(binary.BigEndian.Uint32(ctx[8:]))})
+		}
+	}
+	return reads
 }
 
 // Effects returns what has to happen next; ok is false while there is nothing. Until Done only
@@ -228,12 +251,7 @@ func (c *Core) Effects() (e Effects, ok bool) {
 			c.leading = c.elected // the first entry of the term is its no-op
 		}
 	}
-	for _, s := range rd.ReadStates {
-		if len(s.RequestCtx) != 8 {
-			continue // not of ReadIndex: a member has made it up
-		}
-		e.Reads = append(e.Reads, Read{binary.BigEndian.Uint64(s.RequestCtx), s.Index})
-	}
+	e.Reads = readsOf(rd.ReadStates)
 	for _, m := range rd.Messages {
 		if m.GetType() == raftpb.MsgSnap {
 			c.snapshots = append(c.snapshots, sentSnapshot{m.GetTo(), electionTicks})
@@ -252,7 +270,7 @@ func (c *Core) noteRole() {
 		elected = s.HardState.GetTerm()
 	}
 	if elected != c.elected {
-		c.elected, c.leading, c.snapshots = elected, 0, nil
+		c.elected, c.leading, c.snapshots, c.changing = elected, 0, nil, false
 	}
 }
 
@@ -283,6 +301,7 @@ func (c *Core) Done() error {
 			return fmt.Errorf("decoding the change of voters at entry %d: %w", entry.GetIndex(), err)
 		}
 		c.raw.ApplyConfChange(cc)
+		c.changing = false
 	}
 	c.raw.Advance(*rd)
 	return nil
@@ -299,6 +318,12 @@ func (c *Core) match(id uint64) (last uint64) {
 		}
 	})
 	return last
+}
+
+// has reports whether the durable log has the entry at p.
+func (c *Core) has(p Position) bool {
+	term, err := c.storage.Term(p.Index)
+	return err == nil && term == p.Term
 }
 
 // Applied returns the position of the last entry that Effects has handed out.

@@ -11,9 +11,9 @@ import (
 // Description is the quorum as one of its members knows it. Only the leader knows how far the others are.
 type Description struct {
 	Status
-	ClusterID string    // "" before the quorum has been founded, and of a quorum of one
+	ClusterID string    // "" before the quorum has been founded, and while it has only ever had one voter
 	Voters    []Replica // by node id
-	Observers []Replica // admitted and not voting yet, or following without a vote
+	Observers []Replica // following without a vote; only controllers among them have an endpoint
 }
 
 // Replica is a member's log.
@@ -28,6 +28,9 @@ type Replica struct {
 func (m *Member) describe(now time.Time) Description {
 	d := Description{Status: m.Status(), ClusterID: m.members.ClusterID}
 	for id, p := range m.peers() {
+		if !m.members.votes(id) {
+			continue
+		}
 		r := Replica{Peer: p, LogEnd: ids.NoOffset}
 		if m.leading != 0 {
 			if end := m.core.match(id); end > 0 { // 0 is what raft begins with, before it knows
@@ -39,10 +42,11 @@ func (m *Member) describe(now time.Time) Description {
 		if m.core != nil && id == m.core.id {
 			r.LogEnd, r.Heard, r.CaughtUp = ids.Offset(m.log.last()+1), now, now
 		}
-		if m.members.votes(id) {
-			d.Voters = append(d.Voters, r)
-		} else {
-			d.Observers = append(d.Observers, r)
+		d.Voters = append(d.Voters, r)
+	}
+	for who, c := range m.lead.candidates {
+		if m.ticks-c.heard <= candidateTicks && !m.members.votes(m.members.admitted(who)) {
+			d.Observers = append(d.Observers, Replica{Peer{who, c.endpoint}, ids.Offset(c.next), m.timeOf(c.heard, now), m.timeOf(c.caughtUp, now)})
 		}
 	}
 	for _, list := range [][]Replica{d.Voters, d.Observers} {
@@ -63,7 +67,7 @@ func (m *Member) peers() map[uint64]Peer {
 		}
 	}
 	for id, p := range all {
-		all[id] = Peer{p.Identity, m.endpointOf(id)}
+		all[id] = Peer{p.Identity, m.endpointOf(p.Node)}
 	}
 	if id := m.RaftID(); id != 0 {
 		all[id] = Peer{Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint}

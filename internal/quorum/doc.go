@@ -19,10 +19,12 @@
 // leader has admitted it under a new raft id and given it the place of the old one, in one joint change. Every
 // message names the cluster, the sender's directory and the raft ids; what does not fit is dropped.
 //
-// The only voter of its quorum needs no clock: it campaigns at once, and nothing it waits for
-// depends on time.
+// Voters are added and removed one at a time (Change), and the membership carries their addresses. A
+// controller without a vote is a Member too: it asks any other for the committed entries, and stores
+// them. The only voter of a quorum campaigns at once; without a transport it needs no clock. Survivor
+// rebuilds a quorum that has lost its majority for good.
 //
-// Who has no vote follows the committed log as an Observer: it fetches it from the leader (Node.Fetch, Node.FetchSnapshot). What it
+// A broker-only node follows the committed log as an Observer: it fetches it from the leader (Node.Fetch, Node.FetchSnapshot). What it
 // asks and takes is decided by a pursuit, which is pure; it has no disk.
 //
 // Goroutines: Member has none, and reads the clock for nothing but the timestamps of batches, so that package
@@ -34,6 +36,4 @@
 // of its peer.Links and Network.mu, a leaf.
 //
 // Kafka counterpart: KafkaRaftClient, RaftLog, QuorumStateStore, VoterSet and the snapshots of the raft module.
-//
-// Left out: growing from one voter to three.
 package quorum

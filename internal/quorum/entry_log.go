@@ -69,7 +69,7 @@ func openEntryLog(c *Config, snapshotIndex, commit uint64) (*entryLog, error) {
 			return nil, errors.Join(err, closer.Close())
 		}
 	}
-	return &entryLog{log: l, closer: closer, grouped: !c.alone()}, nil
+	return &entryLog{log: l, closer: closer}, nil
 }
 
 // startOf returns where the log of a directory with a snapshot begins: with the snapshot's last entry, but

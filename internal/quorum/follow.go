@@ -26,10 +26,11 @@ type following struct {
 	again    []Committed           // of an earlier life, to be applied
 	tail     *Tail                 // came in and is not carried out
 	stage    int                   // of tail: what is done
-	from     ids.NodeID            // who is asked, an index into the configured voters
+	from     ids.NodeID            // who is asked
 	silent   int                   // questions without an answer
 	leader   ids.NodeID            // as the last answer said
-	replaced bool                  // an answer says that another directory has the place of this voter
+	replaced bool                  // an answer says that this voter has been replaced or removed
+	commit   Position              // a former voter says that this entry is committed
 }
 
 func newFollowing() following {
@@ -39,41 +40,58 @@ func newFollowing() following {
 // tickAsk asks what has to be known, now and then.
 func (m *Member) tickAsk() {
 	switch {
-	case m.cfg.alone():
-	case m.core != nil:
-		if m.mute >= muteTicks && m.asked >= formTicks {
-			m.askAll()
+	case m.leading != 0:
+		if m.asked >= electionTicks {
+			m.greetSilentVoters()
 		}
-	case m.standing.role == forming:
+	case m.core != nil && m.mute >= muteTicks, m.standing.role == forming:
 		if m.asked >= formTicks {
 			m.askAll()
+		}
+	case m.core != nil:
+		if leader := m.leader(); m.asked >= electionTicks && leader != ids.NoNode && m.hasMoved() {
+			m.ask(leader, 0) // the report tells the leader the new address
 		}
 	case m.asked >= followTicks && m.follow.silent == 0 || m.asked >= againTicks:
 		m.askOne()
 	}
 }
 
-func (m *Member) askAll() {
+func (m *Member) ask(node ids.NodeID, next uint64) {
 	m.asked = 0
-	for _, node := range m.cfg.Voters {
-		if node != m.cfg.NodeID {
-			m.post(Message{To: node, Ask: &Ask{Report: m.report()}})
+	m.post(Message{To: node, Ask: &Ask{Report: m.report(), Next: next}})
+}
+
+// contacts returns the other nodes that may know the quorum, sorted: its voters as far as this
+// member has applied them, and the configured ones.
+func (m *Member) contacts() []ids.NodeID {
+	nodes := slices.Concat(m.members.seats(), m.cfg.Voters, m.cfg.Contacts)
+	slices.Sort(nodes)
+	return slices.DeleteFunc(slices.Compact(nodes), func(node ids.NodeID) bool { return node == m.cfg.NodeID })
+}
+
+// askAll leaves out contacts that are known by address only: a second connection to a voter would
+// displace the one that carries an election.
+func (m *Member) askAll() {
+	for _, node := range m.contacts() {
+		if node >= 0 {
+			m.ask(node, 0)
 		}
 	}
 }
 
 // askOne asks for the entries that come next: the leader where one is known, or somebody who answers.
 func (m *Member) askOne() {
-	m.asked = 0
 	f := &m.follow
-	if f.silent++; f.silent > silentMost || f.from == m.cfg.NodeID || !slices.Contains(m.cfg.Voters, f.from) {
-		at := slices.Index(m.cfg.Voters, f.from)
-		f.from, f.silent = m.cfg.Voters[(at+1)%len(m.cfg.Voters)], 1
-		if f.from == m.cfg.NodeID {
-			f.from = m.cfg.Voters[(at+2)%len(m.cfg.Voters)]
+	if f.silent++; f.silent > silentMost || f.from == ids.NoNode {
+		contacts := m.contacts()
+		if len(contacts) == 0 {
+			return
 		}
+		at, _ := slices.BinarySearch(contacts, f.from+1)
+		f.from, f.silent = contacts[at%len(contacts)], 1
 	}
-	m.post(Message{To: f.from, Ask: &Ask{Report: m.report(), Next: m.hard.Commit + 1}})
+	m.ask(f.from, m.hard.Commit+1)
 }
 
 // Receive takes a message of another node.
@@ -86,6 +104,12 @@ func (m *Member) Receive(msg Message) error {
 		return m.answer(msg.From, msg.Ask)
 	case msg.Answer != nil:
 		return m.hear(msg.From, msg.Answer)
+	case msg.Read != nil:
+		m.hearRead(msg.From.Node, msg.Read)
+		return nil
+	case msg.Commit != nil:
+		m.follow.commit = *msg.Commit
+		return nil
 	case msg.Raft == nil || m.core == nil:
 		return nil
 	}
@@ -148,20 +172,25 @@ func (m *Member) answer(who Identity, ask *Ask) error {
 	if ask.Report.Identity != who {
 		return nil
 	}
+	m.noteAddress(&ask.Report)
 	if m.standing.role == forming {
 		if seen, err := m.see(Peer{who, ask.Report.Endpoint}); !seen {
 			return err
 		}
 	}
 	a := &Answer{
-		Directory: who.Directory, Report: m.report(), Founded: m.members.founded(), Applied: m.applied.Index, Leader: m.leader(),
+		Directory: who.Directory, Report: m.report(), Founded: m.members.founded(), Applied: m.applied.Index, Leader: ids.NoNode,
+	}
+	if m.core != nil { // members without a vote would keep telling each other of a leader that is gone
+		a.Leader = m.leader()
 	}
 	for id, p := range m.members.Peers {
 		if p.Identity == who && m.members.votes(id) {
 			a.RaftID = max(a.RaftID, id)
 		}
 	}
-	if ask.Next > 0 && m.core != nil {
+	// A former voter may be the only contact that a node has. Its log leads to the current voters.
+	if ask.Next > 0 && (m.core != nil || m.dynamic()) {
 		tail, err := m.readable().read(ask.Next)
 		if isFull(err) {
 			return nil // it asks again
@@ -172,10 +201,10 @@ func (m *Member) answer(who Identity, ask *Ask) error {
 		a.Tail = tail
 	}
 	m.post(Message{To: who.Node, Answer: a})
-	if m.core == nil {
-		return nil
+	if m.standing.role == succeeded && ask.Next == 0 && m.dynamic() {
+		m.post(Message{To: who.Node, Commit: new(m.applied)})
 	}
-	return m.consider(who, ask)
+	return m.consider(ask)
 }
 
 // hear takes an answer.
@@ -183,6 +212,7 @@ func (m *Member) hear(from Identity, a *Answer) error {
 	if a.Directory != m.cfg.DirectoryID || a.Report.Identity != from {
 		return nil
 	}
+	m.noteAddress(&a.Report)
 	f := &m.follow
 	switch {
 	case m.standing.role == forming:
@@ -196,16 +226,31 @@ func (m *Member) hear(from Identity, a *Answer) error {
 		if a.Founded && a.RaftID != m.core.id && a.Applied > m.hard.Commit {
 			f.replaced = true
 		}
-	case from.Node == f.from && a.Tail != nil: // one that follows itself is of no use
-		f.silent, f.leader = 0, a.Leader
-		if a.Leader != ids.NoNode && a.Leader != m.cfg.NodeID {
-			f.from = a.Leader
-		}
-		if f.tail == nil {
-			f.tail, f.stage = a.Tail, 0
-		}
+	case from.Node == f.from || f.from < ids.NoNode:
+		m.hearTail(a)
 	}
 	return nil
+}
+
+// hearTail takes the answer to askOne, and decides whom to ask next.
+func (m *Member) hearTail(a *Answer) {
+	f := &m.follow
+	if a.Tail == nil { // it has nothing to give
+		f.silent = silentMost
+		return
+	}
+	f.silent, f.leader = 0, a.Leader
+	switch {
+	case a.Leader == m.cfg.NodeID: // an earlier directory of this node
+		f.leader = ids.NoNode
+	case a.Leader != ids.NoNode && m.endpointOf(a.Leader) != "":
+		f.from = a.Leader
+	case a.Leader == ids.NoNode && a.Tail.Commit <= m.hard.Commit: // it has no vote, or may be cut off
+		f.silent = silentMost
+	}
+	if f.tail == nil {
+		f.tail, f.stage = a.Tail, 0
+	}
 }
 
 // workWithoutVote carries out what is due in a directory that votes under no raft id.

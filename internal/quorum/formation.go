@@ -23,6 +23,9 @@ const (
 // Whoever answers an empty directory has made durable before that it is the first one that it knows of the node. So of
 // two directories of one node at most one ever forms: all others know it.
 func form(self Identity, voters []ids.NodeID, reports map[ids.NodeID]Report) verdict {
+	if len(voters) == 0 {
+		return observe // it joins
+	}
 	known := 1
 	for _, node := range voters {
 		r, found := reports[node]

@@ -1,7 +1,6 @@
 package quorum
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -25,7 +24,7 @@ type Member struct {
 
 	log      *entryLog
 	core     *Core    // nil while the directory votes under no raft id
-	standing standing // as quorum-member has it; of a quorum of one, zero
+	standing standing // as quorum-member has it; zero without that file
 	members  Membership
 	hard     State    // as quorum-state has it
 	cutting  bool     // quorum-state says that entries are being given up
@@ -49,6 +48,10 @@ type Member struct {
 	dropped uint64                // messages that did not fit
 	ticks   uint64
 	led     uint64 // the tick at which the leader was heard last
+
+	addresses  Addresses
+	change     *pendingChange // nil while nobody waits for one
+	needsPeers bool           // when it was opened, the log named another voter
 }
 
 // OpenMember reads what this node knows of the quorum and gives the newest snapshot, if there is one, to
@@ -95,11 +98,8 @@ func (m *Member) open() error {
 	if err != nil {
 		return err
 	}
-	if founders := foundersIn(entries); snap.Index == 0 && founders != nil {
-		m.members = firstMembership(founders)
-	}
-	if nodes := m.members.voters(); !slices.Equal(nodes, slices.Sorted(slices.Values(m.cfg.Voters))) {
-		m.cfg.Logger.Warn("the quorum's voters differ from controller.quorum.voters, which only applies when a cluster is first created", "voters", nodes, "configured", m.cfg.Voters)
+	if err := m.openMembers(snap, entries, state.Commit); err != nil {
+		return err
 	}
 	m.hard, m.cutting = state.State, state.cut > 0
 	m.applied, m.newest = snap.Position, snap.Position
@@ -117,6 +117,36 @@ func (m *Member) open() error {
 	return nil
 }
 
+// openMembers finds the membership as of the snapshot, from which the entries are applied again.
+func (m *Member) openMembers(snap snapshot, entries []*raftpb.Entry, commit uint64) error {
+	switch founders := foundersIn(entries); {
+	case snap.Index > 0:
+		m.members = snap.members
+	case founders != nil:
+		m.members = firstMembership(founders)
+	case m.standing.role == follower || m.standing.role == succeeded:
+		m.members = firstMembership(nil)
+	case m.standing.role == voter && len(m.standing.with) == 1:
+		m.members = firstMembership([]ids.NodeID{m.cfg.NodeID}) // it stopped while it began to grow
+	case m.standing.role != sole && m.cfg.foundsAlone():
+		return fmt.Errorf("%w: %s belongs to a quorum of several voters, but node %d is configured as the only voter", ErrForeign, m.dir, m.cfg.NodeID)
+	default:
+		m.members = firstMembership(m.cfg.Voters)
+	}
+	committed, err := m.members.after(entries, commit)
+	if err != nil {
+		return fmt.Errorf("%w %s: %w; %s", ErrDamaged, m.dir, err, m.cfg.remedy())
+	}
+	m.needsPeers = !committed.onlyVoter(m.cfg.self()) || slices.ContainsFunc(entries, func(e *raftpb.Entry) bool {
+		return e.GetIndex() > commit && e.GetType() == raftpb.EntryConfChangeV2
+	})
+	if nodes := committed.voters(); len(m.cfg.Voters) > 1 && len(nodes) > 0 && !slices.Equal(nodes, slices.Sorted(slices.Values(m.cfg.Voters))) {
+		m.cfg.Logger.Warn("the quorum's voters differ from controller.quorum.voters, which only applies when a cluster is first created", "voters", nodes, "configured", m.cfg.Voters)
+	}
+	m.publishAddresses()
+	return nil
+}
+
 // makeDir makes the log's directory: quorum-state is the first file in it. Opening the log makes its name durable.
 func (m *Member) makeDir() error {
 	if _, err := m.cfg.FS.Stat(m.dir); err == nil {
@@ -128,26 +158,25 @@ func (m *Member) makeDir() error {
 	return nil
 }
 
-// openStanding reads quorum-member, which only a quorum of several voters has.
+// openStanding reads quorum-member, which a quorum that has only ever had one voter lacks.
 func (m *Member) openStanding() error {
 	s, found, err := readStanding(m.cfg.FS, m.dir)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w; %s", err, m.cfg.remedy())
-	case m.cfg.alone() && found:
-		return fmt.Errorf("%w: %s belongs to a quorum of several voters, but node %d is configured as the only voter", ErrForeign, m.dir, m.cfg.NodeID)
 	case found && s.Identity != m.cfg.self():
 		return fmt.Errorf("%w: %s belongs to node %d, directory %s, but this is node %d, directory %s: is it another node's disk?",
 			ErrForeign, m.dir, s.Node, s.Directory, m.cfg.NodeID, m.cfg.DirectoryID)
 	}
-	if m.standing = s; found && s.role != forming {
+	switch m.standing = s; {
+	case found && s.role != forming:
 		return m.markJoined()
-	}
-	if !found && !m.cfg.alone() {
+	case found:
+		return nil
+	case !m.cfg.foundsAlone():
 		m.standing = standing{Identity: m.cfg.self(), role: forming}
-		return m.checkNew()
 	}
-	return nil
+	return m.checkNew()
 }
 
 // openSnapshot reads the newest snapshot. One that was on its way from elsewhere is in force if
@@ -168,10 +197,6 @@ func (m *Member) openSnapshot(state State) (snapshot, error) {
 	snap, err := readNewestSnapshot(m.cfg.FS, m.dir)
 	if err != nil {
 		return snapshot{}, fmt.Errorf("%w; %s", err, m.cfg.remedy())
-	}
-	m.members = firstMembership(m.cfg.Voters)
-	if snap.Index > 0 {
-		m.members = snap.members
 	}
 	return snap, nil
 }
@@ -226,7 +251,7 @@ func (m *Member) openLog(state storedState, found bool, snap snapshot) error {
 	case first > snap.Index+1:
 		return m.forgetful("its log begins with entry %d, and its snapshot ends with %d", first, snap.Index)
 	}
-	if m.log.grouped {
+	if m.log.grouped = m.standing.role != sole; m.log.grouped {
 		return m.log.sync() // a process that was killed may have left a group, and the next one says that it was synced
 	}
 	return nil
@@ -240,11 +265,12 @@ func (m *Member) forgetful(format string, args ...any) error {
 func (m *Member) takeRole(entries []*raftpb.Entry) error {
 	used := m.hard != (State{}) || m.newest.Index > 0 || len(entries) > 0
 	switch {
-	case m.cfg.alone():
+	case m.standing.role == sole:
 		return m.vote(RaftID(m.cfg.NodeID), entries)
 	case m.standing.role == forming && used:
-		return fmt.Errorf("%w: %s belongs to a single-voter quorum, which cannot grow, but the configured voters are %v; make node %d the only voter again, or give it empty directories; "+
-			"to copy records to a multi-node cluster, use Apache Kafka's MirrorMaker 2", ErrForeign, m.dir, m.cfg.Voters, m.cfg.NodeID)
+		return fmt.Errorf("%w: %s belongs to a single-voter cluster, which cannot become part of another one. To grow that cluster, make node %d the only voter again, "+
+			"set controller.listener.enable=true, and start the other nodes with --join. To join another cluster, give this node empty directories, "+
+			"and copy its records with Apache Kafka's MirrorMaker 2", ErrForeign, m.dir, m.cfg.NodeID)
 	case m.standing.role == forming:
 		return nil
 	case m.standing.role == voter:
@@ -278,7 +304,16 @@ func (m *Member) Close() error {
 	return m.log.close()
 }
 
-// Campaign stands for election at once, which a sole voter does when it starts.
+// onlyVoter reports whether this member is the whole quorum, as of what is applied.
+func (m *Member) onlyVoter() bool { return m.core != nil && m.members.onlyVoter(m.cfg.self()) }
+
+// dynamic reports whether the cluster's feature level allows voters to be added, removed and moved.
+func (m *Member) dynamic() bool {
+	_, dynamic := m.cfg.Cluster()
+	return dynamic
+}
+
+// Campaign stands for election at once, which the only voter does when it starts.
 func (m *Member) Campaign() error { return m.core.Campaign() }
 
 // Propose offers an entry on behalf of the term that the state machine knows to lead. It drops
@@ -290,30 +325,7 @@ func (m *Member) Propose(data []byte) error {
 	return m.core.Propose(withKind(kindDecision, data))
 }
 
-// ReadIndex asks from which entry on a read sees everything that was answered before. ReadsDone
-// tells when that is applied, or never: whoever asks asks again. The number must not repeat one
-// that this node used before, not even before a restart.
-func (m *Member) ReadIndex(number uint64) {
-	if m.core != nil {
-		m.core.ReadIndex(number)
-	}
-}
-
-// ReadsDone returns the numbers of the reads that may be answered from what is applied now.
-func (m *Member) ReadsDone() (numbers []uint64) {
-	waiting := m.reads[:0]
-	for _, r := range m.reads {
-		if r.Index <= m.applied.Index {
-			numbers = append(numbers, r.Number)
-		} else {
-			waiting = append(waiting, r)
-		}
-	}
-	m.reads = waiting
-	return numbers
-}
-
-// Tick says that a fortieth of an election's time has passed. A sole voter needs none.
+// Tick says that a fortieth of an election's time has passed.
 func (m *Member) Tick() {
 	m.ticks++
 	m.asked++
@@ -341,14 +353,11 @@ func (m *Member) Status() Status {
 	case m.leading != 0:
 		s.LeaderAt = m.cfg.Endpoint
 	case s.Leader != ids.NoNode && m.core != nil:
-		s.LeaderAt, s.Epoch = m.endpointOf(m.core.Leader()), ids.LeaderEpoch(m.core.term) // which a full disk may not have yet
+		s.LeaderAt, s.Epoch = m.endpointOf(s.Leader), ids.LeaderEpoch(m.core.term) // which a full disk may not have yet
+	case s.Leader != ids.NoNode:
+		s.LeaderAt = m.endpointOf(s.Leader)
 	}
 	return s
-}
-
-// endpointOf returns where another member is reached, "" where that is not known.
-func (m *Member) endpointOf(id uint64) string {
-	return cmp.Or(m.cfg.Endpoints[m.members.nodeOf(id)], m.members.Peers[id].Endpoint)
 }
 
 // leader returns the node that leads as far as is known. One that wins and has not begun to decide is none yet.
@@ -371,6 +380,9 @@ func (m *Member) RaftID() uint64 {
 	}
 	return m.core.id
 }
+
+// Applied returns the offset of the last entry that is applied.
+func (m *Member) Applied() ids.Offset { return ids.Offset(m.applied.Index) }
 
 // Membership returns who the quorum consists of, as of what is applied.
 func (m *Member) Membership() Membership { return m.members.clone() }

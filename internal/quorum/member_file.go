@@ -32,6 +32,7 @@ type standing struct {
 type role string
 
 const (
+	sole      role = ""          // it has always been the only voter, and has neither quorum-member nor a founding entry
 	forming   role = "forming"   // it is empty, and whether it may vote under its initial raft id is not decided
 	voter     role = "voter"     // it votes, under its initial raft id or as it was admitted
 	follower  role = "follower"  // it has never voted, and follows until it is admitted
@@ -64,30 +65,30 @@ func readStanding(fsys vfs.FS, dir string) (s standing, found bool, err error) {
 // hasJoined looks for log.QuorumFile, which lies beside the metadata directory, in the data directory whose id the quorum knows, and has
 // that id. It is durable before the node votes: a metadata directory that was emptied by itself would otherwise be taken for new, and
 // vote again under an id whose votes it has forgotten.
-func (m *Member) hasJoined() (bool, error) {
-	content, err := vfs.ReadFile(m.cfg.FS, filepath.Join(m.cfg.Dir, log.QuorumFile), memberFileBytesMax)
+func (c *Config) hasJoined() (bool, error) {
+	content, err := vfs.ReadFile(c.FS, filepath.Join(c.Dir, log.QuorumFile), memberFileBytesMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return string(content) == m.joined(), err
+	return string(content) == c.joined(), err
 }
 
 // checkNew refuses a directory without quorum-member that is not new.
 func (m *Member) checkNew() error {
-	joined, err := m.hasJoined()
+	joined, err := m.cfg.hasJoined()
 	if joined {
 		return m.forgetful("it is empty, but this node has been a quorum member with its former contents")
 	}
 	return err
 }
 
-func (m *Member) joined() string { return m.cfg.DirectoryID.String() + "\n" }
+func (c *Config) joined() string { return c.DirectoryID.String() + "\n" }
 
 func (m *Member) markJoined() error {
-	if joined, err := m.hasJoined(); joined || err != nil {
+	if joined, err := m.cfg.hasJoined(); joined || err != nil {
 		return err
 	}
-	return vfs.ReplaceFile(m.cfg.FS, m.cfg.Dir, log.QuorumFile, []byte(m.joined()))
+	return vfs.ReplaceFile(m.cfg.FS, m.cfg.Dir, log.QuorumFile, []byte(m.cfg.joined()))
 }
 
 // encode writes lines of a name and a value; the last is the CRC-32C of those before it.

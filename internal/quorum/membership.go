@@ -18,6 +18,9 @@ import (
 // admittedIDs is where the raft ids of members begin that came after the first ones.
 const admittedIDs = 1 << 16
 
+// founderIDMax is the highest node.id whose RaftID is below admittedIDs.
+const founderIDMax = admittedIDs - 2
+
 // RaftID is the raft id of a voter of the first quorum. Ids are never 0 and never used again.
 func RaftID(node ids.NodeID) uint64 { return uint64(node) + 1 }
 
@@ -32,7 +35,7 @@ type Peer struct {
 
 // Membership is who the quorum consists of, as of an entry. It is changed by entries alone.
 type Membership struct {
-	ClusterID string            // "" before the first leader has written it, and in a quorum of one
+	ClusterID string            // "" before the first leader has written it, and while the quorum has only ever had one voter
 	Peers     map[uint64]Peer   // by raft id: who votes, and who is admitted and does not vote yet
 	Conf      *raftpb.ConfState // who votes; replaced, never changed
 }
@@ -88,6 +91,37 @@ func (m *Membership) voters() (nodes []ids.NodeID) {
 	}
 	slices.Sort(nodes)
 	return nodes
+}
+
+// seats returns the nodes that count in elections, sorted: during a change, those of both halves.
+func (m *Membership) seats() []ids.NodeID {
+	nodes := m.voters()
+	for _, id := range m.Conf.GetVotersOutgoing() {
+		nodes = append(nodes, m.nodeOf(id))
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+// onlyVoter reports whether who is the whole quorum.
+func (m *Membership) onlyVoter(who Identity) bool {
+	voters := m.Conf.GetVoters()
+	return len(voters) == 1 && !m.joint() && (!m.founded() && voters[0] == RaftID(who.Node) || m.Peers[voters[0]].Identity == who)
+}
+
+// after returns the membership once the given entries are applied, up to and including index end.
+func (m *Membership) after(entries []*raftpb.Entry, end uint64) (Membership, error) {
+	next := m.clone()
+	for _, e := range entries {
+		if e.GetIndex() > end {
+			break
+		}
+		c := committedEntry(e)
+		if err := next.apply(&c); err != nil {
+			return Membership{}, err
+		}
+	}
+	return next, nil
 }
 
 // voterOf returns the raft id of the voter that a node has, 0 for none.
@@ -152,6 +186,7 @@ func (m *Membership) found(data []byte) error {
 		return err
 	}
 	m.ClusterID, m.Peers = clusterID, peers
+	m.Conf = &raftpb.ConfState{Voters: slices.Sorted(maps.Keys(peers))}
 	return nil
 }
 
@@ -228,6 +263,31 @@ func replacement(old, admitted uint64, who Peer) *raftpb.ConfChangeV2 {
 			{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: &admitted},
 			{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: &old},
 		},
+	}
+}
+
+// addition is the change that makes an admitted member a voter.
+func addition(admitted uint64, who Peer) *raftpb.ConfChangeV2 {
+	return &raftpb.ConfChangeV2{
+		Context:    appendPeers(nil, "", map[uint64]Peer{admitted: who}),
+		Transition: raftpb.ConfChangeTransitionJointImplicit.Enum(),
+		Changes:    []*raftpb.ConfChangeSingle{{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: &admitted}},
+	}
+}
+
+// removal is the change that takes a voter's vote away.
+func removal(id uint64) *raftpb.ConfChangeV2 {
+	return &raftpb.ConfChangeV2{
+		Transition: raftpb.ConfChangeTransitionJointImplicit.Enum(),
+		Changes:    []*raftpb.ConfChangeSingle{{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: &id}},
+	}
+}
+
+// relocation is the change that records a voter's new address, and leaves the voters as they are.
+func relocation(id uint64, who Peer) *raftpb.ConfChangeV2 {
+	return &raftpb.ConfChangeV2{
+		Context: appendPeers(nil, "", map[uint64]Peer{id: who}),
+		Changes: []*raftpb.ConfChangeSingle{{Type: raftpb.ConfChangeUpdateNode.Enum(), NodeId: &id}},
 	}
 }
 

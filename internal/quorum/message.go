@@ -13,8 +13,8 @@ type Identity struct {
 	Directory ids.DirectoryID
 }
 
-// Message is what nodes say to each other. Just one of Raft, Ask and Answer is set. Nobody changes
-// a message that has been sent.
+// Message is what nodes say to each other. Just one of the pointers is set. Nobody changes a
+// message that has been sent.
 type Message struct {
 	ClusterID string // "" while the sender knows none
 	From      Identity
@@ -23,6 +23,16 @@ type Message struct {
 	Raft   *raftpb.Message // between members; names the raft ids of both
 	Ask    *Ask
 	Answer *Answer
+
+	// These two are only sent once the membership is dynamic.
+	Read   *RemoteRead
+	Commit *Position // of a former voter: this entry is committed
+}
+
+// RemoteRead is a read index for a node without a vote. The leader sends it back with Index set.
+type RemoteRead struct {
+	Number uint64
+	Index  uint64 // 0 in the request
 }
 
 // Ask is what a node wants to know while it is no member, or has heard of no leader for long.

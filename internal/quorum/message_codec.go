@@ -19,6 +19,8 @@ const (
 	carriesRaft   byte = 1
 	carriesAsk    byte = 2
 	carriesAnswer byte = 3
+	carriesRead   byte = 4
+	carriesCommit byte = 5
 )
 
 // ErrMessage is a message that cannot be read.
@@ -40,9 +42,17 @@ func (m *Message) Append(dst []byte) ([]byte, error) {
 	case m.Ask != nil:
 		dst = m.Ask.Report.append(append(dst, carriesAsk))
 		return binary.BigEndian.AppendUint64(dst, m.Ask.Next), nil
+	case m.Read != nil:
+		return appendPair(append(dst, carriesRead), m.Read.Number, m.Read.Index), nil
+	case m.Commit != nil:
+		return appendPair(append(dst, carriesCommit), m.Commit.Index, m.Commit.Term), nil
 	default:
 		return m.Answer.append(append(dst, carriesAnswer)), nil
 	}
+}
+
+func appendPair(dst []byte, a, b uint64) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, a), b)
 }
 
 // DecodeMessage reads a message. It has memory of its own.
@@ -63,6 +73,10 @@ func DecodeMessage(b []byte) (m Message, err error) {
 		m.Ask = &Ask{Report: r.report(), Next: r.uint64()}
 	case carriesAnswer:
 		m.Answer = r.answer()
+	case carriesRead:
+		m.Read = &RemoteRead{Number: r.uint64(), Index: r.uint64()}
+	case carriesCommit:
+		m.Commit = &Position{Index: r.uint64(), Term: r.uint64()}
 	default:
 		r.bad = true
 	}

@@ -27,6 +27,8 @@ func messages() map[string]Message {
 			Report: report, Founded: true, RaftID: 65539, Applied: 12, Leader: 2, Tail: &Tail{Commit: 12, Batches: []byte("batches")},
 		}},
 		"answer with a snapshot": {From: one, To: 3, Answer: &Answer{Tail: &Tail{Commit: 12, Snapshot: bytes.Repeat([]byte("s"), 1<<20)}}},
+		"read":                   {From: one, To: 3, Read: &RemoteRead{Number: 1 << 60, Index: 7}},
+		"commit":                 {From: one, To: 3, Commit: &Position{12, 3}},
 		"answer without news":    {From: one, To: 3, Answer: &Answer{Tail: &Tail{}}},
 	}
 }
@@ -104,7 +106,7 @@ func FuzzMessage(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if (m.Raft != nil) == (m.Ask != nil || m.Answer != nil) || m.Ask != nil && m.Answer != nil {
+		if flag(m.Raft != nil)+flag(m.Ask != nil)+flag(m.Answer != nil)+flag(m.Read != nil)+flag(m.Commit != nil) != 1 {
 			t.Fatalf("%+v", m)
 		}
 		again, err := m.Append(nil)

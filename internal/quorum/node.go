@@ -18,10 +18,11 @@ const queueBytesMax = 32 << 20
 // Node is this node's member of the metadata quorum.
 type Node struct {
 	cfg       Config
-	transport Transport // nil in a quorum of one voter
+	transport Transport // nil on a node that has no connections to others
 	presence  *presence // likewise
 	state     StateMachine
-	member    *Member // of the goroutine of run, and before Start of Open
+	member    *Member      // of the goroutine of run, and before Start of Open
+	changed   chan<- error // of run: gets the outcome of the member's pending change of voters
 
 	wake    chan struct{} // one token: mu.queue or mu.readers has something
 	stop    chan struct{} // closed by Stop
@@ -43,6 +44,7 @@ type Node struct {
 		readers    []chan<- struct{}     // whose read has not been asked for
 		heard      <-chan struct{}       // closed once this node knows what was decided while its disk was full; nil where it never was
 		curious    []chan<- Description
+		changes    []changeRequest // that the member has not been given yet
 	}
 }
 
@@ -54,15 +56,16 @@ func Open(cfg Config, state StateMachine, transport Transport) (*Node, error) {
 		cfg: cfg, transport: transport, state: state,
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{}),
 	}
-	if len(cfg.Voters) > 1 && transport == nil {
-		return nil, fmt.Errorf("the metadata quorum has the voters %v, and node %d has no way to reach the others", cfg.Voters, cfg.NodeID)
-	}
 	if transport != nil {
 		n.presence = newPresence(transport.Send)
 	}
 	member, err := OpenMember(cfg, leaderNoted{state, n}, n.send)
 	if err != nil {
 		return nil, err
+	}
+	if transport == nil && member.needsPeers {
+		return nil, errors.Join(fmt.Errorf("%w: %s belongs to a quorum of several voters, but node %d is configured as a single-node cluster; "+
+			"set controller.listener.enable=true, so that it opens its controller listener", ErrForeign, member.dir, cfg.NodeID), member.Close())
 	}
 	n.cfg, n.member = member.cfg, member
 	n.mu.epoch, n.mu.status, n.mu.readable = ids.NoLeaderEpoch, member.Status(), member.readable()
@@ -86,11 +89,11 @@ func Misplaced(fsys vfs.FS, dir string, others []string) (string, error) {
 // Check tells whether Open would find the directory fit to vote, with the same errors. A node that
 // never voted is fit. It changes what Open would, a torn tail of the metadata log, and makes nothing.
 func Check(cfg Config) error {
+	if cfg.DirectoryID.IsZero() && !cfg.foundsAlone() {
+		return nil // a directory without an id is a new one
+	}
 	dir := filepath.Join(cfg.Dir, metadataLog.String())
 	if _, err := cfg.FS.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		if cfg.alone() {
-			return nil
-		}
 		return (&Member{cfg: cfg, dir: dir}).checkNew()
 	}
 	m, err := OpenMember(cfg, nobody{}, nil)
@@ -117,7 +120,19 @@ func (s leaderNoted) LeaderChanged(leading bool, epoch ids.LeaderEpoch) {
 	s.StateMachine.LeaderChanged(leading, epoch)
 }
 
-func (n *Node) send(m Message) { n.transport.Send(m) }
+func (n *Node) send(m Message) {
+	if n.transport != nil {
+		n.transport.Send(m)
+	}
+}
+
+// received returns the messages of other nodes; without a transport, a channel that blocks for ever.
+func (n *Node) received() <-chan Message {
+	if n.transport == nil {
+		return nil
+	}
+	return n.transport.Received()
+}
 
 // Start begins to take part. The only voter leads at once.
 func (n *Node) Start() {

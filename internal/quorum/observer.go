@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,7 +37,9 @@ type ObserverConfig struct {
 	// LeaderFound is told who leads and where, HOST:PORT, as far as a controller says so; or the leader has itself answered, asked by
 	// the last id, else NoNode. It comes before anybody sees that leader in Status.
 	LeaderFound func(leader ids.NodeID, at string, answered ids.NodeID)
-	Logger      *slog.Logger
+	// AddressesChanged is called with the voters' addresses whenever the log changes them. It may be nil.
+	AddressesChanged func(Addresses)
+	Logger           *slog.Logger
 }
 
 // Observer follows the committed log of a quorum that this node is not of (Kafka: an observer of the KafkaRaftClient). It keeps
@@ -44,6 +48,7 @@ type Observer struct {
 	cfg      ObserverConfig
 	state    StateMachine
 	pursuit  *pursuit      // of run
+	members  Membership    // of run
 	told     string        // of run: the problem that was logged last
 	patience time.Duration // of run: how long an answer may take
 
@@ -69,7 +74,7 @@ type Observer struct {
 
 // NewObserver returns an observer that has not asked anybody yet.
 func NewObserver(cfg ObserverConfig, state StateMachine) *Observer {
-	o := &Observer{cfg: cfg, state: state, stopped: make(chan struct{})}
+	o := &Observer{cfg: cfg, state: state, members: firstMembership(nil), stopped: make(chan struct{})}
 	o.ctx, o.cancel = context.WithCancel(context.Background())
 	o.mu.moved, o.mu.status.Leader, o.mu.status.Epoch = make(chan struct{}), ids.NoNode, ids.NoLeaderEpoch
 	o.mu.target, o.mu.giveUp = cfg.Controllers[0], func() {}
@@ -194,10 +199,17 @@ func (o *Observer) takeIn(n news) error {
 		if err := o.state.Restore(ids.Offset(s.Index), ids.LeaderEpoch(s.Term), s.data); err != nil {
 			return fmt.Errorf("restoring the metadata snapshot at %d: %w", s.Index, err)
 		}
+		o.members = s.members
+		o.followVoters()
 	}
 	for _, e := range n.entries {
 		switch c := committedEntry(e); c.Kind {
-		case kindOpening, kindFounding, kindAdmission, kindConfiguration: // of the quorum's own
+		case kindOpening:
+		case kindFounding, kindAdmission, kindConfiguration:
+			if err := o.members.apply(&c); err != nil {
+				return fmt.Errorf("following the members of the metadata quorum: %w", err)
+			}
+			o.followVoters()
 		case kindDecision:
 			if err := o.state.Apply(ids.Offset(c.Index), ids.LeaderEpoch(c.Term), c.Data); err != nil {
 				return fmt.Errorf("applying metadata entry %d: %w", c.Index, err)
@@ -207,6 +219,22 @@ func (o *Observer) takeIn(n news) error {
 		}
 	}
 	return nil
+}
+
+// followVoters adds the committed voters to the controllers that may be asked, so that the observer
+// still finds the quorum when all of the configured ones have left it.
+func (o *Observer) followVoters() {
+	voters := o.members.addresses()
+	if o.cfg.AddressesChanged != nil {
+		o.cfg.AddressesChanged(Addresses{Voters: voters})
+	}
+	controllers := slices.Clone(o.cfg.Controllers)
+	for _, node := range slices.Sorted(maps.Keys(voters)) {
+		if node != o.cfg.Self.Node && !slices.Contains(controllers, node) {
+			controllers = append(controllers, node)
+		}
+	}
+	o.pursuit.controllers, o.pursuit.at = controllers, o.pursuit.at%len(controllers)
 }
 
 // publish shows what is taken in.

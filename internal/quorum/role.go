@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,6 +24,8 @@ type leadership struct {
 	founded bool                     // the founding entry of this term is proposed
 	changed uint64                   // tick at which members were changed last
 	heard   map[uint64]trail[uint64] // in ticks, by raft id
+
+	candidates map[Identity]candidate // controllers that follow without a vote
 }
 
 // noteLeading tells the state machine who leads. A quorum of several voters decides nothing before its
@@ -31,7 +34,7 @@ func (m *Member) noteLeading(term uint64) error {
 	if term != m.lead.term {
 		m.lead = leadership{term: term, since: m.ticks, changed: m.ticks, heard: make(map[uint64]trail[uint64])}
 	}
-	if term != 0 && !m.cfg.alone() && !m.members.founded() {
+	if term != 0 && m.standing.role != sole && !m.members.founded() {
 		if m.lead.founded {
 			return nil
 		}
@@ -64,19 +67,35 @@ func (m *Member) offer(err error) error {
 func (m *Member) founding() []byte {
 	peers := make(map[uint64]Peer)
 	for _, p := range m.standing.with {
-		if slices.Contains(m.cfg.Voters, p.Node) { // others were seen and replaced before the quorum formed
+		if m.members.votes(RaftID(p.Node)) { // others were seen and replaced before the quorum formed
 			peers[RaftID(p.Node)] = p
 		}
 	}
-	return withKind(kindFounding, appendPeers(nil, m.cfg.ClusterID, peers))
+	applied, _ := m.cfg.Cluster() // a quorum that grows from one voter already has an id
+	return withKind(kindFounding, appendPeers(nil, cmp.Or(applied, m.cfg.ClusterID), peers))
 }
 
-// consider has a leader give an observer the place of a voter of the same node that is gone: first an
+// consider has a leader act on what a question says about the node that asks.
+func (m *Member) consider(ask *Ask) error {
+	switch {
+	case m.leading == 0:
+		return nil
+	case ask.Next == 0:
+		return m.relocate(Peer{ask.Report.Identity, ask.Report.Endpoint})
+	}
+	m.noteCandidate(ask)
+	if m.standing.role == sole {
+		return m.prepareToGrow()
+	}
+	return m.replace(ask.Report.Identity, ask)
+}
+
+// replace has a leader give an observer the place of a voter of the same node that is gone: first an
 // entry admits it, whose index makes its raft id, then one joint change replaces the old id.
-func (m *Member) consider(who Identity, ask *Ask) error {
+func (m *Member) replace(who Identity, ask *Ask) error {
 	old := m.members.voterOf(who.Node)
 	switch {
-	case m.leading == 0 || ask.Next == 0 || old == 0 || old == m.core.id || m.members.joint():
+	case old == 0 || old == m.core.id || m.change != nil || m.changing():
 		return nil
 	case ask.Next+caughtUpEntries <= m.hard.Commit:
 		return nil
@@ -89,13 +108,17 @@ func (m *Member) consider(who Identity, ask *Ask) error {
 			"directory", who.Directory.String(), "old_raft_id", old, "raft_id", id)
 		return m.offer(m.core.ProposeChange(replacement(old, id, m.members.Peers[id])))
 	}
-	peer := map[uint64]Peer{0: {Identity: who, Endpoint: ask.Report.Endpoint}}
-	return m.offer(m.core.Propose(withKind(kindAdmission, appendPeers(nil, "", peer))))
+	return m.admit(Peer{who, ask.Report.Endpoint})
+}
+
+// admit proposes the entry whose index makes a new member's raft id.
+func (m *Member) admit(p Peer) error {
+	return m.offer(m.core.Propose(withKind(kindAdmission, appendPeers(nil, "", map[uint64]Peer{0: p}))))
 }
 
 // settle changes what the directory votes under after the members have changed.
 func (m *Member) settle() (changed bool, err error) {
-	if m.cfg.alone() || m.standing.role == forming {
+	if m.standing.role == sole || m.standing.role == forming {
 		return false, nil
 	}
 	mine := m.members.admitted(m.cfg.self())
@@ -110,8 +133,28 @@ func (m *Member) settle() (changed bool, err error) {
 		// Of an earlier life: the entry that admitted this directory may be still to come.
 	case m.members.founded() && m.members.Peers[m.standing.id].Identity != m.cfg.self():
 		return true, m.retire()
+	case m.follow.commit.Index > m.hard.Commit && m.core.Leader() == 0 && m.core.has(m.follow.commit):
+		return true, m.learnCommit()
 	}
 	return false, nil
+}
+
+// learnCommit takes a former voter's word that an entry of this log is committed. A leader that
+// removes itself may be the only one to know that, and the others would wait for its vote for ever.
+// Raft accepts a commit index from a leader only, so it is restarted from the disk.
+func (m *Member) learnCommit() error {
+	state := m.hard
+	state.Commit = m.follow.commit.Index
+	entries, err := m.log.entries(max(m.newest.Index+1, m.log.first()))
+	if err != nil {
+		return err
+	}
+	if err := writeState(m.cfg.FS, m.dir, storedState{State: state}); err != nil {
+		return mayWait(err)
+	}
+	m.hard = state
+	m.log.committed(state.Commit)
+	return m.vote(m.core.id, entries)
 }
 
 // become begins to vote as the member that the quorum has admitted.
@@ -136,6 +179,9 @@ func (m *Member) become(id uint64) error {
 // see makes durable which directory of a configured voter was the first that this one has seen, before
 // anybody hears of it; false while there is no room for that.
 func (m *Member) see(p Peer) (bool, error) {
+	if !slices.Contains(m.cfg.Voters, p.Node) {
+		return true, nil
+	}
 	s := m.standing
 	var added bool
 	if s.with, added = firstSeen(s.with, p); !added {
@@ -172,10 +218,11 @@ func (m *Member) form(as role) error {
 	if m.standing = s; as == voter {
 		return m.vote(s.id, nil)
 	}
+	m.members = firstMembership(nil) // the log tells who votes
 	return nil
 }
 
-// retire gives up the raft id for good: the quorum has another directory in its place. What was not
+// retire gives up the raft id for good: the quorum has replaced or removed this voter. What was not
 // committed is given up after that is durable, and from then on the directory follows.
 func (m *Member) retire() error {
 	s := standing{Identity: m.cfg.self(), role: succeeded, id: m.standing.id}
@@ -203,7 +250,7 @@ func (m *Member) retire() error {
 func (m *Member) report() Report {
 	return Report{
 		Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint, With: m.standing.with,
-		Formed: m.standing.role == voter || m.standing.role == succeeded,
+		Formed: m.standing.role != forming && m.standing.role != follower,
 	}
 }
 
@@ -219,8 +266,6 @@ func (m *Member) fits(msg *Message) bool {
 	switch {
 	case msg.ClusterID != "" && m.members.founded() && msg.ClusterID != m.members.ClusterID:
 		reason = fmt.Sprintf("it belongs to cluster %s", msg.ClusterID)
-	case !slices.Contains(m.cfg.Voters, msg.From.Node):
-		reason = "its sender is not a configured voter"
 	case msg.Raft != nil:
 		reason = m.misaddressed(msg)
 	}

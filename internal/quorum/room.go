@@ -8,7 +8,7 @@ import (
 // GiveWay ends the leadership of a member whose disk has been full for longer than an election takes: it cannot say that it is there, and
 // the others elect another. What it has not carried out yet waits as before.
 func (m *Member) GiveWay() error {
-	if m.core == nil || m.cfg.alone() {
+	if m.core == nil || m.onlyVoter() {
 		return nil
 	}
 	m.core.resign()

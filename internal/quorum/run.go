@@ -67,19 +67,26 @@ func (n *Node) live() error {
 	if err := n.work(&r); err != nil { // applies again what had been committed
 		return err
 	}
-	if n.member.cfg.alone() {
-		return n.liveAlone(&r)
+	if n.member.onlyVoter() {
+		if err := n.member.Campaign(); err != nil {
+			return err
+		}
+		n.wakeUp()
 	}
 	ticks := newTicker()
 	defer ticks.timer.Stop()
 	for {
-		ticks.restFor(n.member.Rest())
+		if n.transport != nil {
+			ticks.restFor(n.member.Rest())
+		} else {
+			ticks.restForEver() // nothing that it waits for depends on time
+		}
 		select {
 		case <-n.wake:
 			n.tick(ticks.take(), &r)
 		case <-ticks.timer.C:
 			n.tick(ticks.take(), &r)
-		case msg := <-n.transport.Received():
+		case msg := <-n.received():
 			n.tick(ticks.take(), &r) // they passed before it came
 			if err := n.receive(msg); err != nil {
 				return err
@@ -97,23 +104,6 @@ func (n *Node) tick(ticks int, r *reads) {
 	for range ticks {
 		n.member.Tick()
 		n.readAgain(r)
-	}
-}
-
-// liveAlone is the life of a sole voter: it needs no clock, and nobody tells it anything.
-func (n *Node) liveAlone(r *reads) error {
-	if err := n.member.Campaign(); err != nil {
-		return err
-	}
-	for {
-		if err := n.work(r); err != nil {
-			return err
-		}
-		select {
-		case <-n.wake:
-		case <-n.stop:
-			return errStopping
-		}
 	}
 }
 
@@ -145,12 +135,14 @@ func (n *Node) work(r *reads) error {
 			return err
 		}
 		n.takeReaders(r)
+		n.takeChanges()
 		worked, err := n.workWithRoom()
 		if err != nil {
 			return err
 		}
 		n.noteStatus()
 		n.answerReaders(r)
+		n.answerChange()
 		n.tell()
 		if !worked {
 			return nil
@@ -172,10 +164,10 @@ func (n *Node) takeProposals() error {
 	return nil
 }
 
-// takeReaders begins a round of reads if there is none. A sole voter asks once, and must lead by then: before that raft drops
-// what it is asked.
+// takeReaders begins a round of reads if there is none. A node that is never ticked asks once, and must
+// lead by then: before that the question is dropped.
 func (n *Node) takeReaders(r *reads) {
-	if r.asked != nil || n.member.cfg.alone() && n.member.leading == 0 {
+	if r.asked != nil || n.transport == nil && n.member.leading == 0 {
 		return
 	}
 	n.mu.Lock()
@@ -267,17 +259,13 @@ func (n *Node) workWithRoom() (bool, error) {
 
 // awaitRoom listens for who leads meanwhile.
 func (n *Node) awaitRoom() (bool, error) {
-	var received <-chan Message
-	if n.transport != nil {
-		received = n.transport.Received()
-	}
 	again := time.NewTicker(fullRetry)
 	defer again.Stop()
 	for {
 		select {
 		case <-n.stop:
 			return true, errStopping
-		case msg := <-received:
+		case msg := <-n.received():
 			if err := n.member.Overhear(msg); err != nil {
 				return true, err
 			}

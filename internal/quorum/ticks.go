@@ -16,6 +16,8 @@ func (m *Member) Rest() int {
 		return heartbeatTicks
 	case m.core != nil && m.core.Leader() != 0 && m.ticks-m.led < followerRest:
 		return followerRest
+	case m.core == nil && m.standing.role != forming:
+		return followTicks
 	}
 	return 1
 }
@@ -35,6 +37,12 @@ func newTicker() *ticker {
 func (t *ticker) restFor(ticks int) {
 	t.rest = ticks
 	t.timer.Reset(time.Until(t.last.Add(time.Duration(ticks) * tickInterval)))
+}
+
+// restForEver stops the timer, and has take return no ticks.
+func (t *ticker) restForEver() {
+	t.rest = 0
+	t.timer.Stop()
 }
 
 // take returns how many ticks have passed, and no more than those of one rest: a node that has stood still, or has waited for its disk, has

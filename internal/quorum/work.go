@@ -16,6 +16,9 @@ const entryOverheadBytes = 80
 
 // Work carries out what is due next; it returns false where nothing is.
 func (m *Member) Work() (worked bool, err error) {
+	if err := m.advanceChange(); err != nil {
+		return true, err
+	}
 	if m.core == nil {
 		return m.workWithoutVote()
 	}
@@ -47,7 +50,7 @@ func (m *Member) carryOut(e *Effects) error {
 			return err
 		}
 	}
-	m.reads = append(m.reads, e.Reads...)
+	m.takeReads(e.Reads)
 	return m.noteLeading(e.Leading)
 }
 
@@ -58,7 +61,7 @@ func (m *Member) writeEntries(e *Effects) error {
 	if e.Restore != nil {
 		return fmt.Errorf("entries from %d on come together with a snapshot at %d", e.Entries[0].GetIndex(), e.Restore.GetMetadata().GetIndex())
 	}
-	if first := e.Entries[0].GetIndex(); first <= m.log.last() && !m.cfg.alone() {
+	if first := e.Entries[0].GetIndex(); first <= m.log.last() && m.standing.role != sole {
 		if err := writeState(m.cfg.FS, m.dir, storedState{m.hard, first}); err != nil {
 			return mayWait(err)
 		}
@@ -132,6 +135,7 @@ func (m *Member) install(s snapshot) error {
 	m.log.committed(s.Index)
 	m.newest, m.applied, m.members = s.Position, s.Position, s.members
 	m.bytesApplied, m.snapshotBytes = 0, int64(len(s.data))
+	m.publishAddresses()
 	if err := m.state.Restore(ids.Offset(s.Index), ids.LeaderEpoch(s.Term), s.data); err != nil {
 		return fmt.Errorf("restoring the metadata snapshot at %d: %w", s.Index, err)
 	}
@@ -207,6 +211,7 @@ func (m *Member) apply(c *Committed) error {
 		if err := m.members.apply(c); err != nil {
 			return fmt.Errorf("changing the members of the metadata quorum: %w", err)
 		}
+		m.publishAddresses()
 	default:
 		return fmt.Errorf("metadata entry %d has kind %d, which this release does not support", c.Index, c.Kind)
 	}
@@ -229,7 +234,8 @@ func (m *Member) snapshotDue() bool {
 // maySnapshot writes the state down as it is once enough was applied, and lets go of the entries in it. The
 // snapshot is durable before any of them goes. Those since the snapshot before stay on disk, for observers that lag a little.
 func (m *Member) maySnapshot() error {
-	if !m.snapshotDue() {
+	// A snapshot names the voters, which a node that has joined learns from the log.
+	if !m.snapshotDue() || len(m.members.Conf.GetVoters()) == 0 {
 		return nil
 	}
 	m.bytesApplied = 0

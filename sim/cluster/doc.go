@@ -5,7 +5,8 @@
 // First there are faults: members are cut off at any write, sync or rename of their disk, killed and
 // started again; disks refuse to sync, fill up, are emptied, swapped and brought back; messages are
 // late, lost, doubled, reordered, and cut off one way or both; clocks run at different rates. Clients
-// propose at whoever leads, and read. Then everything heals, and what was decided has to reach
+// propose at whoever leads, and read. In most worlds voters are also added and removed, starting from
+// one, three or five, and one node changes its address. Then everything heals, and what was decided has to reach
 // everybody, and something new has to be decided.
 //
 // The seed decides everything, but for raft's own randomness, which is crypto/rand's: a test has

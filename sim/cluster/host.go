@@ -22,6 +22,7 @@ type disk struct {
 	id     ids.DirectoryID
 	number int    // of all that a node has had, from 0
 	votes  uint64 // the raft id that it was last seen to vote under
+	joins  bool   // the node is started with it as a joiner, not as a founder
 }
 
 func newDisk(rng *rand.Rand, number int) (*disk, error) {
@@ -58,6 +59,10 @@ type host struct {
 	reads   map[uint64]ids.Offset // what had been applied somewhere when they were asked for
 	asked   uint64
 	vouched int // when the others were last told that the member is there while its disk was slow
+
+	moves     int              // to another address
+	addresses quorum.Addresses // of others, as the member has learned them in this life
+	change    *voterChange     // that the member has accepted and not finished
 }
 
 var (
@@ -74,7 +79,7 @@ func (h *host) start() {
 		h.fault.Suppress(site)
 	}
 	h.reads = make(map[uint64]ids.Offset)
-	h.machine = newMachine(h.node, w.judge)
+	h.machine, h.addresses, h.change = newMachine(h.node, w.judge), quorum.Addresses{}, nil
 	if w.faults {
 		h.planCut()
 	}
@@ -94,10 +99,16 @@ func (h *host) start() {
 
 func (h *host) config() quorum.Config {
 	w := h.world
-	return quorum.Config{
+	cfg := quorum.Config{
 		NodeID: h.node, Voters: w.nodes, FS: h.fault, Dir: dataDir, DirectoryID: h.disk.id, ClusterID: clusterID,
-		Endpoint: fmt.Sprintf("node%d:9093", h.node), SnapshotBytes: w.snapshotBytes, SegmentBytes: w.segmentBytes, Logger: w.logger,
+		Endpoint: h.address(), SnapshotBytes: w.snapshotBytes, SegmentBytes: w.segmentBytes, Logger: w.logger,
+		Cluster:          func() (string, bool) { return "", w.voters.dynamic },
+		AddressesChanged: func(a quorum.Addresses) { h.addresses = a },
 	}
+	if h.disk.joins {
+		cfg.Voters, cfg.Contacts = nil, w.contacts()
+	}
+	return cfg
 }
 
 // planCut may have the power fail at a write, a sync or a rename to come.
@@ -122,7 +133,7 @@ func (h *host) cut(what vfs.Unsynced, seed uint64, when string) {
 	if h.left != nil {
 		return
 	}
-	h.left = &disk{h.disk.mem.CrashClone(what, seed), h.disk.id, h.disk.number, h.disk.votes}
+	h.left = &disk{h.disk.mem.CrashClone(what, seed), h.disk.id, h.disk.number, h.disk.votes, h.disk.joins}
 	h.fault.Inject(vfs.Rule{Err: errPower})
 	h.world.tracef("node %d loses power %s", h.node, when)
 }
@@ -179,6 +190,7 @@ func (h *host) work() {
 		h.disk.votes = h.member.RaftID()
 		h.world.judge.saw(h.member)
 		h.answerReads()
+		h.finishChange()
 		if !worked {
 			return
 		}

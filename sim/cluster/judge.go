@@ -109,7 +109,7 @@ func (j *judge) saw(m *quorum.Member) {
 	if s.HighWatermark > s.LogEnd {
 		j.fail("entries below %d count as committed, and the log ends at %d", s.HighWatermark, s.LogEnd)
 	}
-	if now := s.HighWatermark; now > j.at {
+	if now := m.Applied(); now > j.at {
 		ms := m.Membership()
 		if ms.ClusterID != "" && ms.ClusterID != clusterID {
 			j.fail("the cluster is called %q", ms.ClusterID)

@@ -78,6 +78,9 @@ func (n *network) disturb(rng *rand.Rand, nodes int) string {
 // deliver sends a message on its way.
 func (w *world) deliver(m quorum.Message) {
 	w.judge.sent(m)
+	if !w.hosts[m.From.Node].reaches(w.hosts[m.To]) {
+		return
+	}
 	for _, after := range w.net.link(int(m.From.Node), int(m.To)).Arrivals(w.rng) {
 		w.at(after, event{kind: eventMessage, node: m.To, message: m})
 	}

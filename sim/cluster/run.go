@@ -14,6 +14,7 @@ type Outcome struct {
 	Decided   ids.Offset // the last entry
 	Epochs    int        // that somebody led
 	Changes   int        // of who votes
+	Resized   int        // voters that were added or removed on request
 	Starts    int
 	Reads     int
 	Trace     string // the last events
@@ -21,7 +22,7 @@ type Outcome struct {
 }
 
 func (o *Outcome) String() string {
-	return fmt.Sprintf("%d nodes, %d entries, %d epochs, %d changes of voters, %d starts, %d reads", o.Nodes, o.Decided, o.Epochs, o.Changes, o.Starts, o.Reads)
+	return fmt.Sprintf("%d nodes, %d entries, %d epochs, %d changes of voters (%d requested), %d starts, %d reads", o.Nodes, o.Decided, o.Epochs, o.Changes, o.Resized, o.Starts, o.Reads)
 }
 
 // Run lets the world of a seed pass, without the omitted syncs.
@@ -35,7 +36,7 @@ func Run(seed uint64, logger *slog.Logger, omitted ...vfs.Site) Outcome {
 	w.heal()
 	o := Outcome{
 		Nodes: len(w.hosts), Decided: w.judge.last, Epochs: len(w.judge.leaders), Changes: w.judge.replaced, Reads: w.readsDone,
-		Trace: w.Trace(), Violation: w.judge.failure,
+		Resized: w.voters.done, Trace: w.Trace(), Violation: w.judge.failure,
 	}
 	for _, h := range w.hosts {
 		o.Starts += h.life

@@ -40,6 +40,7 @@ const (
 	eventClient
 	eventNetwork
 	eventDisk
+	eventVoters
 )
 
 // world is all of it.
@@ -49,7 +50,7 @@ type world struct {
 	events schedule.Agenda[event]
 	judge  *judge
 	net    *network
-	nodes  []ids.NodeID
+	nodes  []ids.NodeID // the founders
 	hosts  []*host
 	faults bool // still
 	logger *slog.Logger
@@ -59,6 +60,7 @@ type world struct {
 	segmentBytes  int32
 	proposals     int
 	early         map[ids.NodeID]bool // nodes whose disk was changed before there was a quorum
+	voters        voterChanges
 	readsDone     int
 	trace         []string
 }
@@ -70,19 +72,26 @@ func newWorld(seed uint64, logger *slog.Logger) (*world, error) {
 	if rng.IntN(4) == 0 {
 		n = 5
 	}
+	founders := n
+	if w.voters.dynamic = rng.IntN(3) > 0; w.voters.dynamic {
+		n, founders = 5, []int{1, 1, 3, 5}[rng.IntN(4)]
+	}
+	w.voters.open = make(map[ids.LeaderEpoch]bool)
 	w.snapshotBytes, w.segmentBytes = 500+rng.Int64N(20_000), 400+rng.Int32N(20_000)
 	w.net = newNetwork(n)
 	for i := range n {
-		w.nodes = append(w.nodes, ids.NodeID(i))
 		d, err := newDisk(rng, 0)
 		if err != nil {
 			return nil, err
+		}
+		if d.joins = i >= founders; !d.joins {
+			w.nodes = append(w.nodes, ids.NodeID(i))
 		}
 		h := &host{world: w, node: ids.NodeID(i), disk: d, period: period*9/10 + rng.IntN(period/5)}
 		w.hosts = append(w.hosts, h)
 		w.at(rng.IntN(second), event{kind: eventStart, node: h.node})
 	}
-	for _, k := range []eventKind{eventClient, eventNetwork, eventDisk} {
+	for _, k := range []eventKind{eventClient, eventNetwork, eventDisk, eventVoters} {
 		w.at(rng.IntN(second), event{kind: k})
 	}
 	return w, nil
@@ -151,6 +160,11 @@ func (w *world) happen(e event) {
 			w.disturbDisk()
 			w.at(1+w.rng.IntN(2*second), e)
 		}
+	case eventVoters:
+		if w.faults && w.voters.dynamic {
+			w.disturbVoters()
+			w.at(1+w.rng.IntN(second/2), e)
+		}
 	}
 }
 
@@ -212,8 +226,12 @@ func (w *world) disturbDisk() {
 // as leave a majority of them. Before there is a quorum it is the nodes that count: which of a node's
 // directories the others have seen is theirs to know.
 func (w *world) mayLose(h *host) bool {
-	most := (len(w.hosts) - 1) / 2
+	if !w.votersSettled() {
+		return false
+	}
+	most := (len(w.judge.members.Conf.GetVoters()) - 1) / 2
 	if w.judge.members.ClusterID == "" {
+		most = (len(w.nodes) - 1) / 2
 		if len(w.early) < most {
 			w.early[h.node] = true
 		}
@@ -237,6 +255,8 @@ func (w *world) empty(h *host) {
 		w.judge.fail("making a disk: %w", err)
 		return
 	}
+	// Once voters change, the founders may all be gone, and would found another quorum.
+	d.joins = h.disk.joins || w.voters.dynamic && w.judge.members.ClusterID != ""
 	h.disks++
 	h.replace(d)
 }
@@ -255,7 +275,7 @@ func (w *world) bringBack(h *host) {
 // swap puts the disk of another node in: the member must refuse it.
 func (w *world) swap(h *host) {
 	other := w.hosts[(int(h.node)+1)%len(w.hosts)]
-	if other.member == nil || other.member.RaftID() == 0 {
+	if other.member == nil || other.member.RaftID() == 0 || other.member.Membership().ClusterID == "" {
 		return
 	}
 	h.kill("to get another's disk")
@@ -268,7 +288,7 @@ func (w *world) swap(h *host) {
 	}
 }
 
-// heal ends all faults and lets the quorum recover: everybody votes again and has everything, and
+// heal ends all faults and lets the quorum recover: every voter votes again, everybody has everything, and
 // something new is decided.
 func (w *world) heal() {
 	w.tracef("everything heals")
@@ -287,11 +307,11 @@ func (w *world) heal() {
 			goal = w.judge.last + 1
 		}
 		for _, h := range w.hosts {
-			if h.member == nil || h.member.RaftID() == 0 || h.machine.at < goal {
+			if h.member == nil || h.machine.at < goal {
 				return false
 			}
 		}
-		return true
+		return w.votersWhole()
 	})
 	if !whole {
 		for _, h := range w.hosts {
