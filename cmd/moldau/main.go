@@ -28,8 +28,9 @@ func main() {
 		Environ: os.Environ(),
 		Version: version,
 
-		StartBroker: startBroker,
-		AdoptTopics: adoptTopics,
+		StartBroker:   startBroker,
+		AdoptTopics:   adoptTopics,
+		RecoverQuorum: recoverQuorum,
 	}
 	os.Exit(program.Main(ctx, os.Args[1:]))
 }

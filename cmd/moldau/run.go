@@ -34,6 +34,10 @@ func startBroker(ctx context.Context, cfg *config.Broker, logger *slog.Logger, l
 	return b, nil
 }
 
+func recoverQuorum(ctx context.Context, cfg *config.Broker, logger *slog.Logger, confirm func(cli.Survivor) error) error {
+	return broker.RecoverQuorum(ctx, cfg, deps(logger), func(s broker.Survivor) error { return confirm(cli.Survivor(s)) })
+}
+
 func adoptTopics(ctx context.Context, cfg *config.Broker, logger *slog.Logger, dir string) ([]cli.Adopted, error) {
 	adopted, err := broker.Adopt(ctx, cfg, deps(logger), dir)
 	var out []cli.Adopted

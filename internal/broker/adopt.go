@@ -41,8 +41,11 @@ func (b *Broker) adopt(ctx context.Context, dir string) ([]Adopted, error) {
 	defer b.giveUp(nil)
 	if !b.cfg.Lone() {
 		why := "process.roles is " + b.cfg.Roles.String()
-		if len(b.cfg.Voters) > 1 {
+		switch {
+		case len(b.cfg.Voters) > 1:
 			why = fmt.Sprintf("controller.quorum.voters names %d nodes", len(b.cfg.Voters))
+		case b.cfg.Join || b.cfg.OpenToNodes:
+			why = "controller.quorum.join or controller.listener.enable is set"
 		}
 		return nil, fmt.Errorf("topics can only be adopted on a single-node cluster, but %s; for a multi-node cluster, use Apache Kafka's MirrorMaker 2", why)
 	}

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"math"
 	"net"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -46,17 +45,6 @@ type Deps struct {
 	OpenFilesMax int
 	// NoReserve omits the file that holds back disk space in each data directory.
 	NoReserve bool
-}
-
-// following is how a node has the committed metadata: as a voter of the quorum, or as an observer.
-type following interface {
-	Start()
-	Stop()
-	Done() <-chan struct{}
-	Err() error
-	Status() quorum.Status
-	ReadIndex(context.Context) error
-	Describe(context.Context) (quorum.Description, error)
 }
 
 // Broker is one node: a broker, a controller or both. Its methods belong to one goroutine, but for Addr and Failed.
@@ -290,39 +278,6 @@ func (b *Broker) openLogs(ctx context.Context) error {
 	return nil
 }
 
-// checkMetadata refuses to start on a damaged metadata log, or on none where the node has one elsewhere, while no file of a partition has been touched.
-func (b *Broker) checkMetadata(directory ids.DirectoryID) error {
-	if !b.cfg.Roles.Controller {
-		return nil
-	}
-	if dir, err := quorum.Misplaced(b.deps.FS, b.cfg.MetadataLogDir, b.cfg.NamedLogDirs); err != nil {
-		return err
-	} else if dir != "" {
-		return fmt.Errorf("this node has a metadata log in %s and none in metadata.log.dir, which is %s (by default the first of log.dirs): set metadata.log.dir=%s, "+
-			"or, if other controllers have the metadata, remove that log so that this node fetches it again", dir, b.cfg.MetadataLogDir, filepath.Dir(dir))
-	}
-	switch {
-	case directory.IsZero() && !b.cfg.SoleVoter():
-		return nil // a directory without an id is a new one, and the quorum knows how to take that
-	}
-	return quorum.Check(b.quorumConfig(directory))
-}
-
-func (b *Broker) quorumConfig(directory ids.DirectoryID) quorum.Config {
-	return quorum.Config{
-		NodeID:        b.cfg.NodeID,
-		Voters:        voterIDs(b.cfg),
-		DirectoryID:   directory,
-		ClusterID:     b.clusterID(),
-		Endpoint:      b.controllerEndpoint(),
-		Endpoints:     voterEndpoints(b.cfg),
-		FS:            b.deps.FS,
-		Dir:           b.cfg.MetadataLogDir,
-		SnapshotBytes: b.cfg.SnapshotBytes,
-		Logger:        b.deps.Logger,
-	}
-}
-
 // join opens the metadata log, takes part in the quorum, and follows what is decided.
 func (b *Broker) join(ctx context.Context) error {
 	proposals := &proposer{}
@@ -334,6 +289,9 @@ func (b *Broker) join(ctx context.Context) error {
 		}
 		b.nodes = newNodes(b.cfg, b.deps, b.identity)
 		b.onStop(func(context.Context) error { b.nodes.close(); return nil })
+		if err := b.checkJoin(ctx); err != nil {
+			return err
+		}
 		if b.cfg.Roles.Broker {
 			b.replicate()
 		}
@@ -355,35 +313,6 @@ func (b *Broker) join(ctx context.Context) error {
 			b.fail(fmt.Errorf("metadata quorum: %w", err))
 		}
 	})
-	return nil
-}
-
-// openQuorum makes this node's part in the quorum: a controller has a vote, a broker alone observes.
-func (b *Broker) openQuorum(proposals *proposer) error {
-	if !b.cfg.Roles.Controller {
-		b.quorum = quorum.NewObserver(quorum.ObserverConfig{
-			Self:        quorum.Identity{Node: b.cfg.NodeID, Directory: b.store.MetadataDirectory()},
-			Controllers: b.nodes.controllers,
-			Ask:         b.nodes.metadata.Request,
-			AskNow:      b.nodes.reads.Request,
-			LeaderFound: b.nodes.leaderFound,
-			Logger:      b.deps.Logger,
-		}, b.metadata)
-		return nil
-	}
-	directory := b.store.MetadataDirectory()
-	if directory.IsZero() {
-		return fmt.Errorf("a controller cannot start without its metadata log directory; repair the disk, then restart: %w", b.store.MetadataErr())
-	}
-	var transport quorum.Transport // of several voters
-	if b.nodes != nil && b.nodes.network != nil {
-		transport = b.nodes.network
-	}
-	node, err := quorum.Open(b.quorumConfig(directory), b.metadata, transport)
-	if err != nil {
-		return err
-	}
-	b.quorum, b.voter, proposals.node = node, node, node
 	return nil
 }
 
@@ -431,39 +360,6 @@ func (b *Broker) followPartitions() {
 	b.coordinators = b.newCoordinators()
 	b.onStop(func(context.Context) error { b.coordinators.stop(); return nil })
 	b.metadata.followers.partitions, b.metadata.followers.coordinators = b.table, b.coordinators
-}
-
-// founding says what a cluster is called that this node is the first to decide for, and who its voters are.
-func (b *Broker) founding() (clusterID string, voters []metadata.Voter) {
-	if b.cfg.SoleVoter() {
-		return b.clusterID(), []metadata.Voter{{NodeID: b.cfg.NodeID, DirectoryID: b.store.MetadataDirectory()}}
-	}
-	d, err := b.voter.Describe(context.Background())
-	if err != nil {
-		return "", nil // the quorum has stopped
-	}
-	for _, v := range d.Voters {
-		voters = append(voters, metadata.Voter{NodeID: v.Node, DirectoryID: v.Directory})
-	}
-	return d.ClusterID, voters
-}
-
-// proposer lets the controller be made before the node that it proposes to.
-type proposer struct{ node *quorum.Node }
-
-func (p *proposer) Propose(epoch ids.LeaderEpoch, data []byte) error {
-	return p.node.Propose(epoch, data)
-}
-
-// clusterID is the id for a cluster that begins with this node: that of the data it has
-// already, such as partitions that Apache Kafka wrote, or a new one.
-func (b *Broker) clusterID() string {
-	if b.store != nil {
-		if id := b.store.ClusterID(); id != "" {
-			return id
-		}
-	}
-	return b.newCluster
 }
 
 // Reconfigure takes over what is set dynamically for this broker, and for all, in img.
@@ -527,6 +423,9 @@ func (b *Broker) serveRequests() {
 	}
 	if b.nodes != nil {
 		deps.CaughtUp = b.quorum.ReadIndex
+	}
+	if b.voter != nil {
+		deps.ChangeVoters = b.voter.ChangeVoters
 	}
 	if b.cfg.Roles.Broker {
 		b.forward = &forwarder{

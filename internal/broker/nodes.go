@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -27,20 +26,14 @@ const (
 type nodes struct {
 	local    func() peer.Local
 	dialer   func(ctx context.Context, network, address string) (net.Conn, error)
-	network  *quorum.Network // nil on a node that is none of several voters
+	network  *quorum.Network // nil on a broker-only node
 	refusals server.Refusals
 	// requests carries what is forwarded, heartbeats what must not wait behind that. Of an observer, metadata waits for news,
 	// and reads asks how far it is.
 	requests, heartbeats, metadata, reads *peer.Client
 
-	// controllers are those that a broker alone may ask. One that is known by its address alone has a negative id, as
-	// Kafka's clients call brokers of which they know no more.
-	controllers []ids.NodeID
-	reach       struct {
-		sync.Mutex                      // leaf
-		at         map[ids.NodeID]place // where controllers are, this node left out
-	}
-	met encounters
+	book *addressBook // of controllers
+	met  encounters
 
 	// probes look whether a node is still there; each has a goroutine.
 	probes struct {
@@ -50,33 +43,9 @@ type nodes struct {
 	}
 }
 
-// place is where a controller is reached.
-type place struct {
-	address string
-	found   bool   // it is not configured: the controller says so
-	spare   string // where that one has answered, should its address not be reached from here
-}
-
-// bootstrapIDs is where the ids of controllers begin, downwards, whose own is not known.
-const bootstrapIDs ids.NodeID = -2
-
 func newNodes(cfg *config.Broker, deps Deps, local func() peer.Local) *nodes {
-	n := &nodes{local: local, dialer: deps.Dial}
-	n.reach.at = make(map[ids.NodeID]place)
-	for id, address := range voterEndpoints(cfg) {
-		n.reach.at[id] = place{address: address}
-	}
-	for _, v := range cfg.Voters {
-		if v.ID != cfg.NodeID {
-			n.controllers = append(n.controllers, v.ID)
-		}
-	}
-	for i, address := range cfg.Bootstrap {
-		id := bootstrapIDs - ids.NodeID(i)
-		n.reach.at[id] = place{address: address}
-		n.controllers = append(n.controllers, id)
-	}
-	if cfg.Roles.Controller && len(cfg.Voters) > 1 {
+	n := &nodes{local: local, dialer: deps.Dial, book: newAddressBook(cfg)}
+	if cfg.Roles.Controller {
 		n.network = quorum.NewNetwork(quorum.NetworkConfig{Local: local, Dial: n.dial, Logger: deps.Logger})
 	}
 	n.requests, n.heartbeats, n.metadata, n.reads = n.newClient(deps), n.newClient(deps), n.newClient(deps), n.newClient(deps)
@@ -107,62 +76,48 @@ func (n *nodes) closeNetwork() {
 	}
 }
 
+// dial connects to a controller. If several addresses are known for it, it first finds the one at
+// which that node responds, because an outdated address may belong to another node by now.
 func (n *nodes) dial(ctx context.Context, node ids.NodeID) (net.Conn, error) {
-	at, known := n.place(node)
-	if !known {
-		return nil, fmt.Errorf("node %d is not in controller.quorum.voters", node)
+	addresses := n.book.candidates(node)
+	switch len(addresses) {
+	case 0:
+		return nil, fmt.Errorf("the address of controller %d is not known", node)
+	case 1:
+		return n.dialer(ctx, "tcp", addresses[0])
 	}
-	if at.spare == "" {
-		return n.dialer(ctx, "tcp", at.address)
+	var errs []error
+	for i, address := range addresses {
+		share, cancel := timeShare(ctx, len(addresses)-i)
+		err := n.greet(share, address, node, peer.ChannelBroker)
+		cancel()
+		if err == nil {
+			n.book.reached(node, address)
+			return n.dialer(ctx, "tcp", address)
+		}
+		errs = append(errs, err)
 	}
-	first, cancel := ctx, func() {}
+	return nil, errors.Join(errs...)
+}
+
+// timeShare returns a context with an equal part of the time that ctx has left.
+func timeShare(ctx context.Context, parts int) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
-		first, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		return context.WithTimeout(ctx, time.Until(deadline)/time.Duration(parts))
 	}
-	defer cancel()
-	conn, err := n.dialer(first, "tcp", at.address)
-	if err == nil {
-		return conn, nil
-	}
-	conn, spareErr := n.dialer(ctx, "tcp", at.spare)
-	if spareErr != nil {
-		return nil, errors.Join(err, spareErr)
-	}
-	return conn, nil
+	return context.WithCancel(ctx)
 }
 
-// place returns where a controller is reached.
-func (n *nodes) place(node ids.NodeID) (place, bool) {
-	n.reach.Lock()
-	defer n.reach.Unlock()
-	at, known := n.reach.at[node]
-	return at, known
-}
-
-// leaderFound notes where a leader is reached that is not configured: where it says, and otherwise where it has answered. That may be
-// an address of several controllers, which leads to another one the next time.
-func (n *nodes) leaderFound(leader ids.NodeID, at string, answered ids.NodeID) {
-	n.reach.Lock()
-	defer n.reach.Unlock()
-	p, known := n.reach.at[leader]
-	if known && !p.found || answered == leader {
-		return
+// greet completes a handshake with the node at an address, and hangs up. A negative id accepts any node.
+func (n *nodes) greet(ctx context.Context, address string, node ids.NodeID, channel peer.Channel) error {
+	conn, err := n.dialer(ctx, "tcp", address)
+	if err != nil {
+		return err
 	}
-	if answered != ids.NoNode {
-		p.spare = n.reach.at[answered].address
-	}
-	if at != "" {
-		p.address = at
-	}
-	if p.address == "" {
-		p.address = p.spare
-	}
-	if p.spare == p.address {
-		p.spare = ""
-	}
-	if p.found = true; p.address != "" {
-		n.reach.at[leader] = p
-	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	_, err = peer.Dial(conn, n.local(), node, channel)
+	return err
 }
 
 // Admit implements server.Peers. A node that is refused comes back several times a second: one line says why, now and then.
@@ -185,27 +140,6 @@ func (n *nodes) admit(nc net.Conn, hello []byte) (from peer.Identity, served boo
 		return nil
 	})
 	return from, false, err
-}
-
-// voterIDs returns the nodes of controller.quorum.voters.
-func voterIDs(cfg *config.Broker) []ids.NodeID {
-	var out []ids.NodeID
-	for _, v := range cfg.Voters {
-		out = append(out, v.ID)
-	}
-	slices.Sort(out)
-	return out
-}
-
-// voterEndpoints returns where the other nodes of controller.quorum.voters are.
-func voterEndpoints(cfg *config.Broker) map[ids.NodeID]string {
-	at := make(map[ids.NodeID]string)
-	for _, v := range cfg.Voters {
-		if v.ID != cfg.NodeID {
-			at[v.ID] = v.Address()
-		}
-	}
-	return at
 }
 
 // identity is how this node shows itself to others.

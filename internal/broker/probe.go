@@ -110,7 +110,7 @@ func (n *nodes) meet(img func() *metadata.Image) {
 		now := img()
 		self, _ := now.Broker(n.local().Identity.Node)
 		for broker := range now.Brokers() {
-			_, controller := n.place(broker.ID)
+			_, controller := n.book.certain(broker.ID)
 			if !controller && broker != self && !broker.Fenced && n.isNew(broker) {
 				n.probes.Go(func() { n.lookFor(broker, addresses(broker, self)) })
 			}
@@ -180,20 +180,13 @@ func (n *nodes) lookFor(broker *metadata.Broker, addresses []string) {
 func (n *nodes) isAt(address string, broker ids.NodeID) bool {
 	ctx, cancel := context.WithTimeout(n.probes.ctx, time.Second)
 	defer cancel()
-	conn, err := n.dialer(ctx, "tcp", address)
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	_, err = peer.Dial(conn, n.local(), broker, peer.ChannelBroker)
-	return err == nil
+	return n.greet(ctx, address, broker, peer.ChannelBroker) == nil
 }
 
 // addressOf returns where this process of a broker was reached, "" where it was not.
 func (n *nodes) addressOf(broker *metadata.Broker) string {
-	if at, controller := n.place(broker.ID); controller {
-		return at.address
+	if address, controller := n.book.certain(broker.ID); controller {
+		return address
 	}
 	n.met.Lock()
 	defer n.met.Unlock()

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/controller"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/metadata"
+	"github.com/moldau/moldau/internal/quorum"
 )
 
 // waitTold is how often a node that waits for the quorum says so.
@@ -74,7 +75,7 @@ func (b *Broker) waitQuorum(ctx context.Context) error {
 	defer told.Stop()
 	done := make(chan error, 1)
 	go func() {
-		if b.cfg.SoleVoter() {
+		if b.cfg.Lone() {
 			done <- b.controller.WaitReady(ctx)
 		} else {
 			done <- b.quorum.ReadIndex(ctx)
@@ -96,18 +97,17 @@ func (b *Broker) waitQuorum(ctx context.Context) error {
 // tellWaiting says what this node waits for.
 func (b *Broker) tellWaiting(ctx context.Context) {
 	q, err := b.quorum.Describe(ctx)
-	var voters []ids.NodeID
-	for _, v := range q.Voters {
-		if !v.Directory.IsZero() { // the others are configured alone
-			voters = append(voters, v.Node)
-		}
+	votes := slices.ContainsFunc(q.Voters, func(v quorum.Replica) bool { return v.Node == b.cfg.NodeID })
+	cluster, dynamic := b.clusterState()
+	switch {
+	case err == nil && b.cfg.Roles.Controller && !votes && cluster != "" && !dynamic:
+		b.deps.Logger.Error("this node cannot become a controller at the cluster's feature level; upgrade every node and run moldau cluster upgrade, "+
+			"or set process.roles=broker here", "level_needed", metadata.GrowthVersion)
+	case b.cfg.Join:
+		b.deps.Logger.Info("waiting for the cluster to join: the address must be that of an open controller listener, and a majority of the voters must be running", b.controllersTold())
+	default:
+		b.deps.Logger.Info("waiting for the metadata quorum: a majority of its voters must be running, and all of them on the first start", b.controllersTold())
 	}
-	if err == nil && b.cfg.Roles.Controller && q.ClusterID != "" && !slices.Contains(voters, b.cfg.NodeID) {
-		b.deps.Logger.Error("this node cannot become a controller: the set of controllers is fixed when a cluster is created. "+
-			"Set process.roles=broker here, and leave controller.quorum.voters as it was", "voters", voters)
-		return
-	}
-	b.deps.Logger.Info("waiting for the metadata quorum: a majority of its voters must be running, and all of them on the first start", b.controllersTold())
 }
 
 // controllersTold is what this node was told of the controllers.

@@ -34,6 +34,8 @@ type Program struct {
 	StartBroker func(ctx context.Context, cfg *config.Broker, logger *slog.Logger, level *slog.LevelVar) (Broker, error)
 	// AdoptTopics registers the partitions in a directory of a stopped broker.
 	AdoptTopics func(ctx context.Context, cfg *config.Broker, logger *slog.Logger, dir string) ([]Adopted, error)
+	// RecoverQuorum makes a stopped controller the only voter of its quorum, if confirm returns nil.
+	RecoverQuorum func(ctx context.Context, cfg *config.Broker, logger *slog.Logger, confirm func(Survivor) error) error
 	// Dial makes the clients' connections; nil dials with package net.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }

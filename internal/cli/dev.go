@@ -99,8 +99,8 @@ func (f *devFlags) dataDir() (dir string, remove func(), err error) {
 }
 
 // placeSettings say where a node is, and with which others it is a cluster.
-var placeSettings = []string{"advertised.listeners", "broker.id", "cluster.secret.file", "controller.listener.names", "controller.quorum.bootstrap.servers",
-	"controller.quorum.voters", "inter.broker.listener.name", "listener.security.protocol.map", "listeners", "log.dir", "log.dirs", "metadata.log.dir",
+var placeSettings = []string{"advertised.listeners", "broker.id", "cluster.secret.file", "controller.listener.enable", "controller.listener.names",
+	"controller.quorum.bootstrap.servers", "controller.quorum.join", "controller.quorum.voters", "inter.broker.listener.name", "listener.security.protocol.map", "listeners", "log.dir", "log.dirs", "metadata.log.dir",
 	"node.id", "process.roles", "security.inter.broker.protocol"}
 
 // apart returns the program without the variables that place a node. They are meant for a server, whose data and clients

@@ -19,7 +19,7 @@ import (
 )
 
 func (p *Program) quorum() *cobra.Command {
-	return group("quorum", "Inspect the controller quorum", p.quorumStatus())
+	return group("quorum", "Inspect and change the controller quorum", p.quorumStatus(), p.quorumAdd(), p.quorumRemove(), p.quorumRecover())
 }
 
 // quorumStatus is quorum status -o json.

@@ -74,14 +74,18 @@ func wrongSettings(err error) error {
 func (p *Program) server() *cobra.Command {
 	var cfgFlags configFlags
 	var logs logFlags
+	var join []string
 	cmd := &cobra.Command{
 		Use:   "server",
 		Short: "Run a broker or a controller with a configuration file",
 		Long: `Run a node: a broker, a controller or both, depending on process.roles. The configuration file may be
 an unchanged server.properties of Apache Kafka, or YAML. Environment variables (MOLDAU_LOG_DIRS for
 log.dirs) take precedence over the file, and --override over both.
-An empty data directory is formatted automatically. SIGTERM shuts the node down cleanly.`,
-		Example: "  moldau server --config server.properties --override log.dirs=/data",
+An empty data directory is formatted automatically. SIGTERM shuts the node down cleanly.
+
+With --join, the node becomes part of an existing cluster, whose cluster.secret.file it needs. A node
+with the controller role has no vote until you run moldau quorum add. Keep the flag on later starts.`,
+		Example: "  moldau server --config server.properties --override log.dirs=/data\n  moldau server --config node2.properties --join one.example.org:9093",
 		Args:    names(0, 0, "no arguments"),
 		RunE: run(func(cmd *cobra.Command, _ []string) error {
 			outliveReaders()
@@ -89,7 +93,7 @@ An empty data directory is formatted automatically. SIGTERM shuts the node down 
 			if err != nil {
 				return err
 			}
-			cfg, err := cfgFlags.load(p, nil)
+			cfg, err := cfgFlags.load(p, joinSettings(join))
 			if err != nil {
 				return err
 			}
@@ -100,8 +104,21 @@ An empty data directory is formatted automatically. SIGTERM shuts the node down 
 		}),
 	}
 	cfgFlags.add(cmd)
+	addJoinFlag(cmd, &join)
 	logs.add(cmd, "info")
 	return cmd
+}
+
+func addJoinFlag(cmd *cobra.Command, addresses *[]string) {
+	cmd.Flags().StringSliceVar(addresses, "join", nil, "controller listeners, HOST:PORT, of the existing cluster that this node belongs to")
+}
+
+// joinSettings returns the setting that --join stands for.
+func joinSettings(addresses []string) []config.Entry {
+	if len(addresses) == 0 {
+		return nil
+	}
+	return []config.Entry{{Name: "controller.quorum.join", Value: strings.Join(addresses, ","), Where: "--join"}}
 }
 
 // outliveReaders has the process go on when whoever reads its output has gone: Go ends one that writes to a broken pipe there.

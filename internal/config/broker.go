@@ -41,10 +41,12 @@ type Broker struct {
 	Listeners           []Listener // to open, those of controllers not among them; none of a controller alone
 	Advertised          []Listener // in the order of Listeners
 	ControllerListeners []Listener // to open but on a lone node
-	ControllerAt        Listener   // where advertised.listeners has other nodes reach a controller alone; zero where it does not say
+	ControllerAt        Listener   // where advertised.listeners has other nodes reach this controller; zero where it does not say
 	InterBrokerListener string
-	Voters              []Voter       // all, this node among them if it is a controller; where a controller names none it is the only one, and its Host is ""
-	Bootstrap           []string      // HOST:PORT of controllers, where a broker names no Voters
+	Voters              []Voter       // the founders, and first contacts; a founding controller that names none is the only one, and its Host is ""
+	Bootstrap           []string      // HOST:PORT of controllers: those of Join, or else those of a broker that names no Voters
+	Join                bool          // controller.quorum.join is set: this node never founds a cluster
+	OpenToNodes         bool          // controller.listener.enable
 	Secret              peer.Secret   // of cluster.secret.file
 	SessionTimeout      time.Duration // a broker that is silent for longer is fenced
 	HeartbeatInterval   time.Duration
@@ -296,6 +298,8 @@ func (b *Broker) resolveNode() error {
 		return b.problem("node.id", "it must be set; add the line node.id=1")
 	}
 	b.NodeID = ids.NodeID(id.n)
+	b.Join = len(b.values.list(joinSetting)) > 0
+	b.OpenToNodes = b.values.flag("controller.listener.enable")
 	return errors.Join(b.resolveVoters(), b.resolveBootstrap())
 }
 

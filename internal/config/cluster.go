@@ -86,17 +86,19 @@ func (r Roles) String() string {
 	return "broker,controller"
 }
 
-// Lone tells whether this node is its whole cluster: a broker and its only controller.
-func (b *Broker) Lone() bool { return b.Roles.Broker && b.SoleVoter() }
+// Lone reports whether this node is a whole cluster that is closed to other nodes: a broker and its
+// only controller, which neither listens for other nodes nor dials them.
+func (b *Broker) Lone() bool {
+	return b.Roles.Broker && b.Roles.Controller && len(b.Voters) == 1 && !b.Join && !b.OpenToNodes
+}
 
-// SoleVoter tells whether this node is the only controller.
-func (b *Broker) SoleVoter() bool { return b.Roles.Controller && len(b.Voters) == 1 }
+const joinSetting = "controller.quorum.join"
 
 // resolveVoters fills Voters (Java: KafkaConfig.validateValues): a controller is one of them, and a broker alone is none.
 func (b *Broker) resolveVoters() error {
 	const name = "controller.quorum.voters"
 	voters, err := parseVoters(b.values.list(name))
-	if err == nil && (len(voters) > 1 || len(voters) == 1 && !(b.Roles.Broker && b.Roles.Controller)) {
+	if err == nil && (len(voters) > 1 || len(voters) == 1 && (b.Join || b.OpenToNodes || !b.Roles.Broker || !b.Roles.Controller)) {
 		err = checkVoters(voters)
 	}
 	self := slices.ContainsFunc(voters, func(v Voter) bool { return v.ID == b.NodeID })
@@ -105,11 +107,11 @@ func (b *Broker) resolveVoters() error {
 		return b.problem(name, "%v", err)
 	case !b.Roles.Controller && self:
 		return b.problem(name, "node %d is listed as a voter, but process.roles is broker; give this node another node.id, or add the controller role", b.NodeID)
-	case !b.Roles.Controller:
+	case !b.Roles.Controller || b.Join:
 	case len(voters) == 1 && !self:
 		return b.problem(name, "the voter is node %d and this is node.id=%d; both must be the same", voters[0].ID, b.NodeID)
 	case len(voters) > 1 && !self:
-		return b.problem(name, "this is node.id=%d, which is not a voter, but process.roles is %s; a controller must be a voter: set node.id to the id of a voter, or process.roles to broker", b.NodeID, b.Roles)
+		return b.problem(name, "this is node.id=%d, which is not a voter, but process.roles is %s; a controller must be a voter: set node.id to the id of a voter, or process.roles to broker, or start it with --join", b.NodeID, b.Roles)
 	case len(voters) == 0:
 		voters = []Voter{{ID: b.NodeID}}
 	}
@@ -119,7 +121,11 @@ func (b *Broker) resolveVoters() error {
 
 // resolveBootstrap fills Bootstrap for a broker that finds its controllers by their addresses alone.
 func (b *Broker) resolveBootstrap() error {
-	const name, voters = "controller.quorum.bootstrap.servers", "controller.quorum.voters"
+	const voters = "controller.quorum.voters"
+	name := "controller.quorum.bootstrap.servers"
+	if b.Join {
+		name = joinSetting
+	}
 	list := b.values.list(name)
 	for _, e := range list {
 		if host, port, err := splitHostPort(e); err != nil || host == "" || port > 65535 {
@@ -127,20 +133,23 @@ func (b *Broker) resolveBootstrap() error {
 		}
 	}
 	switch named := len(b.values.list(voters)); {
+	case b.Join:
+		b.Bootstrap = list
+		return b.checkBootstrapAddresses(name)
 	case b.Roles.Controller && len(list) > 1 && named < 2:
 		return b.problem(name, "it lists several controllers; also list them in controller.quorum.voters, as ID@HOST:PORT")
 	case !b.Roles.Controller && len(list) == 0 && named == 0:
 		return b.problem(voters, "a broker needs the addresses of its controllers; list all of them here as ID@HOST:PORT, or some in controller.quorum.bootstrap.servers as HOST:PORT")
 	case !b.Roles.Controller && named == 0:
 		b.Bootstrap = list
-		return b.checkBootstrapAddresses()
+		return b.checkBootstrapAddresses(name)
 	}
 	return nil
 }
 
 // checkBootstrapAddresses requires one address that can work, which is enough to find the others,
 // and warns of the rest.
-func (b *Broker) checkBootstrapAddresses() error {
+func (b *Broker) checkBootstrapAddresses(name string) error {
 	var errs []error
 	for _, address := range b.Bootstrap {
 		host, port, _ := splitHostPort(address)
@@ -149,7 +158,7 @@ func (b *Broker) checkBootstrapAddresses() error {
 			err = errors.New("port 0 cannot be connected to; use the port of the controller's listener")
 		}
 		if err != nil {
-			errs = append(errs, b.problem("controller.quorum.bootstrap.servers", "%q: %v", address, err))
+			errs = append(errs, b.problem(name, "%q: %v", address, err))
 		}
 	}
 	if len(errs) == len(b.Bootstrap) {
@@ -166,7 +175,7 @@ func (b *Broker) checkBootstrapAddresses() error {
 func (b *Broker) checkSoleController() error {
 	const name = "controller.quorum.bootstrap.servers"
 	list := b.values.list(name)
-	if !b.Roles.Controller || len(list) != 1 || len(b.values.list("controller.quorum.voters")) > 0 {
+	if !b.Roles.Controller || b.Join || len(list) != 1 || len(b.values.list("controller.quorum.voters")) > 0 {
 		return nil
 	}
 	host, port, err := splitHostPort(list[0])
@@ -320,6 +329,10 @@ func isLoopback(host string) bool {
 func (b *Broker) checkControllerListener() error {
 	self := slices.IndexFunc(b.Voters, func(v Voter) bool { return v.ID == b.NodeID })
 	if self < 0 || b.Voters[self].Host == "" {
+		if b.Roles.Broker && b.Roles.Controller && len(b.values.list("controller.listener.names")) == 0 {
+			return b.problem("controller.listener.names", "it must name a listener for the other nodes; add the line controller.listener.names=CONTROLLER, "+
+				"and CONTROLLER://HOST:9093 to listeners, or set process.roles=broker on a node that joins as a broker only")
+		}
 		return nil // a broker alone, or a controller whose address is in the files of others only
 	}
 	port := b.Voters[self].Port

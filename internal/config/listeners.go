@@ -69,7 +69,11 @@ func (b *Broker) resolveListeners() error {
 	if err = b.checkProtocols(all, controllers); !b.Roles.Broker {
 		return errors.Join(err, b.resolveControllerAt())
 	}
-	return errors.Join(err, b.resolveAdvertised(controllers), b.resolveInterBroker())
+	advertised := b.resolveAdvertised(controllers)
+	if advertised == nil && len(b.ControllerListeners) > 0 {
+		advertised = b.resolveControllerAt()
+	}
+	return errors.Join(err, advertised, b.resolveInterBroker())
 }
 
 // checkRoleListeners wants those listeners that the roles of the node need, and no others.
@@ -189,7 +193,7 @@ func (b *Broker) resolveAdvertised(controllers []string) error {
 	return nil
 }
 
-// resolveControllerAt finds the first listener of a controller alone in advertised.listeners.
+// resolveControllerAt finds the first listener of a controller in advertised.listeners.
 func (b *Broker) resolveControllerAt() error {
 	const name = "advertised.listeners"
 	if !b.values.explicit(name) {

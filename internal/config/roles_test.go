@@ -14,7 +14,7 @@ import (
 func TestKafkasFilesOfOneRole(t *testing.T) {
 	secret := properties(t, "cluster.secret.file="+secretFile(t, peer.NewSecret().Text(), 0o600))
 	c := newBroker(t, readTestdata(t, "controller.properties"), secret)
-	if c.Roles != (Roles{Controller: true}) || !slices.Equal(c.Voters, []Voter{{ID: 1}}) || !c.SoleVoter() || c.Lone() || len(c.Bootstrap) != 0 {
+	if c.Roles != (Roles{Controller: true}) || !slices.Equal(c.Voters, []Voter{{ID: 1}}) || c.Lone() || len(c.Bootstrap) != 0 {
 		t.Errorf("roles %s, voters %v, bootstrap %v", c.Roles, c.Voters, c.Bootstrap)
 	}
 	if want := []Listener{{"CONTROLLER", "", 9093}}; !slices.Equal(c.ControllerListeners, want) || len(c.Listeners) != 0 || len(c.Advertised) != 0 || c.InterBrokerListener != "" {
@@ -28,7 +28,7 @@ func TestKafkasFilesOfOneRole(t *testing.T) {
 	}
 
 	b := newBroker(t, readTestdata(t, "broker.properties"))
-	if b.Roles != (Roles{Broker: true}) || len(b.Voters) != 0 || !slices.Equal(b.Bootstrap, []string{"localhost:9093"}) || b.SoleVoter() || b.Lone() {
+	if b.Roles != (Roles{Broker: true}) || len(b.Voters) != 0 || !slices.Equal(b.Bootstrap, []string{"localhost:9093"}) || b.Lone() {
 		t.Errorf("roles %s, voters %v, bootstrap %v", b.Roles, b.Voters, b.Bootstrap)
 	}
 	if want := []Listener{{"PLAINTEXT", "localhost", 9092}}; !slices.Equal(b.Listeners, want) || len(b.ControllerListeners) != 0 || b.InterBrokerListener != "PLAINTEXT" {
@@ -68,8 +68,8 @@ func TestRoles(t *testing.T) {
 		if b.Roles != c.roles || len(b.Voters) != c.voters || len(b.Bootstrap) != 0 {
 			t.Errorf("%s: %s, voters %v, bootstrap %v", c.rule, b.Roles, b.Voters, b.Bootstrap)
 		}
-		if b.Lone() != (c.roles == Roles{true, true}) || c.voters == 1 && b.SoleVoter() != c.roles.Controller {
-			t.Errorf("%s: lone %v, sole voter %v", c.rule, b.Lone(), b.SoleVoter())
+		if b.Lone() != (c.roles == Roles{true, true}) {
+			t.Errorf("%s: lone %v", c.rule, b.Lone())
 		}
 		if got := strings.Join(b.LogDirs, " "); c.dirs != "" && c.rule != "both by default" && "["+got+"] "+b.MetadataLogDir != c.dirs {
 			t.Errorf("%s: [%s] %s, want %s", c.rule, got, b.MetadataLogDir, c.dirs)
@@ -78,6 +78,17 @@ func TestRoles(t *testing.T) {
 	b := newBroker(t, properties(t, aBroker+"controller.quorum.bootstrap.servers=localhost:9243,[::1]:9244"))
 	if len(b.Bootstrap) != 2 || b.NodeID != ids.NodeID(7) {
 		t.Errorf("%v", b.Bootstrap)
+	}
+}
+
+// A node that joins may keep any list of voters, and is never a cluster by itself.
+func TestJoin(t *testing.T) {
+	combined := "node.id=4\nlisteners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093\ncontroller.listener.names=CONTROLLER\n"
+	for _, text := range []string{combined, combined + someVoters, combined + "controller.quorum.voters=4@localhost:9093\n", aController, aBroker} {
+		b := newBroker(t, properties(t, text+"controller.quorum.join=localhost:9243"))
+		if !b.Join || b.Lone() || !slices.Equal(b.Bootstrap, []string{"localhost:9243"}) {
+			t.Errorf("%s: join %v, lone %v, contacts %v", text, b.Join, b.Lone(), b.Bootstrap)
+		}
 	}
 }
 
@@ -107,6 +118,10 @@ func TestRolesRefused(t *testing.T) {
 			"listeners: it must include a controller listener, one that is in controller.listener.names"},
 		{"a broker of a network", strings.Replace(aBroker, "localhost", "", 1) + someVoters, "cluster.secret.file: it must be set, because the listener PLAINTEXT://:9092" + outside},
 		{"a controller elsewhere", aBroker + "controller.quorum.bootstrap.servers=elsewhere:1", "cluster.secret.file: it must be set, because the controller elsewhere:1" + outside},
+		{"no address to join", aController + "controller.quorum.join=localhost", "test.properties:5: controller.quorum.join: \"localhost\" is not HOST:PORT"},
+		{"joining elsewhere", aController + "controller.quorum.join=elsewhere:1", "cluster.secret.file: it must be set, because the controller elsewhere:1" + outside},
+		{"a joiner without a listener", "node.id=2\nlisteners=PLAINTEXT://localhost:9092\ncontroller.quorum.join=localhost:1", "controller.listener.names: it must name a listener for the other nodes"},
+		{"no listener to open", "node.id=1\nlisteners=PLAINTEXT://localhost:9092\ncontroller.listener.enable=true", "controller.listener.names: it must name a listener for the other nodes"},
 		{"rare heartbeats", aBroker + someVoters + "broker.heartbeat.interval.ms=5000\nbroker.session.timeout.ms=5000", "test.properties:6: broker.heartbeat.interval.ms: it must be less than"},
 	} {
 		_, err := New(properties(t, c.text))

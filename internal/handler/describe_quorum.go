@@ -129,7 +129,7 @@ func replicaStates(members []quorum.Replica) (out []replicaState) {
 	return out
 }
 
-// quorumNodes says where the voters are reached: all call their first controller listener as this node does.
+// quorumNodes says where controllers are reached, with or without a vote: all call their first controller listener as this node does.
 func (h *Handlers) quorumNodes(d *quorum.Description) (out []kmsg.DescribeQuorumResponseNode) {
 	for i := range d.Voters {
 		node := kmsg.NewDescribeQuorumResponseNode()
@@ -138,6 +138,12 @@ func (h *Handlers) quorumNodes(d *quorum.Description) (out []kmsg.DescribeQuorum
 			node.Listeners = h.namedListeners()
 		}
 		out = append(out, node)
+	}
+	for _, o := range d.Observers {
+		listed := slices.ContainsFunc(out, func(n kmsg.DescribeQuorumResponseNode) bool { return n.NodeID == int32(o.Node) })
+		if listeners := h.listenerAt(o.Endpoint); listeners != nil && !listed {
+			out = append(out, kmsg.DescribeQuorumResponseNode{NodeID: int32(o.Node), Listeners: listeners})
+		}
 	}
 	return out
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/metadata"
 	"github.com/moldau/moldau/internal/partition"
+	"github.com/moldau/moldau/internal/quorum"
 	"github.com/moldau/moldau/internal/server"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -80,6 +81,8 @@ type Deps struct {
 	// CaughtUp returns once Image has everything that had been decided anywhere when it was called; nil where nobody else decides.
 	CaughtUp func(context.Context) error
 	Quorum   Quorum
+	// ChangeVoters is that of this node's member of the quorum; nil on a broker-only node.
+	ChangeVoters func(context.Context, quorum.Change) error
 	// ToController has the active controller, which is another node, answer a request as it is.
 	ToController func(context.Context, kmsg.Request) (kmsg.Response, error)
 	Config       func() *config.Broker // of now, dynamic configs included

@@ -77,8 +77,8 @@ func (s *suite) run(ctx context.Context, first int) error {
 		{"a node with another secret is refused, and so is one without", s.wrongSecret},
 		{"the disk of another cluster is refused", s.otherDisk},
 		{"a second node of the same id is refused", s.duplicateNode},
-		{"a node that is told wrong addresses is refused", s.wrongAddress},
-		{"a fourth controller is told that it cannot be one", s.fourthController},
+		{"a node that is told wrong addresses uses the committed ones", s.wrongAddress},
+		{"a fourth controller has no vote until it is added", s.fourthController},
 		{"controllers and brokers that are nodes of their own", s.rolesApart},
 	} {
 		if first > 0 && i == first {

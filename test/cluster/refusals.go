@@ -186,7 +186,19 @@ func (s *suite) fourthController(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("told of five voters: %w", err)
 	}
 	fourth, overrides := s.stranger("fourth", 3)
-	if err := s.refused(ctx, fourth, 3, `this node cannot become a controller`, append(overrides, "node.id=4", five)...); err != nil {
+	if err := fourth.Start(append(overrides, "node.id=4", "process.roles=controller", "listeners=CONTROLLER://"+s.strangerAt(), "advertised.listeners=CONTROLLER://"+s.strangerAt(), five)...); err != nil {
+		return "", err
+	}
+	defer fourth.Kill()
+	err := c.Await(ctx, "node 4 is an observer", func(ctx context.Context) error {
+		var q struct{ Voters, Observers []struct{ ID int32 } }
+		err := c.Ask(ctx, &q, "quorum", "status")
+		if err == nil && fmt.Sprint(q) != "{[{1} {2} {3}] [{4}]}" {
+			err = fmt.Errorf("the voters and observers are %v", q)
+		}
+		return err
+	})
+	if err != nil {
 		return "", err
 	}
 	if err := c.StopAll(); err != nil {
@@ -215,11 +227,8 @@ func (s *suite) wrongAddress(ctx context.Context) (string, error) {
 		return "", err
 	}
 	swapped := s.voters(map[int32]string{1: c.ControllerAddress(2), 2: c.ControllerAddress(1)})
-	if err := s.refusedInPlace(ctx, 3, `one of them advertises a wrong address`, "controller.quorum.voters="+swapped); err != nil {
+	if err := c.Node(3).Start("controller.quorum.voters=" + swapped); err != nil {
 		return "", err
 	}
-	if err := c.Node(3).Start(); err != nil {
-		return "", err
-	}
-	return "", c.Await(ctx, "the node is back with the right addresses", c.Well)
+	return "", c.Await(ctx, "the node is back", c.Well)
 }

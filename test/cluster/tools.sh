@@ -149,6 +149,17 @@ replication() { # ID..., that run
   equal "Follower Follower Leader" "$(awk '$1 ~ /^[123]$/ {print $NF}' <<<"$out" | sort | xargs)"
   equal "$*" "$(awk '$1 ~ /^[123]$/ && $4 < 100 && $5 >= 0 && $5 < 5000 {print $1}' <<<"$out" | sort | xargs)"
 }
+# voter_changes removes node 3 from the quorum and adds it again.
+voter_changes() {
+  local directory
+  directory=$(sed -n 's/^directory.id=//p' "$(sed -n 's/^log.dirs=//p' "$cluster/node3.properties")/meta.properties")
+  matches 'Removed +KRaft controller 3' "$(at kafka-metadata-quorum remove-controller --controller-id 3 --controller-directory-id "$directory")"
+  refused 'VoterNotFound|not a voter' at kafka-metadata-quorum remove-controller --controller-id 3 --controller-directory-id "$directory"
+  matches '"id": 3' "$(status | field CurrentObservers)"
+  matches 'Added controller 3' "$(at kafka-metadata-quorum --command-config "$cluster/node3.properties" add-controller)"
+  refused 'DuplicateVoter|already a voter' at kafka-metadata-quorum --command-config "$cluster/node3.properties" add-controller
+  voters
+}
 quorum_leader() { status | field LeaderId; }
 another_leads() { # LEADER EPOCH, of before
   local out
@@ -315,6 +326,8 @@ check "kafka-features describe" features
 check "kafka-configs of several brokers" configs
 check "kafka-metadata-quorum describe --status" voters
 check "kafka-metadata-quorum describe --replication" replication 1 2 3
+# Apache Kafka's cluster here has static voters.
+if [ "$broker" = moldau ]; then check "kafka-metadata-quorum remove-controller and add-controller" voter_changes; fi
 check "kafka-log-dirs" directories
 check "kafka-replica-verification" verification
 check "kafka-reassign-partitions" reassignments

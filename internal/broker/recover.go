@@ -1,0 +1,91 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/metadata"
+	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/quorum"
+)
+
+// Survivor describes the metadata from which RecoverQuorum would rebuild the quorum.
+type Survivor struct {
+	ClusterID   string
+	Voters      []ids.NodeID // of the lost quorum, sorted
+	LogEnd      ids.Offset   // exclusive
+	Uncommitted int          // entries that are kept although they are not known to be committed
+	LastWrite   time.Time    // zero if it is not known
+}
+
+// RecoverQuorum makes a stopped controller the only voter of its quorum, if confirm returns nil. It
+// refuses while enough other voters respond for the quorum to work once this node is started.
+func RecoverQuorum(ctx context.Context, cfg *config.Broker, deps Deps, confirm func(Survivor) error) error {
+	b, err := New(cfg, deps)
+	if err != nil {
+		return err
+	}
+	err = b.recoverQuorum(ctx, confirm)
+	return errors.Join(err, b.Stop(context.WithoutCancel(ctx)))
+}
+
+func (b *Broker) recoverQuorum(ctx context.Context, confirm func(Survivor) error) (err error) {
+	ctx, b.giveUp = context.WithCancelCause(ctx)
+	defer b.giveUp(nil)
+	switch {
+	case !b.cfg.Roles.Controller:
+		return errors.New("a broker-only node stores no metadata; run this on a node with the controller role")
+	case b.cfg.Lone():
+		return errors.New("this node is configured as a single-node cluster, which has no quorum to lose; use the configuration that it last ran with")
+	}
+	if _, err := b.deps.FS.Stat(filepath.Join(b.cfg.MetadataLogDir, "meta.properties")); err != nil {
+		return fmt.Errorf("%s is not a data directory: %w", b.cfg.MetadataLogDir, err) // opening would format it
+	}
+	if err := b.open(ctx); err != nil {
+		return err
+	}
+	b.metadata = newMetadataLog(b.cfg.NodeID, b.deps.Logger)
+	b.metadata.followers = followers{configs: offline{}, controller: offline{}, brokers: func() {}}
+	b.nodes = newNodes(b.cfg, b.deps, b.identity)
+	defer b.nodes.close()
+	s, err := quorum.OpenSurvivor(b.quorumConfig(b.store.MetadataDirectory()), b.metadata)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+	if err := b.checkQuorumLost(ctx, s.Voters); err != nil {
+		return err
+	}
+	if err := confirm(Survivor{b.metadata.Image().ClusterID(), s.Voters, s.LogEnd, s.Uncommitted, s.LastWrite}); err != nil {
+		return err
+	}
+	return s.Recover()
+}
+
+// checkQuorumLost fails if the voters that respond, together with this node, are a majority.
+func (b *Broker) checkQuorumLost(ctx context.Context, voters []ids.NodeID) error {
+	up := slices.DeleteFunc(slices.Clone(voters), func(node ids.NodeID) bool {
+		return node != b.cfg.NodeID && !slices.ContainsFunc(b.nodes.book.candidates(node), func(address string) bool {
+			attempt, cancel := context.WithTimeout(ctx, greetTimeout)
+			defer cancel()
+			return b.nodes.greet(attempt, address, node, peer.ChannelBroker) == nil
+		})
+	})
+	if len(up) > len(voters)/2 {
+		return fmt.Errorf("the quorum is not lost: the nodes %v are a majority of the voters %v; start this node, and remove dead voters with moldau quorum remove", up, voters)
+	}
+	return ctx.Err()
+}
+
+// offline follows the metadata of a node that is not running.
+type offline struct{}
+
+func (offline) Reconfigure(*metadata.Image)         {}
+func (offline) Applied(*metadata.Image, []byte)     {}
+func (offline) LeaderChanged(bool, ids.LeaderEpoch) {}

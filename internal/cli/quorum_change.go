@@ -1,0 +1,210 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/ids"
+)
+
+func (p *Program) quorumAdd() *cobra.Command {
+	return p.quorumChange(addVoter, &cobra.Command{
+		Use:   "add ID...",
+		Short: "Make controllers that have joined the cluster voters",
+		Long: `Make controllers voters of the quorum, one after the other. Each must be running with --join, so that
+moldau quorum status lists it as an observer, and must have caught up.
+
+Three voters tolerate one failure and five tolerate two. An even number tolerates no more than one fewer.`,
+		Example: "  moldau quorum add 2 3",
+	})
+}
+
+func (p *Program) quorumRemove() *cobra.Command {
+	return p.quorumChange(removeVoter, &cobra.Command{
+		Use:   "remove ID...",
+		Short: "Remove voters from the quorum",
+		Long: `Remove voters from the quorum, one after the other; name those that are down first. The leader can be
+removed too. A removal is rejected unless a majority of the remaining voters is up.
+
+A removed node keeps running as an observer, and remains a broker if it is one.`,
+		Example: "  moldau quorum remove 4 5",
+	})
+}
+
+// voterChange changes one voter of the quorum q, and returns what to tell the user.
+type voterChange func(ctx context.Context, broker kmsg.Requestor, q *quorumStatus, node int32) (string, error)
+
+func (p *Program) quorumChange(change voterChange, cmd *cobra.Command) *cobra.Command {
+	client := clientFlags{p: p}
+	cmd.Args = names(1, -1, "the node.id of one or more controllers")
+	cmd.RunE = run(func(cmd *cobra.Command, args []string) error {
+		nodes, err := parseNodeIDs(args)
+		if err != nil {
+			return err
+		}
+		for _, node := range nodes {
+			err := client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
+				q, err := awaitQuorum(ctx, broker)
+				if err != nil {
+					return err
+				}
+				outcome, err := change(ctx, broker, q, node)
+				if err == nil {
+					_, err = fmt.Fprintln(p.Stdout, outcome)
+				}
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	client.add(cmd)
+	return cmd
+}
+
+func parseNodeIDs(args []string) (nodes []int32, err error) {
+	for _, arg := range args {
+		id, err := strconv.ParseInt(arg, 10, 32)
+		if err != nil || id < 0 {
+			return nil, usagef("%q is not a node.id", arg)
+		}
+		if slices.Contains(nodes, int32(id)) {
+			return nil, usagef("node %d is named twice", id)
+		}
+		nodes = append(nodes, int32(id))
+	}
+	return nodes, nil
+}
+
+// electionPoll is how often a command looks whether the quorum has a leader again.
+const electionPoll = 100 * time.Millisecond
+
+// awaitQuorum describes the quorum once it has a leader: an election follows the removal of one.
+func awaitQuorum(ctx context.Context, broker kmsg.Requestor) (*quorumStatus, error) {
+	ctx, cancel := halfTime(ctx)
+	defer cancel()
+	for {
+		q, err := describeQuorumAt(ctx, broker)
+		if err == nil {
+			return q, nil
+		}
+		select {
+		case <-time.After(electionPoll):
+		case <-ctx.Done():
+			return nil, fmt.Errorf("cannot describe the quorum: %w; run moldau cluster health to see which nodes are up", err)
+		}
+	}
+}
+
+func findNode(nodes []quorumNode, id int32) (found quorumNode, ok bool) {
+	for _, n := range nodes {
+		if n.ID == id && (!ok || n.HeardMs > found.HeardMs) { // an earlier directory may still be listed
+			found, ok = n, true
+		}
+	}
+	return found, ok
+}
+
+// observerWait is how long a new leader may take to hear from an observer.
+const observerWait = 3 * time.Second
+
+// awaitObserver returns a controller that follows the log without a vote.
+func awaitObserver(ctx context.Context, broker kmsg.Requestor, q *quorumStatus, node int32) (quorumNode, error) {
+	for end := time.Now().Add(observerWait); ; time.Sleep(electionPoll) {
+		n, found := findNode(q.Observers, node)
+		switch {
+		case found && n.Address != "":
+			return n, nil
+		case time.Now().Before(end):
+		case found:
+			return n, fmt.Errorf("node %d is a broker-only node; restart it with process.roles=broker,controller, a controller listener and --join", node)
+		default:
+			return n, fmt.Errorf("node %d is not an observer of the quorum; start it with the controller role and --join, then check moldau quorum status", node)
+		}
+		var err error
+		if q, err = awaitQuorum(ctx, broker); err != nil {
+			return n, err
+		}
+	}
+}
+
+func addVoter(ctx context.Context, broker kmsg.Requestor, q *quorumStatus, node int32) (string, error) {
+	if _, votes := findNode(q.Voters, node); votes {
+		return fmt.Sprintf("Node %d is already a voter", node), nil
+	}
+	n, err := awaitObserver(ctx, broker, q, node)
+	if err != nil {
+		return "", err
+	}
+	directory, err := ids.ParseUUID(n.DirectoryID)
+	address, addressErr := controllerListener(n.Address)
+	if err := errors.Join(err, addressErr); err != nil {
+		return "", fmt.Errorf("the cluster's description of node %d is unusable: %w", node, err)
+	}
+	req := kmsg.NewPtrAddRaftVoterRequest()
+	req.VoterID, req.VoterDirectoryID, req.Listeners = node, directory, []kmsg.AddRaftVoterRequestListener{address}
+	req.TimeoutMillis = int32((30 * time.Second).Milliseconds())
+	resp, err := req.RequestWith(ctx, broker)
+	// A broker repeats the request after an election, and may then find it done.
+	if err == nil && resp.ErrorCode != kerr.DuplicateVoter.Code {
+		err = brokerError(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil {
+		return "", fmt.Errorf("cannot add node %d: %w", node, err)
+	}
+	return fmt.Sprintf("Added node %d; %s", node, voterCount(len(q.Voters)+1)), nil
+}
+
+func controllerListener(address string) (l kmsg.AddRaftVoterRequestListener, err error) {
+	host, text, err := net.SplitHostPort(address)
+	if err != nil {
+		return l, err
+	}
+	port, err := strconv.ParseUint(text, 10, 16)
+	return kmsg.AddRaftVoterRequestListener{Name: "CONTROLLER", Host: host, Port: uint16(port)}, err
+}
+
+func removeVoter(ctx context.Context, broker kmsg.Requestor, q *quorumStatus, node int32) (string, error) {
+	n, votes := findNode(q.Voters, node)
+	if !votes {
+		return "", fmt.Errorf("node %d is not a voter; moldau quorum status lists the voters", node)
+	}
+	directory, err := ids.ParseUUID(n.DirectoryID)
+	if err != nil {
+		return "", fmt.Errorf("the cluster reports no directory id for node %d, so its voters are fixed: %w", node, err)
+	}
+	req := kmsg.NewPtrRemoveRaftVoterRequest()
+	req.VoterID, req.VoterDirectoryID = node, directory
+	resp, err := req.RequestWith(ctx, broker)
+	if err == nil {
+		err = brokerError(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil && resp != nil && resp.ErrorCode == kerr.VoterNotFound.Code {
+		// A broker repeats the request after an election, and may then find it done.
+		if now, describeErr := awaitQuorum(ctx, broker); describeErr == nil {
+			if _, votes := findNode(now.Voters, node); !votes {
+				err = nil
+			}
+		}
+	}
+	if err != nil {
+		return "", fmt.Errorf("cannot remove node %d: %w", node, err)
+	}
+	return fmt.Sprintf("Removed node %d; %s", node, voterCount(len(q.Voters)-1)), nil
+}
+
+func voterCount(n int) string {
+	return fmt.Sprintf("voters: %d, failures tolerated: %d", n, (n-1)/2)
+}

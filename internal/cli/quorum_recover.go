@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/ids"
+)
+
+// Survivor describes the metadata from which RecoverQuorum would rebuild the quorum.
+type Survivor struct {
+	ClusterID   string
+	Voters      []ids.NodeID
+	LogEnd      ids.Offset
+	Uncommitted int
+	LastWrite   time.Time // zero if it is not known
+}
+
+var errNotConfirmed = errors.New("nothing was changed; to recover from this node, run the command again with --yes")
+
+func (p *Program) quorumRecover() *cobra.Command {
+	var cfgFlags configFlags
+	var logs logFlags
+	var join []string
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "recover",
+		Short: "Rebuild a quorum that is lost for good from a surviving controller",
+		Long: `Make a surviving controller the only voter, after a majority of the voters has been lost for good.
+Run it on that node, while it is stopped, with the flags of its moldau server command.
+
+Without --yes, it shows how far this node's metadata goes and what may be lost, and changes nothing. If
+several controllers have survived, compare them and recover only the one whose metadata goes furthest.`,
+		Example: "  moldau quorum recover --config server.properties\n  moldau quorum recover --config server.properties --yes",
+		Args:    names(0, 0, "no arguments"),
+		RunE: run(func(cmd *cobra.Command, _ []string) error {
+			logger, _, err := logs.logger(p)
+			if err != nil {
+				return err
+			}
+			cfg, err := cfgFlags.load(p, joinSettings(join))
+			if err != nil {
+				return err
+			}
+			err = p.RecoverQuorum(cmd.Context(), cfg, logger, func(s Survivor) error {
+				if err := p.printSurvivor(cfg.NodeID, s); err != nil || yes {
+					return err
+				}
+				return errNotConfirmed
+			})
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(p.Stdout, recoveredAdvice, cfg.NodeID)
+			return err
+		}),
+	}
+	cfgFlags.add(cmd)
+	addJoinFlag(cmd, &join)
+	cmd.Flags().BoolVar(&yes, "yes", false, "recover, and accept the possible loss")
+	logs.add(cmd, "warn")
+	return cmd
+}
+
+func (p *Program) printSurvivor(node ids.NodeID, s Survivor) error {
+	written := ""
+	if !s.LastWrite.IsZero() {
+		written = ", last written " + s.LastWrite.UTC().Format(time.RFC3339)
+	}
+	_, err := fmt.Fprintf(p.Stdout, "Cluster %s, voters %v\nThe metadata log of node %d ends at offset %d%s (%d entries are not known to be committed, and are kept).\n%s",
+		s.ClusterID, s.Voters, node, s.LogEnd, written, s.Uncommitted, recoveryWarning)
+	return err
+}
+
+const recoveryWarning = `
+Whatever the quorum decided after that is lost:
+  - Newer topics and partitions disappear, deleted ones return, and configs revert.
+  - Leaders and in-sync replicas revert, so a replica that lacks acknowledged records may become leader.
+  - Producer ids may be given out twice; restart idempotent and transactional producers.
+  - Partitions whose in-sync replicas were all on lost nodes stay offline until an unclean election.
+The lost voters must never start again with their old data: a majority of them would run a second cluster.
+`
+
+const recoveredAdvice = `
+Node %d is now the only voter. Stop all other nodes, start this one, and then start the others with --join.
+Add voters with moldau quorum add.
+`
