@@ -182,6 +182,8 @@ func (m *Member) advanceChange() error {
 	case c.stage == admitting && !m.changing():
 		if id := m.members.admitted(c.Voter); id != 0 {
 			c.stage = committing
+			// It asks for entries until it has applied the change, and must not pass for a silent voter's successor.
+			m.lead.heard[id] = m.lead.candidates[c.Voter].trail
 			return m.offer(m.core.ProposeChange(addition(id, m.members.Peers[id])))
 		}
 	}

@@ -255,6 +255,21 @@ func TestChangesAreRejected(t *testing.T) {
 	}
 }
 
+// A new voter still asks for entries when the others have committed its addition.
+func TestNewVoterIsAdmittedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := grown(t, 3)
+		g.start(3)
+		time.Sleep(5 * time.Second)
+		before := g.describe().LogEnd
+		g.mustChange(adding(3))
+		time.Sleep(5 * time.Second)
+		if d := g.describe(); d.LogEnd != before+3 || len(d.Observers) != 0 { // an admission, a joint change and its end
+			t.Errorf("the log ended at %d: %+v", before, d)
+		}
+	})
+}
+
 func TestOnlyVoterStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if err := newGrowing(t, 1).change(removing(0)); !errors.Is(err, kerr.InvalidRequest) {

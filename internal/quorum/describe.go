@@ -45,7 +45,7 @@ func (m *Member) describe(now time.Time) Description {
 		d.Voters = append(d.Voters, r)
 	}
 	for who, c := range m.lead.candidates {
-		if m.ticks-c.heard <= candidateTicks && !m.members.votes(m.members.admitted(who)) {
+		if m.ticks-c.heard <= candidateTicks && m.members.Peers[m.members.voterOf(who.Node)].Identity != who {
 			d.Observers = append(d.Observers, Replica{Peer{who, c.endpoint}, ids.Offset(c.next), m.timeOf(c.heard, now), m.timeOf(c.caughtUp, now)})
 		}
 	}
