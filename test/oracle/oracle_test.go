@@ -84,6 +84,7 @@ func (s *suite) run() {
 	s.unregisterBroker()
 	s.describeCluster()
 	s.describeQuorum()
+	s.changeVoters()
 	s.describeTopicPartitions()
 	s.deleteRecords()
 	s.deleteTopics()
