@@ -75,7 +75,7 @@ func (v *clusterView) stepsToRetire(id int32) string {
 	if v.quorum == nil {
 		steps = append(steps, "check with moldau quorum status that it is not a voter")
 	} else if v.isVoter(id) {
-		steps = append(steps, "check with moldau quorum status that the controller quorum can spare it, because it is a voter")
+		steps = append(steps, fmt.Sprintf("run moldau quorum remove %d, because it is a voter", id))
 	}
 	if b, registered := v.member(id); registered {
 		if !b.IsFenced {
