@@ -30,7 +30,7 @@ The controller runs the moves, so they go on if this command is interrupted. Run
 		Example: "  moldau cluster drain 4 --dry-run\n  moldau cluster drain 4",
 		Args:    names(1, -1, "at least one broker id"),
 		RunE: run(func(cmd *cobra.Command, args []string) error {
-			brokers, err := parseBrokerIDs(args)
+			brokers, err := parseNodeIDs(args)
 			if err != nil {
 				return err
 			}
@@ -115,7 +115,7 @@ func (p *Program) clusterUnregister() *cobra.Command {
 If it is started again, it registers as a new broker.`,
 		Args: names(1, 1, "one broker id"),
 		RunE: run(func(cmd *cobra.Command, args []string) error {
-			brokers, err := parseBrokerIDs(args)
+			brokers, err := parseNodeIDs(args)
 			if err != nil {
 				return err
 			}

@@ -32,7 +32,7 @@ respond counts as down. The exit status is 0 only if it is safe.`,
 		Example: "  until moldau cluster restart-check 2; do sleep 5; done",
 		Args:    names(1, -1, "at least one node id"),
 		RunE: run(func(cmd *cobra.Command, args []string) error {
-			nodes, err := parseBrokerIDs(args)
+			nodes, err := parseNodeIDs(args)
 			if err != nil {
 				return err
 			}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -166,20 +165,4 @@ func (f *moveFlags) print(p *Program, r moveResult, note string) error {
 		fmt.Fprintln(p.Stdout, note)
 	}
 	return nil
-}
-
-// parseBrokerIDs reads broker ids, none of which may be repeated.
-func parseBrokerIDs(args []string) ([]int32, error) {
-	var nodes []int32
-	for _, arg := range args {
-		id, err := strconv.ParseInt(arg, 10, 32)
-		if err != nil || id < 0 {
-			return nil, usagef("%q is not a broker id; moldau cluster brokers lists them", arg)
-		}
-		if slices.Contains(nodes, int32(id)) {
-			return nil, usagef("broker %d is named twice", id)
-		}
-		nodes = append(nodes, int32(id))
-	}
-	return nodes, nil
 }

@@ -34,7 +34,7 @@ throttle: run the command again to wait and remove it. This command also works w
 		Example: "  moldau partition move orders:0 --to 4,2,3 --throttle 50MiB\n  moldau partition move orders:0 --cancel",
 		Args:    names(1, -1, "at least one TOPIC[:PARTITION]"),
 		RunE: run(func(cmd *cobra.Command, args []string) (err error) {
-			if c.to, err = parseBrokerIDs(to); err != nil {
+			if c.to, err = parseNodeIDs(to); err != nil {
 				return err
 			}
 			if len(c.to) == 0 && !c.cancel {
