@@ -61,8 +61,10 @@ func (s windowedSerde[K]) Decode(data []byte) (Windowed[K], error) {
 	return joinWindowed(key, window.Span{Start: int64(start), End: int64(end)}), err
 }
 
-// PartitionKey returns the bytes that decide the partition. See task.PartitionKeyOf.
-func (s windowedSerde[K]) PartitionKey(key []byte) []byte {
+// PartitionKey returns the function that picks the inner key. See task.PartitionKeyOf.
+func (s windowedSerde[K]) PartitionKey() task.PartitionKey { return s.innerKey }
+
+func (s windowedSerde[K]) innerKey(key []byte) []byte {
 	if len(key) < spanBytes {
 		return key
 	}

@@ -49,8 +49,9 @@ type Replica struct {
 
 	wake chan struct{}
 	// mu guards changes of cursors, and of the offsets in the checkpoints of Stores.
-	mu      sync.Mutex
-	cursors []*fetch.Cursor
+	mu       sync.Mutex
+	cursors  []*fetch.Cursor
+	restored bool // the checkpoints belong to the task from then on
 }
 
 // NewReplica returns the replica of stores, which have their Changelog and their checkpoint's
@@ -72,6 +73,9 @@ func (r *Replica) Close() {
 func (r *Replica) Lag() (lag int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.restored {
+		return 0
+	}
 	for i, c := range r.cursors {
 		if c == nil || c.End() < 0 {
 			return -1
@@ -99,6 +103,9 @@ func (r *Replica) Follow(ctx context.Context, ends map[cluster.Partition]int64) 
 			done, idle = done && s.Checkpoint.Offsets[0] >= ends[s.Changelog], idle && !moved
 		}
 		if done {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.restored = true
 			return nil
 		}
 		if idle {

@@ -170,11 +170,14 @@ func PartitionOf(key []byte, partitions int32) int32 {
 	return new(sender).partitionOf(key, partitions)
 }
 
-// PartitionKeyOf returns the function that picks the bytes of a key that decide its partition.
-// Those are all of them, unless the key's serde has a PartitionKey method.
-func PartitionKeyOf(keySerde any) func(key []byte) []byte {
-	if p, ok := keySerde.(interface{ PartitionKey(key []byte) []byte }); ok {
-		return p.PartitionKey
+// PartitionKey picks the bytes of a key that decide its partition.
+type PartitionKey func(key []byte) []byte
+
+// PartitionKeyOf returns the PartitionKey of a serde, which by default picks all bytes. Users cannot
+// name the type, so their serdes cannot have the method by accident.
+func PartitionKeyOf(keySerde any) PartitionKey {
+	if p, ok := keySerde.(interface{ PartitionKey() PartitionKey }); ok {
+		return p.PartitionKey()
 	}
 	return func(key []byte) []byte { return key }
 }
