@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/log"
 )
 
 func must(t *testing.T, err error) {
@@ -201,6 +202,13 @@ func TestCrashWritesNothing(t *testing.T) {
 	b := embedded.Start(t, embedded.DataDir(dir), embedded.Topic("t", 1),
 		embedded.Config("replica.high.watermark.checkpoint.interval.ms", "3600000"))
 	produce(t, b, "a")
+	// A new broker fills its reserve of disk space in the background.
+	for ctx := patient(t); ; time.Sleep(10 * time.Millisecond) {
+		if info, err := os.Stat(filepath.Join(dir, ".moldau_reserve")); err == nil && info.Size() == log.DefaultReservedBytes {
+			break
+		}
+		must(t, ctx.Err())
+	}
 	before := files(t, dir)
 	must(t, b.Crash())
 	after := files(t, dir)
