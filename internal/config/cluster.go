@@ -243,7 +243,7 @@ func (b *Broker) resolveCluster() error {
 func (b *Broker) warnOfOneReplica() {
 	if b.Roles.Broker && b.OffsetsTopicReplicationFactor == 1 {
 		b.Warnings = append(b.Warnings, b.problem("offsets.topic.replication.factor", "with 1 replica of "+OffsetsTopic+" consumer groups stall while a broker is down, "+
-			"and lose their offsets if its disk fails; replicas cannot be added later, so set it to 3 (2 for two brokers) on every broker before the first group joins").Error())
+			"and lose their offsets if its disk fails; set it to 3 (2 for two brokers) on every broker, and if the topic exists already, run moldau topic alter "+OffsetsTopic+" -r 3").Error())
 	}
 }
 
