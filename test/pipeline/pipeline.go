@@ -36,6 +36,10 @@ const (
 type Config struct {
 	Options []kgo.Opt // for every client
 	Rate    int       // input records per second
+	// MaxBacklog pauses the input while that many records have not come out; 0 means never. Processors
+	// die after a number of transactions, so with endless input and a slow machine they can keep the
+	// group rebalancing and starve the partition that changes hands.
+	MaxBacklog int
 	// Timeout bounds each step of Start and Finish, during which the cluster must be healthy.
 	Timeout time.Duration
 }
@@ -102,6 +106,9 @@ func (p *Pipeline) createTopics(ctx context.Context) error {
 
 func (p *Pipeline) feed(ctx context.Context) {
 	for n := 0; ctx.Err() == nil; sleep(ctx, burst*time.Second/time.Duration(p.cfg.Rate)) {
+		if p.backlogFull(n) {
+			continue
+		}
 		for end := n + burst; n < end; n++ {
 			r := kgo.KeyStringRecord(strconv.Itoa(n%keys), strconv.Itoa(n))
 			r.Topic, r.Partition = InputTopic, int32(n%keys%inputPartitions)
@@ -109,6 +116,12 @@ func (p *Pipeline) feed(ctx context.Context) {
 			p.client.TryProduce(context.WithoutCancel(ctx), r, p.inputDone)
 		}
 	}
+}
+
+func (p *Pipeline) backlogFull(sent int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.cfg.MaxBacklog > 0 && sent-len(p.mu.history.Live) >= p.cfg.MaxBacklog
 }
 
 func (p *Pipeline) inputDone(r *kgo.Record, err error) {

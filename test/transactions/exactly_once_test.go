@@ -29,7 +29,7 @@ func TestReadProcessWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := embedded.Start(t, embedded.Nodes(3))
-			p, err := pipeline.Start(t.Context(), pipeline.Config{Options: clientOpts(c), Rate: 400, Timeout: patience})
+			p, err := pipeline.Start(t.Context(), pipeline.Config{Options: clientOpts(c), Rate: 400, MaxBacklog: 400, Timeout: patience})
 			must(t, err)
 			defer p.Close()
 			stopProcessors := startProcessors(t, c, p, legacy)
