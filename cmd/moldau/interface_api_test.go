@@ -13,7 +13,7 @@ import (
 )
 
 // publicPackages are the Go packages that users import. A release may lack some of them.
-var publicPackages = []string{"connect", "connect/connecttest", "connect/datagen", "connect/file", "connect/hdfs", "connect/mirror", "connect/postgres", "connect/s3", "connect/search", "connect/web", "connect/sqlsink", "connect/worker", "embedded", "streams", "streams/streamstest"}
+var publicPackages = []string{"connect", "connect/connecttest", "connect/datagen", "connect/file", "connect/hdfs", "connect/mirror", "connect/postgres", "connect/s3", "connect/search", "connect/web", "connect/sqlsink", "connect/worker", "embedded", "serde", "streams", "streams/streamstest"}
 
 // describeGoAPI adds every exported function, method, type, field, constant and variable.
 func describeGoAPI(t *testing.T, f facts) {

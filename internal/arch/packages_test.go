@@ -25,6 +25,14 @@ var packages = map[string]rule{
 	"streams/internal/disk":     public(1),
 	"streams/internal/assign":   public(0),
 
+	"serde": layer(3),
+
+	"internal/schema/formats":     layer(2),
+	"internal/schema/avroschema":  layer(1),
+	"internal/schema/jsonschema":  layer(1),
+	"internal/schema/protoschema": layer(1),
+	"internal/schema":             layer(0),
+
 	"connect":         public(0),
 	"connect/datagen": public(1),
 	"connect/file":    public(1),
@@ -66,6 +74,7 @@ var packages = map[string]rule{
 	"cmd/moldau":                   layer(10),
 	"internal/cli":                 layer(9),
 	"internal/broker":              layer(8),
+	"internal/api":                 layer(6),
 	"internal/inproc":              layer(7),
 	"internal/metrics":             layer(7),
 	"internal/server":              layer(6),

@@ -1,0 +1,2 @@
+// Package avroschema implements schema.Schema for Avro.
+package avroschema

@@ -1,0 +1,6 @@
+// Package schema defines what the three schema formats have in common: the source of a schema with
+// the schemas that it refers to, the operations on a parsed schema, and the limits.
+//
+// The formats are in the packages avroschema, protoschema and jsonschema, and package formats picks
+// among them. All are pure: they open no file and no URL, and start no goroutine that outlives a call.
+package schema

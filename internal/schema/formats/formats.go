@@ -1,0 +1,42 @@
+package formats
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/avroschema"
+	"github.com/moldau/moldau/internal/schema/jsonschema"
+	"github.com/moldau/moldau/internal/schema/protoschema"
+)
+
+// Parse parses a schema. Its error names the place of the mistake. A byte order mark is ignored.
+func Parse(src schema.Source) (schema.Schema, error) {
+	if len(src.Text) > schema.TextBytesMax {
+		return nil, fmt.Errorf("the schema has %d bytes; the limit is %d", len(src.Text), schema.TextBytesMax)
+	}
+	text := withoutBOM(src.Text)
+	imports := make([]schema.Import, len(src.Imports))
+	for i, im := range src.Imports {
+		imports[i] = schema.Import{Name: im.Name, Text: withoutBOM(im.Text)}
+	}
+	switch src.Format {
+	case schema.Avro:
+		return orNil(avroschema.Parse(text, imports))
+	case schema.Protobuf:
+		return orNil(protoschema.Parse(text, imports))
+	case schema.JSON:
+		return orNil(jsonschema.Parse(text, imports))
+	}
+	return nil, fmt.Errorf("%q is not a schema type; use AVRO, PROTOBUF or JSON", src.Format)
+}
+
+func withoutBOM(text string) string { return strings.TrimPrefix(text, "\ufeff") }
+
+// orNil keeps a nil pointer out of the interface.
+func orNil(s schema.Schema, err error) (schema.Schema, error) {
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}

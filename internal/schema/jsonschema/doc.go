@@ -1,0 +1,2 @@
+// Package jsonschema implements schema.Schema for JSON Schema.
+package jsonschema

@@ -1,0 +1,2 @@
+// Package protoschema implements schema.Schema for Protocol Buffers.
+package protoschema

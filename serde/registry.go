@@ -1,0 +1,189 @@
+package serde
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/formats"
+)
+
+// Latest stands for the newest version of a subject.
+const Latest = -1
+
+var (
+	// ErrNoSchema is the error for data that is not in the wire format.
+	ErrNoSchema = errors.New("the data does not start with a schema id")
+	// ErrNotFound is wrapped by the error for a schema, subject or version that the registry lacks.
+	ErrNotFound = errors.New("not found in the registry")
+	// ErrUnavailable is wrapped by the error of a registry that cannot be reached or has failed. The
+	// same call may succeed later.
+	ErrUnavailable = errors.New("the schema registry is unavailable")
+)
+
+// A Registry fetches schemas from a schema registry, with all that they refer to, and caches them. It
+// is safe for concurrent use, and holds nothing that needs closing.
+type Registry struct {
+	client     *sr.Client
+	schemas    cache[tagKey, *Schema]
+	references cache[versionKey, sr.Schema]
+}
+
+// Ids are unique only within a context.
+type tagKey struct {
+	context string
+	tag     schema.Tag
+}
+
+type versionKey struct {
+	subject string
+	version int
+}
+
+// NewRegistry returns a Registry that uses client, which has the addresses, the credentials and the
+// timeout of a request.
+func NewRegistry(client *sr.Client) *Registry { return &Registry{client: client} }
+
+// Open splits a record's key or value into its schema and its payload. Of subject only the context
+// counts, as in ":.staging:orders-value", so it can be empty.
+func (r *Registry) Open(ctx context.Context, subject string, data []byte) (s *Schema, payload []byte, err error) {
+	tag, payload, ok := schema.CutTag(data)
+	if !ok {
+		return nil, nil, ErrNoSchema
+	}
+	in, _ := schema.SplitSubject(subject)
+	s, err = r.schemas.get(ctx, tagKey{in, tag}, r.fetch)
+	return s, payload, err
+}
+
+// OpenKey is Open for the key of a record, whose schema may also be named by a header.
+func (r *Registry) OpenKey(ctx context.Context, record *kgo.Record) (s *Schema, payload []byte, err error) {
+	return r.Open(ctx, "", withHeader(record, schema.KeyHeader, record.Key))
+}
+
+// OpenValue is Open for the value of a record, whose schema may also be named by a header.
+func (r *Registry) OpenValue(ctx context.Context, record *kgo.Record) (s *Schema, payload []byte, err error) {
+	return r.Open(ctx, "", withHeader(record, schema.ValueHeader, record.Value))
+}
+
+// withHeader puts the prefix back that a serializer has moved to a header.
+func withHeader(record *kgo.Record, name string, data []byte) []byte {
+	for _, h := range slices.Backward(record.Headers) {
+		if h.Key == name && data != nil {
+			return slices.Concat(h.Value, data)
+		}
+	}
+	return data
+}
+
+// Version returns a version of a subject, or with Latest its newest. It asks the registry each time.
+func (r *Registry) Version(ctx context.Context, subject string, version int) (*Schema, error) {
+	found, err := r.client.SchemaByVersion(ctx, subject, version)
+	if err != nil {
+		return nil, fmt.Errorf("subject %s: %w", subject, classify(err))
+	}
+	return r.known(ctx, subject, found)
+}
+
+// Lookup returns the schema that is registered under subject and equals s. It asks the registry each time.
+func (r *Registry) Lookup(ctx context.Context, subject string, s sr.Schema) (*Schema, error) {
+	found, err := r.client.LookupSchema(ctx, subject, s)
+	if err != nil {
+		return nil, fmt.Errorf("subject %s: %w", subject, classify(err))
+	}
+	return r.known(ctx, subject, found)
+}
+
+// Register adds s to subject unless it is there. It asks the registry each time.
+func (r *Registry) Register(ctx context.Context, subject string, s sr.Schema) (*Schema, error) {
+	id, err := r.client.RegisterSchema(ctx, subject, s, -1, -1)
+	if err != nil {
+		return nil, fmt.Errorf("cannot register a schema under %s: %w", subject, classify(err))
+	}
+	return r.known(ctx, subject, sr.SubjectSchema{ID: id, Schema: s})
+}
+
+// known parses a schema that the registry has just confirmed, and replaces what is cached for its id.
+func (r *Registry) known(ctx context.Context, subject string, found sr.SubjectSchema) (*Schema, error) {
+	in, _ := schema.SplitSubject(subject)
+	key := tagKey{in, schema.Tag{ID: int32(found.ID)}}
+	if s, ok := r.schemas.peek(key); ok {
+		return s, nil
+	}
+	s, size, err := r.parse(ctx, in, found.ID, found.Schema)
+	if err == nil {
+		r.schemas.put(key, s, size, nil)
+	}
+	return s, err
+}
+
+func (r *Registry) fetch(ctx context.Context, key tagKey) (s *Schema, size int, err error) {
+	if key.context != schema.DefaultContext {
+		ctx = sr.WithParams(ctx, sr.Subject(schema.Qualify(key.context, "")))
+	}
+	found := sr.SubjectSchema{ID: int(key.tag.ID)}
+	if key.tag.ID < 0 {
+		found, err = r.client.SchemaByGUID(ctx, key.tag.UUID())
+	} else {
+		found.Schema, err = r.client.SchemaByID(ctx, found.ID)
+	}
+	if err != nil {
+		return nil, 0, fmt.Errorf("%s: %w", key.tag, classify(err))
+	}
+	return r.parse(ctx, key.context, found.ID, found.Schema)
+}
+
+// parse also returns the bytes of text that the schema was made from.
+func (r *Registry) parse(ctx context.Context, in string, id int, s sr.Schema) (*Schema, int, error) {
+	imports, err := schema.Imports(qualified(in, s.References), func(ref schema.Reference) (string, []schema.Reference, error) {
+		target, err := r.references.get(ctx, versionKey{ref.Subject, ref.Version}, r.fetchReference)
+		in, _ := schema.SplitSubject(ref.Subject)
+		return target.Schema, qualified(in, target.References), err
+	})
+	if err != nil {
+		return nil, 0, fmt.Errorf("schema id %d: %w", id, err)
+	}
+	parsed, err := formats.Parse(schema.Source{Format: schema.Format(s.Type.String()), Text: s.Schema, Imports: imports})
+	if err != nil {
+		return nil, 0, fmt.Errorf("schema id %d: %w", id, err)
+	}
+	size := len(s.Schema)
+	for _, im := range imports {
+		size += len(im.Text)
+	}
+	return &Schema{id: id, format: s.Type, parsed: parsed}, size, nil
+}
+
+// fetchReference includes soft-deleted versions, because old records still need them.
+func (r *Registry) fetchReference(ctx context.Context, key versionKey) (sr.Schema, int, error) {
+	found, err := r.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), key.subject, key.version)
+	return found.Schema, len(found.Schema.Schema), classify(err)
+}
+
+func qualified(in string, references []sr.SchemaReference) []schema.Reference {
+	all := make([]schema.Reference, len(references))
+	for i, ref := range references {
+		all[i] = schema.Reference{Name: ref.Name, Subject: schema.Qualify(in, ref.Subject), Version: ref.Version}
+	}
+	return all
+}
+
+// classify adds ErrNotFound or ErrUnavailable to an error of the client, if one applies.
+func classify(err error) error {
+	response, responded := errors.AsType[*sr.ResponseError](err)
+	switch {
+	case err == nil:
+		return nil
+	case !responded, response.StatusCode >= 500, response.StatusCode == http.StatusTooManyRequests, response.StatusCode == http.StatusRequestTimeout:
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	case response.StatusCode == http.StatusNotFound && response.ErrorCode > http.StatusNotFound:
+		return fmt.Errorf("%w: %w", ErrNotFound, err)
+	}
+	return err
+}

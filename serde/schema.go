@@ -1,0 +1,62 @@
+package serde
+
+import (
+	"github.com/twmb/avro"
+	"github.com/twmb/franz-go/pkg/sr"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/avroschema"
+	"github.com/moldau/moldau/internal/schema/protoschema"
+)
+
+// A Schema is a registered schema, parsed together with those that it refers to. It is safe for
+// concurrent use.
+//
+// A payload is what follows the schema id in a record. For Protobuf it starts with the indexes of
+// the message within its file.
+type Schema struct {
+	id     int
+	format sr.SchemaType
+	parsed schema.Schema
+}
+
+// ID returns the schema's id. It is 0 if a record has named the schema by its GUID, and the registry
+// has not said which id that is.
+func (s *Schema) ID() int { return s.id }
+
+// Type returns the schema's format.
+func (s *Schema) Type() sr.SchemaType { return s.format }
+
+// AppendPrefix appends what precedes the payload in a record.
+func (s *Schema) AppendPrefix(dst []byte) []byte { return schema.AppendID(dst, s.id) }
+
+// Validate returns an error if payload is not a value of the schema.
+func (s *Schema) Validate(payload []byte) error { return s.parsed.Validate(payload) }
+
+// ToJSON appends the value of payload to dst as JSON.
+func (s *Schema) ToJSON(dst, payload []byte) ([]byte, error) {
+	return s.parsed.AppendJSON(dst, payload)
+}
+
+// FromJSON appends a record's key or value to dst: the prefix, and the payload for a value in JSON.
+// message names a Protobuf message; "" is the first of the file.
+func (s *Schema) FromJSON(dst, json []byte, message string) ([]byte, error) {
+	return s.parsed.AppendPayload(s.AppendPrefix(dst), json, message)
+}
+
+// Avro returns the schema if it is Avro, and else nil.
+func (s *Schema) Avro() *avro.Schema {
+	if parsed, ok := s.parsed.(*avroschema.Schema); ok {
+		return parsed.Avro()
+	}
+	return nil
+}
+
+// Protobuf returns the schema's file if it is Protobuf, and else nil.
+func (s *Schema) Protobuf() protoreflect.FileDescriptor {
+	if parsed, ok := s.parsed.(*protoschema.Schema); ok {
+		return parsed.File()
+	}
+	return nil
+}
