@@ -44,12 +44,16 @@ func WriteError(w http.ResponseWriter, status int, message string) {
 	_ = json.NewEncoder(w).Encode(Error{Code: status, Message: message}) // fails only if the client has gone
 }
 
-// NewAPI returns a huma API whose operations are routes of mux, with its OpenAPI document at
-// /openapi.json. Responses contain only the handler's fields. There is no documentation page,
-// because huma's loads scripts from other hosts.
+// NewAPI returns a huma API whose operations are routes of mux, with the configuration of APIConfig.
 func NewAPI(mux *http.ServeMux, title, version string) huma.API {
+	return humago.New(mux, APIConfig(title, version))
+}
+
+// APIConfig puts the OpenAPI document at /openapi.json. Responses contain only the handler's fields.
+// There is no documentation page, because huma's loads scripts from other hosts.
+func APIConfig(title, version string) huma.Config {
 	cfg := huma.DefaultConfig(title, version)
 	cfg.CreateHooks = nil
 	cfg.DocsPath, cfg.SchemasPath = "", ""
-	return humago.New(mux, cfg)
+	return cfg
 }

@@ -1,0 +1,72 @@
+package api
+
+import (
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
+
+	"github.com/moldau/moldau/internal/httpserver"
+)
+
+// Prefix starts the path of every route.
+const Prefix = "/api/v1"
+
+// Config configures an API.
+type Config struct {
+	Version string
+	// ReadOnly rejects every request that would change something.
+	ReadOnly bool
+	// RegistryURLs are those of one schema registry, and ConnectURL is that of a Connect worker. Both
+	// are optional.
+	RegistryURLs []string
+	ConnectURL   string
+	Logger       *slog.Logger
+}
+
+// An API serves the routes under Prefix. It is safe for concurrent use.
+type API struct {
+	cfg     Config
+	mux     *http.ServeMux
+	huma    huma.API
+	clients clientPool
+}
+
+// New returns an API. It does not connect.
+func New(cfg Config) *API {
+	a := &API{cfg: cfg, mux: http.NewServeMux()}
+	spec := httpserver.APIConfig("Moldau", cfg.Version)
+	spec.OpenAPIPath = Prefix + "/openapi"
+	a.huma = humago.New(a.mux, spec)
+
+	a.clusterRoutes()
+
+	a.mux.HandleFunc("/", a.noRoute)
+	return a
+}
+
+// Huma returns what further operations are registered on, so that the OpenAPI document has them.
+func (a *API) Huma() huma.API { return a.huma }
+
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.mux.ServeHTTP(w, r) }
+
+// Close closes the Kafka clients. Requests must have ended.
+func (a *API) Close() { a.clients.close() }
+
+// noRoute replaces the mux's own responses, which are not JSON.
+func (a *API) noRoute(w http.ResponseWriter, r *http.Request) {
+	var allowed []string
+	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
+		if _, pattern := a.mux.Handler(&http.Request{Method: method, URL: r.URL, Host: r.Host}); pattern != "/" {
+			allowed = append(allowed, method)
+		}
+	}
+	if len(allowed) == 0 {
+		httpserver.WriteError(w, http.StatusNotFound, "no such path; "+Prefix+"/openapi.json lists the routes")
+		return
+	}
+	w.Header().Set("Allow", strings.Join(allowed, ", "))
+	httpserver.WriteError(w, http.StatusMethodNotAllowed, "this path takes only "+strings.Join(allowed, ", "))
+}

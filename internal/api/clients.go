@@ -1,0 +1,163 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/serde"
+)
+
+const (
+	// clientLifetime is how long new requests share a client. It bounds how long a connection outlasts
+	// its password, and a cached schema the right to read it.
+	clientLifetime = time.Minute
+	clientsMax     = 256
+	dialTimeout    = 3 * time.Second
+	// retryTimeout is short, so that a page can say which broker is down instead of waiting for it.
+	retryTimeout    = 3 * time.Second
+	registryTimeout = 5 * time.Second
+)
+
+// A call is what a handler works with. The requests of one caller share it.
+type call struct {
+	caller *Caller
+	// client is for requests. A handler that consumes or produces makes its own with newClient.
+	client *kgo.Client
+	// registry and schemas are nil without a schema registry.
+	registry *sr.Client
+	schemas  *serde.Registry
+
+	users   int // guarded by clientPool.mu, as retired is
+	retired bool
+	timer   *time.Timer
+}
+
+// newClient returns another Kafka client of the caller, which the handler must close.
+func (c *call) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	base := []kgo.Opt{
+		kgo.ClientID("moldau-console"), kgo.DisableClientMetrics(), kgo.MetadataMinAge(100 * time.Millisecond),
+		kgo.RetryTimeout(retryTimeout),
+	}
+	return kgo.NewClient(slices.Concat(base, c.caller.Kafka, []kgo.Opt{kgo.DialTimeout(dialTimeout)}, opts)...)
+}
+
+// broker returns the broker that responds first, for requests that any can handle.
+func (c *call) broker(ctx context.Context) (kmsg.Requestor, error) {
+	ctx, cancel := admin.HalfTime(ctx)
+	defer cancel()
+	all := append(c.client.SeedBrokers(), c.client.DiscoveredBrokers()...)
+	broker, err := admin.First(ctx, all, func(ctx context.Context, b *kgo.Broker) (*kgo.Broker, error) {
+		// The request outlives the race: cancelling it would close a connection that others share.
+		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*dialTimeout)
+		defer cancel()
+		_, err := b.Request(asking, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
+		return b, err
+	})
+	switch {
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		return nil, errLoginExpired
+	case err != nil:
+		return nil, statusErrorf(http.StatusServiceUnavailable, "no broker responds: %v", firstError(err))
+	}
+	return broker, nil
+}
+
+// A clientPool has the current call of each recent caller. The zero value is empty.
+type clientPool struct {
+	mu    sync.Mutex
+	calls map[string]*call // by Caller.Key
+}
+
+// acquire returns the call of the request's caller, to be released when the request ends.
+func (a *API) acquire(ctx context.Context) (*call, error) {
+	caller := CallerOf(ctx)
+	if caller == nil {
+		return nil, statusErrorf(http.StatusUnauthorized, "this request needs a login")
+	}
+	p := &a.clients
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := p.calls[caller.Key]
+	if c == nil {
+		if len(p.calls) >= clientsMax {
+			return nil, statusErrorf(http.StatusTooManyRequests, "more than %d users are active; try again in a minute", clientsMax)
+		}
+		var err error
+		if c, err = a.newCall(caller); err != nil {
+			return nil, err
+		}
+		if p.calls == nil {
+			p.calls = map[string]*call{}
+		}
+		p.calls[caller.Key] = c
+		c.timer = time.AfterFunc(clientLifetime, func() { p.retire(c) })
+	}
+	c.users++
+	return c, nil
+}
+
+func (a *API) newCall(caller *Caller) (c *call, err error) {
+	c = &call{caller: caller}
+	if len(a.cfg.RegistryURLs) > 0 {
+		web := &http.Client{Transport: caller.Transport, Timeout: registryTimeout, CheckRedirect: noRedirects}
+		if c.registry, err = sr.NewClient(sr.URLs(a.cfg.RegistryURLs...), sr.HTTPClient(web)); err != nil {
+			return nil, fmt.Errorf("cannot create a client for the schema registry: %w", err)
+		}
+		c.schemas = serde.NewRegistry(c.registry)
+	}
+	if c.client, err = c.newClient(); err != nil {
+		return nil, fmt.Errorf("cannot create a Kafka client: %w", err)
+	}
+	return c, nil
+}
+
+// noRedirects keeps the caller's credentials from other hosts.
+func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+func (p *clientPool) release(c *call) {
+	p.mu.Lock()
+	c.users--
+	last := c.retired && c.users == 0
+	p.mu.Unlock()
+	if last {
+		c.client.Close()
+	}
+}
+
+// retire takes a call out of the pool. Its client is closed when the last request has released it.
+func (p *clientPool) retire(c *call) {
+	p.mu.Lock()
+	if c.retired {
+		p.mu.Unlock()
+		return
+	}
+	c.timer.Stop()
+	delete(p.calls, c.caller.Key)
+	c.retired = true
+	c.users++
+	p.mu.Unlock()
+	p.release(c)
+}
+
+func (p *clientPool) close() {
+	p.mu.Lock()
+	var all []*call
+	for _, c := range p.calls {
+		all = append(all, c)
+	}
+	p.mu.Unlock()
+	for _, c := range all {
+		p.retire(c)
+	}
+}
