@@ -80,6 +80,7 @@ var packages = map[string]rule{
 	"internal/server":              layer(6),
 	"internal/handler":             layer(6, "internal/server"),
 	"internal/config":              layer(5),
+	"internal/contract":            layer(4),
 	"internal/coordinator/runtime": layer(4),
 	"internal/coordinator/group":   layer(4, "internal/coordinator/runtime", "internal/coordinator/share"),
 	"internal/coordinator/share":   layer(4, "internal/coordinator/runtime"),

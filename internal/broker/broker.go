@@ -110,7 +110,7 @@ func (b *Broker) Start(ctx context.Context) error {
 type step func(context.Context) error
 
 func (b *Broker) startSteps() []step {
-	steps := []step{b.watchAudit, b.watchDisks, b.warnOfPlaintext, b.loadCertificates, b.listen, b.serveHTTP, b.openStore, b.joinQuorum, b.exportNode, b.openLogs, b.markOpened, b.awaitQuorum}
+	steps := []step{b.watchAudit, b.watchDisks, b.warnOfPlaintext, b.loadCertificates, b.startContracts, b.listen, b.serveHTTP, b.openStore, b.joinQuorum, b.exportNode, b.openLogs, b.markOpened, b.awaitQuorum}
 	if r := b.brokerRole; r != nil {
 		steps = append(steps, r.register, r.startLogMaintenance, r.openListeners, r.unfence, b.copyAudit, r.serveClients, r.exportBroker, r.enableControlledShutdown)
 	} else {
@@ -277,6 +277,7 @@ func (b *Broker) createHandlers() {
 		Config:          b.current.Load,
 		Audit:           b.audit,
 		Quotas:          b.quotas,
+		Contracts:       b.contracts,
 		Logger:          b.deps.Logger,
 		LogLevel:        b.deps.LogLevel,
 	}

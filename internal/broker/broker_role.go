@@ -108,6 +108,7 @@ func (b *brokerRole) settings(img *metadata.Image, topic string) (log.Config, pa
 		LogAppendTime:        t.LogAppendTime,
 		ReplicaLagMax:        b.cfg.Replication.LagMax,
 		Compact:              t.Log.CompactPolicy,
+		Contract:             t.Contract,
 		Recompress:           t.Recompress,
 		Codec:                t.Codec,
 		Level:                t.Level,

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/audit"
 	"github.com/moldau/moldau/internal/certs"
 	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/contract"
 	"github.com/moldau/moldau/internal/handler"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/log"
@@ -42,10 +43,11 @@ type node struct {
 	store   *log.Store
 	opened  chan struct{} // closed once store is set, or never will be
 
-	metadata *metadataLog
-	quorum   following
-	nodes    *nodes // nil in a single-node cluster
-	handlers *handler.Handlers
+	metadata  *metadataLog
+	quorum    following
+	nodes     *nodes // nil in a single-node cluster
+	handlers  *handler.Handlers
+	contracts *contract.Checker // nil without a schema registry
 
 	stop   []func(context.Context) error // what Stop does, last started first
 	watch  sync.WaitGroup                // of the quorum

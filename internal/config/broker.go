@@ -113,6 +113,7 @@ type Broker struct {
 	Throttles                     Throttles
 	HTTP                          HTTP
 	Audit                         Audit
+	SchemaRegistry                SchemaRegistry
 
 	// WithoutEffect are the names that were given and do nothing yet, sorted.
 	WithoutEffect []string
@@ -162,7 +163,7 @@ func (b *Broker) with(d Dynamic) *Broker {
 func (b *Broker) resolve() error {
 	b.resolveDynamic()
 	b.resolveStatic()
-	return errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms())
+	return errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms())
 }
 
 func (b *Broker) resolveStatic() {

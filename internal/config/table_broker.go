@@ -15,6 +15,7 @@ var brokerSettings = joinTables(
 	tlsSettings,
 	saslSettings,
 	quotaSettings,
+	registrySettings,
 )
 
 func joinTables(tables ...[]Setting) []Setting {

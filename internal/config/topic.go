@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/internal/log"
 	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/schema"
 )
 
 // Topic is what the partitions of one topic are told.
@@ -24,6 +25,8 @@ type Topic struct {
 	Level      int // of compression.gzip.level and so on
 
 	MinISR int // min.insync.replicas, 0 if not set: see metadata.MinISR
+
+	Contract schema.Contract
 }
 
 // compactedSegmentMax leaves room below the 2 GiB that a segment can have: compaction makes some batches larger.
@@ -73,7 +76,7 @@ func (b *Broker) Topic(overrides map[string]string) Topic {
 	stamp, _ := r.get("message.timestamp.type")
 	t.LogAppendTime = stamp.s == "LogAppendTime"
 	t.Recompress, t.Codec, t.Level = r.compression()
-	t.MinISR = r.minISR()
+	t.MinISR, t.Contract = r.minISR(), r.contract()
 	return t
 }
 

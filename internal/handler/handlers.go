@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/acl"
 	"github.com/moldau/moldau/internal/audit"
 	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/contract"
 	"github.com/moldau/moldau/internal/controller"
 	"github.com/moldau/moldau/internal/coordinator/share"
 	"github.com/moldau/moldau/internal/ids"
@@ -68,6 +69,7 @@ type Deps struct {
 	Config       func() *config.Broker // of now, dynamic configs included
 	Audit        *audit.Log
 	Quotas       *quota.Accounts
+	Contracts    *contract.Checker // nil without a schema registry
 	Logger       *slog.Logger
 	LogLevel     *slog.LevelVar // the least that Logger logs; nil: one that nothing heeds
 }

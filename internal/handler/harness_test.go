@@ -152,7 +152,7 @@ func (b *broker) settings(img *metadata.Image, topic string) (log.Config, partit
 	policy := partition.Policy{
 		MinInSyncReplicas: t.MinISR, MaxMessageBytes: t.Log.MaxMessageBytes, SegmentBytes: t.Log.SegmentBytes,
 		TimestampBeforeMaxMs: t.TimestampBeforeMaxMs, TimestampAfterMaxMs: t.TimestampAfterMaxMs,
-		LogAppendTime: t.LogAppendTime, Recompress: t.Recompress, Codec: t.Codec, Level: t.Level,
+		LogAppendTime: t.LogAppendTime, Recompress: t.Recompress, Codec: t.Codec, Level: t.Level, Contract: t.Contract,
 	}
 	switch t.AckDurability {
 	case config.DurabilityFsync:

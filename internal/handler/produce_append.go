@@ -5,8 +5,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/contract"
 	"github.com/moldau/moldau/internal/partition"
 	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/internal/wire"
 )
 
@@ -67,6 +69,9 @@ func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now in
 	c.limits = recordLimits(policy, now, c.x.Version)
 	c.limits.Sums, c.limits.Budget = c.x.Sums(), c.x
 	batch, invalid := record.Validate(b.records, &c.limits)
+	if invalid == nil && policy.Contract != (schema.Contract{}) {
+		invalid = c.checkContract(b, batch, policy.Contract, now)
+	}
 	if invalid != nil {
 		for _, r := range invalid.Records {
 			if c.messageBytes += len(r.Message) + recordErrorBytes; c.messageBytes <= toldBytesMax {
@@ -84,6 +89,14 @@ func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now in
 		}
 	}
 	return batch, nil
+}
+
+// checkContract may wait for the schema registry.
+func (c *produceCall) checkContract(b *produceBatch, batch record.Batch, demands schema.Contract, now int64) *record.Error {
+	defer c.x.Resume()
+	return c.h.Contracts.Check(c.x, contract.Batch{
+		Batch: batch, Topic: b.partition.TopicPartition().Topic, Contract: demands, Limits: &c.limits, Arrived: time.UnixMilli(now),
+	})
 }
 
 func recordLimits(policy *partition.Policy, now int64, produceVersion int16) record.Limits {

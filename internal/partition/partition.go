@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/log"
 	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/schema"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -24,6 +25,7 @@ type Policy struct {
 	TimestampAfterMaxMs  int64
 	LogAppendTime        bool // message.timestamp.type
 	Compact              bool // cleanup.policy holds compact: every record needs a key
+	Contract             schema.Contract
 
 	// Recompress has batches of another codec than Codec compressed with that, at Level (compression.type).
 	Recompress bool

@@ -34,6 +34,8 @@ var differences = []expected{
 	{19, ``, `Configs\{ack\.durability\}\.$`, "ADR 0003: ack.durability exists only in Moldau"},
 	{32, ``, `Configs\{ack\.durability\}\.|ConfigSynonyms\{log\.ack\.durability\}\.|Configs\{log\.ack\.durability\}\.`, "ADR 0003: ack.durability exists only in Moldau"},
 	{32, ``, `Configs\{(bootstrap\.admin\.[a-z.]+|sasl\.plain\.scram\.users\.enable)\}\.`, "ADR 0039: the first admin user and PLAIN for SCRAM users exist only in Moldau"},
+	{19, ``, `Configs\{schema\.(key|value)\.validation\}\.$`, "schema contracts exist only in Moldau"},
+	{32, ``, `Configs\{schema\.[a-z.]+\}\.`, "schema contracts exist only in Moldau"},
 	{32, ``, `Configs\{audit\.[a-z]+\}\.`, "the settings of the audit log exist only in Moldau"},
 	{32, ``, `Configs\{cluster\.secret\.file\}\.`, "ADR 0015: cluster.secret.file exists only in Moldau"},
 	{32, ``, `Configs\{controller\.(listener\.enable|quorum\.join)\}\.`, "ADR 0035: controller.listener.enable and controller.quorum.join exist only in Moldau"},
