@@ -1,33 +1,61 @@
 package protoschema
 
 import (
-	"context"
+	"encoding/base64"
+	"fmt"
+	"sync"
 
-	"github.com/bufbuild/protocompile"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/moldau/moldau/internal/schema"
 )
 
+// rootPath is the path of a schema's own file, which has no name in a registry. Confluent's registry
+// uses the same.
+const rootPath = "default"
+
 // Schema is a parsed .proto file.
 type Schema struct {
-	schema.Schema
 	file protoreflect.FileDescriptor
+	// types has the messages and extensions of file and of all that it imports.
+	types func() *dynamicpb.Types
 }
 
-// Parse parses a .proto file with the files that it imports.
-func Parse(text string, imports []schema.Import) (*Schema, error) {
-	sources := map[string]string{"schema.proto": text}
-	for _, im := range imports {
-		sources[im.Name] = im.Text
-	}
-	resolver := &protocompile.SourceResolver{Accessor: protocompile.SourceAccessorFromMap(sources)}
-	files, err := (&protocompile.Compiler{Resolver: protocompile.WithStandardImports(resolver)}).Compile(context.Background(), "schema.proto")
+var _ schema.Schema = (*Schema)(nil)
+
+// Parse parses a .proto file, or a FileDescriptorProto in base64. An import resolves to one of imports,
+// which have the same two forms, or to a built-in file.
+func Parse(text string, imports []schema.Import) (s *Schema, err error) {
+	// protocompile's own driver, which we cannot use, also treats a panic as a failed compilation.
+	defer func() {
+		if p := recover(); p != nil {
+			s, err = nil, fmt.Errorf("cannot compile the schema: %v", p)
+		}
+	}()
+	root, err := newCompiler(imports).compile(rootPath, text)
 	if err != nil {
 		return nil, err
 	}
-	return &Schema{file: files[0]}, nil
+	file := root.desc
+	return &Schema{file, sync.OnceValue(func() *dynamicpb.Types { return typesOf(file) })}, nil
 }
 
 // File returns the file's descriptor.
 func (s *Schema) File() protoreflect.FileDescriptor { return s.file }
+
+// Canonical implements schema.Schema.
+func (s *Schema) Canonical() string { return Print(s.file) }
+
+// Normalized implements schema.Schema. It sorts imports, fields, enum values and reservations.
+// Messages keep their order, because records name them by position.
+func (s *Schema) Normalized() string { return printFile(s.file, true) }
+
+// Serialized returns the file as a FileDescriptorProto in base64.
+func (s *Schema) Serialized() string {
+	// Only a missing required field or invalid UTF-8 could fail this, and Parse rejects both.
+	data, _ := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(protodesc.ToFileDescriptorProto(s.file))
+	return base64.StdEncoding.EncodeToString(data)
+}

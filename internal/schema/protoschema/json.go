@@ -1,0 +1,261 @@
+package protoschema
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"math"
+	"strconv"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
+)
+
+// AppendPayload implements schema.Schema. It reads Protobuf's JSON mapping, with the field names of
+// the .proto file or their JSON names.
+func (s *Schema) AppendPayload(dst, json []byte, message string) ([]byte, error) {
+	desc, err := FindMessage(s.file, message)
+	if err != nil {
+		return dst, err
+	}
+	m := dynamicpb.NewMessage(desc)
+	if err := (protojson.UnmarshalOptions{Resolver: s.types(), RecursionLimit: depthMax}).Unmarshal(json, m); err != nil {
+		return dst, fmt.Errorf("not a valid %s: %w", desc.FullName(), plain(err))
+	}
+	out, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(AppendIndexes(dst, desc), m)
+	if err != nil {
+		return dst, plain(err)
+	}
+	return out, nil
+}
+
+// AppendJSON implements schema.Schema. It writes Protobuf's JSON mapping with these differences, which
+// let a filter compare fields: names are those of the .proto file, 64-bit integers are numbers with all
+// their digits, and a field that is not set has its zero value or, if it tracks presence, null. Only
+// the unset members of a oneof are left out.
+func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
+	desc, data, err := CutIndexes(s.file, payload)
+	if err != nil {
+		return dst, err
+	}
+	if err := new(validator).message(desc, data, 0); err != nil {
+		return dst, err
+	}
+	m, err := s.decode(desc, data)
+	if err != nil {
+		return dst, err
+	}
+	w := jsonWriter{schema: s, out: dst}
+	w.message(m)
+	return w.out, nil
+}
+
+func (s *Schema) decode(desc protoreflect.MessageDescriptor, data []byte) (protoreflect.Message, error) {
+	m := dynamicpb.NewMessage(desc)
+	return m, plain(proto.UnmarshalOptions{Resolver: s.types(), RecursionLimit: depthMax}.Unmarshal(data, m))
+}
+
+// anyDepthMax bounds how many levels of google.protobuf.Any are unpacked, because each copies its bytes.
+const anyDepthMax = 8
+
+type jsonWriter struct {
+	schema   *Schema
+	out      []byte
+	anyDepth int
+}
+
+func (w *jsonWriter) message(m protoreflect.Message) {
+	desc := m.Descriptor()
+	switch wellKnownFile(desc) {
+	case "google/protobuf/any.proto":
+		w.any(m)
+		return
+	case "google/protobuf/wrappers.proto":
+		value := desc.Fields().Get(0)
+		w.value(value, m.Get(value))
+		return
+	case "":
+	default:
+		// A value that the mapping cannot express, such as the year 10000, is shown by its fields.
+		if data, err := protojson.Marshal(m.Interface()); err == nil {
+			out := bytes.NewBuffer(w.out)
+			_ = json.Compact(out, data) // data is valid
+			w.out = out.Bytes()
+			return
+		}
+	}
+	w.out = append(w.out, '{')
+	w.fields(m)
+	w.out = append(w.out, '}')
+}
+
+// wellKnownFile returns the path of a message's file if the message has a JSON form of its own.
+func wellKnownFile(m protoreflect.MessageDescriptor) string {
+	switch path := m.ParentFile().Path(); path {
+	case "google/protobuf/any.proto", "google/protobuf/wrappers.proto", "google/protobuf/timestamp.proto",
+		"google/protobuf/duration.proto", "google/protobuf/field_mask.proto", "google/protobuf/struct.proto":
+		return path
+	}
+	return ""
+}
+
+// any unpacks a google.protobuf.Any. If the schema lacks its type, the value stays in base64.
+func (w *jsonWriter) any(m protoreflect.Message) {
+	fields := m.Descriptor().Fields()
+	url, value := m.Get(fields.ByName("type_url")).String(), fields.ByName("value")
+	if url == "" && !m.Has(value) {
+		w.out = append(w.out, "{}"...)
+		return
+	}
+	w.out = appendString(append(w.out, `{"@type":`...), url)
+	inner := w.unpack(url, m.Get(value).Bytes())
+	w.anyDepth++
+	switch {
+	case inner == nil:
+		w.key("value")
+		w.value(value, m.Get(value))
+	case wellKnownFile(inner.Descriptor()) != "":
+		w.key("value")
+		w.message(inner)
+	default:
+		w.fields(inner)
+	}
+	w.anyDepth--
+	w.out = append(w.out, '}')
+}
+
+func (w *jsonWriter) unpack(url string, data []byte) protoreflect.Message {
+	t, err := w.schema.types().FindMessageByURL(url)
+	if err != nil || w.anyDepth == anyDepthMax {
+		return nil
+	}
+	m, err := w.schema.decode(t.Descriptor(), data)
+	if err != nil {
+		return nil
+	}
+	return m
+}
+
+func (w *jsonWriter) fields(m protoreflect.Message) {
+	fields := m.Descriptor().Fields()
+	for i := range fields.Len() {
+		switch f := fields.Get(i); {
+		case !f.HasPresence() || m.Has(f):
+			w.field(f, m.Get(f))
+		case realOneof(f) == nil && !holdsNull(f):
+			w.key(f.TextName())
+			w.out = append(w.out, "null"...)
+		}
+	}
+	if m.Descriptor().ExtensionRanges().Len() > 0 {
+		for _, f := range populated(m) {
+			if f.IsExtension() {
+				w.field(f, m.Get(f))
+			}
+		}
+	}
+}
+
+// holdsNull reports whether null is a value of the field, and so cannot mean that it is not set.
+func holdsNull(f protoreflect.FieldDescriptor) bool {
+	return f.Message() != nil && f.Message().FullName() == "google.protobuf.Value" ||
+		f.Enum() != nil && f.Enum().FullName() == "google.protobuf.NullValue"
+}
+
+func (w *jsonWriter) key(name string) {
+	if w.out[len(w.out)-1] != '{' {
+		w.out = append(w.out, ',')
+	}
+	w.out = append(appendString(w.out, name), ':')
+}
+
+func (w *jsonWriter) field(f protoreflect.FieldDescriptor, v protoreflect.Value) {
+	w.key(f.TextName())
+	switch {
+	case f.IsMap():
+		w.out = append(w.out, '{')
+		for _, key := range sortedKeys(v.Map()) {
+			w.key(key.String())
+			w.value(f.MapValue(), v.Map().Get(key))
+		}
+		w.out = append(w.out, '}')
+	case f.IsList():
+		w.out = append(w.out, '[')
+		for i := range v.List().Len() {
+			if i > 0 {
+				w.out = append(w.out, ',')
+			}
+			w.value(f, v.List().Get(i))
+		}
+		w.out = append(w.out, ']')
+	default:
+		w.value(f, v)
+	}
+}
+
+func (w *jsonWriter) value(f protoreflect.FieldDescriptor, v protoreflect.Value) {
+	switch f.Kind() {
+	case protoreflect.MessageKind, protoreflect.GroupKind:
+		w.message(v.Message())
+	case protoreflect.StringKind:
+		w.out = appendString(w.out, v.String())
+	case protoreflect.BytesKind:
+		w.out = append(base64.StdEncoding.AppendEncode(append(w.out, '"'), v.Bytes()), '"')
+	case protoreflect.BoolKind:
+		w.out = strconv.AppendBool(w.out, v.Bool())
+	case protoreflect.FloatKind:
+		w.out = appendFloat(w.out, v.Float(), 32)
+	case protoreflect.DoubleKind:
+		w.out = appendFloat(w.out, v.Float(), 64)
+	case protoreflect.Uint32Kind, protoreflect.Uint64Kind, protoreflect.Fixed32Kind, protoreflect.Fixed64Kind:
+		w.out = strconv.AppendUint(w.out, v.Uint(), 10)
+	case protoreflect.EnumKind:
+		if value := f.Enum().Values().ByNumber(v.Enum()); value == nil {
+			w.out = strconv.AppendInt(w.out, int64(v.Enum()), 10)
+		} else if holdsNull(f) {
+			w.out = append(w.out, "null"...)
+		} else {
+			w.out = appendString(w.out, string(value.Name()))
+		}
+	default:
+		w.out = strconv.AppendInt(w.out, v.Int(), 10)
+	}
+}
+
+func appendFloat(dst []byte, v float64, bits int) []byte {
+	switch abs := math.Abs(v); {
+	case math.IsNaN(v):
+		return append(dst, `"NaN"`...)
+	case math.IsInf(v, 1):
+		return append(dst, `"Infinity"`...)
+	case math.IsInf(v, -1):
+		return append(dst, `"-Infinity"`...)
+	case abs != 0 && abs < 1e-6 || abs >= 1e21:
+		return strconv.AppendFloat(dst, v, 'e', -1, bits)
+	}
+	return strconv.AppendFloat(dst, v, 'f', -1, bits)
+}
+
+// appendString appends a JSON string. Bytes that are not UTF-8, which proto2 allows, become U+FFFD.
+func appendString(dst []byte, s string) []byte {
+	dst = append(dst, '"')
+	for _, r := range s {
+		switch {
+		case r == '"' || r == '\\':
+			dst = append(dst, '\\', byte(r))
+		case r == '\n':
+			dst = append(dst, `\n`...)
+		case r == '\t':
+			dst = append(dst, `\t`...)
+		case r < ' ':
+			dst = fmt.Appendf(dst, `\u%04x`, r)
+		default:
+			dst = utf8.AppendRune(dst, r)
+		}
+	}
+	return append(dst, '"')
+}
