@@ -29,6 +29,7 @@ var packages = map[string]rule{
 
 	"internal/schema/formats":     layer(2),
 	"internal/schema/avroschema":  layer(1),
+	"internal/schema/jsontree":    layer(0),
 	"internal/schema/jsonschema":  layer(1),
 	"internal/schema/protoschema": layer(1),
 	"internal/schema":             layer(0),

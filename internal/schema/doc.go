@@ -2,5 +2,5 @@
 // the schemas that it refers to, the operations on a parsed schema, and the limits.
 //
 // The formats are in the packages avroschema, protoschema and jsonschema, and package formats picks
-// among them. All are pure: they open no file and no URL, and start no goroutine that outlives a call.
+// among them. None of them opens a file or a URL.
 package schema

@@ -76,3 +76,15 @@ const (
 	Reader = "{reader}"
 	Writer = "{writer}"
 )
+
+// IncompatibilitiesMax bounds the reasons that one check of Avro or JSON Schema lists.
+const IncompatibilitiesMax = 1000
+
+// TooComplex is the result of a check that was abandoned. The schemas then count as incompatible.
+func TooComplex(path string) Incompatibility {
+	return Incompatibility{
+		Kind:    "TOO_COMPLEX",
+		Path:    path,
+		Message: "the " + Reader + " schema and the " + Writer + " schema take too many steps to compare",
+	}
+}
