@@ -25,7 +25,7 @@ func startBroker(ctx context.Context, cfg *config.Broker, logger *slog.Logger, l
 	relaxTimers()
 	limitMemory(memlimit.FromCgroup, logger)
 	d := deps(logger)
-	d.LogLevel, d.Profiles = level, profiles()
+	d.LogLevel, d.Profiles, d.Version = level, profiles(), cli.BuildVersion(version)
 	b, err := broker.New(cfg, d)
 	if err != nil {
 		return nil, err

@@ -76,6 +76,7 @@ var packages = map[string]rule{
 	"internal/cli":                 layer(9),
 	"internal/broker":              layer(8),
 	"internal/api":                 layer(6),
+	"internal/console":             layer(7),
 	"internal/inproc":              layer(7),
 	"internal/metrics":             layer(7),
 	"internal/server":              layer(6),

@@ -42,6 +42,8 @@ type Deps struct {
 	// Profiles serves /debug/pprof/ for http.pprof.enable. It is given by the program, because importing
 	// net/http/pprof would add those routes to the default mux of every program that embeds a node.
 	Profiles http.Handler
+	// Version is the program's, which the console shows.
+	Version string
 }
 
 // Broker is one node: a broker, a controller or both. It starts the common node and its roles in

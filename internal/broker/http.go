@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/moldau/moldau/internal/console"
 	"github.com/moldau/moldau/internal/httpserver"
 )
 
@@ -17,10 +18,17 @@ import (
 func (b *Broker) HTTPURL() string { return b.monitor.url }
 
 // serveHTTP is an early step of Start, so that /readyz can report the progress of the later ones.
-func (b *Broker) serveHTTP(context.Context) error {
+func (b *Broker) serveHTTP(context.Context) (err error) {
 	cfg := &b.cfg.HTTP
 	if cfg.Address == "" {
 		return nil
+	}
+	var web *console.Console
+	if b.cfg.Console.Listener != "" {
+		if web, err = b.brokerRole.newConsole(); err != nil {
+			return err
+		}
+		b.onStop(func(context.Context) error { web.Close(); return nil })
 	}
 	l, err := b.listenHTTP()
 	if err != nil {
@@ -29,12 +37,23 @@ func (b *Broker) serveHTTP(context.Context) error {
 		}
 		return fmt.Errorf("cannot listen for HTTP on %s: %v; set http.listener to a free port at an address of this machine", cfg.Address, err)
 	}
-	srv, err := httpserver.Start(l, b.routes(), httpserver.Config{CertFile: cfg.CertFile, KeyFile: cfg.KeyFile, Logger: b.deps.Logger})
+	srv, err := httpserver.Start(l, b.routes(web), httpserver.Config{CertFile: cfg.CertFile, KeyFile: cfg.KeyFile, Logger: b.deps.Logger})
 	if err != nil {
 		return err
 	}
 	b.monitor.url = srv.URL()
 	b.deps.Logger.Info("serving metrics and health checks", "url", srv.URL())
+	b.watchHTTP(srv)
+	if web != nil {
+		b.deps.Logger.Info("serving the console", "url", srv.URL(), "listener", b.cfg.Console.Listener)
+		web.WarnIfExposed(l.Addr(), cfg.CertFile != "")
+		b.onStop(func(context.Context) error { web.Interrupt(); return nil })
+	}
+	return nil
+}
+
+// watchHTTP makes the node fail with the server, and the server stop with the node.
+func (b *Broker) watchHTTP(srv *httpserver.Server) {
 	stopped := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -49,7 +68,6 @@ func (b *Broker) serveHTTP(context.Context) error {
 		watching.Wait()
 		return srv.Stop(ctx)
 	})
-	return nil
 }
 
 func (b *Broker) listenHTTP() (net.Listener, error) {
@@ -62,7 +80,22 @@ func (b *Broker) listenHTTP() (net.Listener, error) {
 	return httpserver.ListenNext(host, port)
 }
 
-func (b *Broker) routes() http.Handler {
+// routes gives the console, which may be nil, all paths but those of monitoring. These are exempt
+// from its checks, because probes and scrapers use any host name.
+func (b *Broker) routes(web *console.Console) http.Handler {
+	monitoring := b.monitoringRoutes(web != nil)
+	if web == nil {
+		return monitoring
+	}
+	mux := http.NewServeMux()
+	for _, path := range []string{"/metrics", "/livez", "/readyz", "/debug/pprof/"} {
+		mux.Handle(path, monitoring)
+	}
+	mux.Handle("/", web)
+	return mux
+}
+
+func (b *Broker) monitoringRoutes(withConsole bool) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", b.monitor.registry.Handler())
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) {
@@ -73,6 +106,9 @@ func (b *Broker) routes() http.Handler {
 	if b.cfg.HTTP.Pprof && b.deps.Profiles != nil {
 		mux.Handle("GET /debug/pprof/", b.deps.Profiles)
 		paths += ", and /debug/pprof/"
+	}
+	if !withConsole && b.brokerRole != nil {
+		paths += "; set console.enable=true for the web console and its API"
 	}
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) {
 		httpserver.WriteError(w, http.StatusNotFound, "no such path; this listener serves "+paths)

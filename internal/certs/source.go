@@ -167,6 +167,31 @@ func (s *Source) Client(host string) *tls.Config {
 	return c
 }
 
+// AnonymousClient is Client for a connection from a node to its own listener, or to that of a peer,
+// on behalf of somebody else. It presents no certificate. A node need not trust its own authority, so
+// it also accepts the node's own certificate, and one for host from an issuer in the node's chain.
+func (s *Source) AnonymousClient(host string) *tls.Config {
+	c, own := s.Client(host), s.current().chain
+	c.Certificates = nil
+	verify := c.VerifyConnection
+	c.VerifyConnection = func(state tls.ConnectionState) error {
+		err := verify(state)
+		if err == nil || len(own) == 0 || len(state.PeerCertificates) == 0 {
+			return err
+		}
+		issuers := x509.NewCertPool()
+		for _, cert := range own[1:] {
+			issuers.AddCert(cert)
+		}
+		leaf := state.PeerCertificates[0]
+		if _, foreign := leaf.Verify(x509.VerifyOptions{Roots: issuers, DNSName: host}); foreign != nil && !leaf.Equal(own[0]) {
+			return err
+		}
+		return s.policy.verify(state)
+	}
+	return c
+}
+
 func (s *Source) verifyServer(chain []*x509.Certificate, roots *x509.CertPool, host string) error {
 	if len(chain) == 0 {
 		return errors.New("the server sent no certificate")

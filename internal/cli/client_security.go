@@ -109,8 +109,10 @@ func (f *securityFlags) commandConfig() (*clusterContext, error) {
 	if path == "" {
 		return nil, nil
 	}
-	all, err := readClientProperties(path)
-	if err != nil {
+	all, err := config.ReadClientProperties(path)
+	if unreadable, ok := errors.AsType[*fs.PathError](err); ok && unreadable.Path == path {
+		return nil, fmt.Errorf("cannot read the client's settings: %w; check --%s and $%s", err, commandConfigFlag, flagEnv(commandConfigFlag))
+	} else if err != nil {
 		return nil, err
 	}
 	c := &clusterContext{Settings: clientsec.Select(all)}
@@ -125,30 +127,6 @@ func (f *securityFlags) commandConfig() (*clusterContext, error) {
 			path, clientsec.ProtocolOf(true, c.Settings.Has(clientsec.IsSASL)))
 	}
 	return c, nil
-}
-
-// readClientProperties reads a client's file, with the variables of its config.providers resolved.
-func readClientProperties(path string) (map[string]string, error) {
-	entries, err := config.LoadFile(path)
-	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
-		return nil, fmt.Errorf("cannot read the client's settings: %w; check --%s and $%s", err, commandConfigFlag, flagEnv(commandConfigFlag))
-	} else if err != nil {
-		return nil, err
-	}
-	all := map[string]string{}
-	for _, e := range entries {
-		all[e.Name] = e.Value
-	}
-	providers, err := config.NewProviders(all, "")
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	for name, value := range all {
-		if all[name], _, err = providers.Resolve(value); err != nil {
-			return nil, fmt.Errorf("%s: %s: %w", path, name, err)
-		}
-	}
-	return all, nil
 }
 
 // settings returns base with the flags and the environment laid over it. scheme is the protocol in

@@ -40,6 +40,8 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 
 	"connectworker": startScriptWorker,
 
+	"get": scriptGet,
+
 	// stopnode ID stops a node of that cluster.
 	"stopnode": func(ts *testscript.TestScript, _ bool, args []string) {
 		id, err := strconv.Atoi(args[0])

@@ -137,6 +137,9 @@ func (s *Security) dialTLS(dial DialFunc, timeout time.Duration) DialFunc {
 // WithoutLogin returns s without SASL.
 func (s *Security) WithoutLogin() *Security { return &Security{tls: s.tls} }
 
+// WithoutTLS returns s for a client whose dialer takes care of TLS.
+func (s *Security) WithoutTLS() *Security { return &Security{login: s.login} }
+
 // AsUser returns the security of a client that reaches the brokers as s does and logs in with a
 // password. The broker names such a client by its login, whatever certificate it presents.
 func (s *Security) AsUser(mechanism, user, password string) *Security {
@@ -144,6 +147,9 @@ func (s *Security) AsUser(mechanism, user, password string) *Security {
 }
 
 // AsBearer is AsUser for a token.
-func (s *Security) AsBearer(token string) *Security {
-	return &Security{s.tls, &login{mechanisms: []string{OAuthBearer}, secret: fixed(token)}}
+func (s *Security) AsBearer(token string) *Security { return s.AsBearerOf(fixed(token)) }
+
+// AsBearerOf is AsBearer for a token that is renewed. Each login calls token.
+func (s *Security) AsBearerOf(token func(context.Context) (string, error)) *Security {
+	return &Security{s.tls, &login{mechanisms: []string{OAuthBearer}, secret: token}}
 }

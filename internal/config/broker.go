@@ -112,6 +112,7 @@ type Broker struct {
 	Replication                   Replication
 	Throttles                     Throttles
 	HTTP                          HTTP
+	Console                       Console
 	Audit                         Audit
 	SchemaRegistry                SchemaRegistry
 
@@ -163,7 +164,10 @@ func (b *Broker) with(d Dynamic) *Broker {
 func (b *Broker) resolve() error {
 	b.resolveDynamic()
 	b.resolveStatic()
-	return errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms())
+	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms()); err != nil {
+		return err
+	}
+	return b.resolveConsole()
 }
 
 func (b *Broker) resolveStatic() {

@@ -29,6 +29,28 @@ func LoadFile(name string) ([]Entry, error) {
 	return parseFile(name, content)
 }
 
+// ReadClientProperties reads a client's file, with the variables of its config.providers resolved.
+func ReadClientProperties(path string) (map[string]string, error) {
+	entries, err := LoadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]string{}
+	for _, e := range entries {
+		all[e.Name] = e.Value
+	}
+	providers, err := NewProviders(all, "")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	for name, value := range all {
+		if all[name], _, err = providers.Resolve(value); err != nil {
+			return nil, fmt.Errorf("%s: %s: %w", path, name, err)
+		}
+	}
+	return all, nil
+}
+
 // parseFile parses YAML if the file's name ends in .yaml or .yml, and properties otherwise.
 func parseFile(name string, content []byte) ([]Entry, error) {
 	switch strings.ToLower(filepath.Ext(name)) {

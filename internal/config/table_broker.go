@@ -9,6 +9,7 @@ import (
 // those without effect that Kafka's tools set while brokers run, in the order of the alphabet.
 var brokerSettings = joinTables(
 	authorizerSettings,
+	consoleSettings,
 	firstAdminSettings,
 	generalSettings,
 	shareSettings,
@@ -123,7 +124,7 @@ var generalSettings = []Setting{
 	{Name: "group.min.session.timeout.ms", Type: Int, Unit: "ms", Default: "6000",
 		Doc: "The minimum session timeout that a member of a classic group can request."},
 	{Name: "http.listener", Type: String, NoValue: true, Ours: true,
-		Doc: "The HOST:PORT on which the node serves /metrics, /livez and /readyz, without authentication. An empty host means all interfaces. If it is not set, the node opens no HTTP port."},
+		Doc: "The HOST:PORT on which the node serves /metrics, /livez and /readyz, without authentication, and the web console if console.enable is set. An empty host means all interfaces. If it is not set, the node opens no HTTP port."},
 	{Name: "http.pprof.enable", Type: Boolean, Default: "false", Ours: true,
 		Doc: "Whether http.listener serves Go's profiles under /debug/pprof/. It has no effect in package embedded."},
 	{Name: "http.tls.certificate.file", Type: String, NoValue: true, Ours: true,

@@ -34,7 +34,10 @@ const (
 type AuthConfig struct {
 	// Client are the options that find the brokers, without TLS and SASL.
 	Client []kgo.Opt
-	// Security is the service's own, and must use SASL. Callers get its TLS and never its login.
+	// Brokers, if set, returns the bootstrap addresses for each login, in place of any in Client.
+	Brokers func() []string
+	// Security is the service's own, and must use SASL. Callers get its TLS and never its login. A
+	// service without an identity leaves it nil, has any TLS in Client, and gets no default Mechanisms.
 	Security *clientsec.Security
 	// Mechanisms are tried in order with the password of a caller. The default is the service's own
 	// if that takes a password, and else SCRAM.
@@ -59,10 +62,12 @@ type Authenticator struct {
 
 // NewAuthenticator returns an Authenticator. It does not connect.
 func NewAuthenticator(cfg AuthConfig) (*Authenticator, error) {
-	if !cfg.Security.SASL() {
+	switch {
+	case cfg.Security == nil:
+		cfg.Security = new(clientsec.Security)
+	case !cfg.Security.SASL():
 		return nil, errors.New("callers are checked by logging in to the brokers, which needs the security.protocol SASL_SSL or SASL_PLAINTEXT")
-	}
-	if len(cfg.Mechanisms) == 0 {
+	case len(cfg.Mechanisms) == 0:
 		if cfg.Mechanisms = cfg.Security.Mechanisms(); cfg.Security.User() == "" {
 			cfg.Mechanisms = []string{clientsec.Scram512, clientsec.Scram256}
 		}
@@ -70,44 +75,76 @@ func NewAuthenticator(cfg AuthConfig) (*Authenticator, error) {
 	return &Authenticator{cfg: cfg, now: time.Now, key: []byte(rand.Text()), slots: make(chan struct{}, loginsMax), callers: map[string]*Caller{}}, nil
 }
 
+// The ways in which a login fails for good. Any other error means that the brokers could not be asked.
 var (
-	errRejected = errors.New("the brokers rejected the credentials")
-	errBlocked  = errors.New("too many failed logins; try again in a minute")
+	ErrRejected      = errors.New("the brokers rejected the credentials")
+	ErrBlocked       = errors.New("too many failed logins; try again in a minute")
+	errNoCredentials = errors.New("this request needs the password of a Kafka user (Basic) or a token (Bearer)")
 )
 
 // Require passes h the requests that have valid Basic or Bearer credentials, with a Caller in their
 // context.
 func (a *Authenticator) Require(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		creds, ok := credentialsOf(r)
-		if !ok {
-			challenge(w, "this request needs the password of a Kafka user (Basic) or a token (Bearer)")
+		caller, err := a.Authenticate(r)
+		if err != nil {
+			refusal := LoginError(w.Header(), err, true)
+			WriteError(w, refusal.Code, refusal.Message)
 			return
 		}
-		switch caller, err := a.authenticate(r.Context(), creds, r.RemoteAddr); {
-		case err == nil:
-			h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, caller)))
-		case errors.Is(err, errRejected):
-			challenge(w, err.Error())
-		case errors.Is(err, errBlocked):
-			w.Header().Set("Retry-After", strconv.Itoa(int(attemptWindow.Seconds())))
-			WriteError(w, http.StatusTooManyRequests, err.Error())
-		default: // the cause may describe the brokers, which is not for strangers
-			WriteError(w, http.StatusServiceUnavailable, "cannot reach the brokers to check the credentials; try again")
-		}
+		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, caller)))
 	})
 }
 
-func challenge(w http.ResponseWriter, message string) {
-	w.Header()["Www-Authenticate"] = []string{`Basic realm="Moldau", charset="UTF-8"`, `Bearer realm="Moldau"`}
-	WriteError(w, http.StatusUnauthorized, message)
+// Authenticate checks the Basic or Bearer credentials of a request.
+func (a *Authenticator) Authenticate(r *http.Request) (*Caller, error) {
+	creds := credentialsOf(r)
+	if !creds.valid() {
+		return nil, errNoCredentials
+	}
+	return a.authenticate(r.Context(), creds, r.RemoteAddr)
+}
+
+// LogIn checks a password, or with user "" a token, that r has brought in another way. It shares the
+// limits on failed logins with Authenticate.
+func (a *Authenticator) LogIn(r *http.Request, user, secret string) (*Caller, error) {
+	creds := credentials{user, secret}
+	if !creds.valid() {
+		return nil, ErrRejected
+	}
+	return a.authenticate(r.Context(), creds, r.RemoteAddr)
+}
+
+// Recheck returns ErrRejected if the brokers no longer accept a login that they have accepted before.
+// That is no guess, so the limits on failed logins do not apply.
+func (a *Authenticator) Recheck(ctx context.Context, security *clientsec.Security) error {
+	_, err := a.firstAccepted(ctx, security)
+	return err
+}
+
+// LoginError returns the response to an error of Authenticate or LogIn, and sets its headers. A Basic
+// challenge makes a browser ask for a password.
+func LoginError(h http.Header, err error, basicChallenge bool) *Error {
+	switch {
+	case errors.Is(err, ErrRejected), errors.Is(err, errNoCredentials):
+		if basicChallenge {
+			h.Add("Www-Authenticate", `Basic realm="Moldau", charset="UTF-8"`)
+		}
+		h.Add("Www-Authenticate", `Bearer realm="Moldau"`)
+		return &Error{http.StatusUnauthorized, err.Error()}
+	case errors.Is(err, ErrBlocked):
+		h.Set("Retry-After", strconv.Itoa(int(attemptWindow.Seconds())))
+		return &Error{http.StatusTooManyRequests, err.Error()}
+	}
+	// The cause may describe the brokers, which is not for strangers.
+	return &Error{http.StatusServiceUnavailable, "cannot reach the brokers to check the credentials; try again"}
 }
 
 func (a *Authenticator) authenticate(ctx context.Context, creds credentials, address string) (*Caller, error) {
 	// A blocked client gets no answer from the cache either, or it could go on guessing against that.
 	from := sourceOf(address, creds.user)
 	if a.attempts.blocked(from, a.now()) {
-		return nil, errBlocked
+		return nil, ErrBlocked
 	}
 	mac := hmac.New(sha256.New, a.key)
 	mac.Write([]byte(creds.user + "\x00" + creds.secret))
@@ -127,24 +164,37 @@ func (a *Authenticator) authenticate(ctx context.Context, creds credentials, add
 // admit counts an attempt as failed until it is known not to be.
 func (a *Authenticator) admit(creds credentials, from source, digest string) (*Caller, error) {
 	if !a.attempts.take(from, a.now()) {
-		return nil, errBlocked
+		return nil, ErrBlocked
 	}
-	caller, err := a.logIn(creds)
+	caller, err := a.firstAccepted(context.Background(), a.candidates(creds)...)
 	switch {
-	case errors.Is(err, errRejected):
+	case errors.Is(err, ErrRejected):
 		a.cfg.Logger.Info("HTTP login failed", "address", from.network.Addr(), "user", from.user)
 		return nil, err
 	case err != nil:
 		a.cfg.Logger.Warn("cannot check an HTTP login", "err", err)
 	default:
+		caller.Name, caller.key = creds.name(), digest
 		a.remember(digest, caller)
 	}
 	a.attempts.refund(from)
 	return caller, err
 }
 
-func (a *Authenticator) logIn(creds credentials) (*Caller, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
+// candidates returns the logins that credentials may be meant for.
+func (a *Authenticator) candidates(creds credentials) (all []*clientsec.Security) {
+	if creds.user == "" {
+		return []*clientsec.Security{a.cfg.Security.AsBearer(creds.secret)}
+	}
+	for _, mechanism := range a.cfg.Mechanisms {
+		all = append(all, a.cfg.Security.AsUser(mechanism, creds.user, creds.secret))
+	}
+	return all
+}
+
+// firstAccepted returns a caller, still without name and key, for the first login that succeeds.
+func (a *Authenticator) firstAccepted(ctx context.Context, candidates ...*clientsec.Security) (*Caller, error) {
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
 	select {
 	case a.slots <- struct{}{}:
@@ -152,15 +202,11 @@ func (a *Authenticator) logIn(creds credentials) (*Caller, error) {
 	case <-ctx.Done():
 		return nil, errors.New("too many logins are in progress")
 	}
-	candidates := []*clientsec.Security{a.cfg.Security.AsBearer(creds.secret)}
-	if creds.user != "" {
-		candidates = nil
-		for _, mechanism := range a.cfg.Mechanisms {
-			candidates = append(candidates, a.cfg.Security.AsUser(mechanism, creds.user, creds.secret))
-		}
-	}
 	for _, security := range candidates {
-		caller := &Caller{Name: creds.name(), options: slices.Concat(a.cfg.Client, security.Options()), expiry: a.now().Add(callerTTL)}
+		caller := &Caller{security: security, options: slices.Concat(a.cfg.Client, security.Options()), expiry: a.now().Add(callerTTL)}
+		if a.cfg.Brokers != nil {
+			caller.options = append(caller.options, kgo.SeedBrokers(a.cfg.Brokers()...))
+		}
 		switch err := caller.ping(ctx); {
 		case err == nil:
 			return caller, nil
@@ -168,7 +214,7 @@ func (a *Authenticator) logIn(creds credentials) (*Caller, error) {
 			return nil, err
 		}
 	}
-	return nil, errRejected
+	return nil, ErrRejected
 }
 
 func (a *Authenticator) cached(digest string) *Caller {

@@ -11,14 +11,20 @@ import (
 // credentials are a user with a password, or a token without a user.
 type credentials struct{ user, secret string }
 
-// credentialsOf rejects the bytes that separate the fields of SASL messages.
-func credentialsOf(r *http.Request) (c credentials, ok bool) {
+// credentialsOf returns the zero value if a request has none.
+func credentialsOf(r *http.Request) credentials {
 	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
-		c.secret = strings.TrimSpace(token)
-	} else if c.user, c.secret, _ = r.BasicAuth(); c.user == "" {
-		return c, false
+		return credentials{secret: strings.TrimSpace(token)}
 	}
-	return c, c.secret != "" && !strings.ContainsAny(c.user+c.secret, "\x00\x01")
+	if user, password, _ := r.BasicAuth(); user != "" {
+		return credentials{user, password}
+	}
+	return credentials{}
+}
+
+// valid rejects the bytes that separate the fields of SASL messages.
+func (c credentials) valid() bool {
+	return c.secret != "" && !strings.ContainsAny(c.user+c.secret, "\x00\x01")
 }
 
 // name returns the user, or the subject that a token claims.

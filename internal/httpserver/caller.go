@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/clientsec"
 )
 
 // A Caller is the sender of a request, whom the brokers have let in. A service that works on the
@@ -22,9 +24,11 @@ type Caller struct {
 	// caller by another claim.
 	Name string
 
-	options []kgo.Opt
-	expiry  time.Time
-	rights  sync.Map // Resource to int32, a bit for each kmsg.ACLOperation
+	key      string
+	security *clientsec.Security
+	options  []kgo.Opt
+	expiry   time.Time
+	rights   sync.Map // Resource to int32, a bit for each kmsg.ACLOperation
 }
 
 type callerKey struct{}
@@ -37,6 +41,12 @@ func CallerOf(ctx context.Context) *Caller {
 
 // ClientOptions returns the options of a Kafka client that logs in as the caller.
 func (c *Caller) ClientOptions() []kgo.Opt { return slices.Clip(c.options) }
+
+// Key is equal for two callers of an Authenticator only if their credentials are. It does not reveal them.
+func (c *Caller) Key() string { return c.key }
+
+// Security returns the login that the brokers have accepted.
+func (c *Caller) Security() *clientsec.Security { return c.security }
 
 // A Resource is a topic or, as the zero value, the cluster.
 type Resource struct {

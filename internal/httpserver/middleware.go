@@ -55,7 +55,7 @@ func SameSite(h http.Handler, hosts []string, hostsSetting string) http.Handler 
 		switch {
 		case origins.Check(r) != nil:
 			WriteError(w, http.StatusForbidden, "cross-site requests are not allowed")
-		case onLoopback(r) && !knownHost(r.Host, hosts):
+		case onLoopback(r) && !KnownHost(r.Host, hosts):
 			WriteError(w, http.StatusForbidden, fmt.Sprintf("host name %q is not allowed; use localhost, or add the name to %s", r.Host, hostsSetting))
 		default:
 			h.ServeHTTP(w, r)
@@ -68,7 +68,8 @@ func onLoopback(r *http.Request) bool {
 	return ok && local.IP.IsLoopback()
 }
 
-func knownHost(hostPort string, hosts []string) bool {
+// KnownHost reports whether a Host header names an IP address, localhost or one of hosts.
+func KnownHost(hostPort string, hosts []string) bool {
 	host, _, err := net.SplitHostPort(hostPort)
 	if err != nil {
 		host = strings.Trim(hostPort, "[]")

@@ -36,6 +36,7 @@ var differences = []expected{
 	{32, ``, `Configs\{(bootstrap\.admin\.[a-z.]+|sasl\.plain\.scram\.users\.enable)\}\.`, "ADR 0039: the first admin user and PLAIN for SCRAM users exist only in Moldau"},
 	{19, ``, `Configs\{schema\.(key|value)\.validation\}\.$`, "schema contracts exist only in Moldau"},
 	{32, ``, `Configs\{schema\.[a-z.]+\}\.`, "schema contracts exist only in Moldau"},
+	{32, ``, `Configs\{console\.[a-z.]+\}\.`, "the settings of the web console exist only in Moldau"},
 	{32, ``, `Configs\{audit\.[a-z]+\}\.`, "the settings of the audit log exist only in Moldau"},
 	{32, ``, `Configs\{cluster\.secret\.file\}\.`, "ADR 0015: cluster.secret.file exists only in Moldau"},
 	{32, ``, `Configs\{controller\.(listener\.enable|quorum\.join)\}\.`, "ADR 0035: controller.listener.enable and controller.quorum.join exist only in Moldau"},

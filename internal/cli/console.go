@@ -1,0 +1,221 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/console"
+	"github.com/moldau/moldau/internal/httpserver"
+)
+
+const oidcSecretEnv = "MOLDAU_CONSOLE_OIDC_CLIENT_SECRET"
+
+type consoleFlags struct {
+	client       clientFlags
+	logs         logFlags
+	options      config.ConsoleOptions
+	registryURLs []string
+	listen       string
+	https        httpserver.Config
+	asMe         bool
+}
+
+func (p *Program) console() *cobra.Command {
+	f := &consoleFlags{client: clientFlags{p: p}}
+	cmd := &cobra.Command{
+		Use:   "console",
+		Short: "Serve the web console and the HTTP API for any Kafka cluster",
+		Long: `Serve the web console and the HTTP API for a cluster of Moldau or Apache Kafka, and print its URL.
+
+If the cluster uses SASL, each visitor logs in and acts with their own rights. Say that it does by
+writing the brokers as SASL_SSL://HOST:PORT or SASL_PLAINTEXT://HOST:PORT, or with a context or a
+client properties file. The credentials in those are used only with --as-me, which makes a personal
+console without a login, and only on loopback.`,
+		Example: `  moldau console -b kafka-1:9092
+  moldau console -b SASL_SSL://kafka-1:9093 --tls-ca ca.pem --read-only
+  moldau console --context prod --as-me`,
+		Args: names(0, 0, "no arguments; give the brokers with -b"),
+		RunE: run(func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), p) }),
+	}
+	f.add(cmd)
+	return cmd
+}
+
+func (f *consoleFlags) add(cmd *cobra.Command) {
+	flags, o := cmd.Flags(), &f.options
+	flags.StringVar(&f.listen, "listen", "127.0.0.1:8080", "`HOST:PORT` to serve on; an empty host means all interfaces")
+	flags.BoolVar(&f.asMe, "as-me", false, "have no login, and act with this command's credentials; needs --listen on loopback")
+	flags.BoolVar(&o.ReadOnly, "read-only", false, "reject every change")
+	flags.StringSliceVar(&o.AllowedHosts, "allowed-hosts", nil, "host `names` to serve under, besides IP addresses, localhost and that of --listen")
+	flags.StringVar(&o.ConnectURL, "connect-url", "", "`URL` of a Connect worker")
+	flags.StringSliceVar(&f.registryURLs, "schema-registry-url", nil, "`URLs` of a schema registry")
+	flags.BoolVar(&o.PlaintextCredentials, "allow-plaintext-credentials", false, "send credentials to Connect or a registry on another machine over plain HTTP")
+	flags.StringVar(&o.OIDC.IssuerURL, "oidc-issuer-url", "", "`URL` of an OpenID Connect provider whose access tokens the brokers accept")
+	flags.StringVar(&o.OIDC.ClientID, "oidc-client-id", "", "the console's client `ID` at the provider; a secret is read from $"+oidcSecretEnv)
+	flags.StringSliceVar(&o.OIDC.Scopes, "oidc-scopes", strings.Split(config.OIDCScopes, ","), "`scopes` to request from the provider")
+	flags.StringVar(&o.OIDC.RedirectURL, "oidc-redirect-url", "", "the console's `URL` followed by "+config.OIDCCallbackPath+", behind a proxy that changes the Host header")
+	for _, name := range []string{"listen", "allowed-hosts", "connect-url", "schema-registry-url", "oidc-issuer-url", "oidc-client-id", "oidc-scopes", "oidc-redirect-url"} {
+		_ = cmd.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
+	}
+	flags.StringVar(&f.https.CertFile, "https-cert", "", "serve HTTPS with the certificate chain in this PEM `file`")
+	flags.StringVar(&f.https.KeyFile, "https-key", "", "PEM `file` with the key of --https-cert")
+	f.client.add(cmd)
+	f.logs.add(cmd, "info")
+}
+
+// consoleFlag returns the flag that stands for a broker's console.* setting.
+func consoleFlag(setting string) string {
+	return "--" + strings.ReplaceAll(strings.TrimPrefix(setting, "console."), ".", "-")
+}
+
+func (f *consoleFlags) run(ctx context.Context, p *Program) error {
+	outliveReaders()
+	logger, _, err := f.logs.logger(p)
+	if err != nil {
+		return err
+	}
+	cfg, err := f.config(p, logger)
+	if err != nil {
+		return err
+	}
+	handler, err := console.New(cfg)
+	if err != nil {
+		return err
+	}
+	defer handler.Close()
+	l, err := f.openListener()
+	if err != nil {
+		return err
+	}
+	f.https.Logger = logger
+	server, err := httpserver.Start(l, handler, f.https)
+	if err != nil {
+		return err
+	}
+	handler.WarnIfExposed(l.Addr(), f.https.CertFile != "")
+	fmt.Fprintln(p.Stdout, server.URL())
+
+	ctx, cancel := context.WithCancel(ctx)
+	var probing sync.WaitGroup
+	if !cfg.Cluster.Login {
+		probing.Go(func() { f.probe(ctx, logger) })
+	}
+	select {
+	case <-ctx.Done():
+	case err = <-server.Failed():
+	}
+	cancel()
+	probing.Wait()
+	handler.Interrupt()
+	return cmp.Or(err, server.Stop(context.WithoutCancel(ctx)))
+}
+
+func (f *consoleFlags) config(p *Program, logger *slog.Logger) (cfg console.Config, err error) {
+	if f.options.OIDC.IssuerURL != "" {
+		f.options.OIDC.ClientSecret, _ = p.getenv(oidcSecretEnv)
+	}
+	if err := f.options.Check(func(setting, format string, args ...any) error {
+		return usagef("%s: %s", consoleFlag(setting), fmt.Sprintf(format, args...))
+	}); err != nil {
+		return cfg, err
+	}
+	for _, url := range f.registryURLs {
+		if _, err := config.ParseServiceURL(url); err != nil {
+			return cfg, usagef("--schema-registry-url: %v", err)
+		}
+	}
+	cfg = console.Config{ConsoleOptions: f.options, RegistryURLs: f.registryURLs, NameOf: consoleFlag, Version: p.Version, Logger: logger}
+	if host, _, err := net.SplitHostPort(f.listen); err != nil {
+		return cfg, usagef("--listen %s: write it as HOST:PORT, for example 127.0.0.1:8080", f.listen)
+	} else if host != "" {
+		cfg.OwnHosts = []string{host}
+	}
+	if cfg.Cluster, err = f.cluster(p, logger); err != nil {
+		return cfg, err
+	}
+	switch oidc := cfg.OIDC.IssuerURL != ""; {
+	case oidc && !cfg.Cluster.Login:
+		return cfg, advisedf("--oidc-issuer-url needs a console with a login; write the brokers as SASL_SSL://HOST:PORT, and leave out --as-me")
+	case !oidc && cfg.Cluster.Login && len(cfg.Cluster.PasswordMechanisms) == 0:
+		logger.Warn("with OAUTHBEARER alone only the API can be used, with a token; for browsers add --oidc-issuer-url")
+	}
+	return cfg, nil
+}
+
+// cluster decides who visitors are to the brokers. It is the operator only with --as-me.
+func (f *consoleFlags) cluster(p *Program, logger *slog.Logger) (c console.Cluster, err error) {
+	seeds, err := f.client.seeds()
+	if err != nil {
+		return c, err
+	}
+	settings := f.client.settings
+	protocol := cmp.Or(settings[clientsec.Protocol], "PLAINTEXT")
+	c = console.Cluster{Brokers: func() []string { return seeds }, Dial: p.Dial, UseTLS: strings.HasSuffix(protocol, "SSL")}
+	var security *clientsec.Security
+	if c.Login = strings.HasPrefix(protocol, "SASL") && !f.asMe; c.Login {
+		if hasLogin(settings) {
+			logger.Info("visitors log in with their own credentials; to act with this command's, add --as-me")
+		}
+		c.PasswordMechanisms = passwordMechanisms(settings[clientsec.Mechanism], c.UseTLS)
+		transport := settings.Without(clientsec.IsSASL)
+		transport[clientsec.Protocol] = clientsec.ProtocolOf(c.UseTLS, false)
+		security, err = clientsec.New(transport)
+	} else if _, security, err = f.client.connection(); err == nil {
+		c.Shared = security.WithoutTLS()
+	}
+	if err != nil || !c.UseTLS {
+		return c, err
+	}
+	if c.TLS = security.TLSConfig; !c.Login && !f.asMe && len(c.TLS("").Certificates) > 0 {
+		return c, advisedf("every visitor would act with the client certificate; add --as-me for a personal console, or use a SASL listener so that visitors log in")
+	}
+	return c, nil
+}
+
+// passwordMechanisms returns what a visitor's password is tried with. PLAIN shows it to the network,
+// so without TLS it has to be asked for.
+func passwordMechanisms(named string, useTLS bool) []string {
+	switch scram := []string{clientsec.Scram512, clientsec.Scram256}; {
+	case strings.EqualFold(named, clientsec.OAuthBearer):
+		return nil
+	case useTLS || strings.EqualFold(named, clientsec.Plain):
+		return append(scram, clientsec.Plain)
+	default:
+		return scram
+	}
+}
+
+func (f *consoleFlags) openListener() (net.Listener, error) {
+	address, err := net.ResolveTCPAddr("tcp", f.listen)
+	switch {
+	case err != nil:
+		return nil, usagef("--listen %s: %v", f.listen, err)
+	case f.asMe && !address.IP.IsLoopback():
+		return nil, advisedf("with --as-me, whoever reaches --listen %s would act as you; listen on 127.0.0.1, or leave out --as-me", f.listen)
+	}
+	l, err := net.ListenTCP("tcp", address)
+	if err != nil {
+		return nil, fmt.Errorf("%w; choose another address with --listen", err)
+	}
+	return l, nil
+}
+
+// probe explains brokers that cannot be used. That is no reason to exit: they may be starting.
+func (f *consoleFlags) probe(ctx context.Context, logger *slog.Logger) {
+	seeds, _ := f.client.seeds() // resolved before
+	client, err := f.client.dialAny(ctx, seeds, nil)
+	if err == nil {
+		client.Close()
+	} else if ctx.Err() == nil {
+		logger.Warn("the console cannot use the brokers yet", "err", err)
+	}
+}

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"context"
+	"crypto/x509/pkix"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/certs"
+)
+
+// getText returns the status and the body of a response. login is USER:PASSWORD, or "".
+func getText(url, login string) (string, error) {
+	req, err := http.NewRequest(http.MethodGet, url, nil)
+	if err != nil {
+		return "", err
+	}
+	if user, password, ok := strings.Cut(login, ":"); ok {
+		req.SetBasicAuth(user, password)
+	}
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	return fmt.Sprint(resp.StatusCode, " ", string(body)), err
+}
+
+// scriptGet is the script command "get FILE PATH", which requests PATH of the URL in FILE.
+func scriptGet(ts *testscript.TestScript, _ bool, args []string) {
+	text, err := getText(strings.TrimSpace(ts.ReadFile(args[0]))+args[1], "")
+	ts.Check(err)
+	fmt.Fprint(ts.Stdout(), text)
+}
+
+// startConsole runs moldau console until the test ends, and returns its URL.
+func startConsole(t *testing.T, args ...string) string {
+	t.Helper()
+	var stdout, stderr lockedBuffer
+	p := &Program{Stdout: &stdout, Stderr: &stderr}
+	ctx, cancel := context.WithCancel(t.Context())
+	var status int
+	exited, exit := context.WithCancel(context.Background())
+	go func() {
+		defer exit()
+		status = p.Main(ctx, append([]string{"console", "--listen", "127.0.0.1:0"}, args...))
+	}()
+	t.Cleanup(func() {
+		cancel()
+		if <-exited.Done(); status != statusOK {
+			t.Errorf("status %d: %s", status, stderr.String())
+		}
+	})
+	(&testCluster{t: t}).await("the URL", func() bool { return strings.HasSuffix(stdout.String(), "\n") || exited.Err() != nil })
+	return strings.TrimSpace(stdout.String())
+}
+
+func TestConsoleActsAsTheOperatorOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	cluster := embedded.Start(t, embedded.TLS(), embedded.User("ops", "ops-secret"), embedded.User("ann", "ann-secret"))
+	var properties strings.Builder
+	for name, value := range cluster.ClientProperties("ops") {
+		fmt.Fprintf(&properties, "%s=%s\n", name, strings.ReplaceAll(value, "\n", `\n`))
+	}
+	file := filepath.Join(t.TempDir(), "client.properties")
+	if err := os.WriteFile(file, []byte(properties.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	shared, personal := startConsole(t, "--command-config", file), startConsole(t, "--command-config", file, "--as-me")
+	for _, c := range []struct{ url, login, want string }{
+		{shared + "/api/v1/cluster/health", "", "401 "},
+		{shared + "/api/v1/cluster/health", "ann:ann-secret", "200 "},
+		{shared + "/api/v1/session", "ann:ann-secret", `"user":"ann"`},
+		{personal + "/api/v1/cluster/health", "", "200 "},
+		{personal + "/api/v1/session", "", `"user":"ops"`},
+	} {
+		if got, err := getText(c.url, c.login); !strings.Contains(got, c.want) {
+			t.Errorf("%s as %q: %s, %v; want %s", c.url, c.login, got, err, c.want)
+		}
+	}
+}
+
+func TestConsoleDoesNotShareAClientCertificate(t *testing.T) {
+	t.Parallel()
+	authority, err := certs.NewAuthority("test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := authority.Issue(certs.Request{Subject: pkix.Name{CommonName: "ops"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "ops.pem")
+	if err := os.WriteFile(file, pair.Keystore(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	got := startCluster(t).run("", "console", "--listen", "127.0.0.1:0", "--tls-cert", file, "--tls-key", file)
+	if got.status != statusUsage || !strings.Contains(got.stderr, "every visitor would act with the client certificate") {
+		t.Errorf("status %d: %s", got.status, got.stderr)
+	}
+}

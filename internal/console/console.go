@@ -1,0 +1,209 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/api"
+	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/httpserver"
+)
+
+// Config configures a Console.
+type Config struct {
+	config.ConsoleOptions
+	RegistryURLs []string
+	// OwnHosts are allowed as AllowedHosts are.
+	OwnHosts []string
+	// NameOf returns what the operator calls a console.* setting, for messages. Nil means that name.
+	NameOf  func(setting string) string
+	Version string
+	Logger  *slog.Logger
+
+	Cluster Cluster
+}
+
+// A Cluster says how the console reaches the brokers.
+type Cluster struct {
+	// Brokers returns the bootstrap addresses, at least one. They may change.
+	Brokers func() []string
+	Dial    clientsec.DialFunc // nil dials with package net
+	// TLS returns the configuration for a connection to host. It may be nil unless UseTLS is set.
+	// The HTTP services may have certificates that it trusts, and never see its client certificate.
+	TLS    func(host string) *tls.Config
+	UseTLS bool
+
+	// Login makes visitors log in by SASL. A password is tried with each of PasswordMechanisms.
+	Login              bool
+	PasswordMechanisms []string
+	// Shared is the SASL login, without TLS, of all visitors if Login is not set. Nil means none.
+	Shared *clientsec.Security
+}
+
+// A Console is the handler of the page and the API. It is safe for concurrent use.
+type Console struct {
+	cfg      Config
+	hosts    []string
+	services *services
+	auth     *httpserver.Authenticator // nil without a login
+	oidc     *oidcLogin                // nil unless configured
+	sessions sessions
+	// recheckInterval is how long the brokers' acceptance of a visitor's credentials is relied on.
+	recheckInterval time.Duration
+
+	ctx    context.Context // ended by Interrupt
+	cancel context.CancelFunc
+	work   sync.WaitGroup // requests, and the checks that they start
+
+	mu  sync.Mutex // also orders the start of a request and Interrupt
+	api *api.API   // nil until it is needed
+}
+
+// New returns a console. It does not connect.
+func New(cfg Config) (c *Console, err error) {
+	if cfg.NameOf == nil {
+		cfg.NameOf = func(setting string) string { return setting }
+	}
+	if cfg.Cluster.Dial == nil {
+		cfg.Cluster.Dial = new(net.Dialer).DialContext
+	}
+	cfg.Version = cmp.Or(cfg.Version, "unknown")
+	c = &Console{cfg: cfg, hosts: slices.Concat(cfg.AllowedHosts, cfg.OwnHosts), recheckInterval: 10 * time.Second}
+	if c.services, err = newServices(&c.cfg); err != nil {
+		return nil, err
+	}
+	if cfg.Cluster.Login {
+		c.auth, err = httpserver.NewAuthenticator(httpserver.AuthConfig{
+			Client: []kgo.Opt{kgo.Dialer(c.cfg.Cluster.dialBroker)}, Brokers: cfg.Cluster.Brokers,
+			Mechanisms: cfg.Cluster.PasswordMechanisms, Logger: cfg.Logger,
+		})
+		if err != nil {
+			return nil, err
+		}
+		if cfg.OIDC.IssuerURL != "" {
+			c.oidc = newOIDCLogin(cfg.OIDC, &c.cfg.Cluster)
+		}
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	return c, nil
+}
+
+// WarnIfExposed logs what a console on address lacks, if other machines can reach it.
+func (c *Console) WarnIfExposed(address net.Addr, https bool) {
+	switch tcp, ok := address.(*net.TCPAddr); {
+	case ok && tcp.IP.IsLoopback():
+	case c.auth == nil:
+		c.cfg.Logger.Warn("the console has no login, so whoever reaches its port can use the cluster; "+
+			"use a SASL listener, or bind the console to 127.0.0.1 (docs/console.md)", "address", address.String(), "read_only", c.cfg.ReadOnly)
+	case !https:
+		c.cfg.Logger.Warn("the console has no TLS, so passwords and records cross the network unencrypted; "+
+			"give it a certificate, or let only a proxy with TLS reach its port (docs/console.md)", "address", address.String())
+	}
+}
+
+func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	setSecurityHeaders(w.Header())
+	if problem := c.guard(r); problem != "" {
+		httpserver.WriteError(w, http.StatusForbidden, problem)
+		return
+	}
+	switch path := r.URL.Path; {
+	case within(path, "/api"):
+		c.serveWork(w, r, c.serveAPI)
+	case path == oidcLoginPath && c.oidc != nil && r.Method == http.MethodGet:
+		c.serveWork(w, r, c.startOIDC)
+	case path == oidcCallbackPath && c.oidc != nil && r.Method == http.MethodGet:
+		c.serveWork(w, r, c.finishOIDC)
+	default:
+		servePage(w, r, bundle)
+	}
+}
+
+// within reports whether path is dir or below it.
+func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
+
+// serveWork runs a handler that Interrupt cancels and Close waits for.
+func (c *Console) serveWork(w http.ResponseWriter, r *http.Request, handle http.HandlerFunc) {
+	c.mu.Lock()
+	stopping := c.ctx.Err() != nil
+	if !stopping {
+		c.work.Add(1)
+		defer c.work.Done()
+	}
+	c.mu.Unlock()
+	if stopping {
+		httpserver.WriteError(w, http.StatusServiceUnavailable, "the console is stopping")
+		return
+	}
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
+	handle(w, r.WithContext(ctx))
+}
+
+func (c *Console) serveAPI(w http.ResponseWriter, r *http.Request) {
+	if path := r.URL.Path; path == sessionPath || path == api.Prefix+"/openapi.json" || path == api.Prefix+"/openapi.yaml" {
+		c.routes().ServeHTTP(w, withExchange(w, r))
+		return
+	}
+	v, err := c.identify(r)
+	if err != nil {
+		refusal := httpserver.LoginError(w.Header(), err, !fromBrowser(r))
+		httpserver.WriteError(w, refusal.Code, refusal.Message)
+		return
+	}
+	ctx, stop := c.watch(r.Context(), v)
+	defer stop()
+	c.routes().ServeHTTP(w, r.WithContext(api.WithCaller(ctx, c.caller(v))))
+}
+
+// routes builds the API at its first use, because describing its types takes memory.
+func (c *Console) routes() *api.API {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.api == nil {
+		c.api = api.New(api.Config{
+			Version: c.cfg.Version, ReadOnly: c.cfg.ReadOnly, RegistryURLs: c.cfg.RegistryURLs, ConnectURL: c.cfg.ConnectURL, Logger: c.cfg.Logger,
+		})
+		c.sessionRoutes(c.api.Huma())
+	}
+	return c.api
+}
+
+func (c *Console) caller(v *visitor) *api.Caller {
+	cluster := &c.cfg.Cluster
+	return &api.Caller{
+		Key: v.key, Name: v.name,
+		Kafka:     append(v.login.Options(), kgo.SeedBrokers(cluster.Brokers()...), kgo.Dialer(cluster.dialBroker)),
+		Anonymous: c.services.as(new(clientsec.Security)), Transport: c.services.as(v.login),
+	}
+}
+
+// Interrupt cancels all requests and rejects new ones, so that the HTTP server need not wait for
+// streams when it stops.
+func (c *Console) Interrupt() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cancel()
+}
+
+// Close ends all sessions and closes all connections. The HTTP server must have stopped.
+func (c *Console) Close() {
+	c.Interrupt()
+	c.work.Wait()
+	if c.api != nil {
+		c.api.Close()
+	}
+	c.services.transport.CloseIdleConnections()
+}
