@@ -14,13 +14,13 @@ import (
 
 // ACL is an acl.Rule with JSON names. Its values are Kafka's, such as TOPIC, PREFIXED and READ.
 type ACL struct {
-	Resource   acl.ResourceType            `json:"resource_type"`
-	Pattern    kmsg.ACLResourcePatternType `json:"pattern_type"`
-	Operation  acl.Operation               `json:"operation"`
-	Permission kmsg.ACLPermissionType      `json:"permission"`
-	Name       string                      `json:"resource_name"`
-	Principal  string                      `json:"principal"`
-	Host       string                      `json:"host"`
+	Resource   acl.ResourceType            `json:"resource_type" enum:"TOPIC,GROUP,CLUSTER,TRANSACTIONAL_ID,DELEGATION_TOKEN,USER"`
+	Pattern    kmsg.ACLResourcePatternType `json:"pattern_type" enum:"LITERAL,PREFIXED"`
+	Operation  acl.Operation               `json:"operation" enum:"ALL,READ,WRITE,CREATE,DELETE,ALTER,DESCRIBE,CLUSTER_ACTION,DESCRIBE_CONFIGS,ALTER_CONFIGS,IDEMPOTENT_WRITE,CREATE_TOKENS,DESCRIBE_TOKENS,UNKNOWN"`
+	Permission kmsg.ACLPermissionType      `json:"permission" enum:"ALLOW,DENY"`
+	Name       string                      `json:"resource_name" doc:"* is every name, and the cluster's is kafka-cluster."`
+	Principal  string                      `json:"principal" doc:"Such as User:alice; User:* is everyone."`
+	Host       string                      `json:"host" doc:"The client's IP address, or *."`
 }
 
 // Covers reports whether the rule's pattern matches a resource.

@@ -65,12 +65,16 @@ func (v *Cluster) ask(ctx context.Context, broker kmsg.Requestor) error {
 
 // askAdditions finds out which replicas are being added, if any replica is out of sync.
 func (v *Cluster) askAdditions(ctx context.Context, broker kmsg.Requestor) {
-	for _, t := range v.Topics {
-		if slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) < len(p.Replicas) }) {
-			v.adding = ListAdditions(ctx, broker, func() { _ = v.ask(ctx, broker) }) // a failure leaves the earlier view
-			return
-		}
+	if AnyOutOfSync(v.Topics) {
+		v.adding = ListAdditions(ctx, broker, func() { _ = v.ask(ctx, broker) }) // a failure leaves the earlier view
 	}
+}
+
+// AnyOutOfSync reports whether a replica is not in sync, as is one that a move is still copying.
+func AnyOutOfSync(topics []kmsg.MetadataResponseTopic) bool {
+	return slices.ContainsFunc(topics, func(t kmsg.MetadataResponseTopic) bool {
+		return slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) < len(p.Replicas) })
+	})
 }
 
 // DescribeMembers lists the brokers that are registered, by their ids.
@@ -105,7 +109,7 @@ type Broker struct {
 	ID         int32  `json:"id"`
 	Address    string `json:"address"` // "" where the broker is not registered
 	Rack       string `json:"rack"`
-	State      string `json:"state"`
+	State      string `json:"state" enum:"up,fenced,missing,unreachable" doc:"Fenced has missed heartbeats, missing has replicas but is not registered, and unreachable (only in the API) is not fenced but does not respond."`
 	Controller bool   `json:"controller"` // it leads the quorum
 	Leads      int    `json:"leads"`      // partitions
 	Replicas   int    `json:"replicas"`

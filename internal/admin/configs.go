@@ -68,6 +68,14 @@ type Config struct {
 	Synonyms []ConfigValue `json:"synonyms"`
 }
 
+// A DocumentedConfig is a Config with what a form needs to edit it.
+type DocumentedConfig struct {
+	Config
+	Type          string `json:"type" doc:"Kafka's name, such as LONG, LIST or PASSWORD."`
+	ReadOnly      bool   `json:"read_only" doc:"It cannot be changed while the broker runs."`
+	Documentation string `json:"documentation"`
+}
+
 // ConfigValue is a value and where it is set.
 type ConfigValue struct {
 	Name   string  `json:"name"`
@@ -85,14 +93,28 @@ func DescribeConfigs(ctx context.Context, client *kgo.Client, r Resource) ([]Con
 }
 
 func describeConfigsAt(ctx context.Context, broker kmsg.Requestor, r Resource) ([]Config, error) {
+	documented, err := requestConfigs(ctx, broker, r, false)
+	configs := make([]Config, len(documented))
+	for i, c := range documented {
+		configs[i] = c.Config
+	}
+	return configs, err
+}
+
+// DocumentConfigs returns the configs of a resource as one broker has them, sorted by name.
+func DocumentConfigs(ctx context.Context, broker kmsg.Requestor, r Resource) ([]DocumentedConfig, error) {
+	return requestConfigs(ctx, broker, r, true)
+}
+
+func requestConfigs(ctx context.Context, broker kmsg.Requestor, r Resource, documentation bool) ([]DocumentedConfig, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.IncludeSynonyms = true
+	req.IncludeSynonyms, req.IncludeDocumentation = true, documentation
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: resourceKinds[r.Kind].resourceType, ResourceName: r.Name}}
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, fmt.Errorf("reading the configs of %s: %w", r, err)
 	}
-	configs := []Config{}
+	configs := []DocumentedConfig{}
 	for _, described := range resp.Resources {
 		if err := r.responseError(described.ErrorCode, described.ErrorMessage); err != nil {
 			return nil, err
@@ -102,10 +124,10 @@ func describeConfigsAt(ctx context.Context, broker kmsg.Requestor, r Resource) (
 			for _, s := range c.ConfigSynonyms {
 				config.Synonyms = append(config.Synonyms, ConfigValue{s.Name, s.Value, s.Source.String()})
 			}
-			configs = append(configs, config)
+			configs = append(configs, DocumentedConfig{config, c.ConfigType.String(), c.ReadOnly, orZero(c.Documentation)})
 		}
 	}
-	slices.SortFunc(configs, func(a, b Config) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(configs, func(a, b DocumentedConfig) int { return strings.Compare(a.Name, b.Name) })
 	return configs, nil
 }
 
@@ -157,4 +179,33 @@ func (r Resource) responseError(code int16, message *string) error {
 		return TopicError(r.Name, err, "")
 	}
 	return fmt.Errorf("%s: %w", r, ResponseError(code, message))
+}
+
+// ConfigBatch is how many topics one DescribeConfigs request asks about.
+const ConfigBatch = 1000
+
+// TopicConfig returns the value of one config by topic. A topic that has been deleted meanwhile, or
+// whose configs this client may not describe, is left out.
+func TopicConfig(ctx context.Context, broker kmsg.Requestor, topics []kmsg.MetadataResponseTopic, name string) (map[string]string, error) {
+	values := make(map[string]string)
+	for batch := range slices.Chunk(topics, ConfigBatch) {
+		req := kmsg.NewPtrDescribeConfigsRequest()
+		for _, t := range batch {
+			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: TopicName(t), ConfigNames: []string{name},
+			})
+		}
+		resp, err := req.RequestWith(ctx, broker)
+		if err != nil {
+			return nil, fmt.Errorf("reading configs: %w", err)
+		}
+		for _, r := range resp.Resources {
+			for _, c := range r.Configs {
+				if c.Name == name && c.Value != nil {
+					values[r.ResourceName] = *c.Value
+				}
+			}
+		}
+	}
+	return values, nil
 }

@@ -48,6 +48,21 @@ func DescribeFeatures(ctx context.Context, client *kgo.Client, members []kmsg.De
 	})
 }
 
+// FinalizedFeatures returns the most recent levels that the brokers report, by feature, and whether
+// any of them is Moldau.
+func FinalizedFeatures(brokers []BrokerFeatures) (levels map[string]int16, moldau bool) {
+	var newest BrokerFeatures
+	for _, b := range brokers {
+		if b.Err == nil && (newest.finalized == nil || b.epoch > newest.epoch) {
+			newest = b
+		}
+		if _, ok := b.supported[VersionFeature]; ok {
+			moldau = true
+		}
+	}
+	return newest.finalized, moldau
+}
+
 // FeatureUpgrade is the finalized level of a feature and the level that an upgrade gives it.
 type FeatureUpgrade struct {
 	Name string `json:"name"`
@@ -67,22 +82,20 @@ type UpgradePlan struct {
 // PlanUpgrade aims at the highest levels that any broker supports, and treats a broker that
 // supports less as a blocker. Finalizing cannot be undone, so it never settles for a part.
 func PlanUpgrade(members []kmsg.DescribeClusterResponseBroker, brokers []BrokerFeatures) UpgradePlan {
-	highest, newest := map[string]int16{}, BrokerFeatures{}
+	highest := map[string]int16{}
 	for _, b := range brokers {
 		for name, level := range b.supported {
 			highest[name] = max(highest[name], level)
 		}
-		if b.Err == nil && (newest.finalized == nil || b.epoch > newest.epoch) {
-			newest = b
-		}
 	}
 	var plan UpgradePlan
-	if _, moldau := highest[VersionFeature]; !moldau {
+	finalized, moldau := FinalizedFeatures(brokers)
+	if !moldau {
 		return plan
 	}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(highest)), func(name string) bool { return name == VersionFeature })
 	for _, name := range append([]string{VersionFeature}, others...) {
-		from := newest.finalized[name]
+		from := finalized[name]
 		plan.Features = append(plan.Features, FeatureUpgrade{name, from, max(from, highest[name])})
 	}
 	if pending := plan.Pending(); len(pending) > 0 {

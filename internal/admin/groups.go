@@ -66,7 +66,7 @@ func (g *Group) ActiveError(action string) error {
 	if len(g.Members) > 0 {
 		who = fmt.Sprintf("has %s: %s", prose.Count(len(g.Members), "active member"), prose.FirstNames(g.Members))
 	}
-	return fmt.Errorf("group %q %s; stop its consumers, then %s", g.Name, who, action)
+	return explainf(kerr.NonEmptyGroup, "group %q %s; stop its consumers, then %s", g.Name, who, action)
 }
 
 // UnknownGroupError says that a group does not exist.
@@ -226,21 +226,27 @@ func newMember(id string, instanceID *string, clientID, host string, assigned ka
 
 // groupFailures collects the groups for which a request failed, so that they make one error.
 type groupFailures struct {
-	names []string
-	cause error
+	names     []string
+	cause     error
+	forbidden []string // apart, so that a caller can leave out the names that its user may not see
 }
 
 // add records err, if any, and reports whether there was one.
 func (f *groupFailures) add(group string, err error) bool {
-	if err != nil {
+	if errors.Is(err, kerr.GroupAuthorizationFailed) {
+		f.forbidden = append(f.forbidden, strconv.Quote(group))
+	} else if err != nil {
 		f.names, f.cause = append(f.names, strconv.Quote(group)), cmp.Or(f.cause, err)
 	}
 	return err != nil
 }
 
 func (f *groupFailures) err(verb string) error {
-	if f.cause == nil {
-		return nil
+	explain := func(names []string, cause error) error {
+		if len(names) == 0 {
+			return nil
+		}
+		return explainf(cause, "cannot %s group %s (%s); try again, or run moldau cluster health", verb, prose.FirstNames(names), ErrorName(cause))
 	}
-	return fmt.Errorf("cannot %s group %s (%s); try again, or run moldau cluster health", verb, prose.FirstNames(f.names), ErrorName(f.cause))
+	return errors.Join(explain(f.names, f.cause), explain(f.forbidden, kerr.GroupAuthorizationFailed))
 }

@@ -73,36 +73,16 @@ func CheckHealth(ctx context.Context, client *kgo.Client, bootstrap kmsg.Request
 	return judge(v, minISR), nil
 }
 
-// ConfigBatch is how many topics one DescribeConfigs request asks about.
-const ConfigBatch = 1000
-
-// describeMinISR returns min.insync.replicas of the topics. One that has gone meanwhile, or that this client may not
-// describe, is left out.
+// describeMinISR returns min.insync.replicas of the topics, as far as TopicConfig does.
 func describeMinISR(ctx context.Context, broker kmsg.Requestor, topics []kmsg.MetadataResponseTopic) (map[string]int, error) {
+	values, err := TopicConfig(ctx, broker, topics, "min.insync.replicas")
 	minISR := make(map[string]int)
-	for batch := range slices.Chunk(topics, ConfigBatch) {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		for _, t := range batch {
-			r := kmsg.NewDescribeConfigsRequestResource()
-			r.ResourceType, r.ResourceName, r.ConfigNames = kmsg.ConfigResourceTypeTopic, TopicName(t), []string{"min.insync.replicas"}
-			req.Resources = append(req.Resources, r)
-		}
-		resp, err := req.RequestWith(ctx, broker)
-		if err != nil {
-			return nil, fmt.Errorf("reading configs: %w", err)
-		}
-		for _, r := range resp.Resources {
-			for _, c := range r.Configs {
-				if c.Value == nil {
-					continue
-				}
-				if n, err := strconv.Atoi(*c.Value); err == nil {
-					minISR[r.ResourceName] = n
-				}
-			}
+	for topic, value := range values {
+		if n, err := strconv.Atoi(value); err == nil {
+			minISR[topic] = n
 		}
 	}
-	return minISR, nil
+	return minISR, err
 }
 
 // judge finds what is wrong in a cluster.

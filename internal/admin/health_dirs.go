@@ -39,6 +39,25 @@ func describeDirs(ctx context.Context, client *kgo.Client, members []kmsg.Descri
 	})
 }
 
+// Disk is the space of the volumes that hold a broker's data directories, in bytes.
+type Disk struct{ Used, Total int64 }
+
+// DescribeDisks returns the disks of the brokers that report them. Directories with equal figures are
+// taken to share a volume.
+func DescribeDisks(ctx context.Context, client *kgo.Client, members []kmsg.DescribeClusterResponseBroker) map[int32]Disk {
+	disks := make(map[int32]Disk)
+	for _, b := range describeDirs(ctx, client, members) {
+		counted := make(map[Disk]bool)
+		for _, d := range b.dirs {
+			if volume := (Disk{d.TotalBytes - d.UsableBytes, d.TotalBytes}); d.ErrorCode == 0 && d.TotalBytes > 0 && !counted[volume] {
+				sum := disks[b.broker.NodeID]
+				disks[b.broker.NodeID], counted[volume] = Disk{sum.Used + volume.Used, sum.Total + volume.Total}, true
+			}
+		}
+	}
+	return disks
+}
+
 func (h *Health) judgeDirs(all []brokerDirs) {
 	for _, b := range all {
 		if b.err != nil {

@@ -189,3 +189,12 @@ func topicsOf(partitions []TopicPartition) []string {
 	}
 	return slices.Compact(topics)
 }
+
+// Topics returns the topics of the partitions, sorted. The result is not nil.
+func (g *GroupLag) Topics() []string {
+	topics := []string{}
+	for _, p := range g.Partitions {
+		topics = append(topics, p.Topic)
+	}
+	return slices.Compact(topics)
+}

@@ -67,7 +67,7 @@ func ReadLagSeconds(ctx context.Context, client *kgo.Client, groups []*Group, no
 		g.total()
 	}
 	if cause != nil {
-		return fmt.Errorf("cannot read the first unread record of %s (%s), so the lag in seconds is unknown; try again, or with a longer --timeout",
+		return explainf(cause, "cannot read the first unread record of %s (%s), so the lag in seconds is unknown; try again, or with a longer --timeout",
 			prose.FirstNames(slices.Compact(failed)), ErrorName(cause))
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -89,7 +88,7 @@ type DeadLetters struct {
 // redriven. The timeout bounds each step here and in the methods, so ctx needs no deadline.
 func OpenDeadLetters(ctx context.Context, client *kgo.Client, q *Queue, timeout time.Duration) (*DeadLetters, error) {
 	if q.DeadLetterTopic == "" {
-		return nil, errors.New(cmp.Or(q.Warning(), "the dead-letter topic is unknown"))
+		return nil, invalidf("%s", cmp.Or(q.Warning(), "the dead-letter topic is unknown"))
 	}
 	d := &DeadLetters{scanner: scanner{client, timeout}, queue: q, redriven: make(map[letterID]bool)}
 	var err error
@@ -132,7 +131,7 @@ func (d *DeadLetters) locate(ctx context.Context, topic string) (string, map[Top
 func (d *DeadLetters) readEntry(r *kgo.Record) error {
 	var e ledgerEntry
 	if err := json.Unmarshal(r.Value, &e); err != nil || e.Version != ledgerVersion {
-		return fmt.Errorf("offset %d of topic %q is not a list of redriven letters that this release can read; "+
+		return invalidf("offset %d of topic %q is not a list of redriven letters that this release can read; "+
 			"use a later release, or, if something else writes to that topic, choose another dead-letter topic", r.Offset, r.Topic)
 	}
 	if e.TopicID == d.topicID {

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -64,8 +63,9 @@ func listOffsets(ctx context.Context, client *kgo.Client, partitions []TopicPart
 	}
 	missing := slices.DeleteFunc(slices.Clone(partitions), func(p TopicPartition) bool { _, ok := offsets[p]; return ok })
 	if len(missing) > 0 {
-		return offsets, fmt.Errorf("cannot read the offsets of %s (%s); run moldau cluster health to find the cause",
-			prose.FirstNames(missing), ErrorName(cmp.Or(cause, error(kerr.UnknownTopicOrPartition))))
+		cause = cmp.Or(cause, error(kerr.UnknownTopicOrPartition))
+		return offsets, explainf(cause, "cannot read the offsets of %s (%s); run moldau cluster health to find the cause",
+			prose.FirstNames(missing), ErrorName(cause))
 	}
 	return offsets, nil
 }

@@ -60,7 +60,7 @@ func SelectPartitions(ctx context.Context, client *kgo.Client, selectors []Topic
 	for _, s := range selectors {
 		switch count := counts[s.Topic]; {
 		case s.Partition >= count:
-			return nil, fmt.Errorf("topic %q has no partition %d; its partitions are 0 to %d", s.Topic, s.Partition, count-1)
+			return nil, explainf(kerr.UnknownTopicOrPartition, "topic %q has no partition %d; its partitions are 0 to %d", s.Topic, s.Partition, count-1)
 		case s.Partition != AllPartitions:
 			selected = append(selected, s)
 		default:
@@ -104,4 +104,37 @@ func PartitionSizes(ctx context.Context, client *kgo.Client, leaders map[TopicPa
 	}
 	asking.Wait()
 	return sizes
+}
+
+// MeasurePartitions returns the ranges and the sizes of the partitions that have a leader, and an
+// error that names those whose range is unknown.
+func MeasurePartitions(ctx context.Context, client *kgo.Client, leaders map[TopicPartition]int32) (map[TopicPartition]Range, map[TopicPartition]int64, error) {
+	var sizes map[TopicPartition]int64
+	var asking sync.WaitGroup
+	asking.Go(func() { sizes = PartitionSizes(ctx, client, leaders) })
+	ranges, err := ListRanges(ctx, client, slices.DeleteFunc(sortedPartitions(leaders), func(p TopicPartition) bool { return leaders[p] < 0 }))
+	asking.Wait()
+	return ranges, sizes, err
+}
+
+// AddPartitions raises the number of a topic's partitions, which is from.
+func AddPartitions(ctx context.Context, client *kgo.Client, topic string, from, to int32, validateOnly bool) error {
+	switch {
+	case to == from:
+		return nil
+	case to < from:
+		return invalidf("topic %q has %d partitions, and partitions cannot be removed; create a smaller topic and copy the records", topic, from)
+	}
+	update := kadm.NewClient(client).UpdatePartitions
+	if validateOnly {
+		update = kadm.NewClient(client).ValidateUpdatePartitions
+	}
+	results, err := update(ctx, int(to), topic)
+	if err != nil {
+		return fmt.Errorf("adding partitions to topic %q: %w", topic, err)
+	}
+	if r := results[topic]; r.Err != nil {
+		return TopicError(topic, r.Err, r.ErrMessage)
+	}
+	return nil
 }

@@ -21,7 +21,7 @@ const DeadLetterTopicConfig = "errors.deadletterqueue.topic.name"
 // A Queue is a share group with, after ReadSettings, its settings.
 type Queue struct {
 	*Group
-	Configs                map[string]string `json:"configs"`           // in effect; nil if unknown
+	Configs                map[string]string `json:"configs" nullable:"true" doc:"In effect; null if unknown."`
 	DeadLetterTopic        string            `json:"dead_letter_topic"` // "" for none
 	DeadLetterTopicMissing bool              `json:"dead_letter_topic_missing"`
 }
@@ -167,7 +167,7 @@ func (p *ResetPlan) checkQueueDeletions(offsets map[TopicPartition]*int64) error
 	deleted := p.deletedTopics()
 	for _, at := range sortedPartitions(offsets) {
 		if offsets[at] != nil && slices.Contains(deleted, at.Topic) && !slices.ContainsFunc(p.Changes, func(c OffsetChange) bool { return c.TopicPartition == at }) {
-			return fmt.Errorf("the offsets of a queue are deleted for a whole topic; add %s:%d=%d or %[1]s:%[2]d=none", at.Topic, at.Partition, *offsets[at])
+			return invalidf("the offsets of a queue are deleted for a whole topic; add %s:%d=%d or %[1]s:%[2]d=none", at.Topic, at.Partition, *offsets[at])
 		}
 	}
 	return nil

@@ -69,7 +69,11 @@ func ListQuotas(ctx context.Context, broker kmsg.Requestor, filter QuotaEntity) 
 
 // SetQuota sets the limits of q. Other limits of its entity remain.
 func SetQuota(ctx context.Context, broker kmsg.Requestor, q Quota) error {
-	return alterQuota(ctx, broker, q, false)
+	limits := make(map[string]*float64)
+	for name, limit := range q.Limits {
+		limits[name] = &limit
+	}
+	return AlterQuota(ctx, broker, q.Entity, limits)
 }
 
 // RemoveQuota removes the named limits of an entity, or all. It returns what they were, and fails
@@ -82,21 +86,26 @@ func RemoveQuota(ctx context.Context, broker kmsg.Requestor, entity QuotaEntity,
 	for _, q := range quotas {
 		maps.DeleteFunc(q.Limits, func(name string, _ float64) bool { return len(names) > 0 && !slices.Contains(names, name) })
 		if len(q.Entity) == len(entity) && len(q.Limits) > 0 {
-			return q, alterQuota(ctx, broker, q, true)
+			limits := make(map[string]*float64)
+			for name := range q.Limits {
+				limits[name] = nil
+			}
+			return q, AlterQuota(ctx, broker, q.Entity, limits)
 		}
 	}
 	return Quota{}, fmt.Errorf("%s has no such quota; list quotas with moldau quota ls", entity)
 }
 
-func alterQuota(ctx context.Context, broker kmsg.Requestor, q Quota, remove bool) error {
+// AlterQuota sets limits of an entity, and removes those that are nil.
+func AlterQuota(ctx context.Context, broker kmsg.Requestor, entity QuotaEntity, limits map[string]*float64) error {
 	var entry kmsg.AlterClientQuotasRequestEntry
-	for kind, name := range q.Entity {
+	for kind, name := range entity {
 		entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind, Name: name})
 	}
-	for _, name := range slices.Sorted(maps.Keys(q.Limits)) {
-		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: name, Value: q.Limits[name], Remove: remove})
+	for _, name := range slices.Sorted(maps.Keys(limits)) {
+		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: name, Value: orZero(limits[name]), Remove: limits[name] == nil})
 	}
-	req, doing := kmsg.NewPtrAlterClientQuotasRequest(), "changing the quota of "+q.Entity.String()
+	req, doing := kmsg.NewPtrAlterClientQuotasRequest(), "changing the quota of "+entity.String()
 	req.Entries = append(req.Entries, entry)
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {

@@ -58,9 +58,9 @@ func FetchTopics(ctx context.Context, broker kmsg.Requestor, names []string) ([]
 func TopicError(topic string, err error, message string) error {
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return fmt.Errorf("topic %q does not exist; list topics with moldau topic ls, or create it with moldau topic create", topic)
+		return explainf(err, "topic %q does not exist; list topics with moldau topic ls, or create it with moldau topic create", topic)
 	case message != "":
-		return fmt.Errorf("topic %q: %s (%s)", topic, message, ErrorName(err))
+		return explainf(err, "topic %q: %s (%s)", topic, message, ErrorName(err))
 	}
 	return fmt.Errorf("topic %q: %w", topic, err)
 }
@@ -86,7 +86,7 @@ func HalfTime(ctx context.Context) (context.Context, context.CancelFunc) {
 func ResponseError(code int16, message *string) error {
 	err := kerr.ErrorForCode(code)
 	if err != nil && message != nil && *message != "" {
-		return fmt.Errorf("%s (%s)", *message, ErrorName(err))
+		return explainf(err, "%s (%s)", *message, ErrorName(err))
 	}
 	return err
 }

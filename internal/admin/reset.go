@@ -58,7 +58,7 @@ func PlanReset(ctx context.Context, client *kgo.Client, r Reset) (*ResetPlan, er
 	selectors := slices.Concat(r.Select, sortedPartitions(r.Exact))
 	if len(selectors) == 0 {
 		if selectors = sortedPartitions(committed); len(selectors) == 0 {
-			return nil, fmt.Errorf("group %q has no committed offsets; name the topics to reset", r.Group)
+			return nil, invalidf("group %q has no committed offsets; name the topics to reset", r.Group)
 		}
 	}
 	partitions, err := SelectPartitions(ctx, client, selectors)
@@ -80,7 +80,7 @@ func PlanReset(ctx context.Context, client *kgo.Client, r Reset) (*ResetPlan, er
 		case r.Shift == nil:
 			c.To = r.Exact[p]
 		case c.From == nil:
-			return nil, fmt.Errorf("group %q has no committed offset in %s to shift; leave that partition out, or reset it to a position", r.Group, p)
+			return nil, invalidf("group %q has no committed offset in %s to shift; leave that partition out, or reset it to a position", r.Group, p)
 		default:
 			c.moveWithinRange(*c.From + min(*r.Shift, math.MaxInt64-*c.From))
 		}
@@ -109,7 +109,7 @@ func idleOffsets(ctx context.Context, client *kgo.Client, r Reset) (map[TopicPar
 	}
 	switch g := groups[0]; {
 	case g.IsQueue() && !r.Queue:
-		return nil, fmt.Errorf("group %q is a share group; reset it with moldau queue reset", r.Group)
+		return nil, invalidf("group %q is a share group; reset it with moldau queue reset", r.Group)
 	case g.Active():
 		return nil, g.ActiveError("reset it")
 	}
@@ -172,5 +172,5 @@ func (p *ResetPlan) explain(failed map[TopicPartition]error) error {
 	if errors.Is(cause, kerr.UnknownMemberID) || errors.Is(cause, kerr.GroupSubscribedToTopic) {
 		next = "a consumer has joined the group meanwhile; stop it, then " + next
 	}
-	return fmt.Errorf("group %q was not reset in %s (%s); %s", p.Group, prose.FirstNames(partitions), ErrorName(cause), next)
+	return explainf(cause, "group %q was not reset in %s (%s); %s", p.Group, prose.FirstNames(partitions), ErrorName(cause), next)
 }

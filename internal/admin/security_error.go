@@ -12,11 +12,11 @@ import (
 func securityError(doing, right string, err error, message string) error {
 	switch {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return fmt.Errorf("%s: not authorized (%s); connect as a super user, or as one who has %s on the cluster", doing, ErrorName(err), right)
+		return explainf(err, "%s: not authorized (%s); connect as a super user, or as one who has %s on the cluster", doing, ErrorName(err), right)
 	case errors.Is(err, kerr.SecurityDisabled):
-		return fmt.Errorf("%s: the cluster has no authorizer, so every client may do everything (%s); set authorizer.class.name on all nodes", doing, ErrorName(err))
+		return explainf(err, "%s: the cluster has no authorizer, so every client may do everything (%s); set authorizer.class.name on all nodes", doing, ErrorName(err))
 	case message != "":
-		return fmt.Errorf("%s: %s (%s)", doing, message, ErrorName(err))
+		return explainf(err, "%s: %s (%s)", doing, message, ErrorName(err))
 	}
 	return fmt.Errorf("%s: %w", doing, err)
 }

@@ -39,7 +39,7 @@ func PlanTrim(ctx context.Context, client *kgo.Client, selectors []TopicPartitio
 	for _, p := range partitions {
 		r := ranges[p]
 		if located[p] > r.End {
-			return nil, fmt.Errorf("offset %d is past the end of %s, which is %d; name single partitions as TOPIC:PARTITION, or trim to the end", located[p], p, r.End)
+			return nil, invalidf("offset %d is past the end of %s, which is %d; name single partitions as TOPIC:PARTITION, or trim to the end", located[p], p, r.End)
 		}
 		plan = append(plan, Trim{p, r.Start, max(r.Start, located[p]), r.End})
 	}
@@ -54,11 +54,11 @@ func checkDeletable(ctx context.Context, client *kgo.Client, topics []string) er
 	}
 	for _, t := range described {
 		if t.Name == offsetsTopic || t.Name == transactionsTopic || t.Name == shareTopic {
-			return fmt.Errorf("topic %q holds the state of coordinators and cannot be trimmed", t.Name)
+			return invalidf("topic %q holds the state of coordinators and cannot be trimmed", t.Name)
 		}
 		for _, c := range t.Configs {
 			if c.Key == "cleanup.policy" && strings.TrimSpace(c.MaybeValue()) == "compact" {
-				return fmt.Errorf("topic %q has cleanup.policy=compact and cannot be trimmed; write tombstones, or set cleanup.policy=compact,delete, which also applies retention", t.Name)
+				return invalidf("topic %q has cleanup.policy=compact and cannot be trimmed; write tombstones, or set cleanup.policy=compact,delete, which also applies retention", t.Name)
 			}
 		}
 	}
@@ -84,7 +84,7 @@ func ApplyTrim(ctx context.Context, adm *kadm.Client, plan []Trim) ([]Trim, erro
 		}
 	}
 	if len(failed) > 0 {
-		return done, fmt.Errorf("the trim of %s is not confirmed (%s); check moldau topic describe, then run it again", prose.FirstNames(failed), ErrorName(cause))
+		return done, explainf(cause, "the trim of %s is not confirmed (%s); check moldau topic describe, then run it again", prose.FirstNames(failed), ErrorName(cause))
 	}
 	return done, nil
 }

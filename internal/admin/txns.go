@@ -78,7 +78,7 @@ func FindOpenTxns(ctx context.Context, client *kgo.Client, leaders map[TopicPart
 		return cmp.Or(a.Compare(b.TopicPartition), cmp.Compare(a.StartOffset, b.StartOffset))
 	})
 	if unchecked := slices.SortedFunc(maps.Keys(failed), TopicPartition.Compare); len(unchecked) > 0 {
-		return open, fmt.Errorf("cannot read the producers of %s (%s)", prose.FirstNames(unchecked), ErrorName(failed[unchecked[0]]))
+		return open, explainf(failed[unchecked[0]], "cannot read the producers of %s (%s)", prose.FirstNames(unchecked), ErrorName(failed[unchecked[0]]))
 	}
 	return open, nil
 }
@@ -166,7 +166,7 @@ func checkSeesAllTxns(ctx context.Context, broker *kgo.Broker) error {
 	}
 	for _, t := range resp.TransactionStates {
 		if t.ErrorCode == kerr.TransactionalIDAuthorizationFailed.Code {
-			return errors.New("telling a hanging transaction from a running one needs Describe on all transactional ids (*)")
+			return explainf(kerr.TransactionalIDAuthorizationFailed, "telling a hanging transaction from a running one needs Describe on all transactional ids (*)")
 		}
 	}
 	return nil

@@ -14,6 +14,9 @@ import (
 // ScramMechanisms are the mechanisms for which a cluster stores passwords.
 var ScramMechanisms = []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
 
+// ScramIterations is the default number of iterations of a password's hash.
+const ScramIterations = 8192
+
 // User is a SCRAM user. Users of other mechanisms are not stored in the cluster.
 type User struct {
 	Name        string       `json:"name"`

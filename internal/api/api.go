@@ -3,7 +3,10 @@ package api
 import (
 	"log/slog"
 	"net/http"
+	"net/url"
 	"strings"
+	"sync"
+	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -32,16 +35,25 @@ type API struct {
 	mux     *http.ServeMux
 	huma    huma.API
 	clients clientPool
+
+	redriving sync.Map // the names of the queues that a request is redriving
 }
 
 // New returns an API. It does not connect.
 func New(cfg Config) *API {
 	a := &API{cfg: cfg, mux: http.NewServeMux()}
-	spec := httpserver.APIConfig("Moldau", cfg.Version)
-	spec.OpenAPIPath = Prefix + "/openapi"
-	a.huma = humago.New(a.mux, spec)
+	a.huma = humago.New(a.mux, humaConfig(cfg.Version))
+	a.mux.Handle("GET "+Prefix+"/openapi.json", a.documentHandler())
 
 	a.clusterRoutes()
+	a.topicRoutes()
+	a.configRoutes()
+	a.groupRoutes()
+	a.queueRoutes()
+	a.transactionRoutes()
+	a.aclRoutes()
+	a.userRoutes()
+	a.quotaRoutes()
 
 	a.mux.HandleFunc("/", a.noRoute)
 	return a
@@ -50,7 +62,32 @@ func New(cfg Config) *API {
 // Huma returns what further operations are registered on, so that the OpenAPI document has them.
 func (a *API) Huma() huma.API { return a.huma }
 
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.mux.ServeHTTP(w, r) }
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if err := checkPath(r.URL); err != nil {
+		writeStatusError(w, err)
+		return
+	}
+	// This is what curl -d sends unless told otherwise. No route takes a form.
+	if strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded") {
+		r = r.Clone(r.Context())
+		r.Header.Set("Content-Type", "application/json")
+	}
+	a.mux.ServeHTTP(w, r)
+}
+
+// checkPath rejects the names that Kafka's protocol cannot carry.
+func checkPath(u *url.URL) error {
+	if !utf8.ValidString(u.Path) {
+		return statusErrorf(http.StatusBadRequest, "the path is not percent-encoded UTF-8")
+	}
+	for segment := range strings.SplitSeq(u.EscapedPath(), "/") {
+		name, _ := url.PathUnescape(segment) // EscapedPath is a valid encoding
+		if err := checkLengths("a name in the path", name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // Close closes the Kafka clients. Requests must have ended.
 func (a *API) Close() { a.clients.close() }

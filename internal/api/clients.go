@@ -2,19 +2,17 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/serde"
 )
 
@@ -25,7 +23,7 @@ const (
 	clientsMax     = 256
 	dialTimeout    = 3 * time.Second
 	// retryTimeout is short, so that a page can say which broker is down instead of waiting for it.
-	retryTimeout    = 3 * time.Second
+	retryTimeout    = 2 * time.Second
 	registryTimeout = 5 * time.Second
 )
 
@@ -33,7 +31,9 @@ const (
 type call struct {
 	caller *Caller
 	// client is for requests. A handler that consumes or produces makes its own with newClient.
-	client *kgo.Client
+	client   *kgo.Client
+	peers    *peerSet
+	surveyed atomic.Pointer[survey] // the latest of any request; nil before the first
 	// registry and schemas are nil without a schema registry.
 	registry *sr.Client
 	schemas  *serde.Registry
@@ -52,25 +52,41 @@ func (c *call) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat(base, c.caller.Kafka, []kgo.Opt{kgo.DialTimeout(dialTimeout)}, opts)...)
 }
 
-// broker returns the broker that responds first, for requests that any can handle.
-func (c *call) broker(ctx context.Context) (kmsg.Requestor, error) {
-	ctx, cancel := admin.HalfTime(ctx)
-	defer cancel()
-	all := append(c.client.SeedBrokers(), c.client.DiscoveredBrokers()...)
-	broker, err := admin.First(ctx, all, func(ctx context.Context, b *kgo.Broker) (*kgo.Broker, error) {
-		// The request outlives the race: cancelling it would close a connection that others share.
-		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*dialTimeout)
-		defer cancel()
-		_, err := b.Request(asking, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
-		return b, err
-	})
-	switch {
-	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return nil, errLoginExpired
-	case err != nil:
-		return nil, statusErrorf(http.StatusServiceUnavailable, "no broker responds: %v", firstError(err))
+// newSharedClient is newClient for a client that skips the brokers which surveys find silent. It
+// suits a request that does not last long.
+func (c *call) newSharedClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	return c.newClient(append(opts, kgo.DialTLSConfig(nil), kgo.Dialer(c.peers.dial))...)
+}
+
+// survey finds out which brokers respond, and fails if none does.
+func (c *call) survey(ctx context.Context) error {
+	s, err := c.peers.survey(ctx)
+	if err == nil {
+		c.surveyed.Store(s)
 	}
-	return broker, nil
+	return err
+}
+
+// isDown reports whether a broker was fenced or did not respond at the last survey.
+func (c *call) isDown(id int32) bool {
+	s := c.surveyed.Load()
+	return s != nil && s.down[id] != ""
+}
+
+// anyBroker returns a broker that responded at the last survey, for requests that any can handle.
+func (c *call) anyBroker() kmsg.Requestor {
+	if s := c.surveyed.Load(); s != nil && len(s.up) > 0 {
+		return c.client.Broker(int(s.up[0]))
+	}
+	return c.client // the advertised addresses are unreachable, but a seed may not be
+}
+
+// broker is anyBroker after a new survey, for a handler that is not registered with route.
+func (c *call) broker(ctx context.Context) (kmsg.Requestor, error) {
+	if err := c.survey(ctx); err != nil {
+		return nil, err
+	}
+	return c.anyBroker(), nil
 }
 
 // A clientPool has the current call of each recent caller. The zero value is empty.
@@ -116,7 +132,10 @@ func (a *API) newCall(caller *Caller) (c *call, err error) {
 		}
 		c.schemas = serde.NewRegistry(c.registry)
 	}
-	if c.client, err = c.newClient(); err != nil {
+	if c.peers, err = newPeerSet(c.newClient); err == nil {
+		c.client, err = c.newSharedClient()
+	}
+	if err != nil {
 		return nil, fmt.Errorf("cannot create a Kafka client: %w", err)
 	}
 	return c, nil
@@ -132,6 +151,7 @@ func (p *clientPool) release(c *call) {
 	p.mu.Unlock()
 	if last {
 		c.client.Close()
+		c.peers.close()
 	}
 }
 

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/httpserver"
 )
 
@@ -26,6 +28,9 @@ func toStatusError(err error) *httpserver.Error {
 	if chosen, ok := errors.AsType[*httpserver.Error](err); ok {
 		return chosen
 	}
+	if _, noUser := errors.AsType[*admin.UnknownUserError](err); noUser || admin.IsUnknownGroup(err) || errors.Is(err, admin.ErrNotQueue) {
+		return &httpserver.Error{Code: http.StatusNotFound, Message: err.Error()}
+	}
 	if kafka, ok := errors.AsType[*kerr.Error](err); ok {
 		return &httpserver.Error{Code: statusOf(kafka), Message: err.Error()}
 	}
@@ -43,7 +48,8 @@ func statusOf(err *kerr.Error) int {
 		return http.StatusForbidden
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound, kerr.ResourceNotFound:
 		return http.StatusNotFound
-	case kerr.TopicAlreadyExists, kerr.NonEmptyGroup, kerr.SecurityDisabled:
+	case kerr.TopicAlreadyExists, kerr.NonEmptyGroup, kerr.UnknownMemberID, kerr.GroupSubscribedToTopic, kerr.ReassignmentInProgress,
+		kerr.SecurityDisabled, kerr.TopicDeletionDisabled:
 		return http.StatusConflict
 	case kerr.MessageTooLarge, kerr.RecordListTooLarge:
 		return http.StatusRequestEntityTooLarge
@@ -58,10 +64,18 @@ func statusOf(err *kerr.Error) int {
 	return http.StatusUnprocessableEntity
 }
 
-// firstError returns the first of joined errors, which for a list of brokers are much alike.
-func firstError(err error) error {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		return joined.Unwrap()[0]
+// writeStatusError responds with an error outside of huma.
+func writeStatusError(w http.ResponseWriter, err error) {
+	chosen := toStatusError(err)
+	httpserver.WriteError(w, chosen.Code, chosen.Message)
+}
+
+// checkLengths rejects a string that is too long for Kafka's protocol. A broker would close the connection.
+func checkLengths(what string, texts ...string) error {
+	for _, text := range texts {
+		if len(text) > math.MaxInt16 {
+			return statusErrorf(http.StatusUnprocessableEntity, "%.300s has %d bytes; Kafka allows at most %d", what, len(text), math.MaxInt16)
+		}
 	}
-	return err
+	return nil
 }

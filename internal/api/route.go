@@ -33,10 +33,17 @@ func (o operation) describe() huma.Operation {
 
 type response[Body any] struct{ Body *Body }
 
-// route registers a handler that responds with JSON. Its errors go through toStatusError.
+// noContent is the result of a handler that responds with status 204.
+type noContent struct{}
+
+// A previewer is the input of a change that can be a dry run, which the read-only mode allows.
+type previewer interface{ dryRun() bool }
+
+// route registers a handler that responds with JSON. It runs only if a broker responds. Its errors go
+// through toStatusError, and take precedence over its result.
 func route[In, Out any](a *API, op operation, handle func(context.Context, *call, *In) (*Out, error)) {
-	huma.Register(a.huma, op.describe(), func(ctx context.Context, in *In) (*response[Out], error) {
-		if op.changes() && a.cfg.ReadOnly {
+	run := func(ctx context.Context, in *In) (*Out, error) {
+		if p, ok := any(in).(previewer); a.cfg.ReadOnly && op.changes() && !(ok && p.dryRun()) {
 			return nil, errReadOnly
 		}
 		c, err := a.acquire(ctx)
@@ -44,12 +51,23 @@ func route[In, Out any](a *API, op operation, handle func(context.Context, *call
 			return nil, toStatusError(err)
 		}
 		defer a.clients.release(c)
+		if err := c.survey(ctx); err != nil {
+			return nil, toStatusError(err)
+		}
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		out, err := handle(ctx, c, in)
 		if err != nil {
 			return nil, toStatusError(err)
 		}
-		return &response[Out]{out}, nil
+		return out, nil
+	}
+	if _, empty := any((*Out)(nil)).(*noContent); empty {
+		huma.Register(a.huma, op.describe(), run)
+		return
+	}
+	huma.Register(a.huma, op.describe(), func(ctx context.Context, in *In) (*response[Out], error) {
+		out, err := run(ctx, in)
+		return &response[Out]{out}, err
 	})
 }

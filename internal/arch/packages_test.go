@@ -104,7 +104,7 @@ var packages = map[string]rule{
 	"internal/balance":             layer(1),
 	"internal/certs":               layer(1),
 	"internal/admin/filter":        layer(1),
-	"internal/admin":               layer(1),
+	"internal/admin":               layer(1, "internal/balance"),
 	"internal/log":                 layer(1),
 	"internal/record":              layer(0, "internal/ids", "internal/checksum", "internal/invariant"),
 	"internal/wire":                layer(0, "internal/ids"),

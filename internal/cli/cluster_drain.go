@@ -36,7 +36,7 @@ The controller runs the moves, so they go on if this command is interrupted. Run
 			if err != nil {
 				return err
 			}
-			command := balance.Command{Action: balance.Drain, Brokers: convertIDs[ids.NodeID](brokers), FewerRacks: fewerRacks}
+			command := balance.Command{Action: balance.Drain, Brokers: admin.ConvertIDs[ids.NodeID](brokers), FewerRacks: fewerRacks}
 			job := moveJob{
 				inScope:    func(m admin.Move) bool { return admin.Overlap(m.From, brokers) || admin.Overlap(m.To, brokers) },
 				reached:    func(_ string, _ int32, replicas []int32) bool { return !admin.Overlap(replicas, brokers) },

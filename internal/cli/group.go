@@ -5,13 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/admin"
@@ -76,11 +73,7 @@ func (p *Program) groupList() *cobra.Command {
 func (p *Program) printGroups(groups []*admin.Group, output *outputFlag) error {
 	list := []listedGroup{}
 	for _, g := range groups {
-		topics := []string{}
-		for _, part := range g.Partitions {
-			topics = append(topics, part.Topic)
-		}
-		list = append(list, listedGroup{g.Name, g.Type, g.ProtocolType, g.State, g.Coordinator, len(g.Members), slices.Compact(topics), g.Lag})
+		list = append(list, listedGroup{g.Name, g.Type, g.ProtocolType, g.State, g.Coordinator, len(g.Members), g.Topics(), g.Lag})
 	}
 	if output.json() {
 		return printJSON(p.Stdout, list)
@@ -213,15 +206,9 @@ func (p *Program) printLag(groups []*admin.Group, output *outputFlag) error {
 	return tab.flush()
 }
 
-// deletedGroup is one element of group rm -o json.
-type deletedGroup struct {
-	Name    string `json:"name"`
-	Existed bool   `json:"existed"`
-}
-
 func (p *Program) groupRemove() *cobra.Command {
 	client := &clientFlags{p: p}
-	return p.removeCommand(client, deleteGroups, &cobra.Command{
+	return p.removeCommand(client, admin.DeleteGroups, &cobra.Command{
 		Use:               "rm GROUP...",
 		Aliases:           []string{"delete"},
 		Short:             "Delete groups that have no members, with their offsets",
@@ -231,7 +218,7 @@ func (p *Program) groupRemove() *cobra.Command {
 }
 
 // removeCommand completes cmd as group rm or queue rm.
-func (p *Program) removeCommand(client *clientFlags, remove func(context.Context, *kgo.Client, []string, bool) ([]deletedGroup, error), cmd *cobra.Command) *cobra.Command {
+func (p *Program) removeCommand(client *clientFlags, remove func(context.Context, *kgo.Client, []string, bool) ([]admin.DeletedGroup, error), cmd *cobra.Command) *cobra.Command {
 	output, ifExists := outputFlag{}, false
 	cmd.RunE = run(func(cmd *cobra.Command, names []string) error {
 		return client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
@@ -257,35 +244,4 @@ func (p *Program) removeCommand(client *clientFlags, remove func(context.Context
 	output.add(cmd, "table", "json")
 	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a group does not exist")
 	return cmd
-}
-
-// deleteGroups returns the groups that are gone, and the errors of the others.
-func deleteGroups(ctx context.Context, client *kgo.Client, names []string, ifExists bool) ([]deletedGroup, error) {
-	results, err := kadm.NewClient(client).DeleteGroups(ctx, slices.Compact(slices.Sorted(slices.Values(names)))...)
-	var errs []error
-	if err != nil {
-		errs = append(errs, fmt.Errorf("deleting groups: %w", err))
-	}
-	list := []deletedGroup{}
-	for _, r := range results.Sorted() {
-		missing := errors.Is(r.Err, kerr.GroupIDNotFound)
-		switch {
-		case r.Err == nil, missing && ifExists:
-			list = append(list, deletedGroup{r.Group, !missing})
-		case missing:
-			errs = append(errs, &admin.UnknownGroupError{Group: r.Group})
-		default:
-			errs = append(errs, whyNotDeleted(ctx, client, r))
-		}
-	}
-	return list, errors.Join(errs...)
-}
-
-func whyNotDeleted(ctx context.Context, client *kgo.Client, r kadm.DeleteGroupResponse) error {
-	if errors.Is(r.Err, kerr.NonEmptyGroup) {
-		if groups, _ := admin.DescribeGroups(ctx, client, r.Group); len(groups) == 1 && groups[0].Active() {
-			return groups[0].ActiveError("delete it")
-		}
-	}
-	return fmt.Errorf("group %q was not deleted: %w", r.Group, r.Err)
 }

@@ -42,7 +42,7 @@ func (m *mover) wait(ctx context.Context, known []admin.Move, inScope func(admin
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
 			return err
 		case err == nil:
-			m.measure(ctx, moves)
+			admin.MeasureMoves(ctx, m.client, moves)
 			bar.update(time.Now(), moves)
 		case !failing:
 			bar.note("the controller did not respond; retrying (%v)", err)

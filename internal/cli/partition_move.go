@@ -80,7 +80,7 @@ func (c *manualMove) run(ctx context.Context, m *mover, args []string) error {
 	if err != nil {
 		return err
 	}
-	m.measure(ctx, moves)
+	admin.MeasureMoves(ctx, m.client, moves)
 	if !c.dryRun {
 		if err := c.submit(ctx, m, moves, job); err != nil {
 			return explainInterrupt(ctx, err, "the command may have taken effect; check with moldau partition moves")
@@ -194,7 +194,7 @@ func (p *Program) partitionMoves() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				m.measure(ctx, moves)
+				admin.MeasureMoves(ctx, m.client, moves)
 				return p.printMoves(moves, &output)
 			})
 		}),

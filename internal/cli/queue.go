@@ -182,17 +182,17 @@ func (p *Program) queueRemove() *cobra.Command {
 	})
 }
 
-// deleteQueues is deleteGroups, but leaves groups of other kinds alone.
-func deleteQueues(ctx context.Context, client *kgo.Client, names []string, ifExists bool) ([]deletedGroup, error) {
-	list := []deletedGroup{}
+// deleteQueues is admin.DeleteGroups, but leaves groups of other kinds alone.
+func deleteQueues(ctx context.Context, client *kgo.Client, names []string, ifExists bool) ([]admin.DeletedGroup, error) {
+	list := []admin.DeletedGroup{}
 	var errs []error
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		var deleted []deletedGroup
+		var deleted []admin.DeletedGroup
 		_, err := admin.DescribeShareGroups(ctx, client, name)
 		if err == nil {
-			deleted, err = deleteGroups(ctx, client, []string{name}, ifExists)
+			deleted, err = admin.DeleteGroups(ctx, client, []string{name}, ifExists)
 		} else if ifExists && admin.IsUnknownGroup(err) {
-			deleted, err = []deletedGroup{{Name: name}}, nil
+			deleted, err = []admin.DeletedGroup{{Name: name}}, nil
 		}
 		list, errs = append(list, deleted...), append(errs, err)
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/admin"
@@ -104,7 +103,7 @@ func (f *alterFlags) alterEach(ctx context.Context, client *kgo.Client, topics [
 			t.Configs, err = alterConfigs(ctx, client, admin.Resource{Kind: admin.TopicResource, Name: name}, values, dryRun)
 		}
 		if err == nil {
-			err = addPartitions(ctx, kadm.NewClient(client), t)
+			err = admin.AddPartitions(ctx, client, name, t.PartitionsFrom, t.PartitionsTo, dryRun)
 		}
 		if err != nil {
 			return altered, err
@@ -112,27 +111,6 @@ func (f *alterFlags) alterEach(ctx context.Context, client *kgo.Client, topics [
 		altered = append(altered, t)
 	}
 	return altered, nil
-}
-
-func addPartitions(ctx context.Context, adm *kadm.Client, t alteredTopic) error {
-	switch {
-	case t.PartitionsTo == t.PartitionsFrom:
-		return nil
-	case t.PartitionsTo < t.PartitionsFrom:
-		return fmt.Errorf("topic %q has %d partitions, and partitions cannot be removed; create a smaller topic and copy the records", t.Name, t.PartitionsFrom)
-	}
-	update := adm.UpdatePartitions
-	if t.DryRun {
-		update = adm.ValidateUpdatePartitions
-	}
-	results, err := update(ctx, int(t.PartitionsTo), t.Name)
-	if err != nil {
-		return fmt.Errorf("adding partitions to topic %q: %w", t.Name, err)
-	}
-	if r := results[t.Name]; r.Err != nil {
-		return admin.TopicError(t.Name, r.Err, r.ErrMessage)
-	}
-	return nil
 }
 
 func (f *alterFlags) printAltered(topics []alteredTopic) error {

@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -119,16 +116,11 @@ func (p *Program) measureTopics(ctx context.Context, client *kgo.Client, topics 
 	leaders := make(map[admin.TopicPartition]int32)
 	for _, t := range topics {
 		for _, part := range t.Partitions {
-			if part.Leader >= 0 {
-				leaders[admin.TopicPartition{Topic: t.Name, Partition: part.Partition}] = part.Leader
-			}
+			leaders[admin.TopicPartition{Topic: t.Name, Partition: part.Partition}] = part.Leader
 		}
 	}
-	var sizes map[admin.TopicPartition]int64
-	var asking sync.WaitGroup
-	asking.Go(func() { sizes = admin.PartitionSizes(ctx, client, leaders) })
-	ranges, err := admin.ListRanges(ctx, client, slices.SortedFunc(maps.Keys(leaders), admin.TopicPartition.Compare))
-	if asking.Wait(); err != nil {
+	ranges, sizes, err := admin.MeasurePartitions(ctx, client, leaders)
+	if err != nil {
 		fmt.Fprintf(p.Stderr, "warning: %s\n", safeText(err.Error()))
 	}
 	for _, t := range topics {

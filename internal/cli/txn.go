@@ -20,23 +20,6 @@ func (p *Program) txn() *cobra.Command {
 	return group("txn", "List, describe and abort transactions", p.txnList(), p.txnDescribe(), p.txnAbort())
 }
 
-// listedTxn is one element of txn ls -o json.
-type listedTxn struct {
-	TransactionalID string `json:"transactional_id"`
-	State           string `json:"state"`
-	ProducerID      int64  `json:"producer_id"`
-	Coordinator     int32  `json:"coordinator"`
-}
-
-// describedTxn is one element of txn describe -o json.
-type describedTxn struct {
-	listedTxn
-	ProducerEpoch int16                  `json:"producer_epoch"`
-	TimeoutMs     int32                  `json:"timeout_ms"`
-	StartMs       int64                  `json:"start_timestamp_ms"` // of the latest transaction; -1 for none
-	Partitions    []admin.TopicPartition `json:"partitions"`
-}
-
 // withClient runs do with a client, for up to --timeout.
 func (f *clientFlags) withClient(ctx context.Context, do func(context.Context, *kgo.Client) error) error {
 	client, err := f.dial(ctx)
@@ -78,9 +61,9 @@ func (p *Program) listTxns(ctx context.Context, client *kgo.Client, output *outp
 	if err != nil {
 		return fmt.Errorf("%w; run moldau cluster health to find the cause", err)
 	}
-	list := []listedTxn{}
+	list := []admin.ListedTxn{}
 	for _, t := range listed.Sorted() {
-		list = append(list, listedTxn{t.TxnID, t.State, t.ProducerID, t.Coordinator})
+		list = append(list, admin.ListedTxn{TransactionalID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator})
 	}
 	if output.json() {
 		return printJSON(p.Stdout, list)
@@ -154,7 +137,7 @@ func explainTxnsOff(err error) error {
 }
 
 func (p *Program) printDescribedTxns(described kadm.DescribedTransactions, output *outputFlag) error {
-	list := []describedTxn{}
+	list := []admin.Txn{}
 	var errs []error
 	for _, t := range described.Sorted() {
 		switch {
@@ -163,7 +146,7 @@ func (p *Program) printDescribedTxns(described kadm.DescribedTransactions, outpu
 		case t.Err != nil:
 			errs = append(errs, fmt.Errorf("transactional id %q: %w", t.TxnID, explainTxnsOff(t.Err)))
 		default:
-			list = append(list, newDescribedTxn(t))
+			list = append(list, admin.NewTxn(t))
 		}
 	}
 	if output.json() {
@@ -181,13 +164,4 @@ func (p *Program) printDescribedTxns(described kadm.DescribedTransactions, outpu
 		tab.row(t.TransactionalID, t.State, t.ProducerID, t.ProducerEpoch, t.Coordinator, timeText(t.StartMs), time.Duration(t.TimeoutMs)*time.Millisecond, partitions)
 	}
 	return errors.Join(append(errs, tab.flush())...)
-}
-
-func newDescribedTxn(t kadm.DescribedTransaction) describedTxn {
-	d := describedTxn{listedTxn{t.TxnID, t.State, t.ProducerID, t.Coordinator}, t.ProducerEpoch, t.TimeoutMillis, t.StartTimestamp, []admin.TopicPartition{}}
-	t.Topics.Each(func(topic string, partition int32) {
-		d.Partitions = append(d.Partitions, admin.TopicPartition{Topic: topic, Partition: partition})
-	})
-	slices.SortFunc(d.Partitions, admin.TopicPartition.Compare)
-	return d
 }

@@ -136,8 +136,8 @@ func TestTxnListAndDescribe(t *testing.T) {
 	if got.status != statusError || !strings.Contains(got.stderr, `transactional id "nobody" does not exist`) {
 		t.Errorf("%+v", got)
 	}
-	described := decodeJSON[[]describedTxn](t, got.stdout)
-	if len(described) != 1 || described[0].listedTxn != (listedTxn{"open", "Ongoing", 1, 1}) || described[0].TimeoutMs != 600_000 ||
+	described := decodeJSON[[]admin.Txn](t, got.stdout)
+	if len(described) != 1 || described[0].ListedTxn != (admin.ListedTxn{TransactionalID: "open", State: "Ongoing", ProducerID: 1, Coordinator: 1}) || described[0].TimeoutMs != 600_000 ||
 		described[0].StartMs < began || !slices.Equal(described[0].Partitions, []admin.TopicPartition{{Topic: "t", Partition: 0}}) {
 		t.Errorf("%+v", described)
 	}
@@ -153,7 +153,7 @@ func TestTxnAbortEndsOnlyHangingTransactions(t *testing.T) {
 	c.hang(0, hangingProducerID)
 	end := c.beginTxn("open", "a")
 	// A producer that its coordinator knows, in a partition that is not in its transaction.
-	known := decodeJSON[[]listedTxn](t, c.ok("", "txn", "ls", "-o", "json").stdout)[0].ProducerID
+	known := decodeJSON[[]admin.ListedTxn](t, c.ok("", "txn", "ls", "-o", "json").stdout)[0].ProducerID
 	c.hang(1, known)
 	got := c.hanging()
 	if len(got) != 2 || got[0].TopicPartition != (admin.TopicPartition{Topic: "t", Partition: 0}) || got[0].ProducerID != hangingProducerID || got[0].ProducerEpoch != 3 ||
@@ -182,7 +182,7 @@ func TestTxnAbortRefusesWithoutTheCoordinator(t *testing.T) {
 	nodes := embedded.Start(t, embedded.Nodes(3), embedded.Topic("t", 1), embedded.Config("transaction.state.log.replication.factor", "1"))
 	c := &testCluster{t: t, brokers: strings.Join(nodes.Addrs(), ",")}
 	c.beginTxn("open", "a")
-	coordinator := decodeJSON[[]listedTxn](t, c.ok("", "txn", "ls", "-o", "json").stdout)[0].Coordinator
+	coordinator := decodeJSON[[]admin.ListedTxn](t, c.ok("", "txn", "ls", "-o", "json").stdout)[0].Coordinator
 	if err := nodes.Stop(int(coordinator)); err != nil {
 		t.Fatal(err)
 	}

@@ -173,7 +173,7 @@ func (p *Program) userAdd() *cobra.Command {
 	}
 	flags.add(cmd)
 	cmd.Flags().StringVar(&mechanism, "mechanism", "", "store the password only for SCRAM-SHA-256 or SCRAM-SHA-512")
-	cmd.Flags().Int32Var(&iterations, "iterations", 8192, "iterations of the password hash, from 4096 to 16384")
+	cmd.Flags().Int32Var(&iterations, "iterations", admin.ScramIterations, "iterations of the password hash, from 4096 to 16384")
 	completeChoices(cmd, "mechanism", kadm.ScramSha256.String(), kadm.ScramSha512.String())
 	return cmd
 }

@@ -1,0 +1,49 @@
+package api
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+)
+
+// Partial is embedded in a response that may be incomplete.
+type Partial struct {
+	Warnings []string `json:"warnings" doc:"The brokers that are down, and what else could not be read."`
+}
+
+// partial names the brokers that are down, and has a warning for each of errs. It leaves out the
+// errors of missing rights: what the caller may not see is not missing, and must not be named.
+func (c *call) partial(errs ...error) Partial {
+	warnings := []string{}
+	if s := c.surveyed.Load(); s != nil {
+		for _, id := range slices.Sorted(maps.Keys(s.down)) {
+			warnings = append(warnings, s.down[id])
+		}
+	}
+	for _, err := range flatten(errs) {
+		if toStatusError(err).Code != http.StatusForbidden && !slices.Contains(warnings, err.Error()) {
+			warnings = append(warnings, err.Error())
+		}
+	}
+	return Partial{warnings}
+}
+
+// flatten replaces joined errors by their parts, and drops nil.
+func flatten(errs []error) (flat []error) {
+	for _, err := range errs {
+		if joined, ok := err.(interface{ Unwrap() []error }); ok {
+			flat = append(flat, flatten(joined.Unwrap())...)
+		} else if err != nil {
+			flat = append(flat, err)
+		}
+	}
+	return flat
+}
+
+// orEmpty turns nil into an empty slice, so that JSON has [] and not null.
+func orEmpty[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
