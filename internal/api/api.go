@@ -36,7 +36,8 @@ type API struct {
 	huma    huma.API
 	clients clientPool
 
-	redriving sync.Map // the names of the queues that a request is redriving
+	registry, connect *service
+	redriving         sync.Map // the names of the queues that a request is redriving
 }
 
 // New returns an API. It does not connect.
@@ -54,6 +55,7 @@ func New(cfg Config) *API {
 	a.aclRoutes()
 	a.userRoutes()
 	a.quotaRoutes()
+	a.forwardRoutes()
 
 	a.mux.HandleFunc("/", a.noRoute)
 	return a

@@ -39,10 +39,10 @@ func humaConfig(version string) huma.Config {
 	return cfg
 }
 
-// unmarshalBody accepts the byte order mark that some editors put before a file's JSON.
-func unmarshalBody(data []byte, v any) error {
-	return json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), v)
-}
+func unmarshalBody(data []byte, v any) error { return json.Unmarshal(withoutBOM(data), v) }
+
+// withoutBOM removes the byte order mark that some editors put before a file's JSON.
+func withoutBOM(data []byte) []byte { return bytes.TrimPrefix(data, []byte("\ufeff")) }
 
 // correctNulls makes the schema of a struct say where null occurs. huma allows it for every slice,
 // and for no pointer to a struct. Here a slice is null only if it has the tag nullable:"true".

@@ -11,6 +11,8 @@ import (
 // requestTimeout bounds a route that does not stream.
 const requestTimeout = 15 * time.Second
 
+const bodyReadTimeout = time.Minute
+
 // An operation describes a route in the OpenAPI document.
 type operation struct {
 	method, path string // the path is below Prefix
@@ -27,7 +29,7 @@ func (o operation) changes() bool { return o.method != http.MethodGet && !o.harm
 func (o operation) describe() huma.Operation {
 	return huma.Operation{
 		Method: o.method, Path: Prefix + o.path, OperationID: o.id, Tags: []string{o.tag}, Summary: o.summary,
-		DefaultStatus: o.status, MaxBodyBytes: o.bodyBytesMax, BodyReadTimeout: time.Minute,
+		DefaultStatus: o.status, MaxBodyBytes: o.bodyBytesMax, BodyReadTimeout: bodyReadTimeout,
 	}
 }
 
