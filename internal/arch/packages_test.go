@@ -27,6 +27,13 @@ var packages = map[string]rule{
 
 	"serde": layer(3),
 
+	"internal/registry":          layer(5, "internal/registry/rest", "internal/registry/store"),
+	"internal/registry/rest":     layer(5, "internal/registry/store"),
+	"internal/registry/store":    layer(5),
+	"internal/registry/election": layer(4),
+	"internal/registry/state":    layer(3),
+	"internal/topiclog":          layer(4),
+
 	"internal/schema/formats":     layer(2),
 	"internal/schema/avroschema":  layer(1),
 	"internal/schema/jsontree":    layer(0),
@@ -66,7 +73,7 @@ var packages = map[string]rule{
 	"internal/worker/task":       layer(7),
 	"internal/worker/plugins":    layer(6),
 	"internal/worker/group":      layer(5),
-	"internal/worker/store":      layer(4),
+	"internal/worker/store":      layer(4, "internal/topiclog"),
 	"internal/worker/clients":    layer(3),
 	"internal/worker/converters": layer(6),
 	"internal/worker/transforms": layer(6, "internal/worker/converters"),

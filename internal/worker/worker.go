@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/moldau/moldau/internal/topiclog"
 	"github.com/moldau/moldau/internal/worker/clients"
 	"github.com/moldau/moldau/internal/worker/group"
 	"github.com/moldau/moldau/internal/worker/store"
@@ -126,9 +127,9 @@ func (w *Worker) openStores(ctx context.Context) error {
 }
 
 // storageTopic returns the config, offset or status topic.
-func (w *Worker) storageTopic(kind string) store.Topic {
+func (w *Worker) storageTopic(kind string) topiclog.Topic {
 	cfg := w.Worker.Under(kind + ".storage.")
-	t := store.Topic{Name: cfg["topic"], Logger: w.logger, Client: append(w.client, kgo.ClientID(w.Worker["group.id"]+"-"+kind))}
+	t := topiclog.Topic{Name: cfg["topic"], Logger: w.logger, Client: append(w.client, kgo.ClientID(w.Worker["group.id"]+"-"+kind))}
 	t.Partitions, t.ReplicationFactor = int32(cfg.Int("partitions")), int16(cfg.Int("replication.factor"))
 	for _, name := range []string{"topic", "partitions", "replication.factor", "file.filename"} {
 		delete(cfg, name)

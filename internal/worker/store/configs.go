@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/topiclog"
 )
 
 // Target is the state that a user wants a connector to be in.
@@ -60,7 +62,7 @@ type ConfigEvents struct {
 
 // Configs holds the connectors of a cluster of workers.
 type Configs struct {
-	*topicLog
+	*topiclog.Log
 	events ConfigEvents
 	writer *writer
 
@@ -100,14 +102,14 @@ type (
 )
 
 // OpenConfigs opens the config topic and reads it. All writers use transactionalID.
-func OpenConfigs(ctx context.Context, t Topic, transactionalID string, events ConfigEvents) (*Configs, error) {
+func OpenConfigs(ctx context.Context, t topiclog.Topic, transactionalID string, events ConfigEvents) (*Configs, error) {
 	c := &Configs{events: events, connectors: map[string]Connector{}, targets: map[string]Target{}, fences: map[string]Fence{}}
 	c.writer = newWriter(t, transactionalID)
-	log, described, err := openLog(ctx, t, c.apply)
+	log, described, err := topiclog.Open(ctx, t, c.apply)
 	if err != nil {
 		return nil, err
 	}
-	c.topicLog = log
+	c.Log = log
 	if described.Partitions != 1 {
 		err = fmt.Errorf("the config topic %q has %d partitions, so its records have no order; name a topic with one", t.Name, described.Partitions)
 	} else {

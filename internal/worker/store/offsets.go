@@ -12,11 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/topiclog"
 )
 
 // Offsets holds the offsets of source connectors.
 type Offsets struct {
-	*topicLog
+	*topiclog.Log
 
 	mu sync.Mutex
 	// byConnector maps a connector, and a partition as JSON with sorted keys, to its offset.
@@ -31,9 +32,9 @@ type storedOffset struct {
 }
 
 // OpenOffsets opens an offsets topic.
-func OpenOffsets(ctx context.Context, t Topic) (o *Offsets, err error) {
+func OpenOffsets(ctx context.Context, t topiclog.Topic) (o *Offsets, err error) {
 	o = &Offsets{byConnector: map[string]map[string]storedOffset{}}
-	o.topicLog, _, err = openLog(ctx, t, o.apply)
+	o.Log, _, err = topiclog.Open(ctx, t, o.apply)
 	return o, err
 }
 
@@ -60,9 +61,6 @@ func (o *Offsets) apply(r *kgo.Record) (err error) {
 	o.byConnector[connector][string(encode(stored.Partition))] = stored
 	return nil
 }
-
-// Topic returns the name of the topic.
-func (o *Offsets) Topic() string { return o.topic }
 
 // Read returns a connector's offsets from some topics, after a Sync of each. For a partition that
 // several know, the last topic takes precedence.
@@ -112,7 +110,7 @@ func (o *Offsets) Record(connector string, offset connect.SourceOffset) (*kgo.Re
 	if key == nil {
 		key = encode([]any{connector, json.RawMessage(partition)})
 	}
-	return &kgo.Record{Topic: o.topic, Partition: -1, Key: key, Value: value}, nil
+	return &kgo.Record{Topic: o.Topic(), Partition: -1, Key: key, Value: value}, nil
 }
 
 // Write stores offsets outside any task.
@@ -125,5 +123,5 @@ func (o *Offsets) Write(ctx context.Context, connector string, offsets []connect
 		}
 		records = append(records, r)
 	}
-	return o.write(ctx, records...)
+	return o.Append(ctx, records...)
 }

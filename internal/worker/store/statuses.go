@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/topiclog"
 )
 
 // An ID names a task, or with Task set to -1 the connector itself.
@@ -83,7 +85,7 @@ type TopicUse struct{ Connector, Topic string }
 
 // Statuses holds the statuses of connectors and tasks, and the topics that they use.
 type Statuses struct {
-	*topicLog
+	*topiclog.Log
 
 	mu       sync.Mutex
 	statuses map[ID]Status
@@ -91,9 +93,9 @@ type Statuses struct {
 }
 
 // OpenStatuses opens the status topic.
-func OpenStatuses(ctx context.Context, t Topic) (s *Statuses, err error) {
+func OpenStatuses(ctx context.Context, t topiclog.Topic) (s *Statuses, err error) {
 	s = &Statuses{statuses: map[ID]Status{}, uses: map[TopicUse]bool{}}
-	s.topicLog, _, err = openLog(ctx, t, s.apply)
+	s.Log, _, err = topiclog.Open(ctx, t, s.apply)
 	return s, err
 }
 
@@ -150,7 +152,7 @@ type Report struct {
 func (s *Statuses) Write(ctx context.Context, report Report) error {
 	var records []*kgo.Record
 	add := func(key string, value []byte) {
-		records = append(records, &kgo.Record{Topic: s.topic, Key: []byte(key), Value: value})
+		records = append(records, &kgo.Record{Topic: s.Topic(), Key: []byte(key), Value: value})
 	}
 	for id, status := range report.Statuses {
 		key := connectorStatusPrefix + id.Connector
@@ -174,7 +176,7 @@ func (s *Statuses) Write(ctx context.Context, report Report) error {
 	if len(records) == 0 {
 		return nil
 	}
-	return s.write(ctx, records...)
+	return s.Append(ctx, records...)
 }
 
 func (u TopicUse) key() string {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/topiclog"
 	"github.com/moldau/moldau/internal/worker/clients"
 )
 
@@ -27,7 +28,7 @@ type writer struct {
 	turn    chan struct{} // holds a token during an update, so that a worker does not fence itself
 }
 
-func newWriter(t Topic, transactionalID string) *writer {
+func newWriter(t topiclog.Topic, transactionalID string) *writer {
 	return &writer{turn: make(chan struct{}, 1), options: slices.Concat(t.Client, []kgo.Opt{
 		kgo.TransactionalID(transactionalID), kgo.TransactionTimeout(updateTimeout), kgo.DefaultProduceTopic(t.Name),
 		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
@@ -56,7 +57,7 @@ func (c *Configs) Update(ctx context.Context, decide func(*Snapshot) ([]Change, 
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("writing to the config topic %q: %w", c.topic, err)
+		return fmt.Errorf("writing to the config topic %q: %w", c.Topic(), err)
 	}
 	return rejection
 }
@@ -101,5 +102,5 @@ func (c *Configs) tryUpdate(ctx context.Context, decide func(*Snapshot) []Change
 	if err := clients.Commit(writing, client); err != nil {
 		return err
 	}
-	return c.await(ctx, 0, records[len(records)-1].Offset+1)
+	return c.Await(ctx, 0, records[len(records)-1].Offset+1)
 }

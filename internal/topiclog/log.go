@@ -1,4 +1,4 @@
-package store
+package topiclog
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/worker/clients"
 )
 
-// A Topic says where a store is, and how to create it.
+// A Topic says where a log is, and how to create it.
 type Topic struct {
 	Name string
 	clients.NewTopic
@@ -25,12 +25,12 @@ type Topic struct {
 	Logger *slog.Logger
 }
 
-// segmentBytes is the default for new topics. The newest segment is never compacted, and a worker
+// segmentBytes is the default for new topics. The newest segment is never compacted, and a service
 // reads all of it when it starts.
 const segmentBytes = "33554432"
 
-// topicLog follows a compacted topic and appends to it.
-type topicLog struct {
+// A Log follows a compacted topic and appends to it.
+type Log struct {
 	topic  string
 	client *kgo.Client
 	logger *slog.Logger
@@ -41,8 +41,8 @@ type topicLog struct {
 	advanced chan struct{}   // closed and replaced whenever next changes
 }
 
-// openLog creates the topic if it is missing, and calls apply for each of its records, on one goroutine.
-func openLog(ctx context.Context, t Topic, apply func(*kgo.Record) error) (*topicLog, clients.Topic, error) {
+// Open creates the topic if it is missing, and calls apply for each of its records, on one goroutine.
+func Open(ctx context.Context, t Topic, apply func(*kgo.Record) error) (*Log, clients.Topic, error) {
 	client, err := kgo.NewClient(slices.Concat(t.Client, []kgo.Opt{
 		clients.Logger(t.Logger), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxBytes(4 << 20), kgo.FetchMaxWait(time.Second), kgo.ProducerLinger(0),
@@ -56,7 +56,7 @@ func openLog(ctx context.Context, t Topic, apply func(*kgo.Record) error) (*topi
 		client.Close()
 		return nil, described, fmt.Errorf("topic %q: %w", t.Name, err)
 	}
-	l := &topicLog{topic: t.Name, client: client, logger: t.Logger, done: make(chan struct{}), next: map[int32]int64{}, advanced: make(chan struct{})}
+	l := &Log{topic: t.Name, client: client, logger: t.Logger, done: make(chan struct{}), next: map[int32]int64{}, advanced: make(chan struct{})}
 	client.AddConsumeTopics(t.Name)
 	go l.follow(apply)
 	return l, described, nil
@@ -72,12 +72,12 @@ func ensureCompacted(ctx context.Context, client *kgo.Client, t Topic) (describe
 		return err
 	})
 	if policy, known := described.Configs["cleanup.policy"]; err == nil && known && policy != "compact" {
-		err = fmt.Errorf("it has cleanup.policy=%s, which would delete the workers' state; set cleanup.policy=compact", policy)
+		err = fmt.Errorf("it has cleanup.policy=%s, which would delete the state that it holds; set cleanup.policy=compact", policy)
 	}
 	return described, err
 }
 
-func (l *topicLog) follow(apply func(*kgo.Record) error) {
+func (l *Log) follow(apply func(*kgo.Record) error) {
 	defer close(l.done)
 	for {
 		fetches := l.client.PollFetches(context.Background())
@@ -86,7 +86,7 @@ func (l *topicLog) follow(apply func(*kgo.Record) error) {
 		}
 		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 			if p.Err != nil {
-				l.logger.Warn("cannot read a topic of the worker; retrying", "topic", l.topic, "err", p.Err)
+				l.logger.Warn("cannot read a topic; retrying", "topic", l.topic, "err", p.Err)
 			}
 			for _, r := range p.Records {
 				if r.Attrs.IsControl() {
@@ -103,7 +103,7 @@ func (l *topicLog) follow(apply func(*kgo.Record) error) {
 	}
 }
 
-func (l *topicLog) advance(partition int32, next int64) {
+func (l *Log) advance(partition int32, next int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.next[partition] = max(l.next[partition], next)
@@ -111,26 +111,37 @@ func (l *topicLog) advance(partition int32, next int64) {
 	l.advanced = make(chan struct{})
 }
 
+// Topic returns the name of the topic.
+func (l *Log) Topic() string { return l.topic }
+
 // Close stops following the topic.
-func (l *topicLog) Close() {
+func (l *Log) Close() {
 	l.client.Close()
 	<-l.done
 }
 
 // Sync waits until every record that was written before the call is applied. That includes waiting
 // for the transactions that are open now, because records behind them are not visible yet.
-func (l *topicLog) Sync(ctx context.Context) error {
+func (l *Log) Sync(ctx context.Context) error { return l.sync(ctx, (*kadm.Client).ListEndOffsets) }
+
+// SyncCommitted waits until every record that a reader could see before the call is applied. It does
+// not wait for open transactions.
+func (l *Log) SyncCommitted(ctx context.Context) error {
+	return l.sync(ctx, (*kadm.Client).ListCommittedOffsets)
+}
+
+func (l *Log) sync(ctx context.Context, listEnds func(*kadm.Client, context.Context, ...string) (kadm.ListedOffsets, error)) error {
 	var starts, ends kadm.ListedOffsets
 	admin := kadm.NewClient(l.client)
 	err := clients.Retry(ctx, clients.Transient, func() (err error) {
-		if ends, err = admin.ListEndOffsets(ctx, l.topic); err == nil {
+		if ends, err = listEnds(admin, ctx, l.topic); err == nil {
 			starts, err = admin.ListStartOffsets(ctx, l.topic)
 		}
 		return errors.Join(err, ends.Error(), starts.Error())
 	})
 	for partition, end := range ends[l.topic] {
 		if err == nil && end.Offset > starts[l.topic][partition].Offset {
-			err = l.await(ctx, partition, end.Offset)
+			err = l.Await(ctx, partition, end.Offset)
 		}
 	}
 	if err != nil {
@@ -139,11 +150,11 @@ func (l *topicLog) Sync(ctx context.Context) error {
 	return nil
 }
 
-// gapCheckInterval is how long await waits for a record before it checks that there is one.
+// gapCheckInterval is how long Await waits for a record before it checks that there is one.
 const gapCheckInterval = 2 * time.Second
 
-// await waits until the records of a partition before end are applied.
-func (l *topicLog) await(ctx context.Context, partition int32, end int64) error {
+// Await waits until the records of a partition before end are applied.
+func (l *Log) Await(ctx context.Context, partition int32, end int64) error {
 	for {
 		l.mu.Lock()
 		next, advanced := l.next[partition], l.advanced
@@ -165,7 +176,7 @@ func (l *topicLog) await(ctx context.Context, partition int32, end int64) error 
 
 // skipGap advances past offsets whose records compaction has removed. The client passes those
 // silently, so at the end of a partition they would be waited for until the next write.
-func (l *topicLog) skipGap(ctx context.Context, partition int32, next int64) {
+func (l *Log) skipGap(ctx context.Context, partition int32, next int64) {
 	topics, err := kadm.NewClient(l.client).ListTopics(ctx, l.topic)
 	if err != nil {
 		return
@@ -186,8 +197,8 @@ func (l *topicLog) skipGap(ctx context.Context, partition int32, next int64) {
 	}
 }
 
-// write appends records and waits until they are applied.
-func (l *topicLog) write(ctx context.Context, records ...*kgo.Record) error {
+// Append appends records and waits until they are applied.
+func (l *Log) Append(ctx context.Context, records ...*kgo.Record) error {
 	// The client does not give up a record that it has sent, whatever its context says.
 	written := make(chan error, 1)
 	go func() { written <- l.client.ProduceSync(ctx, records...).FirstErr() }()
@@ -200,7 +211,7 @@ func (l *topicLog) write(ctx context.Context, records ...*kgo.Record) error {
 		return fmt.Errorf("writing to topic %q: %w", l.topic, ctx.Err())
 	}
 	for _, r := range records {
-		if err := l.await(ctx, r.Partition, r.Offset+1); err != nil {
+		if err := l.Await(ctx, r.Partition, r.Offset+1); err != nil {
 			return err
 		}
 	}
