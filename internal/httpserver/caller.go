@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,25 +55,48 @@ type Resource struct {
 	name    string
 }
 
-// Topic returns the resource of a topic that exists.
+// Topic returns the resource of a topic, which need not exist.
 func Topic(name string) Resource { return Resource{true, name} }
 
 // May reports whether the brokers allow the caller an operation. They tell that only to a caller who
 // may describe the resource, and they match an ACL's host against the service's address.
 func (c *Caller) May(ctx context.Context, operation kmsg.ACLOperation, r Resource) (bool, error) {
-	rights, known := c.rights.Load(r)
-	if !known {
-		err := c.withClient(func(client *kgo.Client) (err error) {
-			rights, err = r.rights(ctx, client)
-			return err
-		})
-		if err != nil {
-			return false, err
-		}
-		c.rights.Store(r, rights)
+	if err := c.Learn(ctx, r); err != nil {
+		return false, err
 	}
+	rights, _ := c.rights.Load(r)
 	return rights.(int32)&(1<<operation) != 0, nil
 }
+
+// Learn asks for the caller's rights on many resources at once. May would connect for each of them.
+func (c *Caller) Learn(ctx context.Context, resources ...Resource) error {
+	var topics []string
+	cluster := false
+	for _, r := range resources {
+		if _, known := c.rights.Load(r); !known && r.isTopic {
+			topics = append(topics, r.name)
+		} else if !known {
+			cluster = true
+		}
+	}
+	if len(topics) == 0 && !cluster {
+		return nil
+	}
+	slices.Sort(topics)
+	return c.withClient(func(client *kgo.Client) error {
+		for some := range slices.Chunk(slices.Compact(topics), topicsPerRequest) {
+			if err := c.learnTopics(ctx, client, some); err != nil {
+				return err
+			}
+		}
+		if cluster {
+			return c.learnCluster(ctx, client)
+		}
+		return nil
+	})
+}
+
+const topicsPerRequest = 1000
 
 func (c *Caller) withClient(do func(*kgo.Client) error) error {
 	client, err := kgo.NewClient(append(c.ClientOptions(), kgo.ClientID("moldau-http"), kgo.DisableClientMetrics())...)
@@ -91,45 +115,48 @@ func (c *Caller) ping(ctx context.Context) error {
 	})
 }
 
-// rights returns the authorized operations of KIP-430.
-func (r Resource) rights(ctx context.Context, client *kgo.Client) (int32, error) {
-	if !r.isTopic {
-		req := kmsg.NewPtrDescribeClusterRequest()
-		req.IncludeClusterAuthorizedOperations = true
-		resp, err := req.RequestWith(ctx, client)
-		if err != nil {
-			return 0, err
-		}
-		return reportedRights(resp.ClusterAuthorizedOperations, resp.ErrorCode)
+// learnCluster and learnTopics ask for the authorized operations of KIP-430.
+func (c *Caller) learnCluster(ctx context.Context, client *kgo.Client) error {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeClusterAuthorizedOperations = true
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return err
 	}
-	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &r.name}}, IncludeTopicAuthorizedOperations: true}
-	for {
-		resp, err := req.RequestWith(ctx, client)
-		if err != nil {
-			return 0, err
-		} else if len(resp.Topics) != 1 {
-			return 0, fmt.Errorf("a broker described %d topics instead of one", len(resp.Topics))
-		}
-		rights, err := reportedRights(resp.Topics[0].AuthorizedOperations, resp.Topics[0].ErrorCode)
-		if !kerr.IsRetriable(err) {
-			return rights, err
-		}
-		select { // a new topic takes a moment to reach all brokers
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return 0, err
-		}
-	}
+	return c.note(Resource{}, resp.ClusterAuthorizedOperations, resp.ErrorCode)
 }
 
-func reportedRights(rights int32, code int16) (int32, error) {
+func (c *Caller) learnTopics(ctx context.Context, client *kgo.Client, names []string) error {
+	req := &kmsg.MetadataRequest{IncludeTopicAuthorizedOperations: true}
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		if t.Topic != nil {
+			err = errors.Join(err, c.note(Topic(*t.Topic), t.AuthorizedOperations, t.ErrorCode))
+		}
+	}
+	for _, name := range names {
+		if _, known := c.rights.Load(Topic(name)); !known && err == nil {
+			return fmt.Errorf("a broker did not describe topic %q", name)
+		}
+	}
+	return err
+}
+
+// note remembers what a broker has reported. It reports rights beside other errors, as for a topic
+// that does not exist.
+func (c *Caller) note(r Resource, rights int32, code int16) error {
 	switch err := kerr.ErrorForCode(code); {
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return 0, nil
-	case err != nil:
-		return 0, err
+		rights = 0
 	case rights == math.MinInt32:
-		return 0, errors.New("the broker does not report authorized operations")
+		return cmp.Or(err, errors.New("the broker does not report authorized operations"))
 	}
-	return rights, nil
+	c.rights.Store(r, rights)
+	return nil
 }
