@@ -29,6 +29,8 @@ type Cluster struct {
 	authority string // the PEM certificate that clients trust; "" without TLS
 	passwords map[string]string
 
+	registry schemaRegistry
+
 	mu     sync.Mutex
 	closed bool
 }
@@ -67,6 +69,11 @@ func (c *Cluster) start(ctx context.Context, o *options) error {
 	if o.secured() {
 		if err := c.secure(o); err != nil {
 			return err
+		}
+	}
+	if o.registry {
+		if err := c.startRegistry(o); err != nil {
+			return fmt.Errorf("SchemaRegistry: %w", err)
 		}
 	}
 	if _, err := c.inner.Nodes[0].Config(); err != nil { // once, and not as the error of some node
@@ -136,7 +143,7 @@ func (c *Cluster) Close() error {
 		return nil
 	}
 	c.closed = true
-	err := c.inner.Close()
+	err := errors.Join(c.registry.stop(), c.inner.Close())
 	return wrap(errors.Join(err, os.RemoveAll(c.tempDir), os.RemoveAll(c.secretDir))) // "" removes nothing
 }
 

@@ -25,6 +25,7 @@ type options struct {
 	logger   *slog.Logger
 	settings []config.Entry
 	topics   []topic
+	registry bool
 
 	tls       bool
 	passwords map[string]string // by user

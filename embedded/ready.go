@@ -60,11 +60,15 @@ func (c *Cluster) awaitBrokers(ctx context.Context, nodes []*node) error {
 
 // ownClient returns a client that may do everything, with the nodes as its seeds.
 func (c *Cluster) ownClient(nodes []*node) (*kgo.Client, error) {
+	return kgo.NewClient(c.ownOptions(nodes)...)
+}
+
+func (c *Cluster) ownOptions(nodes []*node) []kgo.Opt {
 	var seeds []string
 	for _, n := range nodes {
 		seeds = append(seeds, c.ownAddrs[n.ID])
 	}
-	return kgo.NewClient(append(c.own.Options(), kgo.SeedBrokers(seeds...))...)
+	return append(c.own.Options(), kgo.SeedBrokers(seeds...))
 }
 
 // awaitEach is await for each of the client's seeds.

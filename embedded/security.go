@@ -183,7 +183,7 @@ func (c *Cluster) securityDefaults(o *options) (settings []config.Entry, err err
 		if err != nil {
 			return nil, err
 		}
-		c.authority = string(authority.Pair().Certificate)
+		c.authority, c.registry.pair = string(authority.Pair().Certificate), pair
 		add("ssl.keystore.type", "PEM", "ssl.keystore.key", string(pair.Key), "ssl.keystore.certificate.chain", string(pair.Certificate))
 	}
 	if o.nodes == 1 {

@@ -1,0 +1,86 @@
+package embedded
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/certs"
+	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/registry"
+)
+
+// SchemaRegistry adds a schema registry with Confluent's REST API, at [Cluster.SchemaRegistryURL]. It
+// creates its topic _schemas at the first request.
+//
+// With [TLS] it speaks HTTPS, and clients must trust the authority that [Cluster.ClientProperties] has
+// in ssl.truststore.certificates. With [User], requests need a user's password by basic authentication,
+// and [Allow] decides about a subject as about the topic that it is named after.
+func SchemaRegistry() Option {
+	return Option{func(o *options) error {
+		o.registry = true
+		return nil
+	}}
+}
+
+// SchemaRegistryURL returns the URL of the [SchemaRegistry], or "" if the cluster has none.
+func (c *Cluster) SchemaRegistryURL() string {
+	if c.registry.service == nil {
+		return ""
+	}
+	return c.registry.service.URL()
+}
+
+type schemaRegistry struct {
+	service *registry.Service
+	pair    certs.Pair // that of the nodes, with TLS
+	dir     string     // holds the files of pair; removed by stop
+}
+
+// startRegistry runs before the nodes start, so that their settings can have its URL.
+func (c *Cluster) startRegistry(o *options) (err error) {
+	cfg := registry.Config{Client: c.ownOptions(c.inner.Nodes), OnDemand: true, Version: "embedded", Logger: o.logger.With("service", "registry")}
+	if o.tls {
+		if cfg.CertFile, cfg.KeyFile, err = c.registry.writePair(); err != nil {
+			return err
+		}
+	}
+	if users := slices.Collect(maps.Keys(o.passwords)); len(users) > 0 {
+		security, err := clientsec.New(c.ClientProperties(users[0])) // callers get its TLS, and not its login
+		if err != nil {
+			return err
+		}
+		auth := httpserver.AuthConfig{Client: []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}, Security: security, Logger: cfg.Logger}
+		if cfg.Authenticator, err = httpserver.NewAuthenticator(auth); err != nil {
+			return err
+		}
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	c.registry.service, err = registry.Start(l, cfg)
+	return err
+}
+
+func (r *schemaRegistry) writePair() (certFile, keyFile string, err error) {
+	if r.dir, err = os.MkdirTemp("", "moldau-embedded-registry-"); err != nil {
+		return "", "", err
+	}
+	certFile, keyFile = filepath.Join(r.dir, "registry.crt"), filepath.Join(r.dir, "registry.key")
+	return certFile, keyFile, errors.Join(os.WriteFile(certFile, r.pair.Certificate, 0o600), os.WriteFile(keyFile, r.pair.Key, 0o600))
+}
+
+func (r *schemaRegistry) stop() (err error) {
+	if r.service != nil {
+		err = r.service.Stop(context.Background())
+	}
+	return errors.Join(err, os.RemoveAll(r.dir))
+}

@@ -1,0 +1,107 @@
+package rest
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/internal/registry/state"
+	"github.com/moldau/moldau/internal/schema"
+)
+
+// scope returns the subject or the context whose config or mode the path names. An alias has its own.
+func (r *request) scope(need right) (string, error) {
+	scope := r.qualify(r.params["subject"])
+	return scope, r.allow(need, scope)
+}
+
+func (r *request) getConfig() (any, error) {
+	scope, err := r.scope(toSee)
+	if err != nil {
+		return nil, err
+	}
+	return r.state.Config(scope, r.flag("defaultToGlobal"))
+}
+
+// setConfig translates between "compatibility", which PUT has in both directions, and
+// "compatibilityLevel", which all else has. It accepts either, so that the result of a GET can be PUT.
+func (r *request) setConfig() (any, error) {
+	var changes map[string]json.RawMessage
+	scope, err := r.scope(toConfigure)
+	if err == nil {
+		err = r.decode(&changes)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if level, ok := changes["compatibility"]; ok {
+		changes["compatibilityLevel"] = level
+	}
+	var result struct {
+		Compatibility string `json:"compatibility,omitempty"`
+		state.Config
+	}
+	result.Config, r.records, err = r.state.SetConfig(scope, changes)
+	result.Compatibility, result.Level = result.Level, ""
+	return result, err
+}
+
+func (r *request) deleteConfig() (result any, err error) {
+	scope, err := r.scope(toConfigure)
+	if err == nil {
+		result, r.records, err = r.state.DeleteConfig(scope)
+	}
+	return result, err
+}
+
+type modeDocument struct {
+	Mode state.Mode `json:"mode,omitempty"`
+}
+
+func (r *request) getMode() (any, error) {
+	var d modeDocument
+	scope, err := r.scope(toSee)
+	if err == nil {
+		d.Mode, err = r.state.Mode(scope, r.flag("defaultToGlobal"))
+	}
+	return d, err
+}
+
+func (r *request) setMode() (any, error) {
+	var d modeDocument
+	scope, err := r.scope(toConfigure)
+	if err == nil {
+		err = r.decode(&d)
+	}
+	if d.Mode = state.Mode(strings.ToUpper(string(d.Mode))); err == nil && d.Mode == state.Import {
+		err = r.allowAdministrator("import schemas")
+	}
+	if err == nil {
+		r.records, err = r.state.SetMode(scope, d.Mode, r.flag("force"))
+	}
+	return d, err
+}
+
+func (r *request) deleteMode() (any, error) {
+	var d modeDocument
+	scope, err := r.scope(toConfigure)
+	if err == nil {
+		d.Mode, r.records, err = r.state.DeleteMode(scope, r.flag("recursive"))
+	}
+	return d, err
+}
+
+func (r *request) listContexts() (any, error) {
+	return page(r, slices.DeleteFunc(r.state.Contexts(), func(name string) bool {
+		return !strings.HasPrefix(name, r.query.Get("contextPrefix"))
+	}))
+}
+
+func (r *request) deleteContext() (result any, err error) {
+	context, _ := schema.SplitSubject(":" + contextName(r.params["context"]))
+	if err = r.allowAdministrator("delete a context"); err == nil {
+		r.records, err = r.state.DeleteContext(context)
+	}
+	return response{status: http.StatusNoContent}, err
+}
