@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/wire"
 )
 
 // The types of groups that need different requests.
@@ -36,7 +37,22 @@ type Group struct {
 	Coordinator  int32    `json:"coordinator"`
 	Assignor     string   `json:"assignor"`
 	Members      []Member `json:"members"` // unknown for streams groups
+	// LastRebalance is nil on Apache Kafka, and until the first one since the coordinator took over.
+	LastRebalance *Rebalance `json:"last_rebalance"`
 	GroupLag
+}
+
+// Rebalance is why and when a group began to rebalance.
+type Rebalance struct {
+	Reason string `json:"reason"` // may quote a client
+	TimeMs int64  `json:"time_ms"`
+}
+
+func rebalanceOf(g *kmsg.ListGroupsResponseGroup) *Rebalance {
+	if r, ok := wire.AttachedRebalance(&g.UnknownTags); ok {
+		return new(Rebalance(r))
+	}
+	return nil
 }
 
 // Member is a member of a group.
@@ -120,7 +136,9 @@ func listGroups(ctx context.Context, client *kgo.Client) ([]*Group, error) {
 		cause = nil
 	}
 	var groups []*Group
-	for _, shard := range client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
+	req := kmsg.NewPtrListGroupsRequest()
+	wire.AskRebalances(&req.UnknownTags)
+	for _, shard := range client.RequestSharded(ctx, req) {
 		resp, _ := shard.Resp.(*kmsg.ListGroupsResponse)
 		err := shard.Err
 		if err == nil {
@@ -132,7 +150,7 @@ func listGroups(ctx context.Context, client *kgo.Client) ([]*Group, error) {
 		}
 		for _, g := range resp.Groups {
 			groups = append(groups, &Group{Name: g.Group, Type: cmp.Or(strings.ToLower(g.GroupType), classicGroup),
-				ProtocolType: g.ProtocolType, State: g.GroupState, Coordinator: shard.Meta.NodeID, Members: []Member{}})
+				ProtocolType: g.ProtocolType, State: g.GroupState, Coordinator: shard.Meta.NodeID, Members: []Member{}, LastRebalance: rebalanceOf(&g)})
 		}
 	}
 	slices.SortFunc(groups, func(a, b *Group) int { return strings.Compare(a.Name, b.Name) })

@@ -64,7 +64,7 @@ func TakeSample(ctx context.Context, client *kgo.Client, names []string) (*Sampl
 func (s *Sample) readGroups(ctx context.Context, client *kgo.Client, topics []string) error {
 	groups, err := DescribeGroups(ctx, client)
 	s.groupTime = time.Now()
-	err = errors.Join(err, ReadLag(ctx, client, groups))
+	err = errors.Join(err, HideForbiddenTopics(ctx, client, groups), ReadLag(ctx, client, groups))
 	for _, g := range groups {
 		if len(topics) > 0 {
 			g.Partitions = slices.DeleteFunc(g.Partitions, func(p PartitionLag) bool { return !slices.Contains(topics, p.Topic) })

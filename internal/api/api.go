@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/httpserver"
 )
 
@@ -35,6 +36,7 @@ type API struct {
 	mux     *http.ServeMux
 	huma    huma.API
 	clients clientPool
+	sampler admin.HistorySampler
 
 	registry, connect *service
 	redriving         sync.Map // the names of the queues that a request is redriving
@@ -56,6 +58,8 @@ func New(cfg Config) *API {
 	a.userRoutes()
 	a.quotaRoutes()
 	a.forwardRoutes()
+	a.historyRoutes()
+	a.flowRoutes()
 
 	a.mux.HandleFunc("/", a.noRoute)
 	return a
@@ -92,7 +96,10 @@ func checkPath(u *url.URL) error {
 }
 
 // Close closes the Kafka clients. Requests must have ended.
-func (a *API) Close() { a.clients.close() }
+func (a *API) Close() {
+	a.clients.close()
+	a.sampler.Close()
+}
 
 // noRoute replaces the mux's own responses, which are not JSON.
 func (a *API) noRoute(w http.ResponseWriter, r *http.Request) {

@@ -17,6 +17,7 @@ import (
 )
 
 const (
+	clientID = "moldau-console"
 	// clientLifetime is how long new requests share a client. It bounds how long a connection outlasts
 	// its password, and a cached schema the right to read it.
 	clientLifetime = time.Minute
@@ -46,7 +47,7 @@ type call struct {
 // newClient returns another Kafka client of the caller, which the handler must close.
 func (c *call) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	base := []kgo.Opt{
-		kgo.ClientID("moldau-console"), kgo.DisableClientMetrics(), kgo.MetadataMinAge(100 * time.Millisecond),
+		kgo.ClientID(clientID), kgo.DisableClientMetrics(), kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.RetryTimeout(retryTimeout),
 	}
 	return kgo.NewClient(slices.Concat(base, c.caller.Kafka, []kgo.Opt{kgo.DialTimeout(dialTimeout)}, opts)...)

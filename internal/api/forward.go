@@ -120,11 +120,9 @@ func (req *forwarded) setTarget(r *http.Request, template string) error {
 			continue
 		}
 		name := r.PathValue(strings.Trim(segment, "{}"))
-		// A proxy before the service may decode the name, even twice, and then follow it as a path.
-		decoded := strings.NewReplacer("%2e", ".", "%2f", "/", "%5c", "/", `\`, "/", ";", "/").Replace(strings.ToLower(name))
-		parts := strings.Split(decoded, "/")
-		if slices.Contains(parts, "..") || slices.Contains(parts, ".") {
-			return statusErrorf(http.StatusBadRequest, "a name in the path cannot be . or .., or have such a part")
+		parts, err := pathParts(name)
+		if err != nil {
+			return err
 		}
 		if len(parts) > 1 && req.method != http.MethodGet { // the lookup of x/versions could become a registration
 			req.kind = changes
@@ -135,6 +133,17 @@ func (req *forwarded) setTarget(r *http.Request, template string) error {
 		req.target += "?" + r.URL.Query().Encode()
 	}
 	return nil
+}
+
+// pathParts splits a name as a proxy before the service may, which can decode it, even twice, and then
+// follow it as a path. It fails if that would leave the route.
+func pathParts(name string) ([]string, error) {
+	decoded := strings.NewReplacer("%2e", ".", "%2f", "/", "%5c", "/", `\`, "/", ";", "/").Replace(strings.ToLower(name))
+	parts := strings.Split(decoded, "/")
+	if slices.Contains(parts, "..") || slices.Contains(parts, ".") {
+		return nil, statusErrorf(http.StatusBadRequest, "a name in the path cannot be . or .., or have such a part")
+	}
+	return parts, nil
 }
 
 func readForwardedBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {

@@ -20,12 +20,17 @@ func (c *call) partial(errs ...error) Partial {
 			warnings = append(warnings, s.down[id])
 		}
 	}
+	return Partial{appendWarnings(warnings, errs...)}
+}
+
+// appendWarnings adds the errors that are new and not about rights.
+func appendWarnings(warnings []string, errs ...error) []string {
 	for _, err := range flatten(errs) {
 		if toStatusError(err).Code != http.StatusForbidden && !slices.Contains(warnings, err.Error()) {
 			warnings = append(warnings, err.Error())
 		}
 	}
-	return Partial{warnings}
+	return warnings
 }
 
 // flatten replaces joined errors by their parts, and drops nil.

@@ -145,6 +145,9 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 	deps.Controller, deps.ToController, deps.Groups = b.forward, b.forward.toController, b.coordinators.groups
 	deps.Transactions, deps.Markers, deps.Counts = b.coordinators.transactions, b.coordinators.markers, b.hasValidLease
 	deps.Queues, deps.ShareStates = b.coordinators.queues, b.coordinators.shares
+	if b.monitor.history != nil {
+		deps.History = b.monitor.history
+	}
 	if b.replication != nil {
 		deps.ToBroker, deps.ToLeader = b.replication.verifications.Request, b.replication.toLeaders.Request
 	}

@@ -15,6 +15,7 @@ import (
 type monitor struct {
 	registry *metrics.Registry // nil without http.listener
 	hooks    metrics.Hooks     // zero without http.listener
+	history  *metrics.History  // nil without http.listener, and on a controller-only node
 	url      string
 
 	phase    atomic.Int32
@@ -28,6 +29,9 @@ func (b *Broker) newMetrics() {
 	}
 	r := metrics.New(b.cfg, b.deps.Logger)
 	b.monitor.registry, b.monitor.hooks, b.deps.Logger = r, r.Hooks, r.Logger()
+	if b.cfg.Roles.Broker {
+		b.monitor.history = metrics.NewHistory()
+	}
 	r.WatchSyncs(b.disks)
 	r.WatchHealth(b.health)
 }
@@ -73,10 +77,29 @@ func (b *brokerRole) exportBroker(context.Context) error {
 		}
 		return resp.(*kmsg.ListOffsetsResponse), nil
 	}
-	r.WatchBroker(metrics.Broker{
+	parts := metrics.Broker{
 		Image: b.metadata.Image, Table: b.table, Server: b.server.Load(), Groups: b.coordinators.groups,
 		Transactions: b.coordinators.transactions, Shares: b.coordinators.shares.Local, Queues: b.coordinators.queues,
-		Lease: b.hasValidLease, ListOffsets: listOffsets,
-	})
+		Lease: b.hasValidLease, ListOffsets: listOffsets, QueueLag: b.handlers.QueueLag,
+	}
+	r.WatchBroker(parts)
+	b.recordHistory(parts)
 	return nil
+}
+
+func (b *brokerRole) recordHistory(parts metrics.Broker) {
+	recording, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		b.monitor.registry.RecordHistory(recording, b.monitor.history, parts)
+	}()
+	b.onStop(func(ctx context.Context) error {
+		cancel()
+		select {
+		case <-done:
+		case <-ctx.Done(): // it waits for a coordinator whose disk hangs
+		}
+		return nil
+	})
 }

@@ -134,6 +134,10 @@ func (p *Program) groupDescribe() *cobra.Command {
 func (p *Program) printGroup(g *admin.Group) error {
 	fmt.Fprintf(p.Stdout, "Group %s\nType %s, state %s, assignor %s, coordinator %d, lag %s, lag time %s\n", safeText(g.Name),
 		g.Type, g.State, safeText(cmp.Or(g.Assignor, "none")), g.Coordinator, numberText(g.Lag), secondsText(g.LagSeconds))
+	if r := g.LastRebalance; r != nil {
+		age := max(0, time.Since(time.UnixMilli(r.TimeMs)))
+		fmt.Fprintf(p.Stdout, "Last rebalance %s ago:\n%s", prose.Duration(age), wrapText("  ", "  ", r.Reason))
+	}
 	if g.IsQueue() {
 		fmt.Fprintf(p.Stdout, "This is a share group; see also moldau queue describe %s\n", prose.ShellWord(g.Name))
 	}

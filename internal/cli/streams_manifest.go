@@ -17,7 +17,7 @@ import (
 // The manifest of a Streams application is described in docs/format/streams-state.md. The library
 // has its own reader, in streams/internal/topics, where a test runs this one against it.
 const (
-	manifestSuffix  = "-streams-manifest"
+	manifestSuffix  = admin.StreamsManifestSuffix
 	manifestVersion = 1
 )
 

@@ -57,6 +57,29 @@ func describeShareGroupOffsets(h *Handlers, x *server.Exchange) {
 	reply(x, resp)
 }
 
+// QueueLag returns the lag of a share group that this broker coordinates, if that of all its
+// partitions is known.
+func (h *Handlers) QueueLag(ctx context.Context, name string) (records int64, known bool) {
+	if ctx.Err() != nil {
+		return 0, false
+	}
+	keys, err := h.sharePartitions(ctx, name)
+	if err != nil {
+		return 0, false
+	}
+	g := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: name, Topics: h.shareOffsetsTopics(nil, nil, keys)}
+	h.fillShareOffsets(ctx, &g, keys)
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 {
+				return 0, false
+			}
+			records += max(0, p.Lag)
+		}
+	}
+	return records, true
+}
+
 // sharePartitions returns the partitions of which a group has state.
 func (h *Handlers) sharePartitions(ctx context.Context, name string) ([]share.Key, error) {
 	var keys []share.Key

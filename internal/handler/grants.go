@@ -33,14 +33,15 @@ func (h *Handlers) grants(x *server.Exchange) *grants {
 	if h.authorizer == nil {
 		return nil
 	}
-	g, _ := x.Conn.HandlerState.(*grants)
+	state := stateOf(x.Conn)
+	g := state.grants
 	if principal := x.Conn.Identity().Principal; g == nil || g.principal != principal {
 		a := h.access(x)
 		if a == nil {
 			return nil
 		}
 		g = &grants{access: a, principal: principal, byName: make(map[string]uint64)}
-		x.Conn.HandlerState = g
+		state.grants = g
 	}
 	g.access.api, g.access.audited = x.Key, nil
 	g.refresh()

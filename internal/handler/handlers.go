@@ -69,6 +69,7 @@ type Deps struct {
 	Config       func() *config.Broker // of now, dynamic configs included
 	Audit        *audit.Log
 	Quotas       *quota.Accounts
+	History      History           // nil on a node that keeps none
 	Contracts    *contract.Checker // nil without a schema registry
 	Logger       *slog.Logger
 	LogLevel     *slog.LevelVar // the least that Logger logs; nil: one that nothing heeds
@@ -83,6 +84,7 @@ type Handlers struct {
 	producerIDs  *producerIDs
 	apiVersions  apiVersionsCache
 	refused      refusedByConn
+	writes       recentWrites
 	refusals     server.Refusals
 	authorizer   *acl.Policy // nil if every client may do everything
 	denials      atomic.Uint64

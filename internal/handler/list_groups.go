@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/internal/acl"
 	"github.com/moldau/moldau/internal/coordinator/group"
 	"github.com/moldau/moldau/internal/server"
+	"github.com/moldau/moldau/internal/wire"
 )
 
 // ListGroups: v0-v5
@@ -29,7 +30,11 @@ func listGroups(h *Handlers, x *server.Exchange) {
 	a := h.access(x)
 	x.Later()
 	x.FreeBody()
-	h.Groups.Ask(group.NewListGroups(req.StatesFilter, req.TypesFilter), func(responses []any, err error) {
+	list := group.NewListGroups(req.StatesFilter, req.TypesFilter)
+	if wire.RebalancesAsked(&req.UnknownTags) {
+		list.ShowsRebalance = func(name string) bool { return a.allows(acl.Describe, acl.Group, name) }
+	}
+	h.Groups.Ask(list, func(responses []any, err error) {
 		resp := kmsg.NewPtrListGroupsResponse()
 		if err != nil { // a part of the groups would look like all
 			resp.ErrorCode = code(err)

@@ -36,6 +36,7 @@ func (c *produceCall) append(acks int16) {
 		}
 		b.records = nil
 	}
+	c.noteWrites(now)
 }
 
 func (c *produceCall) appendBatch(b *produceBatch, acks int16, now int64, syncHere bool) error {

@@ -9,5 +9,8 @@
 //
 // A scrape matters most when the node is unwell, and a disk that hangs holds locks. So each
 // collector runs on a goroutine of its own, one at a time, and a scrape goes on without one that
-// takes too long. The package has no other goroutines.
+// takes too long.
+//
+// A broker also keeps a History of its last hour, for the console. RecordHistory fills it from the
+// same counters, on the caller's goroutine.
 package metrics

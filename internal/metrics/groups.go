@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"context"
 	"math"
 	"strconv"
 	"time"
@@ -34,7 +35,7 @@ func (g *groups) collect(s *samples) {
 	}
 	s.addRows(rows, g.cfg.SeriesMax, groupMembers, groupEpoch)
 
-	g.ends = measure(g.broker, all, g.ends)
+	g.ends = measure(context.Background(), g.broker, all, g.ends)
 	g.addLag(s, all, time.Now())
 }
 

@@ -50,14 +50,14 @@ type recordTime struct {
 }
 
 // measure asks the leaders of the groups' partitions. What it does not learn is taken from before.
-func measure(b Broker, all []group.Summary, before logEnds) logEnds {
+func measure(ctx context.Context, b Broker, all []group.Summary, before logEnds) logEnds {
 	ends, img, now := logEnds{}, b.Image(), time.Now()
 	for _, summary := range all {
 		for _, c := range summary.Commits {
 			ends.want(img, c, before, now)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), leaderTimeout)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	var asking sync.WaitGroup
 	for leader, req := range ends.requests() {

@@ -61,7 +61,7 @@ func TestLagKeepsWhatItHasLearned(t *testing.T) {
 		step := func(what string, wantRecords, wantSeconds float64, wantFresh bool, wantAsked ...int64) {
 			t.Helper()
 			l.asked = nil
-			ends = measure(b, []group.Summary{{Commits: commit}, {Commits: commit}}, ends)
+			ends = measure(t.Context(), b, []group.Summary{{Commits: commit}, {Commits: commit}}, ends)
 			records, seconds, fresh := ends.lag(commit[0], time.UnixMilli(5000))
 			same := func(a, b float64) bool { return a == b || math.IsNaN(a) && math.IsNaN(b) }
 			if !same(records, wantRecords) || !same(seconds, wantSeconds) || fresh != wantFresh || !slices.Equal(l.asked, wantAsked) {

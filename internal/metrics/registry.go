@@ -42,6 +42,7 @@ type Registry struct {
 
 	cfg      *config.Broker
 	registry *prometheus.Registry
+	requests *requests
 	logger   *slog.Logger
 }
 
@@ -50,7 +51,8 @@ func New(cfg *config.Broker, logger *slog.Logger) *Registry {
 	r := &Registry{cfg: cfg, registry: prometheus.NewRegistry()}
 	r.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	r.logger = slog.New(errorCounter{logger.Handler(), r.counters(loggedErrors).WithLabelValues()})
-	r.Hooks.Request = r.newRequests().observe
+	r.requests = r.newRequests()
+	r.Hooks.Request = r.requests.observe
 	if cfg.Roles.Controller {
 		r.Hooks.MetadataEntry = r.countEntries()
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -66,6 +67,20 @@ func (r *requests) series(key int16, fromNode bool) *apiSeries {
 		slot.Store(s)
 	}
 	return s
+}
+
+// produceLatencies returns how many Produce requests of clients fell into each of requestBuckets and
+// beyond the last, or nil if there was none.
+func (r *requests) produceLatencies() []uint64 {
+	var m dto.Metric
+	if s := r.ofClients[kmsg.Produce].Load(); s == nil || s.duration.(prometheus.Metric).Write(&m) != nil {
+		return nil
+	}
+	counts, below := make([]uint64, 0, len(requestBuckets)+1), uint64(0)
+	for _, b := range m.GetHistogram().GetBucket() {
+		counts, below = append(counts, b.GetCumulativeCount()-below), b.GetCumulativeCount()
+	}
+	return append(counts, m.GetHistogram().GetSampleCount()-below)
 }
 
 // collectConnections adds the open connections of a server, and the memory that they use.

@@ -113,6 +113,15 @@ func (t *Table) ByID(id ids.TopicID, number int32) (*partition.Partition, error)
 	return known.partitionLocked(number)
 }
 
+// EachTraffic calls visit with the counters of each topic. visit must not use the table.
+func (t *Table) EachTraffic(visit func(name string, id ids.TopicID, traffic *partition.Traffic)) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for name, known := range t.mu.byName {
+		visit(name, known.id, &known.traffic)
+	}
+}
+
 func (k *topic) partitionLocked(number int32) (*partition.Partition, error) {
 	if number < 0 || int(number) >= len(k.partitions) {
 		return nil, fmt.Errorf("partition %d of %d: %w", number, len(k.partitions), kerr.UnknownTopicOrPartition)

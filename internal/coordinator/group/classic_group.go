@@ -48,6 +48,8 @@ type classicGroup struct {
 	pending     map[string]struct{} // member ids that were given out and have not joined (KIP-394)
 	pendingSync map[string]struct{} // member ids that have not synced in this generation
 	initial     *initialDelay       // while a group that was empty waits for its first members
+
+	rebalanceNote
 }
 
 // initialDelay is where the wait of group.initial.rebalance.delay.ms is (KIP-134).

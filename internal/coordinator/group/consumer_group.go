@@ -45,6 +45,8 @@ type consumerGroup struct {
 	seen     ids.Offset    // soft: the metadata as of which metadataHash was last computed
 	matching *regexMatcher // soft: nil, or the resolution of the expressions that is under way
 	matched  regexCheck    // soft: the last resolution
+
+	rebalanceNote
 }
 
 // consumerMember is a member of a consumer group (Java: ConsumerGroupMember). It is a value: who changes one, copies it.

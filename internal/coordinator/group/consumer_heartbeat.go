@@ -326,7 +326,7 @@ func (s *Shard) changeSubscription(ev *event, c *groupChange, before *consumerMe
 	}
 	if !slices.Equal(m.topics, before.topics) {
 		changed, bump = true, true
-		reason = fmt.Sprintf("member %s changed its subscription to %d topics", m.id, len(m.topics))
+		reason = subscriptionReason(m.id, g.members[m.id] == nil, len(m.topics))
 	}
 	was, now := before.regex, m.regex
 	if was != now {
@@ -375,6 +375,7 @@ func (s *Shard) follow(ev *event, c *groupChange, bump bool, reason string) int3
 func (s *Shard) bump(ev *event, g *consumerGroup, metadataHash int64, reason string) {
 	s.logger.Info("group is rebalancing", "group", g.name, "epoch", g.epoch+1, "state", g.state(), "reason", reason, "members", len(g.members))
 	ev.write(g.epochRecord(g.epoch+1, metadataHash))
+	s.noteEpoch(ev, g.name, reason)
 }
 
 // reconcile makes a new target where one is due, and takes the changed member a step towards the target.

@@ -6,11 +6,13 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/internal/coordinator/runtime"
+	"github.com/moldau/moldau/internal/wire"
 )
 
 // anyGroup is a classic group, a consumer group or a share group.
 type anyGroup interface {
 	status() groupStatus
+	lastRebalance() *wire.Rebalance
 	isEmpty() bool
 	protocolType() string
 	// subscribed reports whether a member subscribes to a topic, if that is known.

@@ -19,6 +19,9 @@ func (s *Shard) listGroups(r *ListGroups) []kmsg.ListGroupsResponseGroup {
 		status := g.status()
 		entry.ProtocolType, entry.GroupState, entry.GroupType = g.protocolType(), string(status.state), status.kind
 		if r.types.passes(entry.GroupType) && r.states.passes(entry.GroupState) {
+			if last := g.lastRebalance(); last.Reason != "" && r.ShowsRebalance != nil && r.ShowsRebalance(name) {
+				last.Attach(&entry.UnknownTags)
+			}
 			listed = append(listed, entry)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/wire"
 )
 
 // rebalance begins a rebalance, or ends the one that runs where everybody has joined.
@@ -28,6 +30,7 @@ func (s *Shard) completeIfJoined(ev *event, g *classicGroup) {
 // prepareRebalance begins a rebalance: all members have to join again.
 func (s *Shard) prepareRebalance(ev *event, g *classicGroup, reason string) {
 	s.logger.Info("group is rebalancing", "group", g.name, "generation", g.generation, "state", g.state, "reason", reason, "members", len(g.members))
+	g.last = wire.NewRebalance(reason, ev.now.UnixMilli())
 	if g.state == stateCompletingRebalance {
 		for _, m := range g.members {
 			m.assignment = nil

@@ -31,7 +31,11 @@ type Request struct {
 }
 
 // ListGroups asks a shard for its groups, filtered as ListGroups v5 says. The reply is a []kmsg.ListGroupsResponseGroup.
-type ListGroups struct{ states, types filter }
+type ListGroups struct {
+	states, types filter
+	// ShowsRebalance, unless it is nil, reports whether a group is listed with its last rebalance.
+	ShowsRebalance func(group string) bool
+}
 
 // NewListGroups filters by states and types, in whatever case; none are all.
 func NewListGroups(states, types []string) *ListGroups {

@@ -30,6 +30,8 @@ type shareGroup struct {
 
 	seen    ids.Offset        // soft: 1 + the metadata offset up to which nothing needed to be done
 	sending *ShareStateChange // soft: the one change that is at the share coordinator, or nil
+
+	rebalanceNote
 }
 
 // shareMember is a value: whoever changes one copies it.

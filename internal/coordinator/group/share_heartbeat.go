@@ -133,7 +133,7 @@ func (s *Shard) followShare(ev *event, g *shareGroup, m *shareMember, changed bo
 	}
 	topics, epoch := shareTopics(g.membersWith(m)), g.epoch
 	if hash := s.metadataHash(topics); changed {
-		epoch = s.bumpShare(ev, g, hash, fmt.Sprintf("member %s changed its subscription to %d topics", m.id, len(m.topics)))
+		epoch = s.bumpShare(ev, g, hash, subscriptionReason(m.id, g.members[m.id] == nil, len(m.topics)))
 	} else if hash != g.metadataHash {
 		epoch = s.bumpShare(ev, g, hash, "the metadata of subscribed topics changed")
 	}
@@ -147,6 +147,7 @@ func (s *Shard) followShare(ev *event, g *shareGroup, m *shareMember, changed bo
 func (s *Shard) bumpShare(ev *event, g *shareGroup, metadataHash int64, reason string) int32 {
 	s.logger.Info("share group is rebalancing", "group", g.name, "epoch", g.epoch+1, "reason", reason, "members", len(g.members))
 	ev.write(g.epochRecord(g.epoch+1, metadataHash))
+	s.noteEpoch(ev, g.name, reason)
 	return g.epoch + 1
 }
 

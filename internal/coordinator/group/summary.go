@@ -17,6 +17,7 @@ type Summary struct {
 	Members int
 	Epoch   int32 // the generation of a classic group
 	Commits []Commit
+	Queue   bool // it is a share group, whose offsets are not among Commits
 }
 
 // Commit is a committed offset of a partition that exists.
@@ -30,7 +31,7 @@ type Commit struct {
 func (s *Shard) AppendSummaries(dst []Summary) []Summary {
 	for name, g := range s.groups {
 		status := g.status()
-		dst = append(dst, Summary{name, string(status.state), status.members, status.epoch, s.commitsOf(name)})
+		dst = append(dst, Summary{name, string(status.state), status.members, status.epoch, s.commitsOf(name), s.share(name) != nil})
 	}
 	return dst
 }

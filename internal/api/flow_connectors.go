@@ -1,0 +1,67 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/moldau/moldau/internal/admin"
+)
+
+const (
+	// flowConnectorsMax is how many connectors are asked for their topics, which takes a request each.
+	// The others get edges only from their groups and producers.
+	flowConnectorsMax  = 150
+	connectParallelism = 8
+)
+
+// connectorStatus is the part of Connect's status of a connector that the flow shows.
+type connectorStatus struct {
+	Type      string
+	Connector struct{ State string }
+	Tasks     []struct{ State string }
+}
+
+// state is FAILED if any task has failed.
+func (s connectorStatus) state() string {
+	for _, task := range s.Tasks {
+		if task.State == "FAILED" {
+			return task.State
+		}
+	}
+	return s.Connector.State
+}
+
+// flowConnectors returns the connectors even if the topics of some cannot be read.
+func (a *API) flowConnectors(ctx context.Context, c *call) ([]admin.FlowConnector, error) {
+	ctx, cancel := admin.HalfTime(ctx)
+	defer cancel()
+	var listed map[string]struct{ Status connectorStatus }
+	if err := a.connectGet(ctx, c, "/connectors?expand=status", &listed); err != nil {
+		return nil, fmt.Errorf("connectors are left out: %w", err)
+	}
+	connectors := make([]admin.FlowConnector, len(listed))
+	var asking errgroup.Group
+	asking.SetLimit(connectParallelism)
+	for i, name := range slices.Sorted(maps.Keys(listed)) {
+		status := listed[name].Status
+		connectors[i] = admin.FlowConnector{Name: name, State: cmp.Or(status.state(), "UNASSIGNED"), Sink: status.Type == "sink"}
+		if _, err := pathParts(name); err == nil && i < flowConnectorsMax {
+			asking.Go(func() error {
+				var used map[string]struct{ Topics []string }
+				err := a.connectGet(ctx, c, "/connectors/"+url.PathEscape(name)+"/topics", &used)
+				connectors[i].Topics = used[name].Topics
+				return err
+			})
+		}
+	}
+	if err := asking.Wait(); err != nil {
+		return connectors, fmt.Errorf("the topics of some connectors are left out: %w", err)
+	}
+	return connectors, nil
+}
