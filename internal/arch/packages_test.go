@@ -173,6 +173,7 @@ var packages = map[string]rule{
 	"test/transactions":      public(21),
 	"test/load":              public(20, "test/history"),
 	"test/pipeline":          public(20, "test/history"),
+	"test/idp":               public(20),
 	"test/nodes":             public(20),
 	// The checker shares no code with the broker or with the clients that it checks.
 	"test/history": public(20).only(),

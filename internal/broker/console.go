@@ -46,7 +46,7 @@ func (b *brokerRole) newConsole() (*console.Console, error) {
 		cluster.TLS = b.certificates[cfg.Listener].AnonymousClient
 	}
 	return console.New(console.Config{
-		ConsoleOptions: cfg.ConsoleOptions, RegistryURLs: b.cfg.SchemaRegistry.URLs, OwnHosts: hosts,
+		ConsoleOptions: cfg.ConsoleOptions, RegistryURLs: b.cfg.SchemaRegistry.URLs, RegistryCAFile: b.cfg.SchemaRegistry.CAFile, OwnHosts: hosts,
 		Version: b.deps.Version, Logger: b.deps.Logger, Cluster: cluster,
 	})
 }

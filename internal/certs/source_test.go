@@ -238,3 +238,30 @@ func FuzzPEM(f *testing.F) {
 		}
 	})
 }
+
+func TestAnonymousClient(t *testing.T) {
+	ca, other := must(NewAuthority("ca")), must(NewAuthority("other"))
+	own := issueFor(ca, "own", "own.example")
+	open := func(chain string) *Source {
+		return must(Open(Settings{Key: string(own.Key), CertificateChain: chain, TrustedCertificates: string(other.Pair().Certificate)}, nil))
+	}
+	alone, withIssuer := open(string(own.Certificate)), open(string(own.Certificate)+string(ca.Pair().Certificate))
+	for i, test := range []struct {
+		source   *Source
+		server   Pair
+		accepted bool
+	}{
+		{alone, own, true},
+		{alone, issueFor(other, "peer", "peer.example"), true},
+		{alone, issueFor(ca, "peer", "peer.example"), false},
+		{withIssuer, issueFor(ca, "peer", "peer.example"), true},
+		{withIssuer, issueFor(ca, "third", "third.example"), false},
+		{withIssuer, issueFor(must(NewAuthority("ca")), "peer", "peer.example"), false},
+	} {
+		c := test.source.AnonymousClient("peer.example")
+		err := c.VerifyConnection(tls.ConnectionState{PeerCertificates: must(readPEMKey(test.server.Keystore(), "")).certs})
+		if (err == nil) != test.accepted || len(c.Certificates) > 0 {
+			t.Errorf("case %d: %v, with %d client certificates", i, err, len(c.Certificates))
+		}
+	}
+}

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"log/slog"
 	"net"
 	"net/http"
@@ -24,6 +23,8 @@ import (
 type Config struct {
 	config.ConsoleOptions
 	RegistryURLs []string
+	// RegistryCAFile, if set, has further authorities for the registry's and Connect's certificates.
+	RegistryCAFile string
 	// OwnHosts are allowed as AllowedHosts are.
 	OwnHosts []string
 	// NameOf returns what the operator calls a console.* setting, for messages. Nil means that name.
@@ -39,9 +40,9 @@ type Cluster struct {
 	// Brokers returns the bootstrap addresses, at least one. They may change.
 	Brokers func() []string
 	Dial    clientsec.DialFunc // nil dials with package net
-	// TLS returns the configuration for a connection to host. It may be nil unless UseTLS is set.
-	// The HTTP services may have certificates that it trusts, and never see its client certificate.
-	TLS    func(host string) *tls.Config
+	// TLS may be nil unless UseTLS is set. The HTTP services may have certificates that it trusts, and
+	// never see its client certificate.
+	TLS    TLSFunc
 	UseTLS bool
 
 	// Login makes visitors log in by SASL. A password is tried with each of PasswordMechanisms.

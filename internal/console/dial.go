@@ -7,7 +7,13 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"github.com/moldau/moldau/internal/clientsec"
 )
+
+// A TLSFunc returns the configuration for a connection to host. As with package certs, its
+// VerifyConnection does all the checking.
+type TLSFunc = func(host string) *tls.Config
 
 // dialTimeout includes the TLS handshake. It is short, so that a page can say what is down.
 const dialTimeout = 3 * time.Second
@@ -19,8 +25,11 @@ func (c *Cluster) dialBroker(ctx context.Context, network, address string) (net.
 	return c.dialPlain(ctx, network, address)
 }
 
-func (c *Cluster) dialHTTPS(ctx context.Context, network, address string) (net.Conn, error) {
-	return c.dialTLS(ctx, network, address, c.serviceTLS)
+// httpsDialer trusts the cluster's authorities, the system's, and those of also, which may be nil.
+func (c *Cluster) httpsDialer(also TLSFunc) clientsec.DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		return c.dialTLS(ctx, network, address, func(host string) *tls.Config { return serviceTLS(host, []TLSFunc{c.TLS, also}) })
+	}
 }
 
 func (c *Cluster) dialPlain(ctx context.Context, network, address string) (net.Conn, error) {
@@ -29,7 +38,7 @@ func (c *Cluster) dialPlain(ctx context.Context, network, address string) (net.C
 	return c.Dial(ctx, network, address)
 }
 
-func (c *Cluster) dialTLS(ctx context.Context, network, address string, configure func(host string) *tls.Config) (net.Conn, error) {
+func (c *Cluster) dialTLS(ctx context.Context, network, address string, configure TLSFunc) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	raw, err := c.Dial(ctx, network, address)
@@ -45,18 +54,17 @@ func (c *Cluster) dialTLS(ctx context.Context, network, address string, configur
 	return conn, nil
 }
 
-// serviceTLS accepts a certificate for host from the cluster's authorities or from the system's.
-func (c *Cluster) serviceTLS(host string) *tls.Config {
-	if c.TLS == nil {
-		return &tls.Config{ServerName: host}
-	}
+// serviceTLS accepts a certificate for host that one of trusts accepts, or the system's authorities.
+func serviceTLS(host string, trusts []TLSFunc) *tls.Config {
 	return &tls.Config{
 		ServerName:         host,
 		InsecureSkipVerify: true, // VerifyConnection replaces the check
 		VerifyConnection: func(state tls.ConnectionState) error {
 			leaf := state.PeerCertificates[0]
-			if own := c.TLS(host).VerifyConnection; own != nil && own(state) == nil {
-				return leaf.VerifyHostname(host) // even if that is skipped for brokers
+			for _, trust := range trusts {
+				if trust != nil && trust(host).VerifyConnection(state) == nil {
+					return leaf.VerifyHostname(host) // even if that is skipped for brokers
+				}
 			}
 			options := x509.VerifyOptions{DNSName: host, Intermediates: x509.NewCertPool()}
 			for _, cert := range state.PeerCertificates[1:] {

@@ -53,7 +53,7 @@ type oidcLogin struct {
 func newOIDCLogin(cfg config.OIDC, cluster *Cluster) *oidcLogin {
 	return &oidcLogin{cfg: cfg, client: &http.Client{
 		Timeout:   providerTimeout,
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, DialContext: cluster.dialPlain, DialTLSContext: cluster.dialHTTPS},
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, DialContext: cluster.dialPlain, DialTLSContext: cluster.httpsDialer(nil)},
 		// The client's secret and the codes go only where the provider's document says.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}

@@ -46,20 +46,22 @@ func (s *tokenSource) access(context.Context) (string, error) {
 	if s.token.Expiry.IsZero() { // the brokers will tell when it has expired
 		return s.token.AccessToken, nil
 	}
-	if s.token.RefreshToken != "" && !time.Now().Before(s.refreshAt) {
+	now := time.Now()
+	if s.token.RefreshToken != "" && !now.Before(s.refreshAt) {
 		fresh, err := s.client.TokenSource(s.ctx, &oauth2.Token{RefreshToken: s.token.RefreshToken}).Token()
 		switch final, err := tokenError(err); {
 		case final:
 			s.end()
 			return "", err
 		case err != nil:
-			s.refreshAt = time.Now().Add(refreshPause)
+			now = time.Now()
+			s.refreshAt = now.Add(refreshPause)
 		default:
 			s.set(fresh)
 			return fresh.AccessToken, nil
 		}
 	}
-	if time.Now().Before(s.token.Expiry) {
+	if now.Before(s.token.Expiry) {
 		return s.token.AccessToken, nil
 	}
 	if s.token.RefreshToken == "" {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/certs"
 	"github.com/moldau/moldau/internal/clientsec"
 	"github.com/moldau/moldau/internal/config"
 )
@@ -22,8 +23,16 @@ type services struct {
 }
 
 func newServices(cfg *Config) (*services, error) {
+	var registryTLS TLSFunc
+	if cfg.RegistryCAFile != "" {
+		source, err := certs.Open(certs.Settings{Truststore: certs.Store{Location: cfg.RegistryCAFile}}, nil)
+		if err != nil {
+			return nil, fmt.Errorf("the console cannot load the CAs of the schema registry: %w", err)
+		}
+		registryTLS = source.Client
+	}
 	s := &services{
-		transport: &http.Transport{DialContext: cfg.Cluster.dialPlain, DialTLSContext: cfg.Cluster.dialHTTPS, IdleConnTimeout: 30 * time.Second},
+		transport: &http.Transport{DialContext: cfg.Cluster.dialPlain, DialTLSContext: cfg.Cluster.httpsDialer(registryTLS), IdleConnTimeout: 30 * time.Second},
 		trusted:   map[string]bool{},
 		advice:    "use an https URL, or set " + cfg.NameOf(config.ConsolePlaintextCredentials),
 	}
