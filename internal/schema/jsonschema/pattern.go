@@ -42,10 +42,23 @@ func (b *backtrackingPattern) String() string { return b.re.String() }
 
 // MatchString is for the validator, within program.run.
 func (b *backtrackingPattern) MatchString(s string) bool {
-	start := time.Now()
-	ok, err := b.re.MatchString(s)
-	if b.program.backtracking += time.Since(start); err != nil || b.program.backtracking > backtrackingMax {
+	ok, spent := matches(b, s)
+	if b.program.backtracking += spent; b.program.backtracking >= backtrackingMax {
 		panic(overrun{fmt.Errorf("matching the pattern %.200q takes more than %v", b, backtrackingMax)})
 	}
 	return ok
+}
+
+// matches is MatchString for use outside of a validation. It returns the time spent backtracking.
+func matches(re validator.Regexp, s string) (bool, time.Duration) {
+	b, backtracks := re.(*backtrackingPattern)
+	if !backtracks {
+		return re.MatchString(s), 0
+	}
+	start := time.Now()
+	ok, err := b.re.MatchString(s)
+	if err != nil {
+		return false, backtrackingMax
+	}
+	return ok, time.Since(start)
 }
