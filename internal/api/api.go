@@ -36,6 +36,7 @@ type API struct {
 	mux     *http.ServeMux
 	huma    huma.API
 	clients clientPool
+	records *recordRoutes
 	sampler admin.HistorySampler
 
 	registry, connect *service
@@ -50,6 +51,7 @@ func New(cfg Config) *API {
 
 	a.clusterRoutes()
 	a.topicRoutes()
+	a.recordRoutes()
 	a.configRoutes()
 	a.groupRoutes()
 	a.queueRoutes()

@@ -110,6 +110,7 @@ var packages = map[string]rule{
 	"internal/clientsec":           layer(2),
 	"internal/balance":             layer(1),
 	"internal/certs":               layer(1),
+	"internal/admin/records":       layer(4),
 	"internal/admin/filter":        layer(1),
 	"internal/admin":               layer(1, "internal/balance"),
 	"internal/log":                 layer(1),

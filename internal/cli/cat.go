@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/admin/records"
 )
 
 const catHelp = `Print the records of topics and wait for new ones until interrupted; -e exits at the current end.
@@ -230,7 +232,7 @@ func (p *recordPrinter) print(r *kgo.Record) error {
 		return nil
 	}
 	if p.json != nil {
-		return p.json.Encode(newJSONRecord(r))
+		return p.json.Encode(records.NewLine(r))
 	}
 	p.text = p.format.AppendRecord(p.text[:0], r)
 	_, err := p.out.Write(p.text)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/records"
 	"github.com/moldau/moldau/internal/prose"
 )
 
@@ -268,7 +269,7 @@ func (c *consumer) printRecord(ctx context.Context, r *kgo.Record) error {
 		return err
 	}
 	c.printed++
-	c.printedBytes += int64(payloadBytes(r))
+	c.printedBytes += int64(records.Size(r))
 	return c.printer.print(r)
 }
 

@@ -24,7 +24,7 @@ type readRange struct {
 // readRanges are the ranges by topic and partition.
 type readRanges map[string]map[int32]*readRange
 
-func newReadRanges(topics []string, partitions []int32, from fromOffset, starts, ends, times kadm.ListedOffsets) (readRanges, error) {
+func newReadRanges(topics []string, partitions []int32, from admin.Position, starts, ends, times kadm.ListedOffsets) (readRanges, error) {
 	ranges := make(readRanges)
 	for _, topic := range topics {
 		ranges[topic] = make(map[int32]*readRange)
@@ -39,12 +39,12 @@ func newReadRanges(topics []string, partitions []int32, from fromOffset, starts,
 			}
 			start := starts[topic][partition].Offset
 			next := start
-			switch from.kind {
-			case fromEnd:
-				next = end.Offset - from.offset
-			case fromNumber:
-				next = from.offset
-			case fromTime:
+			switch from.Kind {
+			case admin.BeforeEnd:
+				next = end.Offset - from.Value
+			case admin.AtOffset:
+				next = from.Value
+			case admin.AtTime:
 				if next = times[topic][partition].Offset; next < 0 {
 					next = end.Offset
 				}
@@ -103,7 +103,7 @@ func (r readRanges) unread() map[string][]int32 {
 
 // ranges finds out which offsets of which partitions there are to read, and the topic ids that those
 // offsets belong to.
-func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []int32, from fromOffset, committed bool) (readRanges, map[string]kadm.TopicID, error) {
+func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []int32, from admin.Position, committed bool) (readRanges, map[string]kadm.TopicID, error) {
 	var ranges readRanges
 	ids := make(map[string]kadm.TopicID)
 	err := f.admin(ctx, func(ctx context.Context, adm *kadm.Client) error {
@@ -119,7 +119,7 @@ func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []
 			return err
 		}
 		listEnds := adm.ListEndOffsets
-		if committed && from.kind == fromEnd {
+		if committed && from.Kind == admin.BeforeEnd {
 			listEnds = adm.ListCommittedOffsets
 		}
 		ends, err := listOffsets(ctx, listEnds, topics, partitions)
@@ -127,9 +127,9 @@ func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []
 			return err
 		}
 		var times kadm.ListedOffsets
-		if from.kind == fromTime {
+		if from.Kind == admin.AtTime {
 			after := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
-				return adm.ListOffsetsAfterMilli(ctx, from.timestampMs, topics...)
+				return adm.ListOffsetsAfterMilli(ctx, from.Value, topics...)
 			}
 			if times, err = listOffsets(ctx, after, topics, partitions); err != nil {
 				return err

@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/records"
 	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/record"
 	"github.com/moldau/moldau/internal/synctest"
@@ -40,17 +41,17 @@ func TestParseFromTime(t *testing.T) {
 		"2026-01-31 12:30:00":       time.Date(2026, 1, 31, 12, 30, 0, 0, time.Local),
 		"2026-01-31 12:30":          time.Date(2026, 1, 31, 12, 30, 0, 0, time.Local),
 	} {
-		if got, err := parsePlace("--from", "@"+text, now); err != nil || got != (fromOffset{kind: fromTime, timestampMs: want.UnixMilli()}) {
+		if got, _, err := admin.ParsePosition("--from", "@"+text, now); err != nil || got != (admin.Position{Kind: admin.AtTime, Value: want.UnixMilli()}) {
 			t.Errorf("%s: %+v, %v; want %v", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"1969-12-31T23:59:59.999Z", "1900-01-01", "-20000d", "-99999999999999999999d"} {
-		if got, err := parsePlace("--from", "@"+text, now); err != nil || got.kind != fromStart {
+		if got, _, err := admin.ParsePosition("--from", "@"+text, now); err != nil || got.Kind != admin.AtStart {
 			t.Errorf("%s, before 1970: %+v, %v", text, got, err)
 		}
 	}
 	for _, text := range []string{"", "15m", "1d", "-1", "-1dx", "31.1.2026", "2026-13-01"} {
-		if got, err := parsePlace("--from", "@"+text, now); err == nil {
+		if got, _, err := admin.ParsePosition("--from", "@"+text, now); err == nil {
 			t.Errorf("%s is %v", text, got)
 		}
 	}
@@ -82,7 +83,7 @@ func TestReadRanges(t *testing.T) {
 		{"@1", nil, []int64{3, 10, 7}, 1},
 		{"start", []int32{1, 2}, []int64{-1, 5, 7}, 1},
 	} {
-		from, err := parsePlace("--from", c.from, time.Now())
+		from, _, err := admin.ParsePosition("--from", c.from, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -103,7 +104,7 @@ func TestReadRanges(t *testing.T) {
 			t.Errorf("from %s %v: partitions %v are to be read, want %d", c.from, c.partitions, got, c.unread)
 		}
 	}
-	if _, err := newReadRanges([]string{"t"}, []int32{3}, fromOffset{}, starts, ends, nil); err == nil {
+	if _, err := newReadRanges([]string{"t"}, []int32{3}, admin.Position{}, starts, ends, nil); err == nil {
 		t.Error("a partition that is not there is read")
 	}
 }
@@ -197,7 +198,7 @@ func TestCatPrintsAnyTimestamp(t *testing.T) {
 	t.Parallel()
 	b := startCluster(t, embedded.Topic("t", 1, fmt.Sprint("message.timestamp.after.max.ms=", int64(math.MaxInt64))))
 	want := ""
-	for _, ms := range []int64{5, maxTimestampMs + 1, 1_700_000_000_000_000, 1_700_000_000_000_000_000, math.MaxInt64, -1} {
+	for _, ms := range []int64{5, records.TimestampMsMax + 1, 1_700_000_000_000_000, 1_700_000_000_000_000_000, math.MaxInt64, -1} {
 		batch, err := record.NewBuilder().Append(ms, nil, []byte("v")).Build(record.None)
 		if err != nil {
 			t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/internal/admin/records"
 	"github.com/moldau/moldau/internal/clientsec"
 	"github.com/moldau/moldau/internal/prose"
 	"github.com/moldau/moldau/internal/worker"
@@ -46,7 +47,7 @@ type preview struct {
 type previewedRecord struct {
 	Result string `json:"result"` // ok, dropped or failed
 	Error  string `json:"error,omitempty"`
-	jsonRecord
+	records.Line
 }
 
 func (p *Program) connectPreview() *cobra.Command {
@@ -181,7 +182,7 @@ func (v *preview) checkTopics(ctx context.Context, env *worker.Environment, c *p
 
 func newPreviewedRecord(s task.Sample) previewedRecord {
 	record := *s.Record
-	r := previewedRecord{Result: "ok", jsonRecord: newJSONRecord(&record)}
+	r := previewedRecord{Result: "ok", Line: records.NewLine(&record)}
 	if record.Partition < 0 {
 		r.Partition = nil
 	}
@@ -212,7 +213,7 @@ func (v *preview) printTable(records []previewedRecord) error {
 	return tab.flush()
 }
 
-// dataText shows the results of jsonBytes to a person.
+// dataText shows the results of records.TextOrBase64 to a person.
 func dataText(text, base *string) string {
 	switch {
 	case text != nil:

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/moldau/moldau/internal/admin/records"
 	"github.com/moldau/moldau/internal/ids"
 	"github.com/moldau/moldau/internal/metadata"
 	"github.com/moldau/moldau/internal/record"
@@ -39,7 +40,7 @@ type dumpedBatch struct {
 
 type dumpedRecord struct {
 	Offset ids.Offset `json:"offset"`
-	jsonRecord
+	records.Line
 }
 
 // segment prints the batches of a .log file.
@@ -183,16 +184,16 @@ func dumpRecords(b record.Batch) ([]dumpedRecord, error) {
 		size += len(r.Key) + len(r.Value) + dumpedFieldBytes
 		v := dumpedRecord{Offset: r.Offset}
 		v.TimestampMs = &r.Timestamp
-		v.Key, v.KeyBase64 = jsonBytes(r.Key)
+		v.Key, v.KeyBase64 = records.TextOrBase64(r.Key)
 		if holdsCredentials(r.Value) {
 			v.Value = new("[hidden: SCRAM credentials]")
 		} else {
-			v.Value, v.ValueBase64 = jsonBytes(r.Value)
+			v.Value, v.ValueBase64 = records.TextOrBase64(r.Value)
 		}
 		for h := range r.Headers() {
 			size += len(h.Key) + len(h.Value) + dumpedFieldBytes
-			header := jsonHeader{Name: h.Key}
-			header.Value, header.ValueBase64 = jsonBytes(h.Value)
+			header := records.LineHeader{Name: h.Key}
+			header.Value, header.ValueBase64 = records.TextOrBase64(h.Value)
 			v.Headers = append(v.Headers, header)
 		}
 		if size > maxBatchBytes {
@@ -231,7 +232,7 @@ func recordText(r *dumpedRecord, control bool) string {
 
 // controlKind names the type of a control record.
 func controlKind(r *dumpedRecord) (string, error) {
-	key, err := bytesOf("key", r.Key, r.KeyBase64)
+	key, err := records.BytesOf("key", r.Key, r.KeyBase64)
 	if err != nil {
 		return "", err
 	}

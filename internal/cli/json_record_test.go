@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"pgregory.net/rapid"
+
+	"github.com/moldau/moldau/internal/admin/records"
 )
 
 // TestJSONRecordsComeBack: what cat -o json prints and put -f json reads is the same record.
@@ -20,13 +22,13 @@ func TestJSONRecordsComeBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := &kgo.Record{
 			Key: someBytes.Draw(t, "key"), Value: someBytes.Draw(t, "value"), Partition: rapid.Int32Range(0, 9).Draw(t, "partition"),
-			Timestamp: time.UnixMilli(rapid.Int64Range(-1, maxTimestampMs).Draw(t, "timestamp")),
+			Timestamp: time.UnixMilli(rapid.Int64Range(-1, records.TimestampMsMax).Draw(t, "timestamp")),
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "headers") {
 			want.Headers = append(want.Headers, kgo.RecordHeader{Key: rapid.String().Draw(t, "name"), Value: someBytes.Draw(t, "header")})
 		}
 		var line bytes.Buffer
-		if err := json.NewEncoder(&line).Encode(newJSONRecord(want)); err != nil {
+		if err := json.NewEncoder(&line).Encode(records.NewLine(want)); err != nil {
 			t.Fatal(err)
 		}
 		next := readJSON(&line, 1<<20)

@@ -50,7 +50,7 @@ func (p *Program) measureLatency(ctx context.Context, conn *clientFlags, flags *
 	if err != nil {
 		return nil, err
 	}
-	ranges, _, err := conn.ranges(ctx, []string{topic}, []int32{flags.put.partition}, fromOffset{kind: fromEnd}, false)
+	ranges, _, err := conn.ranges(ctx, []string{topic}, []int32{flags.put.partition}, admin.Position{Kind: admin.BeforeEnd}, false)
 	if err != nil {
 		return nil, err
 	}

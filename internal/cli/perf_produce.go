@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/admin/records"
 )
 
 // perfProduceFlags are those of perf produce.
@@ -117,6 +119,6 @@ func (f *perfProduceFlags) source(ctx context.Context, value func() []byte, bega
 				return nil, at, err
 			}
 		}
-		return &kgo.Record{Partition: noPartition, Value: value(), Context: &dueContext{context.Background(), due}}, at, nil
+		return &kgo.Record{Partition: records.NoPartition, Value: value(), Context: &dueContext{context.Background(), due}}, at, nil
 	}
 }

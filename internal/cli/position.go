@@ -31,18 +31,12 @@ func addPositionFlag(cmd *cobra.Command, value *string, name, meaning string) {
 // parsePosition reads a position as cat does, for a command that changes something: a time that is
 // probably in the wrong unit is an error, and not a warning.
 func parsePosition(flag, text string, now time.Time) (admin.Position, error) {
-	from, err := parsePlace(flag, text, now)
+	at, warning, err := admin.ParsePosition(flag, text, now)
 	switch {
 	case err != nil:
-		return admin.Position{}, err
-	case from.warning != "":
-		return admin.Position{}, usagef("%s", from.warning)
-	case from.kind == fromEnd:
-		return admin.Position{Kind: admin.BeforeEnd, Value: from.offset}, nil
-	case from.kind == fromNumber:
-		return admin.Position{Kind: admin.AtOffset, Value: from.offset}, nil
-	case from.kind == fromTime:
-		return admin.Position{Kind: admin.AtTime, Value: from.timestampMs}, nil
+		return at, usagef("%v", err)
+	case warning != "":
+		return at, usagef("%s", warning)
 	}
-	return admin.Position{Kind: admin.AtStart}, nil
+	return at, nil
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/admin/records"
 )
 
 const putHelp = `Write records to a topic: one for each line of standard input or --file, or one for each VALUE.
@@ -127,7 +129,7 @@ func (f *putFlags) add(cmd *cobra.Command) {
 	fl.StringVarP(&f.key, "key", "k", "", "key of every record; null if not given")
 	fl.StringVarP(&f.separator, "key-separator", "K", "", `separator between key and value in each line; \t is a tab, \\ a backslash`)
 	fl.StringArrayVarP(&f.headers, "header", "H", nil, "header to add to every record, NAME=VALUE; may be repeated")
-	fl.Int32VarP(&f.partition, "partition", "p", noPartition, "partition to write to; -1 partitions by key, even if the input names a partition")
+	fl.Int32VarP(&f.partition, "partition", "p", records.NoPartition, "partition to write to; -1 partitions by key, even if the input names a partition")
 	fl.StringVarP(&f.format, "format", "f", "", "input format: json, or a record format such as '%k %v\\n'; one record per line if not given")
 	fl.BoolVar(&f.null, "null", false, "write one record with a null value, a tombstone for its key")
 	fl.BoolVar(&f.atomic, "atomic", false, "write all of the input or none, in one transaction")

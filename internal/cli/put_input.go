@@ -5,15 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-)
 
-// noPartition lets the partitioner choose.
-const noPartition = -1
+	"github.com/moldau/moldau/internal/admin/records"
+)
 
 // position locates a record in the input of put. Both numbers count from 1; 0 means that the input
 // format has no use for that number.
@@ -40,7 +38,7 @@ func (f *putFlags) source(in io.Reader, values []string, warn func(string)) (rec
 	if err != nil {
 		return nil, err
 	}
-	if f.partition < noPartition {
+	if f.partition < records.NoPartition {
 		return nil, usagef("--partition %d: it must be 0 or more, or -1 to partition by key", f.partition)
 	}
 	next, err := f.decoder(in, values, warn)
@@ -59,7 +57,7 @@ func (f *putFlags) source(in io.Reader, values []string, warn func(string)) (rec
 			r.Partition = f.partition
 		}
 		r.Headers = append(r.Headers, headers...)
-		if payloadBytes(r) > int(f.batchBytesMax) {
+		if records.Size(r) > int(f.batchBytesMax) {
 			return nil, at, recordTooLarge(f.batchBytesMax)
 		}
 		return r, at, nil
@@ -79,7 +77,7 @@ func (f *putFlags) decoder(in io.Reader, values []string, warn func(string)) (re
 	case f.null && len(values) > 0:
 		return nil, usagef("--null cannot be combined with VALUE")
 	case f.null:
-		return readValues([]string{""}, func([]byte, position) *kgo.Record { return &kgo.Record{Partition: noPartition} }), nil
+		return readValues([]string{""}, func([]byte, position) *kgo.Record { return &kgo.Record{Partition: records.NoPartition} }), nil
 	case len(values) > 0:
 		return readValues(values, splitter.record), nil
 	case f.format == "json":
@@ -131,7 +129,7 @@ func readFormat(in io.Reader, format string, batchBytes int32) (recordSource, er
 // values that no input can produce: those that are still there afterwards are not in the format.
 func readFormatted(reader *kgo.RecordReader, headerValues bool) (*kgo.Record, error) {
 	unread, noTime := []byte{}, time.Unix(0, 1)
-	r := &kgo.Record{Key: unread, Value: unread, Timestamp: noTime, Partition: noPartition}
+	r := &kgo.Record{Key: unread, Value: unread, Timestamp: noTime, Partition: records.NoPartition}
 	if err := reader.ReadRecordInto(r); err != nil {
 		return nil, err
 	}
@@ -151,26 +149,7 @@ func readFormatted(reader *kgo.RecordReader, headerValues bool) (*kgo.Record, er
 		r.Timestamp = time.Time{}
 		return r, nil
 	}
-	return r, checkTimestamp(r.Timestamp.UnixMilli())
-}
-
-// maxTimestampMs is the largest timestamp that survives franz-go, which computes in nanoseconds.
-const maxTimestampMs = math.MaxInt64 / int64(time.Millisecond)
-
-func checkTimestamp(ms int64) error {
-	if ms > maxTimestampMs || ms < -maxTimestampMs {
-		return fmt.Errorf("timestamp %d is out of range; it must be in milliseconds since 1970 and at most %d (the year 2262)", ms, maxTimestampMs)
-	}
-	return nil
-}
-
-// payloadBytes is the size of a record's key, value and headers.
-func payloadBytes(r *kgo.Record) int {
-	n := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		n += len(h.Key) + len(h.Value)
-	}
-	return n
+	return r, records.CheckTimestamp(r.Timestamp.UnixMilli())
 }
 
 func recordTooLarge(batchBytes int32) error {

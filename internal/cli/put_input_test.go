@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/moldau/moldau/internal/admin/records"
 )
 
 func TestPutInput(t *testing.T) {
@@ -60,7 +62,7 @@ func TestPutInput(t *testing.T) {
 		{"JSON as Windows saves it", putFlags{format: "json"}, "\ufeff{\"value\":\"a\"}\r\n\r\n", nil, "null=a"},
 		{"JSON in UTF-16", putFlags{format: "json"}, "\xff\xfe{\x00}\x00", nil, "null=null"},
 		{"JSON", putFlags{format: "json"}, `{"key":"k","value":"v","partition":2}{"value":"w"}`, nil, "k=v@2 null=w"},
-		{"JSON without its partitions", putFlags{format: "json", partition: noPartition, partitionGiven: true}, `{"value":"v","partition":2}`, nil, "null=v"},
+		{"JSON without its partitions", putFlags{format: "json", partition: records.NoPartition, partitionGiven: true}, `{"value":"v","partition":2}`, nil, "null=v"},
 	} {
 		for _, in := range []io.Reader{strings.NewReader(c.in), iotest.OneByteReader(strings.NewReader(c.in))} {
 			if got, _, err := decodeAll(c.flags, in, c.values...); err != nil || got != c.want {
@@ -72,7 +74,7 @@ func TestPutInput(t *testing.T) {
 
 // decodeAll returns the records of an input as KEY=VALUE@PARTITION~TIMESTAMP[HEADER=VALUE], up to the
 // first error. --batch-bytes defaults to 1024.
-func decodeAll(flags putFlags, in io.Reader, values ...string) (records string, warnings []string, err error) {
+func decodeAll(flags putFlags, in io.Reader, values ...string) (listed string, warnings []string, err error) {
 	flags.batchBytesMax = cmp.Or(flags.batchBytesMax, 1024)
 	next, err := flags.source(in, values, func(w string) { warnings = append(warnings, w) })
 	if err != nil {
@@ -88,7 +90,7 @@ func decodeAll(flags putFlags, in io.Reader, values ...string) (records string, 
 			return strings.Join(all, " "), warnings, fmt.Errorf("%v: %w", at, err)
 		}
 		text := orNullText(r.Key) + "=" + orNullText(r.Value)
-		if r.Partition != noPartition {
+		if r.Partition != records.NoPartition {
 			text += fmt.Sprintf("@%d", r.Partition)
 		}
 		if !r.Timestamp.IsZero() {

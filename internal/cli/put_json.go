@@ -1,19 +1,14 @@
 package cli
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"reflect"
-	"strconv"
-	"strings"
-	"time"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/admin/records"
 )
 
 // recordExample ends the errors about JSON that is well formed but not a record.
@@ -107,152 +102,13 @@ func (l *lineIndex) lineAt(offset int64) int {
 	return l.passed + 1
 }
 
-// inputRecord is a record as put accepts it: a jsonRecord, with the field names of other Kafka tools
-// as alternatives and with any JSON value as key or value.
-type inputRecord struct {
-	Topic       string          `json:"topic"`  // ignored
-	Offset      int64           `json:"offset"` // ignored
-	Partition   *int32          `json:"partition"`
-	TimestampMs *int64          `json:"timestamp_ms"`
-	Timestamp   *int64          `json:"timestamp"`
-	Key         json.RawMessage `json:"key"`
-	KeyBase64   *string         `json:"key_base64"`
-	Value       json.RawMessage `json:"value"`
-	ValueBase64 *string         `json:"value_base64"`
-	Headers     []inputHeader   `json:"headers"`
-}
-
-type inputHeader struct {
-	Name        json.RawMessage `json:"name"`
-	Key         json.RawMessage `json:"key"`
-	Value       json.RawMessage `json:"value"`
-	ValueBase64 *string         `json:"value_base64"`
-}
-
 // parseJSONRecord turns one well-formed JSON value into a record.
 func parseJSONRecord(raw []byte) (*kgo.Record, error) {
-	if raw[0] != '{' {
-		return nil, errors.New("the JSON value is not an object; " + recordExample)
-	}
-	if !utf8.Valid(raw) { // the decoder would silently substitute U+FFFD
-		return nil, errors.New("the JSON is not valid UTF-8; convert the input to UTF-8, or put binary data in key_base64 or value_base64")
-	}
-	decoder := json.NewDecoder(bytes.NewReader(raw))
-	decoder.DisallowUnknownFields()
-	var in inputRecord
-	err := decoder.Decode(&in)
-	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return nil, fmt.Errorf("field %q must be %s, not a JSON %s", mistyped.Field, describeType(mistyped.Type), mistyped.Value)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s; %s", strings.TrimPrefix(err.Error(), "json: "), recordExample)
-	}
-	return in.record()
-}
-
-// describeType says in JSON's terms what a field of inputRecord takes.
-func describeType(t reflect.Type) string {
-	switch t.Kind() {
-	case reflect.String:
-		return "a string"
-	case reflect.Int32, reflect.Int64:
-		return fmt.Sprintf("an integer of at most %d bits", t.Bits())
-	}
-	return `an array such as [{"name":"h","value":"x"}]`
-}
-
-func (in *inputRecord) record() (*kgo.Record, error) {
-	r := &kgo.Record{Partition: noPartition}
-	var err error
-	if r.Key, err = inputBytes("key", in.Key, in.KeyBase64); err != nil {
+	var in records.Input
+	if err := records.UnmarshalInput(raw, &in); errors.Is(err, records.ErrNotRecord) {
+		return nil, fmt.Errorf("%w; %s", err, recordExample)
+	} else if err != nil {
 		return nil, err
 	}
-	if r.Value, err = inputBytes("value", in.Value, in.ValueBase64); err != nil {
-		return nil, err
-	}
-	for i := range in.Headers {
-		h, err := in.Headers[i].header()
-		if err != nil {
-			return nil, fmt.Errorf("header %d: %w", i+1, err)
-		}
-		r.Headers = append(r.Headers, h)
-	}
-	if in.Partition != nil {
-		r.Partition = *in.Partition
-	}
-	ms := in.TimestampMs
-	switch {
-	case ms != nil && in.Timestamp != nil:
-		return nil, errors.New("timestamp_ms and timestamp are both set; remove one")
-	case ms == nil && in.Timestamp == nil:
-		return r, nil
-	case ms == nil:
-		ms = in.Timestamp
-	}
-	r.Timestamp = time.UnixMilli(*ms)
-	return r, checkTimestamp(*ms)
-}
-
-func (in *inputHeader) header() (kgo.RecordHeader, error) {
-	rawName := in.Name
-	if rawName == nil {
-		rawName = in.Key
-	} else if in.Key != nil {
-		return kgo.RecordHeader{}, errors.New("name and key are both set; remove one")
-	}
-	name, err := inputBytes("name", rawName, nil)
-	if err != nil {
-		return kgo.RecordHeader{}, err
-	}
-	if name == nil {
-		return kgo.RecordHeader{}, errors.New(`it has no name; write a header as {"name":"h","value":"x"}`)
-	}
-	value, err := inputBytes("value", in.Value, in.ValueBase64)
-	return kgo.RecordHeader{Key: string(name), Value: value}, err
-}
-
-// inputBytes returns the bytes that a field and its _base64 counterpart stand for: nil for null, the
-// content of a string, and the compact text of any other JSON value.
-func inputBytes(field string, raw json.RawMessage, base *string) ([]byte, error) {
-	if raw == nil || string(raw) == "null" {
-		return bytesOf(field, nil, base)
-	}
-	var text string
-	if raw[0] != '"' {
-		var compact bytes.Buffer
-		if err := json.Compact(&compact, raw); err != nil {
-			return nil, err
-		}
-		text = compact.String()
-	} else if err := json.Unmarshal(raw, &text); err != nil {
-		return nil, err
-	} else if strings.ContainsRune(text, utf8.RuneError) && hasLoneSurrogate(raw) {
-		return nil, fmt.Errorf(`%s has a \u escape that is half of a surrogate pair; correct the text, or use base64 for binary data`, field)
-	}
-	return bytesOf(field, &text, base)
-}
-
-// hasLoneSurrogate reports whether a well-formed JSON string has an escape that is no character.
-func hasLoneSurrogate(s []byte) bool {
-	const escapeLen = len(`\u0000`)
-	escapeAt := func(i int) rune {
-		if !bytes.HasPrefix(s[i:], []byte(`\u`)) {
-			return 0
-		}
-		n, _ := strconv.ParseUint(string(s[i+2:i+escapeLen]), 16, 16) // the decoder has checked the digits
-		return rune(n)
-	}
-	for i := 0; i < len(s); i++ {
-		if s[i] != '\\' {
-			continue
-		}
-		if r := escapeAt(i); utf16.IsSurrogate(r) {
-			i += escapeLen
-			if utf16.DecodeRune(r, escapeAt(i)) == utf8.RuneError {
-				return true
-			}
-		}
-		i++ // the escaped byte may be a backslash
-	}
-	return false
+	return in.Record(true)
 }

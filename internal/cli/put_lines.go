@@ -12,6 +12,8 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
+
+	"github.com/moldau/moldau/internal/admin/records"
 )
 
 // byteOrderMarks lists the encodings that text input may announce. UTF-32LE comes before UTF-16LE,
@@ -130,7 +132,7 @@ func (s *keySplitter) skips(line []byte) bool {
 }
 
 func (s *keySplitter) record(line []byte, at position) *kgo.Record {
-	r := &kgo.Record{Partition: noPartition, Value: line}
+	r := &kgo.Record{Partition: records.NoPartition, Value: line}
 	if len(s.separator) == 0 {
 		return r
 	}

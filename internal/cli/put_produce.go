@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/admin/records"
 )
 
 const (
@@ -37,7 +39,7 @@ func producerOptions(batchBytes int32) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.AllowAutoTopicCreation(),
 		kgo.UnknownTopicRetries(newTopicRetries),
-		kgo.RecordPartitioner(givenPartitioner{kgo.StickyKeyPartitioner(nil)}),
+		kgo.RecordPartitioner(records.Partitioner()),
 		kgo.ProducerBatchMaxBytes(batchBytes),
 		kgo.BrokerMaxWriteBytes(int32(min(max(defaultRequestBytes, 2*int64(batchBytes)), maxBatchBytes))),
 		kgo.MaxBufferedBytes(max(bufferBytes, int(batchBytes))),
@@ -134,7 +136,7 @@ func (p *producer) produceAll(reading, writing context.Context, client *kgo.Clie
 			return fmt.Errorf("%v: %w", at, err)
 		}
 		r.Topic = p.topic
-		d := &delivery{index: index, at: at, bytes: payloadBytes(r), keyless: r.Key == nil, timestamp: r.Timestamp}
+		d := &delivery{index: index, at: at, bytes: records.Size(r), keyless: r.Key == nil, timestamp: r.Timestamp}
 		p.mu.Lock()
 		d.since = p.clockLocked()
 		e := p.mu.pending.PushBack(d)
@@ -221,32 +223,4 @@ func (p *producer) finish() *putResult {
 	result.sent = p.sent.Load()
 	slices.SortFunc(result.failed, func(a, b *delivery) int { return a.index - b.index })
 	return &result
-}
-
-// givenPartitioner takes the partition that a record names, and asks another
-// partitioner where it names none.
-type givenPartitioner struct{ kgo.Partitioner }
-
-func (g givenPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
-	return &givenTopicPartitioner{g.Partitioner.ForTopic(topic)}
-}
-
-type givenTopicPartitioner struct{ kgo.TopicPartitioner }
-
-func (g *givenTopicPartitioner) RequiresConsistency(r *kgo.Record) bool {
-	return r.Partition >= 0 || g.TopicPartitioner.RequiresConsistency(r)
-}
-
-func (g *givenTopicPartitioner) Partition(r *kgo.Record, n int) int {
-	if r.Partition >= 0 {
-		return int(r.Partition)
-	}
-	return g.TopicPartitioner.Partition(r, n)
-}
-
-// OnNewBatch lets the other partitioner move on to another partition.
-func (g *givenTopicPartitioner) OnNewBatch() {
-	if p, ok := g.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch); ok {
-		p.OnNewBatch()
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/admin/records"
 	"github.com/moldau/moldau/internal/config"
 	"github.com/moldau/moldau/internal/synctest"
 )
@@ -121,11 +122,11 @@ func TestRetriedErrorAfterGivingUpIsNoRejection(t *testing.T) {
 }
 
 func TestGivenPartitioner(t *testing.T) {
-	p := givenPartitioner{kgo.StickyKeyPartitioner(nil)}.ForTopic("t")
+	p := records.Partitioner().ForTopic("t")
 	if got := p.Partition(&kgo.Record{Partition: 5}, 8); got != 5 {
 		t.Errorf("partition %d, want the one given", got)
 	}
-	a := p.Partition(&kgo.Record{Partition: noPartition, Key: []byte("k")}, 8)
+	a := p.Partition(&kgo.Record{Partition: records.NoPartition, Key: []byte("k")}, 8)
 	if b := kgo.StickyKeyPartitioner(nil).ForTopic("t").Partition(&kgo.Record{Key: []byte("k")}, 8); a != b || a == 5 {
 		t.Errorf("partition %d by key, want %d", a, b)
 	}

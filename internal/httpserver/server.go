@@ -43,6 +43,21 @@ type Server struct {
 	cancel context.CancelFunc // ends the contexts of all requests
 	failed chan error
 	done   chan struct{} // closed when Serve has returned
+
+	beginStop context.CancelFunc // ends the contexts of streams
+}
+
+type stoppingKey struct{}
+
+// StreamContext returns a request's context for a response without a natural end. It ends as soon as
+// the server begins to stop, so that Stop does not wait for the stream.
+func StreamContext(request context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(request)
+	if stopping, ok := request.Value(stoppingKey{}).(context.Context); ok {
+		stop := context.AfterFunc(stopping, cancel)
+		return ctx, func() { stop(); cancel() }
+	}
+	return ctx, cancel
 }
 
 // Start serves h on l until Stop. It takes ownership of l, also if it fails.
@@ -55,8 +70,9 @@ func Start(l net.Listener, h http.Handler, cfg Config) (*Server, error) {
 		}
 		l, url = tls.NewListener(l, tlsConfig), "https://"+l.Addr().String()
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	s := &Server{url: url, cancel: cancel, failed: make(chan error, 1), done: make(chan struct{})}
+	stopping, beginStop := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), stoppingKey{}, stopping))
+	s := &Server{url: url, beginStop: beginStop, cancel: cancel, failed: make(chan error, 1), done: make(chan struct{})}
 	s.http = &http.Server{
 		Handler:           logPanics(withDefaults(h), cfg.Logger),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
@@ -106,6 +122,7 @@ func (s *Server) Failed() <-chan error { return s.failed }
 func (s *Server) Stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
+	s.beginStop()
 	err := s.http.Shutdown(ctx)
 	s.cancel()
 	if ctx.Err() != nil {

@@ -48,9 +48,12 @@ func (r *Record) Headers() iter.Seq[RecordHeader] {
 
 // Records yields the records of the batch in order, decompressing as it goes. An
 // error, wrapping ErrCorrupt, ends the iteration; the records before it were intact.
-func (b Batch) Records() iter.Seq2[Record, error] {
+func (b Batch) Records() iter.Seq2[Record, error] { return b.RecordsWithin(inflateStoredBytes) }
+
+// RecordsWithin is Records with an error once the batch has decompressed to more than limit bytes.
+func (b Batch) RecordsWithin(limit int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		s, err := openStream(b, inflateStoredBytes)
+		s, err := openStream(b, limit)
 		if err != nil {
 			yield(Record{}, b.corrupt(0, err))
 			return

@@ -1,17 +1,18 @@
-package cli
+package records
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// jsonRecord is a record as a line of JSON: what cat -o json prints and put -f json
+// Line is a record as a line of JSON: what cat -o json prints and put -f json
 // reads. Bytes that are not UTF-8 stand in the field that ends in _base64, and the other
 // is null; both null is Kafka's null.
-type jsonRecord struct {
+type Line struct {
 	Topic       string       `json:"topic,omitempty"`
 	Partition   *int32       `json:"partition,omitempty"`
 	Offset      *int64       `json:"offset,omitempty"`
@@ -20,30 +21,38 @@ type jsonRecord struct {
 	KeyBase64   *string      `json:"key_base64,omitempty"`
 	Value       *string      `json:"value"`
 	ValueBase64 *string      `json:"value_base64,omitempty"`
-	Headers     []jsonHeader `json:"headers,omitempty"`
+	Headers     []LineHeader `json:"headers,omitempty"`
+
+	// These are set by Decoder.Line, beside the bytes, so that a line can always be written back.
+	KeySchemaID   int             `json:"key_schema_id,omitempty"`
+	KeyDecoded    json.RawMessage `json:"key_decoded,omitempty"`
+	ValueSchemaID int             `json:"value_schema_id,omitempty"`
+	ValueDecoded  json.RawMessage `json:"value_decoded,omitempty"`
 }
 
-type jsonHeader struct {
+// A LineHeader is a header of a Line.
+type LineHeader struct {
 	Name        string  `json:"name"`
 	Value       *string `json:"value"`
 	ValueBase64 *string `json:"value_base64,omitempty"`
 }
 
-func newJSONRecord(r *kgo.Record) jsonRecord {
+// NewLine returns the line of r, which points into r.
+func NewLine(r *kgo.Record) Line {
 	timestamp := r.Timestamp.UnixMilli()
-	j := jsonRecord{Topic: r.Topic, Partition: &r.Partition, Offset: &r.Offset, TimestampMs: &timestamp}
-	j.Key, j.KeyBase64 = jsonBytes(r.Key)
-	j.Value, j.ValueBase64 = jsonBytes(r.Value)
+	j := Line{Topic: r.Topic, Partition: &r.Partition, Offset: &r.Offset, TimestampMs: &timestamp}
+	j.Key, j.KeyBase64 = TextOrBase64(r.Key)
+	j.Value, j.ValueBase64 = TextOrBase64(r.Value)
 	for _, h := range r.Headers {
-		header := jsonHeader{Name: h.Key}
-		header.Value, header.ValueBase64 = jsonBytes(h.Value)
+		header := LineHeader{Name: h.Key}
+		header.Value, header.ValueBase64 = TextOrBase64(h.Value)
 		j.Headers = append(j.Headers, header)
 	}
 	return j
 }
 
-// jsonBytes returns b as text or, where JSON cannot carry it so, as base64.
-func jsonBytes(b []byte) (text, base *string) {
+// TextOrBase64 returns b as text or, where JSON cannot carry it so, as base64.
+func TextOrBase64(b []byte) (text, base *string) {
 	if b == nil {
 		return nil, nil
 	}
@@ -55,8 +64,8 @@ func jsonBytes(b []byte) (text, base *string) {
 	return nil, &s
 }
 
-// bytesOf is the reverse of jsonBytes.
-func bytesOf(name string, text, base *string) ([]byte, error) {
+// BytesOf is the reverse of TextOrBase64.
+func BytesOf(name string, text, base *string) ([]byte, error) {
 	switch {
 	case base != nil && text != nil:
 		return nil, fmt.Errorf("%s and %s_base64 are both set; remove one", name, name)

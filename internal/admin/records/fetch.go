@@ -1,0 +1,256 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/record"
+)
+
+const (
+	// A lane's fetches start small, for a page of a few records, and grow for a long scan.
+	fetchBytesMin   = 32 << 10
+	fetchBytesFirst = 256 << 10
+	fetchBytesMax   = 2 << 20
+	// roundBytesMax bounds one round of fetches. Each broker may add one larger batch.
+	roundBytesMax = 16 << 20
+	// batchBytesMax bounds what a batch may decompress to. It is decompressed record by record.
+	batchBytesMax = 128 << 20
+	// headersMax bounds the headers of a record, each of which takes far more memory than bytes.
+	headersMax = 100_000
+	// starvedMax is after how many fetches without a batch a lane is fetched alone.
+	starvedMax = 2
+)
+
+var errUnreadable = errors.New("its data is damaged, or in a format older than Kafka 0.11")
+
+// fetched is what a fetch has returned for a partition.
+type fetched struct {
+	err     error
+	batches []record.Batch
+	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
+	reach   int64 // there are no other records from the fetch offset up to here; 0 if that is unknown
+}
+
+// fetchRound fetches for the top lane, which is empty, and for as many other empty lanes as fit.
+func (s *Scan) fetchRound(ctx context.Context) error {
+	lanes, narrow := s.hungry(), s.expired()
+	asked := make(map[int32]kmsg.FetchRequestTopicPartition, len(lanes))
+	for _, l := range lanes {
+		asked[l.partition] = s.nextFetch(l, narrow)
+	}
+	replies, err := s.route.ask(ctx, transferTimeout, partitionsOf(lanes), func(partitions []int32) kmsg.Request {
+		return s.fetchRequest(partitions, asked)
+	})
+	if err != nil {
+		return err
+	}
+	results, retry := s.fetchResults(replies), false
+	for i, l := range lanes {
+		f, offset := results[l.partition], asked[l.partition].FetchOffset
+		if f.err == nil && f.reach <= offset && len(lanes) == 1 {
+			f.err = kerr.OffsetNotAvailable // a new leader has not caught up
+		}
+		l.fetchBytes = min(4*l.fetchBytes, fetchBytesMax)
+		switch {
+		case f.err != nil:
+			if err := s.fetchFailed(ctx, l, f.err); err != nil {
+				return err
+			}
+			retry = retry || !l.failed
+		case f.reach <= offset:
+			l.starved++
+		case s.progressed && s.expired():
+		case s.backward:
+			l.failures, l.starved = 0, 0
+			s.fillBackward(ctx, l, f, s.quota(l, i == 0), offset, narrow)
+		default:
+			l.failures, l.starved = 0, 0
+			s.fillForward(ctx, l, f, s.quota(l, i == 0))
+		}
+	}
+	if retry {
+		return s.route.refresh(ctx)
+	}
+	return ctx.Err()
+}
+
+// hungry returns the lanes for a round, the top lane first: a broker exceeds the limits only for the
+// first batch of a response.
+func (s *Scan) hungry() []*lane {
+	top := s.merge.lanes[0]
+	if top.starved >= starvedMax {
+		return []*lane{top}
+	}
+	lanes := slices.DeleteFunc(slices.Clone(s.merge.lanes), func(l *lane) bool { return l != top && (len(l.held) > 0 || l.parked) })
+	slices.SortFunc(lanes, s.merge.compare)
+	total := 0
+	for i, l := range lanes {
+		if total += l.fetchBytes; total > roundBytesMax {
+			return lanes[:i]
+		}
+	}
+	return lanes
+}
+
+func (s *Scan) nextFetch(l *lane, narrow bool) kmsg.FetchRequestTopicPartition {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = l.partition, l.position, int32(l.fetchBytes)
+	if s.backward {
+		if narrow {
+			l.span = 1
+		}
+		p.FetchOffset = max(l.start, min(l.position, l.end)-l.span)
+	}
+	return p
+}
+
+// fetchRequest does not wait for records, so that it does not hold up a connection that is shared.
+func (s *Scan) fetchRequest(partitions []int32, asked map[int32]kmsg.FetchRequestTopicPartition) kmsg.Request {
+	topic := kmsg.NewFetchRequestTopic()
+	topic.Topic, topic.TopicID = s.route.topic, s.route.id
+	for _, partition := range partitions {
+		topic.Partitions = append(topic.Partitions, asked[partition])
+	}
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes, req.IsolationLevel, req.Topics = roundBytesMax, s.isolation(), []kmsg.FetchRequestTopic{topic}
+	return req
+}
+
+func (s *Scan) fetchResults(replies []reply) map[int32]*fetched {
+	results := map[int32]*fetched{}
+	for _, r := range replies {
+		var partitions []kmsg.FetchResponseTopicPartition
+		if r.err == nil {
+			response := r.response.(*kmsg.FetchResponse)
+			r.err = kerr.ErrorForCode(response.ErrorCode)
+			for _, t := range response.Topics {
+				partitions = append(partitions, t.Partitions...)
+			}
+		}
+		for _, partition := range r.partitions {
+			results[partition] = &fetched{err: cmp.Or(r.err, errOmitted)}
+		}
+		// If another partition has used the response's room, no bytes do not mean no records.
+		exhaustive := !slices.ContainsFunc(partitions, func(p kmsg.FetchResponseTopicPartition) bool { return len(p.RecordBatches) > 0 })
+		for i := range partitions {
+			results[partitions[i].Partition] = s.split(&partitions[i], exhaustive)
+		}
+	}
+	return results
+}
+
+func (s *Scan) split(p *kmsg.FetchResponseTopicPartition, exhaustive bool) *fetched {
+	f := &fetched{err: kerr.ErrorForCode(p.ErrorCode)}
+	if exhaustive { // the rest was compacted away
+		f.reach = p.HighWatermark
+	}
+	if s.committed {
+		f.reach, f.aborted = min(f.reach, p.LastStableOffset), p.AbortedTransactions
+		slices.SortFunc(f.aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
+			return cmp.Compare(a.FirstOffset, b.FirstOffset)
+		})
+	}
+	for rest := p.RecordBatches; len(rest) > 0; {
+		batch, after, err := record.First(rest)
+		if errors.Is(err, record.ErrCorrupt) && len(f.batches) == 0 {
+			f.err = errUnreadable
+		}
+		if err != nil {
+			break
+		}
+		f.batches, f.reach, rest = append(f.batches, batch), int64(batch.NextOffset()), after
+	}
+	return f
+}
+
+// fetchFailed leaves the lane to be fetched again or fails it. Its error ends the scan.
+func (s *Scan) fetchFailed(ctx context.Context, l *lane, err error) error {
+	l.failures++
+	switch {
+	case isDenied(err):
+		return explain(s.route.topic, err)
+	case errors.Is(err, kerr.OffsetOutOfRange) && l.failures < retriesMax: // retention has overtaken the scan
+		return s.listOffsets(ctx, []*lane{l}, earliestOffset, func(l *lane, start int64) {
+			l.start = start
+			s.noteDeleted(l)
+		})
+	case !worthRetrying(err, l.failures):
+		s.fail(l, err)
+	}
+	return nil
+}
+
+// nextSpan returns how many offsets will probably fill three quarters of the next fetch backwards.
+func (f *fetched) nextSpan(low, high int64, fetchBytes int) int64 {
+	const growthMax = 8
+	span, first, last, used := float64(high-low)*growthMax, low, high, 0
+	for _, b := range f.batches {
+		if int64(b.BaseOffset()) < high {
+			first, last, used = min(first, int64(b.BaseOffset())), max(last, int64(b.NextOffset())), used+len(b)
+		}
+	}
+	if used > 0 {
+		span = min(span, float64(last-first)*0.75*float64(fetchBytes)/float64(used))
+	}
+	return int64(min(max(span, 1), 1<<56))
+}
+
+// records yields the records from low up to high that a consumer would see. Each is valid until the
+// next. A batch that cannot be read is skipped with a warning.
+func (s *Scan) records(ctx context.Context, l *lane, f *fetched, low, high int64) iter.Seq[*record.Record] {
+	return func(yield func(*record.Record) bool) {
+		var current record.Record
+		for b := range f.visible() {
+			if int64(b.BaseOffset()) >= high || ctx.Err() != nil {
+				return
+			}
+			if !b.CheckCRC() {
+				s.notef("offsets %d to %d of partition %d were skipped: the checksum of their batch is wrong", b.BaseOffset(), b.LastOffset(), l.partition)
+				continue
+			}
+			for r, err := range b.RecordsWithin(batchBytesMax) {
+				switch current = r; {
+				case err != nil:
+					s.notef("records between offsets %d and %d of partition %d were skipped: their batch is damaged or decompresses to more than %s; moldau cat reads larger ones",
+						b.BaseOffset(), b.LastOffset(), l.partition, prose.Bytes(batchBytesMax))
+				case int64(r.Offset) >= high:
+					return
+				case int64(r.Offset) < low:
+				case r.HeaderCount() > headersMax:
+					s.notef("offset %d of partition %d was skipped: it has more than %d headers", r.Offset, l.partition, headersMax)
+				case !yield(&current):
+					return
+				}
+			}
+		}
+	}
+}
+
+// visible yields the batches that are neither markers nor aborted.
+func (f *fetched) visible() iter.Seq[record.Batch] {
+	return func(yield func(record.Batch) bool) {
+		aborting, later := map[int64]bool{}, f.aborted
+		for _, b := range f.batches {
+			for ; len(later) > 0 && later[0].FirstOffset <= int64(b.LastOffset()); later = later[1:] {
+				aborting[later[0].ProducerID] = true
+			}
+			switch producer := int64(b.ProducerID()); {
+			case b.Attributes().Control():
+				if marker, err := b.EndTxnMarker(); err == nil && !marker.Commit {
+					delete(aborting, producer)
+				}
+			case b.Attributes().Transactional() && aborting[producer]:
+			case !yield(b):
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package api
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/admin/records"
+	"github.com/moldau/moldau/internal/httpserver"
+)
+
+const (
+	jsonLinesType = "application/jsonl"
+	// exportTimeout also bounds how long an export outlasts its caller's login.
+	exportTimeout = 10 * time.Minute
+)
+
+type exportInput struct {
+	RecordScanParams
+	Format string `query:"format" default:"jsonl" enum:"jsonl,csv"`
+	Limit  int    `query:"limit" default:"100000" minimum:"1" maximum:"10000000"`
+	Cursor string `query:"cursor" doc:"Of a page; it replaces from"`
+}
+
+// export responds only once it has the first record, so that most failures get a status.
+func (rr *recordRoutes) export(ctx context.Context, w http.ResponseWriter, in *exportInput) error {
+	s, err := in.selection(in.Cursor, in.Limit, 0)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := httpserver.StreamContext(ctx)
+	defer cancel()
+	return rr.withCall(ctx, rr.exports, exportTimeout, func(ctx context.Context, c *call) error {
+		e := &exporter{out: bufio.NewWriterSize(streamWriter{w}, 64<<10), decoder: c.recordDecoder()}
+		if e.scan, err = s.open(ctx, c, e.decoder); err != nil {
+			return err
+		}
+		first, err := e.next(ctx)
+		if err != nil {
+			return err
+		}
+		write, contentType := e.writeLine, jsonLinesType
+		if in.Format == "csv" {
+			write, contentType = e.writeRow, "text/csv; charset=utf-8"
+			e.out.WriteString(csvHeading)
+		}
+		setAttachment(w, contentType, in.Topic+"."+in.Format)
+		if err := e.run(ctx, first, write); err != nil {
+			// The line is for who has ignored the aborted transfer. It is neither JSON nor a whole row.
+			fmt.Fprintf(e.out, "EXPORT INCOMPLETE: %s\n", csvField(toStatusError(err).Message))
+			_ = cmp.Or(e.out.Flush(), streamWriter{w}.flush()) // the client may be gone
+			panic(http.ErrAbortHandler)
+		}
+		return nil
+	})
+}
+
+type exporter struct {
+	scan    *records.Scan
+	decoder *records.Decoder
+	out     *bufio.Writer // remembers its first error
+}
+
+func (e *exporter) run(ctx context.Context, r *kgo.Record, write func(context.Context, *kgo.Record) error) (err error) {
+	for r != nil {
+		if err = write(ctx, r); err != nil {
+			return err
+		}
+		if r, err = e.next(ctx); err != nil {
+			return err
+		}
+	}
+	return e.out.Flush()
+}
+
+// next fails if anything could not be read, because a file has no place for warnings.
+func (e *exporter) next(ctx context.Context) (*kgo.Record, error) {
+	r, err := e.scan.Next(ctx)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return nil, statusErrorf(http.StatusGatewayTimeout, "the export took more than %v; narrow it, or use moldau cat", exportTimeout)
+	case err == nil && len(e.scan.Warnings()) > 0:
+		return nil, errUnread(e.scan)
+	case err == nil && e.decoder.Outage() != nil && e.scan.Tally().Errors > 0:
+		return nil, fmt.Errorf("the filter cannot see the fields of some records: %w", e.decoder.Outage())
+	}
+	return r, err
+}
+
+func (e *exporter) writeLine(ctx context.Context, r *kgo.Record) error {
+	line, _ := e.decoder.Line(ctx, r) // what cannot be decoded is there as bytes
+	encoder := json.NewEncoder(e.out)
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(line)
+}
+
+// csvHeading starts with a byte order mark, without which Excel does not read UTF-8.
+const csvHeading = "\ufeffpartition,offset,timestamp,key,value,headers,key_format,value_format\r\n"
+
+func (e *exporter) writeRow(ctx context.Context, r *kgo.Record) error {
+	key, keyFormat := e.cell(ctx, r, records.Key)
+	value, valueFormat := e.cell(ctx, r, records.Value)
+	var headers []byte
+	if len(r.Headers) > 0 {
+		headers, _ = json.Marshal(records.NewLine(&kgo.Record{Headers: r.Headers}).Headers) // strings cannot fail
+	}
+	_, err := fmt.Fprintf(e.out, "%d,%d,%s,%s,%s,%s,%s,%s\r\n", r.Partition, r.Offset, r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z"),
+		csvField(key), csvField(value), csvField(string(headers)), keyFormat, valueFormat)
+	return err
+}
+
+func (e *exporter) cell(ctx context.Context, r *kgo.Record, p records.Part) (text, format string) {
+	data := *p.Of(r)
+	if data == nil {
+		return "", "null"
+	}
+	var decoded *records.Decoded
+	if d, ok := e.decoder.Decode(ctx, r, p); ok {
+		decoded = &d
+	}
+	format, plain := asText(data, decoded)
+	if format == formatBinary {
+		return base64.StdEncoding.EncodeToString(data), "base64"
+	}
+	return string(plain), format
+}
+
+// csvField quotes text, and puts an apostrophe before whatever a spreadsheet could take for a formula.
+// One that splits at semicolons or tabs, as in much of Europe, does not see our quotes, so a cell can
+// also start after those and after a line end.
+func csvField(text string) string {
+	if digits := strings.TrimPrefix(text, "-"); strings.Trim(digits, "0123456789") == "" && len(digits) <= 15 && (digits != "" || text == "") {
+		return text
+	}
+	var b strings.Builder
+	b.WriteByte('"')
+	cellStart := true
+	for _, c := range text {
+		if cellStart && strings.ContainsRune("=+-@＝＋－＠", c) {
+			b.WriteByte('\'')
+		}
+		if c == '"' {
+			b.WriteByte('"')
+		}
+		b.WriteRune(c)
+		cellStart = c == ';' || c == '\t' || c == '\r' || c == '\n' || cellStart && (c == '"' || unicode.IsSpace(c))
+	}
+	b.WriteByte('"')
+	return b.String()
+}
