@@ -19,9 +19,9 @@ const (
 	// A broker takes finer steps at first, so that a new cluster has a graph within seconds.
 	earlyStep   = 2 * time.Second
 	earlyLength = 3 * time.Minute
-	// busiestMax is how many topics, and how many groups, a frame has. That makes 4 KB a frame, and
-	// 1.7 MB for an hour.
-	busiestMax = 100
+	// busiestMax is how many topics, and how many groups, a frame has. That makes 3.3 KB a frame,
+	// and 1.5 MB for an hour.
+	busiestMax = 80
 	// rateLength is the time over which Rates averages.
 	rateLength = 30 * time.Second
 )
