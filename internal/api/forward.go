@@ -60,8 +60,8 @@ var connectRoutes = map[forwardKind][]string{
 
 func (a *API) forwardRoutes() {
 	a.registry = &service{name: "the schema registry", urls: a.cfg.RegistryURLs, probePath: "/config",
-		advice: "set schema.registry.url, or give its URL to moldau console"}
-	a.connect = &service{name: "Connect", probePath: "/connectors", advice: "set console.connect.url, or give its URL to moldau console"}
+		advice: "set schema.registry.url, or pass --schema-registry-url to moldau console"}
+	a.connect = &service{name: "Connect", probePath: "/connectors", advice: "set console.connect.url, or pass --connect-url to moldau console"}
 	if a.cfg.ConnectURL != "" {
 		a.connect.urls = []string{a.cfg.ConnectURL}
 	}
