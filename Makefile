@@ -75,7 +75,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python docs-test packages upgrade transactions sim sim-whole fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java files compaction badinput pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python docs-test packages upgrade transactions sim sim-whole fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -162,6 +162,9 @@ cli-kafka: ## Run the command line's protocol-only scripts against Apache Kafka,
 	test/cli/kafka.sh
 	test/cli/lag.sh
 
+api-kafka: ## Run the HTTP API's tests against Apache Kafka; needs a JDK
+	test/api/kafka.sh
+
 cluster-tools: ## Run Apache Kafka's admin tools against three nodes, one of which is killed
 	test/cluster/tools.sh
 
@@ -194,6 +197,9 @@ security-clients: ## Log in with Java, librdkafka, franz-go, sarama and KafkaJS 
 
 badinput: ## Check that each kind of bad input gets one clear error message
 	test/badinput/run.sh
+
+api-fuzz: ## Check with schemathesis that the HTTP API never responds with 5xx, and as its OpenAPI document says; needs Python
+	test/api/fuzz.sh
 
 pki: ## Serve TLS from stores made by keytool and openssl, to Java and librdkafka; needs a JDK, openssl and kcat
 	test/pki/run.sh

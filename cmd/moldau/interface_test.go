@@ -79,6 +79,7 @@ func describeInterface(t *testing.T, released facts) facts {
 	describeInvocations(t, f)
 	describeJSONTags(t, f)
 	describeGoAPI(t, f)
+	describeHTTPAPI(t, f)
 	return f
 }
 

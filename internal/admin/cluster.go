@@ -107,13 +107,13 @@ func askLiveBrokers[T any](members []kmsg.DescribeClusterResponseBroker, ask fun
 // Broker is a broker with its state and its share of the replicas.
 type Broker struct {
 	ID         int32  `json:"id"`
-	Address    string `json:"address"` // "" where the broker is not registered
+	Address    string `json:"address" doc:"Empty if the broker is not registered."`
 	Rack       string `json:"rack"`
 	State      string `json:"state" enum:"up,fenced,missing,unreachable" doc:"Fenced has missed heartbeats, missing has replicas but is not registered, and unreachable (only in the API) is not fenced but does not respond."`
-	Controller bool   `json:"controller"` // it leads the quorum
-	Leads      int    `json:"leads"`      // partitions
-	Replicas   int    `json:"replicas"`
-	InSync     int    `json:"in_sync"`
+	Controller bool   `json:"controller" doc:"It leads the quorum."`
+	Leads      int    `json:"leads" doc:"The number of partitions that it leads."`
+	Replicas   int    `json:"replicas" doc:"The number of replicas that it holds."`
+	InSync     int    `json:"in_sync" doc:"How many of those are in sync."`
 }
 
 // The states of a broker.

@@ -62,10 +62,9 @@ func (r Resource) String() string {
 // Config is the value of a config that is in effect.
 type Config struct {
 	ConfigValue
-	Own       bool `json:"own"` // it is set on this very resource, and can be unset there
-	Sensitive bool `json:"sensitive"`
-	// Synonyms are all places that give it a value, in the order of their precedence.
-	Synonyms []ConfigValue `json:"synonyms"`
+	Own       bool          `json:"own" doc:"It is set on this very resource, and can be unset there."`
+	Sensitive bool          `json:"sensitive" doc:"Its value is never returned."`
+	Synonyms  []ConfigValue `json:"synonyms" doc:"All places that give it a value, in the order of their precedence."`
 }
 
 // A DocumentedConfig is a Config with what a form needs to edit it.
@@ -79,8 +78,8 @@ type DocumentedConfig struct {
 // ConfigValue is a value and where it is set.
 type ConfigValue struct {
 	Name   string  `json:"name"`
-	Value  *string `json:"value"`  // nil if there is none, or it is sensitive
-	Source string  `json:"source"` // Kafka's name, such as DYNAMIC_TOPIC_CONFIG
+	Value  *string `json:"value" doc:"Null if there is none, or it is sensitive."`
+	Source string  `json:"source" doc:"Kafka's name, such as DYNAMIC_TOPIC_CONFIG."`
 }
 
 // DescribeConfigs returns the configs of a resource, sorted by name. The cluster has only those

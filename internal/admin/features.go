@@ -67,7 +67,7 @@ func FinalizedFeatures(brokers []BrokerFeatures) (levels map[string]int16, molda
 type FeatureUpgrade struct {
 	Name string `json:"name"`
 	From int16  `json:"from"`
-	To   int16  `json:"to"` // equal to From if there is nothing to finalize
+	To   int16  `json:"to" doc:"Equal to from if there is nothing to finalize."`
 }
 
 // UpgradePlan is what cluster upgrade would do, and what prevents it. It covers brokers only:

@@ -31,12 +31,12 @@ const groupBatch = 1000
 // Group is a group with its members and, after ReadLag, its offsets.
 type Group struct {
 	Name         string   `json:"name"`
-	Type         string   `json:"type"`          // classic, consumer or share; on Apache Kafka also streams
-	ProtocolType string   `json:"protocol_type"` // such as consumer or connect; "" if it never had members
-	State        string   `json:"state"`
+	Type         string   `json:"type" doc:"classic, consumer or share; on Apache Kafka also streams."`
+	ProtocolType string   `json:"protocol_type" doc:"Such as consumer or connect; empty if it never had members."`
+	State        string   `json:"state" doc:"Kafka's name, such as Stable or Empty."`
 	Coordinator  int32    `json:"coordinator"`
 	Assignor     string   `json:"assignor"`
-	Members      []Member `json:"members"` // unknown for streams groups
+	Members      []Member `json:"members" doc:"Unknown for streams groups."`
 	// LastRebalance is nil on Apache Kafka, and until the first one since the coordinator took over.
 	LastRebalance *Rebalance `json:"last_rebalance"`
 	GroupLag
@@ -58,7 +58,7 @@ func rebalanceOf(g *kmsg.ListGroupsResponseGroup) *Rebalance {
 // Member is a member of a group.
 type Member struct {
 	ID         string           `json:"id"`
-	InstanceID string           `json:"instance_id"` // "" unless the member is static
+	InstanceID string           `json:"instance_id" doc:"Empty unless the member is static."`
 	ClientID   string           `json:"client_id"`
 	Host       string           `json:"host"`
 	Assigned   []TopicPartition `json:"assigned"`

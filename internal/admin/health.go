@@ -16,22 +16,22 @@ import (
 
 // Health is the result of CheckHealth.
 type Health struct {
-	Healthy         bool                `json:"healthy"`
+	Healthy         bool                `json:"healthy" doc:"There are no problems."`
 	ClusterID       string              `json:"cluster_id"`
-	Controller      int32               `json:"controller"` // -1 for none
-	Brokers         int                 `json:"brokers"`    // that are up
+	Controller      int32               `json:"controller" doc:"-1 for none."`
+	Brokers         int                 `json:"brokers" doc:"The number that are up."`
 	Topics          int                 `json:"topics"`
 	Partitions      int                 `json:"partitions"`
 	MissingBrokers  []int32             `json:"missing_brokers"`
 	SilentVoters    []int32             `json:"silent_voters"`
-	WithoutLeader   []TroubledPartition `json:"without_leader"` // each partition is in the first of these three that fits
+	WithoutLeader   []TroubledPartition `json:"without_leader" doc:"A partition is in the first of without_leader, under_min_isr and under_replicated that fits."`
 	UnderMinISR     []TroubledPartition `json:"under_min_isr"`
 	UnderReplicated []TroubledPartition `json:"under_replicated"`
 	FailedDirs      []TroubledDir       `json:"failed_dirs"`
-	FullDirs        []TroubledDir       `json:"full_dirs"` // or nearly so
+	FullDirs        []TroubledDir       `json:"full_dirs" doc:"Or nearly full."`
 	Problems        []Problem           `json:"problems"`
 
-	StuckTransactions []OpenTxn `json:"stuck_transactions"` // each holds back a last stable offset
+	StuckTransactions []OpenTxn `json:"stuck_transactions" doc:"Each holds back a last stable offset."`
 
 	// These do not affect Healthy.
 	Warnings            []Problem        `json:"warnings"`
@@ -55,8 +55,8 @@ func (t TroubledPartition) String() string {
 
 // Problem is what is wrong and what to do about it.
 type Problem struct {
-	What string `json:"what"`
-	Do   string `json:"do"`
+	What string `json:"what" doc:"What is wrong."`
+	Do   string `json:"do" doc:"What to do about it."`
 }
 
 // CheckHealth finds what is wrong in a cluster. bootstrap is a broker that is known to respond.

@@ -23,7 +23,7 @@ type brokerDirs struct {
 type TroubledDir struct {
 	Broker      int32  `json:"broker"`
 	Dir         string `json:"dir"`
-	UsableBytes int64  `json:"usable_bytes"` // -1 where the directory has failed
+	UsableBytes int64  `json:"usable_bytes" doc:"-1 if the directory has failed."`
 }
 
 // describeDirs asks all brokers that are up at once.

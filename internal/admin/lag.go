@@ -13,29 +13,24 @@ import (
 
 // GroupLag is how far a group is behind. A nil number is unknown.
 type GroupLag struct {
-	// Lag is the sum over the partitions that have a committed offset before their end. It is unknown
-	// if the group has no committed offset, or if the end of such a partition is unknown.
-	Lag *int64 `json:"lag"`
-	// LagSeconds is the highest of those partitions.
-	LagSeconds *float64 `json:"lag_seconds"`
-	// Partitions are those with a committed offset or a member, sorted.
-	Partitions []PartitionLag `json:"partitions"`
+	Lag        *int64         `json:"lag" doc:"The sum over the partitions that have a committed offset before their end. Null if the group has no committed offset, or if the end of such a partition is unknown."`
+	LagSeconds *float64       `json:"lag_seconds" doc:"The highest of those partitions."`
+	Partitions []PartitionLag `json:"partitions" doc:"Those with a committed offset or a member, sorted."`
 }
 
 // PartitionLag is the position of a group in a partition. A nil number is unknown, or depends on a
 // committed offset that the group does not have.
 type PartitionLag struct {
 	TopicPartition
-	Committed *int64 `json:"committed_offset"`
+	Committed *int64 `json:"committed_offset" doc:"In a queue, the first unfinished offset."`
 	Start     *int64 `json:"start_offset"`
-	End       *int64 `json:"end_offset"` // the high watermark
+	End       *int64 `json:"end_offset" doc:"The high watermark."`
 	// Lag is End minus Committed, as in kafka-consumer-groups. It counts offsets, so it includes
 	// transaction markers and records that were compacted or deleted, and it can be negative.
 	// In a share group, Committed is the first unfinished offset, and Lag leaves out the finished ones after it.
-	Lag *int64 `json:"lag"`
-	// LagSeconds is the age of the first unread record, or 0 if there is none.
-	LagSeconds *float64 `json:"lag_seconds"`
-	MemberID   string   `json:"member_id"` // "" if no member has the partition
+	Lag        *int64   `json:"lag" doc:"In offsets, so markers and compacted records count; it can be negative."`
+	LagSeconds *float64 `json:"lag_seconds" doc:"The age of the first unread record, or 0 if there is none."`
+	MemberID   string   `json:"member_id" doc:"Empty if no member has the partition."`
 	ClientID   string   `json:"client_id"`
 	Host       string   `json:"host"`
 }

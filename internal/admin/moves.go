@@ -19,11 +19,11 @@ type Move struct {
 	Partition int32   `json:"partition"`
 	From      []int32 `json:"from"`
 	To        []int32 `json:"to"`
-	Planned   bool    `json:"planned"`    // by the balancer
-	Started   bool    `json:"started"`    // false while a planned move waits its turn
-	Blocked   string  `json:"blocked"`    // why it cannot make progress, or ""
-	Bytes     int64   `json:"bytes"`      // to copy, for all new replicas together
-	BytesLeft int64   `json:"bytes_left"` // of those
+	Planned   bool    `json:"planned" doc:"By the balancer."`
+	Started   bool    `json:"started" doc:"False while a planned move waits its turn."`
+	Blocked   string  `json:"blocked" doc:"Why it cannot make progress, or empty."`
+	Bytes     int64   `json:"bytes" doc:"To copy, for all new replicas together."`
+	BytesLeft int64   `json:"bytes_left" doc:"Of those."`
 }
 
 func (m Move) String() string { return fmt.Sprintf("%s-%d", m.Topic, m.Partition) }

@@ -22,7 +22,7 @@ const DeadLetterTopicConfig = "errors.deadletterqueue.topic.name"
 type Queue struct {
 	*Group
 	Configs                map[string]string `json:"configs" nullable:"true" doc:"In effect; null if unknown."`
-	DeadLetterTopic        string            `json:"dead_letter_topic"` // "" for none
+	DeadLetterTopic        string            `json:"dead_letter_topic" doc:"Empty for none."`
 	DeadLetterTopicMissing bool              `json:"dead_letter_topic_missing"`
 }
 

@@ -17,7 +17,7 @@ import (
 
 // Quorum is the state of the controller quorum, as its leader reports it.
 type Quorum struct {
-	Leader        int32        `json:"leader"` // -1 for none
+	Leader        int32        `json:"leader" doc:"-1 for none."`
 	Epoch         int32        `json:"epoch"`
 	HighWatermark int64        `json:"high_watermark"`
 	Voters        []QuorumNode `json:"voters"`
@@ -27,11 +27,11 @@ type Quorum struct {
 // QuorumNode is a voter or an observer.
 type QuorumNode struct {
 	ID          int32  `json:"id"`
-	DirectoryID string `json:"directory_id"` // "" where the broker gives none, as the address is
-	Address     string `json:"address"`      // of the controller listener
+	DirectoryID string `json:"directory_id" doc:"Empty if the broker gives none, as the address is."`
+	Address     string `json:"address" doc:"Of the controller listener."`
 	LogEnd      int64  `json:"log_end_offset"`
-	HeardMs     int64  `json:"heard_ms"`     // by the leader's clock; -1 for never
-	CaughtUpMs  int64  `json:"caught_up_ms"` // likewise
+	HeardMs     int64  `json:"heard_ms" doc:"By the leader's clock; -1 for never."`
+	CaughtUpMs  int64  `json:"caught_up_ms" doc:"By the leader's clock; -1 for never."`
 }
 
 // Newest is when the leader has last heard of anybody, itself included: now, by its own clock.

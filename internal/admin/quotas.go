@@ -37,8 +37,8 @@ func (e QuotaEntity) Includes(other QuotaEntity) bool {
 
 // Quota is the limits of one entity, by Kafka's names, such as producer_byte_rate.
 type Quota struct {
-	Entity QuotaEntity        `json:"entity"`
-	Limits map[string]float64 `json:"limits"`
+	Entity QuotaEntity        `json:"entity" doc:"Names by user, client-id or ip; null stands for each that has no quota of its own."`
+	Limits map[string]float64 `json:"limits" doc:"By Kafka's names, such as producer_byte_rate."`
 }
 
 // ListQuotas returns the quotas whose entities include filter, sorted by entity.

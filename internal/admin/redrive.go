@@ -35,9 +35,9 @@ func RedriveOptions() []kgo.Opt {
 // Redriven is the outcome of a redrive.
 type Redriven struct {
 	DryRun   bool             `json:"dry_run"`
-	Topics   map[string]int64 `json:"topics"`   // the number of letters written back to each
-	Refused  int64            `json:"refused"`  // letters that stay dead
-	Refusals []string         `json:"refusals"` // why, for the first ten
+	Topics   map[string]int64 `json:"topics" doc:"The number of letters written back to each."`
+	Refused  int64            `json:"refused" doc:"The number of letters that stay dead."`
+	Refusals []string         `json:"refusals" doc:"Why, for the first ten."`
 }
 
 func (r *Redriven) refuse(l *Letter, why error) {

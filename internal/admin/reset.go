@@ -41,11 +41,11 @@ type ResetPlan struct {
 // An OffsetChange is the committed offset of a partition before and after a reset; nil is none.
 type OffsetChange struct {
 	TopicPartition
-	From    *int64 `json:"from"`
+	From    *int64 `json:"from" doc:"Null for no committed offset."`
 	To      *int64 `json:"to"`
 	Start   int64  `json:"start_offset"`
 	End     int64  `json:"end_offset"`
-	Clamped bool   `json:"clamped"` // To is the start or the end because the requested offset is beyond it
+	Clamped bool   `json:"clamped" doc:"The new offset is the start or the end because the requested one is beyond it."`
 }
 
 // PlanReset works out a reset without changing anything. It fails if the group is active, or if

@@ -16,8 +16,8 @@ import (
 // A Trim moves the log start offset of a partition, which deletes the records before it.
 type Trim struct {
 	TopicPartition
-	From int64 `json:"from"`
-	To   int64 `json:"to"` // equal to From if there is nothing to delete
+	From int64 `json:"from" doc:"The log start offset before."`
+	To   int64 `json:"to" doc:"The one after; equal to from if there is nothing to delete."`
 	End  int64 `json:"end_offset"`
 }
 

@@ -26,10 +26,10 @@ const txnBatch = 1000
 // its last stable offset.
 type OpenTxn struct {
 	TopicPartition
-	StartOffset     int64 `json:"start_offset"`
+	StartOffset     int64 `json:"start_offset" doc:"The earliest of a partition holds its last stable offset."`
 	ProducerID      int64 `json:"producer_id"`
 	ProducerEpoch   int16 `json:"producer_epoch"`
-	LastTimestampMs int64 `json:"last_timestamp_ms"` // of the producer's last record
+	LastTimestampMs int64 `json:"last_timestamp_ms" doc:"Of the producer's last record."`
 
 	Leader           int32                      `json:"-"`
 	CoordinatorEpoch int32                      `json:"-"` // of the producer's last marker, or -1

@@ -24,6 +24,9 @@ func (e *Error) GetStatus() int { return e.Code }
 // huma builds the errors of its own checks through this variable, which is global to the process.
 func init() {
 	huma.NewError = func(status int, message string, causes ...error) huma.StatusError {
+		if message == "cannot read request body" { // huma says 500, but the client has broken off
+			status = http.StatusBadRequest
+		}
 		parts := []string{message}
 		for _, cause := range causes {
 			// A detail's own text quotes the value, which can be a whole body with its secrets.
