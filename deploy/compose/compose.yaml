@@ -1,5 +1,5 @@
 # Three nodes on one machine. Clients on the host connect to localhost:19092, 29092 or 39092, and
-# clients in this project's network to moldau-1:9092 and so on.
+# clients in this project's network to moldau-1:9092 and so on. The console is at http://localhost:18080.
 name: moldau
 
 x-node: &node
@@ -27,11 +27,12 @@ x-settings: &settings
 services:
   moldau-1:
     <<: *node
-    ports: ["127.0.0.1:19092:9094"]
+    ports: ["127.0.0.1:18080:8080", "127.0.0.1:19092:9094"]
     volumes: ["data-1:/var/lib/kafka/data"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 1
+      KAFKA_CONSOLE_ENABLE: "true"
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://moldau-1:9092,HOST://localhost:19092
 
   moldau-2:

@@ -19,6 +19,7 @@ joinOnly: false
 # Settings for every node, by Kafka's names. default.replication.factor is 3 unless initialVoters is 1.
 config: {}
 #  num.partitions: 6
+#  console.enable: true  # the web console on port 8080; read docs/console.md first
 
 # The protocol, and the name, of the listener for clients: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.
 # It cannot change in a rolling update. docs/security.md has values for TLS, SCRAM and ACLs.
