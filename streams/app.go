@@ -28,7 +28,7 @@ func New(name string, define func(*Builder), opts ...Option) (*App, error) {
 		return nil, fmt.Errorf("application: %w", err)
 	}
 	cfg, optionsErr := newConfig(name, opts)
-	t, err := build(define)
+	t, err := build(name, define)
 	if err = errors.Join(optionsErr, err); err != nil {
 		return nil, err
 	}

@@ -14,11 +14,11 @@ type Builder topology.Graph
 
 func (b *Builder) graph() *topology.Graph { return (*topology.Graph)(b) }
 
-func build(define func(*Builder)) (*topology.Topology, error) {
+func build(app string, define func(*Builder)) (*topology.Topology, error) {
 	if define == nil {
 		return nil, errors.New("the topology function is nil")
 	}
-	b := new(Builder)
+	b := &Builder{App: app}
 	define(b)
 	return b.graph().Build()
 }
@@ -132,7 +132,7 @@ type Description struct{ topology *topology.Topology }
 
 // Describe checks a topology, as far as that is possible without a broker, and describes it.
 func Describe(define func(*Builder)) (*Description, error) {
-	t, err := build(define)
+	t, err := build("", define)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,11 @@ import (
 
 // Serde converts between values and their bytes in topics and stores. It never sees a null. It
 // must be safe for concurrent use, and, for keys, always give equal values the same bytes.
+//
+// An error fails the record, unless it wraps one with the method SerdeFailure() (temporary bool),
+// which says that the serde itself is at fault, as when a schema registry is down. Such a record is
+// never skipped: the task waits and calls the serde again if the failure is temporary, and otherwise
+// the application stops.
 type Serde[T any] interface {
 	// Encode appends the bytes of v to dst and returns the result.
 	Encode(dst []byte, v T) ([]byte, error)

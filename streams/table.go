@@ -153,8 +153,9 @@ func GlobalTableFrom[K, V any](b *Builder, topic Topic[K, V], name string, opts 
 	if cfg := newStoreConfig(opts); cfg.hasTTL {
 		cfg.check(b, name, false)
 	}
-	node := From(b, topic).ToTable(name, opts...).node
+	source := From(b, topic)
+	node := source.ToTable(name, opts...).node
 	// The one task gets all partitions, so it does not matter where a key is.
 	node.Keyed, node.Stores[0].Global = false, true
-	return GlobalTable[K, V]{node.Stores[0], operator.KeyValueCodec[K, V]{Key: topic.key, Value: topic.value}}
+	return GlobalTable[K, V]{node.Stores[0], operator.KeyValueCodec[K, V]{Key: source.key, Value: source.value}}
 }

@@ -57,7 +57,9 @@ func From[K, V any](b *Builder, topic Topic[K, V]) Stream[K, V] { return from(b,
 func from[K, V any](b *Builder, topic Topic[K, V], table bool) Stream[K, V] {
 	node := b.graph().Add("source")
 	node.Source = topic.external(b, node)
-	return topic.read(b, node, table)
+	s := topic.read(b, node, table)
+	s.key, s.value = forState(b, s.key), forState(b, s.value)
+	return s
 }
 
 // read makes node, which has its Source set, the source of a stream.
@@ -68,7 +70,10 @@ func (t Topic[K, V]) read(b *Builder, node *topology.Node, table bool) Stream[K,
 		if node.Source.Keyed && !node.Source.Internal {
 			cfg.PartitionKey = task.PartitionKeyOf(t.key)
 		}
-		tk.AddSource(cfg, &source[K, V]{topic: t, task: tk, out: s.outlet(tk)})
+		src := &source[K, V]{topic: t, task: tk, out: s.outlet(tk)}
+		src.registryKey, _ = t.key.(registrySerde[K])
+		src.registryValue, _ = t.value.(registrySerde[V])
+		tk.AddSource(cfg, src)
 	}
 	return s
 }
@@ -78,18 +83,29 @@ type source[K, V any] struct {
 	task  *task.Task
 	out   *task.Outlet[operator.Record[K, V]]
 	head  operator.Record[K, V]
+	// The topic's serdes, or nil for one that needs no headers.
+	registryKey   registrySerde[K]
+	registryValue registrySerde[V]
 }
 
 func (s *source[K, V]) Decode(raw *kgo.Record) int64 {
 	r := operator.Record[K, V]{Time: raw.Timestamp.UnixMilli(), NullKey: raw.Key == nil, NullValue: raw.Value == nil}
-	if !r.NullKey {
+	switch {
+	case r.NullKey:
+	case s.registryKey != nil:
+		r.Key = decodeRecord(s.task, s.registryKey.DecodeKey, raw, "key")
+	default:
 		r.Key = operator.Decode(s.task, s.topic.key, raw.Key, "key")
 	}
-	if !r.NullValue {
+	switch {
+	case r.NullValue:
+	case s.registryValue != nil:
+		r.Value = decodeRecord(s.task, s.registryValue.DecodeValue, raw, "value")
+	default:
 		r.Value = operator.Decode(s.task, s.topic.value, raw.Value, "value")
-		if s.topic.time != nil {
-			r.Time = s.topic.time(r.Value).UnixMilli()
-		}
+	}
+	if !r.NullValue && s.topic.time != nil {
+		r.Time = s.topic.time(r.Value).UnixMilli()
 	}
 	s.head = r
 	return r.Time
@@ -107,12 +123,12 @@ func (s Stream[K, V]) To(topic Topic[K, V]) {
 
 // write makes node, which has its Sink set, write s.
 func (t Topic[K, V]) write(s Stream[K, V], node *topology.Node) {
-	partitionKey := task.PartitionKeyOf(t.key)
+	partitionKey, stale := task.PartitionKeyOf(t.key), t.staleHeaders()
 	node.Open = func(tk *task.Task) {
 		destination := tk.Destination(node.Sink.Topic)
 		var key, value []byte
 		s.outlet(tk).Subscribe(func(r operator.Record[K, V]) {
-			m := task.Message{Time: r.Time, Headers: tk.Current.Headers}
+			m := task.Message{Time: r.Time, Headers: without(tk.Current.Headers, stale)}
 			if !r.NullKey {
 				key = operator.Encode(tk, t.key, key[:0], r.Key)
 				m.Key, m.PartitionKey = key, partitionKey(key)

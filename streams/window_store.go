@@ -88,8 +88,7 @@ type WindowValues[K, V any] struct {
 
 // Get returns the value of a window, and whether it has one.
 func (w *WindowValues[K, V]) Get(key Windowed[K]) (V, bool) {
-	row, err := operator.DecodeRow(w.codec.value, w.windows.Reader().Get(w.split(key)))
-	w.task.Check(err)
+	row := operator.ReadRow(w.task, w.codec.value, w.windows.Reader().Get(w.split(key)))
 	return row.Value, row.OK
 }
 
@@ -128,6 +127,9 @@ func (w *WindowValues[K, V]) decoded(rows iter.Seq[window.Row]) iter.Seq2[Window
 	return func(yield func(Windowed[K], V) bool) {
 		for row := range rows {
 			pair, err := w.codec.decode(row)
+			for w.task.AwaitSerde(err) {
+				pair, err = w.codec.decode(row)
+			}
 			w.task.Check(err)
 			if !yield(pair.Key, pair.Value) {
 				return

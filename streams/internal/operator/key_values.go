@@ -81,8 +81,6 @@ func (c KeyValueCodec[K, V]) Lookup(t *task.Task, r state.Reader) func(K) Row[V]
 	var buf []byte
 	return func(key K) Row[V] {
 		buf = Encode(t, c.Key, append(buf[:0], state.SpaceData), key)
-		row, err := DecodeRow(c.Value, r.Get(buf))
-		t.Check(err)
-		return row
+		return ReadRow(t, c.Value, r.Get(buf))
 	}
 }

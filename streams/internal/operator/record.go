@@ -63,19 +63,25 @@ type Serde[T any] interface {
 
 // Encode appends v to dst, or fails the step. The result is never nil, which stands for null.
 func Encode[T any](t *task.Task, serde Serde[T], dst []byte, v T) []byte {
-	dst, err := serde.Encode(dst, v)
+	data, err := serde.Encode(dst, v)
+	for t.AwaitSerde(err) {
+		data, err = serde.Encode(dst, v)
+	}
 	if err != nil {
 		t.Check(fmt.Errorf("encoding %T: %w", v, err))
 	}
-	if dst == nil {
+	if data == nil {
 		return []byte{}
 	}
-	return dst
+	return data
 }
 
 // Decode decodes data, or fails the step. what says what data is, such as "key".
 func Decode[T any](t *task.Task, serde Serde[T], data []byte, what string) T {
 	v, err := serde.Decode(data)
+	for t.AwaitSerde(err) {
+		v, err = serde.Decode(data)
+	}
 	if err != nil {
 		t.Check(DecodeError[T](what, err))
 	}

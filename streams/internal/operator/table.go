@@ -56,9 +56,15 @@ func NewTable[K, V any](t *task.Task, cfg TableConfig[V], out *task.Outlet[Chang
 }
 
 // Row decodes a stored row, or nil.
-func (w *Table[K, V]) Row(stored []byte) Row[V] {
-	row, err := DecodeRow(w.cfg.Value, stored)
-	w.task.Check(err)
+func (w *Table[K, V]) Row(stored []byte) Row[V] { return ReadRow(w.task, w.cfg.Value, stored) }
+
+// ReadRow decodes a stored row, or nil, or fails the step.
+func ReadRow[V any](t *task.Task, serde Serde[V], stored []byte) Row[V] {
+	row, err := DecodeRow(serde, stored)
+	for t.AwaitSerde(err) {
+		row, err = DecodeRow(serde, stored)
+	}
+	t.Check(err)
 	return row
 }
 

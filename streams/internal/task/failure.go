@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime/debug"
@@ -60,7 +61,11 @@ func (t *Task) Try(fn func()) {
 // input before, or is about to. Otherwise it fails the step.
 func (t *Task) Attempt(fn func()) (ok bool) {
 	if t.cfg.Policy.Skip {
-		defer func() { _ = recover() }()
+		defer func() {
+			if r, ok := recover().(fault); ok && isSerdeFailure(r.err) {
+				panic(r)
+			}
+		}()
 	}
 	fn()
 	return true
@@ -138,6 +143,8 @@ func (t *Task) applyPolicy(recovered any) error {
 		failed.Partition = t.cfg.Partition
 	}
 	switch {
+	case isSerdeFailure(cause):
+		return cmp.Or[error](t.ctx.Err(), failed)
 	case !t.cfg.Policy.Skip:
 		return failed
 	case t.ctx.Err() != nil:

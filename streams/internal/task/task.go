@@ -70,6 +70,8 @@ type Task struct {
 	now        time.Time
 	caughtUp   bool
 
+	serdeWarned time.Time // when AwaitSerde last logged
+
 	step *Step // the one that is running
 	// Current is the input record behind what the steps are processing. A step that defers work
 	// saves it, and puts it back when it carries on.

@@ -59,6 +59,9 @@ func (s *Store) Changelog() task.Topic {
 // Graph is a topology under construction. Its fields are unexported because streams.Builder is
 // defined as this type. The zero value is empty.
 type Graph struct {
+	// App is the name of the application, or "" if the graph is only described.
+	App string
+
 	nodes  []*Node
 	names  map[string]bool
 	serdes map[reflect.Type]any
