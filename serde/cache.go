@@ -80,10 +80,15 @@ func (c *cache[K, V]) start(ctx context.Context, key K, fetch func(context.Conte
 	if l := c.loads[key]; l != nil {
 		return l
 	}
+	l := &load[V]{done: make(chan struct{})}
+	if e := c.entries[key]; e != nil && e.err == nil { // a load has ended since the caller looked
+		l.value = e.value
+		close(l.done)
+		return l
+	}
 	if c.loads == nil {
 		c.loads = map[K]*load[V]{}
 	}
-	l := &load[V]{done: make(chan struct{})}
 	c.loads[key] = l
 	go func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), loadTimeout)
@@ -133,6 +138,14 @@ func (c *cache[K, V]) evictLocked() {
 		if c.bytes <= cacheBytesMax/4*3 {
 			return
 		}
+		c.removeLocked(key)
+	}
+}
+
+func (c *cache[K, V]) remove(key K) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries[key] != nil {
 		c.removeLocked(key)
 	}
 }

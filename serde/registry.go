@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -57,9 +58,16 @@ func (r *Registry) Open(ctx context.Context, subject string, data []byte) (s *Sc
 	if !ok {
 		return nil, nil, ErrNoSchema
 	}
-	in, _ := schema.SplitSubject(subject)
-	s, err = r.schemas.get(ctx, tagKey{in, tag}, r.fetch)
+	s, err = r.tagged(ctx, subject, tag)
 	return s, payload, err
+}
+
+func (r *Registry) tagged(ctx context.Context, subject string, tag schema.Tag) (*Schema, error) {
+	in, _ := schema.SplitSubject(subject)
+	if s, ok := r.schemas.peek(tagKey{in, tag}); ok { // saves allocating the method value
+		return s, nil
+	}
+	return r.schemas.get(ctx, tagKey{in, tag}, r.fetch)
 }
 
 // OpenKey is Open for the key of a record, whose schema may also be named by a header.
@@ -109,18 +117,19 @@ func (r *Registry) Register(ctx context.Context, subject string, s sr.Schema) (*
 	return r.known(ctx, subject, sr.SubjectSchema{ID: id, Schema: s})
 }
 
-// known parses a schema that the registry has just confirmed, and replaces what is cached for its id.
+// known parses a schema that the registry has just confirmed, unless its id is cached.
 func (r *Registry) known(ctx context.Context, subject string, found sr.SubjectSchema) (*Schema, error) {
 	in, _ := schema.SplitSubject(subject)
 	key := tagKey{in, schema.Tag{ID: int32(found.ID)}}
 	if s, ok := r.schemas.peek(key); ok {
 		return s, nil
 	}
-	s, size, err := r.parse(ctx, in, found.ID, found.Schema)
-	if err == nil {
-		r.schemas.put(key, s, size, nil)
+	s, err := r.parse(ctx, in, found.ID, found.Schema)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", key.tag, err)
 	}
-	return s, err
+	r.schemas.put(key, s, s.size, nil)
+	return s, nil
 }
 
 func (r *Registry) fetch(ctx context.Context, key tagKey) (s *Schema, size int, err error) {
@@ -136,28 +145,34 @@ func (r *Registry) fetch(ctx context.Context, key tagKey) (s *Schema, size int, 
 	if err != nil {
 		return nil, 0, fmt.Errorf("%s: %w", key.tag, classify(err))
 	}
-	return r.parse(ctx, key.context, found.ID, found.Schema)
+	in := key.context
+	if found.Subject != "" { // a GUID is the same in every context, but references are not
+		in, _ = schema.SplitSubject(found.Subject)
+	}
+	if s, err = r.parse(ctx, in, found.ID, found.Schema); err != nil {
+		return nil, 0, fmt.Errorf("%s: %w", key.tag, err)
+	}
+	return s, s.size, nil
 }
 
-// parse also returns the bytes of text that the schema was made from.
-func (r *Registry) parse(ctx context.Context, in string, id int, s sr.Schema) (*Schema, int, error) {
+func (r *Registry) parse(ctx context.Context, in string, id int, s sr.Schema) (*Schema, error) {
 	imports, err := schema.Imports(qualified(in, s.References), func(ref schema.Reference) (string, []schema.Reference, error) {
 		target, err := r.references.get(ctx, versionKey{ref.Subject, ref.Version}, r.fetchReference)
 		in, _ := schema.SplitSubject(ref.Subject)
 		return target.Schema, qualified(in, target.References), err
 	})
 	if err != nil {
-		return nil, 0, fmt.Errorf("schema id %d: %w", id, err)
+		return nil, err
 	}
 	parsed, err := formats.Parse(schema.Source{Format: schema.Format(s.Type.String()), Text: s.Schema, Imports: imports})
 	if err != nil {
-		return nil, 0, fmt.Errorf("schema id %d: %w", id, err)
+		return nil, err
 	}
 	size := len(s.Schema)
 	for _, im := range imports {
 		size += len(im.Text)
 	}
-	return &Schema{id: id, format: s.Type, parsed: parsed}, size, nil
+	return &Schema{id: id, format: s.Type, parsed: parsed, size: size}, nil
 }
 
 // fetchReference includes soft-deleted versions, because old records still need them.
@@ -180,10 +195,26 @@ func classify(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case !responded, response.StatusCode >= 500, response.StatusCode == http.StatusTooManyRequests, response.StatusCode == http.StatusRequestTimeout:
+	case !responded:
+		return fmt.Errorf("%w: %w", ErrUnavailable, redacted{err})
+	case response.StatusCode >= 500, response.StatusCode == http.StatusTooManyRequests, response.StatusCode == http.StatusRequestTimeout:
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	case response.StatusCode == http.StatusNotFound && response.ErrorCode > http.StatusNotFound:
 		return fmt.Errorf("%w: %w", ErrNotFound, err)
 	}
 	return err
+}
+
+// redacted hides the login in the URL that the client's errors quote.
+type redacted struct{ error }
+
+func (e redacted) Unwrap() error { return e.error }
+
+func (e redacted) Error() string {
+	parts := strings.Split(e.error.Error(), "://")
+	for i, part := range parts[1:] {
+		authority, _, _ := strings.Cut(part, "/")
+		parts[i+1] = part[strings.LastIndexByte(authority, '@')+1:]
+	}
+	return strings.Join(parts, "://")
 }

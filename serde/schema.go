@@ -19,6 +19,7 @@ type Schema struct {
 	id     int
 	format sr.SchemaType
 	parsed schema.Schema
+	size   int // bytes of text, with that of the imports
 }
 
 // ID returns the schema's id. It is 0 if a record has named the schema by its GUID, and the registry

@@ -136,6 +136,7 @@ var packages = map[string]rule{
 	"examples/payments":        public(21),
 	"examples/logalerts":       public(21),
 	"examples/pipeline":        public(21),
+	"examples/schemas":         public(21),
 	"examples/connector":       public(21),
 
 	// Simulators and test programs are above the product, so nothing in it can import them.
@@ -162,6 +163,8 @@ var packages = map[string]rule{
 	"test/docs":              public(21),
 	"test/fault":             layer(21),
 	"test/packages":          public(21),
+	"test/schemas/clients":   public(21),
+	"test/schemas/shoppb":    public(20),
 	"test/secured":           layer(21),
 	"test/oracle":            public(21),
 	"test/streams/oracle":    public(21),

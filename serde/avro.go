@@ -1,0 +1,167 @@
+package serde
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/twmb/avro"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/moldau/moldau/internal/schema"
+)
+
+// Avro returns a serde for a struct, a map[string]any or a primitive type. Package
+// github.com/twmb/avro documents the struct tags and how Go types map to Avro's.
+//
+// With [WithSchema] it writes with that schema, and reads by Avro's rules of schema resolution.
+//
+// Without it, it writes with a schema inferred from T, and fills T's fields by name, whatever the
+// record is called. Fields that T lacks are skipped. A top-level field that the record lacks must be a
+// pointer or have a default. If T is a map or an interface, the serde reads all fields, and writes with
+// the subject's latest version, which it fetches again when a map has a field that it does not know.
+func Avro[T any](r *Registry, subject string, opts ...Option) *Serde[T] {
+	o := newOptions(opts)
+	c := avroCodec[T]{registry: r, schema: sr.Schema{Schema: o.text, References: o.references}, given: o.text != ""}
+	c.context, _ = schema.SplitSubject(subject)
+	var invalid error
+	switch kind := reflect.TypeFor[T]().Kind(); {
+	case c.given:
+	case kind == reflect.Map || kind == reflect.Interface:
+		o.useLatest = true
+	default:
+		if c.inferred, invalid = inferAvro[T](); invalid == nil {
+			c.schema.Schema = c.inferred.String()
+		}
+	}
+	return newSerde(r, subject, o, c, invalid)
+}
+
+func inferAvro[T any]() (*avro.Schema, error) {
+	switch t := reflect.TypeFor[T](); t.Kind() {
+	case reflect.String:
+		return avro.Parse(`"string"`)
+	case reflect.Bool:
+		return avro.Parse(`"boolean"`)
+	case reflect.Int32:
+		return avro.Parse(`"int"`)
+	case reflect.Int, reflect.Int64:
+		return avro.Parse(`"long"`)
+	case reflect.Float32:
+		return avro.Parse(`"float"`)
+	case reflect.Float64:
+		return avro.Parse(`"double"`)
+	case reflect.Slice:
+		if t.Elem().Kind() == reflect.Uint8 {
+			return avro.Parse(`"bytes"`)
+		}
+	}
+	s, err := avro.SchemaFor[T]()
+	if err != nil {
+		return nil, fmt.Errorf("cannot infer a schema, so give one with WithSchema: %w", err)
+	}
+	return s, nil
+}
+
+type avroCodec[T any] struct {
+	registry *Registry
+	context  string    // of the references
+	schema   sr.Schema // given or inferred
+	given    bool
+	inferred *avro.Schema // nil if the schema is given, or T has none
+}
+
+func (avroCodec[T]) format() sr.SchemaType { return sr.TypeAvro }
+
+func (c avroCodec[T]) own(resolveFunc) (sr.Schema, error) { return c.schema, nil }
+
+func (c avroCodec[T]) encoder(writer *Schema) (encodeFunc[T], error) {
+	s := writer.Avro()
+	var known map[string]bool // nil unless a map is written with the latest version
+	if root := s.Root(); c.schema.Schema == "" && root.Type == "record" {
+		known = map[string]bool{}
+		for _, f := range root.Fields {
+			known[f.Name] = true
+		}
+	}
+	return func(dst []byte, v T) ([]byte, error) {
+		if known != nil {
+			fields, _ := any(v).(map[string]any)
+			for name := range fields {
+				if !known[name] {
+					return dst, fmt.Errorf("schema id %d: field %q: %w", writer.id, name, errUnknownField)
+				}
+			}
+		}
+		data, err := s.AppendEncode(writer.AppendPrefix(dst), &v)
+		if err != nil {
+			return dst, fmt.Errorf("schema id %d: %w", writer.id, err)
+		}
+		return data, nil
+	}, nil
+}
+
+func (c avroCodec[T]) decoder(ctx context.Context, writer *Schema) (decodeFunc[T], error) {
+	s, err := c.resolve(ctx, writer.Avro())
+	if err != nil {
+		return nil, err
+	}
+	opts := []avro.Opt{avro.SkipUnknown()}
+	return func(payload []byte) (v T, err error) {
+		rest, err := s.Decode(payload, &v, opts...)
+		if err == nil && len(rest) > 0 {
+			err = fmt.Errorf("%d bytes follow the value", len(rest))
+		}
+		return v, err
+	}, nil
+}
+
+// resolve returns the schema that decodes the data of writer into a T.
+func (c avroCodec[T]) resolve(ctx context.Context, writer *avro.Schema) (*avro.Schema, error) {
+	switch {
+	case c.given:
+		reader, err := c.registry.parse(ctx, c.context, 0, c.schema)
+		if err != nil {
+			return nil, failure{fmt.Errorf("the serde's own schema: %w", err)}
+		}
+		return avro.Resolve(writer, reader.Avro())
+	case c.inferred != nil:
+		return resolveByName(writer, c.inferred)
+	}
+	return writer, nil
+}
+
+// resolveByName resolves writer against itself plus the fields that only the inferred schema has. The
+// inferred schema is no use as the reader's, because Go's type names are rarely those of the writer.
+func resolveByName(writer, inferred *avro.Schema) (*avro.Schema, error) {
+	root := writer.Root()
+	if root.Type != "record" {
+		return writer, nil
+	}
+	changed := false
+	for _, want := range inferred.Root().Fields {
+		if slices.ContainsFunc(root.Fields, func(f avro.SchemaField) bool { return f.Name == want.Name }) {
+			continue
+		}
+		changed = true
+		if i := slices.IndexFunc(root.Fields, func(f avro.SchemaField) bool { return slices.Contains(want.Aliases, f.Name) }); i >= 0 {
+			root.Fields[i].Aliases, root.Fields[i].Name = []string{root.Fields[i].Name}, want.Name
+			continue
+		}
+		switch {
+		case !want.HasDefault:
+			return nil, fmt.Errorf("the record has no field %q; make it a pointer, or give it a default in its tag", want.Name)
+		case want.Default != nil: // null leaves the zero value
+			root.Fields = append(root.Fields, want)
+		}
+	}
+	if !changed {
+		return writer, nil
+	}
+	reader, err := root.Schema()
+	if err != nil {
+		return nil, err
+	}
+	return avro.Resolve(writer, reader)
+}

@@ -1,0 +1,46 @@
+package serde_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/serde"
+)
+
+// A consumer that knows only some columns reads the records of a producer that has more.
+func ExampleAvro() {
+	cluster, err := embedded.New(context.Background(), embedded.SchemaRegistry())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer cluster.Close()
+	client, err := sr.NewClient(sr.URLs(cluster.SchemaRegistryURL()))
+	if err != nil {
+		log.Fatal(err)
+	}
+	registry := serde.NewRegistry(client)
+
+	type Order struct {
+		ID    int64  `avro:"id"`
+		Item  string `avro:"item"`
+		Cents int64  `avro:"cents"`
+	}
+	value, err := serde.Avro[Order](registry, "orders-value").Encode(nil, Order{7, "tea", 450})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	type Price struct {
+		Cents    int64  `avro:"cents"`
+		Currency string `avro:"currency,default=EUR"`
+	}
+	fmt.Println(serde.Avro[Price](registry, "orders-value").Decode(value))
+	fmt.Println(serde.Avro[map[string]any](registry, "orders-value").Decode(value))
+	// Output:
+	// {450 EUR} <nil>
+	// map[cents:450 id:7 item:tea] <nil>
+}
