@@ -18,6 +18,11 @@ started=()
 
 say() { printf '%s\n' "$*" >&2; }
 die() { say "$(basename "$0"): $*"; exit 1; }
+packages() { # DEBIAN-PACKAGE...: installs what is missing
+  dpkg -s "$@" >/dev/null 2>&1 && return
+  local sudo=''; [ "$(id -u)" = 0 ] || sudo=sudo
+  $sudo apt-get install -y -qq --no-install-recommends "$@" || { $sudo apt-get update -qq; $sudo apt-get install -y -qq --no-install-recommends "$@"; }
+}
 
 need_room() { # GB NAME VALUE
   local free

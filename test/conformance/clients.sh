@@ -7,11 +7,6 @@ note() { local client=$1; shift; echo "- $*" >>"$results/$client.notes"; } # CLI
 fetched() { # TOPIC: everything in it, as the judge reads it
   timeout 300 kcat -C -b "$bootstrap" -t "$1" -o beginning -e -q -X check.crcs=true -X fetch.message.max.bytes=2097152 -f "$("$judge" format)"
 }
-packages() { # DEBIAN-PACKAGE...: installs what is missing
-  dpkg -s "$@" >/dev/null 2>&1 && return
-  local sudo=''; [ "$(id -u)" = 0 ] || sudo=sudo
-  $sudo apt-get install -y -qq --no-install-recommends "$@" || { $sudo apt-get update -qq; $sudo apt-get install -y -qq --no-install-recommends "$@"; }
-}
 needs() { command -v "$1" >/dev/null || packages "$2"; } # COMMAND DEBIAN-PACKAGE
 java_home() { # the directory of java and javac
   local java; java=$(ls /usr/lib/jvm/temurin-*/bin/java 2>/dev/null | tail -1 || true)
