@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/moldau/moldau/internal/synctest"
 )
 
 func TestCacheForgetsFailures(t *testing.T) {
