@@ -44,6 +44,7 @@ func routes() (all []route) {
 	add("DELETE /subjects/{subject}/versions/{version}", writes, (*request).deleteVersion)
 	add("GET /subjects/{subject}/versions/{version}/schema", reads, textOnly((*request).getVersion))
 	add("GET /subjects/{subject}/versions/{version}/referencedby", reads, (*request).listReferrers)
+	add("POST /subjects/{subject}/versions/{version}/tags", writes, (*request).retag)
 	add("POST /compatibility/subjects/{subject}/versions", checks, (*request).check)
 	add("POST /compatibility/subjects/{subject}/versions/{version}", checks, (*request).check)
 	for _, scope := range []string{"", "/{subject}"} {

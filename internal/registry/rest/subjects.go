@@ -49,8 +49,8 @@ func (r *request) listVersions() (any, error) {
 }
 
 // target returns the version that the path names.
-func (r *request) target(need right, deleted bool) (*state.Version, error) {
-	subject, denied := r.subject(need)
+func (r *request) target(deleted bool) (*state.Version, error) {
+	subject, denied := r.subject(toSee)
 	number, invalid := r.version()
 	if err := cmp.Or(denied, invalid); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (r *request) target(need right, deleted bool) (*state.Version, error) {
 }
 
 func (r *request) getVersion() (any, error) {
-	v, err := r.target(toSee, r.flag("deleted"))
+	v, err := r.target(r.flag("deleted"))
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (r *request) getVersion() (any, error) {
 }
 
 func (r *request) listReferrers() (any, error) {
-	v, err := r.target(toSee, true)
+	v, err := r.target(true)
 	if err != nil {
 		return nil, err
 	}
@@ -97,8 +97,8 @@ func (r *request) getByMetadata() (any, error) {
 }
 
 // schema returns the subject of the path and the schema in the body.
-func (r *request) schema(need right) (subject string, s state.Request, err error) {
-	if subject, err = r.subject(need); err == nil {
+func (r *request) schema() (subject string, s state.Request, err error) {
+	if subject, err = r.subject(toSee); err == nil {
 		err = r.decode(&s)
 	}
 	s.Normalize, s.Allow = r.flag("normalize"), r.allowSeeing
@@ -106,7 +106,7 @@ func (r *request) schema(need right) (subject string, s state.Request, err error
 }
 
 func (r *request) lookUp() (any, error) {
-	subject, s, err := r.schema(toSee)
+	subject, s, err := r.schema()
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (r *request) lookUp() (any, error) {
 }
 
 func (r *request) register() (any, error) {
-	subject, s, err := r.schema(toSee)
+	subject, s, err := r.schema()
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func (r *request) add(subject string, s state.Request) (any, error) {
 	if denied == nil && s.Force {
 		denied = r.allow(toConfigure, subject)
 	}
-	if denied == nil && err == nil && s.ID != nil && *s.ID == v.ID { // all subjects share the ids
+	if denied == nil && s.ID != nil && (*s.ID > 0 || err == nil && v.ID == 0) { // all subjects share the ids
 		denied = r.allowAdministrator("import a schema")
 	}
 	if err := cmp.Or(denied, err); err != nil {
@@ -147,8 +147,23 @@ func (r *request) add(subject string, s state.Request) (any, error) {
 	return r.render(v)
 }
 
+func (r *request) retag() (any, error) {
+	var change state.Retagging
+	subject, denied := r.subject(toRegister)
+	number, invalid := r.version()
+	if err := cmp.Or(denied, invalid, r.decode(&change)); err != nil {
+		return nil, err
+	}
+	subject, s, err := r.state.Retagged(subject, number, change)
+	if err != nil {
+		return nil, err
+	}
+	s.Allow = r.allowSeeing
+	return r.add(subject, s)
+}
+
 func (r *request) check() (any, error) {
-	subject, s, err := r.schema(toSee)
+	subject, s, err := r.schema()
 	number, invalid := r.version()
 	if err := cmp.Or(err, invalid); err != nil {
 		return nil, err

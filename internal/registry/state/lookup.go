@@ -16,6 +16,9 @@ type Request struct {
 	ID      *int `json:"id"`      // for an import
 	Version int  `json:"version"` // 0 for any, Latest, or the number that the version must have
 
+	AddTags    []Tags `json:"schemaTagsToAdd"`
+	RemoveTags []Tags `json:"schemaTagsToRemove"`
+
 	Normalize bool `json:"-"`
 	// Force skips the check of compatibility.
 	Force bool `json:"-"`

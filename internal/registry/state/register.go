@@ -21,13 +21,17 @@ func (s *State) Register(subject string, r Request) (*Version, []Record, error) 
 	if latest := s.at(subject, Latest); latest != nil && !importing && strings.TrimSpace(r.Text) == "" {
 		r.Type, r.Text, r.References = latest.Type, latest.Text, latest.References // only metadata or rules change
 	}
+	r, err := r.withTags()
+	if err != nil {
+		return nil, nil, err
+	}
 	given, err := s.candidate(subject, r)
 	if err != nil {
 		return nil, nil, err
 	}
-	c := given
+	c, place := given, s.imported
 	if !importing {
-		c = s.inherit(given)
+		c, place = s.inherit(given), s.next
 	}
 	if v := s.registered(given, c, r); v != nil {
 		return v, nil, nil
@@ -35,15 +39,11 @@ func (s *State) Register(subject string, r Request) (*Version, []Record, error) 
 	if err := cmp.Or(s.checkMode(subject, r), c.invalid); err != nil {
 		return nil, nil, err
 	}
-	v := &Version{forms: new(forms)}
-	if importing {
-		v.schemaValue, err = s.imported(c, r)
-	} else {
-		v.schemaValue, err = s.next(c, r)
-	}
+	value, err := place(c, r)
 	if err != nil {
 		return nil, nil, err
 	}
+	v := &Version{schemaValue: value, forms: new(forms)}
 	v.seal()
 	return v, s.recordsOf(v), nil
 }

@@ -1,0 +1,303 @@
+package registry_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/schema"
+)
+
+var (
+	order1  = record("Order", "id:int")
+	order2  = record("Order", "id:int", "note:string?")
+	order3  = record("Order", "id:int", "total:long")
+	address = record("Address", "city:string")
+)
+
+func TestAPI(t *testing.T) {
+	t.Parallel()
+	cluster := embedded.Start(t)
+	for name, test := range map[string]func(client){
+		"register": testRegister, "levels": testLevels, "references": testReferences, "delete": testDelete, "modes": testModes,
+		"contexts": testContexts, "config": testConfig, "metadata": testMetadata, "formats": testFormats, "tags": testTags, "bad-input": testBadInput,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, c := startPlain(t, cluster, name)
+			test(c)
+		})
+	}
+}
+
+func testRegister(c client) {
+	c.expect("GET /", "={}")
+	c.expect("GET /subjects", "=[]")
+	c.expect("GET /v1/metadata/id", `"schema-registry-cluster":"register"`, `!"kafka-cluster":""`)
+	c.expect("POST /subjects/o-value/versions "+body(order1, `"subject":"other"`, `"id":-1`, `"unknown":[1]`, `"references":null`), id(1), `"version":1`)
+	c.expect("POST //subjects/o-value/versions/ \ufeff"+body("\ufeff"+strings.ReplaceAll(order1, ",", ",\r\n")), id(1))
+	c.expect("POST /subjects/o-value/versions "+body(order2, `"schemaType":"AVRO"`), id(2), `"version":2`)
+	c.expect("POST /subjects/a%2Fb%20c/versions "+body(order2), id(2), `"version":1`)
+	c.expect("GET /subjects", `=["a/b c","o-value"]`)
+	c.expect("GET /subjects?offset=1&limit=5", `=["o-value"]`)
+	c.expect("GET /subjects?subjectPrefix=a", `=["a/b c"]`)
+	c.expect("GET /subjects/o-value/versions", "=[1,2]")
+	c.expect("GET /subjects/o-value/versions/latest", id(2), "!schemaType")
+	c.expect("GET /subjects/o-value/versions/1/schema", "="+order1)
+	c.expect("GET /schemas/ids/1/schema", "="+order1)
+	c.expect("GET /schemas/ids/1?fetchMaxId=true", `"maxId":2`)
+	c.expect("GET /schemas/ids/2/subjects", `=["a/b c","o-value"]`)
+	c.expect("GET /schemas/ids/2/versions?limit=1", `=[{"subject":"a/b c","version":1}]`)
+	c.expect("GET /schemas?latestOnly=true&subjectPrefix=o", id(2), "!"+id(1))
+	c.expect("POST /subjects/o-value "+body(order1), id(1), `"subject":"o-value"`)
+	c.expect("POST /subjects/o-value "+body(order3), code(40403))
+	c.expect("POST /subjects/none "+body(order1), code(40401))
+	c.expect("GET /subjects/o-value/versions/3", code(40402))
+	c.expect("GET /schemas/ids/3", code(40403))
+
+	// The GUID of a schema without references and metadata is the MD5 of its text.
+	c.expect("POST /subjects/s/versions "+body(`"string"`), `"guid":"095d71cf-1255-6b9d-5e33-0ad575b3df5d"`)
+	c.expect("GET /schemas/guids/095d71cf-1255-6b9d-5e33-0ad575b3df5d", id(3))
+	c.expect("GET /schemas/guids/095d71cf12556b9d5e330ad575b3df5d/ids", `=[{"context":".","id":3}]`)
+}
+
+func testLevels(c client) {
+	// The second version has lost a field with a default, so only transitive levels look at that field.
+	first, second := record("R", "id:int", "a:int?"), record("R", "id:int")
+	for level, accepted := range map[string]string{
+		"NONE": "add drop retype", "BACKWARD": "drop retype", "FORWARD": "add retype", "FULL": "retype",
+		"BACKWARD_TRANSITIVE": "drop", "FORWARD_TRANSITIVE": "add", "FULL_TRANSITIVE": "",
+	} {
+		c.expect(fmt.Sprintf(`PUT /config/%s {"compatibility":%q}`, level, strings.ToLower(level)), fmt.Sprintf(`={"compatibility":%q}`, level))
+		c.expect("POST /subjects/"+level+"/versions "+body(first), id(1))
+		c.expect("POST /subjects/"+level+"/versions "+body(second), id(2))
+		for change, text := range map[string]string{"add": record("R", "id:int", "b:int"), "drop": record("R"), "retype": record("R", "id:int", "a:string?")} {
+			c.expect("POST /compatibility/subjects/"+level+"/versions "+body(text), fmt.Sprintf(`={"is_compatible":%t}`, strings.Contains(accepted, change)))
+		}
+	}
+	c.expect("POST /subjects/o/versions "+body(order1), "200")
+	c.expect("POST /subjects/o/versions "+body(order3), code(40901), "total", "READER_FIELD_MISSING_DEFAULT_VALUE", "oldSchemaVersion: 1", "!{reader}")
+	c.expect("POST /compatibility/subjects/o/versions/1?verbose=true "+body(order3), `"is_compatible":false`, "total")
+	c.expect("POST /compatibility/subjects/o/versions/latest?verbose=true "+body(order2), `={"is_compatible":true,"messages":[]}`)
+	c.expect("POST /compatibility/subjects/o/versions/latest?verbose=true "+body("{"), `"is_compatible":false`, "Invalid schema")
+	c.expect("POST /compatibility/subjects/o/versions/2 "+body(order2), code(40402))
+	c.expect("POST /compatibility/subjects/new/versions/latest "+body(order2), `={"is_compatible":true}`)
+	c.expect("POST /subjects/o/versions "+body(`{}`, `"schemaType":"JSON"`), code(40901), "different schema type")
+	c.expect("POST /subjects/o/versions?force=true "+body(order3), `"version":2`)
+}
+
+func refersTo(subject string, version int) string {
+	return fmt.Sprintf(`"references":[{"name":"Address","subject":%q,"version":%d}]`, subject, version)
+}
+
+func testReferences(c client) {
+	customer := record("Customer", "home:Address")
+	c.expect("POST /subjects/c/versions "+body(customer), code(42201), "Address")
+	c.expect("POST /subjects/c/versions "+body(customer, refersTo("a", 1)), code(42201), "a version 1")
+	c.expect("POST /subjects/a/versions "+body(address), id(1))
+	c.expect("POST /subjects/c/versions "+body(customer, refersTo("a", -1)), id(2), refersTo("a", 1))
+	c.expect("POST /subjects/c "+body(customer, refersTo("a", 1)), id(2))
+	c.expect("GET /subjects/a/versions/1/referencedby", "=[2]")
+	c.expect("DELETE /subjects/a", code(42206))
+	c.expect("DELETE /subjects/a/versions/1", code(42206))
+	c.expect("DELETE /subjects/c", "=[1]")
+	c.expect("GET /subjects/a/versions/1/referencedby", "=[]")
+	c.expect("DELETE /subjects/a", "=[1]")
+	c.expect("POST /subjects/d/versions "+body(customer, refersTo("a", 1)), code(42201), "deleted")
+	c.expect("DELETE /subjects/a?permanent=true", code(42206))
+	c.expect("DELETE /subjects/c?permanent=true", "=[1]")
+	c.expect("DELETE /subjects/a?permanent=true", "=[1]")
+}
+
+func testDelete(c client) {
+	c.expect("POST /subjects/o/versions "+body(order1), id(1))
+	c.expect("POST /subjects/o/versions "+body(order2), id(2))
+	c.expect("DELETE /subjects/o/versions/2?permanent=true", code(40407))
+	c.expect("DELETE /subjects/o/versions/latest", "=2")
+	c.expect("DELETE /subjects/o/versions/2", code(40406))
+	c.expect("GET /subjects/o/versions/latest", id(1))
+	c.expect("GET /subjects/o/versions/2", code(40402))
+	c.expect("GET /subjects/o/versions/2?deleted=true", id(2), `"deleted":true`)
+	c.expect("GET /schemas/ids/2", id(2))
+	c.expect("GET /subjects/o/versions?deletedAsNegative=true", "=[1,-2]")
+	c.expect("GET /subjects/o/versions?deletedOnly=true", "=[2]")
+	c.expect("POST /subjects/o "+body(order2), code(40403))
+	c.expect("POST /subjects/o?deleted=true "+body(order2), id(2))
+	c.expect("POST /subjects/o/versions "+body(order2), id(2), `"version":3`)
+	c.expect("GET /subjects/o/versions?deleted=true", "=[1,3]")
+	c.expect(`PUT /config/o {"compatibility":"NONE"}`, "200")
+	c.expect("DELETE /subjects/o?permanent=true", code(40405))
+	c.expect("DELETE /subjects/o", "=[1,3]")
+	c.expect("DELETE /subjects/o", code(40404))
+	c.expect("GET /subjects", "=[]")
+	c.expect("GET /subjects?deletedOnly=true", `=["o"]`)
+	c.expect("DELETE /subjects/o?permanent=true", "=[1,3]")
+	c.expect("DELETE /subjects/o", code(40401))
+	c.expect("GET /config/o", code(40408))
+	c.expect("GET /schemas/ids/2", code(40403))
+	c.expect("POST /subjects/o/versions "+body(order2), id(3), `"version":1`)
+}
+
+func testModes(c client) {
+	c.expect("GET /mode", `={"mode":"READWRITE"}`)
+	c.expect("GET /mode/o", code(40409))
+	c.expect("POST /subjects/o/versions "+body(order1), id(1))
+	c.expect("POST /subjects/o/versions "+body(order2, `"id":7`), code(42205))
+	c.expect(`PUT /mode/o {"mode":"readonly"}`, `={"mode":"READONLY"}`)
+	c.expect("POST /subjects/o/versions "+body(order1), id(1))
+	for _, change := range []string{"POST /subjects/o/versions " + body(order2), "DELETE /subjects/o", `PUT /config/o {"normalize":true}`} {
+		c.expect(change, code(42205))
+	}
+	c.expect(`PUT /mode/o {"mode":"READWRITE"}`, "200")
+	c.expect(`PUT /mode {"mode":"READONLY_OVERRIDE"}`, "200")
+	c.expect("POST /subjects/o/versions "+body(order2), code(42205))
+	c.expect("DELETE /mode?recursive=true", `={"mode":"READONLY_OVERRIDE"}`)
+	c.expect("DELETE /mode/o", code(40401))
+
+	c.expect(`PUT /mode {"mode":"IMPORT"}`, code(42205))
+	c.expect(`PUT /mode?force=true {"mode":"IMPORT"}`, "200")
+	spaced := strings.ReplaceAll(order3, ",", ", ")
+	c.expect("POST /subjects/o/versions "+body(spaced), code(42205))
+	c.expect("POST /subjects/o/versions "+body(spaced, `"id":1`), code(42205), "another schema")
+	c.expect("POST /subjects/o/versions "+body(spaced, `"id":40`, `"version":1`), code(42205), "already has the id 1")
+	c.expect("POST /subjects/o/versions "+body(spaced, `"id":40`, `"version":5`), id(40), `"version":5`)
+	c.expect("POST /subjects/o/versions "+body(order3, `"id":40`, `"version":5`), id(40))
+	c.expect("GET /schemas/ids/40/schema", "="+spaced)
+	c.expect("POST /subjects/:.full:o/versions "+body(order1, `"id":5`), code(42205)) // contexts do not inherit from the default one
+	c.expect("DELETE /mode", "200")
+	c.expect("POST /subjects/p/versions "+body(order3), id(40))
+	c.expect("POST /subjects/q/versions "+body(address), id(41))
+
+	c.expect(`PUT /mode/:.full: {"mode":"IMPORT"}`, "200")
+	c.expect("POST /subjects/:.full:o/versions "+body(order1, `"id":2147483647`, `"version":2147483647`), "200")
+	c.expect("DELETE /mode/:.full:", "200")
+	c.expect("POST /subjects/:.full:o/versions "+body(order2), code(42205), "highest version")
+	c.expect("POST /subjects/:.full:p/versions "+body(order2), code(42205), "highest id")
+}
+
+func testContexts(c client) {
+	c.expect("POST /subjects/:.:o/versions "+body(order1), id(1), `"subject":"o"`)
+	c.expect("POST /subjects/:.dev:a/versions "+body(address), id(1))
+	c.expect("POST /contexts/dev/subjects/c/versions "+body(record("C", "home:Address"), refersTo("a", 1)), id(2), `"subject":":.dev:c"`)
+	c.expect("GET /contexts", `=[".",".dev"]`)
+	c.expect("GET /subjects", `=[":.dev:a",":.dev:c","o"]`)
+	c.expect("GET /subjects?subjectPrefix=", `=["o"]`)
+	c.expect("GET /contexts/.dev/subjects", `=[":.dev:a",":.dev:c"]`)
+	c.expect("GET /schemas/ids/1", "Order")
+	c.expect("GET /schemas/ids/2", code(40403))
+	for _, path := range []string{"/contexts/.dev/schemas/ids/1", "/schemas/ids/1?subject=:.dev:", "/schemas/ids/1?subject=a", "/subjects/a/versions/1"} {
+		c.expect("GET "+path, "Address")
+	}
+	c.expect("GET /subjects/:.dev:c/versions/1?referenceFormat=qualified", refersTo(":.dev:a", 1))
+	c.expect(`PUT /contexts/.dev/config {"compatibility":"NONE"}`, "200")
+	c.expect(`PUT /config/:.__GLOBAL: {"compatibility":"FULL"}`, "200")
+	c.expect("GET /config/:.dev:a?defaultToGlobal=true", "NONE")
+	c.expect("GET /config/o?defaultToGlobal=true", "FULL")
+	c.expect("DELETE /contexts/.dev", code(42211))
+	for _, subject := range []string{"c", "c?permanent=true", "a", "a?permanent=true"} {
+		c.expect("DELETE /contexts/.dev/subjects/"+subject, "=[1]")
+	}
+	c.expect("DELETE /contexts/:.dev:", "204")
+	c.expect("GET /contexts", `=["."]`)
+	c.expect("POST /subjects/:.dev:a/versions "+body(order1), id(3))
+}
+
+func testConfig(c client) {
+	c.expect("GET /config", `={"compatibilityLevel":"BACKWARD"}`)
+	c.expect(`PUT /config {"compatibility":"FULL"}`, `={"compatibility":"FULL"}`)
+	c.expect(`PUT /config {"normalize":true}`, `={"compatibility":"FULL","normalize":true}`)
+	c.expect("POST /subjects/n/versions "+body(`{"type":"string","b":1,"a":2}`), id(1))
+	c.expect("POST /subjects/n/versions "+body(`{"type":"string","a":2,"b":1}`), id(1))
+	c.expect(`PUT /config {"normalize":null}`, `={"compatibility":"FULL"}`)
+	c.expect("POST /subjects/n "+body(`{"type":"string","b":1,"a":2}`), code(40403))
+	c.expect("POST /subjects/n?normalize=true "+body(`{"type":"string","b":1,"a":2}`), id(1))
+	c.expect("DELETE /config", `={"compatibilityLevel":"FULL"}`)
+	c.expect("DELETE /config/n", code(40401))
+
+	c.expect(`PUT /config/nick {"alias":"n"}`, `={"alias":"n"}`)
+	c.expect("GET /subjects/nick/versions/1", `"subject":"n"`)
+	c.expect("GET /schemas?subjectPrefix=nick&aliases=true", `"subject":"n"`, `"aliases":["nick"]`)
+
+	major := func(n int) string { return fmt.Sprintf(`"metadata":{"properties":{"major":"%d"}}`, n) }
+	c.expect(`PUT /config/g {"compatibilityGroup":"major"}`, "200")
+	c.expect("POST /subjects/g/versions "+body(order1, major(1)), `"version":1`)
+	c.expect("POST /subjects/g/versions "+body(order3, major(1)), code(40901))
+	c.expect("POST /subjects/g/versions "+body(order3, major(2)), `"version":2`)
+	c.expect("GET /subjects/g/metadata?key=major&value=1", `"version":1`)
+	c.expect("GET /subjects/g/metadata?key=major&value=3", code(40403))
+}
+
+func testMetadata(c client) {
+	c.expect(`PUT /config/o {"defaultMetadata":{"properties":{"a":"default","b":"default"}},"overrideMetadata":{"properties":{"c":"override"}},`+
+		`"defaultRuleSet":{"domainRules":[{"name":"r","type":"CEL","expr":"true"}]}}`, "200")
+	merged := `"properties":{"a":"default","b":"own","c":"override"}`
+	first := body(order1, `"metadata":{"properties":{"b":"own","c":"own"}}`)
+	c.expect("POST /subjects/o/versions "+first, id(1), merged, `"name":"r","kind":"TRANSFORM"`)
+	c.expect("POST /subjects/o/versions "+first, id(1))
+	c.expect("POST /subjects/o "+body(order1), id(1))
+	c.expect("POST /subjects/o/versions "+body(order2), id(2), merged)
+	c.expect(`POST /subjects/o/versions {"metadata":{"properties":{"b":"new"}}}`, id(3), "note", `"b":"new"`)
+	c.expect("GET /schemas?ruleType=CEL&limit=1", id(1))
+	c.expect("GET /schemas?ruleType=JSONATA", "=[]")
+
+	c.expect("POST /subjects/v/versions "+body(order1), `"version":1`)
+	c.expect("POST /subjects/v/versions "+body(order2), `"version":2`)
+	c.expect("POST /subjects/v/versions "+body(order1, `"version":9`), code(42201))
+	for range 2 { // going back to an earlier schema needs a new version
+		c.expect("POST /subjects/v/versions "+body(order1, `"version":-1`), `"version":3`, `"confluent:version":"3"`)
+	}
+}
+
+func testFormats(c client) {
+	const proto, jsonSchema = `"schemaType":"PROTOBUF"`, `"schemaType":"JSON"`
+	c.expect("POST /subjects/p/versions "+body(`syntax = "proto3"; message M { int32 a = 1; }`, proto), id(1), proto)
+	c.expect("POST /subjects/p/versions "+body("syntax = \"proto3\";\r\n// A comment.\r\nmessage M {\r\n int32 a = 1;\r\n}", proto), id(1))
+	c.expect("POST /subjects/p/versions "+body(`syntax = "proto3"; message M { string a = 1; }`, proto), code(40901))
+	serialized := strings.TrimPrefix(c.do("GET /schemas/ids/1/schema?format=serialized"), "200 ")
+	c.expect("GET /schemas/ids/1?format=serialized", "!message")
+	c.expect("POST /subjects/p "+body(serialized, proto), id(1))
+	// Equal text in two formats has one GUID, and must still have two ids.
+	c.expect("POST /subjects/a/versions "+body(`{"type":"string","x":1}`), id(2))
+	c.expect("POST /subjects/j/versions "+body(`{"type":"string","x":1}`, jsonSchema), id(3))
+	c.expect("POST /subjects/k/versions "+body(`{"$ref":"Address"}`, jsonSchema, refersTo("a", 1)), code(42201), "has the type AVRO")
+	c.expect("POST /subjects/k/versions "+body(`{"$ref":"Address"}`, jsonSchema, refersTo("j", 1)), id(4))
+}
+
+func testTags(c client) {
+	tags := func(field, path, kind string) string {
+		return fmt.Sprintf(`%q:[{"schemaEntity":{"entityPath":%q,"entityType":%q},"tags":["PII"]}]`, field, path, kind)
+	}
+	c.expect("POST /subjects/o/versions "+body(`{"type":"record","name":"C","namespace":"x","fields":[{"name":"home","type":["null",`+address+`]}]}`), id(1))
+	c.expect(`POST /subjects/o/versions/1/tags {`+tags("tagsToAdd", "x.Address.none", "sr_field")+`}`, code(42201), "x.Address.none")
+	add := `POST /subjects/o/versions/1/tags {"newVersion":2,"rulesToMerge":{"domainRules":[{"name":"r","type":"CEL"}]},` + tags("tagsToAdd", "x.Address.city", "sr_field") + `}`
+	c.expect(add, id(2), `\"string\",\"confluent:tags\":[\"PII\"]`, `"name":"r"`, `"confluent:version":"2"`)
+	c.expect(add, id(2))
+	c.expect(`POST /subjects/o/versions/latest/tags {"rulesToRemove":["r"],`+tags("tagsToRemove", ".x.Address.city", "sr_field")+`}`, id(3), "!PII", `!"name":"r"`)
+	c.expect("POST /subjects/p/versions "+body(order1, tags("schemaTagsToAdd", "Order", "sr_record")), `],\"confluent:tags\":[\"PII\"]`)
+	c.expect("POST /subjects/j/versions "+body(`{}`, `"schemaType":"JSON"`, tags("schemaTagsToAdd", "object", "sr_record")), code(42205))
+}
+
+func testBadInput(c client) {
+	const register = "POST /subjects/s/versions "
+	for request, want := range map[string]int{
+		register: 422, register + "null": 422, register + "{": 400, register + "[]": 400, register + `{"schema":{"type":"string"}}`: 400,
+		register + "{}": 42201, register + body("{"): 42201, register + body(order1, `"schemaType":"XML"`): 42201,
+		register + body(order1, `"references":[null]`): 42201, register + body(order1, `"version":-7`): 42202,
+		register + body(order1, `"id":99999999999`): 42201, register + body(order1, `"version":1.5`): 400,
+		register + body(order1, `"ruleSet":{"domainRules":[null]}`): 42210, register + body(strings.Repeat("[", 100_000)): 42201,
+		register + body(strings.Repeat(" ", schema.TextBytesMax)+order1):            42209,
+		"POST /subjects/" + strings.Repeat("s", 2000) + "/versions " + body(order1): 42208,
+		"POST /subjects/a%00b/versions " + body(order1):                             42208,
+		"POST /subjects/%ff/versions " + body(order1):                               42208,
+		"POST /subjects/:.c:/versions " + body(order1):                              42208,
+		"POST /subjects/:*:s/versions " + body(order1):                              42208,
+		`PUT /config {"compatibility":"SIDEWAYS"}`:                                  42203, `PUT /config {"normalize":"yes"}`: 400, `PUT /config 7`: 400,
+		`PUT /mode {}`: 42204, `PUT /mode/s {"mode":"FORWARD"}`: 42204,
+		"GET /subjects/s/versions/0": 42202, "GET /subjects/s/versions/99999999999": 42202, "GET /schemas/ids/x": 40403, "GET /schemas/guids/x": 40403,
+		"GET /subjects?offset=-1": 400, "GET /schemas?limit=x": 400, "GET /contexts/a:b/subjects": 400, "GET /associations": 404, "PATCH /config": 405,
+	} {
+		c.expect(request, code(want))
+	}
+	c.expect("GET /subjects?deleted=true", "=[]")
+}
