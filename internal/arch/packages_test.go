@@ -171,6 +171,7 @@ var packages = map[string]rule{
 	"test/streams/bench":     public(21),
 	"test/streams/fire":      public(21),
 	"test/connect/fire":      public(21),
+	"test/schemas/fire":      public(21),
 	"test/upgrade":           public(21),
 	"test/queues":            public(21),
 	"test/queues/fire":       public(21),

@@ -11,7 +11,7 @@ import (
 )
 
 // withoutData are the commands that print logs or a greeting, and so have no -o json.
-var withoutData = []string{"moldau console", "moldau dev", "moldau server", "moldau connect worker"}
+var withoutData = []string{"moldau console", "moldau dev", "moldau registry serve", "moldau server", "moldau connect worker"}
 
 // withoutLiveNames are the commands whose arguments are files or new names.
 var withoutLiveNames = []string{"moldau debug dump-log", "moldau topic adopt", "moldau topic create", "moldau config check"}
