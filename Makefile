@@ -190,6 +190,14 @@ connectors-pipeline: ## Follow the README of the example from PostgreSQL to Parq
 connectors-sql: ## Test the SQL sink against PostgreSQL and MariaDB, which it installs as root if they are missing
 	test/connect/sql/run.sh
 
+##@ Schemas and the console
+
+schemas-fire: ## Check that two registry instances reuse and lose no id under kills and pauses for DURATION=5m; BROKER=kafka
+	test/schemas/fire/run.sh
+
+schemas-start: ## Measure the start and the memory of a registry with 10,000 schemas
+	test/schemas/fire/run.sh -start
+
 ##@ Failures
 
 security-clients: ## Log in with Java, librdkafka, franz-go, sarama and KafkaJS by TLS and each SASL mechanism, against an OIDC server too
