@@ -112,7 +112,34 @@ func parse(path, text string) (parser.Result, error) {
 	if errors.Is(err, reporter.ErrInvalidSource) { // all errors were allowed
 		err = nil
 	}
+	if err == nil && strings.Contains(text, "_meta") {
+		anchorMetaOptions(parsed.FileDescriptorProto().ProtoReflect())
+	}
 	return parsed, err
+}
+
+// anchorMetaOptions makes the names of Confluent's options absolute throughout a descriptor. Its Java
+// serializer writes (confluent.field_meta) even in a package such as io.confluent.examples, where
+// Protobuf's scoping looks for io.confluent.field_meta.
+func anchorMetaOptions(m protoreflect.Message) {
+	if part, ok := m.Interface().(*descriptorpb.UninterpretedOption_NamePart); ok {
+		switch name := part.GetNamePart(); name {
+		case "confluent.file_meta", "confluent.message_meta", "confluent.field_meta", "confluent.enum_meta", "confluent.enum_value_meta":
+			part.NamePart = new("." + name)
+		}
+		return
+	}
+	for f, v := range m.Range {
+		switch {
+		case f.Message() == nil:
+		case f.IsList():
+			for _, item := range all(v.List()) {
+				anchorMetaOptions(item.Message())
+			}
+		default:
+			anchorMetaOptions(v.Message())
+		}
+	}
 }
 
 func (c *compiler) imports(file *ast.FileNode) (deps linker.Files, err error) {
