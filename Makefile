@@ -192,6 +192,9 @@ connectors-sql: ## Test the SQL sink against PostgreSQL and MariaDB, which it in
 
 ##@ Schemas and the console
 
+schemas-clients: ## Exchange Avro, Protobuf and JSON Schema records with the Python and JavaScript clients of Confluent
+	test/schemas/clients/run.sh
+
 schemas-fire: ## Check that two registry instances reuse and lose no id under kills and pauses for DURATION=5m; BROKER=kafka
 	test/schemas/fire/run.sh
 
