@@ -28,7 +28,7 @@ type HistorySeries struct {
 	ProduceP50Ms Series `json:"produce_p50_ms,omitzero" doc:"The median time of a Produce request in the broker; null for a step without requests."`
 	ProduceP99Ms Series `json:"produce_p99_ms,omitzero" doc:"The 99th percentile of that time."`
 	Lag          Series `json:"lag,omitzero" doc:"Records that groups and queues have yet to finish."`
-	LagSeconds   Series `json:"lag_seconds,omitzero" doc:"The age of the oldest record that a group has not read."`
+	LagSeconds   Series `json:"lag_seconds,omitzero" doc:"The age of the oldest record that a group has not read; for a cluster, among the groups with the most lag."`
 }
 
 // A Series has nil for each value that is unknown.

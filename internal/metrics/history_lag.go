@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// Lag costs requests and reads, so with many committed offsets it is measured less often: one
+	// Lag costs requests, so with many committed offsets it is measured less often: one
 	// step is skipped for each commitsPerStep, up to skippedMax. A queue counts as queueCommits.
 	commitsPerStep = 2500
 	queueCommits   = 25
 	skippedMax     = 5
-	// keptEndsMax is up to how many partitions are remembered from one measurement to the next, at
-	// some 400 bytes each.
-	keptEndsMax = 500
+	// timedMax is for how many committed offsets the lag in seconds is measured. Each may take a read
+	// from disk, and is remembered in some 400 bytes.
+	timedMax = 1000
 	// queueParallelism is how many queues are measured at once.
 	queueParallelism = 8
 )
@@ -30,9 +30,9 @@ type lagSampler struct {
 	broker  Broker
 	history *History
 
-	ends logEnds
-	last groupLags
-	skip int // how many more frames repeat last
+	timed logEnds
+	last  groupLags
+	skip  int // how many more frames repeat last
 }
 
 func (s *lagSampler) sample(ctx context.Context) groupLags {
@@ -56,30 +56,67 @@ func unknownLag() lag { return lag{float32(math.NaN()), float32(math.NaN())} }
 
 func (s *lagSampler) measure(ctx context.Context, all []group.Summary) groupLags {
 	all = slices.DeleteFunc(all, func(g group.Summary) bool { return !g.Queue && len(g.Commits) == 0 })
+	ends, now := measureEnds(ctx, s.broker, all), time.Now()
 	found, cost := make([]groupLag, len(all)), 0
-	ends, now := measure(ctx, s.broker, all, s.ends), time.Now()
+	for i, g := range all {
+		found[i], cost = groupLag{s.history.groupKey(g.Name), ends.total(g.Commits, now)}, cost+len(g.Commits)
+		if g.Queue {
+			cost += queueCommits
+		}
+	}
+	s.addSeconds(ctx, all, found, ends)
+	s.addQueues(ctx, all, found)
+	s.skip = min(cost/commitsPerStep, skippedMax)
+	s.keep(found)
+	return s.last
+}
+
+// addSeconds fills in the lag in seconds of the groups that are furthest behind.
+func (s *lagSampler) addSeconds(ctx context.Context, all []group.Summary, found []groupLag, ends logEnds) {
+	var behind []int // indexes of all and found
+	for i := range found {
+		if found[i].records > 0 {
+			behind = append(behind, i)
+		}
+	}
+	behind = busiest(behind, func(i, j int) int { return byLag(found[i], found[j]) })
+	wanted, room, now := make([]group.Summary, len(behind)), timedMax, time.Now()
+	for n, i := range behind {
+		unread := slices.DeleteFunc(slices.Clone(all[i].Commits), func(c group.Commit) bool {
+			records, _, _ := ends.lag(c, now)
+			return records == 0
+		})
+		if len(unread) <= room {
+			wanted[n].Commits, room = unread, room-len(unread)
+		}
+	}
+	s.timed = measure(ctx, s.broker, wanted, s.timed)
+	for n, i := range behind {
+		if len(wanted[n].Commits) > 0 {
+			found[i].seconds = s.timed.total(wanted[n].Commits, time.Now()).seconds
+		}
+	}
+}
+
+// addQueues fills in the lag of queues, which is known only in records.
+func (s *lagSampler) addQueues(ctx context.Context, all []group.Summary, found []groupLag) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	var asking errgroup.Group
 	asking.SetLimit(queueParallelism)
 	for i, g := range all {
-		found[i], cost = groupLag{s.history.groupKey(g.Name), ends.total(g.Commits, now)}, cost+len(g.Commits)
-		if g.Queue {
-			found[i].lag, cost = unknownLag(), cost+queueCommits
-			asking.Go(func() error {
-				if records, known := s.broker.QueueLag(ctx, g.Name); known {
-					found[i].records = float32(records)
-				}
-				return nil
-			})
+		if !g.Queue {
+			continue
 		}
+		found[i].lag = unknownLag()
+		asking.Go(func() error {
+			if records, known := s.broker.QueueLag(ctx, g.Name); known {
+				found[i].records = float32(records)
+			}
+			return nil
+		})
 	}
 	_ = asking.Wait() // none returns an error
-	if s.ends, s.skip = ends, min(cost/commitsPerStep, skippedMax); len(ends) > keptEndsMax {
-		s.ends = nil
-	}
-	s.keep(found)
-	return s.last
 }
 
 // keep makes a measurement the last one. The total in records is unknown if that of any group is.

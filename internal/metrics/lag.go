@@ -57,31 +57,59 @@ func measure(ctx context.Context, b Broker, all []group.Summary, before logEnds)
 			ends.want(img, c, before, now)
 		}
 	}
+	ends.ask(ctx, b, now)
+	return ends
+}
+
+// measureEnds is measure for high watermarks alone, for which no leader reads from disk.
+func measureEnds(ctx context.Context, b Broker, all []group.Summary) logEnds {
+	ends, img := logEnds{}, b.Image()
+	for _, summary := range all {
+		for _, c := range summary.Commits {
+			ends.wantEnd(img, c)
+		}
+	}
+	ends.ask(ctx, b, time.Now())
+	return ends
+}
+
+func (e logEnds) ask(ctx context.Context, b Broker, now time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	var asking sync.WaitGroup
-	for leader, req := range ends.requests() {
+	for leader, req := range e.requests() {
 		asking.Go(func() {
 			if resp, err := b.ListOffsets(ctx, leader, req); err == nil {
-				ends.take(leader, resp, now)
+				e.take(leader, resp, now)
 			}
 		})
 	}
 	asking.Wait()
-	return ends
+}
+
+// wantEnd notes that the end of a partition is needed. It returns nil if there is no such partition.
+func (e logEnds) wantEnd(img *metadata.Image, c group.Commit) *logEnd {
+	tp := ids.TopicPartition{Topic: c.Topic, Partition: c.Partition}
+	end := e[tp]
+	if end == nil {
+		t, exists := img.Topic(c.Topic)
+		if !exists || int(c.Partition) >= len(t.Partitions) {
+			return nil
+		}
+		end = &logEnd{topic: t.ID, leader: t.Partitions[c.Partition].Leader, highWatermark: ids.NoOffset}
+		e[tp] = end
+	}
+	return end
 }
 
 // want notes that the lag of a committed offset is needed.
 func (e logEnds) want(img *metadata.Image, c group.Commit, before logEnds, now time.Time) {
-	tp := ids.TopicPartition{Topic: c.Topic, Partition: c.Partition}
-	end, old := e[tp], before[tp]
+	end, old := e.wantEnd(img, c), before[ids.TopicPartition{Topic: c.Topic, Partition: c.Partition}]
 	if end == nil {
-		t, exists := img.Topic(c.Topic)
-		if !exists || int(c.Partition) >= len(t.Partitions) {
-			return
-		}
-		end = &logEnd{topic: t.ID, leader: t.Partitions[c.Partition].Leader, highWatermark: ids.NoOffset, times: map[ids.Offset]recordTime{}}
-		e[tp] = end
+		return
+	}
+	if end.times == nil {
+		end.times = map[ids.Offset]recordTime{}
 	}
 	if _, wanted := end.times[c.Offset]; wanted {
 		return
