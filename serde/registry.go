@@ -172,7 +172,7 @@ func (r *Registry) parse(ctx context.Context, in string, id int, s sr.Schema) (*
 	for _, im := range imports {
 		size += len(im.Text)
 	}
-	return &Schema{id: id, format: s.Type, parsed: parsed, size: size}, nil
+	return &Schema{id: id, format: s.Type, parsed: parsed, size: size, text: s.Schema, imports: imports}, nil
 }
 
 // fetchReference includes soft-deleted versions, because old records still need them.

@@ -20,6 +20,9 @@ type Schema struct {
 	format sr.SchemaType
 	parsed schema.Schema
 	size   int // bytes of text, with that of the imports
+
+	text    string
+	imports []schema.Import
 }
 
 // ID returns the schema's id. It is 0 if a record has named the schema by its GUID, and the registry
@@ -28,6 +31,15 @@ func (s *Schema) ID() int { return s.id }
 
 // Type returns the schema's format.
 func (s *Schema) Type() sr.SchemaType { return s.format }
+
+// Source returns the schema's text, and by their names the texts of all that it refers to, directly or not.
+func (s *Schema) Source() (text string, references map[string]string) {
+	references = make(map[string]string, len(s.imports))
+	for _, im := range s.imports {
+		references[im.Name] = im.Text
+	}
+	return s.text, references
+}
 
 // AppendPrefix appends what precedes the payload in a record.
 func (s *Schema) AppendPrefix(dst []byte) []byte { return schema.AppendID(dst, s.id) }
