@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/httpserver"
 	"github.com/moldau/moldau/internal/worker/clients"
 	"github.com/moldau/moldau/internal/worker/converters"
+	"github.com/moldau/moldau/internal/worker/converters/confluent"
 	"github.com/moldau/moldau/internal/worker/plugins"
 	"github.com/moldau/moldau/internal/worker/task"
 	"github.com/moldau/moldau/internal/worker/transforms"
@@ -48,7 +50,7 @@ type Environment struct {
 
 // NewEnvironment checks a worker's settings and plugins. The error has a line for each fault.
 func NewEnvironment(o Options) (*Environment, error) {
-	catalog, err := plugins.NewCatalog(o.Version, slices.Concat(converters.Plugins(), transforms.Plugins(), o.Plugins))
+	catalog, err := plugins.NewCatalog(o.Version, slices.Concat(converters.Plugins(), registryConverters(o.Plugins), transforms.Plugins(), o.Plugins))
 	if err != nil {
 		return nil, err
 	}
@@ -73,6 +75,17 @@ func NewEnvironment(o Options) (*Environment, error) {
 		return nil, err
 	}
 	return env, nil
+}
+
+// registryConverters returns the converters for a schema registry, without those whose short name a
+// custom worker already uses for a plugin of its own.
+func registryConverters(custom []connect.Plugin) []connect.Plugin {
+	return slices.DeleteFunc(confluent.Plugins(), func(p connect.Plugin) bool {
+		short := p.Class[strings.LastIndexByte(p.Class, '.'):]
+		return slices.ContainsFunc(custom, func(own connect.Plugin) bool {
+			return slices.ContainsFunc(append([]string{own.Class}, own.Aliases...), func(name string) bool { return strings.HasSuffix("."+name, short) })
+		})
+	})
 }
 
 // Logger returns the logger of the worker itself.

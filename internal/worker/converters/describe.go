@@ -67,7 +67,7 @@ func describeBinary(b []byte) string {
 		if len(b) == 8 {
 			phrase = "an int64 for LongConverter, or " + phrase
 		}
-		return phrase + "; " + asBytes
+		return phrase + "; AvroConverter, ProtobufConverter or JsonSchemaConverter reads it, and " + asBytes
 	}
 	switch {
 	case bytes.HasPrefix(b, []byte("\xfe\xff")) || bytes.HasPrefix(b, []byte("\xff\xfe")):

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/big"
 	"strconv"
 
 	"github.com/moldau/moldau/connect"
@@ -17,6 +16,7 @@ import (
 type jsonReader struct {
 	scanner
 	useDefaults bool
+	confluent   bool // see [SchemaJSON]
 }
 
 // document reads a value that must be the whole text.
@@ -35,11 +35,15 @@ func (r *jsonReader) value(s *connect.Schema) (any, error) {
 		if err := r.literal("null"); err != nil {
 			return nil, err
 		}
-		return nullValue(s, r.useDefaults)
+		return nullValue(s, r.useDefaults || r.confluent && isRequired(s))
 	case s == nil:
 		return r.schemaless(c)
 	case s.Name == connect.LogicalDecimal:
 		return r.decimal(s, c)
+	case r.confluent && s.Name == OneOfName:
+		return r.oneOf(s)
+	case r.confluent && c == '[' && HasEntryObjects(s):
+		return r.entryObjects(s)
 	}
 	switch t := s.Type; {
 	case c == '"':
@@ -194,9 +198,6 @@ func (r *jsonReader) numberAs(s *connect.Schema) (any, error) {
 	return values.Narrow(n, s.Type)
 }
 
-// maxDecimalBytes admits the largest number that PostgreSQL stores.
-const maxDecimalBytes = 64 << 10
-
 func (r *jsonReader) decimal(s *connect.Schema, first byte) (any, error) {
 	scale, err := values.Scale(s)
 	if err != nil {
@@ -209,10 +210,10 @@ func (r *jsonReader) decimal(s *connect.Schema, first byte) (any, error) {
 			return nil, err
 		}
 		b, err := decodeBase64(text)
-		if err != nil || len(b) == 0 || len(b) > maxDecimalBytes {
-			return nil, fmt.Errorf("a decimal must be a number, or the Base64 of 1 to %d bytes", maxDecimalBytes)
+		if err != nil || len(b) == 0 || len(b) > values.MaxDecimalBytes {
+			return nil, fmt.Errorf("a decimal must be a number, or the Base64 of 1 to %d bytes", values.MaxDecimalBytes)
 		}
-		return connect.Decimal{Unscaled: fromTwosComplement(b), Scale: scale}, nil
+		return connect.Decimal{Unscaled: values.FromTwosComplement(b), Scale: scale}, nil
 	case first != '-' && first-'0' > 9:
 		return nil, cmp.Or(r.skip(), mismatch(jsonKind(first), "a decimal"))
 	}
@@ -229,14 +230,6 @@ func (r *jsonReader) decimal(s *connect.Schema, first byte) (any, error) {
 		return nil, fmt.Errorf("the number has more digits after the point than its schema's scale of %d", scale)
 	}
 	return d, nil
-}
-
-func fromTwosComplement(b []byte) *big.Int {
-	n := new(big.Int).SetBytes(b)
-	if b[0] >= 0x80 {
-		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
-	}
-	return n
 }
 
 func (r *jsonReader) array(element *connect.Schema) (any, error) {
@@ -310,7 +303,7 @@ func (r *jsonReader) structure(s *connect.Schema) (any, error) {
 		if v != nil {
 			continue
 		}
-		if result.Values[i], err = nullValue(s.Fields[i].Schema, r.useDefaults); err != nil {
+		if result.Values[i], err = nullValue(s.Fields[i].Schema, r.useDefaults || r.confluent && isRequired(s.Fields[i].Schema)); err != nil {
 			return nil, values.InField(s.Fields[i].Name, err)
 		}
 	}

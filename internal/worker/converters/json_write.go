@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +22,7 @@ type jsonWriter struct {
 	useDefaults     bool
 	numericDecimals bool
 	lenient         bool // also write the valid data that Kafka's converter rejects
+	confluent       bool // see [SchemaJSON]
 }
 
 // maxOutput bounds the JSON of one value. A small record can stand for a huge value, because each
@@ -36,7 +36,7 @@ func (w *jsonWriter) value(b []byte, s *connect.Schema, v any, depth int) (_ []b
 		return nil, errTooLarge
 	}
 	if v == nil {
-		if v, err = nullValue(s, w.useDefaults); v == nil {
+		if v, err = nullValue(s, w.useDefaults || w.confluent && isRequired(s)); v == nil {
 			return append(b, "null"...), err
 		}
 	}
@@ -85,6 +85,11 @@ func (w *jsonWriter) container(b []byte, s *connect.Schema, v any, depth int) (_
 	var key, element *connect.Schema
 	if s != nil {
 		key, element = s.Key, s.Value
+		if w.confluent && s.Name == OneOfName {
+			return w.oneOf(b, s, v, depth)
+		} else if w.confluent && HasEntryObjects(s) {
+			return w.entryObjects(b, s, v, depth)
+		}
 	}
 	switch v := v.(type) {
 	case *connect.Struct:
@@ -191,22 +196,7 @@ func (w *jsonWriter) decimal(b []byte, s *connect.Schema, d connect.Decimal) ([]
 	if scale != d.Scale {
 		return nil, fmt.Errorf("the decimal has scale %d, but its schema has %d", d.Scale, scale)
 	}
-	return appendBase64(b, twosComplement(d.Unscaled)), nil
-}
-
-// twosComplement returns the fewest big-endian bytes that hold n with its sign.
-func twosComplement(n *big.Int) []byte {
-	if n == nil {
-		return []byte{0}
-	}
-	if n.Sign() >= 0 {
-		return n.FillBytes(make([]byte, n.BitLen()/8+1))
-	}
-	b := twosComplement(new(big.Int).Not(n))
-	for i := range b {
-		b[i] = ^b[i]
-	}
-	return b
+	return appendBase64(b, values.TwosComplement(d.Unscaled)), nil
 }
 
 func appendBase64(b, data []byte) []byte {

@@ -212,11 +212,14 @@ func (ld *loading) converter(part connect.Part) Instance {
 	setting, cfg := string(part)+".converter", ld.c.Config
 	if cfg[setting] == "" {
 		cfg[setting] = ld.Worker[setting]
-		for name, value := range ld.Worker.Under(setting + ".") {
+		for name, value := range inheritable(ld.Worker.Under(setting+"."), cfg.Under(setting+".")) {
 			if _, set := cfg[setting+"."+name]; !set {
 				cfg[setting+"."+name] = value
 			}
 		}
+	}
+	if !ld.checkRegistryFiles(setting) {
+		return Instance{}
 	}
 	return ld.instance("Converters", setting, setting+".", Converter, part)
 }

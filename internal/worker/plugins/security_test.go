@@ -5,11 +5,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/worker/converters"
+	"github.com/moldau/moldau/internal/worker/converters/confluent"
 )
 
 func settingsOf(pairs ...string) map[string]string {
@@ -24,7 +26,7 @@ func settingsOf(pairs ...string) map[string]string {
 // loadSink loads a sink that has a database, on a worker that logs in with client credentials.
 func loadSink(t *testing.T, worker []string, config ...string) *Connector {
 	t.Helper()
-	catalog, err := NewCatalog("test", append(converters.Plugins(), connect.Plugin{
+	catalog, err := NewCatalog("test", append(slices.Concat(converters.Plugins(), confluent.Plugins()), connect.Plugin{
 		Class: "test.Sink", NewSink: func(context.Context, *connect.SinkTask) (connect.Sink, error) { return nil, nil },
 		Settings: connect.Settings{{Name: "db.password", Type: connect.SettingPassword}, {Name: "driver.*"}, {Name: "batch.size"}},
 	}))

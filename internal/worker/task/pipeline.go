@@ -2,6 +2,7 @@ package task
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/worker/converters"
 	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/serde"
 )
 
 // A pipeline holds a task's converters and transforms. Its callers guard against panics.
@@ -188,10 +190,10 @@ func (p *pipeline) decode(r *kgo.Record, out *connect.Record) (failed *recordErr
 	if r.Timestamp.UnixMilli() >= 0 {
 		out.Timestamp = r.Timestamp
 	}
-	if out.Key, failed = p.key.decode(p.a.ctx, r.Topic, r.Key); failed != nil {
+	if out.Key, failed = p.key.decode(p.a.ctx, r, r.Key); failed != nil {
 		return failed
 	}
-	if out.Value, failed = p.value.decode(p.a.ctx, r.Topic, r.Value); failed != nil {
+	if out.Value, failed = p.value.decode(p.a.ctx, r, r.Value); failed != nil {
 		return failed
 	}
 	if len(r.Headers) > 0 {
@@ -199,19 +201,31 @@ func (p *pipeline) decode(r *kgo.Record, out *connect.Record) (failed *recordErr
 	}
 	for i, h := range r.Headers {
 		out.Headers[i].Key = h.Key
-		if out.Headers[i].Value, failed = p.header.decode(p.a.ctx, r.Topic, h.Value); failed != nil {
+		if out.Headers[i].Value, failed = p.header.decode(p.a.ctx, r, h.Value); failed != nil {
 			return p.header.fail(fmt.Errorf("header %q: %w", h.Key, failed.err))
 		}
 	}
 	return nil
 }
 
-func (c *converter) decode(ctx context.Context, topic string, b []byte) (connect.Data, *recordError) {
-	d, err := c.Decode(ctx, topic, b)
+// A recordDecoder is a converter of keys or values that also needs the record's headers.
+type recordDecoder interface {
+	DecodeRecord(ctx context.Context, r *kgo.Record) (connect.Data, error)
+}
+
+// decode decodes b, which is the converter's part of r.
+func (c *converter) decode(ctx context.Context, r *kgo.Record, b []byte) (d connect.Data, _ *recordError) {
+	var err error
+	whole, usesRegistry := c.Converter.(recordDecoder)
+	if usesRegistry {
+		d, err = whole.DecodeRecord(ctx, r)
+	} else {
+		d, err = c.Decode(ctx, r.Topic, b)
+	}
 	if err == nil {
 		return d, nil
 	}
-	if !connect.IsRetriable(err) {
+	if !connect.IsRetriable(err) && (!usesRegistry || errors.Is(err, serde.ErrNoSchema)) {
 		err = fmt.Errorf("%w; the bytes look like %s", err, converters.Describe(b))
 	}
 	return d, c.fail(err)

@@ -14,9 +14,10 @@ import (
 
 // A Sample is one record of a preview.
 type Sample struct {
-	// Record is what a source would write. For a sink it is what the sink would be given, with data
-	// other than strings and bytes as JSON, and the offset that it was read at. If the record is
-	// dropped or fails, it is the input. A partition or offset that is not known is -1.
+	// Record is what a source would write, as JSON if the format needs a schema registry. For a sink it
+	// is what the sink would be given, with data other than strings and bytes as JSON, and the offset
+	// that it was read at. If the record is dropped or fails, it is the input. A partition or offset
+	// that is not known is -1.
 	Record  *kgo.Record
 	Dropped bool
 	Err     error
@@ -68,6 +69,11 @@ func newSample(a *attempt, input, output *kgo.Record, keep bool, failed *recordE
 }
 
 func previewSource(a *attempt, p *pipeline, show func(Sample) bool) error {
+	for _, c := range []*converter{&p.key, &p.value} {
+		if registers, ok := c.Converter.(interface{ ForPreview() connect.Converter }); ok {
+			c.Converter = registers.ForPreview()
+		}
+	}
 	plugin, err := a.Connector.Plugin.NewSource(a.ctx, &connect.SourceTask{Task: a.view(), DryRun: true})
 	if err != nil {
 		return fmt.Errorf("opening the source: %w", err)

@@ -16,6 +16,8 @@ const (
 	MaxDigits = 1000
 	// MaxScale is the greatest scale of a decimal, positive or negative. It is PostgreSQL's.
 	MaxScale = 16383
+	// MaxDecimalBytes admits the unscaled value of the largest number that PostgreSQL stores.
+	MaxDecimalBytes = 64 << 10
 )
 
 var errNotANumber = errors.New("the text is not a number")
@@ -75,4 +77,36 @@ func Rescale(d connect.Decimal, scale int) (rescaled connect.Decimal, exact bool
 func Float(d connect.Decimal, bits int) float64 {
 	f, _ := strconv.ParseFloat(d.String(), bits)
 	return f
+}
+
+// TwosComplement returns the fewest big-endian bytes that hold n with its sign.
+func TwosComplement(n *big.Int) []byte {
+	if n == nil {
+		return []byte{0}
+	}
+	if n.Sign() >= 0 {
+		return n.FillBytes(make([]byte, n.BitLen()/8+1))
+	}
+	b := TwosComplement(new(big.Int).Not(n))
+	for i := range b {
+		b[i] = ^b[i]
+	}
+	return b
+}
+
+// FromTwosComplement is the inverse of [TwosComplement]. No bytes are 0.
+func FromTwosComplement(b []byte) *big.Int {
+	n := new(big.Int).SetBytes(b)
+	if len(b) > 0 && b[0] >= 0x80 {
+		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
+	}
+	return n
+}
+
+// DecimalFromBytes returns the decimal whose unscaled value is in two's complement.
+func DecimalFromBytes(b []byte, scale int) (connect.Decimal, error) {
+	if len(b) > MaxDecimalBytes {
+		return connect.Decimal{}, fmt.Errorf("the decimal has more than %d bytes", MaxDecimalBytes)
+	}
+	return connect.Decimal{Unscaled: FromTwosComplement(b), Scale: scale}, nil
 }

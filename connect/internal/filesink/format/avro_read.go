@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/avro/ocf"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/converters/confluent/avrodata"
+	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 	"github.com/moldau/moldau/internal/worker/values"
 )
 
@@ -71,7 +73,7 @@ func fromAvro(n *avro.SchemaNode) (s *connect.Schema, convert func(any) any, err
 		}
 		s, convert, err = fromAvroPrimitive(n)
 	}
-	if name, _ := n.Props[nameProperty].(string); err == nil && name != connect.LogicalDecimal && !values.IsTemporal(name) {
+	if name, _ := n.Props[avrodata.NameProperty].(string); err == nil && name != connect.LogicalDecimal && !values.IsTemporal(name) {
 		s.Name = name
 	}
 	return s, convert, err
@@ -147,26 +149,25 @@ func fromAvroLogical(n *avro.SchemaNode) (*connect.Schema, func(any) any) {
 
 func decimalSchema(precision, scale int) *connect.Schema {
 	s := connect.DecimalSchema(scale)
-	s.Parameters[precisionParameter] = fmt.Sprint(precision)
+	s.Parameters[mapping.PrecisionParameter] = fmt.Sprint(precision)
 	return s
 }
 
 func fromAvroPrimitive(n *avro.SchemaNode) (*connect.Schema, func(any) any, error) {
-	t, ok := map[string]connect.Type{
-		"boolean": connect.TypeBoolean, "int": connect.TypeInt32, "long": connect.TypeInt64, "float": connect.TypeFloat32,
-		"double": connect.TypeFloat64, "string": connect.TypeString, "enum": connect.TypeString, "null": connect.TypeString,
-		"bytes": connect.TypeBytes, "fixed": connect.TypeBytes,
-	}[n.Type]
+	t := avrodata.ScalarType(n)
+	if n.Type == "enum" || n.Type == "null" {
+		t = connect.TypeString
+	}
 	convert := func(v any) any { return v }
-	switch narrow, _ := n.Props[typeProperty].(string); {
-	case !ok:
+	switch {
+	case t == "":
 		return nil, nil, fmt.Errorf("the type %s contains itself, which is not supported", n.Type)
 	case n.LogicalType == "duration" || n.LogicalType == "big-decimal":
 		return nil, nil, fmt.Errorf("the logical type %s is not supported", n.LogicalType)
-	case n.Type == "int" && narrow == "int8":
-		t, convert = connect.TypeInt8, func(v any) any { return int8(v.(int32)) }
-	case n.Type == "int" && narrow == "int16":
-		t, convert = connect.TypeInt16, func(v any) any { return int16(v.(int32)) }
+	case t == connect.TypeInt8:
+		convert = func(v any) any { return int8(v.(int32)) }
+	case t == connect.TypeInt16:
+		convert = func(v any) any { return int16(v.(int32)) }
 	case n.Type == "fixed":
 		convert = func(v any) any {
 			if id, ok := v.([16]byte); ok {

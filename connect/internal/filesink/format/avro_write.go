@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"compress/flate"
 	"encoding/json"
 	"fmt"
@@ -13,17 +14,15 @@ import (
 	"github.com/twmb/avro/ocf"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/converters/confluent/avrodata"
+	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 )
 
 // AvroCodecs are the compression codecs of Avro files.
 var AvroCodecs = []string{"null", "deflate", "snappy", "zstandard"}
 
-// Properties of an Avro schema. The first two are those of Confluent's converter.
-const (
-	nameProperty  = "connect.name"
-	typeProperty  = "connect.type"
-	fieldProperty = "moldau.field" // the name of a field, if Avro does not allow it
-)
+// fieldProperty holds the name of a field, if Avro does not allow it.
+const fieldProperty = "moldau.field"
 
 func writeAvro(w io.Writer, codec string, t *dataType, rows io.Reader) error {
 	definition, convert := new(avroBuilder).build(t)
@@ -65,7 +64,7 @@ type object = map[string]any
 func (b *avroBuilder) build(t *dataType) (definition any, convert func(any) any) {
 	schema, required := b.required(t)
 	if t.name != "" {
-		schema[nameProperty] = t.name
+		schema[avrodata.NameProperty] = t.name
 	}
 	if !t.optional {
 		return schema, required
@@ -90,23 +89,17 @@ func (b *avroBuilder) required(t *dataType) (object, func(any) any) {
 	same := func(v any) any { return v }
 	switch t.kind {
 	case connect.TypeInt8, connect.TypeInt16:
-		return object{"type": "int", typeProperty: t.kind}, same
-	case connect.TypeInt32:
-		return object{"type": "int"}, same
-	case connect.TypeInt64:
-		return object{"type": "long"}, same
+		return object{"type": "int", mapping.TypeProperty: t.kind}, same
 	case connect.TypeFloat32:
 		return object{"type": "float"}, func(v any) any { return float32(asFloat(v)) }
 	case connect.TypeFloat64:
 		return object{"type": "double"}, func(v any) any { return asFloat(v) }
 	case connect.TypeBytes: // the library takes a nil slice for null
 		return object{"type": "bytes"}, func(v any) any { return append([]byte{}, v.([]byte)...) }
-	case kindDate:
-		return object{"type": "int", "logicalType": "date"}, same
-	case kindTime:
-		return object{"type": "int", "logicalType": "time-millis"}, same
+	case kindDate, kindTime:
+		return object{"type": "int", "logicalType": avrodata.LogicalType(string(t.kind))}, same
 	case kindTimestamp:
-		return object{"type": "long", "logicalType": "timestamp-millis"}, same
+		return object{"type": "long", "logicalType": avrodata.LogicalType(string(t.kind))}, same
 	case kindDecimal:
 		unit := powerOfTen(t.scale)
 		return object{"type": "bytes", "logicalType": "decimal", "precision": t.precision, "scale": t.scale},
@@ -120,7 +113,7 @@ func (b *avroBuilder) required(t *dataType) (object, func(any) any) {
 	case connect.TypeStruct:
 		return b.record(t)
 	}
-	return object{"type": t.kind}, same
+	return object{"type": cmp.Or(avrodata.Primitive(t.kind), "null")}, same
 }
 
 func (b *avroBuilder) record(t *dataType) (object, func(any) any) {

@@ -17,6 +17,7 @@ import (
 	"github.com/tinylib/msgp/msgp"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 	"github.com/moldau/moldau/internal/worker/values"
 )
 
@@ -185,7 +186,7 @@ func appendDecimal(b []byte, t *dataType, d connect.Decimal) ([]byte, error) {
 	d, exact := values.Rescale(d, t.scale)
 	text := d.Unscaled.String()
 	if !exact || len(strings.TrimPrefix(text, "-")) > t.precision {
-		return nil, fmt.Errorf("the number does not fit DECIMAL(%d,%d); its schema's parameter %s sets the precision", t.precision, t.scale, precisionParameter)
+		return nil, fmt.Errorf("the number does not fit DECIMAL(%d,%d); its schema's parameter %s sets the precision", t.precision, t.scale, mapping.PrecisionParameter)
 	}
 	return msgp.AppendString(b, text), nil
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 	"github.com/moldau/moldau/internal/worker/values"
 )
 
@@ -19,7 +20,6 @@ const (
 )
 
 const (
-	precisionParameter = "connect.decimal.precision"
 	// defaultPrecision is the most that Spark, Hive and DuckDB read.
 	defaultPrecision = 38
 	maxDepth         = 100
@@ -110,7 +110,7 @@ func decimalDigits(s *connect.Schema) (precision, scale int, err error) {
 	if scale, err = values.Scale(s); err != nil {
 		return 0, 0, err
 	}
-	precision, err = strconv.Atoi(s.Parameters[precisionParameter])
+	precision, err = strconv.Atoi(s.Parameters[mapping.PrecisionParameter])
 	if err != nil || precision < 1 || precision > values.MaxDigits {
 		precision = defaultPrecision
 	} else if scale < 0 {

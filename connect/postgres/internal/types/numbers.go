@@ -115,20 +115,8 @@ func variableScale() *Mapping {
 		if err != nil {
 			return nil, err
 		}
-		return &connect.Struct{Schema: s, Values: []any{int32(d.Scale), twosComplement(d.Unscaled)}}, nil
+		return &connect.Struct{Schema: s, Values: []any{int32(d.Scale), values.TwosComplement(d.Unscaled)}}, nil
 	}}
-}
-
-// twosComplement returns the shortest big-endian form, as Java's BigInteger.toByteArray does.
-func twosComplement(n *big.Int) []byte {
-	if n.Sign() >= 0 {
-		return n.FillBytes(make([]byte, n.BitLen()/8+1))
-	}
-	b := twosComplement(new(big.Int).Not(n))
-	for i := range b {
-		b[i] = ^b[i]
-	}
-	return b
 }
 
 // money reads only the digits and the sign, because the rest depends on the server's locale.
