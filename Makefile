@@ -192,6 +192,9 @@ connectors-sql: ## Test the SQL sink against PostgreSQL and MariaDB, which it in
 
 ##@ Schemas and the console
 
+schemas-pipeline: ## Run PostgreSQL capture, Streams and Parquet on Avro while columns are added; needs micromamba and Python
+	test/connect/objects/run.sh schemas
+
 schemas-clients: ## Exchange Avro, Protobuf and JSON Schema records with the Python and JavaScript clients of Confluent
 	test/schemas/clients/run.sh
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh s3|hdfs|pipeline|memory [GO TEST FLAGS] installs and starts the servers of a suite on loopback, and runs it.
+# run.sh s3|hdfs|pipeline|schemas|memory [GO TEST FLAGS] installs and starts the servers of a suite on loopback, and runs it.
 # All need Python; hdfs needs a JDK and Maven, and the others micromamba. PORT=21100 is the first of ten ports.
 set -euo pipefail
 source "$(dirname "$0")/../../lib.sh"
@@ -58,6 +58,7 @@ case $suite in
   memory) start_s3; tests=^TestMemory ;;
   hdfs) start_hdfs; tests=^TestHDFS ;;
   pipeline) "$here/../servers/install.sh" postgres; start_s3; tests=^TestPipeline ;;
+  schemas) "$here/../servers/install.sh" postgres; start_s3; tests=. here=$root/test/schemas/pipeline ;;
   *) die "unknown suite $suite" ;;
 esac
 build_moldau

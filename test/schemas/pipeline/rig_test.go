@@ -1,0 +1,143 @@
+//go:build manual && unix
+
+package pipeline
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/moldau/moldau/embedded"
+)
+
+var (
+	binary = flag.String("moldau", "", "the moldau binary")
+	s3URL  = flag.String("s3", "", "the URL of an empty S3 server")
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// A rig is a broker with a registry, a worker and the bucket "lake".
+type rig struct {
+	*testing.T
+	broker     *embedded.Cluster
+	registry   *sr.Client
+	connectURL string
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{T: t, broker: embedded.Start(t, embedded.SchemaRegistry())}
+	r.registry = must(sr.NewClient(sr.URLs(r.broker.SchemaRegistryURL())))
+	r.run("python3", "-c", `import os; from pyarrow import fs
+fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"], region=os.environ["AWS_REGION"], allow_bucket_creation=True,
+  access_key=os.environ["AWS_ACCESS_KEY_ID"], secret_key=os.environ["AWS_SECRET_ACCESS_KEY"]).create_dir("lake")`)
+
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	r.connectURL = "http://" + l.Addr().String()
+	l.Close()
+	file := filepath.Join(t.TempDir(), "worker.properties")
+	must(0, os.WriteFile(file, []byte(strings.Join([]string{
+		"bootstrap.servers=" + r.broker.Addrs()[0], "group.id=workers", "listeners=" + r.connectURL, "exactly.once.source.support=enabled",
+		"config.storage.topic=configs", "offset.storage.topic=offsets", "status.storage.topic=statuses",
+		"offset.storage.partitions=1", "status.storage.partitions=1",
+	}, "\n")), 0o600))
+	var log bytes.Buffer
+	worker := exec.Command(*binary, "connect", "worker", "-c", file)
+	worker.Stdout, worker.Stderr = &log, &log
+	must(0, worker.Start())
+	t.Cleanup(func() {
+		_ = worker.Process.Kill()
+		if _ = worker.Wait(); t.Failed() {
+			t.Logf("the worker's log:\n%s", log.Bytes()[max(log.Len()-6000, 0):])
+		}
+	})
+	r.eventually("the worker is ready", func() error { return r.command(*binary, "connect", "ls").Run() })
+	return r
+}
+
+// command returns a command that runs in the root of the repository.
+func (r *rig) command(name string, args ...string) *exec.Cmd {
+	cmd := exec.Command(name, args...)
+	cmd.Dir, cmd.Env = "../../..", append(os.Environ(), "MOLDAU_BROKERS="+r.broker.Addrs()[0], "MOLDAU_CONNECT_URL="+r.connectURL)
+	return cmd
+}
+
+func (r *rig) run(name string, args ...string) string {
+	r.Helper()
+	output, err := r.command(name, args...).CombinedOutput()
+	if err != nil {
+		r.Fatalf("%s %q: %v\n%s", name, args, err, output)
+	}
+	return string(output)
+}
+
+// connect runs a command of `moldau connect` for a connector whose keys and values are Avro.
+func (r *rig) connect(args ...string) string {
+	r.Helper()
+	for _, part := range []string{"key", "value"} {
+		args = append(args, part+".converter=io.confluent.connect.avro.AvroConverter", part+".converter.schema.registry.url="+r.broker.SchemaRegistryURL())
+	}
+	return r.run(*binary, append([]string{"connect"}, args...)...)
+}
+
+func (r *rig) eventually(what string, check func() error) {
+	r.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(500 * time.Millisecond) {
+		if err := check(); err == nil {
+			return
+		} else if r.Failed() || time.Now().After(deadline) {
+			r.Fatalf("gave up waiting until %s: %v", what, err)
+		}
+	}
+}
+
+// A row is a row of a Parquet file without its nulls.
+type row = map[string]any
+
+func sortedJSON(rows []row) (lines []string) {
+	for _, row := range rows {
+		lines = append(lines, string(must(json.Marshal(row))))
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// awaitRows waits until pyarrow reads exactly these rows from a topic's files.
+func (r *rig) awaitRows(topic string, rows []row) {
+	r.Helper()
+	want := sortedJSON(rows)
+	r.eventually(fmt.Sprintf("the files of %s have the %d rows", topic, len(rows)), func() error {
+		output, err := r.command("python3", "test/connect/objects/read.py", "pyarrow", "lake/topics/"+topic).Output()
+		if err != nil {
+			return err
+		}
+		var read []row
+		must(0, json.Unmarshal(output, &read))
+		got := sortedJSON(read)
+		for i := range min(len(got), len(want)) {
+			if got[i] != want[i] {
+				return fmt.Errorf("they have %d rows, with %s in place of %s", len(got), got[i], want[i])
+			}
+		}
+		if len(got) != len(want) {
+			return fmt.Errorf("they have %d rows", len(got))
+		}
+		return nil
+	})
+}
