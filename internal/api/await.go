@@ -22,7 +22,7 @@ func (c *call) await(ctx context.Context, shows func(context.Context, kmsg.Reque
 	for _, id := range c.surveyed.Load().up {
 		waiting.Go(func() {
 			for pause := awaitPause; time.Now().Before(deadline); pause += awaitPause {
-				if shown, err := shows(ctx, c.client.Broker(int(id))); shown || err != nil {
+				if shown, err := shows(ctx, c.broker(id)); shown || err != nil {
 					return
 				}
 				select {

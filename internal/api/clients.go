@@ -77,17 +77,19 @@ func (c *call) isDown(id int32) bool {
 // anyBroker returns a broker that responded at the last survey, for requests that any can handle.
 func (c *call) anyBroker() kmsg.Requestor {
 	if s := c.surveyed.Load(); s != nil && len(s.up) > 0 {
-		return c.client.Broker(int(s.up[0]))
+		return c.broker(s.up[0])
 	}
 	return c.client // the advertised addresses are unreachable, but a seed may not be
 }
 
-// broker is anyBroker after a new survey, for a handler that is not registered with route.
-func (c *call) broker(ctx context.Context) (kmsg.Requestor, error) {
-	if err := c.survey(ctx); err != nil {
-		return nil, err
-	}
-	return c.anyBroker(), nil
+// broker returns one broker. Its requests are retried, because another request may have closed the
+// connection that they share.
+func (c *call) broker(id int32) kmsg.Requestor { return retryingBroker{c.client.Broker(int(id))} }
+
+type retryingBroker struct{ broker *kgo.Broker }
+
+func (b retryingBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return b.broker.RetriableRequest(ctx, req)
 }
 
 // A clientPool has the current call of each recent caller. The zero value is empty.

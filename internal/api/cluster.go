@@ -2,10 +2,11 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -55,7 +56,7 @@ func getCluster(ctx context.Context, c *call, _ *struct{}) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &cluster{ID: v.ID, Product: "kafka", Quorum: v.Quorum, Features: map[string]int16{}, Rights: rights, Partial: c.partial()}
+	out := &cluster{ID: v.ID, Product: "kafka", Quorum: v.Quorum, Rights: rights, Partial: c.partial()}
 	if v.Quorum != nil && v.Quorum.Leader >= 0 {
 		out.Controller = &v.Quorum.Leader
 	} else if !rights.Lack(kmsg.ACLOperationDescribe) {
@@ -65,10 +66,12 @@ func getCluster(ctx context.Context, c *call, _ *struct{}) (*cluster, error) {
 	var asking sync.WaitGroup
 	asking.Go(func() { disks = admin.DescribeDisks(ctx, c.client, v.Members) })
 	levels, moldau := admin.FinalizedFeatures(admin.DescribeFeatures(ctx, c.client, v.Members))
-	if maps.Copy(out.Features, levels); moldau {
+	if asking.Wait(); levels == nil { // so the product is unknown too
+		return nil, errors.New(strings.Join(append([]string{"no broker responds at its advertised address"}, out.Warnings...), "; "))
+	}
+	if out.Features = levels; moldau {
 		out.Product = "moldau"
 	}
-	asking.Wait()
 	out.Brokers = c.brokersOf(v, disks)
 	return out, nil
 }

@@ -64,7 +64,7 @@ func (in *InBroker) locate(c *call) (kmsg.Requestor, admin.Resource, error) {
 	} else if !slices.Contains(s.up, in.ID) {
 		return nil, r, statusErrorf(http.StatusNotFound, "broker %d is not registered", in.ID)
 	}
-	return c.client.Broker(int(in.ID)), r, nil
+	return c.broker(in.ID), r, nil
 }
 
 func getBrokerConfigs(ctx context.Context, c *call, in *InBroker) (*configList, error) {

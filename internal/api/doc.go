@@ -4,6 +4,7 @@
 //
 // There is one file for each noun. The logic that the command line shares is in package admin.
 //
-// An API keeps a Kafka client for each recent caller, and closes it after a minute without requests.
-// Without callers it has no goroutine and no connection.
+// The requests of one caller share a Kafka client for a minute. Each request begins with a survey of
+// the brokers, which lets it skip those that hang and name them in its warnings. Without callers, an
+// API has no goroutine and no connection.
 package api

@@ -30,8 +30,8 @@ const (
 var registryRoutes = map[forwardKind][]string{
 	reads: {
 		"GET /schemas", "GET /schemas/types", "GET /schemas/ids/{id}", "GET /schemas/ids/{id}/schema", "GET /schemas/ids/{id}/subjects",
-		"GET /schemas/ids/{id}/versions", "GET /schemas/guids/{guid}", "GET /contexts",
-		"GET /subjects", "GET /subjects/{subject}/versions", "GET /subjects/{subject}/versions/{version}",
+		"GET /schemas/ids/{id}/versions", "GET /schemas/guids/{guid}", "GET /schemas/guids/{guid}/ids", "GET /contexts",
+		"GET /subjects", "GET /subjects/{subject}/metadata", "GET /subjects/{subject}/versions", "GET /subjects/{subject}/versions/{version}",
 		"GET /subjects/{subject}/versions/{version}/schema", "GET /subjects/{subject}/versions/{version}/referencedby",
 		"GET /config", "GET /config/{subject}", "GET /mode", "GET /mode/{subject}",
 		"POST /subjects/{subject}", "POST /compatibility/subjects/{subject}/versions", "POST /compatibility/subjects/{subject}/versions/{version}",

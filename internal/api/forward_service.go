@@ -97,10 +97,10 @@ func (s *service) admit(ctx context.Context, c *call, base string, kind forwardK
 	if required, err := s.requiresLogin(ctx, c, base); err != nil || required {
 		return err
 	}
-	broker, err := c.broker(ctx)
-	if err != nil {
+	if err := c.survey(ctx); err != nil {
 		return err
 	}
+	broker := c.anyBroker()
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	const denied = "%s has no login of its own, so this request needs %s on the cluster"

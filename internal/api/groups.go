@@ -53,6 +53,9 @@ type listGroupsInput struct {
 
 func listGroups(ctx context.Context, c *call, in *listGroupsInput) (*groupList, error) {
 	groups, describeErr := admin.DescribeGroups(ctx, c.client)
+	if err := c.checkListed(len(groups), describeErr); err != nil {
+		return nil, err
+	}
 	groups = slices.DeleteFunc(groups, (*admin.Group).IsQueue)
 	hideErr := admin.HideForbiddenTopics(ctx, c.anyBroker(), groups)
 	lagErr := admin.ReadLag(ctx, c.client, groups)

@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -76,5 +77,21 @@ func TestBrokersDown(t *testing.T) {
 	s.check(cluster.Crash())
 	for _, path := range lists {
 		s.want(503, "GET "+path, "").says("no broker responds")
+	}
+}
+
+func TestAdvertisedAddressUnreachable(t *testing.T) {
+	t.Parallel()
+	advertised := embedded.Start(t).Addrs()[0]
+	const seed = "127.0.0.1:1" // never dialled: it stands for a forwarded port
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address != seed {
+			return nil, &net.OpError{Op: "dial", Err: errors.New("no route")}
+		}
+		return new(net.Dialer).DialContext(ctx, network, advertised)
+	}
+	s := newSession(t, api.Config{}, "", kgo.SeedBrokers(seed), kgo.Dialer(dial))
+	for _, path := range []string{"/cluster", "/groups", "/queues"} {
+		s.want(503, "GET "+path, "").says(advertised)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 )
 
 // Partial is embedded in a response that may be incomplete.
@@ -21,6 +22,16 @@ func (c *call) partial(errs ...error) Partial {
 		}
 	}
 	return Partial{appendWarnings(warnings, errs...)}
+}
+
+// checkListed fails if a list of count groups or transactions is empty only because no coordinator
+// could be read. If some brokers are up and others down, the warnings say what is missing instead.
+func (c *call) checkListed(count int, err error) error {
+	s := c.surveyed.Load()
+	if count > 0 || len(appendWarnings(nil, err)) == 0 || len(s.up) > 0 && len(s.down) > 0 {
+		return nil
+	}
+	return statusErrorf(http.StatusServiceUnavailable, "%s", strings.Join(c.partial(err).Warnings, "; "))
 }
 
 // appendWarnings adds the errors that are new and not about rights.

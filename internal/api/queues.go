@@ -29,6 +29,9 @@ type queueList struct {
 
 func listQueues(ctx context.Context, c *call, _ *struct{}) (*queueList, error) {
 	queues, err := admin.DescribeQueues(ctx, c.client)
+	if err := c.checkListed(len(queues), err); err != nil {
+		return nil, err
+	}
 	list := &queueList{Queues: []admin.Queue{}}
 	var groups []*admin.Group
 	for _, q := range queues {

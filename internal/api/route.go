@@ -8,10 +8,11 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// requestTimeout bounds a route that does not stream.
-const requestTimeout = 15 * time.Second
-
-const bodyReadTimeout = time.Minute
+const (
+	requestTimeout  = 15 * time.Second // of a route that does not stream
+	bodyReadTimeout = time.Minute
+	abandonedGrace  = 500 * time.Millisecond
+)
 
 // An operation describes a route in the OpenAPI document.
 type operation struct {
@@ -30,6 +31,20 @@ func (o operation) describe() huma.Operation {
 	return huma.Operation{
 		Method: o.method, Path: Prefix + o.path, OperationID: o.id, Tags: []string{o.tag}, Summary: o.summary,
 		DefaultStatus: o.status, MaxBodyBytes: o.bodyBytesMax, BodyReadTimeout: bodyReadTimeout,
+	}
+}
+
+// workContext bounds a handler. Cancelling a Kafka request closes a connection that other requests
+// share, so a read that its client has abandoned gets a moment to finish. A change is not abandoned.
+func (o operation) workContext(request context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(request), requestTimeout)
+	if o.changes() {
+		return ctx, cancel
+	}
+	stop := context.AfterFunc(request, func() { time.AfterFunc(abandonedGrace, cancel) })
+	return ctx, func() {
+		stop()
+		cancel()
 	}
 }
 
@@ -56,7 +71,7 @@ func route[In, Out any](a *API, op operation, handle func(context.Context, *call
 		if err := c.survey(ctx); err != nil {
 			return nil, toStatusError(err)
 		}
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		ctx, cancel := op.workContext(ctx)
 		defer cancel()
 		out, err := handle(ctx, c, in)
 		if err != nil {

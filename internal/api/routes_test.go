@@ -1,13 +1,16 @@
 package api_test
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
@@ -155,9 +158,14 @@ func (s *session) startQueue(queue, topic string) {
 	client, ctx := s.client()
 	var offsets kadm.Offsets
 	offsets.AddOffset(topic, 0, 0, -1)
-	altered, err := kadm.NewClient(client).AlterShareGroupOffsets(ctx, queue, offsets)
-	s.check(err)
-	s.check(altered.Error())
+	for {
+		altered, err := kadm.NewClient(client).AlterShareGroupOffsets(ctx, queue, offsets)
+		if err = errors.Join(err, altered.Error()); !errors.Is(err, kerr.CoordinatorLoadInProgress) {
+			s.check(err)
+			return
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
 }
 
 func TestDeadLetters(t *testing.T) {

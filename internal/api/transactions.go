@@ -53,5 +53,5 @@ func listTransactions(ctx context.Context, c *call, _ *struct{}) (*transactionLi
 	}
 	asking.Wait()
 	list.Partial = c.partial(describeErr, openErr, ownerErr)
-	return list, nil
+	return list, c.checkListed(len(list.Transactions)+len(list.Open), describeErr)
 }

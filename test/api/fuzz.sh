@@ -20,6 +20,7 @@ build_moldau
 # With an authorizer, the routes for ACLs do their work. The console's user stays a super user whatever they create.
 BROKER_CONF="http.listener=127.0.0.1:$((port + 1))
 console.enable=true
+console.listener.name=PLAINTEXT
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:ANONYMOUS
 offsets.topic.num.partitions=1
