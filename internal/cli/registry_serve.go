@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -19,6 +20,10 @@ import (
 	"github.com/moldau/moldau/internal/httpserver"
 	"github.com/moldau/moldau/internal/registry"
 )
+
+// registryGCPercent keeps the heap near the size of the schemas. Those are mostly text, which costs a
+// collection little.
+const registryGCPercent = 30
 
 type registryServeFlags struct {
 	client clientFlags
@@ -85,6 +90,9 @@ func (f *registryServeFlags) run(ctx context.Context, p *Program) error {
 		return fmt.Errorf("%w; choose another address with --listen", err)
 	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // service managers may send more than one
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(registryGCPercent)
+	}
 	f.config.Version, f.config.Logger = p.Version, logger
 	service, err := registry.Start(l, f.config)
 	if err != nil {

@@ -77,6 +77,7 @@ func TestACLsOfTopicsGuardSubjects(t *testing.T) {
 	writer.expect("POST /subjects/orders-value/versions?force=true "+body(order3), forbidden, "AlterConfigs")
 	reader.expect("POST /subjects/orders-value/versions "+body(order2), forbidden, `needs Write on topic \"orders\"`)
 	reader.expect("GET /schemas/ids/3", "Order")
+	reader.expect("GET /schemas/ids/4?format=resolved", forbidden)
 	reader.expect("GET /subjects", `=["orders-key","orders-value"]`)
 	reader.expect("GET /config", "BACKWARD")
 	for _, change := range []string{"DELETE /subjects/orders-value", "DELETE /subjects/orders-value/versions/1", `PUT /config/orders-value {}`, `PUT /mode/orders-value {"mode":"READONLY"}`} {

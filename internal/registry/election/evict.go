@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/url"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,13 +15,43 @@ import (
 	"github.com/moldau/moldau/internal/worker/clients"
 )
 
-const probeTimeout = time.Second
+const (
+	probeTimeout = time.Second
+	// sweepInterval is how long a rebalance may take before the member looks for dead ones that hold it up.
+	sweepInterval = 500 * time.Millisecond
+)
 
 // survey removes the members that a crash has left behind. If no other remains, this one is the writer
 // at once, although the brokers delay the first rebalance of an empty group by seconds.
 func (m *Member) survey(ctx context.Context) error {
+	remaining, err := m.sweep(ctx, true)
+	if err == nil && remaining == 0 {
+		m.wrote = 0
+		m.setWriter(Writer{URL: m.cfg.URL})
+	}
+	return err
+}
+
+// keepSweeping sweeps again and again until the returned function is called.
+func (m *Member) keepSweeping(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var sweeping sync.WaitGroup
+	sweeping.Go(func() {
+		for clients.Sleep(ctx, sweepInterval) {
+			_, _ = m.sweep(ctx, false) // the join reports the same errors
+		}
+	})
+	return func() {
+		cancel()
+		sweeping.Wait()
+	}
+}
+
+// sweep removes the members that are Gone, and counts the others. Before the first join, a member with
+// this one's URL is its predecessor.
+func (m *Member) sweep(ctx context.Context, first bool) (remaining int, err error) {
 	var group kmsg.DescribeGroupsResponseGroup
-	err := clients.Retry(ctx, clients.Transient, func() error {
+	err = clients.Retry(ctx, clients.Transient, func() error {
 		resp, err := (&kmsg.DescribeGroupsRequest{Groups: []string{m.cfg.Group}}).RequestWith(ctx, m.client)
 		if err != nil || len(resp.Groups) != 1 {
 			return cmp.Or(err, errors.New("the coordinator did not describe the group"))
@@ -29,24 +60,19 @@ func (m *Member) survey(ctx context.Context) error {
 		return kerr.ErrorForCode(group.ErrorCode)
 	})
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return err
+		return 0, err
 	}
 	if len(group.Members) > 0 && group.ProtocolType != protocolType {
-		return kerr.InconsistentGroupProtocol
+		return 0, kerr.InconsistentGroupProtocol
 	}
-	alone := true
 	for _, other := range group.Members {
-		if other.ClientID == m.cfg.URL || Gone(probe(ctx, other.ClientID)) {
+		if own := other.ClientID == m.cfg.URL; own && first || !own && Gone(probe(ctx, other.ClientID)) {
 			m.remove(ctx, other.MemberID)
 		} else {
-			alone = false
+			remaining++
 		}
 	}
-	if alone {
-		m.wrote = 0
-		m.setWriter(Writer{URL: m.cfg.URL})
-	}
-	return nil
+	return remaining, nil
 }
 
 func probe(ctx context.Context, address string) error {

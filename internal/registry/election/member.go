@@ -145,6 +145,7 @@ func (m *Member) handle(ctx context.Context, err error) error {
 }
 
 func (m *Member) join(ctx context.Context) error {
+	defer m.keepSweeping(ctx)()
 	metadata, _ := json.Marshal(claim{m.cfg.URL, m.wrote})
 	req := kmsg.NewPtrJoinGroupRequest()
 	req.Group, req.MemberID, req.ProtocolType = m.cfg.Group, m.id, protocolType

@@ -111,7 +111,7 @@ func (r *request) serve() (any, error) {
 func (r *request) read(route route) (any, error) {
 	if route.kind == reads {
 		result, err := r.run(route, r.Store.State())
-		if e, ok := errors.AsType[*state.Error](err); !ok || e.Code.Status() != http.StatusNotFound && e.Code != state.InvalidSchema {
+		if !mayBeStale(err) {
 			return result, err
 		}
 	}
@@ -119,6 +119,13 @@ func (r *request) read(route route) (any, error) {
 		return nil, err
 	}
 	return r.run(route, r.Store.State())
+}
+
+// mayBeStale reports whether a version that is not read yet could explain err: the one that was asked
+// for, one that is referred to, or one that gives the caller the right to see an id.
+func mayBeStale(err error) bool {
+	e, ok := errors.AsType[*state.Error](err)
+	return ok && (e.Code.Status() == http.StatusNotFound || e.Code == state.InvalidSchema || e.Code == state.Forbidden)
 }
 
 func (r *request) run(route route, s *state.State) (any, error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/avroschema"
 	"github.com/moldau/moldau/internal/schema/protoschema"
 )
 
@@ -35,14 +36,18 @@ func (r *request) render(v *state.Version) (document, error) {
 	if r.query.Get("referenceFormat") == "qualified" {
 		d.References = state.Qualified(v.Context(), v.References)
 	}
-	if r.query.Get("format") == "serialized" && v.Type == schema.Protobuf {
-		parsed, err := r.state.Parse(v, nil) // the result has nothing of the schemas that it refers to
-		if err != nil {
-			return d, err
-		}
-		d.Text = parsed.(*protoschema.Schema).Serialized()
+	format := r.query.Get("format")
+	if !(format == "serialized" && v.Format() == schema.Protobuf || format == "resolved" && v.Format() == schema.Avro) {
+		return d, nil
 	}
-	return d, nil
+	parsed, err := r.state.Parse(v, r.allowSeeing)
+	switch parsed := parsed.(type) {
+	case *protoschema.Schema:
+		d.Text = parsed.Serialized()
+	case *avroschema.Schema:
+		d.Text = parsed.Resolved()
+	}
+	return d, err
 }
 
 // textOnly makes a route return just the text of its schema.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/avroschema"
 )
 
 // A Request is a schema that a client wants to register, look up or check.
@@ -32,6 +33,7 @@ type candidate struct {
 	subject   string
 	config    Config
 	normalize bool
+	allow     func(subject string) error
 
 	parsed  schema.Schema // nil if invalid is set
 	invalid error
@@ -42,7 +44,7 @@ type candidate struct {
 // candidate parses the schema of a request. A schema that does not parse is not an error yet, because
 // it may be stored all the same.
 func (s *State) candidate(subject string, r Request) (*candidate, error) {
-	c := &candidate{Content: r.Content, subject: subject, config: s.effectiveConfig(subject)}
+	c := &candidate{Content: r.Content, subject: subject, config: s.effectiveConfig(subject), allow: r.Allow}
 	c.normalize = r.Normalize || valueOf(c.config.Normalize)
 	c.tidy()
 	switch {
@@ -84,6 +86,17 @@ func (s *State) sameSchema(c *candidate, v *Version) bool {
 		(c.Text == v.Text || c.invalid == nil && (c.text == v.Text || s.hasForm(v, c.normalize, c.digest)))
 }
 
+// inlines reports whether the candidate is v with the Avro types that v refers to written out, which is
+// how Java's generated classes know their schema.
+func (s *State) inlines(c *candidate, v *Version) bool {
+	avro, ok := c.parsed.(*avroschema.Schema)
+	if !ok || c.Type != v.Type || len(c.References) > 0 || len(v.References) == 0 || !c.RuleSet.equal(v.RuleSet) {
+		return false
+	}
+	stored, err := s.Parse(v, c.allow)
+	return err == nil && stored.(*avroschema.Schema).Resolved() == avro.Canonical()
+}
+
 // find returns the last of versions that is the candidate, or nil. A candidate that has a version
 // number in its metadata is only that version.
 func (s *State) find(c *candidate, versions []*Version) *Version {
@@ -94,7 +107,7 @@ func (s *State) find(c *candidate, versions []*Version) *Version {
 		if numbered && number != cmp.Or(stored, strconv.Itoa(v.Number)) {
 			continue
 		}
-		if metadata.equal(v.Metadata.withoutVersion()) && s.sameSchema(c, v) {
+		if metadata.equal(v.Metadata.withoutVersion()) && (s.sameSchema(c, v) || s.inlines(c, v)) {
 			return v
 		}
 	}

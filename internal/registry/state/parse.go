@@ -57,9 +57,9 @@ func (p *parser) keep(d digest, parsed schema.Schema, size int) {
 	p.young[d] = parsed
 }
 
-// parse parses the content of a subject. allow, unless it is nil, can reject each subject that the
-// content refers to.
-func (s *State) parse(subject string, c *Content, allow func(subject string) error) (schema.Schema, error) {
+// source gathers all that the content of a subject refers to. allow, unless it is nil, can reject each
+// subject among that.
+func (s *State) source(subject string, c *Content, allow func(subject string) error) (schema.Source, error) {
 	imports, err := schema.Imports(Qualified(contextOf(subject), c.References), func(ref schema.Reference) (string, []schema.Reference, error) {
 		if allow != nil {
 			if err := allow(ref.Subject); err != nil {
@@ -74,9 +74,13 @@ func (s *State) parse(subject string, c *Content, allow func(subject string) err
 		}
 		return v.Text, Qualified(v.Context(), v.References), nil
 	})
-	var parsed schema.Schema
+	return schema.Source{Format: c.Format(), Text: c.Text, Imports: imports}, err
+}
+
+func (s *State) parse(subject string, c *Content, allow func(subject string) error) (parsed schema.Schema, err error) {
+	src, err := s.source(subject, c, allow)
 	if err == nil {
-		parsed, err = s.parser.parse(schema.Source{Format: c.Format(), Text: c.Text, Imports: imports})
+		parsed, err = s.parser.parse(src)
 	}
 	if rejection, ok := errors.AsType[*Error](err); ok {
 		return nil, rejection
@@ -112,8 +116,9 @@ func (s *State) hasForm(v *Version, normalize bool, d digest) bool {
 	if memo.Load() == nil {
 		text := v.Text
 		if normalize || v.Form != canonicalForm {
-			parsed, err := s.Parse(v, nil)
-			if err != nil {
+			src, missing := s.source(v.Subject, &v.Content, nil)
+			parsed, err := formats.Parse(src) // past the parser, whose cache a search would flush
+			if missing != nil || err != nil {
 				return false
 			}
 			text = textOf(parsed, normalize)

@@ -68,6 +68,7 @@ func (s *Store) takeOver(ctx context.Context) (err error) {
 		kgo.TransactionalID(s.transactionalID()), kgo.TransactionTimeout(writeTimeout),
 		kgo.DefaultProduceTopic(s.topic.Name), kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(batchBytesMax),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.StopProducerOnDataLossDetected(),
+		kgo.ConcurrentTransactionsBackoff(2 * time.Millisecond), // each write follows the end of the last one closely
 	})...)
 	if err != nil {
 		return err

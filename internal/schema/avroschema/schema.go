@@ -75,6 +75,9 @@ func tooDeep(n *node, depth int, seen map[*node]bool) bool {
 // Canonical returns the schema as Java's Schema.toString prints it, with imported types by name.
 func (s *Schema) Canonical() string { return format(s.root, canonical, s.imported) }
 
+// Resolved is Canonical with each imported type defined where it is first used.
+func (s *Schema) Resolved() string { return format(s.root, canonical, nil) }
+
 // Normalized is Canonical with properties, aliases and the keys of defaults sorted.
 func (s *Schema) Normalized() string { return format(s.root, normalized, s.imported) }
 
