@@ -13,22 +13,20 @@ type key struct {
 	ID int32 `avro:"id"`
 }
 
-// change is what a job needs of Debezium's envelope.
-type change[Row any] struct {
-	After *Row `avro:"after"`
-}
-
 // startFirstJob starts the job that was written for the table's first columns.
 func (r *rig) startFirstJob() (stop func()) {
 	type row struct {
 		ID    int32 `avro:"id"`
 		Cents int64 `avro:"cents"`
 	}
+	type change struct {
+		After *row `avro:"after"`
+	}
 	type entry struct {
 		Order int32 `avro:"order_id"`
 		Gross int64 `avro:"gross"`
 	}
-	return startJob(r, func(o row) entry { return entry{o.ID, 2 * o.Cents} })
+	return startJob(r, func(c change) entry { return entry{c.After.ID, 2 * c.After.Cents} })
 }
 
 // startSecondJob starts the next release of the job, which passes on the added columns.
@@ -39,21 +37,24 @@ func (r *rig) startSecondJob() (stop func()) {
 		Note  *string `avro:"note"`
 		Tier  string  `avro:"tier"`
 	}
+	type change struct {
+		After *row `avro:"after"`
+	}
 	type entry struct {
 		Order int32   `avro:"order_id"`
 		Gross int64   `avro:"gross"`
 		Note  *string `avro:"note"`
 		Tier  string  `avro:"tier,default=basic"`
 	}
-	return startJob(r, func(o row) entry { return entry{o.ID, 2 * o.Cents, o.Note, o.Tier} })
+	return startJob(r, func(c change) entry { return entry{c.After.ID, 2 * c.After.Cents, c.After.Note, c.After.Tier} })
 }
 
-func startJob[Row, Entry any](r *rig, book func(Row) Entry) (stop func()) {
+func startJob[Change, Entry any](r *rig, book func(Change) Entry) (stop func()) {
 	registry := serde.NewRegistry(r.registry)
-	in := streams.NewTopic(changes, serde.Avro[key](registry, changes+"-key"), serde.Avro[change[Row]](registry, changes+"-value"))
+	in := streams.NewTopic(changes, serde.Avro[key](registry, changes+"-key"), serde.Avro[Change](registry, changes+"-value"))
 	out := streams.NewTopic(ledger, serde.Avro[key](registry, ledger+"-key"), serde.Avro[Entry](registry, ledger+"-value"))
 	app := must(streams.New("pipeline", func(b *streams.Builder) {
-		streams.FlatMapValues(streams.From(b, in), func(c change[Row]) []Entry { return []Entry{book(*c.After)} }).To(out)
+		streams.MapValues(streams.From(b, in), book).To(out)
 	}, streams.Brokers(r.broker.Addrs()...), streams.StateDir(r.TempDir()), streams.ExactlyOnce()))
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
