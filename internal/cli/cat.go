@@ -10,8 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/moldau/moldau/internal/admin/records"
 )
 
 const catHelp = `Print the records of topics and wait for new ones until interrupted; -e exits at the current end.
@@ -47,7 +45,12 @@ record, which moldau put -f json reads:
   {"topic":"t","partition":0,"offset":5,"timestamp_ms":1700000000000,"key":null,"value":"v"}
 
 Keys and values that are not UTF-8 are printed as key_base64 and value_base64.
-A record batch may be up to 1 GiB, compressed or not.`
+A record batch may be up to 1 GiB, compressed or not.
+
+Keys and values that carry a schema id are printed as JSON on a terminal, with --decode, and if a registry is
+named by --registry, $` + registryURLEnv + ` or the context; but a -f format in a pipe needs one of the flags.
+-o json keeps the bytes and adds key_decoded and value_decoded. --where sees their fields either way.
+--decode=false asks no registry. The registry of moldau dev is the default only for brokers at ` + defaultBrokers + `.`
 
 // catFlags are those of cat.
 type catFlags struct {
@@ -62,6 +65,7 @@ type catFlags struct {
 	group      string
 	where      string
 	strict     bool
+	decoding   decodeFlags
 
 	fromGiven, untilGiven, whereGiven bool
 }
@@ -125,6 +129,7 @@ func (f *catFlags) add(cmd *cobra.Command) {
 	fl.StringVarP(&f.where, "where", "w", "", "print only the records for which this expression is true")
 	fl.BoolVar(&f.strict, "strict", false, "fail at a record that --where cannot evaluate, instead of skipping it")
 	completeChoices(cmd, "until", "end")
+	f.decoding.add(cmd)
 }
 
 // addRange adds the flags that perf consume has too.
@@ -171,6 +176,9 @@ func (p *Program) newConsumer(ctx context.Context, conn *clientFlags, flags *cat
 	if c.selector, err = flags.selector(c.warn); err != nil {
 		return nil, err
 	}
+	if err := flags.decodeWith(ctx, conn, printer, &c.selector, c.warn); err != nil {
+		return nil, err
+	}
 	if flags.regex {
 		if c.pattern, err = topicPattern(topics); err != nil {
 			return nil, err
@@ -201,6 +209,7 @@ type recordPrinter struct {
 	json       *json.Encoder        // or nil
 	format     *kgo.RecordFormatter // or nil
 	text       []byte               // reused
+	decoder    *recordDecoder       // nil unless records are printed decoded
 	timestamps bool                 // they are part of the output
 }
 
@@ -232,9 +241,17 @@ func (p *recordPrinter) print(r *kgo.Record) error {
 		return nil
 	}
 	if p.json != nil {
-		return p.json.Encode(records.NewLine(r))
+		line, err := p.decoder.line(r)
+		if err != nil {
+			return err
+		}
+		return p.json.Encode(line)
+	}
+	r, err := p.decoder.record(r)
+	if err != nil {
+		return err
 	}
 	p.text = p.format.AppendRecord(p.text[:0], r)
-	_, err := p.out.Write(p.text)
+	_, err = p.out.Write(p.text)
 	return err
 }

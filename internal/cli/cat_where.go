@@ -15,10 +15,11 @@ const whereWarnings = 3
 
 // A recordSelector applies --where. Its zero value selects every record.
 type recordSelector struct {
-	filter *filter.Filter
-	strict bool
-	warn   func(string)
-	failed int // records that could not be evaluated
+	filter  *filter.Filter
+	strict  bool
+	decoder *recordDecoder // or nil
+	warn    func(string)
+	failed  int // records that could not be evaluated
 
 	timestamps bool // the expression may read them
 }
@@ -39,7 +40,7 @@ func (s *recordSelector) selects(r *kgo.Record) (bool, error) {
 	if s.filter == nil {
 		return true, nil
 	}
-	match, err := s.filter.Match(r)
+	match, err := s.decoder.match(s.filter, r)
 	if err == nil {
 		return match, nil
 	}

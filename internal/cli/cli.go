@@ -175,7 +175,7 @@ func (p *Program) root() *cobra.Command {
 	root.SetGlobalNormalizationFunc(normalizeFlag)
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.AddCommand(p.dev(), p.server(), p.topic(), p.partition(), p.put(), p.cat(), p.consumerGroup(), p.config(), p.top(), p.doctor(), p.txn(), p.streams(), p.cluster(), p.quorum(), p.secret(), p.debug(), p.version())
-	root.AddCommand(p.connect(), p.console(), p.registry(), p.contexts(), p.perf(), p.user(), p.acls(), p.quotas(), p.queue(), p.deadLetters())
+	root.AddCommand(p.connect(), p.console(), p.registry(), p.contexts(), p.perf(), p.user(), p.acls(), p.quotas(), p.queue(), p.deadLetters(), p.schemas())
 	return root
 }
 

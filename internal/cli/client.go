@@ -40,6 +40,7 @@ type clientFlags struct {
 	flags       *pflag.FlagSet // nil if the brokers do not come from a command line
 	context     string
 	brokersFrom string // the context that brokers came from, if any
+	registryURL string // of that context
 	resolve     sync.Once
 	resolveErr  error
 

@@ -31,12 +31,13 @@ type listedContext struct {
 	Brokers []string `json:"brokers"`
 	Current bool     `json:"current"`
 
-	Settings   clientsec.Settings `json:"settings,omitempty"` // with secrets masked
-	ConnectURL string             `json:"connect_url,omitempty"`
+	Settings    clientsec.Settings `json:"settings,omitempty"` // with secrets masked
+	ConnectURL  string             `json:"connect_url,omitempty"`
+	RegistryURL string             `json:"registry_url,omitempty"`
 }
 
 func newListedContext(name string, c clusterContext, current bool) listedContext {
-	listed := listedContext{Name: name, Brokers: c.Brokers, Current: current, Settings: clientsec.Settings{}, ConnectURL: c.ConnectURL}
+	listed := listedContext{Name: name, Brokers: c.Brokers, Current: current, Settings: clientsec.Settings{}, ConnectURL: c.ConnectURL, RegistryURL: c.RegistryURL}
 	for setting, value := range c.Settings {
 		if listed.Settings[setting] = value; clientsec.IsSecret(setting) {
 			listed.Settings[setting] = "********"

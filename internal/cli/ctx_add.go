@@ -16,9 +16,9 @@ A password from $` + passwordEnv + ` or the prompt is stored in a file that only
 give --sasl-password-file, or leave the prompt empty; commands then ask for it.`
 
 type contextAddFlags struct {
-	brokers, connectURL string
-	use, replace        bool
-	security            securityFlags
+	brokers, connectURL, registryURL string
+	use, replace                     bool
+	security                         securityFlags
 }
 
 func (p *Program) contextAdd() *cobra.Command {
@@ -34,6 +34,7 @@ func (p *Program) contextAdd() *cobra.Command {
 	}, func(file *contextsFile, args []string) error { return flags.addTo(file, args[0]) })
 	cmd.Flags().StringVarP(&flags.brokers, "brokers", "b", "", "bootstrap brokers, HOST:PORT separated by commas")
 	cmd.Flags().StringVar(&flags.connectURL, "connect-url", "", "the REST API of the cluster's Connect workers")
+	cmd.Flags().StringVar(&flags.registryURL, "registry-url", "", "the cluster's schema registry")
 	cmd.Flags().BoolVar(&flags.use, "use", false, "also make it the current context")
 	cmd.Flags().BoolVar(&flags.replace, "replace", false, "replace a context of that name")
 	flags.security.add(p, cmd)
@@ -72,15 +73,26 @@ func (f *contextAddFlags) context() (c clusterContext, err error) {
 	if c.Brokers, scheme, err = parseSeeds(cmp.Or(f.brokers, strings.Join(base.Brokers, ","))); err != nil {
 		return c, err
 	}
-	if f.connectURL != "" {
-		u, err := parseWorkerURL(f.connectURL)
-		if err != nil || u.User != nil {
-			return c, usagef("--connect-url is not a worker's URL; write it as https://HOST:PORT, and give credentials with --sasl-user")
-		}
-		c.ConnectURL = u.String()
+	if c.ConnectURL, err = contextURL(connectService, "connect-url", f.connectURL); err != nil {
+		return c, err
+	}
+	if c.RegistryURL, err = contextURL(registryService, "registry-url", f.registryURL); err != nil {
+		return c, err
 	}
 	c.Settings, err = f.security.settings(base.Settings, scheme)
 	return c, err
+}
+
+// contextURL returns the URL of a flag as a context stores it, or "" if there is none.
+func contextURL(s restService, flag, text string) (string, error) {
+	if text == "" {
+		return "", nil
+	}
+	u, err := s.parseURL(text)
+	if err != nil || u.User != nil {
+		return "", usagef("--%s is not a %s's URL; write it as https://HOST:PORT, and give credentials with --sasl-user", flag, s.noun)
+	}
+	return u.String(), nil
 }
 
 // complete adds the password if there is one, makes the settings work from any directory, and checks them.

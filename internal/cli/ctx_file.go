@@ -17,8 +17,9 @@ import (
 
 // contextsVersion is the format of the file of contexts. A reader rejects a later version and unknown
 // fields, so that it never connects without a setting that the user asked for, nor drops one.
-// Version 2 added settings and connect_url; a file without them is still written as version 1.
-const contextsVersion = 2
+// Version 2 added settings and connect_url, and version 3 registry_url. A file is written with the
+// lowest version that holds it.
+const contextsVersion = 3
 
 // contextsFile is the user's file of named contexts.
 type contextsFile struct {
@@ -32,9 +33,10 @@ type contextsFile struct {
 
 // A clusterContext says how to connect to one cluster.
 type clusterContext struct {
-	Brokers    []string           `json:"brokers"`
-	Settings   clientsec.Settings `json:"settings,omitempty"`
-	ConnectURL string             `json:"connect_url,omitempty"`
+	Brokers     []string           `json:"brokers"`
+	Settings    clientsec.Settings `json:"settings,omitempty"`
+	ConnectURL  string             `json:"connect_url,omitempty"`
+	RegistryURL string             `json:"registry_url,omitempty"`
 }
 
 // contextsPath follows os.UserConfigDir, but reads the program's environment and not the process's, and
@@ -100,7 +102,10 @@ func (f *contextsFile) save() error {
 	f.Version = 1
 	for _, c := range f.Contexts {
 		if len(c.Settings) > 0 || c.ConnectURL != "" {
-			f.Version = contextsVersion
+			f.Version = max(f.Version, 2)
+		}
+		if c.RegistryURL != "" {
+			f.Version = 3
 		}
 	}
 	path, err := filepath.EvalSymlinks(f.path)

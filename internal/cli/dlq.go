@@ -29,8 +29,9 @@ func (p *Program) deadLetters() *cobra.Command {
 type letterFlags struct {
 	client   clientFlags
 	output   outputFlag
-	filter   catFlags // --where and --strict
+	filter   catFlags // --where, --strict and the registry
 	redriven bool
+	printer  *recordPrinter // nil unless the command prints letters
 }
 
 func (f *letterFlags) add(cmd *cobra.Command) {
@@ -39,6 +40,7 @@ func (f *letterFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&f.filter.where, "where", "w", "", "only the letters for which this expression is true, as in cat")
 	cmd.Flags().BoolVar(&f.filter.strict, "strict", false, "fail at a letter that --where cannot evaluate, instead of skipping it")
 	cmd.Flags().BoolVar(&f.redriven, "include-redriven", false, "include the letters that have been redriven")
+	f.filter.decoding.add(cmd)
 	cmd.ValidArgsFunction = firstArgument(f.client.completeQueues)
 }
 
@@ -51,6 +53,9 @@ func (f *letterFlags) each(cmd *cobra.Command, names []string, do func(*admin.De
 		return err
 	}
 	defer selector.summarize()
+	if err := f.filter.decodeWith(ctx, &f.client, f.printer, &selector, p.warn); err != nil {
+		return err
+	}
 	client, err := f.client.dial(ctx, append(admin.RedriveOptions(), kgo.BrokerMaxReadBytes(maxBatchBytes))...)
 	if err != nil {
 		return err
@@ -138,6 +143,7 @@ func (p *Program) peek(cmd *cobra.Command, flags *letterFlags, names []string, c
 	if err != nil {
 		return err
 	}
+	flags.printer = printer
 	tab := newTable(p.Stdout, "PARTITION", "OFFSET", "AGE", "FROM", "DELIVERIES", "REASON", "KEY", "VALUE")
 	whole, shown := flags.output.json() || flags.filter.format != "", uint(0)
 	errMore := fmt.Errorf("there are more than %s; --count 0 shows all", prose.Count(int(count), "letter"))
@@ -148,7 +154,11 @@ func (p *Program) peek(cmd *cobra.Command, flags *letterFlags, names []string, c
 			} else if whole {
 				return printer.print(l.Record)
 			}
-			tab.row(l.Partition, l.Offset, ageText(l.Timestamp), fmt.Sprintf("%s@%d", l.Source, l.SourceOffset), l.Deliveries, l.Reason, shortened(l.Key), shortened(l.Value))
+			r, err := printer.decoder.record(l.Record)
+			if err != nil {
+				return err
+			}
+			tab.row(l.Partition, l.Offset, ageText(l.Timestamp), fmt.Sprintf("%s@%d", l.Source, l.SourceOffset), l.Deliveries, l.Reason, shortened(r.Key), shortened(r.Value))
 			return nil
 		})
 	})

@@ -32,6 +32,9 @@ such as '%k\t%v\n', and reads the input byte for byte: use -f '%v\n' to keep CR 
 A record may be as large as --batch-bytes, and its text in a -f format 8 times as large. put stops at
 the first record that fails, or that is not acknowledged within twice --timeout, and names it.
 
+--schema encodes each value, which is JSON, with a schema of the registry: the latest or a version of a subject,
+or a file, which is registered under TOPIC-value first. --key-schema does the same for keys. Blank lines are skipped.
+
 With --atomic the input is one transaction: consumers that read committed records (moldau cat --isolation
 committed) see all of it or none. It must be written within --transaction-timeout of its first record.`
 
@@ -53,6 +56,7 @@ type putFlags struct {
 	batchBytesMax  int32
 	atomic         bool
 	txnTimeout     time.Duration
+	encoding       encodeFlags
 }
 
 func (p *Program) put() *cobra.Command {
@@ -65,6 +69,7 @@ func (p *Program) put() *cobra.Command {
   moldau put users -k 7 '{"name":"Ann"}'
   moldau put users -k 7 --null
   moldau put orders --file orders.tsv -K '\t'
+  moldau put orders --schema orders-value '{"id":7,"amount":12.5}'
   moldau cat words -e -o json | moldau put copy -f json -p -1`,
 		Args: names(1, -1, "a topic"),
 		RunE: run(func(cmd *cobra.Command, args []string) error {
@@ -80,6 +85,7 @@ func (p *Program) put() *cobra.Command {
 	output.add(cmd, "none", "json")
 	cmd.ValidArgsFunction = firstArgument(client.completeTopics)
 	flags.add(cmd)
+	flags.encoding.add(cmd, &client)
 	return cmd
 }
 
@@ -101,6 +107,9 @@ func (p *Program) runPut(ctx context.Context, conn *clientFlags, flags *putFlags
 	defer report.bar.close()
 	source, err := flags.source(&interruptible{ctx: reading, in: withProgress(in, report.bar)}, values, report.warn)
 	if err != nil {
+		return err
+	}
+	if err := flags.encoding.prepare(ctx, conn, topic); err != nil {
 		return err
 	}
 	acknowledged := report.acknowledged

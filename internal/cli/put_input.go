@@ -47,6 +47,9 @@ func (f *putFlags) source(in io.Reader, values []string, warn func(string)) (rec
 	}
 	return func() (*kgo.Record, position, error) {
 		r, at, err := next()
+		for err == nil && f.encoding.skips(r) && f.format == "" && len(values) == 0 {
+			r, at, err = next()
+		}
 		if err != nil {
 			return nil, at, err
 		}
@@ -57,6 +60,9 @@ func (f *putFlags) source(in io.Reader, values []string, warn func(string)) (rec
 			r.Partition = f.partition
 		}
 		r.Headers = append(r.Headers, headers...)
+		if err := f.encoding.encode(r); err != nil {
+			return nil, at, err
+		}
 		if records.Size(r) > int(f.batchBytesMax) {
 			return nil, at, recordTooLarge(f.batchBytesMax)
 		}

@@ -38,6 +38,13 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 		ts.Check(err)
 	},
 
+	// registry starts a node with a schema registry, and sets $MOLDAU_BROKERS and $MOLDAU_REGISTRY_URL.
+	"registry": func(ts *testscript.TestScript, _ bool, _ []string) {
+		cluster, err := startScriptCluster(ts.Setenv, ts.Defer, embedded.SchemaRegistry())
+		ts.Check(err)
+		ts.Setenv(registryURLEnv, cluster.SchemaRegistryURL())
+	},
+
 	"connectworker": startScriptWorker,
 
 	"get": scriptGet,

@@ -1,0 +1,132 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/admin/filter"
+	"github.com/moldau/moldau/internal/admin/records"
+	"github.com/moldau/moldau/serde"
+)
+
+// decodeWarnings is how many records that cannot be decoded are reported.
+const decodeWarnings = 3
+
+// decodeFlags say whether keys and values with a schema id are decoded, and with which registry.
+type decodeFlags struct {
+	cmd      *cobra.Command // nil for a command without these flags
+	registry string
+	decode   bool
+}
+
+func (f *decodeFlags) add(cmd *cobra.Command) {
+	f.cmd = cmd
+	addRegistryFlag(cmd, &f.registry)
+	cmd.Flags().BoolVar(&f.decode, "decode", false, "decode data that has a schema id, also in a pipe; --decode=false never does")
+}
+
+// decodeWith gives the printer, which may be nil, and the selector a decoder if the flags call for one.
+//
+// Scripts rely on getting the stored bytes. So output that does not go to a terminal is decoded only
+// if the user has asked for it or has named a registry.
+func (f *catFlags) decodeWith(ctx context.Context, conn *clientFlags, printer *recordPrinter, selector *recordSelector, warn func(string)) error {
+	flags := &f.decoding
+	if flags.cmd == nil || flags.cmd.Flags().Changed("decode") && !flags.decode {
+		return nil
+	}
+	client, named, err := conn.registry(flags.registry)
+	if err != nil {
+		return err
+	}
+	d := &recordDecoder{ctx: ctx, warn: warn, onTerminal: terminalWidth(conn.p.Stdout) > 0, parts: f.printedParts()}
+	if client != nil {
+		d.decoder.Registry = serde.NewRegistry(client)
+	} else if flags.decode {
+		return errNoRegistryNamed("--decode")
+	}
+	selector.decoder = d
+	// A format can carry binary data from one command to another, so a setting made elsewhere leaves it alone.
+	d.prints = d.onTerminal || flags.decode || flags.registry != "" || named && f.format == ""
+	if d.prints && printer != nil {
+		printer.decoder = d
+	}
+	return nil
+}
+
+// printedParts returns the parts of a record that the format may print.
+func (f *catFlags) printedParts() []records.Part {
+	if f.format == "" && f.decoding.cmd.Name() == "cat" {
+		return []records.Part{records.Value}
+	}
+	return []records.Part{records.Value, records.Key}
+}
+
+// A recordDecoder decodes for the output and for --where. A nil one leaves records as they are.
+type recordDecoder struct {
+	ctx        context.Context // of the command
+	decoder    records.Decoder
+	parts      []records.Part
+	prints     bool // the output is decoded
+	onTerminal bool
+	warn       func(string)
+	failed     int
+}
+
+func (d *recordDecoder) record(r *kgo.Record) (*kgo.Record, error) {
+	if d == nil {
+		return r, nil
+	}
+	shown, err := d.decoder.Record(d.ctx, r, d.parts...)
+	return shown, d.report(r, err)
+}
+
+func (d *recordDecoder) line(r *kgo.Record) (records.Line, error) {
+	if d == nil {
+		return records.NewLine(r), nil
+	}
+	line, err := d.decoder.Line(d.ctx, r)
+	return line, d.report(r, err)
+}
+
+// report warns of a record that is printed undecoded. A program that reads the output would not see
+// the warning, so for it a registry that fails is an error.
+func (d *recordDecoder) report(r *kgo.Record, err error) error {
+	if err == nil {
+		return nil
+	}
+	problem := fmt.Sprintf("cannot decode offset %d of %s-%d: %v", r.Offset, r.Topic, r.Partition, plainRegistryError(err))
+	switch {
+	case d.ctx.Err() != nil:
+		return d.ctx.Err()
+	case !d.onTerminal && (errors.Is(err, serde.ErrUnavailable) || hasRegistryStatus(err, http.StatusForbidden)):
+		return errors.New(problem + "; --decode=false prints the stored bytes")
+	case errors.Is(err, records.ErrNoRegistry):
+		problem += "; name one with --registry"
+	}
+	if d.failed++; d.failed <= decodeWarnings {
+		d.warn(problem + "; it is printed as stored")
+	} else if d.failed == decodeWarnings+1 {
+		d.warn("further records that cannot be decoded are printed as stored, and not reported")
+	}
+	return nil
+}
+
+// match shows the filter what is printed. If that is the stored bytes, the record is decoded only for an
+// expression that fails on them, as one with a field does, so that no other changes its meaning.
+func (d *recordDecoder) match(f *filter.Filter, r *kgo.Record) (bool, error) {
+	if d == nil || !d.prints {
+		matches, err := f.Match(r)
+		if _, key := records.Key.Tag(r); err == nil || d == nil {
+			return matches, err
+		} else if _, value := records.Value.Tag(r); !key && !value {
+			return false, err
+		}
+	}
+	matches, err := d.decoder.Match(d.ctx, f, r)
+	return matches, plainRegistryError(err)
+}

@@ -1,0 +1,158 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/formats"
+)
+
+// schemaExtensions are the extensions of schema files, with their format if they have only one.
+var schemaExtensions = map[string]schema.Format{".avsc": schema.Avro, ".avro": schema.Avro, ".proto": schema.Protobuf, ".json": "", ".jsonschema": schema.JSON}
+
+// A schemaFile is a schema as a user has saved it.
+type schemaFile struct {
+	name   string
+	format schema.Format
+	text   string // in UTF-8 with LF, so that the same schema is sent from every system
+}
+
+func hasSchemaExtension(name string) bool {
+	_, ok := schemaExtensions[strings.ToLower(filepath.Ext(name))]
+	return ok
+}
+
+// isSchemaFile reports whether an argument that can be a subject or a file is the latter. Subjects
+// are often named like files, so only one that exists counts.
+func isSchemaFile(arg string) bool {
+	info, err := os.Stat(arg)
+	return arg == "-" || err == nil && !info.IsDir()
+}
+
+// schemaFileFlags say how to read schema files.
+type schemaFileFlags struct {
+	format     string
+	references []string
+}
+
+func (f *schemaFileFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVarP(&f.format, "format", "f", "", "avro, protobuf or json; by the file's extension or content if not given")
+	cmd.Flags().StringArrayVar(&f.references, "ref", nil, "a schema that the file refers to, NAME=SUBJECT[:VERSION]; may be repeated")
+	completeChoices(cmd, "format", "avro", "protobuf", "json")
+	_ = cmd.RegisterFlagCompletionFunc("ref", cobra.NoFileCompletions)
+}
+
+// resolveReferences gives each --ref a version.
+func (f *schemaFileFlags) resolveReferences(ctx context.Context, client *sr.Client) (all []sr.SchemaReference, err error) {
+	for _, arg := range f.references {
+		name, target, ok := strings.Cut(arg, "=")
+		if !ok || name == "" {
+			return nil, usagef("--ref %s: write it as NAME=SUBJECT[:VERSION], where NAME is the Avro type, the Protobuf import or the $ref", arg)
+		}
+		at, err := parseSubjectVersion(target)
+		if err != nil {
+			return nil, err
+		}
+		found, err := at.fetch(ctx, client)
+		if err != nil {
+			return nil, fmt.Errorf("--ref %s: %w", arg, err)
+		}
+		all = append(all, sr.SchemaReference{Name: name, Subject: at.subject, Version: found.Version})
+	}
+	return all, nil
+}
+
+// readSchemaFile reads a file, or standard input for "-". format is the value of --format.
+func (p *Program) readSchemaFile(ctx context.Context, path, format string) (file schemaFile, err error) {
+	file.format = schema.Format(strings.ToUpper(format))
+	if !slices.Contains([]schema.Format{"", schema.Avro, schema.Protobuf, schema.JSON}, file.format) {
+		return file, usagef("--format %s: it must be avro, protobuf or json", format)
+	}
+	if file.name, file.text, err = p.readText(ctx, path); err != nil {
+		return file, err
+	}
+	file.text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(file.text)
+	if file.format = cmp.Or(file.format, schemaExtensions[strings.ToLower(filepath.Ext(path))]); file.format == "" {
+		if file.format, err = detectFormat(file.text); err != nil {
+			err = fmt.Errorf("%s: %w", file.name, err)
+		}
+	}
+	return file, err
+}
+
+var errUnknownFormat = errors.New("cannot tell whether this is Avro, Protobuf or JSON Schema; give --format, or name the file .avsc, .proto or .jsonschema")
+
+// detectFormat does not guess: {"type":"string"} is both Avro and JSON Schema.
+func detectFormat(text string) (schema.Format, error) {
+	if !strings.ContainsAny(strings.TrimSpace(text)[:1], `{["`) {
+		if regexp.MustCompile(`\b(syntax|edition)\s*=|\b(message|enum)\s+\w+\s*\{`).MatchString(text) {
+			return schema.Protobuf, nil
+		}
+		return "", errUnknownFormat
+	}
+	var top any
+	if err := json.Unmarshal([]byte(text), &top); err != nil {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+			return "", fmt.Errorf("line %d: invalid JSON: %w", 1+strings.Count(text[:max(0, syntax.Offset-1)], "\n"), err)
+		}
+		return "", err
+	}
+	object, ok := top.(map[string]any)
+	kind, _ := object["type"].(string)
+	has := func(name string) bool { return object[name] != nil }
+	switch {
+	case !ok, slices.Contains(strings.Fields("record error enum fixed map int long float double bytes"), kind), has("logicalType"):
+		return schema.Avro, nil
+	case slices.Contains(strings.Fields("object integer number"), kind),
+		slices.ContainsFunc(strings.Fields("$schema $id $ref $defs definitions properties allOf anyOf oneOf enum const"), has):
+		return schema.JSON, nil
+	}
+	return "", errUnknownFormat
+}
+
+func (f schemaFile) request(references []sr.SchemaReference) sr.Schema {
+	s := sr.Schema{Schema: f.text, References: references}
+	_ = s.Type.UnmarshalText([]byte(f.format)) // the formats have the registry's names
+	return s
+}
+
+// parse parses the file here, with the references from the registry.
+func (f schemaFile) parse(ctx context.Context, client *sr.Client, subject string, references []sr.SchemaReference) (schema.Schema, error) {
+	qualify := func(subject string, references []sr.SchemaReference) (all []schema.Reference) {
+		in, _ := schema.SplitSubject(subject)
+		for _, r := range references {
+			all = append(all, schema.Reference{Name: r.Name, Subject: schema.Qualify(in, r.Subject), Version: r.Version})
+		}
+		return all
+	}
+	imports, err := schema.Imports(qualify(subject, references), func(r schema.Reference) (string, []schema.Reference, error) {
+		found, err := client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), r.Subject, r.Version)
+		return found.Schema.Schema, qualify(r.Subject, found.References), err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return formats.Parse(schema.Source{Format: f.format, Text: f.text, Imports: imports})
+}
+
+// prettySchema indents a schema that is JSON, and ends the text with one line end.
+func prettySchema(text string) string {
+	var indented bytes.Buffer
+	if json.Indent(&indented, []byte(text), "", "  ") == nil {
+		text = indented.String()
+	}
+	return strings.TrimSpace(text) + "\n"
+}
