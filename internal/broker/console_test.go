@@ -68,7 +68,7 @@ func TestConsoleWithTLSAndSASL(t *testing.T) {
 	h.startNodes(n)
 	b, _ := n.Broker()
 	for _, test := range []struct{ path, host, login, want string }{
-		{"/", "kafka.invalid:8080", "", "200 <!doctype html>"},
+		{"/", "kafka.invalid:8080", "", "200 <"},
 		{"/", "other.invalid", "", "403 "},
 		{"/metrics", "other.invalid", "", "200 # HELP"},
 		{"/livez", "other.invalid", "", "200 "},

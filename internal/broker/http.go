@@ -47,7 +47,6 @@ func (b *Broker) serveHTTP(context.Context) (err error) {
 	if web != nil {
 		b.deps.Logger.Info("serving the console", "url", srv.URL(), "listener", b.cfg.Console.Listener)
 		web.WarnIfExposed(l.Addr(), cfg.CertFile != "")
-		b.onStop(func(context.Context) error { web.Interrupt(); return nil })
 	}
 	return nil
 }

@@ -115,7 +115,6 @@ func (f *consoleFlags) run(ctx context.Context, p *Program) error {
 	}
 	cancel()
 	probing.Wait()
-	handler.Interrupt()
 	return cmp.Or(err, server.Stop(context.WithoutCancel(ctx)))
 }
 

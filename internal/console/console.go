@@ -63,11 +63,11 @@ type Console struct {
 	// recheckInterval is how long the brokers' acceptance of a visitor's credentials is relied on.
 	recheckInterval time.Duration
 
-	ctx    context.Context // ended by Interrupt
+	ctx    context.Context // ended by Close
 	cancel context.CancelFunc
 	work   sync.WaitGroup // requests, and the checks that they start
 
-	mu  sync.Mutex // also orders the start of a request and Interrupt
+	mu  sync.Mutex // also orders the start of a request and Close
 	api *api.API   // nil until it is needed
 }
 
@@ -134,7 +134,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // within reports whether path is dir or below it.
 func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
 
-// serveWork runs a handler that Interrupt cancels and Close waits for.
+// serveWork runs a handler that Close cancels and waits for.
 func (c *Console) serveWork(w http.ResponseWriter, r *http.Request, handle http.HandlerFunc) {
 	c.mu.Lock()
 	stopping := c.ctx.Err() != nil
@@ -191,17 +191,12 @@ func (c *Console) caller(v *visitor) *api.Caller {
 	}
 }
 
-// Interrupt cancels all requests and rejects new ones, so that the HTTP server need not wait for
-// streams when it stops.
-func (c *Console) Interrupt() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.cancel()
-}
-
-// Close ends all sessions and closes all connections. The HTTP server must have stopped.
+// Close cancels the remaining requests and waits for them, ends all sessions, and closes all
+// connections. Stop the HTTP server first, or a client that does not read can hold it up.
 func (c *Console) Close() {
-	c.Interrupt()
+	c.mu.Lock()
+	c.cancel()
+	c.mu.Unlock()
 	c.work.Wait()
 	if c.api != nil {
 		c.api.Close()

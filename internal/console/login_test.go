@@ -25,8 +25,10 @@ import (
 const (
 	session = "/api/v1/session"
 	// topics lists what the brokers show the request's caller, and stream lasts until it is cancelled.
+	// Unlike the API's routes, they keep no client, and stream never asks the brokers.
 	topics = "/api/v1/test/topics"
 	stream = "/api/v1/test/stream"
+	tail   = "/api/v1/topics/anns/tail"
 )
 
 // A site is a console with a login, in front of a broker on which ann and bob each see one topic.
@@ -57,7 +59,7 @@ func startSite(t *testing.T, oidc config.OIDC, opts ...embedded.Option) *site {
 		<-ctx.Done()
 	})
 	server := httptest.NewServer(c)
-	t.Cleanup(func() { c.Interrupt(); server.Close(); c.Close() })
+	t.Cleanup(func() { c.Close(); server.Close() })
 	return &site{t, server.URL, cluster, c}
 }
 
@@ -163,14 +165,14 @@ func TestLogoutEndsTheSessionAndItsStreams(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, config.OIDC{})
 	ann, other := s.browser().logIn("ann", "ann-secret", "200 "), s.browser().logIn("ann", "ann-secret", "200 ")
-	running, otherRunning := ann.open(http.MethodGet, stream, ""), other.open(http.MethodGet, stream, "")
+	running, otherRunning := ann.open(http.MethodGet, tail, ""), other.open(http.MethodGet, tail, "")
 	copied := running.Request.Cookies()[0]
 	ann.expect(ann.open(http.MethodDelete, session, ""), "204 ")
 	ann.expect(running, "200 ")
 	s.browser().get(topics, "401 ", func(r *http.Request) { r.AddCookie(copied) })
 	other.get(topics, "200 [anns]")
 
-	s.console.Interrupt()
+	s.console.Close()
 	other.expect(otherRunning, "200 ")
 }
 
