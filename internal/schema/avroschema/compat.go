@@ -17,7 +17,11 @@ func (s *Schema) Incompatibilities(writer schema.Schema) []schema.Incompatibilit
 		return []schema.Incompatibility{{Kind: "TYPE_MISMATCH", Path: "/", Message: "the " + schema.Writer + " schema is not an Avro schema"}}
 	}
 	c := checker{verdicts: map[pair]bool{}, reported: map[pair]bool{}}
-	if !c.readable(s.root, w.root) && !c.exhausted() {
+	readable := c.readable(s.root, w.root)
+	if c.ambiguous != nil {
+		c.found = append(c.found, *c.ambiguous)
+	}
+	if !readable {
 		c.explain(s.root, w.root, nil)
 	}
 	if c.exhausted() {
@@ -30,11 +34,15 @@ type pair struct{ reader, writer *node }
 
 // A checker first decides whether a reader can read a writer, and then explains why not.
 type checker struct {
-	// verdicts holds the pairs of named types that have been visited. A pair counts as readable
-	// while it is being decided, which ends the recursion. As in Java, verdicts that were reached
-	// under that assumption are kept.
+	// verdicts holds the pairs that have been visited. A pair counts as readable while it is being
+	// decided, which ends the recursion. Java keeps the verdicts that were reached under that
+	// assumption, so the result depends on the order of the visits. To get Java's result, a visit
+	// goes on after the first mismatch.
 	verdicts     map[pair]bool
 	steps, depth int
+	// ambiguous is the first field that matches two of the writer's. Java gives up on the schemas
+	// then, even within a branch of a union that is not needed.
+	ambiguous *schema.Incompatibility
 
 	reported map[pair]bool
 	found    []schema.Incompatibility
@@ -42,21 +50,34 @@ type checker struct {
 
 // Two recursive schemas can have a pair for every two of their types, each within the last.
 const (
-	stepsMax = 5_000_000
+	stepsMax = 3_000_000
 	depthMax = 10_000
 )
 
 func (c *checker) exhausted() bool { return c.steps > stepsMax }
 
 func (c *checker) readable(r, w *node) bool {
-	if c.steps += 1 + len(r.fields) + len(r.aliases) + len(w.symbols); c.depth > depthMax {
+	if c.steps++; c.depth > depthMax {
 		c.steps += stepsMax
 	}
-	if c.exhausted() {
+	switch {
+	case c.exhausted():
 		return false
+	case r.kind != kindUnion && w.kind != kindUnion && (r.kind != w.kind || r.kind.primitive()):
+		return r.kind == w.kind || promotes(w.kind, r.kind)
 	}
-	c.depth++
-	defer func() { c.depth-- }()
+	ok, known := c.verdicts[pair{r, w}]
+	if !known {
+		c.verdicts[pair{r, w}] = true
+		c.depth++
+		ok = c.decide(r, w)
+		c.depth--
+		c.verdicts[pair{r, w}] = ok
+	}
+	return ok
+}
+
+func (c *checker) decide(r, w *node) bool {
 	switch {
 	case w.kind == kindUnion:
 		ok := true
@@ -66,32 +87,25 @@ func (c *checker) readable(r, w *node) bool {
 		return ok
 	case r.kind == kindUnion:
 		return slices.ContainsFunc(r.branches, func(branch *node) bool { return c.readable(branch, w) })
-	case r.kind != w.kind:
-		return promotes(w.kind, r.kind)
 	case r.element != nil:
 		return c.readable(r.element, w.element)
-	case r.name == "":
-		return true
 	}
-	return namesMatch(r, w) && c.readableNamed(r, w)
-}
-
-func (c *checker) readableNamed(r, w *node) bool {
-	ok, known := c.verdicts[pair{r, w}]
-	if known {
-		return ok
-	}
-	c.verdicts[pair{r, w}] = true
-	ok = r.size == w.size && len(missingSymbols(r, w)) == 0
+	c.steps += (len(r.fields) + len(r.aliases) + len(w.symbols)) / 8
+	ok := namesMatch(r, w) && r.size == w.size && len(missingSymbols(r, w)) == 0
 	for i := range r.fields {
 		f := &r.fields[i]
-		if sources := sourcesOf(f, w); len(sources) == 1 {
+		c.steps += len(f.aliases) / 8
+		switch sources := sourcesOf(f, w); {
+		case len(sources) == 0:
+			ok = ok && f.fallback != nil
+		case len(sources) == 1:
 			ok = c.readable(f.typ, sources[0].typ) && ok
-		} else {
-			ok = ok && len(sources) == 0 && f.fallback != nil
+		case c.ambiguous == nil:
+			c.ambiguous = &schema.Incompatibility{Kind: "NAME_MISMATCH", Path: "/", Message: fmt.Sprintf(
+				"the field '%s' of %s in %s matches both '%s' and '%s' in %s; remove an alias",
+				f.name, r.describe(), reader, sources[0].name, sources[1].name, writer)}
 		}
 	}
-	c.verdicts[pair{r, w}] = ok
 	return ok
 }
 
@@ -202,10 +216,7 @@ func (c *checker) explainNamed(r, w *node, at *place) {
 		switch sources := sourcesOf(f, w); {
 		case len(sources) == 1:
 			c.explain(f.typ, sources[0].typ, &place{at, pointer + "/type", "." + f.name})
-		case len(sources) > 1:
-			c.report(&place{at, pointer, "." + f.name}, "NAME_MISMATCH", "/aliases", "of %s matches both '%s' and '%s' of %s; remove an alias",
-				reader, sources[0].name, sources[1].name, writer)
-		case f.fallback == nil:
+		case len(sources) == 0 && f.fallback == nil:
 			c.report(&place{at, pointer, "." + f.name}, "READER_FIELD_MISSING_DEFAULT_VALUE", "", "has no default in %s and is missing from %s", reader, writer)
 		}
 	}
