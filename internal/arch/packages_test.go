@@ -173,6 +173,7 @@ var packages = map[string]rule{
 	"test/packages":          public(21),
 	"test/schemas/clients":   public(21),
 	"test/schemas/shoppb":    public(20),
+	"test/schemas/avro":      layer(21),
 	"test/secured":           layer(21),
 	"test/oracle":            public(21),
 	"test/streams/oracle":    public(21),

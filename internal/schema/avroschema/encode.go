@@ -26,12 +26,6 @@ func (s *Schema) AppendPayload(dst, json []byte, _ string) ([]byte, error) {
 	return e.out, nil
 }
 
-// checkDefault returns an error if the default of f is not a value of its type.
-func checkDefault(f *field) *valueError {
-	e := encoder{budget: newBudget(0, 0), inDefault: true}
-	return e.value(f.typ, f.fallback, 0)
-}
-
 type encoder struct {
 	budget
 	// inDefault is set within a default, which is written as the underlying type of a logical type,

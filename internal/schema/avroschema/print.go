@@ -25,11 +25,13 @@ type printer struct {
 	defined map[fullName]bool
 	shallow bool // define no named type but the outermost
 	out     []byte
+
+	defaults encoder // checks all defaults on one budget
 }
 
 // format prints a schema in which the imported types appear by name.
 func format(root *node, s style, imported []fullName) string {
-	p := printer{style: s, defined: map[fullName]bool{}}
+	p := printer{style: s, defined: map[fullName]bool{}, defaults: encoder{budget: newBudget(0, 0), inDefault: true}}
 	for _, name := range imported {
 		p.defined[name] = true
 	}
@@ -162,7 +164,7 @@ func (p *printer) fieldAttributes(f field) {
 	if f.doc != nil {
 		p.member("doc", f.doc.Text)
 	}
-	if f.fallback != nil && (p.style != strict || checkDefault(&f) == nil) {
+	if f.fallback != nil && (p.style != strict || p.validDefault(&f)) {
 		p.key("default")
 		p.out = f.fallback.Append(p.out)
 	}
@@ -175,6 +177,8 @@ func (p *printer) fieldAttributes(f field) {
 	}
 	p.members(f.props)
 }
+
+func (p *printer) validDefault(f *field) bool { return p.defaults.value(f.typ, f.fallback, 0) == nil }
 
 func (p *printer) members(members []jsontree.Value) {
 	for i := range members {

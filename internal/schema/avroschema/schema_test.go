@@ -93,6 +93,7 @@ func TestSchemasThatRegistriesHold(t *testing.T) {
 		record("db-server.1public.Größe", member("länge", `"double"`, `"default":"NaN"`)),
 		`{"type":"error","name":"E","fields":[],"items":1,"doc":null}`,
 		`[]`,
+		chain(60, "a", "b"), // its defaults double in size with each level
 	} {
 		checkInvariants(t, mustParse(t, text))
 	}

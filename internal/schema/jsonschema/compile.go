@@ -22,9 +22,6 @@ type program struct {
 	root *validator.Schema
 	// negated accepts what root rejects. Below "not", the validator does not describe its errors.
 	negated *validator.Schema
-	// What the compatibility rules need to know of a subschema, and the validator does not keep.
-	connectBytes map[*validator.Schema]bool // it stands for Kafka Connect's bytes
-	defaults     map[*validator.Schema]bool // it has a default, even if beside a $ref
 
 	steps        int           // that are left
 	backtracking time.Duration // that has been spent in patterns
@@ -36,7 +33,7 @@ func compile(text string, tree *jsontree.Value, imports []schema.Import) (*progr
 	if err != nil {
 		return nil, err
 	}
-	p := &program{connectBytes: map[*validator.Schema]bool{}, defaults: map[*validator.Schema]bool{}}
+	p := &program{}
 	var subschemas []*validator.Schema
 	c := p.newCompiler(l, &subschemas)
 	negated := map[string]any{"not": map[string]any{"$ref": rootURL}}
@@ -70,16 +67,10 @@ func (p *program) newCompiler(l *loader, subschemas *[]*validator.Schema) *valid
 		Compile: func(ctx *validator.CompilerContext, keywords map[string]any) (validator.SchemaExt, error) {
 			s := ctx.Enqueue(nil)
 			*subschemas = append(*subschemas, s)
-			if keywords["connect.type"] == "bytes" {
-				p.connectBytes[s] = true
-			}
-			if _, ok := keywords["default"]; ok {
-				p.defaults[s] = true
-			}
 			if s.MultipleOf != nil && s.MultipleOf.Sign() <= 0 {
 				return nil, fmt.Errorf("at %s: multipleOf must be greater than 0", s.Location)
 			}
-			return nil, nil
+			return p.extend(s, keywords), nil
 		},
 	})
 	return c

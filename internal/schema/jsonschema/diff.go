@@ -23,7 +23,7 @@ func (s *Schema) diff(other schema.Schema, lenient bool) []schema.Incompatibilit
 	if !ok {
 		return []schema.Incompatibility{{Kind: "TYPE_CHANGED", Path: "#/", Message: writer + " is not a JSON Schema"}}
 	}
-	d := differ{programs: [2]*program{s.first, w.first}, lenient: lenient, shapes: shapes{}, verdicts: map[pair]*verdict{}}
+	d := differ{lenient: lenient, shapes: shapes{}, verdicts: map[pair]*verdict{}}
 	found := d.subschemas(s.first.root, w.first.root)
 	if d.exhausted() {
 		return []schema.Incompatibility{schema.TooComplex("#/")}
@@ -35,9 +35,8 @@ func (s *Schema) diff(other schema.Schema, lenient bool) []schema.Incompatibilit
 
 // A differ compares two schemas. Throughout, r is of the reader and w of the writer.
 type differ struct {
-	programs [2]*program
-	lenient  bool
-	shapes   shapes
+	lenient bool
+	shapes  shapes
 
 	verdicts map[pair]*verdict
 	// compatible lists the pairs that were found compatible, in that order.
@@ -100,7 +99,7 @@ func (d *differ) decide(r, w *shape) *finding {
 	case r.isCombined() || w.isCombined():
 		return d.combined(r, w)
 	case r.family() != w.family():
-		return d.typeChanged(r, w)
+		return typeChanged(r, w)
 	}
 	switch r.family() {
 	case "string":
@@ -121,16 +120,12 @@ func (d *differ) decide(r, w *shape) *finding {
 	return nil
 }
 
-func (d *differ) typeChanged(r, w *shape) *finding {
+func typeChanged(r, w *shape) *finding {
 	// Confluent's converter has written decimals both as strings and as numbers.
-	if d.isConnectBytes(r) && d.isConnectBytes(w) {
+	if extensionOf(r.s).connectBytes && extensionOf(w.s).connectBytes {
 		return nil
 	}
 	return reason("TYPE_CHANGED", "", "is %s in "+reader+" and %s in "+writer, r, w)
-}
-
-func (d *differ) isConnectBytes(s *shape) bool {
-	return d.programs[0].connectBytes[s.s] || d.programs[1].connectBytes[s.s]
 }
 
 // strict returns f unless the policy is lenient.

@@ -10,7 +10,7 @@ func (d *differ) combined(r, w *shape) *finding {
 	var found *finding
 	if r.isCombined() && w.isCombined() {
 		found = d.partByPart(r, w)
-	} else if found = d.typeChanged(r, w); found != nil {
+	} else if found = typeChanged(r, w); found != nil {
 		found = all(found, d.likelyCause(r, w))
 	}
 	if found == nil {

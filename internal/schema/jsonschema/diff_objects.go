@@ -16,7 +16,7 @@ func (d *differ) object(r, w *validator.Schema) *finding {
 	required, written := setOf(r.Required), setOf(w.Required)
 	var found []*finding
 	for _, name := range sortedKeys(r.Properties) {
-		needed := required[name] && !d.hasDefault(r.Properties[name])
+		needed := required[name] && !hasDefault(r.Properties[name])
 		var f *finding
 		if old := w.Properties[name]; old == nil {
 			f = d.propertyAdded(d.shapes.of(r.Properties[name]), w, name, required[name], needed)
@@ -49,8 +49,8 @@ func atProperty(name string, f *finding) *finding {
 	return within(pointerTo("properties", name), "."+name, f)
 }
 
-func (d *differ) hasDefault(s *validator.Schema) bool {
-	return s != nil && (d.programs[0].defaults[s] || d.programs[1].defaults[s] || d.hasDefault(s.Ref))
+func hasDefault(s *validator.Schema) bool {
+	return s != nil && (extensionOf(s).hasDefault || hasDefault(s.Ref))
 }
 
 // undeclared returns what s allows for a property that it does not declare.

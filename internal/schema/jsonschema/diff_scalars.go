@@ -2,16 +2,12 @@ package jsonschema
 
 import (
 	"cmp"
-	"encoding/json"
 	"maps"
 	"math/big"
 	"slices"
-	"strconv"
 	"strings"
 
 	validator "github.com/santhosh-tekuri/jsonschema/v6"
-
-	"github.com/moldau/moldau/internal/schema/jsontree"
 )
 
 // limit compares a keyword that is a lower or an upper bound; its name says which.
@@ -119,36 +115,7 @@ func allowedValues(s *validator.Schema) []string {
 	if s.Const != nil {
 		return []string{spell(*s.Const)}
 	}
-	values := make([]string, len(s.Enum.Values))
-	for i, v := range s.Enum.Values {
-		values[i] = spell(v)
-	}
-	return values
-}
-
-// spell returns a JSON text that is the same for equal values.
-func spell(v any) string {
-	var parts []string
-	switch v := v.(type) {
-	case string:
-		return string(jsontree.AppendString(nil, v))
-	case json.Number:
-		r, _ := new(big.Rat).SetString(string(v))
-		return decimal(r)
-	case bool:
-		return strconv.FormatBool(v)
-	case []any:
-		for _, item := range v {
-			parts = append(parts, spell(item))
-		}
-		return "[" + strings.Join(parts, ",") + "]"
-	case map[string]any:
-		for _, key := range sortedKeys(v) {
-			parts = append(parts, spell(key)+":"+spell(v[key]))
-		}
-		return "{" + strings.Join(parts, ",") + "}"
-	}
-	return "null"
+	return sortedKeys(extensionOf(s).enum)
 }
 
 func sortedKeys[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }

@@ -99,7 +99,7 @@ func (m shapes) facets(s *validator.Schema) (facets []*shape) {
 		add("string", s.MinLength != nil || s.MaxLength != nil || s.Pattern != nil)
 		add("number", cmp.Or(s.Minimum, s.Maximum, s.ExclusiveMinimum, s.ExclusiveMaximum, s.MultipleOf) != nil)
 	}
-	add(enumeration, s.Enum != nil || s.Const != nil)
+	add(enumeration, extensionOf(s).enum != nil || s.Const != nil)
 	add(negation, s.Not != nil)
 	add(conditional, s.If != nil)
 	add(allOf, len(s.AllOf) > 0, s.AllOf...)

@@ -67,9 +67,6 @@ func (p *program) charge(steps int) {
 // that reject a value by its type do so before their own format check.
 func (p *program) meter(s *validator.Schema) {
 	own := 1 + len(s.AllOf) + len(s.AnyOf) + len(s.OneOf) + (len(s.Required)+len(s.Dependencies)+len(s.DependentRequired)+len(s.DependentSchemas))/8
-	if s.Enum != nil {
-		own += len(s.Enum.Values) / 64
-	}
 	metered := validator.Format{Validate: func(any) error { return nil }}
 	if s.Format != nil {
 		metered = *s.Format

@@ -3,6 +3,7 @@ package jsonschema
 import (
 	"encoding/json"
 	"fmt"
+	"math/big"
 	"strconv"
 	"strings"
 
@@ -48,6 +49,31 @@ func moderate(number string) bool {
 		}
 	}
 	return len(number) <= numberDigitsMax
+}
+
+// spell returns a JSON text that is the same for equal values.
+func spell(v any) string {
+	var parts []string
+	switch v := v.(type) {
+	case string:
+		return string(jsontree.AppendString(nil, v))
+	case json.Number:
+		r, _ := new(big.Rat).SetString(string(v))
+		return decimal(r)
+	case bool:
+		return strconv.FormatBool(v)
+	case []any:
+		for _, item := range v {
+			parts = append(parts, spell(item))
+		}
+		return "[" + strings.Join(parts, ",") + "]"
+	case map[string]any:
+		for _, key := range sortedKeys(v) {
+			parts = append(parts, spell(key)+":"+spell(v[key]))
+		}
+		return "{" + strings.Join(parts, ",") + "}"
+	}
+	return "null"
 }
 
 // pointerTo returns the JSON pointer of a path.
