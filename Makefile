@@ -195,6 +195,9 @@ connectors-sql: ## Test the SQL sink against PostgreSQL and MariaDB, which it in
 schemas-pipeline: ## Run PostgreSQL capture, Streams and Parquet on Avro while columns are added; needs micromamba and Python
 	test/connect/objects/run.sh schemas
 
+schemas-avro: ## Compare Avro compatibility verdicts and stored schemas with Apache Avro for Java; needs a JDK and Maven
+	test/schemas/avro/run.sh
+
 schemas-clients: ## Exchange Avro, Protobuf and JSON Schema records with the Python and JavaScript clients of Confluent
 	test/schemas/clients/run.sh
 
