@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/topiclog"
 	"github.com/moldau/moldau/internal/worker/clients"
 )
 
@@ -19,7 +20,7 @@ func (cancel cancelOnWrite) OnProduceRecordUnbuffered(*kgo.Record, error) { canc
 func TestCancelledUpdateLeavesNoOpenTransaction(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	topic := Topic{
+	topic := topiclog.Topic{
 		Name: "configs", NewTopic: clients.NewTopic{Partitions: 1}, Logger: slog.New(slog.DiscardHandler),
 		Client: []kgo.Opt{kgo.SeedBrokers(embedded.Start(t).Addrs()...), kgo.WithHooks(cancelOnWrite(cancel))},
 	}
