@@ -30,7 +30,7 @@ help: ## List the targets
 build: ## Build bin/moldau
 	CGO_ENABLED=0 go build -trimpath -o $(BIN) ./cmd/moldau
 
-run: build ## Start a broker on 127.0.0.1:9092 with its data in a temporary directory
+run: build ## Start a broker on 127.0.0.1:9092 and the console on 127.0.0.1:8080, with temporary data
 	$(BIN) dev
 
 test: ## Run the Go tests in their short form, with invariant checks; needs only Go
@@ -44,6 +44,12 @@ lint: ## Run gofmt, go vet and staticcheck, and type-check for macOS and Windows
 
 lint-python: ## Run ruff and mypy on the Python files added since the first release
 	./.ci/lint-python
+
+lint-web: ## Type-check and lint the console, and check that its bundle is current; needs Node.js
+	./.ci/lint-web
+
+console: ## Rebuild the console's bundle, which is committed; needs Node.js
+	cd internal/console/web && npm ci --no-audit --no-fund --ignore-scripts && npm run types && npm run format && npm run build
 
 docs: ## Regenerate the pages that come from tables in the code
 	go generate ./internal/cli ./internal/config ./internal/handler ./internal/metrics

@@ -1,0 +1,24 @@
+const lineBytes = 16;
+
+/** Shows bytes as hexdump -C does. */
+export function hexDump(base64: string): string {
+  const data = atob(base64);
+  const lines: string[] = [];
+  for (let at = 0; at < data.length; at += lineBytes) {
+    const part = data.slice(at, at + lineBytes);
+    lines.push(
+      `${at.toString(16).padStart(4, "0")}  ${hex(part).padEnd(lineBytes * 3)} ${part.replace(/[^ -~]/g, ".")}`,
+    );
+  }
+  return lines.join("\n");
+}
+
+/** Spells a string of bytes, as atob returns it. */
+export function hex(data: string): string {
+  return Array.from(data, (c) => c.charCodeAt(0).toString(16).padStart(2, "0")).join(" ");
+}
+
+/** Reads bytes as UTF-8, with a replacement character for what is not. */
+export function utf8(base64: string): string {
+  return new TextDecoder().decode(Uint8Array.from(atob(base64), (c) => c.charCodeAt(0)));
+}

@@ -1,0 +1,122 @@
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { api, body, type Api } from "../../api/client";
+import { subjectsQuery } from "../../api/registry";
+import { useCommand, useSession } from "../../api/session";
+import { oneLine, prettify } from "../../lib/json";
+import { quote, type Flag } from "../../lib/shell";
+import { Pairs, SelectField, TextArea, TextField, type Option, type Pair } from "../../ui/controls";
+import { Change } from "../../ui/Dialog";
+import type { Row } from "./reading";
+
+/** A key or a value as it is typed. */
+interface Draft {
+  encoding: "text" | "base64" | "schema" | "null";
+  text: string;
+}
+
+function draftOf(payload: Api["Payload"] | null): Draft {
+  if (payload === null) return { encoding: "null", text: "" };
+  if (payload.format === "binary") return { encoding: "base64", text: payload.base64 };
+  return payload.schema_id === null
+    ? { encoding: "text", text: payload.text }
+    : { encoding: "schema", text: prettify(payload.text) };
+}
+
+/** The fields of a record, in the API and in the input of moldau put, for its key or its value. */
+function fields(part: "key" | "value", { encoding, text }: Draft) {
+  return encoding === "base64" ? { [`${part}_base64`]: text.trim() } : { [part]: encoding === "null" ? null : text };
+}
+
+function encodings(subject: string, subjects: string[], draft: Draft): Option[] {
+  const schema: Option[] =
+    subjects.includes(subject) || draft.encoding === "schema" ? [["schema", `JSON, encoded with ${subject}`]] : [];
+  return [...schema, ["text", "Text or JSON, as typed"], ["base64", "Base64"], ["null", "Null"]];
+}
+
+/** Writes one record, which starts as a copy of original if that is given. */
+export function Produce({ topic, original }: { topic: string; original?: Row }) {
+  const command = useCommand();
+  const subjects = useQuery({ ...subjectsQuery, enabled: useSession().registry }).data ?? [];
+  const [typedKey, setKey] = useState(original && draftOf(original.key));
+  const [typedValue, setValue] = useState(original && draftOf(original.value));
+  const [pairs, setPairs] = useState<Pair[]>(
+    original?.headers.filter((h) => h.value?.format !== "binary").map((h) => [h.name, h.value?.text ?? ""]) ?? [],
+  );
+  const [partition, setPartition] = useState("");
+  const blank = (subject: string): Draft => ({ encoding: subjects.includes(subject) ? "schema" : "text", text: "" });
+  const [key, value] = [typedKey ?? blank(`${topic}-key`), typedValue ?? blank(`${topic}-value`)];
+  const keyed = key.encoding !== "null" && key.text !== "";
+  const [keySchema, valueSchema] = [keyed && key.encoding === "schema", value.encoding === "schema"];
+
+  const record = {
+    ...(keyed && fields("key", key)),
+    ...fields("value", value),
+    ...(pairs.length > 0 && { headers: pairs.map(([name, text]) => ({ name, value: text })) }),
+    ...(partition !== "" && { partition: Number(partition) }),
+  };
+  const run = async () => {
+    const schemas = { ...(keySchema && { key_schema: {} }), ...(valueSchema && { value_schema: {} }) };
+    const [written] = (
+      await body(api.POST("/topics/{topic}/records", { params: { path: { topic } }, body: { ...record, ...schemas } }))
+    ).records;
+    if (!written || written.error) throw new Error(written?.error);
+    return `Wrote offset ${written.offset} of partition ${written.partition}`;
+  };
+  const flags: Flag[] = [
+    ["-p", partition],
+    ["--key-schema", keySchema && `${topic}-key`],
+    ["--schema", valueSchema && `${topic}-value`],
+  ];
+  const put =
+    "value_base64" in record || "key_base64" in record || value.encoding === "null"
+      ? `printf '%s\\n' ${quote(JSON.stringify(record))} | ${command("put", [topic], [["-f", "json"], ...flags])}`
+      : command(
+          "put",
+          [topic, valueSchema ? oneLine(value.text) : value.text],
+          [["--key", keyed && key.text], ...pairs.map((pair): Flag => ["-H", pair.join("=")]), ...flags],
+        );
+  return (
+    <Change title={`Produce to ${topic}`} verb="Produce" wide run={run} command={put}>
+      <div className="fields">
+        <TextField
+          label="Key"
+          placeholder="None"
+          disabled={key.encoding === "null"}
+          value={key.text}
+          onChange={(text) => setKey({ ...key, text })}
+        />
+        <SelectField
+          label="Key format"
+          options={encodings(`${topic}-key`, subjects, key)}
+          value={key.encoding}
+          onChange={(encoding) => setKey({ ...key, encoding } as Draft)}
+        />
+      </div>
+      <TextArea
+        label="Value"
+        rows={9}
+        disabled={value.encoding === "null"}
+        value={value.text}
+        onChange={(text) => setValue({ ...value, text })}
+      />
+      <div className="fields">
+        <SelectField
+          label="Value format"
+          options={encodings(`${topic}-value`, subjects, value)}
+          value={value.encoding}
+          onChange={(encoding) => setValue({ ...value, encoding } as Draft)}
+        />
+        <TextField
+          label="Partition"
+          type="number"
+          min={0}
+          placeholder="By the key"
+          value={partition}
+          onChange={setPartition}
+        />
+      </div>
+      <Pairs noun="header" pairs={pairs} onChange={setPairs} />
+    </Change>
+  );
+}

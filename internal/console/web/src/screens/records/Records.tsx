@@ -1,0 +1,183 @@
+import { Inbox, SearchX } from "lucide-react";
+import { useState, type ReactNode } from "react";
+import type { Api } from "../../api/client";
+import { useCommand } from "../../api/session";
+import { count, plural, sentence, timestamp } from "../../lib/format";
+import { hex } from "../../lib/hex";
+import { useAddress } from "../../lib/search";
+import { Badge, Card, Empty, Notice, Warnings } from "../../ui/basics";
+import { Command, Json } from "../../ui/Code";
+import { Button } from "../../ui/controls";
+import { Failure, Skeleton } from "../../ui/Loaded";
+import { Table, type Column } from "../../ui/Table";
+import { usePages, useTail, type Reading, type Row, type Selection } from "./reading";
+import { isJson, RecordPanel } from "./RecordPanel";
+import { Toolbar } from "./Toolbar";
+
+export function Records({ topic }: { topic: Api["TopicDetail"] }) {
+  const [{ from, partition, filter, live, record }, change] = useAddress();
+  const [refreshes, setRefreshes] = useState(0);
+  const selection = { from, partition, filter };
+  const List = live ? LiveList : PagedList;
+  return (
+    <>
+      <Toolbar key={`${from} ${filter}`} topic={topic} onRefresh={() => setRefreshes(refreshes + 1)} />
+      <div className="browser">
+        <Card>
+          <List key={JSON.stringify([selection, refreshes])} topic={topic.name} selection={selection} />
+        </Card>
+        {record && <RecordPanel key={record} topic={topic} place={record} onClose={() => change({ record: "" })} />}
+      </div>
+    </>
+  );
+}
+
+interface ListProps {
+  topic: string;
+  selection: Selection;
+}
+
+function PagedList({ topic, selection }: ListProps) {
+  const { reading, error, busy, complete, more, stop } = usePages(topic, selection);
+  const command = useCommand();
+  const empty = () => {
+    if (error) return <Failure error={error} />;
+    if (busy) return <Skeleton />;
+    if (selection.filter)
+      return (
+        <Empty
+          icon={SearchX}
+          tone="neutral"
+          title={complete ? "No record matches" : "No match so far"}
+          text={`The filter has looked at ${plural(reading.scanned, "record")}.`}
+        />
+      );
+    return (
+      <Empty
+        icon={Inbox}
+        title={complete && reading.warnings.length === 0 ? "No records here" : "No records were read"}
+        text="Write one with Produce, or from a terminal."
+      >
+        <Command text={command("put", [topic, "hello"])} />
+      </Empty>
+    );
+  };
+  return (
+    <RecordTable reading={reading} error={error} empty={empty()} filtered={Boolean(selection.filter)}>
+      {busy ? (
+        <Button label="Stop" onClick={stop} />
+      ) : complete ? (
+        <span className="muted">No more records</span>
+      ) : (
+        <Button label={selection.filter ? "Keep searching" : "Load more"} onClick={more} />
+      )}
+    </RecordTable>
+  );
+}
+
+function LiveList({ topic, selection }: ListProps) {
+  const { reading, connected, error } = useTail(topic, selection);
+  const empty = error ? (
+    <Failure error={error} />
+  ) : (
+    <Empty icon={Inbox} title="Waiting for records" text="New records appear here as they are written." />
+  );
+  return (
+    <RecordTable reading={reading} error={error} empty={empty} filtered={Boolean(selection.filter)}>
+      {reading.skipped > 0 && <span className="muted">Skipped {count(reading.skipped)} to keep up</span>}
+      <Badge dot tone={connected ? "good" : error ? "bad" : "warn"}>
+        {connected ? "Following" : error ? "Stopped" : "Connecting"}
+      </Badge>
+    </RecordTable>
+  );
+}
+
+const hexPreviewBytes = 48;
+/** More than a cell can show. */
+const previewChars = 240;
+
+function Preview({ payload }: { payload: Api["Payload"] | null }) {
+  if (payload === null) return <code className="muted">null</code>;
+  if (payload.format === "binary")
+    return <code className="muted">{hex(atob(payload.base64).slice(0, hexPreviewBytes))}</code>;
+  const text = payload.text.slice(0, previewChars);
+  return <code>{isJson(payload) ? <Json text={text} pretty={false} /> : text}</code>;
+}
+
+function place({ partition, offset }: Row): string {
+  return `${partition}:${offset}`;
+}
+
+interface RecordTableProps {
+  reading: Reading;
+  error: Error | null;
+  empty: ReactNode;
+  filtered: boolean;
+  /** The end of the footer. */
+  children: ReactNode;
+}
+
+function RecordTable({
+  reading: { records, scanned, warnings, filterErrors, firstFilterError },
+  error,
+  empty,
+  filtered,
+  children,
+}: RecordTableProps) {
+  const [{ record: selected }, change] = useAddress();
+  const [today] = useState(() => timestamp(Date.now()).slice(0, 11));
+  const allToday = records.every((r) => timestamp(r.timestamp_ms).startsWith(today));
+  const columns: Column<Row>[] = [
+    {
+      title: "Time",
+      width: allToday ? 120 : 200,
+      cell: (r) => <time className="muted">{timestamp(r.timestamp_ms).slice(allToday ? today.length : 0)}</time>,
+    },
+    { title: "Partition", width: 80, end: true, cell: (r) => r.partition },
+    {
+      title: "Offset",
+      width: 96,
+      end: true,
+      cell: (r) => (
+        <button type="button" className="link" aria-label={`Open offset ${r.offset} of partition ${r.partition}`}>
+          {r.offset}
+        </button>
+      ),
+    },
+    { title: "Key", width: selected ? 110 : 170, cell: (r) => <Preview payload={r.key} /> },
+    { title: "Value", cell: (r) => <Preview payload={r.value} /> },
+  ];
+  const notices = warnings.length > 0 || filterErrors > 0 || (error && records.length > 0);
+  return (
+    <>
+      {notices && (
+        <div className="card-body stack">
+          <Warnings warnings={warnings} />
+          {filterErrors > 0 && (
+            <Notice tone="warn" title={`The filter could not be evaluated for ${plural(filterErrors, "record")}`}>
+              {sentence(firstFilterError)}
+            </Notice>
+          )}
+          {error && records.length > 0 && <Notice tone="bad">{sentence(error.message)}</Notice>}
+        </div>
+      )}
+      <Table
+        label="Records"
+        columns={columns}
+        rows={records}
+        rowKey={place}
+        empty={empty}
+        onOpen={(r) => change({ record: place(r) })}
+        isSelected={(r) => place(r) === selected}
+      />
+      <footer className="row">
+        <span className="grow muted">
+          {filtered
+            ? `${plural(records.length, "record")} shown of ${count(scanned)} scanned`
+            : plural(records.length, "record")}
+        </span>
+        {children}
+      </footer>
+    </>
+  );
+}

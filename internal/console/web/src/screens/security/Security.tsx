@@ -1,0 +1,17 @@
+import { useQuery } from "@tanstack/react-query";
+import { clusterQuery } from "../../api/queries";
+import { Page, Tabs } from "../../ui/Page";
+import { Acls } from "./Acls";
+import { Quotas } from "./Quotas";
+import { Users } from "./Users";
+
+export function Security() {
+  const rights = useQuery(clusterQuery).data?.rights;
+  return (
+    <Page title="Security">
+      <Tabs
+        tabs={{ Users: <Users rights={rights} />, ACLs: <Acls rights={rights} />, Quotas: <Quotas rights={rights} /> }}
+      />
+    </Page>
+  );
+}
