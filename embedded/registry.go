@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"maps"
 	"net"
@@ -14,11 +15,13 @@ import (
 	"github.com/moldau/moldau/internal/certs"
 	"github.com/moldau/moldau/internal/clientsec"
 	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/inproc"
 	"github.com/moldau/moldau/internal/registry"
 )
 
 // SchemaRegistry adds a schema registry with Confluent's REST API, at [Cluster.SchemaRegistryURL]. It
-// creates its topic _schemas at the first request.
+// creates its topic _schemas at the first request. The brokers use it for topics that set
+// schema.key.validation or schema.value.validation.
 //
 // With [TLS] it speaks HTTPS, and clients must trust the authority that [Cluster.ClientProperties] has
 // in ssl.truststore.certificates. With [User], requests need a user's password by basic authentication,
@@ -66,8 +69,26 @@ func (c *Cluster) startRegistry(o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	c.registry.service, err = registry.Start(l, cfg)
-	return err
+	if c.registry.service, err = registry.Start(l, cfg); err != nil {
+		return err
+	}
+	return c.connectRegistry(o)
+}
+
+// connectRegistry tells the nodes how to reach the registry, for the contracts of topics.
+func (c *Cluster) connectRegistry(o *options) error {
+	add := func(name, value string) { c.inner.Settings = append(c.inner.Settings, inproc.Settings(name, value)...) }
+	add("schema.registry.url", c.registry.service.URL())
+	if len(o.passwords) > 0 {
+		o.passwords[ownUser] = rand.Text() // a super user
+		add("schema.registry.basic.auth.user.info", ownUser+":"+o.passwords[ownUser])
+	}
+	if !o.tls {
+		return nil
+	}
+	caFile := filepath.Join(c.registry.dir, "ca.pem")
+	add("schema.registry.ssl.ca.location", caFile)
+	return os.WriteFile(caFile, []byte(c.authority), 0o600)
 }
 
 func (r *schemaRegistry) writePair() (certFile, keyFile string, err error) {

@@ -195,7 +195,22 @@ func explainRejection(topic string, cause error, suspects []*delivery, configs m
 				d.at, d.timestamp.UnixMilli(), timeText(d.timestamp.UnixMilli()), topic, limit, configs[limit], admin.ErrorName(cause))
 		}
 	}
+	if contract := contractOf(configs); contract != "" && errors.Is(cause, kerr.InvalidRecord) {
+		return fmt.Errorf("the batch that begins with %v breaks the contract of topic %q, %s (%s); encode records with a schema of its subject: --schema %[2]s-value, or --key-schema %[2]s-key",
+			suspects[0].at, topic, contract, admin.ErrorName(cause))
+	}
 	return fmt.Errorf("the batch that begins with %v was rejected: %w", suspects[0].at, admin.TopicError(topic, cause, ""))
+}
+
+// contractOf returns the configs with which a topic demands schemas, or "".
+func contractOf(configs map[string]string) string {
+	var set []string
+	for _, name := range []string{"schema.key.validation", "schema.value.validation"} {
+		if value := configs[name]; value != "" && value != "none" {
+			set = append(set, name+"="+value)
+		}
+	}
+	return strings.Join(set, " and ")
 }
 
 // recordOverhead is about what a batch of one record takes besides the key, value and headers.
