@@ -88,6 +88,7 @@ var packages = map[string]rule{
 
 	"cmd/moldau":                   layer(10),
 	"internal/cli":                 layer(9),
+	"internal/demo":                layer(8),
 	"internal/broker":              layer(8),
 	"internal/api":                 layer(6),
 	"internal/console":             layer(7),

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -10,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"text/template"
 
 	"github.com/spf13/cobra"
 
@@ -21,13 +22,14 @@ const devHost = "127.0.0.1"
 
 // devFlags are those of dev.
 type devFlags struct {
-	port     int
-	httpPort int
-	nodes    int
-	data     string
-	secure   bool
-	security *devSecurity // set if secure is, once the data directory is known
-	connect  devConnectFlags
+	port              int
+	httpPort          int
+	nodes             int
+	data              string
+	secure            bool
+	security          *devSecurity // set if secure is, once the data directory is known
+	connect, registry devServiceFlags
+	demo              bool
 	configFlags
 	logs logFlags
 }
@@ -38,8 +40,9 @@ func (p *Program) dev() *cobra.Command {
 		Use:   "dev",
 		Short: "Run a broker on this machine, no configuration needed",
 		Long: `Run a broker for development at 127.0.0.1:9092. Its data is in a temporary directory that is deleted
-on exit, unless --data names a directory to keep it in. A Connect worker listens at 127.0.0.1:8083
-and starts at its first request.
+on exit, unless --data names a directory to keep it in. The web console is at
+127.0.0.1:8080. A schema registry listens at 127.0.0.1:8081 and a Connect worker at 127.0.0.1:8083;
+each starts at its first request. --demo fills the cluster with a running shop to look around in.
 
 --nodes 3 runs a cluster of three processes. The brokers listen on --port and the ports after it,
 which must be free. The controllers take the next free ports. It prints the commands that kill a node
@@ -48,57 +51,70 @@ and bring it back: SIGUSR1 makes dev start the nodes that have exited.
 --secure generates a CA, a certificate and the user admin, turns on TLS, SCRAM and ACLs, and prints
 the settings for clients. With --data, the CA and the password stay the same from run to run.`,
 		Args: names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			outliveReaders()
-			logger, level, err := flags.logs.logger(p)
-			if err != nil {
-				return err
-			}
-			if err := flags.check(); err != nil {
-				return err
-			}
-			dir, remove, err := flags.dataDir()
-			if err != nil {
-				return err
-			}
-			defer remove()
-			if flags.secure {
-				if flags.security, err = openDevSecurity(dir); err != nil {
-					return err
-				}
-			}
-			p := p.apart()
-			connect, ctx := p.newDevWorker(cmd.Context(), &flags, logger)
-			defer connect.stop()
-			if flags.nodes > 1 {
-				return p.devCluster(ctx, &flags, dir, connect)
-			}
-			cfg, err := flags.loadSingle(p, dir)
-			if err != nil {
-				return err
-			}
-			used := hasFiles(cfg.LogDirs[0])
-			err = p.serve(ctx, cfg, logger, level, func(b Broker) error {
-				addrs := []string{b.Addr()}
-				stays := cfg.LogDirs[0] != flags.logDir(dir) || flags.data != ""
-				return p.printWelcome(flags.security, addrs, []string{b.HTTPURL()}, connect.start(addrs, used), strings.Join(cfg.LogDirs, ", "), stays)
-			})
-			if errors.Is(err, syscall.EADDRINUSE) {
-				err = fmt.Errorf("%w; choose another port with --port", err)
-			}
-			return err
-		}),
+		RunE: run(func(cmd *cobra.Command, _ []string) error { return p.apart().runDev(cmd.Context(), &flags) }),
 	}
 	cmd.Flags().IntVar(&flags.port, "port", 9092, "port to listen on; 0 picks a free one")
-	cmd.Flags().IntVar(&flags.httpPort, "http-port", httpPortAuto, "port for metrics and health checks; 0 picks a free one, and -1 takes 8080 or the next free one")
+	cmd.Flags().IntVar(&flags.httpPort, "http-port", httpPortAuto, "port for the console, metrics and health checks; 0 picks a free one, and -1 takes 8080 or the next free one")
 	cmd.Flags().IntVar(&flags.nodes, "nodes", 1, "number of nodes: 1, 3 or 5")
 	cmd.Flags().StringVar(&flags.data, "data", "", "data directory, which is kept on exit")
 	_ = cmd.MarkFlagDirname("data")
 	cmd.Flags().BoolVar(&flags.secure, "secure", false, "require TLS, a login and ACLs, with generated credentials")
-	flags.connect.add(cmd)
+	cmd.Flags().BoolVar(&flags.demo, "demo", false, "run a made-up shop, with topics, schemas, groups, a queue, connectors and a Streams job")
+	flags.connect.add(cmd, "connect", "Connect worker", devConnectPort)
+	flags.registry.add(cmd, "registry", "schema registry", devRegistryPort)
 	flags.addOverrides(cmd)
 	flags.logs.add(cmd, "warn")
 	return cmd
+}
+
+func (p *Program) runDev(ctx context.Context, flags *devFlags) error {
+	outliveReaders()
+	logger, level, err := flags.logs.logger(p)
+	if err != nil {
+		return err
+	}
+	if err := flags.check(); err != nil {
+		return err
+	}
+	dir, remove, err := flags.dataDir()
+	if err != nil {
+		return err
+	}
+	defer remove()
+	if flags.secure {
+		if flags.security, err = openDevSecurity(dir); err != nil {
+			return err
+		}
+	}
+	services, ctx := p.newDevServices(ctx, flags, logger)
+	defer services.stop()
+	nodes := *p
+	nodes.Environ = slices.Concat(flags.security.nodeEnviron(), p.Environ)
+	if flags.nodes > 1 {
+		return nodes.devCluster(ctx, flags, dir, services)
+	}
+	return nodes.devSingle(ctx, flags, dir, services, level)
+}
+
+// devSingle runs one node, in this process, until ctx is done.
+func (p *Program) devSingle(ctx context.Context, flags *devFlags, dir string, services *devServices, level *slog.LevelVar) error {
+	settings := flags.singleSettings(dir)
+	cfg, err := flags.loadSingle(p, slices.Concat(settings, services.nodeSettings(p, settings)))
+	if err != nil {
+		return err
+	}
+	used := hasFiles(cfg.LogDirs[0])
+	err = p.serve(ctx, cfg, services.logger, level, func(b Broker) error {
+		addrs := []string{b.Addr()}
+		return p.printWelcome(flags, devPlaces{
+			brokers: addrs, http: []string{b.HTTPURL()}, console: cfg.Console.Listener != "", services: services.start(addrs, used),
+			dir: strings.Join(cfg.LogDirs, ", "), kept: cfg.LogDirs[0] != flags.logDir(dir) || flags.data != "",
+		})
+	})
+	if errors.Is(err, syscall.EADDRINUSE) {
+		err = fmt.Errorf("%w; choose another port with --port", err)
+	}
+	return err
 }
 
 func (f *devFlags) check() error {
@@ -114,7 +130,10 @@ func (f *devFlags) check() error {
 	if err := f.checkHTTPPort(); err != nil {
 		return err
 	}
-	return f.connect.check()
+	if f.demo && f.registry.off {
+		return usagef("--demo needs the schema registry; leave out --no-registry")
+	}
+	return errors.Join(f.connect.check(), f.registry.check())
 }
 
 // dataDir returns the directory of the data and what to do with it at the end.
@@ -167,42 +186,3 @@ func devSetting(name, value string) config.Entry {
 }
 
 func devAddress(port int) string { return net.JoinHostPort(devHost, strconv.Itoa(port)) }
-
-var welcome = template.Must(template.New("welcome").Parse(`Moldau is ready at {{.Addr}}
-Data is in {{.Dir}}{{if .Stays}} and is kept on exit{{else}} and is deleted on exit (Ctrl-C){{end}}
-{{with .Metrics}}Metrics are at {{.}}
-{{end}}{{with .Connect}}Connect is at {{.}}; try moldau connect plugins{{$.URLFlag}}
-{{end}}{{if not .Secure}}
-  moldau   echo hello | moldau put words{{.Flag}} && moldau cat words -e{{.Flag}}
-  kcat     echo hello | kcat -b {{.Addr}} -t words -P && kcat -b {{.Addr}} -t words -C -e
-  Python   from confluent_kafka import Producer
-           p = Producer({"bootstrap.servers": "{{.Addr}}"}); p.produce("words", "hello"); p.flush()
-  Go       client, err := kgo.NewClient(kgo.SeedBrokers({{.Seeds}}), kgo.ConsumeTopics("words"))
-{{end}}`))
-
-// printWelcome says where the brokers are and how to talk to them.
-func (p *Program) printWelcome(security *devSecurity, addrs, httpURLs []string, connectURL, dir string, stays bool) error {
-	addr, flag := strings.Join(addrs, ","), ""
-	if !p.isDefaultTarget(addr) { // the current context may be a cluster in production
-		flag = " -b " + addr
-	}
-	urlFlag := ""
-	if connectURL != p.defaultConnectURL() {
-		urlFlag = " --url " + connectURL
-	}
-	if security != nil {
-		if err := security.writeClientFiles(addr); err != nil {
-			return fmt.Errorf("cannot write the settings for clients: %w", err)
-		}
-	}
-	err := welcome.Execute(p.Stdout, struct {
-		Addr, Seeds, Dir, Flag, Metrics, Connect, URLFlag string
-		Stays, Secure                                     bool
-	}{addr, quotedList(addrs), dir, flag, metricsURLs(httpURLs), connectURL, urlFlag, stays, security != nil})
-	if err != nil || security == nil {
-		return err
-	}
-	return security.printClients(p.Stdout, addrs)
-}
-
-func quotedList(addrs []string) string { return `"` + strings.Join(addrs, `", "`) + `"` }

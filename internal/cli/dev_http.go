@@ -33,8 +33,7 @@ func firstHTTPPort(kafkaPorts []int) int {
 }
 
 // loadSingle returns the configuration of a single node.
-func (f *devFlags) loadSingle(p *Program, dir string) (*config.Broker, error) {
-	settings := f.singleSettings(dir)
+func (f *devFlags) loadSingle(p *Program, settings []config.Entry) (*config.Broker, error) {
 	if f.httpPort != httpPortAuto {
 		return f.load(p, append(settings, devSetting(httpListener, devAddress(f.httpPort))))
 	}

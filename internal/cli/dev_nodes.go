@@ -28,8 +28,9 @@ import (
 // devNode is one node of a cluster of dev, a process of this program.
 type devNode struct {
 	id       int
-	addr     string         // for clients
-	httpURL  string         // "" without an HTTP listener
+	addr     string // for clients
+	httpURL  string // "" without an HTTP listener
+	console  bool
 	defaults []config.Entry // which the user may override
 	settings []config.Entry // which nobody may
 	cmd      *exec.Cmd
@@ -166,7 +167,7 @@ func (n *devNode) run(started chan<- error, ended chan<- endedNode) {
 }
 
 // planNodes lays out the cluster and checks the configuration of each node.
-func (p *Program) planNodes(ctx context.Context, flags *devFlags, dir string) ([]*devNode, error) {
+func (p *Program) planNodes(ctx context.Context, flags *devFlags, dir string, services *devServices) ([]*devNode, error) {
 	ports, err := p.controllerPorts(ctx, flags.port, flags.nodes)
 	if err != nil {
 		return nil, err
@@ -180,6 +181,7 @@ func (p *Program) planNodes(ctx context.Context, flags *devFlags, dir string) ([
 		return nil, err
 	}
 	for i, n := range nodes {
+		n.defaults = append(n.defaults, services.nodeSettings(p, slices.Concat(n.defaults, n.settings))...)
 		n.defaults = append(n.defaults, devSetting(httpListener, devAddress(httpPorts[i])))
 		cfg, err := flags.load(p, slices.Concat(n.defaults, n.settings))
 		if err != nil {
@@ -188,16 +190,16 @@ func (p *Program) planNodes(ctx context.Context, flags *devFlags, dir string) ([
 		if flags.overridesHTTP() && cfg.HTTP.Address != "" {
 			return nil, usagef("--override %s: with --nodes it can only be empty, for no HTTP; choose the ports with --http-port", httpListener)
 		}
-		n.httpURL = httpURL(cfg.HTTP)
+		n.httpURL, n.console = httpURL(cfg.HTTP), cfg.Console.Listener != ""
 	}
 	return nodes, nil
 }
 
 // devCluster runs the nodes until ctx is done or none is left. One that ends is reported and the others go on; before all
 // are there it ends them too.
-func (p *Program) devCluster(ctx context.Context, flags *devFlags, dir string, connect *devWorker) error {
+func (p *Program) devCluster(ctx context.Context, flags *devFlags, dir string, services *devServices) error {
 	used := hasFiles(filepath.Join(dir, "node1"))
-	nodes, err := p.planNodes(ctx, flags, dir)
+	nodes, err := p.planNodes(ctx, flags, dir, services)
 	if err != nil {
 		return err
 	}
@@ -215,7 +217,8 @@ func (p *Program) devCluster(ctx context.Context, flags *devFlags, dir string, c
 		c.addrs, c.httpURLs = append(c.addrs, n.addr), append(c.httpURLs, n.httpURL)
 	}
 	return c.run(ctx, func() error {
-		if err := p.printWelcome(flags.security, c.addrs, c.httpURLs, connect.start(c.addrs, used), dir, flags.data != ""); err != nil {
+		at := devPlaces{brokers: c.addrs, http: c.httpURLs, console: nodes[0].console, services: services.start(c.addrs, used), dir: dir, kept: flags.data != ""}
+		if err := p.printWelcome(flags, at); err != nil {
 			return err
 		}
 		return printFailureHelp(p.Stdout, nodes)

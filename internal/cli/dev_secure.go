@@ -38,7 +38,7 @@ const (
 )
 
 // devSecurity is the directory of credentials of dev --secure, which only its owner can read. Nodes
-// get the paths of secrets, never their values. A nil devSecurity is dev without security.
+// never get a secret as an argument. A nil devSecurity is dev without security.
 type devSecurity struct {
 	dir      string
 	password string
@@ -140,6 +140,14 @@ func (s *devSecurity) nodeSettings(clustered bool) []config.Entry {
 			devSetting("listener.security.protocol.map", "SASL_SSL:SASL_SSL,CONTROLLER:SSL"))
 	}
 	return settings
+}
+
+// nodeEnviron has the nodes' login to the schema registry, which other users must not see in ps.
+func (s *devSecurity) nodeEnviron() []string {
+	if s == nil {
+		return nil
+	}
+	return []string{"MOLDAU_SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO=" + devAdmin + ":" + s.password}
 }
 
 // clientSettings returns those of dev's own clients, which log in as the admin.

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -134,9 +135,12 @@ func (s *Server) Stop(ctx context.Context) error {
 
 // ListenNext listens on the first free port of host from port upwards. It is for conveniences of
 // `moldau dev`, which must not fail because another program has their usual port.
-func ListenNext(host string, port int) (l net.Listener, err error) {
+func ListenNext(host string, port int, except ...int) (l net.Listener, err error) {
 	const attempts = 100
 	for p := port; p < port+attempts; p++ {
+		if slices.Contains(except, p) {
+			continue
+		}
 		if l, err = net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(p))); err == nil {
 			return l, nil
 		}

@@ -1,0 +1,190 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/httpserver"
+)
+
+// devServiceFlags place one of the services that dev runs beside the brokers.
+type devServiceFlags struct {
+	name, noun string // in flags, and in sentences
+	usualPort  int
+	port       int
+	off        bool
+}
+
+func (f *devServiceFlags) add(cmd *cobra.Command, name, noun string, usualPort int) {
+	f.name, f.noun, f.usualPort = name, noun, usualPort
+	cmd.Flags().IntVar(&f.port, name+"-port", httpPortAuto, fmt.Sprintf("port of the %s; 0 picks a free one, and -1 takes %d or the next free one", noun, usualPort))
+	cmd.Flags().BoolVar(&f.off, "no-"+name, false, "run no "+noun)
+}
+
+func (f *devServiceFlags) check() error {
+	if f.port < httpPortAuto || f.port > math.MaxUint16 {
+		return usagef("--%s-port %d: it must be between 0 and %d", f.name, f.port, math.MaxUint16)
+	}
+	return nil
+}
+
+// listen returns nil if the service is off or has no port, which does not stop the brokers.
+func (f *devServiceFlags) listen(reserved []int, logger *slog.Logger) (l net.Listener) {
+	var err error
+	switch {
+	case f.off:
+	case f.port == httpPortAuto:
+		l, err = httpserver.ListenNext(devHost, f.usualPort, reserved...)
+	default:
+		l, err = net.Listen("tcp", devAddress(f.port))
+	}
+	if err != nil {
+		logger.Warn("running without a "+f.noun, "err", fmt.Errorf("%w; choose another port with --%s-port", err, f.name))
+	}
+	return l
+}
+
+// reservedPorts returns the ports that flags and overrides name, and that are opened later.
+func (f *devFlags) reservedPorts() []int {
+	ports := []int{f.connect.port, f.registry.port}
+	for i := range f.nodes {
+		if ports = append(ports, f.port+i); f.httpPort > 0 {
+			ports = append(ports, f.httpPort+i)
+		}
+	}
+	for _, match := range regexp.MustCompile(`:(\d+)`).FindAllStringSubmatch(strings.Join(f.overrides, " "), -1) {
+		port, _ := strconv.Atoi(match[1])
+		ports = append(ports, port)
+	}
+	return ports
+}
+
+// devServices are the clients of the brokers that dev runs itself: the schema registry, the Connect
+// worker and the demo. Their ports are opened before the brokers start, whose settings name them.
+// Their failures are logged, and never stop the brokers.
+type devServices struct {
+	p      *Program
+	flags  *devFlags
+	logger *slog.Logger
+
+	// Each is nil if its service is off.
+	registryListener, connectListener net.Listener
+
+	running context.Context // ends when the services are told to stop
+	cancel  context.CancelFunc
+
+	mu    sync.Mutex // held while the services start or stop
+	stops []func()   // in the order of starting
+}
+
+// newDevServices also returns the context for the brokers. It ends after ctx, once the services have
+// stopped, so that they can commit.
+func (p *Program) newDevServices(ctx context.Context, flags *devFlags, logger *slog.Logger) (*devServices, context.Context) {
+	s := &devServices{p: p, flags: flags, logger: logger}
+	s.registryListener = flags.registry.listen(append(flags.reservedPorts(), devConnectPort), logger)
+	s.connectListener = flags.connect.listen(flags.reservedPorts(), logger)
+	s.running, s.cancel = context.WithCancel(ctx)
+	brokers, stopBrokers := context.WithCancelCause(context.WithoutCancel(ctx))
+	context.AfterFunc(s.running, func() {
+		s.stop()
+		stopBrokers(context.Cause(s.running))
+	})
+	return s, brokers
+}
+
+// url returns the URL of a service's listener, or "" for nil.
+func (s *devServices) url(l net.Listener) string {
+	switch {
+	case l == nil:
+		return ""
+	case s.flags.secure:
+		return "https://" + l.Addr().String()
+	}
+	return "http://" + l.Addr().String()
+}
+
+// nodeSettings returns what tells a node where the services are, and turns its console on. Overrides can
+// ask for security that the console would get around, which is no reason for the node not to start.
+func (s *devServices) nodeSettings(p *Program, node []config.Entry) []config.Entry {
+	places, enable := s.places(), devSetting("console.enable", "true")
+	without := slices.Concat(node, places, []config.Entry{devSetting(httpListener, devAddress(0))})
+	if cfg, err := s.flags.load(p, without); err != nil || cfg.HTTP.Address == "" {
+		return places // the caller reports err
+	}
+	if _, err := s.flags.load(p, append(without, enable)); err != nil {
+		s.logger.Warn("running without the console", "err", err)
+		return places
+	}
+	return append(places, enable)
+}
+
+func (s *devServices) places() (settings []config.Entry) {
+	if url := s.url(s.connectListener); url != "" {
+		settings = append(settings, devSetting("console.connect.url", url))
+	}
+	if url := s.url(s.registryListener); url != "" {
+		settings = append(settings, devSetting("schema.registry.url", url))
+		if security := s.flags.security; security != nil {
+			settings = append(settings, devSetting("schema.registry.ssl.ca.location", security.path(devCAFile)))
+		}
+	}
+	return settings
+}
+
+// devURLs are those of the services that have started.
+type devURLs struct{ registry, connect string }
+
+// start starts the services on brokers that are ready. used says that those have data of an earlier run.
+func (s *devServices) start(brokers []string, used bool) (urls devURLs) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running.Err() == nil {
+		urls.registry = s.serve(s.registryListener, s.flags.registry.noun, func() (func(), error) { return s.startRegistry(brokers) })
+		urls.connect = s.serve(s.connectListener, s.flags.connect.noun, func() (func(), error) { return s.startConnect(brokers, used) })
+		if s.flags.demo {
+			s.stops = append(s.stops, s.startDemo(brokers, urls))
+		}
+	}
+	return urls
+}
+
+func (s *devServices) serve(l net.Listener, noun string, start func() (stop func(), err error)) (url string) {
+	if l == nil {
+		return ""
+	}
+	stop, err := start()
+	if err != nil {
+		s.logger.Warn("running without a "+noun, "err", err)
+		l.Close()
+		return ""
+	}
+	s.stops = append(s.stops, stop)
+	return s.url(l)
+}
+
+// stop returns when the services have stopped. It can be called more than once.
+func (s *devServices) stop() {
+	s.cancel()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, stop := range slices.Backward(s.stops) {
+		stop()
+	}
+	s.stops = nil
+	for _, l := range []net.Listener{s.registryListener, s.connectListener} {
+		if l != nil {
+			l.Close() // in case its service has never started
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"text/template"
+)
+
+// devPlaces say where the parts of a running dev are.
+type devPlaces struct {
+	brokers  []string
+	http     []string // a URL for each node, or ""
+	console  bool     // the nodes serve it
+	services devURLs
+	dir      string
+	kept     bool // dir outlasts dev
+}
+
+const welcome = `Moldau is ready at {{.Addr}}
+{{with .Console}}The console is at {{.}}{{if $.Demo}}; a shop is starting there{{end}}
+{{end}}Data is in {{.Dir}}{{if .Kept}} and is kept on exit{{else}} and is deleted on exit (Ctrl-C){{end}}
+{{with .Metrics}}Metrics are at {{.}}
+{{end}}{{with .Registry}}The schema registry is at {{.}}; try moldau schema ls{{$.RegistryFlag}}
+{{end}}{{with .Connect}}Connect is at {{.}}; try moldau connect plugins{{$.URLFlag}}
+{{end}}{{if not .Secure}}
+  moldau   echo hello | moldau put words{{.Flag}} && moldau cat words -e{{.Flag}}
+  kcat     echo hello | kcat -b {{.Addr}} -t words -P && kcat -b {{.Addr}} -t words -C -e
+  Python   from confluent_kafka import Producer
+           p = Producer({"bootstrap.servers": "{{.Addr}}"}); p.produce("words", "hello"); p.flush()
+  Go       client, err := kgo.NewClient(kgo.SeedBrokers({{.Seeds}}), kgo.ConsumeTopics("words"))
+{{end}}`
+
+// printWelcome says where the brokers are and how to talk to them.
+func (p *Program) printWelcome(flags *devFlags, at devPlaces) error {
+	addr := strings.Join(at.brokers, ",")
+	facts := map[string]any{
+		"Addr": addr, "Seeds": quotedList(at.brokers), "Dir": at.dir, "Kept": at.kept, "Secure": flags.secure, "Demo": flags.demo,
+		"Console": "", "Metrics": metricsURLs(at.http), "Registry": at.services.registry, "Connect": at.services.connect,
+		"Flag":         flagUnless(p.isDefaultTarget(addr), "-b", addr), // the current context may be a cluster in production
+		"RegistryFlag": flagUnless(at.services.registry == p.defaultRegistryURL(), "--registry", at.services.registry),
+		"URLFlag":      flagUnless(at.services.connect == p.defaultConnectURL(), "--url", at.services.connect),
+	}
+	if at.console {
+		facts["Console"] = at.http[0]
+	}
+	if flags.secure {
+		if err := flags.security.writeClientFiles(addr); err != nil {
+			return fmt.Errorf("cannot write the settings for clients: %w", err)
+		}
+	}
+	if err := template.Must(template.New("welcome").Parse(welcome)).Execute(p.Stdout, facts); err != nil || !flags.secure {
+		return err
+	}
+	return flags.security.printClients(p.Stdout, at.brokers)
+}
+
+func flagUnless(isDefault bool, flag, value string) string {
+	if isDefault {
+		return ""
+	}
+	return " " + flag + " " + value
+}
+
+func quotedList(addrs []string) string { return `"` + strings.Join(addrs, `", "`) + `"` }
