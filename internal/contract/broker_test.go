@@ -60,7 +60,7 @@ func TestBrokerEnforcesContracts(t *testing.T) {
 		reason string
 	}{
 		{kgo.Record{Topic: "free", Value: []byte("text")}, ""},
-		{kgo.Record{Topic: "by-id", Value: []byte("text")}, "record 0: the value does not start with a schema id"},
+		{kgo.Record{Topic: "by-id", Value: []byte("text")}, "the value does not start with a schema id"},
 		{kgo.Record{Topic: "by-id", Value: good}, ""},
 		{kgo.Record{Topic: "by-id", Value: good[:7]}, ""},
 		{kgo.Record{Topic: "by-id", Value: other.AppendPrefix(nil)}, "schema id 2, which is not registered under subject by-id-value"},
