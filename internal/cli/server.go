@@ -22,7 +22,7 @@ const stopTimeout = 30 * time.Second
 
 // reservedEnv are the variables with our prefix that are no settings of brokers.
 var reservedEnv = func() []string {
-	names := []string{brokersEnv, contextEnv, connectURLEnv, passwordEnv, tokenEnv}
+	names := []string{brokersEnv, contextEnv, connectURLEnv, registryURLEnv, passwordEnv, tokenEnv}
 	for _, flag := range securityFlagNames() {
 		names = append(names, flagEnv(flag))
 	}
