@@ -24,3 +24,6 @@ func explainf(cause error, format string, args ...any) error {
 func invalidf(format string, args ...any) error {
 	return explainf(kerr.InvalidRequest, format, args...)
 }
+
+// Explain is explainf for the packages below this one.
+func Explain(cause error, text string) error { return &explainedError{text, cause} }

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"mime"
 	"net/http"
 	"reflect"
@@ -156,12 +155,4 @@ func (c *call) recordCluster() records.Cluster {
 
 func (c *call) recordDecoder() *records.Decoder {
 	return &records.Decoder{Registry: c.schemas, BytesMax: decodeBytesMax}
-}
-
-// blameRequest makes a 422 of an error that says that the request asks for what cannot be.
-func blameRequest(err error) error {
-	if _, ok := errors.AsType[records.RequestError](err); ok {
-		return statusErrorf(http.StatusUnprocessableEntity, "%v", err)
-	}
-	return err
 }

@@ -102,7 +102,7 @@ func (rr *recordRoutes) produce(ctx context.Context, w http.ResponseWriter, in *
 		}
 		outcomes, err := c.recordCluster().Write(ctx, in.Topic, all)
 		if err != nil {
-			return blameRequest(err)
+			return err
 		}
 		return respondWithOutcomes(w, outcomes)
 	})
@@ -262,6 +262,8 @@ func (p *preparer) find(ctx context.Context, choice SchemaChoice) (*serde.Schema
 	switch {
 	case p.schemas == nil:
 		return nil, records.ErrNoRegistry
+	case choice.Subject == "." || choice.Subject == "..":
+		return nil, fmt.Errorf("%q is not the name of a subject", choice.Subject)
 	case choice.ID < 0 || choice.Version < serde.Latest:
 		return nil, errors.New("an id and a version must be 1 or more")
 	case choice.ID > 0 && choice.Version != 0:

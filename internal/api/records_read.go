@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/admin"
@@ -68,8 +69,7 @@ func (s selection) open(ctx context.Context, c *call, decoder *records.Decoder) 
 	}
 	opening, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	scan, err := c.recordCluster().Open(opening, s.query)
-	return scan, blameRequest(err)
+	return c.recordCluster().Open(opening, s.query)
 }
 
 // ScanResult is what a page and an event of a tail have in common.
@@ -154,7 +154,7 @@ type RecordPlaceParams struct {
 
 func (p *RecordPlaceParams) read(ctx context.Context, c *call) (*kgo.Record, error) {
 	scan, err := c.recordCluster().Open(ctx, records.Query{Topic: p.Topic, Partition: p.Partition, From: admin.Position{Kind: admin.AtOffset, Value: p.Offset}, Limit: 1})
-	if _, ok := errors.AsType[records.RequestError](err); ok {
+	if errors.Is(err, kerr.InvalidRequest) { // the partition does not exist
 		return nil, statusErrorf(http.StatusNotFound, "%v", err)
 	} else if err != nil {
 		return nil, err

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/admin/records"
@@ -352,4 +353,42 @@ func TestRecordsExportThatFails(t *testing.T) {
 	if resp.StatusCode != 200 || !errors.Is(err, io.ErrUnexpectedEOF) || !bytes.Contains(text, []byte("}\nEXPORT INCOMPLETE: ")) {
 		t.Errorf("%s, %d bytes, %v", resp.Status, len(text), err)
 	}
+}
+
+func TestRecordsWithSchemas(t *testing.T) {
+	t.Parallel()
+	cluster := embedded.Start(t, embedded.SchemaRegistry(), embedded.Topic("t", 1))
+	f := newRecordsFixture(t, cluster, api.Config{RegistryURLs: []string{cluster.SchemaRegistryURL()}}, nil)
+	registry, err := sr.NewClient(sr.URLs(cluster.SchemaRegistryURL()), sr.HTTPClient(&http.Client{Timeout: time.Minute}))
+	f.check(err)
+	for _, s := range []sr.SubjectSchema{
+		{Subject: "t-value", Schema: sr.Schema{Schema: `{"type":"record","name":"R","fields":[{"name":"id","type":"long"}]}`}},
+		{Subject: "t-key", Schema: sr.Schema{Schema: `"string"`}},
+		{Subject: "proto", Schema: sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message A {} message B { int32 id = 1; }`}},
+		{Subject: "json", Schema: sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"object"}`}},
+	} {
+		_, err := registry.RegisterSchema(t.Context(), s.Subject, s.Schema, -1, -1)
+		f.check(err)
+	}
+	f.expect(422, "t/records", `[{"value":1},{"value":{"id":"x"},"value_schema":{}}]`, "record 2: the value does not fit schema id 1")
+	f.expect(422, "t/records", `{"value":1,"value_schema":{"subject":"none"}}`, "not found")
+	f.expect(422, "t/records", `{"value":1,"value_schema":{"subject":".."}}`, "")
+	f.expect(200, "t/records", `{"key":"7","key_schema":{},"value":{"id":9007199254740993},"value_schema":{}}
+		{"value":"{\"id\":2}","value_schema":{"subject":"proto","version":1,"message":"B"}}
+		{"value":{"id":3},"value_schema":{"id":4}} {"value_base64":"AAAAAGMB"}`, `"offset":3`)
+
+	page := f.page("t/records?from=oldest")
+	var got []string
+	for _, r := range page.Records {
+		got = append(got, fmt.Sprintf("%s %d %s", r.Value.Format, *r.Value.SchemaID, r.Value.Text))
+	}
+	if want := []string{`avro 1 {"id":9007199254740993}`, `protobuf 3 {"id":2}`, `json_schema 4 {"id":3}`, "binary 99 "}; !slices.Equal(got, want) ||
+		page.Records[0].Key.Text != `"7"` || !strings.Contains(page.Records[3].Value.Error, "schema id 99") {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if page = f.page("t/records?filter=value.id==2"); len(page.Records) != 1 || !strings.Contains(page.FirstFilterError, "schema id 99") {
+		t.Errorf("%+v", page)
+	}
+	f.expect(200, "t/export", "", `"value_schema_id":1,"value_decoded":{"id":9007199254740993}}`)
+	f.expect(200, "t/export?format=csv", "", `"{""id"":2}",,null,protobuf`)
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/moldau/moldau/internal/admin"
 )
 
@@ -13,11 +15,11 @@ const cursorVersion = 1
 // unplaced is the position of a partition that has not been reached yet.
 const unplaced = -1
 
-const errBadCursor = RequestError("the cursor is not valid; pass it on unchanged, or start again without one")
+var errBadCursor = admin.Explain(kerr.InvalidRequest, "the cursor is not valid; pass it on unchanged, or start again without one")
 
 // A cursor is all that a scan needs to go on. Its text is URL-safe base64 of varints: the version, the
 // direction, topic, from, and each position as the difference to the one before. That takes at most
-// four characters a partition while they are within a million offsets of each other.
+// six characters a partition while they are within 100 million offsets of each other.
 type cursor struct {
 	backward  bool
 	topic     uint32         // a checksum of the topic's name and id

@@ -31,11 +31,6 @@ var (
 	errOmitted = fmt.Errorf("the response lacks the partition: %w", kerr.ThrottlingQuotaExceeded)
 )
 
-// A RequestError says that the caller asked for something that cannot be.
-type RequestError string
-
-func (e RequestError) Error() string { return string(e) }
-
 // A Cluster is how a topic is reached. Client may be shared, and needs no options for consuming or
 // producing, because records go through plain requests.
 type Cluster struct {
@@ -78,27 +73,16 @@ func (c Cluster) route(ctx context.Context, topic string) (*route, error) {
 
 // explain keeps the cause, from which the API chooses a status.
 func explain(topic string, err error) error {
-	switch {
-	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return &causedError{fmt.Sprintf("topic %q does not exist", topic), err}
-	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return &causedError{fmt.Sprintf("not authorized for this operation on topic %q (%s)", topic, admin.ErrorName(err)), err}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return admin.Explain(err, fmt.Sprintf("not authorized for this operation on topic %q (%s)", topic, admin.ErrorName(err)))
 	}
-	return fmt.Errorf("topic %q: %w", topic, err)
+	return admin.TopicError(topic, err, "")
 }
-
-type causedError struct {
-	message string
-	cause   error
-}
-
-func (e *causedError) Error() string { return e.message }
-func (e *causedError) Unwrap() error { return e.cause }
 
 func (r *route) has(partition int32) bool { return partition >= 0 && int(partition) < len(r.leaders) }
 
 func (r *route) noSuchPartition(partition int32) error {
-	return RequestError(fmt.Sprintf("topic %q has no partition %d; its partitions are 0 to %d", r.topic, partition, len(r.leaders)-1))
+	return admin.Explain(kerr.InvalidRequest, fmt.Sprintf("topic %q has no partition %d; its partitions are 0 to %d", r.topic, partition, len(r.leaders)-1))
 }
 
 // refresh pauses before a retry, and then learns the current leaders of the known partitions.
@@ -117,7 +101,7 @@ func (r *route) refresh(ctx context.Context) error {
 	case err != nil:
 		return ctx.Err() // the retry goes to the old leaders
 	case fresh.id != r.id:
-		return &causedError{fmt.Sprintf("topic %q was deleted and recreated", r.topic), kerr.UnknownTopicID}
+		return admin.Explain(kerr.UnknownTopicID, fmt.Sprintf("topic %q was deleted and recreated", r.topic))
 	}
 	copy(r.leaders, fresh.leaders)
 	r.offline = fresh.offline

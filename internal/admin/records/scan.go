@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/admin"
@@ -121,7 +122,7 @@ func (s *Scan) resume(text string) error {
 	case err != nil:
 		return err
 	case c.topic != s.route.checksum():
-		return RequestError("the cursor is of another topic, or the topic was recreated; start again without a cursor")
+		return admin.Explain(kerr.InvalidRequest, "the cursor is of another topic, or the topic was recreated; start again without a cursor")
 	}
 	s.from, s.backward = c.from, c.backward
 	// All that a partition holds which was added since is newer than the cursor, so it is at 0. A broker

@@ -207,9 +207,9 @@ func (w *write) rejection(partition int32, err error, reason *string) error {
 	case !responded, errors.Is(err, kerr.RequestTimedOut), errors.Is(err, kerr.NotEnoughReplicasAfterAppend), errors.Is(err, kerr.NotLeaderForPartition):
 		return errors.New(w.route.trouble(partition, err) + "; the record may or may not be stored")
 	case errors.Is(err, kerr.MessageTooLarge):
-		return &causedError{fmt.Sprintf("the record or its batch is larger than max.message.bytes of topic %q (%s)", w.route.topic, admin.ErrorName(err)), err}
+		return admin.Explain(err, fmt.Sprintf("the record or its batch is larger than max.message.bytes of topic %q (%s)", w.route.topic, admin.ErrorName(err)))
 	case reason != nil && *reason != "":
-		return &causedError{fmt.Sprintf("%s (%s)", *reason, admin.ErrorName(err)), err}
+		return admin.Explain(err, fmt.Sprintf("%s (%s)", *reason, admin.ErrorName(err)))
 	}
 	return err
 }
