@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/expr-lang/expr"
@@ -35,6 +36,8 @@ type Filter struct {
 	loopTime time.Duration
 
 	usesKey, usesValue, usesHeaders bool
+	// asText counts the uses of key and of value without a field. Only those need a copy as a string.
+	asText map[string]int
 }
 
 // variables is what an expression sees of a record.
@@ -55,7 +58,11 @@ type variables struct {
 type evaluation struct {
 	key, value   document
 	loopDeadline time.Time // zero before the first iteration
+	machine      vm.VM
 }
+
+// evaluations saves a scan most of the allocations for each record.
+var evaluations = sync.Pool{New: func() any { return new(evaluation) }}
 
 // Compile checks and compiles an expression. Its error is one line that names the place.
 func Compile(source string) (*Filter, error) { return build(source, expr.AsBool()) }
@@ -70,7 +77,7 @@ func build(source string, resultType expr.Option) (*Filter, error) {
 	case len(source) > maxSourceBytes:
 		return nil, fmt.Errorf("the expression is longer than %d bytes", maxSourceBytes)
 	}
-	f := &Filter{loopTime: maxLoopTime}
+	f := &Filter{loopTime: maxLoopTime, asText: map[string]int{}}
 	rewriter := &rewriter{filter: f}
 	opts := []expr.Option{
 		expr.Env(variables{}), resultType, expr.MaxNodes(maxNodes), expr.Patch(rewriter), expr.DisableAllBuiltins(),
@@ -120,14 +127,17 @@ func (f *Filter) Uses() (key, value, headers bool) { return f.usesKey, f.usesVal
 
 // Eval returns the value of the expression for r.
 func (f *Filter) Eval(r *kgo.Record) (any, error) {
+	state := evaluations.Get().(*evaluation)
+	defer evaluations.Put(state)
+	state.key, state.value, state.loopDeadline = document{name: "key", raw: r.Key}, document{name: "value", raw: r.Value}, time.Time{}
 	v := variables{
 		Topic: r.Topic, Partition: int(r.Partition), Offset: int(r.Offset), Timestamp: r.Timestamp, TimestampMs: int(r.Timestamp.UnixMilli()),
-		state: &evaluation{key: document{name: "key", raw: r.Key}, value: document{name: "value", raw: r.Value}},
+		state: state,
 	}
-	if f.usesKey {
+	if f.usesKey && f.asText["key"] > 0 {
 		v.Key = text(r.Key)
 	}
-	if f.usesValue {
+	if f.usesValue && f.asText["value"] > 0 {
 		v.Value = text(r.Value)
 	}
 	if f.usesHeaders {
@@ -136,7 +146,7 @@ func (f *Filter) Eval(r *kgo.Record) (any, error) {
 			v.Headers[h.Key] = text(h.Value)
 		}
 	}
-	result, err := expr.Run(f.program, v)
+	result, err := state.machine.Run(f.program, v)
 	if at, ok := errors.AsType[*file.Error](err); ok {
 		if strings.Contains(at.Message, "<nil>") || strings.Contains(at.Message, "is nil") {
 			return nil, fmt.Errorf("a field is missing or null (%s); test it with != nil first", shorten(at.Message))

@@ -32,6 +32,7 @@ func (r *rewriter) Visit(node *ast.Node) {
 	}
 	switch n := (*node).(type) {
 	case *ast.IdentifierNode:
+		r.filter.asText[n.Value]++
 		r.filter.usesKey = r.filter.usesKey || n.Value == "key"
 		r.filter.usesValue = r.filter.usesValue || n.Value == "value"
 		r.filter.usesHeaders = r.filter.usesHeaders || n.Value == "headers"
@@ -59,6 +60,7 @@ func (r *rewriter) Visit(node *ast.Node) {
 // member starts a path at key or value, and extends it for as long as the steps are literals.
 func (r *rewriter) member(node *ast.Node, n *ast.MemberNode) {
 	if id, ok := n.Node.(*ast.IdentifierNode); ok && (id.Value == "key" || id.Value == "value") {
+		r.filter.asText[id.Value]--
 		ast.Patch(&n.Node, call(fieldFunc, &ast.IntegerNode{Value: len(r.filter.paths)}))
 		r.filter.paths = append(r.filter.paths, path{ofKey: id.Value == "key"})
 	}
