@@ -42,17 +42,18 @@ func TestRights(t *testing.T) {
 	root.check(producer.BeginTransaction())
 	root.check(producer.ProduceSync(ctx, &kgo.Record{Topic: "secret"}).FirstErr())
 
+	// The lag in seconds and the quorum are read only for a short time, which a busy machine can miss.
 	for _, path := range []string{"/topics", "/groups", "/queues", "/transactions"} {
 		root.get(path).says("secret")
-		guest.get(path).omits("secret").has("warnings", "[]")
-		watcher.get(path).omits("secret").has("warnings", "[]")
+		guest.until(path, "warnings", "[]").omits("secret")
+		watcher.until(path, "warnings", "[]").omits("secret")
 	}
 	root.get("/groups/shared").has("members/0/assigned/0/topic", `"secret"`)
-	guest.get("/groups/shared").omits("secret").has("lag", "1", "lag_seconds", "null", "rights", `["DESCRIBE"]`, "warnings", "[]")
+	guest.until("/groups/shared", "warnings", "[]").omits("secret").has("lag", "1", "lag_seconds", "null", "rights", `["DESCRIBE"]`)
 	guest.get("/cluster").has("brokers/0/state", `"up"`, "product", `"moldau"`, "quorum", "null", "rights", "[]", "warnings", "[]")
 	guest.get("/topics").has("topics/0/records", "2", "topics/0/bytes", "null", "topics/0/cleanup_policy", "null", "topics/1", "absent")
 	guest.get("/topics/open").has("rights", `["DESCRIBE"]`)
-	watcher.get("/cluster/health").omits("secret").has("healthy", "true")
+	watcher.until("/cluster/health", "healthy", "true").omits("secret")
 	watcher.get("/cluster/moves").has("moves", "[]")
 	watcher.get("/queues/q").has("configs", "null")
 	for _, path := range []string{

@@ -23,7 +23,7 @@ func TestAnyCluster(t *testing.T) {
 	if *externalBrokers != "" {
 		product = `"kafka"`
 	}
-	got := s.get("/cluster").has("product", product, "controller", "1", "quorum/leader", "1", "brokers/0/state", `"up"`, "warnings", "[]").says("ALTER_CONFIGS")
+	got := s.until("/cluster", "controller", "1").has("product", product, "quorum/leader", "1", "brokers/0/state", `"up"`, "warnings", "[]").says("ALTER_CONFIGS")
 	if got.at("brokers/0/disk_total_bytes") == "null" || got.at("features") == "{}" {
 		t.Errorf("the disk or the features are missing: %s", got.text)
 	}
@@ -84,7 +84,7 @@ func TestAnyGroups(t *testing.T) {
 	for _, name := range []string{"billing", `a/b "c" 100% ü?#`, "nul\x00", strings.Repeat("x", 20_000)} {
 		s.commit(name, "clicks", 1)
 		path := "/groups/" + url.PathEscape(name)
-		got := s.get(path).has("lag", "2", "partitions/0/committed_offset", "1").says("DELETE")
+		got := s.until(path, "warnings", "[]").has("lag", "2", "partitions/0/committed_offset", "1").says("DELETE")
 		if seconds, _ := strconv.ParseFloat(got.at("lag_seconds"), 64); seconds < 3600 {
 			t.Errorf("the lag is %v seconds, but the records are an hour old", seconds)
 		}

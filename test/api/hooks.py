@@ -10,11 +10,13 @@ SEEDED: dict[str, Any] = {"topic": "orders", "group": "billing", "queue": "maile
 SCRATCH: dict[str, Any] = {"topic": "scratch", "group": "scratch", "queue": "scratch-queue", "user": "scratch"}
 POSITIONS = ["start", "end", "0", "7", "-3", "-9223372036854775808", "9223372036854775807", "@-15m", "@0", "@9999-12-31"]
 FILTERS = ["value.n > 3", "key == nil", "1 / value.n > 0", 'headers["x"] contains "y"']
+# Configs that no value lets stall the cluster, by the first segment of the path.
+CONFIGS = {"topics": "delete.retention.ms", "brokers": "log.cleaner.backoff.ms", "queues": "share.retry.backoff"}
 PARTITIONS_MAX = 8
 
 
 @schemathesis.hook
-def before_call(context: Any, case: Any, kwargs: Any) -> None:
+def before_call(context: schemathesis.HookContext, case: schemathesis.Case, kwargs: dict[str, Any]) -> None:
     # The choice depends only on the request, so that a failure can be reproduced.
     choice = zlib.crc32(ascii((case.path_parameters, case.query, case.body)).encode())
     destroys = case.method.upper() == "DELETE" or case.path.endswith(("/trim", "/partitions"))
@@ -27,6 +29,7 @@ def before_call(context: Any, case: Any, kwargs: Any) -> None:
             continue
         if choice // 4 % 2 == 0:
             make_plausible(values, choice // 8)
+            name_real_settings(values, case.path)
         limit_partitions(values)
 
 
@@ -35,6 +38,17 @@ def make_plausible(values: dict[str, Any], choice: int) -> None:
     for name, options in {"to": POSITIONS, "before": POSITIONS, "from": ["newest", "oldest", *POSITIONS], "filter": FILTERS, "cursor": [""]}.items():
         if isinstance(values.get(name), str):
             values[name] = options[choice % len(options)]
+
+
+def name_real_settings(values: dict[str, Any], path: str) -> None:
+    """Gives random values the names of a real config, quota or principal, so that they reach the broker."""
+    for field, name in {"configs": CONFIGS.get(path.split("/")[3]), "limits": "producer_byte_rate", "entity": "user"}.items():
+        if name and isinstance(values.get(field), dict) and values[field]:
+            values[field] = {name: next(iter(values[field].values()))}
+    if isinstance(values.get("acls"), list):
+        for rule in values["acls"]:
+            if isinstance(rule, dict):
+                rule.update(host="*", principal=f"User:{rule.get('principal')}")
 
 
 def limit_partitions(values: dict[str, Any]) -> None:
