@@ -357,7 +357,7 @@ func TestRecordsExportThatFails(t *testing.T) {
 
 func TestRecordsWithSchemas(t *testing.T) {
 	t.Parallel()
-	cluster := embedded.Start(t, embedded.SchemaRegistry(), embedded.Topic("t", 1))
+	cluster := embedded.Start(t, embedded.SchemaRegistry(), embedded.Topic("t", 1), embedded.Topic("strict", 1, "schema.value.validation=id"))
 	f := newRecordsFixture(t, cluster, api.Config{RegistryURLs: []string{cluster.SchemaRegistryURL()}}, nil)
 	registry, err := sr.NewClient(sr.URLs(cluster.SchemaRegistryURL()), sr.HTTPClient(&http.Client{Timeout: time.Minute}))
 	f.check(err)
@@ -391,4 +391,11 @@ func TestRecordsWithSchemas(t *testing.T) {
 	}
 	f.expect(200, "t/export", "", `"value_schema_id":1,"value_decoded":{"id":9007199254740993}}`)
 	f.expect(200, "t/export?format=csv", "", `"{""id"":2}",,null,protobuf`)
+
+	// The broker's own reason names the record, and keeps the one before it from being written.
+	reason := f.expect(422, "strict/records", `[{"value":null},{"value":"plain"}]`, "INVALID_RECORD")
+	if !strings.Contains(reason, "record 2: ") || !strings.Contains(reason, "schema") {
+		t.Errorf("the reason is %s", reason)
+	}
+	f.expect(200, "strict/records", "", `"records":[]`)
 }
