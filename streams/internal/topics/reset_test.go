@@ -2,19 +2,22 @@ package topics
 
 import (
 	"bytes"
+	"context"
+	"io"
 	"testing"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/cli"
 )
 
 // The command has its own reader of the manifest. These tests hold the two together.
 
+// RunCommand is set by command_test.go, because the command line imports this package for its demo.
+var RunCommand func(ctx context.Context, out io.Writer, args ...string) (status int)
+
 func (f *fixture) reset(app string, wantStatus int) {
 	f.Helper()
 	var out bytes.Buffer
-	p := cli.Program{Stdout: &out, Stderr: &out}
-	if status := p.Main(f.Context(), []string{"streams", "reset", app, "-b", f.brokers[0]}); status != wantStatus {
+	if status := RunCommand(f.Context(), &out, "streams", "reset", app, "-b", f.brokers[0]); status != wantStatus {
 		f.Fatalf("status %d: %s", status, &out)
 	}
 }

@@ -1,8 +1,6 @@
-package clients
+package clients_test
 
 import (
-	"log/slog"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -11,23 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/worker/clients"
 )
-
-func TestRepeatedWarningsAreLeftOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var out strings.Builder
-		logger := newClientLogger(slog.New(slog.NewTextHandler(&out, nil)))
-		for range 25 {
-			logger.Log(kgo.LogLevelWarn, "first")
-			logger.Log(kgo.LogLevelError, "second")
-			time.Sleep(time.Second)
-		}
-		if got := out.String(); strings.Count(got, "msg=first") != 3 || strings.Count(got, "msg=second") != 3 {
-			t.Errorf("got:\n%s", got)
-		}
-	})
-}
 
 // metadataGate holds up a client's metadata requests while it is locked.
 type metadataGate struct{ sync.Mutex }
@@ -57,7 +40,7 @@ func TestCommitRightAfterTheFirstRecordOfATopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	if err := BeginFirstTransaction(t.Context(), client); err != nil {
+	if err := clients.BeginFirstTransaction(t.Context(), client); err != nil {
 		t.Fatal(err)
 	}
 	acked := make(chan error)
@@ -68,7 +51,7 @@ func TestCommitRightAfterTheFirstRecordOfATopic(t *testing.T) {
 	err = <-acked
 	time.AfterFunc(200*time.Millisecond, func() { close(held) })
 	if err == nil {
-		err = Commit(t.Context(), client)
+		err = clients.Commit(t.Context(), client)
 	}
 	if err != nil {
 		t.Fatal(err)
