@@ -3,6 +3,7 @@ package jsonschema
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,8 +24,11 @@ type program struct {
 	// negated accepts what root rejects. Below "not", the validator does not describe its errors.
 	negated *validator.Schema
 
-	steps        int           // that are left
-	backtracking time.Duration // that has been spent in patterns
+	patterns     map[string]*pattern // by their text
+	instructions int                 // of all patterns
+
+	steps    int           // that are left
+	matching time.Duration // that has been spent in timed patterns
 }
 
 func compile(text string, tree *jsontree.Value, imports []schema.Import) (*program, error) {
@@ -33,7 +37,7 @@ func compile(text string, tree *jsontree.Value, imports []schema.Import) (*progr
 	if err != nil {
 		return nil, err
 	}
-	p := &program{}
+	p := &program{patterns: map[string]*pattern{}}
 	var subschemas []*validator.Schema
 	c := p.newCompiler(l, &subschemas)
 	negated := map[string]any{"not": map[string]any{"$ref": rootURL}}
@@ -41,6 +45,9 @@ func compile(text string, tree *jsontree.Value, imports []schema.Import) (*progr
 		return nil, err
 	}
 	if p.root, err = c.Compile(rootURL); err != nil {
+		if p.instructions > instructionsMax { // the validator's error would bury this under the pattern
+			return nil, errLargePatterns
+		}
 		return nil, compileError(err, text, tree)
 	}
 	if err := checkChains(subschemas); err != nil {
@@ -49,8 +56,11 @@ func compile(text string, tree *jsontree.Value, imports []schema.Import) (*progr
 	if p.negated, err = c.Compile(negatedURL); err != nil {
 		return nil, err
 	}
+	tracking := slices.ContainsFunc(subschemas, func(s *validator.Schema) bool {
+		return s.UnevaluatedItems != nil || s.UnevaluatedProperties != nil
+	})
 	for _, s := range subschemas {
-		p.meter(s)
+		p.meter(s, tracking)
 	}
 	return p, nil
 }

@@ -6,24 +6,14 @@ import (
 	"github.com/moldau/moldau/internal/schema"
 )
 
-// Incompatibilities returns why s does not accept all values that writer does, by the rules of
+// Incompatibilities returns why s does not accept all values that other does, by the rules of
 // Confluent's registry. docs/schemas/compatibility.md lists them.
-func (s *Schema) Incompatibilities(writer schema.Schema) []schema.Incompatibility {
-	return s.diff(writer, false)
-}
-
-// LenientIncompatibilities is Incompatibilities under Confluent's compatibility policy LENIENT, which
-// assumes that values have no properties besides those that their schema declares.
-func (s *Schema) LenientIncompatibilities(writer schema.Schema) []schema.Incompatibility {
-	return s.diff(writer, true)
-}
-
-func (s *Schema) diff(other schema.Schema, lenient bool) []schema.Incompatibility {
+func (s *Schema) Incompatibilities(other schema.Schema) []schema.Incompatibility {
 	w, ok := other.(*Schema)
 	if !ok {
 		return []schema.Incompatibility{{Kind: "TYPE_CHANGED", Path: "#/", Message: writer + " is not a JSON Schema"}}
 	}
-	d := differ{lenient: lenient, shapes: shapes{}, verdicts: map[pair]*verdict{}}
+	d := differ{shapes: shapes{}, verdicts: map[pair]*verdict{}}
 	found := d.subschemas(s.first.root, w.first.root)
 	if d.exhausted() {
 		return []schema.Incompatibility{schema.TooComplex("#/")}
@@ -35,15 +25,14 @@ func (s *Schema) diff(other schema.Schema, lenient bool) []schema.Incompatibilit
 
 // A differ compares two schemas. Throughout, r is of the reader and w of the writer.
 type differ struct {
-	lenient bool
-	shapes  shapes
+	shapes shapes
 
 	verdicts map[pair]*verdict
 	// compatible lists the pairs that were found compatible, in that order.
 	compatible []pair
 
 	steps, depth int
-	backtracking time.Duration
+	matching     time.Duration
 }
 
 type pair struct{ r, w *shape }
@@ -59,7 +48,7 @@ const (
 	diffDepthMax = 10_000
 )
 
-func (d *differ) exhausted() bool { return d.steps > diffStepsMax || d.backtracking >= backtrackingMax }
+func (d *differ) exhausted() bool { return d.steps > diffStepsMax || d.matching >= matchingMax }
 
 // subschemas compares the values of two keywords, in the forms that shapes.of takes.
 func (d *differ) subschemas(r, w any) *finding { return d.compare(d.shapes.of(r), d.shapes.of(w)) }
@@ -126,12 +115,4 @@ func typeChanged(r, w *shape) *finding {
 		return nil
 	}
 	return reason("TYPE_CHANGED", "", "is %s in "+reader+" and %s in "+writer, r, w)
-}
-
-// strict returns f unless the policy is lenient.
-func (d *differ) strict(f *finding) *finding {
-	if d.lenient {
-		return nil
-	}
-	return f
 }

@@ -45,12 +45,12 @@ func (d *differ) array(r, w *validator.Schema) *finding {
 		}
 		found = append(found, within("/items/"+strconv.Itoa(i), "["+strconv.Itoa(i)+"]", f))
 	}
-	if r.UniqueItems && !w.UniqueItems {
+	if extensionOf(r).uniqueItems && !extensionOf(w).uniqueItems {
 		found = append(found, added("UNIQUE_ITEMS", "uniqueItems", "true"))
 	}
 	return all(append(found,
-		d.rest("ADDITIONAL_ITEMS", "additionalItems", readable.additional, written.additional, false),
-		d.rest("UNEVALUATED_ITEMS", "unevaluatedItems", r.UnevaluatedItems, w.UnevaluatedItems, false),
+		d.rest("ADDITIONAL_ITEMS", "additionalItems", readable.additional, written.additional),
+		d.rest("UNEVALUATED_ITEMS", "unevaluatedItems", r.UnevaluatedItems, w.UnevaluatedItems),
 		countLimit("MAX_ITEMS", "maxItems", r.MaxItems, w.MaxItems),
 		countLimit("MIN_ITEMS", "minItems", r.MinItems, w.MinItems),
 		countLimit("MAX_CONTAINS", "maxContains", r.MaxContains, w.MaxContains),

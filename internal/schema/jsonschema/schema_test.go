@@ -66,6 +66,7 @@ func TestParseErrors(t *testing.T) {
 		`{"dependencies":{"a":{"$ref":"#"}}}`: "circular",
 		`{` + draft2020 + `,"$dynamicAnchor":"a","allOf":[{"$dynamicRef":"#a"}]}`:           "circular",
 		`{` + draft2020 + `,"$ref":"#/definitions/a","definitions":{"a":{"multipleOf":0}}}`: "multipleOf",
+		`{"pattern":"` + strings.Repeat("a{1000}", 1000) + `"}`:                             "patterns have more than",
 		doubling("allOf", 100, str):                            "more than 256 subschemas apply to one value",
 		strings.Repeat(`{"not":`, 1_000_000):                   "brackets nest more than 256 deep",
 		of("anyOf", strings.Repeat("{},", subschemasMax)+"{}"): "more than 20000 subschemas",
@@ -157,6 +158,14 @@ func TestValidate(t *testing.T) {
 		{`{"enum":["a",1]}`, `"1"`, "value must be one of 'a', 1"},
 		{`{` + draft2020 + `,"items":{"enum":[1]}}`, `[1,2]`, "at /1"},
 		{`{` + draft4 + `,"not":{"enum":[1]}}`, `1`, "not"},
+		{`{"enum":[1e30,-0.5,0]}`, `10000000000000000000000000000000e-1`, ""},
+		{`{"items":{"enum":[1e-30,-0.05,0,12.5]}}`, `[0.1e-29,-5e-2,-0.0,125e-1]`, ""},
+		{array(`"uniqueItems":true`), `[1,"1",[1],10,0.1,-1,[[]],[[],[]],{"a":1},{"a":[1]}]`, ""},
+		{array(`"uniqueItems":true`), `[{"a":1,"b":2},3,{"b":2.0,"a":1}]`, "items at 0 and 2 are equal"},
+		{typed("string", `"format":"regex"`), `"(?=a)b{3}"`, ""},
+		{typed("string", `"format":"regex"`), `"("`, "not valid regex"},
+		{typed("string", `"pattern":"^[a-z]{1,100}$"`), `"abc"`, ""},
+		{typed("string", `"pattern":"^[a-z]{1,100}$"`), `"ab1"`, "does not match pattern"},
 		{`false`, `1`, "false schema"},
 		{`{}`, `{} x`, "line 1, column 4"},
 		{`{}`, ``, "expected a value"},
@@ -179,6 +188,18 @@ func TestValidate(t *testing.T) {
 	}
 }
 
+// trees returns a list of different arrays to which the validator's own hash gives one value.
+func trees(count int) string {
+	items := make([]string, count)
+	for i := range items {
+		for bit := 1; bit < count; bit <<= 1 {
+			items[i] += []string{"[[]],", "[],[],"}[min(1, i&bit)]
+		}
+		items[i] = "[" + items[i] + "0]"
+	}
+	return "[" + strings.Join(items, ",") + "]"
+}
+
 func TestValidationIsBounded(t *testing.T) {
 	// Here it is the payload that makes the work double with each level.
 	twice := of("allOf", array(`"items":{"$ref":"#"}`), array(`"items":{"$ref":"#"}`))
@@ -186,6 +207,11 @@ func TestValidationIsBounded(t *testing.T) {
 		{doubling("anyOf", 60, str), `1`, "too many steps"},
 		{twice, strings.Repeat("[", 60) + strings.Repeat("]", 60), "too many steps"},
 		{typed("string", `"pattern":"^(?=a)(a+)+$"`), `"` + strings.Repeat("a", 60) + `b"`, "takes more than 1s"},
+		{typed("string", `"pattern":"`+strings.Repeat("[a-z]{1000}", 20)+`!"`), `"` + strings.Repeat("a", 1<<20) + `"`, "takes more than 1s"},
+		{array(`"items":` + of("anyOf", strings.Repeat(`{"const":2},`, 200)+"true")), "[" + strings.Repeat("1e999,", 200) + "1]", "too many steps"},
+		{`{` + draft2020 + `,"anyOf":[` + strings.Repeat(`{"type":"null","unevaluatedItems":false},`, 500) + `true]}`, "[" + strings.Repeat("1,", 10_000) + "1]", "too many steps"},
+		{array(`"uniqueItems":true`), trees(1 << 14), ""},
+		{`{}`, "[" + strings.Repeat("1,", 1<<20) + "1]", "more than 1048576 values"},
 	} {
 		wantError(t, c.schema, mustParse(t, c.schema).Validate([]byte(c.payload)), c.want)
 	}

@@ -123,7 +123,7 @@ func constrainsObjects(s *validator.Schema) bool {
 }
 
 func constrainsArrays(s *validator.Schema) bool {
-	return s.Items != nil || len(s.PrefixItems) > 0 || s.UniqueItems ||
+	return s.Items != nil || len(s.PrefixItems) > 0 || extensionOf(s).uniqueItems ||
 		cmp.Or(s.Items2020, s.UnevaluatedItems, s.Contains) != nil || cmp.Or(s.MinItems, s.MaxItems) != nil
 }
 

@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,6 +16,9 @@ import (
 const (
 	stepsBase    = 500_000
 	stepsPerByte = 32
+	// A long payload gets fewer, so that a megabyte is decided in about a second.
+	longStepsBase    = 2_000_000
+	longStepsPerByte = 4
 	// stepsToDescribe bounds the second pass over an invalid payload, which keeps every error.
 	stepsToDescribe = 100_000
 )
@@ -26,7 +30,7 @@ var errTooManySteps = errors.New("checking the value takes too many steps for it
 
 // validate checks a value whose text has size bytes.
 func (p *program) validate(v any, size int) error {
-	rejected, err := p.run(p.negated, v, stepsBase+stepsPerByte*size)
+	rejected, err := p.run(p.negated, v, min(stepsBase+stepsPerByte*size, longStepsBase+longStepsPerByte*size))
 	if err != nil || rejected != nil {
 		return err
 	}
@@ -43,14 +47,14 @@ func (p *program) validate(v any, size int) error {
 
 // run returns why s rejects v, or an error if that could not be decided.
 func (p *program) run(s *validator.Schema, v any, steps int) (rejected *validator.ValidationError, err error) {
-	p.steps, p.backtracking = steps, 0
+	p.steps, p.matching = steps, 0
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
 		case overrun:
 			err = r.error
 		default:
-			panic(r)
+			err = fmt.Errorf("the validator failed: %v", r) // it must not end a broker
 		}
 	}()
 	rejected, _ = errors.AsType[*validator.ValidationError](s.Validate(v))
@@ -64,22 +68,34 @@ func (p *program) charge(steps int) {
 }
 
 // meter makes s charge for itself and for the subschemas and values that it is about to visit. Those
-// that reject a value by its type do so before their own format check.
-func (p *program) meter(s *validator.Schema) {
-	own := 1 + len(s.AllOf) + len(s.AnyOf) + len(s.OneOf) + (len(s.Required)+len(s.Dependencies)+len(s.DependentRequired)+len(s.DependentSchemas))/8
+// that reject a value by its type or a const do so before their own format check. tracking says that
+// the schema has an "unevaluated" keyword, for which each subschema can list the parts of its value.
+func (p *program) meter(s *validator.Schema, tracking bool) {
+	applied := 1 + len(s.AllOf) + len(s.AnyOf) + len(s.OneOf)
+	own := applied + (len(s.Required)+len(s.Dependencies)+len(s.DependentRequired)+len(s.DependentSchemas))/8
+	listings := 0
+	if tracking {
+		listings = applied
+	}
 	metered := validator.Format{Validate: func(any) error { return nil }}
 	if s.Format != nil {
 		metered = *s.Format
 	}
 	check := metered.Validate
+	if metered.Name == "regex" {
+		check = p.checkRegex
+	}
 	metered.Validate = func(v any) error {
 		switch v := v.(type) {
 		case map[string]any:
-			p.charge(len(v) * (1 + len(s.PatternProperties)))
+			p.charge(len(v)*(1+len(s.PatternProperties)) + len(v)*listings/4)
 		case []any:
-			p.charge(len(v))
+			p.charge(len(v) + len(v)*listings/4)
 		case string:
 			p.charge(len(v) / 64)
+		case json.Number: // the validator writes out all its digits
+			_, e := exponentOf(string(v))
+			p.charge(applied * ((len(v) + max(e, -e)) / 32))
 		}
 		p.charge(own)
 		return check(v)

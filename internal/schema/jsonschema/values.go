@@ -1,9 +1,9 @@
 package jsonschema
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
-	"math/big"
 	"strconv"
 	"strings"
 
@@ -42,38 +42,72 @@ func toAny(text string, v *jsontree.Value) (_ any, err error) {
 	return object, err
 }
 
-func moderate(number string) bool {
-	if i := strings.IndexAny(number, "eE"); i >= 0 {
-		if e, err := strconv.Atoi(number[i+1:]); err != nil || e < -numberDigitsMax || e > numberDigitsMax {
-			return false
-		}
+// exponentOf splits a number before its exponent. One that is no int is returned as the nearest.
+func exponentOf(number string) (mantissa string, exponent int) {
+	i := strings.IndexAny(number, "eE")
+	if i < 0 {
+		return number, 0
 	}
-	return len(number) <= numberDigitsMax
+	exponent, _ = strconv.Atoi(number[i+1:])
+	return number[:i], exponent
 }
 
-// spell returns a JSON text that is the same for equal values.
-func spell(v any) string {
-	var parts []string
+func moderate(number string) bool {
+	_, e := exponentOf(number)
+	return len(number) <= numberDigitsMax && -numberDigitsMax <= e && e <= numberDigitsMax
+}
+
+// spell returns a JSON text that is the same for equal values, and only for those.
+func spell(v any) string { return string(appendSpelling(nil, v)) }
+
+func appendSpelling(dst []byte, v any) []byte {
 	switch v := v.(type) {
 	case string:
-		return string(jsontree.AppendString(nil, v))
+		return jsontree.AppendString(dst, v)
 	case json.Number:
-		r, _ := new(big.Rat).SetString(string(v))
-		return decimal(r)
+		return appendNumber(dst, string(v))
 	case bool:
-		return strconv.FormatBool(v)
+		return strconv.AppendBool(dst, v)
 	case []any:
+		dst = append(dst, '[')
 		for _, item := range v {
-			parts = append(parts, spell(item))
+			dst = append(appendSpelling(dst, item), ',')
 		}
-		return "[" + strings.Join(parts, ",") + "]"
+		return append(bytes.TrimSuffix(dst, []byte{','}), ']')
 	case map[string]any:
+		dst = append(dst, '{')
 		for _, key := range sortedKeys(v) {
-			parts = append(parts, spell(key)+":"+spell(v[key]))
+			dst = append(appendSpelling(append(jsontree.AppendString(dst, key), ':'), v[key]), ',')
 		}
-		return "{" + strings.Join(parts, ",") + "}"
+		return append(bytes.TrimSuffix(dst, []byte{','}), '}')
 	}
-	return "null"
+	return append(dst, "null"...)
+}
+
+// appendNumber spells a moderate number without an exponent, unless that needs many zeros.
+func appendNumber(dst []byte, number string) []byte {
+	const zeros = "000000000000"
+	mantissa, exponent := exponentOf(number)
+	whole, fraction, _ := strings.Cut(strings.TrimPrefix(mantissa, "-"), ".")
+	padded := strings.TrimLeft(whole+fraction, "0")
+	digits := strings.TrimRight(padded, "0")
+	if digits == "" {
+		return append(dst, '0')
+	}
+	if number[0] == '-' {
+		dst = append(dst, '-')
+	}
+	exponent += len(padded) - len(digits) - len(fraction)
+	switch point := len(digits) + exponent; {
+	case exponent > len(zeros) || -point > len(zeros):
+		return strconv.AppendInt(append(append(dst, digits...), 'e'), int64(exponent), 10)
+	case exponent >= 0:
+		return append(append(dst, digits...), zeros[:exponent]...)
+	case point > 0:
+		return append(append(append(dst, digits[:point]...), '.'), digits[point:]...)
+	default:
+		return append(append(append(dst, "0."...), zeros[:-point]...), digits...)
+	}
 }
 
 // pointerTo returns the JSON pointer of a path.

@@ -10,6 +10,9 @@ import (
 
 const byteOrderMark = "\ufeff"
 
+// valuesMax bounds the values of a text. The tree takes some 100 bytes for each, however short it is.
+const valuesMax = 1 << 20
+
 // Options say what Parse accepts.
 type Options struct {
 	// NestingMax bounds how deep brackets nest.
@@ -38,8 +41,9 @@ func Parse(text string, opts Options) (*Value, error) {
 
 type parser struct {
 	Options
-	text string
-	at   int
+	text   string
+	at     int
+	values int // that have been read
 }
 
 func (p *parser) errorf(format string, args ...any) error {
@@ -83,6 +87,9 @@ func (p *parser) space() {
 func (p *parser) value(depth int) (v Value, err error) {
 	p.space()
 	v.Offset = p.at
+	if p.values++; p.values > valuesMax {
+		return v, p.errorf("the JSON has more than %d values", valuesMax)
+	}
 	switch {
 	case p.skip(`"`):
 		v.Kind = String

@@ -2,7 +2,9 @@ package jsontree
 
 import (
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -110,6 +112,30 @@ func AppendString[S string | []byte](dst []byte, s S) []byte {
 		}
 	}
 	return append(dst, '"')
+}
+
+// AppendFloat appends a float of 32 or 64 bits as a number or, if it is not finite, as a string.
+func AppendFloat(dst []byte, f float64, bits int) []byte {
+	if name := NonFiniteName(f); name != "" {
+		return AppendString(dst, name)
+	}
+	if abs := math.Abs(f); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
+		return strconv.AppendFloat(dst, f, 'e', -1, bits)
+	}
+	return strconv.AppendFloat(dst, f, 'f', -1, bits)
+}
+
+// NonFiniteName returns the string that stands for a number which JSON lacks, or "".
+func NonFiniteName(f float64) string {
+	switch {
+	case math.IsNaN(f):
+		return "NaN"
+	case math.IsInf(f, 1):
+		return "Infinity"
+	case math.IsInf(f, -1):
+		return "-Infinity"
+	}
+	return ""
 }
 
 // The letters that can follow a backslash, and what they stand for.
