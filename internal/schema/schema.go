@@ -1,5 +1,7 @@
 package schema
 
+import "fmt"
+
 // Format is the language of a schema, spelled as in the registry's API.
 type Format string
 
@@ -22,6 +24,15 @@ const (
 	ImportsMax     = 1000
 	ImportBytesMax = 32 << 20
 )
+
+// OutputBytesMax bounds what a value of this many bytes is converted to. A name or a default can be
+// long and take no room in the input.
+func OutputBytesMax(input int) int64 { return 16<<20 + outputBytesPerByte*int64(input) }
+
+const outputBytesPerByte = 64
+
+// ErrOutputTooLong is the error for a value beyond OutputBytesMax.
+var ErrOutputTooLong = fmt.Errorf("the value expands to more than %d times its length", outputBytesPerByte)
 
 // A Source is all that is needed to parse a schema.
 type Source struct {

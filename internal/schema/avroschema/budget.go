@@ -1,5 +1,7 @@
 package avroschema
 
+import "github.com/moldau/moldau/internal/schema"
+
 // The limits of a value. Values such as null and an empty record take no bytes, and a long name or
 // default takes one or none, so the length of the input alone bounds neither time nor memory.
 const (
@@ -7,9 +9,6 @@ const (
 
 	valuesBase    = 1 << 18
 	valuesPerByte = 64
-
-	outputBytesBase    = 16 << 20
-	outputBytesPerByte = 256
 )
 
 // A budget keeps the work on one value proportional to the length of the input.
@@ -21,7 +20,7 @@ type budget struct {
 func newBudget(input, outputStart int) budget {
 	return budget{
 		values:    valuesBase + valuesPerByte*int64(input),
-		outputEnd: int64(outputStart) + outputBytesBase + outputBytesPerByte*int64(input),
+		outputEnd: int64(outputStart) + schema.OutputBytesMax(input),
 	}
 }
 
@@ -34,7 +33,7 @@ func (b *budget) spend(depth, output int) *valueError {
 	case b.values < 0:
 		return limitf("the value has too many parts for its length")
 	case int64(output) > b.outputEnd:
-		return limitf("the value expands to more than %d times its length", outputBytesPerByte)
+		return limitf("%v", schema.ErrOutputTooLong)
 	}
 	return nil
 }

@@ -82,6 +82,9 @@ func TestCodecAgreesWithTheLibrary(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", c.schema, err)
 		}
+		if s.root.kind == kindBytes { // Confluent's wire format leaves out the length, here of one byte
+			want = want[1:]
+		}
 		if got, err := s.AppendPayload([]byte("id"), []byte(c.json), ""); err != nil || string(got) != "id"+string(want) {
 			t.Errorf("%s: %s is encoded as %x, %v; want %x after the prefix", c.schema, c.json, got, err, want)
 		}
@@ -184,11 +187,11 @@ func TestInvalidPayloads(t *testing.T) {
 		{`"int"`, longs(1 << 31), "out of range"},
 		{`"long"`, bytes.Repeat([]byte{0xff}, 11), "more than 64 bits"},
 		{`"boolean"`, []byte{2}, "not a boolean"},
-		{`"bytes"`, longs(-1), "negative"},
+		{`"string"`, longs(-1), "negative"},
 		{`"string"`, longs(math.MaxInt64), "ends too early"},
 		{suit, longs(2), "enum Suit has no index 2"},
 		{record("R", member("m", `{"type":"map","values":["null"]}`)), append(longs(1, 1), 'k', 2), `field m["k"]: [null] has no index 1`},
-		{price, append(longs(2000), make([]byte, 2000)...), "the decimal has 2000 bytes"},
+		{price, make([]byte, 2000), "the decimal has 2000 bytes"},
 		{ints, longs(-1, 2, 7, 0), "a block declares 2 bytes and has 1"},
 		{nulls, longs(math.MaxInt64, 0), "too many"},
 		{nulls, longs(math.MinInt64, 0, 0), "too many"},
@@ -207,7 +210,7 @@ func TestInvalidPayloads(t *testing.T) {
 func TestOutputIsBounded(t *testing.T) {
 	s := mustParse(t, `{"type":"array","items":{"type":"enum","name":"E","symbols":["`+strings.Repeat("A", 1<<16)+`"]}}`)
 	_, err := s.AppendJSON(nil, append(longs(10_000), make([]byte, 10_001)...))
-	wantError(t, "long symbols", err, "expands to more than 256 times its length")
+	wantError(t, "long symbols", err, "expands to more than 64 times its length")
 }
 
 func TestBlocksWithSizes(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 )
 
 // Validate returns an error unless payload is exactly one value in Avro's binary encoding. It does
-// not allocate for a valid payload.
+// not allocate for a valid record.
 func (s *Schema) Validate(payload []byte) error {
 	d := decoder{in: payload, budget: newBudget(len(payload), 0)}
 	return d.all(s.root)
@@ -36,6 +36,9 @@ type decoder struct {
 }
 
 func (d *decoder) all(root *node) error {
+	if root.kind == kindBytes {
+		d.in = AddLength(d.in)
+	}
 	if err := d.value(root, 0); err != nil {
 		return err
 	}
@@ -155,9 +158,9 @@ func (d *decoder) float(n *node) *valueError {
 	case err != nil || !d.printing:
 		return err
 	case n.kind == kindFloat:
-		d.out = appendFloat(d.out, float64(math.Float32frombits(binary.LittleEndian.Uint32(b))), 32)
+		d.out = jsontree.AppendFloat(d.out, float64(math.Float32frombits(binary.LittleEndian.Uint32(b))), 32)
 	default:
-		d.out = appendFloat(d.out, math.Float64frombits(binary.LittleEndian.Uint64(b)), 64)
+		d.out = jsontree.AppendFloat(d.out, math.Float64frombits(binary.LittleEndian.Uint64(b)), 64)
 	}
 	return nil
 }

@@ -6,5 +6,7 @@
 //
 // The package has its own model of a schema, because github.com/twmb/avro rejects schemas that
 // registries hold (a default of the wrong type, a type defined twice) and keeps neither the order of
-// properties nor positions. Payloads are walked along that model without building values.
+// properties nor positions. It has its own codec too, which walks a payload along that model: the
+// library would build a Go value of every record that a broker checks, and has no budget for the work.
+// TestGeneratedValuesAgreeWithTheLibrary compares the two codecs.
 package avroschema

@@ -23,6 +23,9 @@ func (s *Schema) AppendPayload(dst, json []byte, _ string) ([]byte, error) {
 	if err := e.value(s.root, v, 0); err != nil {
 		return dst, err
 	}
+	if s.root.kind == kindBytes {
+		return CutLength(e.out, len(dst)), nil
+	}
 	return e.out, nil
 }
 
@@ -117,7 +120,7 @@ func (e *encoder) float(n *node, v *jsontree.Value) bool {
 	} else {
 		e.out = binary.LittleEndian.AppendUint64(e.out, math.Float64bits(f))
 	}
-	return err == nil && (v.Kind == jsontree.Number || v.Text == nonFiniteName(f))
+	return err == nil && (v.Kind == jsontree.Number || v.Text == jsontree.NonFiniteName(f))
 }
 
 func (e *encoder) bytes(n *node, v *jsontree.Value) bool {

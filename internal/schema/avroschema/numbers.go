@@ -37,7 +37,7 @@ func defaultOf(typ *node, v jsontree.Value) jsontree.Value {
 // asJavaFloat spells the number in v.Text as Java's Double.toString or Float.toString does.
 func asJavaFloat(v jsontree.Value, bits int) jsontree.Value {
 	f, _ := strconv.ParseFloat(v.Text, bits) // out of range, it is an infinity
-	if name := nonFiniteName(f); name != "" {
+	if name := jsontree.NonFiniteName(f); name != "" {
 		v.Kind, v.Text = jsontree.String, name
 		return v
 	}
@@ -55,29 +55,6 @@ func asJavaFloat(v jsontree.Value, bits int) jsontree.Value {
 	}
 	v.Kind, v.Text = jsontree.Number, digits
 	return v
-}
-
-// nonFiniteName returns the string that stands for a number which JSON lacks, or "".
-func nonFiniteName(f float64) string {
-	switch {
-	case math.IsNaN(f):
-		return "NaN"
-	case math.IsInf(f, 1):
-		return "Infinity"
-	case math.IsInf(f, -1):
-		return "-Infinity"
-	}
-	return ""
-}
-
-func appendFloat(dst []byte, f float64, bits int) []byte {
-	if name := nonFiniteName(f); name != "" {
-		return jsontree.AppendString(dst, name)
-	}
-	if abs := math.Abs(f); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
-		return strconv.AppendFloat(dst, f, 'e', -1, bits)
-	}
-	return strconv.AppendFloat(dst, f, 'f', -1, bits)
 }
 
 // unscaled returns a decimal number times 10^scale, if that is an integer of at most digitsMax digits.

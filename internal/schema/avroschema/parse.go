@@ -11,8 +11,11 @@ import (
 	"github.com/moldau/moldau/internal/schema/jsontree"
 )
 
-// nameBytesMax bounds a full name. Every type within a namespace holds a copy of it.
-const nameBytesMax = 1024
+// Every type and alias within a namespace holds a copy of it, so the text does not bound the names.
+const (
+	nameBytesMax     = 1024     // of a full name
+	allNamesBytesMax = 32 << 20 // of a schema and its imports
+)
 
 var (
 	typeAttributes  = []string{"type", "name", "namespace", "doc", "aliases", "fields", "symbols", "items", "values", "size"}
@@ -22,7 +25,8 @@ var (
 
 // A parser parses a schema after its imports, and collects the named types of all.
 type parser struct {
-	named map[fullName]*node
+	named     map[fullName]*node
+	nameBytes int
 
 	// Of the current text.
 	text     string
@@ -37,6 +41,23 @@ type use struct {
 
 func (p *parser) errorf(at *jsontree.Value, format string, args ...any) error {
 	return fmt.Errorf("%s: %s", jsontree.Position(p.text, at.Offset), fmt.Sprintf(format, args...))
+}
+
+// keep accounts for the memory of a name.
+func (p *parser) keep(at *jsontree.Value, name fullName) error {
+	if p.nameBytes += len(name); p.nameBytes > allNamesBytesMax {
+		return p.errorf(at, "the full names of the types and aliases have more than %d MiB", allNamesBytesMax>>20)
+	}
+	return nil
+}
+
+// checkVisible rejects the use of a type without a namespace where another has its name. The
+// canonical form, which is Java's, could not tell the two apart.
+func (p *parser) checkVisible(at *jsontree.Value, name fullName, namespace string) error {
+	if other := qualify(string(name), namespace); other != name && p.named[other] != nil {
+		return p.errorf(at, "the type %q is hidden here by %q; give it a namespace", name, other)
+	}
+	return nil
 }
 
 func parseJSON(text string) (*jsontree.Value, error) {
@@ -88,13 +109,13 @@ func (p *parser) reference(v *jsontree.Value, namespace string) (*node, error) {
 	}
 	for _, candidate := range []fullName{name, fullName(v.Text)} {
 		if n := p.named[candidate]; n != nil {
-			return n, nil
+			return n, p.checkVisible(v, candidate, namespace)
 		}
 	}
 	n := &node{name: name}
 	p.named[name] = n
 	p.early = append(p.early, use{n, v})
-	return n, nil
+	return n, p.keep(v, name)
 }
 
 func (p *parser) union(v *jsontree.Value, namespace string) (*node, error) {
@@ -172,6 +193,9 @@ func (p *parser) definition(n *node, v *jsontree.Value, namespace string) (*node
 	case known.kind == kindUndefined:
 		*known, n = *n, known
 	default:
+		if err := p.checkVisible(v, n.name, namespace); err != nil {
+			return nil, err
+		}
 		p.repeated = append(p.repeated, use{n, v})
 	}
 	var err error
@@ -206,11 +230,18 @@ func (p *parser) names(n *node, v *jsontree.Value, namespace string) error {
 		return p.errorf(name, "a type cannot be named %q", n.name)
 	}
 	aliases, err := p.aliases(v)
+	if err != nil {
+		return err
+	}
 	for _, alias := range aliases {
-		n.aliases = append(n.aliases, qualify(alias, n.name.namespace()))
+		full := qualify(alias, n.name.namespace())
+		if err := p.keep(v, full); err != nil {
+			return err
+		}
+		n.aliases = append(n.aliases, full)
 	}
 	n.aliases = distinct(n.aliases)
-	return err
+	return p.keep(name, n.name)
 }
 
 // checkName applies Java's rule, which allows the letters of all scripts. Namespaces and aliases are

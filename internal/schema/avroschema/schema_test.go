@@ -118,6 +118,10 @@ func chain(length int, fields ...string) string {
 }
 
 func TestParseErrors(t *testing.T) {
+	var aliases strings.Builder
+	for i := range 40_000 {
+		fmt.Fprintf(&aliases, `"a%d",`, i)
+	}
 	for _, c := range [][2]string{
 		{"", "line 1, column 1: invalid JSON: expected a value"},
 		{"{\"type\": \"record\", \"name\": \"R\",\r\n \"fields\": [{\"name\": \"a\", \"type\": \"strng\"}]}", `line 2, column 35: unknown type "strng"`},
@@ -138,6 +142,8 @@ func TestParseErrors(t *testing.T) {
 		{`{"type":"fixed","name":"F","size":-1}`, `"size" must be an integer`},
 		{strings.Repeat("[", 1_000_000), "brackets nest more than 256 deep"},
 		{chain(100, "a"), "brackets nest more than 256 deep"},
+		{record("R", member("a", record("X")), member("b", record("n.X", member("c", `["null",".X"]`)))), `"X" is hidden here by "n.X"`},
+		{`{"type":"fixed","size":1,"name":"` + strings.Repeat("n", 1000) + `.F","aliases":[` + aliases.String() + `"a"]}`, "more than 32 MiB"},
 		{chain(1000, "a"), "the types nest more than 900 deep"},
 	} {
 		_, err := Parse(c[0], nil)

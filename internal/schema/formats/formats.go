@@ -11,7 +11,13 @@ import (
 )
 
 // Parse parses a schema. Its error names the place of the mistake. A byte order mark is ignored.
-func Parse(src schema.Source) (schema.Schema, error) {
+func Parse(src schema.Source) (s schema.Schema, err error) {
+	// Brokers parse other people's schemas, and the libraries can panic on one that is odd enough.
+	defer func() {
+		if p := recover(); p != nil {
+			s, err = nil, fmt.Errorf("cannot compile the schema: %v", p)
+		}
+	}()
 	if len(src.Text) > schema.TextBytesMax {
 		return nil, fmt.Errorf("the schema has %d bytes; the limit is %d", len(src.Text), schema.TextBytesMax)
 	}

@@ -14,7 +14,11 @@ import (
 // Incompatibilities implements schema.Schema with the rules of Confluent's registry. Messages are
 // matched by name, and fields by number. Enums and services never make a difference.
 func (s *Schema) Incompatibilities(writer schema.Schema) []schema.Incompatibility {
-	reads, writes := s.file, writer.(*Schema).file
+	other, ok := writer.(*Schema)
+	if !ok {
+		return []schema.Incompatibility{{Kind: "FIELD_KIND_CHANGED", Path: "#/", Message: "the {writer} schema is not a Protobuf schema"}}
+	}
+	reads, writes := s.file, other.file
 	c := comparison{seen: map[[2]protoreflect.MessageDescriptor]bool{}}
 	if reads.Package() != writes.Package() {
 		c.report("PACKAGE_CHANGED", "#/", "the package is %q in the {reader} schema and %q in the {writer} schema", reads.Package(), writes.Package())

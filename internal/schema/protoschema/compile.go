@@ -27,6 +27,7 @@ type compiler struct {
 	sources map[string]string // by path
 	done    map[string]compiled
 	active  []string // the chain of imports being compiled
+	names   nameBytes
 	symbols linker.Symbols
 	files   protoregistry.Files
 }
@@ -63,6 +64,9 @@ func (c *compiler) compile(path, text string) (f compiled, err error) {
 	if err != nil {
 		return f, placed(err)
 	}
+	if err := c.names.add(parsed.FileDescriptorProto()); err != nil {
+		return f, err
+	}
 	deps, err := c.imports(parsed.AST())
 	if err != nil {
 		return f, err
@@ -81,6 +85,9 @@ func (c *compiler) printDescriptor(path string, data []byte) (string, error) {
 		return "", fmt.Errorf("the schema is neither a .proto file nor a FileDescriptorProto in base64: %w", plain(err))
 	}
 	fd.Name, fd.SourceCodeInfo = &path, nil
+	if err := c.names.add(&fd); err != nil {
+		return "", err
+	}
 	for _, dep := range fd.Dependency {
 		if _, err := c.load(dep); err != nil {
 			return "", fmt.Errorf("import %q: %w", dep, err)

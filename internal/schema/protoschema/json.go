@@ -4,15 +4,18 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"math"
 	"strconv"
-	"unicode/utf8"
+	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/jsontree"
 )
 
 // AppendPayload implements schema.Schema. It reads Protobuf's JSON mapping, with the field names of
@@ -49,14 +52,27 @@ func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	w := jsonWriter{schema: s, out: dst}
-	w.message(m)
+	w := jsonWriter{schema: s, out: dst, end: int64(len(dst)) + schema.OutputBytesMax(len(payload))}
+	if w.message(m); w.full() {
+		return dst, schema.ErrOutputTooLong
+	}
 	return w.out, nil
 }
 
 func (s *Schema) decode(desc protoreflect.MessageDescriptor, data []byte) (protoreflect.Message, error) {
-	m := dynamicpb.NewMessage(desc)
-	return m, plain(proto.UnmarshalOptions{Resolver: s.types(), RecursionLimit: depthMax}.Unmarshal(data, m))
+	return Decode(desc, data, proto.UnmarshalOptions{Resolver: s.types(), RecursionLimit: depthMax})
+}
+
+// Decode decodes an untrusted message. The runtime panics on some, such as one with a map entry whose
+// key comes twice, the second time with the wrong wire type.
+func Decode(desc protoreflect.MessageDescriptor, data []byte, opts proto.UnmarshalOptions) (m *dynamicpb.Message, err error) {
+	defer func() {
+		if recover() != nil {
+			err = errors.New("the message is malformed")
+		}
+	}()
+	m = dynamicpb.NewMessage(desc)
+	return m, plain(opts.Unmarshal(data, m))
 }
 
 // anyDepthMax bounds how many levels of google.protobuf.Any are unpacked, because each copies its bytes.
@@ -65,8 +81,11 @@ const anyDepthMax = 8
 type jsonWriter struct {
 	schema   *Schema
 	out      []byte
+	end      int64 // the length that out may reach; beyond it, out is of no use
 	anyDepth int
 }
+
+func (w *jsonWriter) full() bool { return int64(len(w.out)) > w.end }
 
 func (w *jsonWriter) message(m protoreflect.Message) {
 	desc := m.Descriptor()
@@ -198,6 +217,9 @@ func (w *jsonWriter) field(f protoreflect.FieldDescriptor, v protoreflect.Value)
 }
 
 func (w *jsonWriter) value(f protoreflect.FieldDescriptor, v protoreflect.Value) {
+	if w.full() {
+		return
+	}
 	switch f.Kind() {
 	case protoreflect.MessageKind, protoreflect.GroupKind:
 		w.message(v.Message())
@@ -208,9 +230,9 @@ func (w *jsonWriter) value(f protoreflect.FieldDescriptor, v protoreflect.Value)
 	case protoreflect.BoolKind:
 		w.out = strconv.AppendBool(w.out, v.Bool())
 	case protoreflect.FloatKind:
-		w.out = appendFloat(w.out, v.Float(), 32)
+		w.out = jsontree.AppendFloat(w.out, v.Float(), 32)
 	case protoreflect.DoubleKind:
-		w.out = appendFloat(w.out, v.Float(), 64)
+		w.out = jsontree.AppendFloat(w.out, v.Float(), 64)
 	case protoreflect.Uint32Kind, protoreflect.Uint64Kind, protoreflect.Fixed32Kind, protoreflect.Fixed64Kind:
 		w.out = strconv.AppendUint(w.out, v.Uint(), 10)
 	case protoreflect.EnumKind:
@@ -226,36 +248,7 @@ func (w *jsonWriter) value(f protoreflect.FieldDescriptor, v protoreflect.Value)
 	}
 }
 
-func appendFloat(dst []byte, v float64, bits int) []byte {
-	switch abs := math.Abs(v); {
-	case math.IsNaN(v):
-		return append(dst, `"NaN"`...)
-	case math.IsInf(v, 1):
-		return append(dst, `"Infinity"`...)
-	case math.IsInf(v, -1):
-		return append(dst, `"-Infinity"`...)
-	case abs != 0 && abs < 1e-6 || abs >= 1e21:
-		return strconv.AppendFloat(dst, v, 'e', -1, bits)
-	}
-	return strconv.AppendFloat(dst, v, 'f', -1, bits)
-}
-
 // appendString appends a JSON string. Bytes that are not UTF-8, which proto2 allows, become U+FFFD.
 func appendString(dst []byte, s string) []byte {
-	dst = append(dst, '"')
-	for _, r := range s {
-		switch {
-		case r == '"' || r == '\\':
-			dst = append(dst, '\\', byte(r))
-		case r == '\n':
-			dst = append(dst, `\n`...)
-		case r == '\t':
-			dst = append(dst, `\t`...)
-		case r < ' ':
-			dst = fmt.Appendf(dst, `\u%04x`, r)
-		default:
-			dst = utf8.AppendRune(dst, r)
-		}
-	}
-	return append(dst, '"')
+	return jsontree.AppendString(dst, strings.ToValidUTF8(s, "\ufffd"))
 }

@@ -136,3 +136,21 @@ func FuzzPayload(f *testing.F) {
 		}
 	})
 }
+
+// The runtime panics on this map entry, and the validator does not look into an Any or an extension.
+func TestMapKeyOfTwoWireTypes(t *testing.T) {
+	s := mustParse(t, `syntax = "proto2"; import "google/protobuf/any.proto";
+		message M { required int32 id = 1; optional google.protobuf.Any any = 2; extensions 3; }
+		message In { map<int32, int32> m = 1; } extend M { optional In in = 3; }`)
+	const in = "\x06" + "\x0a\x04\x08\x01\x0a\x00"
+	wantError(t, s.Validate([]byte("\x00\x08\x01\x1a"+in)), "malformed")
+	if got, err := s.AppendJSON(nil, []byte("\x00\x08\x01\x12\x0e\x0a\x04t/In\x12"+in)); err != nil || !json.Valid(got) {
+		t.Errorf("got %s, %v", got, err)
+	}
+}
+
+func TestOutputIsBounded(t *testing.T) {
+	s := mustParse(t, proto3+"message M { repeated M items = 1; int32 "+strings.Repeat("n", 1000)+" = 2; }")
+	_, err := s.AppendJSON(nil, []byte("\x00"+strings.Repeat("\x0a\x00", 30_000)))
+	wantError(t, err, "expands to more than 64 times its length")
+}

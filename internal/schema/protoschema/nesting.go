@@ -3,16 +3,22 @@ package protoschema
 import (
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/jsontree"
 )
 
 // checkNesting enforces schema.NestingMax before anything recurses over the text. The dots of a name
-// count too, because each part of an option's name is a level of nesting.
+// count too, because each part of an option's name is a level of nesting. It also enforces
+// nameBytesMax, because the parser copies a message's name for each of its fields.
 func checkNesting(text string) error {
-	depth, dots := 0, 0
+	depth, dots, word := 0, 0, 0
 	for i := 0; i < len(text); i++ {
+		if c := text[i]; c == '_' || c-'0' <= 9 || (c|0x20)-'a' < 26 {
+			word++
+		} else {
+			word = 0
+		}
 		switch text[i] {
 		case '{', '[', '(', '<':
 			depth++
@@ -28,9 +34,10 @@ func checkNesting(text string) error {
 			i = endOfComment(text, i)
 		}
 		if depth > schema.NestingMax || dots > schema.NestingMax {
-			line := strings.Count(text[:i], "\n") + 1
-			column := utf8.RuneCountInString(text[strings.LastIndexByte(text[:i], '\n')+1:i]) + 1
-			return fmt.Errorf("line %d, column %d: the schema is nested more than %d deep", line, column, schema.NestingMax)
+			return fmt.Errorf("%s: the schema is nested more than %d deep", jsontree.Position(text, i), schema.NestingMax)
+		}
+		if word > nameBytesMax {
+			return fmt.Errorf("%s: the name has more than %d bytes", jsontree.Position(text, i), nameBytesMax)
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package protoschema
 
 import (
 	"encoding/base64"
-	"fmt"
 	"sync"
 
 	"google.golang.org/protobuf/proto"
@@ -28,13 +27,7 @@ var _ schema.Schema = (*Schema)(nil)
 
 // Parse parses a .proto file, or a FileDescriptorProto in base64. An import resolves to one of imports,
 // which have the same two forms, or to a built-in file.
-func Parse(text string, imports []schema.Import) (s *Schema, err error) {
-	// protocompile's own driver, which we cannot use, also treats a panic as a failed compilation.
-	defer func() {
-		if p := recover(); p != nil {
-			s, err = nil, fmt.Errorf("cannot compile the schema: %v", p)
-		}
-	}()
+func Parse(text string, imports []schema.Import) (*Schema, error) {
 	root, err := newCompiler(imports).compile(rootPath, text)
 	if err != nil {
 		return nil, err

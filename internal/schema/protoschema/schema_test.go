@@ -179,6 +179,18 @@ func TestParseErrors(t *testing.T) {
 	}
 }
 
+func TestNamesAreBounded(t *testing.T) {
+	long := strings.Repeat("N", 1000)
+	_, err := Parse(proto3+"message "+long+long+" {}", nil)
+	wantError(t, err, "the name has more than 1024 bytes")
+	text := proto3 + strings.Repeat("message "+long+" {", 30)
+	for i := range 1200 {
+		text += fmt.Sprintf("int32 f%d = %d;", i, i+1)
+	}
+	_, err = Parse(text+strings.Repeat("}", 30), nil)
+	wantError(t, err, "more than 32 MiB")
+}
+
 func TestBracketsInStringsAndCommentsDoNotNest(t *testing.T) {
 	many := strings.Repeat("{.", 1000)
 	mustParse(t, "// "+many+"\n/* "+many+` */ option go_package = "\"`+many+`";`)

@@ -87,7 +87,7 @@ func (v *validator) field(f protoreflect.FieldDescriptor, wire protowire.Type, d
 	case protowire.StartGroupType:
 		data, _ = protowire.ConsumeGroup(f.Number(), data)
 	}
-	switch want := wireType(f.Kind()); {
+	switch want := WireType(f.Kind()); {
 	case wire != want && wire == protowire.BytesType && f.IsList() && f.Message() == nil:
 		return checkPacked(want, data)
 	case wire != want:
@@ -111,7 +111,8 @@ func checkPacked(wire protowire.Type, data []byte) error {
 	return nil
 }
 
-func wireType(kind protoreflect.Kind) protowire.Type {
+// WireType returns the wire type of a value that is not packed.
+func WireType(kind protoreflect.Kind) protowire.Type {
 	switch kind {
 	case protoreflect.StringKind, protoreflect.BytesKind, protoreflect.MessageKind:
 		return protowire.BytesType

@@ -205,6 +205,7 @@ func TestSchemasThatCannotBeRead(t *testing.T) {
 		{avroClass, `{"type":"string","connect.name":"org.apache.kafka.connect.data.Date"}`, "\x00", "cannot be of type string"},
 		{avroClass, `"string"`, "\x08ab", "truncated"},
 		{protobufClass, `syntax = "proto3"; message Node { Node next = 1; }`, "\x00", `field "next": the type Node contains itself`},
+		{protobufClass, `syntax = "proto3"; message M { P p = 1; map<int32, int32> m = 2; } message P {}`, "\x00\x0a\x00\x0a\x00\x12\x04\x08\x01\x0a\x00", "malformed"},
 		{protobufClass, doubling + "message Z {}", "\x00", "more than 100000 types"},
 		{protobufClass, `syntax = "proto3"; import "confluent/type/decimal.proto"; message M { confluent.type.Decimal d = 1; }`, "\x00\x0a\x05\x0a\x01\x0f\x18\x01", "state the scale"},
 		{jsonClass, `{"properties":{"next":{"$ref":"#"}}}`, "{}", "contains itself"},

@@ -2,7 +2,6 @@ package avrodata
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/schema/avroschema"
 	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 	"github.com/moldau/moldau/internal/worker/values"
 )
@@ -32,8 +32,8 @@ func (o Options) NewDecoder(writer *avro.Schema) (mapping.Decoder, error) {
 	}
 	var r reader
 	return mapping.Decoder{Schema: s, Size: c.walk.Size(), Decode: func(payload []byte) (any, error) {
-		if root.Type == "bytes" { // Confluent's wire format leaves out the length
-			payload = append(binary.AppendVarint(nil, int64(len(payload))), payload...)
+		if root.Type == "bytes" {
+			payload = avroschema.AddLength(payload)
 		}
 		r = reader{data: payload, budget: mapping.ValuesMax + len(payload)}
 		v := value(&r)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/schema/avroschema"
 	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 	"github.com/moldau/moldau/internal/worker/values"
 )
@@ -28,15 +29,13 @@ func (o Options) NewEncoder(s *connect.Schema, target *avro.Schema) (mapping.Enc
 	if err != nil || root.Type != "bytes" {
 		return encode, err
 	}
-	// In Confluent's wire format, a payload of plain bytes has no length.
 	return func(b []byte, v any) ([]byte, error) {
 		start := len(b)
 		b, err := encode(b, v)
 		if err != nil {
 			return nil, err
 		}
-		_, n := binary.Varint(b[start:])
-		return slices.Delete(b, start, start+n), nil
+		return avroschema.CutLength(b, start), nil
 	}, nil
 }
 

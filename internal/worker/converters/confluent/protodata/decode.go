@@ -12,9 +12,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/schema/protoschema"
 	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 	"github.com/moldau/moldau/internal/worker/values"
 )
@@ -32,8 +32,8 @@ func (o Options) NewDecoder(m protoreflect.MessageDescriptor) (mapping.Decoder, 
 		if !errors.Is(err, errSplit) {
 			return v, err
 		}
-		merged := dynamicpb.NewMessage(m)
-		if (proto.UnmarshalOptions{AllowPartial: true, DiscardUnknown: true}).Unmarshal(payload, merged) != nil {
+		merged, err := protoschema.Decode(m, payload, proto.UnmarshalOptions{AllowPartial: true, DiscardUnknown: true})
+		if err != nil {
 			return nil, errMalformed
 		}
 		if payload, err = (proto.MarshalOptions{AllowPartial: true, Deterministic: true}).Marshal(merged); err != nil {
@@ -67,7 +67,7 @@ func (c *decoding) message(m protoreflect.MessageDescriptor, unwrap bool, params
 			for len(data) > 0 {
 				if data = f.consume(data); f.number == 0 {
 					return nil, errMalformed
-				} else if f.number == inner.Number() && f.wire == wireType(inner.Kind()) {
+				} else if f.number == inner.Number() && f.wire == protoschema.WireType(inner.Kind()) {
 					last = f
 				}
 			}
@@ -145,7 +145,7 @@ func (c *decoding) field(r *messageReader, owner *connect.Schema, f protoreflect
 	if err != nil {
 		return nil, values.InField(string(f.Name()), err)
 	}
-	field := &fieldReader{name: string(f.Name()), index: len(owner.Fields), wire: wireType(f.Kind()), value: value}
+	field := &fieldReader{name: string(f.Name()), index: len(owner.Fields), wire: protoschema.WireType(f.Kind()), value: value}
 	nullable := f.HasPresence() && f.Cardinality() != protoreflect.Required
 	switch {
 	case isMap(f):

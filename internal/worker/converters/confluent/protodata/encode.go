@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/schema/protoschema"
 	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 	"github.com/moldau/moldau/internal/worker/values"
 )
@@ -119,7 +120,7 @@ func memberOf(union *connect.Schema, i int) func(any) (any, error) {
 
 // field returns the encoder of a field's tags and values.
 func (o Options) field(s *connect.Schema, f protoreflect.FieldDescriptor) (mapping.Encoder, error) {
-	tag := protowire.AppendTag(nil, f.Number(), wireType(f.Kind()))
+	tag := protowire.AppendTag(nil, f.Number(), protoschema.WireType(f.Kind()))
 	switch repeated := f.Cardinality() == protoreflect.Repeated; {
 	case s.Type == connect.TypeMap && repeated && f.Message() != nil:
 		fields, err := o.fields(entrySchema(s), f.Message())
@@ -255,7 +256,7 @@ func integerEncoder(s *connect.Schema, kind protoreflect.Kind) mapping.Encoder {
 	case connectType(kind) != connect.TypeInt64:
 		least, most = math.MinInt32, math.MaxInt32
 	}
-	wire := wireType(kind)
+	wire := protoschema.WireType(kind)
 	return func(b []byte, v any) ([]byte, error) {
 		n, err := mapping.Number(s, v)
 		switch {

@@ -3,7 +3,6 @@ package protodata
 import (
 	"strings"
 
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/moldau/moldau/connect"
@@ -104,18 +103,6 @@ func (o Options) identifier(name string) (string, error) {
 		id = "x" + id
 	}
 	return id, err
-}
-
-func wireType(kind protoreflect.Kind) protowire.Type {
-	switch kind {
-	case protoreflect.StringKind, protoreflect.BytesKind, protoreflect.MessageKind:
-		return protowire.BytesType
-	case protoreflect.FloatKind, protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind:
-		return protowire.Fixed32Type
-	case protoreflect.DoubleKind, protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind:
-		return protowire.Fixed64Type
-	}
-	return protowire.VarintType
 }
 
 // connectType returns the type that holds all values of a scalar kind, or "". A uint64 beyond the
