@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/avroschema"
 )
 
 // Avro returns a serde for a struct, a map[string]any or a primitive type. Package
@@ -38,32 +39,6 @@ func Avro[T any](r *Registry, subject string, opts ...Option) *Serde[T] {
 	return newSerde(r, subject, o, c, invalid)
 }
 
-func inferAvro[T any]() (*avro.Schema, error) {
-	switch t := reflect.TypeFor[T](); t.Kind() {
-	case reflect.String:
-		return avro.Parse(`"string"`)
-	case reflect.Bool:
-		return avro.Parse(`"boolean"`)
-	case reflect.Int32:
-		return avro.Parse(`"int"`)
-	case reflect.Int, reflect.Int64:
-		return avro.Parse(`"long"`)
-	case reflect.Float32:
-		return avro.Parse(`"float"`)
-	case reflect.Float64:
-		return avro.Parse(`"double"`)
-	case reflect.Slice:
-		if t.Elem().Kind() == reflect.Uint8 {
-			return avro.Parse(`"bytes"`)
-		}
-	}
-	s, err := avro.SchemaFor[T]()
-	if err != nil {
-		return nil, fmt.Errorf("cannot infer a schema, so give one with WithSchema: %w", err)
-	}
-	return s, nil
-}
-
 type avroCodec[T any] struct {
 	registry *Registry
 	context  string    // of the references
@@ -78,25 +53,24 @@ func (c avroCodec[T]) own(resolveFunc) (sr.Schema, error) { return c.schema, nil
 
 func (c avroCodec[T]) encoder(writer *Schema) (encodeFunc[T], error) {
 	s := writer.Avro()
-	var known map[string]bool // nil unless a map is written with the latest version
-	if root := s.Root(); c.schema.Schema == "" && root.Type == "record" {
-		known = map[string]bool{}
-		for _, f := range root.Fields {
-			known[f.Name] = true
-		}
+	root := s.Root()
+	var known *knownFields // nil unless a map is written with the latest version
+	if c.schema.Schema == "" {
+		known = newKnownFields(root)
 	}
 	return func(dst []byte, v T) ([]byte, error) {
 		if known != nil {
-			fields, _ := any(v).(map[string]any)
-			for name := range fields {
-				if !known[name] {
-					return dst, fmt.Errorf("schema id %d: field %q: %w", writer.id, name, errUnknownField)
-				}
+			if path := known.unknown(root, v, 0); path != "" {
+				return dst, fmt.Errorf("schema id %d: field %q: %w", writer.id, path[1:], errUnknownField)
 			}
 		}
-		data, err := s.AppendEncode(writer.AppendPrefix(dst), &v)
+		prefixed := writer.AppendPrefix(dst)
+		data, err := s.AppendEncode(prefixed, &v)
 		if err != nil {
 			return dst, fmt.Errorf("schema id %d: %w", writer.id, err)
+		}
+		if root.Type == "bytes" {
+			data = avroschema.CutLength(data, len(prefixed))
 		}
 		return data, nil
 	}, nil
@@ -107,8 +81,11 @@ func (c avroCodec[T]) decoder(ctx context.Context, writer *Schema) (decodeFunc[T
 	if err != nil {
 		return nil, err
 	}
-	opts := []avro.Opt{avro.SkipUnknown()}
+	opts, bare := []avro.Opt{avro.SkipUnknown()}, writer.Avro().Root().Type == "bytes"
 	return func(payload []byte) (v T, err error) {
+		if bare {
+			payload = avroschema.AddLength(payload)
+		}
 		rest, err := s.Decode(payload, &v, opts...)
 		if err == nil && len(rest) > 0 {
 			err = fmt.Errorf("%d bytes follow the value", len(rest))

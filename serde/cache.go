@@ -3,6 +3,7 @@ package serde
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 )
@@ -69,7 +70,7 @@ func (c *cache[K, V]) get(ctx context.Context, key K, fetch func(context.Context
 		return l.value, l.err
 	case <-ctx.Done():
 		var none V
-		return none, ctx.Err()
+		return none, fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err()) // so that no record is blamed
 	}
 }
 

@@ -64,3 +64,19 @@ func TestCacheIsBoundedAndDropsFailuresFirst(t *testing.T) {
 		t.Errorf("%d bytes", c.bytes)
 	}
 }
+
+// A serde's load waits for the registry's, and runs out of time first if the registry hangs.
+func TestWaitThatTimesOutIsAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var outer, inner cache[int, int]
+		release := make(chan struct{})
+		defer close(release)
+		_, err := outer.get(t.Context(), 1, func(ctx context.Context, key int) (int, int, error) {
+			_, err := inner.get(ctx, key, func(context.Context, int) (int, int, error) { <-release; return 0, 0, nil })
+			return 0, 0, err
+		})
+		if !errors.Is(err, ErrUnavailable) {
+			t.Errorf("error is %v", err)
+		}
+	})
+}

@@ -38,6 +38,7 @@ func TestSerdes(t *testing.T) {
 	f := start(t)
 	for name, test := range map[string]func(*testing.T, *fixture){
 		"Avro evolution": testAvroEvolution, "Avro maps": testAvroMaps, "Avro references": testAvroReferences,
+		"Avro nested maps": testAvroNestedMaps, "Avro generics": testAvroGenerics, "Avro bytes": testAvroBytes,
 		"Avro keys": testAvroKeys, "Protobuf": testProtobuf, "JSON": testJSON, "options": testOptions,
 		"contexts": testContexts, "bad records": testBadRecords, "requests": testRequests, "failures": testFailures,
 	} {
@@ -84,6 +85,48 @@ func testAvroMaps(t *testing.T, f *fixture) {
 	wantError(t, errorOf(s.Encode(nil, fields{"id": 1, "note": "n"})), `field "note": the schema has no such field`)
 	must(f.direct.CreateSchema(t.Context(), "maps", sr.Schema{Schema: row(addedColumn)}))
 	wantDecoded(t, s, must(s.Encode(nil, fields{"id": 1, "note": "n"})), fields{"id": int32(1), "item": nil, "note": "n"})
+}
+
+// The envelope of change capture stays the same when the row within it gains a column.
+func testAvroNestedMaps(t *testing.T, f *fixture) {
+	register := func(more string) {
+		must(f.direct.CreateSchema(t.Context(), "nested", sr.Schema{Schema: `{"type":"record","name":"Envelope","namespace":"db.orders","fields":[
+			{"name":"before","type":["null",` + row(more) + `],"default":null},{"name":"after","type":["null","Value"],"default":null},
+			{"name":"all","type":{"type":"map","values":{"type":"array","items":"db.orders.Value"}},"default":{}}]}`}))
+	}
+	s, wider := serde.Avro[fields](f.registry(), "nested"), fields{"id": int32(1), "item": nil, "note": "n"}
+	register("")
+	must(s.Encode(nil, fields{"before": fields{"db.orders.Value": fields{"id": 1}}, "after": fields{"id": 1}}))
+	wantError(t, errorOf(s.Encode(nil, fields{"before": wider})), `field "before.note"`)
+	wantError(t, errorOf(s.Encode(nil, fields{"all": fields{"k": []any{wider}}})), `field "all.k.note"`)
+	register(addedColumn)
+	want := fields{"before": nil, "after": wider, "all": fields{}}
+	wantDecoded(t, s, must(s.Encode(nil, want)), want)
+}
+
+type change[T any] struct {
+	Before *T `avro:"before"`
+	After  *T `avro:"after"`
+}
+
+func testAvroGenerics(t *testing.T, f *fixture) {
+	r := f.registry()
+	s, want := serde.Avro[change[order]](r, "changes"), change[order]{After: &order{1, "tea"}}
+	wantDecoded(t, s, must(s.Encode(nil, want)), want)
+	if text, _ := must(r.Version(t.Context(), "changes", serde.Latest)).Source(); !strings.Contains(text, `"name":"change_order"`) {
+		t.Errorf("the schema is %s", text)
+	}
+	wantDecoded(t, serde.Avro[*change[*order]](r, "changes"), must(s.Encode(nil, want)), &change[*order]{After: &want.After})
+}
+
+// In Confluent's wire format, plain bytes have no length.
+func testAvroBytes(t *testing.T, f *fixture) {
+	s := serde.Avro[[]byte](f.registry(), "bytes")
+	data := must(s.Encode(nil, []byte("raw")))
+	if string(data[5:]) != "raw" {
+		t.Errorf("wrote %q", data)
+	}
+	wantDecoded(t, s, data, []byte("raw"))
 }
 
 func testAvroReferences(t *testing.T, f *fixture) {
