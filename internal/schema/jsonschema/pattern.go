@@ -21,6 +21,8 @@ const (
 	instructionsMax = 1 << 20
 	// cheapInstructions is the size of the largest pattern that is charged in steps and not timed.
 	cheapInstructions = 64
+	// instructionTimeMax is well above what Go's engine needs for one instruction and one byte.
+	instructionTimeMax = 100 * time.Nanosecond
 )
 
 var errLongPattern = fmt.Errorf("the pattern has more than %d bytes", patternBytesMax)
@@ -103,8 +105,14 @@ func (p *pattern) MatchString(s string) bool {
 func (p *pattern) timedMatch(s string) (ok bool, spent time.Duration) {
 	start := time.Now()
 	if p.linear != nil {
-		ok = p.linear.MatchReader(&expiringText{text: strings.NewReader(s), deadline: start.Add(matchingMax)})
-		return ok, time.Since(start)
+		// What exceeds the most that the match can take is a stall, for which no value is to blame.
+		most := time.Duration(len(s)) * time.Duration(p.instructions) * instructionTimeMax
+		if most < matchingMax {
+			ok = p.linear.MatchString(s)
+		} else {
+			ok = p.linear.MatchReader(&expiringText{text: strings.NewReader(s), deadline: start.Add(matchingMax)})
+		}
+		return ok, min(time.Since(start), most)
 	}
 	ok, err := p.backtracking.MatchString(s)
 	if err != nil {
