@@ -21,6 +21,9 @@ const (
 	violationsMax = 1000
 	// reasonBytesMax bounds a reason, which may quote the record.
 	reasonBytesMax = 500
+	// validationMax bounds the time for the payloads of one batch. A format bounds the work on each, but
+	// allows even the shortest one much.
+	validationMax = 10 * time.Second
 )
 
 // A Batch is one that has passed record.Validate, with what is needed to judge it.
@@ -47,7 +50,7 @@ func (c *Checker) Check(w Waiter, b Batch) *record.Error {
 		return nil
 	}
 	for asked := false; ; asked = true {
-		p := pass{checker: c, batch: &b}
+		p := pass{checker: c, batch: &b, started: time.Now()}
 		if err := record.Inspect(b.Batch, b.Limits, p.check); err != nil {
 			return err
 		}
@@ -85,6 +88,7 @@ func (c *Checker) knownToPass(b *Batch, demand schema.Demand, of part, header st
 type pass struct {
 	checker    *Checker
 	batch      *Batch
+	started    time.Time
 	key, value recent
 	violations []record.RecordError
 	unknown    []question
@@ -129,6 +133,8 @@ func (p *pass) judge(last *recent, demand schema.Demand, of part, header, data [
 		return ""
 	case a.reason != "" || demand == schema.RegisteredID:
 		return a.reason
+	case time.Since(p.started) > validationMax:
+		return "was not checked, because those before it took too long; send smaller batches, or simplify the schema"
 	}
 	if header != nil {
 		payload = slices.Concat(payload, data)

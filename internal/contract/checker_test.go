@@ -221,3 +221,11 @@ func TestWithoutARegistry(t *testing.T) {
 		t.Errorf("got %v, want an error that names the setting", err)
 	}
 }
+
+func TestValidationOfABatchIsBounded(t *testing.T) {
+	p := pass{started: time.Now().Add(-2 * validationMax)}
+	known := recent{set: true, tag: schema.Tag{ID: 1}, answer: &answer{}}
+	if reason := p.judge(&known, schema.ValidPayload, valuePart, nil, tagged(1)); !strings.Contains(reason, "took too long") {
+		t.Errorf("the reason is %q", reason)
+	}
+}
