@@ -24,6 +24,8 @@ type consoleSession struct {
 	Registry      bool     `json:"registry" doc:"Whether a schema registry is configured."`
 	Connect       bool     `json:"connect" doc:"Whether Connect is configured."`
 	Brokers       string   `json:"brokers,omitempty" doc:"The bootstrap addresses, separated by commas. Absent before the login."`
+	RegistryURL   string   `json:"registry_url,omitempty" doc:"Of one instance. Absent before the login."`
+	ConnectURL    string   `json:"connect_url,omitempty" doc:"Absent before the login."`
 }
 
 type consoleLogin struct {
@@ -80,6 +82,9 @@ func (c *Console) describe(v *visitor) *sessionResponse {
 	if v != nil {
 		if s.Brokers = strings.Join(c.cfg.Cluster.Brokers(), ","); v.name != "" {
 			s.User = &v.name
+		}
+		if s.ConnectURL = c.cfg.ConnectURL; s.Registry { // neither URL can hold credentials
+			s.RegistryURL = c.cfg.RegistryURLs[0]
 		}
 	}
 	return &sessionResponse{s}
