@@ -12,6 +12,8 @@ export interface Session {
   registry: boolean;
   connect: boolean;
   brokers?: string;
+  registry_url?: string;
+  connect_url?: string;
 }
 
 export const sessionQuery = queryOptions({ queryKey: ["session"], queryFn: () => request<Session>("GET", "/session") });
@@ -24,11 +26,15 @@ export function useSession(): Session {
   return session;
 }
 
-const defaultBroker = "127.0.0.1:9092";
-
-/** Returns a function that spells a command for this cluster. */
+/**
+ * Returns a function that spells a command for this cluster. It names even the default addresses,
+ * because the user's current context may be another cluster.
+ */
 export function useCommand(): typeof moldau {
-  const broker = useSession().brokers?.split(",")[0];
-  const target: Flag = ["-b", broker !== defaultBroker && broker];
-  return (command, args, flags = []) => moldau(command, args, [...flags, target]);
+  const { brokers, registry_url, connect_url } = useSession();
+  const target = (command: string): Flag => {
+    if (command.startsWith("connect ")) return ["--url", connect_url];
+    return command.startsWith("schema ") ? ["--registry", registry_url] : ["-b", brokers?.split(",")[0]];
+  };
+  return (command, args, flags = []) => moldau(command, args, [...flags, target(command)]);
 }

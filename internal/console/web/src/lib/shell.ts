@@ -1,6 +1,17 @@
-/** Quotes a word for a POSIX shell, so that a name in a command stays text. */
+function octal(text: string): string {
+  return Array.from(new TextEncoder().encode(text), (byte) => `\\${byte.toString(8).padStart(3, "0")}`).join("");
+}
+
+/**
+ * Quotes a word for a POSIX shell, so that a name in a command stays text. Control characters are
+ * spelled out, because a terminal acts on a pasted one, whatever the quotes around it.
+ */
 export function quote(word: string): string {
-  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
+  const inner = word
+    .replaceAll("'", `'\\''`)
+    .replace(/(?:(?!\n)[\p{Cc}\p{Bidi_Control}])+/gu, (controls) => `'"$(printf '${octal(controls)}')"'`);
+  return `'${inner}'`;
 }
 
 /** A flag with its value, or alone if that is true. It is left out if the value is empty or false. */

@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, type LinkOptions } from "@tanstack/react-router";
 import { Braces, Cable, Inbox, Layers, Search, Users, type LucideIcon } from "lucide-react";
 import { useState, type KeyboardEvent } from "react";
+import { statusOf } from "../api/client";
 import { connectorsQuery } from "../api/connect";
 import { groupsQuery, queuesQuery, topicsQuery } from "../api/queries";
 import { subjectsQuery } from "../api/registry";
@@ -24,16 +25,17 @@ function entries(kind: Kind, noun: string, icon: LucideIcon, names: string[] = [
   return names.map((name) => ({ name, noun, icon, link: to(kind, name) }));
 }
 
-function useEntries(): Entry[] {
+/** Returns what can be found, and what to say if nothing is. */
+function useEntries(): { all: Entry[]; none: string } {
   const session = useSession();
   const once = { refetchInterval: false } as const;
-  const topics = useQuery({ ...topicsQuery(false), ...once }).data?.topics;
-  const groups = useQuery({ ...groupsQuery(), ...once }).data?.groups;
-  const queues = useQuery({ ...queuesQuery, ...once }).data?.queues;
-  const subjects = useQuery({ ...subjectsQuery, ...once, enabled: session.registry }).data;
-  const connectors = useQuery({ ...connectorsQuery, ...once, enabled: session.connect }).data;
+  const topics = useQuery({ ...topicsQuery(false), ...once });
+  const groups = useQuery({ ...groupsQuery(), ...once });
+  const queues = useQuery({ ...queuesQuery, ...once });
+  const subjects = useQuery({ ...subjectsQuery, ...once, enabled: session.registry });
+  const connectors = useQuery({ ...connectorsQuery, ...once, enabled: session.connect });
   const name = (named: { name: string }) => named.name;
-  return [
+  const all = [
     ...sections.flatMap(({ screens }) =>
       screens.map((screen): Entry => ({
         name: screen.title,
@@ -42,12 +44,16 @@ function useEntries(): Entry[] {
         link: { to: screen.to },
       })),
     ),
-    ...entries("topics", "Topic", Layers, topics?.map(name)),
-    ...entries("groups", "Group", Users, groups?.map(name)),
-    ...entries("queues", "Queue", Inbox, queues?.map(name)),
-    ...entries("schemas", "Subject", Braces, subjects),
-    ...entries("connectors", "Connector", Cable, Object.keys(connectors ?? {})),
+    ...entries("topics", "Topic", Layers, topics.data?.topics.map(name)),
+    ...entries("groups", "Group", Users, groups.data?.groups.map(name)),
+    ...entries("queues", "Queue", Inbox, queues.data?.queues.map(name)),
+    ...entries("schemas", "Subject", Braces, subjects.data),
+    ...entries("connectors", "Connector", Cable, Object.keys(connectors.data ?? {})),
   ];
+  const lists = [topics, groups, queues, subjects, connectors];
+  const failure = lists.find(({ error }) => error && statusOf(error) !== 403)?.error;
+  if (failure) return { all, none: `Not everything could be searched: ${failure.message}` };
+  return { all, none: lists.some((list) => list.isLoading) ? "Searching…" : "Nothing has that name." };
 }
 
 /** The entries that contain every word, the shortest names first. */
@@ -62,7 +68,8 @@ export function Palette() {
   const navigate = useNavigate();
   const [text, setText] = useState("");
   const [cursor, setCursor] = useState(0);
-  const results = best(useEntries(), text);
+  const { all, none } = useEntries();
+  const results = best(all, text);
   const close = () => show(null);
   const onKeyDown = (event: KeyboardEvent) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
@@ -112,7 +119,7 @@ export function Palette() {
           </Link>
         ))}
       </div>
-      {results.length === 0 && <p className="muted">Nothing has that name.</p>}
+      {results.length === 0 && <p className="muted">{none}</p>}
     </Modal>
   );
 }

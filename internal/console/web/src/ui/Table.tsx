@@ -1,6 +1,6 @@
 import { useWindowVirtualizer } from "@tanstack/react-virtual";
 import { ArrowDown, ArrowUp } from "lucide-react";
-import { useLayoutEffect, useRef, useState, type ReactNode } from "react";
+import { useLayoutEffect, useMemo, useRef, useState, type ReactNode } from "react";
 
 export interface Column<Row> {
   title: string;
@@ -105,6 +105,7 @@ function Gap({ rows }: { rows: number }) {
 export function Table<Row>({ label, columns, rows, rowKey, empty, onOpen, isSelected }: TableProps<Row>) {
   const [order, setOrder] = useState<Order>();
   const { body, first, end } = useVisibleRows(rows.length);
+  const ordered = useMemo(() => sorted(rows, columns, order), [rows, columns, order]); // not again on each scroll
   if (rows.length === 0 && empty) return empty;
   const minWidth = columns.reduce((total, column) => total + (column.width ?? flexibleWidthMin), 0);
   return (
@@ -119,22 +120,20 @@ export function Table<Row>({ label, columns, rows, rowKey, empty, onOpen, isSele
         </thead>
         <tbody ref={body}>
           <Gap rows={first} />
-          {sorted(rows, columns, order)
-            .slice(first, end)
-            .map((row, i) => (
-              <tr
-                key={rowKey(row)}
-                aria-rowindex={first + i + 2}
-                className={`item ${onOpen ? "openable" : ""} ${isSelected?.(row) ? "selected" : ""}`}
-                onClick={onOpen && (() => onOpen(row))}
-              >
-                {columns.map((column) => (
-                  <td key={column.title} className={column.end ? "end" : undefined}>
-                    {column.cell(row)}
-                  </td>
-                ))}
-              </tr>
-            ))}
+          {ordered.slice(first, end).map((row, i) => (
+            <tr
+              key={rowKey(row)}
+              aria-rowindex={first + i + 2}
+              className={`item ${onOpen ? "openable" : ""} ${isSelected?.(row) ? "selected" : ""}`}
+              onClick={onOpen && (() => onOpen(row))}
+            >
+              {columns.map((column) => (
+                <td key={column.title} className={column.end ? "end" : undefined}>
+                  {column.cell(row)}
+                </td>
+              ))}
+            </tr>
+          ))}
           <Gap rows={rows.length - end} />
         </tbody>
       </table>

@@ -2,11 +2,11 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { Layers } from "lucide-react";
 import type { ReactNode } from "react";
-import type { Api } from "../../api/client";
-import { clusterQuery, groupsQuery, healthQuery, historyQuery, queuesQuery } from "../../api/queries";
+import { statusOf, type Api } from "../../api/client";
+import { clusterQuery, groupsQuery, healthQuery, historyQuery, queuesQuery, topicsQuery } from "../../api/queries";
 import { useCommand } from "../../api/session";
-import { count, duration, plural, sentence } from "../../lib/format";
-import { Badge, Card, Empty, Stats, ToneIcon, Warnings, type Tone } from "../../ui/basics";
+import { count, duration, plural, sentence, sum } from "../../lib/format";
+import { Badge, Card, Empty, Notice, Stats, ToneIcon, Warnings, type Stat, type Tone } from "../../ui/basics";
 import { Command } from "../../ui/Code";
 import { NameLink } from "../../ui/links";
 import { Loaded } from "../../ui/Loaded";
@@ -18,6 +18,7 @@ export function Overview() {
   const cluster = useQuery(clusterQuery);
   const health = useQuery(healthQuery);
   const history = useQuery(historyQuery);
+  const restricted = health.error !== null && statusOf(health.error) === 403;
   const product = cluster.data?.product === "kafka" ? "Apache Kafka" : "Moldau";
   const verdict = health.error
     ? null
@@ -28,7 +29,11 @@ export function Overview() {
       );
   return (
     <Page title="Overview" badges={verdict} subtitle={cluster.data && `${product} cluster ${cluster.data.id}`}>
-      <Loaded query={health}>{(data) => <Summary health={data} cluster={cluster.data} />}</Loaded>
+      {restricted ? (
+        <OwnSummary />
+      ) : (
+        <Loaded query={health}>{(data) => <Summary health={data} cluster={cluster.data} />}</Loaded>
+      )}
       <Warnings warnings={history.data?.warnings} />
       <History query={history} show={["records", "bytes"]} />
       <History query={history} show={["latency", "lag"]} />
@@ -36,9 +41,50 @@ export function Overview() {
   );
 }
 
-function Summary({ health, cluster }: { health: Api["Health"]; cluster?: Api["Cluster"] }) {
+/** Counts the groups and queues, and finds those that are behind. */
+function useReaders(): { stats: Stat[]; findings: Finding[] } {
   const groups = useQuery(groupsQuery()).data?.groups;
   const queues = useQuery(queuesQuery).data?.queues;
+  return {
+    stats: [
+      { label: "Groups", value: count(groups?.length) },
+      { label: "Queues", value: count(queues?.length) },
+    ],
+    findings: [
+      ...(groups ?? []).filter(isBehind).map((group) => behind("groups", group, group.members)),
+      ...(queues ?? []).filter(isBehind).map((queue) => behind("queues", queue, queue.members.length)),
+    ],
+  };
+}
+
+/** For a user who may not describe the cluster. */
+function OwnSummary() {
+  const { stats, findings } = useReaders();
+  return (
+    <Loaded query={useQuery(topicsQuery(false))}>
+      {({ topics, warnings }) => (
+        <>
+          <Notice tone="neutral">
+            This covers the topics and groups that you may describe. The cluster's health needs the right DESCRIBE on
+            the cluster.
+          </Notice>
+          <Warnings warnings={warnings} />
+          <Stats
+            stats={[
+              { label: "Topics", value: count(topics.length) },
+              { label: "Partitions", value: count(sum(topics.map((t) => t.partitions))) },
+              ...stats,
+            ]}
+          />
+          {findings.length > 0 && <Attention findings={findings} />}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Summary({ health, cluster }: { health: Api["Health"]; cluster?: Api["Cluster"] }) {
+  const readers = useReaders();
   const command = useCommand();
   const brokers = health.brokers + health.missing_brokers.length;
   const shares = cluster?.brokers.flatMap((b) =>
@@ -47,8 +93,7 @@ function Summary({ health, cluster }: { health: Api["Health"]; cluster?: Api["Cl
   const fullest = shares?.toSorted((a, b) => b - a)[0];
   const findings = [
     ...health.problems.map((problem) => finding("bad", problem)),
-    ...(groups ?? []).filter(isBehind).map((group) => behind("groups", group, group.members)),
-    ...(queues ?? []).filter(isBehind).map((queue) => behind("queues", queue, queue.members.length)),
+    ...readers.findings,
     ...health.warnings.map((problem) => finding("warn", problem)),
   ];
   return (
@@ -63,8 +108,7 @@ function Summary({ health, cluster }: { health: Api["Health"]; cluster?: Api["Cl
           },
           { label: "Topics", value: count(health.topics), note: "with internal" },
           { label: "Partitions", value: count(health.partitions) },
-          { label: "Groups", value: count(groups?.length) },
-          { label: "Queues", value: count(queues?.length) },
+          ...readers.stats,
           { label: "Fullest disk", value: fullest === undefined ? "–" : `${Math.round(fullest * 100)} %` },
         ]}
       />

@@ -41,10 +41,10 @@ const openColumns: Column<Api["OpenTransaction"]>[] = [
 ];
 
 export function Transactions() {
-  const empty = (
+  const empty = (title: string) => (
     <Empty
       icon={ArrowLeftRight}
-      title="No transactions"
+      title={title}
       text="Producers with a transactional id appear here, such as Streams applications that process exactly once."
     />
   );
@@ -61,7 +61,7 @@ export function Transactions() {
                 columns={producerColumns}
                 rows={transactions}
                 rowKey={(t) => t.transactional_id}
-                empty={empty}
+                empty={empty(warnings.length > 0 ? "No transactions could be read" : "No transactions")}
               />
             </Card>
             {open.length > 0 && (

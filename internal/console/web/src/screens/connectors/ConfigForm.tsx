@@ -11,8 +11,8 @@ import {
   type Setting,
   type Validation,
 } from "../../api/connect";
+import { useCommand } from "../../api/session";
 import { sentence } from "../../lib/format";
-import { moldau } from "../../lib/shell";
 import { Card, Notice } from "../../ui/basics";
 import { Command } from "../../ui/Code";
 import { Button, Pairs, SelectField, TextField, type Pair } from "../../ui/controls";
@@ -83,6 +83,7 @@ function useSave(config: Config, replace: boolean) {
 }
 
 function Form({ plugin, existing, settings }: FormProps & { settings: Setting[] }) {
+  const command = useCommand();
   const known = new Set(["name", "connector.class", ...settings.map((s) => s.name)]);
   const [values, setValues] = useState<Config>(
     Object.fromEntries(Object.entries(existing ?? {}).filter(([name]) => known.has(name))),
@@ -132,7 +133,7 @@ function Form({ plugin, existing, settings }: FormProps & { settings: Setting[] 
           <div className="stack">{rest.map(field)}</div>
         </details>
         <Pairs noun="other setting" pairs={others} onChange={setOthers} />
-        <Command text={moldau("connect create", args, [["--replace", existing !== undefined]])} />
+        <Command text={command("connect create", args, [["--replace", existing !== undefined]])} />
         {errors.size > 0 && (
           <Notice tone="bad" title="The config is not valid">
             {[...errors].map(([name, error]) => `${name}: ${error}`).join("\n")}

@@ -11,9 +11,8 @@ import {
   type ConnectorStatus,
   type Task,
 } from "../../api/connect";
-import { useSession } from "../../api/session";
+import { useCommand, useSession } from "../../api/session";
 import { ago, count, sentence, words } from "../../lib/format";
-import { moldau } from "../../lib/shell";
 import { Card, Facts, Notice, State } from "../../ui/basics";
 import { Code } from "../../ui/Code";
 import { Action, Change } from "../../ui/Dialog";
@@ -54,7 +53,6 @@ export function Connector({ name }: { name: string }) {
 }
 
 function Tasks({ status: { name, connector, tasks } }: { status: ConnectorStatus }) {
-  const topics = useQuery(connectorTopicsQuery(name)).data ?? [];
   const columns: Column<Task>[] = [
     { title: "Task", width: 90, cell: (t) => `Task ${t.id}` },
     { title: "State", width: 140, cell: (t) => <State state={t.progress?.stalled ? "STALLED" : t.state} /> },
@@ -87,13 +85,17 @@ function Tasks({ status: { name, connector, tasks } }: { status: ConnectorStatus
         />
       </Card>
       <Card title="Topics">
-        <div className="card-body row wrap">
-          {topics.length > 0 ? (
-            topics.map((topic) => <NameLink key={topic} kind="topics" name={topic} />)
-          ) : (
-            <span className="muted">It has not used a topic yet.</span>
+        <Loaded bare query={useQuery(connectorTopicsQuery(name))}>
+          {(topics) => (
+            <div className="card-body row wrap">
+              {topics.length > 0 ? (
+                topics.map((topic) => <NameLink key={topic} kind="topics" name={topic} />)
+              ) : (
+                <span className="muted">It has not used a topic yet.</span>
+              )}
+            </div>
           )}
-        </div>
+        </Loaded>
       </Card>
     </>
   );
@@ -144,6 +146,7 @@ function Settings({ name }: { name: string }) {
 }
 
 function Switch({ name, verb }: { name: string; verb: "pause" | "resume" }) {
+  const command = useCommand();
   const run = async () => {
     await connect("PUT", path`/connectors/${name}/${verb}`);
     return `${sentence(verb)}d ${name}`;
@@ -153,12 +156,13 @@ function Switch({ name, verb }: { name: string; verb: "pause" | "resume" }) {
       title={`${sentence(verb)} ${name}?`}
       verb={sentence(verb)}
       run={run}
-      command={moldau(`connect ${verb}`, [name])}
+      command={command(`connect ${verb}`, [name])}
     />
   );
 }
 
 function Restart({ name, task }: { name: string; task?: number }) {
+  const command = useCommand();
   const what = task === undefined ? name : `task ${task} of ${name}`;
   const run = async () => {
     await connect(
@@ -174,7 +178,7 @@ function Restart({ name, task }: { name: string; task?: number }) {
       title={`Restart ${what}?`}
       verb="Restart"
       run={run}
-      command={moldau("connect restart", [name], [["--task", task]])}
+      command={command("connect restart", [name], [["--task", task]])}
     >
       <p>It goes on from its committed offsets.</p>
     </Change>
@@ -182,6 +186,7 @@ function Restart({ name, task }: { name: string; task?: number }) {
 }
 
 function Delete({ name }: { name: string }) {
+  const command = useCommand();
   const navigate = useNavigate();
   const run = async () => {
     await connect("DELETE", path`/connectors/${name}`);
@@ -189,7 +194,7 @@ function Delete({ name }: { name: string }) {
     return `Deleted connector ${name}`;
   };
   return (
-    <Change title={`Delete connector ${name}?`} verb="Delete" danger run={run} command={moldau("connect rm", [name])}>
+    <Change title={`Delete connector ${name}?`} verb="Delete" danger run={run} command={command("connect rm", [name])}>
       <p>Its config is deleted. Its offsets stay for a later connector of the same name.</p>
     </Change>
   );

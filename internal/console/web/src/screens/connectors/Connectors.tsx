@@ -28,7 +28,8 @@ const columns: Column<Row>[] = [
 
 export function Connectors() {
   const { connect, read_only } = useSession();
-  const create = connect && !read_only && (
+  const { isSuccess: listed } = useQuery({ ...connectorsQuery, enabled: connect });
+  const create = listed && !read_only && (
     <Link to="/new-connector" className="button primary">
       <Plus />
       Create connector

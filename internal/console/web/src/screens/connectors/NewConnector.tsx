@@ -1,13 +1,30 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
+import { Lock } from "lucide-react";
 import { pluginsQuery, shortClass, type Plugin } from "../../api/connect";
+import { useSession } from "../../api/session";
 import { useAddress } from "../../lib/search";
+import { Card, Empty } from "../../ui/basics";
 import { Loaded } from "../../ui/Loaded";
 import { Page } from "../../ui/Page";
 import { ConfigForm } from "./ConfigForm";
 
 export function NewConnector() {
   const [{ plugin }] = useAddress();
+  if (useSession().read_only) {
+    return (
+      <Page title="Create a connector" parent={["Connectors", "/connectors"]}>
+        <Card>
+          <Empty
+            icon={Lock}
+            tone="neutral"
+            title="This console is read-only"
+            text="Create connectors with moldau connect create."
+          />
+        </Card>
+      </Page>
+    );
+  }
   return (
     <Page title="Create a connector" subtitle={plugin ?? "Choose a plugin"} parent={["Connectors", "/connectors"]}>
       {plugin ? <ConfigForm key={plugin} plugin={plugin} /> : <Plugins />}

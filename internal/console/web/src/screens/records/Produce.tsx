@@ -5,6 +5,7 @@ import { subjectsQuery } from "../../api/registry";
 import { useCommand, useSession } from "../../api/session";
 import { oneLine, prettify } from "../../lib/json";
 import { quote, type Flag } from "../../lib/shell";
+import { Notice } from "../../ui/basics";
 import { Pairs, SelectField, TextArea, TextField, type Option, type Pair } from "../../ui/controls";
 import { Change } from "../../ui/Dialog";
 import type { Row } from "./reading";
@@ -37,7 +38,8 @@ function encodings(subject: string, subjects: string[], draft: Draft): Option[] 
 /** Writes one record, which starts as a copy of original if that is given. */
 export function Produce({ topic, original }: { topic: string; original?: Row }) {
   const command = useCommand();
-  const subjects = useQuery({ ...subjectsQuery, enabled: useSession().registry }).data ?? [];
+  const { registry, registry_url } = useSession();
+  const subjects = useQuery({ ...subjectsQuery, enabled: registry }).data ?? [];
   const [typedKey, setKey] = useState(original && draftOf(original.key));
   const [typedValue, setValue] = useState(original && draftOf(original.value));
   const [pairs, setPairs] = useState<Pair[]>(
@@ -67,15 +69,22 @@ export function Produce({ topic, original }: { topic: string; original?: Row }) 
     ["-p", partition],
     ["--key-schema", keySchema && `${topic}-key`],
     ["--schema", valueSchema && `${topic}-value`],
+    ["--registry", (keySchema || valueSchema) && registry_url],
   ];
-  const put =
-    "value_base64" in record || "key_base64" in record || value.encoding === "null"
-      ? `printf '%s\\n' ${quote(JSON.stringify(record))} | ${command("put", [topic], [["-f", "json"], ...flags])}`
-      : command(
-          "put",
-          [topic, valueSchema ? oneLine(value.text) : value.text],
-          [["--key", keyed && key.text], ...pairs.map((pair): Flag => ["-H", pair.join("=")]), ...flags],
-        );
+  // An argument cannot hold a NUL, and -H splits at the first "=".
+  const needsJson =
+    "value_base64" in record ||
+    "key_base64" in record ||
+    value.encoding === "null" ||
+    [key.text, value.text, ...pairs.flat()].some((text) => text.includes("\0")) ||
+    pairs.some(([name]) => name.includes("="));
+  const put = needsJson
+    ? `printf '%s\\n' ${quote(JSON.stringify(record))} | ${command("put", [topic], [["-f", "json"], ...flags])}`
+    : command(
+        "put",
+        [topic, valueSchema ? oneLine(value.text) : value.text],
+        [["--key", keyed && key.text], ...pairs.map((pair): Flag => ["-H", pair.join("=")]), ...flags],
+      );
   return (
     <Change title={`Produce to ${topic}`} verb="Produce" wide run={run} command={put}>
       <div className="fields">
@@ -116,6 +125,9 @@ export function Produce({ topic, original }: { topic: string; original?: Row }) 
           onChange={setPartition}
         />
       </div>
+      {original?.headers.some((h) => h.value?.format === "binary") && (
+        <Notice tone="warn">The copy leaves out the headers that are not text.</Notice>
+      )}
       <Pairs noun="header" pairs={pairs} onChange={setPairs} />
     </Change>
   );

@@ -52,12 +52,10 @@ function PagedList({ topic, selection }: ListProps) {
           text={`The filter has looked at ${plural(reading.scanned, "record")}.`}
         />
       );
+    if (!complete || reading.warnings.length > 0)
+      return <Empty icon={SearchX} tone="neutral" title="No records were read" text="The topic may have some." />;
     return (
-      <Empty
-        icon={Inbox}
-        title={complete && reading.warnings.length === 0 ? "No records here" : "No records were read"}
-        text="Write one with Produce, or from a terminal."
-      >
+      <Empty icon={Inbox} title="No records here" text="Write one with Produce, or from a terminal.">
         <Command text={command("put", [topic, "hello"])} />
       </Empty>
     );
@@ -69,7 +67,7 @@ function PagedList({ topic, selection }: ListProps) {
       ) : complete ? (
         <span className="muted">No more records</span>
       ) : (
-        <Button label={selection.filter ? "Keep searching" : "Load more"} onClick={more} />
+        <Button label={error ? "Try again" : selection.filter ? "Keep searching" : "Load more"} onClick={more} />
       )}
     </RecordTable>
   );
@@ -147,6 +145,8 @@ function RecordTable({
     { title: "Key", width: selected ? 110 : 170, cell: (r) => <Preview payload={r.key} /> },
     { title: "Value", cell: (r) => <Preview payload={r.value} /> },
   ];
+  const shown = plural(records.length, "record");
+  const tally = filtered ? `${shown} shown of ${count(scanned)} scanned` : shown;
   const notices = warnings.length > 0 || filterErrors > 0 || (error && records.length > 0);
   return (
     <>
@@ -171,11 +171,7 @@ function RecordTable({
         isSelected={(r) => place(r) === selected}
       />
       <footer className="row">
-        <span className="grow muted">
-          {filtered
-            ? `${plural(records.length, "record")} shown of ${count(scanned)} scanned`
-            : plural(records.length, "record")}
-        </span>
+        <span className="grow muted">{(records.length > 0 || !error) && tally}</span>
         {children}
       </footer>
     </>

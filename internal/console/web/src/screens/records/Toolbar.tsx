@@ -1,7 +1,7 @@
 import { Download, Funnel, Radio, RefreshCw, X } from "lucide-react";
 import { useState } from "react";
 import type { Api } from "../../api/client";
-import { useCommand } from "../../api/session";
+import { useCommand, useSession } from "../../api/session";
 import { timestamp } from "../../lib/format";
 import { useAddress } from "../../lib/search";
 import { Command } from "../../ui/Code";
@@ -110,6 +110,7 @@ const formats: Option[] = [
 function Export({ topic, selection }: { topic: string; selection: Selection }) {
   const show = useDialog();
   const command = useCommand();
+  const { registry_url } = useSession();
   const [format, setFormat] = useState("jsonl");
   const [limit, setLimit] = useState("10000");
   const { from, partition, filter } = selection;
@@ -136,6 +137,8 @@ function Export({ topic, selection }: { topic: string; selection: Selection }) {
               ["--from", from !== "oldest" && from],
               ["-p", partition],
               ["--where", filter],
+              ["-n", from && limit], // cat cannot read the newest first
+              ["--registry", registry_url],
             ],
           )}
         />

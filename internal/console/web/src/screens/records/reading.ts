@@ -22,7 +22,7 @@ const pageRecords = 50;
 const previewBytes = 512;
 /** A filter scans for this many requests, of about two seconds each, before it asks whether to go on. */
 const requestsPerSearch = 30;
-/** Older pages are dropped, so that the page's memory is bounded. */
+/** A list shows the last this many of the records that it has loaded. */
 const recordsMax = 10_000;
 const tailRecordsMax = 200;
 

@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Braces, Plus, SearchX } from "lucide-react";
 import type { ReactNode } from "react";
 import { formatNames, subjectsQuery, usesQuery, versionQuery, type Version } from "../../api/registry";
-import { useSession } from "../../api/session";
+import { useCommand, useSession } from "../../api/session";
 import { matches, plural } from "../../lib/format";
 import { useAddress } from "../../lib/search";
 import { Badge, Card, Empty } from "../../ui/basics";
@@ -60,6 +60,7 @@ const columns: Column<string>[] = [
 
 function List() {
   const [{ q = "" }, change] = useAddress();
+  const command = useCommand();
   const empty = q ? (
     <Empty icon={SearchX} tone="neutral" title="No subject matches" text="Try a shorter part of the name." />
   ) : (
@@ -68,7 +69,7 @@ function List() {
       title="No schemas"
       text="Serializers register the Avro, Protobuf or JSON Schema of a topic's values under the subject TOPIC-value."
     >
-      <Command text="moldau schema put orders-value order.avsc" />
+      <Command text={command("schema put", ["orders-value", "order.avsc"])} />
     </Empty>
   );
   return (

@@ -2,8 +2,9 @@ import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { path } from "../../api/client";
 import { formatNames, levels, readable, registry, type Format, type Version } from "../../api/registry";
+import { useCommand } from "../../api/session";
 import { words } from "../../lib/format";
-import { moldau } from "../../lib/shell";
+import type { Flag } from "../../lib/shell";
 import { SelectField, TextArea, TextField, type Option } from "../../ui/controls";
 import { Change } from "../../ui/Dialog";
 import { to } from "../../ui/links";
@@ -12,10 +13,12 @@ const files: Record<Format, string> = { AVRO: "schema.avsc", PROTOBUF: "schema.p
 
 /** Registers the first version of a subject, or a new one that starts as base and keeps its references. */
 export function Register({ base }: { base?: Version }) {
+  const command = useCommand();
   const navigate = useNavigate();
   const [subject, setSubject] = useState(base?.subject ?? "");
   const [schemaType, setType] = useState<Format>(base?.schemaType ?? "AVRO");
   const [schema, setSchema] = useState(base ? readable(base) : "");
+  const references = base?.references?.map((r): Flag => ["--ref", `${r.name}=${r.subject}:${r.version}`]);
   const run = async () => {
     const { id } = await registry<{ id: number }>("POST", path`/subjects/${subject}/versions`, {
       schema,
@@ -31,7 +34,7 @@ export function Register({ base }: { base?: Version }) {
       verb="Register"
       wide
       run={run}
-      command={moldau("schema put", [subject || "SUBJECT", files[schemaType]])}
+      command={command("schema put", [subject || "SUBJECT", files[schemaType]], references)}
     >
       {!base && (
         <div className="fields">
@@ -64,6 +67,7 @@ const meanings: Record<string, string> = {
 };
 
 export function SetLevel({ subject, current }: { subject: string; current: string }) {
+  const command = useCommand();
   const [level, setLevel] = useState(current);
   const [kind = "", transitive] = level.split("_");
   const run = async () => {
@@ -75,7 +79,7 @@ export function SetLevel({ subject, current }: { subject: string; current: strin
       title="Compatibility level"
       verb="Save"
       run={run}
-      command={moldau("schema compat", [subject], [["--set", level.toLowerCase().replace("_", "-")]])}
+      command={command("schema compat", [subject], [["--set", level.toLowerCase().replace("_", "-")]])}
     >
       <SelectField
         label="Level"
@@ -89,6 +93,7 @@ export function SetLevel({ subject, current }: { subject: string; current: strin
 }
 
 export function DeleteSubject({ subject }: { subject: string }) {
+  const command = useCommand();
   const navigate = useNavigate();
   const run = async () => {
     await registry("DELETE", path`/subjects/${subject}`);
@@ -101,7 +106,7 @@ export function DeleteSubject({ subject }: { subject: string }) {
       verb="Delete"
       danger
       run={run}
-      command={moldau("schema rm", [subject], [["--yes", true]])}
+      command={command("schema rm", [subject], [["--yes", true]])}
     >
       <p>All its versions are soft-deleted. Existing records can still be read by their schema ids.</p>
     </Change>
