@@ -81,7 +81,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python docs-test packages upgrade transactions sim sim-whole fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python docs-test packages upgrade transactions sim sim-whole fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java files compaction badinput api-fuzz api-kafka console-test console-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -197,6 +197,12 @@ connectors-sql: ## Test the SQL sink against PostgreSQL and MariaDB, which it in
 	test/connect/sql/run.sh
 
 ##@ Schemas and the console
+
+console-test: ## Drive the console in Chromium, with and without security; SUITES="plain" selects some; needs Node.js
+	test/console/run.sh $(SUITES)
+
+console-kafka: ## Drive the console's topic, record and group screens against Apache Kafka; needs Node.js and a JDK
+	test/console/run.sh kafka
 
 schemas-pipeline: ## Run PostgreSQL capture, Streams and Parquet on Avro while columns are added; needs micromamba and Python
 	test/connect/objects/run.sh schemas

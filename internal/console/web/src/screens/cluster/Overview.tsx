@@ -13,6 +13,7 @@ import { Loaded } from "../../ui/Loaded";
 import { Page } from "../../ui/Page";
 import { diagnose, isBehind } from "../groups/lag";
 import { History } from "../History";
+import { isInternal } from "../topics/Topics";
 
 export function Overview() {
   const cluster = useQuery(clusterQuery);
@@ -83,9 +84,14 @@ function OwnSummary() {
   );
 }
 
+/** A cluster with more topics surely has some of its users', and they are not listed to find out. */
+const internalTopicsMax = 20;
+
 function Summary({ health, cluster }: { health: Api["Health"]; cluster?: Api["Cluster"] }) {
   const readers = useReaders();
   const command = useCommand();
+  const few = health.topics <= internalTopicsMax;
+  const topics = useQuery({ ...topicsQuery(false), enabled: few }).data?.topics;
   const brokers = health.brokers + health.missing_brokers.length;
   const shares = cluster?.brokers.flatMap((b) =>
     b.disk_used_bytes && b.disk_total_bytes ? [b.disk_used_bytes / b.disk_total_bytes] : [],
@@ -113,7 +119,7 @@ function Summary({ health, cluster }: { health: Api["Health"]; cluster?: Api["Cl
         ]}
       />
       {findings.length > 0 && <Attention findings={findings} />}
-      {health.topics === 0 && (
+      {few && topics?.every(isInternal) && (
         <Card>
           <Empty
             icon={Layers}

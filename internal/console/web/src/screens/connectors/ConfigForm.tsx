@@ -96,7 +96,7 @@ function Form({ plugin, existing, settings }: FormProps & { settings: Setting[] 
   const errors = save.data ?? new Map<string, string>();
 
   const prominent = (s: Setting) =>
-    s.required || existing?.[s.name] !== undefined || settings.indexOf(s) < shownSettings;
+    s.required || s.name === tasks.name || existing?.[s.name] !== undefined || settings.indexOf(s) < shownSettings;
   const field = (s: Setting) => (
     <SettingField
       key={s.name}

@@ -18,7 +18,7 @@ import { CreateTopic } from "./changes";
 type Summary = Api["TopicSummary"];
 
 /** Brokers mark only their own topics. A leading underscore is the convention for those of other services. */
-function isInternal({ internal, name }: Summary): boolean {
+export function isInternal({ internal, name }: Summary): boolean {
   return internal || name.startsWith("_") || name.startsWith("moldau-dev-connect-");
 }
 

@@ -1,0 +1,65 @@
+import { unique } from "./cluster";
+import { expect, test } from "./fixtures";
+
+test("create a connector from its form; change, pause, resume and delete it @change", async ({ ui, api }) => {
+  const [topic, name] = [await api.topic(), unique("source")];
+  const lands = `/connectors/${name}`;
+  await ui.visit("/connectors");
+  await ui.main.getByRole("link", { name: "Create connector" }).click();
+  await ui.main.getByRole("link", { name: "Datagen Source" }).click();
+  await ui.input("Name").fill(name);
+  await ui.input("rate").fill("fast");
+  await ui.button("Create").click();
+  await expect(ui.main.getByRole("alert")).toContainText("The config is not valid");
+  await expect(ui.input("rate")).toHaveAttribute("aria-invalid", "true");
+  await ui.input("rate").fill("5");
+  await ui.input("topic (required)").fill(topic);
+  await ui.submit("Create", { lands });
+  await expect(ui.cells("Tasks")).toContainText(["Task 0", "Running"]);
+  await api.shows(`/topics/${topic}/records`, `"offset"`);
+  await expect(ui.main.getByRole("link", { name: topic })).toBeVisible();
+
+  await ui.tab("Config");
+  await expect(ui.input("rate")).toHaveValue("5");
+  await ui.input("tasks.max").fill("2");
+  await ui.submit("Save and restart", { lands });
+  await expect(ui.column("Tasks", 2)).toHaveText(["Running", "Running"]);
+
+  await ui.button("Pause").click();
+  await ui.submit("Pause");
+  await expect(ui.column("Tasks", 2)).toHaveText(["Paused", "Paused"]);
+  await ui.button("Resume").click();
+  await ui.submit("Resume");
+  await expect(ui.column("Tasks", 2)).toHaveText(["Running", "Running"]);
+
+  await ui.button("Delete").click();
+  await ui.submit("Delete", { lands: "/connectors" });
+  await expect(ui.rows("Connectors", "shop-website")).toBeVisible();
+  await expect(ui.rows("Connectors", name)).toHaveCount(0);
+});
+
+test("a failed connector shows its error, and runs after a restart @change", async ({ ui, api }) => {
+  const [topic, name] = [await api.topic(), unique("sink")];
+  const config = {
+    "connector.class": "FileStreamSink",
+    topics: topic,
+    file: "/dev/null",
+    "value.converter": "org.apache.kafka.connect.json.JsonConverter",
+    "value.converter.schemas.enable": "false",
+  };
+  await api.call("POST", "/connect/connectors", { name, config });
+  for (const restart of ["Restart", "Restart task 0"]) {
+    await api.write(topic, [{ value: "this is not JSON" }]);
+    await ui.visit("/connectors");
+    await expect(ui.cells("Connectors", name)).toContainText([name, "Failed", "Sink", "0 of 1"]);
+    await ui.main.getByRole("link", { name }).click();
+    await expect(ui.code("Task 0 has failed")).toContainText(/json/i);
+    await ui.audit();
+    await api.call("POST", `/topics/${topic}/trim`, { before: "end" });
+    await ui.button(restart).click();
+    await ui.submit("Restart");
+    await expect(ui.column("Tasks", 2)).toHaveText(["Running"]);
+    await expect(ui.code("Task 0 has failed")).toHaveCount(0);
+  }
+  await api.call("DELETE", `/connect/connectors/${name}`);
+});
