@@ -27,7 +27,7 @@ export default defineConfig<Options>({
     reducedMotion: "reduce",
     screenshot: "only-on-failure",
     launchOptions: {
-      executablePath: "/usr/bin/chromium",
+      executablePath: "/usr/bin/chromium-headless-shell",
       chromiumSandbox: process.getuid?.() !== 0,
       args: ["--disable-gpu"],
     },
