@@ -11,8 +11,8 @@
 // that fits in 64 signed bits is exact. A larger one is the text of its digits, so that it is never
 // rounded into a match.
 //
-// Expressions may come from a network client, so their size, their memory and the time of their
-// loops are limited, and the functions that could get around those limits are left out.
+// The size of an expression and the time of its loops are limited, and the functions that could get
+// around those limits are left out. CompileBounded also limits its memory and its regular expressions.
 //
 // The package has no goroutines and no files. A Filter is safe for concurrent use.
 package filter

@@ -3,6 +3,7 @@ package filter
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -34,6 +35,7 @@ type Filter struct {
 	program  *vm.Program
 	paths    []path // the JSON fields that the program reads, by the index that it passes to $field
 	loopTime time.Duration
+	budget   budget // for each record
 
 	usesKey, usesValue, usesHeaders bool
 	// asText counts the uses of key and of value without a field. Only those need a copy as a string.
@@ -58,6 +60,7 @@ type variables struct {
 type evaluation struct {
 	key, value   document
 	loopDeadline time.Time // zero before the first iteration
+	budget       budget
 	machine      vm.VM
 }
 
@@ -70,14 +73,14 @@ func Compile(source string) (*Filter, error) { return build(source, expr.AsBool(
 // CompileValue is Compile for an expression of any type, to be run with [Filter.Eval].
 func CompileValue(source string) (*Filter, error) { return build(source, expr.AsAny()) }
 
-func build(source string, resultType expr.Option) (*Filter, error) {
+func build(source string, resultType expr.Option, more ...expr.Option) (*Filter, error) {
 	switch {
 	case strings.TrimSpace(source) == "":
 		return nil, errors.New("the expression is empty")
 	case len(source) > maxSourceBytes:
 		return nil, fmt.Errorf("the expression is longer than %d bytes", maxSourceBytes)
 	}
-	f := &Filter{loopTime: maxLoopTime, asText: map[string]int{}}
+	f := &Filter{loopTime: maxLoopTime, budget: math.MaxInt64, asText: map[string]int{}}
 	rewriter := &rewriter{filter: f}
 	opts := []expr.Option{
 		expr.Env(variables{}), resultType, expr.MaxNodes(maxNodes), expr.Patch(rewriter), expr.DisableAllBuiltins(),
@@ -86,7 +89,7 @@ func build(source string, resultType expr.Option) (*Filter, error) {
 	for _, name := range builtins {
 		opts = append(opts, expr.EnableBuiltin(name))
 	}
-	program, err := expr.Compile(source, opts...)
+	program, err := expr.Compile(source, append(opts, more...)...)
 	if rewriter.err != nil {
 		return nil, rewriter.err
 	}
@@ -130,6 +133,7 @@ func (f *Filter) Eval(r *kgo.Record) (any, error) {
 	state := evaluations.Get().(*evaluation)
 	defer evaluations.Put(state)
 	state.key, state.value, state.loopDeadline = document{name: "key", raw: r.Key}, document{name: "value", raw: r.Value}, time.Time{}
+	state.budget = f.budget
 	v := variables{
 		Topic: r.Topic, Partition: int(r.Partition), Offset: int(r.Offset), Timestamp: r.Timestamp, TimestampMs: int(r.Timestamp.UnixMilli()),
 		state: state,
@@ -160,9 +164,9 @@ func (f *Filter) Eval(r *kgo.Record) (any, error) {
 func (f *Filter) field(args ...any) (any, error) {
 	state, p := args[0].(variables).state, f.paths[args[1].(int)]
 	if p.ofKey {
-		return state.key.get(p.steps)
+		return state.key.get(p.steps, &state.budget)
 	}
-	return state.value.get(p.steps)
+	return state.value.get(p.steps, &state.budget)
 }
 
 // step implements $step($env), which precedes each iteration of a loop.

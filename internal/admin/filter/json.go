@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -24,7 +25,7 @@ type document struct {
 }
 
 // get decodes one field, or the whole document if there are no steps.
-func (d *document) get(steps []string) (any, error) {
+func (d *document) get(steps []string, b *budget) (any, error) {
 	if d.raw == nil {
 		return nil, nil
 	}
@@ -41,6 +42,9 @@ func (d *document) get(steps []string) (any, error) {
 		}
 		at = at.Get(step)
 	}
+	if err := b.spend(decodingCost(at)); err != nil {
+		return nil, err
+	}
 	switch at.Type {
 	case gjson.Number:
 		return number(strings.TrimSpace(at.Raw)), nil
@@ -52,6 +56,17 @@ func (d *document) get(steps []string) (any, error) {
 		return convertNumbers(v), err
 	}
 	return at.Value(), nil
+}
+
+// decodingCost is 0 for what needs no copy.
+func decodingCost(field gjson.Result) int64 {
+	switch {
+	case field.Type == gjson.JSON:
+		return int64(len(field.Raw)) * elementCost
+	case field.Type == gjson.String && len(field.Str) != len(field.Raw)-len(`""`): // it has escapes
+		return int64(len(field.Raw))
+	}
+	return 0
 }
 
 // valid reports whether b is JSON. gjson's validator is the faster one, but recurses without a limit, so
@@ -70,7 +85,7 @@ func decodeArgument(args ...any) (any, error) {
 	case nil:
 		return nil, nil
 	case string:
-		return (&document{name: "argument of json()", raw: []byte(arg)}).get(nil)
+		return (&document{name: "argument of json()", raw: []byte(arg)}).get(nil, new(budget(math.MaxInt64))) // a meter has charged for it
 	}
 	return nil, fmt.Errorf("json() takes text, not %T", args[0])
 }
