@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/record"
 )
 
 // The limits of the fetches that look for unread records. A broker returns a batch that is over the
@@ -177,6 +178,10 @@ func fetchProbes(ctx context.Context, leader kmsg.Requestor, topicIDs map[string
 
 // advance takes what a fetch returned, and reports whether that brought the probe closer to its end.
 func (p *probe) advance(fetched *kmsg.FetchResponseTopicPartition, decompressor kgo.Decompressor) bool {
+	if p.found = firstTimestamp(fetched.RecordBatches, p.next); p.found != nil {
+		p.done = true
+		return true
+	}
 	opts := kgo.ProcessFetchPartitionOpts{Offset: p.next, Topic: p.Topic, Partition: p.Partition}
 	decoded, next := kgo.ProcessFetchPartition(opts, fetched, decompressor, nil)
 	moved := next > p.next
@@ -190,4 +195,26 @@ func (p *probe) advance(fetched *kmsg.FetchResponseTopicPartition, decompressor 
 		p.done = p.next >= p.end
 	}
 	return p.done || moved
+}
+
+// firstTimestamp returns that of the first record from an offset on. It stops there, whereas franz-go
+// would hold every record of the batches in memory. It returns nil if there is none, and for damage and
+// old formats, which are left to franz-go.
+func firstTimestamp(batches []byte, from int64) *time.Time {
+	for {
+		batch, rest, err := record.First(batches)
+		if err != nil || !batch.CheckCRC() {
+			return nil
+		}
+		if batches = rest; batch.Attributes().Control() {
+			continue
+		}
+		for r, err := range batch.Records() {
+			if err != nil {
+				return nil
+			} else if int64(r.Offset) >= from {
+				return new(time.UnixMilli(r.Timestamp))
+			}
+		}
+	}
 }
