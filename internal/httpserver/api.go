@@ -2,6 +2,7 @@ package httpserver
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -21,6 +22,9 @@ func (e *Error) Error() string { return e.Message }
 // GetStatus implements huma.StatusError.
 func (e *Error) GetStatus() int { return e.Code }
 
+// causesMax bounds the causes in a message. A body can have one for every other byte.
+const causesMax = 10
+
 // huma builds the errors of its own checks through this variable, which is global to the process.
 func init() {
 	huma.NewError = func(status int, message string, causes ...error) huma.StatusError {
@@ -28,13 +32,16 @@ func init() {
 			status = http.StatusBadRequest
 		}
 		parts := []string{message}
-		for _, cause := range causes {
+		for _, cause := range causes[:min(len(causes), causesMax)] {
 			// A detail's own text quotes the value, which can be a whole body with its secrets.
 			if detail, ok := cause.(*huma.ErrorDetail); ok {
 				parts = append(parts, detail.Message+" in "+detail.Location)
 			} else if cause != nil {
 				parts = append(parts, cause.Error())
 			}
+		}
+		if more := len(causes) - causesMax; more > 0 {
+			parts = append(parts, fmt.Sprintf("and %d more", more))
 		}
 		return &Error{Code: status, Message: strings.Join(parts, ": ")}
 	}

@@ -151,6 +151,16 @@ func TestAPIErrorsHaveOneShape(t *testing.T) {
 	}
 }
 
+func TestAPIErrorsNameFewCauses(t *testing.T) {
+	causes := make([]error, 1000)
+	for i := range causes {
+		causes[i] = &huma.ErrorDetail{Message: "wrong", Location: "body"}
+	}
+	if got := huma.NewError(422, "validation failed", causes...).Error(); strings.Count(got, "wrong") != 10 || !strings.HasSuffix(got, "and 990 more") {
+		t.Errorf("%.300s", got)
+	}
+}
+
 func TestListenNextSkipsABusyPort(t *testing.T) {
 	busy := listen(t)
 	defer busy.Close()
