@@ -39,6 +39,8 @@ type API struct {
 	records *recordRoutes
 	sampler admin.HistorySampler
 
+	requests, largeBodies slots
+
 	registry, connect *service
 	redriving         sync.Map // the names of the queues that a request is redriving
 }
@@ -46,6 +48,7 @@ type API struct {
 // New returns an API. It does not connect.
 func New(cfg Config) *API {
 	a := &API{cfg: cfg, mux: http.NewServeMux()}
+	a.requests, a.largeBodies = newSlots(requestsMax, "requests"), newSlots(largeBodiesMax, "requests with a large body")
 	a.huma = humago.New(a.mux, humaConfig(cfg.Version))
 	a.mux.Handle("GET "+Prefix+"/openapi.json", a.documentHandler())
 
@@ -74,6 +77,13 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := checkPath(r.URL); err != nil {
 		writeStatusError(w, err)
 		return
+	}
+	for _, limit := range a.slotsFor(r) {
+		if err := limit.take(r.Context()); err != nil {
+			writeStatusError(w, err)
+			return
+		}
+		defer limit.release()
 	}
 	// This is what curl -d sends unless told otherwise. No route takes a form.
 	if strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded") {

@@ -91,6 +91,9 @@ func readConfigs(ctx context.Context, broker kmsg.Requestor, r admin.Resource) (
 	if r.Kind == admin.GroupResource {
 		configs = slices.DeleteFunc(configs, func(c admin.DocumentedConfig) bool { return !admin.IsQueueConfig(c.Name) })
 	}
+	for i := range configs { // brokers mark Moldau's own topic configs only to keep MirrorMaker from copying them
+		configs[i].ReadOnly = configs[i].ReadOnly && r.Kind != admin.TopicResource
+	}
 	return &configList{configs}, err
 }
 

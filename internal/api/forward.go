@@ -92,7 +92,7 @@ func (a *API) forward(w http.ResponseWriter, r *http.Request, s *service, req fo
 	if err := req.setTarget(r, template); err != nil {
 		return nil, err
 	}
-	if a.cfg.ReadOnly && req.kind == changes {
+	if a.cfg.ReadOnly && req.kind != reads {
 		return nil, errReadOnly
 	}
 	c, err := a.acquire(r.Context())

@@ -40,8 +40,6 @@ func maskConnectorConfigs(template string, body []byte) ([]byte, error) {
 		maskConfigs(doc, false)
 	case "/connectors/{name}/config":
 		maskConfigs(doc, true)
-	case "/connector-plugins/{plugin}/config/validate":
-		maskValidated(doc)
 	default:
 		return body, nil
 	}
@@ -61,19 +59,6 @@ func maskConfigs(v any, isConfig bool) {
 				v[name] = secretMask
 			}
 			maskConfigs(value, name == "config")
-		}
-	}
-}
-
-// maskValidated masks the values in a validation, where a worker may have resolved config providers.
-func maskValidated(doc any) {
-	validation, _ := doc.(map[string]any)
-	settings, _ := validation["configs"].([]any)
-	for _, s := range settings {
-		setting, _ := s.(map[string]any)
-		value, _ := setting["value"].(map[string]any)
-		if name, _ := value["name"].(string); value["value"] != nil && !isPlainSetting(name) {
-			value["value"] = secretMask
 		}
 	}
 }

@@ -24,12 +24,11 @@ type upstream struct {
 const connectorWithSecrets = `{"name":"config","connector.class":"Sink","connection.url":"db://u:hunter2@h","transforms.a.type":"Cast"}`
 
 var canned = map[string]string{
-	"/connectors":                             `{"config":{"info":{"config":` + connectorWithSecrets + `},"status":{"name":"config","type":"sink"}}}`,
-	"/connectors/c":                           `{"config":` + connectorWithSecrets + `}`,
-	"/connectors/c/config":                    connectorWithSecrets,
-	"/connectors/c/tasks":                     `[{"config":` + connectorWithSecrets + `}]`,
-	"/connector-plugins/Sink/config/validate": `{"configs":[{"value":{"name":"url","value":"hunter2","errors":["Sink"]}}]}`,
-	"/schemas/ids/1/schema":                   `<script>syntax = "proto3";`,
+	"/connectors":           `{"config":{"info":{"config":` + connectorWithSecrets + `},"status":{"name":"config","type":"sink"}}}`,
+	"/connectors/c":         `{"config":` + connectorWithSecrets + `}`,
+	"/connectors/c/config":  connectorWithSecrets,
+	"/connectors/c/tasks":   `[{"config":` + connectorWithSecrets + `}]`,
+	"/schemas/ids/1/schema": `<script>syntax = "proto3";`,
 }
 
 // newUpstream asks for a login if password is not empty.
@@ -120,12 +119,12 @@ func TestForwardReadOnly(t *testing.T) {
 	for _, request := range []string{
 		"POST /connect/connectors", "PUT /connect/connectors/c/pause", "DELETE /connect/connectors/c/offsets",
 		"POST /registry/subjects/s/versions", "POST /registry/subjects/s%2Fversions", "PUT /registry/config",
+		"PUT /connect/connector-plugins/Sink/config/validate", // its errors can quote the secrets that it resolves
 	} {
 		s.want(403, request, "{}").says("read-only")
 	}
 	s.want(200, "POST /registry/subjects/s", "{}")
 	s.want(200, "POST /registry/compatibility/subjects/s/versions/latest", "{}")
-	s.want(200, "PUT /connect/connector-plugins/Sink/config/validate", "{}").omits("hunter2").says("Sink")
 	for _, path := range []string{"?expand=info", "/c", "/c/config", "/c/tasks"} {
 		s.get("/connect/connectors" + path).omits("hunter2").says("Sink").says("Cast")
 	}

@@ -37,7 +37,7 @@ type letterScan struct {
 func openLetters(ctx context.Context, c *call, queue, expression string) (_ *letterScan, err error) {
 	var compiled *filter.Filter
 	if expression != "" {
-		if compiled, err = filter.Compile(expression); err != nil {
+		if compiled, err = filter.CompileBounded(expression); err != nil {
 			return nil, statusErrorf(http.StatusUnprocessableEntity, "filter: %v", err)
 		}
 	}
@@ -112,7 +112,11 @@ type deadLetter struct {
 
 var errEnoughLetters = errors.New("the limit is reached")
 
-func listDeadLetters(ctx context.Context, c *call, in *listLettersInput) (*deadLetterList, error) {
+func (a *API) listDeadLetters(ctx context.Context, c *call, in *listLettersInput) (*deadLetterList, error) {
+	if err := a.records.scans.take(ctx); err != nil {
+		return nil, err
+	}
+	defer a.records.scans.release()
 	scan, err := openLetters(ctx, c, in.Queue, in.Filter)
 	if err != nil {
 		return nil, err
@@ -198,6 +202,10 @@ func (a *API) redrive(ctx context.Context, c *call, in *redriveInput) (*redriveR
 		}
 		defer a.redriving.Delete(in.Queue)
 	}
+	if err := a.records.scans.take(ctx); err != nil {
+		return nil, err
+	}
+	defer a.records.scans.release()
 	scan, err := openLetters(ctx, c, in.Queue, in.Body.Filter)
 	if err != nil {
 		return nil, err

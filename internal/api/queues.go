@@ -13,7 +13,7 @@ func (a *API) queueRoutes() {
 	route(a, operation{method: http.MethodGet, path: "/queues", id: "listQueues", tag: tag, summary: "List queues (share groups) with their lag and settings"}, listQueues)
 	route(a, operation{method: http.MethodGet, path: "/queues/{queue}", id: "getQueue", tag: tag, summary: "Describe a queue"}, getQueue)
 	route(a, operation{method: http.MethodDelete, path: "/queues/{queue}", id: "deleteQueue", tag: tag, summary: "Delete a queue that has no members; its topics and configs stay"}, deleteQueue)
-	route(a, operation{method: http.MethodGet, path: "/queues/{queue}/dead-letters", id: "listDeadLetters", tag: tag, summary: "List a queue's dead letters"}, listDeadLetters)
+	route(a, operation{method: http.MethodGet, path: "/queues/{queue}/dead-letters", id: "listDeadLetters", tag: tag, summary: "List a queue's dead letters"}, a.listDeadLetters)
 	route(a, operation{method: http.MethodPost, path: "/queues/{queue}/redrive", id: "redrive", tag: tag, summary: "Write dead letters back to the partitions that they came from"}, a.redrive)
 }
 

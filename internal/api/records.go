@@ -26,8 +26,6 @@ const (
 	exportsMax = 2
 	tailsMax   = 32
 	writesMax  = 8
-	// slotWait is how long a request waits for one of those before it is rejected.
-	slotWait = time.Second
 	// writeStallMax is how long a client may take to accept one write of a stream.
 	writeStallMax = 30 * time.Second
 )
@@ -37,15 +35,15 @@ type recordRoutes struct {
 	api                           *API
 	scans, exports, tails, writes slots
 	tailReads                     slots // for one tick of a tail, so that tails cannot take the scans' slots
-	// tailLagMax and tailLifetime are fields so that tests can shorten them.
-	tailLagMax, tailLifetime time.Duration
+	// These are fields so that tests can change them.
+	scanBudget, tailBudget, tailLagMax, tailLifetime time.Duration
 }
 
 func (a *API) recordRoutes() {
 	rr := &recordRoutes{
-		api: a, tailLagMax: tailLagMax, tailLifetime: tailLifetime,
-		scans: newSlots(scansMax, "reads"), exports: newSlots(exportsMax, "exports"),
-		tails: newSlots(tailsMax, "tails"), tailReads: newSlots(scansMax, "reads"), writes: newSlots(writesMax, "writes"),
+		api: a, scanBudget: scanBudget, tailBudget: tailInterval, tailLagMax: tailLagMax, tailLifetime: tailLifetime,
+		scans: newSlots(scansMax, "reads of records"), exports: newSlots(exportsMax, "exports"),
+		tails: newSlots(tailsMax, "tails"), tailReads: newSlots(scansMax, "reads of records"), writes: newSlots(writesMax, "writes of records"),
 	}
 	a.records = rr
 	get := func(path, id, summary string) operation {
@@ -70,27 +68,6 @@ func (a *API) recordRoutes() {
 	rr.produceRoute()
 }
 
-// slots limits how many requests of one kind run at once.
-type slots struct {
-	taken chan struct{}
-	kind  string
-}
-
-func newSlots(n int, kind string) slots { return slots{make(chan struct{}, n), kind} }
-
-func (s slots) take(ctx context.Context) error {
-	select {
-	case s.taken <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(slotWait):
-		return statusErrorf(http.StatusTooManyRequests, "%d %s of records are running, which is the limit; try again shortly", cap(s.taken), s.kind)
-	}
-}
-
-func (s slots) release() { <-s.taken }
-
 // rawRoute registers a handler that writes its own response. It may return an error only before it has
 // written anything, and must bound its own time.
 func rawRoute[In any](a *API, op operation, responses map[string]*huma.Response, handle func(context.Context, http.ResponseWriter, *In) error) {
@@ -103,7 +80,9 @@ func rawRoute[In any](a *API, op operation, responses map[string]*huma.Response,
 		}
 		return &huma.StreamResponse{Body: func(hc huma.Context) {
 			_, w := humago.Unwrap(hc)
-			if err := handle(ctx, w, in); err != nil {
+			err := handle(ctx, w, in)
+			streamWriter{w}.extendDeadline() // a search may have been silent for longer
+			if err != nil {
 				writeStatusError(w, err)
 			}
 		}}, nil
@@ -132,13 +111,17 @@ type streamWriter struct{ http.ResponseWriter }
 func (w streamWriter) Write(p []byte) (n int, err error) {
 	const piece = 256 << 10
 	for len(p) > n && err == nil {
-		// Without support for deadlines there is none to extend.
-		_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(writeStallMax))
+		w.extendDeadline()
 		var written int
 		written, err = w.ResponseWriter.Write(p[n:min(len(p), n+piece)])
 		n += written
 	}
 	return n, err
+}
+
+func (w streamWriter) extendDeadline() {
+	// Without support for deadlines there is none to extend.
+	_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(writeStallMax))
 }
 
 func (w streamWriter) flush() error { return http.NewResponseController(w.ResponseWriter).Flush() }

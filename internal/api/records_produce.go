@@ -20,7 +20,13 @@ import (
 	"github.com/moldau/moldau/serde"
 )
 
-const produceRecordsMax = 10_000
+// Limits of one request. A header takes far more memory than JSON, and a schema's defaults can make a
+// small value large.
+const (
+	produceRecordsMax = 10_000
+	produceHeadersMax = 100_000
+	produceBytesMax   = 2 * httpserver.BodyBytesMax
+)
 
 // A SchemaChoice names the schema that a key or value is encoded with.
 type SchemaChoice struct {
@@ -140,14 +146,41 @@ func prepareRecords(ctx context.Context, c *call, in *produceRequest) ([]*kgo.Re
 	if err != nil {
 		return nil, err
 	}
+	if countHeaders(raws) > produceHeadersMax {
+		return nil, statusErrorf(http.StatusRequestEntityTooLarge, "the records have more than %d headers; send them in several requests", produceHeadersMax)
+	}
 	p := &preparer{schemas: c.schemas, topic: in.Topic, encoders: map[SchemaChoice]records.Encoder{}}
-	all := make([]*kgo.Record, len(raws))
+	all, size := make([]*kgo.Record, len(raws)), 0
 	for i, raw := range raws {
 		if all[i], err = p.prepare(ctx, raw); err != nil {
 			return nil, statusErrorf(prepareStatus(err), "record %d: %v; nothing was written", i+1, err)
 		}
+		if size += records.Size(all[i]); size > produceBytesMax {
+			return nil, statusErrorf(http.StatusRequestEntityTooLarge, "the encoded records have more than %d MiB; send them in several requests", produceBytesMax>>20)
+		}
 	}
 	return all, nil
+}
+
+// countHeaders leaves errors to the decoding of each record.
+func countHeaders(raws []json.RawMessage) int {
+	var all struct {
+		Headers elementCount `json:"headers"`
+	}
+	for _, raw := range raws {
+		_ = json.Unmarshal(raw, &all)
+	}
+	return int(all.Headers)
+}
+
+// An elementCount adds up the lengths of the JSON arrays that are decoded into it.
+type elementCount int
+
+func (n *elementCount) UnmarshalJSON(data []byte) error {
+	var elements []struct{}             // which take no memory
+	_ = json.Unmarshal(data, &elements) // an element of another type counts too
+	*n += elementCount(len(elements))
+	return nil
 }
 
 func prepareStatus(err error) int {

@@ -55,7 +55,7 @@ func (p *RecordScanParams) selection(cursor string, limit int, budget time.Durat
 		}
 	}
 	if strings.TrimSpace(p.Filter) != "" {
-		if s.filter, err = filter.Compile(p.Filter); err != nil {
+		if s.filter, err = filter.CompileBounded(p.Filter); err != nil {
 			return s, statusErrorf(http.StatusUnprocessableEntity, "filter: %v", err)
 		}
 	}
@@ -121,7 +121,7 @@ type RecordPage struct {
 }
 
 func (rr *recordRoutes) list(ctx context.Context, c *call, in *listRecordsInput) (*RecordPage, error) {
-	s, err := in.selection(in.Cursor, in.Limit, scanBudget)
+	s, err := in.selection(in.Cursor, in.Limit, rr.scanBudget)
 	if err != nil {
 		return nil, err
 	}

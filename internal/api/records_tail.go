@@ -49,7 +49,7 @@ type follower struct {
 }
 
 func (rr *recordRoutes) tail(ctx context.Context, w http.ResponseWriter, in *tailInput) error {
-	s, err := in.selection(in.LastEventID, in.Limit, tailInterval)
+	s, err := in.selection(in.LastEventID, in.Limit, rr.tailBudget)
 	if err != nil {
 		return err
 	}

@@ -40,6 +40,7 @@ type recordsFixture struct {
 func newRecordsFixture(t *testing.T, cluster *embedded.Cluster, cfg api.Config, caller *api.Caller) *recordsFixture {
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	f := &recordsFixture{T: t, api: api.New(cfg), cluster: cluster}
+	f.api.LiftScanBudgets()
 	if caller == nil {
 		caller = &api.Caller{Kafka: []kgo.Opt{kgo.SeedBrokers(cluster.Addrs()...)}, Transport: http.DefaultTransport}
 	}
@@ -171,6 +172,9 @@ func TestRecordsBadRequests(t *testing.T) {
 		{422, "t/records", `{"value":1,"timestamp_ms":9223372036854775807}`, "out of range"},
 		{422, "t/records", `{"value":1,"value_schema":{}}`, "no schema registry"},
 		{413, "t/records", strings.Repeat(`{"value":1}`, 10_001), "more than 10000"},
+		{413, "t/records", `{"headers":[` + strings.Repeat("{},", 100_000) + `0],"HEADERS":[]}`, "more than 100000 headers"},
+		{422, "t/records?dry_run=true", `{"value":1}`, "unknown query parameter in query.dry_run"},
+		{422, "t/records?filter=key+matches+'" + strings.Repeat("a%7B1000%7D", 11) + "'", "", "shorten them"},
 		{413, "t/records", `{"value":"` + strings.Repeat("x", 2<<20) + `"}`, "max.message.bytes"},
 		{422, "compact/records", `[{"key":"k","value":1,"partition":0},{"value":1,"partition":0}]`, "INVALID_RECORD"},
 		{207, "compact/records", `[{"key":"k","value":1,"partition":0},{"value":1,"partition":1}]`, `{"partition":0,"offset":0,"error":""},{"partition":1,"offset":null,`},
@@ -366,11 +370,13 @@ func TestRecordsWithSchemas(t *testing.T) {
 		{Subject: "t-key", Schema: sr.Schema{Schema: `"string"`}},
 		{Subject: "proto", Schema: sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message A {} message B { int32 id = 1; }`}},
 		{Subject: "json", Schema: sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"object"}`}},
+		{Subject: "padded", Schema: sr.Schema{Schema: `{"type":"record","name":"P","fields":[{"name":"a","type":"string","default":"` + strings.Repeat("x", 100_000) + `"}]}`}},
 	} {
 		_, err := registry.RegisterSchema(t.Context(), s.Subject, s.Schema, -1, -1)
 		f.check(err)
 	}
 	f.expect(422, "t/records", `[{"value":1},{"value":{"id":"x"},"value_schema":{}}]`, "record 2: the value does not fit schema id 1")
+	f.expect(413, "t/records", strings.Repeat(`{"value":{},"value_schema":{"subject":"padded"}}`, 400), "more than 32 MiB")
 	f.expect(422, "t/records", `{"value":1,"value_schema":{"subject":"none"}}`, "not found")
 	f.expect(422, "t/records", `{"value":1,"value_schema":{"subject":".."}}`, "")
 	f.expect(200, "t/records", `{"key":"7","key_schema":{},"value":{"id":9007199254740993},"value_schema":{}}

@@ -21,16 +21,15 @@ type operation struct {
 	summary      string
 	status       int   // of a success; the default is 200
 	bodyBytesMax int64 // the default is 1 MiB
-	// harmless marks a POST that changes nothing, which the read-only mode allows.
-	harmless bool
 }
 
-func (o operation) changes() bool { return o.method != http.MethodGet && !o.harmless }
+func (o operation) changes() bool { return o.method != http.MethodGet }
 
 func (o operation) describe() huma.Operation {
 	return huma.Operation{
 		Method: o.method, Path: Prefix + o.path, OperationID: o.id, Tags: []string{o.tag}, Summary: o.summary,
 		DefaultStatus: o.status, MaxBodyBytes: o.bodyBytesMax, BodyReadTimeout: bodyReadTimeout,
+		RejectUnknownQueryParameters: o.changes(), // or ?dry_run=true would make the change
 	}
 }
 

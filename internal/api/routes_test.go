@@ -58,6 +58,7 @@ func TestAnyTopics(t *testing.T) {
 	if got := s.get("/topics/orders/configs").has(retention+"type", `"LONG"`); got.at(retention+"documentation") == `""` {
 		t.Error("retention.ms has no documentation")
 	}
+	s.get("/topics/orders/configs").omits(`"read_only":true`)
 	s.want(422, "PATCH /topics/orders/configs", `{"configs": {"retention.ms": "soon"}}`).says("retention.ms")
 	s.want(422, "PATCH /topics/orders/configs", `{"configs": {"retention.mx": null}}`).says("retention.mx")
 
@@ -65,6 +66,7 @@ func TestAnyTopics(t *testing.T) {
 	s.get("/topics/orders").has("partitions/2/partition", "2")
 	s.want(422, "POST /topics/orders/partitions", `{"count": 1}`).says("cannot be removed")
 
+	s.want(422, "POST /topics/orders/trim?dry_run=true", `{"before": "end"}`).says("query.dry_run")
 	s.want(200, "POST /topics/orders/trim", `{"before": "end", "dry_run": true}`).has("partitions/0/to", "3")
 	s.want(200, "POST /topics/orders/trim", `{"before": "2", "partitions": [0]}`).has("partitions/0/from", "0")
 	s.get("/topics").has("topics/name=orders/records", "1")

@@ -154,7 +154,7 @@ func (c *Console) serveWork(w http.ResponseWriter, r *http.Request, handle http.
 }
 
 func (c *Console) serveAPI(w http.ResponseWriter, r *http.Request) {
-	if path := r.URL.Path; path == sessionPath || path == api.Prefix+"/openapi.json" || path == api.Prefix+"/openapi.yaml" {
+	if path := r.URL.Path; path == sessionPath || path == api.Prefix+"/openapi.json" {
 		c.routes().ServeHTTP(w, withExchange(w, r))
 		return
 	}
