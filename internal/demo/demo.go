@@ -29,6 +29,8 @@ const (
 const (
 	warehouse = "shop-warehouse" // the group that is behind
 	mailer    = "shop-mailer"    // the queue
+	website   = "shop-website"   // the source connector
+	archive   = "shop-archive"   // the sink connector
 )
 
 // Config says where the shop runs.
@@ -54,7 +56,8 @@ type shop struct {
 // shop, such as killing a broker.
 const restartDelay = 2 * time.Second
 
-// Run sets the shop up, or finds it there, and keeps it busy until ctx ends.
+// Run sets the shop up, or finds it there, and keeps it busy until ctx ends. It then deletes its
+// connectors, and leaves the rest.
 func Run(ctx context.Context, cfg Config) error {
 	s := &shop{Config: cfg, web: &http.Client{Transport: cfg.Transport, Timeout: time.Minute}}
 	client, err := sr.NewClient(sr.URLs(cfg.RegistryURL), sr.HTTPClient(s.web))
@@ -77,6 +80,7 @@ func Run(ctx context.Context, cfg Config) error {
 		running.Go(func() { s.persist(ctx, name, part) })
 	}
 	running.Wait()
+	s.deleteConnectors()
 	return nil
 }
 

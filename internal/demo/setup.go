@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"path/filepath"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -129,19 +130,38 @@ func (s *shop) createConnectors(ctx context.Context) error {
 		return nil
 	}
 	return errors.Join(
-		s.putConnector(ctx, "shop-website", map[string]string{
+		s.putConnector(ctx, website, map[string]string{
 			"connector.class": "moldau.DatagenSourceConnector", "topic": clicks, "kind": "clicks", "rate": "25",
 			"transaction.boundary": "interval", "transaction.boundary.interval.ms": "1000",
 		}),
-		s.putConnector(ctx, "shop-archive", map[string]string{
+		s.putConnector(ctx, archive, map[string]string{
 			"connector.class": "org.apache.kafka.connect.file.FileStreamSinkConnector", "topics": sales, "file": filepath.Join(s.Dir, "sales.jsonl"),
 		}),
 	)
 }
 
+// deleteConnectors keeps a later run without the shop from resuming them. The sink's directory is gone
+// by then.
+func (s *shop) deleteConnectors() {
+	if s.ConnectURL == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	for _, name := range []string{archive, website} {
+		if err := s.callConnect(ctx, http.MethodDelete, "/connectors/"+name, nil); err != nil {
+			s.Logger.Info("cannot delete a connector of the shop", "connector", name, "err", err)
+		}
+	}
+}
+
 func (s *shop) putConnector(ctx context.Context, name string, config map[string]string) error {
 	body, _ := json.Marshal(config) // cannot fail for strings
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, s.ConnectURL+"/connectors/"+name+"/config", bytes.NewReader(body))
+	return s.callConnect(ctx, http.MethodPut, "/connectors/"+name+"/config", body)
+}
+
+func (s *shop) callConnect(ctx context.Context, method, path string, body []byte) error {
+	req, err := http.NewRequestWithContext(ctx, method, s.ConnectURL+path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
@@ -153,7 +173,7 @@ func (s *shop) putConnector(ctx context.Context, name string, config map[string]
 	defer resp.Body.Close()
 	if resp.StatusCode >= http.StatusMultipleChoices {
 		message, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
-		return fmt.Errorf("cannot create connector %s: %s: %s", name, resp.Status, message)
+		return fmt.Errorf("%s %s: %s: %s", method, path, resp.Status, message)
 	}
 	return nil
 }
