@@ -38,7 +38,7 @@ func (f *devFlags) loadSingle(p *Program, settings []config.Entry) (*config.Brok
 		return f.load(p, append(settings, devSetting(httpListener, devAddress(f.httpPort))))
 	}
 	cfg, err := f.load(p, settings)
-	if err != nil || f.overridesHTTP() {
+	if err != nil || f.overridden(httpListener) {
 		return cfg, err
 	}
 	var ports []int
@@ -52,9 +52,9 @@ func (f *devFlags) loadSingle(p *Program, settings []config.Entry) (*config.Brok
 	return cfg, nil
 }
 
-func (f *devFlags) overridesHTTP() bool {
+func (f *devFlags) overridden(setting string) bool {
 	overrides, _ := config.ReadOverrides(f.overrides) // load has reported any error
-	return slices.ContainsFunc(overrides, func(o config.Entry) bool { return o.Name == httpListener })
+	return slices.ContainsFunc(overrides, func(o config.Entry) bool { return o.Name == setting })
 }
 
 // httpPorts returns one port for each node of a cluster whose controllers have the given ports.

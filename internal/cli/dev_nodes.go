@@ -187,7 +187,7 @@ func (p *Program) planNodes(ctx context.Context, flags *devFlags, dir string, se
 		if err != nil {
 			return nil, err
 		}
-		if flags.overridesHTTP() && cfg.HTTP.Address != "" {
+		if flags.overridden(httpListener) && cfg.HTTP.Address != "" {
 			return nil, usagef("--override %s: with --nodes it can only be empty, for no HTTP; choose the ports with --http-port", httpListener)
 		}
 		n.httpURL, n.console = httpURL(cfg.HTTP), cfg.Console.Listener != ""

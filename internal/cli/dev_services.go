@@ -116,14 +116,23 @@ func (s *devServices) url(l net.Listener) string {
 
 // nodeSettings returns what tells a node where the services are, and turns its console on. Overrides can
 // ask for security that the console would get around, which is no reason for the node not to start.
+// Opening the metrics to other machines does not open the records and Connect's files to them.
 func (s *devServices) nodeSettings(p *Program, node []config.Entry) []config.Entry {
 	places, enable := s.places(), devSetting("console.enable", "true")
 	without := slices.Concat(node, places, []config.Entry{devSetting(httpListener, devAddress(0))})
 	if cfg, err := s.flags.load(p, without); err != nil || cfg.HTTP.Address == "" {
 		return places // the caller reports err
 	}
-	if _, err := s.flags.load(p, append(without, enable)); err != nil {
+	cfg, err := s.flags.load(p, append(without, enable))
+	if err != nil {
 		s.logger.Warn("running without the console", "err", err)
+		return places
+	}
+	if cfg.ConsoleIsOpen() {
+		if !s.flags.overridden(enable.Name) {
+			s.logger.Warn("running without the console, because other machines could use it without a login; add --secure, or --override console.enable=true",
+				httpListener, cfg.HTTP.Address)
+		}
 		return places
 	}
 	return append(places, enable)

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -130,6 +131,12 @@ func ParseServiceURL(text string) (*url.URL, error) {
 // IsConfidential reports whether requests to u are encrypted or stay on this machine.
 func IsConfidential(u *url.URL) bool {
 	return u.Scheme == "https" || isLoopback(u.Hostname())
+}
+
+// ConsoleIsOpen reports whether there is a console that other machines can use without a login.
+func (b *Broker) ConsoleIsOpen() bool {
+	host, _, _ := net.SplitHostPort(b.HTTP.Address) // it has been checked
+	return b.Console.Listener != "" && !isLoopback(host) && !b.Protocol(b.Console.Listener).SASL()
 }
 
 // resolveConsole needs the listeners, their security and HTTP to be resolved without errors.
