@@ -6,14 +6,24 @@ import (
 	"github.com/moldau/moldau/internal/schema"
 )
 
-// Incompatibilities returns why s does not accept all values that other does, by the rules of
+// Incompatibilities returns why s does not accept all values that writer does, by the rules of
 // Confluent's registry. docs/schemas/compatibility.md lists them.
-func (s *Schema) Incompatibilities(other schema.Schema) []schema.Incompatibility {
+func (s *Schema) Incompatibilities(writer schema.Schema) []schema.Incompatibility {
+	return s.diff(writer, false)
+}
+
+// LenientIncompatibilities is Incompatibilities under Confluent's compatibility policy LENIENT, which
+// assumes that values have no properties besides those that their schema declares.
+func (s *Schema) LenientIncompatibilities(writer schema.Schema) []schema.Incompatibility {
+	return s.diff(writer, true)
+}
+
+func (s *Schema) diff(other schema.Schema, lenient bool) []schema.Incompatibility {
 	w, ok := other.(*Schema)
 	if !ok {
 		return []schema.Incompatibility{{Kind: "TYPE_CHANGED", Path: "#/", Message: writer + " is not a JSON Schema"}}
 	}
-	d := differ{shapes: shapes{}, verdicts: map[pair]*verdict{}}
+	d := differ{lenient: lenient, shapes: shapes{}, verdicts: map[pair]*verdict{}}
 	found := d.subschemas(s.first.root, w.first.root)
 	if d.exhausted() {
 		return []schema.Incompatibility{schema.TooComplex("#/")}
@@ -25,7 +35,8 @@ func (s *Schema) Incompatibilities(other schema.Schema) []schema.Incompatibility
 
 // A differ compares two schemas. Throughout, r is of the reader and w of the writer.
 type differ struct {
-	shapes shapes
+	lenient bool
+	shapes  shapes
 
 	verdicts map[pair]*verdict
 	// compatible lists the pairs that were found compatible, in that order.
@@ -115,4 +126,12 @@ func typeChanged(r, w *shape) *finding {
 		return nil
 	}
 	return reason("TYPE_CHANGED", "", "is %s in "+reader+" and %s in "+writer, r, w)
+}
+
+// strict returns f unless the policy is lenient.
+func (d *differ) strict(f *finding) *finding {
+	if d.lenient {
+		return nil
+	}
+	return f
 }

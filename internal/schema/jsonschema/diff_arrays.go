@@ -49,8 +49,8 @@ func (d *differ) array(r, w *validator.Schema) *finding {
 		found = append(found, added("UNIQUE_ITEMS", "uniqueItems", "true"))
 	}
 	return all(append(found,
-		d.rest("ADDITIONAL_ITEMS", "additionalItems", readable.additional, written.additional),
-		d.rest("UNEVALUATED_ITEMS", "unevaluatedItems", r.UnevaluatedItems, w.UnevaluatedItems),
+		d.rest("ADDITIONAL_ITEMS", "additionalItems", readable.additional, written.additional, false),
+		d.rest("UNEVALUATED_ITEMS", "unevaluatedItems", r.UnevaluatedItems, w.UnevaluatedItems, false),
 		countLimit("MAX_ITEMS", "maxItems", r.MaxItems, w.MaxItems),
 		countLimit("MIN_ITEMS", "minItems", r.MinItems, w.MinItems),
 		countLimit("MAX_CONTAINS", "maxContains", r.MaxContains, w.MaxContains),

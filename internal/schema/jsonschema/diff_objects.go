@@ -36,8 +36,8 @@ func (d *differ) object(r, w *validator.Schema) *finding {
 	}
 	return all(append(found,
 		d.dependencies(r, w),
-		d.rest("ADDITIONAL_PROPERTIES", "additionalProperties", r.AdditionalProperties, w.AdditionalProperties),
-		d.rest("UNEVALUATED_PROPERTIES", "unevaluatedProperties", r.UnevaluatedProperties, w.UnevaluatedProperties),
+		d.rest("ADDITIONAL_PROPERTIES", "additionalProperties", r.AdditionalProperties, w.AdditionalProperties, d.lenient),
+		d.rest("UNEVALUATED_PROPERTIES", "unevaluatedProperties", r.UnevaluatedProperties, w.UnevaluatedProperties, d.lenient),
 		countLimit("MAX_PROPERTIES", "maxProperties", r.MaxProperties, w.MaxProperties),
 		countLimit("MIN_PROPERTIES", "minProperties", r.MinProperties, w.MinProperties))...)
 }
@@ -95,9 +95,9 @@ func (d *differ) propertyAdded(r *shape, w *validator.Schema, name string, requi
 	case needed:
 		return reason("REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", "", "is required in "+reader+anyValueThere)
 	case required:
-		return reason("REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL", "", "is declared in "+reader+anyValueThere)
+		return d.strict(reason("REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL", "", "is declared in "+reader+anyValueThere))
 	default:
-		return reason("OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", "", "is declared in "+reader+anyValueThere)
+		return d.strict(reason("OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", "", "is declared in "+reader+anyValueThere))
 	}
 	found := notCovered("PROPERTY_ADDED", reader, writer, d.compare(r, allowed))
 	if needed {
@@ -109,6 +109,9 @@ func (d *differ) propertyAdded(r *shape, w *validator.Schema, name string, requi
 // propertyRemoved checks a property that only the writer declares.
 func (d *differ) propertyRemoved(r *validator.Schema, w *shape, name string) *finding {
 	allowed := d.undeclared(r, name)
+	if allowed == noValue && d.lenient {
+		return nil
+	}
 	if allowed == noValue && len(r.PatternProperties) > 0 && d.remainder(r.AdditionalProperties, r.UnevaluatedProperties) == anyValue && w != noValue {
 		return reason("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", "", "is declared in "+writer+" and matches none of the patternProperties of "+reader)
 	}
@@ -131,14 +134,17 @@ func notCovered(change, declares, lacks string, cause *finding) *finding {
 		"is declared in %s and does not fit the partially open content model of %s", declares, lacks))
 }
 
-// rest compares a keyword that applies to undeclared properties or items.
-func (d *differ) rest(kind, keyword string, readable, written any) *finding {
+// rest compares a keyword that applies to undeclared properties or items. mayRestrict allows the
+// reader to forbid them, or to give them a schema where the writer has none.
+func (d *differ) rest(kind, keyword string, readable, written any, mayRestrict bool) *finding {
 	r, w := d.shapes.of(readable), d.shapes.of(written)
 	switch {
 	case r == anyValue || w == noValue:
 		return nil
 	case r != noValue && w != anyValue:
 		return within("/"+keyword, "[*]", d.compare(r, w))
+	case mayRestrict:
+		return nil
 	case r == noValue:
 		return reason(kind+"_REMOVED", keyword, "allows %s in "+writer+" but not in "+reader, keyword)
 	}

@@ -257,6 +257,24 @@ func TestCombinedRules(t *testing.T) {
 	})
 }
 
+func TestLenientPolicy(t *testing.T) {
+	for _, c := range []struct{ before, after, want string }{
+		{object(), object(propertyA(str)), ""},
+		{object(), object(propertyA(withDefault), requiredA), ""},
+		{object(propertyA(str)), object(closed), ""},
+		{object(), object(onlyText), ""},
+		{object(draft2020), object(draft2020, `"unevaluatedProperties":false`), ""},
+		{of("oneOf", str, object()), of("oneOf", str, object(propertyA(str))), ""},
+		{object(), object(propertyA(str), requiredA), "REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"},
+		{object(propertyA(number)), object(propertyA(str)), "TYPE_CHANGED"},
+	} {
+		before, after := mustParse(t, c.before), mustParse(t, c.after)
+		if got := kindsOf(after.LenientIncompatibilities(before)); got != c.want || after.Incompatibilities(before) == nil {
+			t.Errorf("%s reading %s: got %q, want %q, and a strict refusal", c.after, c.before, got, c.want)
+		}
+	}
+}
+
 func TestIncompatibilityNamesTheProperty(t *testing.T) {
 	order := func(sku string) *Schema {
 		return mustParse(t, object(`"properties":{"lines":`+array(`"items":{"$ref":"line.json"}`)+`}`),
