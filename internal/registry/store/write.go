@@ -76,7 +76,22 @@ func (s *Store) takeOver(ctx context.Context) (err error) {
 	if err := clients.BeginFirstTransaction(ctx, s.producer); err != nil {
 		return err
 	}
-	end, err := s.produce(ctx, append(s.State().MarkIDs(), state.Barrier()))
+	if err := s.produceAndCommit(ctx, []state.Record{state.Barrier()}); err != nil {
+		return err
+	}
+	// Only now is the state current. Marks from an older one would replace higher ones.
+	marks := s.State().MarkIDs()
+	if len(marks) == 0 {
+		return nil
+	}
+	if err := s.producer.BeginTransaction(); err != nil {
+		return err
+	}
+	return s.produceAndCommit(ctx, marks)
+}
+
+func (s *Store) produceAndCommit(ctx context.Context, records []state.Record) error {
+	end, err := s.produce(ctx, records)
 	if err != nil {
 		return err
 	}
