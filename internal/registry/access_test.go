@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -60,7 +61,7 @@ func TestACLsOfTopicsGuardSubjects(t *testing.T) {
 	admin := securedFollower(t,
 		embedded.User("writer", "writer"), embedded.Allow("writer", "topic:orders", "Write"), embedded.Allow("writer", "topic:common_*", "Describe"),
 		embedded.User("reader", "reader"), embedded.Allow("reader", "topic:orders", "Read"),
-		embedded.User("owner", "owner"), embedded.Allow("owner", "topic:orders", "All"))
+		embedded.User("owner", "owner"), embedded.Allow("owner", "topic:orders", "All"), embedded.Allow("owner", "topic:_.*", "Describe"))
 	writer, reader, owner := admin.as("writer"), admin.as("reader"), admin.as("owner")
 	forbidden := code(40301)
 	admin.expect("POST /subjects/secret-value/versions "+body(`"string"`), id(1))
@@ -78,6 +79,9 @@ func TestACLsOfTopicsGuardSubjects(t *testing.T) {
 	reader.expect("POST /subjects/orders-value/versions "+body(order2), forbidden, `needs Write on topic \"orders\"`)
 	reader.expect("GET /schemas/ids/3", "Order")
 	reader.expect("GET /schemas/ids/4?format=resolved", forbidden)
+	retyped := "POST /compatibility/subjects/orders-key/versions?verbose=true " + body(strings.Replace(record("K", "a:Address"), `"Address"`, record("Address", "city:int"), 1))
+	writer.expect(retyped, `"is_compatible":false`, "TYPE_MISMATCH")
+	reader.expect(retyped, `"is_compatible":false`, "needs Describe", "!TYPE_MISMATCH", "!string")
 	reader.expect("GET /subjects", `=["orders-key","orders-value"]`)
 	reader.expect("GET /config", "BACKWARD")
 	for _, change := range []string{"DELETE /subjects/orders-value", "DELETE /subjects/orders-value/versions/1", `PUT /config/orders-value {}`, `PUT /mode/orders-value {"mode":"READONLY"}`} {
@@ -102,4 +106,8 @@ func TestACLsOfTopicsGuardSubjects(t *testing.T) {
 	owner.expect("POST /subjects/orders-value/versions "+body(order2, `"id":2147483647`), forbidden)
 	owner.expect("POST /subjects/orders-value/versions "+body(order2, `"id":1`), forbidden) // or it could guess the schema of an id
 	owner.expect("DELETE /subjects/orders-value", "=[1]")
+
+	// This name is guarded by the topic _.x_secret, and must not lead to the subject at its end.
+	admin.expect("POST /subjects/:.x:secret-value/versions "+body(address), "200")
+	owner.expect("GET /subjects/:.::.::.x:secret-value/versions/1", code(40401))
 }

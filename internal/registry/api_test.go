@@ -22,6 +22,7 @@ func TestAPI(t *testing.T) {
 	for name, test := range map[string]func(client){
 		"register": testRegister, "levels": testLevels, "references": testReferences, "delete": testDelete, "modes": testModes,
 		"contexts": testContexts, "config": testConfig, "metadata": testMetadata, "formats": testFormats, "tags": testTags, "bad-input": testBadInput,
+		"policy": testPolicy,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -85,6 +86,22 @@ func testLevels(c client) {
 	c.expect("POST /compatibility/subjects/new/versions/latest "+body(order2), `={"is_compatible":true}`)
 	c.expect("POST /subjects/o/versions "+body(`{}`, `"schemaType":"JSON"`), code(40901), "different schema type")
 	c.expect("POST /subjects/o/versions?force=true "+body(order3), `"version":2`)
+}
+
+func testPolicy(c client) {
+	object := func(fields string) string { return body(`{"type":"object"`+fields+`}`, `"schemaType":"JSON"`) }
+	optional := `,"properties":{"a":{"type":"string"}}`
+	c.expect("POST /subjects/j/versions "+object(""), id(1))
+	c.expect("POST /subjects/j/versions "+object(optional), code(40901), "OPEN_CONTENT_MODEL")
+	c.expect(`PUT /config {"compatibility":"FULL","compatibilityPolicy":"lenient"}`, `"compatibilityPolicy":"LENIENT"`)
+	c.expect("POST /subjects/j/versions "+object(optional+`,"required":["a"]`), code(40901))
+	c.expect("POST /subjects/j/versions "+object(optional), id(2))
+	without := "POST /compatibility/subjects/j/versions " + object("")
+	c.expect(without, `={"is_compatible":true}`)
+	c.expect(`PUT /config/j {"compatibilityPolicy":"STRICT"}`, "200")
+	c.expect(without, `={"is_compatible":false}`)
+	c.expect("POST /subjects/o/versions "+body(order1), "200")
+	c.expect("POST /subjects/o/versions "+body(order3), code(40901))
 }
 
 func refersTo(subject string, version int) string {
@@ -279,6 +296,11 @@ func testTags(c client) {
 	c.expect(`POST /subjects/o/versions/latest/tags {"rulesToRemove":["r"],`+tags("tagsToRemove", ".x.Address.city", "sr_field")+`}`, id(3), "!PII", `!"name":"r"`)
 	c.expect("POST /subjects/p/versions "+body(order1, tags("schemaTagsToAdd", "Order", "sr_record")), `],\"confluent:tags\":[\"PII\"]`)
 	c.expect("POST /subjects/j/versions "+body(`{}`, `"schemaType":"JSON"`, tags("schemaTagsToAdd", "object", "sr_record")), code(42205))
+
+	many := strings.Replace(tags("schemaTagsToAdd", "Order", "sr_record"), `"PII"`, strings.Repeat(`"PII",`, 1000)+`"PII"`, 1)
+	c.expect("POST /subjects/q/versions "+body(order1, many), code(42201), "the limit is 1000")
+	long := strings.Repeat("N", 2000) // the path of each field would repeat it
+	c.expect("POST /subjects/q/versions "+body(record(long, "id:int"), tags("schemaTagsToAdd", long+".id", "sr_field")), code(42201), "1024 bytes")
 }
 
 func testBadInput(c client) {

@@ -1,6 +1,7 @@
 package registry_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -47,7 +48,8 @@ func startInstance(t *testing.T, cfg registry.Config) (*registry.Service, client
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg.Logger = testLogger(t)
+	// On a loaded machine a short session would expire, and another instance would become the writer.
+	cfg.Logger, cfg.SessionTimeout = testLogger(t), cmp.Or(cfg.SessionTimeout, patience)
 	s, err := registry.Start(l, cfg)
 	if err != nil {
 		t.Fatal(err)

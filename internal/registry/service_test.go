@@ -59,6 +59,25 @@ func TestFollowersForwardAndReadEachOthersWrites(t *testing.T) {
 	b.expect("POST /subjects/last/versions "+body(order1), id(21))
 }
 
+type slowFetches struct{}
+
+func (slowFetches) OnFetchBatchRead(kgo.BrokerMetadata, string, int32, kgo.FetchBatchMetrics) {
+	time.Sleep(20 * time.Millisecond)
+}
+
+// A broker rejects records for good if the list of an id lacks their subject.
+func TestAFollowerListsAllSubjectsOfAnID(t *testing.T) {
+	t.Parallel()
+	cluster := embedded.Start(t)
+	_, a := startPlain(t, cluster, "s")
+	awaitMembers(t, cluster.ClientOptions(""), "s", 1)
+	_, b := startInstance(t, registry.Config{Client: append(cluster.ClientOptions(""), kgo.WithHooks(slowFetches{})), Topic: "s", Group: "s"})
+	for i, list := range []string{"subjects", "subjects", "versions"} {
+		a.expect(fmt.Sprintf("POST /subjects/s%d/versions %s", i, body(order1)), id(1))
+		b.expect("GET /schemas/ids/1/"+list, fmt.Sprintf(`"s%d"`, i))
+	}
+}
+
 // The brokers would complete the join only after the test's patience.
 func TestALoneInstanceWritesBeforeItHasJoined(t *testing.T) {
 	t.Parallel()

@@ -28,8 +28,8 @@ func routes() (all []route) {
 	}
 	add("GET /schemas/ids/{id}", reads, (*request).getByID)
 	add("GET /schemas/ids/{id}/schema", reads, textOnly((*request).getByID))
-	add("GET /schemas/ids/{id}/subjects", reads, (*request).listSubjectsOfID)
-	add("GET /schemas/ids/{id}/versions", reads, (*request).listVersionsOfID)
+	add("GET /schemas/ids/{id}/subjects", checks, (*request).listSubjectsOfID)
+	add("GET /schemas/ids/{id}/versions", checks, (*request).listVersionsOfID)
 	add("GET /schemas/guids/{guid}", reads, (*request).getByGUID)
 	add("GET /schemas/guids/{guid}/ids", checks, (*request).listIDsOfGUID)
 	add("GET /schemas/types", reads, constant([]schema.Format{schema.JSON, schema.Protobuf, schema.Avro}))

@@ -2,11 +2,13 @@ package state
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/jsonschema"
 )
 
 // messagesMax bounds the incompatibilities that are reported for one pair of schemas.
@@ -42,6 +44,11 @@ func (s *State) incompatibilities(c *candidate, versions []*Version) []string {
 			continue
 		}
 		if messages := s.compare(c, v, direction); len(messages) > 0 {
+			// The messages describe what the old schema refers to as well.
+			_, err := s.source(v.Subject, &v.Content, c.allow)
+			if denied, ok := errors.AsType[*Error](err); ok {
+				messages = []string{"The reasons are not shown, because the old schema has references: " + denied.Message}
+			}
 			return append(messages, fmt.Sprintf("{oldSchemaVersion: %d}", v.Number), fmt.Sprintf("{compatibility: '%s'}", c.config.Level))
 		}
 		if !transitive {
@@ -60,12 +67,20 @@ func (s *State) compare(c *candidate, v *Version, direction string) (messages []
 		return []string{fmt.Sprintf("The old schema cannot be parsed, so only the level NONE accepts a new one: %v", err)}
 	}
 	if direction != "FORWARD" {
-		messages = describeAll(c.parsed.Incompatibilities(old), "new", "old")
+		messages = describeAll(c.config.incompatibilities(c.parsed, old), "new", "old")
 	}
 	if direction != "BACKWARD" {
-		messages = append(messages, describeAll(old.Incompatibilities(c.parsed), "old", "new")...)
+		messages = append(messages, describeAll(c.config.incompatibilities(old, c.parsed), "old", "new")...)
 	}
 	return messages
+}
+
+// incompatibilities applies the policy, which only JSON Schema has.
+func (c Config) incompatibilities(reader, writer schema.Schema) []schema.Incompatibility {
+	if reader, ok := reader.(*jsonschema.Schema); ok && c.Policy == "LENIENT" {
+		return reader.LenientIncompatibilities(writer)
+	}
+	return reader.Incompatibilities(writer)
 }
 
 func describeAll(all []schema.Incompatibility, reader, writer string) (messages []string) {

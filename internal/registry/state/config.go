@@ -15,6 +15,7 @@ type Config struct {
 	Alias     string `json:"alias,omitempty"`
 	Normalize *bool  `json:"normalize,omitempty"`
 	Level     string `json:"compatibilityLevel,omitempty"`
+	Policy    string `json:"compatibilityPolicy,omitempty"`
 	// Group names a metadata property. Only versions that agree in it must be compatible.
 	Group            string    `json:"compatibilityGroup,omitempty"`
 	DefaultMetadata  *Metadata `json:"defaultMetadata,omitempty"`
@@ -24,7 +25,6 @@ type Config struct {
 
 	// These are stored and returned, and have no effect.
 	AliasForDeks       string `json:"aliasForDeks,omitempty"`
-	Policy             string `json:"compatibilityPolicy,omitempty"`
 	ValidateFields     *bool  `json:"validateFields,omitempty"`
 	ValidateNewSchemas *bool  `json:"validateNewSchemas,omitempty"`
 	ValidateRules      *bool  `json:"validateRules,omitempty"`

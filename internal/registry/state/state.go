@@ -132,7 +132,8 @@ func (s *State) Version(subject string, number int, deleted bool) (*Version, err
 // inContexts returns subject and, if it names no context, its namesakes in the other contexts.
 func (s *State) inContexts(subject string) []string {
 	all := []string{subject}
-	if subject != "" && contextOf(subject) == schema.DefaultContext {
+	// A name that itself starts with a context would qualify to another subject, with other ACLs.
+	if subject != "" && !strings.HasPrefix(subject, ":.") {
 		for _, context := range s.Contexts()[1:] {
 			all = append(all, schema.Qualify(context, subject))
 		}

@@ -20,6 +20,10 @@ type entity struct {
 	Type string `json:"entityType"` // sr_record or sr_field
 }
 
+func (e entity) normalized() entity {
+	return entity{strings.TrimPrefix(e.Path, "."), strings.ToLower(e.Type)}
+}
+
 // A Retagging derives a new version from an old one.
 type Retagging struct {
 	NewVersion  int       `json:"newVersion"`
@@ -53,14 +57,28 @@ func (s *State) Retagged(subject string, number int, change Retagging) (string, 
 	return v.Subject, r, nil
 }
 
-const tagsProperty = "confluent:tags"
+const (
+	tagsProperty = "confluent:tags"
+	// tagEditsMax bounds the tags that a request adds and removes. Each edit reads all tags of its entity.
+	tagEditsMax = 1000
+	// recordNameBytesMax bounds the full name of a record that can be tagged. Each field's path repeats it.
+	recordNameBytesMax = 1024
+)
 
 // withTags returns the request with its changes of tags made in its text.
 func (r Request) withTags() (Request, error) {
-	if len(r.AddTags)+len(r.RemoveTags) == 0 {
+	changes, edits, entities := slices.Concat(r.AddTags, r.RemoveTags), 0, map[entity]map[string]any{}
+	for _, change := range changes {
+		edits += len(change.Tags)
+		entities[change.Entity.normalized()] = nil
+	}
+	switch {
+	case len(changes) == 0 || len(r.Text) > schema.TextBytesMax: // candidate rejects that
 		return r, nil
-	} else if r.Format() != schema.Avro {
+	case r.Format() != schema.Avro:
 		return r, NotPermitted.Errorf("tags can be edited in Avro schemas only; write them into the %s schema, and register that", r.Format())
+	case edits > tagEditsMax:
+		return r, InvalidSchema.Errorf("the request adds and removes %d tags; the limit is %d", edits, tagEditsMax)
 	}
 	var root any
 	d := json.NewDecoder(strings.NewReader(strings.TrimPrefix(r.Text, "\ufeff")))
@@ -68,12 +86,11 @@ func (r Request) withTags() (Request, error) {
 	if err := d.Decode(&root); err != nil {
 		return r, InvalidSchema.Errorf("Invalid schema of type AVRO: %v", err)
 	}
-	entities := map[entity]map[string]any{}
 	findEntities(root, "", entities)
-	for i, change := range slices.Concat(r.AddTags, r.RemoveTags) {
-		node := entities[entity{strings.TrimPrefix(change.Entity.Path, "."), strings.ToLower(change.Entity.Type)}]
+	for i, change := range changes {
+		node := entities[change.Entity.normalized()]
 		if node == nil {
-			return r, InvalidSchema.Errorf("the schema has no %q at the path %q", change.Entity.Type, change.Entity.Path)
+			return r, InvalidSchema.Errorf("the schema has no %q at the path %q, among its records with names of up to %d bytes", change.Entity.Type, change.Entity.Path, recordNameBytesMax)
 		}
 		editTags(node, change.Tags, i < len(r.AddTags))
 	}
@@ -93,7 +110,7 @@ func editTags(node map[string]any, names []string, add bool) {
 	}
 }
 
-// findEntities collects the records and fields of an Avro type.
+// findEntities sets the entries of found to the records and fields of an Avro type that they name.
 func findEntities(avroType any, namespace string, found map[entity]map[string]any) {
 	branches, _ := avroType.([]any)
 	node, _ := avroType.(map[string]any)
@@ -113,12 +130,20 @@ func findEntities(avroType any, namespace string, found map[entity]map[string]an
 	} else if own, ok := node["namespace"].(string); ok {
 		namespace = own
 	}
+	if len(namespace)+len(name) > recordNameBytesMax {
+		return
+	}
+	note := func(e entity, node map[string]any) {
+		if _, wanted := found[e]; wanted {
+			found[e] = node
+		}
+	}
 	path := strings.TrimPrefix(namespace+"."+name, ".")
-	found[entity{path, "sr_record"}] = node
+	note(entity{path, "sr_record"}, node)
 	for _, f := range fields {
 		if field, ok := f.(map[string]any); ok {
 			name, _ := field["name"].(string)
-			found[entity{path + "." + name, "sr_field"}] = field
+			note(entity{path + "." + name, "sr_field"}, field)
 			findEntities(field["type"], namespace, found)
 		}
 	}
