@@ -69,6 +69,7 @@ func TestBrokerEnforcesContracts(t *testing.T) {
 		{kgo.Record{Topic: "by-payload", Value: good[:7]}, "does not decode with schema id 1"},
 		{kgo.Record{Topic: "by-payload", Key: []byte("tombstone")}, ""},
 		{kgo.Record{Topic: "by-payload", Value: good[5:], Headers: byGUID}, ""},
+		{kgo.Record{Topic: "by-payload", Value: good[7:], Headers: []kgo.RecordHeader{{Key: schema.ValueHeader, Value: good[:7]}}}, "more than a schema id in its header"},
 		{kgo.Record{Topic: "by-payload", Value: good[5:7], Headers: byGUID}, "does not decode with schema " + registered.GUID},
 	} {
 		switch err := write(t, producer, tc.record); {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/moldau/moldau/internal/record"
 	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/protoschema"
+	"github.com/moldau/moldau/serde"
 )
 
 const (
@@ -137,12 +139,25 @@ func (p *pass) judge(last *recent, demand schema.Demand, of part, header, data [
 		return "was not checked, because those before it took too long; send smaller batches, or simplify the schema"
 	}
 	if header != nil {
+		if carriesData(last.answer.schema, payload) {
+			return "has more than a schema id in its header"
+		}
 		payload = slices.Concat(payload, data)
 	}
 	if err := last.answer.schema.Validate(payload); err != nil {
 		return fmt.Sprintf("does not decode with %s: %v", tag, err)
 	}
 	return ""
+}
+
+// carriesData reports whether what follows the id in a header is more than Protobuf's message indexes.
+// Other deserializers would ignore it, and decode less than what was validated.
+func carriesData(s *serde.Schema, rest []byte) bool {
+	if file := s.Protobuf(); file != nil && len(rest) > 0 {
+		_, rest, err := protoschema.CutIndexes(file, rest)
+		return err != nil || len(rest) > 0
+	}
+	return len(rest) > 0
 }
 
 func (p *pass) lookup(q question) *answer {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -35,7 +36,17 @@ func New(cfg Config) (*Checker, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts := []sr.ClientOpt{sr.URLs(cfg.URLs...), sr.UserAgent("moldau"), sr.HTTPClient(&http.Client{Transport: transport, Timeout: attemptTimeout})}
+	r, err := newRESTRegistry(cfg, transport, attemptTimeout)
+	if err != nil {
+		return nil, err
+	}
+	c := newChecker(r, cfg.Logger)
+	context.AfterFunc(c.ctx, transport.CloseIdleConnections)
+	return c, nil
+}
+
+func newRESTRegistry(cfg Config, transport http.RoundTripper, timeout time.Duration) (*restRegistry, error) {
+	opts := []sr.ClientOpt{sr.URLs(cfg.URLs...), sr.UserAgent("moldau"), sr.HTTPClient(&http.Client{Transport: failOver{transport}, Timeout: timeout})}
 	if cfg.User != "" {
 		opts = append(opts, sr.BasicAuth(cfg.User, cfg.Password))
 	}
@@ -43,9 +54,7 @@ func New(cfg Config) (*Checker, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := newChecker(&restRegistry{client, serde.NewRegistry(client)}, cfg.Logger)
-	context.AfterFunc(c.ctx, transport.CloseIdleConnections)
-	return c, nil
+	return &restRegistry{client, serde.NewRegistry(client)}, nil
 }
 
 func newTransport(cfg Config) (*http.Transport, error) {
@@ -73,6 +82,19 @@ func newTransport(cfg Config) (*http.Transport, error) {
 	return transport, nil
 }
 
+// failOver turns a 5xx response into an error, because only that makes the client try its next URL.
+type failOver struct{ http.RoundTripper }
+
+func (f failOver) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := f.RoundTripper.RoundTrip(req)
+	if err != nil || resp.StatusCode < http.StatusInternalServerError {
+		return resp, err
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, reasonBytesMax))
+	return nil, fmt.Errorf("%s: %s", resp.Status, text)
+}
+
 // restRegistry asks a registry that has Confluent's REST API.
 type restRegistry struct {
 	client  *sr.Client
@@ -80,17 +102,47 @@ type restRegistry struct {
 }
 
 func (r *restRegistry) ask(ctx context.Context, q question) (*answer, error) {
-	id, subjects, err := r.subjectsOf(ctx, q.tag)
-	switch response, _ := errors.AsType[*sr.ResponseError](err); {
-	case response != nil && response.ErrorCode == sr.ErrSchemaNotFound.Code, err == nil && !slices.Contains(subjects, q.subject()):
-		return &answer{reason: fmt.Sprintf("has %s, which is not registered under subject %s", q.tag, q.subject())}, nil
+	id, registered, err := r.find(ctx, q)
+	switch {
 	case err != nil:
 		return nil, err
+	case !registered:
+		return &answer{reason: fmt.Sprintf("has %s, which is not registered under subject %s", q.tag, q.subject())}, nil
 	case q.demand == schema.RegisteredID:
 		return &answer{}, nil
 	}
 	parsed, _, err := r.schemas.Open(ctx, "", schema.AppendID(nil, id))
+	if err != nil && responseOf(err).StatusCode == 0 && !errors.Is(err, serde.ErrUnavailable) && ctx.Err() == nil {
+		return &answer{reason: fmt.Sprintf("has a schema that the broker cannot parse, so only the validation id accepts it: %v", err)}, nil
+	}
 	return &answer{schema: parsed}, err
+}
+
+// find returns the id of the question's schema, and whether its subject has that.
+func (r *restRegistry) find(ctx context.Context, q question) (id int, registered bool, err error) {
+	id, subjects, err := r.subjectsOf(ctx, q.tag)
+	switch response := responseOf(err); {
+	case response.ErrorCode == sr.ErrSchemaNotFound.Code:
+		return id, false, nil
+	case err != nil && response.StatusCode != http.StatusForbidden:
+		return id, false, err
+	case slices.Contains(subjects, q.subject()):
+		return id, true, nil
+	}
+	// The subject may be an alias. And if the broker may read it, an id that it may not read is another's.
+	latest, err := r.client.SchemaByVersion(ctx, q.subject(), serde.Latest)
+	if responseOf(err).ErrorCode == sr.ErrSubjectNotFound.Code {
+		return id, false, nil
+	}
+	return id, slices.Contains(subjects, latest.Subject), err
+}
+
+// responseOf returns the zero value unless err is the response of a registry.
+func responseOf(err error) sr.ResponseError {
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok {
+		return *response
+	}
+	return sr.ResponseError{}
 }
 
 // subjectsOf returns a schema's id in the default context, and the subjects that have it there in a
