@@ -1,6 +1,7 @@
 package serde
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,7 +120,7 @@ func (r *Registry) Register(ctx context.Context, subject string, s sr.Schema) (*
 
 // known parses a schema that the registry has just confirmed, unless its id is cached.
 func (r *Registry) known(ctx context.Context, subject string, found sr.SubjectSchema) (*Schema, error) {
-	in, _ := schema.SplitSubject(subject)
+	in, _ := schema.SplitSubject(cmp.Or(found.Subject, subject)) // the registry may have looked in other contexts
 	key := tagKey{in, schema.Tag{ID: int32(found.ID)}}
 	if s, ok := r.schemas.peek(key); ok {
 		return s, nil

@@ -328,3 +328,19 @@ func benchmark[T any](b *testing.B, name string, s *serde.Serde[T], v T) {
 		}
 	})
 }
+
+// A registry answers for a subject that it lacks with its namesake in another context.
+func TestASchemaOfAnotherContextIsNotCachedForThisOne(t *testing.T) {
+	f := start(t)
+	must(f.direct.RegisterSchema(t.Context(), "here", sr.Schema{Schema: `"int"`}, -1, -1))
+	must(f.direct.RegisterSchema(t.Context(), ":.staging:there", sr.Schema{Schema: `"string"`}, -1, -1))
+	r := f.registry()
+	must(r.Version(t.Context(), "there", serde.Latest))
+	s, payload, err := r.Open(t.Context(), "", []byte{0, 0, 0, 0, 1, 14})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text, err := s.ToJSON(nil, payload); string(text) != "7" {
+		t.Errorf("id 1 of the default context decodes as %s, %v; want 7", text, err)
+	}
+}

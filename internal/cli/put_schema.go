@@ -99,7 +99,11 @@ func (e *partEncoding) prepare(ctx context.Context, p *Program, client *sr.Clien
 	if err != nil {
 		return err
 	}
-	s, err := serde.NewRegistry(client).Version(ctx, at.subject, at.version)
+	found, err := at.fetch(ctx, client)
+	if err != nil {
+		return err
+	}
+	s, err := serde.NewRegistry(client).Version(ctx, at.subject, found.Version)
 	switch {
 	case err != nil:
 		return at.explain(err)

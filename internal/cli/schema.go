@@ -241,10 +241,10 @@ func registerSchema(ctx context.Context, client *sr.Client, subject string, file
 		return storedSchema{}, err
 	}
 	request, result := file.request(references), "unchanged"
-	found, err := client.LookupSchema(ctx, subject, request)
+	found, err := lookUpSchema(ctx, client, subject, request)
 	if hasRegistryCode(err, codeNoSubject, codeNoSchema) {
 		if _, err = client.RegisterSchema(ctx, subject, request, -1, -1); err == nil {
-			found, err = client.LookupSchema(ctx, subject, request)
+			found, err = lookUpSchema(ctx, client, subject, request)
 		}
 		result = "registered"
 	}

@@ -156,7 +156,7 @@ func (f *schemaCheckFlags) online(ctx context.Context, r *schemaRun) (schemaChec
 	references, err := f.files.resolveReferences(ctx, r.client)
 	return func(subject string, file schemaFile) (result string, messages []string, err error) {
 		request := file.request(references)
-		switch _, err = r.client.LookupSchema(ctx, subject, request); {
+		switch _, err = lookUpSchema(ctx, r.client, subject, request); {
 		case err == nil:
 			return resultRegistered, nil, nil
 		case hasRegistryCode(err, codeNoSubject): // a registry does not parse a schema for it

@@ -227,7 +227,38 @@ func checkSubject(subject string) error {
 
 func (v subjectVersion) fetch(ctx context.Context, client *sr.Client) (sr.SubjectSchema, error) {
 	found, err := client.SchemaByVersion(ctx, v.subject, v.version)
+	if err == nil {
+		err = checkContext(ctx, client, v.subject, found, codeNoVersion)
+	}
 	return found, v.explain(err)
+}
+
+// lookUpSchema returns the version of a subject that has a schema.
+func lookUpSchema(ctx context.Context, client *sr.Client, subject string, s sr.Schema) (sr.SubjectSchema, error) {
+	found, err := client.LookupSchema(ctx, subject, s)
+	if err == nil {
+		err = checkContext(ctx, client, subject, found, codeNoSchema)
+	}
+	return found, err
+}
+
+// checkContext undoes a registry's search in other contexts, whose ids mean other schemas. If found comes
+// from there, the error has codeNoSubject or else code. An alias or a URL may also have led there, by right.
+func checkContext(ctx context.Context, client *sr.Client, subject string, found sr.SubjectSchema, code int) error {
+	asked, _ := schema.SplitSubject(subject)
+	if in, _ := schema.SplitSubject(found.Subject); in == asked || in == schema.DefaultContext {
+		return nil
+	}
+	versions, err := client.SubjectVersions(ctx, subject) // a list has only the subject's own
+	if err != nil {
+		return err
+	}
+	if slices.Contains(versions, found.Version) {
+		if own, err := client.SchemaByVersion(ctx, subject, found.Version); err != nil || own.Subject == found.Subject {
+			return err
+		}
+	}
+	return &sr.ResponseError{StatusCode: http.StatusNotFound, ErrorCode: code, Message: fmt.Sprintf("only subject %q has that schema", found.Subject)}
 }
 
 func (v subjectVersion) explain(err error) error {
