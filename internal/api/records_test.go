@@ -287,7 +287,7 @@ func TestRecordsTail(t *testing.T) {
 		t.Fatalf("%+v", first)
 	}
 	before := live.id
-	f.expect(200, "t/records", `[{"value":"noise"},{"value":"new"}]`, "")
+	f.expect(200, "t/records", `[{"value":"noise","partition":1},{"value":"new","partition":1}]`, "") // one batch, so one event
 	if got := valueTexts(live.records().Records); !slices.Equal(got, []string{"new"}) {
 		t.Errorf("the tail has %q", got)
 	}
