@@ -89,7 +89,9 @@ func (p *Program) runDev(ctx context.Context, flags *devFlags) error {
 	services, ctx := p.newDevServices(ctx, flags, logger)
 	defer services.stop()
 	nodes := *p
-	nodes.Environ = slices.Concat(flags.security.nodeEnviron(), p.Environ)
+	if !flags.overridden("schema.registry.url") { // the admin's password is only for dev's own registry
+		nodes.Environ = slices.Concat(flags.security.nodeEnviron(), p.Environ)
+	}
 	if flags.nodes > 1 {
 		return nodes.devCluster(ctx, flags, dir, services)
 	}
