@@ -81,7 +81,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python docs-test packages upgrade transactions sim sim-whole fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java files compaction badinput api-fuzz api-kafka console-test console-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -168,9 +168,6 @@ cli-kafka: ## Run the command line's protocol-only scripts against Apache Kafka,
 	test/cli/kafka.sh
 	test/cli/lag.sh
 
-api-kafka: ## Run the HTTP API's tests against Apache Kafka; needs a JDK
-	test/api/kafka.sh
-
 cluster-tools: ## Run Apache Kafka's admin tools against three nodes, one of which is killed
 	test/cluster/tools.sh
 
@@ -219,6 +216,12 @@ schemas-fire: ## Check that two registry instances reuse and lose no id under ki
 schemas-start: ## Measure the start and the memory of a registry with 10,000 schemas
 	test/schemas/fire/run.sh -start
 
+api-kafka: ## Run the HTTP API's tests against Apache Kafka; needs a JDK
+	test/api/kafka.sh
+
+api-fuzz: ## Check with schemathesis that the HTTP API never responds with 5xx, and as its OpenAPI document says; needs Python
+	test/api/fuzz.sh
+
 ##@ Failures
 
 security-clients: ## Log in with Java, librdkafka, franz-go, sarama and KafkaJS by TLS and each SASL mechanism, against an OIDC server too
@@ -226,9 +229,6 @@ security-clients: ## Log in with Java, librdkafka, franz-go, sarama and KafkaJS 
 
 badinput: ## Check that each kind of bad input gets one clear error message
 	test/badinput/run.sh
-
-api-fuzz: ## Check with schemathesis that the HTTP API never responds with 5xx, and as its OpenAPI document says; needs Python
-	test/api/fuzz.sh
 
 pki: ## Serve TLS from stores made by keytool and openssl, to Java and librdkafka; needs a JDK, openssl and kcat
 	test/pki/run.sh
