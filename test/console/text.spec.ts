@@ -4,7 +4,7 @@ import { expect, test } from "./fixtures";
 import type { Ui } from "./ui";
 
 const markup = `<img src=x onerror=alert(1)><b id="injected">`;
-const controls = "\u001b[31m\u0007\t\u202e";
+const controls = "\u001b[31m\t\u202e";
 
 function odd(prefix: string): string {
   return `${unique(prefix)} ${markup} a//b\\c 100% %2F %25 ?q=1&r #h $name {x} $(false) 'ž日本🙂'`;
@@ -22,9 +22,11 @@ test.afterEach(({ page }) => expect(page.locator("#injected, main img")).toHaveC
 
 test("keys, values and headers @change", async ({ ui, api }) => {
   const text = `=1+2 ${markup} '$(false)' ${controls}`;
+  const binary = `${markup}\u0000\u0007`;
   const topic = await api.topic([
     { key: text, value: text, headers: [{ name: markup, value: text }] },
     { value: { [markup]: markup } },
+    { key: "k", value: binary, headers: [{ name: "h", value: binary }] },
   ]);
   await ui.visit(`/topics/${topic}?from=oldest`);
   await expect(ui.rows("Records", "onerror")).toHaveCount(2);
@@ -32,9 +34,16 @@ test("keys, values and headers @change", async ({ ui, api }) => {
   for (const shown of [ui.code("Key"), ui.code("Value"), ui.fact(markup)]) expect(await shown.textContent()).toBe(text);
   await ui.button("Produce a copy").click();
   await ui.submit("Produce");
-  expect(await moldau("cat", topic, "--from", "2", "-n", "1", "-f", "%k|%v|%h{%k|%v}")).toBe(
+  expect(await moldau("cat", topic, "--from", "3", "-n", "1", "-f", "%k|%v|%h{%k|%v}")).toBe(
     [text, text, markup, text].join("|"),
   );
+
+  await ui.openRecord(2);
+  await ui.code("View of the value").getByRole("button", { name: "Text" }).click();
+  expect(await ui.code("Value").textContent()).toBe(binary);
+  await ui.button("Produce a copy").click();
+  await ui.submit("Produce");
+  expect(await moldau("cat", topic, "--from", "4", "-n", "1", "-f", "%v|%h{%v}")).toBe(`${binary}|${binary}`);
 
   await ui.button("Export").click();
   await ui.field("Format").selectOption("csv");

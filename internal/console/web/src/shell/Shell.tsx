@@ -118,7 +118,7 @@ function Footer() {
         </div>
       )}
       <div className="row">
-        <span className="grow clip muted" title={version}>
+        <span className="version grow clip muted" title={version}>
           {version}
         </span>
         <a href={`${prefix}/openapi.json`}>API</a>

@@ -33,6 +33,8 @@ interface Order {
 
 const rowHeight = 40;
 const flexibleWidthMin = 140;
+/** A first column without a width has the name of its row. */
+const nameWidthMin = 240;
 /** A table with more rows renders only those near the viewport. */
 const plainRowsMax = 200;
 const collator = new Intl.Collator("en", { numeric: true });
@@ -107,7 +109,10 @@ export function Table<Row>({ label, columns, rows, rowKey, empty, onOpen, isSele
   const { body, first, end } = useVisibleRows(rows.length);
   const ordered = useMemo(() => sorted(rows, columns, order), [rows, columns, order]); // not again on each scroll
   if (rows.length === 0 && empty) return empty;
-  const minWidth = columns.reduce((total, column) => total + (column.width ?? flexibleWidthMin), 0);
+  const minWidth = columns.reduce(
+    (total, column, i) => total + (column.width ?? (i === 0 ? nameWidthMin : flexibleWidthMin)),
+    0,
+  );
   return (
     <Scroller className="table-scroll" label={label}>
       <table aria-label={label} aria-rowcount={rows.length + 1} style={{ minWidth }}>

@@ -5,7 +5,6 @@ import { subjectsQuery } from "../../api/registry";
 import { useCommand, useSession } from "../../api/session";
 import { oneLine, prettify } from "../../lib/json";
 import { quote, type Flag } from "../../lib/shell";
-import { Notice } from "../../ui/basics";
 import { Pairs, SelectField, TextArea, TextField, type Option, type Pair } from "../../ui/controls";
 import { Change } from "../../ui/Dialog";
 import type { Row } from "./reading";
@@ -51,10 +50,14 @@ export function Produce({ topic, original }: { topic: string; original?: Row }) 
   const keyed = key.encoding !== "null" && key.text !== "";
   const [keySchema, valueSchema] = [keyed && key.encoding === "schema", value.encoding === "schema"];
 
+  const binaryHeaders = (original?.headers ?? []).flatMap(({ name, value }) =>
+    value?.format === "binary" ? [{ name, value_base64: value.base64 }] : [],
+  );
+  const headers = [...pairs.map(([name, text]) => ({ name, value: text })), ...binaryHeaders];
   const record = {
     ...(keyed && fields("key", key)),
     ...fields("value", value),
-    ...(pairs.length > 0 && { headers: pairs.map(([name, text]) => ({ name, value: text })) }),
+    ...(headers.length > 0 && { headers }),
     ...(partition !== "" && { partition: Number(partition) }),
   };
   const run = async () => {
@@ -73,6 +76,7 @@ export function Produce({ topic, original }: { topic: string; original?: Row }) 
   ];
   // An argument cannot hold a NUL, and -H splits at the first "=".
   const needsJson =
+    binaryHeaders.length > 0 ||
     "value_base64" in record ||
     "key_base64" in record ||
     value.encoding === "null" ||
@@ -125,9 +129,7 @@ export function Produce({ topic, original }: { topic: string; original?: Row }) 
           onChange={setPartition}
         />
       </div>
-      {original?.headers.some((h) => h.value?.format === "binary") && (
-        <Notice tone="warn">The copy leaves out the headers that are not text.</Notice>
-      )}
+      {binaryHeaders.length > 0 && <p className="muted">The headers that are not text are copied as they are.</p>}
       <Pairs noun="header" pairs={pairs} onChange={setPairs} />
     </Change>
   );

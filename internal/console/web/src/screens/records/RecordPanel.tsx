@@ -115,7 +115,7 @@ function Part({ title, payload, url }: { title: string; payload: Payload | null;
       <div className="row wrap">
         <h3>{title}</h3>
         <Badge tone={payload.schema_id === null ? "neutral" : "violet"}>{formatNames[payload.format]}</Badge>
-        <p className="grow muted">
+        <p className="size muted">
           {bytes(payload.size)}
           {payload.schema_id !== null && (
             <>

@@ -51,7 +51,7 @@ export function CreateTopic() {
           label="Partitions"
           type="number"
           min={1}
-          placeholder="The cluster's default"
+          placeholder="Default"
           value={partitions}
           onChange={setPartitions}
         />
@@ -59,7 +59,7 @@ export function CreateTopic() {
           label="Replicas"
           type="number"
           min={1}
-          placeholder="The cluster's default"
+          placeholder="Default"
           value={replicas}
           onChange={setReplicas}
         />
