@@ -31,7 +31,7 @@ function options({ lines, format }: ChartProps, onCursor: (index?: number) => vo
     padding: [8, 24, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, sync: { key: "time" } },
-    scales: { y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 1] } },
+    scales: { y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 4] } },
     axes: [
       {
         ...axis,

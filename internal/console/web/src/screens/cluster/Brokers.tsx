@@ -163,7 +163,11 @@ function Moves() {
       <Loaded bare query={useQuery(movesQuery)}>
         {({ moves, warnings }) => (
           <>
-            <Warnings warnings={warnings} />
+            {warnings.length > 0 && (
+              <div className="card-body">
+                <Warnings warnings={warnings} />
+              </div>
+            )}
             <Table
               label="Moves"
               columns={moveColumns}
