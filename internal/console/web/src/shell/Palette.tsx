@@ -25,8 +25,8 @@ function entries(kind: Kind, noun: string, icon: LucideIcon, names: string[] = [
   return names.map((name) => ({ name, noun, icon, link: to(kind, name) }));
 }
 
-/** Returns what can be found, and what to say if nothing is. */
-function useEntries(): { all: Entry[]; none: string } {
+/** Returns what can be found, and a note if that is not everything. */
+function useEntries(): { all: Entry[]; note?: string } {
   const session = useSession();
   const once = { refetchInterval: false } as const;
   const topics = useQuery({ ...topicsQuery(false), ...once });
@@ -52,8 +52,8 @@ function useEntries(): { all: Entry[]; none: string } {
   ];
   const lists = [topics, groups, queues, subjects, connectors];
   const failure = lists.find(({ error }) => error && statusOf(error) !== 403)?.error;
-  if (failure) return { all, none: `Not everything could be searched: ${failure.message}` };
-  return { all, none: lists.some((list) => list.isLoading) ? "Searching…" : "Nothing has that name." };
+  if (failure) return { all, note: `Not everything could be searched: ${failure.message}` };
+  return { all, note: lists.some((list) => list.isLoading) ? "Searching…" : undefined };
 }
 
 /** The entries that contain every word, the shortest names first. */
@@ -68,7 +68,7 @@ export function Palette() {
   const navigate = useNavigate();
   const [text, setText] = useState("");
   const [cursor, setCursor] = useState(0);
-  const { all, none } = useEntries();
+  const { all, note } = useEntries();
   const results = best(all, text);
   const close = () => show(null);
   const onKeyDown = (event: KeyboardEvent) => {
@@ -119,7 +119,7 @@ export function Palette() {
           </Link>
         ))}
       </div>
-      {results.length === 0 && <p className="muted">{none}</p>}
+      {(note || results.length === 0) && <p className="muted">{note ?? "Nothing has that name."}</p>}
     </Modal>
   );
 }
