@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -65,7 +66,10 @@ func (s *shop) sell(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer client.Close()
+	// Only closing the client ends the wait for a batch that a dead broker may have written.
+	closeClient := sync.OnceFunc(client.Close)
+	defer closeClient()
+	defer context.AfterFunc(ctx, closeClient)()
 	c, err := s.openCheckout(ctx, client)
 	if err != nil {
 		return err
