@@ -18,7 +18,7 @@ func build(app string, define func(*Builder)) (*topology.Topology, error) {
 	if define == nil {
 		return nil, errors.New("the topology function is nil")
 	}
-	b := &Builder{App: app}
+	b := (*Builder)(topology.NewGraph(app))
 	define(b)
 	return b.graph().Build()
 }

@@ -20,7 +20,7 @@ type registrySerde[T any] interface {
 // forState returns the serde with which the values of an input topic are stored and repartitioned.
 func forState[T any](b *Builder, serde Serde[T]) Serde[T] {
 	if s, ok := serde.(registrySerde[T]); ok {
-		if own, ok := s.ForState(b.graph().App).(Serde[T]); ok {
+		if own, ok := s.ForState(b.graph().App()).(Serde[T]); ok {
 			return own
 		}
 	}

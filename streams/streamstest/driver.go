@@ -63,7 +63,7 @@ func New(t testing.TB, define func(*streams.Builder), opts ...Option) *Driver {
 	if d.partitions < 1 {
 		t.Fatalf("streamstest: Partitions is %d; it must be at least 1", d.partitions)
 	}
-	graph := &topology.Graph{App: app}
+	graph := topology.NewGraph(app)
 	define((*streams.Builder)(graph))
 	var err error
 	if d.topology, err = graph.Build(); err == nil {

@@ -59,15 +59,19 @@ func (s *Store) Changelog() task.Topic {
 // Graph is a topology under construction. Its fields are unexported because streams.Builder is
 // defined as this type. The zero value is empty.
 type Graph struct {
-	// App is the name of the application, or "" if the graph is only described.
-	App string
-
+	app    string
 	nodes  []*Node
 	names  map[string]bool
 	serdes map[reflect.Type]any
 	policy task.Policy
 	errs   []error
 }
+
+// NewGraph returns the empty graph of an application. app is "" for one that is only described.
+func NewGraph(app string) *Graph { return &Graph{app: app} }
+
+// App returns the name that NewGraph was given.
+func (g *Graph) App() string { return g.app }
 
 // Names become part of topic names, which have at most 249 characters.
 var validName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,100}$`)
