@@ -46,10 +46,15 @@ type Plugin struct {
 	ExactlyOnce bool
 	// Validate checks a config whose settings are each valid, before it is stored: whether they fit
 	// together, and whether the other system accepts them. It changes nothing. It returns a
-	// [SettingError], or several through errors.Join.
+	// [SettingError], or several through errors.Join. What it logs as a warning is shown to the user
+	// who sent the config.
 	Validate func(ctx context.Context, c *Connector) error
 	// ValidateOffset checks an offset that a user wants to store for a source.
 	ValidateOffset func(cfg Config, offset SourceOffset) error
+	// AlterOffsets is for a [Resumer]. It is called when a user changes the offsets of the stopped
+	// sink, before the group's are changed, and makes the positions in the other system agree. The
+	// map has the offset of the next record to write, or -1 to forget a partition; nil forgets all.
+	AlterOffsets func(ctx context.Context, c *Connector, offsets map[TopicPartition]int64) error
 }
 
 // A Connector is what the worker provides to a connector.

@@ -40,9 +40,20 @@ type SinkTask struct {
 	Task
 	// Partitions are those whose records the task gets.
 	Partitions []TopicPartition
+	// Topics describes the topics of Partitions, by name. The task is opened anew if that changes.
+	Topics map[string]TopicInfo
 	// Reject reports a record of the Put in progress that can never be written, such as one with a
 	// value that the target cannot hold. If it returns nil, errors.tolerance allows that, the dead
 	// letter is written, and Put goes on without the record. Otherwise Put must return the error, and
 	// must not store a position beyond the record.
 	Reject func(ctx context.Context, r *Record, cause error) error
+}
+
+// TopicInfo describes a topic that a sink reads.
+type TopicInfo struct {
+	// ID tells the topic from an earlier one of the same name, so a [Resumer] stores it with its
+	// positions. It is in Kafka's text form, or empty if the cluster has no topic ids.
+	ID string
+	// Partitions is the number of the topic's partitions, including those of other tasks.
+	Partitions int
 }
