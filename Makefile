@@ -127,6 +127,13 @@ connect-oracle: ## Compare Connect's converters and transforms with Kafka's on g
 
 connectors-postgres: ## Test PostgreSQL change capture against a server, which it installs, and against Debezium's recorded events
 	test/connect/postgres/run.sh
+
+connectors-versions: ## Test change capture and the SQL sink on PostgreSQL 13, 15 and 18; needs micromamba
+	for version in 13 15 18; do \
+		bin=$$(test/connect/servers/postgres-bin.sh $$version) && \
+		PG_BIN=$$bin test/connect/postgres/run.sh && PG_BIN=$$bin test/connect/sql/run.sh || exit; \
+	done
+
 connect-contract: ## Compare Connect's REST API with that of Kafka's worker; RECORD=true records its responses; needs a JDK
 	test/kafka/kafka.sh install
 	CGO_ENABLED=0 $(GO_TEST) -count=1 ./test/connect/contract -kafka "$(CURDIR)/test/kafka/kafka.sh" -rewrite=$(or $(RECORD),false)

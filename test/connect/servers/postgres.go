@@ -64,8 +64,12 @@ func freePort() (int, error) {
 	return l.Addr().(*net.TCPAddr).Port, nil
 }
 
-// PostgresProgram returns the path of one of PostgreSQL's programs, such as pgbench.
+// PostgresProgram returns the path of one of PostgreSQL's programs, such as pgbench. They are
+// in the directory PG_BIN if that is set, and otherwise those of Debian's newest package.
 func PostgresProgram(name string) string {
+	if dir := os.Getenv("PG_BIN"); dir != "" {
+		return filepath.Join(dir, name)
+	}
 	if found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name); len(found) > 0 {
 		return found[len(found)-1]
 	}
