@@ -25,6 +25,10 @@ type Plugin struct {
 	// Settings are the plugin's own. A connector can also list a setting of the worker, such as
 	// value.converter, to give it another default.
 	Settings Settings
+	// Ignored names the settings that have no effect here and need none, such as those that only tune
+	// the Java plugin that this one stands in for. A name can end in "*". Users are warned of every
+	// entry of a config that is in neither list.
+	Ignored []string
 
 	// NewSource and NewSink open a task. The context ends when the task is told to stop.
 	NewSource func(ctx context.Context, task *SourceTask) (Source, error)

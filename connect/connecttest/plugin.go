@@ -31,5 +31,8 @@ func checkPlugin(p connect.Plugin, kind plugins.Kind) error {
 		check(s.Default == "" || err == nil, "the default is invalid: %v", err)
 		seen[s.Name] = true
 	}
+	for _, name := range p.Ignored {
+		check(!seen[name], "setting %q is both defined and ignored", name)
+	}
 	return errors.Join(errs...)
 }

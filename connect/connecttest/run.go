@@ -37,6 +37,7 @@ const (
 // A scenario says what happens in a subtest.
 type scenario struct {
 	name        string
+	steady      bool // nothing goes wrong, and the plugin's optional features are checked at the end
 	restarts    bool // a task is restarted whenever it has stored something new
 	crashes     bool
 	rescales    bool // the number of tasks changes

@@ -42,7 +42,7 @@ type SinkSystem struct {
 const sinkItems, sinkPartitions = 60, 3
 
 var sinkScenarios = []scenario{
-	{name: "steady"},
+	{name: "steady", steady: true},
 	{name: "restart at every commit", restarts: true},
 	{name: "crashes", crashes: true},
 	{name: "task count", crashes: true, rescales: true},
@@ -58,7 +58,8 @@ var sinkScenarios = []scenario{
 // since the last commit, or since the offsets of [connect.Resumer]. Partitions move between tasks,
 // Reject succeeds and fails, and the system has an outage. Every item before an offset that is
 // committed or resumed at must be in the system, or rejected. A [connect.Holder] may hold the last
-// items for ever, but must be configured to let some go.
+// items for ever, but must be configured to let some go. After the plugin's AlterOffsets has reset
+// all offsets, Resume must return none.
 func TestSink(t *testing.T, plugin connect.Plugin, setup func(t *testing.T) SinkSystem) {
 	t.Helper()
 	if err := checkPlugin(plugin, plugins.Sink); err != nil {
@@ -136,7 +137,10 @@ func runSink(base *run, system SinkSystem) (err error) {
 		return err
 	}
 	// Close must not take back what was committed.
-	return cmp.Or(r.closeAll(), r.verify())
+	if err := cmp.Or(r.closeAll(), r.verify()); err != nil || !r.steady || r.plugin.AlterOffsets == nil {
+		return err
+	}
+	return r.checkAlterOffsets()
 }
 
 func (r *sinkRun) fill(topic string) error {

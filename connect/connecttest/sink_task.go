@@ -71,7 +71,7 @@ func (r *sinkRun) restart(old *sinkTask) error {
 
 func (r *sinkRun) open(t *sinkTask) error {
 	t.ctx, t.cancel = context.WithCancel(r.ctx)
-	task := &connect.SinkTask{Task: r.task(t.id, len(r.tasks)),
+	task := &connect.SinkTask{Task: r.task(t.id, len(r.tasks)), Topics: r.topics(),
 		Reject: func(_ context.Context, record *connect.Record, cause error) error { return r.reject(t, record, cause) }}
 	for _, p := range t.partitions {
 		task.Partitions, p.next = append(task.Partitions, p.TopicPartition), p.committed

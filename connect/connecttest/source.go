@@ -34,13 +34,16 @@ type SourceSystem struct {
 	Item func(r connect.Record) (item int, ok bool)
 	// Outage, if not nil, makes the system unavailable until the function that it returns is called.
 	Outage func() (end func())
+	// SnapshotTable, for a [connect.Snapshotter], is the table that holds all items. A snapshot of it
+	// must send each of them again, although the task crashes after the request is stored.
+	SnapshotTable string
 }
 
 // writtenItems is how many items are added through Write.
 const writtenItems = 40
 
 var sourceScenarios = []scenario{
-	{name: "steady"},
+	{name: "steady", steady: true},
 	{name: "restart at every offset", restarts: true},
 	{name: "crashes", crashes: true},
 	{name: "crashes without transactions", crashes: true, atLeastOnce: true},
@@ -81,7 +84,8 @@ type sourceRun struct {
 	tasks  []*sourceTask
 	polled chan *sourceTask // has room for every task
 	// demand paces the writer: each poll allows a few more items.
-	demand chan int
+	demand  chan int
+	repeats bool // items may come twice
 }
 
 func runSource(base *run, system SourceSystem) (err error) {
@@ -124,7 +128,10 @@ func runSource(base *run, system SourceSystem) (err error) {
 	if err != nil {
 		return err
 	}
-	return r.checkEnd()
+	if err := r.checkEnd(); err != nil || !r.steady || system.SnapshotTable == "" {
+		return err
+	}
+	return r.checkSnapshot()
 }
 
 // write adds the items, with the outage halfway through them.

@@ -116,7 +116,7 @@ func (r *sourceRun) commit(t *sourceTask, outcome error) error {
 	r.log.Info("committing", "task", t.id, "batches", len(t.pending))
 	before := len(r.topics.missing())
 	for _, b := range t.pending {
-		if err := r.topics.store(b, r.plugin.ExactlyOnce && !r.atLeastOnce); err != nil {
+		if err := r.topics.store(b, r.plugin.ExactlyOnce && !r.atLeastOnce && !r.repeats); err != nil {
 			return err
 		}
 	}

@@ -44,11 +44,16 @@ func (p *Program) connectCreate() *cobra.Command {
 				return errors.New("the connector has no name; add name=NAME")
 			}
 			spec.InitialState = strings.ToUpper(cmp.Or(state, spec.InitialState))
-			result, err := client.storeConnector(cmd.Context(), spec, replace)
+			result, warnings, err := client.storeConnector(cmd.Context(), spec, replace)
 			if err != nil {
 				return err
 			}
-			p.warnOfConnector(cmd.Context(), &client, spec.Name)
+			if len(warnings) == 0 {
+				warnings = client.statusWarnings(cmd.Context(), spec.Name)
+			}
+			for _, warning := range warnings {
+				p.warn(warning)
+			}
 			return p.printConnectorResults(&output, connectorResult{spec.Name, result})
 		}),
 		ValidArgsFunction: completeConnectorFile,
@@ -61,31 +66,31 @@ func (p *Program) connectCreate() *cobra.Command {
 	return cmd
 }
 
-// warnOfConnector prints the worker's warnings about a config that it has stored.
-func (p *Program) warnOfConnector(ctx context.Context, client *restFlags, name string) {
+// statusWarnings returns the warnings in a connector's status, the only place where 0.2.0 has them.
+func (f *restFlags) statusWarnings(ctx context.Context, name string) []string {
 	var status connectorStatus
 	// The config is stored either way, and Apache Kafka's worker has no status until it starts the connector.
-	_ = client.callConnector(ctx, http.MethodGet, name, "/status", nil, &status)
-	for _, warning := range status.Warnings {
-		p.warn(warning)
-	}
+	_ = f.callConnector(ctx, http.MethodGet, name, "/status", nil, &status)
+	return status.Warnings
 }
 
 var completeConnectorFile = firstArgument(cobra.FixedCompletions([]string{"json", "properties", "yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt))
 
 // storeConnector creates a connector or, if that is allowed, replaces its config, and says which.
-func (f *restFlags) storeConnector(ctx context.Context, spec connectorSpec, replace bool) (string, error) {
+func (f *restFlags) storeConnector(ctx context.Context, spec connectorSpec, replace bool) (result string, warnings []string, err error) {
+	var stored struct{ Warnings []string }
 	if replace {
 		// PUT would create it too, but cannot give it an initial state.
 		if err := f.callConnector(ctx, http.MethodGet, spec.Name, "", nil, nil); err == nil {
-			return "replaced", f.callConnector(ctx, http.MethodPut, spec.Name, "/config", spec.Config, nil)
+			err = f.callConnector(ctx, http.MethodPut, spec.Name, "/config", spec.Config, &stored)
+			return "replaced", stored.Warnings, err
 		} else if !hasStatus(err, http.StatusNotFound) {
-			return "", err
+			return "", nil, err
 		}
 	}
-	err := f.call(ctx, http.MethodPost, "/connectors", spec, new(struct{}))
+	err = f.call(ctx, http.MethodPost, "/connectors", spec, &stored)
 	if hasStatus(err, http.StatusConflict) && !isWorkerRebalancing(err) {
 		err = fmt.Errorf("connector %q already exists; give --replace to replace its config, or choose another name with name=NAME", spec.Name)
 	}
-	return "created", err
+	return "created", stored.Warnings, err
 }

@@ -115,9 +115,10 @@ func (w *Worker) edit(ctx context.Context, name string, target store.Target, cha
 	for {
 		before, existed := w.configs.Snapshot().Connectors[name]
 		config, err := change(before.Config, existed)
-		if err == nil {
-			config, err = w.check(ctx, name, config)
+		if err != nil {
+			return Connector{}, false, err
 		}
+		config, warnings, err := w.check(ctx, name, config)
 		if err != nil {
 			return Connector{}, false, err
 		}
@@ -137,31 +138,37 @@ func (w *Worker) edit(ctx context.Context, name string, target store.Target, cha
 		}
 		if !outdated {
 			w.logger.Info("stored the config of a connector", "connector", name)
-			return w.describe(name, store.Connector{Config: config, Target: w.configs.Snapshot().Connectors[name].Target}), !existed, nil
+			for _, warning := range warnings {
+				w.logger.Warn("the config of a connector has a warning", "connector", name, "warning", warning)
+			}
+			stored := w.describe(name, store.Connector{Config: config, Target: w.configs.Snapshot().Connectors[name].Target})
+			stored.Warnings = warnings
+			return stored, !existed, nil
 		}
 	}
 }
 
-// check returns the config to store, or an error with each setting that is invalid.
-func (w *Worker) check(ctx context.Context, name string, given map[string]string) (map[string]string, error) {
+// check returns the config to store with its warnings, or an error with each setting that is invalid.
+func (w *Worker) check(ctx context.Context, name string, given map[string]string) (_ map[string]string, warnings []string, _ error) {
 	config, size := map[string]string{"name": name}, 0
 	for setting, value := range given {
 		config[setting], size = value, size+len(setting)+len(value)
 	}
 	switch {
 	case config["name"] != name:
-		return nil, errorf(ErrInvalid, "the config has the name %q, but the request is for %q; make them agree", config["name"], name)
+		return nil, nil, errorf(ErrInvalid, "the config has the name %q, but the request is for %q; make them agree", config["name"], name)
 	case name != strings.TrimSpace(name) || name == "." || name == "..":
-		return nil, errorf(ErrInvalid, "name: %q cannot be used in a URL; choose another", name)
+		return nil, nil, errorf(ErrInvalid, "name: %q cannot be used in a URL; choose another", name)
 	case size > configBytesMax:
-		return nil, errorf(ErrInvalid, "the config has %d bytes; the limit is %d", size, configBytesMax)
+		return nil, nil, errorf(ErrInvalid, "the config has %d bytes; the limit is %d", size, configBytesMax)
 	}
 	config = w.Unmask(config)
-	if err := w.Validate(ctx, config).Err(); err != nil {
+	c := w.Validate(ctx, config)
+	if err := c.Err(); err != nil {
 		// Clients of Kafka Connect match the start of this text.
-		return nil, errorf(ErrInvalid, "Connector configuration is invalid and contains the following %d error(s):\n%v", len(err.(interface{ Unwrap() []error }).Unwrap()), err)
+		return nil, nil, errorf(ErrInvalid, "Connector configuration is invalid and contains the following %d error(s):\n%v", len(err.(interface{ Unwrap() []error }).Unwrap()), err)
 	}
-	return config, nil
+	return config, c.Warnings(), nil
 }
 
 // change writes changes to a connector that must exist.

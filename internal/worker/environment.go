@@ -92,7 +92,7 @@ func registryConverters(custom []connect.Plugin) []connect.Plugin {
 func (e *Environment) Logger() *slog.Logger { return e.logger }
 
 // Validate loads a config and, if it is valid so far, has its plugin check it. The result's Problems
-// say what is wrong.
+// say what is wrong, and its Warnings include those that the plugin has logged.
 func (e *Environment) Validate(ctx context.Context, raw map[string]string) *plugins.Connector {
 	c := e.Load(raw)
 	if c.Err() != nil {
@@ -107,12 +107,14 @@ func (e *Environment) Validate(ctx context.Context, raw map[string]string) *plug
 	}
 	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
 	defer cancel()
-	view := task.View(e.Loader, c, client, e.connectorLogger(c))
+	var logged warnings
+	collector := warningHandler{next: e.connectorLogger(c).Handler(), warnings: &logged}
+	view := task.View(e.Loader, c, client, c.RedactLog(slog.New(collector)))
 	result := make(chan error, 1)
 	go func() { result <- plugins.Guard(func() error { return c.Plugin.Validate(ctx, &view) }) }()
 	select {
 	case err := <-result:
-		return c.WithProblems(err)
+		return c.WithProblems(err).WithWarnings(logged.all())
 	case <-ctx.Done():
 		return c.WithProblems(fmt.Errorf("the connector did not finish its checks within %v; check that what it connects to is reachable", validateTimeout))
 	}

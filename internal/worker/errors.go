@@ -5,12 +5,13 @@ import (
 	"fmt"
 )
 
-// The kinds of errors of a Worker's operations that are the caller's fault.
+// The kinds of errors of a Worker's operations that are the caller's fault, or may pass.
 var (
-	ErrNotFound  = errors.New("not found")
-	ErrExists    = errors.New("exists")
-	ErrInvalid   = errors.New("invalid")
-	ErrForbidden = errors.New("forbidden")
+	ErrNotFound    = errors.New("not found")
+	ErrExists      = errors.New("exists")
+	ErrInvalid     = errors.New("invalid")
+	ErrForbidden   = errors.New("forbidden")
+	ErrUnavailable = errors.New("unavailable")
 )
 
 // kindError is of a kind, which its message does not repeat.

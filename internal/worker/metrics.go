@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,10 +15,13 @@ type Metric struct {
 	Name, Help string
 	Labels     []string
 	kind       prometheus.ValueType
-	value      func(*unit, store.Status) float64
+	value      func(*unit, store.Status) float64 // nil for those in tableValues
 }
 
-var taskLabels = []string{"connector", "task"}
+var (
+	taskLabels  = []string{"connector", "task"}
+	tableLabels = []string{"connector", "task", "table"}
+)
 
 // Metrics are the metrics of each task, which the worker that runs it exports.
 var Metrics = []Metric{
@@ -37,6 +41,39 @@ var Metrics = []Metric{
 		func(_ *unit, s store.Status) float64 { return float64(s.Progress.FailedRecords) }},
 	{"moldau_connect_dead_letters_total", "Those of them that were sent to the dead-letter topic.", taskLabels, prometheus.CounterValue,
 		func(u *unit, _ store.Status) float64 { return float64(u.monitor.DeadLetters.Load()) }},
+	{"moldau_connect_snapshots_pending", "Snapshots of a source that wait, run or are paused.", taskLabels, prometheus.GaugeValue, pendingSnapshots},
+	{Name: snapshotRows, Help: "Rows that the latest snapshot of a table has read.", Labels: tableLabels, kind: prometheus.GaugeValue},
+	{Name: snapshotEstimate, Help: "The source's guess at their total, or -1.", Labels: tableLabels, kind: prometheus.GaugeValue},
+}
+
+const snapshotRows, snapshotEstimate = "moldau_connect_snapshot_rows", "moldau_connect_snapshot_estimated_rows"
+
+// tableValues are the values of the metrics that a task has for each table with a snapshot.
+var tableValues = map[string]func(store.TableSnapshot) int64{
+	snapshotRows:     func(s store.TableSnapshot) int64 { return s.Rows },
+	snapshotEstimate: func(s store.TableSnapshot) int64 { return s.EstimatedRows },
+}
+
+func pendingSnapshots(_ *unit, s store.Status) (n float64) {
+	for _, snapshot := range s.Progress.Snapshots {
+		if !snapshot.Ended() {
+			n++
+		}
+	}
+	return n
+}
+
+// samples returns a metric's values for a task, by the value of its third label.
+func (m Metric) samples(u *unit) map[string]float64 {
+	status := u.monitor.Status()
+	if m.value != nil {
+		return map[string]float64{string(status.State): m.value(u, status)}
+	}
+	samples := map[string]float64{}
+	for _, s := range slices.Backward(status.Progress.Snapshots) { // those that have ended are last
+		samples[s.Table] = float64(tableValues[m.Name](s))
+	}
+	return samples
 }
 
 // Gather implements prometheus.Gatherer, with Metrics and what the tasks' plugins have registered.
@@ -68,10 +105,11 @@ func (tasks taskCollector) Collect(out chan<- prometheus.Metric) {
 	for _, m := range Metrics {
 		desc := prometheus.NewDesc(m.Name, m.Help, m.Labels, nil)
 		for _, u := range tasks {
-			status := u.monitor.Status()
-			labels := []string{u.id.Connector, strconv.Itoa(u.id.Task), string(status.State)}
-			if metric, err := prometheus.NewConstMetric(desc, m.kind, m.value(u, status), labels[:len(m.Labels)]...); err == nil {
-				out <- metric
+			for label, value := range m.samples(u) {
+				labels := []string{u.id.Connector, strconv.Itoa(u.id.Task), label}
+				if metric, err := prometheus.NewConstMetric(desc, m.kind, value, labels[:len(m.Labels)]...); err == nil {
+					out <- metric
+				}
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/internal/worker/store"
@@ -21,6 +22,7 @@ const (
 type reporter struct {
 	w       *Worker
 	written map[store.ID]writtenStatus // for units that this worker has, or has not released yet
+	answers []store.Change             // that are not sent yet
 }
 
 type writtenStatus struct {
@@ -46,18 +48,33 @@ func (r *reporter) run(ctx context.Context) {
 	}
 }
 
+// write sends the answers to requests for snapshots last, so that whoever has one finds its snapshot
+// in the status.
 func (r *reporter) write(ctx context.Context) error {
+	r.answers = append(r.answers, r.w.snapshots.takeAnswers()...)
+	if err := r.writeStatuses(ctx); err != nil || len(r.answers) == 0 {
+		return err
+	}
+	err := r.w.configs.Update(ctx, func(*store.Snapshot) ([]store.Change, error) { return r.answers, nil })
+	if err == nil {
+		r.answers = nil
+	}
+	return err
+}
+
+func (r *reporter) writeStatuses(ctx context.Context) error {
 	w := r.w
 	own, used, leader := w.takeStatuses()
 	report, stored := store.Report{Statuses: map[store.ID]store.Status{}, Used: used}, w.statuses.All()
 	for id, status := range own {
-		if status != stored[id] && (lasting(status) != lasting(stored[id]) || time.Since(r.written[id].at) >= progressInterval) {
+		due := len(r.answers) > 0 || time.Since(r.written[id].at) >= progressInterval
+		if !status.Equal(stored[id]) && (due || !lasting(status).Equal(lasting(stored[id]))) {
 			report.Statuses[id], r.written[id] = status, writtenStatus{status, time.Now()}
 		}
 	}
 	for id, last := range r.written {
 		if _, has := own[id]; !has {
-			if delete(r.written, id); stored[id] == last.Status {
+			if delete(r.written, id); stored[id].Equal(last.Status) {
 				report.Statuses[id] = store.Status{State: store.StateUnassigned, WorkerID: w.ID, Generation: last.Generation}
 			}
 		}
@@ -72,6 +89,10 @@ func (r *reporter) write(ctx context.Context) error {
 func lasting(s store.Status) store.Status {
 	s.Generation, s.Progress.Records, s.Progress.FailedRecords, s.Progress.Waiting = 0, min(s.Progress.Records, 1), 0, ""
 	s.Progress.LastProgress = 0
+	s.Progress.Snapshots = slices.Clone(s.Progress.Snapshots)
+	for i := range s.Progress.Snapshots {
+		s.Progress.Snapshots[i].Rows = 0
+	}
 	return s
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +15,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/worker/clients"
 	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/internal/worker/task"
 )
 
 func (w *Worker) sinkOffsets(ctx context.Context, c *plugins.Connector) (offsets []connect.SourceOffset, err error) {
@@ -38,11 +40,17 @@ func (w *Worker) changeSinkOffsets(ctx context.Context, c *plugins.Connector, of
 		return err
 	}
 	admin, group := kadm.NewClient(w.admin), c.ConsumerGroup()
-	ctx, cancel := context.WithTimeout(ctx, w.Worker.Millis("task.shutdown.graceful.timeout.ms")+c.Consumer.Millis("session.timeout.ms"))
-	defer cancel()
+	stopping := w.Worker.Millis("task.shutdown.graceful.timeout.ms") + c.Consumer.Millis("session.timeout.ms")
 	hasMembers := func(err error) bool {
 		return errors.Is(err, kerr.NonEmptyGroup) || errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.GroupSubscribedToTopic) || errors.Is(err, kerr.RebalanceInProgress)
 	}
+	if c.Plugin.AlterOffsets != nil {
+		if err := w.alterPluginOffsets(ctx, stopping, c, set, deleted); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, stopping)
+	defer cancel()
 	err = clients.Retry(ctx, hasMembers, func() error {
 		if len(offsets) == 0 {
 			_, err := admin.DeleteGroup(ctx, group)
@@ -61,11 +69,87 @@ func (w *Worker) changeSinkOffsets(ctx context.Context, c *plugins.Connector, of
 	case err == nil || errors.Is(err, kerr.GroupIDNotFound):
 		return nil
 	case hasMembers(err):
-		return fmt.Errorf("group %q still has members; wait until its tasks have stopped, and stop other consumers in it", group)
+		return errHasMembers(group)
 	case errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID):
-		return errorf(ErrInvalid, "one of the partitions does not exist; check kafka_topic and kafka_partition")
+		return errNoPartition
 	}
 	return fmt.Errorf("changing the offsets of group %q: %w", group, err)
+}
+
+var errNoPartition = errorf(ErrInvalid, "one of the partitions does not exist; check kafka_topic and kafka_partition")
+
+func errHasMembers(group string) error {
+	return fmt.Errorf("group %q still has members; wait until its tasks have stopped, and stop other consumers in it", group)
+}
+
+// alterPluginOffsets changes the positions that a sink keeps in the other system. It first makes sure
+// that the group's change can follow, and that no task is left to store a position afterwards.
+func (w *Worker) alterPluginOffsets(ctx context.Context, stopping time.Duration, c *plugins.Connector, set kadm.Offsets, deleted kadm.TopicsSet) error {
+	if err := c.Err(); err != nil {
+		return fmt.Errorf("the config is not valid on this worker: %w", err)
+	}
+	client, err := w.clientOf(c)
+	if err != nil {
+		return err
+	}
+	if err := w.checkPartitions(ctx, set); err != nil {
+		return err
+	}
+	if err := w.awaitEmptyGroup(ctx, stopping, c.ConsumerGroup()); err != nil {
+		return err
+	}
+	view := task.View(w.Loader, c, client, w.connectorLogger(c))
+	err = plugins.Guard(func() error { return c.Plugin.AlterOffsets(ctx, &view, pluginOffsets(set, deleted)) })
+	if err == nil {
+		return nil
+	}
+	kind := ErrInvalid
+	if connect.IsRetriable(err) {
+		kind = ErrUnavailable
+	}
+	return errorf(kind, "the connector cannot change the positions that it keeps in the other system, so the group's offsets are unchanged: %v", err)
+}
+
+// pluginOffsets returns a change in the form of Plugin.AlterOffsets.
+func pluginOffsets(set kadm.Offsets, deleted kadm.TopicsSet) map[connect.TopicPartition]int64 {
+	if len(set)+len(deleted) == 0 {
+		return nil
+	}
+	offsets := map[connect.TopicPartition]int64{}
+	set.Each(func(o kadm.Offset) { offsets[connect.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = o.At })
+	deleted.Each(func(topic string, partition int32) {
+		offsets[connect.TopicPartition{Topic: topic, Partition: partition}] = -1
+	})
+	return offsets
+}
+
+func (w *Worker) checkPartitions(ctx context.Context, offsets kadm.Offsets) error {
+	topics, err := task.DescribeTopics(ctx, w.admin, offsets.TopicsSet().Topics())
+	if err != nil {
+		return err
+	}
+	for _, o := range offsets.Sorted() {
+		if int(o.Partition) >= topics[o.Topic].Partitions {
+			return errNoPartition
+		}
+	}
+	return nil
+}
+
+func (w *Worker) awaitEmptyGroup(ctx context.Context, limit time.Duration, group string) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	occupied := errHasMembers(group)
+	return clients.Retry(ctx, func(err error) bool { return err == occupied || clients.Transient(err) }, func() error {
+		described, err := kadm.NewClient(w.admin).DescribeGroups(ctx, group)
+		if err = cmp.Or(err, described[group].Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return fmt.Errorf("describing group %q: %w", group, err)
+		}
+		if len(described[group].Members) > 0 {
+			return occupied
+		}
+		return nil
+	})
 }
 
 func parseSinkOffsets(offsets []connect.SourceOffset) (set kadm.Offsets, deleted kadm.TopicsSet, err error) {

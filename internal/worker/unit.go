@@ -147,6 +147,7 @@ func (u *unit) attempt(ctx context.Context, c *plugins.Connector) (err error) {
 			return err
 		}
 		defer release()
+		cfg.NextSnapshot = func() (task.SnapshotRequest, bool) { return w.snapshots.take(u.id) }
 		if w.ExactlyOnce() {
 			cfg.TransactionalID, cfg.Confirm = w.transactionalID(u.id), u.confirm
 			if err := u.fenceEarlierTasks(ctx); err != nil {

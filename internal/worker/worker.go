@@ -26,11 +26,12 @@ type Worker struct {
 	ID        string // HOST:PORT, for statuses
 	ClusterID string // of Kafka
 
-	admin    *kgo.Client
-	configs  *store.Configs
-	statuses *store.Statuses
-	offsets  *store.Offsets
-	member   *group.Member
+	admin     *kgo.Client
+	configs   *store.Configs
+	statuses  *store.Statuses
+	offsets   *store.Offsets
+	member    *group.Member
+	snapshots snapshotInbox
 
 	// These hold a token when the supervisor or the reporter has something to look at.
 	supervise, report chan struct{}
@@ -50,6 +51,8 @@ func Open(ctx context.Context, env *Environment, id string) (*Worker, error) {
 		Environment: env, ID: id, supervise: make(chan struct{}, 1), report: make(chan struct{}, 1),
 		units: map[store.ID]*unit{}, used: map[store.TopicUse]int{},
 	}
+	w.snapshots.answered = func() { signal(w.report) }
+	w.snapshots.expected = map[string]chan<- store.SnapshotAnswer{}
 	if len(env.unused) > 0 {
 		w.logger.Info("some settings have no effect", "settings", strings.Join(env.unused, ","))
 	}
@@ -94,7 +97,7 @@ func (w *Worker) openStores(ctx context.Context) error {
 		t := w.storageTopic("config")
 		t.Partitions = 1
 		w.configs, err = store.OpenConfigs(ctx, t, "connect-cluster-"+w.Worker["group.id"], store.ConfigEvents{
-			Changed: func() { signal(w.supervise) }, Restart: w.restartUnits,
+			Changed: func() { signal(w.supervise) }, Restart: w.restartUnits, Snapshot: w.snapshots.receive,
 			LoggerLevel: func(name, level string) { _, _ = w.Loggers.Set(name, level) },
 		})
 		return err

@@ -32,6 +32,8 @@ type Connector struct {
 	Security clientsec.Settings
 
 	raw      map[string]string
+	ignored  []string // names of settings that are known and have no effect; one can end in *
+	warnings []string // of the plugin's Validate
 	secrets  secretForms
 	provided secretForms // what providers have supplied for the settings that are not secrets
 }
@@ -75,10 +77,10 @@ func (c *Connector) Err() error {
 	return errors.Join(errs...)
 }
 
-// Unused returns the names of the entries that no definition covers.
+// Unused returns the names of the entries that are neither defined nor known to need no effect.
 func (c *Connector) Unused() (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.raw)) {
-		if c.definition(name) == nil {
+		if c.definition(name) == nil && !c.ignores(name) {
 			names = append(names, name)
 		}
 	}
@@ -88,9 +90,16 @@ func (c *Connector) Unused() (names []string) {
 // Warnings returns what is valid in the config, but probably not meant.
 func (c *Connector) Warnings() []string {
 	if unused := c.Unused(); c.Plugin != nil && len(unused) > 0 {
-		return []string{"these settings have no effect; check their spelling: " + strings.Join(unused, ", ")}
+		return append([]string{"these settings have no effect; check their spelling: " + strings.Join(unused, ", ")}, c.warnings...)
 	}
-	return nil
+	return c.warnings
+}
+
+// WithWarnings returns a copy of c that also has the warnings of its plugin's Validate.
+func (c *Connector) WithWarnings(warnings []string) *Connector {
+	with := *c
+	with.warnings = warnings
+	return &with
 }
 
 // definition returns the setting with a name, or else one for a prefix of it, or nil.

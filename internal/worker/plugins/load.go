@@ -159,6 +159,7 @@ func (ld *loading) connector() {
 			ld.fail("connector.class", "%w", err)
 		} else {
 			own = slices.Clone(c.Plugin.Settings)
+			ld.ignore("", slices.Concat(c.Plugin.Ignored, ignoredOfConnectors))
 		}
 	}
 	// A setting of the worker that the plugin lists too takes the plugin's default.
@@ -186,6 +187,7 @@ func (ld *loading) instance(group, classSetting, prefix string, kind Kind, part 
 		ld.fail(classSetting, "%w", err)
 		return Instance{}
 	}
+	ld.ignore(prefix, plugin.Ignored)
 	cfg, valid := ld.define(group, prefix, plugin.Settings)
 	if !valid {
 		return Instance{}
@@ -223,6 +225,7 @@ func (ld *loading) converter(part connect.Part) Instance {
 	if !ld.checkRegistryFiles(setting) {
 		return Instance{}
 	}
+	ld.ignore(setting+".", ignoredOfConverters)
 	return ld.instance("Converters", setting, setting+".", Converter, part)
 }
 
@@ -232,6 +235,7 @@ func (ld *loading) aliased(group, prefix string, kind Kind) Instance {
 	if _, valid := ld.define(group, prefix, typeSetting); !valid {
 		return Instance{}
 	}
+	ld.ignore(prefix, ignoredOfSteps)
 	return ld.instance(group, prefix+"type", prefix, kind, "")
 }
 
@@ -278,6 +282,7 @@ func (ld *loading) clients() {
 }
 
 func (ld *loading) client(prefix string, settings connect.Settings) connect.Config {
+	ld.ignore(prefix+"override.", ignoredOfClients)
 	merged := ld.Worker.Under(prefix)
 	maps.Copy(merged, ld.c.Config.Under(prefix+"override."))
 	cfg, err := settings.Parse(merged)

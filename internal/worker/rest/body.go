@@ -101,7 +101,7 @@ func (r *CreateRequest) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if !slices.Contains([]string{"name", "config", "initial_state", "tasks", "type"}, name) {
+		if !slices.Contains([]string{"name", "config", "initial_state", "tasks", "type", "warnings"}, name) {
 			return UnknownFieldError(name)
 		}
 	}

@@ -59,6 +59,13 @@ func infoOf(c worker.Connector) ConnectorInfo {
 	return info
 }
 
+// storedInfo describes a connector to the user who has sent its config.
+func storedInfo(c worker.Connector) ConnectorInfo {
+	info := infoOf(c)
+	info.Warnings = c.Warnings
+	return info
+}
+
 type listRequest struct {
 	Expand []string `query:"expand,explode" doc:"With status or info, the response is an object with these for each connector"`
 }
@@ -106,7 +113,7 @@ func createConnector(ctx context.Context, w *worker.Worker, in *JSONBody) (*repl
 
 func created(c worker.Connector) *replyWithStatus[ConnectorInfo] {
 	c.Tasks = 0 // as in Kafka's response: none has been started yet
-	return &replyWithStatus[ConnectorInfo]{Status: http.StatusCreated, Location: "/connectors/" + url.PathEscape(c.Name), Body: infoOf(c)}
+	return &replyWithStatus[ConnectorInfo]{Status: http.StatusCreated, Location: "/connectors/" + url.PathEscape(c.Name), Body: storedInfo(c)}
 }
 
 func putConfig(ctx context.Context, w *worker.Worker, in *namedWithBody) (*replyWithStatus[ConnectorInfo], error) {
@@ -118,7 +125,7 @@ func putConfig(ctx context.Context, w *worker.Worker, in *namedWithBody) (*reply
 	if isNew {
 		return created(c), err
 	}
-	return &replyWithStatus[ConnectorInfo]{Status: http.StatusOK, Body: infoOf(c)}, err
+	return &replyWithStatus[ConnectorInfo]{Status: http.StatusOK, Body: storedInfo(c)}, err
 }
 
 func patchConfig(ctx context.Context, w *worker.Worker, in *namedWithBody) (*reply[ConnectorInfo], error) {
@@ -127,7 +134,7 @@ func patchConfig(ctx context.Context, w *worker.Worker, in *namedWithBody) (*rep
 		return nil, err
 	}
 	c, err := w.Patch(ctx, in.Name, patch)
-	return ok(infoOf(c), err)
+	return ok(storedInfo(c), err)
 }
 
 func listTasks(ctx context.Context, w *worker.Worker, in *named) (*reply[[]TaskInfo], error) {

@@ -25,10 +25,10 @@ func (a *api) offsetRoutes() {
 		if err == nil {
 			err = w.AlterOffsets(ctx, in.Name, offsets)
 		}
-		return ok(Message{"The offsets are changed. Offsets that the connector keeps in another system are not."}, err)
+		return ok(Message{"The offsets are changed."}, err)
 	})
 	route(a, "DELETE", path, 200, "Delete the offsets of a stopped connector", func(ctx context.Context, w *worker.Worker, in *named) (*reply[Message], error) {
-		return ok(Message{"The offsets are reset. Offsets that the connector keeps in another system are not."}, w.ResetOffsets(ctx, in.Name))
+		return ok(Message{"The offsets are reset."}, w.ResetOffsets(ctx, in.Name))
 	})
 }
 

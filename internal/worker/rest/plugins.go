@@ -95,7 +95,7 @@ func validate(ctx context.Context, w *worker.Worker, in *validateRequest) (*repl
 }
 
 func validationOf(c *plugins.Connector, class string) Validation {
-	v, given, problems := Validation{Name: class}, c.Masked(), maps.Clone(c.Problems)
+	v, given, problems := Validation{Name: class, Warnings: c.Warnings()}, c.Masked(), maps.Clone(c.Problems)
 	add := func(name string, definition *SettingInfo, recommended []string) {
 		value := SettingValue{Name: name, RecommendedValues: append([]string{}, recommended...), Errors: append([]string{}, problems[name]...), Visible: true}
 		if text, set := given[name]; set {

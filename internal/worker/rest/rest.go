@@ -38,6 +38,7 @@ func Handler(version string, provider Provider) http.Handler {
 	a.connectorRoutes()
 	a.statusRoutes()
 	a.offsetRoutes()
+	a.snapshotRoutes()
 	a.pluginRoutes()
 	a.loggerRoutes()
 	route(a, "GET", "/{$}", 200, "Describe the worker", func(_ context.Context, w *worker.Worker, _ *struct{}) (*reply[ServerInfo], error) {
@@ -111,7 +112,7 @@ func withStatus(err error) error {
 	}
 	for kind, status := range map[error]int{
 		worker.ErrInvalid: http.StatusBadRequest, worker.ErrForbidden: http.StatusForbidden, worker.ErrNotFound: http.StatusNotFound,
-		worker.ErrExists: http.StatusConflict, ErrStarting: http.StatusServiceUnavailable,
+		worker.ErrExists: http.StatusConflict, ErrStarting: http.StatusServiceUnavailable, worker.ErrUnavailable: http.StatusServiceUnavailable,
 	} {
 		if errors.Is(err, kind) {
 			return failure(status, "%v", err)

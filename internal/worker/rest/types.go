@@ -26,6 +26,8 @@ type ConnectorInfo struct {
 	Config map[string]string `json:"config"`
 	Tasks  []store.ID        `json:"tasks"`
 	Type   string            `json:"type"`
+	// Warnings are only in the response to a change of the config.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // TaskInfo describes a task.
@@ -108,6 +110,7 @@ type Validation struct {
 	ErrorCount int                `json:"error_count"`
 	Groups     []string           `json:"groups"`
 	Configs    []ValidatedSetting `json:"configs"`
+	Warnings   []string           `json:"warnings,omitempty"`
 }
 
 // ValidatedSetting is one setting of a Validation.

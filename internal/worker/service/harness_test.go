@@ -45,7 +45,8 @@ type cluster struct {
 	flushed  []string
 	held     map[connect.TopicPartition]int64
 	resume   map[connect.TopicPartition]int64
-	partial  bool                     // of the source's batches
+	partial  bool // of the source's batches
+	alter    func(map[connect.TopicPartition]int64) error
 	opened   func(connect.Task) error // called when a source or sink is opened
 }
 
@@ -80,7 +81,7 @@ func (c *cluster) open(task connect.Task) (err error) {
 }
 
 func (c *cluster) plugins() []connect.Plugin {
-	return []connect.Plugin{{
+	return []connect.Plugin{c.tablesPlugin(), {
 		Class: "test.NumbersSourceConnector", ExactlyOnce: true,
 		Settings: connect.Settings{
 			{Name: "topic", Required: true}, {Name: "partitions", Type: connect.SettingInt, Default: "1"},
@@ -98,6 +99,14 @@ func (c *cluster) plugins() []connect.Plugin {
 		},
 	}, {
 		Class: "test.MemorySinkConnector",
+		AlterOffsets: func(_ context.Context, _ *connect.Connector, offsets map[connect.TopicPartition]int64) (err error) {
+			c.with(func() {
+				if c.alter != nil {
+					err = c.alter(offsets)
+				}
+			})
+			return err
+		},
 		NewSink: func(_ context.Context, task *connect.SinkTask) (connect.Sink, error) {
 			return &memory{c: c, task: task}, c.open(task.Task)
 		},

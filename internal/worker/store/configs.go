@@ -52,12 +52,13 @@ type Restart struct {
 	Task         *int `json:"task,omitempty"` // only this task, and not the connector
 }
 
-// ConfigEvents are called on the store's goroutine, and must not block. Restart and LoggerLevel are
+// ConfigEvents are called on the store's goroutine, and must not block. All but Changed are
 // called only for requests that were written after the store was opened.
 type ConfigEvents struct {
 	Changed     func()
 	Restart     func(connector string, r Restart)
 	LoggerLevel func(logger, level string)
+	Snapshot    func(connector string, m SnapshotMessage)
 }
 
 // Configs holds the connectors of a cluster of workers.
@@ -82,6 +83,7 @@ const (
 	fencePrefix     = "tasks-fencing-"
 	restartPrefix   = "restart-connector-"
 	loggerPrefix    = "logger-cluster-"
+	snapshotPrefix  = "snapshot-connector-"
 )
 
 // The values of records.
@@ -157,6 +159,12 @@ func (c *Configs) apply(r *kgo.Record) error {
 		var v loggerValue
 		if err = json.Unmarshal(r.Value, &v); err == nil {
 			c.events.LoggerLevel(name, v.Level)
+		}
+	}
+	if name, ok := strings.CutPrefix(key, snapshotPrefix); ok && live {
+		var v SnapshotMessage
+		if err = json.Unmarshal(r.Value, &v); err == nil && v.Version <= snapshotVersion {
+			c.events.Snapshot(name, v)
 		}
 	}
 	c.events.Changed()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,7 +49,7 @@ const (
 	StateRestarting State = "RESTARTING"
 )
 
-// A Status is what a worker reports of a connector or task. It is comparable.
+// A Status is what a worker reports of a connector or task.
 type Status struct {
 	State      State    `json:"state"`
 	Trace      string   `json:"trace,omitempty"`
@@ -56,7 +57,12 @@ type Status struct {
 	Generation int32    `json:"generation"`
 	Version    string   `json:"version,omitempty"`
 	Progress   Progress `json:"progress,omitzero"`
+	// Opened says that a source's plugin is open, so that Progress has its snapshots.
+	Opened bool `json:"opened,omitempty"`
 }
+
+// Equal reports whether two statuses are the same.
+func (s Status) Equal(o Status) bool { return reflect.DeepEqual(s, o) }
 
 // Progress is what a task's status has beyond Kafka's. Times are milliseconds since 1970, and counts
 // begin when the task comes to its worker or gets a new config.
@@ -70,6 +76,8 @@ type Progress struct {
 	LastFailure   string `json:"last_failure,omitempty" doc:"The cause of the last failure, which stays after a restart"`
 	LastFailureAt int64  `json:"last_failure_at,omitempty"`
 	RestartAt     int64  `json:"restart_at,omitempty" doc:"When a failed task is restarted"`
+
+	Snapshots []TableSnapshot `json:"snapshots,omitzero" doc:"Present while a source runs that takes snapshots on request"`
 }
 
 // The prefixes of keys.
@@ -159,7 +167,7 @@ func (s *Statuses) Write(ctx context.Context, report Report) error {
 		if !id.IsConnector() {
 			key = taskStatusPrefix + id.Connector + "-" + strconv.Itoa(id.Task)
 		}
-		if status == (Status{}) {
+		if status.Equal(Status{}) {
 			add(key, nil)
 		} else {
 			add(key, encode(status))

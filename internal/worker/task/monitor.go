@@ -11,8 +11,9 @@ import (
 
 // Bounds on the texts of a status, which must fit in a record.
 const (
-	traceBytesMax   = 16 << 10
-	summaryBytesMax = 1 << 10
+	traceBytesMax        = 16 << 10
+	summaryBytesMax      = 1 << 10
+	snapshotTextBytesMax = 200
 )
 
 // A Monitor keeps the status of a task across its attempts. It is safe for concurrent use.
@@ -31,6 +32,7 @@ type Monitor struct {
 	state        store.State
 	trace        string
 	progress     store.Progress // without the counts of records and Stalled
+	opened       bool
 	healthyAt    time.Time
 	stallTimeout time.Duration
 }
@@ -47,7 +49,7 @@ func (m *Monitor) Status() store.Status {
 	p := m.progress
 	p.Records, p.FailedRecords = m.Written.Load(), m.Failed.Load()
 	p.Stalled = m.state == store.StateRunning && m.stallTimeout > 0 && time.Since(m.healthyAt) > m.stallTimeout
-	return store.Status{State: m.state, Trace: m.trace, Progress: p}
+	return store.Status{State: m.state, Trace: m.trace, Progress: p, Opened: m.opened}
 }
 
 // SetState sets a state other than FAILED.
@@ -90,6 +92,14 @@ func (m *Monitor) begin(stallTimeout time.Duration) {
 	if m.state != store.StateFailed {
 		m.setStateLocked(store.StateRunning)
 	}
+}
+
+// setSnapshots notes whether a source is open, and its snapshots, which must not change afterwards.
+func (m *Monitor) setSnapshots(opened bool, snapshots []store.TableSnapshot) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.opened, m.progress.Snapshots = opened, snapshots
+	m.changed()
 }
 
 // wait notes what keeps the task from working, until it is healthy again.

@@ -93,11 +93,15 @@ func (s *sink) open(ctx context.Context, offsets map[string]map[int32]kgo.Offset
 	if err := s.pinEnds(patience, offsets); err != nil {
 		return nil, cmp.Or(ctx.Err(), err) // the consumer joins again
 	}
+	topics, err := DescribeTopics(patience, s.client, slices.Collect(maps.Keys(offsets)))
+	if err != nil {
+		return nil, cmp.Or(ctx.Err(), err)
+	}
 	session := newSession(offsets)
 	var rejecting sync.Mutex
 	reject := func(_ context.Context, r *connect.Record, cause error) error { return s.reject(&rejecting, r, cause) }
-	err := s.retry(patience, "opening the sink", func() (err error) {
-		task := &connect.SinkTask{Task: s.view(), Partitions: slices.Clone(session.partitions), Reject: reject}
+	err = s.retry(patience, "opening the sink", func() (err error) {
+		task := &connect.SinkTask{Task: s.view(), Partitions: slices.Clone(session.partitions), Topics: maps.Clone(topics), Reject: reject}
 		session.plugin, err = s.Connector.Plugin.NewSink(s.ctx, task)
 		return err
 	})

@@ -20,10 +20,11 @@ const idlePause = 10 * time.Millisecond
 // source is an attempt of a source task.
 type source struct {
 	*attempt
-	client   *kgo.Client
-	topics   *topics
-	policy   *errorPolicy
-	pipeline *pipeline
+	client    *kgo.Client
+	topics    *topics
+	policy    *errorPolicy
+	pipeline  *pipeline
+	snapshots *snapshots
 	// slabs are the records of acknowledged batches, for reuse.
 	slabs chan []kgo.Record
 }
@@ -64,6 +65,8 @@ func runSource(a *attempt) (err error) {
 		return err
 	}
 	defer a.close("the source", plugin)
+	s.snapshots = newSnapshots(a, plugin)
+	defer func() { s.snapshots.close(context.Cause(a.ctx)) }()
 	var c committer
 	if a.TransactionalID == "" {
 		c = startAtLeastOnce(s)
@@ -106,6 +109,7 @@ func (s *source) pump(plugin connect.Source, c committer) (err error) {
 		var batch connect.Batch
 		polled := time.Now()
 		err = s.retry(s.ctx, "reading the source", func() (err error) {
+			s.snapshots.takeRequests()
 			if batch, err = plugin.Poll(s.ctx); connect.IsRetriable(err) {
 				if failure := c.interrupted(); failure != nil {
 					s.stop(failure)
@@ -113,11 +117,13 @@ func (s *source) pump(plugin connect.Source, c committer) (err error) {
 			}
 			return err
 		})
-		switch {
-		case err != nil:
-		case len(batch.Records) > 0 || len(batch.Offsets) > 0 || batch.Done != nil:
+		if err != nil {
+			return err
+		}
+		s.snapshots.attach(&batch)
+		if len(batch.Records) > 0 || len(batch.Offsets) > 0 || batch.Done != nil {
 			err = c.add(s.send(batch))
-		default:
+		} else {
 			err = c.idle()
 			clients.Sleep(s.ctx, idlePause-time.Since(polled))
 		}

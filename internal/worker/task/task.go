@@ -35,6 +35,8 @@ type Config struct {
 
 	// Offsets are the topics with a source's offsets. It writes to the last.
 	Offsets []*store.Offsets
+	// NextSnapshot hands a source the next request for a snapshot, if there is one.
+	NextSnapshot func() (SnapshotRequest, bool)
 	// TransactionalID is set for an exactly-once source.
 	TransactionalID string
 	// Confirm is called once that source's producer has fenced its predecessor. It fails if the
