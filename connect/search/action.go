@@ -139,11 +139,7 @@ func withoutSchema(v any) any {
 	case *connect.Struct:
 		object := make(map[string]any, len(v.Values))
 		for i, f := range v.Schema.Fields {
-			if v.Values[i] == nil {
-				object[f.Name] = withoutSchema(f.Schema.Default)
-			} else {
-				object[f.Name] = withoutSchema(v.Values[i])
-			}
+			object[f.Name] = withoutSchema(values.DefaultsIfRequired.Field(v, i))
 		}
 		return object
 	case map[string]any:

@@ -112,8 +112,12 @@ func fitsFloat(k kind, v any, text string) bool {
 		return false
 	}
 	want, _ := new(big.Rat).SetString(text)
-	printed, _ := new(big.Rat).SetString(strconv.FormatFloat(f, 'e', -1, bits))
-	return want.Cmp(printed) == 0 || want.Cmp(new(big.Rat).SetFloat64(f)) == 0
+	for _, places := range []int{-1, 15, 16} { // some programs write 0.1 as 0.10000000000000001
+		if printed, _ := new(big.Rat).SetString(strconv.FormatFloat(f, 'e', places, bits)); want.Cmp(printed) == 0 {
+			return true
+		}
+	}
+	return want.Cmp(new(big.Rat).SetFloat64(f)) == 0
 }
 
 // appendScaled appends a number that must have at most scale digits after the point. A negative

@@ -30,6 +30,8 @@ func TestEncode(t *testing.T) {
 		{"money", -1, nil, 0.001, "!rounded"},
 		{"float4", -1, nil, float64(float32(0.1)), "0.10000000149011612"},
 		{"float8", -1, nil, int64(1 << 62), "4611686018427387904"},
+		{"float8", -1, nil, connect.Decimal{Unscaled: big.NewInt(10000000000000001), Scale: 17}, "0.10000000000000001"},
+		{"float8", -1, nil, connect.Decimal{Unscaled: big.NewInt(1234567890123456789), Scale: 2}, "!rounded"},
 		{"float8", -1, nil, "1e-400", "!rounded"},
 		{"name", -1, nil, strings.Repeat("a", 64), "!64 bytes"},
 		{"text", -1, nil, []byte{0xff}, "!UTF-8"},

@@ -39,7 +39,7 @@ var settings = connect.Settings{
 	{Name: "quote.sql.identifiers", OneOf: []string{"always", "never"}, Default: "always",
 		Doc: "With `never`, names are folded to lower case on PostgreSQL, as unquoted names are. They are quoted in either case."},
 	{Name: "db.timezone", Default: "UTC", Doc: "The time zone of columns and values that have none, such as `Europe/Prague`."},
-	{Name: "replace.null.with.default", Type: connect.SettingBoolean, Default: "true",
+	{Name: "replace.null.with.default", Type: connect.SettingBoolean, Default: "false",
 		Doc: "Write a field's default in place of null. It does not apply to change events."},
 	{Name: "unavailable.value.placeholder", Default: "__debezium_unavailable_value", Doc: "The value that marks a column as unchanged; empty for none."},
 	{Name: offsetsSetting, Default: "moldau_sink_offsets", Doc: "`TABLE` or `SCHEMA.TABLE` for the offsets. It is created if it is missing, and connectors can share it."},

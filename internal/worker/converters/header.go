@@ -97,8 +97,8 @@ func entriesOf(v any) (entries []connect.Entry) {
 			entries = append(entries, connect.Entry{Key: key, Value: v[key]})
 		}
 	case *connect.Struct:
-		for _, f := range v.Schema.Fields {
-			entries = append(entries, connect.Entry{Key: f.Name, Value: v.Get(f.Name)})
+		for i, f := range v.Schema.Fields {
+			entries = append(entries, connect.Entry{Key: f.Name, Value: values.DefaultsIfRequired.Field(v, i)})
 		}
 	}
 	return entries

@@ -25,10 +25,7 @@ var jsonSettings = connect.Settings{
 		Name: "decimal.format", Default: "BASE64", OneOf: []string{"BASE64", "NUMERIC"},
 		Doc: "Whether a decimal is written as the Base64 of its unscaled value or as a JSON number. Both forms are read.",
 	},
-	{
-		Name: "replace.null.with.default", Type: connect.SettingBoolean, Default: "true",
-		Doc: "Whether a null is read and written as its schema's default value, if there is one.",
-	},
+	values.DefaultsSetting,
 	{
 		Name: "schemas.cache.size", Type: connect.SettingInt, Default: "1000", Check: connect.AtLeast(1),
 		Doc: "The greatest number of schemas that are kept in parsed form.",
@@ -59,14 +56,14 @@ func newJSONConverter(cfg connect.Config, _ connect.Part) (connect.Converter, er
 	c := &jsonConverter{
 		envelopes: cfg.Bool("schemas.enable"),
 		writer: jsonWriter{
-			useDefaults:     cfg.Bool("replace.null.with.default"),
+			defaults:        values.DefaultsOf(cfg),
 			numericDecimals: cfg["decimal.format"] == "NUMERIC",
 		},
 	}
 	c.heads.MaxEntries = cfg.Int("schemas.cache.size")
 	c.schemas.MaxEntries = c.heads.MaxEntries
 	if text := cfg["schema.content"]; text != "" {
-		schema, err := parseSchema(text, c.writer.useDefaults)
+		schema, err := parseSchema(text, c.writer.defaults)
 		if err != nil {
 			return nil, &connect.SettingError{Name: "schema.content", Err: err}
 		}
@@ -77,16 +74,16 @@ func newJSONConverter(cfg connect.Config, _ connect.Part) (connect.Converter, er
 	return c, nil
 }
 
-// JSON returns data as JSON without a schema, for people to read. It accepts all valid data, and
-// writes decimals and times as numbers.
+// JSON returns data as JSON without a schema, for people to read. It accepts all valid data whose
+// text is UTF-8, and writes decimals and times as numbers.
 func JSON(d connect.Data) ([]byte, error) {
-	w := jsonWriter{useDefaults: true, numericDecimals: true, lenient: true}
+	w := jsonWriter{numericDecimals: true, lenient: true}
 	return w.value(nil, d.Schema, d.Value, 0)
 }
 
 // FromJSON is the inverse of [JSON]. schema may be nil.
 func FromJSON(schema *connect.Schema, b []byte) (any, error) {
-	r := jsonReader{scanner: scanner{text: string(b)}}
+	r := jsonReader{scanner: scanner{text: string(b)}, defaults: values.DefaultsNever}
 	return r.document(schema)
 }
 
@@ -135,7 +132,7 @@ func (c *jsonConverter) Decode(_ context.Context, _ string, b []byte) (connect.D
 }
 
 func (c *jsonConverter) reader(text string) jsonReader {
-	return jsonReader{scanner: scanner{text: text}, useDefaults: c.writer.useDefaults}
+	return jsonReader{scanner: scanner{text: text}, defaults: c.writer.defaults}
 }
 
 func (c *jsonConverter) decodeEnvelope(b []byte) (connect.Data, error) {
@@ -153,7 +150,7 @@ func (c *jsonConverter) decodeEnvelope(b []byte) (connect.Data, error) {
 	}
 	schema, ok := c.schemas.Get(e.schema)
 	if !ok {
-		if schema, err = parseSchema(strings.Clone(e.schema), r.useDefaults); err != nil {
+		if schema, err = parseSchema(strings.Clone(e.schema), r.defaults); err != nil {
 			return connect.Data{}, fmt.Errorf("invalid schema: %w", err)
 		}
 		c.schemas.Put(strings.Clone(e.schema), schema, len(e.schema))
@@ -184,10 +181,10 @@ func (s *scanner) envelope() (e envelope, err error) {
 		s.peek()
 		start := s.pos
 		err := s.skip()
-		switch name {
-		case "schema":
+		switch {
+		case name == "schema" && e.schemaAt == 0:
 			e.schema, e.schemaAt = s.text[start:s.pos], start
-		case "payload":
+		case name == "payload" && e.payloadAt == 0:
 			e.payloadAt = start
 		default:
 			return cmp.Or(err, errNoEnvelope)

@@ -20,15 +20,22 @@ type SchemaJSON struct {
 	NumericDecimals bool
 }
 
+func (j SchemaJSON) defaults() values.Defaults {
+	if j.KeepNulls {
+		return values.DefaultsIfRequired
+	}
+	return values.DefaultsAlways
+}
+
 // Append appends a value of s.
 func (j SchemaJSON) Append(b []byte, s *connect.Schema, v any) ([]byte, error) {
-	w := jsonWriter{useDefaults: !j.KeepNulls, numericDecimals: j.NumericDecimals, confluent: true}
+	w := jsonWriter{defaults: j.defaults(), numericDecimals: j.NumericDecimals, confluent: true}
 	return w.value(b, s, v, 0)
 }
 
 // Read reads a value of s.
 func (j SchemaJSON) Read(s *connect.Schema, b []byte) (any, error) {
-	r := jsonReader{scanner: scanner{text: string(b)}, useDefaults: !j.KeepNulls, confluent: true}
+	r := jsonReader{scanner: scanner{text: string(b)}, defaults: j.defaults(), confluent: true}
 	return r.document(s)
 }
 
@@ -36,8 +43,6 @@ func (j SchemaJSON) Read(s *connect.Schema, b []byte) (any, error) {
 func HasEntryObjects(s *connect.Schema) bool {
 	return s.Type == connect.TypeMap && s.Key != nil && (s.Key.Type != connect.TypeString || s.Key.Optional)
 }
-
-func isRequired(s *connect.Schema) bool { return s != nil && !s.Optional }
 
 func (w *jsonWriter) oneOf(b []byte, s *connect.Schema, v any, depth int) ([]byte, error) {
 	union, _ := v.(*connect.Struct)

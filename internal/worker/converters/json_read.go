@@ -15,8 +15,8 @@ import (
 // A jsonReader builds values from JSON in one pass, guided by a schema if there is one.
 type jsonReader struct {
 	scanner
-	useDefaults bool
-	confluent   bool // see [SchemaJSON]
+	defaults  values.Defaults
+	confluent bool // see [SchemaJSON]
 }
 
 // document reads a value that must be the whole text.
@@ -35,7 +35,7 @@ func (r *jsonReader) value(s *connect.Schema) (any, error) {
 		if err := r.literal("null"); err != nil {
 			return nil, err
 		}
-		return nullValue(s, r.useDefaults || r.confluent && isRequired(s))
+		return nullValue(s, r.defaults)
 	case s == nil:
 		return r.schemaless(c)
 	case s.Name == connect.LogicalDecimal:
@@ -65,12 +65,9 @@ func (r *jsonReader) value(s *connect.Schema) (any, error) {
 }
 
 // nullValue returns what stands for null under a schema.
-func nullValue(s *connect.Schema, useDefaults bool) (any, error) {
-	switch {
-	case s != nil && s.Default != nil && useDefaults:
-		return s.Default, nil
-	case s == nil || s.Optional:
-		return nil, nil
+func nullValue(s *connect.Schema, defaults values.Defaults) (any, error) {
+	if v := defaults.ForNull(s); v != nil || s == nil || s.Optional {
+		return v, nil
 	}
 	return nil, values.ErrRequired
 }
@@ -108,31 +105,30 @@ func (r *jsonReader) schemaless(first byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !whole {
-		return parseFloat(text, connect.TypeFloat64)
+	return schemalessNumber(text, whole)
+}
+
+// schemalessNumber returns an int64 or a float64 if that is the same number, and otherwise a decimal.
+func schemalessNumber(text string, whole bool) (any, error) {
+	if whole {
+		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+			return n, nil
+		}
+		return values.ParseDecimal(text)
 	}
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return n, nil
+	f, err := values.ParseFloat(text, connect.TypeFloat64)
+	if err != nil || values.IsShortestForm(text, f) {
+		return f, err
 	}
 	return values.ParseDecimal(text)
 }
 
 func parseFloat(text string, t connect.Type) (any, error) {
-	bits := 64
+	f, err := values.ParseFloat(text, t)
 	if t == connect.TypeFloat32 {
-		bits = 32
+		return float32(f), err
 	}
-	f, err := strconv.ParseFloat(text, bits)
-	if err != nil {
-		return nil, values.RangeError(t)
-	}
-	if f == 0 {
-		f = 0 // Kafka reads numbers as decimals, which have no negative zero
-	}
-	if bits == 32 {
-		return float32(f), nil
-	}
-	return f, nil
+	return f, err
 }
 
 // notFinite has the strings that are written for the floats that JSON has no numbers for.
@@ -245,10 +241,15 @@ func (r *jsonReader) array(element *connect.Schema) (any, error) {
 	return elements, err
 }
 
+var errRepeatedName = errors.New("the JSON object has this name twice, so one of the values would be lost")
+
 func (r *jsonReader) stringMap(value *connect.Schema) (any, error) {
 	m := map[string]any{}
 	err := r.object(func(name string) (err error) {
-		m[name], err = r.value(value)
+		size := len(m)
+		if m[name], err = r.value(value); len(m) == size {
+			return values.InField(name, errRepeatedName)
+		}
 		return err
 	})
 	return m, err
@@ -292,20 +293,38 @@ func (r *jsonReader) structure(s *connect.Schema) (any, error) {
 				return r.skip()
 			}
 		}
+		if result.Values[i] != nil {
+			return values.InField(name, errRepeatedName)
+		}
 		next = i + 1
-		result.Values[i], err = r.value(s.Fields[i].Schema)
+		if result.Values[i], err = r.value(s.Fields[i].Schema); result.Values[i] == nil {
+			result.Values[i] = writtenNull{}
+		}
 		return values.InField(name, err)
 	})
 	if err != nil {
 		return nil, err
 	}
 	for i, v := range result.Values {
-		if v != nil {
-			continue
-		}
-		if result.Values[i], err = nullValue(s.Fields[i].Schema, r.useDefaults || r.confluent && isRequired(s.Fields[i].Schema)); err != nil {
-			return nil, values.InField(s.Fields[i].Name, err)
+		switch v.(type) {
+		case writtenNull:
+			result.Values[i] = nil
+		case nil:
+			if result.Values[i], err = r.missing(s.Fields[i].Schema); err != nil {
+				return nil, values.InField(s.Fields[i].Name, err)
+			}
 		}
 	}
 	return result, nil
+}
+
+// writtenNull tells a member that is null from one that is missing, while a struct is read.
+type writtenNull struct{}
+
+// missing returns the value of a member that an object lacks. Unlike a null, it is what a default is for.
+func (r *jsonReader) missing(s *connect.Schema) (any, error) {
+	if r.defaults == values.DefaultsIfRequired {
+		return nullValue(s, values.DefaultsAlways)
+	}
+	return nullValue(s, r.defaults)
 }

@@ -14,6 +14,8 @@ import (
 // maxDepth is how deeply arrays and objects may nest. Kafka's converter has the same limit.
 const maxDepth = 1000
 
+const wholeEscape = "the escape sequence of a whole character"
+
 const byteOrderMark = "\xef\xbb\xbf"
 
 var errTooDeep = fmt.Errorf("the value is nested more than %d levels deep", maxDepth)
@@ -209,7 +211,7 @@ func (s *scanner) string() (string, error) {
 			unescaped.WriteString(s.text[start:s.pos])
 			r, ok := s.escape()
 			if !ok {
-				return "", s.expected("an escape sequence")
+				return "", s.expected(wholeEscape)
 			}
 			unescaped.WriteRune(r)
 			start = s.pos
@@ -223,7 +225,7 @@ func (s *scanner) string() (string, error) {
 	}
 }
 
-// escape reads the escape sequence at pos. It returns half a surrogate pair as it is.
+// escape reads the escape sequence at pos. Half a surrogate pair is invalid, since UTF-8 cannot hold it.
 func (s *scanner) escape() (rune, bool) {
 	rest := s.text[s.pos:]
 	if r, ok := unicodeEscape(rest); ok {
@@ -233,7 +235,7 @@ func (s *scanner) escape() (rune, bool) {
 			s.pos += 6
 			return pair, true
 		}
-		return r, true
+		return r, !utf16.IsSurrogate(r)
 	}
 	if len(rest) >= 2 {
 		if i := strings.IndexByte(escapeLetters, rest[1]); i >= 0 {

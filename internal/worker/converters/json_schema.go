@@ -26,8 +26,8 @@ var logicalTypes = map[string]connect.Type{
 }
 
 // parseSchema parses the schema of an envelope. It returns nil for null.
-func parseSchema(text string, useDefaults bool) (*connect.Schema, error) {
-	r := jsonReader{scanner: scanner{text: text}, useDefaults: useDefaults}
+func parseSchema(text string, defaults values.Defaults) (*connect.Schema, error) {
+	r := jsonReader{scanner: scanner{text: text}, defaults: defaults}
 	s, _, err := r.schema()
 	if err != nil {
 		return nil, err

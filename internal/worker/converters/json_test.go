@@ -39,6 +39,47 @@ func TestWholeNumbersKeepEveryDigit(t *testing.T) {
 	}
 }
 
+func TestFractionsKeepEveryDigit(t *testing.T) {
+	c := open(t, "Json", "schemas.enable=false")
+	for text, isFloat := range map[string]bool{
+		"0.1": true, "1.50": true, "1e22": true, "-0.0": true, "0.30000000000000004": true, "2.5e-320": true, "100.000000000000000000": true,
+		"1.7976931348623157E308": true, "12345678901234567.89": false, "1.123456789012345678": false, "9007199254740993.0": false,
+		"0.10000000000000001": false, "3e-324": false, "-1.00000000000000000001e-30": false,
+	} {
+		d, err := c.Decode(t.Context(), "t", []byte(text))
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		b, _ := c.Encode(t.Context(), "t", d)
+		want, _ := new(big.Rat).SetString(text)
+		got, ok := new(big.Rat).SetString(string(b))
+		if _, float := d.Value.(float64); !ok || got.Cmp(want) != 0 || float != isFloat {
+			t.Errorf("%s came back as %s, through a %T", text, b, d.Value)
+		}
+	}
+}
+
+func TestOnlyAMissingOrRequiredFieldGetsItsDefault(t *testing.T) {
+	const schema = `{"type":"struct","fields":[{"field":"null","type":"int8","optional":true,"default":1},` +
+		`{"field":"missing","type":"int8","optional":true,"default":2},{"field":"required","type":"int8","default":3}]}`
+	const want = `{"null":null,"missing":2,"required":3}`
+	c := open(t, "Json")
+	d, err := c.Decode(t.Context(), "t", wrap(schema, `{"null":null,"required":null}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	forSinks, _ := JSON(d)
+	if b, err := c.Encode(t.Context(), "t", d); err != nil || !strings.HasSuffix(string(b), want+"}") || string(forSinks) != want {
+		t.Errorf("got %s and %s, %v", b, forSinks, err)
+	}
+}
+
+func TestInvalidUTF8IsNotWritten(t *testing.T) {
+	if b, err := JSON(connect.Data{Value: []any{"caf\xe9"}}); !errors.Is(err, errNotUTF8) {
+		t.Errorf("got %s, %v", b, err)
+	}
+}
+
 func TestDecodeErrorsSayWhereButQuoteNoValue(t *testing.T) {
 	nested := `{"type":"struct","fields":[{"field":"a","type":"struct","fields":[{"field":"b","type":"int8"}]}]}`
 	for _, test := range []struct{ schema, payload, want string }{
@@ -126,9 +167,9 @@ func TestJSONWritesAllValidData(t *testing.T) {
 	}}
 	d := connect.Data{Value: []any{
 		&connect.Struct{Schema: point, Values: []any{time.UnixMilli(86_400_001), connect.Decimal{Unscaled: big.NewInt(-5), Scale: 2}}},
-		time.UnixMilli(7), connect.Decimal{}, []connect.Entry{{Key: int8(1)}}, []byte("a"), "\xff", nil,
+		time.UnixMilli(7), connect.Decimal{}, []connect.Entry{{Key: int8(1)}}, []byte("a"), "é", nil,
 	}}
-	const want = `[{"day":1,"price":-0.05},7,0,[[1,null]],"YQ==","` + "\ufffd" + `",null]`
+	const want = `[{"day":1,"price":-0.05},7,0,[[1,null]],"YQ==","é",null]`
 	if b, err := JSON(d); d.Validate() != nil || err != nil || string(b) != want {
 		t.Errorf("got %s, %v", b, err)
 	}
@@ -136,9 +177,12 @@ func TestJSONWritesAllValidData(t *testing.T) {
 
 var leadingZero = regexp.MustCompile(`(^|[^\d.])0\d`)
 
+// wouldChange matches the errors for JSON that encoding/json reads as another value.
+var wouldChange = regexp.MustCompile("name twice|outside the range|" + wholeEscape)
+
 // FuzzPlainJSON compares the parser with encoding/json.
 func FuzzPlainJSON(f *testing.F) {
-	for _, seed := range []string{orderPayload, `"\ud83d\ude00\ud83d\u0041 é\/"`, `[1e3,-0,0.1E-2,18446744073709551616]`, `{"a":{},"a":[ ]} `, "[01]", "\"1234567\x1f\""} {
+	for _, seed := range []string{orderPayload, `"\ud83d\ude00\ud83d\u0041 é\/"`, `[1e3,-0,0.1E-2,18446744073709551616]`, `{"a":{},"a":[ ]} `, `{"a":{},"b":["\ud83d\ude00\/" ]} `, "[01]", "\"1234567\x1f\""} {
 		f.Add([]byte(seed))
 	}
 	c := open(f, "Json", "schemas.enable=false")
@@ -154,7 +198,9 @@ func FuzzPlainJSON(f *testing.F) {
 			}
 			return
 		}
-		if err != nil {
+		if err != nil && wouldChange.MatchString(err.Error()) {
+			return
+		} else if err != nil {
 			t.Fatal(err)
 		}
 		written, err := JSON(d)

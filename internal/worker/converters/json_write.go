@@ -19,7 +19,7 @@ import (
 // A jsonWriter appends values as JSON. It spells numbers and strings as Kafka's converter does,
 // because the bytes of a key decide its partition.
 type jsonWriter struct {
-	useDefaults     bool
+	defaults        values.Defaults
 	numericDecimals bool
 	lenient         bool // also write the valid data that Kafka's converter rejects
 	confluent       bool // see [SchemaJSON]
@@ -31,12 +31,14 @@ const maxOutput = 64 << 20
 
 var errTooLarge = fmt.Errorf("the value is larger than %d MiB as JSON", maxOutput>>20)
 
+var errNotUTF8 = errors.New("the text is not UTF-8, which JSON requires; name its encoding in StringConverter's converter.encoding, or use ByteArrayConverter")
+
 func (w *jsonWriter) value(b []byte, s *connect.Schema, v any, depth int) (_ []byte, err error) {
 	if len(b) > maxOutput {
 		return nil, errTooLarge
 	}
 	if v == nil {
-		if v, err = nullValue(s, w.useDefaults || w.confluent && isRequired(s)); v == nil {
+		if v, err = nullValue(s, w.defaults); v == nil {
 			return append(b, "null"...), err
 		}
 	}
@@ -45,6 +47,9 @@ func (w *jsonWriter) value(b []byte, s *connect.Schema, v any, depth int) (_ []b
 	}
 	switch v := v.(type) {
 	case string:
+		if !utf8.ValidString(v) {
+			return nil, errNotUTF8
+		}
 		return appendString(b, v), nil
 	case bool:
 		return strconv.AppendBool(b, v), nil

@@ -4,7 +4,7 @@ import "github.com/moldau/moldau/connect"
 
 const kafka = "org.apache.kafka.connect."
 
-// Plugins returns the converters: Kafka's under their class names, and TextClass.
+// Plugins returns the converters: Kafka's and Debezium's under their class names, and TextClass.
 func Plugins() []connect.Plugin {
 	return append([]connect.Plugin{
 		{
@@ -24,6 +24,7 @@ func Plugins() []connect.Plugin {
 			Doc:          "Reads text, and writes strings and bytes as they are and other data as JSON without a schema. It is the default of `moldau dev`.",
 			NewConverter: func(connect.Config, connect.Part) (connect.Converter, error) { return textConverter{}, nil },
 		},
+		binaryDataPlugin(),
 		stateless("converters.ByteArrayConverter", "Passes bytes on unchanged.", bytesConverter{}),
 		stateless("storage.SimpleHeaderConverter",
 			"Writes any value as text, and recognizes numbers, booleans, times, arrays and maps in text. It is the default for headers.",

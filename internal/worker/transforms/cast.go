@@ -19,7 +19,7 @@ func castPlugins() []connect.Plugin {
 	return keyAndValue("Cast", "Casts the SIDE, or fields of it, to another type.", connect.Settings{
 		requiredList("spec", "Pairs such as age:int32,price:float64, or one type for the whole key or value. The types are "+
 			strings.Join(castTypes, ", ")+"."),
-		useDefaultsSetting,
+		values.DefaultsSetting,
 	}, newCast)
 }
 
@@ -42,7 +42,7 @@ func newCast(cfg connect.Config) (edit, error) {
 		}
 		casts[strings.TrimSpace(field)] = connect.Type(name)
 	}
-	return castFields(casts, cfg.Bool(useDefaultsName)), nil
+	return castFields(casts, values.DefaultsOf(cfg)), nil
 }
 
 func castWhole(to connect.Type) edit {
@@ -67,7 +67,7 @@ func castWhole(to connect.Type) edit {
 	}
 }
 
-func castFields(casts map[string]connect.Type, useDefaults bool) edit {
+func castFields(casts map[string]connect.Type, defaults values.Defaults) edit {
 	plans := projections(func(from *connect.Schema) (*projection, error) {
 		p := &projection{schema: metadataOf(from, connect.TypeStruct)}
 		p.schema.Optional = from.Optional
@@ -83,14 +83,14 @@ func castFields(casts map[string]connect.Type, useDefaults bool) edit {
 			}
 			p.add(f.Name, schema, source{i, func(v any) (any, error) { return cast(f.Schema, v, to) }})
 		}
-		return p, p.keepDefault(from, useDefaults)
+		return p, p.keepDefault(from, defaults)
 	})
 	return func(_ *connect.Record, d connect.Data) (connect.Data, error) {
 		switch {
 		case d.Value == nil:
 			return d, nil
 		case d.Schema != nil:
-			return project(d.Value, plans, useDefaults)
+			return project(d.Value, plans, defaults)
 		}
 		return editMap(d.Value, func(m map[string]any) (err error) {
 			for name, to := range casts {
@@ -156,31 +156,35 @@ func castInt(n int64, to connect.Type) (any, error) {
 	return values.Narrow(n, to)
 }
 
-// castFloat drops the fraction for a boolean as it does for a whole number, so 0.5 is false.
+// castFloat rounds to the nearest float32, and towards zero for a whole number.
 func castFloat(f float64, to connect.Type) (any, error) {
 	switch {
 	case to == connect.TypeFloat64:
 		return f, nil
-	case to == connect.TypeFloat32:
+	case to == connect.TypeFloat32 && fitsFloat32(f):
 		return float32(f), nil
+	case to == connect.TypeFloat32, math.IsNaN(f):
 	case to == connect.TypeBoolean:
-		return math.Abs(f) >= 1, nil
+		return f != 0, nil
 	case f >= -(1<<63) && f < 1<<63:
 		return values.Narrow(int64(f), to)
 	}
 	return nil, values.RangeError(to)
 }
 
+// fitsFloat32 reports whether rounding makes f neither infinite nor zero.
+func fitsFloat32(f float64) bool {
+	rounded := float64(float32(f))
+	return rounded == f || rounded != 0 && !math.IsInf(rounded, 0)
+}
+
 func castDecimal(d connect.Decimal, to connect.Type) (any, error) {
-	switch to {
-	case connect.TypeFloat32:
-		return float32(values.Float(d, 32)), nil
-	case connect.TypeFloat64:
-		return values.Float(d, 64), nil
+	if to == connect.TypeFloat32 || to == connect.TypeFloat64 {
+		return castString(d.String(), to)
 	}
-	switch whole, _ := values.Rescale(d, 0); {
+	switch whole, exact := values.Rescale(d, 0); {
 	case to == connect.TypeBoolean:
-		return whole.Unscaled.Sign() != 0, nil
+		return !exact || whole.Unscaled.Sign() != 0, nil
 	case whole.Unscaled.IsInt64():
 		return values.Narrow(whole.Unscaled.Int64(), to)
 	}
@@ -207,12 +211,12 @@ func castString(text string, to connect.Type) (any, error) {
 	case connect.TypeString:
 		return text, nil
 	case connect.TypeBoolean:
-		return strings.EqualFold(text, "true"), nil
+		return parseBool(text)
 	case connect.TypeFloat32:
-		f, err := parseJavaFloat(text, 32)
+		f, err := parseJavaFloat(text, to)
 		return float32(f), err
 	case connect.TypeFloat64:
-		return parseJavaFloat(text, 64)
+		return parseJavaFloat(text, to)
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
@@ -221,22 +225,32 @@ func castString(text string, to connect.Type) (any, error) {
 	return values.Narrow(n, to)
 }
 
+// parseBool accepts the spellings that PostgreSQL does.
+func parseBool(text string) (bool, error) {
+	switch strings.ToLower(strings.TrimSpace(text)) {
+	case "true", "t", "yes", "y", "on", "1":
+		return true, nil
+	case "false", "f", "no", "n", "off", "0":
+		return false, nil
+	}
+	return false, errors.New("the string is neither true nor false; decide with the transform Expression instead")
+}
+
 // parseJavaFloat accepts what Java does: white space around the number and a suffix such as the f of
 // 1.5f, but only one spelling each of infinity and NaN.
-func parseJavaFloat(text string, bits int) (float64, error) {
+func parseJavaFloat(text string, t connect.Type) (float64, error) {
 	text = strings.TrimFunc(text, func(r rune) bool { return r <= ' ' })
 	switch text {
 	case "NaN", "+NaN", "-NaN":
 		return math.NaN(), nil
 	case "Infinity", "+Infinity", "-Infinity":
-		return strconv.ParseFloat(text, bits)
+		return strconv.ParseFloat(text, 64)
 	}
 	if last := len(text) - 1; last > 0 && strings.Contains("fFdD", text[last:]) {
 		text = text[:last]
 	}
-	f, err := strconv.ParseFloat(text, bits)
-	if errors.Is(err, strconv.ErrSyntax) || strings.ContainsAny(text, "nN_") {
+	if _, err := strconv.ParseFloat(text, 64); errors.Is(err, strconv.ErrSyntax) || strings.ContainsAny(text, "nN_") {
 		return 0, errors.New("the string is not a number")
 	}
-	return f, nil
+	return values.ParseFloat(text, t)
 }

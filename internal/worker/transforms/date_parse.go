@@ -34,8 +34,8 @@ type dateParts struct {
 	hasHour, hasYearDay, shortYear bool
 }
 
-// parse reads a time as leniently as Java does: text after the pattern is ignored, and a number that
-// is too large carries over, so 32 January is 1 February. The pattern must be readable.
+// parse reads a time. As in Java, text after the pattern is ignored, unless it is an offset from UTC
+// that would move the time. The pattern must be readable.
 func (p datePattern) parse(text string, now func() time.Time) (time.Time, error) {
 	parts := dateParts{year: 1970, month: 1, day: 1}
 	rest := text
@@ -59,7 +59,25 @@ func (p datePattern) parse(text string, now func() time.Time) (time.Time, error)
 			parts.year += 100
 		}
 	}
+	switch m := trailingOffset.FindStringSubmatch(rest); {
+	case !parts.exists():
+		return time.Time{}, errors.New("the string has a date or time that does not exist; check the order of the fields in format")
+	case m != nil && parts.hasHour && strings.Trim(m[1], "0:") != "":
+		return time.Time{}, errors.New("the string ends with an offset from UTC that format does not read; add X to format")
+	}
 	return parts.time(), nil
+}
+
+var trailingOffset = regexp.MustCompile(`[+-](\d\d(?::?\d\d)?)$`)
+
+// exists reports whether no number carries over, as 32 January would. It allows the hour 24 and a leap second.
+func (d dateParts) exists() bool {
+	midnight := dateParts{era: d.era, year: d.year, month: d.month, day: d.day, yearDay: d.yearDay, hasYearDay: d.hasYearDay}.time()
+	isDay := int(midnight.Month()) == d.month && midnight.Day() == d.day
+	if d.hasYearDay {
+		isDay = midnight.YearDay() == d.yearDay
+	}
+	return isDay && d.hour <= 24 && d.halfDayHour+12*d.half <= 24 && d.minute <= 59 && d.second <= 60
 }
 
 func (d dateParts) time() time.Time {
@@ -87,7 +105,10 @@ func (d *dateParts) readNumber(f dateField, text string, fixedWidth bool) (rest 
 		end++
 	}
 	digits := text[start:end]
-	if f.letter == 'S' {
+	if f.letter == 'S' && digits != "" {
+		if f.count >= 3 {
+			digits += "00" // .5 is half a second
+		}
 		digits = digits[:min(len(digits), 3)] // further places are those of a fraction
 	}
 	n, err := strconv.ParseInt(digits, 10, 32)
@@ -166,7 +187,7 @@ func cutName(text string, names []string) (index int, rest string, ok bool) {
 // The forms of an offset from UTC. Each has groups for the sign, the hours and the minutes.
 var (
 	isoOffsets = [...]*regexp.Regexp{
-		regexp.MustCompile(`^([+-])(\d\d)()`),
+		regexp.MustCompile(`^([+-])(\d\d)(?::?(\d\d))?`),
 		regexp.MustCompile(`^([+-])(\d\d)(\d\d)`),
 		regexp.MustCompile(`^([+-])(\d\d):(\d\d)`),
 	}

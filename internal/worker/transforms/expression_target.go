@@ -164,7 +164,7 @@ func (t *target) setInStruct(v any, path []string, result connect.Data) (connect
 	case nested && i < 0:
 		return connect.Data{}, noSuchField(name)
 	case nested:
-		result, err = t.setInStruct(fieldValue(s, i, true), path[1:], result)
+		result, err = t.setInStruct(values.DefaultsIfRequired.Field(s, i), path[1:], result)
 	case i >= 0 && t.castTo == "":
 		result.Schema = s.Schema.Fields[i].Schema
 		result.Value, err = fit(result.Value, result.Schema)

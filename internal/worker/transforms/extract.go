@@ -16,7 +16,7 @@ func extractFieldPlugins() []connect.Plugin {
 			Name: "field.syntax.version", Default: "V1", OneOf: []string{"V1", "V2"},
 			Doc: "With V1, field is a name. With V2 it is a path such as address.city, in which a name that has dots goes between backticks.",
 		},
-		useDefaultsSetting,
+		values.DefaultsSetting,
 	}, newExtractField)
 }
 
@@ -27,10 +27,14 @@ func newExtractField(cfg connect.Config) (_ edit, err error) {
 			return nil, &connect.SettingError{Name: "field", Err: err}
 		}
 	}
-	useDefaults := cfg.Bool(useDefaultsName)
+	defaults := values.DefaultsOf(cfg)
 	return func(_ *connect.Record, d connect.Data) (_ connect.Data, err error) {
 		for i, name := range path {
-			if d, err = fieldOf(d, name, useDefaults || i < len(path)-1); err != nil {
+			applied := defaults
+			if i < len(path)-1 && defaults == values.DefaultsNever {
+				applied = values.DefaultsAlways // in Kafka, the setting is about the last field only
+			}
+			if d, err = fieldOf(d, name, applied); err != nil {
 				return d, err
 			}
 		}
@@ -39,7 +43,7 @@ func newExtractField(cfg connect.Config) (_ edit, err error) {
 }
 
 // fieldOf returns a field of a struct, or of a map without a schema. A field of null is null.
-func fieldOf(d connect.Data, name string, useDefaults bool) (connect.Data, error) {
+func fieldOf(d connect.Data, name string, defaults values.Defaults) (connect.Data, error) {
 	if d.Schema == nil {
 		if d.Value == nil {
 			return d, nil
@@ -58,7 +62,7 @@ func fieldOf(d connect.Data, name string, useDefaults bool) (connect.Data, error
 	case i < 0:
 		return d, noSuchField(name)
 	}
-	return connect.Data{Schema: d.Schema.Fields[i].Schema, Value: fieldValue(s, i, useDefaults)}, nil
+	return connect.Data{Schema: d.Schema.Fields[i].Schema, Value: defaults.Field(s, i)}, nil
 }
 
 // parsePath splits a path of syntax V2 into names. A name that starts with a backtick ends at the
@@ -115,13 +119,13 @@ func valueToKeyPlugin() connect.Plugin {
 	return connect.Plugin{
 		Class:        kafka + "ValueToKey",
 		Doc:          "Replaces the key with a struct or map of some of the value's fields.",
-		Settings:     connect.Settings{requiredList("fields", "The fields of the value that make up the key."), useDefaultsSetting},
+		Settings:     connect.Settings{requiredList("fields", "The fields of the value that make up the key."), values.DefaultsSetting},
 		NewTransform: newValueToKey,
 	}
 }
 
 func newValueToKey(cfg connect.Config) (connect.Transform, error) {
-	fields, useDefaults := distinct(cfg.List("fields")), cfg.Bool(useDefaultsName)
+	fields, defaults := distinct(cfg.List("fields")), values.DefaultsOf(cfg)
 	plans := projections(func(from *connect.Schema) (*projection, error) {
 		p := &projection{schema: &connect.Schema{Type: connect.TypeStruct}}
 		for _, name := range fields {
@@ -135,15 +139,27 @@ func newValueToKey(cfg connect.Config) (connect.Transform, error) {
 	})
 	return edit(func(r *connect.Record, _ connect.Data) (connect.Data, error) {
 		if r.Value.Schema != nil {
-			return project(r.Value.Value, plans, useDefaults)
+			return project(r.Value.Value, plans, defaults)
 		}
-		m, err := asMap(r.Value.Value)
-		key := make(map[string]any, len(fields))
-		for _, name := range fields {
-			key[name] = m[name]
-		}
-		return connect.Data{Value: key}, err
+		return keyOfMap(r.Value.Value, fields)
 	}).on(keySide), nil
+}
+
+// keyOfMap reads a missing field as null, unless all are missing, as after a misspelling.
+func keyOfMap(v any, fields []string) (connect.Data, error) {
+	m, err := asMap(v)
+	if err != nil {
+		return connect.Data{}, err
+	}
+	key, found := make(map[string]any, len(fields)), false
+	for _, name := range fields {
+		field, ok := m[name]
+		key[name], found = field, found || ok
+	}
+	if !found {
+		return connect.Data{}, fmt.Errorf("the value has none of the fields %q, and all such records would get one key; correct fields", fields)
+	}
+	return connect.Data{Value: key}, nil
 }
 
 // distinct returns the names without repetitions, in their order.

@@ -9,14 +9,14 @@ import (
 
 func flattenPlugins() []connect.Plugin {
 	return keyAndValue("Flatten", "Moves the nested fields of the SIDE to its top level, joining their names. Arrays stay as they are.",
-		connect.Settings{{Name: "delimiter", Default: ".", Doc: "The text between the names."}}, newFlatten)
+		connect.Settings{{Name: "delimiter", Default: ".", Doc: "The text between the names."}, values.DefaultsSetting}, newFlatten)
 }
 
 // A flattener is the delimiter of a Flatten.
 type flattener string
 
 func newFlatten(cfg connect.Config) (edit, error) {
-	f := flattener(cfg["delimiter"])
+	f, defaults := flattener(cfg["delimiter"]), values.DefaultsOf(cfg)
 	schemas := bySchema(func(from *connect.Schema) (*connect.Schema, error) {
 		flat := metadataOf(from, connect.TypeStruct)
 		if err := f.addFields(flat, "", from); err != nil {
@@ -44,7 +44,7 @@ func newFlatten(cfg connect.Config) (edit, error) {
 		if err != nil {
 			return d, err
 		}
-		flat := appendLeaves(make([]any, 0, len(schema.Fields)), s.Schema, s)
+		flat := appendLeaves(make([]any, 0, len(schema.Fields)), s.Schema, s, defaults)
 		return connect.Data{Schema: schema, Value: &connect.Struct{Schema: schema, Values: flat}}, nil
 	}, nil
 }
@@ -100,16 +100,18 @@ func (f flattener) addFields(flat *connect.Schema, prefix string, parent *connec
 }
 
 // appendLeaves appends the values in the order of addFields. s may be nil.
-func appendLeaves(flat []any, schema *connect.Schema, s *connect.Struct) []any {
+func appendLeaves(flat []any, schema *connect.Schema, s *connect.Struct, defaults values.Defaults) []any {
 	for i, field := range schema.Fields {
 		nested := field.Schema.Type == connect.TypeStruct
 		var v any
-		if s != nil {
-			v = fieldValue(s, i, !nested)
+		if s != nil && nested {
+			v = s.Values[i]
+		} else if s != nil {
+			v = defaults.Field(s, i)
 		}
 		if nested {
 			inner, _ := v.(*connect.Struct)
-			flat = appendLeaves(flat, field.Schema, inner)
+			flat = appendLeaves(flat, field.Schema, inner, defaults)
 		} else {
 			flat = append(flat, v)
 		}

@@ -13,7 +13,7 @@ func headerPlugins() []connect.Plugin {
 		requiredList("fields", "The fields to copy or move."),
 		requiredList("headers", "The names of the headers, one for each field and in the same order."),
 		{Name: "operation", Required: true, OneOf: []string{"move", "copy"}, Doc: "Whether the fields are removed (move) or kept (copy)."},
-		useDefaultsSetting,
+		values.DefaultsSetting,
 	}, newHeaderFrom), connect.Plugin{
 		Class: kafka + "InsertHeader",
 		Doc:   "Adds a header with a fixed value.",
@@ -58,7 +58,7 @@ func newHeaderFrom(cfg connect.Config) (edit, error) {
 	if len(fields) != len(names) {
 		return nil, settingError("headers", "it has %d elements, but fields has %d; name one header for each field", len(names), len(fields))
 	}
-	move, useDefaults := cfg["operation"] == "move", cfg.Bool(useDefaultsName)
+	move, defaults := cfg["operation"] == "move", values.DefaultsOf(cfg)
 	rest := selection{exclude: fields}
 	plans := projections(rest.plan)
 	return func(r *connect.Record, d connect.Data) (_ connect.Data, err error) {
@@ -67,7 +67,7 @@ func newHeaderFrom(cfg connect.Config) (edit, error) {
 		}
 		headers := append(make([]connect.Header, 0, len(r.Headers)+len(fields)), r.Headers...)
 		for i, field := range fields {
-			value, err := fieldOf(d, field, useDefaults)
+			value, err := fieldOf(d, field, defaults)
 			if err != nil {
 				return d, err
 			}
@@ -78,11 +78,12 @@ func newHeaderFrom(cfg connect.Config) (edit, error) {
 		}
 		switch {
 		case move && d.Schema == nil:
-			d.Value = rest.ofMap(d.Value.(map[string]any))
+			d, err = rest.ofMap(d.Value)
 		case move:
-			if d, err = project(d.Value, plans, useDefaults); err != nil {
-				return d, err
-			}
+			d, err = project(d.Value, plans, defaults)
+		}
+		if err != nil {
+			return d, err
 		}
 		r.Headers = headers
 		return d, nil

@@ -18,7 +18,7 @@ func insertFieldPlugins() []connect.Plugin {
 		{Name: "timestamp.field", Doc: "The field for the record's timestamp." + suffix},
 		{Name: "static.field", Doc: "The field for static.value." + suffix},
 		{Name: "static.value", Doc: "The text to put in static.field."},
-		useDefaultsSetting,
+		values.DefaultsSetting,
 	}, newInsertField)
 }
 
@@ -64,7 +64,7 @@ func insertions(cfg connect.Config) (list []insertion) {
 }
 
 func newInsertField(cfg connect.Config) (edit, error) {
-	list, useDefaults := insertions(cfg), cfg.Bool(useDefaultsName)
+	list, defaults := insertions(cfg), values.DefaultsOf(cfg)
 	if len(list) == 0 {
 		return nil, settingError("static.field", "nothing is inserted; set it, or topic.field, partition.field, offset.field or timestamp.field")
 	}
@@ -88,7 +88,7 @@ func newInsertField(cfg connect.Config) (edit, error) {
 		case d.Schema == nil:
 			return editMap(d.Value, func(m map[string]any) error { return insertInMap(m, list, r) })
 		}
-		d, err := project(d.Value, plans, useDefaults)
+		d, err := project(d.Value, plans, defaults)
 		if err != nil {
 			return d, err
 		}
@@ -106,9 +106,13 @@ func insertInMap(m map[string]any, list []insertion, r *connect.Record) error {
 		if t, ok := v.(time.Time); ok {
 			v = t.UnixMilli()
 		}
-		if v != nil {
-			m[in.name] = v
+		if v == nil {
+			continue
 		}
+		if old := m[in.name]; old != nil && old != v {
+			return values.InField(in.name, errors.New("it has another value already; choose another name, or exclude the field with ReplaceField first"))
+		}
+		m[in.name] = v
 	}
 	return nil
 }

@@ -14,12 +14,12 @@ func maskFieldPlugins() []connect.Plugin {
 	return keyAndValue("MaskField", "Overwrites fields of the SIDE with zero, false, an empty value or a replacement.", connect.Settings{
 		requiredList("fields", "The fields to mask. A field that is null stays null."),
 		{Name: "replacement", Doc: "The value to use instead of an empty one. The fields must then be strings or numbers."},
-		useDefaultsSetting,
+		values.DefaultsSetting,
 	}, newMaskField)
 }
 
 func newMaskField(cfg connect.Config) (edit, error) {
-	fields, replacement, useDefaults := cfg.List("fields"), cfg["replacement"], cfg.Bool(useDefaultsName)
+	fields, replacement, defaults := cfg.List("fields"), cfg["replacement"], values.DefaultsOf(cfg)
 	plans := projections(func(from *connect.Schema) (*projection, error) {
 		p := &projection{schema: from, sources: make([]source, len(from.Fields))}
 		for i, f := range from.Fields {
@@ -31,7 +31,7 @@ func newMaskField(cfg connect.Config) (edit, error) {
 	})
 	return func(_ *connect.Record, d connect.Data) (connect.Data, error) {
 		if d.Schema != nil {
-			return project(d.Value, plans, useDefaults)
+			return project(d.Value, plans, defaults)
 		}
 		return editMap(d.Value, func(m map[string]any) (err error) {
 			for _, name := range fields {

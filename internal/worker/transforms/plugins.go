@@ -83,13 +83,6 @@ func filterPlugin() connect.Plugin {
 	}
 }
 
-const useDefaultsName = "replace.null.with.default"
-
-var useDefaultsSetting = connect.Setting{
-	Name: useDefaultsName, Type: connect.SettingBoolean, Default: "true",
-	Doc: "Whether a field that is null is read as its schema's default value, if there is one.",
-}
-
 // requiredList defines a list that must have an element.
 func requiredList(name, doc string) connect.Setting {
 	return connect.Setting{Name: name, Type: connect.SettingList, Required: true, Doc: doc, Check: func(value string) error {

@@ -7,14 +7,17 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/values"
 )
 
 func replaceFieldPlugins() []connect.Plugin {
 	return keyAndValue("ReplaceField", "Removes or renames fields of the SIDE.", connect.Settings{
 		{Name: "exclude", Type: connect.SettingList, Doc: "The fields to remove. It takes precedence over include."},
 		{Name: "include", Type: connect.SettingList, Doc: "The fields to keep. If it is empty, all are kept."},
+		{Name: "blacklist", Type: connect.SettingList, Doc: "The former name of exclude."},
+		{Name: "whitelist", Type: connect.SettingList, Doc: "The former name of include."},
 		{Name: "renames", Type: connect.SettingList, Doc: "Pairs of an old and a new name, such as ts:time,uid:user_id."},
-		useDefaultsSetting,
+		values.DefaultsSetting,
 	}, newReplaceField)
 }
 
@@ -22,34 +25,32 @@ func replaceFieldPlugins() []connect.Plugin {
 type selection struct {
 	exclude, include []string
 	renames          map[string]string
-	renamed          []string // the keys of renames, in the order of the setting
 }
 
 func newReplaceField(cfg connect.Config) (edit, error) {
-	// Kafka ignores these former names, and so passes on the fields that they were meant to remove.
-	for former, name := range map[string]string{"blacklist": "exclude", "whitelist": "include"} {
-		if cfg[former] != "" && cfg[name] == "" {
-			return nil, settingError(former, "the setting is now called %s", name)
+	list := func(name, former string) []string {
+		if cfg[name] == "" {
+			return cfg.List(former)
 		}
+		return cfg.List(name)
 	}
-	s := selection{exclude: cfg.List("exclude"), include: cfg.List("include"), renames: map[string]string{}}
+	s := selection{exclude: list("exclude", "blacklist"), include: list("include", "whitelist"), renames: map[string]string{}}
 	for _, pair := range cfg.List("renames") {
 		from, to, _ := strings.Cut(pair, ":")
 		if to == "" || strings.Contains(to, ":") {
 			return nil, settingError("renames", "%q is not a pair of the form old:new", pair)
 		}
-		s.renames[from], s.renamed = to, append(s.renamed, from)
+		s.renames[from] = to
 	}
-	plans, useDefaults := projections(s.plan), cfg.Bool(useDefaultsName)
+	plans, defaults := projections(s.plan), values.DefaultsOf(cfg)
 	return func(_ *connect.Record, d connect.Data) (connect.Data, error) {
 		switch {
 		case d.Value == nil:
 			return d, nil
 		case d.Schema != nil:
-			return project(d.Value, plans, useDefaults)
+			return project(d.Value, plans, defaults)
 		}
-		m, err := asMap(d.Value)
-		return connect.Data{Value: s.ofMap(m)}, err
+		return s.ofMap(d.Value)
 	}, nil
 }
 
@@ -67,27 +68,31 @@ func (s selection) plan(from *connect.Schema) (*projection, error) {
 	return p, nil
 }
 
-// ofMap writes the renamed fields last, so that they replace others of their new name.
-func (s selection) ofMap(m map[string]any) map[string]any {
+// ofMap applies the selection to a value without a schema.
+func (s selection) ofMap(value any) (connect.Data, error) {
+	m, err := asMap(value)
+	if err != nil {
+		return connect.Data{}, err
+	}
 	result := make(map[string]any, len(m))
 	for name, v := range m {
-		if s.keeps(name) && s.renames[name] == "" {
-			result[name] = v
+		if !s.keeps(name) {
+			continue
 		}
-	}
-	for _, name := range s.renamed {
-		if v, ok := m[name]; ok && s.keeps(name) {
-			result[s.renames[name]] = v
+		name = cmp.Or(s.renames[name], name)
+		if _, taken := result[name]; taken {
+			return connect.Data{}, values.InField(name, errDuplicateField)
 		}
+		result[name] = v
 	}
-	return result
+	return connect.Data{Value: result}, nil
 }
 
 func setSchemaMetadataPlugins() []connect.Plugin {
 	return keyAndValue("SetSchemaMetadata", "Sets the name or the version of the SIDE's schema, which must be that of a struct.", connect.Settings{
 		{Name: "schema.name", Doc: "The schema's new name."},
 		{Name: "schema.version", Type: connect.SettingInt, Doc: "The schema's new version."},
-		useDefaultsSetting,
+		values.DefaultsSetting,
 	}, newSetSchemaMetadata)
 }
 
@@ -95,7 +100,7 @@ func newSetSchemaMetadata(cfg connect.Config) (edit, error) {
 	if cfg["schema.name"] == "" && cfg["schema.version"] == "" {
 		return nil, settingError("schema.name", "set it, or schema.version, or both")
 	}
-	useDefaults := cfg.Bool(useDefaultsName)
+	defaults := values.DefaultsOf(cfg)
 	plans := projections(func(from *connect.Schema) (*projection, error) {
 		p := &projection{schema: metadataOf(from, connect.TypeStruct)}
 		p.schema.Optional, p.schema.Name = from.Optional, cmp.Or(cfg["schema.name"], from.Name)
@@ -105,12 +110,12 @@ func newSetSchemaMetadata(cfg connect.Config) (edit, error) {
 		for i, f := range from.Fields {
 			p.add(f.Name, f.Schema, source{index: i})
 		}
-		return p, p.keepDefault(from, useDefaults)
+		return p, p.keepDefault(from, defaults)
 	})
 	return func(_ *connect.Record, d connect.Data) (connect.Data, error) {
 		switch {
 		case d.Schema != nil:
-			return projectOrNull(d, plans, useDefaults)
+			return projectOrNull(d, plans, defaults)
 		case d.Value != nil:
 			return d, errors.New("the transform needs a schema, but the record has none")
 		}

@@ -42,25 +42,43 @@ func byTopic[V any](derive func(topic string) V) func(string) V {
 	}
 }
 
-func newRegexRouter(cfg connect.Config) (connect.Transform, error) {
-	first, whole, err := compileJavaRegex(cfg["regex"])
+// A Renamer returns the new name of a topic that matches a regular expression, or else the topic and
+// false. It is not safe for concurrent use.
+type Renamer func(topic string) (name string, matches bool)
+
+// NewRenamer reads the settings prefix+"regex" and prefix+"replacement", which have Java's syntax.
+func NewRenamer(cfg connect.Config, prefix string) (Renamer, error) {
+	first, whole, err := compileJavaRegex(cfg[prefix+"regex"])
 	if err != nil {
-		return nil, &connect.SettingError{Name: "regex", Err: err}
+		return nil, &connect.SettingError{Name: prefix + "regex", Err: err}
 	}
-	template, err := translateReplacement(cfg["replacement"], first)
+	template, err := translateReplacement(cfg[prefix+"replacement"], first)
 	if err != nil {
-		return nil, &connect.SettingError{Name: "replacement", Err: err}
+		return nil, &connect.SettingError{Name: prefix + "replacement", Err: err}
 	}
-	route := byTopic(func(topic string) string {
+	renamed := byTopic(func(topic string) *string {
 		if !whole.MatchString(topic) {
-			return topic
+			return nil
 		}
 		// Kafka replaces the first match, which can be shorter than the name: (.*?) matches nothing.
 		match := first.FindStringSubmatchIndex(topic)
-		return string(first.ExpandString(nil, template, topic, match)) + topic[match[1]:]
+		return new(string(first.ExpandString(nil, template, topic, match)) + topic[match[1]:])
 	})
+	return func(topic string) (string, bool) {
+		if name := renamed(topic); name != nil {
+			return *name, true
+		}
+		return topic, false
+	}, nil
+}
+
+func newRegexRouter(cfg connect.Config) (connect.Transform, error) {
+	rename, err := NewRenamer(cfg, "")
+	if err != nil {
+		return nil, err
+	}
 	return change(func(r *connect.Record) error {
-		r.Topic = route(r.Topic)
+		r.Topic, _ = rename(r.Topic)
 		return nil
 	}), nil
 }

@@ -54,14 +54,6 @@ func editMap(v any, f func(map[string]any) error) (connect.Data, error) {
 	return connect.Data{Value: edited}, f(edited)
 }
 
-// fieldValue returns the value of a struct's field.
-func fieldValue(s *connect.Struct, i int, useDefaults bool) any {
-	if s.Values[i] == nil && useDefaults {
-		return s.Schema.Fields[i].Schema.Default
-	}
-	return s.Values[i]
-}
-
 // metadataOf returns a required schema of type t with the name, version, doc and parameters of s.
 func metadataOf(s *connect.Schema, t connect.Type) *connect.Schema {
 	return &connect.Schema{Type: t, Name: s.Name, Version: s.Version, Doc: s.Doc, Parameters: s.Parameters}
@@ -130,13 +122,13 @@ func distinctFields(s *connect.Schema) error {
 }
 
 // apply returns the projection of s. New fields are nil.
-func (p *projection) apply(s *connect.Struct, useDefaults bool) (_ *connect.Struct, err error) {
+func (p *projection) apply(s *connect.Struct, defaults values.Defaults) (_ *connect.Struct, err error) {
 	result := connect.NewStruct(p.schema)
 	for i, from := range p.sources {
 		if from.index < 0 {
 			continue
 		}
-		v := fieldValue(s, from.index, useDefaults)
+		v := defaults.Field(s, from.index)
 		switch {
 		case v == nil && !p.schema.Fields[i].Schema.Optional:
 			err = values.ErrRequired
@@ -152,15 +144,15 @@ func (p *projection) apply(s *connect.Struct, useDefaults bool) (_ *connect.Stru
 }
 
 // keepDefault gives the projection's schema the projected default of the original one.
-func (p *projection) keepDefault(from *connect.Schema, useDefaults bool) (err error) {
+func (p *projection) keepDefault(from *connect.Schema, defaults values.Defaults) (err error) {
 	if s, ok := from.Default.(*connect.Struct); ok {
-		p.schema.Default, err = p.apply(s, useDefaults)
+		p.schema.Default, err = p.apply(s, defaults)
 	}
 	return err
 }
 
 // project applies to a value, which must be a struct, the projection for its schema.
-func project(v any, plans func(*connect.Schema) (*projection, error), useDefaults bool) (connect.Data, error) {
+func project(v any, plans func(*connect.Schema) (*projection, error), defaults values.Defaults) (connect.Data, error) {
 	s, err := asStruct(v)
 	if err != nil {
 		return connect.Data{}, err
@@ -169,14 +161,14 @@ func project(v any, plans func(*connect.Schema) (*projection, error), useDefault
 	if err != nil {
 		return connect.Data{}, err
 	}
-	result, err := p.apply(s, useDefaults)
+	result, err := p.apply(s, defaults)
 	return connect.Data{Schema: p.schema, Value: result}, err
 }
 
 // projectOrNull is project for transforms that change the schema of a null too.
-func projectOrNull(d connect.Data, plans func(*connect.Schema) (*projection, error), useDefaults bool) (connect.Data, error) {
+func projectOrNull(d connect.Data, plans func(*connect.Schema) (*projection, error), defaults values.Defaults) (connect.Data, error) {
 	if d.Value != nil {
-		return project(d.Value, plans, useDefaults)
+		return project(d.Value, plans, defaults)
 	}
 	p, err := plans(d.Schema)
 	if err != nil {

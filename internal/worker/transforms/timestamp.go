@@ -21,7 +21,7 @@ func timestampConverterPlugins() []connect.Plugin {
 			Name: "unix.precision", Default: "milliseconds", OneOf: []string{"seconds", "milliseconds", "microseconds", "nanoseconds"},
 			Doc: "The unit of Unix time that is read or written. What is finer than a millisecond is dropped.",
 		},
-		useDefaultsSetting,
+		values.DefaultsSetting,
 	}, newTimestampConverter)
 }
 
@@ -34,7 +34,7 @@ type timestampConverter struct {
 	unit          time.Duration
 	pattern       datePattern
 	unreadable    error // why text cannot be read with pattern
-	useDefaults   bool
+	defaults      values.Defaults
 
 	required, optional *connect.Schema // of the result
 	plans              func(*connect.Schema) (*projection, error)
@@ -42,7 +42,7 @@ type timestampConverter struct {
 
 func newTimestampConverter(cfg connect.Config) (_ edit, err error) {
 	c := &timestampConverter{
-		field: cfg["field"], target: cfg["target.type"], unit: unixUnits[cfg["unix.precision"]], useDefaults: cfg.Bool(useDefaultsName),
+		field: cfg["field"], target: cfg["target.type"], unit: unixUnits[cfg["unix.precision"]], defaults: values.DefaultsOf(cfg),
 	}
 	if c.pattern, err = parseDatePattern(cfg["format"]); err != nil {
 		return nil, &connect.SettingError{Name: "format", Err: err}
@@ -71,7 +71,7 @@ func (c *timestampConverter) edit(_ *connect.Record, d connect.Data) (result con
 		if i := d.Schema.FieldIndex(c.field); i >= 0 && d.Value != nil && !holdsTime(d.Schema.Fields[i].Schema) {
 			return d, values.InField(c.field, notATime(d.Schema.Fields[i].Schema.Type))
 		}
-		return projectOrNull(d, c.plans, c.useDefaults)
+		return projectOrNull(d, c.plans, c.defaults)
 	case d.Schema != nil && !holdsTime(d.Schema):
 		return d, notATime(d.Schema.Type)
 	case d.Schema != nil:
@@ -96,7 +96,7 @@ func (c *timestampConverter) plan(from *connect.Schema) (*projection, error) {
 			p.add(f.Name, f.Schema, source{index: i})
 		}
 	}
-	return p, p.keepDefault(from, c.useDefaults)
+	return p, p.keepDefault(from, c.defaults)
 }
 
 func notATime(what any) error {

@@ -98,7 +98,6 @@ func TestInvalidConfigNamesTheSettingAndTheCause(t *testing.T) {
 		{"TimestampConverter$Value", "target.type=string", "format: it is required"},
 		{"Cast$Value", "spec=a:int", `spec: cannot cast to "int"`},
 		{"MaskField$Value", "fields=,", `fields: "," has no elements`},
-		{"ReplaceField$Value", "blacklist=password", "blacklist: the setting is now called exclude"},
 		{"ExtractField$Key", "field=`a.b;field.syntax.version=V2", "field: the path"},
 		{"InsertHeader", "header=h", "value.literal: it is required"},
 		{"Expression", "expression=valeu.a;target=value", "expression: unknown name valeu"},

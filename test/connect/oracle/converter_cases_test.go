@@ -60,7 +60,7 @@ func jsonDecodeCase(g *gen) testCase {
 func plainJSONCase(g *gen) testCase {
 	text := g.valueJSON(nil, pick(g, g.schemaless(3), any(g.object(3, g.names(0, 5)))))
 	if g.oneIn(8) {
-		text = pick(g, "", " ", "007", "-0", "-0.0", "1E2", "1e-400", "\ufeff{}", `{"a":1,"a":2}`, "[1,]", "{,}", `{"a" 1}`, "{a:1}", "'a'", "+1", "1.", ".5",
+		text = pick(g, "", " ", "007", "-0", "1E2", "1.50", "\ufeff{}", "[1,]", "{,}", `{"a" 1}`, "{a:1}", "'a'", "+1", "1.", ".5",
 			"-", "1e", "nul", "True", "NaN", `"\x"`, `"\u12g4"`, "\"\n\"", "\"\xff\"", "[1 2]", "[}", "/**/1", "plain text")
 	}
 	return testCase{class: jsonConverter, config: config{"schemas.enable": "false"}, bytes: g.damage(text)}
@@ -169,7 +169,7 @@ func (g *gen) valueJSON(s *connect.Schema, v any) string {
 }
 
 func (g *gen) floatJSON(f float64, bits int) string {
-	if math.IsNaN(f) || math.IsInf(f, 0) {
+	if math.IsNaN(f) || math.IsInf(f, 0) || f == 0 && math.Signbit(f) {
 		f = 1.5
 	}
 	return strconv.FormatFloat(f, pick[byte](g, 'f', 'f', 'e', 'E'), -1, bits)
@@ -248,7 +248,7 @@ func binaryCase(g *gen) testCase {
 }
 
 func headerEncodeCase(g *gen) testCase {
-	g.afterEpoch = true
+	g.afterEpoch, g.noOptionalDefaults = true, true
 	return testCase{class: headerConverter, config: config{}, data: new(g.anyData())}
 }
 

@@ -16,11 +16,13 @@ import (
 // A gen makes one case. Its fields steer it clear of the deliberate differences.
 type gen struct {
 	*rand.Rand
-	limit      int64 // if not 0, the bound of all numbers
-	noBytes    bool
-	noMaps     bool // with a schema
-	noLogical  bool
-	afterEpoch bool
+	limit              int64 // if not 0, the bound of all numbers
+	noBytes            bool
+	noMaps             bool // with a schema
+	noLogical          bool
+	afterEpoch         bool
+	booleans           bool // only text that is true or false, and no fractions
+	noOptionalDefaults bool
 }
 
 func pick[T any](g *gen, choices ...T) T { return choices[g.IntN(len(choices))] }
@@ -75,7 +77,7 @@ func (g *gen) structSchema(depth int, names []string) *connect.Schema {
 }
 
 func (g *gen) decorate(s *connect.Schema) *connect.Schema {
-	s.Optional = g.oneIn(2)
+	s.Optional = g.oneIn(2) && !(g.noOptionalDefaults && s.Default != nil)
 	if s.Name == "" && g.oneIn(5) {
 		s.Name, s.Version, s.Doc = "com.example.Thing", g.IntN(3), pick(g, "", `a "thing"`)
 		if g.oneIn(2) {
@@ -170,6 +172,9 @@ func (g *gen) float(digits int) float64 {
 	}
 	n := g.int(64) % int64(math.Pow10(1+g.IntN(digits)))
 	f, _ := strconv.ParseFloat(strconv.FormatInt(n, 10)+"e-"+strconv.Itoa(pick(g, 0, 1, 2, g.IntN(12))), 64)
+	if g.booleans {
+		return math.Trunc(f)
+	}
 	return f
 }
 
@@ -180,6 +185,9 @@ func (g *gen) decimal(scale int) connect.Decimal {
 		n.Quo(n, big.NewInt(100))
 	case g.oneIn(4):
 		n.Mul(n, big.NewInt(g.int(64)))
+	}
+	if g.booleans && scale > 0 {
+		n.Mul(n, big.NewInt(int64(math.Pow10(scale))))
 	}
 	return connect.Decimal{Unscaled: n, Scale: scale}
 }
@@ -206,6 +214,9 @@ func (g *gen) time(logical string) time.Time {
 }
 
 func (g *gen) text() string {
+	if g.booleans {
+		return pick(g, "true", "TRUE", "false", "no", "0")
+	}
 	if g.oneIn(2) {
 		return pick(g, "", "0", "12", "-7", "+5", "007", "300", "1.5", " 2.5 ", "1e3", "2.5f", ".5", "1_0", "inf", "NaN", "-Infinity",
 			"true", "TRUE", "false", "yes", "null", "9223372036854775807", "9223372036854775808")

@@ -52,12 +52,38 @@ func inHex(text string) string { return hex.EncodeToString([]byte(text)) }
 
 var (
 	emptyStruct = &connect.Schema{Type: connect.TypeStruct}
-	year1500    = time.Date(1500, 3, 10, 0, 0, 0, 0, time.UTC)
-	year1960    = time.Date(1960, 1, 2, 3, 4, 5, 0, time.UTC)
+	withDefault = &connect.Schema{Type: connect.TypeStruct, Fields: []connect.Field{
+		{Name: "n", Schema: &connect.Schema{Type: connect.TypeInt8, Optional: true, Default: int8(7)}},
+	}}
+	year1500 = time.Date(1500, 3, 10, 0, 0, 0, 0, time.UTC)
+	year1960 = time.Date(1960, 1, 2, 3, 4, 5, 0, time.UTC)
 )
 
 var differences = []difference{
-	{"Integer beyond 64 bits, without a schema", decodePlain("18446744073709551617"), `["int64","1"]`, `["decimal","18446744073709551617","0"]`},
+	{"Number with more digits than 64 bits hold, without a schema", decodePlain("18446744073709551617"), `["int64","1"]`, `["decimal","18446744073709551617","0"]`},
+	{"Number with more digits than 64 bits hold, without a schema", decodePlain("12345678901234567.89"), `"float64"`, `["decimal","1234567890123456789","2"]`},
+	{"Null in an optional field that has a default", decodeEnvelope(`{"type":"int8","optional":true,"default":7}`, "null"), `},["int8","7"]]`, `},null]`},
+	{"Null in an optional field that has a default", transform("ExtractField$Value", config{"field": "n"}, withDefault, connect.NewStruct(withDefault)), `},["int8","7"]]`, `},null]`},
+	{"Null in an optional field that has a default", transform("Flatten$Value", config{}, withDefault, connect.NewStruct(withDefault)), `["struct",[["int8","7"]]]`, `["struct",[null]]`},
+	{"Null in an optional field that has a default", testCase{class: headerConverter, config: config{}, data: &connect.Data{Schema: withDefault, Value: connect.NewStruct(withDefault)}}, inHex(`"n":7`), inHex(`"n":null`)},
+	{"Negative zero in JSON", decodePlain("-0.0"), `["float64","0"]`, `["float64","8000000000000000"]`},
+	{"JSON object with a name twice", decodePlain(`{"a":1,"a":2}`), `["int64","2"]`, fails},
+	{"JSON object with a name twice", decodeEnvelope(`{"type":"struct","fields":[{"field":"a","type":"int8","optional":true}]}`, `{"a":null,"a":2}`), `["int8","2"]`, fails},
+	{"Number that does not fit its type", decodePlain("1e-400"), `["float64","0"]`, fails},
+	{"Number that does not fit its type", transform("Cast$Value", config{"spec": "float32"}, nil, 1e39), `["float32","7f800000"]`, fails},
+	{"Number that does not fit its type", transform("Cast$Value", config{"spec": "float32"}, nil, 1e-50), `["float32","0"]`, fails},
+	{"Number that does not fit its type", transform("Cast$Value", config{"spec": "float64"}, nil, "1e999"), `["float64","7ff0000000000000"]`, fails},
+	{"`Cast` to a boolean", transform("Cast$Value", config{"spec": "boolean"}, nil, "yes"), "false", "true"},
+	{"`Cast` to a boolean", transform("Cast$Value", config{"spec": "boolean"}, nil, 0.5), "false", "true"},
+	{"`Cast` to a boolean", transform("Cast$Value", config{"spec": "boolean"}, nil, "maybe"), "false", fails},
+	{"Two fields of one name, without a schema", transform("ReplaceField$Value", config{"renames": "a:b"}, nil, map[string]any{"a": true, "b": false}), `"b"`, fails},
+	{"Two fields of one name, without a schema", transform("InsertField$Value", config{"topic.field": "a"}, nil, map[string]any{"a": []any{}}), `"a"`, fails},
+	{"`ValueToKey` finds none of its fields, without a schema", transform("ValueToKey", config{"fields": "ID"}, nil, map[string]any{"id": true}), `"ID"`, fails},
+	{"Date or time that does not exist", convertTime(config{"target.type": "unix", "format": "yyyy-MM-dd"}, "1969-12-32"), `["int64","0"]`, fails},
+	{"Offset from UTC that `format` does not read", convertTime(config{"target.type": "unix", "format": "HH:mm"}, "02:00:00+02:00"), `"7200000"`, fails},
+	{"Offset from UTC that `format` does not read", convertTime(config{"target.type": "unix", "format": "HH:mmX"}, "05:30+05:30"), `"1800000"`, `["int64","0"]`},
+	{"Other than three digits of a second", convertTime(config{"target.type": "unix", "format": "ss.SSS"}, "01.5"), `"1005"`, `"1500"`},
+	{"Text that is not Unicode, as JSON", decodeEnvelope(`{"type":"struct","fields":[]}`, `{"a":"\ud800"}`), `["struct",[]]`, fails},
 	{"Number that does not fit its type", decodeEnvelope(`{"type":"int8"}`, "300"), `["int8","44"]`, fails},
 	{"Number that does not fit its type", decodeEnvelope(`{"type":"int32"}`, "1.5"), `["int32","1"]`, fails},
 	{"Number that does not fit its type", decodePlain("1e999"), `["float64","7ff0000000000000"]`, fails},
@@ -89,12 +115,12 @@ var differences = []difference{
 	{"`Cast` of a whole decimal or time", transform("Cast$Value", config{"spec": "string"}, connect.DateSchema(), time.UnixMilli(0)), connect.LogicalDate, `[{"type":"string"},`},
 	{"Two fields of one name, without a schema", transform("Flatten$Value", config{}, nil, map[string]any{"a.b": true, "a": map[string]any{"b": false}}), `"a.b"`, fails},
 	{"Required field that `InsertField` has no value for", transform("InsertField$Value", config{"partition.field": "p!"}, emptyStruct, connect.NewStruct(emptyStruct)), `["struct",[null]]`, fails},
-	{"`blacklist` and `whitelist` in `ReplaceField`", transform("ReplaceField$Value", config{"blacklist": "pin"}, nil, map[string]any{"pin": "1234"}), "1234", invalid},
+	{"`blacklist` and `whitelist` in `ReplaceField`", transform("ReplaceField$Value", config{"blacklist": "pin"}, nil, map[string]any{"pin": "1234"}), "1234", `["map",[]]`},
 	{"Lookaround, backreferences, possessive quantifiers", transform("RegexRouter", config{"regex": "(?!_).*", "replacement": "x"}, nil, nil), `["x",`, invalid},
 	{"Invalid `replacement` or `timestamp.format`", transform("RegexRouter", config{"regex": "t", "replacement": "$1"}, nil, nil), fails, invalid},
 	{"Invalid `replacement` or `timestamp.format`", transform("TimestampRouter", config{"timestamp.format": "T"}, nil, nil), fails, invalid},
-	{"More than three digits of a second", convertTime(config{"target.type": "unix", "format": "ss.SSSSSS"}, "01.500000"), `"501000"`, `"1500"`},
-	{"More than three digits of a second", convertTime(config{"target.type": "string", "format": "ss.SSSSSS"}, int64(1500)), "01.000500", "01.500000"},
+	{"Other than three digits of a second", convertTime(config{"target.type": "unix", "format": "ss.SSSSSS"}, "01.500000"), `"501000"`, `"1500"`},
+	{"Other than three digits of a second", convertTime(config{"target.type": "string", "format": "ss.SSSSSS"}, int64(1500)), "01.000500", "01.500000"},
 	{"Reading a date by its week", convertTime(config{"target.type": "unix", "format": "YYYY-MM-dd"}, "1970-06-01"), `"-345600000"`, invalid},
 	{"Name of a time zone", convertTime(config{"target.type": "string", "format": "HH z"}, "01 PST"), "01 PST", "09 UTC"},
 	{"Name of a time zone", convertTime(config{"target.type": "unix", "format": "HH z"}, "12 NZST"), `"int64"`, fails},

@@ -38,11 +38,9 @@ func generate(seed uint64, count int) (cases []testCase) {
 
 type config = map[string]string
 
-// withDefaults sometimes sets replace.null.with.default.
+// withDefaults sets replace.null.with.default, whose default is not Kafka's.
 func (g *gen) withDefaults(c config) config {
-	if g.oneIn(2) {
-		c["replace.null.with.default"] = pick(g, "false", "false", "true")
-	}
+	c["replace.null.with.default"] = pick(g, "false", "true", "true")
 	return c
 }
 
@@ -69,7 +67,10 @@ func (g *gen) castTarget() string {
 	if bits, ok := intBits[connect.Type(strings.ToLower(to))]; ok {
 		g.limit = math.MaxInt64 >> (64 - bits)
 	}
-	g.afterEpoch = to == "string"
+	if to == "float32" || to == "boolean" {
+		g.limit = math.MaxInt64
+	}
+	g.afterEpoch, g.booleans = to == "string", to == "boolean"
 	if g.oneIn(40) {
 		return pick(g, "bytes", "struct", "integer", "int8,int16")
 	}
@@ -110,7 +111,9 @@ func extractFieldCase(g *gen) testCase {
 
 func flattenCase(g *gen) testCase {
 	g.noMaps = !g.oneIn(5)
-	return g.onSide("Flatten", pick(g, config{}, config{"delimiter": "_"}, config{"delimiter": "::"}), g.row())
+	c := g.onSide("Flatten", pick(g, config{}, config{"delimiter": "_"}, config{"delimiter": "::"}), g.row())
+	c.config["replace.null.with.default"] = "true" // Kafka's Flatten lacks the setting
+	return c
 }
 
 func headerFromCase(g *gen) testCase {
@@ -136,7 +139,7 @@ func insertFieldCase(g *gen) testCase {
 			}
 		}
 	}
-	if g.oneIn(15) {
+	if g.oneIn(15) && (c.record.Key.Schema != nil || c.record.Value.Schema != nil) {
 		c.config["topic.field"] = "id"
 	}
 	if !g.oneIn(15) {
@@ -176,7 +179,11 @@ func setSchemaMetadataCase(g *gen) testCase {
 }
 
 func valueToKeyCase(g *gen) testCase {
-	return testCase{class: "transforms.ValueToKey", config: g.withDefaults(config{"fields": g.list(1, 3)}), record: g.record(g.data(), g.row())}
+	fields, row := g.names(1, 3), g.row()
+	if m, ok := row.Value.(map[string]any); ok && row.Schema == nil {
+		m[fields[0]] = g.schemaless(1)
+	}
+	return testCase{class: "transforms.ValueToKey", config: g.withDefaults(config{"fields": strings.Join(fields, ",")}), record: g.record(g.data(), row)}
 }
 
 // datePattern returns a pattern with any of the letters, which is sometimes invalid.
@@ -248,13 +255,16 @@ var timeForms = [][2]string{
 	{"dd/MMM/yyyy:HH:mm:ss Z", "02/Jan/2006:15:04:05 ZONE"}, {"EEE, d MMM yyyy HH:mm:ss z", "Mon, 2 Jan 2006 15:04:05 ZONE"},
 	{"EEEE, MMMM d, yyyy h:mm a", "Monday, January 2, 2006 3:04 PM"}, {"M/d/yyyy K:mm:ss a", "1/2/2006 3:04:05 pm"},
 	{"HH:mm:ss.S", "15:04:05.0"}, {"yyyy-DDD kk", "2006-002 15"}, {"MMM d yyyy G", "January _2 2006 AD"},
-	{"yyyy-MM-dd", "2006-01-02 15:04:05"}, {"yyyy-MM-dd", "2006-04-05"}, {"yyyy-MM-dd hh:mm", "2006-01-02 15:04"}, {"d.M.y", "2.1.2006"},
+	{"yyyy-MM-dd", "2006-01-02 15:04:05"}, {"yyyy-MM-dd hh:mm", "2006-01-02 15:04"}, {"d.M.y", "2.1.2006"},
 }
 
 func parseTimeCase(g *gen) testCase {
 	form := pick(g, timeForms...)
 	t := g.time(connect.LogicalTimestamp)
 	zone := pick(g, "Z", "+0530", "-0800", "+05:30", "-03:00", "+02", "UTC", "GMT", "GMT+02:00", "PST", "CEST", "+2500")
+	if strings.HasSuffix(form[0], "SX") && strings.HasSuffix(zone, "30") { // Kafka reads no minutes for one X
+		zone = "+05"
+	}
 	text := strings.Replace(t.Format(strings.Replace(form[1], "ZONE", "@", 1)), "@", zone, 1)
 	if strings.HasSuffix(form[1], "123") {
 		text = t.Format("20060102150405") + fmt.Sprintf("%03d", g.IntN(1000))

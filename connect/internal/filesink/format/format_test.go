@@ -181,6 +181,20 @@ func TestInference(t *testing.T) {
 	}
 }
 
+func TestJSONNumbersKeepTheirDigits(t *testing.T) {
+	const long = `{"n":12345678901234567.89}`
+	for _, f := range append([]Format{{Kind: JSON}}, typedFormats...) {
+		if got, err := read(f, write(t, f, parse(t, long)...)); err != nil || lines(got) != long {
+			t.Errorf("%s: got %s, %v", f.Kind, lines(got), err)
+		}
+	}
+	for _, f := range typedFormats { // the long form of a float shares a column with floats
+		if got, err := read(f, write(t, f, parse(t, `{"n":[0.5,0.10000000000000001]}`)...)); err != nil || lines(got) != `{"n":[0.5,0.1]}` {
+			t.Errorf("%s: got %s, %v", f.Kind, lines(got), err)
+		}
+	}
+}
+
 func TestConflictsNeedAnotherFile(t *testing.T) {
 	for _, pair := range []string{`{"a":1} {"a":"1"}`, `{"a":9007199254740993} {"a":0.5}`, `{"a":[1]} {"a":[[1]]}`, `{"a":{"b":1}} {"a":{"b":true}}`} {
 		e, data := Encoder{Format: typedFormats[0]}, parse(t, strings.ReplaceAll(pair, " ", "\n"))

@@ -47,6 +47,9 @@ func infer(v any, depth int) (*dataType, error) {
 	case time.Time:
 		return instantType, nil
 	case connect.Decimal:
+		if _, ok := values.PrintedFloat(v); ok {
+			return floatType, nil
+		}
 		return &dataType{kind: kindDecimal, optional: true, precision: max(defaultPrecision, v.Scale), scale: max(v.Scale, 0)}, nil
 	case []any:
 		return inferArray(v, depth)

@@ -147,6 +147,9 @@ func appendValue(b []byte, t *dataType, s *connect.Schema, v any) ([]byte, error
 	case []byte:
 		return msgp.AppendBytes(b, v), nil
 	case connect.Decimal:
+		if t.kind == connect.TypeFloat64 { // inferred from the long form of a float
+			return msgp.AppendFloat64(b, values.Float(v, 64)), nil
+		}
 		return appendDecimal(b, t, v)
 	case time.Time:
 		n, err := values.TimeNumber(string(t.kind), v)

@@ -40,11 +40,11 @@ func TestWriting(t *testing.T) {
 				`"connect.name":"shop.Order"}`, "\x02\x04\xff\x6a\x00",
 		},
 		{
-			"a default replaces null", avroClass, "", record("R", "s", withDefault(optional(of(texts)), "x"), nil),
+			"a default replaces null", avroClass, "ignore.default.for.nullables=false", record("R", "s", withDefault(optional(of(texts)), "x"), nil),
 			fields + `{"name":"s","type":[{"type":"string","connect.default":"x"},"null"],"default":"x"}],"connect.name":"R"}`, "\x00\x02x",
 		},
 		{
-			"null is kept", avroClass, plain + " ignore.default.for.nullables=true", record("R", "s", withDefault(optional(of(texts)), "x"), nil),
+			"null is kept", avroClass, plain, record("R", "s", withDefault(optional(of(texts)), "x"), nil),
 			fields + `{"name":"s","type":["string","null"],"default":"x"}]}`, "\x02",
 		},
 		{
@@ -86,7 +86,7 @@ func TestWriting(t *testing.T) {
 		},
 		{"primitive", protobufClass, "", connect.Data{Schema: of(texts), Value: "a"}, "", "\x02\x0e\x0a\x01a"},
 		{
-			"properties", jsonClass, "", record("R", "a", of(int8s), int8(1), "s", withDefault(optional(of(texts)), "x"), nil, "m", mapOf(of(int32s), of(connect.TypeBytes)), []connect.Entry{{Key: int32(1), Value: []byte{1}}}),
+			"properties", jsonClass, "ignore.default.for.nullables=false", record("R", "a", of(int8s), int8(1), "s", withDefault(optional(of(texts)), "x"), nil, "m", mapOf(of(int32s), of(connect.TypeBytes)), []connect.Entry{{Key: int32(1), Value: []byte{1}}}),
 			`{"type":"object","title":"R","properties":{"a":{"type":"integer","connect.index":0,"connect.type":"int8"},` +
 				`"s":{"connect.index":1,"oneOf":[{"type":"null"},{"type":"string","default":"x"}]},"m":{"type":"array","connect.index":2,"connect.type":"map","items":{"type":"object",` +
 				`"properties":{"key":{"type":"integer","connect.index":0,"connect.type":"int32"},"value":{"type":"string","connect.index":1,"connect.type":"bytes"}}}}}}`,
@@ -97,7 +97,7 @@ func TestWriting(t *testing.T) {
 			`{"type":"number","title":"org.apache.kafka.connect.data.Decimal","connect.version":1,"connect.type":"bytes","connect.parameters":{"scale":"2"}}`, "1.50",
 		},
 		{
-			"only a nullable field keeps null", jsonClass, "ignore.default.for.nullables=true",
+			"only a nullable field keeps null", jsonClass, "",
 			record("R", "a", withDefault(of(texts), "x"), nil, "b", withDefault(optional(of(texts)), "x"), nil), "", `{"a":"x","b":null}`,
 		},
 		{"closed", jsonClass, "object.additional.properties=false", record(""), `{"type":"object","additionalProperties":false}`, "{}"},

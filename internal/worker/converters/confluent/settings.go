@@ -42,7 +42,7 @@ var commonSettings = connect.Settings{
 	{Name: "latest.cache.ttl.sec", Type: connect.SettingInt, Default: "-1", Doc: "After how many seconds to ask for the latest schema again; -1 for never."},
 	{Name: "key.subject.name.strategy", Default: topicName, Check: checkStrategy, Doc: strategyDoc},
 	{Name: "value.subject.name.strategy", Default: topicName, Check: checkStrategy, Doc: strategyDoc},
-	flag("ignore.default.for.nullables", "false", "Keep the null of an optional field that has a default."),
+	flag("ignore.default.for.nullables", "true", "Keep the null of an optional field that has a default. Confluent's default is false, which replaces it."),
 }
 
 var scrubSetting = flag("scrub.invalid.names", "false", "Replace the characters of names that the format does not allow.")
