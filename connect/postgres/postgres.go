@@ -46,6 +46,14 @@ var Unwrap = connect.Plugin{
 	NewTransform: transforms.NewUnwrap,
 }
 
+// Router writes the events of several tables, such as shards, to one topic.
+var Router = connect.Plugin{
+	Class:        "io.debezium.transforms.ByLogicalTableRouter",
+	Doc:          "Writes the events of several tables, such as shards, to one topic, and keeps their keys apart.",
+	Settings:     transforms.RouterSettings,
+	NewTransform: transforms.NewRouter,
+}
+
 // Outbox turns the inserts into an outbox table into the messages that they describe.
 var Outbox = connect.Plugin{
 	Class:        "io.debezium.transforms.outbox.EventRouter",

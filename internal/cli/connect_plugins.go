@@ -22,6 +22,7 @@ func BuiltinConnectors() []connect.Plugin {
 		hdfs.Sink,
 		mirror.Source,
 		postgres.Outbox,
+		postgres.Router,
 		postgres.Source,
 		postgres.Unwrap,
 		s3.Sink,

@@ -1,3 +1,3 @@
-// Package transforms has the transforms for change events: Debezium's ExtractNewRecordState and its
-// outbox EventRouter. Both leave a record alone unless its schema is an envelope's.
+// Package transforms has the transforms for change events: Debezium's ExtractNewRecordState,
+// ByLogicalTableRouter and outbox EventRouter. They recognize an event by the name of its schema.
 package transforms

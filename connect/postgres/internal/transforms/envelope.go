@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/values"
 )
 
 // envelopeOf returns the change event that is a record's value, or nil.
@@ -23,7 +24,7 @@ func fieldOf(row *connect.Struct, name, setting string) (connect.Data, error) {
 	if i < 0 {
 		return connect.Data{}, fmt.Errorf("the event has no field %q; correct %s", name, setting)
 	}
-	return connect.Data{Schema: row.Schema.Fields[i].Schema, Value: row.Get(name)}, nil
+	return connect.Data{Schema: row.Schema.Fields[i].Schema, Value: values.DefaultsIfRequired.Field(row, i)}, nil
 }
 
 func optional(s *connect.Schema) *connect.Schema {

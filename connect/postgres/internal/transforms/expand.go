@@ -2,6 +2,7 @@ package transforms
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/values"
 )
 
 // depthMax bounds the nesting of a payload that is expanded.
@@ -27,7 +29,40 @@ func expand(payload connect.Data) (connect.Data, error) {
 	if err := widen(schema, object, "payload", 0); err != nil {
 		return payload, err
 	}
+	if err := checkExact(schema, object); err != nil {
+		return payload, err
+	}
 	return connect.Data{Schema: schema, Value: valueOf(schema, object)}, nil
+}
+
+// checkExact returns an error if a value of s would lose digits of v, or a member whose name repeats.
+func checkExact(s *connect.Schema, v gjson.Result) error {
+	switch {
+	case v.IsObject():
+		seen, places := map[string]bool{}, fieldPlaces(s)
+		for key, value := range v.ForEach {
+			if seen[key.Str] {
+				return fmt.Errorf("%s has the name %.100q twice", s.Name, key.Str)
+			}
+			seen[key.Str] = true
+			if i, ok := places[key.Str]; ok {
+				if err := checkExact(s.Fields[i].Schema, value); err != nil {
+					return values.InField(key.Str, err)
+				}
+			}
+		}
+	case v.IsArray():
+		for _, element := range v.Array() {
+			if err := checkExact(s.Value, element); err != nil {
+				return err
+			}
+		}
+	case v.Type == gjson.Number && s.Type == connect.TypeFloat64:
+		if f, err := values.ParseFloat(v.Raw, s.Type); err != nil || !values.IsShortestForm(v.Raw, f) {
+			return errors.New("the number would be rounded as a float64")
+		}
+	}
+	return nil
 }
 
 // numberRank orders the types of numbers by what they can hold.

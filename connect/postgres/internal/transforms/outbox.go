@@ -38,7 +38,7 @@ var OutboxSettings = connect.Settings{
 
 type outbox struct {
 	cfg        connect.Config
-	router     connect.Transform
+	rename     transforms.Renamer
 	placements []placement
 	// recent has the latest derived schemas, so that equal ones share an address.
 	recent []*connect.Schema
@@ -51,20 +51,23 @@ var placementForm = regexp.MustCompile(`^([^:]+):(header|envelope|partition)(?::
 // NewOutbox returns EventRouter.
 func NewOutbox(cfg connect.Config) (connect.Transform, error) {
 	o := &outbox{cfg: cfg}
+	fields := map[string]bool{"payload": true} // of the envelope
 	for _, entry := range cfg.List(placementSetting) {
 		match := placementForm.FindStringSubmatch(entry)
 		if match == nil {
 			return nil, &connect.SettingError{Name: placementSetting, Err: fmt.Errorf("%q is not a column followed by :header, :envelope or :partition", entry)}
 		}
-		o.placements = append(o.placements, placement{match[1], match[2], cmp.Or(match[3], match[1])})
+		p := placement{column: match[1], place: match[2], name: cmp.Or(match[3], match[1])}
+		if p.place == "envelope" {
+			if fields[p.name] {
+				return nil, &connect.SettingError{Name: placementSetting, Err: fmt.Errorf("the envelope would have two fields %q; rename one with COLUMN:envelope:NAME", p.name)}
+			}
+			fields[p.name] = true
+		}
+		o.placements = append(o.placements, p)
 	}
-	builtin := transforms.Plugins()
-	router := builtin[slices.IndexFunc(builtin, func(p connect.Plugin) bool { return strings.HasSuffix(p.Class, ".RegexRouter") })]
 	var err error
-	o.router, err = router.NewTransform(connect.Config{"regex": cfg["route.topic.regex"], "replacement": cfg["route.topic.replacement"]})
-	if e, ok := errors.AsType[*connect.SettingError](err); ok {
-		err = &connect.SettingError{Name: "route.topic." + e.Name, Err: e.Err}
-	}
+	o.rename, err = transforms.NewRenamer(cfg, "route.topic.")
 	return o, errors.Join(err, refuse(cfg, map[string]string{
 		"table.field.event.schema.version":        "put the column in a header with " + placementSetting,
 		"table.json.payload.empty.array.behavior": "remove it: an empty array is one of strings",
@@ -72,7 +75,7 @@ func NewOutbox(cfg connect.Config) (connect.Transform, error) {
 	}))
 }
 
-func (o *outbox) Apply(ctx context.Context, r *connect.Record) (bool, error) {
+func (o *outbox) Apply(_ context.Context, r *connect.Record) (bool, error) {
 	envelope := envelopeOf(r)
 	if envelope == nil {
 		return r.Value.Value != nil, nil
@@ -101,7 +104,8 @@ func (o *outbox) Apply(ctx context.Context, r *connect.Record) (bool, error) {
 	if err := o.setValue(r, row); err != nil {
 		return false, err
 	}
-	return o.router.Apply(ctx, r)
+	r.Topic, _ = o.rename(r.Topic)
+	return true, nil
 }
 
 func (o *outbox) column(row *connect.Struct, setting string) (connect.Data, error) {

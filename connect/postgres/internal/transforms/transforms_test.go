@@ -64,10 +64,39 @@ func TestUnwrap(t *testing.T) {
 		{"add.fields=op,table:from add.fields.prefix=_", "u", "payload=p,_op=u,_from=t}]"},
 		{"add.fields=op:id add.fields.prefix=", "u", `two fields "id"`},
 		{"add.headers=absent", "u", `no field "absent"; correct add.headers`},
-		{"drop.tombstones=false", "u", "drop.tombstones: this setting of Debezium is not supported"},
+		{"drop.tombstones=false", "d", "[t null]"},
+		{"drop.tombstones=true", "d", "[]"},
+		{"delete.handling.mode=none", "d", "[t null]"},
+		{"delete.handling.mode=none drop.tombstones=false", "d", "[t null t null]"},
+		{"delete.handling.mode=rewrite", "d", "__deleted=true}]"},
+		{"delete.handling.mode=rewrite", "c", "__deleted=false}]"},
+		{"delete.handling.mode=rewrite drop.tombstones=false", "d", "__deleted=true} t null]"},
+		{"delete.handling.mode=rewrite delete.tombstone.handling.mode=drop", "d", "[]"},
+		{"drop.tombstones=false route.by.field=aggregatetype", "d", "[order null]"},
+		{"drop.fields.header.name=h", "u", "drop.fields.header.name: this setting of Debezium is not supported"},
 	} {
 		if got := apply(t, UnwrapSettings, NewUnwrap, c[0], c[1], "p"); !strings.Contains(got, c[2]) {
 			t.Errorf("%s: got %s, want %s", c[0], got, c[2])
+		}
+	}
+}
+
+func TestUnwrapKeepsATombstoneWhoseDeleteWasCompacted(t *testing.T) {
+	unwrap, _ := NewUnwrap(nil)
+	if keep, err := unwrap.Apply(t.Context(), &connect.Record{Topic: "t", Key: connect.Data{Value: "1"}}); !keep || err != nil {
+		t.Errorf("got %v, %v", keep, err)
+	}
+}
+
+func TestUnwrapKeepsNull(t *testing.T) {
+	for setting, want := range map[string]any{"": nil, "true": "basic"} {
+		row := structOf("t.Value", "tier", nil)
+		row.Schema.Fields[0].Schema.Default = "basic"
+		envelope := structOf("t.Envelope", "after", row, "op", "c")
+		r := connect.Record{Value: connect.Data{Schema: envelope.Schema, Value: envelope}}
+		unwrap, _ := NewUnwrap(connect.Config{"replace.null.with.default": setting})
+		if _, err := unwrap.Apply(t.Context(), &r); err != nil || r.Value.Value.(*connect.Struct).Values[0] != want {
+			t.Errorf("%q: got %v, %v", setting, r.Value, err)
 		}
 	}
 }
@@ -87,6 +116,10 @@ func TestOutbox(t *testing.T) {
 		{"route.tombstone.on.empty.payload=true", "c", "", "order null]"},
 		{expand, "c", `{"a":`, `order {"a":]`},
 		{expand, "c", `{"n":[1,2.5,null],"e":[],"o":[{"e":[]},null,{"e":[1]}]}`, "Struct{n=[1.0, 2.5, null],e=[],o=[Struct{e=[]}, null, Struct{e=[1]}]}"},
+		{placementSetting + "=id:envelope:payload", "c", "p", `two fields "payload"`},
+		{expand, "c", `{"a":{"b":12345678901234567.89}}`, `field "a.b": the number would be rounded`},
+		{expand, "c", `{"a":[9007199254740993,0.5]}`, "would be rounded"},
+		{expand, "c", `{"a":1,"a":null}`, `has the name "a" twice`},
 		{expand, "c", `{"a":[1,"x"]}`, "payload.a mixes the types int32 and string"},
 		{expand, "c", `{"a":12345678901234567890}`, "more than 64 bits"},
 		{expand, "c", strings.Repeat(`{"a":`, 200) + "1" + strings.Repeat("}", 200), "nested more than 100 deep"},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,23 +15,59 @@ import (
 
 // UnwrapSettings are those of [NewUnwrap].
 var UnwrapSettings = connect.Settings{
-	{Name: "delete.tombstone.handling.mode", Default: "tombstone", OneOf: []string{"tombstone", "delete-to-tombstone", "drop", "rewrite", "rewrite-with-tombstone"},
-		Doc: "What becomes of a delete: one tombstone (`tombstone` and `delete-to-tombstone`), nothing, or the old row with `__deleted` set to `true`, without or with a tombstone."},
+	{Name: "delete.tombstone.handling.mode", OneOf: []string{"tombstone", "delete-to-tombstone", "drop", "rewrite", "rewrite-with-tombstone"},
+		Doc: "What becomes of a delete: one tombstone (`tombstone`, the default, and `delete-to-tombstone`), nothing, or the old row with `__deleted` set to `true`, without or with a tombstone. It takes precedence over the next two, which are Debezium 2's."},
+	{Name: "delete.handling.mode", OneOf: []string{"drop", "rewrite", "none"},
+		Doc: "Whether a delete is dropped, becomes the old row with `__deleted`, or becomes a tombstone. It is `drop` if only `drop.tombstones` is set."},
+	{Name: "drop.tombstones", Type: connect.SettingBoolean, Doc: "Whether the tombstone after a delete is dropped. It is `true` if only `delete.handling.mode` is set."},
 	{Name: "add.fields", Type: connect.SettingList, Doc: "Fields of the envelope or its source to add to the row, such as `op,table,source.ts_ms`. `FIELD:NAME` renames one."},
 	{Name: "add.fields.prefix", Default: "__", Doc: "The start of the added fields' names."},
 	{Name: "add.headers", Type: connect.SettingList, Doc: "Such fields to add as headers."},
 	{Name: "add.headers.prefix", Default: "__", Doc: "The start of the added headers' names."},
 	{Name: "route.by.field", Doc: "A field of the row whose value is the topic."},
-	{Name: "replace.null.with.default", Type: connect.SettingBoolean, Default: "true", Doc: "Replace a null in the row with its field's default."},
+	values.DefaultsSetting,
 }
 
 type unwrap struct {
-	mode, route     string
-	useDefaults     bool
+	mode            deleteMode
+	route           string
+	defaults        values.Defaults
 	fields, headers []addition
 	schemas         values.Cache[*connect.Schema, *connect.Schema] // by envelope
-	// deleted has the headers for a tombstone, which are those of the delete just before it.
-	deleted []connect.Header
+	deleted         *deletion                                      // the previous record, if it was a delete
+}
+
+// A deletion is what the tombstone after a delete takes from it.
+type deletion struct {
+	topic    string
+	key      connect.Data
+	routedTo string
+	headers  []connect.Header
+}
+
+// A deleteMode is what becomes of a delete and its tombstone, in the terms of Debezium 2.
+type deleteMode struct {
+	deletes        string // drop, rewrite, or none for a null value
+	keepTombstones bool
+}
+
+var deleteModes = map[string]deleteMode{
+	"tombstone":              {deletes: "none"},
+	"delete-to-tombstone":    {deletes: "none"},
+	"drop":                   {deletes: "drop"},
+	"rewrite":                {deletes: "rewrite"},
+	"rewrite-with-tombstone": {deletes: "rewrite", keepTombstones: true},
+}
+
+func deleteModeOf(cfg connect.Config) deleteMode {
+	mode := cfg["delete.tombstone.handling.mode"]
+	if mode != "" || cfg["delete.handling.mode"] == "" && cfg["drop.tombstones"] == "" {
+		return deleteModes[cmp.Or(mode, "tombstone")]
+	}
+	return deleteMode{
+		deletes:        cmp.Or(cfg["delete.handling.mode"], "drop"),
+		keepTombstones: cfg["drop.tombstones"] != "" && !cfg.Bool("drop.tombstones"),
+	}
 }
 
 // An addition is a field of the envelope, or of its struct within, under a new name.
@@ -38,11 +75,13 @@ type addition struct{ within, field, name string }
 
 // NewUnwrap returns ExtractNewRecordState.
 func NewUnwrap(cfg connect.Config) (connect.Transform, error) {
-	const replaced, dropping = "use delete.tombstone.handling.mode", "use ReplaceField"
 	return &unwrap{
-		mode: cfg["delete.tombstone.handling.mode"], route: cfg["route.by.field"], useDefaults: cfg.Bool("replace.null.with.default"),
-		fields: additions(cfg, "add.fields"), headers: additions(cfg, "add.headers"),
-	}, refuse(cfg, map[string]string{"drop.tombstones": replaced, "delete.handling.mode": replaced, "drop.fields.header.name": dropping})
+		mode:     deleteModeOf(cfg),
+		route:    cfg["route.by.field"],
+		defaults: values.DefaultsOf(cfg),
+		fields:   additions(cfg, "add.fields"),
+		headers:  additions(cfg, "add.headers"),
+	}, refuse(cfg, map[string]string{"drop.fields.header.name": "use ReplaceField"})
 }
 
 func additions(cfg connect.Config, setting string) (list []addition) {
@@ -82,21 +121,20 @@ func (a addition) of(envelope *connect.Struct, setting string) (connect.Data, er
 }
 
 func (u *unwrap) Apply(_ context.Context, r *connect.Record) (bool, error) {
-	envelope, deleted := envelopeOf(r), u.deleted
+	envelope, previous := envelopeOf(r), u.deleted
 	u.deleted = nil
 	switch {
 	case r.Value.Value == nil:
-		addHeaders(r, deleted...)
-		return u.mode == "rewrite-with-tombstone", nil
+		return u.tombstone(r, previous), nil
 	case envelope == nil:
 		return true, nil
+	case envelope.Get("op") == "d":
+		return u.delete(r, envelope)
+	case envelope.Get("op") == "t":
+		slog.Warn("ExtractNewRecordState drops a truncation, so a copy keeps the table's old rows", "topic", r.Topic)
 	}
-	deletion, side := envelope.Get("op") == "d", "after"
-	if deletion {
-		side = "before"
-	}
-	row, ok := envelope.Get(side).(*connect.Struct)
-	if !ok || deletion && u.mode == "drop" {
+	row, ok := envelope.Get("after").(*connect.Struct)
+	if !ok {
 		return false, nil
 	}
 	headers, err := u.describe(r, envelope, row)
@@ -104,17 +142,40 @@ func (u *unwrap) Apply(_ context.Context, r *connect.Record) (bool, error) {
 		return false, err
 	}
 	addHeaders(r, headers...)
-	if deletion && !u.rewrites() {
-		r.Value = connect.Data{}
-		return true, nil
-	} else if deletion {
-		u.deleted = headers
-	}
-	r.Value, err = u.flatten(envelope, row, deletion)
+	r.Value, err = u.flatten(envelope, row, false)
 	return true, err
 }
 
-func (u *unwrap) rewrites() bool { return strings.HasPrefix(u.mode, "rewrite") }
+func (u *unwrap) delete(r *connect.Record, envelope *connect.Struct) (keep bool, err error) {
+	row, ok := envelope.Get("before").(*connect.Struct)
+	if !ok {
+		return false, nil
+	}
+	d := &deletion{topic: r.Topic, key: r.Key}
+	if d.headers, err = u.describe(r, envelope, row); err != nil {
+		return false, err
+	}
+	d.routedTo, u.deleted = r.Topic, d
+	addHeaders(r, d.headers...)
+	r.Value = connect.Data{}
+	if u.rewrites() {
+		r.Value, err = u.flatten(envelope, row, true)
+	}
+	return u.mode.deletes != "drop", err
+}
+
+// tombstone reports whether to keep one. previous is nil unless the record before it was a delete.
+func (u *unwrap) tombstone(r *connect.Record, previous *deletion) bool {
+	if previous == nil || previous.topic != r.Topic || !previous.key.Equal(r.Key) {
+		// Compaction may have removed the delete, which would have become a tombstone.
+		return u.mode.keepTombstones || u.mode.deletes == "none"
+	}
+	r.Topic = previous.routedTo
+	addHeaders(r, previous.headers...)
+	return u.mode.keepTombstones
+}
+
+func (u *unwrap) rewrites() bool { return u.mode.deletes == "rewrite" }
 
 // describe sets the record's topic, and returns the headers to add.
 func (u *unwrap) describe(r *connect.Record, envelope, row *connect.Struct) (headers []connect.Header, _ error) {
@@ -136,7 +197,7 @@ func (u *unwrap) describe(r *connect.Record, envelope, row *connect.Struct) (hea
 	return headers, nil
 }
 
-func (u *unwrap) flatten(envelope, row *connect.Struct, deletion bool) (connect.Data, error) {
+func (u *unwrap) flatten(envelope, row *connect.Struct, deleted bool) (connect.Data, error) {
 	schema, known := u.schemas.Get(envelope.Schema)
 	if !known {
 		var err error
@@ -145,14 +206,12 @@ func (u *unwrap) flatten(envelope, row *connect.Struct, deletion bool) (connect.
 		}
 		u.schemas.Put(envelope.Schema, schema, 100*len(schema.Fields))
 	}
-	flat := &connect.Struct{Schema: schema, Values: append(make([]any, 0, len(schema.Fields)), row.Values...)}
-	for i, value := range flat.Values {
-		if value == nil && u.useDefaults {
-			flat.Values[i] = schema.Fields[i].Schema.Default
-		}
+	flat := &connect.Struct{Schema: schema, Values: make([]any, len(row.Values), len(schema.Fields))}
+	for i := range row.Values {
+		flat.Values[i] = u.defaults.Field(row, i)
 	}
 	if u.rewrites() {
-		flat.Values = append(flat.Values, strconv.FormatBool(deletion))
+		flat.Values = append(flat.Values, strconv.FormatBool(deleted))
 	}
 	for _, a := range u.fields {
 		d, _ := a.of(envelope, "add.fields") // flatSchema has found the field
