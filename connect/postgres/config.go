@@ -2,24 +2,17 @@ package postgres
 
 import (
 	"cmp"
-	"crypto/tls"
-	"crypto/x509"
+	"context"
 	"errors"
-	"fmt"
-	"io"
-	"os"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/connect/internal/httpsink"
 	"github.com/moldau/moldau/connect/internal/unchanged"
 	"github.com/moldau/moldau/connect/postgres/internal/capture"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
+	"github.com/moldau/moldau/connect/postgres/internal/review"
 	"github.com/moldau/moldau/connect/postgres/internal/types"
 )
-
-// pemBytesMax bounds a file of certificates or keys.
-const pemBytesMax = 4 << 20
 
 // load checks that the settings fit together, and returns what a task runs with.
 func load(c *connect.Connector) (*capture.Config, error) {
@@ -31,18 +24,24 @@ func load(c *connect.Connector) (*capture.Config, error) {
 	if err := errors.Join(refuseUnsupported(cfg), schemasErr, tablesErr, eventsErr, tlsErr); err != nil {
 		return nil, err
 	}
-	return &capture.Config{
+	identities, _ := parseIdentities(cfg["replica.identity.autoset.values"]) // the setting's Check has parsed it
+	loaded := &capture.Config{
 		Server: catalog.Server{Host: cfg["database.hostname"], Port: uint16(cfg.Int("database.port")), Database: cfg["database.dbname"],
-			User: cfg["database.user"], Password: cfg["database.password"], TLS: ways},
+			User: cfg["database.user"], Password: cfg["database.password"], TLS: ways, Connector: c.Name},
 		Capture: catalog.Capture{
 			Slot: cmp.Or(cfg["slot.name"], "debezium"), Publication: cmp.Or(cfg["publication.name"], "dbz_publication"),
 			Autocreate: cfg["publication.autocreate.mode"], Snapshot: cfg["snapshot.mode"] == "initial",
+			ViaRoot: cfg.Bool("publish.via.partition.root"), Identities: identities,
 			Includes: func(schema, table string) bool { return schemas(schema) && tables(schema+"."+table) },
 		},
 		Events:         events,
 		BatchSize:      cfg.Int("max.batch.size"),
 		StatusInterval: cfg.Millis("status.update.interval.ms"),
-	}, nil
+	}
+	loaded.Report = func(ctx context.Context, db catalog.DB) {
+		report(ctx, db, review.Config{Capture: &loaded.Capture, Events: &loaded.Events, Patterns: reviewedPatterns(cfg)}, c.Logger)
+	}
+	return loaded, nil
 }
 
 func eventOptions(c *connect.Connector) (event.Options, error) {
@@ -52,55 +51,28 @@ func eventOptions(c *connect.Connector) (event.Options, error) {
 		return event.Options{}, &connect.SettingError{Name: "unavailable.value.placeholder", Err: err}
 	}
 	keys, _ := parseKeyColumns(cfg["message.key.columns"]) // the setting's Check has parsed it
-	columns, err := filter(cfg, "column")
+	columns, columnsErr := filter(cfg, "column")
+	masks, masksErr := parseMasks(cfg)
 	return event.Options{
 		Prefix: cfg["topic.prefix"], Database: cfg["database.dbname"], Tombstones: cfg.Bool("tombstones.on.delete"), Skipped: cfg.List("skipped.operations"),
 		IncludesColumn: columns, KeyColumns: keys.of, Logger: c.Logger,
+		AsText: anyOf(cfg["column.as.text.list"]), Mask: masks.of, AcceptLoss: cfg["lossy.conversion.handling.mode"] == "warn",
+		Naming: event.Naming{
+			EscapeTopics: cfg["topic.naming.strategy"] == event.EscapingStrategy,
+			Schemas:      cfg["schema.name.adjustment.mode"], Fields: fieldMode(cfg),
+		},
 		Types: types.Options{
 			Decimal: cfg["decimal.handling.mode"], Time: cfg["time.precision.mode"], Binary: cfg["binary.handling.mode"],
 			Interval: cfg["interval.handling.mode"], Hstore: cfg["hstore.handling.mode"], MoneyScale: cfg.Int("money.fraction.digits"),
 			IncludeUnknown: cfg.Bool("include.unknown.datatypes"), Placeholder: placeholder,
 		},
-	}, err
+	}, errors.Join(columnsErr, masksErr)
 }
 
-func loadTLS(c *connect.Connector) ([]*tls.Config, error) {
-	authorities, rootErr := readPEM(c, "database.sslrootcert")
-	certificate, certErr := readPEM(c, "database.sslcert")
-	key, keyErr := readPEM(c, "database.sslkey")
-	if err := errors.Join(rootErr, certErr, keyErr); err != nil {
-		return nil, err
+// fieldMode allows for sanitize.field.names, the setting of Debezium 1.
+func fieldMode(cfg connect.Config) string {
+	if cfg["field.name.adjustment.mode"] == "none" && cfg.Bool("sanitize.field.names") {
+		return "avro"
 	}
-	var roots *x509.CertPool
-	if authorities != nil {
-		var err error
-		if roots, err = httpsink.Roots(c, "database.sslrootcert", authorities); err != nil {
-			return nil, err
-		}
-	}
-	var client []tls.Certificate
-	if certificate != nil || key != nil {
-		pair, err := tls.X509KeyPair(certificate, key)
-		if err != nil {
-			return nil, &connect.SettingError{Name: "database.sslkey", Err: fmt.Errorf("%w; it and database.sslcert must name PEM files that belong together", err)}
-		}
-		client = append(client, pair)
-	}
-	return catalog.TLS(c.Config["database.sslmode"], c.Config["database.hostname"], roots, client), nil
-}
-
-// readPEM returns the file that a setting names, or nil if it is not set.
-func readPEM(c *connect.Connector, setting string) (content []byte, _ error) {
-	if c.Config[setting] == "" {
-		return nil, nil
-	}
-	f, err := c.OpenFile(c.Config[setting], os.O_RDONLY, 0)
-	if err == nil {
-		defer f.Close()
-		content, err = io.ReadAll(io.LimitReader(f, pemBytesMax))
-	}
-	if err != nil {
-		return nil, &connect.SettingError{Name: setting, Err: err}
-	}
-	return content, nil
+	return cfg["field.name.adjustment.mode"]
 }

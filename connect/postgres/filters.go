@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 )
 
 // compile compiles a pattern that, as in Debezium, matches whole names and ignores case.
@@ -35,38 +36,36 @@ func checkPatterns(list string) (errs error) {
 	return errs
 }
 
-// compileEach compiles a list that checkPatterns accepts.
-func compileEach(list string) map[string]*regexp.Regexp {
-	compiled := map[string]*regexp.Regexp{}
-	for _, pattern := range elements(list) {
-		compiled[pattern], _ = compile(pattern)
+// anyOf returns the test whether a name matches a pattern of a list that checkPatterns accepts.
+func anyOf(list string) func(name string) bool {
+	var patterns []*regexp.Regexp
+	for _, text := range elements(list) {
+		pattern, _ := compile(text)
+		patterns = append(patterns, pattern)
 	}
-	return compiled
+	return func(name string) bool {
+		return slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(name) })
+	}
 }
 
 // filter returns the test that the settings KIND.include.list and KIND.exclude.list describe.
 func filter(cfg connect.Config, kind string) (func(name string) bool, error) {
-	include, exclude := compileEach(cfg[kind+".include.list"]), compileEach(cfg[kind+".exclude.list"])
-	patterns, including := exclude, len(include) > 0
-	if including && len(exclude) > 0 {
+	include, exclude := cfg[kind+".include.list"], cfg[kind+".exclude.list"]
+	switch {
+	case len(elements(include)) == 0:
+		excluded := anyOf(exclude)
+		return func(name string) bool { return !excluded(name) }, nil
+	case len(elements(exclude)) > 0:
 		return nil, &connect.SettingError{Name: kind + ".exclude.list", Err: fmt.Errorf("%s.include.list is set too; set only one of them", kind)}
-	} else if including {
-		patterns = include
 	}
-	return func(name string) bool {
-		for _, pattern := range patterns {
-			if pattern.MatchString(name) {
-				return including
-			}
-		}
-		return !including
-	}, nil
+	return anyOf(include), nil
 }
 
 // keyColumns is the setting message.key.columns.
 type keyColumns []keyRule
 
 type keyRule struct {
+	text    string // of table
 	table   *regexp.Regexp
 	columns []string
 }
@@ -84,7 +83,7 @@ func parseKeyColumns(value string) (rules keyColumns, _ error) {
 		if err = errors.Join(err, checkPatterns(columns)); err != nil {
 			return nil, err
 		}
-		rules = append(rules, keyRule{pattern, elements(columns)})
+		rules = append(rules, keyRule{text: strings.TrimSpace(table), table: pattern, columns: elements(columns)})
 	}
 	return rules, nil
 }
@@ -107,4 +106,23 @@ func (rules keyColumns) of(table string, columns []string) (key []string, _ erro
 		}
 	}
 	return key, nil
+}
+
+var identityEntry = regexp.MustCompile(`(?i)^(.+?)\s*:\s*(?:(DEFAULT|FULL|NOTHING)|(INDEX)\s+(.+))$`)
+
+// parseIdentities reads the setting replica.identity.autoset.values.
+func parseIdentities(value string) (rules []catalog.IdentityRule, _ error) {
+	for _, entry := range elements(value) {
+		match := identityEntry.FindStringSubmatch(entry)
+		if match == nil {
+			return nil, fmt.Errorf("%q is not of the form SCHEMA.TABLE:IDENTITY, with DEFAULT, FULL, NOTHING or INDEX NAME", entry)
+		}
+		pattern, err := compile(match[1])
+		if err != nil {
+			return nil, err
+		}
+		initial := strings.ToLower(match[2] + match[3])[:1]
+		rules = append(rules, catalog.IdentityRule{Text: match[1], Table: pattern, Identity: initial, Index: match[4]})
+	}
+	return rules, nil
 }

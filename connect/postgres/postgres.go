@@ -5,7 +5,6 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres/internal/capture"
-	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/position"
 	"github.com/moldau/moldau/connect/postgres/internal/transforms"
 )
@@ -15,6 +14,7 @@ var Source = connect.Plugin{
 	Class:       "io.debezium.connector.postgresql.PostgresConnector",
 	Doc:         "Writes a snapshot of PostgreSQL tables, and then their changes, as Debezium's events.",
 	Settings:    settings,
+	Ignored:     ignored(),
 	MaxTasks:    1,
 	ExactlyOnce: true,
 	NewSource: func(_ context.Context, task *connect.SourceTask) (connect.Source, error) {
@@ -25,13 +25,7 @@ var Source = connect.Plugin{
 		cfg.Transactional = task.Transactional
 		return capture.New(cfg, task)
 	},
-	Validate: func(ctx context.Context, c *connect.Connector) error {
-		cfg, err := load(c)
-		if err != nil {
-			return err
-		}
-		return catalog.Check(ctx, cfg.Server, &cfg.Capture, compileEach(c.Config["table.include.list"]))
-	},
+	Validate: validate,
 	ValidateOffset: func(_ connect.Config, offset connect.SourceOffset) error {
 		_, err := position.Parse(offset.Offset)
 		return err

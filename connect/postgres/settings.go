@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/postgres/internal/event"
 )
 
 var settings = connect.Settings{
@@ -18,17 +19,29 @@ var settings = connect.Settings{
 	{Name: "database.password", Type: connect.SettingPassword, Doc: "The role's password."},
 	{Name: "database.dbname", Required: true, Doc: "The database."},
 	{Name: "database.sslmode", Default: "prefer", OneOf: []string{"disable", "allow", "prefer", "require", "verify-ca", "verify-full"}, Doc: "Whether to use TLS, and what to verify, as in libpq."},
-	{Name: "database.sslrootcert", Doc: "A PEM file with the authorities to trust. By default the system's."},
-	{Name: "database.sslcert", Doc: "A PEM file with the client's certificate."},
-	{Name: "database.sslkey", Doc: "A PEM file with the client's key, not encrypted."},
+	{Name: "database.sslrootcert", Doc: "A PEM or DER file with the authorities to trust. By default the system's."},
+	{Name: "database.sslcert", Doc: "A PEM or DER file with the client's certificate."},
+	{Name: "database.sslkey", Doc: "A PEM or DER file with the client's key."},
+	{Name: "database.sslpassword", Type: connect.SettingPassword, Doc: "The password of that key, if it is encrypted."},
+	{Name: "database.sslfactory", Default: libpqFactory, OneOf: []string{libpqFactory, javaFactory, nonValidatingFactory},
+		Doc: "With `DefaultJavaSSLFactory`, the mode `require` verifies as `verify-ca` does. No value weakens `database.sslmode`."},
 	{Name: "topic.prefix", Required: true, Check: matching(`[a-zA-Z0-9._-]{1,120}`, "up to 120 letters, digits, dots, underscores and hyphens"),
 		Doc: "The start of each topic's name, `PREFIX.SCHEMA.TABLE`. The offset is stored under it."},
+	{Name: "topic.naming.strategy", Default: foldingStrategy, OneOf: []string{foldingStrategy, event.EscapingStrategy},
+		Doc: "Whether a character that a topic's name cannot have becomes `_`, or it and `_` become `_uXXXX`, so that no two tables have the same topic."},
+	{Name: "schema.name.adjustment.mode", Default: "none", OneOf: adjustments, Doc: "Whether a character that Avro does not allow in the name of a schema is kept, becomes `_`, or becomes `_uXXXX`."},
+	{Name: "field.name.adjustment.mode", Default: "none", OneOf: adjustments, Doc: "The same for the names of fields."},
+	{Name: "sanitize.field.names", Type: connect.SettingBoolean, Default: "false", Doc: "The old form of `field.name.adjustment.mode=avro`."},
 	{Name: "plugin.name", Default: "pgoutput", OneOf: []string{"pgoutput"}, Doc: "The server's output plugin."},
 	{Name: "slot.name", Default: "debezium", Check: matching(`[a-z0-9_]{1,63}`, "up to 63 lower-case letters, digits and underscores"),
 		Doc: "The replication slot, which is created if it is missing. Each connector needs its own."},
 	{Name: "publication.name", Default: "dbz_publication", Check: checkPublication, Doc: "The publication whose tables are captured."},
 	{Name: "publication.autocreate.mode", Default: "all_tables", OneOf: []string{"all_tables", "filtered", "disabled"},
 		Doc: "Whether a missing publication is created for all tables, for the captured ones, or not at all. `filtered` also adds tables when a task starts."},
+	{Name: "publish.via.partition.root", Type: connect.SettingBoolean, Default: "false",
+		Doc: "Create the publication so that a partitioned table has one topic, instead of one for each partition."},
+	{Name: "replica.identity.autoset.values", Check: func(value string) error { _, err := parseIdentities(value); return err },
+		Doc: "Replica identities to give the captured tables and their partitions when a task starts, as `SCHEMA.TABLE:FULL,...`, or with `DEFAULT`, `NOTHING` or `INDEX NAME`."},
 	{Name: "snapshot.mode", Default: "initial", OneOf: []string{"initial", "no_data", "never"},
 		Doc: "Whether a connector without an offset first reads the existing rows. `never` is the same as `no_data`."},
 	patterns("schema.include.list", "the schemas to capture"),
@@ -37,6 +50,9 @@ var settings = connect.Settings{
 	patterns("table.exclude.list", "the tables to leave out"),
 	patterns("column.include.list", "the columns of the value, as `SCHEMA.TABLE.COLUMN`"),
 	patterns("column.exclude.list", "the columns to leave out of the value"),
+	patterns("column.as.text.list", "the columns to write as strings, in PostgreSQL's text form, which keeps every value exactly"),
+	{Name: "column.mask.*", Doc: "`column.mask.with.N.chars` lists columns whose values become N asterisks, and `column.mask.hash.v2.ALGORITHM.with.salt.SALT` those whose values become a hash."},
+	{Name: "column.truncate.*", Doc: "`column.truncate.to.N.chars` lists columns whose strings or bytes are cut to N."},
 	{Name: "message.key.columns", Check: func(value string) error { _, err := parseKeyColumns(value); return err },
 		Doc: "Columns to use instead of the primary key, as `SCHEMA.TABLE:COLUMN,COLUMN;...`. The names are regular expressions."},
 	{Name: "skipped.operations", Type: connect.SettingList, Default: "t", Check: matching(`none|[cudt](\s*,\s*[cudt])*`, "none, or a list of c, u, d and t"),
@@ -50,7 +66,9 @@ var settings = connect.Settings{
 	{Name: "binary.handling.mode", Default: "bytes", OneOf: []string{"bytes", "base64", "base64-url-safe", "hex"}, Doc: "The form of `bytea`."},
 	{Name: "hstore.handling.mode", Default: "json", OneOf: []string{"json", "map"}, Doc: "The form of `hstore`."},
 	{Name: "include.unknown.datatypes", Type: connect.SettingBoolean, Default: "false",
-		Doc: "Write a value whose type has no mapping as the bytes of its text, instead of leaving the column out."},
+		Doc: "Write a value whose type Debezium does not know as the bytes of its text, instead of as a string."},
+	{Name: "lossy.conversion.handling.mode", Default: "fail", OneOf: []string{"fail", "warn"},
+		Doc: "Whether a value that its field cannot hold exactly, such as an interval with months, fails the task, or is logged and written as Debezium writes it."},
 	{Name: "unavailable.value.placeholder", Default: "__debezium_unavailable_value",
 		Doc: "What stands for a large value that an update has not changed. After `hex:` it is in hexadecimal. If it is empty, such values are read from the table."},
 	{Name: "max.batch.size", Type: connect.SettingInt, Default: "2048", Check: between(1, 100_000),
@@ -60,6 +78,10 @@ var settings = connect.Settings{
 	{Name: "producer.override.buffer.memory", Type: connect.SettingLong, Default: "16777216",
 		Doc: "How many bytes of records may wait for the brokers. No record can be larger. A snapshot keeps the buffer full, so it decides the task's memory."},
 }
+
+const foldingStrategy = "io.debezium.schema.SchemaTopicNamingStrategy"
+
+var adjustments = []string{"none", "avro", "avro_unicode"}
 
 func patterns(name, what string) connect.Setting {
 	return connect.Setting{Name: name, Type: connect.SettingList, Check: checkPatterns, Doc: "Regular expressions for " + what + "."}
@@ -92,24 +114,22 @@ func checkPublication(name string) error {
 
 // unsupported lists Debezium's settings that change what is written or done, and that this connector
 // lacks, each with the values that describe what it does anyway. A name that ends in a dot is a prefix.
-// Debezium's other settings only tune, and are ignored.
 var unsupported = map[string][]string{
-	"column.mask.": nil, "column.truncate.": nil, "column.propagate.source.type": nil, "datatype.propagate.source.type": nil,
+	"column.propagate.source.type": nil, "datatype.propagate.source.type": nil,
 	"converters": nil, "post.processors": nil, "sourceinfo.struct.maker": nil, "transaction.metadata.factory": nil,
-	"database.initial.statements": nil, "database.sslfactory": nil, "database.sslpassword": nil, "driver.": nil,
+	"database.initial.statements": nil, "driver.": nil,
 	"event.converting.failure.handling.mode": {"fail"}, "event.processing.failure.handling.mode": {"fail"},
 	"extended.headers.enabled": {"false"}, "include.schema.comments": {"false"}, "provide.transaction.metadata": {"false"},
-	"field.name.adjustment.mode": {"none"}, "schema.name.adjustment.mode": {"none"},
 	"database.include.list": nil, "database.exclude.list": nil, "custom.retriable.exception": nil, "log.position.check.enable": {"true"},
 	"slot.seek.to.known.offset.on.start": {"false"}, "table.ignore.builtin": {"true"},
 	"flush.lsn.source": {"true"}, "lsn.flush.mode": {"connector", "connector_and_driver"},
 	"guardrail.collections.max": {"0"}, "heartbeat.action.query": nil, "heartbeat.interval.ms": {"0"},
 	"message.prefix.include.list": nil, "notification.enabled.channels": nil, "openlineage.integration.enabled": {"false"},
-	"offset.mismatch.strategy": {"trust_offset"}, "publish.via.partition.root": {"false"}, "replica.identity.autoset.values": nil,
-	"signal.data.collection": nil, "signal.enabled.channels": nil, "signal.kafka.": nil, "skip.messages.without.change": {"false"},
+	"offset.mismatch.strategy": {"trust_offset"},
+	"signal.data.collection":   nil, "signal.enabled.channels": nil, "signal.kafka.": nil, "skip.messages.without.change": {"false"},
 	"slot.drop.on.stop": {"false"}, "slot.failover": {"false"}, "slot.stream.params": nil,
 	"snapshot.include.collection.list": nil, "snapshot.select.statement.overrides": nil, "snapshot.query.mode": {"select_all"},
-	"topic.delimiter": {"."}, "topic.naming.strategy": {"io.debezium.schema.SchemaTopicNamingStrategy"}, "xmin.fetch.interval.ms": {"0"},
+	"topic.delimiter": {"."}, "xmin.fetch.interval.ms": {"0"},
 	// Debezium ignores these old names, and captures everything.
 	"schema.whitelist": nil, "schema.blacklist": nil, "table.whitelist": nil, "table.blacklist": nil, "column.whitelist": nil, "column.blacklist": nil,
 }
@@ -122,12 +142,39 @@ var driverTuning = []string{"tcpKeepAlive", "tcpNoDelay", "connectTimeout", "log
 func isDriverParameter(name string) bool {
 	parameter, ok := strings.CutPrefix(name, "database.")
 	_, listed := unsupported[name]
-	return ok && !listed && !slices.Contains(driverTuning, parameter) && !slices.Contains(obsolete, parameter) &&
+	return ok && !listed && !strings.HasPrefix(parameter, "history") && !slices.Contains(driverTuning, parameter) && !slices.Contains(obsolete, parameter) &&
 		!slices.ContainsFunc(settings, func(s connect.Setting) bool { return s.Name == name })
 }
 
 // obsolete lists the settings database.NAME that old configs have, and that nothing reads.
 var obsolete = []string{"server.name", "server.id"}
+
+// tuning lists Debezium's settings that change nothing in what is written.
+var tuning = []string{
+	"max.queue.size", "max.queue.size.in.bytes", "poll.interval.ms", "query.fetch.size", "topic.cache.size", "custom.metric.tags",
+	"snapshot.fetch.size", "snapshot.delay.ms", "snapshot.max.threads", "snapshot.lock.timeout.ms", "snapshot.locking.mode", "snapshot.isolation.mode",
+	"snapshot.tables.order.by.row.count", "streaming.delay.ms", "slot.max.retries", "slot.retry.delay.ms", "errors.max.retries",
+	"retriable.restart.connector.wait.ms", "connection.validation.timeout.ms", "executor.shutdown.timeout.ms", "lsn.flush.timeout.ms",
+	"lsn.flush.timeout.action", "schema.refresh.mode", "message.prefix.exclude.list", "topic.transaction",
+	// These are for the connectors of other databases, and are often copied along.
+	"include.schema.changes", "schema.history.internal*", "database.history*",
+}
+
+// ignored returns the settings that are accepted without effect. Those of unsupported are rejected
+// before, unless they ask for what the connector does anyway.
+func ignored() []string {
+	names := slices.Clone(tuning)
+	for _, parameter := range slices.Concat(driverTuning, obsolete) {
+		names = append(names, "database."+parameter)
+	}
+	for name, harmless := range unsupported {
+		if harmless != nil {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
 
 func refuseUnsupported(cfg connect.Config) error {
 	var errs []error
@@ -149,7 +196,6 @@ func refuseUnsupported(cfg connect.Config) error {
 }
 
 var hints = map[string]string{
-	"heartbeat.interval.ms":      ": an idle slot is advanced without heartbeats",
-	"heartbeat.action.query":     ": an idle slot is advanced without heartbeats",
-	"publish.via.partition.root": ", and create the publication WITH (publish_via_partition_root)",
+	"heartbeat.interval.ms":  ": an idle slot is advanced without heartbeats",
+	"heartbeat.action.query": ": an idle slot is advanced without heartbeats",
 }

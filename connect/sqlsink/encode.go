@@ -176,6 +176,13 @@ func appendHstore(b []byte, s *connect.Schema, v any) ([]byte, error) {
 
 // appendArray writes an array literal of PostgreSQL.
 func (e encoder) appendArray(b []byte, element *column, s *connect.Schema, v any) (_ []byte, err error) {
+	// Change capture writes an array with several dimensions or other bounds as PostgreSQL's text.
+	if text, isText := v.(string); isText && s != nil {
+		if element.scale != anyScale {
+			err = checkFraction(strings.ReplaceAll(text, ",", " "), element.scale)
+		}
+		return append(b, text...), err
+	}
 	values, ok := v.([]any)
 	if !ok {
 		return nil, mismatch(v)

@@ -50,8 +50,9 @@ var packages = map[string]rule{
 	"connect/mirror":  layer(4),
 	"connect/sqlsink": public(1),
 
-	"connect/postgres":                     public(8, "connect/postgres/internal/capture", "connect/postgres/internal/event"),
+	"connect/postgres":                     public(8, "connect/postgres/internal/capture", "connect/postgres/internal/event", "connect/postgres/internal/review"),
 	"connect/postgres/internal/capture":    public(8, "connect/postgres/internal/event"),
+	"connect/postgres/internal/review":     public(8, "connect/postgres/internal/event"),
 	"connect/postgres/internal/event":      public(8),
 	"connect/postgres/internal/catalog":    public(7),
 	"connect/postgres/internal/transforms": layer(7),

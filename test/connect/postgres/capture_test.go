@@ -49,7 +49,7 @@ func TestKit(t *testing.T) {
 
 // disconnect ends the connector's connections.
 func (d *database) disconnect() {
-	d.exec("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'moldau'")
+	d.exec("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND application_name LIKE 'moldau%'")
 }
 
 func TestInterruptedSnapshotRepeatsAndLosesNothing(t *testing.T) {
@@ -242,6 +242,7 @@ func TestNamesStayText(t *testing.T) {
 }
 
 func TestSnapshotHasWhatThePublicationPublishes(t *testing.T) {
+	needVersion(t, 15, "lists of columns and row filters")
 	k := newTask(t, `CREATE TABLE t (id int PRIMARY KEY, v int, secret int); CREATE TABLE child () INHERITS (t);
 		CREATE TABLE parts (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (id * 2) STORED) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF parts DEFAULT;
 		CREATE PUBLICATION dbz_publication FOR TABLE ONLY t (id, v) WHERE (id > 1), parts WITH (publish_via_partition_root);

@@ -76,6 +76,20 @@ func (d *database) config(more ...string) map[string]string {
 	return cfg
 }
 
+// version returns the major version of the shared server.
+func version(t *testing.T) (major int) {
+	if err := shared.Connect(t, "postgres").QueryRow(t.Context(), "SELECT current_setting('server_version_num')::int / 10000").Scan(&major); err != nil {
+		t.Fatal(err)
+	}
+	return major
+}
+
+func needVersion(t *testing.T, major int, feature string) {
+	if version(t) < major {
+		t.Skipf("PostgreSQL has %s from version %d on", feature, major)
+	}
+}
+
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {

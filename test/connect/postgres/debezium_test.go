@@ -25,6 +25,8 @@ var differences = []struct {
 	{`/value/schema/fields/[01]/ae/items/optional$`, true, "an array of an enum can hold NULL, on which Debezium's schema fails"},
 	{`b_toasted#.*/after/flags$`, slices.Repeat([]any{true}, 20), "an unchanged value without a placeholder is read from the table; Debezium writes null"},
 	{`^text\..*b_toasted#.*/after/ab$`, []any{"unchanged"}, "an array of strings can hold the placeholder; Debezium writes null"},
+	{`a_types#.*/after/tz$`, "13:14:15.5+02:00", "a time keeps its offset; Debezium converts it to UTC, which is another value"},
+	{`a_types#.*/after/tz$`, "00:30:00+02:00", "the same"},
 	{`^flat\..*/value$`, nil, "unwrap writes a real tombstone; Debezium's has a schema, so compaction keeps it"},
 	{`^wrapped\.user#.*/value/schema/name$`, "wrapped.public.outbox.user.Value", "Debezium reuses the name of the first route"},
 }

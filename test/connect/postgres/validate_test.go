@@ -35,7 +35,7 @@ func TestValidateNamesTheSettingAndTheFix(t *testing.T) {
 	d.expectProblem("slot.name", "not a pgoutput slot of this database", "slot.name", "physical")
 	d.expectProblem("table.include.list", `"public.absent" matches no table;`, "table.include.list", "public.t,public.absent")
 	d.expectProblem("table.include.list", `ALTER PUBLICATION "empty" ADD TABLE ONLY "public"."t";`, "table.include.list", "public.t", "publication.name", "empty")
-	d.expectProblem("publication.name", `CREATE PUBLICATION "dbz_publication" FOR TABLE ONLY "public"."t";`, "publication.autocreate.mode", "disabled")
+	d.expectProblem("publication.name", `CREATE PUBLICATION "dbz_publication" FOR TABLE ONLY "public"."t"`, "publication.autocreate.mode", "disabled")
 	if err := d.validate(d.config()); err != nil {
 		t.Error(err)
 	}

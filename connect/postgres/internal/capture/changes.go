@@ -44,7 +44,7 @@ func (s *stream) describe(ctx context.Context, m *pglogrepl.RelationMessage) (*r
 		}
 		c.TypeOID, c.Modifier = sent.DataType, sent.TypeModifier
 		switch {
-		case m.ReplicaIdentity != 'd':
+		case m.ReplicaIdentity != 'd', c.Deferrable && !slices.ContainsFunc(m.Columns, inIdentity): // such a key is no identity
 		case !inIdentity(sent):
 			c.Key = 0
 		case c.Key == 0:
@@ -52,10 +52,8 @@ func (s *stream) describe(ctx context.Context, m *pglogrepl.RelationMessage) (*r
 		}
 		r.columns = append(r.columns, c)
 	}
-	if err := s.db.ResolveTypes(ctx, r.columns); err != nil {
-		return nil, err
-	}
-	if r.events, err = event.NewTable(&s.Events, m.Namespace, m.RelationName, r.columns); err != nil {
+	table := catalog.Table{OID: m.RelationID, Schema: m.Namespace, Name: m.RelationName}
+	if r.events, err = s.newTable(ctx, s.db, table, r.columns); err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(r.events.KeyColumns(), func(i int) bool { return !inIdentity(m.Columns[i]) }) {
@@ -111,11 +109,7 @@ func (s *stream) rowChange(ctx context.Context, op event.Op, id uint32, oldTuple
 		return nil
 	}
 	before, after := r.row(oldTuple, true), r.row(newTuple, false)
-	for i := range min(len(before), len(after)) {
-		if after[i].State == event.Unchanged && before[i].State == event.Present {
-			after[i] = before[i]
-		}
-	}
+	keepUnchanged(before, after)
 	// A new key can move a row from one part of the snapshot to another. Each side counts by itself.
 	if before, err = s.unlessInSnapshot(ctx, r, before); err != nil {
 		return err
@@ -132,6 +126,15 @@ func (s *stream) rowChange(ctx context.Context, op event.Op, id uint32, oldTuple
 		return fmt.Errorf("the change of table %s.%s at %s: %w", r.Namespace, r.RelationName, s.origin.LSN, err)
 	}
 	return nil
+}
+
+// keepUnchanged fills the large values that an update has left alone from the old row, if it has them.
+func keepUnchanged(before, after event.Row) {
+	for i := range min(len(before), len(after)) {
+		if after[i].State == event.Unchanged && before[i].State == event.Present {
+			after[i] = before[i]
+		}
+	}
 }
 
 func (s *stream) emit(ctx context.Context, r *relation, op event.Op, before, after event.Row) (err error) {

@@ -38,11 +38,8 @@ func (s *snapshot) openScan(table catalog.Table) (*scan, error) {
 	if table.Published != nil {
 		columns = slices.DeleteFunc(columns, func(c catalog.Column) bool { return !slices.Contains(table.Published, c.Name) })
 	}
-	if err := s.db.ResolveTypes(s.queries, columns); err != nil {
-		return nil, err
-	}
 	sc := &scan{table: table, row: make(event.Row, len(columns))}
-	if sc.events, err = event.NewTable(&s.Events, table.Schema, table.Name, columns); err != nil {
+	if sc.events, err = s.newTable(s.queries, s.db, table, columns); err != nil {
 		return nil, err
 	}
 	if sc.sortKey, err = s.db.SortKey(s.queries, table.OID); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,8 @@ type Config struct {
 	// can the stream leave out what a resumed snapshot contains. Otherwise a row may have been written
 	// just before a crash and deleted before the snapshot resumed, and only the stream has the delete.
 	Transactional bool
+	// Report logs what is not captured, or not captured rightly, of the database as it is now.
+	Report func(context.Context, catalog.DB)
 }
 
 // A reader is a phase of the capture, with its connections.
@@ -61,6 +64,7 @@ type source struct {
 	position  position.Position // after the last batch that was not partial
 	partial   bool              // the last batch was
 	previewed bool
+	reported  sync.Once
 	// stored is the LSN of the latest offset that the worker has stored. The slot gets no other.
 	stored      atomic.Uint64
 	stopMetrics func()
@@ -148,6 +152,7 @@ func (s *source) open(ctx context.Context) (r reader, err error) {
 	if from, err = s.prepare(ctx, db, from); err != nil {
 		return nil, err
 	}
+	s.reported.Do(func() { s.Report(ctx, db) })
 	if fresh && s.Snapshot || from.InSnapshot() {
 		if r, err = openSnapshot(ctx, s.Config, db, from, s.logger); err != nil {
 			return nil, fmt.Errorf("starting the snapshot: %w", err)

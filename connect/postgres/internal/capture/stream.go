@@ -42,6 +42,7 @@ type stream struct {
 	origin  event.Origin
 	changes int64
 	visible pglogrepl.LSN // equals commit once queries are known to see the transaction
+	written writtenKeys
 	// startRecords and startSize are len(records) and size without this transaction.
 	startRecords, startSize int
 }
@@ -163,6 +164,9 @@ func (s *stream) apply(ctx context.Context, message pglogrepl.Message, size int)
 	case *pglogrepl.RelationMessage:
 		s.relations[m.RelationID], err = s.describe(ctx, m)
 	case *pglogrepl.InsertMessage, *pglogrepl.UpdateMessage, *pglogrepl.DeleteMessage, *pglogrepl.TruncateMessage:
+		if err := s.checkDeferred(ctx, message); err != nil {
+			return err
+		}
 		if s.changes++; s.commit == s.position.Commit && s.changes <= s.position.Changes {
 			return nil
 		}

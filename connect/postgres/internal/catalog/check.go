@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
-	"slices"
+	"log/slog"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/moldau/moldau/connect"
 )
@@ -20,9 +21,9 @@ func problem(setting, format string, args ...any) error {
 	return &connect.SettingError{Name: setting, Err: fmt.Errorf(format, args...)}
 }
 
-// Check returns what would keep a capture from working, as errors of settings. Each of wanted must
-// match a captured table. It changes nothing.
-func Check(ctx context.Context, s Server, c *Capture, wanted map[string]*regexp.Regexp) error {
+// Check returns what would keep a capture from working, as errors of settings. If the server is fit,
+// it also has review judge the tables. It changes nothing.
+func Check(ctx context.Context, s Server, c *Capture, logger *slog.Logger, review func(DB, Plan) error) error {
 	db, err := s.Connect(ctx)
 	if err != nil {
 		return loginProblem(s, err)
@@ -35,7 +36,8 @@ func Check(ctx context.Context, s Server, c *Capture, wanted map[string]*regexp.
 	if err != nil {
 		return err
 	}
-	return errors.Join(checkReplication(ctx, s), db.checkPublication(ctx, s, c, plan), db.checkTables(ctx, c, plan, wanted), db.checkReading(ctx, s, c, plan))
+	return errors.Join(checkReplication(ctx, s), db.checkReader(ctx, s, c, logger), db.checkPublication(ctx, s, c, plan),
+		review(db, plan), db.checkReading(ctx, s, c, plan))
 }
 
 func loginProblem(s Server, err error) error {
@@ -111,9 +113,8 @@ func (db DB) checkPublication(ctx context.Context, s Server, c *Capture, p Plan)
 	err := db.QueryRow(ctx, `SELECT CASE WHEN $1 THEN EXISTS (SELECT FROM pg_roles WHERE pg_has_role(oid, 'USAGE')
 				AND (rolsuper AND rolname = current_user OR rolname LIKE '%superuser' OR rolname = 'azure_pg_admin'))
 			ELSE coalesce((SELECT pg_has_role(pubowner, 'USAGE') FROM pg_publication WHERE pubname = $2), has_database_privilege(current_database(), 'CREATE'))
-				AND NOT EXISTS (SELECT FROM pg_class c WHERE oid = ANY ($3) AND NOT pg_has_role(relowner, 'USAGE')
-					AND NOT EXISTS (SELECT FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE pubname = $2 AND prrelid = c.oid)) END`,
-		c.Autocreate == "all_tables", c.Publication, OIDs(p.Tables)).Scan(&allowed)
+				AND NOT EXISTS (SELECT FROM pg_class WHERE oid = ANY ($3) AND NOT pg_has_role(relowner, 'USAGE')) END`,
+		c.Autocreate == "all_tables", c.Publication, OIDs(p.Added)).Scan(&allowed)
 	if err != nil || allowed {
 		return err
 	}
@@ -129,25 +130,23 @@ func OIDs(tables []Table) []uint32 {
 	return oids
 }
 
-func (db DB) checkTables(ctx context.Context, c *Capture, p Plan, wanted map[string]*regexp.Regexp) error {
-	all, err := db.Tables(ctx, "")
-	if err != nil {
+// checkReader rejects a slot that is being read, unless by this connector, whose config is being changed.
+func (db DB) checkReader(ctx context.Context, s Server, c *Capture, logger *slog.Logger) error {
+	var reader string
+	var process int
+	err := db.QueryRow(ctx, `SELECT coalesce(application_name, ''), pid FROM pg_replication_slots JOIN pg_stat_activity ON pid = active_pid
+		WHERE slot_name = $1`, c.Slot).Scan(&reader, &process)
+	switch {
+	case err == pgx.ErrNoRows:
+		return nil
+	case err != nil || reader == s.readerName():
 		return err
+	case reader == "moldau" || s.Connector == "": // release 0.2.0 gives no name, and a config that is only tested has none
+		logger.Warn(fmt.Sprintf("slot.name: slot %s is being read; unless that is this connector, choose another name", c.Slot))
+		return nil
 	}
-	var problems []error
-	for text, pattern := range wanted {
-		other := func(t Table) bool { return !pattern.MatchString(t.String()) }
-		switch existing := slices.DeleteFunc(c.Filter(all), other); {
-		case len(slices.DeleteFunc(slices.Clone(p.Tables), other)) > 0:
-		case len(existing) > 0:
-			problems = append(problems, problem("table.include.list", "%q matches no table of the publication; run ALTER PUBLICATION %s ADD TABLE %s;",
-				text, Quote(c.Publication), List(existing)))
-		default:
-			problems = append(problems, problem("table.include.list", "%q matches no table; write it as SCHEMA.TABLE, name the partitions of a "+
-				"partitioned table, or create the table first", text))
-		}
-	}
-	return errors.Join(problems...)
+	return problem("slot.name", "slot %s is being read by %q (process %d of the server); each connector needs a slot of its own, "+
+		"so choose another name, or stop that reader", c.Slot, reader, process)
 }
 
 func (db DB) checkReading(ctx context.Context, s Server, c *Capture, p Plan) error {

@@ -4,8 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io"
 	"net"
+	"net/url"
 	"strings"
 	"time"
 
@@ -20,6 +23,8 @@ type Server struct {
 	Host                     string
 	Port                     uint16
 	Database, User, Password string
+	// Connector is the name of the connector, by which the server lists the reader of a slot.
+	Connector string
 	// TLS lists the ways to connect, in the order in which they are tried. Nil is without TLS.
 	TLS []*tls.Config
 }
@@ -65,7 +70,20 @@ func (s Server) ConnectReplication(ctx context.Context) (*pgconn.PgConn, error) 
 		return nil, err
 	}
 	cfg.RuntimeParams["replication"] = "database"
+	cfg.RuntimeParams["application_name"] = s.readerName()
 	return pgconn.ConnectConfig(ctx, &cfg.Config)
+}
+
+// readerPrefix starts the application_name of every replication connection.
+const readerPrefix = "moldau "
+
+// readerName returns an application_name that the server keeps as it is: at most 63 bytes of ASCII.
+func (s Server) readerName() string {
+	name := readerPrefix + url.PathEscape(s.Connector)
+	if len(name) > 63 {
+		return fmt.Sprintf("%.54s~%08x", name, crc32.ChecksumIEEE([]byte(s.Connector)))
+	}
+	return name
 }
 
 // Close closes a connection without waiting long for a server that does not respond.

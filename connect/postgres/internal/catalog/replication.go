@@ -16,6 +16,9 @@ type Capture struct {
 	// Autocreate is the value of publication.autocreate.mode.
 	Autocreate string
 	Snapshot   bool
+	// ViaRoot has a new publication send the changes of partitions as those of their partitioned table.
+	ViaRoot    bool
+	Identities []IdentityRule
 	// Includes reports whether a table is captured.
 	Includes func(schema, table string) bool
 }
@@ -95,49 +98,6 @@ func (db DB) EnsureSlot(ctx context.Context, name string) (pglogrepl.LSN, error)
 	}
 }
 
-// A Plan says what a connector will capture.
-type Plan struct {
-	Exists bool // the publication does
-	Tables []Table
-	// Statement creates or changes the publication. It is empty if there is nothing to do.
-	Statement string
-}
-
-// Plan compares the publication with the config.
-func (db DB) Plan(ctx context.Context, c *Capture) (p Plan, err error) {
-	var all bool
-	if err := db.QueryRow(ctx, `SELECT count(*) > 0, bool_or(puballtables) IS TRUE FROM pg_publication WHERE pubname = $1`,
-		c.Publication).Scan(&p.Exists, &all); err != nil {
-		return p, err
-	}
-	published, err := db.Tables(ctx, c.Publication)
-	if err != nil || p.Exists && (all || c.Autocreate != "filtered") {
-		p.Tables = c.Filter(published)
-		return p, err
-	}
-	tables, err := db.Tables(ctx, "")
-	p.Tables = c.Filter(tables)
-	switch missing := without(p.Tables, published); {
-	case !p.Exists && c.Autocreate == "all_tables":
-		p.Statement = "CREATE PUBLICATION " + Quote(c.Publication) + " FOR ALL TABLES"
-	case !p.Exists && len(missing) == 0:
-		p.Statement = "CREATE PUBLICATION " + Quote(c.Publication)
-	case !p.Exists:
-		p.Statement = "CREATE PUBLICATION " + Quote(c.Publication) + " FOR TABLE " + List(missing)
-	case len(missing) > 0:
-		p.Statement = "ALTER PUBLICATION " + Quote(c.Publication) + " ADD TABLE " + List(missing)
-	}
-	return p, err
-}
-
-func without(tables, others []Table) []Table {
-	listed := map[uint32]bool{}
-	for _, t := range others {
-		listed[t.OID] = true
-	}
-	return slices.DeleteFunc(slices.Clone(tables), func(t Table) bool { return listed[t.OID] })
-}
-
 // List returns the names of tables as SQL.
 func List(tables []Table) string {
 	names := make([]string, len(tables))
@@ -150,6 +110,9 @@ func List(tables []Table) string {
 // EnsurePublication creates or extends the publication if the config allows it. A connector that
 // resumes cannot create it, because PostgreSQL decodes a change with the catalog of its time.
 func (db DB) EnsurePublication(ctx context.Context, c *Capture, resuming bool) (created bool, _ error) {
+	if err := db.SetIdentities(ctx, c); err != nil {
+		return false, err
+	}
 	p, err := db.Plan(ctx, c)
 	switch {
 	case err != nil || p.Statement == "":

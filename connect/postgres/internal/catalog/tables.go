@@ -39,38 +39,57 @@ type Column struct {
 	Default  string // an SQL expression, or ""
 	// Key is the column's place in the primary key, from 1, or 0.
 	Key int
+	// Deferrable reports that the column is in a primary key that is deferrable.
+	Deferrable bool
+	// Dimensions is the number that an array is declared with. PostgreSQL does not enforce it.
+	Dimensions int
 	// Cast turns text into a value that compares as the column does, such as ::text COLLATE "C".
 	Cast string
 	Type *types.Type `db:"-"`
 }
 
-// Tables returns the tables of a publication in the order of their OIDs. For the name "", it returns
-// those that a publication of all tables would have.
+// Tables returns the tables of a publication in the order of their OIDs.
 func (db DB) Tables(ctx context.Context, publication string) ([]Table, error) {
-	// 16384 is the first OID that is not PostgreSQL's own.
-	query, args := `SELECT c.oid, nspname, relname, false, NULL::text[], '' FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-		WHERE relkind = 'r' AND relpersistence = 'p' AND c.oid >= 16384 ORDER BY 1`, []any(nil)
-	if publication != "" {
-		// to_jsonb reads the columns that servers before version 15 lack.
-		query, args = `SELECT c.oid, nspname, relname, relkind = 'p', to_jsonb(p)->'attnames', coalesce(to_jsonb(p)->>'rowfilter', '')
-			FROM pg_publication_tables p JOIN pg_namespace n ON nspname = schemaname JOIN pg_class c ON relnamespace = n.oid AND relname = tablename
-			WHERE pubname = $1 ORDER BY 1`, []any{publication}
-	}
-	rows, _ := db.Query(ctx, query, args...)
+	// to_jsonb reads the columns that servers before version 15 lack.
+	rows, _ := db.Query(ctx, `SELECT DISTINCT c.oid, nspname, relname, relkind = 'p', to_jsonb(p)->'attnames', coalesce(to_jsonb(p)->>'rowfilter', '')
+		FROM pg_publication_tables p JOIN pg_namespace n ON nspname = schemaname JOIN pg_class c ON relnamespace = n.oid AND relname = tablename
+		WHERE pubname = $1 ORDER BY 1`, publication)
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[Table])
 }
 
-// Columns returns the columns that replication sends of a table, without their Type. It returns
-// none for a table that has been dropped.
+// Columns returns the columns that replication can send of a table, without their Type. Those that
+// it does send are in [Table.Published]. It returns none for a table that has been dropped.
 func (db DB) Columns(ctx context.Context, table uint32) ([]Column, error) {
-	rows, _ := db.Query(ctx, `SELECT attname, atttypid, atttypmod, attnotnull, coalesce(pg_get_expr(adbin, adrelid), ''),
-			coalesce((SELECT place FROM pg_index, unnest(indkey) WITH ORDINALITY k(number, place)
-				WHERE indrelid = attrelid AND indisprimary AND number = attnum AND place <= indnkeyatts), 0),
+	columns, err := db.ColumnsOf(ctx, []uint32{table})
+	return columns[table], err
+}
+
+// ColumnsOf is Columns for many tables.
+func (db DB) ColumnsOf(ctx context.Context, tables []uint32) (map[uint32][]Column, error) {
+	// From version 18 on, NOT NULL can be unvalidated, and stored generated columns can be published.
+	rows, _ := db.Query(ctx, `SELECT attrelid, attname, atttypid, atttypmod,
+			attnotnull AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'n' AND NOT convalidated AND attnum = ANY (conkey)),
+			CASE attgenerated WHEN '' THEN coalesce(pg_get_expr(adbin, adrelid), '') ELSE '' END,
+			coalesce(place, 0), NOT coalesce(indimmediate, true), attndims,
 			'::' || format_type(atttypid, atttypmod) || coalesce((SELECT format(' COLLATE %I.%I', nspname, collname)
 				FROM pg_collation c JOIN pg_namespace n ON n.oid = collnamespace WHERE c.oid = attcollation), '')
 		FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
-		WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum`, table)
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[Column])
+			LEFT JOIN LATERAL (SELECT place, indimmediate FROM pg_index, unnest(indkey) WITH ORDINALITY k(number, place)
+				WHERE indrelid = attrelid AND indisprimary AND number = attnum AND place <= indnkeyatts) pk ON true
+		WHERE attrelid = ANY ($1) AND attnum > 0 AND NOT attisdropped
+			AND (attgenerated = '' OR attgenerated = 's' AND current_setting('server_version_num')::int >= 180000)
+		ORDER BY attrelid, attnum`, tables)
+	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[tableColumn])
+	columns := map[uint32][]Column{}
+	for _, c := range found {
+		columns[c.Table] = append(columns[c.Table], c.Column)
+	}
+	return columns, err
+}
+
+type tableColumn struct {
+	Table uint32
+	Column
 }
 
 // SortKey returns the columns by which a snapshot of a table can be resumed, or nil. That takes a
@@ -105,17 +124,19 @@ func Parameters(columns []Column, indexes []int, first int) string {
 	return "(" + strings.Join(values, ", ") + ")"
 }
 
-// ResolveTypes sets the Type of each column.
-func (db DB) ResolveTypes(ctx context.Context, columns []Column) (err error) {
+// ResolveTypes sets the Type of each column of some tables.
+func (db DB) ResolveTypes(ctx context.Context, tables ...[]Column) (err error) {
 	known := map[[2]int64]*types.Type{}
-	for i, c := range columns {
-		key := [2]int64{int64(c.TypeOID), int64(c.Modifier)}
-		if known[key] == nil {
-			if known[key], err = db.resolve(ctx, c.TypeOID, c.Modifier); err != nil {
-				return err
+	for _, columns := range tables {
+		for i, c := range columns {
+			key := [2]int64{int64(c.TypeOID), int64(c.Modifier)}
+			if known[key] == nil {
+				if known[key], err = db.resolve(ctx, c.TypeOID, c.Modifier); err != nil {
+					return err
+				}
 			}
+			columns[i].Type = known[key]
 		}
-		columns[i].Type = known[key]
 	}
 	return nil
 }
@@ -124,7 +145,9 @@ func (db DB) resolve(ctx context.Context, oid uint32, modifier int32) (*types.Ty
 	t := &types.Type{Modifier: modifier}
 	var base, element uint32
 	var baseModifier int32
-	err := db.QueryRow(ctx, `SELECT typname, typbasetype, typtypmod, CASE WHEN typcategory = 'A' AND typarray = 0 THEN typelem ELSE 0 END,
+	// A composite or range type of a user can have the name of one of PostgreSQL's own.
+	err := db.QueryRow(ctx, `SELECT CASE WHEN typtype = 'b' OR typnamespace = 'pg_catalog'::regnamespace THEN typname ELSE 'record' END,
+			typbasetype, typtypmod, CASE WHEN typcategory = 'A' AND typarray = 0 THEN typelem ELSE 0 END,
 			typtype = 'e', (SELECT array_agg(enumlabel::text ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid)
 		FROM pg_type t WHERE oid = $1`, oid).Scan(&t.Name, &base, &baseModifier, &element, &t.Enum, &t.Labels)
 	switch {
@@ -135,6 +158,8 @@ func (db DB) resolve(ctx context.Context, oid uint32, modifier int32) (*types.Ty
 		return nil, err
 	case base != 0:
 		return db.resolve(ctx, base, baseModifier)
+	case t.Name == "money":
+		err = db.QueryRow(ctx, "SELECT scale(0::money::numeric)").Scan(&t.Modifier)
 	case element != 0:
 		t.Element, err = db.resolve(ctx, element, modifier)
 	}

@@ -1,6 +1,8 @@
 package event
 
 import (
+	"cmp"
+	"errors"
 	"strconv"
 	"time"
 
@@ -72,8 +74,8 @@ func field(name string, schema *connect.Schema) connect.Field {
 	return connect.Field{Name: name, Schema: schema}
 }
 
-func envelopeSchema(topic string, row *connect.Schema) *connect.Schema {
-	return &connect.Schema{Type: connect.TypeStruct, Name: topic + ".Envelope", Version: 2, Fields: []connect.Field{
+func envelopeSchema(namespace string, row *connect.Schema) *connect.Schema {
+	return &connect.Schema{Type: connect.TypeStruct, Name: namespace + ".Envelope", Version: 2, Fields: []connect.Field{
 		field("before", row), field("after", row), field("source", sourceSchema), field("transaction", transactionSchema),
 		field("op", text), field("ts_ms", optionalNumber), field("ts_us", optionalNumber), field("ts_ns", optionalNumber),
 	}}
@@ -96,10 +98,11 @@ func (t *Table) source(o Origin) *connect.Struct {
 	}}
 }
 
-func (t *Table) record(op Op, key connect.Data, before, after any, source *connect.Struct) connect.Record {
+func (t *Table) record(op Op, key connect.Data, before, after Image, source *connect.Struct) connect.Record {
 	now := time.Now()
-	envelope := &connect.Struct{Schema: t.envelope, Values: []any{before, after, source, nil, string(op), now.UnixMilli(), now.UnixMicro(), now.UnixNano()}}
-	return connect.Record{Topic: t.topic, Key: key, Value: connect.Data{Schema: t.envelope, Value: envelope}}
+	schema := cmp.Or(after.envelope, t.envelope)
+	envelope := &connect.Struct{Schema: schema, Values: []any{before.value, after.value, source, nil, string(op), now.UnixMilli(), now.UnixMicro(), now.UnixNano()}}
+	return connect.Record{Topic: t.topic, Key: key, Value: connect.Data{Schema: schema, Value: envelope}}
 }
 
 // Read returns the event for a row of a snapshot. The origins of one table differ only in Snapshot.
@@ -107,13 +110,16 @@ func (t *Table) Read(row Image, o Origin) connect.Record {
 	if t.snapshotSources[o.Snapshot] == nil {
 		t.snapshotSources[o.Snapshot] = t.source(o)
 	}
-	return t.record(Read, row.key, nil, row.value, t.snapshotSources[o.Snapshot])
+	return t.record(Read, row.key, Image{}, row, t.snapshotSources[o.Snapshot])
 }
 
 // Truncate returns the event for a truncation.
 func (t *Table) Truncate(o Origin) connect.Record {
-	return t.record(Truncate, connect.Data{}, nil, nil, t.source(o))
+	return t.record(Truncate, connect.Data{}, Image{}, Image{}, t.source(o))
 }
+
+var errDeleteWithoutKey = errors.New("the delete lacks the primary key, which is not in the table's replica identity; give the table " +
+	"REPLICA IDENTITY DEFAULT or FULL, or name the identity's columns in message.key.columns. Then delete the connector's offsets, to take a new snapshot")
 
 // Change appends the events for an insert, update or delete. An update that changes the key becomes
 // a delete and an insert, each with the other's key in a header.
@@ -129,6 +135,9 @@ func (t *Table) Change(records []connect.Record, op Op, oldRow, newRow Row, o Or
 	}
 	source := t.source(o)
 	if op == Delete {
+		if t.key != nil && !t.customKey && !t.hasKey(oldRow) {
+			return records, errDeleteWithoutKey
+		}
 		return t.deletion(records, before, source, nil), nil
 	}
 	var headers []connect.Header
@@ -136,13 +145,13 @@ func (t *Table) Change(records []connect.Record, op Op, oldRow, newRow Row, o Or
 		records = t.deletion(records, before, source, []connect.Header{{Key: "__debezium.newkey", Value: after.key}})
 		op, before, headers = Create, Image{}, []connect.Header{{Key: "__debezium.oldkey", Value: before.key}}
 	}
-	changed := t.record(op, after.key, before.value, after.value, source)
+	changed := t.record(op, after.key, before, after, source)
 	changed.Headers = t.markUnavailable(headers, newRow)
 	return append(records, changed), nil
 }
 
 func (t *Table) deletion(records []connect.Record, row Image, source *connect.Struct, headers []connect.Header) []connect.Record {
-	deleted := t.record(Delete, row.key, row.value, nil, source)
+	deleted := t.record(Delete, row.key, row, Image{}, source)
 	deleted.Headers = headers
 	if records = append(records, deleted); t.options.Tombstones {
 		records = append(records, connect.Record{Topic: t.topic, Key: row.key, Headers: headers})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/unchanged"
+	"github.com/moldau/moldau/connect/postgres/internal/types"
 )
 
 // A Row has a cell for each column of its table.
@@ -54,7 +55,7 @@ func (t *Table) keyChanged(oldRow, newRow Row) bool {
 func (t *Table) markUnavailable(headers []connect.Header, row Row) []connect.Header {
 	for _, i := range t.valued {
 		if row[i].State == Unavailable {
-			headers = append(headers, connect.Header{Key: unchanged.HeaderPrefix + t.columns[i].Name})
+			headers = append(headers, connect.Header{Key: unchanged.HeaderPrefix + t.fields[i]})
 		}
 	}
 	return headers
@@ -64,6 +65,8 @@ func (t *Table) markUnavailable(headers []connect.Header, row Row) []connect.Hea
 type Image struct {
 	key   connect.Data // zero if the table has no key, or the row lacks it
 	value any          // a struct, or nil for no row
+	// envelope is the schema that fits value. A later row can change the table's.
+	envelope *connect.Schema
 }
 
 // Image converts a row, which may be nil. The error names the column.
@@ -71,8 +74,9 @@ func (t *Table) Image(row Row) (image Image, _ error) {
 	if row == nil {
 		return image, nil
 	}
+	t.admitNulls(row)
 	value, err := t.convert(t.row, t.valued, row)
-	image.value = value
+	image.value, image.envelope = value, t.envelope
 	if err != nil || !t.hasKey(row) {
 		return image, err
 	}
@@ -81,12 +85,40 @@ func (t *Table) Image(row Row) (image Image, _ error) {
 	return image, err
 }
 
+// parse converts the text of a column for the key or for the value.
+func (t *Table) parse(i int, text string, inKey bool) (any, error) {
+	value, err := t.mappings[i].Parse(text)
+	if loss, lost := err.(*types.Loss); lost {
+		err = t.judge(i, loss, inKey)
+	}
+	if mask := t.masks[i]; mask != nil && err == nil && !inKey {
+		value = mask.apply(value, t.mappings[i].Schema, t.columns[i].Type)
+	}
+	return value, err
+}
+
+// judge returns an error unless the config allows a loss.
+func (t *Table) judge(i int, loss *types.Loss, inKey bool) error {
+	const accept = "To write it as Debezium does, set lossy.conversion.handling.mode=warn"
+	switch {
+	case loss.Chosen && !inKey:
+	case loss.Chosen && !t.options.AcceptLoss:
+		return fmt.Errorf("rows could get the same key, because %w. %s", loss, accept)
+	case !t.options.AcceptLoss:
+		return fmt.Errorf("%w. %s", loss, accept)
+	case !t.lossLogged[i]:
+		t.lossLogged[i] = true
+		t.options.Logger.Warn("values of a column are not written exactly", "table", t.String(), "column", t.columns[i].Name, "cause", loss.Error())
+	}
+	return nil
+}
+
 func (t *Table) convert(schema *connect.Schema, columns []int, row Row) (_ *connect.Struct, err error) {
 	s := connect.NewStruct(schema)
 	for field, i := range columns {
 		switch m := t.mappings[i]; {
 		case row[i].State == Present:
-			if s.Values[field], err = m.Parse(row[i].Text); err != nil {
+			if s.Values[field], err = t.parse(i, row[i].Text, schema == t.key); err != nil {
 				return nil, fmt.Errorf("column %s: %w", t.columns[i].Name, err)
 			}
 		case row[i].State == Unchanged:

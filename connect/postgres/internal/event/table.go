@@ -1,10 +1,8 @@
 package event
 
 import (
-	"cmp"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"slices"
 
 	"github.com/moldau/moldau/connect"
@@ -22,6 +20,12 @@ type Options struct {
 	IncludesColumn func(name string) bool
 	// KeyColumns returns the columns that replace the primary key of schema.table, or nil.
 	KeyColumns func(table string, columns []string) ([]string, error)
+	// AsText reports whether a column is left as PostgreSQL's text, and Mask returns its mask, or nil.
+	AsText func(name string) bool
+	Mask   func(name string) *Mask
+	Naming Naming
+	// AcceptLoss has a value that its field cannot hold exactly logged, where it would be an error.
+	AcceptLoss bool
 	Logger     *slog.Logger
 }
 
@@ -36,34 +40,41 @@ type Table struct {
 	columns      []catalog.Column
 
 	mappings           []*types.Mapping // by column; nil for one that is in neither key nor value
+	fields             []string         // by column
+	masks              []*Mask          // by column
+	lossLogged         []bool           // by column
 	keyed, valued      []int            // the columns of the key and of the value
-	key, row, envelope *connect.Schema  // key is nil if the table has none
+	customKey          bool
+	key, row, envelope *connect.Schema // key is nil if the table has none
 	snapshotSources    map[Marker]*connect.Struct
 }
 
-var illegalInTopic = regexp.MustCompile(`[^a-zA-Z0-9._-]`)
-
 // NewTable returns a table whose rows have the given columns.
 func NewTable(o *Options, schema, name string, columns []catalog.Column) (*Table, error) {
-	t := &Table{options: o, schema: schema, name: name, columns: slices.Clone(columns), mappings: make([]*types.Mapping, len(columns)),
-		topic: illegalInTopic.ReplaceAllString(o.Prefix+"."+schema+"."+name, "_"), snapshotSources: map[Marker]*connect.Struct{}}
+	t := &Table{
+		options: o, schema: schema, name: name, topic: o.Topic(schema, name), columns: slices.Clone(columns),
+		mappings: make([]*types.Mapping, len(columns)), masks: make([]*Mask, len(columns)), lossLogged: make([]bool, len(columns)),
+		snapshotSources: map[Marker]*connect.Struct{},
+	}
+	if len(t.topic) > topicLengthMax {
+		return nil, fmt.Errorf("the topic of table %s would have %d characters, and %d are allowed; shorten topic.prefix or the table's name, or exclude the table",
+			t, len(t.topic), topicLengthMax)
+	}
 	if err := t.findKey(); err != nil {
 		return nil, err
 	}
-	for i, c := range columns {
-		included, keyed := o.IncludesColumn(t.String()+"."+c.Name), slices.Contains(t.keyed, i)
-		if !included && !keyed {
-			continue
-		}
-		switch t.mapColumn(i); {
-		case t.mappings[i] == nil && keyed:
-			return nil, fmt.Errorf("key column %s.%s has type %s, which has no mapping; set include.unknown.datatypes=true", t, c.Name, c.Type.Name)
-		case t.mappings[i] == nil:
-			o.Logger.Warn("a column is left out, because its type has no mapping; set include.unknown.datatypes=true to get its text",
-				"table", t.String(), "column", c.Name, "type", c.Type.Name)
-		case included:
+	for i := range columns {
+		included := o.IncludesColumn(t.qualified(i))
+		if included {
 			t.valued = append(t.valued, i)
+			t.masks[i] = o.Mask(t.qualified(i))
 		}
+		if included || slices.Contains(t.keyed, i) {
+			t.mapColumn(i)
+		}
+	}
+	if err := t.nameFields(); err != nil {
+		return nil, err
 	}
 	t.buildSchemas()
 	return t, nil
@@ -71,40 +82,28 @@ func NewTable(o *Options, schema, name string, columns []catalog.Column) (*Table
 
 func (t *Table) String() string { return t.schema + "." + t.name }
 
-// KeyColumns returns the places of the key's columns in a row.
-func (t *Table) KeyColumns() []int { return t.keyed }
-
-func (t *Table) findKey() error {
-	var names []string
-	for i, c := range t.columns {
-		if names = append(names, c.Name); c.Key > 0 {
-			t.keyed = append(t.keyed, i)
-		}
-	}
-	slices.SortFunc(t.keyed, func(a, b int) int { return cmp.Compare(t.columns[a].Key, t.columns[b].Key) })
-	custom, err := t.options.KeyColumns(t.String(), names)
-	if custom != nil {
-		t.keyed = catalog.Indexes(t.columns, custom)
-	}
-	return err
-}
+func (t *Table) qualified(column int) string { return t.String() + "." + t.columns[column].Name }
 
 // mapColumn gives no default to an optional field, because converters would write it in place of NULL.
 func (t *Table) mapColumn(i int) {
 	c := t.columns[i]
 	m := t.options.Types.Map(c.Type)
-	if t.mappings[i] = m; m != nil {
-		if m.Schema.Optional = !c.NotNull; c.NotNull {
-			m.Schema.Default = m.Default(c.Default)
-		}
+	if t.options.AsText(t.qualified(i)) || t.masks[i].hides() || c.Dimensions > 1 && m.Schema.Type == connect.TypeArray {
+		m = t.options.Types.Text()
 	}
+	m.Schema.Optional = !c.NotNull || m.Schema.Optional && c.Key == 0
+	if !m.Schema.Optional && !t.masks[i].hides() {
+		m.Schema.Default = m.Default(c.Default)
+	}
+	t.mappings[i] = m
 }
 
 func (t *Table) buildSchemas() {
+	namespace := t.options.namespace(t.schema, t.name)
 	structOf := func(name string, columns []int) *connect.Schema {
-		s := &connect.Schema{Type: connect.TypeStruct, Name: t.topic + "." + name}
+		s := &connect.Schema{Type: connect.TypeStruct, Name: namespace + "." + name}
 		for _, i := range columns {
-			s.Fields = append(s.Fields, connect.Field{Name: t.columns[i].Name, Schema: t.mappings[i].Schema})
+			s.Fields = append(s.Fields, connect.Field{Name: t.fields[i], Schema: t.mappings[i].Schema})
 		}
 		return s
 	}
@@ -113,7 +112,7 @@ func (t *Table) buildSchemas() {
 	}
 	t.row = structOf("Value", t.valued)
 	t.row.Optional = true
-	t.envelope = envelopeSchema(t.topic, t.row)
+	t.envelope = envelopeSchema(namespace, t.row)
 }
 
 // admitNulls makes the fields optional that have no value in the rows. The catalog says NOT NULL as

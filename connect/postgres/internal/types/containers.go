@@ -27,13 +27,17 @@ func (o *Options) array(of *Type) *Mapping {
 				return nil, err
 			}
 			if len(array.Dims) > 1 {
-				return nil, errors.New("the array has several dimensions, but its schema has one; add the column to column.exclude.list")
+				return nil, errors.New("the array has several dimensions, but its schema has one; " + asText)
 			}
 			elements := make([]any, len(array.Elements))
 			for i, e := range array.Elements {
-				if e.Valid && err == nil {
-					elements[i], err = element.Parse(e.String)
+				if e.Valid {
+					value, elementErr := element.Parse(e.String)
+					elements[i], err = value, worse(err, elementErr)
 				}
+			}
+			if len(array.Dims) == 1 && array.Dims[0].LowerBound != 1 {
+				err = worse(err, lossOfBounds)
 			}
 			return elements, err
 		}}

@@ -29,7 +29,7 @@ func (o *Options) number(t *Type) *Mapping {
 	case "numeric":
 		return o.numeric(t.Modifier)
 	case "money":
-		return o.money()
+		return o.money(int(t.Modifier))
 	case "bit", "varbit":
 		return o.bits(t)
 	}
@@ -62,7 +62,7 @@ func (o *Options) numeric(modifier int32) *Mapping {
 	}
 	switch {
 	case o.Decimal == "double":
-		return float[float64](connect.TypeFloat64, 64)
+		return &Mapping{Schema: &connect.Schema{Type: connect.TypeFloat64}, Zero: float64(0), Parse: parseDouble}
 	case o.Decimal == "string":
 		m := o.text("")
 		m.Zero = connect.Decimal{Scale: scale}.String()
@@ -79,6 +79,20 @@ func (o *Options) numeric(modifier int32) *Mapping {
 	m := decimal(scale)
 	m.Schema.Parameters["connect.decimal.precision"] = strconv.Itoa(precision)
 	return m
+}
+
+// exactDigits is the number of decimal digits that every double keeps.
+const exactDigits = 15
+
+func parseDouble(text string) (any, error) {
+	f, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return nil, fmt.Errorf("a double cannot hold %.20s...; set decimal.handling.mode to precise or string", text)
+	}
+	if strings.Contains(text, ".") {
+		text = strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
+	}
+	return lossy(f, len(text) > exactDigits && text != strconv.FormatFloat(f, 'f', -1, 64), lossOfDigits)
 }
 
 var specialNumbers = map[string]string{"NaN": "NAN", "Infinity": "POSITIVE_INFINITY", "-Infinity": "NEGATIVE_INFINITY"}
@@ -120,13 +134,16 @@ func variableScale() *Mapping {
 }
 
 // money reads only the digits and the sign, because the rest depends on the server's locale.
-func (o *Options) money() *Mapping {
+func (o *Options) money(serverScale int) *Mapping {
 	m := o.numeric(-1)
 	if o.Decimal == "precise" {
 		m = decimal(o.MoneyScale)
 	}
 	parse := m.Parse
 	m.Parse = func(text string) (any, error) {
+		if serverScale >= 0 && serverScale != o.MoneyScale {
+			return nil, fmt.Errorf("the server's money has %d digits after the point; set money.fraction.digits=%[1]d", serverScale)
+		}
 		d, err := parseDecimal(strings.Map(func(r rune) rune {
 			if r < '0' || r > '9' {
 				return -1
@@ -144,11 +161,14 @@ func (o *Options) money() *Mapping {
 	return m
 }
 
-// bits maps a string of bits to the little-endian bytes of the number that it spells.
+// bits maps a string of bits to the little-endian bytes of the number that it spells. A reader pads
+// that number to the schema's length or, without one, takes its digits as they are.
 func (o *Options) bits(t *Type) *Mapping {
 	length := int(t.Modifier)
 	if length == 1 {
-		return boolean("1")
+		m := boolean("1")
+		m.Parse = func(text string) (any, error) { return lossy(text == "1", text == "", lossOfLength) }
+		return m
 	} else if length < 0 {
 		length = math.MaxInt32
 	}
@@ -161,6 +181,10 @@ func (o *Options) bits(t *Type) *Mapping {
 		}
 		b := append([]byte{}, n.Bytes()...)
 		slices.Reverse(b)
-		return b, nil
+		read := length
+		if t.Modifier < 0 {
+			read = max(n.BitLen(), 1)
+		}
+		return lossy(b, len(text) != read, lossOfLength)
 	}}
 }

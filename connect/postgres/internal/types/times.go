@@ -1,9 +1,11 @@
 package types
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +20,8 @@ const (
 	microsPerDay  = secondsPerDay * 1e6
 	// microsPerMonth is a twelfth of 365.25 days.
 	microsPerMonth = microsPerDay * 365.25 / 12
+	// driverInfinity is the count that PostgreSQL's JDBC driver has for an infinite timestamp.
+	driverInfinity = 9223372036825200000
 )
 
 var epoch = time.Unix(0, 0).UTC()
@@ -33,22 +37,25 @@ func infinity[T any](modifier pgtype.InfinityModifier, least, finite, greatest T
 	return finite
 }
 
-// scanned returns a Parse function for a type that pgx can read.
-func scanned[T any, P interface {
-	*T
-	Scan(any) error
-}](convert func(T) any) func(string) (any, error) {
+// scanned returns a Parse function for a type that pgx can read, and whose conversion is exact.
+func scanned[T any, P scanner[T]](convert func(T) any) func(string) (any, error) {
+	return checked[T, P](func(value T) (any, error) { return convert(value), nil })
+}
+
+// checked is scanned for a conversion that can fail, or lose something.
+func checked[T any, P scanner[T]](convert func(T) (any, error)) func(string) (any, error) {
 	return func(text string) (any, error) {
 		var value T
 		if err := P(&value).Scan(text); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w; %s", err, asText)
 		}
-		converted := convert(value)
-		if err, failed := converted.(error); failed {
-			return nil, err
-		}
-		return converted, nil
+		return convert(value)
 	}
+}
+
+type scanner[T any] interface {
+	*T
+	Scan(any) error
 }
 
 func (o *Options) temporal(t *Type) *Mapping {
@@ -83,7 +90,9 @@ func (o *Options) date() *Mapping {
 func (o *Options) timeOfDay(millis bool) *Mapping {
 	switch {
 	case o.Time == "connect":
-		return &Mapping{Schema: connect.TimeSchema(), Zero: epoch, Parse: scanned(func(t pgtype.Time) any { return time.UnixMilli(t.Microseconds / 1000).UTC() })}
+		return &Mapping{Schema: connect.TimeSchema(), Zero: epoch, Parse: checked(func(t pgtype.Time) (any, error) {
+			return lossy(time.UnixMilli(t.Microseconds/1000).UTC(), t.Microseconds%1000 != 0, lossOfMicros)
+		})}
 	case o.Time == "adaptive" && millis:
 		return &Mapping{Schema: named(connect.TypeInt32, "time.Time"), Zero: int32(0), Parse: scanned(func(t pgtype.Time) any { return int32(t.Microseconds / 1000) })}
 	}
@@ -93,19 +102,21 @@ func (o *Options) timeOfDay(millis bool) *Mapping {
 func (o *Options) timestamp(millis bool) *Mapping {
 	// The infinities in milliseconds are those of PostgreSQL's JDBC driver.
 	inMillis := func(t pgtype.Timestamp) int64 {
-		return infinity(t.InfinityModifier, -9223372036832400000, t.Time.UnixMilli(), 9223372036825200000)
+		return infinity(t.InfinityModifier, -9223372036832400000, t.Time.UnixMilli(), driverInfinity)
 	}
 	switch {
 	case o.Time == "connect":
-		return &Mapping{Schema: connect.TimestampSchema(), Zero: epoch, Parse: scanned(func(t pgtype.Timestamp) any { return time.UnixMilli(inMillis(t)).UTC() })}
+		return &Mapping{Schema: connect.TimestampSchema(), Zero: epoch, Parse: checked(func(t pgtype.Timestamp) (any, error) {
+			return lossy(time.UnixMilli(inMillis(t)).UTC(), t.Time.Nanosecond()%1e6 != 0, lossOfMicros)
+		})}
 	case millis:
 		return &Mapping{Schema: named(connect.TypeInt64, "time.Timestamp"), Zero: int64(0), Parse: scanned(func(t pgtype.Timestamp) any { return inMillis(t) })}
 	}
-	return &Mapping{Schema: named(connect.TypeInt64, "time.MicroTimestamp"), Zero: int64(0), Parse: scanned(func(t pgtype.Timestamp) any {
-		if t.Time.After(time.UnixMicro(math.MaxInt64)) {
-			return errors.New("the timestamp is too late to count in microseconds; set time.precision.mode=connect")
+	return &Mapping{Schema: named(connect.TypeInt64, "time.MicroTimestamp"), Zero: int64(0), Parse: checked(func(t pgtype.Timestamp) (any, error) {
+		if !t.Time.Before(time.UnixMicro(driverInfinity)) {
+			return nil, errors.New("the timestamp is too late to count in microseconds; set time.precision.mode=connect, or " + asText)
 		}
-		return infinity(t.InfinityModifier, math.MinInt64, t.Time.UnixMicro(), math.MaxInt64)
+		return infinity(t.InfinityModifier, math.MinInt64, t.Time.UnixMicro(), math.MaxInt64), nil
 	})}
 }
 
@@ -117,30 +128,51 @@ func zonedTimestamp() *Mapping {
 		})}
 }
 
-// parseZonedTime converts a time such as 13:14:15.5+05:30 to UTC.
+var zonedTime = regexp.MustCompile(`^(\d\d:\d\d:\d\d(?:\.\d+)?)([+-]\d\d)((?::\d\d){0,2})$`)
+
+// parseZonedTime writes a time such as 13:14:15.5+02 as ISO 8601 does. It keeps the offset, because
+// to PostgreSQL the same moment with another offset is another value.
 func parseZonedTime(text string) (any, error) {
-	if rest, ok := strings.CutPrefix(text, "24:"); ok {
-		text = "00:" + rest
+	match := zonedTime.FindStringSubmatch(text)
+	if match == nil {
+		return nil, fmt.Errorf("%.30q is not a time with a zone", text)
 	}
-	for _, zone := range []string{"-07", "-07:00", "-07:00:00"} {
-		if t, err := time.Parse("15:04:05"+zone, text); err == nil {
-			return t.UTC().Format("15:04:05.999999Z"), nil
-		}
+	clock, hours, rest := match[1], match[2], match[3]
+	if hours == "+00" && rest == "" {
+		return clock + "Z", nil
 	}
-	return nil, fmt.Errorf("%.30q is not a time with a zone", text)
+	return clock + hours + cmp.Or(rest, ":00"), nil
 }
 
 func (o *Options) interval() *Mapping {
+	m := &Mapping{Schema: named(connect.TypeInt64, "time.MicroDuration"), Zero: int64(0)}
+	finite := checked(intervalMicros)
 	if o.Interval == "string" {
-		return &Mapping{Schema: named(connect.TypeString, "time.Interval"), Zero: "P0Y0M0DT0H0M0S", Parse: scanned(func(i pgtype.Interval) any {
-			return fmt.Sprintf("P%dY%dM%dDT%dH%dM%sS", i.Months/12, i.Months%12, i.Days, i.Microseconds/3600e6, i.Microseconds/60e6%60,
-				strconv.FormatFloat(float64(i.Microseconds%60e6)/1e6, 'f', -1, 64))
-		})}
+		m = &Mapping{Schema: named(connect.TypeString, "time.Interval"), Zero: "P0Y0M0DT0H0M0S"}
+		finite = scanned(intervalText)
 	}
-	return &Mapping{Schema: named(connect.TypeInt64, "time.MicroDuration"), Zero: int64(0), Parse: scanned(func(i pgtype.Interval) any {
-		if math.Abs(float64(i.Months)*microsPerMonth+float64(i.Days)*microsPerDay+float64(i.Microseconds)) >= math.MaxInt64 {
-			return errors.New("the interval is too long to count in microseconds; set interval.handling.mode=string")
+	m.Parse = func(text string) (any, error) {
+		switch {
+		case !strings.HasSuffix(text, "infinity"):
+			return finite(text)
+		case o.Interval == "string":
+			return text, nil
 		}
-		return int64(i.Months)*microsPerMonth + int64(i.Days)*microsPerDay + i.Microseconds
-	})}
+		return nil, errLongInterval
+	}
+	return m
+}
+
+var errLongInterval = errors.New("the interval is too long to count in microseconds; set interval.handling.mode=string")
+
+func intervalMicros(i pgtype.Interval) (any, error) {
+	if math.Abs(float64(i.Months)*microsPerMonth+float64(i.Days)*microsPerDay+float64(i.Microseconds)) >= math.MaxInt64 {
+		return nil, errLongInterval
+	}
+	return lossy(int64(i.Months)*microsPerMonth+int64(i.Days)*microsPerDay+i.Microseconds, i.Months != 0, lossOfMonths)
+}
+
+func intervalText(i pgtype.Interval) any {
+	return fmt.Sprintf("P%dY%dM%dDT%dH%dM%sS", i.Months/12, i.Months%12, i.Days, i.Microseconds/3600e6, i.Microseconds/60e6%60,
+		strconv.FormatFloat(float64(i.Microseconds%60e6)/1e6, 'f', -1, 64))
 }

@@ -12,11 +12,21 @@ import (
 
 // A Type is the type of a column. A domain is described by its base type.
 type Type struct {
-	Name     string // as in pg_type
-	Modifier int32  // as in pg_attribute; -1 if there is none
-	Element  *Type  // of an array
+	Name string // as in pg_type
+	// Modifier is as in pg_attribute, or -1 if there is none. That of money is the server's number of
+	// digits after the point.
+	Modifier int32
+	Element  *Type // of an array
 	Enum     bool
 	Labels   []string
+}
+
+// Characters returns the declared length of a character type, or 0.
+func (t *Type) Characters() int {
+	if t.Name != "varchar" && t.Name != "bpchar" || t.Modifier < 0 {
+		return 0
+	}
+	return int(t.Modifier) - 4
 }
 
 // Options hold the settings that choose between mappings, with Debezium's values.
@@ -30,9 +40,11 @@ type Options struct {
 
 // A Mapping converts the values of one column. It is not safe for concurrent use.
 type Mapping struct {
-	// Schema is not optional, and may be changed until it is used.
+	// Schema may be changed until it is used. It is optional only for a type that Debezium leaves out,
+	// so that the field can join the schema of a topic that lacked it.
 	Schema *connect.Schema
-	Parse  func(text string) (any, error)
+	// Parse can return a value together with a [Loss].
+	Parse func(text string) (any, error)
 	// Zero fills a required field whose value PostgreSQL does not send.
 	Zero any
 	// Placeholder is nil if the type cannot hold one.
@@ -41,14 +53,30 @@ type Mapping struct {
 	computed any
 }
 
-// Map returns the mapping of a type, or nil if its columns are left out.
+// Map returns the mapping of a type. One that Debezium does not know is text.
 func (o *Options) Map(t *Type) *Mapping {
 	m := o.known(t)
-	if m == nil && o.IncludeUnknown {
+	switch {
+	case m != nil:
+	case o.IncludeUnknown:
 		m = o.binary(func(text string) ([]byte, error) { return []byte(text), nil })
+	case t.Element != nil && t.Element.Name != "box": // boxes are separated by semicolons
+		m = o.array(&Type{Name: "text"})
+		m.Schema.Optional = true
+	default:
+		m = o.text("")
+		m.Schema.Optional = true
 	}
-	// An empty placeholder looks like data, and converters replace the bytes of one that is not text.
-	if m != nil && (o.Placeholder == "" || !utf8.ValidString(o.Placeholder) && m.Schema.Type != connect.TypeBytes) {
+	return o.checkPlaceholder(m)
+}
+
+// Text returns the mapping that leaves a value of any type as PostgreSQL writes it.
+func (o *Options) Text() *Mapping { return o.checkPlaceholder(o.text("")) }
+
+// checkPlaceholder removes a placeholder that is empty, and so looks like data, or that is not text,
+// so that converters would replace its bytes.
+func (o *Options) checkPlaceholder(m *Mapping) *Mapping {
+	if o.Placeholder == "" || !utf8.ValidString(o.Placeholder) && m.Schema.Type != connect.TypeBytes {
 		m.Placeholder = nil
 	}
 	return m
@@ -138,7 +166,7 @@ func (m *Mapping) Default(expression string) any {
 		return m.Zero
 	}
 	value, err := m.Parse(strings.ReplaceAll(strings.Join(match[1:], ""), "''", "'"))
-	if err != nil {
+	if err != nil && !IsLoss(err) {
 		return nil
 	}
 	return value
