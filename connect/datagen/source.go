@@ -77,9 +77,13 @@ type lane struct {
 }
 
 func newSource(_ context.Context, task *connect.SourceTask) (connect.Source, error) {
-	cfg := task.Config
+	return openSource(task, kinds[task.Config["kind"]], task.Config)
+}
+
+// openSource takes the settings of [Source], other than kind, from cfg.
+func openSource(task *connect.SourceTask, records kind, cfg connect.Config) (connect.Source, error) {
 	s := &source{
-		topic: cfg["topic"], kind: kinds[cfg["kind"]], seed: uint64(cfg.Int64("seed")), limit: cfg.Int64("limit"),
+		topic: cfg["topic"], kind: records, seed: uint64(cfg.Int64("seed")), limit: cfg.Int64("limit"),
 		partitions: cfg.Int64("source.partitions"), batchSize: cfg.Int("batch.size"), credit: 1, checked: time.Now(),
 	}
 	if s.limit == 0 {

@@ -16,6 +16,7 @@ import (
 // BuiltinConnectors returns the connectors that the moldau binary's workers have.
 func BuiltinConnectors() []connect.Plugin {
 	return []connect.Plugin{
+		datagen.Quickstart,
 		datagen.Source,
 		file.Sink,
 		file.Source,
