@@ -19,6 +19,7 @@ var Sink = connect.Plugin{
 	Aliases:  []string{"io.confluent.connect.hdfs3.Hdfs3SinkConnector"},
 	Doc:      "Writes each record exactly once to Parquet, Avro or JSON files in HDFS, in directories by time or by field.",
 	Settings: settings,
+	Ignored:  append(httpsink.Ignored(unsupported, filesink.Tuning...), "logs.dir", "hadoop.home", "kerberos.ticket.renew.period.ms"),
 	NewSink:  newSink,
 	Validate: validate,
 }

@@ -21,11 +21,16 @@ var Source = connect.Plugin{
 	Aliases:        []string{javaPackage + "MirrorSourceConnector", "Mirror"},
 	Doc:            "Copies topics, their configs and the offsets of consumer groups from another Kafka cluster.",
 	Settings:       slices.Concat(clients.Prefixed(sourcePrefix, sourceSettings()), ownSettings, workerDefaults),
+	Ignored:        ignored,
 	NewSource:      newTask,
 	ExactlyOnce:    true,
 	Validate:       validate,
 	ValidateOffset: validateOffset,
 }
+
+// ignored lists the settings of MirrorMaker 2 for what the worker or the mirror does in its own way.
+var ignored = []string{"target.cluster.bootstrap.servers", "target.cluster.security.protocol", "offset-syncs.topic.*", "offset.lag.max",
+	"checkpoints.topic.replication.factor", "heartbeats.topic.replication.factor", "refresh.groups.interval.seconds", "admin.timeout.ms", "consumer.poll.timeout.ms"}
 
 const (
 	sourcePrefix   = "source.cluster."

@@ -16,6 +16,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/filesink"
 	"github.com/moldau/moldau/connect/internal/httpsink"
 )
 
@@ -47,6 +48,10 @@ var unsupportedClient = []httpsink.Unsupported{
 	{Name: "s3.sse.customer.key", Advice: "use keys that S3 or KMS manages"},
 	{Name: "s3.wan.mode", Harmless: []string{"false"}, Advice: "for transfer acceleration, set store.url"},
 }
+
+// tuning lists the settings of Confluent's S3 connectors that need no effect.
+var tuning = slices.Concat(filesink.Tuning, []string{"s3.part.size", "s3.part.retries", "s3.retry.backoff.ms", "s3.http.send.expect.continue",
+	"s3.elastic.buffer.*", "s3.compression.level", "s3.send.digest"})
 
 // A bucket is a client for one bucket.
 type bucket struct {

@@ -15,6 +15,7 @@ var Sink = connect.Plugin{
 	Class:    "io.confluent.connect.s3.S3SinkConnector",
 	Doc:      "Writes each record exactly once to Parquet, Avro or JSON files in an S3 bucket, in directories by time or by field.",
 	Settings: sinkSettings,
+	Ignored:  httpsink.Ignored(unsupportedSink, tuning...),
 	NewSink:  newSink,
 	Validate: validateSink,
 }

@@ -19,6 +19,7 @@ var Source = connect.Plugin{
 	Class:          "io.confluent.connect.s3.source.S3SourceConnector",
 	Doc:            "Restores topics from the files of the S3 sink, or loads other Parquet, Avro or JSON files from a bucket.",
 	Settings:       sourceSettings,
+	Ignored:        httpsink.Ignored(unsupportedSource, tuning...),
 	NewSource:      newSource,
 	Validate:       validateSource,
 	ValidateOffset: func(_ connect.Config, o connect.SourceOffset) error { _, err := parsePosition(o.Offset); return err },

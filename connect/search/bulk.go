@@ -56,7 +56,8 @@ func (s *sink) settle(ctx context.Context, records []connect.Record, results []r
 		case postponed:
 			again, cause = append(again, a), res.err(a)
 		case malformed:
-			if err := s.reject(ctx, &records[a.record], res.err(a), s.task.Config["behavior.on.malformed.documents"] != "fail"); err != nil {
+			behavior := s.task.Config["behavior.on.malformed.documents"]
+			if err := s.reject(ctx, &records[a.record], res.err(a), behavior == "warn" || behavior == "ignore"); err != nil {
 				return err
 			}
 		case failed:

@@ -18,6 +18,8 @@ var Sink = connect.Plugin{
 	Aliases:  []string{"io.aiven.kafka.connect.opensearch.OpensearchSinkConnector"},
 	Doc:      "Writes records as documents to OpenSearch or Elasticsearch, so that an index holds the last value of each key of a topic.",
 	Settings: settings,
+	Ignored: httpsink.Ignored(unsupported, "type.name", "linger.ms", "flush.timeout.ms", "flush.synchronously", "max.buffered.records",
+		"max.in.flight.requests", "max.connection.idle.time.ms", "connection.compression", "auto.create.indices.at.start", "log.sensitive.data"),
 	NewSink:  newSink,
 	Validate: validate,
 }
@@ -47,8 +49,8 @@ var settings = slices.Concat(connect.Settings{
 		Doc: "Unless it is `DISABLED`, validation requires the indexes or aliases of those pairs to exist."},
 	{Name: "behavior.on.null.values", OneOf: []string{"fail", "delete", "ignore"}, Default: "fail",
 		Doc: "Whether a tombstone is handled as `errors.tolerance` says, deletes its document, or is skipped."},
-	{Name: "behavior.on.malformed.documents", OneOf: []string{"fail", "warn", "ignore"}, Default: "fail",
-		Doc: "With `warn` or `ignore`, a document that the server rejects is logged and left out even if `errors.tolerance` is `none`."},
+	{Name: "behavior.on.malformed.documents", OneOf: []string{"fail", "report", "warn", "ignore"}, Default: "fail",
+		Doc: "With `warn` or `ignore`, a document that the server rejects is logged and left out even if `errors.tolerance` is `none`. `report` is the same as `fail`."},
 	{Name: "drop.invalid.message", Type: connect.SettingBoolean, Default: "false", Doc: "The same for a record that cannot be made into a document."},
 }, httpsink.BackoffSettings)
 

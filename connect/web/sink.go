@@ -14,8 +14,9 @@ import (
 // sink sends within Put, one request at a time, and so has nothing to flush.
 type sink struct {
 	*endpoint
-	task    *connect.SinkTask
-	backoff *httpsink.Backoff
+	task     *connect.SinkTask
+	backoff  *httpsink.Backoff
+	reporter *reporter
 
 	// These outlast a Put that returns a retriable error, so that the next, which has the same records,
 	// neither sends nor rejects one of them again.
@@ -40,10 +41,17 @@ func newSink(_ context.Context, task *connect.SinkTask) (connect.Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &sink{endpoint: e, task: task, backoff: httpsink.NewBackoff(task.Config)}, nil
+	reporter, err := newReporter(&task.Connector)
+	if err != nil {
+		return nil, err
+	}
+	return &sink{endpoint: e, task: task, backoff: httpsink.NewBackoff(task.Config), reporter: reporter}, nil
 }
 
 func (s *sink) Put(ctx context.Context, records []connect.Record) (err error) {
+	if err := s.reporter.prepare(ctx); err != nil {
+		return err
+	}
 	if !s.prepared {
 		s.prepare(records)
 	}
@@ -117,8 +125,9 @@ func (s *sink) send(ctx context.Context, records []connect.Record) error {
 		return s.backoff.Failed(err, 0)
 	case resp.OK(), method == http.MethodDelete && (resp.Status == http.StatusNotFound || resp.Status == http.StatusGone):
 		s.backoff.Progressed()
+		sent := s.pending[:n]
 		s.pending = s.pending[n:]
-		return nil
+		return s.reporter.report(ctx, delivered, resp, records, sent)
 	case slices.ContainsFunc(s.retried, func(r [2]int) bool { return r[0] <= resp.Status && resp.Status <= r[1] }):
 		return s.backoff.Failed(resp.Err(), resp.RetryAfter)
 	case resp.Status < http.StatusBadRequest:
@@ -131,6 +140,9 @@ func (s *sink) send(ctx context.Context, records []connect.Record) error {
 	}
 	s.backoff.Progressed()
 	s.limit = s.task.Config.Int("batch.max.size")
+	if err := s.reporter.report(ctx, refused, resp, records, s.pending[:1]); err != nil {
+		return err
+	}
 	return s.rejectFirst(ctx, records, resp.Err())
 }
 
@@ -159,5 +171,6 @@ func (s *sink) Flush(context.Context) error { return nil }
 
 func (s *sink) Close() error {
 	s.client.Close()
+	s.reporter.close()
 	return nil
 }

@@ -21,6 +21,7 @@ var Sink = connect.Plugin{
 	Class:    "io.confluent.connect.http.HttpSinkConnector",
 	Doc:      "Sends the values of records to an HTTP server, singly or in batches, in order and at least once.",
 	Settings: sinkSettings,
+	Ignored:  httpsink.Ignored(unsupported, "reporter.bootstrap.servers", "retry.backoff.policy", "ssl.enabled"),
 	NewSink:  newSink,
 	Validate: func(_ context.Context, c *connect.Connector) error {
 		_, err := newEndpoint(c)
@@ -59,13 +60,11 @@ var sinkSettings = slices.Concat(connect.Settings{
 	{Name: "http.request.timeout.ms", Type: connect.SettingInt, Default: "30000", Check: connect.AtLeast(1), Doc: "How long a request may take."},
 	{Name: "consumer.override.max.poll.records", Type: connect.SettingInt, Default: "500", Check: connect.AtLeast(1),
 		Doc: "The most records that are read at once. All are sent before the task commits or joins a rebalance, so lower it for a slow server."},
-}, httpsink.BackoffSettings)
+}, delivered.settings("accepts"), refused.settings("rejects"), httpsink.BackoffSettings)
 
 // unsupported has the settings of Confluent's connector that do more than tune.
 var unsupported = slices.Concat(httpsink.UnsupportedTLS("https."), []httpsink.Unsupported{
 	{Name: "behavior.on.error", Harmless: []string{"fail"}, Advice: useDeadLetters},
-	{Name: "reporter.error.topic.name", Advice: useDeadLetters},
-	{Name: "reporter.result.topic.name", Advice: "responses are not written to a topic"},
 	{Name: "batch.key.pattern", Advice: "a batch has consecutive records with the same URL"},
 	{Name: "regex.patterns", Advice: "change values with transforms"},
 	{Name: "regex.replacements", Advice: "change values with transforms"},
@@ -99,7 +98,8 @@ func newEndpoint(c *connect.Connector) (*endpoint, error) {
 		Header: header, TrustSetting: trustSetting, ResponseBytesMax: responseBytesMax,
 		ConnectTimeout: cfg.Millis("http.connect.timeout.ms"), RequestTimeout: cfg.Millis("http.request.timeout.ms"),
 	})
-	err := errors.Join(httpsink.CheckUnsupported(cfg, sinkSettings, unsupported), urlErr, formatErr, retriedErr, headerErr, clientErr)
+	err := errors.Join(httpsink.CheckUnsupported(cfg, sinkSettings, unsupported), urlErr, formatErr, retriedErr, headerErr, clientErr,
+		delivered.check(cfg), refused.check(cfg))
 	return &endpoint{client, url, format, retried}, err
 }
 

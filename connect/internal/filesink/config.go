@@ -75,6 +75,9 @@ var Unsupported = slices.Concat(UnsupportedNames, []httpsink.Unsupported{
 	{Name: "report.null.values.to.dlq", Harmless: []string{"false"}, Advice: "for dead letters, set behavior.on.null.values=fail and errors.tolerance=all"},
 })
 
+// Tuning lists the settings of Confluent's storage connectors that change nothing in the files here.
+var Tuning = []string{"locale", "storage.class", "schema.generator.class", "schemas.cache.config", "schema.cache.size", "retry.backoff.ms", "shutdown.timeout.ms"}
+
 // A Config is what a sink makes of its settings.
 type Config struct {
 	// LastOffsets puts the offset of a file's last record in its name too.

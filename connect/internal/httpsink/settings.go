@@ -37,6 +37,18 @@ func UnsupportedTLS(prefix string) []Unsupported {
 	}
 }
 
+// Ignored returns the settings of a Java connector that need no effect here: those that only tune,
+// those of Confluent's licence, and those of table, which are accepted only with a harmless value.
+func Ignored(table []Unsupported, tuning ...string) []string {
+	names := append([]string{"confluent.license*", "confluent.topic*"}, tuning...)
+	for _, u := range table {
+		if u.Harmless != nil {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}
+
 // CheckUnsupported returns an error for each entry of cfg that is not one of own, and whose first
 // match in table does not allow its value.
 func CheckUnsupported(cfg connect.Config, own connect.Settings, table []Unsupported) error {
