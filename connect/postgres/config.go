@@ -16,12 +16,13 @@ import (
 
 // load checks that the settings fit together, and returns what a task runs with.
 func load(c *connect.Connector) (*capture.Config, error) {
+	c, formerErr := withCurrentNames(c)
 	cfg := c.Config
 	schemas, schemasErr := filter(cfg, "schema")
 	tables, tablesErr := filter(cfg, "table")
 	events, eventsErr := eventOptions(c)
 	ways, tlsErr := loadTLS(c)
-	if err := errors.Join(refuseUnsupported(cfg), schemasErr, tablesErr, eventsErr, tlsErr); err != nil {
+	if err := errors.Join(formerErr, refuseUnsupported(cfg), schemasErr, tablesErr, eventsErr, tlsErr); err != nil {
 		return nil, err
 	}
 	identities, _ := parseIdentities(cfg["replica.identity.autoset.values"]) // the setting's Check has parsed it

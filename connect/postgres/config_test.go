@@ -37,7 +37,7 @@ func TestInvalidConfigNamesTheSetting(t *testing.T) {
 		{"database.sslkey", "config_test.go"},
 		{"topic.prefix", "a b"},
 		{"slot.name", "a; DROP"},
-		{"plugin.name", "decoderbufs"},
+		{"plugin.name", "test_decoding"},
 		{"snapshot.mode", "when_needed"},
 		{"skipped.operations", "c,x"},
 		{"table.include.list", "a)|(b"},
@@ -52,7 +52,9 @@ func TestInvalidConfigNamesTheSetting(t *testing.T) {
 		{"provide.transaction.metadata", "true"},
 		{"database.channelBinding", "require"},
 		{"database.exclude.list", "shop"},
-		{"table.whitelist", "public.t"},
+		{"table.whitelist", "public.t", "table.include.list", "public.u"},
+		{"topic.prefix", ""},
+		{"database.server.name", "a b", "topic.prefix", ""},
 	} {
 		if _, err := loadWith(settings...); err == nil || !strings.HasPrefix(err.Error(), settings[0]+": ") {
 			t.Errorf("%q: got %v", settings, err)
@@ -60,6 +62,19 @@ func TestInvalidConfigNamesTheSetting(t *testing.T) {
 	}
 	if _, err := loadWith("max.queue.size", "1", "database.tcpKeepAlive", "true", "database.server.name", "old", "snapshot.fetch.size", "1", "provide.transaction.metadata", "FALSE", "heartbeat.interval.ms", "0"); err != nil {
 		t.Errorf("settings that change nothing: %v", err)
+	}
+}
+
+func TestFormerNamesHaveTheirEffect(t *testing.T) {
+	cfg, err := loadWith("topic.prefix", "", "database.server.name", "old", "schema.blacklist", "hr", "table.whitelist", `.*\.t`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if includes := cfg.Capture.Includes; cfg.Events.Prefix != "old" || !includes("public", "t") || includes("public", "u") || includes("hr", "t") {
+		t.Errorf("the prefix is %q, or a filter has no effect", cfg.Events.Prefix)
+	}
+	if cfg, err = loadWith("database.server.name", "not a prefix"); err != nil || cfg.Events.Prefix != "p" {
+		t.Errorf("topic.prefix does not take precedence: %v", err)
 	}
 }
 

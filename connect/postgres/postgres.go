@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres/internal/capture"
@@ -13,7 +14,7 @@ import (
 var Source = connect.Plugin{
 	Class:       "io.debezium.connector.postgresql.PostgresConnector",
 	Doc:         "Writes a snapshot of PostgreSQL tables, and then their changes, as Debezium's events.",
-	Settings:    settings,
+	Settings:    slices.Concat(settings, formerSettings),
 	Ignored:     ignored(),
 	MaxTasks:    1,
 	ExactlyOnce: true,
@@ -45,6 +46,7 @@ var Router = connect.Plugin{
 	Class:        "io.debezium.transforms.ByLogicalTableRouter",
 	Doc:          "Writes the events of several tables, such as shards, to one topic, and keeps their keys apart.",
 	Settings:     transforms.RouterSettings,
+	Ignored:      []string{"logical.table.cache.size"},
 	NewTransform: transforms.NewRouter,
 }
 

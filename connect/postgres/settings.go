@@ -25,14 +25,15 @@ var settings = connect.Settings{
 	{Name: "database.sslpassword", Type: connect.SettingPassword, Doc: "The password of that key, if it is encrypted."},
 	{Name: "database.sslfactory", Default: libpqFactory, OneOf: []string{libpqFactory, javaFactory, nonValidatingFactory},
 		Doc: "With `DefaultJavaSSLFactory`, the mode `require` verifies as `verify-ca` does. No value weakens `database.sslmode`."},
-	{Name: "topic.prefix", Required: true, Check: matching(`[a-zA-Z0-9._-]{1,120}`, "up to 120 letters, digits, dots, underscores and hyphens"),
-		Doc: "The start of each topic's name, `PREFIX.SCHEMA.TABLE`. The offset is stored under it."},
+	{Name: "topic.prefix", Check: checkPrefix,
+		Doc: "The start of each topic's name, `PREFIX.SCHEMA.TABLE`. It is required, and the offset is stored under it."},
 	{Name: "topic.naming.strategy", Default: foldingStrategy, OneOf: []string{foldingStrategy, event.EscapingStrategy},
 		Doc: "Whether a character that a topic's name cannot have becomes `_`, or it and `_` become `_uXXXX`, so that no two tables have the same topic."},
 	{Name: "schema.name.adjustment.mode", Default: "none", OneOf: adjustments, Doc: "Whether a character that Avro does not allow in the name of a schema is kept, becomes `_`, or becomes `_uXXXX`."},
 	{Name: "field.name.adjustment.mode", Default: "none", OneOf: adjustments, Doc: "The same for the names of fields."},
 	{Name: "sanitize.field.names", Type: connect.SettingBoolean, Default: "false", Doc: "The old form of `field.name.adjustment.mode=avro`."},
-	{Name: "plugin.name", Default: "pgoutput", OneOf: []string{"pgoutput"}, Doc: "The server's output plugin."},
+	{Name: "plugin.name", Default: "pgoutput", OneOf: []string{"pgoutput", "decoderbufs", "wal2json", "wal2json_rds", "wal2json_streaming", "wal2json_rds_streaming"},
+		Doc: "The server's output plugin is always `pgoutput`, which gives the same events as the others."},
 	{Name: "slot.name", Default: "debezium", Check: matching(`[a-z0-9_]{1,63}`, "up to 63 lower-case letters, digits and underscores"),
 		Doc: "The replication slot, which is created if it is missing. Each connector needs its own."},
 	{Name: "publication.name", Default: "dbz_publication", Check: checkPublication, Doc: "The publication whose tables are captured."},
@@ -130,8 +131,6 @@ var unsupported = map[string][]string{
 	"slot.drop.on.stop": {"false"}, "slot.failover": {"false"}, "slot.stream.params": nil,
 	"snapshot.include.collection.list": nil, "snapshot.select.statement.overrides": nil, "snapshot.query.mode": {"select_all"},
 	"topic.delimiter": {"."}, "xmin.fetch.interval.ms": {"0"},
-	// Debezium ignores these old names, and captures everything.
-	"schema.whitelist": nil, "schema.blacklist": nil, "table.whitelist": nil, "table.blacklist": nil, "column.whitelist": nil, "column.blacklist": nil,
 }
 
 // driverTuning lists the JDBC driver's parameters that only tune. Debezium passes each setting
@@ -143,11 +142,11 @@ func isDriverParameter(name string) bool {
 	parameter, ok := strings.CutPrefix(name, "database.")
 	_, listed := unsupported[name]
 	return ok && !listed && !strings.HasPrefix(parameter, "history") && !slices.Contains(driverTuning, parameter) && !slices.Contains(obsolete, parameter) &&
-		!slices.ContainsFunc(settings, func(s connect.Setting) bool { return s.Name == name })
+		!slices.ContainsFunc(slices.Concat(settings, formerSettings), func(s connect.Setting) bool { return s.Name == name })
 }
 
 // obsolete lists the settings database.NAME that old configs have, and that nothing reads.
-var obsolete = []string{"server.name", "server.id"}
+var obsolete = []string{"server.id"}
 
 // tuning lists Debezium's settings that change nothing in what is written.
 var tuning = []string{

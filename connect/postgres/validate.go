@@ -15,6 +15,7 @@ func validate(ctx context.Context, c *connect.Connector) error {
 	if err != nil {
 		return err
 	}
+	c, _ = withCurrentNames(c) // load has returned its error
 	reviewed := review.Config{Capture: &cfg.Capture, Events: &cfg.Events, Patterns: reviewedPatterns(c.Config)}
 	return catalog.Check(ctx, cfg.Server, &cfg.Capture, c.Logger, func(db catalog.DB, plan catalog.Plan) error {
 		database, err := review.Read(ctx, db, plan)

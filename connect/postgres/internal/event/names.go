@@ -74,9 +74,14 @@ func (o *Options) namespace(schema, table string) string {
 	if o.Naming.Schemas == "avro_unicode" {
 		name = o.Prefix + "." + schema + "." + table
 	}
+	return SchemaName(o.Naming.Schemas, name)
+}
+
+// SchemaName adjusts each part of a dotted name, as a value of schema.name.adjustment.mode says.
+func SchemaName(mode, name string) string {
 	parts := strings.Split(name, ".")
 	for i, part := range parts {
-		parts[i] = adjust(o.Naming.Schemas, part)
+		parts[i] = adjust(mode, part)
 	}
 	return strings.Join(parts, ".")
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/internal/worker/transforms"
 	"github.com/moldau/moldau/internal/worker/values"
 )
@@ -20,13 +21,14 @@ var RouterSettings = connect.Settings{
 	{Name: "key.field.name", Default: "__dbz__physicalTableIdentifier", Doc: "The name of that field."},
 	{Name: "key.field.regex", Doc: "A regular expression for the original topic, which is the field's value if it does not match."},
 	{Name: "key.field.replacement", Doc: "The field's value for a topic that matches."},
-	{Name: "logical.table.cache.size", Type: connect.SettingInt, Doc: "It has no effect."},
+	{Name: "schema.name.adjustment.mode", Default: "none", OneOf: []string{"none", "avro", "avro_unicode"}, Doc: "How the new names of schemas are made valid in Avro, as for the connector."},
 }
 
 // router writes the events of several tables to one topic, as if they were of one table.
 type router struct {
 	topics      transforms.Renamer
 	identifiers transforms.Renamer // nil if a table's identifier is its topic
+	adjustment  string             // of the names of schemas
 	keyField    string             // empty if keys need not be made unique
 
 	// tables has the original topic of each route so far. Without keyField, the identifier is empty,
@@ -45,7 +47,7 @@ type routedSchema struct {
 
 // NewRouter returns ByLogicalTableRouter.
 func NewRouter(cfg connect.Config) (_ connect.Transform, err error) {
-	t := &router{tables: map[route]string{}}
+	t := &router{adjustment: cfg["schema.name.adjustment.mode"], tables: map[route]string{}}
 	if t.topics, err = transforms.NewRenamer(cfg, "topic."); err != nil || !cfg.Bool("key.enforce.uniqueness") {
 		return t, err
 	}
@@ -182,7 +184,7 @@ func (t *router) renamed(original *connect.Schema, name string, edit func(*conne
 	s, ok := t.schemas.Get(id)
 	if !ok {
 		s = new(*original)
-		s.Name, s.Fields = name, slices.Clone(original.Fields)
+		s.Name, s.Fields = event.SchemaName(t.adjustment, name), slices.Clone(original.Fields)
 		edit(s)
 		t.schemas.Put(id, s, 100*len(s.Fields))
 	}

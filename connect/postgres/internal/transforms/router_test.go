@@ -11,8 +11,8 @@ import (
 
 func dataOf(s *connect.Struct) connect.Data { return connect.Data{Schema: s.Schema, Value: s} }
 
-// event returns an event of the row 1 of a table.
-func event(topic, op string) connect.Record {
+// change returns an event of the row 1 of a table.
+func change(topic, op string) connect.Record {
 	row := structOf(topic+".Value", "id", "1")
 	return connect.Record{
 		Topic: topic,
@@ -38,7 +38,7 @@ func routeAll(t *testing.T, settings map[string]string, records []connect.Record
 func TestRouterKeepsTheKeysOfTablesApart(t *testing.T) {
 	const one, two = "db.orders_1", "db.orders_2"
 	type settings = map[string]string
-	both := func() []connect.Record { return []connect.Record{event(one, "c"), event(two, "c")} }
+	both := func() []connect.Record { return []connect.Record{change(one, "c"), change(two, "c")} }
 	merged := settings{"key.enforce.uniqueness": "false"}
 	for _, test := range []struct {
 		settings settings
@@ -46,8 +46,8 @@ func TestRouterKeepsTheKeysOfTablesApart(t *testing.T) {
 		want     string // of the last record
 	}{
 		{nil, both(), "db.orders Struct{id=1,__dbz__physicalTableIdentifier=db.orders_2}"},
-		{nil, []connect.Record{event("db.users", "t")}, "db.users Struct{id=1}"},
-		{nil, []connect.Record{{Topic: one, Key: event(one, "d").Key}}, "db.orders Struct{id=1,__dbz__physicalTableIdentifier=db.orders_1}"},
+		{nil, []connect.Record{change("db.users", "t")}, "db.users Struct{id=1}"},
+		{nil, []connect.Record{{Topic: one, Key: change(one, "d").Key}}, "db.orders Struct{id=1,__dbz__physicalTableIdentifier=db.orders_1}"},
 		{nil, []connect.Record{{Topic: one}}, "db.orders null"},
 		{merged, both(), "db.orders Struct{id=1}"},
 		{settings{"key.field.name": "shard", "key.field.regex": `.*_(\d+)`, "key.field.replacement": "$1"}, both(), "db.orders Struct{id=1,shard=2}"},
@@ -57,9 +57,9 @@ func TestRouterKeepsTheKeysOfTablesApart(t *testing.T) {
 		{settings{"key.field.name": "id"}, both(), `has a field "id" already`},
 		{settings{"topic.replacement": "$2"}, nil, "topic.replacement: "},
 		{nil, []connect.Record{{Topic: one, Key: connect.Data{Value: "1"}}}, "the key is of type string"},
-		{nil, []connect.Record{event(one, "t")}, "was truncated"},
-		{merged, append(both(), event(one, "t")), "was truncated"},
-		{merged, []connect.Record{event(one, "c"), event(one, "t")}, "db.orders Struct{id=1}"},
+		{nil, []connect.Record{change(one, "t")}, "was truncated"},
+		{merged, append(both(), change(one, "t")), "was truncated"},
+		{merged, []connect.Record{change(one, "c"), change(one, "t")}, "db.orders Struct{id=1}"},
 	} {
 		err := routeAll(t, test.settings, test.records)
 		got := fmt.Sprint(err)
@@ -75,7 +75,7 @@ func TestRouterKeepsTheKeysOfTablesApart(t *testing.T) {
 
 // A registry would otherwise reject the second table's schemas as incompatible with the first's.
 func TestRouterGivesTablesTheSameSchemas(t *testing.T) {
-	records := []connect.Record{event("db.orders_1", "c"), event("db.orders_2", "c")}
+	records := []connect.Record{change("db.orders_1", "c"), change("db.orders_2", "c")}
 	if err := routeAll(t, nil, records); err != nil {
 		t.Fatal(err)
 	}
@@ -83,5 +83,13 @@ func TestRouterGivesTablesTheSameSchemas(t *testing.T) {
 	names := fmt.Sprintln(key.Name, value.Name, value.Fields[0].Schema.Name)
 	if !key.Equal(records[1].Key.Schema) || !value.Equal(records[1].Value.Schema) || names != "db.orders.Key db.orders.Envelope db.orders.Value\n" {
 		t.Errorf("the schemas differ, or their names are wrong: %s", names)
+	}
+}
+
+func TestRouterAdjustsNamesForAvro(t *testing.T) {
+	records := []connect.Record{change("db-eu.orders_1", "c")}
+	err := routeAll(t, map[string]string{"schema.name.adjustment.mode": "avro"}, records)
+	if r := records[0]; err != nil || r.Topic != "db-eu.orders" || r.Key.Schema.Name != "db_eu.orders.Key" {
+		t.Errorf("got %s and %s, %v", r.Topic, r.Key.Schema.Name, err)
 	}
 }
