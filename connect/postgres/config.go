@@ -26,17 +26,20 @@ func load(c *connect.Connector) (*capture.Config, error) {
 		return nil, err
 	}
 	identities, _ := parseIdentities(cfg["replica.identity.autoset.values"]) // the setting's Check has parsed it
+	initial := cfg["snapshot.mode"] == "initial"
 	loaded := &capture.Config{
 		Server: catalog.Server{Host: cfg["database.hostname"], Port: uint16(cfg.Int("database.port")), Database: cfg["database.dbname"],
 			User: cfg["database.user"], Password: cfg["database.password"], TLS: ways, Connector: c.Name},
 		Capture: catalog.Capture{
 			Slot: cmp.Or(cfg["slot.name"], "debezium"), Publication: cmp.Or(cfg["publication.name"], "dbz_publication"),
-			Autocreate: cfg["publication.autocreate.mode"], Snapshot: cfg["snapshot.mode"] == "initial",
+			Autocreate: cfg["publication.autocreate.mode"], Snapshot: initial,
 			ViaRoot: cfg.Bool("publish.via.partition.root"), Identities: identities,
 			Includes: func(schema, table string) bool { return schemas(schema) && tables(schema+"."+table) },
 		},
 		Events:         events,
 		BatchSize:      cfg.Int("max.batch.size"),
+		ChunkSize:      cfg.Int("incremental.snapshot.chunk.size"),
+		Automatic:      initial && cfg.Bool("incremental.snapshot.automatic"),
 		StatusInterval: cfg.Millis("status.update.interval.ms"),
 	}
 	loaded.Report = func(ctx context.Context, db catalog.DB) {

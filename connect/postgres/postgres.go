@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres/internal/capture"
+	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 	"github.com/moldau/moldau/connect/postgres/internal/position"
 	"github.com/moldau/moldau/connect/postgres/internal/transforms"
 )
@@ -28,6 +29,10 @@ var Source = connect.Plugin{
 	},
 	Validate: validate,
 	ValidateOffset: func(_ connect.Config, offset connect.SourceOffset) error {
+		if _, ofTable := incremental.Owner(offset.Partition); ofTable {
+			_, err := incremental.Parse(offset.Offset)
+			return err
+		}
 		_, err := position.Parse(offset.Offset)
 		return err
 	},

@@ -58,10 +58,13 @@ var packages = map[string]rule{
 	"connect/postgres/internal/transforms": layer(8, "connect/postgres/internal/event"),
 	"connect/postgres/internal/types":      layer(6),
 	"connect/postgres/internal/position":   public(0),
-	"connect/internal/unchanged":           public(0),
-	"connect/internal/httpsink":            layer(2),
-	"connect/search":                       layer(7),
-	"connect/web":                          layer(7),
+
+	"connect/postgres/internal/incremental": public(6),
+
+	"connect/internal/unchanged": public(0),
+	"connect/internal/httpsink":  layer(2),
+	"connect/search":             layer(7),
+	"connect/web":                layer(7),
 
 	"connect/hdfs":                     public(8, "connect/internal/filesink"),
 	"connect/s3":                       layer(8, "connect/internal/filesink"),

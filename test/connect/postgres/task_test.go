@@ -4,7 +4,9 @@ package postgres
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"testing"
@@ -28,6 +30,7 @@ type task struct {
 	offsets []connect.SourceOffset
 	stored  []connect.Record
 	pending []connect.Record // of partial batches
+	log     lockedText
 }
 
 func (d *database) connector(cfg map[string]string) *connect.Connector {
@@ -62,6 +65,7 @@ func (k *task) read() (batch connect.Batch, err error) {
 	if k.source == nil {
 		k.metrics = prometheus.NewRegistry()
 		view := &connect.SourceTask{Task: connect.Task{Connector: *k.connector(k.cfg), Count: 1, Metrics: k.metrics}, Offsets: k.offsets, DryRun: k.dryRun, Transactional: !k.atLeastOnce}
+		view.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(k.t.Output(), &k.log), nil))
 		if k.source, err = postgres.Source.NewSource(k.t.Context(), view); err != nil {
 			return batch, err
 		}
@@ -85,10 +89,25 @@ func (k *task) poll() connect.Batch {
 		}
 	}
 	if k.pending = append(k.pending, batch.Records...); !batch.Partial && batch.Offsets != nil {
-		k.stored, k.pending, k.offsets = append(k.stored, k.pending...), nil, batch.Offsets
-		batch.Done(connect.Receipt{})
+		k.stored, k.pending = append(k.stored, k.pending...), nil
+		k.store(batch.Offsets)
+		if batch.Done != nil {
+			batch.Done(connect.Receipt{})
+		}
 	}
 	return batch
+}
+
+// store keeps the last offset of each partition. That of the stream is the first.
+func (k *task) store(offsets []connect.SourceOffset) {
+	for _, o := range offsets {
+		k.offsets = slices.DeleteFunc(k.offsets, func(old connect.SourceOffset) bool { return maps.Equal(old.Partition, o.Partition) })
+		if len(o.Partition) == 1 {
+			k.offsets = slices.Insert(k.offsets, 0, o)
+		} else {
+			k.offsets = append(k.offsets, o)
+		}
+	}
 }
 
 func (k *task) pollUntil(what string, holds func() bool) {
@@ -101,7 +120,7 @@ func (k *task) catchUp() {
 	k.t.Helper()
 	end := k.text("pg_current_wal_lsn()")
 	k.pollUntil("the end of the log", func() bool {
-		return k.offsets != nil && k.offsets[0].Offset["snapshot"] == nil && k.text(fmt.Sprintf("'%s'::pg_lsn >= '%s'", k.offsets[0].Offset["lsn"], end)) == "true"
+		return k.offsets != nil && k.offsets[0].Offset["lsn"] != nil && k.offsets[0].Offset["snapshot"] == nil && k.text(fmt.Sprintf("'%s'::pg_lsn >= '%s'", k.offsets[0].Offset["lsn"], end)) == "true"
 	})
 }
 

@@ -118,11 +118,12 @@ func (n *node) expectNoFailure() {
 const flags = `CREATE TABLE t (id int PRIMARY KEY, n int, flags boolean[] NOT NULL); ALTER TABLE t ALTER flags SET STORAGE EXTERNAL;
 	INSERT INTO t VALUES (1, 0, array_fill(true, '{3000}'));`
 
-// lastFlags returns the length of the array in the last event, and the keys of its headers.
+// lastFlags returns the length of the array in the last streamed event, and the keys of its headers.
 func (k *task) lastFlags() string {
 	k.t.Helper()
 	k.catchUp()
-	r := k.stored[len(k.stored)-1]
+	streamed := slices.DeleteFunc(slices.Clone(k.stored), incremental)
+	r := streamed[len(streamed)-1]
 	array, _ := r.Value.Value.(*connect.Struct).Get("after").(*connect.Struct).Get("flags").([]any)
 	text := fmt.Sprint(len(array))
 	for _, h := range r.Headers {

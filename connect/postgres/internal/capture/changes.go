@@ -17,6 +17,8 @@ type relation struct {
 	*pglogrepl.RelationMessage
 	columns []catalog.Column
 	events  *event.Table // nil if the table is not captured
+	// inspected says that the table has been compared with the catalog since the message was made.
+	inspected bool
 }
 
 // describe takes names, types and, if it can, the key from the message, because the catalog may
@@ -90,6 +92,7 @@ func (s *stream) change(ctx context.Context, message pglogrepl.Message) error {
 	case *pglogrepl.TruncateMessage:
 		for _, id := range m.RelationIDs {
 			if r := s.relations[id]; r != nil && r.events != nil && !s.Events.Skips(event.Truncate) {
+				s.precede(r)
 				var deliver bool
 				if s.position, deliver = s.position.Truncate(id, s.commit); deliver {
 					s.records = append(s.records, r.events.Truncate(s.origin))
@@ -108,8 +111,12 @@ func (s *stream) rowChange(ctx context.Context, op event.Op, id uint32, oldTuple
 	case r.events == nil || s.Events.Skips(op):
 		return nil
 	}
+	s.precede(r)
 	before, after := r.row(oldTuple, true), r.row(newTuple, false)
 	keepUnchanged(before, after)
+	if r.events.Removes(op, before, after) {
+		s.position = s.position.Remove(id, s.commit)
+	}
 	// A new key can move a row from one part of the snapshot to another. Each side counts by itself.
 	if before, err = s.unlessInSnapshot(ctx, r, before); err != nil {
 		return err
@@ -138,10 +145,15 @@ func keepUnchanged(before, after event.Row) {
 }
 
 func (s *stream) emit(ctx context.Context, r *relation, op event.Op, before, after event.Row) (err error) {
-	if wanted := r.events.Needed(op, before, after); wanted != nil {
+	wanted, err := s.needed(ctx, r, op, before, after)
+	if err != nil {
+		return err
+	}
+	if wanted != nil {
 		if err := s.complete(ctx, r, after, wanted); err != nil {
 			return fmt.Errorf("reading the unchanged value of column %s: %w", r.columns[wanted[0]].Name, err)
 		}
+		s.reread(r, after)
 	}
 	s.records, err = r.events.Change(s.records, op, before, after, s.origin)
 	return err

@@ -15,6 +15,18 @@ import (
 // measureTimeout bounds one measurement, with its login.
 const measureTimeout = 30 * time.Second
 
+func (k *tracker) registerMetrics(metrics prometheus.Registerer) error {
+	k.unrepaired = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "moldau_connect_postgres_unrepaired_changes_total",
+		Help: "Changes of tables that have no events and that no snapshot repairs. The log names each.",
+	})
+	obstructed := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "moldau_connect_postgres_snapshots_obstructed",
+		Help: "Tables whose snapshot cannot go on. Its progress has the cause.",
+	}, func() float64 { return float64(k.ledger.Obstructed()) })
+	return errors.Join(metrics.Register(k.unrepaired), metrics.Register(obstructed))
+}
+
 // slotWatch measures the slot on a connection of its own, because the lag matters most when the task
 // is stuck. The gauges are NaN while the slot cannot be seen.
 type slotWatch struct {

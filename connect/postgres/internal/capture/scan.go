@@ -3,7 +3,6 @@ package capture
 import (
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -13,13 +12,10 @@ import (
 
 // A scan reads one table of a snapshot. The rows come from the socket as they are asked for.
 type scan struct {
-	table   catalog.Table
-	events  *event.Table
-	sortKey []string // nil if the scan cannot be resumed
-	keys    []int    // the places of sortKey in a row
-	rows    *pgconn.ResultReader
-	row     event.Row
-	begun   bool
+	*layout
+	rows  *pgconn.ResultReader
+	row   event.Row
+	begun bool
 }
 
 type scannedRow struct {
@@ -31,22 +27,13 @@ type scannedRow struct {
 }
 
 func (s *snapshot) openScan(table catalog.Table) (*scan, error) {
-	columns, err := s.db.Columns(s.queries, table.OID)
+	l, err := s.describeTable(s.queries, s.db, table)
 	if err != nil {
 		return nil, err
 	}
-	if table.Published != nil {
-		columns = slices.DeleteFunc(columns, func(c catalog.Column) bool { return !slices.Contains(table.Published, c.Name) })
-	}
-	sc := &scan{table: table, row: make(event.Row, len(columns))}
-	if sc.events, err = s.newTable(s.queries, s.db, table, columns); err != nil {
-		return nil, err
-	}
-	if sc.sortKey, err = s.db.SortKey(s.queries, table.OID); err != nil {
-		return nil, err
-	}
-	if sc.keys = catalog.Indexes(columns, sc.sortKey); sc.keys == nil {
-		sc.sortKey = nil
+	sc := &scan{layout: l, row: make(event.Row, len(l.columns))}
+	if sc.sortKey == nil || !sc.carried {
+		sc.sortKey, sc.keys = nil, nil
 		s.logger.Warn("a table has no primary key to resume by; with exactly-once, its snapshot must fit in producer.override.transaction.timeout.ms",
 			"table", table.String())
 	}
@@ -55,34 +42,10 @@ func (s *snapshot) openScan(table catalog.Table) (*scan, error) {
 		if !slices.Equal(s.from.Parts[n-1].Columns, sc.sortKey) {
 			return nil, errors.New("its primary key has changed since the snapshot was interrupted; delete the connector's offsets to take a new snapshot")
 		}
-		for _, value := range s.from.Parts[n-1].Key {
-			after = append(after, []byte(value))
-		}
-		sc.begun = true
+		after, sc.begun = parameters(s.from.Parts[n-1].Key), true
 	}
-	sc.rows = s.db.PgConn().ExecParams(s.queries, sc.query(columns), after, nil, nil, nil)
+	sc.rows = s.db.PgConn().ExecParams(s.queries, sc.query("true", sc.begun), after, nil, nil, nil)
 	return sc, nil
-}
-
-func (sc *scan) query(columns []catalog.Column) string {
-	var names, keys []string
-	for _, c := range columns {
-		names = append(names, catalog.Quote(c.Name))
-	}
-	for _, i := range sc.keys {
-		keys = append(keys, names[i])
-	}
-	query := "SELECT " + strings.Join(names, ", ") + " FROM " + sc.table.SQL() + " WHERE true"
-	if sc.table.RowFilter != "" {
-		query += " AND (" + sc.table.RowFilter + ")"
-	}
-	if sc.begun {
-		query += " AND (" + strings.Join(keys, ", ") + ") > " + catalog.Parameters(columns, sc.keys, 1)
-	}
-	if keys != nil {
-		query += " ORDER BY " + strings.Join(keys, ", ")
-	}
-	return query
 }
 
 // next returns nil after the last row.
@@ -92,15 +55,8 @@ func (sc *scan) next() (_ *scannedRow, err error) {
 		return nil, err
 	}
 	row := &scannedRow{scan: sc, first: !sc.begun}
-	for i, text := range sc.rows.Values() {
-		if sc.row[i] = (event.Cell{Text: string(text)}); text == nil {
-			sc.row[i].State = event.Null
-		}
-		row.size += len(text)
-	}
-	for _, i := range sc.keys {
-		row.key = append(row.key, sc.row[i].Text)
-	}
+	row.size = fillRow(sc.row, sc.rows.Values())
+	row.key = sc.sortValues(sc.row)
 	sc.begun = true
 	row.image, err = sc.events.Image(sc.row)
 	return row, err

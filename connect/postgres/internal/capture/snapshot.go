@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -24,9 +23,8 @@ var errRewritten = errors.New("a table was truncated or rewritten just after the
 
 // snapshot reads the tables in one database transaction. See [position.Part].
 type snapshot struct {
-	*Config
+	*tracker
 	db     catalog.DB
-	logger *slog.Logger
 	from   position.Position
 	origin event.Origin
 	// queries is the context of the open query, which lasts for many polls.
@@ -43,8 +41,8 @@ type snapshot struct {
 
 // openSnapshot takes a snapshot whose place in the log is known. Only a new slot exports one, so a
 // temporary slot is created for it; the connector's own slot is older, and so has all later changes.
-func openSnapshot(ctx context.Context, cfg *Config, db catalog.DB, from position.Position, logger *slog.Logger) (*snapshot, error) {
-	conn, err := cfg.Server.ConnectReplication(ctx)
+func openSnapshot(ctx context.Context, k *tracker, db catalog.DB, from position.Position) (*snapshot, error) {
+	conn, err := k.Server.ConnectReplication(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +52,7 @@ func openSnapshot(ctx context.Context, cfg *Config, db catalog.DB, from position
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshot{Config: cfg, db: db, logger: logger, from: from, begun: len(from.Parts) > 0}
+	s := &snapshot{tracker: k, db: db, from: from, begun: len(from.Parts) > 0}
 	if s.origin.LSN, err = pglogrepl.ParseLSN(slot.ConsistentPoint); err != nil {
 		return nil, err
 	}
@@ -64,29 +62,32 @@ func openSnapshot(ctx context.Context, cfg *Config, db catalog.DB, from position
 	if _, err := db.Exec(ctx, beginSnapshot+"; SET TRANSACTION SNAPSHOT "+catalog.Literal(slot.SnapshotName)); err != nil {
 		return nil, err
 	}
-	tables, err := db.Tables(ctx, cfg.Publication)
-	if err != nil {
+	if s.tables, err = k.captured(ctx, db); err != nil {
 		return nil, err
 	}
-	s.tables = cfg.Filter(tables)
 	if n := len(from.Parts); n > 0 {
 		last := from.Parts[n-1]
 		s.tables = slices.DeleteFunc(s.tables, func(t catalog.Table) bool { return t.OID < last.Table || t.OID == last.Table && len(last.Key) == 0 })
+	} else {
+		s.from.Tracked = true
+		if err := k.adopt(ctx, db, s.tables); err != nil {
+			return nil, err
+		}
 	}
-	logger.Info("reading a snapshot", "lsn", s.origin.LSN.String(), "tables", len(s.tables), "resumed", s.begun)
+	k.logger.Info("reading a snapshot", "lsn", s.origin.LSN.String(), "tables", len(s.tables), "resumed", s.begun)
 	return s, s.start(ctx)
 }
 
 // openPreview reads the same rows without a slot or a publication.
-func openPreview(ctx context.Context, cfg *Config, db catalog.DB, logger *slog.Logger) (*snapshot, error) {
+func openPreview(ctx context.Context, k *tracker, db catalog.DB) (*snapshot, error) {
 	if _, err := db.Exec(ctx, beginSnapshot); err != nil {
 		return nil, err
 	}
-	plan, err := db.Plan(ctx, &cfg.Capture)
+	plan, err := db.Plan(ctx, &k.Capture)
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshot{Config: cfg, db: db, logger: logger, tables: plan.Tables}
+	s := &snapshot{tracker: k, db: db, tables: plan.Tables}
 	return s, s.start(ctx)
 }
 
@@ -144,7 +145,9 @@ func (s *snapshot) read(ctx context.Context) (c chunk, err error) {
 	default:
 		return c, nil
 	}
-	c.after = &position.Position{LSN: s.from.LSN, Parts: append(slices.Clip(s.from.Parts), part)}
+	after := s.from
+	after.Parts = append(slices.Clip(after.Parts), part)
+	c.after = &after
 	return c, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
+	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 	"github.com/moldau/moldau/connect/postgres/internal/position"
 )
 
@@ -30,6 +30,10 @@ type Config struct {
 	catalog.Capture
 	Events    event.Options
 	BatchSize int
+	// ChunkSize bounds the rows of a chunk of an incremental snapshot.
+	ChunkSize int
+	// Automatic says that a table is read again when its rows have changed without events.
+	Automatic bool
 	// StatusInterval is how often an idle slot is advanced and its lag is measured.
 	StatusInterval time.Duration
 	// Transactional promises that no record after the stored offset has become visible. Only then
@@ -55,8 +59,7 @@ type chunk struct {
 }
 
 type source struct {
-	*Config
-	logger    *slog.Logger
+	*tracker
 	dryRun    bool
 	partition map[string]any
 
@@ -72,19 +75,33 @@ type source struct {
 
 // New returns a task. It connects in its first Poll.
 func New(cfg *Config, task *connect.SourceTask) (connect.Source, error) {
-	s := &source{Config: cfg, logger: task.Logger, dryRun: task.DryRun, partition: map[string]any{"server": cfg.Events.Prefix}, stopMetrics: func() {}}
-	var err error
-	if s.position, err = position.Parse(task.Offset(s.partition)); err == nil && !s.dryRun {
-		s.stopMetrics, err = watchSlot(cfg, task.Metrics)
-	}
+	ledger, err := incremental.Load(cfg.Events.Prefix, task.Offsets)
 	if err != nil {
+		return nil, err
+	}
+	s := &source{
+		tracker:     &tracker{Config: cfg, ledger: ledger, logger: task.Logger},
+		dryRun:      task.DryRun,
+		partition:   map[string]any{"server": cfg.Events.Prefix},
+		stopMetrics: func() {},
+	}
+	if s.position, err = position.Parse(task.Offset(s.partition)); err != nil {
+		return nil, err
+	}
+	if s.dryRun {
+		return s, nil
+	}
+	if err := s.registerMetrics(task.Metrics); err != nil {
+		return nil, err
+	}
+	if s.stopMetrics, err = watchSlot(cfg, task.Metrics); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
 func (s *source) Poll(ctx context.Context) (batch connect.Batch, err error) {
-	if s.dryRun && (s.previewed || !s.Snapshot) {
+	if s.dryRun && (s.previewed || !s.Capture.Snapshot) {
 		select {
 		case <-ctx.Done():
 		case <-time.After(pollWait):
@@ -111,13 +128,18 @@ func (s *source) Poll(ctx context.Context) (batch connect.Batch, err error) {
 func (s *source) batch(c chunk) connect.Batch {
 	if c.after == nil || s.dryRun {
 		s.partial = s.partial || len(c.records) > 0
-		return connect.Batch{Records: c.records, Partial: s.partial && !s.dryRun}
+		batch := connect.Batch{Records: c.records, Partial: s.partial && !s.dryRun}
+		if !batch.Partial {
+			batch.Offsets = s.ledger.TakeOffsets() // of requests
+		}
+		return batch
 	}
+	s.ledger.Commit()
 	s.position, s.partial = *c.after, false
 	lsn := uint64(c.after.LSN)
 	return connect.Batch{
 		Records: c.records,
-		Offsets: []connect.SourceOffset{{Partition: s.partition, Offset: c.after.Offset()}},
+		Offsets: append([]connect.SourceOffset{{Partition: s.partition, Offset: c.after.Offset()}}, s.ledger.TakeOffsets()...),
 		Done: func(r connect.Receipt) {
 			if r.Err == nil {
 				s.stored.Store(lsn)
@@ -129,6 +151,7 @@ func (s *source) batch(c chunk) connect.Batch {
 // failure has the worker poll again, which reconnects, if the error may pass. After a partial batch
 // the task must fail instead, so that the worker aborts what it has written of the table.
 func (s *source) failure(err error) error {
+	s.ledger.Rollback()
 	if !s.partial && (catalog.Transient(err) || errors.Is(err, errRewritten) || errors.Is(err, errStreamEnded) || errors.Is(err, errInvisible)) {
 		return connect.Retriable(err)
 	}
@@ -146,27 +169,28 @@ func (s *source) open(ctx context.Context) (r reader, err error) {
 		}
 	}()
 	if s.dryRun {
-		return openPreview(ctx, s.Config, db, s.logger)
+		return openPreview(ctx, s.tracker, db)
 	}
 	from, fresh := s.position, s.position.LSN == 0
 	if from, err = s.prepare(ctx, db, from); err != nil {
 		return nil, err
 	}
 	s.reported.Do(func() { s.Report(ctx, db) })
-	if fresh && s.Snapshot || from.InSnapshot() {
-		if r, err = openSnapshot(ctx, s.Config, db, from, s.logger); err != nil {
+	if fresh && s.Capture.Snapshot || from.InSnapshot() {
+		if r, err = openSnapshot(ctx, s.tracker, db, from); err != nil {
 			return nil, fmt.Errorf("starting the snapshot: %w", err)
 		}
 		return r, nil
 	}
-	if r, err = openStream(ctx, s.Config, db, from, &s.stored, s.logger); err != nil {
+	if r, err = openStream(ctx, s.tracker, db, from, &s.stored); err != nil {
 		return nil, fmt.Errorf("starting replication from slot %s: %w", s.Slot, err)
 	}
 	return r, nil
 }
 
 // prepare checks the slot, or creates it at the first start. It then sets where the stream will
-// start, unless that is to be exactly where the snapshot is taken.
+// start, unless that is to be exactly where the snapshot is taken. A slot that exists may have
+// deletes of rows that an earlier snapshot delivered, so the stream starts where the slot is.
 func (s *source) prepare(ctx context.Context, db catalog.DB, from position.Position) (position.Position, error) {
 	resuming := from.LSN != 0
 	if resuming {
@@ -184,7 +208,7 @@ func (s *source) prepare(ctx context.Context, db catalog.DB, from position.Posit
 	}
 	lsn, err := db.EnsureSlot(ctx, s.Slot)
 	switch {
-	case s.Snapshot && (s.Transactional || before == nil || created):
+	case s.Capture.Snapshot && (before == nil || created):
 	case created && before != nil:
 		from.LSN = before.Confirmed + pglogrepl.LSN(before.Lag) // earlier changes were not published
 	default:

@@ -2,7 +2,6 @@ package capture
 
 import (
 	"context"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
+	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 	"github.com/moldau/moldau/connect/postgres/internal/position"
 )
 
@@ -23,11 +23,14 @@ const linger = 20 * time.Millisecond
 // fills a batch is cut, at a position that counts its changes: a batch is never partial, and so no
 // database transaction is too large for the timeout of a Kafka transaction.
 type stream struct {
-	*Config
+	*tracker
 	wire      *wire
 	db        catalog.DB
-	logger    *slog.Logger
 	relations map[uint32]*relation
+
+	inspected inspection
+	attempts  map[incremental.Name]*attempt
+	held      *heldChunk // nil if there is none
 
 	position position.Position // after records
 	records  []connect.Record
@@ -47,21 +50,38 @@ type stream struct {
 	startRecords, startSize int
 }
 
-func openStream(ctx context.Context, cfg *Config, db catalog.DB, from position.Position, stored *atomic.Uint64, logger *slog.Logger) (*stream, error) {
-	w, err := openWire(ctx, cfg, from.LSN, stored)
+func openStream(ctx context.Context, k *tracker, db catalog.DB, from position.Position, stored *atomic.Uint64) (*stream, error) {
+	if !from.Tracked && k.ledger.Blank() {
+		tables, err := k.captured(ctx, db)
+		if err != nil {
+			return nil, err
+		}
+		if err := k.adopt(ctx, db, tables); err != nil {
+			return nil, err
+		}
+	}
+	from.Tracked = true
+	w, err := openWire(ctx, k.Config, from.LSN, stored)
 	if err != nil {
 		return nil, err
 	}
 	// The server silently starts later if the slot is further. Now that no one else can move it, check.
-	if err := db.CheckResume(ctx, cfg.Slot, from.LSN); err != nil {
+	if err := db.CheckResume(ctx, k.Slot, from.LSN); err != nil {
 		w.close()
 		return nil, err
 	}
-	if !cfg.Transactional {
+	if !k.Transactional {
 		from.Parts = nil
 	}
-	logger.Info("streaming changes", "slot", cfg.Slot, "lsn", from.LSN.String())
-	return &stream{Config: cfg, wire: w, db: db, logger: logger, relations: map[uint32]*relation{}, position: from}, nil
+	k.logger.Info("streaming changes", "slot", k.Slot, "lsn", from.LSN.String())
+	return &stream{
+		tracker:   k,
+		wire:      w,
+		db:        db,
+		relations: map[uint32]*relation{},
+		attempts:  map[incremental.Name]*attempt{},
+		position:  from,
+	}, nil
 }
 
 func (s *stream) read(ctx context.Context) (chunk, error) {
@@ -69,11 +89,16 @@ func (s *stream) read(ctx context.Context) (chunk, error) {
 		clear(s.records)
 		s.records, s.size, s.startRecords, s.startSize, s.returned = s.records[:0], 0, 0, 0, false
 	}
+	if s.commit == 0 {
+		if err := s.maintain(ctx); err != nil {
+			return chunk{}, err
+		}
+	}
 	if err := s.fill(ctx); err != nil {
 		return chunk{}, err
 	}
 	idleDue := s.position.LSN > s.reported && time.Since(s.reportedAt) >= s.StatusInterval
-	if s.commit != 0 && !s.full() || len(s.records) == 0 && !idleDue {
+	if s.commit != 0 && !s.full() || len(s.records) == 0 && !idleDue && !s.ledger.Staged() {
 		return chunk{}, nil
 	}
 	after := s.position
@@ -89,17 +114,18 @@ func (s *stream) full() bool {
 	return len(s.records) >= s.BatchSize || s.size >= batchBytes
 }
 
-// fill receives until the batch is full, has lingered and is between transactions, or pollWait is over.
+// fill receives until the batch is full, has lingered and is between transactions, or its time is over.
+// A chunk that has found its place ends the batch, so that the next can be read.
 func (s *stream) fill(ctx context.Context) error {
 	s.wire.mu.Lock()
 	defer s.wire.mu.Unlock()
-	end := time.Now().Add(pollWait)
+	end := time.Now().Add(s.patience())
 	s.wire.waitUntil(end)
 	var due time.Time // the end of the linger
 	if len(s.records) > 0 {
 		due = time.Now()
 	}
-	for !s.full() && ctx.Err() == nil {
+	for !s.releaseIfReached() && !s.full() && ctx.Err() == nil {
 		data, err := s.wire.receive()
 		if data == nil {
 			return err
@@ -162,7 +188,9 @@ func (s *stream) apply(ctx context.Context, message pglogrepl.Message, size int)
 	case *pglogrepl.CommitMessage:
 		s.commit, s.origin.Previous, s.position = 0, m.TransactionEndLSN, s.position.Advance(m.TransactionEndLSN)
 	case *pglogrepl.RelationMessage:
-		s.relations[m.RelationID], err = s.describe(ctx, m)
+		if s.relations[m.RelationID], err = s.describe(ctx, m); err == nil {
+			err = s.notice(ctx, s.relations[m.RelationID])
+		}
 	case *pglogrepl.InsertMessage, *pglogrepl.UpdateMessage, *pglogrepl.DeleteMessage, *pglogrepl.TruncateMessage:
 		if err := s.checkDeferred(ctx, message); err != nil {
 			return err

@@ -45,6 +45,7 @@ func (s Server) config() (*pgx.ConnConfig, error) {
 		"application_name": "moldau", "client_encoding": "UTF8", "standard_conforming_strings": "on",
 		"DateStyle": "ISO", "TimeZone": "UTC", "IntervalStyle": "postgres", "bytea_output": "hex", "extra_float_digits": "3",
 		"statement_timeout": "0", "idle_in_transaction_session_timeout": "0",
+		"jit":          "off", // compiling a query of the catalog takes far longer than running it
 		"row_security": "off", // a policy then fails a snapshot, instead of hiding rows from it
 	}
 	return cfg, nil

@@ -92,15 +92,15 @@ type tableColumn struct {
 	Column
 }
 
-// SortKey returns the columns by which a snapshot of a table can be resumed, or nil. That takes a
-// primary key that every change carries, and whose comparison operators are on the search path.
-func (db DB) SortKey(ctx context.Context, table uint32) (names []string, err error) {
-	err = db.QueryRow(ctx, `SELECT array_agg(attname::text ORDER BY place)
+// SortKey returns the columns by which a table can be read in order, or nil. That takes a primary key
+// whose comparison operators are on the search path. carried reports that the key is not deferrable,
+// and that every change has it.
+func (db DB) SortKey(ctx context.Context, table uint32) (names []string, carried bool, err error) {
+	err = db.QueryRow(ctx, `SELECT array_agg(attname::text ORDER BY place), bool_and(indimmediate AND (relreplident IN ('d', 'f') OR indisreplident)) IS TRUE
 		FROM pg_index JOIN pg_class c ON c.oid = indrelid, unnest(indkey) WITH ORDINALITY k(number, place), pg_attribute
-		WHERE indrelid = $1 AND indisprimary AND indimmediate AND (relreplident IN ('d', 'f') OR indisreplident)
-			AND attrelid = indrelid AND attnum = number AND place <= indnkeyatts
-			AND (SELECT bool_and(pg_opclass_is_visible(class)) FROM unnest(indclass) class)`, table).Scan(&names)
-	return names, err
+		WHERE indrelid = $1 AND indisprimary AND attrelid = indrelid AND attnum = number AND place <= indnkeyatts
+			AND (SELECT bool_and(pg_opclass_is_visible(class)) FROM unnest(indclass) class)`, table).Scan(&names, &carried)
+	return names, carried, err
 }
 
 // Indexes returns the places of the named columns, or nil if one is missing.

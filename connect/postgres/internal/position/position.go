@@ -27,6 +27,8 @@ type Position struct {
 	Changes int64
 	// Parts describes the snapshot, until the stream has passed the LSN of every part.
 	Parts []Part
+	// Tracked says that each table that is known has an offset, so that one without is new.
+	Tracked bool
 }
 
 // A Part is the range of rows that one database snapshot has delivered.
@@ -42,8 +44,8 @@ type Part struct {
 	// Key has the values of Columns in the last row, as text. Both are empty after a whole table.
 	Columns []string `json:"columns,omitempty"`
 	Key     []string `json:"key,omitempty"`
-	// Truncated lists the tables of this part whose truncation the stream has delivered. That has
-	// voided their rows, so none of their later changes is left out.
+	// Truncated lists the tables for which the stream has delivered a truncation or a removal that the
+	// snapshot may contain. That can void rows of the snapshot, so no later change is left out.
 	Truncated []uint32 `json:"truncated,omitempty"`
 }
 
@@ -90,14 +92,39 @@ func (p Position) InParts(table uint32, commit pglogrepl.LSN, within func(Part) 
 // Truncate reports whether a table's truncation must be delivered, which is so if any of its rows
 // were read before it, and returns the position that remembers it.
 func (p Position) Truncate(table uint32, commit pglogrepl.LSN) (_ Position, deliver bool) {
-	if contained, _ := p.InParts(table, commit, func(Part) (bool, error) { return true, nil }); contained {
+	contained, _ := p.InParts(table, commit, func(Part) (bool, error) { return true, nil })
+	if contained && !p.precedesSnapshot(commit) {
 		return p, false
 	}
+	return p.repeat(table), true
+}
+
+// Remove returns the position after a change that takes a key out of a table. If that precedes the
+// whole snapshot, the row may be in the topic from before the offsets were deleted, and only this
+// change removes it.
+func (p Position) Remove(table uint32, commit pglogrepl.LSN) Position {
+	if p.precedesSnapshot(commit) {
+		return p.repeat(table)
+	}
+	return p
+}
+
+func (p Position) precedesSnapshot(commit pglogrepl.LSN) bool {
+	return len(p.Parts) > 0 && commit < p.Parts[0].LSN
+}
+
+// Repeats reports whether a change is delivered although the snapshot may contain it.
+func (p Position) Repeats(table uint32, commit pglogrepl.LSN) bool {
+	n := len(p.Parts)
+	return n > 0 && commit < p.Parts[n-1].LSN && slices.Contains(p.Parts[n-1].Truncated, table)
+}
+
+func (p Position) repeat(table uint32) Position {
 	if n := len(p.Parts); n > 0 && !slices.Contains(p.Parts[n-1].Truncated, table) {
 		p.Parts = slices.Clone(p.Parts)
 		p.Parts[n-1].Truncated = append(slices.Clip(p.Parts[n-1].Truncated), table)
 	}
-	return p, true
+	return p
 }
 
 // Offset returns the stored form.
@@ -109,6 +136,9 @@ func (p Position) Offset() map[string]any {
 	if len(p.Parts) > 0 {
 		text, _ := json.Marshal(p.Parts) // numbers and strings cannot fail
 		offset["snapshot"] = string(text)
+	}
+	if p.Tracked {
+		offset["tracked"] = true
 	}
 	return offset
 }
@@ -125,6 +155,7 @@ func Parse(offset map[string]any) (p Position, err error) {
 	if p.LSN, err = parseLSN(offset, "lsn"); err != nil {
 		return p, err
 	}
+	p.Tracked = offset["tracked"] == true
 	if changes, set := offset["changes"]; set {
 		if p.Changes, _ = changes.(int64); p.Changes <= 0 {
 			return p, errors.New(`the offset's "changes" must be a positive whole number`)

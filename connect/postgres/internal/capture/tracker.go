@@ -1,0 +1,119 @@
+package capture
+
+import (
+	"context"
+	"log/slog"
+	"reflect"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/moldau/moldau/connect/postgres/internal/catalog"
+	"github.com/moldau/moldau/connect/postgres/internal/event"
+	"github.com/moldau/moldau/connect/postgres/internal/incremental"
+)
+
+// A tracker compares the catalog with what is stored of each table. It starts a snapshot when rows
+// have come or changed without events, and reports what a snapshot will not repair.
+type tracker struct {
+	*Config
+	ledger     *incremental.Ledger
+	logger     *slog.Logger
+	unrepaired prometheus.Counter
+}
+
+func nameOf(t catalog.Table) incremental.Name {
+	return incremental.Name{Schema: t.Schema, Table: t.Name}
+}
+
+// captured returns the tables that are captured now.
+func (k *tracker) captured(ctx context.Context, db catalog.DB) ([]catalog.Table, error) {
+	tables, err := db.Tables(ctx, k.Publication)
+	return k.Filter(tables), err
+}
+
+// shapes describes tables as their events have them. It leaves out one that has just lost its name.
+func (k *tracker) shapes(ctx context.Context, db catalog.DB, tables []catalog.Table) (map[incremental.Name]catalog.Shaped, error) {
+	byOID, err := db.Shapes(ctx, k.Publication, catalog.OIDs(tables))
+	if err != nil {
+		return nil, err
+	}
+	shapes := map[incremental.Name]catalog.Shaped{}
+	for _, t := range tables {
+		if shaped := byOID[t.OID]; shaped.Name == nameOf(t) {
+			shaped.Shape = k.narrow(shaped)
+			shapes[shaped.Name] = shaped
+		}
+	}
+	return shapes, nil
+}
+
+// narrow applies the config's choice of columns and key.
+func (k *tracker) narrow(t catalog.Shaped) incremental.Shape {
+	shape := t.Shape
+	numbers := map[string]int{}
+	for _, c := range shape.Columns {
+		numbers[c.Name] = c.Number
+	}
+	// If the setting does not fit the table, the task fails with the table's first event.
+	if custom, _ := k.Events.KeyColumns(t.Name.String(), t.Published); custom != nil {
+		shape.Key = nil
+		for _, name := range custom {
+			shape.Key = append(shape.Key, numbers[name])
+		}
+	}
+	shape.Columns = slices.DeleteFunc(shape.Columns, func(c incremental.Column) bool {
+		return !k.Events.IncludesColumn(t.Name.String()+"."+c.Name) && !slices.Contains(shape.Key, c.Number)
+	})
+	if len(shape.Columns) == 0 {
+		shape.Columns = nil // as after a restart
+	}
+	return shape
+}
+
+// adopt takes the tables as they are, because their topics are about to be or are taken to be complete.
+func (k *tracker) adopt(ctx context.Context, db catalog.DB, tables []catalog.Table) error {
+	shapes, err := k.shapes(ctx, db, tables)
+	for name, shaped := range shapes {
+		k.ledger.Stage(name, k.ledger.Get(name).Reshape(shaped.Shape))
+	}
+	return err
+}
+
+// compare stages what has happened to the table of a name. now is zero if none is captured.
+func (k *tracker) compare(name incremental.Name, now incremental.Shape) {
+	switch t := k.ledger.Get(name); {
+	case now.OID != 0 && (t.Gone || !reflect.DeepEqual(t.Shape, now)):
+		k.repair(name, t.Reshape(now), t.Compare(now))
+	case now.OID == 0 && (!t.Gone || t.Job != nil):
+		k.report(name, "it was dropped, renamed, or taken out of the publication or the config",
+			"a table is not captured any more, and no event removes its rows from a copy")
+		k.ledger.Stage(name, t.Leave())
+	}
+}
+
+// repair stages a table with the snapshot that a change calls for.
+func (k *tracker) repair(name incremental.Name, t incremental.Table, c incremental.Change) {
+	truncates := k.Automatic && !k.Events.Skips(event.Truncate)
+	switch repaired := t.Repair(c, truncates); {
+	case repaired.Job == t.Job:
+	case k.Automatic || t.Job != nil && t.Job.Scan:
+		k.logger.Warn("a table is read again, because its rows have changed without events; a copy differs until that is done",
+			"table", name.String(), "reason", c.Reason())
+		t = repaired
+	default:
+		k.report(name, c.Reason(), "a table's rows have changed without events, and automatic snapshots are off; "+
+			"to bring a copy up to date, run moldau connect snapshot")
+	}
+	if c.Removed && !truncates {
+		k.report(name, c.Reason(), "a copy may keep rows that a table has lost; empty the copy's table and run moldau connect snapshot. "+
+			"With skipped.operations=none and automatic snapshots, a truncate event does that")
+	}
+	k.ledger.Stage(name, t)
+}
+
+// report says that a copy of a table may stay wrong.
+func (k *tracker) report(name incremental.Name, reason, message string) {
+	k.logger.Warn(message, "table", name.String(), "reason", reason)
+	k.unrepaired.Inc()
+}

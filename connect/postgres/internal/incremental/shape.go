@@ -1,0 +1,200 @@
+package incremental
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// A Shape is what the catalog says of a captured table, as far as that shows changes of its rows
+// that replication does not send. Its slices and maps are never modified.
+type Shape struct {
+	OID uint32 `json:"oid"`
+	// Membership is the OID of the table's entry in the publication, or zero if it has none of its own.
+	Membership uint32 `json:"membership,omitempty"`
+	// Files has the file of the table, or those of its partitions, by their OIDs.
+	Files map[uint32]uint32 `json:"files,omitempty"`
+	// Numbers is the highest number that a column has or had.
+	Numbers int `json:"numbers,omitempty"`
+	// Columns are those that events have, and Key the numbers of those in their key.
+	Columns []Column `json:"columns,omitempty"`
+	Key     []int    `json:"key,omitempty"`
+}
+
+// A Column is a column of a Shape. The names are short because a table has many.
+type Column struct {
+	Number int    `json:"i"`
+	Name   string `json:"n"`
+	Type   uint32 `json:"t"`
+	// Version is the transaction that last wrote the column's definition.
+	Version uint32 `json:"v"`
+	// Default is the OID of the default, which ALTER COLUMN TYPE replaces.
+	Default uint32 `json:"d,omitempty"`
+	// Filled says that the column was added with a default, and old rows were not rewritten.
+	Filled bool `json:"f,omitempty"`
+	// Labels has a hash for each value of an enum.
+	Labels []int32 `json:"l,omitempty"`
+}
+
+// A Change is what has happened to a table's rows without events.
+type Change struct {
+	Reasons []string
+	// Stale says that any row may be missing from the topic, or differ.
+	Stale bool
+	// Removed says that the topic may have keys that the table has not.
+	Removed bool
+	// Added says that the table is seen for the first time.
+	Added bool
+	// Partitions are new, and may have come with rows.
+	Partitions []uint32
+}
+
+// Reason returns the reasons as one text, which is empty if nothing has happened.
+func (c Change) Reason() string { return strings.Join(c.Reasons, ", ") }
+
+func (c *Change) stale(format string, args ...any) {
+	c.Stale = true
+	c.Reasons = append(c.Reasons, fmt.Sprintf(format, args...))
+}
+
+func (c *Change) removed(reason string) {
+	c.Removed = true
+	c.Reasons = append(c.Reasons, reason)
+}
+
+func replaced(reason string) Change {
+	return Change{Reasons: []string{reason}, Stale: true, Removed: true}
+}
+
+// Compare returns what has happened to a table that now has the given shape.
+func (t Table) Compare(now Shape) (c Change) {
+	switch was := t.Shape; {
+	case was.OID == 0:
+		c.stale("the table was added")
+		c.Added = true
+		return c
+	case was.OID != now.OID:
+		return replaced("the table was replaced by another of its name")
+	case t.Gone:
+		return replaced("the table was added again")
+	case was.Membership != now.Membership:
+		return replaced("the table's entry in the publication has changed")
+	case !slices.Equal(was.Key, now.Key):
+		return replaced("the table's key has changed")
+	}
+	rewritten := t.Shape.compareFiles(now, &c)
+	for _, column := range now.Columns {
+		t.compareColumn(column, rewritten, &c)
+	}
+	return c
+}
+
+// compareFiles reports whether the table or a partition has a new file.
+func (s Shape) compareFiles(now Shape, c *Change) (rewritten bool) {
+	var lost bool
+	for oid, file := range s.Files {
+		current, exists := now.Files[oid]
+		lost = lost || !exists
+		rewritten = rewritten || exists && current != file
+	}
+	_, plain := s.Files[s.OID]
+	switch {
+	case lost:
+		c.removed("a partition was detached or dropped")
+	case rewritten && !plain:
+		// The truncation of a partition is not sent if changes are published as the parent's.
+		c.removed("a partition was truncated or rewritten")
+	}
+	for _, oid := range slices.Sorted(maps.Keys(now.Files)) {
+		if _, known := s.Files[oid]; !known {
+			c.Partitions = append(c.Partitions, oid)
+		}
+	}
+	if c.Partitions != nil {
+		c.Reasons = append(c.Reasons, "a partition was added")
+	}
+	return rewritten
+}
+
+func (t Table) compareColumn(now Column, rewritten bool, c *Change) {
+	i := slices.IndexFunc(t.Shape.Columns, func(was Column) bool { return was.Number == now.Number })
+	if i < 0 {
+		switch {
+		case now.Number <= t.Shape.Numbers:
+			c.stale("column %s was included", now.Name)
+		case now.Filled || rewritten:
+			c.stale("column %s was added with values", now.Name)
+		case t.knows(now.Name):
+			c.stale("column %s was added again", now.Name)
+		}
+		return
+	}
+	switch was := t.Shape.Columns[i]; {
+	case was.converted(now, rewritten):
+		c.stale("the values of column %s were converted", now.Name)
+		c.Removed = c.Removed || slices.Contains(t.Shape.Key, now.Number)
+	case was.Name != now.Name:
+		c.stale("column %s was renamed to %s", was.Name, now.Name)
+	}
+}
+
+// The OIDs of two types that have the same values.
+const textType, varcharType = 25, 1043
+
+// converted reports whether the values of c may have changed. VACUUM FULL, CLUSTER and TRUNCATE
+// also give a table a new file, but write no column's definition, except to clear Filled.
+func (c Column) converted(now Column, rewritten bool) bool {
+	isText := func(oid uint32) bool { return oid == textType || oid == varcharType }
+	cleared := c.Filled && !now.Filled && c.Default != 0 && c.Default == now.Default
+	retyped := c.Type != now.Type && !(isText(c.Type) && isText(now.Type))
+	relabeled := slices.ContainsFunc(c.Labels, func(label int32) bool { return !slices.Contains(now.Labels, label) })
+	return retyped || relabeled || rewritten && c.Version != now.Version && !cleared
+}
+
+func (s Shape) has(name string) bool {
+	return slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Name == name })
+}
+
+func (t Table) knows(name string) bool { return t.Shape.has(name) || slices.Contains(t.Former, name) }
+
+// Unknown returns those of the names that no column is known to have or to have had.
+func (t Table) Unknown(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), t.knows)
+}
+
+// Sent returns the table after events with the given columns, and what they show. Events with an
+// unknown column in place of a known one were made while that had another name, which it has lost
+// again before the catalog was read.
+func (t Table) Sent(names []string) (_ Table, c Change) {
+	unknown := t.Unknown(names)
+	lacks := func(column Column) bool { return !slices.Contains(names, column.Name) }
+	if len(unknown) > 0 && slices.ContainsFunc(t.Shape.Columns, lacks) {
+		t.Former = slices.Concat(t.Former, unknown)
+		c.stale("a column was named %s for a while", unknown[0])
+	}
+	return t, c
+}
+
+// Predates reports whether a change that comes before the first chunk of an added table may be of a
+// row that was gone without an event when the table was first seen: the change is of another table
+// of that name, the key has been converted since, or its partition may have been dropped.
+func (t Table) Predates(relation, xid uint32) bool {
+	if t.Job == nil || !t.Job.Added || t.Job.Truncate {
+		return false
+	}
+	file, plain := t.Shape.Files[t.Shape.OID]
+	newerKey := func(c Column) bool { return slices.Contains(t.Shape.Key, c.Number) && int32(c.Version-xid) >= 0 }
+	return relation != t.Shape.OID || !plain || file != t.Shape.OID && slices.ContainsFunc(t.Shape.Columns, newerKey)
+}
+
+// Reshape returns the table with a new shape.
+func (t Table) Reshape(now Shape) Table {
+	for _, c := range t.Shape.Columns {
+		if !now.has(c.Name) && !slices.Contains(t.Former, c.Name) {
+			t.Former = append(slices.Clip(t.Former), c.Name)
+		}
+	}
+	t.Shape, t.Gone = now, false
+	return t
+}
