@@ -28,7 +28,7 @@ func (p datePattern) readable() error {
 type dateParts struct {
 	year, month, day, yearDay      int
 	hour, halfDayHour, half        int // half is 1 for PM
-	minute, second, millis         int
+	minute, second, nanos          int
 	era                            int // 1 for BC
 	offset                         int // of the zone, in minutes
 	hasHour, hasYearDay, shortYear bool
@@ -90,7 +90,7 @@ func (d dateParts) time() time.Time {
 	if !d.hasHour {
 		d.hour = d.halfDayHour + 12*d.half
 	}
-	return time.Date(d.year, time.Month(d.month), d.day, d.hour, d.minute-d.offset, d.second, d.millis*1e6, time.UTC)
+	return time.Date(d.year, time.Month(d.month), d.day, d.hour, d.minute-d.offset, d.second, d.nanos, time.UTC)
 }
 
 // readNumber reads all digits, or as many as the field has letters if another number follows at once.
@@ -106,10 +106,10 @@ func (d *dateParts) readNumber(f dateField, text string, fixedWidth bool) (rest 
 	}
 	digits := text[start:end]
 	if f.letter == 'S' && digits != "" {
-		if f.count >= 3 {
-			digits += "00" // .5 is half a second
+		if f.count < 3 {
+			digits = zeros(3-len(digits)) + digits // as S writes 5 milliseconds
 		}
-		digits = digits[:min(len(digits), 3)] // further places are those of a fraction
+		digits = (digits + zeros(9))[:9]
 	}
 	n, err := strconv.ParseInt(digits, 10, 32)
 	d.set(f.letter, int(n))
@@ -141,7 +141,7 @@ func (d *dateParts) set(letter byte, n int) {
 	case 's':
 		d.second = n
 	case 'S':
-		d.millis = n
+		d.nanos = n
 	}
 }
 

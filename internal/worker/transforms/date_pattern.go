@@ -55,6 +55,9 @@ func (f dateField) numeric() bool {
 	return f.letter != 0 && strings.IndexByte("GEazZX", f.letter) < 0
 }
 
+// fine reports whether the field is a fraction of a second with more digits than milliseconds have.
+func (f dateField) fine() bool { return f.letter == 'S' && f.count > 3 }
+
 func (p datePattern) format(t time.Time) string {
 	t = t.UTC()
 	b := make([]byte, 0, 64)
@@ -63,16 +66,16 @@ func (p datePattern) format(t time.Time) string {
 			b = append(b, f.name(t)...)
 			continue
 		}
-		n, width := f.number(t), f.count
-		switch {
-		case f.count == 2 && (f.letter == 'y' || f.letter == 'Y'):
+		if f.fine() {
+			b = append(b, fmt.Sprintf("%09d%s", t.Nanosecond(), zeros(f.count-9))[:f.count]...)
+			continue
+		}
+		n := f.number(t)
+		if f.count == 2 && (f.letter == 'y' || f.letter == 'Y') {
 			n %= 100
-		case f.letter == 'S':
-			width = min(width, 3) // further places are those of a fraction
 		}
 		digits := strconv.Itoa(n)
-		b = append(append(b, zeros(width-len(digits))...), digits...)
-		b = append(b, zeros(f.count-width)...)
+		b = append(append(b, zeros(f.count-len(digits))...), digits...)
 	}
 	return string(b)
 }

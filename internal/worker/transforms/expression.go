@@ -1,8 +1,10 @@
 package transforms
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -10,6 +12,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/admin/filter"
 	"github.com/moldau/moldau/internal/worker/converters"
+	"github.com/moldau/moldau/internal/worker/values"
 )
 
 const expressionVariables = " It sees key, value, headers, topic, partition, offset, timestamp and timestamp_ms, as in `moldau cat --where`."
@@ -19,7 +22,7 @@ func expressionPlugins() []connect.Plugin {
 		Class: "moldau.transforms.Expression",
 		Doc:   "Sets a field, the key, the value, a header or the topic to the result of an expression.",
 		Settings: connect.Settings{
-			{Name: "expression", Required: true, Doc: "An expression such as value.price * value.quantity." + expressionVariables},
+			{Name: "expression", Required: true, Doc: "An expression such as value.price * value.quantity, which computes fractions as float64." + expressionVariables},
 			{
 				Name: "target", Required: true,
 				Doc: "What to set: value, key, topic, timestamp, headers.NAME, or a field such as value.total or key.user.id. A null key or value gets no field.",
@@ -78,8 +81,43 @@ func newExpression(cfg connect.Config) (connect.Transform, error) {
 		if result, err = fromExpression(result); err != nil {
 			return err
 		}
+		if t.castTo == "" && isRounded(result, view) {
+			return errors.New("the result has a number of the record that an expression can only hold rounded, as a float64; " +
+				"move it with a transform such as ReplaceField, or set type=float64")
+		}
 		return t.set(r, result)
 	}), nil
+}
+
+// isRounded reports whether a result has the float that is nearest to a longer number in the view.
+func isRounded(result any, view *kgo.Record) bool {
+	floats := leaves[float64](nil, result)
+	if len(floats) == 0 {
+		return false
+	}
+	key, _ := converters.FromJSON(nil, view.Key) // what is not JSON has no numbers
+	value, _ := converters.FromJSON(nil, view.Value)
+	return slices.ContainsFunc(leaves[connect.Decimal](nil, []any{key, value}), func(d connect.Decimal) bool {
+		_, printed := values.PrintedFloat(d)
+		return !printed && slices.Contains(floats, values.Float(d, 64))
+	})
+}
+
+// leaves appends the values of type T in a value without a schema.
+func leaves[T any](found []T, v any) []T {
+	switch v := v.(type) {
+	case T:
+		return append(found, v)
+	case []any:
+		for _, element := range v {
+			found = leaves(found, element)
+		}
+	case map[string]any:
+		for _, field := range v {
+			found = leaves(found, field)
+		}
+	}
+	return found
 }
 
 // viewFor returns the parts of r that an expression reads, as they would be in a topic of plain JSON.

@@ -107,6 +107,18 @@ func TestExpressionErrors(t *testing.T) {
 	}
 }
 
+func TestExpressionDoesNotCopyANumberRounded(t *testing.T) {
+	for settings, refused := range map[string]bool{
+		"expression=value.long": true, "expression={a: [value.long]}": true, "expression=value.short": false, "expression=value.long;type=float64": false,
+	} {
+		r := &connect.Record{Value: connect.Data{Value: `{"long":12345678901234567.89,"short":0.1}`}}
+		_, err := mustOpen(t, "Expression", strings.Split("target=key;"+settings, ";")...).Apply(t.Context(), r)
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "rounded") {
+			t.Errorf("%s: got %v, %v", settings, r.Key, err)
+		}
+	}
+}
+
 func TestExpressionLeavesATombstone(t *testing.T) {
 	r := &connect.Record{Topic: "t"}
 	keep, err := mustOpen(t, "Expression", "target=value.total", "expression=value.count * 2").Apply(t.Context(), r)

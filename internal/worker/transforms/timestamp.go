@@ -3,6 +3,7 @@ package transforms
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/connect"
@@ -19,7 +20,7 @@ func timestampConverterPlugins() []connect.Plugin {
 		{Name: "format", Doc: "A pattern of Java's SimpleDateFormat, such as yyyy-MM-dd'T'HH:mm:ssXXX, to read or write text. Text is written in UTC."},
 		{
 			Name: "unix.precision", Default: "milliseconds", OneOf: []string{"seconds", "milliseconds", "microseconds", "nanoseconds"},
-			Doc: "The unit of Unix time that is read or written. What is finer than a millisecond is dropped.",
+			Doc: "The unit of Unix time that is read or written. What is finer than a millisecond is kept only to and from text.",
 		},
 		values.DefaultsSetting,
 	}, newTimestampConverter)
@@ -118,6 +119,12 @@ func (c *timestampConverter) convert(v any) (any, error) {
 	if v == nil {
 		return nil, nil
 	}
+	if text, ok := c.fineText(v); ok {
+		return text, nil
+	}
+	if text, ok := v.(string); ok && c.target == "unix" && c.unit < time.Millisecond {
+		return c.fineUnix(text)
+	}
 	millis, err := c.millis(v)
 	if err != nil {
 		return nil, err
@@ -129,6 +136,45 @@ func (c *timestampConverter) convert(v any) (any, error) {
 		return changeUnit(millis, time.Millisecond, c.unit)
 	}
 	return truncateTime(time.UnixMilli(millis), c.required.Name), nil
+}
+
+// fineText writes a time with all its digits, if the pattern has places beyond milliseconds.
+func (c *timestampConverter) fineText(v any) (text string, ok bool) {
+	if c.target != "string" || !slices.ContainsFunc(c.pattern, dateField.fine) {
+		return "", false
+	}
+	t, ok := v.(time.Time)
+	switch v := v.(type) {
+	case int64:
+		perSecond := int64(time.Second / c.unit)
+		t, ok = time.Unix(v/perSecond, v%perSecond*int64(c.unit)), c.unit < time.Millisecond
+	case string:
+		var err error
+		t, err = c.parse(v)
+		ok = err == nil
+	}
+	return c.pattern.format(t), ok
+}
+
+// fineUnix reads text as Unix time in a unit below a millisecond.
+func (c *timestampConverter) fineUnix(text string) (int64, error) {
+	t, err := c.parse(text)
+	if err != nil {
+		return 0, err
+	}
+	whole, err := changeUnit(t.Unix(), time.Second, c.unit)
+	n := whole + int64(t.Nanosecond())/int64(c.unit)
+	if n < whole {
+		return 0, errTimeRange
+	}
+	return n, err
+}
+
+func (c *timestampConverter) parse(text string) (time.Time, error) {
+	if c.unreadable != nil {
+		return time.Time{}, c.unreadable
+	}
+	return c.pattern.parse(text, time.Now)
 }
 
 // truncateTime returns the part of t that a logical type holds.
@@ -151,14 +197,13 @@ func (c *timestampConverter) millis(v any) (int64, error) {
 	case int64:
 		return changeUnit(v, c.unit, time.Millisecond)
 	case string:
-		if c.unreadable != nil {
-			return 0, c.unreadable
-		}
-		t, err := c.pattern.parse(v, time.Now)
+		t, err := c.parse(v)
 		return t.UnixMilli(), err
 	}
 	return 0, notATime(values.TypeName(v))
 }
+
+var errTimeRange = errors.New("the time does not fit in 64 bits; check unix.precision")
 
 // changeUnit rounds towards zero.
 func changeUnit(n int64, from, to time.Duration) (int64, error) {
@@ -167,7 +212,7 @@ func changeUnit(n int64, from, to time.Duration) (int64, error) {
 	}
 	factor := int64(from / to)
 	if n*factor/factor != n {
-		return 0, errors.New("the time does not fit in 64 bits; check unix.precision")
+		return 0, errTimeRange
 	}
 	return n * factor, nil
 }

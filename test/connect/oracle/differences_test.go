@@ -121,6 +121,8 @@ var differences = []difference{
 	{"Invalid `replacement` or `timestamp.format`", transform("TimestampRouter", config{"timestamp.format": "T"}, nil, nil), fails, invalid},
 	{"Other than three digits of a second", convertTime(config{"target.type": "unix", "format": "ss.SSSSSS"}, "01.500000"), `"501000"`, `"1500"`},
 	{"Other than three digits of a second", convertTime(config{"target.type": "string", "format": "ss.SSSSSS"}, int64(1500)), "01.000500", "01.500000"},
+	{"Other than three digits of a second", convertTime(config{"target.type": "string", "format": "ss.SSSSSS", "unix.precision": "microseconds"}, int64(-1)), "00.000000", "59.999999"},
+	{"Other than three digits of a second", convertTime(config{"target.type": "unix", "format": "ss.SSSSSS", "unix.precision": "microseconds"}, "01.000007"), `"1007000"`, `"1000007"`},
 	{"Reading a date by its week", convertTime(config{"target.type": "unix", "format": "YYYY-MM-dd"}, "1970-06-01"), `"-345600000"`, invalid},
 	{"Name of a time zone", convertTime(config{"target.type": "string", "format": "HH z"}, "01 PST"), "01 PST", "09 UTC"},
 	{"Name of a time zone", convertTime(config{"target.type": "unix", "format": "HH z"}, "12 NZST"), `"int64"`, fails},
