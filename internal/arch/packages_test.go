@@ -138,6 +138,7 @@ var packages = map[string]rule{
 	"internal/peer":                layer(0, "internal/ids", "internal/checksum", "internal/wire"),
 	"internal/deferred":            layer(0, "internal/ids"),
 	"internal/httpserver":          layer(3),
+	"internal/s3client":            layer(0),
 	"internal/units":               layer(0),
 	"internal/kclient":             layer(1),
 	"internal/budget":              layer(0, "internal/prose"),
