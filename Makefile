@@ -81,7 +81,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -327,6 +327,9 @@ bench-connect: ## Compare the file connectors' CPU time and memory with Kafka Co
 
 bench-capture: ## Compare the CPU time and memory of PostgreSQL change capture with Debezium's; needs a JDK and Maven
 	test/connect/replica/run.sh -bench
+
+bench-s3: ## Measure how fast the S3 sink catches up with one partition and with 1,000; needs micromamba and Python
+	test/connect/objects/run.sh bench
 
 quotas: ## Manage quotas with kafka-configs, and measure Java's clients and a neighbour under them
 	test/quotas/run.sh

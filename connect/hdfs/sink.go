@@ -15,13 +15,14 @@ import (
 
 // Sink writes records to files in HDFS.
 var Sink = connect.Plugin{
-	Class:    "io.confluent.connect.hdfs.HdfsSinkConnector",
-	Aliases:  []string{"io.confluent.connect.hdfs3.Hdfs3SinkConnector"},
-	Doc:      "Writes each record exactly once to Parquet, Avro or JSON files in HDFS, in directories by time or by field.",
-	Settings: settings,
-	Ignored:  append(httpsink.Ignored(unsupported, filesink.Tuning...), "logs.dir", "hadoop.home", "kerberos.ticket.renew.period.ms"),
-	NewSink:  newSink,
-	Validate: validate,
+	Class:        "io.confluent.connect.hdfs.HdfsSinkConnector",
+	Aliases:      []string{"io.confluent.connect.hdfs3.Hdfs3SinkConnector"},
+	Doc:          "Writes each record exactly once to Parquet, Avro or JSON files in HDFS, in directories by time or by field.",
+	Settings:     settings,
+	Ignored:      append(httpsink.Ignored(unsupported, filesink.Tuning...), "logs.dir", "hadoop.home", "kerberos.ticket.renew.period.ms"),
+	NewSink:      newSink,
+	Validate:     validate,
+	AlterOffsets: alterOffsets,
 }
 
 var settings = slices.Concat(clientSettings, filesink.Settings)
@@ -53,6 +54,19 @@ func newSink(_ context.Context, task *connect.SinkTask) (connect.Sink, error) {
 	return filesink.New(task, config, store)
 }
 
+func alterOffsets(ctx context.Context, c *connect.Connector, offsets map[connect.TopicPartition]int64) error {
+	config, cluster, err := configure(c)
+	if err != nil {
+		return err
+	}
+	store, err := cluster.connect()
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	return config.AlterOffsets(ctx, store, offsets)
+}
+
 func validate(ctx context.Context, c *connect.Connector) error {
 	config, cluster, err := configure(c)
 	if err != nil {
@@ -62,6 +76,9 @@ func validate(ctx context.Context, c *connect.Connector) error {
 	if err == nil {
 		defer store.Close()
 		err = config.Probe(ctx, store)
+	}
+	if err == nil {
+		err = config.WarnOfOthers(ctx, store, c)
 	}
 	switch {
 	case err == nil:

@@ -146,6 +146,17 @@ func (s *store) Read(ctx context.Context, name string) (content []byte, err erro
 	return content, err
 }
 
+func (s *store) Exists(ctx context.Context, name string) (exists bool, err error) {
+	err = s.do(ctx, name, func(name string) error {
+		_, err := s.client.Stat(name)
+		if exists = err == nil; errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		return err
+	})
+	return exists, err
+}
+
 func (s *store) List(ctx context.Context, dir string) (names []string, err error) {
 	err = s.do(ctx, dir, func(dir string) error {
 		entries, err := s.client.ReadDir(dir)

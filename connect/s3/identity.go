@@ -1,18 +1,15 @@
 package s3
 
 import (
-	"net/http"
 	"net/url"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/httpsink"
+	"github.com/moldau/moldau/internal/s3client"
 	"github.com/moldau/moldau/internal/worker/clients"
 )
 
@@ -24,13 +21,13 @@ var awsHost = regexp.MustCompile(`^(bucket\.vpce-[a-z0-9-]+\.s3\.[a-z]+(-[a-z]+)
 const withheldAdvice = "the worker's own credentials are not sent to this " + urlSetting + "; set " + keySetting + " and " + secretSetting +
 	", or add the URL to the worker's " + clients.AWSURLsSetting
 
-// credentialsOf returns the connector's keys, or else the worker's identity. It returns nil, for
+// identityOf returns the connector's keys, or else the worker's identity. It returns nil, for
 // anonymous requests, if the worker does not trust the endpoint: a server gets the session token, and
 // can pass signed requests on to AWS.
-func credentialsOf(cfg connect.Config, endpoint *url.URL) (*credentials.Credentials, error) {
+func identityOf(cfg connect.Config, endpoint *url.URL) (*s3client.Identity, error) {
 	switch key, secret := cfg[keySetting], cfg[secretSetting]; {
 	case key != "" && secret != "":
-		return credentials.NewStaticV4(key, secret, cfg["aws.session.token"]), nil
+		return s3client.Static(key, secret, cfg["aws.session.token"]), nil
 	case key != "":
 		return nil, httpsink.Invalid(secretSetting, "it is required with %s", keySetting)
 	case secret != "":
@@ -38,8 +35,7 @@ func credentialsOf(cfg connect.Config, endpoint *url.URL) (*credentials.Credenti
 	case !workerTrusts(cfg, endpoint):
 		return nil, nil
 	}
-	role := &credentials.IAM{Client: &http.Client{Timeout: 10 * time.Second}}
-	return credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, role}), nil
+	return s3client.Ambient(nil), nil
 }
 
 // workerTrusts reports whether an endpoint is AWS, or one that the worker's settings or environment name.

@@ -12,12 +12,13 @@ import (
 
 // Sink writes records to files in a bucket.
 var Sink = connect.Plugin{
-	Class:    "io.confluent.connect.s3.S3SinkConnector",
-	Doc:      "Writes each record exactly once to Parquet, Avro or JSON files in an S3 bucket, in directories by time or by field.",
-	Settings: sinkSettings,
-	Ignored:  httpsink.Ignored(unsupportedSink, tuning...),
-	NewSink:  newSink,
-	Validate: validateSink,
+	Class:        "io.confluent.connect.s3.S3SinkConnector",
+	Doc:          "Writes each record exactly once to Parquet, Avro or JSON files in an S3 bucket, in directories by time or by field.",
+	Settings:     sinkSettings,
+	Ignored:      httpsink.Ignored(unsupportedSink, tuning...),
+	NewSink:      newSink,
+	Validate:     validateSink,
+	AlterOffsets: alterSinkOffsets,
 }
 
 var sinkSettings = slices.Concat(clientSettings, filesink.Settings, connect.Settings{
@@ -48,17 +49,36 @@ func newSink(_ context.Context, task *connect.SinkTask) (connect.Sink, error) {
 	return filesink.New(task, config, store)
 }
 
+func alterSinkOffsets(ctx context.Context, c *connect.Connector, offsets map[connect.TopicPartition]int64) error {
+	config, store, err := configureSink(c)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	return config.AlterOffsets(ctx, store, offsets)
+}
+
 func validateSink(ctx context.Context, c *connect.Connector) error {
 	config, store, err := configureSink(c)
 	if err != nil {
 		return err
 	}
 	defer store.Close()
+	if err := store.checkRegion(c.Config); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, validationTimeout)
 	defer cancel()
 	// Some servers create a missing bucket at the first write, which would hide a misspelled name.
 	if err = store.walk(ctx, prefixOf(c.Config), func(object) bool { return false }); err == nil {
 		err = config.Probe(ctx, store)
 	}
-	return advise(err, c.Config, "s3:PutObject, s3:GetObject and s3:DeleteObject")
+	if err == nil {
+		err = config.WarnOfOthers(ctx, store, c)
+	}
+	actions := "s3:PutObject, s3:GetObject and s3:DeleteObject"
+	if store.options.ACL != "" {
+		actions = "s3:PutObjectAcl, " + actions
+	}
+	return advise(err, c.Config, actions, "kms:GenerateDataKey and kms:Decrypt")
 }

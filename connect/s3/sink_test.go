@@ -41,6 +41,8 @@ func TestValidation(t *testing.T) {
 	}{
 		{refuse(404, "NoSuchBucket"), "", "s3.bucket.name: there is no such bucket; create it: aws s3 mb s3://bucket"},
 		{refuse(403, "AccessDenied"), "", "s3:DeleteObject on arn:aws:s3:::bucket/*"},
+		{refuse(403, "AccessDenied"), "s3.acl.canned=private", "s3:PutObjectAcl"},
+		{refuse(403, "AccessDenied"), "", "kms:GenerateDataKey and kms:Decrypt"},
 		{refuse(301, "PermanentRedirect"), "", "s3.region: "},
 		{acceptAll, "", "ignores If-None-Match"},
 		{acceptAll, "store.url=http://key:hunter2@127.0.0.1", "store.url: it must be"},
@@ -70,5 +72,39 @@ func TestCopyThatFailsWithStatus200(t *testing.T) {
 	defer store.Close()
 	if err := store.Publish(t.Context(), "from", "to"); !connect.IsRetriable(err) {
 		t.Errorf("got %v, want a retriable error", err)
+	}
+}
+
+// These make no request.
+func TestEndpointsThatCannotWork(t *testing.T) {
+	for endpoint, want := range map[string]string{
+		"https://storage.googleapis.com":     "store.url: the sink cannot write to Google Cloud Storage",
+		"https://s3.eu-west-1.amazonaws.com": "s3.region: it is us-east-2, but store.url is in eu-west-1",
+	} {
+		cfg := connect.Config{bucketSetting: "bucket", urlSetting: endpoint, regionSetting: "us-east-2", keySetting: "key", secretSetting: "secret"}
+		store, err := newStore(cfg)
+		if err == nil {
+			err = store.checkRegion(cfg)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v", endpoint, err)
+		}
+	}
+}
+
+func TestExistsWithListingLimitedToAPrefix(t *testing.T) {
+	store, err := newStore(connector(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodHead {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		fmt.Fprint(w, "<ListBucketResult><Contents><Key>a.json.gz</Key></Contents></ListBucketResult>")
+	}).Config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	if exists, err := store.Exists(t.Context(), "a.json"); exists || err != nil {
+		t.Errorf("got %v, %v", exists, err)
 	}
 }

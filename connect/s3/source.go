@@ -49,7 +49,7 @@ func (s *source) Poll(ctx context.Context) (connect.Batch, error) {
 	batch, err := s.read(ctx, f)
 	if err != nil {
 		// The next Poll opens the file again, at the position of the last batch.
-		return connect.Batch{}, errors.Join(fmt.Errorf("file %s: %w", f.key, err), s.closeReader())
+		return connect.Batch{}, errors.Join(fmt.Errorf("file %s: %w", f.Key, err), s.closeReader())
 	}
 	return batch, nil
 }
@@ -70,22 +70,22 @@ func (s *source) refill(ctx context.Context) error {
 }
 
 func (s *source) read(ctx context.Context, f file) (batch connect.Batch, err error) {
-	at := s.positions[f.series]
-	if at.file != f.first {
-		at = position{file: f.first}
-	}
 	if s.reader == nil {
-		if s.reader, err = s.open(ctx, f, at.records); err != nil {
+		if err = s.open(ctx, f); err != nil {
 			return batch, err
 		}
 	}
+	at := s.positions[f.series]
 	var partition *int32
 	if !s.generic && s.task.Config.Bool("keep.partitions") {
 		partition = new(f.series.partition)
 	}
 	for limit, size := s.task.Config.Int("record.batch.max.size"), 0; len(batch.Records) < limit && size < batchBytes; at.records++ {
 		r := connect.Record{Topic: f.topic, Partition: partition}
-		if err = s.reader.read(&r); err == io.EOF {
+		if err = io.EOF; !at.done {
+			err = s.reader.read(&r)
+		}
+		if err == io.EOF {
 			at.done, s.queue, err = true, s.queue[1:], s.closeReader()
 			break
 		} else if err != nil {

@@ -109,17 +109,21 @@ func validateSource(ctx context.Context, c *connect.Connector) error {
 		return err
 	}
 	defer bucket.Close()
+	if err := bucket.checkRegion(c.Config); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, validationTimeout)
 	defer cancel()
 	var first string
 	err = bucket.walk(ctx, selection.prefix, func(o object) bool {
-		if o.size > 0 {
-			first = o.key
+		if o.Size > 0 {
+			first = o.Key
 		}
 		return first == ""
 	})
 	if first != "" {
-		err = bucket.readable(ctx, first)
+		_, err = bucket.client.Exists(ctx, first)
+		err = bucket.classify(err)
 	}
-	return advise(err, c.Config, "s3:GetObject")
+	return advise(err, c.Config, "s3:GetObject", "kms:Decrypt")
 }

@@ -2,8 +2,11 @@ package s3
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 
 	"github.com/moldau/moldau/connect"
@@ -15,31 +18,39 @@ import (
 // connection is never taken for a damaged file.
 type fileReader struct {
 	values, keys, headers format.Reader // the last two may be nil
+	checksum              hash.Hash     // of what has been fetched
 	closers               []io.Closer
 }
 
-// open returns a reader after the first skip records of a file.
-func (s *source) open(ctx context.Context, f file, skip int64) (*fileReader, error) {
-	r := new(fileReader)
-	var err error
+// open sets the source's reader and the position of a file's series to the next record of the file.
+// The caller closes the reader, also after an error.
+func (s *source) open(ctx context.Context, f file) (err error) {
+	r := &fileReader{checksum: sha256.New()}
+	s.reader = r
 	fetch := func(o object, kind format.Kind) (reader format.Reader) {
-		if err == nil && o.key != "" {
+		if err == nil && o.Key != "" {
 			reader, err = r.fetch(ctx, s.objects, o, s.formatOf(o, kind))
 		}
 		return reader
 	}
-	r.values, r.keys, r.headers = fetch(f.object, s.kind), fetch(f.keys, ""), fetch(f.headers, "")
-	for n := int64(0); n < skip && err == nil; n++ {
+	r.values = fetch(f.object, s.kind)
+	checksum := hex.EncodeToString(r.checksum.Sum(nil)[:16]) // of the values alone
+	r.keys, r.headers = fetch(f.keys, ""), fetch(f.headers, "")
+	if err != nil {
+		return err
+	}
+	at, err := s.resumeIn(f, checksum, s.positions[f.series])
+	for n := int64(0); n < at.records && !at.done && err == nil; n++ {
 		if err = r.read(new(connect.Record)); err == io.EOF {
-			err = fmt.Errorf("it has %d records, but %d were read from it before; restore it, or change the connector's offset", n, skip)
+			err = fmt.Errorf("it has %d records, but %d were read from it before; restore it, or change the connector's offset", n, at.records)
 		} else if err == nil {
 			err = ctx.Err()
 		}
 	}
-	if err != nil {
-		return nil, errors.Join(err, r.close())
+	if err == nil {
+		s.positions[f.series] = at
 	}
-	return r, nil
+	return err
 }
 
 func (r *fileReader) fetch(ctx context.Context, from objects, o object, f format.Format) (format.Reader, error) {
@@ -51,7 +62,7 @@ func (r *fileReader) fetch(ctx context.Context, from objects, o object, f format
 		return nil, err
 	}
 	r.closers = append(r.closers, local)
-	if err := from.download(ctx, o, local); err != nil {
+	if err := from.download(ctx, o, io.MultiWriter(local, r.checksum)); err != nil {
 		return nil, err
 	}
 	size, err := local.Seek(0, io.SeekCurrent)

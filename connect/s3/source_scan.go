@@ -42,10 +42,11 @@ type position struct {
 	file    int64 // the offset in the file's name; 0 in generic mode
 	records int64 // that have been read from it
 	done    bool  // it has no more
+	identity
 }
 
 func (p position) fields() map[string]any {
-	return map[string]any{"file": p.file, "records": p.records, "done": p.done}
+	return map[string]any{"file": p.file, "records": p.records, "done": p.done, "etag": p.etag, "checksum": p.checksum, "earlier": p.earlier}
 }
 
 func parsePosition(fields map[string]any) (position, error) {
@@ -55,7 +56,11 @@ func parsePosition(fields map[string]any) (position, error) {
 	if fields != nil && (!hasFile || !hasRecords || !hasDone || file < 0 || records < 0) {
 		return position{}, errors.New(`an offset needs "file" and "records", which are whole numbers and not negative, and the boolean "done"`)
 	}
-	return position{file, records, done}, nil
+	p := position{file: file, records: records, done: done}
+	p.etag, _ = fields["etag"].(string)
+	p.checksum, _ = fields["checksum"].(string)
+	p.earlier, _ = fields["earlier"].(int64)
+	return p, nil
 }
 
 // A file is an object with values, or in a listing also one with keys or headers.
@@ -63,6 +68,7 @@ type file struct {
 	object
 	series        series
 	first         int64
+	earlier       int64  // how many files of its series are before it
 	part          string // "keys", "headers", or empty for values
 	topic         string // to write to
 	keys, headers object // zero if there are none
@@ -71,11 +77,11 @@ type file struct {
 // classify reports whether an object is to be read.
 func (s *selection) classify(o object) (f file, ok bool) {
 	f.object = o
-	if name := path.Base(o.key); o.size == 0 || strings.Contains("/"+o.key, "/"+layout.StateDir+"/") || s.generic && (name[0] == '_' || name[0] == '.') {
+	if name := path.Base(o.Key); o.Size == 0 || strings.Contains("/"+o.Key, "/"+layout.StateDir+"/") || s.generic && (name[0] == '_' || name[0] == '.') {
 		return f, false
 	}
-	if f.series.key = o.key; !s.generic {
-		first, rest, ok := layout.ParseName(o.key)
+	if f.series.key = o.Key; !s.generic {
+		first, rest, ok := layout.ParseName(o.Key)
 		if !ok {
 			return f, false
 		}
@@ -85,7 +91,7 @@ func (s *selection) classify(o object) (f file, ok bool) {
 			return f, true
 		}
 	}
-	if i := slices.IndexFunc(s.routes, func(r route) bool { return r.keys.MatchString(o.key) }); i >= 0 {
+	if i := slices.IndexFunc(s.routes, func(r route) bool { return r.keys.MatchString(o.Key) }); i >= 0 {
 		f.topic = s.routes[i].topic
 		return f, true
 	}
@@ -94,22 +100,29 @@ func (s *selection) classify(o object) (f file, ok bool) {
 
 // formatOf returns the format of an object. kind takes precedence over its extension.
 func (s *selection) formatOf(o object, kind format.Kind) format.Format {
-	f := format.OfName(o.key)
+	f := format.OfName(o.Key)
 	f.Kind, f.Separator = cmp.Or(kind, f.Kind), s.separator
 	return f
 }
 
-// list returns this task's files that are not read to their end, in order.
+// list returns this task's files that are not read to their end or may have been replaced, in order.
 func (s *source) list(ctx context.Context) (files []file, err error) {
 	beside := map[string]object{}
+	listed := map[series][]int64{} // the first offsets of all files
 	stem := func(f file, part string) string {
-		return path.Dir(f.key) + "/" + f.series.topic + "+" + strconv.Itoa(int(f.series.partition)) + "+" + strconv.FormatInt(f.first, 10) + part
+		return path.Dir(f.Key) + "/" + f.series.topic + "+" + strconv.Itoa(int(f.series.partition)) + "+" + strconv.FormatInt(f.first, 10) + part
 	}
 	err = s.objects.walk(ctx, s.prefix, func(o object) bool {
 		f, ok := s.classify(o)
+		if !ok || !s.owns(f.series) {
+			return true
+		}
 		at := s.positions[f.series]
+		if f.part == "" && !s.generic {
+			listed[f.series] = append(listed[f.series], f.first)
+		}
 		switch {
-		case !ok || !s.owns(f.series) || f.first < at.file || f.first == at.file && at.done:
+		case f.first < at.file || f.first == at.file && at.done && !at.mayBeReplaced(f):
 		case f.part != "":
 			beside[stem(f, f.part)] = o
 		default:
@@ -117,11 +130,22 @@ func (s *source) list(ctx context.Context) (files []file, err error) {
 		}
 		return true
 	})
+	if err != nil {
+		return nil, err
+	}
+	for of, firsts := range listed {
+		slices.Sort(firsts)
+		if err := s.positions[of].checkEarlier(of, firsts); err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(files, func(a, b file) int { return cmp.Or(cmp.Compare(a.first, b.first), strings.Compare(a.Key, b.Key)) })
 	for i, f := range files {
 		files[i].keys, files[i].headers = beside[stem(f, "keys")], beside[stem(f, "headers")]
+		place, _ := slices.BinarySearch(listed[f.series], f.first)
+		files[i].earlier = int64(place)
 	}
-	slices.SortFunc(files, func(a, b file) int { return cmp.Or(cmp.Compare(a.first, b.first), strings.Compare(a.key, b.key)) })
-	return files, err
+	return files, nil
 }
 
 func (s *source) owns(of series) bool {
@@ -155,7 +179,7 @@ func checkDistinct(files []file) error {
 	previous := map[series]*file{}
 	for i, f := range files {
 		if p := previous[f.series]; p != nil && p.first == f.first {
-			return errors.New("the files " + p.key + " and " + f.key + " start at the same record; select one copy with topics.dir or " + routesSetting)
+			return errors.New("the files " + p.Key + " and " + f.Key + " start at the same record; select one copy with topics.dir or " + routesSetting)
 		}
 		previous[f.series] = &files[i]
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ type fakeObjects struct {
 	content map[string]string
 	hidden  string // a key that the next listing misses
 	down    bool
+	salt    string // changes the ETags
 }
 
 func (f *fakeObjects) with(change func()) { f.Lock(); defer f.Unlock(); change() }
@@ -34,7 +36,7 @@ func (f *fakeObjects) walk(_ context.Context, prefix string, each func(object) b
 	}
 	for _, key := range slices.Sorted(maps.Keys(f.content)) {
 		if strings.HasPrefix(key, prefix) && key != f.hidden {
-			each(object{key, int64(len(f.content[key]))})
+			each(object{Key: key, Size: int64(len(f.content[key])), ETag: f.content[key] + f.salt})
 		}
 	}
 	f.hidden = ""
@@ -47,7 +49,7 @@ func (f *fakeObjects) download(_ context.Context, o object, to io.Writer) error 
 	if f.down {
 		return errDown
 	}
-	_, err := io.WriteString(to, f.content[o.key])
+	_, err := io.WriteString(to, f.content[o.Key])
 	return err
 }
 
@@ -117,5 +119,65 @@ func TestSourceReads(t *testing.T) {
 		if err == nil && got != c.want || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %q, %v; want %q", got, err, c.want)
 		}
+	}
+}
+
+// readAll returns the values that a source reads after some offsets, and the offsets after that.
+func (f *fakeObjects) readAll(t *testing.T, mode string, offsets []connect.SourceOffset) (values string, _ []connect.SourceOffset, err error) {
+	task := &connect.SourceTask{Task: connect.Task{Count: 1}, Offsets: offsets}
+	task.Logger = slog.New(slog.DiscardHandler)
+	task.Config, _ = sourceSettings.Parse(map[string]string{bucketSetting: "bucket", "mode": mode, routesSetting: "t:.*"})
+	s, err := f.open(task)
+	for more := true; err == nil && more; more = len(s.(*source).queue) > 0 {
+		var batch connect.Batch
+		batch, err = s.Poll(t.Context())
+		for _, r := range batch.Records {
+			values += r.Value.String()
+		}
+		offsets = append(offsets, batch.Offsets...)
+	}
+	return values, offsets, err
+}
+
+func TestSourceKnowsItsFiles(t *testing.T) {
+	type files = map[string]string
+	const first, between, last, next = "topics/t/t+0+0.json", "topics/t/t+0+3.json", "topics/t/t+0+5.json", "topics/t/t+0+9.json"
+	for name, c := range map[string]struct {
+		then             files
+		restore, generic string
+	}{
+		"same content":    {files{first: "1", last: "2", next: "3"}, "3", "3"},
+		"oldest expired":  {files{last: "2", next: "3"}, "3", "3"},
+		"all expired":     {files{next: "3"}, "3", "3"},
+		"replaced":        {files{first: "1", last: "7"}, "it was replaced", "7"},
+		"added late":      {files{first: "1", between: "7", last: "2"}, "added late", "7"},
+		"a shorter topic": {files{first: "7"}, "created anew", "7"},
+	} {
+		for mode, want := range map[string]string{"RESTORE_BACKUP": c.restore, "GENERIC": c.generic} {
+			f := &fakeObjects{content: files{first: "1", last: "2"}}
+			_, offsets, err := f.readAll(t, mode, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			f.content, f.salt = c.then, "copied"
+			got, offsets, err := f.readAll(t, mode, offsets)
+			if err == nil && got != want || err != nil && (len(want) == 1 || !strings.Contains(err.Error(), want)) {
+				t.Errorf("%s, %s: got %q, %v; want %q", name, mode, got, err, want)
+			}
+			if again, _, errAgain := f.readAll(t, mode, offsets); again != "" || (errAgain == nil) != (err == nil) {
+				t.Errorf("%s, %s: a restart gives %q, %v", name, mode, again, errAgain)
+			}
+		}
+	}
+}
+
+func TestSourceResumesAnOffsetOfRelease020(t *testing.T) {
+	f := &fakeObjects{content: map[string]string{"topics/t/t+0+0.json": "1", "topics/t/t+0+5.json": "2\n3"}}
+	got, _, err := f.readAll(t, "RESTORE_BACKUP", []connect.SourceOffset{{
+		Partition: map[string]any{"topic": "t", "partition": int64(0)},
+		Offset:    map[string]any{"file": int64(5), "records": int64(1), "done": false},
+	}})
+	if got != "3" || err != nil {
+		t.Errorf("got %q, %v", got, err)
 	}
 }

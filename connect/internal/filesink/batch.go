@@ -31,6 +31,7 @@ type batch struct {
 // A file is a series of records in one directory. It has a table and a stream for each part.
 type file struct {
 	name    string // without its ending
+	topic   string // after transforms
 	last    int64
 	tables  [maxParts]format.Table
 	streams [maxParts]stream
@@ -51,7 +52,8 @@ func (f *file) accept(rows []format.Row) (fits bool) {
 }
 
 // write commits a batch. After an error, another call goes on where this one stopped.
-func (s *sink) write(ctx context.Context, log *commitLog, b *batch) error {
+func (s *sink) write(ctx context.Context, p *partition, b *batch) error {
+	log := &p.log
 	token := rand.Text()
 	for i := len(b.staged); i < len(b.files)*len(s.parts); i++ {
 		f, part := b.files[i/len(s.parts)], i%len(s.parts)
@@ -60,12 +62,15 @@ func (s *sink) write(ctx context.Context, log *commitLog, b *batch) error {
 			entry.Path += s.layout.Offset(f.last)
 		}
 		entry.Path += s.parts[part].suffix
+		if err := p.checkFree(ctx, entry.Path); err != nil {
+			return err
+		}
 		if err := s.upload(ctx, path.Join(log.dir, entry.Staged), f, part); err != nil {
 			return fmt.Errorf("uploading %s: %w", entry.Path, err)
 		}
 		b.staged = append(b.staged, entry)
 	}
-	return log.append(ctx, &commit{Version: commitVersion, Next: b.next, Files: b.staged})
+	return log.append(ctx, &commit{Version: commitVersion, Next: b.next, TopicID: p.topicID, Files: b.staged})
 }
 
 // smallBlocks is the size up to which a file is encoded in memory.

@@ -39,8 +39,11 @@ const commitVersion = 1
 // A commit is stored as JSON.
 type commit struct {
 	Version int `json:"version"`
-	// Next is the offset after the last record of the files.
+	// Next is the offset after the last record of the files. After a user has changed the offsets, it is
+	// the new one, or -1 if the partition was reset.
 	Next int64 `json:"next"`
+	// TopicID is the topic of that offset. It is empty if that is not known.
+	TopicID string `json:"topic_id,omitempty"`
 	// Files are published in this order.
 	Files []commitFile `json:"files"`
 }
@@ -78,29 +81,34 @@ func (l *commitLog) stagedName(token string, file int) string {
 	return fmt.Sprintf("%020d.%s.%d.staged", l.last+1, token, file)
 }
 
-// open completes the highest commit and returns its next offset, or -1 if there is none.
-func (l *commitLog) open(ctx context.Context) (next int64, err error) {
+// open completes the highest commit and returns it. If there is none, the result's Next is -1.
+func (l *commitLog) open(ctx context.Context) (*commit, error) {
 	names, err := l.store.List(ctx, l.dir)
 	if l.last = highestCommit(names); err != nil || l.last == 0 {
-		return -1, err
+		return &commit{Next: -1}, err
 	}
 	name := path.Join(l.dir, commitName(l.last))
 	content, err := l.store.Read(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return -1, connect.Retriable(errFenced)
+		return nil, connect.Retriable(errFenced)
 	} else if err != nil {
-		return -1, err
+		return nil, err
 	}
 	var c commit
 	if err := json.Unmarshal(content, &c); err != nil || c.Version < 1 {
-		return -1, fmt.Errorf("the commit %s is damaged; restore it, or remove it to resume at the consumer group's offset, which may repeat records", name)
+		return nil, fmt.Errorf("the commit %s is damaged; restore it, or remove it to resume at the consumer group's offset, which may repeat records", name)
 	} else if c.Version > commitVersion {
-		return -1, fmt.Errorf("the commit %s has version %d, which needs a newer Moldau", name, c.Version)
+		return nil, fmt.Errorf("the commit %s has version %d, which needs a newer Moldau", name, c.Version)
 	}
-	if err = l.complete(ctx, l.last, &c); errors.Is(err, errFenced) {
-		err = connect.Retriable(err)
+	return &c, retryIfFenced(l.complete(ctx, l.last, &c))
+}
+
+// retryIfFenced is for a task that has no records yet, and so can open the log again.
+func retryIfFenced(err error) error {
+	if errors.Is(err, errFenced) {
+		return connect.Retriable(err)
 	}
-	return c.Next, err
+	return err
 }
 
 // append does steps 2 to 5. After an error it can be called again with the same commit.

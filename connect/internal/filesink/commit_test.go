@@ -67,6 +67,9 @@ func (c *contest) run(store Store) error {
 			records = append(records, record(0, next, map[string]any{"item": next}))
 		}
 		err = retry(func() error { return s.Put(c.Context(), records) })
+		if err == nil { // so that only one goroutine of the contest runs at a time
+			err = retry(func() error { return s.Flush(c.Context()) })
+		}
 	}
 	return err
 }

@@ -21,6 +21,9 @@ var Settings = slices.Concat(connect.Settings{
 		Doc: "`ParquetFormat`, `AvroFormat`, `JsonFormat`, `ByteArrayFormat` or `StringFormat`, with or without a Java package."},
 	{Name: "parquet.codec", Default: "snappy", OneOf: format.ParquetCodecs, Doc: "The compression of Parquet files."},
 	{Name: "avro.codec", Default: "null", OneOf: format.AvroCodecs, Doc: "The compression of Avro files."},
+	{Name: typesSetting, Default: autoTypes, OneOf: []string{autoTypes, logicalTypes, plainTypes},
+		Doc: "Whether Debezium's dates, times, decimals, UUIDs and JSON get the logical types of Parquet and Avro, or stay numbers and text. " +
+			"`auto` is `logical`, except in a directory that has files with plain types."},
 	SeparatorSetting,
 	{Name: "flush.size", Type: connect.SettingInt, Required: true, Check: connect.AtLeast(1), Doc: "A partition's files are written when they have this many records."},
 	{Name: "rotate.size.bytes", Type: connect.SettingInt, Default: "268435456", Check: connect.AtLeast(1), Doc: "They are also written at this size, before compression."},
@@ -87,6 +90,7 @@ type Config struct {
 	stateDir string
 	parts    []part // the value is last
 	onNull   string
+	types    string
 
 	maxRecords            int
 	maxBytes, bufferBytes int64
@@ -111,7 +115,7 @@ func Configure(c *connect.Connector, lineCodec string) (*Config, error) {
 	config := &Config{
 		layout: l, stateDir: path.Join(l.Root, layout.StateDir, layout.Escape(c.Name)), onNull: cfg["behavior.on.null.values"],
 		maxRecords: cfg.Int("flush.size"), maxBytes: cfg.Int64("rotate.size.bytes"), bufferBytes: cfg.Int64("buffer.size.bytes"),
-		interval: cfg.Millis("rotate.interval.ms"), schedule: cfg.Millis("rotate.schedule.interval.ms"),
+		types: cfg[typesSetting], interval: cfg.Millis("rotate.interval.ms"), schedule: cfg.Millis("rotate.schedule.interval.ms"),
 	}
 	add := func(name, infix, setting string, of func(*connect.Record) connect.Data) format.Kind {
 		kind, _ := format.OfClass(cmp.Or(cfg[setting], "AvroFormat"))

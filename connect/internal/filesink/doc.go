@@ -4,5 +4,6 @@
 // The records of a partition are buffered on local disk until a rotation ends their batch. The batch
 // is then committed through the partition's log in the store, which [commitLog] describes. Nothing
 // depends on a batch being cut the same way twice, so the wall clock may rotate files and name
-// directories, and a config may change between a crash and the restart.
+// directories, and a config may change between a crash and the restart. Commits run on goroutines of
+// their own, which [committer] describes.
 package filesink

@@ -7,7 +7,11 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/connect"
 )
 
 // Probe finds out whether a sink can commit to a store, by doing each kind of request in the state
@@ -26,7 +30,7 @@ func (c *Config) Probe(ctx context.Context, store Store) (err error) {
 		}
 	}()
 	if err := store.Create(ctx, entry, []byte("2")); err == nil {
-		return errors.New("the server ignores If-None-Match, which keeps two tasks from writing the same records; upgrade it to a version with conditional writes")
+		return errors.New("the server ignores If-None-Match, which keeps two tasks from writing the same records; use a server, or a version of it, that has conditional writes")
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
 	}
@@ -41,4 +45,37 @@ func (c *Config) Probe(ctx context.Context, store Store) (err error) {
 	}
 	_, err = store.List(ctx, c.stateDir)
 	return err
+}
+
+// WarnOfOthers logs the connectors that have written one of a connector's topics to the same directory.
+func (c *Config) WarnOfOthers(ctx context.Context, store Store, connector *connect.Connector) error {
+	root := path.Dir(c.stateDir)
+	names, err := store.List(ctx, root)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if name == path.Base(c.stateDir) || name == markersDir {
+			continue
+		}
+		topics, err := store.List(ctx, path.Join(root, name))
+		if err != nil {
+			return err
+		}
+		for _, topic := range topics {
+			if reads(connector.Config, topic) {
+				connector.Logger.Warn("another connector has written this topic to the same topics.dir, so its records would be there twice; "+
+					"set another topics.dir, or start at the other's offsets", "other", name, "topic", topic)
+			}
+		}
+	}
+	return nil
+}
+
+func reads(cfg connect.Config, topic string) bool {
+	if pattern := cfg["topics.regex"]; pattern != "" {
+		matches, _ := regexp.MatchString("^(?:"+pattern+")$", topic)
+		return matches
+	}
+	return slices.Contains(cfg.List("topics"), topic)
 }

@@ -1,16 +1,11 @@
 package filesink
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"path"
-	"slices"
-	"strconv"
+	"log/slog"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/filesink/format"
@@ -26,11 +21,13 @@ const (
 	maxEnding = 48
 )
 
-// A sink takes records without a request, and commits the batches that have ended at the start of
-// the next call. A Put that fails with a retriable error has therefore taken none of its records.
+// A sink makes its requests and learns of failed commits before it takes records. A Put that fails
+// with a retriable error has therefore taken none of them.
 type sink struct {
 	*Config
+	committer
 	store  Store
+	logger *slog.Logger
 	reject func(context.Context, *connect.Record, error) error
 	now    func() time.Time
 
@@ -40,18 +37,26 @@ type sink struct {
 	partitions []*partition
 	byName     map[connect.TopicPartition]*partition
 
+	logical   map[string]bool // whether the directory of a topic has logical types
+	conflicts map[string]bool // the topics for which a change of type was logged
+	tookOver  bool            // whether a start without a position was logged
+
 	// The totals of all batches.
-	bytes int64
-	files int
+	bytes   int64
+	files   int
+	waiting int // the batches that have ended
 }
 
 type partition struct {
 	connect.TopicPartition
-	log   commitLog
-	next  int64    // the least offset that is still to come
-	open  *batch   // nil if it would be empty
-	ended []*batch // those that wait for their commit
-	done  int      // how many of ended are committed
+	topicID string // empty if the cluster has none
+	log     commitLog
+	next    int64    // the least offset that is still to come, or -1
+	open    *batch   // nil if it would be empty
+	ended   []*batch // those that wait for their commit
+
+	committing bool
+	lastFile   *fileType // nil until a batch has ended
 }
 
 // New returns a sink, which is a [connect.Resumer] and a [connect.Holder]. It owns the store, also if
@@ -64,55 +69,23 @@ func New(task *connect.SinkTask, config *Config, store Store) (connect.Sink, err
 	s := &sink{
 		Config: config, store: store, reject: task.Reject, now: time.Now, spool: spool{file: file},
 		rows: make([]format.Row, len(config.parts)), byName: map[connect.TopicPartition]*partition{},
+		committer: newCommitter(len(task.Partitions)), logger: task.Logger, logical: map[string]bool{}, conflicts: map[string]bool{},
 	}
 	for _, p := range config.parts {
 		s.encoders = append(s.encoders, format.Encoder{Format: p.format})
 	}
 	for _, tp := range task.Partitions {
-		dir := path.Join(config.stateDir, layout.Escape(tp.Topic), strconv.Itoa(int(tp.Partition)))
-		p := &partition{TopicPartition: tp, log: commitLog{store: store, dir: dir}}
+		p := &partition{TopicPartition: tp, topicID: task.Topics[tp.Topic].ID, log: config.logOf(store, tp), next: -1}
 		s.partitions, s.byName[tp] = append(s.partitions, p), p
 	}
 	return s, nil
 }
 
-func (s *sink) Resume(ctx context.Context) (map[connect.TopicPartition]int64, error) {
-	err := each(s.partitions, func(p *partition) (err error) {
-		p.next, err = p.log.open(ctx)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	offsets := map[connect.TopicPartition]int64{}
-	for _, p := range s.partitions {
-		if p.next >= 0 {
-			offsets[p.TopicPartition] = p.next
-		}
-	}
-	return offsets, nil
-}
-
-// each calls f for some partitions at once. It starts no more calls after an error, and ends none.
-func each(partitions []*partition, f func(*partition) error) error {
-	g, failed := errgroup.WithContext(context.Background())
-	g.SetLimit(concurrency)
-	for _, p := range partitions {
-		g.Go(func() error {
-			if failed.Err() != nil {
-				return nil
-			}
-			if err := f(p); err != nil {
-				return fmt.Errorf("topic %q, partition %d: %w", p.Topic, p.Partition, err)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
-}
-
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
-	if err := s.Flush(ctx); err != nil {
+	if err := s.makeRoom(ctx); err != nil {
+		return err
+	}
+	if err := s.chooseTypes(ctx, records); err != nil {
 		return err
 	}
 	now := s.now()
@@ -120,8 +93,13 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		r := &records[i]
 		p := s.byName[r.Origin.TopicPartition]
 		if r.Origin.Offset < p.next {
-			return fmt.Errorf("topic %q, partition %d is at offset %d, but was written up to %d; if the topic was created anew, set another topics.dir",
-				p.Topic, p.Partition, r.Origin.Offset, p.next)
+			return fmt.Errorf("topic %q, partition %d is at offset %d, but was written up to %d; if the topic was created anew or truncated, %s",
+				p.Topic, p.Partition, r.Origin.Offset, p.next, startOverAdvice)
+		}
+		if p.next < 0 && r.Origin.Offset > 0 && !s.tookOver {
+			s.tookOver = true
+			s.logger.Warn("the store has no position for a partition, so its files start at this offset; if the store was emptied, reset the connector's offsets",
+				"topic", p.Topic, "partition", p.Partition, "offset", r.Origin.Offset)
 		}
 		if r.Value.Value == nil && s.onNull == "ignore" {
 			continue
@@ -130,12 +108,13 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		if err != nil {
 			err = s.reject(ctx, r, err)
 		} else {
-			err = s.add(p, r.Origin, dir, at, now)
+			err = s.add(p, r, dir, at, now)
 		}
 		if err != nil {
 			return err
 		}
 	}
+	s.startCommits()
 	return nil
 }
 
@@ -145,6 +124,7 @@ func (s *sink) prepare(r *connect.Record, now time.Time) (dir string, at time.Ti
 		return "", at, errors.New("it is a tombstone; set behavior.on.null.values=ignore to skip those")
 	}
 	for i, p := range s.parts {
+		s.encoders[i].Logical = s.logical[r.Topic]
 		if s.rows[i], err = s.encoders[i].Encode(p.of(r)); err != nil {
 			return "", at, fmt.Errorf("its %s cannot be written: %w", p.name, err)
 		}
@@ -162,9 +142,10 @@ func (s *sink) prepare(r *connect.Record, now time.Time) (dir string, at time.Ti
 }
 
 // add appends s.rows to a partition.
-func (s *sink) add(p *partition, origin connect.Origin, dir string, at, now time.Time) error {
+func (s *sink) add(p *partition, r *connect.Record, dir string, at, now time.Time) error {
+	origin := r.Origin
 	if p.open != nil && s.interval > 0 && at.Sub(p.open.start) >= s.interval {
-		p.rotate()
+		s.rotate(p)
 	}
 	if p.open == nil {
 		p.open = &batch{first: origin.Offset, start: at, deadline: s.deadline(now), byDir: map[string]*file{}}
@@ -172,7 +153,7 @@ func (s *sink) add(p *partition, origin connect.Origin, dir string, at, now time
 	b := p.open
 	f := b.byDir[dir]
 	if f == nil || !f.accept(s.rows) {
-		f = &file{name: s.layout.Name(dir, origin)}
+		f = &file{name: s.layout.Name(dir, origin), topic: r.Topic}
 		f.accept(s.rows)
 		b.files, b.byDir[dir] = append(b.files, f), f
 		s.files++
@@ -186,7 +167,7 @@ func (s *sink) add(p *partition, origin connect.Origin, dir string, at, now time
 	}
 	f.last, b.next, p.next = origin.Offset, origin.Offset+1, origin.Offset+1
 	if b.records++; b.records >= s.maxRecords || b.bytes >= s.maxBytes {
-		p.rotate()
+		s.rotate(p)
 	}
 	return nil
 }
@@ -202,78 +183,14 @@ func (s *sink) deadline(now time.Time) (deadline time.Time) {
 	return deadline
 }
 
-func (p *partition) rotate() { p.ended, p.open = append(p.ended, p.open), nil }
-
-func (s *sink) Flush(ctx context.Context) error {
-	now := s.now()
-	s.shed(s.bytes, s.bufferBytes, func(b *batch) int64 { return b.bytes })
-	s.shed(int64(s.files), int64(maxStreams/len(s.parts)), func(b *batch) int64 { return int64(len(b.files)) })
-	var due []*partition
-	for _, p := range s.partitions {
-		if p.open != nil && !p.open.deadline.IsZero() && !now.Before(p.open.deadline) {
-			p.rotate()
-		}
-		if len(p.ended) > 0 {
-			due = append(due, p)
-		}
-	}
-	defer s.release(due)
-	return each(due, func(p *partition) error {
-		for ; p.done < len(p.ended); p.done++ {
-			if err := s.write(ctx, &p.log, p.ended[p.done]); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+// rotate ends a partition's open batch.
+func (s *sink) rotate(p *partition) {
+	s.reportConflicts(p, p.open)
+	p.ended, p.open = append(p.ended, p.open), nil
+	s.waiting++
 }
 
-// shed ends the largest open batches by some measure if its total is above a limit, until the rest
-// is at three quarters of that.
-func (s *sink) shed(total, limit int64, measure func(*batch) int64) {
-	if total <= limit {
-		return
-	}
-	var open []*partition
-	total = 0
-	for _, p := range s.partitions {
-		if p.open != nil {
-			open, total = append(open, p), total+measure(p.open)
-		}
-	}
-	slices.SortFunc(open, func(a, b *partition) int { return cmp.Compare(measure(b.open), measure(a.open)) })
-	for ; total > limit-limit/4; open = open[1:] {
-		total -= measure(open[0].open)
-		open[0].rotate()
-	}
+func (s *sink) Close() error {
+	s.stop()
+	return errors.Join(s.spool.file.Close(), s.store.Close())
 }
-
-// release forgets the batches that are committed.
-func (s *sink) release(partitions []*partition) {
-	for _, p := range partitions {
-		for _, b := range p.ended[:p.done] {
-			for _, f := range b.files {
-				for i := range s.parts {
-					s.spool.release(&f.streams[i])
-				}
-			}
-			s.bytes -= b.bytes
-			s.files -= len(b.files)
-		}
-		p.ended, p.done = slices.Delete(p.ended, 0, p.done), 0
-	}
-}
-
-func (s *sink) Held() map[connect.TopicPartition]int64 {
-	held := map[connect.TopicPartition]int64{}
-	for _, p := range s.partitions {
-		if len(p.ended) > 0 {
-			held[p.TopicPartition] = p.ended[0].first
-		} else if p.open != nil {
-			held[p.TopicPartition] = p.open.first
-		}
-	}
-	return held
-}
-
-func (s *sink) Close() error { return errors.Join(s.spool.file.Close(), s.store.Close()) }

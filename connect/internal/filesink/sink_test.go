@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"path"
 	"strings"
 	"sync/atomic"
@@ -32,7 +33,8 @@ func newTestSink(t *testing.T, store Store, partitions int32, entries ...string)
 		task.Partitions = append(task.Partitions, connect.TopicPartition{Topic: "t", Partition: i})
 	}
 	var err error
-	task.Name = "c"
+	task.Name, task.Logger = "c", slog.New(slog.DiscardHandler)
+	task.Topics = map[string]connect.TopicInfo{"t": {ID: raw["test.topic.id"], Partitions: int(partitions)}}
 	if task.Config, err = Settings.Parse(raw); err != nil {
 		t.Fatal(err)
 	}

@@ -18,8 +18,10 @@ type Store interface {
 	Create(ctx context.Context, path string, content []byte) error
 	// Read returns the content of an entry from Create, or fs.ErrNotExist.
 	Read(ctx context.Context, path string) ([]byte, error)
-	// List returns the names in a directory, which need not exist. It may be a scan in ascending order
-	// rather than a snapshot.
+	// Exists reports whether there is a file or an entry at a path.
+	Exists(ctx context.Context, path string) (bool, error)
+	// List returns the names of the files and directories in a directory,
+	// which need not exist. It may be a scan in ascending order rather than a snapshot.
 	List(ctx context.Context, dir string) ([]string, error)
 	// Remove removes a file or an entry, if it exists.
 	Remove(ctx context.Context, path string) error

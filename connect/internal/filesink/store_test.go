@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -85,13 +84,19 @@ func (c client) Read(ctx context.Context, name string) (content []byte, err erro
 func (c client) List(ctx context.Context, dir string) (names []string, err error) {
 	err = c.do(ctx, func() error {
 		for _, name := range slices.Sorted(maps.Keys(c.files)) {
-			if path.Dir(name) == dir {
-				names = append(names, path.Base(name))
+			if rest, ok := strings.CutPrefix(name, dir+"/"); ok {
+				first, _, _ := strings.Cut(rest, "/")
+				names = append(names, first)
 			}
 		}
 		return nil
 	})
-	return names, err
+	return slices.Compact(names), err
+}
+
+func (c client) Exists(ctx context.Context, name string) (exists bool, err error) {
+	err = c.do(ctx, func() error { _, exists = c.files[name]; return nil })
+	return exists, err
 }
 
 func (c client) Remove(ctx context.Context, name string) error {

@@ -2,6 +2,7 @@
 
 For Spark, the name of a directory's parent starts with the format.
 `read.py write PATH` writes a Parquet file with pyarrow.
+`read.py show DIRECTORY` prints the first row of a directory as Python values.
 """
 
 import datetime
@@ -89,6 +90,8 @@ def write(path: str) -> None:
 
 if sys.argv[1] == "write":
     write(sys.argv[2])
+elif sys.argv[1] == "show":
+    print("|".join(f"{type(v).__name__} {v}" for v in with_pyarrow(sys.argv[2])[0].values()))
 else:
     for name in sys.argv[2:]:
         print(json.dumps(plain(with_spark(name) if sys.argv[1] == "spark" else with_pyarrow(name))))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
@@ -182,4 +183,56 @@ func TestS3ReadsFilesOfPyarrow(t *testing.T) {
 	}; !slices.Equal(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}
+}
+
+func TestS3DebeziumTypesAsOthersReadThem(t *testing.T) {
+	const envelope = `{"schema":{"type":"struct","fields":[
+		{"field":"a","type":"int32","name":"io.debezium.time.Date"},
+		{"field":"b","type":"int64","name":"io.debezium.time.MicroTime"},
+		{"field":"c","type":"int64","name":"io.debezium.time.MicroTimestamp"},
+		{"field":"d","type":"string","name":"io.debezium.time.ZonedTimestamp"},
+		{"field":"e","type":"string","name":"io.debezium.data.Uuid"},
+		{"field":"f","type":"string","name":"io.debezium.data.Json"},
+		{"field":"g","type":"struct","name":"io.debezium.data.VariableScaleDecimal","fields":[{"field":"scale","type":"int32"},{"field":"value","type":"bytes"}]}]},
+		"payload":{"a":-1,"b":3600000001,"c":86400000001,"d":"2024-02-29T23:59:59.000001Z","e":"a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11","f":"[1.10]","g":{"scale":2,"value":"gw=="}}}`
+	const want = "date 1969-12-31|time 01:00:00.000001|datetime 1970-01-02 00:00:00.000001|datetime 2024-02-29 23:59:59.000001+00:00|" +
+		"UUID a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11|str [1.10]|Decimal -1.250000000000000000\n"
+	to, r := s3Target(t), newRig(t, 1)
+	r.createTopics(1, "typed")
+	must(0, r.client.ProduceSync(t.Context(), &kgo.Record{Topic: "typed", Value: []byte(envelope)}).FirstErr())
+	for _, f := range []string{"Parquet", "Avro"} {
+		r.create(f, to.config(append(typed, "topics.dir=debezium/"+f, "format.class="+f+"Format", "flush.size=1")...))
+		eventually(t, "the record is written", func() bool { return r.committed(f) == 1 })
+		if got := string(python(t, "show", bucket+"/debezium/"+f+"/typed")); got != want {
+			t.Errorf("%s: read %s, want %s", f, got, want)
+		}
+	}
+}
+
+func TestS3RecreatedTopic(t *testing.T) {
+	to, r := s3Target(t), newRig(t, 1)
+	r.createTopics(partitions, "orders", "typed")
+	must(0, r.produce(0, 3))
+	r.create("sink", to.config("topics.dir=recreated", "partitioner.class=DefaultPartitioner", "flush.size=1"))
+	eventually(t, "the records are written", func() bool { return r.committed("sink") == 3 })
+	must(0, must(kadm.NewClient(r.client).DeleteTopics(t.Context(), "orders")).Error())
+	r.createTopics(partitions, "orders")
+	r.client.PurgeTopicsFromProducing("orders")
+	must(0, r.produce(0, 6))
+	call := func(method, path, want string) {
+		eventually(t, path+" responds with "+want, func() bool {
+			status, text := r.workers[0].call(method, "/connectors/sink"+path, nil)
+			return strings.Contains(fmt.Sprint(status, " ", text), want)
+		})
+	}
+	call("GET", "/status", "an earlier topic of this name")
+	call("PUT", "/stop", "204")
+	call("DELETE", "/offsets", "would be written twice")
+	client := s3Client(t)
+	for _, key := range to.walk("recreated/orders") {
+		must(0, client.RemoveObject(t.Context(), bucket, key, minio.RemoveObjectOptions{}))
+	}
+	call("DELETE", "/offsets", "200 ")
+	call("PUT", "/resume", "202")
+	eventually(t, "the new topic is written", func() bool { return len(to.walk("recreated/orders")) == 6 })
 }

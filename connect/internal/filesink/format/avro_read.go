@@ -69,6 +69,8 @@ func fromAvro(n *avro.SchemaNode) (s *connect.Schema, convert func(any) any, err
 			func(v any) any { return convertValues(v.(object), each) }, err
 	default:
 		if s, convert = fromAvroLogical(n); s != nil {
+			name, _ := n.Props[avrodata.NameProperty].(string)
+			s, convert = restored(name, s, convert)
 			return s, convert, nil
 		}
 		s, convert, err = fromAvroPrimitive(n)

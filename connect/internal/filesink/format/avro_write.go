@@ -63,6 +63,9 @@ type object = map[string]any
 
 func (b *avroBuilder) build(t *dataType) (definition any, convert func(any) any) {
 	schema, required := b.required(t)
+	if t.debezium != nil && t.debezium.avro != "" {
+		schema["logicalType"] = t.debezium.avro
+	}
 	if t.name != "" {
 		schema[avrodata.NameProperty] = t.name
 	}
@@ -96,6 +99,8 @@ func (b *avroBuilder) required(t *dataType) (object, func(any) any) {
 		return object{"type": "double"}, func(v any) any { return asFloat(v) }
 	case connect.TypeBytes: // the library takes a nil slice for null
 		return object{"type": "bytes"}, func(v any) any { return append([]byte{}, v.([]byte)...) }
+	case kindUUID:
+		return object{"type": "string", "logicalType": "uuid"}, same
 	case kindDate, kindTime:
 		return object{"type": "int", "logicalType": avrodata.LogicalType(string(t.kind))}, same
 	case kindTimestamp:
@@ -103,7 +108,7 @@ func (b *avroBuilder) required(t *dataType) (object, func(any) any) {
 	case kindDecimal:
 		unit := powerOfTen(t.scale)
 		return object{"type": "bytes", "logicalType": "decimal", "precision": t.precision, "scale": t.scale},
-			func(v any) any { return new(big.Rat).SetFrac(unscaled(v), unit) }
+			func(v any) any { return new(big.Rat).SetFrac(t.unscaled(v), unit) }
 	case connect.TypeArray:
 		items, convert := b.build(t.element)
 		return object{"type": "array", "items": items}, func(v any) any { return convertElements(v.([]any), convert) }

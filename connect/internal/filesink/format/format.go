@@ -64,7 +64,8 @@ func (f Format) Extension() string {
 	return "." + string(f.Kind)
 }
 
-func (f Format) typed() bool { return f.Kind == Avro || f.Kind == Parquet }
+// Typed reports whether the files have a schema.
+func (f Format) Typed() bool { return f.Kind == Avro || f.Kind == Parquet }
 
 // Write writes a file. rows has the bytes of the rows that were added to table.
 func (f Format) Write(w io.Writer, table Table, rows io.Reader) error {

@@ -24,7 +24,7 @@ var typedFormats = []Format{{Kind: Avro, Codec: "null"}, {Kind: Parquet, Codec: 
 func write(t fataler, f Format, data ...connect.Data) []byte {
 	var table Table
 	var rows, file bytes.Buffer
-	e := Encoder{Format: f}
+	e := Encoder{Format: f, Logical: true}
 	for _, d := range data {
 		row, err := e.Encode(d)
 		var fits bool
@@ -126,7 +126,8 @@ func drawLeaf(t *rapid.T) (*connect.Schema, func() any) {
 	}
 	precision := rapid.IntRange(2, 60).Draw(t, "precision")
 	decimal := rapid.Map(rapid.StringMatching(fmt.Sprintf(`-?([0-9]{1,%d}|9{%[1]d})`, precision)), func(text string) any {
-		return connect.Decimal{Unscaled: unscaled(text), Scale: 2}
+		n, _ := new(big.Int).SetString(text, 10)
+		return connect.Decimal{Unscaled: n, Scale: 2}
 	})
 	type leaf struct {
 		schema *connect.Schema

@@ -19,9 +19,6 @@ const maxColumns = 1000
 var (
 	unknownType = &dataType{kind: kindUnknown, optional: true}
 	boolType    = &dataType{kind: connect.TypeBoolean, optional: true}
-	intType     = &dataType{kind: connect.TypeInt64, optional: true}
-	wideType    = &dataType{kind: connect.TypeInt64, optional: true, wide: true}
-	floatType   = &dataType{kind: connect.TypeFloat64, optional: true}
 	stringType  = &dataType{kind: connect.TypeString, optional: true}
 	bytesType   = &dataType{kind: connect.TypeBytes, optional: true}
 	instantType = &dataType{kind: kindTimestamp, optional: true}
@@ -38,8 +35,10 @@ func infer(v any, depth int) (*dataType, error) {
 		return unknownType, nil
 	case bool:
 		return boolType, nil
-	case float32, float64:
-		return floatType, nil
+	case float32:
+		return inferFloat(float64(v)), nil
+	case float64:
+		return inferFloat(v), nil
 	case string:
 		return stringType, nil
 	case []byte:
@@ -47,10 +46,10 @@ func infer(v any, depth int) (*dataType, error) {
 	case time.Time:
 		return instantType, nil
 	case connect.Decimal:
-		if _, ok := values.PrintedFloat(v); ok {
-			return floatType, nil
+		if f, ok := values.PrintedFloat(v); ok {
+			return inferFloat(f), nil
 		}
-		return &dataType{kind: kindDecimal, optional: true, precision: max(defaultPrecision, v.Scale), scale: max(v.Scale, 0)}, nil
+		return inferDecimal(v), nil
 	case []any:
 		return inferArray(v, depth)
 	case map[string]any:
@@ -104,11 +103,13 @@ func inferObject(object map[string]any, depth int) (*dataType, error) {
 // is none. It returns a itself if that does.
 func merge(a, b *dataType) *dataType {
 	switch {
-	case a == b, b == unknownType, a == floatType && b == intType, a == wideType && b == intType:
+	case a == b, b == unknownType:
 		return a
-	case a == unknownType, a == intType && (b == floatType || b == wideType):
+	case a == unknownType:
 		return b
-	case a.kind != b.kind, a.scale != b.scale:
+	case a.isNumber() && b.isNumber():
+		return mergeNumbers(a, b)
+	case a.kind != b.kind:
 		return nil
 	case a.kind == connect.TypeStruct:
 		return mergeFields(a, b)

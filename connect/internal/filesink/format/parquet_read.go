@@ -1,6 +1,7 @@
 package format
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +22,8 @@ type parquetReader struct {
 	wrapped bool
 	row     []parquet.Row
 	columns [][]parquet.Value // what is left of the current row
+
+	debezium map[int]string // see debeziumKey
 }
 
 // damaged turns a panic into an error. The library trusts a file's metadata, and so does assembly.
@@ -37,6 +40,12 @@ func openParquet(section *io.SectionReader) (_ Reader, err error) {
 		return nil, fmt.Errorf("it is not a Parquet file: %w", err)
 	}
 	r := &parquetReader{left: file.NumRows(), row: make([]parquet.Row, 1)}
+	if err := checkPages(section, file.Metadata()); err != nil {
+		return nil, err
+	}
+	if text, ok := file.Lookup(debeziumKey); ok && json.Unmarshal([]byte(text), &r.debezium) != nil {
+		return nil, fmt.Errorf("the Parquet file is damaged: its metadata %s cannot be read", debeziumKey)
+	}
 	if r.root, err = r.group(file.Schema(), levels{}); err != nil {
 		return nil, err
 	}
@@ -130,6 +139,7 @@ func (r *parquetReader) required(n parquet.Node, at levels) (*assembler, error) 
 		column := len(r.columns)
 		r.columns = append(r.columns, nil)
 		schema, convert := fromParquet(n.Type())
+		schema, convert = restored(r.debezium[column], schema, convert)
 		return &assembler{schema, func() any {
 			v := r.columns[column][0]
 			r.columns[column] = r.columns[column][1:]

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"encoding/json"
 	"io"
 
 	"github.com/parquet-go/parquet-go"
@@ -19,6 +20,8 @@ const (
 	pageBytes = 4 << 20
 	// wrappedKey marks a file whose values are not structs, or can be null, and so are in one column.
 	wrappedKey = "moldau.wrapped"
+	// debeziumKey has a JSON object with the names of Debezium's types by the numbers of their columns.
+	debeziumKey = "moldau.debezium.types"
 )
 
 func writeParquet(w io.Writer, codec string, t *dataType, rows io.Reader) error {
@@ -32,6 +35,10 @@ func writeParquet(w io.Writer, codec string, t *dataType, rows io.Reader) error 
 	if wrapped {
 		t = &dataType{kind: connect.TypeStruct, fields: []field{{"value", t}}}
 		options = append(options, parquet.KeyValueMetadata(wrappedKey, "1"))
+	}
+	if names := t.debeziumColumns(); len(names) > 0 {
+		text, _ := json.Marshal(names) // only numbers and strings
+		options = append(options, parquet.KeyValueMetadata(debeziumKey, string(text)))
 	}
 	file := parquet.NewWriter(w, append(options, parquet.NewSchema("record", parquetNode(t)))...)
 	columns, batch, buffered := make(shredder, t.columns()), make([]parquet.Row, 1), 0
@@ -72,6 +79,9 @@ func parquetNode(t *dataType) parquet.Node {
 }
 
 func requiredNode(t *dataType) parquet.Node {
+	if t.debezium != nil && t.debezium.node != nil {
+		return t.debezium.node
+	}
 	switch t.kind {
 	case connect.TypeStruct:
 		g := orderedGroup{Group: parquet.Group{}}
@@ -188,8 +198,10 @@ func parquetValue(t *dataType, v any) parquet.Value {
 		return parquet.ByteArrayValue([]byte(v.(string)))
 	case connect.TypeBytes:
 		return parquet.ByteArrayValue(v.([]byte))
+	case kindUUID:
+		return parquet.FixedLenByteArrayValue(uuidBytes(v.(string)))
 	case kindDecimal:
-		return decimalValue(t.precision, unscaled(v))
+		return decimalValue(t.precision, t.unscaled(v))
 	}
 	return parquet.Int32Value(int32(v.(int64)))
 }

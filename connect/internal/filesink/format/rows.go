@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"reflect"
 	"slices"
 	"strings"
@@ -61,6 +60,38 @@ func (t Table) With(r Row) (Table, bool) {
 	return t, true
 }
 
+// Conflict returns the path of a column that has different types in two tables.
+func (t Table) Conflict(other Table) (column string, found bool) {
+	if t.typ == nil || other.typ == nil {
+		return "", false
+	}
+	path, found := conflict(t.typ, other.typ)
+	return cmp.Or(strings.TrimPrefix(path, "."), "value"), found
+}
+
+func conflict(a, b *dataType) (path string, found bool) {
+	switch {
+	case a == b || a == unknownType || b == unknownType:
+		return "", false
+	case a.kind != b.kind || a.debezium != b.debezium:
+		return "", true
+	case a.kind == kindDecimal:
+		return "", a.scale != b.scale || a.precision != b.precision
+	case a.element != nil:
+		return conflict(a.element, b.element)
+	}
+	for _, f := range a.fields {
+		i := slices.IndexFunc(b.fields, func(other field) bool { return other.name == f.name })
+		if i < 0 {
+			continue
+		}
+		if path, found := conflict(f.dataType, b.fields[i].dataType); found {
+			return "." + f.name + path, true
+		}
+	}
+	return "", false
+}
+
 // final returns the type of the file.
 func (t Table) final() *dataType {
 	root := *cmp.Or(t.typ, stringType)
@@ -74,8 +105,11 @@ func (t Table) final() *dataType {
 // An Encoder makes rows. It is not safe for concurrent use.
 type Encoder struct {
 	Format
-	types   values.Cache[*connect.Schema, *dataType]
-	scratch []byte
+	// Logical gives Debezium's types the logical types of the format. It may change between rows.
+	Logical bool
+
+	plainTypes, logicalTypes values.Cache[*connect.Schema, *dataType]
+	scratch                  []byte
 }
 
 // Encode returns an error, which names the field, if the format cannot hold the value.
@@ -83,7 +117,7 @@ func (e *Encoder) Encode(d connect.Data) (r Row, err error) {
 	if cap(e.scratch) > 1<<20 {
 		e.scratch = nil
 	}
-	if !e.typed() {
+	if !e.Typed() {
 		e.scratch, err = e.appendLine(e.scratch[:0], d)
 		return Row{Bytes: e.scratch}, err
 	}
@@ -111,18 +145,22 @@ func (e *Encoder) typeOf(d connect.Data) (*dataType, error) {
 		}
 		return t, err
 	}
-	if t, ok := e.types.Get(d.Schema); ok {
+	types := &e.plainTypes
+	if e.Logical {
+		types = &e.logicalTypes
+	}
+	if t, ok := types.Get(d.Schema); ok {
 		return t, nil
 	}
-	t, err := typeOf(d.Schema, 0)
+	t, err := e.schemaType(d.Schema, 0)
 	if err == nil {
-		e.types.Put(d.Schema, t, 100*t.columns())
+		types.Put(d.Schema, t, 100*t.columns())
 	}
 	return t, err
 }
 
 // appendValue appends v, of type t and schema s, which is nil if t is inferred. Times become numbers,
-// decimals the text of their unscaled value, and structs arrays.
+// decimals text, and structs arrays.
 func appendValue(b []byte, t *dataType, s *connect.Schema, v any) ([]byte, error) {
 	if v == nil {
 		if t.optional {
@@ -132,7 +170,13 @@ func appendValue(b []byte, t *dataType, s *connect.Schema, v any) ([]byte, error
 			return nil, values.ErrRequired
 		}
 	}
-	if s != nil && !fits(t, s, v) {
+	if t.debezium != nil {
+		stored, err := t.debezium.toColumn(v)
+		if err != nil {
+			return nil, err
+		}
+		v = stored
+	} else if s != nil && !fits(t, s, v) {
 		return nil, fmt.Errorf("a value of type %s does not fit its schema", values.TypeName(v))
 	}
 	switch v := v.(type) {
@@ -191,13 +235,7 @@ func appendDecimal(b []byte, t *dataType, d connect.Decimal) ([]byte, error) {
 	if !exact || len(strings.TrimPrefix(text, "-")) > t.precision {
 		return nil, fmt.Errorf("the number does not fit DECIMAL(%d,%d); its schema's parameter %s sets the precision", t.precision, t.scale, mapping.PrecisionParameter)
 	}
-	return msgp.AppendString(b, text), nil
-}
-
-// unscaled returns the number of a decimal in a row.
-func unscaled(v any) *big.Int {
-	n, _ := new(big.Int).SetString(v.(string), 10)
-	return n
+	return msgp.AppendString(b, decimalText(text, t.scale)), nil
 }
 
 func appendContainer(b []byte, t *dataType, s *connect.Schema, v any) (_ []byte, err error) {

@@ -16,6 +16,7 @@ const (
 	kindDecimal   connect.Type = connect.LogicalDecimal
 	kindDate      connect.Type = connect.LogicalDate
 	kindTime      connect.Type = connect.LogicalTime
+	kindUUID      connect.Type = "uuid"
 	kindTimestamp connect.Type = connect.LogicalTimestamp
 )
 
@@ -30,9 +31,11 @@ const (
 type dataType struct {
 	kind     connect.Type
 	optional bool
-	name     string // the schema's
+	name     string        // the schema's
+	debezium *debeziumType // nil unless the name is written as a logical type
 
 	precision, scale int  // of a decimal
+	digits           int  // before the point, of an inferred number
 	wide             bool // an inferred int64 with values that a float64 cannot hold
 
 	fields  []field
@@ -70,16 +73,20 @@ func (t *dataType) fieldOf(v any, i int) any {
 
 var errTooDeep = fmt.Errorf("it is nested more than %d levels deep", maxDepth)
 
-// typeOf returns the type for a schema.
-func typeOf(s *connect.Schema, depth int) (_ *dataType, err error) {
+// schemaType returns the type for a schema.
+func (e *Encoder) schemaType(s *connect.Schema, depth int) (_ *dataType, err error) {
 	if s == nil {
 		return nil, errors.New("a part of its schema is missing")
 	}
 	if depth > maxDepth {
 		return nil, errTooDeep
 	}
-	t := &dataType{kind: s.Type, optional: s.Optional, name: s.Name}
+	t := &dataType{kind: s.Type, optional: s.Optional, name: s.Name, debezium: e.debeziumType(s)}
 	switch {
+	case t.debezium != nil:
+		if t.kind = t.debezium.kind; t.kind == kindDecimal {
+			t.precision, t.scale = defaultPrecision, variableScale
+		}
 	case s.Name == connect.LogicalDecimal:
 		t.kind = kindDecimal
 		t.precision, t.scale, err = decimalDigits(s)
@@ -88,14 +95,17 @@ func typeOf(s *connect.Schema, depth int) (_ *dataType, err error) {
 	case s.Type == connect.TypeMap && (s.Key == nil || s.Key.Type != connect.TypeString):
 		t.kind = connect.TypeArray
 		entry := []connect.Field{{Name: "key", Schema: s.Key}, {Name: "value", Schema: s.Value}}
-		t.element, err = typeOf(&connect.Schema{Type: connect.TypeStruct, Fields: entry}, depth+1)
+		t.element, err = e.schemaType(&connect.Schema{Type: connect.TypeStruct, Fields: entry}, depth+1)
 	case s.Type == connect.TypeMap, s.Type == connect.TypeArray:
-		t.element, err = typeOf(s.Value, depth+1)
+		t.element, err = e.schemaType(s.Value, depth+1)
 	case s.Type == connect.TypeStruct && len(s.Fields) == 0:
 		err = errors.New("a struct without fields has no column; drop it with the transform ReplaceField")
 	case s.Type == connect.TypeStruct:
-		for _, f := range s.Fields {
-			of, err := typeOf(f.Schema, depth+1)
+		for i, f := range s.Fields {
+			of, err := e.schemaType(f.Schema, depth+1)
+			if s.FieldIndex(f.Name) != i {
+				err = errors.New("two fields have this name; rename one with the transform ReplaceField")
+			}
 			if err != nil {
 				return nil, values.InField(f.Name, err)
 			}

@@ -136,16 +136,25 @@ func (l *Layout) timeOf(d connect.Data) (time.Time, error) {
 	return time.UnixMilli(n), nil
 }
 
+// TopicDir returns the directory that has all files of a topic.
+func (l *Layout) TopicDir(topic string) (string, error) {
+	if topic == "" || topic == StateDir {
+		return "", fmt.Errorf("the topic %q cannot have a directory; rename it with a transform", topic)
+	}
+	dir := Escape(topic)
+	if l.Root != "" {
+		dir = l.Root + "/" + dir
+	}
+	return dir, CheckLength(dir, 0)
+}
+
 // Dir returns the directory of a record with the time at.
 func (l *Layout) Dir(r *connect.Record, at time.Time) (string, error) {
-	if r.Topic == "" || r.Topic == StateDir {
-		return "", fmt.Errorf("the topic %q cannot have a directory; rename it with a transform", r.Topic)
+	dir, err := l.TopicDir(r.Topic)
+	if err != nil {
+		return "", err
 	}
-	b := make([]byte, 0, 128)
-	if l.Root != "" {
-		b = append(append(b, l.Root...), '/')
-	}
-	b = append(b, Escape(r.Topic)...)
+	b := append(make([]byte, 0, 128), dir...)
 	switch {
 	case l.ByTime():
 		_, offset := at.In(l.Zone).Zone()

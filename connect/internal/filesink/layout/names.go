@@ -120,9 +120,12 @@ func fieldSegment(value connect.Data, name string) (string, error) {
 	if !utf8.ValidString(text) {
 		return "", errors.New("text that is not UTF-8 cannot name a directory")
 	}
-	if text == "" {
+	switch text = Escape(text); text {
+	case "":
 		text = hiveNull
+	case hiveNull: // readers compare before they unescape
+		text = "%5F" + text[1:]
 	}
-	segment := Escape(name) + "=" + Escape(text)
+	segment := Escape(name) + "=" + text
 	return segment, CheckLength(segment, 0)
 }
