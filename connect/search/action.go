@@ -21,12 +21,26 @@ const idBytesMax = 512
 type action struct {
 	record  int // the position in the records of the Put
 	target  target
-	version int64 // noVersion if the ID is the record's alone
+	version int64 // noVersion if the server is to take the action whatever the document has
 	delete  bool
 	lines   []byte
 }
 
 const noVersion = -1
+
+// rank orders the actions of a Put for one document: the highest is the one to keep.
+func (a *action) rank() int64 {
+	if a.version == noVersion {
+		return int64(a.record)
+	}
+	return a.version
+}
+
+// document returns the line after the first, which is empty for a deletion.
+func (a *action) document() []byte {
+	_, doc, _ := bytes.Cut(a.lines, []byte("\n"))
+	return doc
+}
 
 // A target identifies a document.
 type target struct {
@@ -35,13 +49,13 @@ type target struct {
 }
 
 // newAction returns the action that indexes r, or deletes its document if r is a tombstone.
-func newAction(r *connect.Record, index string, keyed bool, versionHeader string) (a action, err error) {
+func newAction(r *connect.Record, index string, keyed bool, cfg connect.Config) (a action, err error) {
 	a = action{target: target{Index: index}, version: noVersion, delete: r.Value.Value == nil}
 	if !keyed {
 		a.target.ID = fmt.Sprintf("%s+%d+%d", r.Origin.Topic, r.Origin.Partition, r.Origin.Offset)
 	} else if a.target.ID, err = documentID(r.Key.Value); err != nil {
 		return a, err
-	} else if a.version, err = version(r, versionHeader); err != nil {
+	} else if a.version, err = version(r, cfg); err != nil {
 		return a, err
 	}
 	if a.lines, err = a.firstLine(); err != nil || a.delete {
@@ -94,9 +108,13 @@ func documentID(key any) (id string, err error) {
 	return id, nil
 }
 
-func version(r *connect.Record, header string) (int64, error) {
-	if header == "" {
+func version(r *connect.Record, cfg connect.Config) (int64, error) {
+	header := cfg["external.version.header"]
+	switch {
+	case header == "" && cfg.Bool(versionsSetting):
 		return r.Origin.Offset, nil
+	case header == "":
+		return noVersion, nil
 	}
 	for _, h := range slices.Backward(r.Headers) {
 		if h.Key != header {

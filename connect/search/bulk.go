@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -53,6 +54,7 @@ func (s *sink) settle(ctx context.Context, records []connect.Record, results []r
 		switch res.outcome(a) {
 		case outdated:
 			s.conflicts.Inc()
+			s.noteConflict(a, records[a.record].Origin, res.Error.Reason)
 		case postponed:
 			again, cause = append(again, a), res.err(a)
 		case malformed:
@@ -84,12 +86,12 @@ func dropSuperseded(again, sent []action, results []result) []action {
 	versions := map[target]int64{}
 	for i, res := range results {
 		if a := sent[i]; res.outcome(a) == written {
-			versions[a.target] = max(versions[a.target], a.version)
+			versions[a.target] = max(versions[a.target], a.rank())
 		}
 	}
 	return slices.DeleteFunc(again, func(a action) bool {
 		version, ok := versions[a.target]
-		return ok && version > a.version
+		return ok && version > a.rank()
 	})
 }
 
@@ -144,6 +146,10 @@ var documentErrors = []string{
 // an alias without a write index, a data stream, and a missing ingest pipeline.
 var indexReasons = []string{"no write index is defined", "only write ops with an op_type", "pipeline with id"}
 
+// shardLimit marks a cluster that cannot create the index until it has more nodes or fewer shards. Some
+// versions report that as an illegal_argument_exception.
+var shardLimit = regexp.MustCompile(`^Validation Failed: .*this action would add \[\d+\] .*shards`)
+
 func (r *result) outcome(a action) outcome {
 	kind := r.Error.Type
 	switch {
@@ -151,7 +157,7 @@ func (r *result) outcome(a action) outcome {
 		return written
 	case kind == "version_conflict_engine_exception":
 		return outdated
-	case temporary(r.Status), kind == "cluster_block_exception":
+	case temporary(r.Status), kind == "cluster_block_exception", shardLimit.MatchString(r.Error.Reason):
 		return postponed
 	case slices.ContainsFunc(indexReasons, func(start string) bool { return strings.HasPrefix(r.Error.Reason, start) }):
 		return failed

@@ -27,13 +27,15 @@ type fake struct {
 	versions map[target]int64 // not kept for deleted documents, as after index.gc_deletes
 	sizes    []int            // of the bulk requests
 	items    int
+	reason   string // of the errors of onItem
+	meta     string // the _meta of the index t
 	// onRequest and onItem return a status instead of the usual one, or 0.
 	onRequest func(body string) int
 	onItem    func(id, doc string) (status int, kind string)
 }
 
 func newFake(t *testing.T) *fake {
-	f := &fake{docs: map[target]string{}, versions: map[target]int64{}}
+	f := &fake{docs: map[target]string{}, versions: map[target]int64{}, reason: "because", meta: "{}"}
 	f.Server = httptest.NewServer(f)
 	t.Cleanup(f.Close)
 	return f
@@ -61,6 +63,17 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/_bulk":
 		f.sizes = append(f.sizes, len(body))
 		_ = json.NewEncoder(w).Encode(object{"items": f.bulk(strings.Split(strings.TrimSuffix(string(body), "\n"), "\n"))})
+	case "/t/_mapping":
+		var mapping struct {
+			Meta json.RawMessage `json:"_meta"`
+		}
+		if json.Unmarshal(body, &mapping) == nil && mapping.Meta != nil {
+			f.meta = string(mapping.Meta)
+		}
+		if len(f.docs) == 0 {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		fmt.Fprintf(w, `{"t":{"mappings":{"_meta":%s}}}`, f.meta)
 	default:
 		w.WriteHeader(http.StatusNotFound)
 	}
@@ -83,7 +96,11 @@ func (f *fake) bulk(lines []string) (items []object) {
 			verb, doc, lines = "index", lines[1], lines[1:]
 		}
 		status, kind := f.apply(first[verb], doc)
-		items = append(items, object{verb: object{"status": status, "error": object{"type": kind, "reason": "because"}}})
+		reason := f.reason
+		if m := first[verb]; status == http.StatusConflict {
+			reason = fmt.Sprintf("[%s]: version conflict, current version [%d] is higher or equal to the one provided [%d]", m.ID, f.versions[m.target], m.Version)
+		}
+		items = append(items, object{verb: object{"status": status, "error": object{"type": kind, "reason": reason}}})
 	}
 	return items
 }
@@ -141,7 +158,8 @@ func open(t *testing.T, url string, entries ...string) *testSink {
 	}
 	s := new(testSink)
 	s.Sink, err = Sink.NewSink(t.Context(), &connect.SinkTask{
-		Task: connect.Task{Connector: c, Count: 1, Metrics: prometheus.NewRegistry()},
+		Task:   connect.Task{Connector: c, Count: 1, Metrics: prometheus.NewRegistry()},
+		Topics: map[string]connect.TopicInfo{"t": {ID: c.Config["test.topic.id"], Partitions: 3}},
 		Reject: func(_ context.Context, r *connect.Record, cause error) error {
 			s.rejected = append(s.rejected, fmt.Sprintf("%d: %v", r.Origin.Offset, cause))
 			return nil

@@ -25,8 +25,10 @@ var Sink = connect.Plugin{
 }
 
 const (
-	mappingSetting = "topic.to.external.resource.mapping"
-	trustSetting   = "elastic.https.ssl.truststore.location"
+	mappingSetting     = "topic.to.external.resource.mapping"
+	versionsSetting    = "offset.versions.enable"
+	placeholderSetting = "unavailable.value.placeholder"
+	trustSetting       = "elastic.https.ssl.truststore.location"
 )
 
 var settings = slices.Concat(connect.Settings{
@@ -44,6 +46,10 @@ var settings = slices.Concat(connect.Settings{
 	{Name: "schema.ignore", Type: connect.SettingBoolean, Default: "false", Doc: "Do not derive a mapping from the records' schema for an index that has none."},
 	{Name: "topic.schema.ignore", Type: connect.SettingList, Doc: "Topics for which `schema.ignore` is true."},
 	{Name: "external.version.header", Doc: "The record header with a document's version, instead of the offset."},
+	{Name: versionsSetting, Type: connect.SettingBoolean, Default: "true",
+		Doc: "Without that header, use the offset as a document's version. Otherwise the record that arrives last wins, also one from a task that has lost its partition."},
+	{Name: placeholderSetting, Default: "__debezium_unavailable_value", Check: func(value string) error { _, err := newPlaceholders(value); return err },
+		Doc: "The source's setting of this name. A record with a key that has this value is rejected; with the empty string, none is."},
 	{Name: mappingSetting, Type: connect.SettingList, Doc: "`TOPIC:INDEX` pairs, for topics whose index or alias has another name."},
 	{Name: "external.resource.usage", OneOf: []string{"DISABLED", "INDEX", "ALIAS_INDEX"}, Default: "DISABLED",
 		Doc: "Unless it is `DISABLED`, validation requires the indexes or aliases of those pairs to exist."},

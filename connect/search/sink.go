@@ -21,7 +21,7 @@ const (
 	logInterval = 10 * time.Second
 )
 
-// sink writes within Put, one bulk request at a time, and so has nothing to flush.
+// sink writes within Put, one bulk request at a time. It holds back only the offsets of its doubts.
 type sink struct {
 	task      *connect.SinkTask
 	cluster   *cluster
@@ -32,11 +32,20 @@ type sink struct {
 	indexes   map[string]*indexState
 
 	keyIgnored, schemaIgnored []string // topics
+	placeholders              placeholders
+
+	feeds   map[feed]feedState
+	toStamp map[feed]bool
+
+	doubts     map[doubt]int64                  // the offset of the first record that each concerns
+	next       map[connect.TopicPartition]int64 // after the last record of a Put that has succeeded
+	endOffsets func(ctx context.Context, topics []string) map[connect.TopicPartition]int64
 
 	// These outlast a Put that returns a retriable error, so that the next, which has the same records,
 	// neither writes nor rejects one of them again.
-	prepared int      // the number of records that have been made into actions or left out
-	pending  []action // in the order of the records
+	prepared  int      // the number of records that have been made into actions or left out
+	pending   []action // in the order of the records
+	explained []doubt  // those that the records would clear
 
 	leftOut  int
 	loggedAt time.Time
@@ -57,10 +66,15 @@ func newSink(_ context.Context, task *connect.SinkTask) (connect.Sink, error) {
 	s := &sink{
 		task: task, cluster: server, names: names, backoff: httpsink.NewBackoff(cfg), indexes: map[string]*indexState{},
 		bulkBytes: bulkBytesMax, keyIgnored: cfg.List("topic.key.ignore"), schemaIgnored: cfg.List("topic.schema.ignore"),
+		feeds: map[feed]feedState{}, toStamp: map[feed]bool{}, doubts: map[doubt]int64{}, next: map[connect.TopicPartition]int64{},
 		conflicts: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "moldau_connect_search_version_conflicts_total",
 			Help: "Records that the server ignored because their document has the same or a higher version.",
 		}),
+	}
+	s.endOffsets = s.listEndOffsets
+	if s.placeholders, err = newPlaceholders(cfg[placeholderSetting]); err != nil {
+		return nil, err
 	}
 	if limit := cfg.Int64("bulk.size.bytes"); limit >= 0 {
 		s.bulkBytes = int(min(limit, bulkBytesMax))
@@ -71,7 +85,7 @@ func newSink(_ context.Context, task *connect.SinkTask) (connect.Sink, error) {
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	err := s.put(ctx, records)
 	if !connect.IsRetriable(err) {
-		s.prepared, s.pending = 0, nil
+		s.prepared, s.pending, s.explained = 0, nil, nil
 	}
 	return err
 }
@@ -87,7 +101,8 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 			return err
 		}
 	}
-	return nil
+	s.clearDoubts(records)
+	return s.stampIndexes(ctx)
 }
 
 var errTombstone = errors.New("it is a tombstone; set behavior.on.null.values to delete or ignore")
@@ -104,19 +119,33 @@ func (s *sink) prepare(ctx context.Context, r *connect.Record) error {
 			return nil
 		}
 	}
+	if keyed && isTruncate(r.Value.Value) {
+		return s.task.Reject(ctx, r, errTruncate)
+	}
 	index, err := s.names.index(r.Topic)
 	if err != nil {
 		return s.task.Reject(ctx, r, err)
 	}
-	a, err := newAction(r, index, keyed, cfg["external.version.header"])
+	a, err := newAction(r, index, keyed, cfg)
 	if err != nil {
 		return s.reject(ctx, r, err, cfg.Bool("drop.invalid.message"))
+	}
+	if keyed && !a.delete {
+		if err := s.placeholders.check(r, a.document()); err != nil {
+			return s.task.Reject(ctx, r, err)
+		}
+	}
+	if !keyed || s.offsetVersions() {
+		if err := s.checkFeed(ctx, feed{topic: r.Origin.Topic, index: index}); err != nil {
+			return err
+		}
 	}
 	if err := s.prepareIndex(ctx, index, r, keyed); err != nil {
 		return err
 	}
 	a.record = s.prepared
 	s.pending = append(s.pending, a)
+	s.explained = append(s.explained, doubt{target: a.target, later: r.Origin})
 	return nil
 }
 
@@ -135,7 +164,7 @@ func (s *sink) prepareIndex(ctx context.Context, index string, r *connect.Record
 		state.origin = r.Origin.Topic
 	case state.origin != r.Origin.Topic:
 		state.warned = true
-		s.task.Logger.Warn("a transform routes two topics to one index; if they have a key in common, the higher version wins, not the later record",
+		s.task.Logger.Warn("a transform routes two topics to one index; a key that they have in common is one document",
 			"index", index, "topic", state.origin, "other_topic", r.Origin.Topic)
 	}
 	value, ok := r.Value.Value.(*connect.Struct)
@@ -160,8 +189,6 @@ func (s *sink) reject(ctx context.Context, r *connect.Record, cause error, toler
 	}
 	return nil
 }
-
-func (s *sink) Flush(context.Context) error { return nil }
 
 func (s *sink) Close() error {
 	s.cluster.client.Close()
