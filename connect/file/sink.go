@@ -1,10 +1,12 @@
 package file
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -50,18 +52,21 @@ type sink struct {
 	regular  bool
 	unsynced bool
 	buffer   []byte
+
+	logger *slog.Logger
+	warned bool // of a value with a line break
 }
 
 func newSink(_ context.Context, task *connect.SinkTask) (connect.Sink, error) {
 	path := task.Config["file"]
 	if path == "" {
-		return &sink{file: os.Stdout}, nil
+		return &sink{file: os.Stdout, logger: task.Logger}, nil
 	}
 	h, err := open(&task.Connector, path, os.O_WRONLY|os.O_APPEND|os.O_CREATE)
 	if err != nil {
 		return nil, fmt.Errorf("%w; the directory must exist and be writable, and a pipe must have a reader", err)
 	}
-	s := &sink{file: h.File, regular: h.info.Mode().IsRegular()}
+	s := &sink{file: h.File, regular: h.info.Mode().IsRegular(), logger: task.Logger}
 	if s.regular && h.info.Size() == 0 {
 		err = syncDirectory(&task.Connector, filepath.Dir(path))
 	} else if s.regular {
@@ -105,10 +110,15 @@ func endTornLine(c *connect.Connector, path string, h *handle) error {
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	b := s.buffer[:0]
 	for i := range records {
+		start := len(b)
 		if raw, ok := records[i].Value.Value.([]byte); ok {
 			b = append(b, raw...)
 		} else {
 			b = append(b, records[i].Value.String()...)
+		}
+		if origin := records[i].Origin; !s.warned && bytes.ContainsAny(b[start:], "\r\n") {
+			s.warned = true
+			s.logger.Warn("a value has a line break, so a reader of lines takes it for several records", "topic", origin.Topic, "partition", origin.Partition, "offset", origin.Offset)
 		}
 		b = append(b, '\n')
 	}

@@ -1,6 +1,9 @@
 package file
 
 import (
+	"bytes"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/connect"
@@ -31,4 +34,19 @@ func TestSinkOutput(t *testing.T) {
 			t.Errorf("the file has %q, want %q", got, want)
 		}
 	}
+}
+
+func TestSinkWarnsOfALineBreak(t *testing.T) {
+	f := newFixture(t)
+	s, err := f.openSink()
+	f.must(err)
+	var log bytes.Buffer
+	s.(*sink).logger = slog.New(slog.NewTextHandler(&log, nil))
+	for want, value := range []string{"one line", "two\nlines"} {
+		f.must(s.Put(t.Context(), recordsOf(value, value)))
+		if strings.Count(log.String(), "line break") != want {
+			t.Errorf("after %q, the log has %q", value, &log)
+		}
+	}
+	f.must(s.Close())
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -109,9 +111,31 @@ func (w *watcher) syncTopic(ctx context.Context, source, target kadm.ResourceCon
 		if err != nil {
 			return err
 		}
+	} else if expiresSooner(source, target) && !w.expiring[source.Name] {
+		w.expiring[source.Name] = true
+		w.logger.Warn("the copy has a shorter retention.ms than its source, so it deletes records that the source keeps; set it on the source topic, or set use.defaults.from=source",
+			"topic", target.Name)
 	}
 	w.synced[source.Name] = now
 	return nil
+}
+
+// expiresSooner reports whether retention deletes a copy's records before those of its source.
+func expiresSooner(source, target kadm.ResourceConfig) bool {
+	return retention(target) < retention(source)
+}
+
+// retention returns how many milliseconds a topic keeps its records.
+func retention(topic kadm.ResourceConfig) int64 {
+	configs := map[string]string{}
+	for _, c := range topic.Configs {
+		configs[c.Key] = c.MaybeValue()
+	}
+	millis, err := strconv.ParseInt(configs["retention.ms"], 10, 64)
+	if err != nil || millis < 0 || !strings.Contains(configs["cleanup.policy"], "delete") {
+		return math.MaxInt64
+	}
+	return millis
 }
 
 // changes returns what to alter on a copy, given the source's configs now and at the last sync.

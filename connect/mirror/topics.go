@@ -48,12 +48,13 @@ type watcher struct {
 	synced   map[string]map[string]string // by topic, the source's configs at the last sync
 	syncedAt time.Time
 	unknown  map[string]bool // the configs that were reported as unknown to the target
+	expiring map[string]bool // the topics whose copies were reported to have a shorter retention
 }
 
 func newWatcher(cfg *config, task *connect.Task, source *kadm.Client) *watcher {
 	return &watcher{
 		cfg: cfg, logger: task.Logger, id: task.ID, count: task.Count, source: source,
-		hurried: make(chan struct{}, 1), unknown: map[string]bool{},
+		hurried: make(chan struct{}, 1), unknown: map[string]bool{}, expiring: map[string]bool{},
 	}
 }
 

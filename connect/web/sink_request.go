@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/url"
@@ -99,6 +100,17 @@ func asText(d connect.Data) ([]byte, error) {
 	return converters.JSON(d)
 }
 
+// asLine is asText for a body that the server splits at a separator.
+func asLine(separator string) func(connect.Data) ([]byte, error) {
+	return func(d connect.Data) ([]byte, error) {
+		text, err := asText(d)
+		if err == nil && bytes.Contains(bytes.TrimSuffix(text, []byte(separator)), []byte(separator)) {
+			err = fmt.Errorf("its value contains the separator %q, so the server would take it for several; set batch.max.size=1 or request.body.format=json", separator)
+		}
+		return text, err
+	}
+}
+
 // A bodyFormat says how values form the body of a request.
 type bodyFormat struct {
 	encode                    func(connect.Data) ([]byte, error)
@@ -114,6 +126,9 @@ func newBodyFormat(cfg connect.Config) (bodyFormat, error) {
 	if cfg["request.body.format"] == "string" {
 		if batches && f.separator == "" {
 			return f, httpsink.Invalid("batch.separator", `it is empty or white space; for a line break, write a backslash and n, in JSON "\\n"`)
+		}
+		if batches && strings.Contains(f.separator, "\n") {
+			f.encode = asLine(f.separator)
 		}
 		return f, nil
 	}

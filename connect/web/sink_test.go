@@ -298,3 +298,9 @@ func TestSinkValidate(t *testing.T) {
 		"request.body.format=json batch.max.size=2 batch.json.as.array=false": "batch.json.as.array",
 	})
 }
+
+func TestValueOfSeveralLinesIsRejectedInABatchOfLines(t *testing.T) {
+	server := newReceiver(t, nil)
+	openSink(t, server.URL, "batch.max.size=5", `batch.separator=\n`).put(t, records("a", "b\n", "c\nd"), 2)
+	server.want(t, "POST / a\nb\n")
+}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -133,6 +134,9 @@ func (w *webhook) copyHeaders(record *connect.Record, h http.Header) (size int, 
 		return connect.Data{Schema: stringSchema, Value: value}
 	}
 	if keys := h.Values(w.cfg["key.header"]); len(keys) > 0 {
+		if slices.ContainsFunc(keys, func(key string) bool { return key != keys[0] }) {
+			return 0, &refusal{http.StatusBadRequest, "the header " + w.cfg["key.header"] + " has several values, but a record has one key"}
+		}
 		record.Key = text(keys[0])
 	}
 	for _, name := range w.cfg.List("record.headers") {

@@ -258,3 +258,8 @@ func TestWebhookValidate(t *testing.T) {
 		t.Errorf("the default listener is %s", c.Config["http.listener"])
 	}
 }
+
+func TestWebhookRejectsTwoKeys(t *testing.T) {
+	status, _ := openWebhook(t, "key.header=X-Id").exchange(t, "a", "X-Id: 1", "X-Id: 2")
+	wantStatus(t, "two keys", status, http.StatusBadRequest)
+}
