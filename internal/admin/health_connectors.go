@@ -24,14 +24,16 @@ type ConnectorStatus struct {
 	Type      string
 	Connector struct{ State, Trace string }
 	Tasks     []taskStatus
+	Warnings  []string // only from a Moldau worker
 }
 
 type taskStatus struct {
 	ID           int
 	State, Trace string
 	Progress     struct { // only from a Moldau worker
-		Stalled bool
-		Waiting string
+		Stalled         bool
+		Waiting, Notice string
+		MissingTopics   []string `json:"missing_topics"`
 	}
 }
 
@@ -51,7 +53,9 @@ func (h *Health) checkConnectors(connectors Connectors, err error) {
 		h.warn("the connectors could not be checked: "+err.Error(), "check that Connect runs, and its URL")
 	}
 	for _, name := range slices.Sorted(maps.Keys(connectors)) {
-		h.report(CheckProblem, &Subject{Kind: "connector", Name: name}, connectors[name].Status.problems(name)...)
+		subject, status := &Subject{Kind: "connector", Name: name}, connectors[name].Status
+		h.report(CheckProblem, subject, status.problems(name)...)
+		h.report(CheckWarning, subject, status.warnings(name)...)
 	}
 	h.closeCheck("connectors", prose.Count(len(connectors), "connector"))
 }
@@ -80,6 +84,24 @@ func (s ConnectorStatus) problems(name string) (found []Problem) {
 		what := fmt.Sprintf("connector %q has %s of %d; task %d makes no progress%s",
 			name, prose.Count(len(stalled), "stalled task"), len(s.Tasks), stalled[0].ID, causeText(stalled[0].Progress.Waiting))
 		found = append(found, Problem{what, "check the system that it connects to, and run " + status})
+	}
+	return found
+}
+
+// warnings names the connector's own, the first task that has gone on after a loss, and the topics
+// that it waits for.
+func (s ConnectorStatus) warnings(name string) (found []Problem) {
+	status := "moldau connect status " + prose.ShellWord(name)
+	for _, warning := range s.Warnings {
+		found = append(found, Problem{fmt.Sprintf("connector %q%s", name, causeText(warning)), "run " + status})
+	}
+	if i := slices.IndexFunc(s.Tasks, func(t taskStatus) bool { return t.Progress.Notice != "" }); i >= 0 {
+		what := fmt.Sprintf("task %d of connector %q went on after this%s", s.Tasks[i].ID, name, causeText(s.Tasks[i].Progress.Notice))
+		found = append(found, Problem{what, "check what the connector has copied; the worker's log has every case"})
+	}
+	if i := slices.IndexFunc(s.Tasks, func(t taskStatus) bool { return len(t.Progress.MissingTopics) > 0 }); i >= 0 {
+		what := fmt.Sprintf("connector %q waits for a topic that does not exist%s", name, causeText(strings.Join(s.Tasks[i].Progress.MissingTopics, ", ")))
+		found = append(found, Problem{what, "create the topic, or correct its name in the connector's config"})
 	}
 	return found
 }

@@ -215,6 +215,9 @@ func (t *taskStatus) stateText() string {
 	if t.Progress != nil && t.Progress.Stalled {
 		return string(t.State.State) + " (stalled)"
 	}
+	if t.Progress != nil && len(t.Progress.MissingTopics) > 0 {
+		return string(t.State.State) + " (waiting)"
+	}
 	return string(t.State.State)
 }
 
@@ -240,7 +243,13 @@ func (t *taskStatus) notes(now time.Time) (notes []string) {
 	if progress.Waiting != "" {
 		notes = append(notes, "is waiting: "+progress.Waiting)
 	}
-	return notes
+	if progress.Notice != "" {
+		notes = append(notes, fmt.Sprintf("went on %s after this: %s", agoText(progress.NoticeAt, now), progress.Notice))
+	}
+	if progress.MissedRecords > 0 {
+		notes = append(notes, "has missed "+prose.Count(int(progress.MissedRecords), "offset"))
+	}
+	return append(notes, snapshotNotes(progress.Snapshots)...)
 }
 
 // agoText describes a time in milliseconds since 1970, or 0 for none, by another machine's clock.

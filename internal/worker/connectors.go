@@ -21,12 +21,16 @@ type Connector struct {
 	Target store.Target
 	Tasks  int
 
-	Warnings []string // about the config
+	Warnings []string // about the config, and what else is not the fault of a task
 }
 
 func (w *Worker) describe(name string, stored store.Connector) Connector {
 	c := w.Load(stored.Config)
-	return Connector{Name: name, Kind: c.Kind(), Config: c.Masked(), Target: stored.Target, Tasks: w.taskCount(stored), Warnings: c.Warnings()}
+	warnings := slices.Concat(c.Warnings(), w.storageRisks())
+	if stored.StopReason != "" {
+		warnings = append(warnings, stored.StopReason)
+	}
+	return Connector{Name: name, Kind: c.Kind(), Config: c.Masked(), Target: stored.Target, Tasks: w.taskCount(stored), Warnings: warnings}
 }
 
 // Connectors returns all connectors, by name.

@@ -24,3 +24,10 @@ func (w *Worker) offsetTopics(ctx context.Context, c *plugins.Connector) (topics
 	}
 	return []*store.Offsets{w.offsets, own}, own.Close, nil
 }
+
+func (w *Worker) marksOf(c *plugins.Connector) store.Marks {
+	if c.Kind() == plugins.Sink {
+		return w.offsets.SinkMarks(c.ConsumerGroup())
+	}
+	return w.offsets.SourceMarks(c.Name)
+}

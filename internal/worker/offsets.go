@@ -93,7 +93,10 @@ func (w *Worker) storeOffsets(ctx context.Context, c *plugins.Connector, offsets
 	if err := w.awaitSourceStopped(ctx, c.Name); err != nil {
 		return err
 	}
-	return w.changeSourceOffsets(ctx, c, offsets)
+	if err := w.changeSourceOffsets(ctx, c, offsets); err != nil {
+		return err
+	}
+	return w.marksOf(c).Clear(ctx) // the user has said what the topics as they are now need
 }
 
 func errNotStopped(name string) error {

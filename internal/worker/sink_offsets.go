@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/worker/clients"
 	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/internal/worker/store"
 	"github.com/moldau/moldau/internal/worker/task"
 )
 
@@ -49,9 +52,9 @@ func (w *Worker) changeSinkOffsets(ctx context.Context, c *plugins.Connector, of
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, stopping)
+	waiting, cancel := context.WithTimeout(ctx, stopping)
 	defer cancel()
-	err = clients.Retry(ctx, hasMembers, func() error {
+	err = clients.Retry(waiting, hasMembers, func() error {
 		if len(offsets) == 0 {
 			_, err := admin.DeleteGroup(ctx, group)
 			return err
@@ -67,13 +70,35 @@ func (w *Worker) changeSinkOffsets(ctx context.Context, c *plugins.Connector, of
 	})
 	switch {
 	case err == nil || errors.Is(err, kerr.GroupIDNotFound):
-		return nil
+		return w.changeSinkMarks(ctx, c, pluginOffsets(set, deleted))
 	case hasMembers(err):
 		return errHasMembers(group)
 	case errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID):
 		return errNoPartition
 	}
 	return fmt.Errorf("changing the offsets of group %q: %w", group, err)
+}
+
+// changeSinkMarks makes the marks agree with a change of offsets, which thus accepts a gap before them.
+func (w *Worker) changeSinkMarks(ctx context.Context, c *plugins.Connector, offsets map[connect.TopicPartition]int64) error {
+	if offsets == nil {
+		return w.marksOf(c).Clear(ctx)
+	}
+	names := map[string]bool{}
+	for tp := range offsets {
+		names[tp.Topic] = true
+	}
+	topics, err := task.DescribeTopics(ctx, w.admin, slices.Collect(maps.Keys(names)))
+	if err != nil {
+		return err
+	}
+	marks := map[connect.TopicPartition]*store.Mark{}
+	for tp, at := range offsets {
+		if marks[tp] = nil; at >= 0 {
+			marks[tp] = &store.Mark{TopicID: topics[tp.Topic].ID, Offset: at, Epoch: -1}
+		}
+	}
+	return w.marksOf(c).Write(ctx, marks)
 }
 
 var errNoPartition = errorf(ErrInvalid, "one of the partitions does not exist; check kafka_topic and kafka_partition")

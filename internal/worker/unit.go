@@ -19,6 +19,8 @@ import (
 
 const (
 	firstRestartDelay = time.Second
+	// The pauses between attempts that end without a failure grow too, in case their cause stays.
+	firstOutdatedPause, outdatedPauseMax = 100 * time.Millisecond, 5 * time.Second
 	// stableAfter is how long an attempt must have lasted for the delay to start again from the first.
 	stableAfter = time.Minute
 	// invalidRetryInterval is how often a config is loaded again that has stopped being valid, as when
@@ -84,7 +86,7 @@ func (u *unit) run(ctx context.Context) {
 		u.monitor.SetState(state)
 		return
 	}
-	var delay time.Duration
+	var delay, pause time.Duration
 	for ctx.Err() == nil {
 		began, c := time.Now(), u.w.Load(u.stored.Config)
 		err := u.attempt(ctx, c)
@@ -92,7 +94,10 @@ func (u *unit) run(ctx context.Context) {
 			return
 		}
 		if errors.Is(err, task.ErrOutdated) {
-			clients.Sleep(ctx, 100*time.Millisecond)
+			if pause = min(2*pause, outdatedPauseMax); pause == 0 || time.Since(began) > 2*outdatedPauseMax {
+				pause = firstOutdatedPause
+			}
+			clients.Sleep(ctx, pause)
 			continue
 		}
 		if delay = min(2*delay, c.Config.Millis("errors.restart.delay.max.ms")); delay == 0 || time.Since(began) > stableAfter+delay {
@@ -132,6 +137,7 @@ func (u *unit) attempt(ctx context.Context, c *plugins.Connector) (err error) {
 		u.monitor.SetState(store.StateRunning)
 		return nil
 	}
+	u.monitor.Begin(c.Config.Millis("errors.stall.timeout.ms"), "reading and writing the worker's topics")
 	client, err := w.clientOf(c)
 	if err != nil {
 		return err
@@ -139,7 +145,7 @@ func (u *unit) attempt(ctx context.Context, c *plugins.Connector) (err error) {
 	defer u.metrics.Store(nil)
 	cfg := task.Config{
 		Loader: w.Loader, Connector: c, ID: u.id.Task, Count: w.taskCount(u.stored), Client: client,
-		Logger: logger.With("task", u.id.Task), Monitor: u.monitor, Used: u.used, NewMetrics: u.newMetrics,
+		Logger: logger.With("task", u.id.Task), Monitor: u.monitor, Used: u.used, NewMetrics: u.newMetrics, Marks: w.marksOf(c),
 	}
 	if c.Kind() == plugins.Source {
 		var release func()
@@ -147,6 +153,11 @@ func (u *unit) attempt(ctx context.Context, c *plugins.Connector) (err error) {
 			return err
 		}
 		defer release()
+		if len(cfg.Offsets) == 1 { // users delete a source's own topic to make it start over
+			if err := u.checkOffsetsTopic(ctx); err != nil {
+				return err
+			}
+		}
 		cfg.NextSnapshot = func() (task.SnapshotRequest, bool) { return w.snapshots.take(u.id) }
 		if w.ExactlyOnce() {
 			cfg.TransactionalID, cfg.Confirm = w.transactionalID(u.id), u.confirm

@@ -2,15 +2,18 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/topiclog"
 	"github.com/moldau/moldau/internal/worker/clients"
 	"github.com/moldau/moldau/internal/worker/group"
@@ -32,6 +35,9 @@ type Worker struct {
 	offsets   *store.Offsets
 	member    *group.Member
 	snapshots snapshotInbox
+
+	storage map[string]connect.TopicInfo // the worker's topics when it opened them
+	risks   atomic.Pointer[[]string]     // see storageRisks
 
 	// These hold a token when the supervisor or the reporter has something to look at.
 	supervise, report chan struct{}
@@ -56,7 +62,7 @@ func Open(ctx context.Context, env *Environment, id string) (*Worker, error) {
 	if len(env.unused) > 0 {
 		w.logger.Info("some settings have no effect", "settings", strings.Join(env.unused, ","))
 	}
-	for _, step := range []func(context.Context) error{w.connect, w.openStores, w.newMember} {
+	for _, step := range []func(context.Context) error{w.connect, w.openStores, w.identifyStorage, w.warnOfLostConfigs, w.newMember} {
 		if err := step(ctx); err != nil {
 			w.close()
 			return nil, err
@@ -153,8 +159,8 @@ func (w *Worker) newMember(context.Context) error {
 	return nil
 }
 
-// Run runs tasks until ctx ends or the worker is rejected by its group. It then stops them, hands
-// them to the other workers, and closes the worker.
+// Run runs tasks until ctx ends, the worker is rejected by its group, or one of its topics is deleted.
+// It then stops them, hands them to the other workers, and closes the worker.
 func (w *Worker) Run(ctx context.Context) error {
 	defer w.close()
 	ctx, stop := context.WithCancel(ctx)
@@ -162,9 +168,13 @@ func (w *Worker) Run(ctx context.Context) error {
 	// The worker stays a member until its tasks have stopped, so that nobody starts them earlier.
 	staying, leave := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
-	var rejected error
+	var rejected, lost error
 	running.Go(func() {
 		rejected = w.member.Run(staying)
+		stop()
+	})
+	running.Go(func() {
+		lost = w.watchStorage(ctx)
 		stop()
 	})
 	r := &reporter{w: w, written: map[store.ID]writtenStatus{}}
@@ -176,12 +186,12 @@ func (w *Worker) Run(ctx context.Context) error {
 	running.Wait()
 	for _, last := range []func(context.Context) error{r.write, w.member.Leave} {
 		farewell, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewellTimeout)
-		if err := last(farewell); err != nil && rejected == nil {
+		if err := last(farewell); err != nil && rejected == nil && lost == nil {
 			w.logger.Warn("cannot hand over the tasks; they move when this worker's session expires", "err", err)
 		}
 		cancel()
 	}
-	return rejected
+	return errors.Join(rejected, lost)
 }
 
 func (w *Worker) close() {
@@ -190,8 +200,13 @@ func (w *Worker) close() {
 	}
 }
 
-// Health returns an error if the worker cannot read its config topic.
-func (w *Worker) Health(ctx context.Context) error { return w.configs.Sync(ctx) }
+// Health returns an error if the worker cannot read its config topic, or its topics are at risk.
+func (w *Worker) Health(ctx context.Context) error {
+	if risks := w.storageRisks(); len(risks) > 0 {
+		return errors.New(strings.Join(risks, "\n"))
+	}
+	return w.configs.Sync(ctx)
+}
 
 func signal(c chan<- struct{}) {
 	select {

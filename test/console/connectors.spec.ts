@@ -46,6 +46,7 @@ test("a failed connector shows its error, and runs after a restart @change", asy
     file: "/dev/null",
     "value.converter": "org.apache.kafka.connect.json.JsonConverter",
     "value.converter.schemas.enable": "false",
+    "errors.missed.records": "warn",
   };
   await api.call("POST", "/connect/connectors", { name, config });
   for (const restart of ["Restart", "Restart task 0"]) {
@@ -60,6 +61,7 @@ test("a failed connector shows its error, and runs after a restart @change", asy
     await ui.submit("Restart");
     await expect(ui.column("Tasks", 2)).toHaveText(["Running"]);
     await expect(ui.code("Task 0 has failed")).toHaveCount(0);
+    await expect(ui.main).toContainText("were deleted before the sink had written them");
   }
   await api.call("DELETE", `/connect/connectors/${name}`);
 });

@@ -34,7 +34,7 @@ var ConsumerSettings = connect.Settings{
 	{Name: "isolation.level", OneOf: []string{"read_committed", "read_uncommitted"}, Default: "read_committed",
 		Doc: "Whether records of open and aborted transactions are read."},
 	{Name: "auto.offset.reset", OneOf: []string{"earliest", "latest", "none"}, Default: "earliest",
-		Doc: "Where to start in a partition without a valid offset."},
+		Doc: "Where a sink starts in the partitions that its topics have when it first reads them. It reads later partitions from their start."},
 	{Name: "fetch.min.bytes", Type: connect.SettingInt, Default: "1", Check: connect.AtLeast(1), Doc: "How much data a fetch waits for."},
 	{Name: "fetch.max.wait.ms", Type: connect.SettingInt, Default: "500", Check: connect.AtLeast(10), Doc: "How long a fetch waits for that."},
 	{Name: "fetch.max.bytes", Type: connect.SettingInt, Default: "4194304", Check: between(1, 96<<20),

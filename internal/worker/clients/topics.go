@@ -21,6 +21,7 @@ type NewTopic struct {
 
 // A Topic is what a producer needs to know about a topic.
 type Topic struct {
+	ID         [16]byte // zero if the cluster has no topic ids
 	Partitions int
 	Configs    map[string]string // nil if the client may not read them
 }
@@ -38,7 +39,7 @@ func EnsureTopic(ctx context.Context, client *kgo.Client, name string, spec *New
 	if len(resp.Topics) != 1 {
 		return Topic{}, fmt.Errorf("a broker described %d topics instead of one", len(resp.Topics))
 	}
-	topic := Topic{Partitions: len(resp.Topics[0].Partitions)}
+	topic := Topic{ID: resp.Topics[0].TopicID, Partitions: len(resp.Topics[0].Partitions)}
 	err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && spec != nil {
 		return create(ctx, kadm.NewClient(client), name, *spec, len(resp.Brokers))
@@ -66,7 +67,7 @@ func create(ctx context.Context, admin *kadm.Client, name string, spec NewTopic,
 	case err != nil:
 		return Topic{}, fmt.Errorf("cannot create it: %w", err)
 	}
-	topic := Topic{Partitions: int(created.NumPartitions)}
+	topic := Topic{ID: created.ID, Partitions: int(created.NumPartitions)}
 	for key, c := range created.Configs {
 		topic.set(key, c.MaybeValue())
 	}

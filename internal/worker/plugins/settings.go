@@ -29,6 +29,9 @@ var CommonSettings = connect.Settings{
 	{Name: "predicates", Type: connect.SettingList, Doc: "Names for the predicates that transforms use. Each has `predicates.NAME.type` and its settings."},
 }
 
+// MissedRecordsSetting says whether a task goes on when records are missing.
+const MissedRecordsSetting = "errors.missed.records"
+
 // ErrorSettings say what happens to a record that fails, and to a task that does.
 var ErrorSettings = connect.Settings{
 	{Name: "errors.tolerance", OneOf: []string{"none", "all"}, Default: "none",
@@ -43,6 +46,8 @@ var ErrorSettings = connect.Settings{
 		Doc: "Its replication factor. By default 3, or the number of brokers if that is less."},
 	{Name: "errors.deadletterqueue.context.headers.enable", Type: connect.SettingBoolean, Default: "false",
 		Doc: "Add headers, named `__connect.errors.*`, that say where and why the record failed."},
+	{Name: MissedRecordsSetting, OneOf: []string{"fail", "warn"}, Default: "fail",
+		Doc: "Whether the task fails, or reports it and goes on, if records were deleted before a sink wrote them, or a source's topic was created again."},
 	{Name: "errors.restart.enable", Type: connect.SettingBoolean, Default: "true", Doc: "Restart a failed task."},
 	{Name: "errors.restart.delay.max.ms", Type: connect.SettingLong, Default: "60000", Check: connect.AtLeast(1),
 		Doc: "The longest pause before a restart. Pauses start at a second and double."},

@@ -6,9 +6,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/worker"
@@ -97,7 +100,12 @@ func TestSecretsAreMasked(t *testing.T) {
 	if seen += c.log.String(); strings.Contains(seen, "s3cret") || !strings.Contains(seen, "denied with ********") || !strings.Contains(masked, variable) {
 		t.Errorf("got %s", seen)
 	}
-	if stored := values(c.consume("configs", atLeast(2)))[1]; !strings.Contains(stored, "typed-s3cret") || !strings.Contains(stored, "url-s3cret") {
+	var configs []string
+	c.consume("configs", func(records []*kgo.Record) bool {
+		configs = values(slices.DeleteFunc(slices.Clone(records), func(r *kgo.Record) bool { return string(r.Key) != "connector-n" }))
+		return len(configs) >= 2
+	})
+	if stored := configs[1]; !strings.Contains(stored, "typed-s3cret") || !strings.Contains(stored, "url-s3cret") {
 		t.Errorf("writing the masked config back has stored %s", stored)
 	}
 	if got := n.do(400, "PUT", "/connectors/other/config", strings.Replace(masked, `"name":"n"`, `"name":"other"`, 1)); !strings.Contains(got, "masked value") {

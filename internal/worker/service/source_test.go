@@ -87,7 +87,9 @@ func TestOffsetKeysOfJavaAreKept(t *testing.T) {
 	if got := values(c.consume("numbers", atLeast(1))); got[0] != "0:4" {
 		t.Errorf("got %v", got)
 	}
-	if r := c.consume("offsets", atLeast(2))[1]; string(r.Key) != key || string(r.Value) != `{"next":5}` {
+	isNext := func(r *kgo.Record) bool { return string(r.Value) == `{"next":5}` }
+	stored := c.consume("offsets", func(records []*kgo.Record) bool { return slices.ContainsFunc(records, isNext) })
+	if r := stored[slices.IndexFunc(stored, isNext)]; string(r.Key) != key {
 		t.Errorf("stored %s: %s", r.Key, r.Value)
 	}
 }

@@ -30,6 +30,10 @@ type Connector struct {
 	Revision int64 // the offset of its config record
 	Target   Target
 	Fence    Fence
+	// StopReason is set if a worker, and not a user, has stopped the connector.
+	StopReason string
+	// OffsetsTopicID is the id of the worker's offset topic when a source last started, if it is known.
+	OffsetsTopicID string
 }
 
 // A Fence records that all producers of a source's earlier configs are fenced (KIP-618).
@@ -70,20 +74,23 @@ type Configs struct {
 	mu         sync.Mutex
 	connectors map[string]Connector // with Config and Revision
 	// Targets and fences can come before a config, and fences outlive it.
-	targets  map[string]Target
-	fences   map[string]Fence
-	snapshot *Snapshot // nil if it is out of date
-	replayed bool
+	targets       map[string]targetValue
+	offsetsTopics map[string]string
+	fences        map[string]Fence
+	snapshot      *Snapshot // nil if it is out of date
+	replayed      bool
+	records       int64 // that are applied
 }
 
 // The prefixes of keys, before a connector's or logger's name.
 const (
-	connectorPrefix = "connector-"
-	targetPrefix    = "target-state-"
-	fencePrefix     = "tasks-fencing-"
-	restartPrefix   = "restart-connector-"
-	loggerPrefix    = "logger-cluster-"
-	snapshotPrefix  = "snapshot-connector-"
+	connectorPrefix    = "connector-"
+	targetPrefix       = "target-state-"
+	fencePrefix        = "tasks-fencing-"
+	restartPrefix      = "restart-connector-"
+	loggerPrefix       = "logger-cluster-"
+	offsetsTopicPrefix = "offsets-topic-"
+	snapshotPrefix     = "snapshot-connector-"
 )
 
 // The values of records.
@@ -94,6 +101,11 @@ type (
 	targetValue struct {
 		State   Target `json:"state"` // PAUSED for a stopped connector
 		StateV2 Target `json:"state.v2"`
+		Reason  string `json:"reason,omitempty"`
+	}
+	offsetsTopicValue struct {
+		Version int    `json:"version"`
+		ID      string `json:"topic_id"`
 	}
 	fenceValue struct {
 		Tasks int `json:"task-count"`
@@ -105,7 +117,7 @@ type (
 
 // OpenConfigs opens the config topic and reads it. All writers use transactionalID.
 func OpenConfigs(ctx context.Context, t topiclog.Topic, transactionalID string, events ConfigEvents) (*Configs, error) {
-	c := &Configs{events: events, connectors: map[string]Connector{}, targets: map[string]Target{}, fences: map[string]Fence{}}
+	c := &Configs{events: events, connectors: map[string]Connector{}, targets: map[string]targetValue{}, fences: map[string]Fence{}, offsetsTopics: map[string]string{}}
 	c.writer = newWriter(t, transactionalID)
 	log, described, err := topiclog.Open(ctx, t, c.apply)
 	if err != nil {
@@ -134,11 +146,20 @@ func (c *Configs) Snapshot() *Snapshot {
 	if c.snapshot == nil {
 		c.snapshot = &Snapshot{maps.Clone(c.connectors), maps.Clone(c.fences)}
 		for name, connector := range c.connectors {
-			connector.Target, connector.Fence = cmp.Or(c.targets[name], Started), c.fences[name]
+			target := c.targets[name]
+			connector.Target, connector.StopReason = cmp.Or(target.StateV2, target.State, Started), target.Reason
+			connector.Fence, connector.OffsetsTopicID = c.fences[name], c.offsetsTopics[name]
 			c.snapshot.Connectors[name] = connector
 		}
 	}
 	return c.snapshot
+}
+
+// Empty reports whether no record has been read so far.
+func (c *Configs) Empty() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.records == 0
 }
 
 // apply ignores the records with which Java's workers pass task configs and session keys.
@@ -147,6 +168,7 @@ func (c *Configs) apply(r *kgo.Record) error {
 	key, live := string(r.Key), c.replayed && r.Value != nil
 	err := c.applyStateLocked(key, r)
 	c.snapshot = nil
+	c.records++
 	c.mu.Unlock()
 
 	if name, ok := strings.CutPrefix(key, restartPrefix); ok && live {
@@ -184,7 +206,10 @@ func (c *Configs) applyStateLocked(key string, r *kgo.Record) error {
 		})
 	}
 	if name, ok := strings.CutPrefix(key, targetPrefix); ok {
-		return set(c.targets, name, r.Value, func(v targetValue) Target { return cmp.Or(v.StateV2, v.State) })
+		return set(c.targets, name, r.Value, func(v targetValue) targetValue { return v })
+	}
+	if name, ok := strings.CutPrefix(key, offsetsTopicPrefix); ok {
+		return set(c.offsetsTopics, name, r.Value, func(v offsetsTopicValue) string { return v.ID })
 	}
 	if name, ok := strings.CutPrefix(key, fencePrefix); ok {
 		return set(c.fences, name, r.Value, func(v fenceValue) Fence { return Fence{r.Offset, v.Tasks} })
@@ -223,16 +248,26 @@ func PutConnector(name string, config map[string]string) Change {
 
 // DeleteConnector removes a connector. Its offsets stay.
 func DeleteConnector(name string) []Change {
-	return []Change{{key: connectorPrefix + name}, {key: targetPrefix + name}}
+	return []Change{{key: connectorPrefix + name}, {key: targetPrefix + name}, {key: offsetsTopicPrefix + name}}
 }
 
 // PutTarget sets a connector's target state.
 func PutTarget(name string, target Target) Change {
-	v := targetValue{target, target}
+	v := targetValue{State: target, StateV2: target}
 	if target == Stopped {
 		v.State = Paused
 	}
 	return Change{targetPrefix + name, encode(v)}
+}
+
+// PutStop stops a connector for a reason, which is shown until its target state is set again.
+func PutStop(name, reason string) Change {
+	return Change{targetPrefix + name, encode(targetValue{State: Paused, StateV2: Stopped, Reason: reason})}
+}
+
+// PutOffsetsTopic records the id of the topic that a source keeps its offsets in.
+func PutOffsetsTopic(name, id string) Change {
+	return Change{offsetsTopicPrefix + name, encode(offsetsTopicValue{Version: 1, ID: id})}
 }
 
 // PutFence records that a source's earlier producers are fenced, and how many may start now.

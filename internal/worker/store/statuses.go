@@ -77,6 +77,11 @@ type Progress struct {
 	LastFailureAt int64  `json:"last_failure_at,omitempty"`
 	RestartAt     int64  `json:"restart_at,omitempty" doc:"When a failed task is restarted"`
 
+	MissedRecords int64    `json:"missed_records,omitempty" doc:"Offsets that a sink has passed under errors.missed.records=warn"`
+	Notice        string   `json:"notice,omitempty" doc:"The last thing in 3 days that the task has gone on after, such as missed records"`
+	NoticeAt      int64    `json:"notice_at,omitempty"`
+	MissingTopics []string `json:"missing_topics,omitempty" doc:"The topics of a sink that do not exist, or its pattern if none matches"`
+
 	Snapshots []TableSnapshot `json:"snapshots,omitzero" doc:"Present while a source runs that takes snapshots on request"`
 }
 

@@ -5,6 +5,7 @@
 // recovered within an attempt: after an error its caller makes another, which resumes at the stored
 // offsets. An at-least-once source has a second goroutine, which stores offsets as the brokers
 // acknowledge records. A sink's consumer calls back on its own goroutines, under the sink's mutex.
+// One more goroutine watches for topics that are deleted or created again.
 //
 // Every call into a plugin is guarded, so that its panic is the task's error.
 package task

@@ -25,7 +25,7 @@ type Sample struct {
 
 // Preview shows what one task would make of its first records, until show returns false or no record
 // has come for idle. It writes and commits nothing: a source starts without offsets, and a sink is
-// not opened. It needs no Used, Offsets, NextSnapshot, TransactionalID and Confirm.
+// not opened. It needs no Used, Marks, Offsets, NextSnapshot, TransactionalID and Confirm.
 func Preview(ctx context.Context, cfg Config, idle time.Duration, show func(Sample) bool) error {
 	a := newAttempt(ctx, cfg)
 	defer a.abort()

@@ -7,30 +7,44 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/kclient"
 	"github.com/moldau/moldau/internal/worker/clients"
 	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/internal/worker/store"
+)
+
+const (
+	// pollTimeout keeps an idle task from seeming stalled between two flushes that are far apart.
+	pollTimeout = time.Second
+	// errorPause is between two polls that return only errors.
+	errorPause = 100 * time.Millisecond
+	// putBytesMax bounds the records that are converted at once. A fetch can decompress to far more
+	// than its size, and converted records take many times their bytes.
+	putBytesMax = 8 << 20
 )
 
 // sink is an attempt of a sink task. Its consumer rebalances eagerly: before each rebalance the
 // plugin is flushed and closed, and after it another is opened with the new partitions.
 type sink struct {
 	*attempt
-	client   *kgo.Client
-	policy   *errorPolicy
-	pipeline *pipeline
-	patience patience
+	client    *kgo.Client
+	policy    *errorPolicy
+	pipeline  *pipeline
+	patience  patience
+	topicless atomic.Bool // none of its topics exists
 
 	// mu is held while records are processed, and by the consumer's callbacks.
 	mu      sync.Mutex
 	joined  bool
-	session *session // nil while the task has no partitions, and after the plugin has failed
-	polled  []*kgo.Record
+	session *session      // nil while the task has no partitions, and after the plugin has failed
+	polled  []*kgo.Record // of the Put in progress
 	records []connect.Record
 	checked time.Time // when the task last had records, or was known to be caught up
 }
@@ -41,26 +55,36 @@ type session struct {
 	partitions []connect.TopicPartition
 	// next is the offset after the last record that is processed, and committed what the group has.
 	next, committed map[connect.TopicPartition]int64
+	epochs          map[connect.TopicPartition]int32 // of the record before next, or unknown
+	topics          map[string]connect.TopicInfo
+	marks           map[connect.TopicPartition]store.Mark // as they are stored
+	markedAt        time.Time
 }
 
 func runSink(a *attempt) (err error) {
 	topics := &topics{a: a}
 	s := &sink{attempt: a, policy: &errorPolicy{a: a, topics: topics}}
-	a.Monitor.begin(a.Connector.Config.Millis("errors.stall.timeout.ms"))
+	a.Monitor.explainStalls("it gets no records, and cannot tell that it is caught up")
 	s.pipeline, err = newPipeline(a)
 	defer s.pipeline.close()
 	if err != nil {
 		return err
 	}
-	a.Monitor.wait("joining the consumer group, for which one of the topics must exist")
-	s.mu.Lock() // the callbacks need the client
+	a.Monitor.wait("joining the consumer group")
+	s.mu.Lock() // the callbacks need the client, and the marks of the topics
 	s.client, err = a.newClient(topics.producerOptions(), subscription(a.Connector), s.groupOptions())
-	topics.client = s.client
-	s.mu.Unlock()
 	if err != nil {
+		s.mu.Unlock()
 		return err
 	}
+	topics.client = s.client
+	if err := s.markTopics(); err != nil {
+		a.stop(err)
+	}
+	s.mu.Unlock()
+	watched := a.startWatch(s.client, s.lookForTopics)
 	a.stop(s.pump())
+	watched()
 	s.client.AllowRebalance()
 	s.revoked(a.closing, nil, nil)
 	_ = s.client.LeaveGroupContext(a.closing) // otherwise its session expires
@@ -80,7 +104,7 @@ func subscription(c *plugins.Connector) []kgo.Opt {
 
 func (s *sink) pump() error {
 	for due := time.Now().Add(s.flushInterval()); s.ctx.Err() == nil; {
-		ctx, cancel := context.WithDeadline(s.ctx, due)
+		ctx, cancel := context.WithTimeout(s.ctx, min(time.Until(due), pollTimeout))
 		fetches := s.client.PollRecords(ctx, s.Connector.Consumer.Int("max.poll.records"))
 		cancel()
 		flush := !time.Now().Before(due)
@@ -89,6 +113,9 @@ func (s *sink) pump() error {
 		}
 		if s.client.AllowRebalance(); flush {
 			due = time.Now().Add(s.flushInterval())
+		}
+		if err := fetches.Err(); err != nil && fetches.NumRecords() == 0 && !errors.Is(err, context.DeadlineExceeded) {
+			clients.Sleep(s.ctx, errorPause)
 		}
 	}
 	return nil
@@ -103,21 +130,35 @@ func (s *sink) step(fetches kgo.Fetches, flush bool) error {
 	if err := s.checkFetches(fetches); err != nil {
 		return err
 	}
-	s.polled = slices.AppendSeq(s.polled[:0], fetches.RecordsAll())
-	defer clear(s.polled)
-	if len(s.polled) > 0 {
+	defer func() { s.polled = nil }()
+	for rest := fetches.Records(); len(rest) > 0 && s.ctx.Err() == nil; rest = rest[len(s.polled):] {
+		s.polled = firstPut(rest)
 		if err := s.process(); err != nil {
 			return err
 		}
 	}
-	if !flush {
-		return nil
+	if s.ctx.Err() != nil {
+		return nil // the last commit follows
 	}
-	err := s.commit(s.patience.context(s.ctx))
-	if err == nil {
-		s.checkIdle()
+	if flush {
+		if err := s.commit(s.patience.context(s.ctx)); err != nil {
+			return err
+		}
+		s.markCommitted(markInterval)
 	}
-	return err
+	s.checkIdle()
+	return nil
+}
+
+// firstPut returns the first records, at least one, that have at most putBytesMax.
+func firstPut(records []*kgo.Record) []*kgo.Record {
+	bytes := 0
+	for i, r := range records {
+		if bytes += batchBytes(r); bytes > putBytesMax && i > 0 {
+			return records[:i]
+		}
+	}
+	return records
 }
 
 // checkFetches returns the errors that the client does not recover from.
@@ -127,7 +168,11 @@ func (s *sink) checkFetches(fetches kgo.Fetches) (failure error) {
 		_, rejoining := errors.AsType[*kgo.ErrGroupSession](err)
 		switch {
 		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		case lost, rejoining, clients.Transient(err):
+		case lost, errors.Is(err, kerr.OffsetOutOfRange):
+			// The next attempt finds the gap, as it would have if the sink had been stopped.
+			s.Logger.Warn("the log no longer has the sink's position", "topic", topic, "partition", partition, "err", err)
+			failure = cmp.Or(failure, fmt.Errorf("topic %q, partition %d: %w: %w", topic, partition, err, ErrOutdated))
+		case rejoining, clients.Transient(err):
 			s.Logger.Warn("the consumer goes on after an error", "topic", topic, "partition", partition, "err", err)
 			s.Monitor.wait("consuming: " + s.Connector.Redact(err.Error()))
 		default:
@@ -146,7 +191,9 @@ func (s *sink) process() error {
 	var letters []*kgo.Record
 	var failure error
 	var good int
-	if err := plugins.Guard(func() error { good, letters, failure = s.decode(); return nil }); err != nil {
+	leave := s.Monitor.enter("converting and transforming records")
+	err := plugins.Guard(func() error { good, letters, failure = s.decode(); return nil })
+	if leave(); err != nil {
 		return err
 	}
 	defer clear(s.records)
@@ -162,7 +209,8 @@ func (s *sink) process() error {
 	}
 	for i, r := range s.polled[:good] {
 		if i == good-1 || s.polled[i+1].Partition != r.Partition || s.polled[i+1].Topic != r.Topic {
-			s.session.next[originOf(r).TopicPartition] = r.Offset + 1
+			tp := originOf(r).TopicPartition
+			s.session.next[tp], s.session.epochs[tp] = r.Offset+1, r.LeaderEpoch
 			s.Used(r.Topic)
 		}
 	}
@@ -208,6 +256,7 @@ func (s *sink) writeDeadLetters(letters ...*kgo.Record) error {
 	if letters = slices.DeleteFunc(letters, func(r *kgo.Record) bool { return r == nil }); len(letters) == 0 {
 		return nil
 	}
+	defer s.Monitor.enter("writing dead letters")()
 	written := make(chan error, 1)
 	go func() { written <- s.client.ProduceSync(s.closing, letters...).FirstErr() }()
 	var err error
@@ -226,7 +275,7 @@ func (s *sink) writeDeadLetters(letters ...*kgo.Record) error {
 func (s *sink) reject(mu *sync.Mutex, r *connect.Record, cause error) error {
 	mu.Lock()
 	defer mu.Unlock()
-	i := slices.IndexFunc(s.polled, func(polled *kgo.Record) bool { return polled != nil && originOf(polled) == r.Origin })
+	i := slices.IndexFunc(s.polled, func(polled *kgo.Record) bool { return originOf(polled) == r.Origin })
 	if i < 0 {
 		return fmt.Errorf("the connector rejected a record outside the Put that had it: %w", cause)
 	}

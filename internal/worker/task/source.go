@@ -25,6 +25,7 @@ type source struct {
 	policy    *errorPolicy
 	pipeline  *pipeline
 	snapshots *snapshots
+	targets   *targets
 	// slabs are the records of acknowledged batches, for reuse.
 	slabs chan []kgo.Record
 }
@@ -44,7 +45,7 @@ type committer interface {
 func runSource(a *attempt) (err error) {
 	s := &source{attempt: a, topics: &topics{a: a}, slabs: make(chan []kgo.Record, 16)}
 	s.policy = &errorPolicy{a: a, topics: s.topics}
-	a.Monitor.begin(a.Connector.Config.Millis("errors.stall.timeout.ms"))
+	a.Monitor.explainStalls("its records are not acknowledged by the brokers, or not committed yet")
 	s.pipeline, err = newPipeline(a)
 	defer s.pipeline.close()
 	if err != nil {
@@ -74,6 +75,7 @@ func runSource(a *attempt) (err error) {
 		c = newTransactions(s)
 	}
 	defer c.finish()
+	defer a.startWatch(s.client, func() {})()
 	a.stop(plugins.Guard(func() error { return s.pump(plugin, c) }))
 	return nil
 }
@@ -93,6 +95,9 @@ func (s *source) open() (plugin connect.Source, err error) {
 	s.Monitor.wait("reading the stored offsets, for which the open transactions of other tasks must end")
 	offsets, err := store.Read(s.ctx, s.Connector.Name, s.Offsets...)
 	if err != nil {
+		return nil, err
+	}
+	if s.targets, err = openTargets(s, len(offsets) > 0); err != nil {
 		return nil, err
 	}
 	s.Monitor.wait("")
@@ -137,6 +142,7 @@ func (s *source) send(batch connect.Batch) *flight {
 	f := &flight{done: batch.Done, partial: batch.Partial, acked: make(chan struct{})}
 	var letters []*kgo.Record
 	f.err = plugins.Guard(func() (err error) {
+		defer s.Monitor.enter("transforming and converting records")()
 		f.slab = s.slab(len(batch.Records))
 		if letters, err = s.encode(batch.Records, f.slab); err != nil {
 			return err
@@ -206,6 +212,8 @@ func (s *source) route(r *kgo.Record, previous *topic) (to *topic, _ *recordErro
 		} else if err := plugins.CheckTopic(r.Topic); err != nil {
 			return nil, produceStage.fail(err), nil
 		} else if to, err = s.topics.ensure(r.Topic, s.newTopic(r.Topic)); err != nil {
+			return nil, nil, err
+		} else if err := s.targets.use(to.name, connect.TopicInfo{ID: to.id, Partitions: to.partitions}); err != nil {
 			return nil, nil, err
 		}
 		s.Used(r.Topic)

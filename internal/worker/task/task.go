@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/prose"
 	"github.com/moldau/moldau/internal/worker/clients"
 	"github.com/moldau/moldau/internal/worker/plugins"
 	"github.com/moldau/moldau/internal/worker/store"
@@ -32,6 +33,8 @@ type Config struct {
 	NewMetrics func() prometheus.Registerer
 	// Used is called with the topic of records that the task writes or reads, at least once a batch.
 	Used func(topic string)
+
+	Marks store.Marks
 
 	// Offsets are the topics with a source's offsets. It writes to the last.
 	Offsets []*store.Offsets
@@ -69,10 +72,12 @@ type attempt struct {
 	// closing ends a grace period later. It bounds the last commit, and the Kafka clients.
 	closing context.Context
 	abort   context.CancelFunc
+	watch   topicWatch
 }
 
 func newAttempt(ctx context.Context, cfg Config) *attempt {
 	a := &attempt{Config: cfg}
+	a.watch.seen = map[string]connect.TopicInfo{}
 	a.ctx, a.stop = context.WithCancelCause(ctx)
 	a.closing, a.abort = context.WithCancel(context.WithoutCancel(ctx))
 	context.AfterFunc(a.ctx, func() {
@@ -113,7 +118,9 @@ func (a *attempt) view() connect.Task {
 func (a *attempt) retry(patience context.Context, what string, call func() error) error {
 	longest := a.Connector.Config.Millis("errors.retry.delay.max.ms")
 	for pause := min(100*time.Millisecond, longest); ; pause = min(2*pause, longest) {
+		leave := a.Monitor.enter(what)
 		err := plugins.Guard(call)
+		leave()
 		if err == nil {
 			return nil
 		}
@@ -127,6 +134,22 @@ func (a *attempt) retry(patience context.Context, what string, call func() error
 			return err
 		}
 	}
+}
+
+// acceptsGaps reports whether the task is to go on when records are missing.
+func (a *attempt) acceptsGaps() bool {
+	return a.Connector.Config[plugins.MissedRecordsSetting] == "warn"
+}
+
+// notice tells users of something that the task goes on after, and of how many records it has missed.
+func (a *attempt) notice(text string, missed int64) {
+	a.Logger.Warn("the task goes on", "after", text)
+	a.Monitor.notice(a.Connector.Redact(text), missed)
+}
+
+// offsetsAdvice returns the commands that change the connector's offsets with some flags.
+func (a *attempt) offsetsAdvice(flags string) string {
+	return fmt.Sprintf("run: moldau connect stop %[1]s && moldau connect offsets %[1]s %[2]s && moldau connect resume %[1]s", prose.ShellWord(a.Connector.Name), flags)
 }
 
 // close closes a plugin. Its error only matters to a reader of the log, unless it is a panic.

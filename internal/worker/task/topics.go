@@ -40,7 +40,7 @@ type topics struct {
 }
 
 type topic struct {
-	name          string
+	name, id      string
 	partitions    int
 	batchBytesMax int
 	compacted     bool
@@ -107,7 +107,7 @@ func (t *topics) describe(name string, spec *clients.NewTopic) (*topic, error) {
 		return nil, fmt.Errorf("topic %q: %w", name, err)
 	}
 	return &topic{
-		name: name, partitions: described.Partitions, batchBytesMax: t.batchBytesMax(described.Configs),
+		name: name, id: topicID(described.ID), partitions: described.Partitions, batchBytesMax: t.batchBytesMax(described.Configs),
 		compacted: strings.Contains(described.Configs["cleanup.policy"], "compact"),
 	}, nil
 }

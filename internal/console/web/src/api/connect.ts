@@ -20,7 +20,20 @@ export interface Task extends Status {
     failures: number;
     last_failure?: string;
     last_failure_at?: number;
+    notice?: string;
+    notice_at?: number;
+    missing_topics?: string[];
+    /** Present while a source runs that takes snapshots on request. */
+    snapshots?: Snapshot[];
   };
+}
+
+export interface Snapshot {
+  table: string;
+  state: string;
+  reason: string;
+  rows: number;
+  estimated_rows: number;
 }
 
 export interface ConnectorStatus {
@@ -51,6 +64,7 @@ export interface Setting {
 export interface Validation {
   error_count: number;
   configs: { definition: Setting | null; value: { name: string; recommended_values: string[]; errors: string[] } }[];
+  warnings?: string[];
 }
 
 export function connect<Data>(method: string, route: string, content?: unknown, signal?: AbortSignal): Promise<Data> {
@@ -108,10 +122,17 @@ export function validate(config: Config): Promise<Validation> {
   return connect("PUT", path`/connector-plugins/${config["connector.class"] ?? ""}/config/validate`, config);
 }
 
-/** The state of a connector as a whole: a failed or stalled task shows. */
+/** The state of a connector as a whole: a failed, stalled or waiting task shows. */
 export function overallState({ connector, tasks }: ConnectorStatus): string {
-  if (tasks.some((task) => task.state === "FAILED")) return "FAILED";
-  return tasks.some((task) => task.progress?.stalled) ? "STALLED" : connector.state;
+  return (
+    ["FAILED", "STALLED", "WAITING"].find((state) => tasks.some((task) => taskState(task) === state)) ?? connector.state
+  );
+}
+
+export function taskState({ state, progress }: Task): string {
+  if (state !== "RUNNING") return state;
+  if (progress?.stalled) return "STALLED";
+  return progress?.missing_topics ? "WAITING" : state;
 }
 
 export function shortClass(name: string): string {

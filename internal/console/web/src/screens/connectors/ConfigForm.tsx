@@ -62,22 +62,27 @@ function errorsOf(validation: Validation): Map<string, string> {
   );
 }
 
-/** Validates a config, and stores it if it has no errors. It returns those by setting. */
+/** Validates a config, and stores it if it has no errors and the user has seen its warnings. */
 function useSave(config: Config, replace: boolean) {
   const navigate = useNavigate();
   const queries = useQueryClient();
   const name = config.name ?? "";
   return useMutation({
-    mutationFn: async () => {
-      const errors = errorsOf(await validate(config));
-      if (errors.size > 0) return errors;
+    mutationFn: async (warned: boolean) => {
+      const validation = await validate(config);
+      const found = {
+        errors: errorsOf(validation),
+        warnings: validation.warnings ?? [],
+        config: JSON.stringify(config),
+      };
+      if (found.errors.size > 0 || (found.warnings.length > 0 && !warned)) return found;
       await (replace
         ? connect("PUT", path`/connectors/${name}/config`, config)
         : connect("POST", "/connectors", { name, config }));
       toast(`${replace ? "Saved" : "Created"} connector ${name}`);
       void queries.invalidateQueries();
       await navigate(to("connectors", name));
-      return errors;
+      return { ...found, warnings: [] };
     },
   });
 }
@@ -93,7 +98,9 @@ function Form({ plugin, existing, settings }: FormProps & { settings: Setting[] 
   const filled = Object.entries(values).filter(([name, value]) => value !== "" || existing?.[name] === "");
   const config: Config = { name: "", "connector.class": plugin, ...Object.fromEntries([...filled, ...others]) };
   const save = useSave(config, existing !== undefined);
-  const errors = save.data ?? new Map<string, string>();
+  const errors = save.data?.errors ?? new Map<string, string>();
+  const warnings = save.data?.warnings ?? [];
+  const warned = warnings.length > 0 && errors.size === 0 && save.data?.config === JSON.stringify(config);
 
   const prominent = (s: Setting) =>
     s.required || s.name === tasks.name || existing?.[s.name] !== undefined || settings.indexOf(s) < shownSettings;
@@ -115,7 +122,7 @@ function Form({ plugin, existing, settings }: FormProps & { settings: Setting[] 
         className="card-body stack narrow"
         onSubmit={(event) => {
           event.preventDefault();
-          save.mutate();
+          save.mutate(warned);
         }}
       >
         {!existing && (
@@ -139,12 +146,17 @@ function Form({ plugin, existing, settings }: FormProps & { settings: Setting[] 
             {[...errors].map(([name, error]) => `${name}: ${error}`).join("\n")}
           </Notice>
         )}
+        {warnings.map((warning) => (
+          <Notice key={warning} tone="warn">
+            {sentence(warning)}
+          </Notice>
+        ))}
         {save.error && <Notice tone="bad">{sentence(save.error.message)}</Notice>}
         <div>
           <Button
             type="submit"
             kind="primary"
-            label={existing ? "Save and restart" : "Create"}
+            label={`${existing ? "Save and restart" : "Create"}${warned ? " anyway" : ""}`}
             disabled={save.isPending}
           />
         </div>

@@ -8,6 +8,7 @@ import {
   connectorTopicsQuery,
   overallState,
   statusQuery,
+  taskState,
   type ConnectorStatus,
   type Task,
 } from "../../api/connect";
@@ -21,6 +22,7 @@ import { Loaded } from "../../ui/Loaded";
 import { Page, Tabs } from "../../ui/Page";
 import { buttons, numbers, Table, texts, type Column } from "../../ui/Table";
 import { ConfigForm } from "./ConfigForm";
+import { Snapshots } from "./Snapshots";
 
 export function Connector({ name }: { name: string }) {
   const query = useQuery(statusQuery(name));
@@ -53,9 +55,10 @@ export function Connector({ name }: { name: string }) {
 }
 
 function Tasks({ status: { name, connector, tasks, warnings } }: { status: ConnectorStatus }) {
+  const snapshots = tasks[0]?.progress?.snapshots;
   const columns: Column<Task>[] = [
     { title: "Task", width: 90, cell: (t) => `Task ${t.id}` },
-    { title: "State", width: 140, cell: (t) => <State state={t.progress?.stalled ? "STALLED" : t.state} /> },
+    { title: "State", width: 140, cell: (t) => <State state={taskState(t)} /> },
     texts("Worker", (t) => t.worker_id),
     numbers("Records", 120, (t) => t.progress?.records, count),
     numbers("Failed records", 130, (t) => t.progress?.failed_records, count),
@@ -80,6 +83,14 @@ function Tasks({ status: { name, connector, tasks, warnings } }: { status: Conne
       {tasks.map((task) => (
         <Trouble key={task.id} task={task} />
       ))}
+      {tasks.map(
+        ({ id, progress }) =>
+          progress?.notice && (
+            <Notice key={id} tone="warn" title={`Task ${id} went on ${ago(progress.notice_at)} after this`}>
+              {sentence(progress.notice)}
+            </Notice>
+          ),
+      )}
       <Card title="Tasks">
         <Table
           label="Tasks"
@@ -89,6 +100,7 @@ function Tasks({ status: { name, connector, tasks, warnings } }: { status: Conne
           empty={<p className="card-body muted">It has no tasks.</p>}
         />
       </Card>
+      {snapshots && <Snapshots name={name} snapshots={snapshots} />}
       <Card title="Topics">
         <Loaded bare query={useQuery(connectorTopicsQuery(name))}>
           {(topics) => (
