@@ -2,7 +2,6 @@ package sqlsink
 
 import (
 	"cmp"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,29 +16,16 @@ import (
 
 // An address is what a JDBC URL and the connection.* settings say.
 type address struct {
-	dialect                  *dialect
-	host                     string
-	port                     uint16
-	database, user, password string
-	searchPath, application  string // of PostgreSQL
-	security                 security
-	connectTimeout           time.Duration
-}
-
-type security int
-
-const (
-	tlsPreferred security = iota
-	tlsDisabled
-	tlsRequired
-	tlsVerified
-)
-
-// securityModes has the values of the parameter sslmode of the three JDBC drivers.
-var securityModes = map[string]security{
-	"disable": tlsDisabled, "disabled": tlsDisabled, "prefer": tlsPreferred, "preferred": tlsPreferred,
-	"require": tlsRequired, "required": tlsRequired, "trust": tlsRequired,
-	"verify-full": tlsVerified, "verify_identity": tlsVerified,
+	dialect                          *dialect
+	host                             string
+	port                             uint16
+	database, user, password         string
+	searchPath, application, options string // of PostgreSQL
+	security                         security
+	connectTimeout                   time.Duration
+	// callTimeout is how long the database may take for a call of the task, at the first attempt.
+	callTimeout time.Duration
+	tlsFiles
 }
 
 // harmlessParameters either tune a JDBC driver, or have one of the listed values, which describe
@@ -47,11 +33,19 @@ var securityModes = map[string]security{
 var harmlessParameters = map[string][]string{
 	"attempts": nil, "backoff.ms": nil, "autoreconnect": nil, "binarytransfer": nil, "cacheprepstmts": nil,
 	"defaultrowfetchsize": nil, "logintimeout": nil, "preparethreshold": nil, "prepstmtcachesize": nil,
-	"prepstmtcachesqllimit": nil, "rewritebatchedinserts": nil, "rewritebatchedstatements": nil, "sockettimeout": nil,
+	"prepstmtcachesqllimit": nil, "rewritebatchedinserts": nil, "rewritebatchedstatements": nil,
 	"stringtype": nil, "tcpkeepalive": nil, "usebulkstmts": nil, "useserverprepstmts": nil,
 	"allowloadlocalinfile": {"false"}, "allowlocalinfile": {"false"}, "allowpublickeyretrieval": {"true"},
 	"characterencoding": {"utf8", "utf-8", "utf8mb4"}, "useunicode": {"true", "yes"},
-	"connectiontimezone": {"UTC"}, "servertimezone": {"UTC"},
+	"allowmultiqueries": nil, "assumeminserverversion": nil, "autosave": nil, "cachecallablestmts": nil, "maxreconnects": nil,
+	"nullcatalogmeanscurrent": nil, "nulldatabasemeanscurrent": nil, "permitmysqlscheme": nil, "tinyint1isbit": nil,
+	"usecursorfetch": nil, "uselocalsessionstate": nil, "zerodatetimebehavior": nil,
+	"channelbinding": {"disable", "prefer"}, "gssencmode": {"disable", "allow", "prefer"}, "targetservertype": {"any", "primary", "master"},
+	"sslfactory": {"org.postgresql.ssl.DefaultJavaSSLFactory", "org.postgresql.ssl.LibPQFactory"},
+	// The sink tells the server the zone of every instant, and db.timezone decides about the other values.
+	"connectiontimezone": nil, "servertimezone": nil, "uselegacydatetimecode": nil, "usejdbccomplianttimezoneshift": nil, "usetimezone": nil,
+	// Debezium's pool.
+	"pool.min_size": nil, "pool.max_size": nil, "pool.acquire_increment": nil, "pool.timeout": nil, "provider": nil, "restart.on.errors": nil,
 }
 
 // parseAddress never quotes the URL in an error, because it may have a password.
@@ -87,7 +81,8 @@ func parseURL(text string) (*address, url.Values, error) {
 	if err != nil || u.Hostname() == "" || strings.Contains(u.Host, ",") || len(u.Path) < 2 || strings.Contains(text, "#") {
 		return nil, nil, errors.New("it must have the form jdbc:postgresql://HOST:PORT/DATABASE, or the same with mysql or mariadb, with one host and with special characters percent-encoded")
 	}
-	a := &address{host: u.Hostname(), database: u.Path[1:], user: u.User.Username(), application: "moldau", connectTimeout: 10 * time.Second}
+	a := &address{host: u.Hostname(), database: u.Path[1:], user: u.User.Username(), application: "moldau",
+		connectTimeout: 10 * time.Second, callTimeout: 30 * time.Second}
 	a.password, _ = u.User.Password()
 	if a.dialect = map[string]*dialect{"postgresql": postgresDialect, "mysql": mysqlDialect, "mariadb": mysqlDialect}[u.Scheme]; a.dialect == nil {
 		return nil, nil, fmt.Errorf("%q is not supported; use postgresql, mysql or mariadb", u.Scheme)
@@ -116,12 +111,20 @@ func (a *address) set(name, value string, flags *tlsParameters) error {
 		a.searchPath = value
 	case key == "applicationname" && postgres:
 		a.application = value
+	case key == "options" && postgres:
+		a.options = value
 	case key == "connecttimeout":
-		n, err := strconv.ParseUint(value, 10, 31)
-		if err != nil {
-			return fmt.Errorf("parameter %q must be a whole number", name)
-		}
-		a.connectTimeout = cmp.Or(time.Duration(n)*a.dialect.timeoutUnit, a.connectTimeout)
+		return a.setTimeout(&a.connectTimeout, name, value)
+	case key == "sockettimeout":
+		return a.setTimeout(&a.callTimeout, name, value)
+	case key == "sslrootcert", key == "serversslcert":
+		a.rootsFile = value
+	case key == "sslcert":
+		a.certificateFile = value
+	case key == "sslkey":
+		a.keyFile = value
+	case key == "sslfactory" && value == "org.postgresql.ssl.NonValidatingFactory":
+		flags.waivesVerified = true
 	case key == "sslmode", key == "ssl", key == "usessl", key == "requiressl", key == "verifyservercertificate":
 		return flags.set(name, value)
 	default:
@@ -132,56 +135,11 @@ func (a *address) set(name, value string, flags *tlsParameters) error {
 	return nil
 }
 
-// tlsParameters collects the parameters on TLS. As in the JDBC drivers, sslmode takes precedence
-// over the older flags.
-type tlsParameters struct {
-	mode                     *security
-	on, off                  bool
-	verified, waivesVerified bool
-}
-
-func (p *tlsParameters) set(name, value string) error {
-	key := strings.ToLower(name)
-	if key == "sslmode" {
-		mode, known := securityModes[strings.ToLower(value)]
-		if !known {
-			return fmt.Errorf("parameter %q cannot be %q; use disable, prefer, require or verify-full", name, value)
-		}
-		p.mode = &mode
-		return nil
+func (a *address) setTimeout(timeout *time.Duration, name, value string) error {
+	n, err := strconv.ParseUint(value, 10, 31)
+	if err != nil {
+		return fmt.Errorf("parameter %q must be a whole number", name)
 	}
-	on, err := strconv.ParseBool(cmp.Or(value, "true"))
-	switch {
-	case err != nil:
-		return fmt.Errorf("parameter %q must be true or false", name)
-	case key == "verifyservercertificate":
-		p.verified, p.waivesVerified = on, !on
-	case on:
-		p.on = true
-	case key != "requiressl":
-		p.off = true
-	}
+	*timeout = cmp.Or(time.Duration(n)*a.dialect.timeoutUnit, *timeout)
 	return nil
-}
-
-func (p *tlsParameters) security() security {
-	switch {
-	case p.mode != nil:
-		return *p.mode
-	case p.on && p.waivesVerified:
-		return tlsRequired
-	case p.on, p.verified:
-		return tlsVerified
-	case p.off:
-		return tlsDisabled
-	}
-	return tlsPreferred
-}
-
-// tlsConfig returns nil if TLS is disabled.
-func (a *address) tlsConfig() *tls.Config {
-	if a.security == tlsDisabled {
-		return nil
-	}
-	return &tls.Config{ServerName: a.host, InsecureSkipVerify: a.security != tlsVerified}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // Limits of one statement, well below those of the servers. A larger row is sent alone.
@@ -33,11 +32,36 @@ func apply(ctx context.Context, db database, changes []change) error {
 	return nil
 }
 
+// errAltered says that values were encoded for columns that have other types by now.
+var errAltered = errors.New("a table was altered")
+
+// checkTypes runs after apply, whose locks keep the tables as they are until the transaction ends.
+func checkTypes(ctx context.Context, db database, changes []change) error {
+	var checked []*table
+	for i := range changes {
+		t := changes[i].table
+		if t == nil || slices.Contains(checked, t) {
+			continue
+		}
+		checked = append(checked, t)
+		columns, err := db.declaredTypes(ctx, t)
+		if err != nil {
+			return err
+		}
+		for _, row := range columns {
+			if c := t.byName[row[0]]; c != nil && c.declared != row[1] {
+				return errAltered
+			}
+		}
+	}
+	return nil
+}
+
 // sameShape returns how many changes at the start have the same operation and columns.
 func sameShape(changes []change) (n int) {
 	first := &changes[0]
 	for n = 1; n < len(changes); n++ {
-		if c := &changes[n]; c.op != first.op || c.table != first.table || c.keys != first.keys || !slices.Equal(c.columns, first.columns) {
+		if c := &changes[n]; c.op != first.op || c.role != first.role || c.table != first.table || c.keys != first.keys || !slices.Equal(c.columns, first.columns) {
 			break
 		}
 	}
@@ -51,17 +75,23 @@ func applyRun(ctx context.Context, db database, run []change) error {
 			}
 		})
 	}
+	stepwise := run[0].op == opUpsert && run[0].stepwise()
 	for len(run) > 0 {
+		if stepwise {
+			if err := upsertStepwise(ctx, db, run[0]); err != nil {
+				return err
+			}
+			run = run[1:]
+			continue
+		}
 		part := run[:fitStatement(run)]
 		run = run[len(part):]
-		s := statement{db: db}
-		s.write(part)
-		matched, err := db.exec(ctx, s.text.String(), s.args...)
-		if r, ok := errors.AsType[*rejection](err); ok && r.parameter > 0 && r.parameter <= len(s.columns) {
-			return fmt.Errorf("field %q: %w", s.columns[r.parameter-1].name, err)
-		}
+		matched, err := execute(ctx, db, part...)
 		if err != nil {
 			return err
+		}
+		if part[0].op == opUpdate && matched == 0 {
+			part[0].table.missedUpdate = true
 		}
 		if part[0].op == opPatch && matched == 0 {
 			if err := insertPatch(ctx, db, part[0]); err != nil {
@@ -72,13 +102,43 @@ func applyRun(ctx context.Context, db database, run []change) error {
 	return nil
 }
 
+// execute runs the one statement of some changes, and returns the number of rows that it matched.
+func execute(ctx context.Context, db database, changes ...change) (int64, error) {
+	s := statement{db: db}
+	s.write(changes)
+	matched, err := db.exec(ctx, s.text.String(), s.args...)
+	if r, ok := errors.AsType[*rejection](err); ok && s.blamed(r) != nil {
+		return 0, fmt.Errorf("field %q: %w", s.blamed(r).name, err)
+	}
+	return matched, err
+}
+
+func upsertStepwise(ctx context.Context, db database, c change) error {
+	c.op = opPatch
+	if matched, err := execute(ctx, db, c); err != nil || matched > 0 {
+		return err
+	}
+	if c.hasIdentity() && c.role != roleWriter { // the row may be there with another identity
+		if _, err := execute(ctx, db, c.deletion()); err != nil {
+			return err
+		}
+	}
+	c.op = opInsert
+	_, err := execute(ctx, db, c)
+	return err
+}
+
 // insertPatch handles a patch that has found no row.
 func insertPatch(ctx context.Context, db database, c change) error {
 	if c.absent != "" {
 		return rejectf("field %.100q is marked as unchanged, but the table has no row with this key; give the source table REPLICA IDENTITY FULL, or take a new snapshot", c.absent)
 	}
 	c.op = opUpsert
-	return applyRun(ctx, db, []change{c})
+	if c.stepwise() {
+		c.op = opInsert // replacing the row would lose the values that the patch lacks
+	}
+	_, err := execute(ctx, db, c)
+	return err
 }
 
 // fitStatement returns how many changes at the start of a run go into one statement.
@@ -108,79 +168,4 @@ func fitStatement(run []change) int {
 		}
 	}
 	return len(run)
-}
-
-// A statement is SQL in which every value is a parameter.
-type statement struct {
-	db      database
-	text    strings.Builder
-	args    []cell
-	columns []*column // of each argument
-}
-
-func (s *statement) write(changes []change) {
-	switch first := &changes[0]; first.op {
-	case opInsert, opUpsert:
-		before, after := s.db.insertStatement(first)
-		s.text.WriteString(before)
-		s.each(changes, ", ", func(c *change) {
-			for i, column := range c.columns {
-				if i > 0 {
-					s.text.WriteString(", ")
-				}
-				s.bind(column, c.cells[i], nil)
-			}
-		})
-		s.text.WriteString(after)
-	case opUpdate, opPatch:
-		from := first.keys
-		if from == len(first.columns) {
-			from = 0 // there is only the key to set
-		}
-		s.text.WriteString("UPDATE " + first.table.quoted + " SET ")
-		s.equations(first.columns[from:], first.cells[from:], false)
-		s.where(changes)
-	case opDelete:
-		s.text.WriteString("DELETE FROM " + first.table.quoted)
-		s.where(changes)
-	case opTruncate:
-		s.text.WriteString("DELETE FROM " + first.table.quoted) // MySQL would commit before a TRUNCATE
-	}
-}
-
-func (s *statement) where(changes []change) {
-	s.text.WriteString(" WHERE ")
-	s.each(changes, " OR ", func(c *change) { s.equations(c.columns[:c.keys], c.cells, true) })
-}
-
-// each writes a term in parentheses for each change.
-func (s *statement) each(changes []change, separator string, term func(*change)) {
-	for i := range changes {
-		if i > 0 {
-			s.text.WriteString(separator)
-		}
-		s.text.WriteByte('(')
-		term(&changes[i])
-		s.text.WriteByte(')')
-	}
-}
-
-// equations writes COLUMN = PARAMETER for each column, as a condition or as assignments.
-func (s *statement) equations(columns []*column, cells []cell, condition bool) {
-	for i, c := range columns {
-		separator, compared := ", ", (*column)(nil)
-		if condition {
-			separator, compared = " AND ", c
-		}
-		if i > 0 {
-			s.text.WriteString(separator)
-		}
-		s.text.WriteString(c.quoted + " = ")
-		s.bind(c, cells[i], compared)
-	}
-}
-
-func (s *statement) bind(c *column, value cell, compared *column) {
-	s.args, s.columns = append(s.args, value), append(s.columns, c)
-	s.text.WriteString(s.db.parameter(len(s.args), compared))
 }

@@ -13,17 +13,19 @@ type catalog struct {
 	*config
 	db     database
 	logger *slog.Logger
-	tables map[string]*table // by topic
+	tables map[destination]*table
+	// beforeCreate may refuse a table that is missing.
+	beforeCreate func(context.Context, tableName) error
 }
 
 // tableOf returns a table that has a column for each field of the row. It returns nil for a delete
 // or truncation of a table that is yet to be created.
-func (c *catalog) tableOf(ctx context.Context, topic string, r *row) (t *table, err error) {
-	if t = c.tables[topic]; t == nil {
-		if t, err = c.load(ctx, topic, r); t == nil {
+func (c *catalog) tableOf(ctx context.Context, to destination, r *row) (t *table, err error) {
+	if t = c.tables[to]; t == nil {
+		if t, err = c.load(ctx, to, r); t == nil {
 			return nil, err
 		}
-		c.tables[topic] = t
+		c.tables[to] = t
 	}
 	for i := range r.fields {
 		f := &r.fields[i]
@@ -36,13 +38,13 @@ func (c *catalog) tableOf(ctx context.Context, topic string, r *row) (t *table, 
 		if t, err = c.addColumn(ctx, t, f); err != nil {
 			return nil, err
 		}
-		c.tables[topic] = t
+		c.tables[to] = t
 	}
 	return t, nil
 }
 
-func (c *catalog) load(ctx context.Context, topic string, r *row) (*table, error) {
-	name, err := c.tableFor(topic)
+func (c *catalog) load(ctx context.Context, to destination, r *row) (*table, error) {
+	name, err := c.tableAt(to)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +54,11 @@ func (c *catalog) load(ctx context.Context, topic string, r *row) (*table, error
 		return t, err
 	case !c.create:
 		return nil, c.missingTable(name)
-	case r.op == opDelete || r.op == opTruncate:
+	}
+	if err := c.beforeCreate(ctx, name); err != nil {
+		return nil, err
+	}
+	if r.op == opDelete || r.op == opTruncate {
 		return nil, nil
 	}
 	var definitions, key []string

@@ -22,6 +22,12 @@ type config struct {
 	foldNames, useDefaults    bool
 	zone                      *time.Location
 	placeholder               placeholder
+	constraints               string        // the value of constraintsSetting
+	wait                      time.Duration // that of waitSetting
+
+	debezium           bool // the class is Debezium's
+	sourceNames        bool // tableFormat has a variable of an event's source
+	included, excluded []string
 }
 
 // unsupported has the settings of Confluent's connector that this one lacks and that do more than
@@ -41,14 +47,34 @@ func settingError(name, format string, args ...any) error {
 	return &connect.SettingError{Name: name, Err: fmt.Errorf(format, args...)}
 }
 
+// loadConfig parses a connector's config, and reads the files that it names.
+func loadConfig(connector *connect.Connector) (*config, error) {
+	c, err := parseConfig(connector.Config)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.loadFiles(connector)
+}
+
 func parseConfig(raw connect.Config) (*config, error) {
+	if isDebezium(raw) {
+		raw = fromDebezium(raw)
+	}
 	c := &config{
-		mode:    map[string]operation{"insert": opInsert, "upsert": opUpsert, "update": opUpdate}[raw["insert.mode"]],
-		keyMode: raw["pk.mode"], keyFields: raw.List("pk.fields"), whitelist: raw.List("fields.whitelist"),
+		constraints: raw[constraintsSetting],
+		wait:        raw.Millis(waitSetting),
+		debezium:    isDebezium(raw),
+		sourceNames: strings.Contains(raw[tableSetting], "${source."),
+		mode:        map[string]operation{"insert": opInsert, "upsert": opUpsert, "update": opUpdate}[raw["insert.mode"]],
+		keyMode:     raw["pk.mode"], keyFields: raw.List("pk.fields"), whitelist: raw.List("fields.whitelist"),
 		deletes: raw.Bool("delete.enabled"), truncates: raw.Bool("truncate.enabled"),
 		create: raw.Bool("auto.create"), evolve: raw.Bool("auto.evolve"), useDefaults: raw.Bool("replace.null.with.default"),
 	}
-	errs := append(checkUnsupported(raw), c.parseKey())
+	errs := append(checkUnsupported(raw, unsupported), c.parseKey())
+	if c.debezium {
+		errs = append(errs, c.parseFieldLists(raw))
+		errs = append(errs, checkUnsupported(raw, debeziumUnsupported)...)
+	}
 	var err error
 	if c.placeholder, err = parsePlaceholder(raw["unavailable.value.placeholder"]); err != nil {
 		errs = append(errs, &connect.SettingError{Name: "unavailable.value.placeholder", Err: err})
@@ -67,7 +93,7 @@ func parseConfig(raw connect.Config) (*config, error) {
 		errs = append(errs, &connect.SettingError{Name: tableSetting, Err: err})
 	}
 	if c.offsetsTable, err = c.parseTableName(raw[offsetsSetting]); err == nil {
-		c.offsetsTable, err = c.expand(c.offsetsTable, topicVariable)
+		c.offsetsTable, err = c.expand(c.offsetsTable, destination{topic: topicVariable})
 	}
 	if err != nil {
 		errs = append(errs, &connect.SettingError{Name: offsetsSetting, Err: err})
@@ -75,7 +101,7 @@ func parseConfig(raw connect.Config) (*config, error) {
 	return c, errors.Join(errs...)
 }
 
-func checkUnsupported(raw connect.Config) (errs []error) {
+func checkUnsupported(raw connect.Config, unsupported map[string][]string) (errs []error) {
 	for _, name := range slices.Sorted(maps.Keys(unsupported)) {
 		for _, value := range raw.List(name) {
 			if !containsFold(unsupported[name], value) {
@@ -108,63 +134,4 @@ func (c *config) parseKey() error {
 		return settingError("pk.fields", "a field is listed twice; list each once")
 	}
 	return nil
-}
-
-const topicVariable = "${topic}"
-
-// A tableName has an empty schema if the table is in the connection's default one.
-type tableName struct{ schema, name string }
-
-func (c *config) parseTableName(text string) (tableName, error) {
-	parts := strings.Split(text, ".")
-	if len(parts) == 3 && parts[0] == c.database {
-		parts = parts[1:]
-	}
-	if len(parts) > 2 || slices.Contains(parts, "") || strings.Contains(strings.ReplaceAll(text, topicVariable, ""), "${") {
-		return tableName{}, fmt.Errorf("%q is not TABLE or SCHEMA.TABLE, with no variable other than %s", text, topicVariable)
-	}
-	n := tableName{name: parts[len(parts)-1]}
-	if len(parts) == 2 {
-		n.schema = parts[0]
-	}
-	_, err := c.expand(n, "t")
-	return n, err
-}
-
-// expand puts a topic into a name that is already split, so that a dot in it selects no schema.
-func (c *config) expand(format tableName, topic string) (n tableName, err error) {
-	if n.name, err = c.identifier(strings.ReplaceAll(format.name, topicVariable, topic)); err == nil && format.schema != "" {
-		n.schema, err = c.identifier(strings.ReplaceAll(format.schema, topicVariable, topic))
-	}
-	return n, err
-}
-
-// tableFor returns the name of a topic's table.
-func (c *config) tableFor(topic string) (tableName, error) {
-	n, err := c.expand(c.tableFormat, topic)
-	if err == nil && strings.EqualFold(n.name, c.offsetsTable.name) {
-		err = errors.New("it is the name of the offsets table")
-	}
-	if err != nil {
-		return n, rejectf("topic %.300q has no valid table name: %w; change %s, or rename it with a RegexRouter", topic, err, tableSetting)
-	}
-	return n, nil
-}
-
-// identifier returns the name of a schema, table or column that is named after some text.
-func (c *config) identifier(text string) (string, error) {
-	if c.foldNames {
-		text = lowerASCII(text)
-	}
-	return text, c.dialect.checkName(text)
-}
-
-func lowerASCII(s string) string {
-	b := []byte(s)
-	for i, c := range b {
-		if 'A' <= c && c <= 'Z' {
-			b[i] += 'a' - 'A'
-		}
-	}
-	return string(b)
 }

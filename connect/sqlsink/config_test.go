@@ -27,16 +27,14 @@ func TestRefusedSettings(t *testing.T) {
 		{urlSetting, "jdbc:postgresql://app:hunter2@%2Fsockets/shop", "must have the form"},
 		{urlSetting, "jdbc:postgresql://db.invalid:70000/shop", "the port"},
 		{urlSetting, pg + "a=%hunter2", "percent-encoded"},
-		{urlSetting, pg + "sslrootcert=ca.pem", `"sslrootcert"`},
 		{urlSetting, pg + "loggerFile=log", `"loggerFile"`},
 		{urlSetting, pg + "host=other", `"host"`},
-		{urlSetting, pg + "sslmode=verify-ca", "use disable"},
+		{urlSetting, pg + "sslmode=maybe", "use disable"},
 		{urlSetting, my + "allowLoadLocalInfile=true", `"allowLoadLocalInfile"`},
 		{urlSetting, my + "allowAllFiles=true", `"allowAllFiles"`},
 		{urlSetting, my + "sessionVariables=sql_mode=''", `"sessionVariables"`},
 		{urlSetting, my + "currentSchema=a", `"currentSchema"`},
-		{urlSetting, my + "serverTimezone=CET", `"serverTimezone"`},
-		{"connection.sslkey", "key.pem", "not supported"},
+		{"connection.sslpassword", "x", "not supported"},
 		{"connection.user", "", "required"},
 		{"dialect.name", "MySqlDatabaseDialect", "does not agree"},
 		{"table.types", "TABLE,VIEW", `"VIEW"`},
@@ -46,7 +44,7 @@ func TestRefusedSettings(t *testing.T) {
 		{"db.timezone", "Mars/Olympus", "time zone"},
 		{"delete.enabled", "true", "pk.mode=record_key"},
 		{tableSetting, "a.b.c", "SCHEMA.TABLE"},
-		{tableSetting, "${source.table}", "no variable other"},
+		{tableSetting, "${source.name}", "no variable other"},
 		{offsetsSetting, strings.Repeat("é", 32), "64 bytes"},
 	} {
 		_, err := parse(connect.Config{c.name: c.value})
@@ -72,10 +70,47 @@ func TestAcceptedSettings(t *testing.T) {
 	}
 }
 
+func TestDebeziumSettings(t *testing.T) {
+	raw := connect.Config{
+		"connector.class": debeziumClass, "connection.user": "", "connection.username": "dbz", "connection.pool.max_size": "5",
+		"insert.mode": "upsert", "primary.key.mode": "record_key", "delete.enabled": "true", "schema.evolution": "basic",
+		"use.time.zone": "Europe/Prague", "field.exclude.list": "secret,a.B:note",
+	}
+	c, err := parse(raw)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c.user != "dbz" || c.keyMode != "record_key" || !c.create || !c.evolve || c.zone.String() != "Europe/Prague" {
+		t.Errorf("got %+v", *c)
+	}
+	if c.selects("t", "secret") || c.selects("a.B", "note") || !c.selects("t", "note") {
+		t.Error("the wrong fields are left out")
+	}
+	to := destination{topic: "a.B", source: sourceTable{Schema: "S", Table: "x.y"}}
+	for format, want := range map[string]tableName{
+		"":                                  {name: "a_b"},
+		"raw.${topic}":                      {schema: "raw", name: "a_b"},
+		"${source.schema}.t${source.table}": {schema: "s", name: "tx.y"},
+	} {
+		raw["collection.name.format"] = format
+		if c, err = parse(raw); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := c.tableAt(to); got != want || err != nil {
+			t.Errorf("%q: got %v, %v; want %v", format, got, err, want)
+		}
+	}
+	raw["column.naming.strategy"] = "com.example.Mine"
+	if _, err := parse(raw); err == nil {
+		t.Error("a naming strategy is accepted")
+	}
+}
+
 func TestSecurity(t *testing.T) {
 	for query, want := range map[string]security{
 		"": tlsPreferred, "ssl": tlsVerified, "useSSL=false": tlsDisabled, "sslMode=REQUIRED": tlsRequired,
 		"useSSL=true&verifyServerCertificate=false": tlsRequired, "requireSSL=true&useSSL=false": tlsVerified,
+		"sslMode=VERIFY_CA&serverTimezone=Asia/Shanghai": tlsSigned, "ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory": tlsRequired,
 		"useSSL=false&sslMode=VERIFY_IDENTITY": tlsVerified,
 	} {
 		c, err := parse(connect.Config{urlSetting: "jdbc:mysql://db.invalid/shop?" + query})

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/moldau/moldau/connect"
 )
 
 // A dialect is what is known of a kind of database before there is a connection.
@@ -16,6 +18,7 @@ type dialect struct {
 	port        string
 	timeoutUnit time.Duration // of the URL parameter connectTimeout
 	quoteMark   string
+	shareLock   string // ends a SELECT that keeps its rows from being changed
 	checkLimits func(identifier string) error
 }
 
@@ -49,14 +52,24 @@ type database interface {
 	query(ctx context.Context, statement string, args ...cell) ([][]string, error)
 	// describe returns nil if there is no such table.
 	describe(ctx context.Context, name tableName) (*table, error)
+	// declaredTypes returns the name and the type of each column, as they are now.
+	declaredTypes(ctx context.Context, t *table) ([][]string, error)
 	// missingGrant returns the statement that gives the user a privilege on a table, or "" if the
 	// user has it. For CREATE, t is a table that does not exist.
 	missingGrant(ctx context.Context, t *table, privilege string) (string, error)
+	// replicaGrant returns the statement that allows the user setReplica, or "" if it is allowed.
+	replicaGrant(ctx context.Context) (string, error)
+	// setReplica turns off foreign keys, and triggers if the database can. Both run outside transactions.
+	setReplica(ctx context.Context, on bool) error
 	close()
 
 	// parameter returns the marker of the nth parameter, from 1. compared is the column that it is
 	// compared with, or nil.
 	parameter(n int, compared *column) string
+	// exactText wraps an expression of a text type, so that it equals only the same characters.
+	exactText(expression string) string
+	// tableID returns the same text for all names of one table.
+	tableID(name tableName) string
 	// insertStatement returns the text before and after the rows of an insert or upsert.
 	insertStatement(c *change) (before, after string)
 	// columnType returns the type of a new column.
@@ -73,11 +86,16 @@ type copier interface {
 
 const (
 	// lockTimeout is how long a statement waits for a lock, before it is retried.
-	lockTimeout = 30 * time.Second
+	lockTimeout = 10 * time.Second
 	// abandonTimeout is how long the server waits for a silent task that has a transaction open, and
 	// whose locks keep its successor from claiming the partitions.
 	abandonTimeout = 60 * time.Second
 )
+
+// lockError explains a statement that has waited for lockTimeout.
+func lockError(err error, view string) error {
+	return connect.Retriable(fmt.Errorf("waiting for a lock that another session holds, which %s shows: %w", view, err))
+}
 
 // errLogin marks credentials that the server does not accept.
 var errLogin = errors.New("the login failed")
@@ -99,7 +117,25 @@ func (a *address) open(ctx context.Context) (db database, err error) {
 // A rejection is an error that a record has caused and would cause again.
 type rejection struct {
 	error
-	parameter int // the one at fault, from 1; 0 if that is unknown
+	parameter int  // the one at fault, from 1; 0 if that is unknown
+	badValue  bool // PostgreSQL could not read a parameter
+	violates  constraint
+}
+
+// A constraint is a kind of constraint that concerns more than one row.
+type constraint int
+
+const (
+	uniqueConstraint constraint = iota + 1 // or an exclusion constraint
+	foreignKey
+)
+
+// violated returns the kind of constraint that an error is about, or 0.
+func violated(err error) constraint {
+	if r, ok := errors.AsType[*rejection](err); ok {
+		return r.violates
+	}
+	return 0
 }
 
 func (r *rejection) Unwrap() error { return r.error }

@@ -24,6 +24,42 @@ func changeEvent(v any) (op string, after any, ok bool) {
 	return op, after, hasFields(after) || op == "d" || op == "t" || op == "m"
 }
 
+// A sourceTable is the table whose change an event describes.
+type sourceTable struct {
+	Database string `json:"db,omitempty"`
+	Schema   string `json:"schema,omitempty"`
+	Table    string `json:"table,omitempty"`
+}
+
+func (t sourceTable) String() string {
+	if t == (sourceTable{}) {
+		return "records without a source"
+	}
+	parts := slices.DeleteFunc([]string{t.Database, t.Schema, t.Table}, func(part string) bool { return part == "" })
+	return strings.Join(parts, ".")
+}
+
+// readSource takes what the field "source" of an envelope says.
+func (r *row) readSource(envelope any) {
+	source := fieldOf(envelope, "source").value
+	r.source.Database, _ = fieldOf(source, "db").value.(string)
+	r.source.Schema, _ = fieldOf(source, "schema").value.(string)
+	r.source.Table, _ = fieldOf(source, "table").value.(string)
+	r.position = positionOf(envelope)
+}
+
+// positionOf returns the zero position for a value that is no envelope.
+func positionOf(envelope any) (p position) {
+	source := fieldOf(envelope, "source").value
+	p.LSN, _ = integer(fieldOf(source, "lsn").value)
+	p.Millis, _ = integer(fieldOf(source, "ts_ms").value)
+	p.Incremental = fieldOf(source, "snapshot").value == "incremental"
+	if source != nil {
+		p.MadeNanos, _ = integer(fieldOf(envelope, "ts_ns").value)
+	}
+	return p
+}
+
 func (c *config) eventOperation(op string) (operation, error) {
 	switch {
 	case op == "c", op == "r", op == "u" && c.mode != opInsert:

@@ -1,12 +1,15 @@
 package sqlsink
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -61,9 +64,10 @@ func (e encoder) append(b []byte, c *column, s *connect.Schema, v any) ([]byte, 
 			return appendHstore(b, s, v)
 		}
 	case kindArray:
+		if text, ok := v.(string); ok && s != nil {
+			return appendArrayLiteral(b, c.element, text)
+		}
 		return e.appendArray(b, c.element, s, v)
-	case kindUnsupported:
-		return nil, errors.New("the connector does not write this type, which drops parts of a value")
 	}
 	return appendText(b, c, s, v)
 }
@@ -81,6 +85,9 @@ func appendBool(b []byte, v any) ([]byte, error) {
 	return nil, mismatch(v)
 }
 
+// octalByte is how the type "char" shows a byte outside ASCII.
+var octalByte = regexp.MustCompile(`^\\[23][0-7][0-7]$`)
+
 func appendText(b []byte, c *column, s *connect.Schema, v any) (_ []byte, err error) {
 	start := len(b)
 	if text, ok := v.(string); ok {
@@ -97,8 +104,11 @@ func appendText(b []byte, c *column, s *connect.Schema, v any) (_ []byte, err er
 	switch text := b[start:]; {
 	case !utf8.Valid(text):
 		return nil, errors.New("the value is not valid UTF-8")
+	case c.dialect == postgresDialect && bytes.IndexByte(text, 0) >= 0:
+		return nil, errors.New("the value has a NUL character")
 	case c.maxCharacters > 0 && len(text) > c.maxCharacters && utf8.RuneCount(text) > c.maxCharacters:
 		return nil, fmt.Errorf("the value has %d characters", utf8.RuneCount(text))
+	case c.maxBytes == 1 && c.dialect == postgresDialect && octalByte.Match(text):
 	case c.maxBytes > 0 && len(text) > c.maxBytes:
 		return nil, fmt.Errorf("the value has %d bytes", len(text))
 	case c.kind == kindEnum && numberSyntax.Match(text) && !strings.Contains(c.declared, "'"+string(text)+"'"):
@@ -143,6 +153,9 @@ func appendBits(b []byte, c *column, v any) ([]byte, error) {
 		return nil, fmt.Errorf("the value has %d bits", len(digits))
 	}
 	if c.dialect == postgresDialect {
+		if strings.Trim(digits, "01") != "" && !strings.ContainsAny(digits[:1], "bBxX") { // the server reads those prefixes
+			return nil, errors.New("the value is not binary digits")
+		}
 		return append(b, digits...), nil
 	}
 	n, err := strconv.ParseUint(digits, 2, 64)
@@ -174,6 +187,17 @@ func appendHstore(b []byte, s *connect.Schema, v any) ([]byte, error) {
 	return append(b, text...), err
 }
 
+// appendArrayLiteral takes an array in PostgreSQL's own syntax.
+func appendArrayLiteral(b []byte, element *column, text string) ([]byte, error) {
+	if element.scale == anyScale {
+		return append(b, text...), nil
+	}
+	if element.lastField != "" || checkFraction(strings.ReplaceAll(text, ",", " "), element.scale) != nil {
+		return nil, errors.New("the value is the text of an array whose elements may be rounded")
+	}
+	return append(b, text...), nil
+}
+
 // appendArray writes an array literal of PostgreSQL.
 func (e encoder) appendArray(b []byte, element *column, s *connect.Schema, v any) (_ []byte, err error) {
 	// Change capture writes an array with several dimensions or other bounds as PostgreSQL's text.
@@ -193,7 +217,7 @@ func (e encoder) appendArray(b []byte, element *column, s *connect.Schema, v any
 	b = append(b, '{')
 	for i, value := range values {
 		if i > 0 {
-			b = append(b, ',')
+			b = append(b, cmp.Or(element.delimiter, ','))
 		}
 		if _, nested := value.([]any); nested && element.kind != kindJSON {
 			b, err = e.appendArray(b, element, s, value)

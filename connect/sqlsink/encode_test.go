@@ -12,6 +12,7 @@ import (
 
 func TestEncode(t *testing.T) {
 	micros := &connect.Schema{Type: connect.TypeInt64, Name: "io.debezium.time.MicroTimestamp"}
+	duration := &connect.Schema{Type: connect.TypeInt64, Name: "io.debezium.time.MicroDuration"}
 	days := &connect.Schema{Type: connect.TypeInt32, Name: "io.debezium.time.Date"}
 	for _, c := range []struct {
 		column   string
@@ -54,6 +55,19 @@ func TestEncode(t *testing.T) {
 		{"timestamp", -1, nil, "2024-01-01T00:00:00.0000000001", "!rounded"},
 		{"date", -1, days, int32(-719163), "0001-12-31 BC"},
 		{"interval", 4<<16 | 0xffff, nil, "P1Y1M", "!drops parts"},
+		{"interval", 6<<16 | 0xffff, nil, "P1Y1M0DT0H0M0S", "P1Y1M0DT0H0M0S"},
+		{"interval", 6<<16 | 0xffff, duration, int64(2629800e6 * 13), "P13M"},
+		{"interval", 8<<16 | 0xffff, duration, int64(-48 * 3600e6), "P-2D"},
+		{"interval", 8<<16 | 0xffff, duration, int64(25 * 3600e6), "!drops parts"},
+		{"timestamptz", -1, nil, "20222-01-01T10:00:00.000000Z", "20222-01-01 10:00:00+00"},
+		{"timestamptz", -1, nil, "+20224-02-29T23:00:00-02:00", "20224-03-01 01:00:00+00"},
+		{"timestamptz", -1, nil, "-0043-03-15T12:00:00.000000Z", "0044-03-15 12:00:00+00 BC"},
+		{"timestamptz", -1, nil, "0000-02-29T00:00:00Z", "0001-02-29 00:00:00+00 BC"},
+		{"date", -1, nil, "20100-02-29", "!not a date"},
+		{"char", -1, nil, `\303`, `\303`},
+		{"float8", -1, nil, connect.Decimal{Unscaled: big.NewInt(1), Scale: 1}, "0.1"},
+		{"float8", -1, nil, connect.Decimal{Unscaled: big.NewInt(1234567890123456789), Scale: 19}, "!rounded"},
+		{"jsonb", -1, nil, []any{connect.Decimal{Unscaled: big.NewInt(1234567890123456789), Scale: 19}}, "[0.1234567890123456789]"},
 	} {
 		column := postgresColumn(c.column, c.modifier)
 		column.dialect = postgresDialect

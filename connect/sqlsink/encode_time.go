@@ -65,6 +65,14 @@ func parseMoment(text string) (any, error) {
 	if t, err := time.Parse(time.RFC3339, text); err == nil { // the usual form, and the fastest
 		return t, nil
 	}
+	if match := yearBC.FindStringSubmatch(text); match != nil {
+		year, _ := strconv.Atoi(match[1])
+		return parseExtended(1-year, match[2])
+	}
+	if match := extendedYear.FindStringSubmatch(text); match != nil {
+		year, _ := strconv.Atoi(match[1])
+		return parseExtended(year, match[2])
+	}
 	if t, err := time.Parse(time.DateOnly, text); err == nil {
 		return date{t}, nil
 	}
@@ -72,12 +80,33 @@ func parseMoment(text string) (any, error) {
 	if t, err := time.Parse(wallLayout, text); err == nil {
 		return wallTime{t}, nil
 	}
-	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
+	for _, zone := range []string{"Z07:00", "Z0700", "Z07", "Z07:00:00"} {
 		if t, err := time.Parse(wallLayout+zone, text); err == nil {
 			return t, nil
 		}
 	}
 	return nil, errors.New("the value is not a date or time of ISO 8601, such as 2024-05-01T12:30:00Z")
+}
+
+// extendedYear matches a year with a sign or more than four digits. Year 0 is 1 BC.
+var extendedYear = regexp.MustCompile(`^([+-]\d{4,7}|\d{5,7})(-.*)$`)
+
+// yearBC matches PostgreSQL's form of the years before 1.
+var yearBC = regexp.MustCompile(`^(\d{4})(-[^B]*) BC$`)
+
+// parseExtended parses a moment in a year that has the same calendar, which repeats every 400 years.
+func parseExtended(year int, rest string) (any, error) {
+	standIn := 2400 + year%400
+	v, err := parseMoment(strconv.Itoa(standIn) + rest)
+	switch v := v.(type) {
+	case time.Time:
+		return v.UTC().AddDate(year-standIn, 0, 0), nil
+	case date:
+		return date{v.AddDate(year-standIn, 0, 0)}, nil
+	case wallTime:
+		return wallTime{v.AddDate(year-standIn, 0, 0)}, nil
+	}
+	return nil, err
 }
 
 func (e encoder) appendMoment(b []byte, c *column, v any) (_ []byte, err error) {
@@ -122,7 +151,11 @@ func (e encoder) inZoneOf(c *column, v any) (t time.Time, err error) {
 		return t, fmt.Errorf("%w; convert a number with a TimestampConverter transform, or use a converter that keeps schemas", mismatch(v))
 	}
 	if c.kind == kindInstant {
-		t = time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), e.zone).UTC()
+		local := time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), e.zone)
+		if _, isDate := v.(date); !isDate && (local.Hour() != t.Hour() || local.Minute() != t.Minute()) {
+			return t, fmt.Errorf("the clocks of db.timezone skip %s", t.Format(wallLayout))
+		}
+		t = local.UTC()
 	}
 	return t, nil
 }
@@ -191,9 +224,41 @@ func (i interval) String() string {
 func appendInterval(b []byte, c *column, v any) ([]byte, error) {
 	text, ok := v.(string)
 	if i, isInterval := v.(interval); isInterval {
-		text = i.String()
+		text = i.in(c.lastField)
 	} else if !ok {
 		return nil, mismatch(v)
 	}
+	if c.lastField != "" && !endsWithField(text, c.lastField) {
+		return nil, fmt.Errorf("the column drops parts below the %s, and the value is not an interval of ISO 8601 without them", c.lastField)
+	}
 	return append(b, text...), checkFraction(text, c.scale)
+}
+
+// intervalFields has the form of a count of each field, and its length as Debezium counts it.
+var intervalFields = map[string]struct {
+	format string
+	micros interval
+	rest   int // the index of the next smaller field in a match of isoInterval
+}{
+	"year":   {"P%dY", 365.25 * 24 * 3600e6, 2},
+	"month":  {"P%dM", 365.25 * 24 * 3600e6 / 12, 3},
+	"day":    {"P%dD", 24 * 3600e6, 4},
+	"hour":   {"PT%dH", 3600e6, 5},
+	"minute": {"PT%dM", 60e6, 6},
+}
+
+// in returns the interval as a whole number of a field, if it is one.
+func (i interval) in(field string) string {
+	if f, ok := intervalFields[field]; ok && i%f.micros == 0 {
+		return fmt.Sprintf(f.format, int64(i/f.micros))
+	}
+	return i.String()
+}
+
+var isoInterval = regexp.MustCompile(`^P(-?\d+Y)?(-?\d+M)?(-?\d+D)?(?:T(-?\d+H)?(-?\d+M)?(-?[\d.]+S)?)?$`)
+
+// endsWithField reports whether an interval has nothing below a field.
+func endsWithField(text, field string) bool {
+	match := isoInterval.FindStringSubmatch(text)
+	return match != nil && !strings.ContainsAny(strings.Join(match[intervalFields[field].rest:], ""), "123456789")
 }

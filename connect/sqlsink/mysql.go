@@ -19,7 +19,7 @@ import (
 )
 
 var mysqlDialect = &dialect{
-	name: "MySqlDatabaseDialect", port: "3306", timeoutUnit: time.Millisecond, quoteMark: "`",
+	name: "MySqlDatabaseDialect", port: "3306", timeoutUnit: time.Millisecond, quoteMark: "`", shareLock: " LOCK IN SHARE MODE",
 	checkLimits: func(name string) error {
 		if n := utf8.RuneCountInString(name); n > 64 {
 			return fmt.Errorf("the name %.100q has %d characters, and MySQL allows 64", name, n)
@@ -42,6 +42,8 @@ type mysql struct {
 	schema    string
 	mariaDB   bool
 	maxPacket int
+	foldsCase bool // of the names of tables
+	replica   bool
 }
 
 func openMySQL(ctx context.Context, a *address) (database, error) {
@@ -66,8 +68,8 @@ func openMySQL(ctx context.Context, a *address) (database, error) {
 	}
 	m := &mysql{pool: sql.OpenDB(connector), schema: a.database}
 	if m.conn, err = m.pool.Conn(ctx); err == nil {
-		err = m.conn.QueryRowContext(ctx, "SELECT CURRENT_USER(), VERSION() LIKE '%MariaDB%', @@max_allowed_packet").
-			Scan(&m.account, &m.mariaDB, &m.maxPacket)
+		err = m.conn.QueryRowContext(ctx, "SELECT CURRENT_USER(), VERSION() LIKE '%MariaDB%', @@max_allowed_packet, @@lower_case_table_names <> 0").
+			Scan(&m.account, &m.mariaDB, &m.maxPacket, &m.foldsCase)
 	}
 	if err != nil {
 		m.close()
@@ -82,6 +84,29 @@ func (m *mysql) close() {
 		_ = m.conn.Close()
 	}
 	_ = m.pool.Close()
+}
+
+func (*mysql) replicaGrant(context.Context) (string, error) { return "", nil }
+
+func (m *mysql) setReplica(ctx context.Context, on bool) error {
+	if on == m.replica {
+		return nil
+	}
+	m.replica = on
+	_, err := m.exec(ctx, "SET foreign_key_checks = "+strconv.Itoa(bit(!on)))
+	return err
+}
+
+func (*mysql) exactText(expression string) string {
+	return "CAST(CONVERT(" + expression + " USING utf8mb4) AS BINARY)"
+}
+
+func (m *mysql) tableID(name tableName) string {
+	id := mysqlDialect.quoteTable(name)
+	if m.foldsCase {
+		return strings.ToLower(id)
+	}
+	return id
 }
 
 func mysqlArguments(cells []cell) (args []any, size int) {
@@ -150,17 +175,31 @@ func (*mysql) parameter(_ int, compared *column) string {
 }
 
 func (*mysql) insertStatement(c *change) (before, after string) {
-	before = fmt.Sprintf("INSERT INTO %s (%s) VALUES ", c.table.quoted, columnList(c.columns))
+	before = fmt.Sprintf("INSERT INTO %s (%s) VALUES ", c.table.quoted, columnList(c.inserted()))
 	if c.op == opInsert {
 		return before, ""
 	}
 	after = " ON DUPLICATE KEY UPDATE "
-	if len(c.table.uniqueKeys) > 1 {
-		// A conflict on another unique key would update that other row. The overflow makes it an error.
-		same := joinColumns(c.columns[:c.keys], " AND ", func(name string) string { return name + " <=> VALUES(" + name + ")" })
-		after += fmt.Sprintf("%[1]s = IF(%[2]s + (NOT (%[3]s)) > 0, %[1]s, NULL), ", c.columns[0].quoted, otherRowGuard, same)
+	columns, key := c.inserted(), c.columns[:c.keys]
+	if len(c.table.uniqueKeys) > 1 || slices.ContainsFunc(key, isInexact) {
+		// A conflict on another unique key, or with a key that only compares as equal, would update
+		// that other row. The overflow makes it an error.
+		after += fmt.Sprintf("%[1]s = IF(%[2]s + (NOT (%[3]s)) > 0, %[1]s, NULL), ", columns[0].quoted, otherRowGuard, sameKey(key))
 	}
-	return before, after + joinColumns(c.columns, ", ", func(name string) string { return name + " = VALUES(" + name + ")" })
+	return before, after + joinColumns(columns, ", ", func(name string) string { return name + " = VALUES(" + name + ")" })
+}
+
+// sameKey returns the condition that the row in conflict has exactly the key of the new one.
+func sameKey(key []*column) string {
+	terms := make([]string, len(key))
+	for i, c := range key {
+		format := "%[1]s <=> VALUES(%[1]s)"
+		if c.inexact {
+			format = "CAST(%[1]s AS BINARY) <=> CAST(VALUES(%[1]s) AS BINARY)"
+		}
+		terms[i] = fmt.Sprintf(format, c.quoted)
+	}
+	return strings.Join(terms, " AND ")
 }
 
 // otherRowGuard is the largest unsigned BIGINT.
@@ -168,9 +207,9 @@ const otherRowGuard = "18446744073709551615"
 
 // Error numbers whose SQLSTATE does not tell their class.
 var (
-	// Disk full, too many connections, a node that is not ready, a full table, lock timeouts, a
+	// Disk full, too many connections, a node that is not ready, a full table, a
 	// failed commit, limits of the user, a read-only server, an interrupted query, a killed connection.
-	mysqlRetriable = []uint16{1021, 1040, 1047, 1114, 1205, 1180, 1203, 1226, 1290, 1836, 1317, 1927}
+	mysqlRetriable = []uint16{1021, 1040, 1047, 1114, 1180, 1203, 1226, 1290, 1836, 1317, 1927}
 	// Names and sizes of new columns and keys, invalid values, missing defaults, check constraints.
 	mysqlRejected = []uint16{1060, 1071, 1103, 1117, 1118, 1166, 1265, 1267, 1300, 1364, 1366, 3819, 3988}
 )
@@ -183,10 +222,16 @@ func mysqlError(err error) error {
 	switch class := string(e.SQLState[:2]); {
 	case class == "28" || e.Number == 1044:
 		return fmt.Errorf("%w: %w", errLogin, e)
+	case e.Number == 1205:
+		return lockError(err, "SHOW PROCESSLIST")
 	case class == "08" || class == "40" || slices.Contains(mysqlRetriable, e.Number):
 		return connect.Retriable(err)
 	case e.Number == 1690 && strings.Contains(e.Message, otherRowGuard):
-		return rejectf("a row with another key has the same value in a unique column")
+		return &rejection{violates: uniqueConstraint, error: errors.New("a row with another key has the same value in a unique column, " +
+			"or one that the column's collation or the index's prefix takes for the same; to tell keys apart by case, accents and spaces, " +
+			"use the collation utf8mb4_0900_bin, or on MariaDB utf8mb4_nopad_bin")}
+	case e.Number == 1062:
+		return &rejection{violates: uniqueConstraint, error: err}
 	case class == "22" || class == "23" || class == "45" || slices.Contains(mysqlRejected, e.Number):
 		return &rejection{error: err}
 	}

@@ -15,10 +15,11 @@ const (
 	mysqlTable = `SELECT engine, engine IN (SELECT engine FROM information_schema.engines WHERE transactions = 'YES')
 FROM information_schema.tables WHERE table_schema = ? AND table_name = ?`
 	mysqlColumns = `SELECT column_name, column_type, generation_expression <> '', is_nullable, data_type,
-	coalesce(numeric_scale, datetime_precision), character_maximum_length, character_octet_length
+	coalesce(numeric_scale, datetime_precision), character_maximum_length, character_octet_length, collation_name
 FROM information_schema.columns WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position`
-	mysqlUniqueKeys = `SELECT index_name, column_name
+	mysqlUniqueKeys = `SELECT index_name, column_name, sub_part IS NOT NULL
 FROM information_schema.statistics WHERE table_schema = ? AND table_name = ? AND non_unique = 0`
+	mysqlTriggers = `SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ? ORDER BY 1`
 )
 
 func (m *mysql) describe(ctx context.Context, name tableName) (*table, error) {
@@ -41,11 +42,30 @@ func (m *mysql) describe(ctx context.Context, name tableName) (*table, error) {
 		c := mysqlColumn(row[4], row[5], row[6], row[7])
 		c.name, c.declared, c.generated = row[0], row[1], row[2] == "1"
 		c.replacesNull = row[3] == "NO" && c.kind == kindInstant
+		c.collation = row[8]
+		c.inexact = c.collation != "" && !exactCollation(c.collation)
 		t.add(c)
 	}
 	keys, err := m.query(ctx, mysqlUniqueKeys, args...)
+	if err != nil {
+		return nil, err
+	}
 	t.setUniqueKeys(keys)
+	triggers, err := m.query(ctx, mysqlTriggers, args...)
+	for _, row := range triggers {
+		t.triggers = append(t.triggers, "trigger "+row[0])
+	}
 	return t, err
+}
+
+func (m *mysql) declaredTypes(ctx context.Context, t *table) ([][]string, error) {
+	return m.query(ctx, "SELECT column_name, column_type FROM information_schema.columns WHERE table_schema = ? AND table_name = ?",
+		cell(cmp.Or(t.name.schema, m.schema)), cell(t.name.name))
+}
+
+// exactCollation reports whether a collation tells all texts apart. Most binary ones ignore trailing spaces.
+func exactCollation(name string) bool {
+	return strings.HasSuffix(name, "_0900_bin") || strings.HasSuffix(name, "_nopad_bin")
 }
 
 var mysqlKinds = map[string]kind{
@@ -56,7 +76,7 @@ var mysqlKinds = map[string]kind{
 }
 
 func mysqlColumn(typeName, scale, characters, bytes string) *column {
-	c := &column{kind: mysqlKinds[typeName], scale: anyScale, padded: typeName == "binary"}
+	c := &column{kind: mysqlKinds[typeName], scale: anyScale, padded: typeName == "binary", trimmed: typeName == "char"}
 	if n, err := strconv.Atoi(scale); err == nil {
 		c.scale = n
 	}

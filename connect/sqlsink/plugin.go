@@ -1,16 +1,32 @@
 package sqlsink
 
-import "github.com/moldau/moldau/connect"
+import (
+	"maps"
+	"slices"
+
+	"github.com/moldau/moldau/connect"
+)
 
 // Sink writes records to tables, exactly once.
 var Sink = connect.Plugin{
 	Class:    "moldau.SqlSinkConnector",
-	Aliases:  []string{"io.confluent.connect.jdbc.JdbcSinkConnector"},
+	Aliases:  []string{"io.confluent.connect.jdbc.JdbcSinkConnector", debeziumClass},
 	Doc:      "Writes records to tables of PostgreSQL, MySQL or MariaDB, exactly once.",
 	Settings: settings,
+	Ignored:  slices.Concat(tuning, slices.Sorted(maps.Keys(unsupported)), slices.Sorted(maps.Keys(debeziumUnsupported))),
 	NewSink:  newSink,
 	Validate: validate,
+
+	AlterOffsets: alterOffsets,
 }
+
+// tuning has the settings that only tune Confluent's or Debezium's connector, or concern other databases.
+var tuning = []string{
+	"batch.size", "max.retries", "retry.backoff.ms", "mssql.use.merge.holdlock",
+	"flush.max.retries", "flush.retry.delay.ms", "use.reduction.buffer", "hibernate.*", "dialect.postgres.*", "dialect.sqlserver.*",
+}
+
+var keyModes = []string{"none", "kafka", "record_key", "record_value"}
 
 const (
 	urlSetting     = "connection.url"
@@ -18,15 +34,15 @@ const (
 	offsetsSetting = "offsets.table.name"
 )
 
-var settings = connect.Settings{
+var settings = append(connect.Settings{
 	{Name: urlSetting, Required: true, Doc: "`jdbc:postgresql://HOST:PORT/DATABASE`, or the same with `mysql` or `mariadb`."},
 	{Name: "connection.user", Doc: "The user. It is required, here or in the URL."},
 	{Name: "connection.password", Type: connect.SettingPassword, Doc: "The user's password."},
 	{Name: "connection.*", Doc: "Further parameters of the URL."},
 	{Name: "dialect.name", OneOf: []string{postgresDialect.name, mysqlDialect.name}, Doc: "If it is set, it must agree with the URL."},
-	{Name: tableSetting, Default: "${topic}", Doc: "`TABLE` or `SCHEMA.TABLE`, in which `${topic}` stands for the record's topic."},
+	{Name: tableSetting, Default: "${topic}", Doc: "`TABLE` or `SCHEMA.TABLE`, in which `${topic}` stands for the record's topic, and `${source.db}`, `${source.schema}` and `${source.table}` for those of a change event."},
 	{Name: "insert.mode", OneOf: []string{"insert", "upsert", "update"}, Default: "insert", Doc: "How a record is written. `upsert` and `update` need a key."},
-	{Name: "pk.mode", OneOf: []string{"none", "kafka", "record_key", "record_value"}, Default: "none",
+	{Name: "pk.mode", OneOf: keyModes, Default: "none",
 		Doc: "Where a row's key comes from. `kafka` is the record's topic, partition and offset."},
 	{Name: "pk.fields", Type: connect.SettingList,
 		Doc: "The fields of the key; by default all. For a key without fields and for `pk.mode=kafka`, the names of the columns."},
@@ -34,6 +50,10 @@ var settings = connect.Settings{
 	{Name: "delete.enabled", Type: connect.SettingBoolean, Default: "false",
 		Doc: "Delete the row for a tombstone or a delete event, instead of rejecting the record. It needs `pk.mode=record_key`."},
 	{Name: "truncate.enabled", Type: connect.SettingBoolean, Default: "false", Doc: "Delete all rows for a truncate event, instead of rejecting it."},
+	{Name: constraintsSetting, OneOf: []string{"auto", "replica", "enforce"}, Default: "auto",
+		Doc: "Which records are written as by a replica, without foreign keys and triggers: change events, all, or none."},
+	{Name: waitSetting, Type: connect.SettingLong, Default: "60000", Check: connect.AtLeast(0),
+		Doc: "How long a row of a copy may conflict with another row, while no records arrive, before the task fails."},
 	{Name: "auto.create", Type: connect.SettingBoolean, Default: "false", Doc: "Create a table that is missing."},
 	{Name: "auto.evolve", Type: connect.SettingBoolean, Default: "false", Doc: "Add a column for a field that has none, instead of rejecting the record."},
 	{Name: "quote.sql.identifiers", OneOf: []string{"always", "never"}, Default: "always",
@@ -43,4 +63,4 @@ var settings = connect.Settings{
 		Doc: "Write a field's default in place of null. It does not apply to change events."},
 	{Name: "unavailable.value.placeholder", Default: "__debezium_unavailable_value", Doc: "The value that marks a column as unchanged; empty for none."},
 	{Name: offsetsSetting, Default: "moldau_sink_offsets", Doc: "`TABLE` or `SCHEMA.TABLE` for the offsets. It is created if it is missing, and connectors can share it."},
-}
+}, debeziumSettings...)

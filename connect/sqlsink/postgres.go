@@ -19,7 +19,7 @@ import (
 )
 
 var postgresDialect = &dialect{
-	name: "PostgreSqlDatabaseDialect", port: "5432", timeoutUnit: time.Second, quoteMark: `"`,
+	name: "PostgreSqlDatabaseDialect", port: "5432", timeoutUnit: time.Second, quoteMark: `"`, shareLock: " FOR SHARE",
 	checkLimits: func(name string) error {
 		if len(name) > 63 { // the server would cut it short
 			return fmt.Errorf("the name %.100q has %d bytes, and PostgreSQL allows 63", name, len(name))
@@ -31,6 +31,11 @@ var postgresDialect = &dialect{
 type postgres struct {
 	conn *pgconn.PgConn
 	rows []byte // the buffer of copy
+
+	grant   *string // the result of replicaGrant, once it is known
+	replica bool
+	// alwaysReplica says that the session began as a replica, which the user may be unable to change.
+	alwaysReplica bool
 }
 
 func openPostgres(ctx context.Context, a *address) (database, error) {
@@ -49,12 +54,16 @@ func openPostgres(ctx context.Context, a *address) (database, error) {
 	if a.searchPath != "" {
 		cfg.RuntimeParams["search_path"] = a.searchPath
 	}
+	if a.options != "" {
+		cfg.RuntimeParams["options"] = a.options
+	}
 	conn, err := pgconn.ConnectConfig(ctx, cfg)
 	if err != nil {
 		return nil, postgresError(err)
 	}
 	p := &postgres{conn: conn}
-	session := fmt.Sprintf("SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d",
+	// The last two make values that are read fit to be written again.
+	session := fmt.Sprintf("SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; SET DateStyle = ISO; SET extra_float_digits = 3",
 		lockTimeout.Milliseconds(), abandonTimeout.Milliseconds())
 	if err := conn.Exec(ctx, session).Close(); err != nil {
 		p.close()
@@ -68,6 +77,45 @@ func (p *postgres) close() {
 	defer cancel()
 	_ = p.conn.Close(ctx) // the socket is closed in any case
 }
+
+func (p *postgres) replicaGrant(ctx context.Context) (string, error) {
+	if p.grant != nil {
+		return *p.grant, nil
+	}
+	rows, err := p.query(ctx, `SELECT current_setting('session_replication_role'), format(CASE WHEN current_setting('server_version_num')::int >= 150000
+		THEN 'GRANT SET ON PARAMETER session_replication_role TO %I' ELSE 'ALTER ROLE %I SET session_replication_role = replica' END, current_user)`)
+	if err != nil {
+		return "", err
+	}
+	if p.alwaysReplica = rows[0][0] == "replica"; !p.alwaysReplica {
+		// Hosted services have their own ways to allow this, so only trying tells.
+		_, err = p.exec(ctx, "SET session_replication_role = DEFAULT")
+	}
+	if connect.IsRetriable(err) {
+		return "", err
+	}
+	p.grant = new("")
+	if err != nil {
+		p.grant = &rows[0][1]
+	}
+	return *p.grant, nil
+}
+
+func (p *postgres) setReplica(ctx context.Context, on bool) error {
+	if on == p.replica || p.alwaysReplica {
+		return nil
+	}
+	value := "DEFAULT"
+	if p.replica = on; on {
+		value = "replica"
+	}
+	_, err := p.exec(ctx, "SET session_replication_role = "+value)
+	return err
+}
+
+func (*postgres) exactText(expression string) string { return expression + `::text COLLATE "C"` }
+
+func (*postgres) tableID(name tableName) string { return postgresDialect.quoteTable(name) }
 
 func (p *postgres) exec(ctx context.Context, statement string, args ...cell) (int64, error) {
 	tag, err := p.conn.ExecParams(ctx, statement, args, nil, nil, nil).Close()
@@ -132,7 +180,7 @@ func (*postgres) parameter(n int, _ *column) string { return "$" + strconv.Itoa(
 
 func (*postgres) insertStatement(c *change) (before, after string) {
 	// COPY also writes the given values to identity columns.
-	before = fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE VALUES ", c.table.quoted, columnList(c.columns))
+	before = fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE VALUES ", c.table.quoted, columnList(c.inserted()))
 	if c.op == opInsert {
 		return before, ""
 	}
@@ -146,6 +194,8 @@ func (*postgres) insertStatement(c *change) (before, after string) {
 // boundParameter finds the parameter in the context of an error, which is in the server's language.
 var boundParameter = regexp.MustCompile(`(?m)^[^$"\n]*\$(\d+)`)
 
+var postgresConstraints = map[string]constraint{"23505": uniqueConstraint, "23P01": uniqueConstraint, "23503": foreignKey, "23001": foreignKey}
+
 func postgresError(err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
@@ -157,12 +207,14 @@ func postgresError(err error) error {
 	switch {
 	case is("28"):
 		return fmt.Errorf("%w: %w", errLogin, e)
-	// The connection, a deadlock, resources, a shutdown, I/O, a standby, and the two timeouts.
-	case is("08", "40", "53", "57", "58", "25006", "55P03", "25P03"):
+	case is("55P03"):
+		return lockError(err, "pg_stat_activity")
+	// The connection, a deadlock, resources, a shutdown, I/O, a standby, and an abandoned transaction.
+	case is("08", "40", "53", "57", "58", "25006", "25P03"):
 		return connect.Retriable(err)
 	// A key twice in one upsert, a value, a constraint, a limit, a trigger, and a reserved column name.
 	case is("21", "22", "23", "54", "P0001", "42701"):
-		r := &rejection{error: e}
+		r := &rejection{error: e, violates: postgresConstraints[e.Code], badValue: is("22")}
 		if e.Detail != "" {
 			r.error = fmt.Errorf("%w: %.300s", e, e.Detail)
 		}

@@ -25,6 +25,12 @@ type row struct {
 	fields []field // those of the key come first
 	keys   int
 	event  bool // the record is a change event
+	// These are those of a change event.
+	source   sourceTable
+	position position
+	snapshot bool
+	// twins are the fields of the value that have the name of a field of the record's key.
+	twins []field
 	// absent is, for opPatch, a field that holds a placeholder, so that the row must exist. Without
 	// one, the source has lost the values too, and a row that is missing is inserted without them.
 	absent string
@@ -43,7 +49,7 @@ func (f *field) untyped() bool { return f.schema == nil && f.value == nil }
 
 // read fills r from a record, reusing its memory. Its errors are rejections.
 func (c *config) read(record *connect.Record, r *row) (err error) {
-	*r = row{op: c.mode, fields: r.fields[:0], names: r.names}
+	*r = row{op: c.mode, fields: r.fields[:0], twins: r.twins[:0], names: r.names}
 	value := record.Value.Value
 	if value == nil {
 		r.op = opDelete
@@ -51,7 +57,12 @@ func (c *config) read(record *connect.Record, r *row) (err error) {
 		if r.op, err = c.eventOperation(op); err != nil {
 			return err
 		}
+		r.readSource(value)
+		r.snapshot = op == "r"
 		value, r.event = after, true
+	}
+	if value == nil && !r.event && c.sourceNames {
+		r.op = opNone // only the delete event before it names the table
 	}
 	switch {
 	case r.op == opNone || r.op == opTruncate:
@@ -111,9 +122,12 @@ func (c *config) readValue(record *connect.Record, value any, r *row) error {
 	r.fields = all[:r.keys]
 	for _, f := range all[r.keys:] {
 		switch {
+		case !c.selects(record.Topic, f.name):
 		case slices.ContainsFunc(all[:r.keys], func(key field) bool { return key.name == f.name }):
-		case len(c.whitelist) > 0 && !slices.Contains(c.whitelist, f.name):
-		case c.placeholder.matches(f.value):
+			if c.keyMode != "record_value" && !r.event && f.value != nil && !c.placeholder.matches(f.value) {
+				r.twins = append(r.twins, f)
+			}
+		case !r.snapshot && c.placeholder.matches(f.value):
 			r.op, r.absent = opPatch, f.name
 		case f.value == nil && unavailable(record.Headers, f.name):
 			if r.op == opUpsert {

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/connect"
 )
@@ -16,6 +17,8 @@ type sink struct {
 	task    *connect.SinkTask
 	offsets *offsets
 	used    time.Time // when the connection was last used
+	// patience is how long the next call may take. It grows, so that a slow statement ends in time.
+	patience time.Duration
 
 	// delivered is the offset after the last Put that succeeded, or the one to resume at.
 	delivered map[connect.TopicPartition]int64
@@ -25,22 +28,61 @@ type sink struct {
 	current bool
 	row     row
 	batch   batch
+
+	routes    map[route]*target // those that are admitted
+	newRoutes bool              // since the last flush
+	feeds     map[feed]bool     // of all tasks; nil until a new route needs them
+
+	inherited   bool            // as in state, for any partition of the connector
+	eventTopics map[string]bool // those that are known to have change events
+	warned      map[string]bool
+
+	retried                     int // the waiting rows that this round of retries has left waiting
+	opened, lastPut, waitLogged time.Time
+	waitingRows                 prometheus.Gauge
 }
 
 func newSink(_ context.Context, task *connect.SinkTask) (connect.Sink, error) {
-	c, err := parseConfig(task.Config)
+	s, err := openSink(task)
 	if err != nil {
 		return nil, err
 	}
-	return &sink{
-		catalog: catalog{config: c, logger: task.Logger, tables: map[string]*table{}},
-		task:    task, offsets: newOffsets(c, task.Name), rejected: map[connect.Origin]bool{},
-		batch: batch{encoder: encoder{c.zone}},
-	}, nil
+	if task.Metrics != nil {
+		if err := task.Metrics.Register(s.waitingRows); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
 }
 
-// connected runs f with a connection, which it drops if f fails.
-func (s *sink) connected(ctx context.Context, f func() error) (err error) {
+func openSink(task *connect.SinkTask) (*sink, error) {
+	c, err := loadConfig(&task.Connector)
+	if err != nil {
+		return nil, err
+	}
+	s := &sink{
+		catalog:     catalog{config: c, logger: task.Logger, tables: map[destination]*table{}},
+		task:        task,
+		offsets:     newOffsets(c, task.Name),
+		patience:    c.callTimeout,
+		rejected:    map[connect.Origin]bool{},
+		batch:       batch{encoder: encoder{c.zone}},
+		routes:      map[route]*target{},
+		eventTopics: map[string]bool{},
+		warned:      map[string]bool{},
+		opened:      time.Now(),
+		lastPut:     time.Now(),
+		waitingRows: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "moldau_connect_sql_waiting_rows",
+			Help: "Rows of a copy that are not written yet, because they conflict with another row.",
+		}),
+	}
+	s.beforeCreate = s.checkNew
+	return s, nil
+}
+
+// connected runs f with a connection, which it drops if f fails or takes too long.
+func (s *sink) connected(ctx context.Context, f func(context.Context) error) (err error) {
 	if time.Since(s.used) > abandonTimeout/2 { // MySQL's timeout also ends idle connections
 		s.disconnect()
 	}
@@ -49,10 +91,19 @@ func (s *sink) connected(ctx context.Context, f func() error) (err error) {
 			return err
 		}
 	}
-	if err = f(); err != nil {
-		s.disconnect()
-	}
+	limited, cancel := context.WithTimeout(ctx, s.patience)
+	defer cancel()
+	err = f(limited)
 	s.used = time.Now()
+	if err == nil {
+		s.patience = s.callTimeout
+		return nil
+	}
+	s.disconnect()
+	if connect.IsRetriable(err) && limited.Err() != nil && ctx.Err() == nil {
+		err = fmt.Errorf("the database at %s, port %d has not finished within %s, and gets twice as long next: %w", s.host, s.port, s.patience, err)
+		s.patience *= 2
+	}
 	return err
 }
 
@@ -72,7 +123,7 @@ func (s *sink) transaction(ctx context.Context, f func() error) error {
 	if err == nil {
 		_, err = s.db.exec(ctx, "COMMIT")
 	}
-	if isRejection(err) || errors.Is(err, errAhead) { // after other errors, the connection is dropped
+	if isRejection(err) || outdated(err) { // after other errors, the connection is dropped
 		if _, err := s.db.exec(ctx, "ROLLBACK"); err != nil {
 			return err
 		}
@@ -80,9 +131,14 @@ func (s *sink) transaction(ctx context.Context, f func() error) error {
 	return err
 }
 
-// commit runs a transaction in which f advances the offsets that it returns.
-func (s *sink) commit(ctx context.Context, f func() (map[connect.TopicPartition]int64, error)) error {
-	var next map[connect.TopicPartition]int64
+// outdated reports whether a transaction was given up only because the task's knowledge was old.
+func outdated(err error) bool {
+	return errors.Is(err, errAhead) || errors.Is(err, errTruncated) || errors.Is(err, errAltered)
+}
+
+// commit runs a transaction in which f stores the states that it returns.
+func (s *sink) commit(ctx context.Context, f func() (states, error)) error {
+	var next states
 	err := s.transaction(ctx, func() (err error) {
 		next, err = f()
 		return err
@@ -93,68 +149,50 @@ func (s *sink) commit(ctx context.Context, f func() (map[connect.TopicPartition]
 	return err
 }
 
-func (s *sink) Resume(ctx context.Context) (map[connect.TopicPartition]int64, error) {
-	err := s.connected(ctx, func() error {
-		t, err := s.db.describe(ctx, s.offsetsTable)
-		if t == nil && err == nil {
-			_, err = s.createTable(ctx, s.offsetsTable, offsetsColumns(s.dialect))
-		}
-		if err != nil {
-			return err
-		}
-		return s.transaction(ctx, func() error {
-			for _, tp := range slices.SortedFunc(slices.Values(s.task.Partitions), comparePartitions) {
-				if err := s.offsets.claim(ctx, s.db, tp); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	})
-	if err != nil {
-		return nil, fmt.Errorf("claiming the offsets in table %s: %w", s.offsets.table, err)
-	}
-	s.delivered = maps.Clone(s.offsets.stored)
-	maps.DeleteFunc(s.delivered, func(_ connect.TopicPartition, next int64) bool { return next < 0 })
-	return maps.Clone(s.delivered), nil
-}
-
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	for i := range records {
 		if at := &records[i].Origin; at.Offset < s.delivered[at.TopicPartition] {
-			return fmt.Errorf("topic %q, partition %d is at offset %d, but table %s has %d; if the topic was recreated, set next_offset to 0 there",
-				at.Topic, at.Partition, at.Offset, s.offsets.table, s.delivered[at.TopicPartition])
+			return fmt.Errorf("topic %q, partition %d is at offset %d, but table %s has %d; if the topic was recreated, %s",
+				at.Topic, at.Partition, at.Offset, s.offsets.table, s.delivered[at.TopicPartition], resetAdvice)
 		}
 	}
-	err := s.connected(ctx, func() error {
+	err := s.converge(ctx, func(ctx context.Context) error { return s.put(ctx, records) })
+	if err != nil {
+		return err
+	}
+	for i := range records {
+		if at := &records[i].Origin; i == len(records)-1 || records[i+1].Origin.TopicPartition != at.TopicPartition {
+			s.delivered[at.TopicPartition] = at.Offset + 1
+		}
+	}
+	clear(s.rejected)
+	s.lastPut = time.Now()
+	return nil
+}
+
+// converge runs f with a connection, and again whenever it is outdated.
+func (s *sink) converge(ctx context.Context, f func(context.Context) error) error {
+	return s.connected(ctx, func(ctx context.Context) error {
 		for {
-			if err := s.put(ctx, records); !errors.Is(err, errAhead) {
+			err := f(ctx)
+			if !outdated(err) {
+				return err
+			}
+			clear(s.tables)
+			if err := s.catchUp(ctx); err != nil && !outdated(err) {
 				return err
 			}
 		}
 	})
-	if err == nil {
-		maps.Copy(s.delivered, ends(len(records), func(i int) connect.Origin { return records[i].Origin }))
-		clear(s.rejected)
-	}
-	return err
-}
-
-// ends returns the offset after the last of n records, for each of their partitions.
-func ends(n int, origin func(i int) connect.Origin) map[connect.TopicPartition]int64 {
-	next := map[connect.TopicPartition]int64{}
-	for i := range n {
-		if at := origin(i); i == n-1 || origin(i+1).TopicPartition != at.TopicPartition {
-			next[at.TopicPartition] = at.Offset + 1
-		}
-	}
-	return next
 }
 
 // put writes the records that are not written yet. If one fails the task, it writes those before it.
 func (s *sink) put(ctx context.Context, records []connect.Record) error {
 	s.batch.reset()
 	s.current = len(s.tables) == 0
+	if err := s.truncateFirst(ctx, records); err != nil {
+		return err
+	}
 	if err := s.stream(ctx, records); err != nil {
 		return err
 	}
@@ -164,7 +202,7 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 			continue
 		}
 		if s.rejected[r.Origin] {
-			s.batch.skip(r)
+			s.batch.skip(r, positionOf(r.Value.Value))
 			continue
 		}
 		err := s.plan(ctx, r)
@@ -178,14 +216,14 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 				}
 				return failure
 			}
-			s.batch.skip(r)
+			s.batch.skip(r, positionOf(r.Value.Value))
 		}
 	}
 	return s.write(ctx, s.batch.changes)
 }
 
 func (s *sink) written(r *connect.Record) bool {
-	return r.Origin.Offset < s.offsets.stored[r.Origin.TopicPartition]
+	return r.Origin.Offset < s.offsets.stored[r.Origin.TopicPartition].Offset
 }
 
 // plan adds a record to the batch.
@@ -193,16 +231,15 @@ func (s *sink) plan(ctx context.Context, r *connect.Record) error {
 	if err := s.read(r, &s.row); err != nil {
 		return err
 	}
-	var t *table
-	var err error
-	if s.row.op != opNone {
-		t, err = s.tableOf(ctx, r.Topic, &s.row)
+	superseded, err := s.superseded(r)
+	if err != nil {
+		return err
 	}
-	if t != nil && err == nil {
-		err = s.batch.add(r, &s.row, t)
-	} else if err == nil {
-		s.batch.skip(r)
+	if superseded || s.row.op == opNone {
+		s.batch.skip(r, s.row.position)
+		return nil
 	}
+	err = s.add(ctx, r)
 	if isRejection(err) && !s.current {
 		clear(s.tables)
 		s.current = true
@@ -211,47 +248,72 @@ func (s *sink) plan(ctx context.Context, r *connect.Record) error {
 	return err
 }
 
+// add adds the record in s.row to the batch.
+func (s *sink) add(ctx context.Context, r *connect.Record) (err error) {
+	c := change{record: r}
+	if s.row.op != opDelete {
+		if c.target, err = s.admit(ctx, r); err != nil {
+			return err
+		}
+	}
+	if c.table, err = s.tableOf(ctx, s.destination(r), &s.row); err != nil {
+		return err
+	}
+	if c.table == nil {
+		s.batch.skip(r, s.row.position)
+		return nil
+	}
+	if c.role, err = s.roleFor(ctx, c.table, s.copies(r)); err != nil {
+		return err
+	}
+	return s.batch.add(c, &s.row)
+}
+
 func (s *sink) reject(ctx context.Context, r *connect.Record, cause error) error {
 	err := s.task.Reject(ctx, r, cause)
 	s.rejected[r.Origin] = err == nil
 	return err
 }
 
-// write commits changes with their offsets. If the database rejects them, it writes each half in
-// turn, so that it also finds a record whose error comes only with the commit.
-func (s *sink) write(ctx context.Context, changes []change) error {
-	if len(changes) == 0 {
-		return nil
-	}
-	next := ends(len(changes), func(i int) connect.Origin { return changes[i].record.Origin })
-	err := s.commit(ctx, func() (map[connect.TopicPartition]int64, error) {
-		if err := s.offsets.advance(ctx, s.db, next); err != nil {
-			return nil, err
+// Flush forgets the tables, so that changes to their columns are noticed, and does the work that no
+// record of this task brings about.
+func (s *sink) Flush(ctx context.Context) (err error) {
+	for _, t := range s.tables {
+		if t.missedUpdate {
+			s.warnOnce("an update has found no row in table " + t.quoted + ", and its record is left out; set insert.mode=upsert to insert such rows")
 		}
-		return next, apply(ctx, s.db, changes)
-	})
-	switch {
-	case !isRejection(err), len(changes) == 1 && changes[0].op == opNone:
-		return err
-	case len(changes) == 1:
-		if err := s.reject(ctx, changes[0].record, err); err != nil {
-			return err
-		}
-		return s.write(ctx, []change{{record: changes[0].record}})
 	}
-	if err := s.write(ctx, changes[:len(changes)/2]); err != nil {
-		return err
+	clear(s.tables)
+	if s.newRoutes || len(s.orderedTopics()) > 0 || len(s.waitingPlaces()) > 0 {
+		err = s.converge(ctx, s.flush)
 	}
-	return s.write(ctx, changes[len(changes)/2:])
+	s.waitingRows.Set(float64(len(s.waitingPlaces())))
+	return err
 }
 
-// Flush has nothing to write. It forgets the tables, so that changes to their columns are noticed.
-func (s *sink) Flush(context.Context) error {
-	clear(s.tables)
-	return nil
+func (s *sink) flush(ctx context.Context) error {
+	if s.newRoutes {
+		if err := s.recheckFeeds(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.catchUp(ctx); err != nil {
+		return err
+	}
+	return s.retryWaiting(ctx)
+}
+
+func (s *sink) warnOnce(warning string) {
+	if !s.warned[warning] {
+		s.warned[warning] = true
+		s.logger.Warn(warning)
+	}
 }
 
 func (s *sink) Close() error {
 	s.disconnect()
+	if s.task.Metrics != nil {
+		s.task.Metrics.Unregister(s.waitingRows)
+	}
 	return nil
 }

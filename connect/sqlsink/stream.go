@@ -21,7 +21,7 @@ func (s *sink) stream(ctx context.Context, records []connect.Record) error {
 	}
 	defer s.batch.reset()
 	err := s.plan(ctx, &records[0])
-	if err == nil && s.batch.changes[0].copyable() {
+	if err == nil && s.batch.changes[0].copyable() && !s.row.event {
 		err = s.copyAll(ctx, bulk, records)
 	}
 	if isRejection(err) {
@@ -39,19 +39,28 @@ func (s *sink) copyAll(ctx context.Context, bulk copier, records []connect.Recor
 			cells = s.batch.changes[n].cells
 		}
 	}
-	return s.commit(ctx, func() (next map[connect.TopicPartition]int64, err error) {
+	if err := s.db.setReplica(ctx, first.role == roleReplica); err != nil {
+		return err
+	}
+	return s.commit(ctx, func() (states, error) {
 		if err := bulk.copy(ctx, first.table, first.columns, rows); err != nil {
 			return nil, fmt.Errorf("writing to table %s: %w", first.table.quoted, err)
 		}
-		next = ends(n, func(i int) connect.Origin { return records[i].Origin })
-		return next, s.offsets.advance(ctx, s.db, next)
+		if err := checkTypes(ctx, s.db, s.batch.changes[:1]); err != nil {
+			return nil, err
+		}
+		next, _ := s.after(s.batch.changes[:n])
+		return next, s.settle(ctx, next)
 	})
 }
 
 // planLike adds a record to the batch, and reports whether it is an insert like first. It does not
 // use the connection.
 func (s *sink) planLike(first *change, r *connect.Record) bool {
-	if r.Topic != first.record.Topic || s.written(r) || s.read(r, &s.row) != nil || s.row.op != opInsert || s.batch.add(r, &s.row, first.table) != nil {
+	if r.Topic != first.record.Topic || s.written(r) || s.read(r, &s.row) != nil || s.row.op != opInsert || s.row.event {
+		return false
+	}
+	if s.batch.add(change{record: r, table: first.table, target: first.target, role: first.role}, &s.row) != nil {
 		return false
 	}
 	// add leaves out a field that has no column.

@@ -15,6 +15,13 @@ type table struct {
 	byName      map[string]*column
 	uniqueKeys  map[string][]*column // by index
 	needsInsert bool                 // it has row security or rules, which COPY does not apply
+
+	deferrableKeys     [][]*column // those of uniqueKeys that ON CONFLICT cannot use
+	triggers, cascades []string    // what changes rows beyond a statement, each with its kind
+	restricted         bool        // row security applies to the user
+	inheritedFrom      bool
+	missedUpdate       bool  // an update has found no row
+	copyRole           *role // nil until a change to a copy has needed it
 }
 
 // A column has what is needed to encode a value without loss.
@@ -31,6 +38,12 @@ type column struct {
 	padded                  bool // values must have exactly the maximum length
 	replacesNull            bool // NULL would become the current time
 	generated               bool
+	identity                bool   // GENERATED ALWAYS AS IDENTITY
+	inexact                 bool   // a unique index takes some different values for equal
+	trimmed                 bool   // trailing spaces are padding
+	delimiter               byte   // between the elements of an array of this type; 0 for a comma
+	collation               string // on MySQL
+	lastField               string // of an interval without seconds: year, month, day, hour or minute
 }
 
 const anyScale = math.MaxInt
@@ -44,11 +57,19 @@ func (t *table) add(c *column) {
 	t.columns, t.byName[c.name] = append(t.columns, c), c
 }
 
-// setUniqueKeys takes rows of an index and one of its columns.
+// setUniqueKeys takes rows of an index, one of its columns, and whether it compares that inexactly.
 func (t *table) setUniqueKeys(rows [][]string) {
 	for _, row := range rows {
-		t.uniqueKeys[row[0]] = append(t.uniqueKeys[row[0]], t.byName[row[1]])
+		c := t.byName[row[1]] // nil for an expression
+		t.uniqueKeys[row[0]] = append(t.uniqueKeys[row[0]], c)
+		if c != nil && (row[2] == "t" || row[2] == "1") {
+			c.inexact = true
+		}
 	}
+}
+
+func sameColumns(index, key []*column) bool {
+	return len(index) == len(key) && !slices.ContainsFunc(index, func(c *column) bool { return !slices.Contains(key, c) })
 }
 
 // column returns the column that a field's name would select in SQL, quoted or else unquoted, or nil.
@@ -69,7 +90,7 @@ func (t *table) column(field string) *column {
 // would insert where it should update, and a delete could remove several rows.
 func (t *table) checkKey(key []*column) error {
 	for _, index := range t.uniqueKeys {
-		if len(index) == len(key) && !slices.ContainsFunc(index, func(c *column) bool { return !slices.Contains(key, c) }) {
+		if sameColumns(index, key) {
 			return nil
 		}
 	}

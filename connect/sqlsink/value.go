@@ -37,7 +37,6 @@ const (
 	kindHstore
 	kindEnum
 	kindYear
-	kindUnsupported
 )
 
 // A valueType is what decides the type of a new column.

@@ -48,7 +48,7 @@ var packages = map[string]rule{
 	"connect/datagen": public(1),
 	"connect/file":    public(1),
 	"connect/mirror":  layer(4),
-	"connect/sqlsink": public(1),
+	"connect/sqlsink": layer(2),
 
 	"connect/postgres":                     public(8, "connect/postgres/internal/capture", "connect/postgres/internal/event", "connect/postgres/internal/review", "connect/postgres/internal/transforms"),
 	"connect/postgres/internal/capture":    public(8, "connect/postgres/internal/event"),

@@ -15,16 +15,17 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// The superuser of every MariaDB server.
+// The superuser of every MariaDB and MySQL server.
 const (
 	MariaDBUser     = "admin"
 	MariaDBPassword = "test-secret"
 )
 
-// MariaDB is a MariaDB server on 127.0.0.1. Tests share one, with a database each.
+// MariaDB is a MariaDB or MySQL server on 127.0.0.1. Tests share one, with a database each.
 type MariaDB struct {
 	Port int
 
+	mysqlBin  string // the directory of MySQL's programs; empty for MariaDB
 	dir       string
 	options   []string
 	server    *exec.Cmd
@@ -34,8 +35,16 @@ type MariaDB struct {
 
 // StartMariaDB creates and starts a server that writes its log at each commit without fsync.
 // Options of mariadbd take precedence.
-func StartMariaDB(options ...string) (_ *MariaDB, err error) {
-	m := &MariaDB{options: options}
+func StartMariaDB(options ...string) (*MariaDB, error) {
+	return start(&MariaDB{options: options})
+}
+
+// StartMySQL is StartMariaDB for the MySQL whose programs are in a directory.
+func StartMySQL(bin string, options ...string) (*MariaDB, error) {
+	return start(&MariaDB{mysqlBin: bin, options: append([]string{"--mysqlx=OFF", "--skip-log-bin", "--performance-schema=OFF"}, options...)})
+}
+
+func start(m *MariaDB) (_ *MariaDB, err error) {
 	if m.Port, err = freePort(); err != nil {
 		return nil, err
 	}
@@ -47,32 +56,40 @@ func StartMariaDB(options ...string) (_ *MariaDB, err error) {
 	}
 	if err != nil {
 		m.Close()
-		return nil, fmt.Errorf("starting MariaDB: %w", err)
+		return nil, fmt.Errorf("starting MariaDB or MySQL: %w", err)
 	}
 	return m, nil
 }
 
 func (m *MariaDB) command(program string, args ...string) (*exec.Cmd, error) {
-	if _, err := os.Stat("/usr/sbin/" + program); err == nil {
+	logSize := "--innodb-log-file-size=16M"
+	if m.mysqlBin != "" {
+		program, logSize = filepath.Join(m.mysqlBin, "mysqld"), "--innodb-redo-log-capacity=16M"
+	} else if _, err := os.Stat("/usr/sbin/" + program); err == nil {
 		program = "/usr/sbin/" + program
 	}
 	cmd := exec.Command(program, append([]string{"--no-defaults", "--datadir=" + filepath.Join(m.dir, "data"),
-		"--skip-name-resolve", "--innodb-log-file-size=16M", "--innodb-flush-log-at-trx-commit=2"}, args...)...)
+		"--skip-name-resolve", logSize, "--innodb-flush-log-at-trx-commit=2"}, args...)...)
 	cmd.Dir = m.dir
 	return cmd, runAs(cmd, "nobody", m.dir)
 }
 
 func (m *MariaDB) initialize() error {
-	account := fmt.Sprintf("GRANT ALL ON *.* TO %s@'127.0.0.1' IDENTIFIED BY '%s' WITH GRANT OPTION;\n", MariaDBUser, MariaDBPassword)
+	account := fmt.Sprintf("CREATE USER IF NOT EXISTS %[1]s@'127.0.0.1' IDENTIFIED BY '%[2]s';\nGRANT ALL ON *.* TO %[1]s@'127.0.0.1' WITH GRANT OPTION;\n",
+		MariaDBUser, MariaDBPassword)
 	if err := os.WriteFile(filepath.Join(m.dir, "init.sql"), []byte(account), 0o644); err != nil {
 		return err
 	}
-	cmd, err := m.command("mariadb-install-db", "--skip-test-db")
+	option := "--skip-test-db"
+	if m.mysqlBin != "" {
+		option = "--initialize-insecure"
+	}
+	cmd, err := m.command("mariadb-install-db", option)
 	if err != nil {
 		return err
 	}
 	if output, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("mariadb-install-db (test/connect/servers/install.sh mariadb installs it): %w\n%s", err, output)
+		return fmt.Errorf("%s (test/connect/servers has scripts that install it): %w\n%s", cmd.Path, err, output)
 	}
 	return nil
 }

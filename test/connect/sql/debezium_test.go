@@ -5,6 +5,7 @@ package sql
 import (
 	"fmt"
 	"math/big"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,7 +54,7 @@ func event(op string, id int32, columns ...member) connect.Record {
 var replica = settings{"insert.mode": "upsert", "pk.mode": "record_key", "delete.enabled": "true", "auto.create": "true", "auto.evolve": "true"}
 
 func TestChangeEvents(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		const unchanged = "__debezium_unavailable_value"
 		d.run("CREATE TABLE t (id int PRIMARY KEY, body text NOT NULL)")
 		row := func(op string, id int32, body string, n any) connect.Record {
@@ -70,7 +71,41 @@ func TestChangeEvents(t *testing.T) {
 		s = d.open(with(replica, settings{"truncate.enabled": "true"}))
 		s.put(row("c", 5, "e", nil), event("t", 0), row("c", 6, "f", nil))
 		d.expect("SELECT id FROM t", "6")
+		s.put(row("r", 6, unchanged, nil))
+		d.expect("SELECT body FROM t", unchanged)
 	})
+}
+
+// TestColumnsAsText has values as capture writes them for column.as.text.list.
+func TestColumnsAsText(t *testing.T) {
+	t.Parallel()
+	d := newTarget(t, "postgres")
+	s := d.open(replica)
+	for i, c := range []struct{ column, text, rejected string }{
+		{"int[]", "[0:1][1:2]={{1,2},{3,NULL}}", ""},
+		{"box[]", "{(1,1),(0,0);(2,2),(0,0)}", ""},
+		{"numeric(3,1)[]", "{1.5,NaN}", ""},
+		{"numeric(3,1)[]", "{1.55}", "rounded"},
+		{"bytea", `\x00ff`, ""},
+		{"bytea", "AP8=", "binary.handling.mode"},
+		{"varbit", "001", ""},
+		{"timestamp", "0044-03-15 12:00:00.5 BC", ""},
+		{"timestamptz", "294276-01-01 00:00:00+00", ""},
+		{"date", "0001-02-29 BC", ""},
+		{"timetz", "24:00:00-05:30:15", ""},
+		{"interval", "1 year 2 mons -3 days +04:05:06.7", ""},
+		{"numeric", "NaN", ""},
+	} {
+		record := event("c", 1, member{"v", textSchema, c.text})
+		record.Topic = fmt.Sprint("t", i)
+		d.run(fmt.Sprintf("CREATE TABLE %s (id int PRIMARY KEY, v %s)", record.Topic, c.column))
+		if s.put(record); c.rejected != "" {
+			s.expectRejected(c.rejected)
+			continue
+		}
+		s.expectRejected()
+		d.expect("SELECT v FROM "+record.Topic, c.text)
+	}
 }
 
 func TestLogicalTypes(t *testing.T) {
@@ -102,7 +137,7 @@ func TestLogicalTypes(t *testing.T) {
 		{arrayOf(debezium(connect.TypeInt32, "time.Date")), []any{int32(1), nil}, "{1970-01-02,NULL}", `["1970-01-02",null]`},
 		{arrayOf(bytesSchema), []any{[]byte{1}}, `{"\\x01"}`, `["AQ=="]`},
 	}
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		var columns []member
 		for i, c := range cases {
 			columns = append(columns, member{fmt.Sprint("c", i), c.schema, c.value})
@@ -111,6 +146,9 @@ func TestLogicalTypes(t *testing.T) {
 		s.put(event("c", 1, columns...))
 		s.expectRejected()
 		for i, c := range cases {
+			if d.mySQL && c.schema.Type == connect.TypeArray { // it formats JSON anew
+				c.mariaDB = strings.ReplaceAll(c.mariaDB, ",", ", ")
+			}
 			d.expect(fmt.Sprintf("SELECT c%d FROM t", i), d.pick(c.postgres, c.mariaDB))
 		}
 	})

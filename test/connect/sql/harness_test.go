@@ -10,11 +10,13 @@ import (
 	"log"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/sqlsink"
@@ -24,6 +26,7 @@ import (
 var (
 	postgres *servers.Postgres
 	mariaDB  *servers.MariaDB
+	mySQL    *servers.MariaDB // nil without MYSQL_BIN
 )
 
 func TestMain(m *testing.M) {
@@ -33,10 +36,18 @@ func TestMain(m *testing.M) {
 	}
 	defer postgres.Close()
 	// The sink must not depend on the server's mode or zone.
-	if mariaDB, err = servers.StartMariaDB("--sql-mode=", "--default-time-zone=+05:00", "--max-allowed-packet=4M"); err != nil {
+	options := []string{"--sql-mode=", "--default-time-zone=+05:00", "--max-allowed-packet=4M"}
+	if mariaDB, err = servers.StartMariaDB(options...); err != nil {
 		log.Panic(err)
 	}
 	defer mariaDB.Close()
+	if bin := os.Getenv("MYSQL_BIN"); bin != "" {
+		if mySQL, err = servers.StartMySQL(bin, options...); err != nil {
+			log.Panic(err)
+		}
+		defer mySQL.Close()
+		serverNames = append(serverNames, "mysql")
+	}
 	m.Run()
 }
 
@@ -44,24 +55,32 @@ type settings = map[string]string
 
 // A target is an empty database on one of the servers.
 type target struct {
-	t        testing.TB
-	postgres bool
-	name     string
-	port     int
-	mariaDB  *sql.DB
+	t                testing.TB
+	postgres         bool
+	name             string
+	port             int
+	mariaDB          *sql.DB // also of MySQL
+	mySQL, cleartext bool
+
+	clientOptions []kgo.Opt
+	logged        strings.Builder // the warnings of its connectors
 }
 
 func newTarget(t testing.TB, server string) *target {
 	if server == "postgres" {
 		return &target{t: t, postgres: true, name: postgres.NewDatabase(t), port: postgres.Port}
 	}
-	name := mariaDB.NewDatabase(t)
-	return &target{t: t, name: name, port: mariaDB.Port, mariaDB: mariaDB.Connect(t, name)}
+	m := mariaDB
+	if server == "mysql" {
+		m = mySQL
+	}
+	name := m.NewDatabase(t)
+	return &target{t: t, name: name, port: m.Port, mariaDB: m.Connect(t, name), mySQL: m == mySQL}
 }
 
 var serverNames = []string{"postgres", "mariadb"}
 
-func onBoth(t *testing.T, test func(*testing.T, *target)) {
+func onAll(t *testing.T, test func(*testing.T, *target)) {
 	t.Parallel()
 	for _, server := range serverNames {
 		t.Run(server, func(t *testing.T) {
@@ -84,6 +103,9 @@ func (d *target) config(more settings) settings {
 		"connection.user":     d.pick(servers.PostgresUser, servers.MariaDBUser),
 		"connection.password": d.pick(servers.PostgresPassword, servers.MariaDBPassword),
 		"topics":              "t",
+	}
+	if d.cleartext {
+		config["connection.sslmode"] = "disable"
 	}
 	maps.Copy(config, more)
 	return config
@@ -154,7 +176,17 @@ func (d *target) connector(more settings) *connect.Connector {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	return &connect.Connector{Name: "test", Config: config, Logger: slog.New(slog.DiscardHandler)}
+	logger := slog.New(slog.NewTextHandler(&d.logged, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	return &connect.Connector{Name: "test", Config: config, Logger: logger, OpenFile: os.OpenFile, ClientOptions: d.clientOptions}
+}
+
+// expectLogged takes parts, separated by "...", of the warnings since the last call.
+func (d *target) expectLogged(parts string) {
+	d.t.Helper()
+	if !hasParts(d.logged.String(), parts) {
+		d.t.Errorf("got warnings %q, want %q", d.logged.String(), parts)
+	}
+	d.logged.Reset()
 }
 
 var partition = connect.TopicPartition{Topic: "t"}
@@ -162,16 +194,32 @@ var partition = connect.TopicPartition{Topic: "t"}
 // A task is a sink that has one partition, and tolerates every rejection.
 type task struct {
 	connect.Resumer
-	t        testing.TB
-	next     int64
-	rejected []string // OFFSET: CAUSE
+	t         testing.TB
+	partition connect.TopicPartition
+	next      int64
+	rejected  []string // OFFSET: CAUSE
 }
 
 func (d *target) open(more settings) *task {
 	d.t.Helper()
-	s := &task{t: d.t}
+	return d.openPartition(more, partition, connect.TopicInfo{Partitions: 1})
+}
+
+func (d *target) openPartition(more settings, partition connect.TopicPartition, topic connect.TopicInfo) *task {
+	d.t.Helper()
+	s, err := d.tryOpen(more, partition, topic)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return s
+}
+
+func (d *target) tryOpen(more settings, partition connect.TopicPartition, topic connect.TopicInfo) (*task, error) {
+	d.t.Helper()
+	s := &task{t: d.t, partition: partition}
 	sink, err := sqlsink.Sink.NewSink(d.t.Context(), &connect.SinkTask{
 		Task: connect.Task{Connector: *d.connector(more), Count: 1}, Partitions: []connect.TopicPartition{partition},
+		Topics: map[string]connect.TopicInfo{partition.Topic: topic},
 		Reject: func(_ context.Context, r *connect.Record, cause error) error {
 			s.rejected = append(s.rejected, fmt.Sprintf("%d: %v", r.Origin.Offset, cause))
 			return nil
@@ -182,18 +230,35 @@ func (d *target) open(more settings) *task {
 	}
 	d.t.Cleanup(func() { sink.Close() })
 	s.Resumer = sink.(connect.Resumer)
-	offsets, err := s.Resume(d.t.Context())
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	var offsets map[connect.TopicPartition]int64
+	err = patiently(func() (err error) {
+		offsets, err = s.Resume(d.t.Context())
+		return err
+	})
 	s.next = offsets[partition]
-	return s
+	return s, err
+}
+
+// patiently repeats a call as a worker would, for a test whose timeout may be too short for the machine.
+func patiently(call func() error) error {
+	for {
+		if err := call(); err == nil || !strings.Contains(err.Error(), "has not finished within") {
+			return err
+		}
+	}
+}
+
+func (s *task) flush() {
+	s.t.Helper()
+	if err := s.Flush(s.t.Context()); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 // try gives records the next offsets and puts them.
 func (s *task) try(records ...connect.Record) error {
 	for i := range records {
-		if records[i].Origin = (connect.Origin{TopicPartition: partition, Offset: s.next + int64(i)}); records[i].Topic == "" {
+		if records[i].Origin = (connect.Origin{TopicPartition: s.partition, Offset: s.next + int64(i)}); records[i].Topic == "" {
 			records[i].Topic = "t"
 		}
 	}

@@ -44,7 +44,7 @@ func (d *target) items(ctx context.Context) (items []int, err error) {
 }
 
 func TestZombie(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		d.run("CREATE TABLE t (n int)")
 		zombie := d.open(nil)
 		zombie.put(item(0))
@@ -61,7 +61,7 @@ func TestZombie(t *testing.T) {
 }
 
 func TestLostCommitResponse(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		d.run("CREATE TABLE t (n int CHECK (n >= 0))")
 		p := d.proxied()
 		s := d.open(nil)
@@ -78,7 +78,7 @@ func TestLostCommitResponse(t *testing.T) {
 }
 
 func TestRewind(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		d.run("CREATE TABLE t (n int)")
 		s := d.open(nil)
 		s.put(item(0), item(1))
@@ -105,7 +105,7 @@ func TestServerCrash(t *testing.T) {
 	for i, server := range []interface {
 		Crash()
 		Start() error
-	}{postgres, mariaDB} {
+	}{postgres, mariaDB, mySQL}[:len(serverNames)] {
 		d := newTarget(t, serverNames[i])
 		s := d.open(settings{"auto.create": "true"})
 		s.put(item(0))

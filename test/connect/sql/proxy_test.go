@@ -13,6 +13,8 @@ import (
 type proxy struct {
 	// down ends each connection when it is next used.
 	down atomic.Bool
+	// hung drops the requests.
+	hung atomic.Bool
 	// loseCommit lets the next COMMIT through, and ends the connection in place of its response.
 	loseCommit atomic.Bool
 }
@@ -25,6 +27,7 @@ func (d *target) proxied() *proxy {
 	}
 	d.t.Cleanup(func() { listener.Close() })
 	p, server := new(proxy), fmt.Sprint("127.0.0.1:", d.port)
+	d.cleartext = true // the proxy looks for COMMIT
 	d.port = listener.Addr().(*net.TCPAddr).Port
 	go func() {
 		for {
@@ -45,13 +48,25 @@ func (p *proxy) serve(client net.Conn, address string) {
 		return
 	}
 	var cut atomic.Bool
-	go relay(server, client, func(request []byte) bool {
+	go relay(hanging{server, &p.hung}, client, func(request []byte) bool {
 		if bytes.Contains(request, []byte("COMMIT")) && p.loseCommit.Swap(false) {
 			cut.Store(true)
 		}
 		return !p.down.Load()
 	})
 	relay(client, server, func([]byte) bool { return !cut.Load() })
+}
+
+type hanging struct {
+	net.Conn
+	hung *atomic.Bool
+}
+
+func (h hanging) Write(b []byte) (int, error) {
+	if h.hung.Load() {
+		return len(b), nil
+	}
+	return h.Conn.Write(b)
 }
 
 func relay(to, from net.Conn, pass func([]byte) bool) {

@@ -1,8 +1,18 @@
 #!/usr/bin/env bash
 # run.sh [go test flags] installs PostgreSQL and MariaDB and tests the SQL sink against both.
+# PG_VERSION=18 takes that version from conda-forge, and MYSQL_VERSION=9 adds MySQL from there; both need
+# micromamba. PG_BIN and MYSQL_BIN name installed programs.
 # With "-run '^$' -bench Inserts" it compares the sink's inserts with COPY instead.
 set -euo pipefail
 cd "$(dirname "$0")"
 ../servers/install.sh postgres
 ../servers/install.sh mariadb
+if [ -n "${PG_VERSION:-}" ]; then
+  PG_BIN=$(../servers/postgres-bin.sh "$PG_VERSION")
+  export PG_BIN
+fi
+if [ -n "${MYSQL_VERSION:-}" ]; then
+  MYSQL_BIN=$(../servers/mysql-bin.sh "$MYSQL_VERSION")
+  export MYSQL_BIN
+fi
 CGO_ENABLED=0 exec go test -trimpath -tags invariants,manual -timeout 20m -count=1 -parallel 4 . "$@"

@@ -14,9 +14,13 @@ func (d *target) validate(more settings) error {
 }
 
 func TestValidate(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		expectError(t, d.validate(settings{"connection.password": "wrong"}), "connection.password: ...the login failed")
-		expectError(t, d.validate(settings{"connection.sslmode": "require"}), "connection.url: ...TLS")
+		if d.mySQL { // it makes a certificate of its own
+			expectError(t, d.validate(settings{"connection.sslmode": "verify_ca"}), "connection.url: ...certificate")
+		} else {
+			expectError(t, d.validate(settings{"connection.sslmode": "require"}), "connection.url: ...TLS")
+		}
 		expectError(t, d.validate(nil), "table.name.format: ...CREATE TABLE...auto.create")
 		if err := d.validate(settings{"auto.create": "true"}); err != nil {
 			t.Error(err)
@@ -37,10 +41,11 @@ func TestValidate(t *testing.T) {
 
 // TestGrants runs the statements that validation asks for, and then needs no other privilege.
 func TestGrants(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		user := "user_" + d.name
 		d.run("CREATE TABLE t (id int PRIMARY KEY, n int)")
-		d.run(d.pick("CREATE USER "+user+" PASSWORD 'secret'", "GRANT REFERENCES ON t TO "+user+"@'127.0.0.1' IDENTIFIED BY 'secret'"))
+		d.run("CREATE USER " + user + d.pick(" PASSWORD 'secret'", "@'127.0.0.1' IDENTIFIED BY 'secret'"))
+		d.run(d.pick("REVOKE CREATE ON SCHEMA public FROM PUBLIC", "GRANT REFERENCES ON t TO "+user+"@'127.0.0.1'"))
 		config := with(keyed, settings{"connection.user": user, "connection.password": "secret"})
 		err := d.validate(config)
 		expectError(t, err, "offsets.table.name: ...run: GRANT ...CREATE...table.name.format: ...GRANT DELETE...GRANT INSERT...GRANT SELECT...GRANT UPDATE")

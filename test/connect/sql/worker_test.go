@@ -88,7 +88,7 @@ func createDocumented(t *testing.T, url string, d *target) {
 }
 
 func TestDocumentedConfig(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		broker := embedded.Start(t, embedded.Topic("orders", 1), embedded.Topic("orders-rejected", 1))
 		client, err := kgo.NewClient(kgo.SeedBrokers(broker.Addrs()...), kgo.DefaultProduceTopic("orders"), kgo.ConsumeTopics("orders-rejected"))
 		if err != nil {

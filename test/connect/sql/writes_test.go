@@ -14,7 +14,7 @@ import (
 )
 
 func TestOrderWithinKey(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		s, random, model := d.open(with(keyed, settings{"auto.create": "true"})), rand.New(rand.NewPCG(1, 2)), map[int64]string{}
 		var records []connect.Record
 		for n := range 3000 {
@@ -35,18 +35,21 @@ func TestOrderWithinKey(t *testing.T) {
 }
 
 func TestCreateAndEvolve(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		s := d.open(with(keyed, settings{"auto.create": "true", "auto.evolve": "true"}))
 		s.put(plain(`"a"`, `{"n": 1, "later": null}`), plain(`"A"`, `{"n": 2, "ok": true, "tags": ["x", 1]}`),
 			plain(`"a "`, `{"later": 0.5}`), plain(`"a"`, `{"later": 1.5}`), plain("", `{"n": 3}`), plain(`"b"`, `7`))
 		s.expectRejected("4: ...no key", "5: ...a number")
-		d.expect("SELECT id, n, later, ok, tags FROM t ORDER BY id",
-			d.pick(`A|2|NULL|t|["x", 1]`, `A|2|NULL|1|["x",1]`), "a|1|1.5|NULL|NULL", "a |NULL|0.5|NULL|NULL")
+		first := d.pick(`A|2|NULL|t|["x", 1]`, `A|2|NULL|1|["x",1]`)
+		if d.mySQL {
+			first = `A|2|NULL|1|["x", 1]`
+		}
+		d.expect("SELECT id, n, later, ok, tags FROM t ORDER BY id", first, "a|1|1.5|NULL|NULL", "a |NULL|0.5|NULL|NULL")
 	})
 }
 
 func TestExistingTable(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		expectError(t, d.open(nil).try(item(0)), "does not exist...auto.create")
 		d.run("CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 7, twice int GENERATED ALWAYS AS (n * 2) STORED)")
 		s := d.open(nil)
@@ -58,6 +61,8 @@ func TestExistingTable(t *testing.T) {
 		s = d.open(settings{"insert.mode": "update", "pk.mode": "record_value", "pk.fields": "id", "fields.whitelist": "n"})
 		s.put(plain("", `{"id": 2, "n": 8, "other": 1}`), plain("", `{"id": 9, "n": 8}`))
 		d.expect("SELECT * FROM t ORDER BY id", "1|7|14|NULL", "2|8|16|5")
+		s.flush()
+		d.expectLogged("no row")
 
 		s = d.open(with(keyed, settings{"pk.fields": "n"}))
 		s.put(plain("7", ""))
@@ -69,7 +74,7 @@ func TestExistingTable(t *testing.T) {
 }
 
 func TestUpsertLeavesOtherRows(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		d.run("CREATE TABLE t (id " + d.pick("int GENERATED ALWAYS AS IDENTITY", "int AUTO_INCREMENT") + " PRIMARY KEY, mail varchar(9) UNIQUE, n int)")
 		s := d.open(keyed)
 		s.put(plain("0", `{"mail": "a", "n": 1}`), plain("2", `{"mail": "a", "n": 2}`), plain("0", `{"mail": "a", "n": 3}`))
@@ -79,7 +84,7 @@ func TestUpsertLeavesOtherRows(t *testing.T) {
 }
 
 func TestTextStaysText(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		const text = "a\"`'); DROP TABLE x; -- ?$1\\N\t\r\n\\.\né"
 		quote := func(name string) string {
 			mark := d.pick(`"`, "`")
@@ -129,7 +134,6 @@ var (
 		{"bytea", `"AP8="`, `\x00ff`, []string{`"!"`}},
 		{"varchar(4)[]", `["a\"\\", null, "NULL"]`, `{"a\"\\",NULL,"NULL"}`, []string{`["abcd "]`, `"a"`}},
 		{"price[]", `[[1.5], [2]]`, "{{1.5},{2.0}}", []string{`[1.55]`}},
-		{"numeric(5,-2)", `1200`, "1200", []string{`1250`}},
 		{"interval(0)", `"PT1S"`, "00:00:01", []string{`"PT1.5S"`}},
 		{"bit(2)", `"01"`, "01", []string{`"1"`, `"011"`, `"22"`}},
 		{"boolean", `1`, "t", []string{`2`, `"maybe"`}},
@@ -148,11 +152,14 @@ var (
 )
 
 func TestValuesThatDoNotFit(t *testing.T) {
-	onBoth(t, func(t *testing.T, d *target) {
+	onAll(t, func(t *testing.T, d *target) {
 		cases := slices.Concat(commonValues, mariaDBValues)
 		if d.postgres {
 			d.run("CREATE DOMAIN price AS numeric(3,1)")
 			cases = slices.Concat(commonValues, postgresValues)
+			if d.run("SELECT current_setting('server_version_num')::int >= 150000")[0] == "t" {
+				cases = append(cases, valueCase{"numeric(5,-2)", `1200`, "1200", []string{`1250`}})
+			}
 		}
 		for i, c := range cases {
 			table := fmt.Sprint("t", i)
@@ -167,6 +174,18 @@ func TestValuesThatDoNotFit(t *testing.T) {
 			d.expect("SELECT id, amount FROM "+table, slices.Repeat([]string{"1|" + c.want}, 10+len(c.bad))...)
 			s.Close()
 		}
+	})
+}
+
+func TestPrecisionIsReduced(t *testing.T) {
+	onAll(t, func(t *testing.T, d *target) {
+		d.run("CREATE TABLE t (n decimal(5,2))")
+		s := d.open(nil)
+		s.put(plain("", `{"n": 1.5}`))
+		d.run(d.pick("ALTER TABLE t ALTER n TYPE decimal(5,1)", "ALTER TABLE t MODIFY n decimal(5,1)"))
+		s.put(plain("", `{"n": 1.25}`), plain("", `{"n": 2.5}`))
+		s.expectRejected("1: ...rounded")
+		d.expect("SELECT n FROM t ORDER BY n", "1.5", "2.5")
 	})
 }
 

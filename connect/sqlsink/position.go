@@ -1,0 +1,120 @@
+package sqlsink
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+)
+
+// A position is where an event is in its source's log, and when it was made. A truncation locks its
+// table, so the LSNs of a table's changes tell which side of it they are on.
+type position struct {
+	LSN    int64 `json:"lsn"`   // 0 if the event has none
+	Millis int64 `json:"ts_ms"` // 0 if the event has none
+	// Incremental marks the events of a snapshot that is read while changes stream. They hold no lock,
+	// so a transaction can have lower LSNs and still follow them.
+	Incremental bool `json:"incremental,omitempty"`
+	// MadeNanos is when capture made the event, by its worker's clock; 0 if the event does not say.
+	MadeNanos int64 `json:"made_ns,omitempty"`
+}
+
+// clockTolerance allows for the times of a snapshot's events, which come from the worker's clock.
+const clockTolerance = 10 * time.Second
+
+// before reports whether an event precedes the truncation at t.
+func (p position) before(t position) (bool, error) {
+	gap := p.Millis - t.Millis
+	timed := p.Millis != 0 && t.Millis != 0 && max(gap, -gap) > clockTolerance.Milliseconds()
+	switch {
+	case t.Incremental && p.LSN > t.LSN && gap >= 0:
+		return false, nil
+	case (p.Incremental || t.Incremental) && p.MadeNanos != 0 && t.MadeNanos != 0:
+		return p.MadeNanos < t.MadeNanos, nil
+	case t.Incremental:
+		return false, errors.New("it has no ts_ns")
+	case p.LSN == 0 && timed:
+		return gap < 0, nil
+	case p.LSN == 0:
+		return false, errors.New("it has no source.lsn")
+	case timed && p.LSN != t.LSN && (p.LSN < t.LSN) != (gap < 0):
+		return false, fmt.Errorf("their LSNs (%d, %d) contradict their times (%d, %d), as after a restore of the source", p.LSN, t.LSN, p.Millis, t.Millis)
+	}
+	return p.LSN < t.LSN, nil
+}
+
+// A truncation is a truncate event in a topic with several partitions. The zero value is none.
+type truncation struct {
+	position
+	Source sourceTable `json:"source"`
+}
+
+// A mark has the position of a partition's last event before the offset Next.
+type mark struct {
+	Next int64 `json:"next"`
+	position
+}
+
+// marksMax bounds the marks of a partition.
+const marksMax = 32
+
+// mark notes a change that ends at next, in a state from reopen. A transaction adds one mark.
+func (s *state) mark(c *change, next int64) {
+	n := len(s.Marks)
+	continues := n > 0 && s.Marks[n-1].Next == s.Offset
+	switch {
+	case c.position != position{} && continues && s.marking:
+		s.Marks[n-1] = mark{Next: next, position: c.position}
+	case c.position != position{}:
+		s.Marks = append(thinned(s.Marks), mark{Next: next, position: c.position})
+		s.marking = true
+	case continues:
+		s.Marks[n-1].Next = next
+	}
+}
+
+// reopen returns a copy of a stored state for a transaction to change.
+func (s state) reopen() *state {
+	s.Marks = slices.Clone(s.Marks)
+	s.marking = false
+	return &s
+}
+
+// thinned makes room for a mark. It keeps marks dense near the end, so that a replay from a mark
+// is not much longer than it has to be.
+func thinned(marks []mark) []mark {
+	if len(marks) < marksMax {
+		return marks
+	}
+	end := marks[len(marks)-1].Next
+	least, leastLoss := 1, math.Inf(1)
+	for i := 1; i < len(marks)-1; i++ {
+		if loss := float64(end-marks[i-1].Next) / float64(end-marks[i+1].Next+1); loss < leastLoss {
+			least, leastLoss = i, loss
+		}
+	}
+	return slices.Delete(marks, least, least+1)
+}
+
+// follow returns the state after a truncation has emptied the table. If the partition had written
+// later events, its offset goes back to before them.
+func (s state) follow(t truncation) (*state, error) {
+	from := s.First
+	for _, m := range slices.Backward(s.Marks) {
+		before, err := m.before(t.position)
+		if err != nil {
+			return nil, err
+		}
+		if before {
+			from = m.Next
+			break
+		}
+	}
+	if from < s.Offset {
+		s.rewind(from)
+	}
+	s.Truncation = t
+	s.Waiting = nil // each is truncated, or will be replayed
+	return &s, nil
+}
