@@ -48,6 +48,13 @@ func (l *ledger) newSink(_ context.Context, task *connect.SinkTask) (connect.Sin
 	return s, nil
 }
 
+func (l *ledger) alterOffsets(context.Context, *connect.Connector, map[connect.TopicPartition]int64) error {
+	if l.flaw != "keeps its offsets in a reset" {
+		clear(l.offsets)
+	}
+	return nil
+}
+
 func (s *ledgerSink) Put(ctx context.Context, records []connect.Record) error {
 	if s.flaw == "ignores the context" && ctx.Err() != nil {
 		time.Sleep(time.Minute)
@@ -138,13 +145,14 @@ func TestSinkFlaws(t *testing.T) {
 		"ignores Reject's error":             "although Reject had failed",
 		"rejects late":                       "outside the Put",
 		"rejects all":                        "which is valid",
+		"keeps its offsets in a reset":       "Resume still returns",
 		"holds all":                          "no offset be committed",
 		"ignores the context":                "of the end of its context",
 	} {
 		t.Run(flaw, func(t *testing.T) {
 			checkVerdict(t, sinkScenarios, want, func(newRun func(connect.Plugin) *run) error {
 				l := &ledger{flaw: flaw, offsets: map[connect.TopicPartition]int64{}}
-				return runSink(newRun(connect.Plugin{NewSink: l.newSink}), l.system())
+				return runSink(newRun(connect.Plugin{NewSink: l.newSink, AlterOffsets: l.alterOffsets}), l.system())
 			})
 		})
 	}

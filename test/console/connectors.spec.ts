@@ -65,3 +65,37 @@ test("a failed connector shows its error, and runs after a restart @change", asy
   }
   await api.call("DELETE", `/connect/connectors/${name}`);
 });
+
+test("a source's snapshots are shown and started, and a config's warnings come before it is saved", async ({
+  ui,
+  api,
+  page,
+}) => {
+  const [topic, name] = [await api.topic(), unique("source")];
+  const config = { "connector.class": "DatagenSource", topic, raet: "1" };
+  await api.call("POST", "/connect/connectors", { name, config });
+  // Only a database takes snapshots, so the status gets one here.
+  await page.route(`**/connectors/${name}/status`, async (route) => {
+    const status = (await (await route.fetch()).json()) as { tasks: { progress: object }[] };
+    const snapshots = [{ table: "public.orders", state: "running", reason: "requested", rows: 7, estimated_rows: 9 }];
+    for (const task of status.tasks) task.progress = { ...task.progress, snapshots };
+    await route.fulfill({ json: status });
+  });
+  await page.route(`**/connectors/${name}/snapshots`, (route) => route.fulfill({ status: 202, json: {} }));
+  await ui.visit(`/connectors/${name}`);
+  await expect(ui.cells("Snapshots")).toContainText(["public.orders", "Running", "7", "9", "requested"]);
+  await ui.audit();
+  await ui.button("Start snapshot").click();
+  await page.getByRole("dialog").getByLabel("Table").fill("public.items");
+  const sent = page.waitForRequest(`**/connectors/${name}/snapshots`);
+  await page.getByRole("dialog").getByRole("button", { name: "Start", exact: true }).click();
+  expect((await sent).postDataJSON()).toEqual({ table: "public.items" });
+  await expect(page.getByRole("dialog")).toHaveCount(0);
+  await page.unrouteAll({ behavior: "wait" });
+
+  await ui.tab("Config");
+  await ui.button("Save and restart").click();
+  await expect(ui.main).toContainText("check their spelling: raet");
+  await ui.submit("Save and restart anyway", { lands: `/connectors/${name}` });
+  await api.call("DELETE", `/connect/connectors/${name}`);
+});

@@ -64,6 +64,9 @@ func (f partitionFacts) decide() start {
 	case written != unknown && written < f.start:
 		gap := fmt.Sprintf("offsets %d to %d were deleted before the sink had written them", written, f.start-1)
 		return start{at: f.start, gap: gap, missed: f.start - written, notice: s.notice}
+	case f.resumed != unknown && f.resumed < f.start-1: // one offset is a transaction marker
+		s.notice = fmt.Sprintf("offsets %d to %d are deleted, and the position in the other system is before them; "+
+			"the sink has passed them earlier, but if that system was restored from a backup, it lacks them", f.resumed, f.start-1)
 	}
 	s.at = max(s.at, f.start)
 	return s

@@ -20,6 +20,7 @@ func TestWhereASinkStarts(t *testing.T) {
 		"deleted before any commit":   {func(f *facts) { f.marked = 4 }, start{at: 10, gap: "offsets 4 to 9", missed: 6}},
 		"deleted after the plugin's":  {func(f *facts) { f.resumed = 4 }, start{at: 10, gap: "offsets 4 to 9", missed: 6}},
 		"only markers were deleted":   {func(f *facts) { f.resumed, f.committed = 9, 10 }, start{at: 10}},
+		"restored target":             {func(f *facts) { f.resumed, f.committed = 4, 30 }, start{at: 10, notice: "offsets 4 to 9"}},
 		"rewound below the log start": {func(f *facts) { f.committed, f.marked = 0, 30 }, start{at: 10}},
 		"expired":                     {func(f *facts) { f.marked = 30 }, start{at: 10, notice: "offsets 10 to 29 again"}},
 		"expired, latest":             {func(f *facts) { f.marked, f.latest = 30, true }, start{at: 30, notice: "goes on at offset 30"}},
