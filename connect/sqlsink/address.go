@@ -73,12 +73,13 @@ func parseAddress(raw connect.Config) (*address, error) {
 	if a.security = flags.security(); a.user == "" {
 		errs = append(errs, settingError("connection.user", "it is required, unless the URL names the user"))
 	}
+	a.database = cmp.Or(a.database, a.user) // as PostgreSQL's clients do
 	return a, errors.Join(errs...)
 }
 
 func parseURL(text string) (*address, url.Values, error) {
 	u, err := url.Parse(strings.TrimPrefix(text, "jdbc:"))
-	if err != nil || u.Hostname() == "" || strings.Contains(u.Host, ",") || len(u.Path) < 2 || strings.Contains(text, "#") {
+	if err != nil || u.Hostname() == "" || strings.Contains(u.Host, ",") || u.Path == "" || u.Path == "/" && u.Scheme != "postgresql" || strings.Contains(text, "#") {
 		return nil, nil, errors.New("it must have the form jdbc:postgresql://HOST:PORT/DATABASE, or the same with mysql or mariadb, with one host and with special characters percent-encoded")
 	}
 	a := &address{host: u.Hostname(), database: u.Path[1:], user: u.User.Username(), application: "moldau",

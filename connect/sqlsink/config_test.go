@@ -22,6 +22,7 @@ func TestRefusedSettings(t *testing.T) {
 	const pg, my = "jdbc:postgresql://db.invalid/shop?password=hunter2&", "jdbc:mysql://db.invalid/shop?password=hunter2&"
 	for _, c := range []struct{ name, value, want string }{
 		{urlSetting, "jdbc:oracle://db.invalid/shop", `"oracle" is not supported`},
+		{urlSetting, "jdbc:mysql://db.invalid/", "must have the form"},
 		{urlSetting, "jdbc:postgresql:shop", "must have the form"},
 		{urlSetting, "jdbc:postgresql://a.invalid,b.invalid/shop", "one host"},
 		{urlSetting, "jdbc:postgresql://app:hunter2@%2Fsockets/shop", "must have the form"},
