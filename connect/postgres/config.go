@@ -22,11 +22,14 @@ func load(c *connect.Connector) (*capture.Config, error) {
 	tables, tablesErr := filter(cfg, "table")
 	events, eventsErr := eventOptions(c)
 	ways, tlsErr := loadTLS(c)
-	if err := errors.Join(formerErr, refuseUnsupported(cfg), schemasErr, tablesErr, eventsErr, tlsErr); err != nil {
+	heartbeat, heartbeatErr := loadHeartbeat(cfg)
+	signals, signalsErr := loadSignals(c)
+	if err := errors.Join(formerErr, refuseUnsupported(cfg), schemasErr, tablesErr, eventsErr, tlsErr, heartbeatErr, signalsErr); err != nil {
 		return nil, err
 	}
 	identities, _ := parseIdentities(cfg["replica.identity.autoset.values"]) // the setting's Check has parsed it
-	initial := cfg["snapshot.mode"] == "initial"
+	mode := cfg["snapshot.mode"]
+	initial := mode != "no_data" && mode != "never"
 	loaded := &capture.Config{
 		Server: catalog.Server{Host: cfg["database.hostname"], Port: uint16(cfg.Int("database.port")), Database: cfg["database.dbname"],
 			User: cfg["database.user"], Password: cfg["database.password"], TLS: ways, Connector: c.Name},
@@ -34,12 +37,19 @@ func load(c *connect.Connector) (*capture.Config, error) {
 			Slot: cmp.Or(cfg["slot.name"], "debezium"), Publication: cmp.Or(cfg["publication.name"], "dbz_publication"),
 			Autocreate: cfg["publication.autocreate.mode"], Snapshot: initial,
 			ViaRoot: cfg.Bool("publish.via.partition.root"), Identities: identities,
-			Includes: func(schema, table string) bool { return schemas(schema) && tables(schema+"."+table) },
+			WhenNeeded: mode == "when_needed" || mode == "always", Failover: cfg.Bool("slot.failover"),
+			Includes: func(schema, table string) bool {
+				name := schema + "." + table
+				return schemas(schema) && tables(name) || name == signals.Table
+			},
 		},
 		Events:         events,
 		BatchSize:      cfg.Int("max.batch.size"),
 		ChunkSize:      cfg.Int("incremental.snapshot.chunk.size"),
 		Automatic:      initial && cfg.Bool("incremental.snapshot.automatic"),
+		Always:         mode == "always",
+		Heartbeat:      heartbeat,
+		Signals:        signals,
 		StatusInterval: cfg.Millis("status.update.interval.ms"),
 	}
 	loaded.Report = func(ctx context.Context, db catalog.DB) {

@@ -36,6 +36,7 @@ var settings = connect.Settings{
 		Doc: "The server's output plugin is always `pgoutput`, which gives the same events as the others."},
 	{Name: "slot.name", Default: "debezium", Check: matching(`[a-z0-9_]{1,63}`, "up to 63 lower-case letters, digits and underscores"),
 		Doc: "The replication slot, which is created if it is missing. Each connector needs its own."},
+	{Name: "slot.failover", Type: connect.SettingBoolean, Default: "false", Doc: "Have standbys keep a copy of the slot. It needs PostgreSQL 17 or later."},
 	{Name: "publication.name", Default: "dbz_publication", Check: checkPublication, Doc: "The publication whose tables are captured."},
 	{Name: "publication.autocreate.mode", Default: "all_tables", OneOf: []string{"all_tables", "filtered", "disabled"},
 		Doc: "Whether a missing publication is created for all tables, for the captured ones, or not at all. `filtered` also adds tables when a task starts."},
@@ -43,12 +44,21 @@ var settings = connect.Settings{
 		Doc: "Create the publication so that a partitioned table has one topic, instead of one for each partition."},
 	{Name: "replica.identity.autoset.values", Check: func(value string) error { _, err := parseIdentities(value); return err },
 		Doc: "Replica identities to give the captured tables and their partitions when a task starts, as `SCHEMA.TABLE:FULL,...`, or with `DEFAULT`, `NOTHING` or `INDEX NAME`."},
-	{Name: "snapshot.mode", Default: "initial", OneOf: []string{"initial", "no_data", "never"},
-		Doc: "Whether a connector without an offset first reads the existing rows. `never` is the same as `no_data`."},
+	{Name: "snapshot.mode", Default: "initial", OneOf: []string{"initial", "when_needed", "always", "no_data", "never"},
+		Doc: "Whether a connector without an offset first reads the existing rows. `when_needed` also does if the slot has lost changes, and `always` whenever its task starts. `never` is the same as `no_data`."},
 	{Name: "incremental.snapshot.chunk.size", Type: connect.SettingInt, Default: "1024", Check: connect.AtLeast(1),
 		Doc: "The most rows that a snapshot reads at a time while changes are streamed. A chunk also ends at 4 MiB."},
 	{Name: "incremental.snapshot.automatic", Type: connect.SettingBoolean, Default: "true",
 		Doc: "Read a table that is added, or whose rows change without events. Otherwise, and with `snapshot.mode=no_data`, that is only logged."},
+	{Name: "signal.enabled.channels", Type: connect.SettingList, Default: "source", Doc: "Where signals come from: `source` for the signal table, `kafka` for the signal topic."},
+	{Name: "signal.data.collection", Doc: "The signal table, as `SCHEMA.TABLE`. It is captured, whatever the lists say."},
+	{Name: "signal.kafka.topic", Doc: "The signal topic. By default `PREFIX-signal`."},
+	{Name: "signal.kafka.bootstrap.servers", Type: connect.SettingList, Doc: "The brokers of the signal topic, which are reached without TLS or login. By default the worker's cluster."},
+	{Name: "heartbeat.interval.ms", Type: connect.SettingInt, Default: "0", Check: connect.AtLeast(0), Doc: "How often a heartbeat is written while changes are streamed, or 0 for never."},
+	{Name: "heartbeat.action.query", Doc: "A statement to run with each heartbeat."},
+	{Name: "topic.heartbeat.prefix", Doc: "Heartbeats go to the topic `THIS.PREFIX`. By default `__debezium-heartbeat`."},
+	{Name: "heartbeat.topics.prefix", Doc: "The old name of `topic.heartbeat.prefix`."},
+	{Name: "topic.heartbeat.name", Doc: "The whole name of the topic for heartbeats."},
 	patterns("schema.include.list", "the schemas to capture"),
 	patterns("schema.exclude.list", "the schemas to leave out"),
 	patterns("table.include.list", "the tables to capture, as `SCHEMA.TABLE`"),
@@ -128,11 +138,9 @@ var unsupported = map[string][]string{
 	"database.include.list": nil, "database.exclude.list": nil, "custom.retriable.exception": nil, "log.position.check.enable": {"true"},
 	"slot.seek.to.known.offset.on.start": {"false"}, "table.ignore.builtin": {"true"},
 	"flush.lsn.source": {"true"}, "lsn.flush.mode": {"connector", "connector_and_driver"},
-	"guardrail.collections.max": {"0"}, "heartbeat.action.query": nil, "heartbeat.interval.ms": {"0"},
+	"guardrail.collections.max": {"0"}, "offset.mismatch.strategy": {"trust_offset"}, "skip.messages.without.change": {"false"},
 	"message.prefix.include.list": nil, "notification.enabled.channels": nil, "openlineage.integration.enabled": {"false"},
-	"offset.mismatch.strategy": {"trust_offset"},
-	"signal.data.collection":   nil, "signal.enabled.channels": nil, "signal.kafka.": nil, "skip.messages.without.change": {"false"},
-	"slot.drop.on.stop": {"false"}, "slot.failover": {"false"}, "slot.stream.params": nil,
+	"slot.drop.on.stop": {"false"}, "slot.stream.params": nil,
 	"snapshot.include.collection.list": nil, "snapshot.select.statement.overrides": nil, "snapshot.query.mode": {"select_all"},
 	"topic.delimiter": {"."}, "xmin.fetch.interval.ms": {"0"},
 }
@@ -159,6 +167,9 @@ var tuning = []string{
 	"snapshot.tables.order.by.row.count", "streaming.delay.ms", "slot.max.retries", "slot.retry.delay.ms", "errors.max.retries",
 	"retriable.restart.connector.wait.ms", "connection.validation.timeout.ms", "executor.shutdown.timeout.ms", "lsn.flush.timeout.ms",
 	"lsn.flush.timeout.action", "schema.refresh.mode", "message.prefix.exclude.list", "topic.transaction",
+	"signal.poll.interval.ms", "signal.kafka.groupId", "signal.kafka.poll.timeout.ms",
+	// An incremental snapshot never writes to the database, and always allows for changes of the schema.
+	"read.only", "incremental.snapshot.watermarking.strategy", "incremental.snapshot.allow.schema.changes",
 	// These are for the connectors of other databases, and are often copied along.
 	"include.schema.changes", "schema.history.internal*", "database.history*",
 }
@@ -191,14 +202,9 @@ func refuseUnsupported(cfg connect.Config) error {
 			}
 			value = strings.TrimSpace(value)
 			if value != "" && !slices.ContainsFunc(harmless, func(h string) bool { return strings.EqualFold(h, value) }) {
-				errs = append(errs, &connect.SettingError{Name: name, Err: errors.New("this setting of Debezium is not supported; remove it" + hints[name])})
+				errs = append(errs, &connect.SettingError{Name: name, Err: errors.New("this setting of Debezium is not supported; remove it")})
 			}
 		}
 	}
 	return errors.Join(errs...)
-}
-
-var hints = map[string]string{
-	"heartbeat.interval.ms":  ": an idle slot is advanced without heartbeats",
-	"heartbeat.action.query": ": an idle slot is advanced without heartbeats",
 }

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 
@@ -26,7 +27,7 @@ func validate(ctx context.Context, c *connect.Connector) error {
 		for _, warning := range findings.Warnings {
 			c.Logger.Warn(warning.Error())
 		}
-		return findings.Err()
+		return errors.Join(findings.Err(), checkSignals(ctx, c, cfg, plan))
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/test/connect/servers"
 )
 
 // lockedText collects what a task logs.
@@ -157,15 +156,7 @@ func TestChunksAreBoundedInBytes(t *testing.T) {
 
 // The stream has delivered the update before the restart, and queries still see the old row.
 func TestChunkDoesNotFollowAChangeThatIsNotVisible(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("it starts another server")
-	}
-	server, err := servers.StartPostgres("synchronous_standby_names=absent", "synchronous_commit=local")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(server.Close)
+	server := ownServer(t, "synchronous_standby_names=absent", "synchronous_commit=local")
 	k := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)").task("snapshot.mode", "no_data")
 	k.catchUp()
 	writer, done := server.Connect(t, k.name), make(chan struct{})

@@ -84,6 +84,9 @@ func (s *stream) query(ctx context.Context, f func() error) error {
 func (s *stream) change(ctx context.Context, message pglogrepl.Message) error {
 	switch m := message.(type) {
 	case *pglogrepl.InsertMessage:
+		if err := s.signalFromTable(ctx, m); err != nil {
+			return err
+		}
 		return s.rowChange(ctx, event.Create, m.RelationID, nil, m.Tuple)
 	case *pglogrepl.UpdateMessage:
 		return s.rowChange(ctx, event.Update, m.RelationID, m.OldTuple, m.NewTuple)

@@ -33,10 +33,8 @@ var (
 
 // readChunk reads in a transaction of its own. The lock precedes the transaction's view, so the view
 // has the table's definition and rows as they are, whatever has truncated or rewritten it before.
-func (s *stream) readChunk(ctx context.Context, table catalog.Table, a *attempt) (_ *heldChunk, err error) {
-	defer func() {
-		_, _ = s.db.Exec(ctx, "ROLLBACK") // if it fails, so does the next query
-	}()
+func (s *stream) readChunk(ctx context.Context, table catalog.Table, a *attempt) (*heldChunk, error) {
+	defer rollback(ctx, s.db)
 	if _, err := s.db.Exec(ctx, beginChunk+"; LOCK TABLE "+table.SQL()+" IN ACCESS SHARE MODE"); catalog.Code(err) == lockTimeout {
 		return nil, errLocked
 	} else if err != nil {
@@ -74,6 +72,9 @@ func (s *stream) readChunk(ctx context.Context, table catalog.Table, a *attempt)
 	s.ledger.Note(name, incremental.Note{Estimate: estimate})
 	return h, nil
 }
+
+// rollback ends a transaction that has only read. If that fails, so does the next query.
+func rollback(ctx context.Context, db catalog.DB) { _, _ = db.Exec(ctx, "ROLLBACK") }
 
 // checkLayout makes sure that the table is the one that its job is for, and describes it if need be.
 func (s *stream) checkLayout(ctx context.Context, table catalog.Table, a *attempt) (estimate int64, _ error) {

@@ -52,7 +52,7 @@ func (s *stream) inspectAll(ctx context.Context) error {
 }
 
 func (s *stream) list(ctx context.Context) ([]catalog.Table, error) {
-	tables, err := s.captured(ctx, s.db)
+	tables, err := s.capturedLately(ctx, s.db)
 	if err != nil {
 		return nil, err
 	}

@@ -49,8 +49,8 @@ type heldChunk struct {
 
 func (s *stream) xid() uint32 { return uint32(s.origin.Transaction) }
 
-// maintain inspects the tables and reads a chunk, if either is due. It runs between transactions.
-func (s *stream) maintain(ctx context.Context) error {
+// advanceSnapshots inspects the tables and reads a chunk, if either is due.
+func (s *stream) advanceSnapshots(ctx context.Context) error {
 	if !time.Now().Before(s.inspected.next) {
 		if err := s.query(ctx, func() error { return s.inspectAll(ctx) }); err != nil {
 			return fmt.Errorf("reading the definitions of the tables: %w", err)

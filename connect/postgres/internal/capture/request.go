@@ -59,7 +59,7 @@ func (s *source) cancel(text string) error {
 }
 
 func (s *source) find(ctx context.Context, db catalog.DB, text string) (catalog.Table, error) {
-	tables, err := s.captured(ctx, db)
+	tables, err := s.capturedLately(ctx, db)
 	tables = slices.DeleteFunc(tables, func(t catalog.Table) bool { return !spells(text, nameOf(t)) })
 	switch {
 	case err != nil:

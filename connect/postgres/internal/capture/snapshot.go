@@ -37,11 +37,13 @@ type snapshot struct {
 	ahead   *scannedRow
 	begun   bool // a row has been delivered
 	records []connect.Record
+	// truncations precede the first row.
+	truncations []connect.Record
 }
 
 // openSnapshot takes a snapshot whose place in the log is known. Only a new slot exports one, so a
 // temporary slot is created for it; the connector's own slot is older, and so has all later changes.
-func openSnapshot(ctx context.Context, k *tracker, db catalog.DB, from position.Position) (*snapshot, error) {
+func openSnapshot(ctx context.Context, k *tracker, db catalog.DB, from position.Position, afterGap bool) (*snapshot, error) {
 	conn, err := k.Server.ConnectReplication(ctx)
 	if err != nil {
 		return nil, err
@@ -75,7 +77,28 @@ func openSnapshot(ctx context.Context, k *tracker, db catalog.DB, from position.
 		}
 	}
 	k.logger.Info("reading a snapshot", "lsn", s.origin.LSN.String(), "tables", len(s.tables), "resumed", s.begun)
-	return s, s.start(ctx)
+	if err := s.start(ctx); err != nil || !afterGap {
+		return s, err
+	}
+	return s, s.void(ctx)
+}
+
+// void makes the events that remove the tables' rows from copies, because deletes may have been lost.
+func (s *snapshot) void(ctx context.Context) error {
+	origin := s.origin
+	origin.Snapshot = event.InSnapshot
+	for _, table := range s.tables {
+		if s.Events.Skips(event.Truncate) {
+			s.report(nameOf(table), "changes are lost", mayKeepRows)
+			continue
+		}
+		l, err := s.describeTable(ctx, s.db, table)
+		if err != nil {
+			return fmt.Errorf("reading table %s: %w", table, err)
+		}
+		s.truncations = append(s.truncations, l.events.Truncate(origin))
+	}
+	return nil
 }
 
 // openPreview reads the same rows without a slot or a publication.
@@ -123,8 +146,9 @@ func (s *snapshot) read(ctx context.Context) (c chunk, err error) {
 	}
 	var row *scannedRow
 	clear(s.records)
-	s.records = s.records[:0]
-	for size := 0; s.ahead != nil && len(s.records) < s.BatchSize && size < batchBytes; size += row.size {
+	s.records, s.truncations = append(s.records[:0], s.truncations...), nil
+	full := len(s.records) + s.BatchSize
+	for size := 0; s.ahead != nil && len(s.records) < full && size < batchBytes; size += row.size {
 		row = s.ahead
 		if s.ahead, err = s.next(); err != nil {
 			return c, err

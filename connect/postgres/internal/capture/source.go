@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pglogrepl"
-
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
@@ -34,6 +32,10 @@ type Config struct {
 	ChunkSize int
 	// Automatic says that a table is read again when its rows have changed without events.
 	Automatic bool
+	// Always says that each start of the task takes a new snapshot.
+	Always    bool
+	Heartbeat Heartbeat
+	Signals   Signals
 	// StatusInterval is how often an idle slot is advanced and its lag is measured.
 	StatusInterval time.Duration
 	// Transactional promises that no record after the stored offset has become visible. Only then
@@ -67,9 +69,11 @@ type source struct {
 	position  position.Position // after the last batch that was not partial
 	partial   bool              // the last batch was
 	previewed bool
+	again     bool // the position is to be given up for a new snapshot
+	afterGap  bool // the next snapshot replaces changes that are lost
 	reported  sync.Once
 	// stored is the LSN of the latest offset that the worker has stored. The slot gets no other.
-	stored      atomic.Uint64
+	stored      *atomic.Uint64
 	stopMetrics func()
 }
 
@@ -83,6 +87,8 @@ func New(cfg *Config, task *connect.SourceTask) (connect.Source, error) {
 		tracker:     &tracker{Config: cfg, ledger: ledger, logger: task.Logger},
 		dryRun:      task.DryRun,
 		partition:   map[string]any{"server": cfg.Events.Prefix},
+		again:       cfg.Always,
+		stored:      new(atomic.Uint64),
 		stopMetrics: func() {},
 	}
 	if s.position, err = position.Parse(task.Offset(s.partition)); err != nil {
@@ -136,13 +142,13 @@ func (s *source) batch(c chunk) connect.Batch {
 	}
 	s.ledger.Commit()
 	s.position, s.partial = *c.after, false
-	lsn := uint64(c.after.LSN)
+	stored, lsn := s.stored, uint64(c.after.LSN)
 	return connect.Batch{
 		Records: c.records,
 		Offsets: append([]connect.SourceOffset{{Partition: s.partition, Offset: c.after.Offset()}}, s.ledger.TakeOffsets()...),
 		Done: func(r connect.Receipt) {
 			if r.Err == nil {
-				s.stored.Store(lsn)
+				stored.Store(lsn)
 			}
 		},
 	}
@@ -171,50 +177,21 @@ func (s *source) open(ctx context.Context) (r reader, err error) {
 	if s.dryRun {
 		return openPreview(ctx, s.tracker, db)
 	}
-	from, fresh := s.position, s.position.LSN == 0
-	if from, err = s.prepare(ctx, db, from); err != nil {
+	from, fresh, err := s.prepare(ctx, db)
+	if err != nil {
 		return nil, err
 	}
 	s.reported.Do(func() { s.Report(ctx, db) })
 	if fresh && s.Capture.Snapshot || from.InSnapshot() {
-		if r, err = openSnapshot(ctx, s.tracker, db, from); err != nil {
+		if r, err = openSnapshot(ctx, s.tracker, db, from, fresh && s.afterGap); err != nil {
 			return nil, fmt.Errorf("starting the snapshot: %w", err)
 		}
 		return r, nil
 	}
-	if r, err = openStream(ctx, s.tracker, db, from, &s.stored); err != nil {
+	if r, err = openStream(ctx, s.tracker, db, from, s.stored); err != nil {
 		return nil, fmt.Errorf("starting replication from slot %s: %w", s.Slot, err)
 	}
 	return r, nil
-}
-
-// prepare checks the slot, or creates it at the first start. It then sets where the stream will
-// start, unless that is to be exactly where the snapshot is taken. A slot that exists may have
-// deletes of rows that an earlier snapshot delivered, so the stream starts where the slot is.
-func (s *source) prepare(ctx context.Context, db catalog.DB, from position.Position) (position.Position, error) {
-	resuming := from.LSN != 0
-	if resuming {
-		if err := db.CheckResume(ctx, s.Slot, from.LSN); err != nil {
-			return from, err
-		}
-	}
-	created, err := db.EnsurePublication(ctx, &s.Capture, resuming)
-	if err != nil || resuming {
-		return from, err
-	}
-	before, err := db.Slot(ctx, s.Slot)
-	if err != nil {
-		return from, err
-	}
-	lsn, err := db.EnsureSlot(ctx, s.Slot)
-	switch {
-	case s.Capture.Snapshot && (before == nil || created):
-	case created && before != nil:
-		from.LSN = before.Confirmed + pglogrepl.LSN(before.Lag) // earlier changes were not published
-	default:
-		from.LSN = lsn
-	}
-	return from, err
 }
 
 func (s *source) closeReader() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/jackc/pglogrepl"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
@@ -31,6 +32,11 @@ type stream struct {
 	inspected inspection
 	attempts  map[incremental.Name]*attempt
 	held      *heldChunk // nil if there is none
+
+	beatAt         time.Time
+	signalClient   *kgo.Client // nil while the signal topic is not read
+	signalFailedAt time.Time
+	signalError    string // the last that was logged
 
 	position position.Position // after records
 	records  []connect.Record
@@ -89,10 +95,8 @@ func (s *stream) read(ctx context.Context) (chunk, error) {
 		clear(s.records)
 		s.records, s.size, s.startRecords, s.startSize, s.returned = s.records[:0], 0, 0, 0, false
 	}
-	if s.commit == 0 {
-		if err := s.maintain(ctx); err != nil {
-			return chunk{}, err
-		}
+	if err := s.maintain(ctx); err != nil {
+		return chunk{}, err
 	}
 	if err := s.fill(ctx); err != nil {
 		return chunk{}, err
@@ -104,6 +108,20 @@ func (s *stream) read(ctx context.Context) (chunk, error) {
 	after := s.position
 	s.reported, s.reportedAt, s.returned = after.LSN, time.Now(), true
 	return chunk{records: s.records, after: &after}, nil
+}
+
+// maintain does what is due besides receiving changes, if the stream is between transactions.
+func (s *stream) maintain(ctx context.Context) error {
+	if s.commit != 0 {
+		return nil
+	}
+	if err := s.beat(ctx); err != nil {
+		return err
+	}
+	if err := s.signalsFromTopic(ctx); err != nil {
+		return err
+	}
+	return s.advanceSnapshots(ctx)
 }
 
 // full reports whether the batch must end here.
@@ -208,6 +226,7 @@ func (s *stream) apply(ctx context.Context, message pglogrepl.Message, size int)
 }
 
 func (s *stream) close() {
+	s.closeSignals()
 	s.wire.close()
 	catalog.Close(s.db)
 }

@@ -13,6 +13,9 @@ import (
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 )
 
+const mayKeepRows = "a copy may keep rows that a table has lost; empty the copy's table and run moldau connect snapshot. " +
+	"With skipped.operations=none and automatic snapshots, a truncate event does that"
+
 // A tracker compares the catalog with what is stored of each table. It starts a snapshot when rows
 // have come or changed without events, and reports what a snapshot will not repair.
 type tracker struct {
@@ -20,6 +23,9 @@ type tracker struct {
 	ledger     *incremental.Ledger
 	logger     *slog.Logger
 	unrepaired prometheus.Counter
+	// listed is the last result of captured, if there has been one.
+	listed    []catalog.Table
+	hasListed bool
 }
 
 func nameOf(t catalog.Table) incremental.Name {
@@ -29,7 +35,28 @@ func nameOf(t catalog.Table) incremental.Name {
 // captured returns the tables that are captured now.
 func (k *tracker) captured(ctx context.Context, db catalog.DB) ([]catalog.Table, error) {
 	tables, err := db.Tables(ctx, k.Publication)
-	return k.Filter(tables), err
+	if err != nil {
+		return nil, err
+	}
+	k.listed, k.hasListed = k.Filter(tables), true
+	return slices.Clone(k.listed), nil
+}
+
+// capturedLately is captured, but returns the last result instead of waiting. From PostgreSQL 16
+// on, listing a publication locks each of its tables, and so waits for any ALTER TABLE.
+func (k *tracker) capturedLately(ctx context.Context, db catalog.DB) ([]catalog.Table, error) {
+	if !k.hasListed {
+		return k.captured(ctx, db)
+	}
+	defer rollback(ctx, db)
+	if _, err := db.Exec(ctx, beginChunk); err != nil {
+		return nil, err
+	}
+	tables, err := k.captured(ctx, db)
+	if catalog.Code(err) == lockTimeout {
+		return slices.Clone(k.listed), nil
+	}
+	return tables, err
 }
 
 // shapes describes tables as their events have them. It leaves out one that has just lost its name.
@@ -106,8 +133,7 @@ func (k *tracker) repair(name incremental.Name, t incremental.Table, c increment
 			"to bring a copy up to date, run moldau connect snapshot")
 	}
 	if c.Removed && !truncates {
-		k.report(name, c.Reason(), "a copy may keep rows that a table has lost; empty the copy's table and run moldau connect snapshot. "+
-			"With skipped.operations=none and automatic snapshots, a truncate event does that")
+		k.report(name, c.Reason(), mayKeepRows)
 	}
 	k.ledger.Stage(name, t)
 }

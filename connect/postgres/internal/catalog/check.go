@@ -80,6 +80,8 @@ func (db DB) checkServer(ctx context.Context, c *Capture) error {
 		return err
 	case version < oldestVersion:
 		return problem("database.hostname", "the server has version %d; upgrade it to %d or later", version/10000, oldestVersion/10000)
+	case c.Failover && version < failoverVersion:
+		return problem("slot.failover", "%w", errNoFailover)
 	case standby:
 		return problem("database.hostname", "the server is a standby; name the primary")
 	case level != "logical":
@@ -93,7 +95,7 @@ func (db DB) checkServer(ctx context.Context, c *Capture) error {
 	switch {
 	case err != nil:
 		return err
-	case slot != nil && slot.Problem != nil:
+	case slot != nil && slot.Problem != nil && !(slot.Lost && c.WhenNeeded):
 		return problem("slot.name", "%w", slot.Problem)
 	case slot == nil && needed > slots:
 		return problem("slot.name", "slot %s does not exist, and the server has too few free slots; run ALTER SYSTEM SET max_replication_slots = %d; and restart it", c.Slot, needed)

@@ -16,6 +16,8 @@ type Capture struct {
 	// Autocreate is the value of publication.autocreate.mode.
 	Autocreate string
 	Snapshot   bool
+	// WhenNeeded has a new snapshot taken if changes are lost. Failover has standbys copy the slot.
+	WhenNeeded, Failover bool
 	// ViaRoot has a new publication send the changes of partitions as those of their partitioned table.
 	ViaRoot    bool
 	Identities []IdentityRule
@@ -35,6 +37,8 @@ type Slot struct {
 	Lag, Retained int64
 	// Problem says why the slot is of no use, or is nil.
 	Problem error
+	// Lost says that the problem is that the server has invalidated the slot.
+	Lost bool
 }
 
 // Slot returns a slot, or nil if there is none.
@@ -54,31 +58,44 @@ func (db DB) Slot(ctx context.Context, name string) (*Slot, error) {
 	case !ours:
 		s.Problem = fmt.Errorf("slot %s is not a pgoutput slot of this database; choose another slot.name", name)
 	case lost:
-		s.Problem = fmt.Errorf("slot %s has lost changes, because it exceeded max_slot_wal_keep_size; "+
-			"run SELECT pg_drop_replication_slot(%s); and delete the connector's offsets to take a new snapshot", name, Literal(name))
+		s.Lost = true
+		s.Problem = Gap{fmt.Errorf("slot %s has lost changes, because it exceeded max_slot_wal_keep_size or was idle for too long", name)}
 	}
 	s.Confirmed, err = pglogrepl.ParseLSN(confirmed)
 	return &s, err
 }
 
+// A Gap is an error that says that the changes after a stored offset cannot be had.
+type Gap struct{ Cause error }
+
+func (g Gap) Error() string {
+	return g.Cause.Error() + "; set snapshot.mode=when_needed to take a new snapshot, with skipped.operations=none to remove deleted rows from copies"
+}
+
 // CheckResume returns an error unless the slot still has every change from lsn on.
 func (db DB) CheckResume(ctx context.Context, name string, lsn pglogrepl.LSN) error {
-	const restart = "delete the connector's offsets to take a new snapshot"
 	slot, err := db.Slot(ctx, name)
 	switch {
 	case err != nil:
 		return err
 	case slot == nil:
-		return fmt.Errorf("slot %s does not exist, so the changes since the stored offset %s are lost; correct slot.name, or %s", name, lsn, restart)
+		return Gap{fmt.Errorf("slot %s does not exist, so the changes since the stored offset %s are lost, unless slot.name is wrong", name, lsn)}
 	case slot.Problem != nil:
 		return slot.Problem
 	case slot.Confirmed > lsn:
-		return fmt.Errorf("slot %s is at %s, beyond the stored offset %s: it was created again or has another reader; "+
-			"give each connector its own slot.name, and %s", name, slot.Confirmed, lsn, restart)
+		return Gap{fmt.Errorf("slot %s is at %s, beyond the stored offset %s: it was created again, or has another reader, which needs a slot of its own",
+			name, slot.Confirmed, lsn)}
 	case slot.Confirmed+pglogrepl.LSN(slot.Lag) < lsn:
-		return fmt.Errorf("the server's log ends before the stored offset %s: it is another server, or was restored; %s", lsn, restart)
+		return Gap{fmt.Errorf("the server's log ends before the stored offset %s: it is another server, or was restored", lsn)}
 	}
 	return nil
+}
+
+// DropSlotIfLost drops a slot of this database that the server has invalidated.
+func (db DB) DropSlotIfLost(ctx context.Context, name string) error {
+	_, err := db.Exec(ctx, `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots
+		WHERE slot_name = $1 AND database = current_database() AND plugin = 'pgoutput' AND wal_status = 'lost'`, name)
+	return err
 }
 
 // EnsureSlot creates the slot if it is missing, which waits for the transactions that are running.

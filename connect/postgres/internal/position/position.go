@@ -29,6 +29,9 @@ type Position struct {
 	Parts []Part
 	// Tracked says that each table that is known has an offset, so that one without is new.
 	Tracked bool
+	// Timeline is the log in which the LSNs are.
+	Timeline Timeline
+	Signals  Signals
 }
 
 // A Part is the range of rows that one database snapshot has delivered.
@@ -140,6 +143,13 @@ func (p Position) Offset() map[string]any {
 	if p.Tracked {
 		offset["tracked"] = true
 	}
+	if p.Timeline.System != "" {
+		offset["system"], offset["timeline"] = p.Timeline.System, int64(p.Timeline.Number)
+	}
+	if p.Signals.Topic != "" {
+		text, _ := json.Marshal(p.Signals) // numbers and strings cannot fail
+		offset["signals"] = string(text)
+	}
 	return offset
 }
 
@@ -156,6 +166,13 @@ func Parse(offset map[string]any) (p Position, err error) {
 		return p, err
 	}
 	p.Tracked = offset["tracked"] == true
+	if system, set := offset["system"].(string); set {
+		number, _ := offset["timeline"].(int64)
+		p.Timeline = Timeline{System: system, Number: int32(number)}
+	}
+	if signals, set := offset["signals"].(string); set && json.Unmarshal([]byte(signals), &p.Signals) != nil {
+		return p, errors.New(`the offset's "signals" is not as the connector wrote it; remove it to act on all signals again`)
+	}
 	if changes, set := offset["changes"]; set {
 		if p.Changes, _ = changes.(int64); p.Changes <= 0 {
 			return p, errors.New(`the offset's "changes" must be a positive whole number`)

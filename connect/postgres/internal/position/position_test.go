@@ -57,3 +57,44 @@ func TestAdvanceForgetsOnlyWhatItHasPassed(t *testing.T) {
 		t.Errorf("at the last part: %+v", p)
 	}
 }
+
+func TestRemovalBeforeTheSnapshotIsDeliveredWithAllThatFollows(t *testing.T) {
+	p := Position{LSN: 50, Parts: []Part{{LSN: 100, Table: AllTables}}}
+	if after := p.Remove(5, 60); !after.Repeats(5, 99) || after.Repeats(5, 100) || after.Repeats(6, 99) {
+		t.Errorf("got %+v", after)
+	}
+	if _, deliver := p.Truncate(5, 60); !deliver || interrupted.Remove(6, 150).Repeats(6, 150) {
+		t.Error("only what precedes the first part is repeated, and a truncation that does is")
+	}
+}
+
+func TestCheckHistory(t *testing.T) {
+	const history = "1\t0/12C\tno recovery target specified\n\n3\t0/200\tno recovery target specified\n"
+	for _, c := range []struct {
+		timeline int32
+		p        Position
+		lost     bool
+	}{
+		{1, interrupted, false}, {1, Position{LSN: 301}, true}, {1, Position{LSN: 1, Commit: 301}, true},
+		{1, Position{LSN: 1, Parts: []Part{{LSN: 301}}}, true}, {2, interrupted, true}, {3, Position{LSN: 301}, false},
+	} {
+		c.p.Timeline.Number = c.timeline
+		if err := c.p.CheckHistory(history); (err != nil) != c.lost {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestSignalsAndTimelineAreStored(t *testing.T) {
+	signals, _ := Signals{}.Pass("t 01", 0, 4)
+	p := Position{LSN: 1, Tracked: true, Timeline: Timeline{System: "7", Number: 2}, Signals: signals}
+	const want = `{"format":1,"lsn":"0/1","signals":"{\"topic\":\"t 01\",\"next\":{\"0\":5}}","system":"7","timeline":2,"tracked":true}`
+	got, _ := json.Marshal(p.Offset())
+	if parsed, err := Parse(p.Offset()); string(got) != want || err != nil || !reflect.DeepEqual(parsed, p) {
+		t.Errorf("got %s, and from that %+v, %v", got, parsed, err)
+	}
+	_, again := signals.Pass("t 01", 0, 4)
+	if _, ofNewTopic := signals.Pass("t 02", 0, 0); again || !ofNewTopic {
+		t.Error("a signal is followed twice, or one of a new topic is not followed")
+	}
+}

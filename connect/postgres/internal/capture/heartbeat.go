@@ -1,0 +1,38 @@
+package capture
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// heartbeatTimeout bounds the heartbeat's statement, for which the stream stands still.
+const heartbeatTimeout = 10 * time.Second
+
+// Heartbeat says how a task shows that it is streaming. It does not if Interval is zero.
+type Heartbeat struct {
+	Interval time.Duration
+	Topic    string
+	// Query is the user's statement that runs with each heartbeat, or is empty.
+	Query string
+}
+
+func (s *stream) beat(ctx context.Context) error {
+	if s.Heartbeat.Interval == 0 || time.Since(s.beatAt) < s.Heartbeat.Interval {
+		return nil
+	}
+	if s.Heartbeat.Query != "" {
+		ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
+		defer cancel()
+		err := s.query(ctx, func() error {
+			_, err := s.db.Exec(ctx, s.Heartbeat.Query)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("running heartbeat.action.query: %w", err)
+		}
+	}
+	s.beatAt = time.Now()
+	s.records = append(s.records, s.Events.Heartbeat(s.Heartbeat.Topic, s.beatAt))
+	return nil
+}
