@@ -2,9 +2,11 @@ package serde
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -77,7 +79,7 @@ func (c avroCodec[T]) encoder(writer *Schema) (encodeFunc[T], error) {
 }
 
 func (c avroCodec[T]) decoder(ctx context.Context, writer *Schema) (decodeFunc[T], error) {
-	s, err := c.resolve(ctx, writer.Avro())
+	s, err := c.resolve(ctx, writer)
 	if err != nil {
 		return nil, err
 	}
@@ -95,18 +97,31 @@ func (c avroCodec[T]) decoder(ctx context.Context, writer *Schema) (decodeFunc[T
 }
 
 // resolve returns the schema that decodes the data of writer into a T.
-func (c avroCodec[T]) resolve(ctx context.Context, writer *avro.Schema) (*avro.Schema, error) {
+func (c avroCodec[T]) resolve(ctx context.Context, writer *Schema) (*avro.Schema, error) {
 	switch {
 	case c.given:
 		reader, err := c.registry.parse(ctx, c.context, 0, c.schema)
 		if err != nil {
 			return nil, failure{fmt.Errorf("the serde's own schema: %w", err)}
 		}
-		return avro.Resolve(writer, reader.Avro())
+		if err := checkUnits(reader, writer); err != nil {
+			return nil, err
+		}
+		return avro.Resolve(writer.Avro(), reader.Avro())
 	case c.inferred != nil:
-		return resolveByName(writer, c.inferred)
+		return resolveByName(writer.Avro(), c.inferred)
 	}
-	return writer, nil
+	return writer.Avro(), nil
+}
+
+// checkUnits returns an error if resolution would keep a number, but change its unit or its scale.
+func checkUnits(reader, writer *Schema) error {
+	for _, found := range reader.parsed.(*avroschema.Schema).ExactIncompatibilities(writer.parsed) {
+		if found.Kind == avroschema.UnitChange {
+			return errors.New(strings.NewReplacer(schema.Reader, "serde's", schema.Writer, "record's").Replace(found.Message))
+		}
+	}
+	return nil
 }
 
 // resolveByName resolves writer against itself plus the fields that only the inferred schema has. The

@@ -54,11 +54,7 @@ func (k *knownFields) unknown(n *avro.SchemaNode, v any, depth int) string {
 		return ""
 	}
 	if n.Type == "union" {
-		n = k.onlyContainer(n)
-		if tagged, ok := v.(map[string]any); ok && n != nil && len(tagged) == 1 && n.Values != nil && tagged["map"] != nil {
-			return "" // either the tagged form or a map with this key
-		}
-		return k.unknown(n, v, depth)
+		return k.unknownInUnion(n, v, depth)
 	}
 	switch v := v.(type) {
 	case []any:
@@ -106,16 +102,25 @@ func (k *knownFields) resolve(n *avro.SchemaNode) *avro.SchemaNode {
 	return cmp.Or(k.records[n.Type], n)
 }
 
-// onlyContainer returns the branch of a union that can hold records. It is nil if there are several,
-// since it is the library that chooses among them.
-func (k *knownFields) onlyContainer(union *avro.SchemaNode) (only *avro.SchemaNode) {
+// unknownInUnion returns "" if some branch that can hold records knows all fields of v.
+func (k *knownFields) unknownInUnion(union *avro.SchemaNode, v any, depth int) (path string) {
+	object, isObject := v.(map[string]any)
 	for i := range union.Branches {
-		if b := k.resolve(&union.Branches[i]); k.fields[b] != nil || b.Items != nil || b.Values != nil {
-			if only != nil {
-				return nil
-			}
-			only = b
+		b := k.resolve(&union.Branches[i])
+		if isObject && b.Values != nil && len(object) == 1 && object["map"] != nil {
+			return "" // either the tagged form or a map with this key
 		}
+		if isObject && k.fields[b] == nil && b.Values == nil || !isObject && b.Items == nil {
+			continue
+		}
+		lacked := k.unknown(b, v, depth)
+		if lacked == "" {
+			return ""
+		}
+		path = cmp.Or(path, lacked)
 	}
-	return only
+	if isObject && len(object) == 1 && object["array"] != nil {
+		return "" // the tagged form
+	}
+	return path
 }

@@ -39,12 +39,13 @@ type protobufCodec[T proto.Message] struct{ message protoreflect.MessageType }
 func (protobufCodec[T]) format() sr.SchemaType { return sr.TypeProtobuf }
 
 func (c protobufCodec[T]) own(resolve resolveFunc) (sr.Schema, error) {
-	return fileSchema(c.message.Descriptor().ParentFile(), resolve, map[string]int{})
+	message := c.message.Descriptor()
+	return fileSchema(message.ParentFile(), protoschema.PrintFor(message), resolve, map[string]int{})
 }
 
 // fileSchema resolves the imports of file, depth first. versions has those that are done, by path.
-func fileSchema(file protoreflect.FileDescriptor, resolve resolveFunc, versions map[string]int) (sr.Schema, error) {
-	s := sr.Schema{Type: sr.TypeProtobuf, Schema: protoschema.Print(file)}
+func fileSchema(file protoreflect.FileDescriptor, text string, resolve resolveFunc, versions map[string]int) (sr.Schema, error) {
+	s := sr.Schema{Type: sr.TypeProtobuf, Schema: text}
 	for i := range file.Imports().Len() {
 		im := file.Imports().Get(i)
 		path := im.Path()
@@ -55,7 +56,7 @@ func fileSchema(file protoreflect.FileDescriptor, resolve resolveFunc, versions 
 			return s, fmt.Errorf("%s imports %s, but no generated package of this program has that path", file.Path(), path)
 		}
 		if _, done := versions[path]; !done {
-			imported, err := fileSchema(im.FileDescriptor, resolve, versions)
+			imported, err := fileSchema(im.FileDescriptor, protoschema.PrintImport(im.FileDescriptor), resolve, versions)
 			if err != nil {
 				return s, err
 			}
@@ -69,20 +70,19 @@ func fileSchema(file protoreflect.FileDescriptor, resolve resolveFunc, versions 
 }
 
 func (c protobufCodec[T]) encoder(writer *Schema) (encodeFunc[T], error) {
-	message, err := protoschema.FindMessage(writer.Protobuf(), string(c.message.Descriptor().FullName()))
+	prefix, _, err := writer.AppendMessageIndexes(writer.AppendPrefix(nil), string(c.message.Descriptor().FullName()))
 	if err != nil {
 		return nil, fmt.Errorf("schema id %d: %w", writer.id, err)
 	}
-	prefix := protoschema.AppendIndexes(writer.AppendPrefix(nil), message)
 	return func(dst []byte, v T) ([]byte, error) {
 		return proto.MarshalOptions{Deterministic: true}.MarshalAppend(append(dst, prefix...), v)
 	}, nil
 }
 
 func (c protobufCodec[T]) decoder(_ context.Context, writer *Schema) (decodeFunc[T], error) {
-	file, want := writer.Protobuf(), c.message.Descriptor().Name()
+	want := c.message.Descriptor().Name()
 	return func(payload []byte) (v T, err error) {
-		message, data, err := protoschema.CutIndexes(file, payload)
+		message, data, err := writer.CutMessageIndexes(payload)
 		if err != nil {
 			return v, err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/budget"
 	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/internal/schema/formats"
+	"github.com/moldau/moldau/internal/schema/protoschema"
 )
 
 // Latest stands for the newest version of a subject.
@@ -117,19 +118,51 @@ func (r *Registry) Register(ctx context.Context, subject string, s sr.Schema) (*
 	if err != nil {
 		return nil, fmt.Errorf("cannot register a schema under %s: %w", subject, classify(err))
 	}
-	return r.known(ctx, subject, sr.SubjectSchema{ID: id, Schema: s})
+	in, _ := schema.SplitSubject(subject)
+	key := tagKey{in, schema.Tag{ID: int32(id)}}
+	cached, ok := r.schemas.peek(key)
+	switch {
+	case ok && cached.text == s.Schema:
+		return cached, nil
+	case ok, s.Type == sr.TypeProtobuf && protoschema.MayHaveMaps(s.Schema): // the stored text decides message indexes
+		stored, _, err := r.fetch(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		return r.keep(key, stored)
+	}
+	own, err := r.parse(ctx, in, id, s)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", key.tag, err)
+	}
+	return r.keep(key, own)
 }
 
-// known parses a schema that the registry has just confirmed, unless its id is cached.
+// known parses a schema that the registry has just returned, unless it is cached.
 func (r *Registry) known(ctx context.Context, subject string, found sr.SubjectSchema) (*Schema, error) {
 	in, _ := schema.SplitSubject(cmp.Or(found.Subject, subject)) // the registry may have looked in other contexts
 	key := tagKey{in, schema.Tag{ID: int32(found.ID)}}
-	if s, ok := r.schemas.peek(key); ok {
+	if s, ok := r.schemas.peek(key); ok && s.text == found.Schema.Schema {
 		return s, nil
 	}
 	s, err := r.parse(ctx, in, found.ID, found.Schema)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key.tag, err)
+	}
+	s.served = true
+	return r.keep(key, s)
+}
+
+// keep caches a schema, unless the registry has served another under its id before. Records of both
+// then carry that id, so no reader could tell them apart.
+func (r *Registry) keep(key tagKey, s *Schema) (*Schema, error) {
+	old, ok := r.schemas.peek(key)
+	switch {
+	case ok && old.text == s.text:
+		return old, nil
+	case ok && old.served && s.served && old.parsed.Normalized() != s.parsed.Normalized():
+		return nil, fmt.Errorf("%w: %s now stands for another schema than before; restore the registry's topic, or restart this program to accept that",
+			ErrUnavailable, key.tag)
 	}
 	r.schemas.put(key, s, s.size, nil)
 	return s, nil
@@ -155,6 +188,7 @@ func (r *Registry) fetch(ctx context.Context, key tagKey) (s *Schema, size int, 
 	if s, err = r.parse(ctx, in, found.ID, found.Schema); err != nil {
 		return nil, 0, fmt.Errorf("%s: %w", key.tag, err)
 	}
+	s.served = true
 	return s, s.size, nil
 }
 

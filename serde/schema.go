@@ -1,6 +1,8 @@
 package serde
 
 import (
+	"errors"
+
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -23,6 +25,7 @@ type Schema struct {
 
 	text    string
 	imports []schema.Import
+	served  bool // whether text is the registry's, and not what was sent to it
 }
 
 // ID returns the schema's id. It is 0 if a record has named the schema by its GUID, and the registry
@@ -74,6 +77,32 @@ func (s *Schema) Avro() *avro.Schema {
 	}
 	return nil
 }
+
+// CutMessageIndexes splits a Protobuf payload into the message that its indexes name, and the encoded
+// message. Indexes can differ from the positions in the descriptor, if maps precede nested messages.
+func (s *Schema) CutMessageIndexes(payload []byte) (protoreflect.MessageDescriptor, []byte, error) {
+	parsed, ok := s.parsed.(*protoschema.Schema)
+	if !ok {
+		return nil, nil, errNotProtobuf
+	}
+	return parsed.CutIndexes(payload)
+}
+
+// AppendMessageIndexes appends the indexes of a Protobuf message to dst, and returns that message. The
+// name can lack the package; "" is the first message of the file.
+func (s *Schema) AppendMessageIndexes(dst []byte, name string) ([]byte, protoreflect.MessageDescriptor, error) {
+	parsed, ok := s.parsed.(*protoschema.Schema)
+	if !ok {
+		return dst, nil, errNotProtobuf
+	}
+	message, err := parsed.FindMessage(name)
+	if err != nil {
+		return dst, nil, err
+	}
+	return parsed.AppendIndexes(dst, message), message, nil
+}
+
+var errNotProtobuf = errors.New("the schema is not Protobuf")
 
 // Protobuf returns the schema's file if it is Protobuf, and else nil.
 func (s *Schema) Protobuf() protoreflect.FileDescriptor {

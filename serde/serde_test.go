@@ -37,7 +37,7 @@ type fields = map[string]any
 func TestSerdes(t *testing.T) {
 	f := start(t)
 	for name, test := range map[string]func(*testing.T, *fixture){
-		"Avro evolution": testAvroEvolution, "Avro maps": testAvroMaps, "Avro references": testAvroReferences,
+		"Avro evolution": testAvroEvolution, "Avro maps": testAvroMaps, "AvroUnions": testAvroUnions, "AvroUnits": testAvroUnits, "Avro references": testAvroReferences,
 		"Avro nested maps": testAvroNestedMaps, "Avro generics": testAvroGenerics, "Avro bytes": testAvroBytes,
 		"Avro keys": testAvroKeys, "Protobuf": testProtobuf, "JSON": testJSON, "options": testOptions,
 		"contexts": testContexts, "bad records": testBadRecords, "requests": testRequests, "failures": testFailures,
@@ -85,6 +85,24 @@ func testAvroMaps(t *testing.T, f *fixture) {
 	wantError(t, errorOf(s.Encode(nil, fields{"id": 1, "note": "n"})), `field "note": the schema has no such field`)
 	must(f.direct.CreateSchema(t.Context(), "maps", sr.Schema{Schema: row(addedColumn)}))
 	wantDecoded(t, s, must(s.Encode(nil, fields{"id": 1, "note": "n"})), fields{"id": int32(1), "item": nil, "note": "n"})
+}
+
+func testAvroUnions(t *testing.T, f *fixture) {
+	const union = `[{"type":"record","name":"A","fields":[{"name":"a","type":"int"}]},{"type":"record","name":"B","fields":[{"name":"b","type":"int"}]}]`
+	must(f.direct.CreateSchema(t.Context(), "unions", sr.Schema{Schema: `{"type":"record","name":"R","fields":[{"name":"u","type":` + union + `}]}`}))
+	s := serde.Avro[fields](f.registry(), "unions")
+	wantDecoded(t, s, must(s.Encode(nil, fields{"u": map[string]any{"b": 1}})), fields{"u": map[string]any{"b": int32(1)}})
+	wantError(t, errorOf(s.Encode(nil, fields{"u": map[string]any{"b": 1, "new": 2}})), "the schema has no such field")
+}
+
+func testAvroUnits(t *testing.T, f *fixture) {
+	at := func(unit string) serde.Option {
+		return serde.WithSchema(`{"type":"record","name":"R","fields":[{"name":"at","type":["null",{"type":"long","logicalType":"timestamp-` + unit + `"}]}]}`)
+	}
+	data := must(serde.Avro[fields](f.registry(), "units", at("millis")).Encode(nil, fields{"at": int64(1)}))
+	micros := serde.Avro[fields](f.registry(), "units", at("micros"))
+	wantError(t, errorOf(micros.Decode(data)), "its values would change")
+	wantError(t, errorOf(micros.Encode(nil, fields{"at": int64(1)})), "LOGICAL_TYPE_MISMATCH")
 }
 
 // The envelope of change capture stays the same when the row within it gains a column.

@@ -282,10 +282,10 @@ func compareFiles(next, old parsedFile, level string) (messages []string) {
 		return []string{fmt.Sprintf("the new schema is %s and the old one is %s", next.format, old.format)}
 	}
 	if strings.HasPrefix(level, "backward") || strings.HasPrefix(level, "full") {
-		describe(next.parsed.Incompatibilities(old.parsed), "new", "old")
+		describe(formats.Incompatibilities(next.parsed, old.parsed, ""), "new", "old")
 	}
 	if strings.HasPrefix(level, "forward") || strings.HasPrefix(level, "full") {
-		describe(old.parsed.Incompatibilities(next.parsed), "old", "new")
+		describe(formats.Incompatibilities(old.parsed, next.parsed, ""), "old", "new")
 	}
 	return messages
 }

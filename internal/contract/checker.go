@@ -11,7 +11,6 @@ import (
 
 	"github.com/moldau/moldau/internal/record"
 	"github.com/moldau/moldau/internal/schema"
-	"github.com/moldau/moldau/internal/schema/protoschema"
 	"github.com/moldau/moldau/serde"
 )
 
@@ -170,8 +169,8 @@ func (p *pass) judge(last *recent, demand schema.Demand, of part, header, data [
 // carriesData reports whether what follows the id in a header is more than Protobuf's message indexes.
 // Other deserializers would ignore it, and decode less than what was validated.
 func carriesData(s *serde.Schema, rest []byte) bool {
-	if file := s.Protobuf(); file != nil && len(rest) > 0 {
-		_, rest, err := protoschema.CutIndexes(file, rest)
+	if s.Protobuf() != nil && len(rest) > 0 {
+		_, rest, err := s.CutMessageIndexes(rest)
 		return err != nil || len(rest) > 0
 	}
 	return len(rest) > 0

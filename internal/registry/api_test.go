@@ -22,7 +22,8 @@ func TestAPI(t *testing.T) {
 	for name, test := range map[string]func(client){
 		"register": testRegister, "levels": testLevels, "references": testReferences, "delete": testDelete, "modes": testModes,
 		"contexts": testContexts, "config": testConfig, "metadata": testMetadata, "formats": testFormats, "tags": testTags, "bad-input": testBadInput,
-		"policy": testPolicy,
+		"policy": testPolicy, "maps": testMaps, "stored-maps": testStoredMaps, "new-schemas": testNewSchemas, "lookups": testLookups,
+		"ignored": testNothingIsIgnored, "reserved": testReservedFields, "found-tags": testFoundTags, "columns": testAddedColumns,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -318,7 +319,7 @@ func testBadInput(c client) {
 		"POST /subjects/:.c:/versions " + body(order1):                              42208,
 		"POST /subjects/:*:s/versions " + body(order1):                              42208,
 		`PUT /config {"compatibility":"SIDEWAYS"}`:                                  42203, `PUT /config {"normalize":"yes"}`: 400, `PUT /config 7`: 400,
-		`PUT /mode {}`: 42204, `PUT /mode/s {"mode":"FORWARD"}`: 42204,
+		`PUT /mode {"mode":"x"}`: 42204, `PUT /mode/s {"mode":"FORWARD"}`: 42204,
 		"GET /subjects/s/versions/0": 42202, "GET /subjects/s/versions/99999999999": 42202, "GET /schemas/ids/x": 40403, "GET /schemas/guids/x": 40403,
 		"GET /subjects?offset=-1": 400, "GET /schemas?limit=x": 400, "GET /contexts/a:b/subjects": 400, "GET /associations": 404, "PATCH /config": 405,
 	} {

@@ -32,6 +32,21 @@ func (s *Service) metrics(api http.Handler) (counted, scrape http.Handler) {
 			_, ids := s.backend.Store.State().Size()
 			return ids
 		}),
+		gauge("moldau_registry_healthy", "1 if this instance is ready and has found no problem with its topic, and else 0.", func() int {
+			if s.backend.Store.Problem() == nil {
+				return 1
+			}
+			return 0
+		}),
+		gauge("moldau_registry_sync_age_seconds", "Time since this instance last knew that it had read its whole topic.", func() int {
+			return int(s.backend.Store.SinceCurrent().Seconds())
+		}),
+		gauge("moldau_registry_lost_ids", "Ids that this instance found missing from the end of its topic.", func() int {
+			return s.backend.Store.LostIDs()
+		}),
+		gauge("moldau_registry_deleted_records", "Records that were deleted from the start of the topic.", func() int {
+			return s.backend.Store.StartOffset()
+		}),
 		gauge("moldau_registry_writer", "1 if this instance is the writer, and else 0.", func() int {
 			if w, _ := s.backend.Member.Writer(); s.backend.Member.Is(w) {
 				return 1

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -99,6 +100,9 @@ func (s *Service) run() {
 	defer opened.Close()
 	s.backend = rest.Backend{Store: opened, Member: member}
 	close(s.opened)
+	for _, setting := range opened.State().IgnoredSettings() {
+		cfg.Logger.Warn("a stored setting has no effect in this registry; clear it with null", "setting", setting)
+	}
 	subjects, schemas := opened.State().Size()
 	cfg.Logger.Info("ready", "url", s.URL(), "topic", cfg.Topic, "subjects", subjects, "schemas", schemas)
 	<-s.ctx.Done()
@@ -139,6 +143,8 @@ func (s *Service) handler(peers http.RoundTripper) http.Handler {
 			scrape.ServeHTTP(w, r)
 		case path == "/readyz" && !s.isReady():
 			httpserver.WriteError(w, http.StatusServiceUnavailable, "the registry is not ready")
+		case path == "/readyz" && s.backend.Store.Problem() != nil:
+			httpserver.WriteError(w, http.StatusServiceUnavailable, fmt.Sprint("the registry is not ready: ", s.backend.Store.Problem()))
 		case path == "/readyz" || path == "/livez":
 			_, _ = io.WriteString(w, "ok\n")
 		default:

@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/moldau/moldau/internal/schema/protoschema"
 )
 
 // EncodeLike is Encoder.Encode with the schema, and the Protobuf message, of the same part of another
@@ -22,8 +20,8 @@ func (d *Decoder) EncodeLike(ctx context.Context, original, r *kgo.Record, p Par
 		return err
 	}
 	encoder := Encoder{Schema: s}
-	if file := s.Protobuf(); file != nil {
-		message, _, err := protoschema.CutIndexes(file, payload)
+	if s.Protobuf() != nil {
+		message, _, err := s.CutMessageIndexes(payload)
 		if err != nil {
 			return fmt.Errorf("the %s of the original does not fit %s: %w", p, tag, err)
 		}

@@ -91,6 +91,9 @@ func encode(value any) []byte {
 
 func (r *request) serve() (any, error) {
 	route, err := r.match()
+	if err == nil {
+		err = checkQuery(r.query)
+	}
 	if err != nil {
 		return nil, err
 	}

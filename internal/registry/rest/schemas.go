@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/schema"
@@ -19,24 +20,30 @@ type document struct {
 	ID      int    `json:"id"`
 	GUID    string `json:"guid"`
 	state.Content
-	Timestamp int64    `json:"ts,omitempty"`
-	Deleted   bool     `json:"deleted,omitempty"`
-	MaxID     int      `json:"maxId,omitempty"`
-	Aliases   []string `json:"aliases,omitempty"`
+	Tags      []state.Tags `json:"schemaTags,omitempty"`
+	Timestamp int64        `json:"ts,omitempty"`
+	Deleted   bool         `json:"deleted"`
+	MaxID     int          `json:"maxId,omitempty"`
+	Aliases   []string     `json:"aliases,omitempty"`
 }
 
 func documentOf(v *state.Version) document {
 	return document{Subject: v.Subject, Version: v.Number, ID: v.ID, GUID: v.GUID.String(), Content: v.Content, Timestamp: v.Timestamp, Deleted: v.Deleted}
 }
 
-// render returns a version in the form that the parameters format and referenceFormat ask for. A format
-// that does not apply to the schema is ignored.
-func (r *request) render(v *state.Version) (document, error) {
-	d := documentOf(v)
-	if r.query.Get("referenceFormat") == "qualified" {
+// render returns a version in the form that the parameters format, referenceFormat and findTags ask for.
+// The format of another type of schema leaves it as it is, because a client asks before it knows the type.
+func (r *request) render(v *state.Version) (d document, err error) {
+	d = documentOf(v)
+	if r.query.Get("findTags") != "" {
+		if d.Tags, err = v.FindTags(r.query["findTags"]); err != nil {
+			return d, err
+		}
+	}
+	if strings.EqualFold(r.query.Get("referenceFormat"), "qualified") {
 		d.References = state.Qualified(v.Context(), v.References)
 	}
-	format := r.query.Get("format")
+	format := strings.ToLower(r.query.Get("format"))
 	if !(format == "serialized" && v.Format() == schema.Protobuf || format == "resolved" && v.Format() == schema.Avro) {
 		return d, nil
 	}

@@ -37,6 +37,7 @@ func (r *request) setConfig() (any, error) {
 	}
 	if level, ok := changes["compatibility"]; ok {
 		changes["compatibilityLevel"] = level
+		delete(changes, "compatibility")
 	}
 	var result struct {
 		Compatibility string `json:"compatibility,omitempty"`

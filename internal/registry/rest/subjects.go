@@ -86,7 +86,7 @@ func (r *request) getByMetadata() (any, error) {
 		return nil, err
 	}
 	keys, values, properties := r.query["key"], r.query["value"], map[string]string{}
-	for i := range min(len(keys), len(values)) {
+	for i := range keys {
 		properties[keys[i]] = values[i]
 	}
 	v, err := r.state.WithProperties(subject, properties, r.flag("deleted"))

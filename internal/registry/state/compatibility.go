@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/schema"
-	"github.com/moldau/moldau/internal/schema/jsonschema"
+	"github.com/moldau/moldau/internal/schema/formats"
 )
 
 // messagesMax bounds the incompatibilities that are reported for one pair of schemas.
@@ -28,12 +28,20 @@ func (s *State) Check(subject string, number int, r Request) ([]string, error) {
 	if err != nil || c.invalid != nil {
 		return nil, cmp.Or(err, valueOf(c).invalid)
 	}
+	if s.find(c, against) == nil {
+		if err := c.checkNew(); err != nil {
+			return nil, err
+		}
+	}
 	return s.incompatibilities(s.inherit(c), against), nil
 }
 
 // incompatibilities compares the candidate with the last of versions in its compatibility group, or at
 // a transitive level with each, until one fails. The messages have the shape of Confluent's.
 func (s *State) incompatibilities(c *candidate, versions []*Version) []string {
+	if messages := c.reservedFieldConflicts(versions); len(messages) > 0 {
+		return messages
+	}
 	direction, transitive := strings.CutSuffix(c.config.Level, "_TRANSITIVE")
 	if direction == "NONE" {
 		return nil
@@ -67,20 +75,12 @@ func (s *State) compare(c *candidate, v *Version, direction string) (messages []
 		return []string{fmt.Sprintf("The old schema cannot be parsed, so only the level NONE accepts a new one: %v", err)}
 	}
 	if direction != "FORWARD" {
-		messages = describeAll(c.config.incompatibilities(c.parsed, old), "new", "old")
+		messages = describeAll(formats.Incompatibilities(c.parsed, old, c.config.Policy), "new", "old")
 	}
 	if direction != "BACKWARD" {
-		messages = append(messages, describeAll(c.config.incompatibilities(old, c.parsed), "old", "new")...)
+		messages = append(messages, describeAll(formats.Incompatibilities(old, c.parsed, c.config.Policy), "old", "new")...)
 	}
 	return messages
-}
-
-// incompatibilities applies the policy, which only JSON Schema has.
-func (c Config) incompatibilities(reader, writer schema.Schema) []schema.Incompatibility {
-	if reader, ok := reader.(*jsonschema.Schema); ok && c.Policy == "LENIENT" {
-		return reader.LenientIncompatibilities(writer)
-	}
-	return reader.Incompatibilities(writer)
 }
 
 func describeAll(all []schema.Incompatibility, reader, writer string) (messages []string) {

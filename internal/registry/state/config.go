@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"maps"
@@ -23,11 +24,12 @@ type Config struct {
 	DefaultRuleSet   *RuleSet  `json:"defaultRuleSet,omitempty"`
 	OverrideRuleSet  *RuleSet  `json:"overrideRuleSet,omitempty"`
 
-	// These are stored and returned, and have no effect.
-	AliasForDeks       string `json:"aliasForDeks,omitempty"`
-	ValidateFields     *bool  `json:"validateFields,omitempty"`
-	ValidateNewSchemas *bool  `json:"validateNewSchemas,omitempty"`
-	ValidateRules      *bool  `json:"validateRules,omitempty"`
+	ValidateFields     *bool `json:"validateFields,omitempty"`
+	ValidateNewSchemas *bool `json:"validateNewSchemas,omitempty"`
+
+	// These are kept if the topic has them, and cannot be turned on.
+	AliasForDeks  string `json:"aliasForDeks,omitempty"`
+	ValidateRules *bool  `json:"validateRules,omitempty"`
 }
 
 const defaultLevel = "BACKWARD"
@@ -87,6 +89,9 @@ func (s *State) SetConfig(scope string, changes map[string]json.RawMessage) (c C
 	if err := cmp.Or(checkScope(scope), s.checkWritable(scope)); err != nil {
 		return c, nil, err
 	}
+	if err := checkConfigNames(changes); err != nil {
+		return c, nil, err
+	}
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(encode(s.configs[scope]), &fields)
 	maps.Copy(fields, changes)
@@ -97,13 +102,54 @@ func (s *State) SetConfig(scope string, changes map[string]json.RawMessage) (c C
 		return c, nil, InvalidLevel.Errorf("Invalid compatibility level %q; use one of %s", c.Level, strings.Join(levels, ", "))
 	}
 	if c.Policy = strings.ToUpper(c.Policy); !slices.Contains([]string{"", "STRICT", "LENIENT", "LOGICAL"}, c.Policy) {
-		return c, nil, InvalidLevel.Errorf("Invalid compatibility policy %q; use STRICT, LENIENT or LOGICAL", c.Policy)
+		return c, nil, InvalidLevel.Errorf("Invalid compatibility policy %q; use STRICT or LENIENT", c.Policy)
+	}
+	stored := s.configs[scope].unsupported()
+	for _, setting := range c.unsupported() {
+		if !slices.Contains(stored, setting) {
+			return c, nil, Unprocessable.Errorf("this registry does not support %s; remove it from the request", setting)
+		}
 	}
 	c.DefaultRuleSet, c.OverrideRuleSet = c.DefaultRuleSet.merge(nil), c.OverrideRuleSet.merge(nil)
 	if err := cmp.Or(checkScope(schema.Qualify(contextOf(scope), c.Alias)), c.DefaultRuleSet.validate(), c.OverrideRuleSet.validate()); err != nil {
 		return c, nil, err
 	}
 	return c, s.put(key{Type: keyConfig, Subject: scope}, configValue{scope, c}), nil
+}
+
+func checkConfigNames(changes map[string]json.RawMessage) error {
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		d := json.NewDecoder(bytes.NewReader(encode(map[string]any{name: nil})))
+		d.DisallowUnknownFields()
+		if d.Decode(new(Config)) != nil && string(changes[name]) != "null" {
+			return Unprocessable.Errorf("a config has no field %.100q; check its spelling", name)
+		}
+	}
+	return nil
+}
+
+// unsupported returns the settings of c that have no effect here.
+func (c Config) unsupported() (settings []string) {
+	if c.AliasForDeks != "" {
+		settings = append(settings, "aliasForDeks")
+	}
+	if valueOf(c.ValidateRules) {
+		settings = append(settings, "validateRules")
+	}
+	if c.Policy == "LOGICAL" {
+		settings = append(settings, "the compatibilityPolicy LOGICAL")
+	}
+	return settings
+}
+
+// IgnoredSettings describes the stored settings that have no effect here.
+func (s *State) IgnoredSettings() (settings []string) {
+	for _, scope := range slices.Sorted(maps.Keys(s.configs)) {
+		for _, setting := range s.configs[scope].unsupported() {
+			settings = append(settings, setting+" of "+describe(scope))
+		}
+	}
+	return settings
 }
 
 // DeleteConfig deletes the config of a scope, and returns it.

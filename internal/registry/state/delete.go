@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/moldau/moldau/internal/schema"
@@ -108,16 +107,6 @@ func (s *State) erase(versions []*Version) []Record {
 	records := s.MarkIDs()
 	for _, v := range slices.Backward(versions) {
 		records = append(records, s.put(v.key(), nil)...)
-	}
-	return records
-}
-
-// MarkIDs returns the records that make the highest id of each context survive any deletion.
-func (s *State) MarkIDs() (records []Record) {
-	for _, context := range slices.Sorted(maps.Keys(s.maxIDs)) {
-		if id := s.maxIDs[context]; id > s.markedIDs[context] {
-			records = append(records, s.put(key{Type: keyNoop, Context: context}, maxIDValue{id})...)
-		}
 	}
 	return records
 }

@@ -2,13 +2,13 @@ package state
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/internal/schema/avroschema"
+	"github.com/moldau/moldau/internal/schema/protoschema"
 )
 
 // A Request is a schema that a client wants to register, look up or check.
@@ -19,6 +19,8 @@ type Request struct {
 
 	AddTags    []Tags `json:"schemaTagsToAdd"`
 	RemoveTags []Tags `json:"schemaTagsToRemove"`
+	// PropagateTags copies the tags in the text of the latest version.
+	PropagateTags bool `json:"propagateSchemaTags"`
 
 	Normalize bool `json:"-"`
 	// Force skips the check of compatibility.
@@ -33,12 +35,14 @@ type candidate struct {
 	subject   string
 	config    Config
 	normalize bool
-	allow     func(subject string) error
+	// anyForm lets the candidate match a form of its Protobuf schema that has other message indexes.
+	anyForm bool
+	allow   func(subject string) error
 
 	parsed  schema.Schema // nil if invalid is set
 	invalid error
 	text    string // canonical, or normalized
-	digest  digest // of text
+	digest  digest
 }
 
 // candidate parses the schema of a request. A schema that does not parse is not an error yet, because
@@ -65,8 +69,11 @@ func (s *State) candidate(subject string, r Request) (*candidate, error) {
 		}
 	}
 	if c.parsed, c.invalid = s.parse(subject, &c.Content, r.Allow); c.invalid == nil {
+		if proto, ok := c.parsed.(*protoschema.Schema); ok && r.Normalize {
+			c.parsed = proto.SkippingEntries()
+		}
 		c.text = textOf(c.parsed, c.normalize)
-		c.digest = sha256.Sum256([]byte(c.text))
+		c.digest = digestOf(c.parsed, c.normalize)
 	}
 	return c, nil
 }
@@ -83,7 +90,17 @@ func (s *State) inherit(c *candidate) *candidate {
 // sameSchema reports whether v has the candidate's text, in any spelling, and its references and rules.
 func (s *State) sameSchema(c *candidate, v *Version) bool {
 	return c.Type == v.Type && sameReferences(v.Context(), c.References, v.References) && c.RuleSet.equal(v.RuleSet) &&
-		(c.Text == v.Text || c.invalid == nil && (c.text == v.Text || s.hasForm(v, c.normalize, c.digest)))
+		(c.Text == v.Text || c.invalid == nil && (c.text == v.Text || s.hasForm(v, c.normalize, c.digest) && s.sameIndexes(c, v)))
+}
+
+// sameIndexes reports whether records of the candidate can name their Protobuf messages as those of v do.
+func (s *State) sameIndexes(c *candidate, v *Version) bool {
+	proto, ok := c.parsed.(*protoschema.Schema)
+	if !ok || !v.hasMaps() {
+		return true
+	}
+	stored, err := s.Parse(v, nil)
+	return err == nil && proto.CanShareID(stored.(*protoschema.Schema), c.normalize, c.anyForm)
 }
 
 // inlines reports whether the candidate is v with the Avro types that v refers to written out, which is
@@ -94,12 +111,23 @@ func (s *State) inlines(c *candidate, v *Version) bool {
 		return false
 	}
 	stored, err := s.Parse(v, c.allow)
-	return err == nil && stored.(*avroschema.Schema).Resolved() == avro.Canonical()
+	if err != nil {
+		return false
+	}
+	if c.normalize {
+		return stored.(*avroschema.Schema).ResolvedNormalized() == c.text
+	}
+	return stored.(*avroschema.Schema).Resolved() == avro.Canonical()
 }
 
-// find returns the last of versions that is the candidate, or nil. A candidate that has a version
-// number in its metadata is only that version.
+// find returns the last of versions that is the candidate, or nil. One with exactly its text and metadata
+// comes first. A candidate that has a version number in its metadata is only that version.
 func (s *State) find(c *candidate, versions []*Version) *Version {
+	for _, v := range slices.Backward(versions) {
+		if c.text == v.Text && c.Metadata.equal(v.Metadata) && s.sameSchema(c, v) {
+			return v
+		}
+	}
 	number, numbered := c.Metadata.Property(versionProperty)
 	metadata := c.Metadata.withoutVersion()
 	for _, v := range slices.Backward(versions) {
@@ -127,6 +155,7 @@ func (s *State) Lookup(subject string, r Request, deleted bool) (*Version, error
 		if err != nil {
 			return nil, err
 		}
+		c.anyForm = true // a client that only looks up could not add its own
 		if v := cmp.Or(s.find(c, versions), s.find(s.inherit(c), versions)); v != nil {
 			return v, nil
 		}

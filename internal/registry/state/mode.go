@@ -50,13 +50,15 @@ func (s *State) checkWritable(scope string) error {
 	return nil
 }
 
-// SetMode sets the mode of a scope. Without force, only a scope that has no live versions can enter
-// Import, and its soft-deleted versions are then deleted permanently.
+// SetMode sets the mode of a scope, or with "" clears it. Without force, only a scope that has no
+// live versions can enter Import, and its soft-deleted versions are then deleted permanently.
 func (s *State) SetMode(scope string, mode Mode, force bool) (records []Record, err error) {
 	if err := checkScope(scope); err != nil {
 		return nil, err
 	}
 	switch {
+	case mode == "":
+		return s.put(key{Type: keyMode, Subject: scope}, nil), nil
 	case !slices.Contains([]Mode{ReadWrite, ReadOnly, ReadOnlyOverride, Import, Forward}, mode):
 		return nil, InvalidMode.Errorf("Invalid mode %q; use READWRITE, READONLY, READONLY_OVERRIDE or IMPORT", mode)
 	case mode == Forward && scope != GlobalScope:

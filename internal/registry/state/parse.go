@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/internal/schema/formats"
+	"github.com/moldau/moldau/internal/schema/protoschema"
 )
 
 type digest = [sha256.Size]byte
@@ -124,24 +125,33 @@ func textOf(parsed schema.Schema, normalize bool) string {
 	return parsed.Canonical()
 }
 
-// hasForm reports whether the canonical or normalized text of v has the digest d. It is false if v
-// cannot be parsed.
+// hasMaps reports whether the content can have Protobuf maps, whose forms differ in their canonical text.
+func (c *Content) hasMaps() bool { return c.Type == schema.Protobuf && protoschema.MayHaveMaps(c.Text) }
+
+// digestOf is equal for the schemas that are the same, or differ only in the form of Protobuf maps.
+func digestOf(parsed schema.Schema, normalize bool) digest {
+	if proto, ok := parsed.(*protoschema.Schema); ok {
+		return sha256.Sum256([]byte(proto.Outline(normalize)))
+	}
+	return sha256.Sum256([]byte(textOf(parsed, normalize)))
+}
+
+// hasForm reports whether v has the digest d. It is false if v cannot be parsed.
 func (s *State) hasForm(v *Version, normalize bool, d digest) bool {
 	memo := &v.forms.canonical
 	if normalize {
 		memo = &v.forms.normalized
 	}
+	if memo.Load() == nil && !normalize && v.Form == canonicalForm {
+		memo.Store(new(sha256.Sum256([]byte(v.Text))))
+	}
 	if memo.Load() == nil {
-		text := v.Text
-		if normalize || v.Form != canonicalForm {
-			src, missing := s.source(v.Subject, &v.Content, nil)
-			parsed, err := s.parseAnew(src) // past the parser, whose cache a search would flush
-			if missing != nil || err != nil {
-				return false
-			}
-			text = textOf(parsed, normalize)
+		src, missing := s.source(v.Subject, &v.Content, nil)
+		parsed, err := s.parseAnew(src) // past the parser, whose cache a search would flush
+		if missing != nil || err != nil {
+			return false
 		}
-		memo.Store(new(sha256.Sum256([]byte(text))))
+		memo.Store(new(digestOf(parsed, normalize)))
 	}
 	return *memo.Load() == d
 }

@@ -22,6 +22,9 @@ func (s *State) Register(subject string, r Request) (*Version, []Record, error) 
 		r.Type, r.Text, r.References = latest.Type, latest.Text, latest.References // only metadata or rules change
 	}
 	r, err := r.withTags()
+	if err == nil && r.PropagateTags && !importing {
+		r, err = r.withTagsOf(s.at(subject, Latest))
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -105,6 +108,9 @@ func (s *State) next(c *candidate, r Request) (v schemaValue, err error) {
 		return v, err
 	} else if r.Version > 0 && r.Version != number {
 		return v, InvalidSchema.Errorf("the next version of subject %q is %d, not %d", c.subject, number, r.Version)
+	}
+	if err := c.checkNew(); err != nil {
+		return v, err
 	}
 	context := contextOf(c.subject)
 	for _, ref := range Qualified(context, c.References) {

@@ -61,6 +61,9 @@ func (v *Version) key() key { return key{Type: keySchema, Subject: v.Subject, Ve
 // seal derives what the record does not hold.
 func (v *Version) seal() {
 	v.tidy()
+	if v.hasMaps() {
+		v.Form = 0 // so that every release parses the text before it compares it
+	}
 	if len(v.MD5) == len(v.GUID) {
 		v.GUID = GUID(v.MD5)
 	} else {

@@ -3,6 +3,8 @@ package state
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -80,13 +82,15 @@ func (r Request) withTags() (Request, error) {
 	case edits > tagEditsMax:
 		return r, InvalidSchema.Errorf("the request adds and removes %d tags; the limit is %d", edits, tagEditsMax)
 	}
-	var root any
-	d := json.NewDecoder(strings.NewReader(strings.TrimPrefix(r.Text, "\ufeff")))
-	d.UseNumber()
-	if err := d.Decode(&root); err != nil {
-		return r, InvalidSchema.Errorf("Invalid schema of type AVRO: %v", err)
+	root, err := r.avroTree()
+	if err != nil {
+		return r, err
 	}
-	findEntities(root, "", entities)
+	eachEntity(root, "", func(e entity, node map[string]any) {
+		if _, wanted := entities[e]; wanted {
+			entities[e] = node
+		}
+	})
 	for i, change := range changes {
 		node := entities[change.Entity.normalized()]
 		if node == nil {
@@ -96,6 +100,69 @@ func (r Request) withTags() (Request, error) {
 	}
 	r.Text, r.Version = string(encode(root)), cmp.Or(r.Version, Latest)
 	return r, nil
+}
+
+func (c *Content) avroTree() (root any, _ error) {
+	d := json.NewDecoder(strings.NewReader(strings.TrimPrefix(c.Text, "\ufeff")))
+	d.UseNumber()
+	if err := d.Decode(&root); err != nil {
+		return nil, InvalidSchema.Errorf("Invalid schema of type AVRO: %v", err)
+	}
+	return root, nil
+}
+
+// tagsSyntax matches where a schema of any format has tags in its text.
+var tagsSyntax = regexp.MustCompile(tagsProperty + `|\btags\s*:|\)\.tags\b`)
+
+// FindTags returns the records and fields that have one of names as a tag, or any tag if names has "*".
+func (c *Content) FindTags(names []string) (found []Tags, _ error) {
+	switch {
+	case !tagsSyntax.MatchString(c.Text):
+		return nil, nil
+	case c.Format() != schema.Avro:
+		return nil, NotPermitted.Errorf("tags can be found and propagated in Avro schemas only; read them in the text of the %s schema", c.Format())
+	}
+	root, err := c.avroTree()
+	eachEntity(root, "", func(e entity, node map[string]any) {
+		tagged := Tags{Entity: e}
+		tags, _ := node[tagsProperty].([]any)
+		for _, tag := range tags {
+			tagged.Tags = append(tagged.Tags, fmt.Sprint(tag))
+		}
+		if slices.ContainsFunc(tagged.Tags, func(tag string) bool { return slices.Contains(names, tag) || slices.Contains(names, "*") }) {
+			found = append(found, tagged)
+		}
+	})
+	return found, err
+}
+
+// withTagsOf returns the request with the tags of a version, which may be nil, on the records and fields
+// that both have.
+func (r Request) withTagsOf(v *Version) (Request, error) {
+	if v == nil || v.Format() != r.Format() || len(r.Text) > schema.TextBytesMax {
+		return r, nil
+	}
+	found, err := v.FindTags([]string{"*"})
+	if len(found) == 0 {
+		return r, err
+	}
+	tags := map[entity][]string{}
+	for _, tagged := range found {
+		tags[tagged.Entity] = tagged.Tags
+	}
+	root, err := r.avroTree()
+	if err != nil {
+		return r, err
+	}
+	eachEntity(root, "", func(e entity, node map[string]any) {
+		if names := tags[e]; len(names) > tagEditsMax {
+			err = InvalidSchema.Errorf("%s has %d tags to propagate; the limit is %d", e.Path, len(names), tagEditsMax)
+		} else if len(names) > 0 {
+			editTags(node, names, true)
+		}
+	})
+	r.Text = string(encode(root))
+	return r, err
 }
 
 func editTags(node map[string]any, names []string, add bool) {
@@ -110,15 +177,15 @@ func editTags(node map[string]any, names []string, add bool) {
 	}
 }
 
-// findEntities sets the entries of found to the records and fields of an Avro type that they name.
-func findEntities(avroType any, namespace string, found map[entity]map[string]any) {
+// eachEntity calls visit for the records and fields of an Avro type.
+func eachEntity(avroType any, namespace string, visit func(entity, map[string]any)) {
 	branches, _ := avroType.([]any)
 	node, _ := avroType.(map[string]any)
 	if node != nil {
 		branches = []any{node["type"], node["items"], node["values"]}
 	}
 	for _, inner := range branches {
-		findEntities(inner, namespace, found)
+		eachEntity(inner, namespace, visit)
 	}
 	fields, isRecord := node["fields"].([]any)
 	if !isRecord {
@@ -133,18 +200,13 @@ func findEntities(avroType any, namespace string, found map[entity]map[string]an
 	if len(namespace)+len(name) > recordNameBytesMax {
 		return
 	}
-	note := func(e entity, node map[string]any) {
-		if _, wanted := found[e]; wanted {
-			found[e] = node
-		}
-	}
 	path := strings.TrimPrefix(namespace+"."+name, ".")
-	note(entity{path, "sr_record"}, node)
+	visit(entity{path, "sr_record"}, node)
 	for _, f := range fields {
 		if field, ok := f.(map[string]any); ok {
 			name, _ := field["name"].(string)
-			note(entity{path + "." + name, "sr_field"}, field)
-			findEntities(field["type"], namespace, found)
+			visit(entity{path + "." + name, "sr_field"}, field)
+			eachEntity(field["type"], namespace, visit)
 		}
 	}
 }

@@ -2,14 +2,17 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/topiclog"
+	"github.com/moldau/moldau/internal/worker/clients"
 )
 
 const (
@@ -28,12 +31,23 @@ type Store struct {
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 
+	admin    *kgo.Client
+	id       [16]byte     // of the topic that the state was read from
+	applied  atomic.Int64 // the offset after the last record in the state
+	watching sync.WaitGroup
+	lost     atomic.Pointer[error] // set for good once the topic is another one
+	problem  atomic.Pointer[error] // of the last inspection
+	current  atomic.Pointer[time.Time]
+	start    atomic.Int64
+	lostIDs  atomic.Int64
+
 	catching sync.Mutex // held while a round runs
 	mu       sync.Mutex
 	waiting  *round // the round that has not begun yet, or nil
 
-	turn     chan struct{} // holds a token while a Write runs
-	producer *kgo.Client   // nil until this instance takes over; guarded by turn
+	turn      chan struct{} // holds a token while a Write runs
+	producer  *kgo.Client   // nil until this instance takes over; guarded by turn
+	idsDenied bool          // whether the cluster has refused idsTopic; guarded by turn
 }
 
 type round struct {
@@ -43,27 +57,61 @@ type round struct {
 
 // Open creates the topic if it is missing, and reads it to its end. It waits for the brokers until
 // ctx ends.
-func Open(ctx context.Context, topic topiclog.Topic) (*Store, error) {
+func Open(ctx context.Context, topic topiclog.Topic) (_ *Store, err error) {
 	topic.Partitions, topic.Configs = 1, map[string]string{"max.message.bytes": fmt.Sprint(batchBytesMax)}
 	s := &Store{topic: topic, machine: state.NewMachine(), turn: make(chan struct{}, 1)}
-	log, described, err := topiclog.Open(ctx, topic, func(r *kgo.Record) error {
-		return s.machine.Apply(state.Record{Key: r.Key, Value: r.Value}, r.Timestamp.UnixMilli())
-	})
-	if err != nil {
+	if s.admin, err = kgo.NewClient(topic.Client...); err != nil {
 		return nil, err
 	}
-	if described.Partitions != 1 {
-		err = fmt.Errorf("topic %q has %d partitions, and the registry needs exactly one to order its changes; create it anew, or name another topic", topic.Name, described.Partitions)
-	} else {
-		err = log.SyncCommitted(ctx)
-	}
+	log, described, err := topiclog.Open(ctx, topic, s.apply)
 	if err != nil {
-		log.Close()
+		s.admin.Close()
 		return nil, err
 	}
 	s.log = log
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	if err := s.load(ctx, described); err != nil {
+		s.Close()
+		return nil, err
+	}
+	s.watching.Go(s.watch)
 	return s, nil
+}
+
+func (s *Store) apply(r *kgo.Record) error {
+	defer s.applied.Store(r.Offset + 1)
+	return s.machine.Apply(state.Record{Key: r.Key, Value: r.Value}, r.Timestamp.UnixMilli())
+}
+
+func (s *Store) load(ctx context.Context, described clients.Topic) error {
+	if described.Partitions != 1 {
+		return fmt.Errorf("topic %q has %d partitions, and the registry needs exactly one to order its changes; create it anew, or name another topic", s.topic.Name, described.Partitions)
+	}
+	again := func(err error) bool { return clients.Transient(err) || errors.Is(err, errMissing) }
+	err := clients.Retry(ctx, again, func() (err error) {
+		s.id, err = s.topicID(ctx, s.topic.Name)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := s.sync(ctx); err != nil {
+		return err
+	}
+	s.noteStart(ctx)
+	return s.findLostIDs(ctx)
+}
+
+// sync reads what is committed now.
+func (s *Store) sync(ctx context.Context) error {
+	err := clients.Retry(ctx, clients.Transient, func() error { return s.checkIdentity(ctx) })
+	if err == nil {
+		err = s.log.SyncCommitted(ctx)
+	}
+	if err == nil {
+		s.current.Store(new(time.Now()))
+	}
+	return err
 }
 
 // State returns the state after the records that have been read so far.
@@ -96,7 +144,7 @@ func (s *Store) run(r *round) {
 	s.mu.Unlock()
 	ctx, cancel := context.WithTimeout(s.ctx, catchUpTimeout)
 	defer cancel()
-	r.err = s.log.SyncCommitted(ctx)
+	r.err = s.sync(ctx)
 }
 
 // Close interrupts a write in progress and disconnects.
@@ -105,5 +153,7 @@ func (s *Store) Close() {
 	s.turn <- struct{}{}
 	s.dropProducer()
 	<-s.turn
+	s.watching.Wait()
 	s.log.Close()
+	s.admin.Close()
 }

@@ -36,10 +36,10 @@ func (s *Store) Write(ctx context.Context, decide func(*state.State) ([]state.Re
 	ctx, cancel := context.WithTimeout(s.ctx, writeTimeout)
 	defer cancel()
 	var err error
-	if s.producer == nil {
+	if s.producer != nil {
+		err = s.sync(ctx) // a mirror writes without the transactional id
+	} else if err = s.checkIdentity(ctx); err == nil {
 		err = s.takeOver(ctx)
-	} else {
-		err = s.log.SyncCommitted(ctx) // a mirror writes without the transactional id
 	}
 	if err != nil {
 		return s.fail(ErrNotWritten, err)
@@ -51,7 +51,11 @@ func (s *Store) Write(ctx context.Context, decide func(*state.State) ([]state.Re
 	if err := s.producer.BeginTransaction(); err != nil {
 		return s.fail(ErrNotWritten, err)
 	}
-	end, err := s.produce(ctx, records)
+	batch := recordsFor(s.topic.Name, records)
+	if !s.idsDenied {
+		batch = append(batch, recordsFor(s.idsTopic(), s.State().Marks(records))...)
+	}
+	end, err := s.produce(ctx, batch)
 	if err != nil {
 		return s.fail(ErrNotWritten, err)
 	}
@@ -66,7 +70,7 @@ func (s *Store) Write(ctx context.Context, decide func(*state.State) ([]state.Re
 func (s *Store) takeOver(ctx context.Context) (err error) {
 	s.producer, err = kgo.NewClient(slices.Concat(s.topic.Client, []kgo.Opt{
 		kgo.TransactionalID(s.transactionalID()), kgo.TransactionTimeout(writeTimeout),
-		kgo.DefaultProduceTopic(s.topic.Name), kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(batchBytesMax),
+		kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(batchBytesMax),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.StopProducerOnDataLossDetected(),
 		kgo.ConcurrentTransactionsBackoff(2 * time.Millisecond), // each write follows the end of the last one closely
 	})...)
@@ -76,13 +80,13 @@ func (s *Store) takeOver(ctx context.Context) (err error) {
 	if err := clients.BeginFirstTransaction(ctx, s.producer); err != nil {
 		return err
 	}
-	if err := s.produceAndCommit(ctx, []state.Record{state.Barrier()}); err != nil {
+	if err := s.produceAndCommit(ctx, recordsFor(s.topic.Name, []state.Record{state.Barrier()})); err != nil {
 		return err
 	}
 	// Only now is the state current. Marks from an older one would replace higher ones.
-	marks := s.State().MarkIDs()
+	marks, err := s.alignIDs(ctx)
 	if len(marks) == 0 {
-		return nil
+		return err
 	}
 	if err := s.producer.BeginTransaction(); err != nil {
 		return err
@@ -90,7 +94,7 @@ func (s *Store) takeOver(ctx context.Context) (err error) {
 	return s.produceAndCommit(ctx, marks)
 }
 
-func (s *Store) produceAndCommit(ctx context.Context, records []state.Record) error {
+func (s *Store) produceAndCommit(ctx context.Context, records []*kgo.Record) error {
 	end, err := s.produce(ctx, records)
 	if err != nil {
 		return err
@@ -98,21 +102,41 @@ func (s *Store) produceAndCommit(ctx context.Context, records []state.Record) er
 	return s.commit(ctx, end)
 }
 
-// produce adds records to the open transaction, and returns the offset after the last.
-func (s *Store) produce(ctx context.Context, records []state.Record) (end int64, err error) {
+func recordsFor(topic string, records []state.Record) []*kgo.Record {
 	batch := make([]*kgo.Record, len(records))
 	for i, r := range records {
-		batch[i] = &kgo.Record{Key: r.Key, Value: r.Value}
+		batch[i] = &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value}
 	}
+	return batch
+}
+
+// produce adds records to the open transaction, and returns the offset after the last in the main topic.
+func (s *Store) produce(ctx context.Context, batch []*kgo.Record) (end int64, err error) {
+	applied := s.applied.Load()
 	// The client does not give up a record that it has sent, whatever its context says.
 	produced, producer := make(chan error, 1), s.producer
 	go func() { produced <- producer.ProduceSync(ctx, batch...).FirstErr() }()
 	select {
-	case err := <-produced:
-		return batch[len(batch)-1].Offset + 1, err
+	case err = <-produced:
 	case <-ctx.Done():
-		return 0, ctx.Err()
+		err = ctx.Err()
 	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) && batch[len(batch)-1].Topic == s.idsTopic() {
+		s.denyIDs(err)
+		return 0, errors.New("the registry's user may not write to the topic of ids") // the next attempt does without it
+	} else if err != nil {
+		return 0, err
+	}
+	for _, r := range batch {
+		if r.Topic != s.topic.Name {
+			continue
+		}
+		if r.Offset < applied { // the record would count as read, and its id would be given out again
+			return 0, s.lose(fmt.Sprintf("has lost its records from offset %d on", r.Offset))
+		}
+		end = r.Offset + 1
+	}
+	return end, nil
 }
 
 func (s *Store) commit(ctx context.Context, end int64) error {
@@ -126,7 +150,9 @@ func (s *Store) commit(ctx context.Context, end int64) error {
 // could miss what another instance has written meanwhile.
 func (s *Store) fail(outcome, err error) error {
 	s.dropProducer()
-	switch {
+	switch lost := s.lost.Load(); {
+	case lost != nil:
+		return *lost
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
 		return state.SchemaTooLarge.Errorf("the record is larger than max.message.bytes of topic %q, or than %d bytes", s.topic.Name, batchBytesMax)
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.TransactionalIDAuthorizationFailed):

@@ -12,11 +12,23 @@ import (
 // Incompatibilities returns why s cannot read all data written with writer, by the rules of Java's
 // SchemaCompatibility. A named type that is used in several places is reported at the first.
 func (s *Schema) Incompatibilities(writer schema.Schema) []schema.Incompatibility {
+	return s.check(writer, false)
+}
+
+// ExactIncompatibilities also has the values that s would read in another unit or at another scale.
+func (s *Schema) ExactIncompatibilities(writer schema.Schema) []schema.Incompatibility {
+	return s.check(writer, true)
+}
+
+// UnitChange is the kind of incompatibility that only ExactIncompatibilities finds.
+const UnitChange = "LOGICAL_TYPE_MISMATCH"
+
+func (s *Schema) check(writer schema.Schema, exact bool) []schema.Incompatibility {
 	w, ok := writer.(*Schema)
 	if !ok {
 		return []schema.Incompatibility{{Kind: "TYPE_MISMATCH", Path: "/", Message: "the " + schema.Writer + " schema is not an Avro schema"}}
 	}
-	c := checker{verdicts: map[pair]bool{}, reported: map[pair]bool{}}
+	c := checker{exact: exact, verdicts: map[pair]bool{}, reported: map[pair]bool{}}
 	readable := c.readable(s.root, w.root)
 	if c.ambiguous != nil {
 		c.found = append(c.found, *c.ambiguous)
@@ -34,6 +46,7 @@ type pair struct{ reader, writer *node }
 
 // A checker first decides whether a reader can read a writer, and then explains why not.
 type checker struct {
+	exact bool // whether logical types are compared
 	// verdicts holds the pairs that have been visited. A pair counts as readable while it is being
 	// decided, which ends the recursion. Java keeps the verdicts that were reached under that
 	// assumption, so the result depends on the order of the visits. To get Java's result, a visit
@@ -61,7 +74,7 @@ func (c *checker) readable(r, w *node) bool {
 		c.steps += stepsMax
 	}
 	switch {
-	case c.exhausted():
+	case c.exhausted(), c.changesUnit(r, w):
 		return false
 	case r.kind != kindUnion && w.kind != kindUnion && (r.kind != w.kind || r.kind.primitive()):
 		return r.kind == w.kind || promotes(w.kind, r.kind)
@@ -107,6 +120,17 @@ func (c *checker) decide(r, w *node) bool {
 		}
 	}
 	return ok
+}
+
+func (c *checker) changesUnit(r, w *node) bool {
+	return c.exact && r.logical.name != "" && w.logical.name != "" && r.logical.unit() != w.logical.unit()
+}
+
+func (l logical) unit() string {
+	if l.name == "decimal" {
+		return "decimal of scale " + strconv.Itoa(l.scale)
+	}
+	return strings.TrimPrefix(l.name, "local-")
 }
 
 func promotes(from, to kind) bool {
@@ -183,10 +207,13 @@ func (c *checker) explain(r, w *node, at *place) {
 		c.report(at, "MISSING_UNION_BRANCH", "", "can be %s in %s, which no branch of %s in %s can read", w.describe(), writer, r.describe(), reader)
 		// Java stops here, which hides what changed within an optional record.
 		for _, branch := range r.branches {
-			if branch.kind == w.kind && namesMatch(branch, w) {
+			if branch.kind == w.kind && namesMatch(branch, w) || c.changesUnit(branch, w) && promotes(w.kind, branch.kind) {
 				c.explain(branch, w, at)
 			}
 		}
+	case c.changesUnit(r, w):
+		c.report(at, UnitChange, "", "is a %s in %s and a %s in %s, so its values would change; add a new field instead",
+			r.logical.unit(), reader, w.logical.unit(), writer)
 	case r.kind != w.kind:
 		c.report(at, "TYPE_MISMATCH", "", "is %s in %s, which cannot read the %s of %s", r.describe(), reader, w.describe(), writer)
 	case r.kind == kindArray:

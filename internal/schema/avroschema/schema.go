@@ -89,6 +89,9 @@ func (s *Schema) Resolved() string { return format(s.root, canonical, nil) }
 // Normalized is Canonical with properties, aliases and the keys of defaults sorted.
 func (s *Schema) Normalized() string { return format(s.root, normalized, s.imported) }
 
+// ResolvedNormalized is Normalized with each imported type defined where it is first used.
+func (s *Schema) ResolvedNormalized() string { return format(s.root, normalized, nil) }
+
 // Avro returns the library's form of the schema, which includes the imported types. It lacks the
 // defaults and the logical types that are invalid. If the library rejects another attribute, it has
 // only what decides the encoding.

@@ -151,6 +151,8 @@ func (c *comparison) field(r, w protoreflect.FieldDescriptor) {
 	numeric := r.Message() == nil && encodingOf(r.Kind()) != protoreflect.BytesKind
 	if rl, wl := label(r), label(w); numeric && rl != "" && wl != "" && rl != wl {
 		c.report("FIELD_NUMERIC_LABEL_CHANGED", pathOf(r), "%s is %s in the {reader} schema and %s in the {writer} schema", describe(r), rl, wl)
+	} else if w.IsPacked() && !r.IsList() { // the reader would set the whole list aside
+		c.report("FIELD_NUMERIC_LABEL_CHANGED", pathOf(r), "%s is a single value in the {reader} schema and a packed list in the {writer} schema", describe(r))
 	}
 }
 

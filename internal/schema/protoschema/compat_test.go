@@ -43,6 +43,7 @@ func TestCompatibilityRules(t *testing.T) {
 		{"FIELD_NAMED_TYPE_CHANGED", m("map<string, A> a = 1;"), m("map<string, B> a = 1;"), "#/M/1", "M.a"},
 		{"FIELD_NUMERIC_LABEL_CHANGED", m("optional int32 a = 1;"), m("repeated int32 a = 1;"), "#/M/1", "M.a (number 1) is repeated"},
 		{"FIELD_NUMERIC_LABEL_CHANGED", m2("optional double a = 1;"), m2("required double a = 1;"), "#/M/1", "M.a"},
+		{"FIELD_NUMERIC_LABEL_CHANGED", m("repeated int32 a = 1;"), m("int32 a = 1;"), "#/M/1", "a packed list"},
 		{"an implicit label", m("int32 a = 1; int32 b = 2;"), m("optional int32 a = 1; repeated int32 b = 2;"), "", ""},
 		{"FIELD_STRING_OR_BYTES_LABEL_CHANGED", m("optional string a = 1;"), m("repeated bytes a = 1;"), "", ""},
 		{"the label of a message", m("optional A a = 1;"), m("repeated A a = 1;"), "", ""},

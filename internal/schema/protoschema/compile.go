@@ -36,6 +36,9 @@ type compiler struct {
 type compiled struct {
 	linked linker.File
 	desc   protoreflect.FileDescriptor
+	text   string // "" for a file of the runtime
+	// explicit is set if the source declares its entry types, as every descriptor does.
+	explicit bool
 }
 
 var errNoSource = errors.New("not among the schema's references; register the file and add a reference with this name")
@@ -59,11 +62,13 @@ func (c *compiler) compile(path, text string) (f compiled, err error) {
 		if text, err = c.printDescriptor(path, data); err != nil {
 			return f, err
 		}
+		f.explicit = true
 	}
-	parsed, err := parse(path, text)
+	parsed, explicit, err := parse(path, text)
 	if err != nil {
 		return f, placed(err)
 	}
+	f.text, f.explicit = text, f.explicit || explicit
 	if err := c.names.add(parsed.FileDescriptorProto()); err != nil {
 		return f, err
 	}
@@ -85,6 +90,7 @@ func (c *compiler) printDescriptor(path string, data []byte) (string, error) {
 		return "", fmt.Errorf("the schema is neither a .proto file nor a FileDescriptorProto in base64: %w", plain(err))
 	}
 	fd.Name, fd.SourceCodeInfo = &path, nil
+	renameEntries(fd.MessageType)
 	if err := c.names.add(&fd); err != nil {
 		return "", err
 	}
@@ -100,53 +106,49 @@ func (c *compiler) printDescriptor(path string, data []byte) (string, error) {
 	return Print(file), nil
 }
 
-func parse(path, text string) (parser.Result, error) {
+// parse also reports whether the text declares an entry type.
+func parse(path, text string) (_ parser.Result, explicit bool, _ error) {
 	if err := checkNesting(text); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	file, err := parser.Parse(path, strings.NewReader(text), reporter.NewHandler(nil))
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	// Confluent's Java serializer spells a map as a repeated message with the option map_entry.
 	allowMapEntries := func(err reporter.ErrorWithPos) error {
 		if strings.Contains(err.Error(), "map_entry option should not be set explicitly") {
+			explicit = true
 			return nil
 		}
 		return err
 	}
 	parsed, err := parser.ResultFromAST(file, true, reporter.NewHandler(reporter.NewReporter(allowMapEntries, nil)))
-	if errors.Is(err, reporter.ErrInvalidSource) { // all errors were allowed
-		err = nil
+	if err != nil && !errors.Is(err, reporter.ErrInvalidSource) { // which means that all errors were allowed
+		return nil, false, err
 	}
-	if err == nil && strings.Contains(text, "_meta") {
-		anchorMetaOptions(parsed.FileDescriptorProto().ProtoReflect())
+	fd := parsed.FileDescriptorProto()
+	if strings.Contains(text, "_meta") {
+		anchorMetaOptions(fd)
 	}
-	return parsed, err
+	if explicit {
+		renameEntries(fd.MessageType)
+		moveEntriesLast(fd.MessageType)
+	}
+	return parsed, explicit, nil
 }
 
 // anchorMetaOptions makes the names of Confluent's options absolute throughout a descriptor. Its Java
 // serializer writes (confluent.field_meta) even in a package such as io.confluent.examples, where
 // Protobuf's scoping looks for io.confluent.field_meta.
-func anchorMetaOptions(m protoreflect.Message) {
-	if part, ok := m.Interface().(*descriptorpb.UninterpretedOption_NamePart); ok {
+func anchorMetaOptions(file *descriptorpb.FileDescriptorProto) {
+	walk(file.ProtoReflect(), func(m protoreflect.Message) {
+		part, _ := m.Interface().(*descriptorpb.UninterpretedOption_NamePart)
 		switch name := part.GetNamePart(); name {
 		case "confluent.file_meta", "confluent.message_meta", "confluent.field_meta", "confluent.enum_meta", "confluent.enum_value_meta":
 			part.NamePart = new("." + name)
 		}
-		return
-	}
-	for f, v := range m.Range {
-		switch {
-		case f.Message() == nil:
-		case f.IsList():
-			for _, item := range all(v.List()) {
-				anchorMetaOptions(item.Message())
-			}
-		default:
-			anchorMetaOptions(v.Message())
-		}
-	}
+	})
 }
 
 func (c *compiler) imports(file *ast.FileNode) (deps linker.Files, err error) {
@@ -166,6 +168,7 @@ func (c *compiler) imports(file *ast.FileNode) (deps linker.Files, err error) {
 }
 
 func (c *compiler) link(parsed parser.Result, deps linker.Files) (linker.File, error) {
+	undeclared := takeUndeclared(parsed, deps)
 	handler := reporter.NewHandler(nil)
 	linked, err := linker.Link(parsed, deps, &c.symbols, handler)
 	if err != nil {
@@ -176,6 +179,9 @@ func (c *compiler) link(parsed parser.Result, deps linker.Files) (linker.File, e
 	}
 	if err := linked.ValidateOptions(handler, &c.symbols); err != nil {
 		return nil, err
+	}
+	for _, u := range undeclared {
+		u.restore()
 	}
 	linked.RemoveAST()
 	return linked, handler.Error()
@@ -198,6 +204,7 @@ func (c *compiler) load(path string) (f compiled, err error) {
 		text, ok = builtinText(path)
 	}
 	if f.desc = runtimeFile(path); f.desc != nil {
+		f.explicit = true
 		f.linked, err = c.wrap(f.desc)
 	} else if ok {
 		f, err = c.compile(path, text)

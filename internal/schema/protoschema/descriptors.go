@@ -119,3 +119,19 @@ func sortedKeys(m protoreflect.Map) []protoreflect.MapKey {
 	})
 	return keys
 }
+
+// walk calls visit for m, and then for each message within it.
+func walk(m protoreflect.Message, visit func(protoreflect.Message)) {
+	visit(m)
+	for f, v := range m.Range {
+		switch {
+		case f.Message() == nil:
+		case f.IsList():
+			for _, item := range all(v.List()) {
+				walk(item.Message(), visit)
+			}
+		default:
+			walk(v.Message(), visit)
+		}
+	}
+}

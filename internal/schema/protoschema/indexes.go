@@ -11,14 +11,14 @@ import (
 
 var errIndexes = errors.New("the payload does not start with Protobuf message indexes")
 
-// CutIndexes splits a payload into the message of file that its indexes name, and the encoded message.
-func CutIndexes(file protoreflect.FileDescriptor, payload []byte) (m protoreflect.MessageDescriptor, rest []byte, err error) {
+// CutIndexes splits a payload into the message that its indexes name, and the encoded message.
+func (s *Schema) CutIndexes(payload []byte) (m protoreflect.MessageDescriptor, rest []byte, err error) {
 	count, n := binary.Varint(payload)
 	if n <= 0 || count < 0 || count > int64(len(payload)) {
 		return nil, nil, errIndexes
 	}
 	rest = payload[n:]
-	messages := file.Messages()
+	messages := s.declaring.Messages()
 	for range max(count, 1) { // no index is short for [0]
 		var index int64
 		if count > 0 {
@@ -27,7 +27,7 @@ func CutIndexes(file protoreflect.FileDescriptor, payload []byte) (m protoreflec
 			}
 			rest = rest[n:]
 		}
-		if m = messageAt(messages, index); m == nil {
+		if m = s.messageAt(messages, index); m == nil {
 			return nil, nil, fmt.Errorf("the schema has no message at index %d", index)
 		}
 		messages = m.Messages()
@@ -35,42 +35,58 @@ func CutIndexes(file protoreflect.FileDescriptor, payload []byte) (m protoreflec
 	return m, rest, nil
 }
 
-// messageAt returns nil if there is no such message. A map entry is never a record's type, so an index
-// that names one comes from a writer that does not count them, as Confluent's for Java may not.
-func messageAt(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor {
+// messageAt returns nil if there is no such message. An index that names none in the schema's way of
+// counting comes from a client that counts in the other way.
+func (s *Schema) messageAt(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor {
 	if index < 0 || index >= int64(messages.Len()) {
 		return nil
 	}
-	if m := messages.Get(int(index)); !m.IsMapEntry() {
-		return m
+	counted := messages.Get(int(index))
+	if counted.IsMapEntry() {
+		counted = nil
+	} else if _, nested := counted.Parent().(protoreflect.MessageDescriptor); !nested || !s.skipsEntries {
+		return counted
 	}
-	declared := slices.DeleteFunc(all(messages), protoreflect.MessageDescriptor.IsMapEntry)
-	if index >= int64(len(declared)) {
-		return nil
+	for i := range messages.Len() {
+		if m := messages.Get(i); !m.IsMapEntry() {
+			if index == 0 {
+				return m
+			}
+			index--
+		}
 	}
-	return declared[index]
+	return counted
 }
 
-// AppendIndexes appends the indexes that name m within its file.
-func AppendIndexes(dst []byte, m protoreflect.MessageDescriptor) []byte {
-	indexes := make([]int, 0, 8)
-	for ok := true; ok; m, ok = m.Parent().(protoreflect.MessageDescriptor) {
-		indexes = append(indexes, m.Index())
-	}
+// AppendIndexes appends the indexes that name m, which is a message of the schema.
+func (s *Schema) AppendIndexes(dst []byte, m protoreflect.MessageDescriptor) []byte {
+	indexes := indexesOf(m, s.skipsEntries)
 	if len(indexes) == 1 && indexes[0] == 0 {
 		return append(dst, 0)
 	}
 	dst = binary.AppendVarint(dst, int64(len(indexes)))
-	for _, index := range slices.Backward(indexes) {
+	for _, index := range indexes {
 		dst = binary.AppendVarint(dst, int64(index))
 	}
 	return dst
 }
 
-// FindMessage returns the message of file that has a name, with or without the package. The name ""
+func indexesOf(m protoreflect.MessageDescriptor, skipEntries bool) []int {
+	parent, nested := m.Parent().(protoreflect.MessageDescriptor)
+	if !nested {
+		return []int{m.Index()}
+	}
+	before := all(parent.Messages())[:m.Index()]
+	if skipEntries {
+		before = slices.DeleteFunc(before, protoreflect.MessageDescriptor.IsMapEntry)
+	}
+	return append(indexesOf(parent, skipEntries), len(before))
+}
+
+// FindMessage returns the message that has a name, with or without the package. The name ""
 // stands for the first message.
-func FindMessage(file protoreflect.FileDescriptor, name string) (protoreflect.MessageDescriptor, error) {
-	messages := all(file.Messages())
+func (s *Schema) FindMessage(name string) (protoreflect.MessageDescriptor, error) {
+	messages := all(s.declaring.Messages())
 	for i := 0; i < len(messages); i++ {
 		m := messages[i]
 		if !m.IsMapEntry() && (name == "" || name == string(m.FullName()) || name == localName(m)) {

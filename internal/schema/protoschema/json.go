@@ -21,7 +21,7 @@ import (
 // AppendPayload implements schema.Schema. It reads Protobuf's JSON mapping, with the field names of
 // the .proto file or their JSON names.
 func (s *Schema) AppendPayload(dst, json []byte, message string) ([]byte, error) {
-	desc, err := FindMessage(s.file, message)
+	desc, err := s.FindMessage(message)
 	if err != nil {
 		return dst, err
 	}
@@ -33,7 +33,7 @@ func (s *Schema) AppendPayload(dst, json []byte, message string) ([]byte, error)
 	if err := (protojson.UnmarshalOptions{Resolver: s.types(), RecursionLimit: depthMax}).Unmarshal(json, m); err != nil {
 		return dst, fmt.Errorf("not a valid %s: %w", desc.FullName(), plain(err))
 	}
-	out, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(AppendIndexes(dst, desc), m)
+	out, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(s.AppendIndexes(dst, desc), m)
 	if err != nil {
 		return dst, plain(err)
 	}
@@ -45,7 +45,7 @@ func (s *Schema) AppendPayload(dst, json []byte, message string) ([]byte, error)
 // their digits, and a field that is not set has its zero value or, if it tracks presence, null. Only
 // the unset members of a oneof are left out.
 func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
-	desc, data, err := CutIndexes(s.file, payload)
+	desc, data, err := s.CutIndexes(payload)
 	if err != nil {
 		return dst, err
 	}

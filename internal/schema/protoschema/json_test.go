@@ -118,7 +118,7 @@ func TestValidateDoesNotAllocate(t *testing.T) {
 }
 
 func TestIndexesThatSkipMapEntries(t *testing.T) {
-	m, _, err := CutIndexes(mustParse(t, valuesProto).File(), []byte{4, 2, 0})
+	m, _, err := mustParse(t, valuesProto).CutIndexes([]byte{4, 2, 0})
 	if err != nil || m.Name() != "In" {
 		t.Errorf("got %v, %v", m, err)
 	}

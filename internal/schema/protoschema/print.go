@@ -16,12 +16,44 @@ import (
 )
 
 // Print returns a file as .proto text in the layout of Confluent's registry: without comments, with
-// options, and with fully qualified type names. Every message keeps its index.
-func Print(file protoreflect.FileDescriptor) string { return printFile(file, false) }
+// options, and with fully qualified type names. Every message keeps its index, for every client.
+func Print(file protoreflect.FileDescriptor) string { return printFile(file, false, entriesExplicit) }
 
-func printFile(file protoreflect.FileDescriptor, normalize bool) string {
+// PrintFor returns the text with which to register the file of m, for records of type m. It declares
+// entry types only if the index of m depends on them, because protoc rejects such a text.
+func PrintFor(m protoreflect.MessageDescriptor) string {
+	if !slices.Equal(indexesOf(m, false), indexesOf(m, true)) {
+		return Print(m.ParentFile())
+	}
+	return PrintImport(m.ParentFile())
+}
+
+// PrintImport returns a file as a text that protoc accepts. Its indexes do not count entry types.
+func PrintImport(file protoreflect.FileDescriptor) string { return printSkipping(file, false) }
+
+func printSkipping(file protoreflect.FileDescriptor, normalize bool) string {
+	text := printFile(file, normalize, entriesInPlace)
+	if shiftsAny(file.Messages()) {
+		text += skipsEntriesNote
+	}
+	return text
+}
+
+// An entryStyle is a way to print the maps of a message that has an entry type before another message.
+type entryStyle uint8
+
+const (
+	// entriesInPlace prints map fields where protoc would put their entry types. Its output for a schema
+	// must never change, because settleIndexes recognizes stored texts by it.
+	entriesInPlace  entryStyle = iota
+	entriesExplicit            // repeated fields and messages with the option map_entry
+	entriesLast                // map fields, after all nested messages
+)
+
+func printFile(file protoreflect.FileDescriptor, normalize bool, entries entryStyle) string {
 	p := printer{
 		normalize: normalize,
+		entries:   entries,
 		types:     sync.OnceValue(func() *dynamicpb.Types { return typesOf(file) }),
 		inner:     sync.OnceValue(func() map[string]bool { return innerNames(file) }),
 	}
@@ -40,6 +72,8 @@ func printFile(file protoreflect.FileDescriptor, normalize bool) string {
 // A printer's methods return whole lines, which the enclosing declaration indents.
 type printer struct {
 	normalize bool
+	entries   entryStyle
+	explicit  bool                    // whether the current message declares its entry types
 	types     func() *dynamicpb.Types // to resolve custom options
 	inner     func() map[string]bool  // see innerNames
 }
@@ -99,24 +133,28 @@ func (p printer) imports(file protoreflect.FileDescriptor) string {
 
 // declarations prints messages, except those that a field declares, and then the enums of their scope.
 func (p printer) declarations(messages []protoreflect.MessageDescriptor, in scope) string {
-	implicit := implicitMessages(in)
+	implicit := p.implicitMessages(in)
 	messages = slices.DeleteFunc(messages, func(m protoreflect.MessageDescriptor) bool { return implicit[m] })
 	return each(messages, p.message) + each(all(in.Enums()), p.enum)
 }
 
-// implicitMessages returns the map entries and groups of a scope.
-func implicitMessages(in scope) map[protoreflect.MessageDescriptor]bool {
+// implicitMessages returns the messages of a scope that their fields declare.
+func (p printer) implicitMessages(in scope) map[protoreflect.MessageDescriptor]bool {
 	fields := all(in.Extensions())
 	if m, ok := in.(protoreflect.MessageDescriptor); ok {
 		fields = append(fields, all(m.Fields())...)
 	}
 	implicit := map[protoreflect.MessageDescriptor]bool{}
 	for _, f := range fields {
-		if f.IsMap() || isGroup(f) {
+		if p.declaresMessage(f) {
 			implicit[f.Message()] = true
 		}
 	}
 	return implicit
+}
+
+func (p printer) declaresMessage(f protoreflect.FieldDescriptor) bool {
+	return f.IsMap() && !p.explicit || isGroup(f)
 }
 
 func isGroup(f protoreflect.FieldDescriptor) bool {
@@ -128,6 +166,7 @@ func (p printer) message(m protoreflect.MessageDescriptor) string {
 }
 
 func (p printer) messageBody(m protoreflect.MessageDescriptor) string {
+	p.explicit = p.entries == entriesExplicit && shifts(m)
 	var reserved []span
 	for _, r := range all(m.ReservedRanges()) {
 		reserved = append(reserved, fieldSpan(r))
@@ -143,12 +182,15 @@ func (p printer) messageBody(m protoreflect.MessageDescriptor) string {
 // changes, the messages that were declared before such a field are printed before it.
 func (p printer) fields(m protoreflect.MessageDescriptor) (string, []protoreflect.MessageDescriptor) {
 	var b strings.Builder
-	nested, implicit := all(m.Messages()), implicitMessages(m)
+	nested, implicit := all(m.Messages()), p.implicitMessages(m)
+	if p.entries == entriesLast {
+		nested = moveLast(nested, protoreflect.MessageDescriptor.IsMapEntry)
+	}
 	for _, f := range p.ordered(all(m.Fields())) {
 		if realOneof(f) != nil {
 			continue
 		}
-		if f.IsMap() || isGroup(f) {
+		if p.declaresMessage(f) {
 			if i := slices.IndexFunc(nested, func(n protoreflect.MessageDescriptor) bool { return implicit[n] }); i >= 0 {
 				b.WriteString(each(nested[:i], p.message))
 				nested = nested[i+1:]
@@ -174,6 +216,9 @@ func (p printer) field(f protoreflect.FieldDescriptor) string {
 	suffix := " = " + strconv.Itoa(int(f.Number())) + bracketed(p.fieldOptions(f))
 	if isGroup(f) {
 		return block(prefix+"group "+string(f.Message().Name())+suffix, p.messageBody(f.Message()))
+	}
+	if f.IsMap() && p.explicit {
+		return "repeated ." + string(f.Message().FullName()) + " " + string(f.Name()) + suffix + ";\n"
 	}
 	return prefix + typeName(f) + " " + string(f.Name()) + suffix + ";\n"
 }

@@ -10,15 +10,16 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/moldau/moldau/internal/schema"
 )
 
-// uninterpretedOption is the field of every options message that holds a parser's leftovers.
+// uninterpretedOption is the field of every options message that holds the undeclared options.
 const uninterpretedOption = 999
 
-// options returns each option as "name = value", by field number. An option whose declaration is
-// not imported has no name, and is left out.
+// options returns each option as "name = value", by field number. In a compiled descriptor, an option
+// whose declaration is not imported has no name, and is left out.
 func (p printer) options(options proto.Message) (assignments []string) {
 	data, _ := proto.MarshalOptions{AllowPartial: true}.Marshal(options)
 	if len(data) == 0 {
@@ -35,6 +36,9 @@ func (p printer) options(options proto.Message) (assignments []string) {
 		if f.IsExtension() {
 			name = p.extensionName(f)
 		} else if f.Number() == uninterpretedOption {
+			for _, o := range all(m.Get(f).List()) {
+				assignments = append(assignments, undeclaredText(o.Message().Interface().(*descriptorpb.UninterpretedOption)))
+			}
 			continue
 		}
 		for _, value := range literals(f, m.Get(f)) {

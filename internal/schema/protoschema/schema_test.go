@@ -73,10 +73,11 @@ func TestPrint(t *testing.T) {
 // checkStable checks that all forms of a schema parse to the same one.
 func checkStable(t *testing.T, s *Schema) {
 	t.Helper()
-	for _, form := range []string{s.Canonical(), s.Serialized()} {
-		if got := mustParse(t, form).Canonical(); got != s.Canonical() {
-			t.Errorf("canonical text\n%s\nbecomes\n%s", s.Canonical(), got)
-		}
+	if got := mustParse(t, s.Canonical()).Canonical(); got != s.Canonical() {
+		t.Errorf("canonical text\n%s\nbecomes\n%s", s.Canonical(), got)
+	}
+	if back := mustParse(t, s.Serialized()); back.Outline(false) != s.Outline(false) || !back.CanShareID(s, false, false) {
+		t.Errorf("the descriptor of\n%s\nbecomes\n%s", s.Canonical(), back.Canonical())
 	}
 	normal := mustParse(t, s.Normalized())
 	if normal.Canonical() != s.Normalized() || normal.Normalized() != s.Normalized() {
@@ -89,13 +90,13 @@ func checkStable(t *testing.T, s *Schema) {
 
 func TestPrintKeepsIndexes(t *testing.T) {
 	s := mustParse(t, readFile(t, "proto3.proto"))
-	for _, form := range []string{s.Canonical(), s.Normalized()} {
+	for _, form := range []string{s.Canonical(), s.Normalized(), s.Serialized()} {
 		for _, name := range []string{"Order", "Order.Card", "shop.v1.Order.Item", "Order.Last"} {
-			want, err := FindMessage(s.File(), name)
+			want, err := s.FindMessage(name)
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, rest, err := CutIndexes(mustParse(t, form).File(), append(AppendIndexes(nil, want), 42))
+			got, rest, err := mustParse(t, form).CutIndexes(append(s.AppendIndexes(nil, want), 42))
 			if err != nil || got.FullName() != want.FullName() || len(rest) != 1 {
 				t.Errorf("%s: got %v, rest %v, error %v", name, got, rest, err)
 			}
@@ -162,7 +163,7 @@ func TestParseErrors(t *testing.T) {
 		{proto3 + "\nmessage M { int32 a = 1 }", "line 2, column 25: "},
 		{proto3 + "\nmessage M { Nope a = 1; }", "line 2, column 13: field M.a: unknown type Nope"},
 		{proto3 + "\nmessage M { int32 a = 1; int32 b = 1; }", "line 2, column 36: "},
-		{proto3 + "\noption (nope) = 1;", "line 2, column 8: "},
+		{proto3 + "\noption nope = 1;", "line 2, column 8: "},
 		{`import "testdata/editions.proto";`, `line 1, column 8: import "testdata/editions.proto": not among the schema's references`},
 		{`import "a.proto";`, "circular: a.proto -> b.proto -> a.proto"},
 		{`import "bad.proto";`, `import "bad.proto": line 3, column 9: `},

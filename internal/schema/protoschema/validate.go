@@ -19,7 +19,7 @@ var errTooDeep = fmt.Errorf("messages are nested more than %d deep", depthMax)
 // Validate implements schema.Schema. Unknown fields are valid, but a known field with the wrong wire
 // type is not, although a decoder would only set it aside.
 func (s *Schema) Validate(payload []byte) error {
-	m, data, err := CutIndexes(s.file, payload)
+	m, data, err := s.CutIndexes(payload)
 	if err != nil {
 		return err
 	}

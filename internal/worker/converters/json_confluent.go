@@ -18,6 +18,8 @@ type SchemaJSON struct {
 	// KeepNulls keeps the default of an optional schema from replacing a null.
 	KeepNulls       bool
 	NumericDecimals bool
+	// Unlisted, unless it is nil, returns the error for a member that its struct has no field for.
+	Unlisted func(name string) error
 }
 
 func (j SchemaJSON) defaults() values.Defaults {
@@ -35,7 +37,7 @@ func (j SchemaJSON) Append(b []byte, s *connect.Schema, v any) ([]byte, error) {
 
 // Read reads a value of s.
 func (j SchemaJSON) Read(s *connect.Schema, b []byte) (any, error) {
-	r := jsonReader{scanner: scanner{text: string(b)}, defaults: j.defaults(), confluent: true}
+	r := jsonReader{scanner: scanner{text: string(b)}, defaults: j.defaults(), confluent: true, unlisted: j.Unlisted}
 	return r.document(s)
 }
 
@@ -70,7 +72,7 @@ func (w *jsonWriter) entryObjects(b []byte, s *connect.Schema, v any, depth int)
 	return append(b, ']'), nil
 }
 
-// oneOf reads the value as the first alternative that fits it. Among structs, which ignore unknown
+// oneOf reads the value as the first alternative that fits it. Among structs that ignore unknown
 // members, it takes the one that keeps the most.
 func (r *jsonReader) oneOf(s *connect.Schema) (any, error) {
 	start, most := r.scanner, -1

@@ -17,6 +17,7 @@ type jsonReader struct {
 	scanner
 	defaults  values.Defaults
 	confluent bool // see [SchemaJSON]
+	unlisted  func(name string) error
 }
 
 // document reads a value that must be the whole text.
@@ -289,7 +290,9 @@ func (r *jsonReader) structure(s *connect.Schema) (any, error) {
 	err := r.object(func(name string) (err error) {
 		i := next
 		if i >= len(s.Fields) || s.Fields[i].Name != name {
-			if i = s.FieldIndex(name); i < 0 {
+			if i = s.FieldIndex(name); i < 0 && r.unlisted != nil {
+				return r.unlisted(name)
+			} else if i < 0 {
 				return r.skip()
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
+	"github.com/moldau/moldau/internal/worker/converters/confluent/protodata"
 	"github.com/moldau/moldau/internal/worker/values"
 	"github.com/moldau/moldau/serde"
 )
@@ -31,8 +32,9 @@ type converter struct {
 }
 
 type writerKey struct {
-	topic  string
-	schema *connect.Schema
+	topic     string
+	schema    *connect.Schema
+	keepNulls bool // see nullKeeping
 }
 
 // A writer is all that is needed to write the values of one schema to one topic, or why that fails.
@@ -65,17 +67,29 @@ func (c *converter) Encode(ctx context.Context, topic string, d connect.Data) ([
 	if d.Value == nil {
 		return nil, nil
 	}
-	w, ok := c.writers.Get(writerKey{topic, d.Schema})
+	key := writerKey{topic: topic, schema: d.Schema}
+	b, err := c.encode(ctx, key, d.Value)
+	if errors.Is(err, protodata.ErrNullAsZero) && !c.subjects.byConfig() {
+		key.keepNulls = true
+		if b, err = c.encode(ctx, key, d.Value); errors.Is(err, serde.ErrNotFound) {
+			err = fmt.Errorf("the record has a null, so its nullable fields need the label optional: %w", err)
+		}
+	}
+	return b, err
+}
+
+func (c *converter) encode(ctx context.Context, key writerKey, v any) ([]byte, error) {
+	w, ok := c.writers.Get(key)
 	if !ok || !w.current() {
 		var size int
-		if w, size = c.newWriter(ctx, topic, d.Schema); !connect.IsRetriable(w.err) {
-			c.writers.Put(writerKey{topic, d.Schema}, w, size)
+		if w, size = c.newWriter(ctx, key); !connect.IsRetriable(w.err) {
+			c.writers.Put(key, w, size)
 		}
 	}
 	if w.err != nil {
 		return nil, w.err
 	}
-	b, err := w.encode(w.schema.AppendPrefix(c.scratch[:0]), d.Value)
+	b, err := w.encode(w.schema.AppendPrefix(c.scratch[:0]), v)
 	if err != nil {
 		return nil, err
 	}
@@ -85,14 +99,18 @@ func (c *converter) Encode(ctx context.Context, topic string, d connect.Data) ([
 	return bytes.Clone(b), nil
 }
 
-func (c *converter) newWriter(ctx context.Context, topic string, s *connect.Schema) (_ *writer, size int) {
-	definition, err := c.format.Define(s)
+func (c *converter) newWriter(ctx context.Context, key writerKey) (_ *writer, size int) {
+	f := c.format
+	if key.keepNulls {
+		f = nullKeeping(f)
+	}
+	definition, err := f.Define(key.schema)
 	if err != nil {
 		return &writer{target: target{err: err}}, 0
 	}
-	w := &writer{target: c.subjects.find(ctx, topic, definition)}
+	w := &writer{target: c.subjects.find(ctx, key.topic, definition)}
 	if w.err == nil {
-		if w.encode, err = c.format.encoder(s, definition.Name, w.schema); err != nil {
+		if w.encode, err = f.encoder(key.schema, definition.Name, w.schema); err != nil {
 			w.err = fmt.Errorf("schema id %d: %w", w.schema.ID(), err)
 		}
 	}

@@ -2,13 +2,13 @@ package confluent
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/schema/protoschema"
 	"github.com/moldau/moldau/internal/worker/converters"
 	"github.com/moldau/moldau/internal/worker/converters/confluent/avrodata"
 	"github.com/moldau/moldau/internal/worker/converters/confluent/jsondata"
@@ -30,7 +30,7 @@ type format interface {
 // A writerSchema is what an encoder needs of a [serde.Schema].
 type writerSchema interface {
 	Avro() *avro.Schema
-	Protobuf() protoreflect.FileDescriptor
+	AppendMessageIndexes(dst []byte, name string) ([]byte, protoreflect.MessageDescriptor, error)
 	Validate(payload []byte) error
 }
 
@@ -101,27 +101,39 @@ func newProtobuf(cfg connect.Config) format {
 		WrapperRoots:      cfg.Bool("wrapper.for.raw.primitives"),
 		UnionIndexes:      cfg.Bool("generate.index.for.unions"),
 		FlattenUnions:     cfg.Bool("flatten.unions"),
+		Lossy:             cfg.Bool(mapping.LossySetting),
 		DropFields:        !choiceOf(cfg).strict,
 	}}
 }
 
 func (*protobufFormat) schemaType() sr.SchemaType { return sr.TypeProtobuf }
 
+// nullKeeping returns the format that writes the records for which f fails with [protodata.ErrNullAsZero].
+// Other records keep the schema, the id and the bytes that Confluent's converter gives them.
+func nullKeeping(f format) format {
+	plain, ok := f.(*protobufFormat)
+	if !ok {
+		return f
+	}
+	options := plain.Options
+	options.OptionalNullables = true
+	return &protobufFormat{Options: options}
+}
+
 // encoder writes the message with the struct's name, or else the file's first.
 func (f *protobufFormat) encoder(s *connect.Schema, name string, target writerSchema) (mapping.Encoder, error) {
-	message, err := protoschema.FindMessage(target.Protobuf(), name)
+	indexes, message, err := target.AppendMessageIndexes(nil, name)
 	if err != nil {
-		if message, err = protoschema.FindMessage(target.Protobuf(), ""); err != nil {
+		if indexes, message, err = target.AppendMessageIndexes(nil, ""); err != nil {
 			return nil, err
 		}
 	}
-	indexes := protoschema.AppendIndexes(nil, message)
 	encode, err := f.NewEncoder(s, message)
 	return func(b []byte, v any) ([]byte, error) { return encode(append(b, indexes...), v) }, err
 }
 
 func (f *protobufFormat) decode(writer *serde.Schema, payload []byte) (connect.Data, error) {
-	message, payload, err := protoschema.CutIndexes(writer.Protobuf(), payload)
+	message, payload, err := writer.CutMessageIndexes(payload)
 	if err != nil {
 		return connect.Data{}, err
 	}
@@ -138,7 +150,7 @@ type jsonFormat struct {
 
 func newJSON(cfg connect.Config) format {
 	choice, validate := choiceOf(cfg), cfg.Bool("json.fail.invalid.schema")
-	return &jsonFormat{
+	f := &jsonFormat{
 		Options: jsondata.Options{
 			SchemaJSON:          converters.SchemaJSON{KeepNulls: cfg.Bool("ignore.default.for.nullables"), NumericDecimals: cfg["decimal.format"] == "NUMERIC"},
 			Closed:              !cfg.Bool("object.additional.properties"),
@@ -146,6 +158,12 @@ func newJSON(cfg connect.Config) format {
 		},
 		chosen: choice.byConfig(), validateWrites: validate || choice.byConfig() && choice.strict, validateReads: validate,
 	}
+	if !cfg.Bool(mapping.LossySetting) {
+		f.Unlisted = func(name string) error {
+			return mapping.LossError(fmt.Sprintf("the record has a property %.200q that its schema does not list", name), "leave it out")
+		}
+	}
+	return f
 }
 
 func (*jsonFormat) schemaType() sr.SchemaType { return sr.TypeJSON }

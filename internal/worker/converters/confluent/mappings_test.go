@@ -62,7 +62,7 @@ func TestWriting(t *testing.T) {
 			`{"type":"record","name":"R","namespace":"my_db","fields":[{"name":"x1__C3_A9_7E_","type":"int"}]}`, "\x00",
 		},
 		{
-			"scalars", protobufClass, "", record("shop.Order", "a", of(int16s), int16(-1), "zero", of(int64s), int64(0), "s", optional(of(texts)), nil, "r", arrayOf(of(int32s)), []any{int32(1), int32(2)}),
+			"scalars", protobufClass, lossy, record("shop.Order", "a", of(int16s), int16(-1), "zero", of(int64s), int64(0), "s", optional(of(texts)), nil, "r", arrayOf(of(int32s)), []any{int32(1), int32(2)}),
 			`syntax = "proto3"; package shop; import "confluent/meta.proto"; message Order { int32 a = 1 [(confluent.field_meta) = {params: [{key: "connect.type", value: "int16"}]}]; ` +
 				`int64 zero = 2; string s = 3; repeated int32 r = 4; }`, "\x00\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x22\x02\x01\x02",
 		},
@@ -148,7 +148,7 @@ func TestReading(t *testing.T) {
 			"struct:M(s string?, t int64?:Timestamp, d struct?:Duration(seconds int64, nanos int32), e int32?:E(Enum=E, Enum.A=5, Enum.Z=0))", "Struct{s=,t=Thu Jan 01 00:00:02 UTC 1970,d=Struct{seconds=3,nanos=0},e=5}",
 		},
 		{
-			"properties", jsonClass, "use.optional.for.nonrequired=true", `{"type":"object","required":["n"],"definitions":{"id":{"type":"integer"}},"properties":{"n":{"$ref":"#/definitions/id"},` +
+			"properties", jsonClass, lossy + " use.optional.for.nonrequired=true", `{"type":"object","required":["n"],"definitions":{"id":{"type":"integer"}},"properties":{"n":{"$ref":"#/definitions/id"},` +
 				`"e":{"enum":["a","b"]},"f":{"type":["number","null"]},"d":{"type":"string","default":"x"}}}`, `{"n":1,"e":"b","f":2,"other":true}`,
 			"struct(d string?=x, e string?(Enum=, Enum.a=a, Enum.b=b), f float64?, n int64)", "Struct{d=x,e=b,f=2.0,n=1}",
 		},
@@ -269,7 +269,7 @@ func TestProtobufEncodings(t *testing.T) {
 		message P { int32 x = 1; int32 y = 2; } enum E { Z = 0; }`)
 	const payload = "\x02\x02" + "\x08\x01" + "\x12\x02\x08\x05" + "\x0a\x02\x02\x03" + "\x18\x01\x20\x02" + "\x78\x09" + "\x12\x02\x10\x06" + "\x28\x07"
 	for setting, oneof := range map[string]string{"flatten.unions=false": "o_0=Struct{b=2}", "flatten.unions=true": "b=2"} {
-		d := must(r.converter(protobufClass, setting).Decode(t.Context(), "t", append(s.AppendPrefix(nil), payload...)))
+		d := must(r.converter(protobufClass, setting, lossy).Decode(t.Context(), "t", append(s.AppendPrefix(nil), payload...)))
 		equal(t, setting, d.String(), "Struct{"+oneof+",r=[1, 2, 3],p=Struct{x=5,y=6},e=UNKNOWN_ENUM_VALUE_E_7}")
 	}
 }

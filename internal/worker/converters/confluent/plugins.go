@@ -21,6 +21,7 @@ func plugin(class, what string, own connect.Settings, newFormat func(connect.Con
 		Class:    "io.confluent.connect." + class,
 		Doc:      "Reads and writes " + what + ", and keeps the schemas in a schema registry.",
 		Settings: slices.Concat(commonSettings, own),
+		Ignored:  ignoredNames(),
 		NewConverter: func(cfg connect.Config, part connect.Part) (connect.Converter, error) {
 			if part == connect.PartHeader {
 				return nil, errors.New("this converter is for keys and values, not for headers")

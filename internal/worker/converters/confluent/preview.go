@@ -24,7 +24,7 @@ func (p previewer) Encode(ctx context.Context, topic string, d connect.Data) ([]
 		return nil, nil
 	}
 	if p.subjects.register {
-		return p.unregistered(topic, d)
+		return p.unregistered(nullKeeping(p.format), topic, d)
 	}
 	b, err := p.converter.Encode(ctx, topic, d)
 	if err != nil {
@@ -37,19 +37,19 @@ func (p previewer) Encode(ctx context.Context, topic string, d connect.Data) ([]
 	return s.ToJSON(nil, payload)
 }
 
-func (p previewer) unregistered(topic string, d connect.Data) ([]byte, error) {
-	definition, err := p.format.Define(d.Schema)
+func (p previewer) unregistered(f format, topic string, d connect.Data) ([]byte, error) {
+	definition, err := f.Define(d.Schema)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := p.subjects.name(topic, definition.Name); err != nil {
 		return nil, err
 	}
-	parsed, err := formats.Parse(schema.Source{Format: schema.Format(p.format.schemaType().String()), Text: definition.Text})
+	parsed, err := formats.Parse(schema.Source{Format: schema.Format(f.schemaType().String()), Text: definition.Text})
 	if err != nil {
 		return nil, err
 	}
-	encode, err := p.format.encoder(d.Schema, definition.Name, localSchema{parsed})
+	encode, err := f.encoder(d.Schema, definition.Name, localSchema{parsed})
 	if err != nil {
 		return nil, err
 	}
@@ -65,6 +65,11 @@ type localSchema struct{ schema.Schema }
 
 func (s localSchema) Avro() *avro.Schema { return s.Schema.(*avroschema.Schema).Avro() }
 
-func (s localSchema) Protobuf() protoreflect.FileDescriptor {
-	return s.Schema.(*protoschema.Schema).File()
+func (s localSchema) AppendMessageIndexes(dst []byte, name string) ([]byte, protoreflect.MessageDescriptor, error) {
+	parsed := s.Schema.(*protoschema.Schema)
+	message, err := parsed.FindMessage(name)
+	if err != nil {
+		return dst, nil, err
+	}
+	return parsed.AppendIndexes(dst, message), message, nil
 }

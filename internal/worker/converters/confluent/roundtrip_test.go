@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/schema/protoschema"
 	"github.com/moldau/moldau/internal/worker/values"
 )
 
@@ -142,7 +141,7 @@ func (r *rig) roundTrip(c *converter, topic string, d connect.Data, g *generator
 		return fmt.Errorf("the library rejects the payload: %w", err)
 	}
 	if g.protobuf {
-		descriptor, encoded, _ := protoschema.CutIndexes(s.Protobuf(), payload)
+		descriptor, encoded, _ := s.CutMessageIndexes(payload)
 		m := dynamicpb.NewMessage(descriptor)
 		if err := proto.Unmarshal(encoded, m); err != nil || proto.Size(m) != len(encoded) {
 			return fmt.Errorf("the library writes %d bytes for %x (%v)", proto.Size(m), encoded, err)

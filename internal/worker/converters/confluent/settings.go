@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 )
 
 // ConnectionPrefix starts the settings that say how to reach the registry. After it, the TLS settings
@@ -47,6 +48,18 @@ var commonSettings = connect.Settings{
 
 var scrubSetting = flag("scrub.invalid.names", "false", "Replace the characters of names that the format does not allow.")
 
+var lossySetting = flag(mapping.LossySetting, "false", "Change or drop what the format or Connect cannot hold, as Confluent's converter does, instead of failing.")
+
+// ignored has the settings that only tune Confluent's converters or choose Java classes, and those that
+// published configs carry over from other converters.
+var ignored = []string{
+	"schemas.enable", "schemas.cache.config", "schemas.cache.size", "max.schemas.per.subject", "latest.cache.size",
+	"http.connect.timeout.ms", "max.retries", "retries.wait.ms", "retries.max.wait.ms", "schema.registry.url.randomize",
+	"connect.meta.data", "enhanced.avro.schema.support", "enhanced.protobuf.schema.support", "scrub.invalid.names",
+	"specific.avro.reader", "avro.use.logical.type.converters", "avro.reflection.allow.null", "derive.type",
+	"reference.subject.name.strategy", "json.fail.unknown.properties", "json.oneof.for.nullables",
+}
+
 var avroSettings = connect.Settings{
 	scrubSetting,
 	flag("connect.meta.data", "true", "Keep Connect's names, versions, parameters and defaults in properties of the schema."),
@@ -54,6 +67,7 @@ var avroSettings = connect.Settings{
 }
 
 var protobufSettings = connect.Settings{
+	lossySetting,
 	scrubSetting,
 	flag("enhanced.protobuf.schema.support", "false", "Keep the package in the names of structs and enums."),
 	flag("int.for.enums", "false", "Read enums as numbers."),
@@ -65,6 +79,7 @@ var protobufSettings = connect.Settings{
 }
 
 var jsonSettings = connect.Settings{
+	lossySetting,
 	{Name: "decimal.format", Default: "BASE64", OneOf: []string{"BASE64", "NUMERIC"}, Doc: "How decimals are written. Both forms are read."},
 	flag("object.additional.properties", "true", "Let the schemas of structs allow other properties."),
 	flag("use.optional.for.nonrequired", "false", "Read the properties that a schema does not require as optional fields."),
@@ -82,8 +97,8 @@ var unsupported = map[string]string{
 	"generalized.sum.type.support": "false", "flatten.singleton.unions": "true",
 
 	"discard.type.doc.default": "false", "allow.optional.map.keys": "false", "avro.remove.java.properties": "false",
-	"avro.use.logical.type.converters": "false", "avro.fail.on.trailing.data": "false", "specific.avro.reader": "false",
-	"optional.for.proto2": "true", "generate.struct.for.nulls": "false", "skip.known.types": "true",
+	"avro.fail.on.trailing.data": "false",
+	"optional.for.proto2":        "true", "generate.struct.for.nulls": "false", "skip.known.types": "true",
 	"preserve.additional.properties": "false", "json.indent.output": "false", "json.write.dates.iso8601": "false",
 
 	"ssl.": "", "proxy.": "", ConnectionPrefix + "proxy.": "", "request.header.": "", "bearer.auth.": "",
@@ -111,6 +126,19 @@ func checkUnsupported(cfg connect.Config) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// ignoredNames also has the unsupported settings, which are errors unless they have no effect.
+func ignoredNames() []string {
+	names := slices.Clone(ignored)
+	for name := range unsupported {
+		if strings.HasSuffix(name, ".") {
+			name += "*"
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return names
 }
 
 // simpleName returns a Java class without its package.

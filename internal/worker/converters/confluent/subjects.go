@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -120,7 +121,10 @@ func (s *subjects) request(ctx context.Context, subject, text string) (found *se
 	}
 	switch {
 	case s.register:
-		return s.registry.Register(ctx, subject, own)
+		found, err = s.registry.Register(ctx, subject, own)
+		if err != nil && strings.Contains(err.Error(), "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL") {
+			err = fmt.Errorf(`%w; to allow new fields, set "compatibilityPolicy" to "LENIENT" in the registry's config of the subject`, err)
+		}
 	case s.id >= 0:
 		found, _, err = s.registry.Open(ctx, subject, schema.AppendID(nil, s.id))
 	case s.latest:

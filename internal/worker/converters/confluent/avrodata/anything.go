@@ -72,7 +72,7 @@ func appendAnything(b []byte, v any, depth int) (_ []byte, err error) {
 	case int64:
 		b = binary.AppendVarint(set(anyLong), typed)
 	case string:
-		b = appendString(set(anyString), typed)
+		b, err = encodeString(set(anyString), v)
 	case []any:
 		b, err = arrayEncoder(inner)(set(anyArray), v)
 	case map[string]any, []connect.Entry:

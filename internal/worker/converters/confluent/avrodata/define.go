@@ -25,6 +25,9 @@ func (o Options) Define(s *connect.Schema) (mapping.Definition, error) {
 	if err := mapping.Check(s); err != nil {
 		return mapping.Definition{}, err
 	}
+	if err := mapping.CheckNames(s, o.identifier); err != nil {
+		return mapping.Definition{}, err
+	}
 	d := definer{Options: o, defined: map[string]*connect.Schema{}}
 	definition, err := d.define(s, "")
 	if err != nil {

@@ -1,6 +1,7 @@
 package avrodata
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -77,7 +78,7 @@ func (c *encoding) present(s *connect.Schema, n *avro.SchemaNode) (mapping.Encod
 		return arrayEncoder(element), err
 	case s.Type == connect.TypeMap && n.Type == "map" && s.Key.Type == connect.TypeString:
 		value, err := c.nullable(s.Value, n.Values)
-		return mapEncoder(mapping.Typed(appendString), value), err
+		return mapEncoder(encodeString, value), err
 	case s.Type == connect.TypeMap && n.Type == "array" && isEntry(n.Items):
 		key, keyErr := c.nullable(s.Key, &n.Items.Fields[0].Type)
 		value, err := c.nullable(s.Value, &n.Items.Fields[1].Type)
@@ -104,6 +105,9 @@ func (c *encoding) union(s *connect.Schema, n *avro.SchemaNode) (_ mapping.Encod
 	return func(b []byte, v any) ([]byte, error) {
 		all, err := valuesOf(v)
 		if err != nil {
+			return nil, err
+		}
+		if err := mapping.CheckUnion(all); err != nil {
 			return nil, err
 		}
 		for i, member := range all {
@@ -200,6 +204,9 @@ func (c *encoding) fields(s *connect.Schema, n *avro.SchemaNode) (_ []fieldEncod
 	for index, f := range s.Fields {
 		name, _ := c.identifier(f.Name) // checked by Define
 		if i, found := positions[name]; found {
+			if fields[i].encode != nil { // one has the name, and the other an alias
+				return nil, mapping.CollisionError(s.Fields[fields[i].index].Name, f.Name, n.Fields[i].Name)
+			}
 			fields[i] = fieldEncoder{index: index, fallback: mapping.Fallback(f.Schema, c.KeepNulls)}
 			if fields[i].encode, err = c.nullable(f.Schema, &n.Fields[i].Type); err != nil {
 				return nil, values.InField(f.Name, err)
@@ -315,11 +322,12 @@ func scalarEncoder(s *connect.Schema, n *avro.SchemaNode) mapping.Encoder {
 	case "float64 double":
 		return mapping.Typed(appendDouble)
 	case "string string":
-		return mapping.Typed(appendString)
+		return encodeString
 	case "string enum":
 		return enumEncoder(n)
 	}
-	otherUnit := values.IsTemporal(s.Name) && n.LogicalType != "" && strings.TrimPrefix(n.LogicalType, "local-") != LogicalType(s.Name)
+	unit := cmp.Or(LogicalType(s.Name), debeziumUnits[s.Name])
+	otherUnit := unit != "" && n.LogicalType != "" && strings.TrimPrefix(n.LogicalType, "local-") != unit
 	if !mapping.IsInteger(s.Type) || n.Type != "int" && n.Type != "long" || otherUnit {
 		return nil
 	}
@@ -363,7 +371,6 @@ func appendBytes(b, data []byte) []byte {
 	return append(binary.AppendVarint(b, int64(len(data))), data...)
 }
 
-func appendString(b []byte, text string) []byte {
-	text = mapping.ValidText(text)
+var encodeString = mapping.Text(func(b []byte, text string) []byte {
 	return append(binary.AppendVarint(b, int64(len(text))), text...)
-}
+})

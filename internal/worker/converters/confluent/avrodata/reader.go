@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"unicode/utf8"
 
 	"github.com/moldau/moldau/internal/worker/converters/confluent/mapping"
 )
@@ -78,7 +79,11 @@ func (r *reader) string() string {
 		r.textAt = r.pos - n
 		r.text = string(r.data[r.textAt:])
 	}
-	return mapping.ValidText(r.text[r.pos-n-r.textAt : r.pos-r.textAt])
+	text := r.text[r.pos-n-r.textAt : r.pos-r.textAt]
+	if !utf8.ValidString(text) {
+		r.fail(mapping.ErrNotText)
+	}
+	return text
 }
 
 func readString(r *reader) any { return r.string() }

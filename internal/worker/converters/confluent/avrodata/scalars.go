@@ -37,6 +37,17 @@ func LogicalType(name string) string {
 	return ""
 }
 
+// debeziumUnits has the logical types that count as Debezium's numbers for dates and times do.
+var debeziumUnits = map[string]string{
+	"io.debezium.time.Date":           "date",
+	"io.debezium.time.Time":           "time-millis",
+	"io.debezium.time.MicroTime":      "time-micros",
+	"io.debezium.time.NanoTime":       "time-nanos",
+	"io.debezium.time.Timestamp":      "timestamp-millis",
+	"io.debezium.time.MicroTimestamp": "timestamp-micros",
+	"io.debezium.time.NanoTimestamp":  "timestamp-nanos",
+}
+
 // ScalarType returns Connect's type for a fixed type or a primitive other than null, and else "".
 func ScalarType(n *avro.SchemaNode) connect.Type {
 	switch n.Type {

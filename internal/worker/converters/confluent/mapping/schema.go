@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/values"
 )
 
 // Names that Confluent's converters use in more than one format.
@@ -93,6 +95,33 @@ func RecursionError(name string) error {
 // DroppedError returns the error for a field that a schema chosen by the config lacks.
 func DroppedError(field string) error {
 	return fmt.Errorf("the registered schema has no field %q; add it, or set latest.compatibility.strict or id.compatibility.strict to false to leave it out", field)
+}
+
+// CollisionError returns the error for two fields that would be written to one.
+func CollisionError(a, b, name string) error {
+	return fmt.Errorf("the fields %.200q and %.200q would both be written as %.200s; rename one with the transform ReplaceField", a, b, name)
+}
+
+// CheckNames returns an error if two fields of a struct within s get the same identifier. s has passed Check.
+func CheckNames(s *connect.Schema, identifier func(string) (string, error)) error {
+	if s.Type == connect.TypeMap {
+		return cmp.Or(CheckNames(s.Key, identifier), CheckNames(s.Value, identifier))
+	} else if s.Type == connect.TypeArray {
+		return CheckNames(s.Value, identifier)
+	}
+	owners := make(map[string]string, len(s.Fields))
+	for _, f := range s.Fields {
+		if name, invalid := identifier(f.Name); invalid == nil { // the format reports an invalid one
+			if owner, taken := owners[name]; taken {
+				return CollisionError(owner, f.Name, name)
+			}
+			owners[name] = f.Name
+		}
+		if err := CheckNames(f.Schema, identifier); err != nil {
+			return values.InField(f.Name, err)
+		}
+	}
+	return nil
 }
 
 // MismatchError returns the error for a schema whose values the registered type cannot hold.

@@ -3,7 +3,7 @@ package mapping
 import (
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -111,12 +111,37 @@ func Fallback(s *connect.Schema, keepNulls bool) any {
 	return s.Default
 }
 
-// ValidText returns text with U+FFFD for what is not UTF-8, which both binary formats require.
-func ValidText(text string) string {
-	if utf8.ValidString(text) {
-		return text
+// ErrNotText is the error for a string that is not UTF-8, which both binary formats require.
+var ErrNotText = errors.New("the string is not UTF-8; use the type bytes for it")
+
+// Text returns the Encoder for strings.
+func Text(write func(b []byte, text string) []byte) Encoder {
+	return func(b []byte, v any) ([]byte, error) {
+		text, ok := v.(string)
+		if !ok {
+			return nil, ValueError(v)
+		} else if !utf8.ValidString(text) {
+			return nil, ErrNotText
+		}
+		return write(b, text), nil
 	}
-	return strings.ToValidUTF8(text, "\uFFFD")
+}
+
+// LossySetting lets a converter change or drop what the other side cannot hold.
+const LossySetting = "allow.lossy.values"
+
+// LossError returns the error for a loss that LossySetting would allow. result says what it would do.
+func LossError(problem, result string) error {
+	return fmt.Errorf("%s; set %s=true to %s", problem, LossySetting, result)
+}
+
+// CheckUnion returns an error if several members of a union are set, since a format holds only one.
+func CheckUnion(members []any) error {
+	isSet := func(v any) bool { return v != nil }
+	if first := slices.IndexFunc(members, isSet); slices.ContainsFunc(members[first+1:], isSet) {
+		return errors.New("several fields of a union are set")
+	}
+	return nil
 }
 
 // CheckLogical returns an error if a registered schema gives a logical type's name to another type.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -68,7 +69,7 @@ func (c *decoding) nameOf(d protoreflect.Descriptor) string {
 // message returns a struct, or with unwrap the value in a wrapper, to which params apply.
 func (c *decoding) message(m protoreflect.MessageDescriptor, unwrap bool, params map[string]string) (*connect.Schema, read, error) {
 	if inner := wrapped(m); inner != nil && unwrap {
-		s, value := scalar(inner.Kind(), params)
+		s, value := c.scalar(inner.Kind(), params)
 		return s, func(_ uint64, data []byte) (any, error) {
 			var f, last wireField
 			for len(data) > 0 {
@@ -97,7 +98,7 @@ func (c *decoding) structure(m protoreflect.MessageDescriptor) (*messageReader, 
 	defer func() { c.path = c.path[:len(c.path)-1] }()
 	r := &messageReader{
 		schema: &connect.Schema{Type: connect.TypeStruct, Name: c.nameOf(m)},
-		fields: map[protowire.Number]*fieldReader{}, budget: &c.budget,
+		fields: map[protowire.Number]*fieldReader{}, budget: &c.budget, lossy: c.Lossy,
 	}
 	for i := range m.Oneofs().Len() {
 		if oneof := m.Oneofs().Get(i); !oneof.IsSynthetic() {
@@ -190,14 +191,14 @@ func (c *decoding) element(f protoreflect.FieldDescriptor) (s *connect.Schema, v
 	case f.Enum() != nil:
 		s, value = c.enum(f.Enum())
 	case m == nil:
-		s, value = scalar(f.Kind(), metaParams(f))
+		s, value = c.scalar(f.Kind(), metaParams(f))
 		if kind := f.Kind().String(); mapping.IsInteger(s.Type) && kind != "int32" && kind != "int64" {
 			mapping.SetParameter(s, typeParameter, kind)
 		}
 	case isMap(f):
 		return c.entry(m)
 	case logicalOf(m) != "":
-		return logical(logicalOf(m), metaParams(f))
+		return c.logical(logicalOf(m), metaParams(f))
 	default:
 		return c.message(m, c.WrapperNullables, metaParams(f))
 	}
@@ -238,7 +239,7 @@ func lowerSnake(camel string) string {
 	return string(snake)
 }
 
-func logical(name string, params map[string]string) (s *connect.Schema, value read, err error) {
+func (o Options) logical(name string, params map[string]string) (s *connect.Schema, value read, err error) {
 	scale := 0
 	switch name {
 	case connect.LogicalDate:
@@ -254,7 +255,7 @@ func logical(name string, params map[string]string) (s *connect.Schema, value re
 		}
 		_, err = values.Scale(s)
 	}
-	return s, func(_ uint64, data []byte) (any, error) { return readLogical(name, scale, data) }, err
+	return s, func(_ uint64, data []byte) (any, error) { return o.readLogical(name, scale, data) }, err
 }
 
 func (c *decoding) enum(enum protoreflect.EnumDescriptor) (*connect.Schema, read) {
@@ -276,7 +277,7 @@ func (c *decoding) enum(enum protoreflect.EnumDescriptor) (*connect.Schema, read
 	}
 }
 
-func scalar(kind protoreflect.Kind, params map[string]string) (*connect.Schema, read) {
+func (o Options) scalar(kind protoreflect.Kind, params map[string]string) (*connect.Schema, read) {
 	s := &connect.Schema{Type: connectType(kind)}
 	if narrow := params[mapping.TypeProperty]; s.Type == connect.TypeInt32 && (narrow == "int8" || narrow == "int16") {
 		s.Type = connect.Type(narrow)
@@ -284,7 +285,10 @@ func scalar(kind protoreflect.Kind, params map[string]string) (*connect.Schema, 
 	return s, func(bits uint64, data []byte) (any, error) {
 		switch kind {
 		case protoreflect.StringKind:
-			return mapping.ValidText(string(data)), nil
+			if !utf8.Valid(data) {
+				return nil, mapping.ErrNotText
+			}
+			return string(data), nil
 		case protoreflect.BytesKind:
 			return slices.Clip(data), nil
 		case protoreflect.BoolKind:
@@ -301,6 +305,9 @@ func scalar(kind protoreflect.Kind, params map[string]string) (*connect.Schema, 
 			return protowire.DecodeZigZag(bits), nil
 		case protoreflect.Uint32Kind:
 			return int64(uint32(bits)), nil
+		}
+		if isUint64(kind) && bits > math.MaxInt64 && !o.Lossy {
+			return nil, mapping.LossError("the number is beyond the range of int64", "read it as a negative one with the same bits")
 		}
 		return int64(bits), nil
 	}

@@ -46,7 +46,7 @@ type fieldEncoder struct {
 	// member is set if the struct's field is a union, and takes the value from it.
 	member   func(union any) (any, error)
 	fallback any
-	required bool
+	onNull   error // nil if the field can be absent
 	encode   mapping.Encoder
 }
 
@@ -62,14 +62,32 @@ func appendFields(b []byte, fields []fieldEncoder, all []any) (_ []byte, err err
 		}
 		if v != nil {
 			b, err = f.encode(b, v)
-		} else if f.required {
-			err = values.ErrRequired
+		} else if err == nil {
+			err = f.onNull
 		}
 		if err != nil {
 			return nil, values.InField(string(f.Name()), err)
 		}
 	}
 	return b, nil
+}
+
+// ErrNullAsZero is wrapped by the error for a null that the label optional would keep.
+var ErrNullAsZero = mapping.LossError("the value is null, and the field of the registered schema is not optional", "write it as zero or an empty string")
+
+var errNullAsEmpty = mapping.LossError("the value is null, which a repeated field cannot be", "write it as an empty one")
+
+// nullError returns why a null of s cannot be written to f, or nil.
+func (o Options) nullError(s *connect.Schema, f protoreflect.FieldDescriptor) error {
+	switch {
+	case !s.Optional || f.Cardinality() == protoreflect.Required:
+		return values.ErrRequired
+	case f.HasPresence() || o.Lossy:
+		return nil
+	case f.Cardinality() == protoreflect.Repeated:
+		return errNullAsEmpty
+	}
+	return ErrNullAsZero
 }
 
 func (o Options) fields(s *connect.Schema, m protoreflect.MessageDescriptor) (fields []fieldEncoder, _ error) {
@@ -81,7 +99,9 @@ func (o Options) fields(s *connect.Schema, m protoreflect.MessageDescriptor) (fi
 			}
 			return mapping.DroppedError(f.Name)
 		}
-		e.required = e.required || e.Cardinality() == protoreflect.Required
+		if e.member == nil {
+			e.onNull = o.nullError(f.Schema, e.FieldDescriptor)
+		}
 		e.encode, err = o.field(f.Schema, e.FieldDescriptor)
 		fields = append(fields, e)
 		return values.InField(f.Name, err)
@@ -89,7 +109,7 @@ func (o Options) fields(s *connect.Schema, m protoreflect.MessageDescriptor) (fi
 	var errs []error
 	for i, f := range s.Fields {
 		if !isUnion(f.Schema) {
-			errs = append(errs, add(f, fieldEncoder{index: i, fallback: mapping.Fallback(f.Schema, o.KeepNulls), required: !f.Schema.Optional}))
+			errs = append(errs, add(f, fieldEncoder{index: i, fallback: mapping.Fallback(f.Schema, o.KeepNulls)}))
 			continue
 		}
 		for j, member := range f.Schema.Fields {
@@ -106,12 +126,15 @@ func (o Options) fields(s *connect.Schema, m protoreflect.MessageDescriptor) (fi
 	return fields, cmp.Or(errs...)
 }
 
-// memberOf returns a function that gives a union's value if i is its first field that is set.
+// memberOf returns a function that gives a union's value if its field i is set.
 func memberOf(union *connect.Schema, i int) func(any) (any, error) {
 	valuesOf := mapping.StructValues(union)
 	return func(v any) (any, error) {
 		all, err := valuesOf(v)
-		if slices.IndexFunc(all, func(v any) bool { return v != nil }) != i {
+		if err == nil {
+			err = mapping.CheckUnion(all)
+		}
+		if err != nil {
 			return nil, err
 		}
 		return all[i], nil
@@ -232,7 +255,7 @@ func (o Options) value(s *connect.Schema, f protoreflect.FieldDescriptor) (mappi
 	case protoreflect.DoubleKind:
 		return mapping.Typed(func(b []byte, f float64) []byte { return protowire.AppendFixed64(b, math.Float64bits(f)) }), nil
 	case protoreflect.StringKind:
-		return mapping.Typed(func(b []byte, text string) []byte { return protowire.AppendString(b, mapping.ValidText(text)) }), nil
+		return mapping.Text(protowire.AppendString), nil
 	}
 	return mapping.Typed(protowire.AppendBytes), nil
 }
@@ -253,6 +276,8 @@ func integerEncoder(s *connect.Schema, kind protoreflect.Kind) mapping.Encoder {
 	switch {
 	case kind == protoreflect.Uint32Kind || kind == protoreflect.Fixed32Kind:
 		least, most = 0, math.MaxUint32
+	case isUint64(kind) && s.Parameters[typeParameter] == "": // else it was read from one, and keeps its bits
+		least = 0
 	case connectType(kind) != connect.TypeInt64:
 		least, most = math.MinInt32, math.MaxInt32
 	}

@@ -54,7 +54,7 @@ func appendNumbers(b []byte, numbers ...int64) []byte {
 }
 
 // readLogical reads one of knownTypes. A decimal gets the given scale.
-func readLogical(logical string, scale int, b []byte) (any, error) {
+func (o Options) readLogical(logical string, scale int, b []byte) (any, error) {
 	var n [5]int64 // by field number
 	var data []byte
 	for len(b) > 0 {
@@ -66,6 +66,10 @@ func readLogical(logical string, scale int, b []byte) (any, error) {
 		} else if int(f.number) < len(n) {
 			n[f.number] = int64(f.bits)
 		}
+	}
+	finer := logical == connect.LogicalTime && n[4]%1e6 != 0 || logical == connect.LogicalTimestamp && n[2]%1e6 != 0
+	if finer && !o.Lossy {
+		return nil, mapping.LossError("the time has a fraction of a millisecond, which Connect's type cannot hold", "cut it off")
 	}
 	switch logical {
 	case connect.LogicalDecimal:

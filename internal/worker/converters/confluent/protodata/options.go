@@ -20,6 +20,7 @@ type Options struct {
 	WrapperRoots      bool // wrapper.for.raw.primitives
 	UnionIndexes      bool // generate.index.for.unions
 	FlattenUnions     bool // flatten.unions
+	Lossy             bool // allow.lossy.values
 	// DropFields lets an encoder leave out the fields that the registered schema lacks.
 	DropFields bool
 }
@@ -105,8 +106,8 @@ func (o Options) identifier(name string) (string, error) {
 	return id, err
 }
 
-// connectType returns the type that holds all values of a scalar kind, or "". A uint64 beyond the
-// range of int64 is negative, as in Java.
+// connectType returns the type that holds all values of a scalar kind, or "". Only a uint64 can be
+// beyond its range.
 func connectType(kind protoreflect.Kind) connect.Type {
 	switch kind {
 	case protoreflect.BoolKind:
@@ -125,4 +126,8 @@ func connectType(kind protoreflect.Kind) connect.Type {
 		return ""
 	}
 	return connect.TypeInt64
+}
+
+func isUint64(kind protoreflect.Kind) bool {
+	return kind == protoreflect.Uint64Kind || kind == protoreflect.Fixed64Kind
 }

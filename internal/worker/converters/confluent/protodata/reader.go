@@ -2,6 +2,7 @@ package protodata
 
 import (
 	"errors"
+	"fmt"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -20,6 +21,7 @@ type messageReader struct {
 	fields map[protowire.Number]*fieldReader
 	plain  []*fieldReader // those outside oneofs
 	budget *int
+	lossy  bool
 }
 
 // A fieldReader reads one field of a message.
@@ -55,8 +57,10 @@ func (r *messageReader) read(b []byte) (*connect.Struct, error) {
 		switch {
 		case f != nil && f.repeated:
 			b, err = f.readRun(result.Values, w, b)
-		case f != nil && w.wire == f.wire: // any other field is unknown
+		case f != nil && w.wire == f.wire:
 			err = f.readOne(result.Values, w)
+		case !r.lossy:
+			return nil, mapping.LossError(fmt.Sprintf("the record has a field %d that its schema for %s lacks, or declares with another type", w.number, r.schema.Name), "leave it out")
 		}
 		if err != nil {
 			return nil, values.InField(f.name, err)
