@@ -71,6 +71,7 @@ func eventOptions(c *connect.Connector) (event.Options, error) {
 		Prefix: cfg["topic.prefix"], Database: cfg["database.dbname"], Tombstones: cfg.Bool("tombstones.on.delete"), Skipped: cfg.List("skipped.operations"),
 		IncludesColumn: columns, KeyColumns: keys.of, Logger: c.Logger,
 		AsText: anyOf(cfg["column.as.text.list"]), Mask: masks.of, AcceptLoss: cfg["lossy.conversion.handling.mode"] == "warn",
+		Tolerant: cfg["errors.tolerance"] == "all",
 		Naming: event.Naming{
 			EscapeTopics: cfg["topic.naming.strategy"] == event.EscapingStrategy,
 			Schemas:      cfg["schema.name.adjustment.mode"], Fields: fieldMode(cfg),

@@ -114,9 +114,20 @@ func errorHeader(name, value string) kgo.RecordHeader {
 	return kgo.RecordHeader{Key: errorHeaderPrefix + name, Value: []byte(value)}
 }
 
+// An unconvertible is the value of a record for which a built-in source has found no value.
+type unconvertible interface {
+	error
+	// Unconverted returns what the source has read, for the dead letter.
+	Unconverted() map[string]any
+}
+
 // unconverted returns a source's record in a form that needs no converter, for its dead letter.
 func unconverted(r *connect.Record) *kgo.Record {
-	out := &kgo.Record{Topic: r.Topic, Offset: -1, Key: converters.Text(r.Key), Value: converters.Text(r.Value)}
+	value := r.Value
+	if u, ok := value.Value.(unconvertible); ok {
+		value = connect.Data{Value: u.Unconverted()}
+	}
+	out := &kgo.Record{Topic: r.Topic, Offset: -1, Key: converters.Text(r.Key), Value: converters.Text(value)}
 	for _, h := range r.Headers {
 		out.Headers = append(out.Headers, kgo.RecordHeader{Key: h.Key, Value: converters.Text(h.Value)})
 	}

@@ -102,6 +102,9 @@ func (p *pipeline) close() {
 
 // outbound transforms and encodes a source's record into out. It leaves in as it is.
 func (p *pipeline) outbound(in *connect.Record, scratch *connect.Record, out *kgo.Record) (keep bool, failed *recordError) {
+	if cause, ok := in.Value.Value.(unconvertible); ok {
+		return false, stage{name: "TASK_POLL", class: p.a.Connector.Plugin.Class, what: "reading it"}.fail(cause)
+	}
 	*scratch = *in
 	if keep, failed = p.transform(scratch); !keep || failed != nil {
 		return false, failed

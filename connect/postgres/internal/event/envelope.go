@@ -99,6 +99,9 @@ func (t *Table) source(o Origin) *connect.Struct {
 }
 
 func (t *Table) record(op Op, key connect.Data, before, after Image, source *connect.Struct) connect.Record {
+	if after.failed != nil {
+		return connect.Record{Topic: t.topic, Key: key, Value: connect.Data{Value: after.failed}}
+	}
 	now := time.Now()
 	schema := cmp.Or(after.envelope, t.envelope)
 	envelope := &connect.Struct{Schema: schema, Values: []any{before.value, after.value, source, nil, string(op), now.UnixMilli(), now.UnixMicro(), now.UnixNano()}}
@@ -151,6 +154,9 @@ func (t *Table) Change(records []connect.Record, op Op, oldRow, newRow Row, o Or
 }
 
 func (t *Table) deletion(records []connect.Record, row Image, source *connect.Struct, headers []connect.Header) []connect.Record {
+	if row.failed != nil && row.key.Value == nil { // with a key, the delete can do without its old row
+		return append(records, connect.Record{Topic: t.topic, Value: connect.Data{Value: row.failed}})
+	}
 	deleted := t.record(Delete, row.key, row, Image{}, source)
 	deleted.Headers = headers
 	if records = append(records, deleted); t.options.Tombstones {

@@ -55,6 +55,31 @@ func insert(t *testing.T, o *Options, columns []string, values ...string) (strin
 	return fmt.Sprint(records[0].Key.Value.(*connect.Struct).Values, after.Values), nil
 }
 
+func TestRowThatCannotBeConverted(t *testing.T) {
+	o := plainOptions()
+	o.Tolerant = true
+	o.IncludesColumn = func(name string) bool { return name != "s.t.secret" }
+	table, err := tableOf(o, "id int4", "price numeric", "secret text")
+	if err != nil {
+		t.Fatal(err)
+	}
+	good, bad := Row{{Text: "1"}, {Text: "2"}, {Text: "x"}}, Row{{Text: "1"}, {Text: "NaN"}, {Text: "x"}}
+	records, err := table.Change(nil, Update, good, bad, Origin{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	failed, ok := records[0].Value.Value.(*unconverted)
+	if !ok || fmt.Sprint(failed.Unconverted()) != "map[id:1 price:NaN]" || !strings.Contains(failed.Error(), "s.t: column price") {
+		t.Errorf("got %+v", records[0].Value.Value)
+	}
+	// The changes that take the value away are not left out.
+	for op, after := range map[Op]Row{Update: good, Delete: nil} {
+		if records, err = table.Change(nil, op, bad, after, Origin{}); err != nil || records[0].Value.Validate() != nil || records[0].Key.Value == nil {
+			t.Errorf("%s: got %+v, %v", op, records, err)
+		}
+	}
+}
+
 func TestNames(t *testing.T) {
 	for _, c := range []struct {
 		naming                  Naming

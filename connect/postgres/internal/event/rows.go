@@ -1,6 +1,7 @@
 package event
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -67,6 +68,8 @@ type Image struct {
 	value any          // a struct, or nil for no row
 	// envelope is the schema that fits value. A later row can change the table's.
 	envelope *connect.Schema
+	// failed is set if the row could not be converted. It then has no value, and a key if that could be.
+	failed *unconverted
 }
 
 // Image converts a row, which may be nil. The error names the column.
@@ -75,14 +78,24 @@ func (t *Table) Image(row Row) (image Image, _ error) {
 		return image, nil
 	}
 	t.admitNulls(row)
+	image.envelope = t.envelope
 	value, err := t.convert(t.row, t.valued, row)
-	image.value, image.envelope = value, t.envelope
-	if err != nil || !t.hasKey(row) {
-		return image, err
+	if t.hasKey(row) {
+		key, keyErr := t.convert(t.key, t.keyed, row)
+		if keyErr == nil {
+			image.key = connect.Data{Schema: t.key, Value: key}
+		}
+		err = cmp.Or(err, keyErr)
 	}
-	key, err := t.convert(t.key, t.keyed, row)
-	image.key = connect.Data{Schema: t.key, Value: key}
-	return image, err
+	switch {
+	case err == nil:
+		image.value = value
+	case t.options.Tolerant:
+		image.failed = t.unconverted(row, err)
+	default:
+		return Image{}, err
+	}
+	return image, nil
 }
 
 // parse converts the text of a column for the key or for the value.

@@ -26,7 +26,9 @@ type Options struct {
 	Naming Naming
 	// AcceptLoss has a value that its field cannot hold exactly logged, where it would be an error.
 	AcceptLoss bool
-	Logger     *slog.Logger
+	// Tolerant has a row that cannot be converted passed to the worker, where it would be an error.
+	Tolerant bool
+	Logger   *slog.Logger
 }
 
 // Skips reports whether an operation is left out of the stream.
