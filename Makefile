@@ -191,6 +191,9 @@ connectors: $(shell sed -nE 's/^(connectors-[a-z0-9]+):.*/\1/p' $(MAKEFILE_LIST)
 connectors-replica: ## Check a copy kept by change capture and the SQL sink under pgbench, with worker, broker and databases killed
 	test/connect/replica/run.sh
 
+connectors-verify: ## Have connect verify find three wrong rows among a million under load, and compare every type with PostgreSQL and MariaDB
+	test/connect/copy/run.sh verify
+
 connectors-s3: ## Test the S3 sink and source against SeaweedFS, with workers killed; needs micromamba and Python
 	test/connect/objects/run.sh s3
 

@@ -51,7 +51,7 @@ var packages = map[string]rule{
 	"connect/sqlsink": layer(2),
 
 	"connect/postgres":                     public(8, "connect/postgres/internal/capture", "connect/postgres/internal/event", "connect/postgres/internal/review", "connect/postgres/internal/transforms"),
-	"connect/postgres/internal/capture":    public(8, "connect/postgres/internal/event"),
+	"connect/postgres/internal/capture":    layer(8, "connect/postgres/internal/event"),
 	"connect/postgres/internal/review":     public(8, "connect/postgres/internal/event"),
 	"connect/postgres/internal/event":      public(8),
 	"connect/postgres/internal/catalog":    public(7),
@@ -84,6 +84,7 @@ var packages = map[string]rule{
 	"internal/worker/clients":    layer(3),
 	"internal/worker/converters": layer(6),
 	"internal/worker/transforms": layer(6, "internal/worker/converters"),
+	"internal/worker/verify":     layer(1),
 	"internal/worker/values":     layer(5),
 
 	"internal/worker/converters/confluent": layer(6, "internal/worker/converters", "internal/worker/converters/confluent/mapping",
@@ -182,6 +183,7 @@ var packages = map[string]rule{
 	"test/connect/postgres":  public(21),
 	"test/connect/published": public(21),
 	"test/connect/replica":   public(21),
+	"test/connect/copy":      public(21),
 	"test/connect/search":    public(21),
 	"test/connect/servers":   public(20),
 	"test/connect/sql":       public(21),

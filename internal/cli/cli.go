@@ -17,10 +17,11 @@ import (
 
 // The exit statuses.
 const (
-	statusOK    = 0
-	statusError = 1
-	statusUsage = 2
-	statusPipe  = 141 // what a shell reports for a process that SIGPIPE ended
+	statusOK         = 0
+	statusError      = 1
+	statusUsage      = 2
+	statusIncomplete = 3   // of connect verify
+	statusPipe       = 141 // what a shell reports for a process that SIGPIPE ended
 )
 
 // Program is what a process gives the commands.
@@ -104,6 +105,8 @@ func conclude(ctx context.Context, cmd *cobra.Command, err error) (status int, m
 		return statusOK, ""
 	case errors.Is(err, errSilent):
 		return statusError, ""
+	case errors.Is(err, errIncomplete):
+		return statusIncomplete, err.Error()
 	case failed && ctx.Err() != nil:
 		message = strings.ReplaceAll(err.Error(), context.Canceled.Error(), errInterrupted.Error())
 		if strings.HasSuffix(message, errInterrupted.Error()) {
@@ -139,6 +142,9 @@ func usagef(format string, args ...any) error {
 
 // errSilent ends a command with status 1 after it has said itself what is wrong.
 var errSilent = errors.New("already reported")
+
+// errIncomplete ends a comparison that has found no difference in what it could compare.
+var errIncomplete = errors.New("could not be compared in full")
 
 // errInterrupted ends a command that was told to stop before it had done all of its work.
 var errInterrupted = errors.New("interrupted before completion")

@@ -175,4 +175,5 @@ func TestRESTLogin(t *testing.T) {
 	moldau(t, "", "connect ls --context c --url "+api.url, home)
 	moldau(t, "", "ctx add c --replace -b kafka.invalid --sasl-user viewer --connect-url "+api.url, home, "MOLDAU_SASL_PASSWORD=sesame-viewer")
 	moldau(t, `user "viewer" needs Write on topic "configs"`, "connect rm c", home)
+	moldau(t, `user "viewer" needs Write on topic "configs"`, "connect verify c d", home)
 }

@@ -41,6 +41,7 @@ func Handler(version string, provider Provider) http.Handler {
 	a.snapshotRoutes()
 	a.pluginRoutes()
 	a.loggerRoutes()
+	mux.HandleFunc("POST /connectors/{connector}/verify", a.verify)
 	route(a, "GET", "/{$}", 200, "Describe the worker", func(_ context.Context, w *worker.Worker, _ *struct{}) (*reply[ServerInfo], error) {
 		return ok(ServerInfo{Version: w.Version, Commit: "unknown", KafkaClusterID: w.ClusterID}, nil)
 	})

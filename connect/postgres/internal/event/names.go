@@ -105,6 +105,9 @@ func (t *Table) nameFields() error {
 	return nil
 }
 
+// Field returns the name of a column's field, or "" if it has none.
+func (t *Table) Field(column int) string { return t.fields[column] }
+
 // SameTopicPattern returns a pattern of LIKE that matches SCHEMA.TABLE of every table with the same
 // topic as this one. ambiguous is false if there can be no other.
 func (o *Options) SameTopicPattern(schema, table string) (pattern string, ambiguous bool) {

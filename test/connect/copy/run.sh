@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# run.sh verify|seeds [GO TEST FLAGS] starts a broker, and tests the copying of databases. It installs the database servers.
+#   verify   moldau connect verify; -short uses few rows and no MariaDB
+#   seeds    generated schemas and workloads
+#     SEEDS=200 FIRST=1   which seeds;  SEED=7 replays one and prints its statements
+#     RESULTS=DIR         keeps each seed's outcome there, and skips the seeds that have one
+#     JOBS=4              how many seeds run at once
+# PORT=21700 is the first of 30 ports. After a failure the logs and the broker's data are kept.
+set -euo pipefail
+source "$(dirname "$0")/../../lib.sh"
+cd "$(dirname "$0")"
+port=${PORT:-21700} suite=${1:?name a suite}
+../servers/install.sh postgres
+case $suite in
+  verify)
+    [[ " $* " == *" -short "* ]] || ../servers/install.sh mariadb
+    flags=(-run '^TestVerify') ;;
+  seeds)
+    results=${RESULTS:-$work/results}
+    [[ $results == /* ]] || results=$root/$results
+    flags=(-run '^TestSeeds' -first "${FIRST:-1}" -seeds "${SEEDS:-200}" -results "$results" -parallel "${JOBS:-4}" -jobs "${JOBS:-4}")
+    [ -z "${SEED:-}" ] || flags+=(-first "$SEED" -seeds 1 -results "$work/results" -statements) ;;
+  *) die "unknown suite $suite" ;;
+esac
+build_moldau
+BROKER_CONF=$'group.initial.rebalance.delay.ms=0\ngroup.min.session.timeout.ms=1000\noffsets.topic.num.partitions=2\ntransaction.state.log.num.partitions=2\nlog.ack.durability=os' \
+  start_moldau "$work" "$port"
+CGO_ENABLED=0 go test -trimpath -tags invariants,manual -timeout 3h -count=1 -v . \
+  -moldau "$moldau" -dir "$work" -port "$port" "${flags[@]}" "${@:2}" || { KEEP=1; exit 1; }
