@@ -194,6 +194,9 @@ connectors-replica: ## Check a copy kept by change capture and the SQL sink unde
 connectors-verify: ## Have connect verify find three wrong rows among a million under load, and compare every type with PostgreSQL and MariaDB
 	test/connect/copy/run.sh verify
 
+connectors-seeds: ## Copy generated databases through DDL, kills and snapshots, for 200 seeds; SEED=7 replays one, RESULTS=DIR makes the run resumable
+	test/connect/copy/run.sh seeds
+
 connectors-s3: ## Test the S3 sink and source against SeaweedFS, with workers killed; needs micromamba and Python
 	test/connect/objects/run.sh s3
 
