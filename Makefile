@@ -209,6 +209,9 @@ connectors-memory: ## Check the Parquet sink's memory with 1,000 partitions; nee
 connectors-pipeline: ## Follow the README of the example from PostgreSQL to Parquet; needs micromamba and Python
 	test/connect/objects/run.sh pipeline
 
+connectors-published: ## Run published connector configs, also those for PostgreSQL and MariaDB, which it installs
+	test/connect/published/run.sh
+
 connectors-sql: ## Test the SQL sink against PostgreSQL and MariaDB, which it installs as root if they are missing
 	test/connect/sql/run.sh
 
