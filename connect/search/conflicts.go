@@ -64,22 +64,27 @@ func (s *sink) Flush(ctx context.Context) error {
 	if len(s.doubts) == 0 {
 		return nil
 	}
-	doubts := slices.SortedFunc(maps.Keys(s.doubts), func(a, b doubt) int { return cmp.Compare(s.doubts[a], s.doubts[b]) })
 	topics := map[string]bool{}
-	for _, d := range doubts {
+	for d := range s.doubts {
 		topics[d.later.Topic] = true
 	}
 	ends := s.endOffsets(ctx, slices.Collect(maps.Keys(topics)))
-	for _, d := range doubts {
+	for d, offset := range s.doubts {
 		end, known := ends[d.later.TopicPartition]
 		if d.later.Offset < s.next[d.later.TopicPartition] || known && d.later.Offset >= end {
-			return fmt.Errorf("topic %q, partition %d, offset %d: index %q ignores the record, because document %.100q has the version %d, which is no offset of its key in this partition; "+
-				"the key has moved to another partition, another topic or program writes the same ID, or the topic was created anew; "+
-				"write to a new index, order the records by external.version.header, or set %s=false",
-				d.later.Topic, d.later.Partition, s.doubts[d], d.target.Index, d.target.ID, d.later.Offset, versionsSetting)
+			return d.confirmed(offset)
 		}
 	}
 	return nil
+}
+
+// confirmed returns the error for the record at an offset.
+func (d doubt) confirmed(offset int64) error {
+	return fmt.Errorf("topic %q, partition %d, offset %d: index %q ignores the record, "+
+		"because document %.100q has the version %d, which is no offset of its key in this partition; "+
+		"the key has moved to another partition, another topic or program writes the same ID, or the topic was created anew; "+
+		"write to a new index, order the records by external.version.header, or set %s=false",
+		d.later.Topic, d.later.Partition, offset, d.target.Index, d.target.ID, d.later.Offset, versionsSetting)
 }
 
 func (s *sink) Held() map[connect.TopicPartition]int64 {

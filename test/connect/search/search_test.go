@@ -203,3 +203,45 @@ func checkIndexFaults(r *rig, w *worker) {
 		r.eventually("the record is written", func() bool { return documents(topic)["a"] == `{"n":1}` })
 	}
 }
+
+func TestVersionsFromElsewhere(t *testing.T) {
+	r := newRig(t, embedded.Topic("moved", 1), embedded.Topic("anew", 1), embedded.Topic("limited", 1))
+	w := r.startWorker()
+	awaitStatus := func(name, symptom string) {
+		r.eventually("the status shows "+symptom, func() bool {
+			_, status := call("GET", w.api+"/connectors/"+name+"/status", "")
+			return strings.Contains(status, symptom)
+		})
+	}
+	awaitDocument := func(index, want string) {
+		r.eventually(index+" has "+want, func() bool { return documents(index)["a"] == want })
+	}
+
+	r.must("PUT", *opensearch+"/moved/_doc/a?version=500&version_type=external", `{"n":0}`)
+	r.produce("moved", "a", `{"n":1}`)
+	r.create(w, "moved", "topics=moved", "tasks.max=1")
+	awaitStatus("moved", "has the version 500")
+	r.create(w, "moved", "topics=moved", "tasks.max=1", "offset.versions.enable=false")
+	awaitDocument("moved", `{"n":1}`)
+
+	r.produce("anew", "a", `{"n":1}`)
+	r.create(w, "anew", "topics=anew", "tasks.max=1")
+	r.eventually("the sink has caught up", func() bool { return r.caughtUp("anew", "anew") })
+	admin := kadm.NewClient(r.client)
+	_, deleteErr := admin.DeleteTopic(t.Context(), "anew")
+	if _, err := admin.CreateTopic(t.Context(), 1, 1, nil, "anew"); err != nil || deleteErr != nil {
+		t.Fatal(deleteErr, err)
+	}
+	r.client.PurgeTopicsFromProducing("anew")
+	r.produce("anew", "a", `{"n":2}`)
+	awaitStatus("anew", "documents of an earlier topic")
+	r.must("DELETE", *opensearch+"/anew", "")
+	awaitDocument("anew", `{"n":2}`)
+
+	r.must("PUT", *opensearch+"/_cluster/settings", `{"transient":{"cluster.max_shards_per_node":1}}`)
+	r.produce("limited", "a", `{"n":1}`)
+	r.create(w, "limited", "topics=limited", "tasks.max=1", "max.retries=0")
+	awaitStatus("limited", "maximum shards open")
+	r.must("PUT", *opensearch+"/_cluster/settings", `{"transient":{"cluster.max_shards_per_node":null}}`)
+	awaitDocument("limited", `{"n":1}`)
+}
