@@ -101,6 +101,9 @@ func (b *batch) add(added change, r *row) error {
 	for i := range r.fields {
 		f := &r.fields[i]
 		c := t.column(f.name)
+		if c == nil && i < r.keys {
+			return rejectf("field %.100q of the key has no column in table %s", f.name, t.quoted)
+		}
 		if c == nil || c.generated && i >= r.keys {
 			continue
 		}

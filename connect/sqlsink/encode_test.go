@@ -63,6 +63,7 @@ func TestEncode(t *testing.T) {
 		{"timestamptz", -1, nil, "+20224-02-29T23:00:00-02:00", "20224-03-01 01:00:00+00"},
 		{"timestamptz", -1, nil, "-0043-03-15T12:00:00.000000Z", "0044-03-15 12:00:00+00 BC"},
 		{"timestamptz", -1, nil, "0000-02-29T00:00:00Z", "0001-02-29 00:00:00+00 BC"},
+		{"date", -1, nil, "20222-01-01 BC", "!not a date"},
 		{"date", -1, nil, "20100-02-29", "!not a date"},
 		{"char", -1, nil, `\303`, `\303`},
 		{"float8", -1, nil, connect.Decimal{Unscaled: big.NewInt(1), Scale: 1}, "0.1"},
@@ -76,6 +77,25 @@ func TestEncode(t *testing.T) {
 			t.Errorf("%v as %s: got %q, %v; want %q", c.value, c.column, got, err, c.want)
 		}
 	}
+}
+
+// FuzzMoment checks that what the sink writes for a text reads back as the same moment.
+func FuzzMoment(f *testing.F) {
+	for _, text := range []string{"2024-05-01T12:30:00Z", "+20224-02-29 23:00:00-02", "-0043-03-15", "0044-03-15 12:00:00.5+01:02:03 BC"} {
+		f.Add(text)
+	}
+	column := postgresColumn("timestamptz", -1)
+	column.dialect = postgresDialect
+	f.Fuzz(func(t *testing.T, text string) {
+		first, err := encoder{time.UTC}.append(nil, column, nil, text)
+		if err != nil {
+			return
+		}
+		// PostgreSQL has no year BC of five digits.
+		if second, err := (encoder{time.UTC}).append(nil, column, nil, string(first)); err == nil && string(second) != string(first) {
+			t.Errorf("%q became %q and then %q", text, first, second)
+		}
+	})
 }
 
 func TestPlaceholder(t *testing.T) {

@@ -89,7 +89,7 @@ func parseMoment(text string) (any, error) {
 }
 
 // extendedYear matches a year with a sign or more than four digits. Year 0 is 1 BC.
-var extendedYear = regexp.MustCompile(`^([+-]\d{4,7}|\d{5,7})(-.*)$`)
+var extendedYear = regexp.MustCompile(`^([+-]\d{4,7}|\d{5,7})(-[^B]*)$`)
 
 // yearBC matches PostgreSQL's form of the years before 1.
 var yearBC = regexp.MustCompile(`^(\d{4})(-[^B]*) BC$`)

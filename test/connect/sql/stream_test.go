@@ -33,6 +33,21 @@ func TestLargeBatchWithAnOddRecord(t *testing.T) {
 	d.expect("SELECT count(*), max(added), (SELECT n FROM u), (SELECT next_offset FROM moldau_sink_offsets) FROM t", "24996|x|1|25000")
 }
 
+func TestLargeBatchWithAnOddKey(t *testing.T) {
+	t.Parallel()
+	d := newTarget(t, "postgres")
+	d.run("CREATE TABLE t (id int, n int)")
+	s := d.open(settings{"pk.mode": "record_key"})
+	records := many(0)
+	for i := range records {
+		records[i].Key = plain(`{"id": 1}`, "").Key
+	}
+	records[10] = plain(`{"a": 1, "b": 2, "c": 3}`, `{"a": 1, "n": 1}`)
+	s.put(records...)
+	s.expectRejected(`10: field "a" has no column`)
+	d.expect("SELECT count(*) FROM t", "4999")
+}
+
 func TestLargeBatchIsWrittenOnce(t *testing.T) {
 	t.Parallel()
 	d := newTarget(t, "postgres")
