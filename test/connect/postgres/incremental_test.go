@@ -262,6 +262,17 @@ func TestWhatNoSnapshotRepairsIsReported(t *testing.T) {
 	k.pollUntil("the warning", func() bool { return k.log.has("automatic snapshots are off") })
 }
 
+func TestNewTableWithoutAKeyNeedsNoSnapshotUntilItIsRenamed(t *testing.T) {
+	k := newTask(t, "")
+	k.catchUp()
+	k.exec("CREATE TABLE keyless (v int); INSERT INTO keyless VALUES (1)")
+	if k.expect("c[1]"); len(k.progress()) > 0 {
+		t.Errorf("got %+v", k.progress())
+	}
+	k.exec("ALTER TABLE keyless RENAME TO other")
+	k.awaitObstacle("give it a primary key")
+}
+
 func TestOffsetOfRelease020GoesOnWithoutASnapshot(t *testing.T) {
 	k := newTask(t, fourRows)
 	k.catchUp()

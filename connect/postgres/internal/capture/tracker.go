@@ -23,9 +23,10 @@ type tracker struct {
 	ledger     *incremental.Ledger
 	logger     *slog.Logger
 	unrepaired prometheus.Counter
-	// listed is the last result of captured, if there has been one.
+	// listed is the last result of captured. published has the tables before they were filtered, and
+	// says of each whether it has been captured since it was created. It is nil before the first.
 	listed    []catalog.Table
-	hasListed bool
+	published map[uint32]bool
 }
 
 func nameOf(t catalog.Table) incremental.Name {
@@ -38,14 +39,23 @@ func (k *tracker) captured(ctx context.Context, db catalog.DB) ([]catalog.Table,
 	if err != nil {
 		return nil, err
 	}
-	k.listed, k.hasListed = k.Filter(tables), true
+	all, err := db.PublishesAll(ctx, k.Publication)
+	if err != nil {
+		return nil, err
+	}
+	published := map[uint32]bool{}
+	for _, t := range tables {
+		fromStart, known := k.published[t.OID]
+		published[t.OID] = (fromStart || !known && all && k.published != nil) && k.Includes(t.Schema, t.Name)
+	}
+	k.listed, k.published = k.Filter(tables), published
 	return slices.Clone(k.listed), nil
 }
 
 // capturedLately is captured, but returns the last result instead of waiting. From PostgreSQL 16
 // on, listing a publication locks each of its tables, and so waits for any ALTER TABLE.
 func (k *tracker) capturedLately(ctx context.Context, db catalog.DB) ([]catalog.Table, error) {
-	if !k.hasListed {
+	if k.published == nil {
 		return k.captured(ctx, db)
 	}
 	defer rollback(ctx, db)
@@ -110,6 +120,9 @@ func (k *tracker) adopt(ctx context.Context, db catalog.DB, tables []catalog.Tab
 // compare stages what has happened to the table of a name. now is zero if none is captured.
 func (k *tracker) compare(name incremental.Name, now incremental.Shape) {
 	switch t := k.ledger.Get(name); {
+	case t.Shape.OID == 0 && len(now.Key) == 0 && k.published[now.OID] && now.Pristine() && !k.renamed(now.OID):
+		// No snapshot could read it, and none is needed: the stream has all of its rows.
+		k.ledger.Stage(name, t.Reshape(now))
 	case now.OID != 0 && (t.Gone || !reflect.DeepEqual(t.Shape, now)):
 		k.repair(name, t.Reshape(now), t.Compare(now))
 	case now.OID == 0 && (!t.Gone || t.Job != nil):
@@ -117,6 +130,11 @@ func (k *tracker) compare(name incremental.Name, now incremental.Shape) {
 			"a table is not captured any more, and no event removes its rows from a copy")
 		k.ledger.Stage(name, t.Leave())
 	}
+}
+
+// renamed reports whether a table has been captured under another name.
+func (k *tracker) renamed(oid uint32) bool {
+	return slices.ContainsFunc(k.ledger.Names(), func(name incremental.Name) bool { return k.ledger.Get(name).Shape.OID == oid })
 }
 
 // repair stages a table with the snapshot that a change calls for.

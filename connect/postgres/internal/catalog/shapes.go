@@ -105,3 +105,9 @@ func (db DB) PartitionCondition(ctx context.Context, partition uint32) (conditio
 		FROM pg_class WHERE oid = $1 AND relispartition), 'false')`, partition).Scan(&condition)
 	return condition, err
 }
+
+// PublishesAll reports whether a publication is for all tables.
+func (db DB) PublishesAll(ctx context.Context, publication string) (all bool, err error) {
+	err = db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1 AND puballtables)", publication).Scan(&all)
+	return all, err
+}

@@ -152,6 +152,11 @@ func (c Column) converted(now Column, rewritten bool) bool {
 	return retyped || relabeled || rewritten && c.Version != now.Version && !cleared
 }
 
+// Pristine reports whether the table still has its first file, and no column that was filled later.
+func (s Shape) Pristine() bool {
+	return s.Files[s.OID] == s.OID && !slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Filled })
+}
+
 func (s Shape) has(name string) bool {
 	return slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Name == name })
 }
