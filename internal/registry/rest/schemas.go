@@ -36,7 +36,7 @@ func documentOf(v *state.Version) document {
 func (r *request) render(v *state.Version) (d document, err error) {
 	d = documentOf(v)
 	if r.query.Get("findTags") != "" {
-		if d.Tags, err = v.FindTags(r.query["findTags"]); err != nil {
+		if d.Tags, err = r.state.FindTags(&v.Content, r.query["findTags"]); err != nil {
 			return d, err
 		}
 	}

@@ -21,9 +21,9 @@ func (s *State) Register(subject string, r Request) (*Version, []Record, error) 
 	if latest := s.at(subject, Latest); latest != nil && !importing && strings.TrimSpace(r.Text) == "" {
 		r.Type, r.Text, r.References = latest.Type, latest.Text, latest.References // only metadata or rules change
 	}
-	r, err := r.withTags()
+	r, err := s.withTags(r)
 	if err == nil && r.PropagateTags && !importing {
-		r, err = r.withTagsOf(s.at(subject, Latest))
+		r, err = s.withTagsOf(r, s.at(subject, Latest))
 	}
 	if err != nil {
 		return nil, nil, err

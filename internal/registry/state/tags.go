@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/schema"
+	"github.com/moldau/moldau/internal/schema/formats"
 )
 
 // Tags are tags of one record or field within the text of a schema.
@@ -68,7 +69,7 @@ const (
 )
 
 // withTags returns the request with its changes of tags made in its text.
-func (r Request) withTags() (Request, error) {
+func (s *State) withTags(r Request) (Request, error) {
 	changes, edits, entities := slices.Concat(r.AddTags, r.RemoveTags), 0, map[entity]map[string]any{}
 	for _, change := range changes {
 		edits += len(change.Tags)
@@ -82,7 +83,7 @@ func (r Request) withTags() (Request, error) {
 	case edits > tagEditsMax:
 		return r, InvalidSchema.Errorf("the request adds and removes %d tags; the limit is %d", edits, tagEditsMax)
 	}
-	root, err := r.avroTree()
+	root, err := s.avroTree(&r.Content)
 	if err != nil {
 		return r, err
 	}
@@ -102,7 +103,12 @@ func (r Request) withTags() (Request, error) {
 	return r, nil
 }
 
-func (c *Content) avroTree() (root any, _ error) {
+func (s *State) avroTree(c *Content) (root any, _ error) {
+	if s.reserve != nil {
+		if err := s.reserve(formats.ParseCost(schema.Source{Format: schema.Avro, Text: c.Text})); err != nil {
+			return nil, err
+		}
+	}
 	d := json.NewDecoder(strings.NewReader(strings.TrimPrefix(c.Text, "\ufeff")))
 	d.UseNumber()
 	if err := d.Decode(&root); err != nil {
@@ -114,15 +120,15 @@ func (c *Content) avroTree() (root any, _ error) {
 // tagsSyntax matches where a schema of any format has tags in its text.
 var tagsSyntax = regexp.MustCompile(tagsProperty + `|\btags\s*:|\)\.tags\b`)
 
-// FindTags returns the records and fields that have one of names as a tag, or any tag if names has "*".
-func (c *Content) FindTags(names []string) (found []Tags, _ error) {
+// FindTags returns the records and fields of c that have one of names as a tag, or any tag if names has "*".
+func (s *State) FindTags(c *Content, names []string) (found []Tags, _ error) {
 	switch {
 	case !tagsSyntax.MatchString(c.Text):
 		return nil, nil
 	case c.Format() != schema.Avro:
 		return nil, NotPermitted.Errorf("tags can be found and propagated in Avro schemas only; read them in the text of the %s schema", c.Format())
 	}
-	root, err := c.avroTree()
+	root, err := s.avroTree(c)
 	eachEntity(root, "", func(e entity, node map[string]any) {
 		tagged := Tags{Entity: e}
 		tags, _ := node[tagsProperty].([]any)
@@ -138,11 +144,11 @@ func (c *Content) FindTags(names []string) (found []Tags, _ error) {
 
 // withTagsOf returns the request with the tags of a version, which may be nil, on the records and fields
 // that both have.
-func (r Request) withTagsOf(v *Version) (Request, error) {
+func (s *State) withTagsOf(r Request, v *Version) (Request, error) {
 	if v == nil || v.Format() != r.Format() || len(r.Text) > schema.TextBytesMax {
 		return r, nil
 	}
-	found, err := v.FindTags([]string{"*"})
+	found, err := s.FindTags(&v.Content, []string{"*"})
 	if len(found) == 0 {
 		return r, err
 	}
@@ -150,7 +156,7 @@ func (r Request) withTagsOf(v *Version) (Request, error) {
 	for _, tagged := range found {
 		tags[tagged.Entity] = tagged.Tags
 	}
-	root, err := r.avroTree()
+	root, err := s.avroTree(&r.Content)
 	if err != nil {
 		return r, err
 	}
