@@ -212,6 +212,9 @@ connectors-pipeline: ## Follow the README of the example from PostgreSQL to Parq
 connectors-published: ## Run published connector configs, also those for PostgreSQL and MariaDB, which it installs
 	test/connect/published/run.sh
 
+connectors-copy: ## Follow the page "Copy a database"; needs micromamba and Python
+	test/connect/objects/run.sh copy
+
 connectors-sql: ## Test the SQL sink against PostgreSQL and MariaDB, which it installs as root if they are missing
 	test/connect/sql/run.sh
 

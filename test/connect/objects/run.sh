@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh s3|hdfs|pipeline|schemas|memory|bench|upgrade [GO TEST FLAGS] installs and starts the servers of a suite on loopback, and runs it.
+# run.sh s3|hdfs|pipeline|copy|schemas|memory|bench|upgrade [GO TEST FLAGS] installs and starts the servers of a suite on loopback, and runs it.
 # All need Python; hdfs needs a JDK and Maven, and the others micromamba. PORT=21100 is the first of ten ports.
 set -euo pipefail
 source "$(dirname "$0")/../../lib.sh"
@@ -59,6 +59,7 @@ case $suite in
   bench) start_s3; tests=^TestBench ;;
   hdfs) start_hdfs; tests=^TestHDFS ;;
   pipeline) "$here/../servers/install.sh" postgres; start_s3; tests=^TestPipeline ;;
+  copy) "$here/../servers/install.sh" postgres; start_s3; tests=^TestCopyADatabase ;;
   schemas) "$here/../servers/install.sh" postgres; start_s3; tests=. here=$root/test/schemas/pipeline ;;
   upgrade) start_s3; "$root/test/upgrade/run.sh" "${@:2}" "${flags[@]}"; exit ;;
   *) die "unknown suite $suite" ;;
