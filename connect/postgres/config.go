@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"cmp"
-	"context"
 	"errors"
 
 	"github.com/moldau/moldau/connect"
@@ -52,9 +51,7 @@ func load(c *connect.Connector) (*capture.Config, error) {
 		Signals:        signals,
 		StatusInterval: cfg.Millis("status.update.interval.ms"),
 	}
-	loaded.Report = func(ctx context.Context, db catalog.DB) {
-		report(ctx, db, review.Config{Capture: &loaded.Capture, Events: &loaded.Events, Patterns: reviewedPatterns(cfg)}, c.Logger)
-	}
+	loaded.Survey = review.Config{Capture: &loaded.Capture, Events: &loaded.Events, Patterns: reviewedPatterns(cfg)}.Survey
 	return loaded, nil
 }
 
@@ -71,7 +68,8 @@ func eventOptions(c *connect.Connector) (event.Options, error) {
 		Prefix: cfg["topic.prefix"], Database: cfg["database.dbname"], Tombstones: cfg.Bool("tombstones.on.delete"), Skipped: cfg.List("skipped.operations"),
 		IncludesColumn: columns, KeyColumns: keys.of, Logger: c.Logger,
 		AsText: anyOf(cfg["column.as.text.list"]), Mask: masks.of, AcceptLoss: cfg["lossy.conversion.handling.mode"] == "warn",
-		Tolerant: cfg["errors.tolerance"] == "all",
+		Tolerant:         cfg["errors.tolerance"] == "all",
+		TransactionTopic: transactionTopic(cfg),
 		Naming: event.Naming{
 			EscapeTopics: cfg["topic.naming.strategy"] == event.EscapingStrategy,
 			Schemas:      cfg["schema.name.adjustment.mode"], Fields: fieldMode(cfg),
@@ -82,6 +80,13 @@ func eventOptions(c *connect.Connector) (event.Options, error) {
 			IncludeUnknown: cfg.Bool("include.unknown.datatypes"), Placeholder: placeholder,
 		},
 	}, errors.Join(columnsErr, masksErr)
+}
+
+func transactionTopic(cfg connect.Config) string {
+	if !cfg.Bool("provide.transaction.metadata") {
+		return ""
+	}
+	return cfg["topic.prefix"] + "." + cmp.Or(cfg["topic.transaction"], "transaction")
 }
 
 // fieldMode allows for sanitize.field.names, the setting of Debezium 1.

@@ -50,7 +50,7 @@ func TestInvalidConfigNamesTheSetting(t *testing.T) {
 		{"replica.identity.autoset.values", "public.t:ALL"},
 		{"signal.consumer.security.protocol", "SSL", "signal.enabled.channels", "kafka"},
 		{"heartbeat.action.query", "SELECT 1"},
-		{"provide.transaction.metadata", "true"},
+		{"skip.messages.without.change", "true"},
 		{"database.channelBinding", "require"},
 		{"database.exclude.list", "shop"},
 		{"table.whitelist", "public.t", "table.include.list", "public.u"},
@@ -61,7 +61,7 @@ func TestInvalidConfigNamesTheSetting(t *testing.T) {
 			t.Errorf("%q: got %v", settings, err)
 		}
 	}
-	if _, err := loadWith("max.queue.size", "1", "database.tcpKeepAlive", "true", "database.server.name", "old", "snapshot.fetch.size", "1", "provide.transaction.metadata", "FALSE", "heartbeat.interval.ms", "0"); err != nil {
+	if _, err := loadWith("max.queue.size", "1", "database.tcpKeepAlive", "true", "database.server.name", "old", "snapshot.fetch.size", "1", "skip.messages.without.change", "FALSE", "heartbeat.interval.ms", "0"); err != nil {
 		t.Errorf("settings that change nothing: %v", err)
 	}
 }

@@ -3,8 +3,6 @@ package postgres
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"slices"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
@@ -29,24 +27,6 @@ func validate(ctx context.Context, c *connect.Connector) error {
 		}
 		return errors.Join(findings.Err(), checkSignals(ctx, c, cfg, plan))
 	})
-}
-
-// report logs the findings of a review for a task that starts, since the database may have changed
-// after the config was accepted. The task stops only when an event would be wrong.
-func report(ctx context.Context, db catalog.DB, reviewed review.Config, logger *slog.Logger) {
-	plan, err := db.Plan(ctx, reviewed.Capture)
-	var database *review.Database
-	if err == nil {
-		database, err = review.Read(ctx, db, plan)
-	}
-	if err != nil {
-		logger.Warn("the tables could not be compared with the config", "error", err)
-		return
-	}
-	findings := reviewed.Judge(database)
-	for _, finding := range slices.Concat(findings.Problems, findings.Warnings) {
-		logger.Warn(finding.Error())
-	}
 }
 
 // reviewedPatterns returns the patterns of a config that load has accepted.

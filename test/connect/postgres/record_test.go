@@ -53,7 +53,8 @@ func scenario(t *testing.T, start func(*embedded.Cluster, map[string]map[string]
 	decode(t, []byte(readFile(t, "testdata/connectors.json")), &configs)
 	for name, own := range configs {
 		configs[name] = d.config("name", name, "topic.prefix", name, "slot.name", d.name+name,
-			"topic.creation.default.partitions", "1", "topic.creation.default.replication.factor", "1")
+			"topic.creation.default.partitions", "1", "topic.creation.default.replication.factor", "1",
+			"topic.creation.default.retention.ms", "-1") // the outbox gives records a timestamp of 2024
 		maps.Copy(configs[name], own)
 	}
 	broker := embedded.Start(t)

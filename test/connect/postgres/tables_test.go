@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/test/connect/servers"
 )
 
 func (k *task) expectFailure(part string) {
@@ -152,4 +153,108 @@ func TestOtherServerEncodings(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRenameOfAKeyColumnLeavesEarlierKeysWhole(t *testing.T) {
+	k := newTask(t, "CREATE TABLE t (a int, b int, PRIMARY KEY (a, b)); ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1, 1), (1, 2)")
+	k.expect("r[1 1]", "r[1 2]")
+	k.crash()
+	k.exec("DELETE FROM t WHERE b = 2")
+	k.exec("ALTER TABLE t RENAME b TO c")
+	k.catchUp()
+	if got := events(k.stored); !slices.Contains(got, "d[1 2]") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestRunningTaskPublishesNewTablesAndReportsTheRest(t *testing.T) {
+	const findings = "moldau_connect_postgres_findings"
+	k := newTask(t, "", pairs(filtered)...)
+	k.catchUp()
+	k.exec("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); CREATE TABLE log (v int); CREATE UNLOGGED TABLE cache (v int)")
+	k.pollUntil("the row and two findings", func() bool { return slices.Contains(events(k.stored), "r[1]") && k.gauge(findings) == 2 })
+	k.exec("UPDATE log SET v = 1; DROP TABLE cache; ALTER TABLE log REPLICA IDENTITY FULL")
+	k.pollUntil("no findings", func() bool { return k.gauge(findings) == 0 })
+	if got := k.text("SELECT count(*) FROM pg_publication_tables"); got != "2" {
+		t.Errorf("%s tables are published", got)
+	}
+}
+
+func TestSkippedTruncationIsReported(t *testing.T) {
+	k := newTask(t, fourRows)
+	k.catchUp()
+	k.exec("TRUNCATE t")
+	k.catchUp()
+	families, _ := k.metrics.Gather()
+	for _, f := range families {
+		if f.GetName() == "moldau_connect_postgres_unrepaired_changes_total" && f.Metric[0].GetCounter().GetValue() == 1 {
+			return
+		}
+	}
+	t.Errorf("it is not counted in %v", families)
+}
+
+func TestEventsOfATransactionAreNumberedAcrossACrash(t *testing.T) {
+	k := newTask(t, "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE other (id int PRIMARY KEY)",
+		pairs("provide.transaction.metadata=true max.batch.size=2 table.exclude.list=public.other")...)
+	k.catchUp()
+	k.exec("INSERT INTO other VALUES (1)")
+	k.exec("INSERT INTO a VALUES (1); INSERT INTO b VALUES (1); UPDATE a SET id = 2")
+	k.pollUntil("the first piece", func() bool { return len(k.stored) > 0 })
+	k.crash()
+	k.catchUp()
+	var got []string
+	ids := map[any]bool{}
+	for _, r := range k.stored {
+		switch value, _ := r.Value.Value.(*connect.Struct); {
+		case r.Topic == "p.transaction":
+			ids[value.Get("id")] = true
+			got = append(got, fmt.Sprint(value.Get("status"), " ", value.Get("event_count")))
+			tables, _ := value.Get("data_collections").([]any)
+			for _, table := range tables {
+				got = append(got, fmt.Sprint(table.(*connect.Struct).Values))
+			}
+		case value != nil:
+			block := value.Get("transaction").(*connect.Struct)
+			ids[block.Get("id")] = true
+			got = append(got, fmt.Sprint(value.Get("op"), block.Values[1:]))
+		}
+	}
+	want := []string{"BEGIN <nil>", "c[1 1]", "c[2 1]", "d[3 2]", "c[4 3]", "END 4", "[public.a 3]", "[public.b 1]"}
+	if !slices.Equal(got, want) || len(ids) != 1 {
+		t.Errorf("got %q with the ids %v", got, ids)
+	}
+}
+
+// The snapshot must read the tables that the server streams, and a row filter yields to a schema.
+func TestPublicationOfASchema(t *testing.T) {
+	needVersion(t, 15, "publications of schemas")
+	k := newTask(t, parted+`CREATE SCHEMA s; CREATE TABLE s.e_2 PARTITION OF e DEFAULT; CREATE TABLE s.other (id int PRIMARY KEY);
+		CREATE TABLE t (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR TABLES IN SCHEMA public, TABLE t WHERE (id > 5);
+		INSERT INTO e VALUES (1), (100); INSERT INTO t VALUES (1); INSERT INTO s.other VALUES (1)`)
+	k.expectTopics("e_1 1", "p.s.e_2 100", "t 1")
+	k.exec("INSERT INTO e VALUES (2), (200); INSERT INTO t VALUES (2); INSERT INTO s.other VALUES (2)")
+	k.expectTopics("e_1 2", "p.s.e_2 200", "t 2")
+}
+
+func TestLockedTableHoldsUpNeitherValidationNorOtherTables(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("it starts another server, because a lock holds up the creation of slots")
+	}
+	server, err := servers.StartPostgres()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(server.Close)
+	k := newDatabase(t, server, fourRows+"CREATE TABLE locked (id serial PRIMARY KEY)").task("snapshot.mode", "no_data")
+	k.catchUp()
+	locker := &database{t: t, conn: server.Connect(t, k.name)}
+	locker.exec("BEGIN; LOCK locked")
+	if err := k.validate(k.cfg); err != nil {
+		t.Fatal(err)
+	}
+	k.crash()
+	k.exec("DELETE FROM t WHERE id = 10")
+	k.expect("d[10]")
 }

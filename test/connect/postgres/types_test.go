@@ -25,6 +25,7 @@ var oddValues = []struct {
 	{"midnight", "time", "24:00", 0}, {"zoned", "timetz", "24:00-05:30", 0}, {"seconds", "timetz", "01:02:03.5+01:02:03", 0},
 	{"term", "interval", "-1 year -2 mons 3 days -00:00:00.000001", 0}, {"forever", "interval", "infinity", 17},
 	{"leap", "date", "0001-02-29 BC", 0}, {"ancient", "timestamp", "0005-02-29 01:02:03.000004 BC", 0}, {"late", "timestamp", "20224-02-29 01:02:03", 0},
+	{"due", "timestamptz", "20224-02-29 01:02:03Z", 0}, {"ides", "timestamptz", "0044-03-15 01:02:03Z BC", 0}, {"zero", "timestamptz", "0001-02-29 00:00Z BC", 0},
 	{"never", "timestamptz", "-infinity", 0}, {"nan", "float8", "NaN", 0},
 }
 

@@ -21,8 +21,7 @@ type relation struct {
 	inspected bool
 }
 
-// describe takes names, types and, if it can, the key from the message, because the catalog may
-// have changed since. The catalog adds NOT NULL and defaults.
+// describe joins the server's description of a table with the catalog's.
 func (s *stream) describe(ctx context.Context, m *pglogrepl.RelationMessage) (*relation, error) {
 	r := &relation{RelationMessage: m}
 	if !s.Includes(m.Namespace, m.RelationName) {
@@ -36,37 +35,18 @@ func (s *stream) describe(ctx context.Context, m *pglogrepl.RelationMessage) (*r
 	if err != nil {
 		return nil, err
 	}
-	for i, sent := range m.Columns {
-		c := catalog.Column{Name: sent.Name}
-		if j := catalog.Indexes(current, []string{sent.Name}); j != nil {
-			c = current[j[0]]
-		}
-		if c.TypeOID != sent.DataType {
-			c.Default = ""
-		}
-		c.TypeOID, c.Modifier = sent.DataType, sent.TypeModifier
-		switch {
-		case m.ReplicaIdentity != 'd', c.Deferrable && !slices.ContainsFunc(m.Columns, inIdentity): // such a key is no identity
-		case !inIdentity(sent):
-			c.Key = 0
-		case c.Key == 0:
-			c.Key, c.NotNull = len(m.Columns)+i, true
-		}
-		r.columns = append(r.columns, c)
-	}
+	r.columns = catalog.SentColumns(m, current)
 	table := catalog.Table{OID: m.RelationID, Schema: m.Namespace, Name: m.RelationName}
 	if r.events, err = s.newTable(ctx, s.db, table, r.columns); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(r.events.KeyColumns(), func(i int) bool { return !inIdentity(m.Columns[i]) }) {
+	outside := func(i int) bool { return !catalog.InIdentity(m.Columns[i]) }
+	if slices.ContainsFunc(m.Columns, catalog.InIdentity) && slices.ContainsFunc(r.events.KeyColumns(), outside) {
 		s.logger.Warn("a table's key is not in its replica identity, so a delete has no key and a change of the key leaves the old one behind; "+
 			"set the table's REPLICA IDENTITY to FULL", "table", r.events.String())
 	}
 	return r, nil
 }
-
-// inIdentity reports whether a column is part of its table's replica identity.
-func inIdentity(c *pglogrepl.RelationMessageColumn) bool { return c.Flags&1 != 0 }
 
 // query runs f, which uses s.db. It reconnects once, because the connection may have been idle for days.
 func (s *stream) query(ctx context.Context, f func() error) error {
@@ -94,16 +74,25 @@ func (s *stream) change(ctx context.Context, message pglogrepl.Message) error {
 		return s.rowChange(ctx, event.Delete, m.RelationID, m.OldTuple, nil)
 	case *pglogrepl.TruncateMessage:
 		for _, id := range m.RelationIDs {
-			if r := s.relations[id]; r != nil && r.events != nil && !s.Events.Skips(event.Truncate) {
-				s.precede(r)
-				var deliver bool
-				if s.position, deliver = s.position.Truncate(id, s.commit); deliver {
-					s.records = append(s.records, r.events.Truncate(s.origin))
-				}
+			if r := s.relations[id]; r != nil && r.events != nil {
+				s.truncate(r)
 			}
 		}
 	}
 	return nil
+}
+
+func (s *stream) truncate(r *relation) {
+	if s.Events.Skips(event.Truncate) {
+		s.report(r.name(), "it was truncated", "a copy keeps rows that a table has lost, because skipped.operations leaves out truncations; set it to none")
+		return
+	}
+	s.precede(r)
+	var deliver bool
+	if s.position, deliver = s.position.Truncate(r.RelationID, s.commit); deliver {
+		first := len(s.records)
+		s.records = s.transaction.Number(append(s.records, r.events.Truncate(s.origin)), first, r.events)
+	}
 }
 
 func (s *stream) rowChange(ctx context.Context, op event.Op, id uint32, oldTuple, newTuple *pglogrepl.TupleData) (err error) {
@@ -158,8 +147,12 @@ func (s *stream) emit(ctx context.Context, r *relation, op event.Op, before, aft
 		}
 		s.reread(r, after)
 	}
-	s.records, err = r.events.Change(s.records, op, before, after, s.origin)
-	return err
+	first := len(s.records)
+	if s.records, err = r.events.Change(s.records, op, before, after, s.origin); err != nil {
+		return err
+	}
+	s.records = s.transaction.Number(s.records, first, r.events)
+	return nil
 }
 
 // row converts a tuple. An old one has only the columns of the replica identity.
@@ -174,7 +167,7 @@ func (r *relation) row(tuple *pglogrepl.TupleData, old bool) event.Row {
 			row[i].Text = string(c.Data)
 		case c.DataType == pglogrepl.TupleDataTypeToast:
 			row[i].State = event.Unchanged
-		case old && !inIdentity(r.Columns[i]):
+		case old && !catalog.InIdentity(r.Columns[i]):
 			row[i].State = event.Absent
 		default:
 			row[i].State = event.Null

@@ -38,7 +38,7 @@ func (s *stream) checkDeferred(ctx context.Context, message pglogrepl.Message) e
 		id, oldTuple = m.RelationID, m.OldTuple
 	}
 	r := s.relations[id]
-	if r == nil || r.events == nil || !r.events.Deferrable() || !slices.ContainsFunc(r.Columns, inIdentity) {
+	if r == nil || r.events == nil || !r.events.Deferrable() || !slices.ContainsFunc(r.Columns, catalog.InIdentity) {
 		return nil
 	}
 	if s.written.commit != s.commit {
@@ -99,7 +99,7 @@ func (w *writtenKeys) hashRow(r *relation, row event.Row) uint64 {
 	var h maphash.Hash
 	h.SetSeed(w.seed)
 	for i, c := range r.Columns {
-		if inIdentity(c) {
+		if catalog.InIdentity(c) {
 			maphash.WriteComparable(&h, row[i])
 		}
 	}

@@ -51,6 +51,7 @@ func (s *stream) xid() uint32 { return uint32(s.origin.Transaction) }
 
 // advanceSnapshots inspects the tables and reads a chunk, if either is due.
 func (s *stream) advanceSnapshots(ctx context.Context) error {
+	s.survey(ctx, s.db)
 	if !time.Now().Before(s.inspected.next) {
 		if err := s.query(ctx, func() error { return s.inspectAll(ctx) }); err != nil {
 			return fmt.Errorf("reading the definitions of the tables: %w", err)

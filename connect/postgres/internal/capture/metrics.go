@@ -24,7 +24,11 @@ func (k *tracker) registerMetrics(metrics prometheus.Registerer) error {
 		Name: "moldau_connect_postgres_snapshots_obstructed",
 		Help: "Tables whose snapshot cannot go on. Its progress has the cause.",
 	}, func() float64 { return float64(k.ledger.Obstructed()) })
-	return errors.Join(metrics.Register(k.unrepaired), metrics.Register(obstructed))
+	k.surveys.findings = prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "moldau_connect_postgres_findings",
+		Help: "Findings about the config and the tables as they are now, such as a table that is not published. The log names each.",
+	})
+	return errors.Join(metrics.Register(k.surveys.findings), metrics.Register(k.unrepaired), metrics.Register(obstructed))
 }
 
 // slotWatch measures the slot on a connection of its own, because the lag matters most when the task

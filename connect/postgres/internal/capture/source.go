@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -42,8 +41,8 @@ type Config struct {
 	// can the stream leave out what a resumed snapshot contains. Otherwise a row may have been written
 	// just before a crash and deleted before the snapshot resumed, and only the stream has the delete.
 	Transactional bool
-	// Report logs what is not captured, or not captured rightly, of the database as it is now.
-	Report func(context.Context, catalog.DB)
+	// Survey returns what is not captured, or not captured rightly, of the database as it is now.
+	Survey func(context.Context, catalog.DB) ([]error, error)
 }
 
 // A reader is a phase of the capture, with its connections.
@@ -71,7 +70,6 @@ type source struct {
 	previewed bool
 	again     bool // the position is to be given up for a new snapshot
 	afterGap  bool // the next snapshot replaces changes that are lost
-	reported  sync.Once
 	// stored is the LSN of the latest offset that the worker has stored. The slot gets no other.
 	stored      *atomic.Uint64
 	stopMetrics func()
@@ -181,7 +179,7 @@ func (s *source) open(ctx context.Context) (r reader, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.reported.Do(func() { s.Report(ctx, db) })
+	s.survey(ctx, db)
 	if fresh && s.Capture.Snapshot || from.InSnapshot() {
 		if r, err = openSnapshot(ctx, s.tracker, db, from, fresh && s.afterGap); err != nil {
 			return nil, fmt.Errorf("starting the snapshot: %w", err)

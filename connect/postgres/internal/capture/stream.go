@@ -47,11 +47,12 @@ type stream struct {
 	reportedAt time.Time
 
 	// The transaction that is being received. commit is zero between transactions.
-	commit  pglogrepl.LSN
-	origin  event.Origin
-	changes int64
-	visible pglogrepl.LSN // equals commit once queries are known to see the transaction
-	written writtenKeys
+	commit      pglogrepl.LSN
+	origin      event.Origin
+	changes     int64
+	visible     pglogrepl.LSN // equals commit once queries are known to see the transaction
+	written     writtenKeys
+	transaction *event.Transaction
 	// startRecords and startSize are len(records) and size without this transaction.
 	startRecords, startSize int
 }
@@ -104,6 +105,9 @@ func (s *stream) read(ctx context.Context) (chunk, error) {
 	idleDue := s.position.LSN > s.reported && time.Since(s.reportedAt) >= s.StatusInterval
 	if s.commit != 0 && !s.full() || len(s.records) == 0 && !idleDue && !s.ledger.Staged() {
 		return chunk{}, nil
+	}
+	if s.commit != 0 {
+		s.position.Counts = s.transaction.Counts()
 	}
 	after := s.position
 	s.reported, s.reportedAt, s.returned = after.LSN, time.Now(), true
@@ -201,9 +205,11 @@ func (s *stream) apply(ctx context.Context, message pglogrepl.Message, size int)
 	case *pglogrepl.BeginMessage:
 		s.commit, s.changes, s.startRecords, s.startSize = m.FinalLSN, 0, len(s.records), s.size
 		s.origin = event.Origin{Time: m.CommitTime, Transaction: int64(m.Xid), Previous: s.origin.Previous, Snapshot: event.Streamed}
+		s.transaction = s.Events.Begin(s.origin, s.commit, s.position.CountsOf(s.commit))
 	case *pglogrepl.OriginMessage:
 		s.origin.Node, s.origin.NodeLSN = m.Name, m.CommitLSN
 	case *pglogrepl.CommitMessage:
+		s.records = s.transaction.End(s.records)
 		s.commit, s.origin.Previous, s.position = 0, m.TransactionEndLSN, s.position.Advance(m.TransactionEndLSN)
 	case *pglogrepl.RelationMessage:
 		if s.relations[m.RelationID], err = s.describe(ctx, m); err == nil {

@@ -23,6 +23,7 @@ type tracker struct {
 	ledger     *incremental.Ledger
 	logger     *slog.Logger
 	unrepaired prometheus.Counter
+	surveys    surveys
 	// listed is the last result of captured. published has the tables before they were filtered, and
 	// says of each whether it has been captured since it was created. It is nil before the first.
 	listed    []catalog.Table
@@ -52,8 +53,8 @@ func (k *tracker) captured(ctx context.Context, db catalog.DB) ([]catalog.Table,
 	return slices.Clone(k.listed), nil
 }
 
-// capturedLately is captured, but returns the last result instead of waiting. From PostgreSQL 16
-// on, listing a publication locks each of its tables, and so waits for any ALTER TABLE.
+// capturedLately is captured, but returns the last result instead of waiting. Listing a
+// publication locks each table that has a row filter, and so waits for any ALTER TABLE of one.
 func (k *tracker) capturedLately(ctx context.Context, db catalog.DB) ([]catalog.Table, error) {
 	if k.published == nil {
 		return k.captured(ctx, db)

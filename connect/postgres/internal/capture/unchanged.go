@@ -22,7 +22,7 @@ func (s *stream) complete(ctx context.Context, r *relation, row event.Row, wante
 	lookup := catalog.Lookup{Table: r.RelationID, Columns: r.columns, Wanted: wanted}
 	known := true
 	for i, c := range r.Columns {
-		if inIdentity(c) {
+		if catalog.InIdentity(c) {
 			lookup.Keys, lookup.Key = append(lookup.Keys, i), append(lookup.Key, []byte(row[i].Text))
 			known = known && row[i].State == event.Present
 		}

@@ -54,6 +54,12 @@ func (s Server) config() (*pgx.ConnConfig, error) {
 // A DB is a connection for SQL. It is not safe for concurrent use.
 type DB struct{ *pgx.Conn }
 
+// version returns the server's major version.
+func (db DB) version() (major int) {
+	_, _ = fmt.Sscanf(db.PgConn().ParameterStatus("server_version"), "%d", &major) // such as "18beta1" or "15.4 (Debian)"
+	return major
+}
+
 // Connect opens a connection for SQL.
 func (s Server) Connect(ctx context.Context) (DB, error) {
 	cfg, err := s.config()

@@ -76,8 +76,7 @@ func (d *Definition) IsGenerated(column string) bool {
 // Definitions returns the tables with the given OIDs or, without any, all tables of users. They are
 // in the order of their OIDs.
 func (db DB) Definitions(ctx context.Context, oids ...uint32) ([]*Definition, error) {
-	// 16384 is the first OID that is not PostgreSQL's own.
-	condition, args := "c.oid >= 16384", []any(nil)
+	condition, args := "c.oid >= $1", []any{firstUserOID}
 	if oids != nil {
 		condition, args = "c.oid = ANY ($1)", []any{oids}
 	}

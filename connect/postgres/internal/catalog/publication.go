@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -24,12 +25,8 @@ type Publication struct {
 }
 
 func (db DB) publication(ctx context.Context, c *Capture) (Publication, error) {
-	var version int
-	if err := db.QueryRow(ctx, "SELECT current_setting('server_version_num')::int").Scan(&version); err != nil {
-		return Publication{}, err
-	}
 	listed := "SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid"
-	if version >= 150000 {
+	if db.version() >= 15 {
 		listed += " UNION SELECT c.oid FROM pg_publication_namespace JOIN pg_class c ON relnamespace = pnnspid WHERE pnpubid = p.oid AND relkind IN ('r', 'p')"
 	}
 	rows, _ := db.Query(ctx, `SELECT true, puballtables, pubviaroot, (to_jsonb(p)->>'pubgencols' = 's') IS TRUE, pg_has_role(pubowner, 'USAGE'),
@@ -38,7 +35,7 @@ func (db DB) publication(ctx context.Context, c *Capture) (Publication, error) {
 		FROM pg_publication p WHERE pubname = $1`, c.Publication)
 	p, err := pgx.CollectOneRow(rows, pgx.RowToStructByPos[Publication])
 	if err == pgx.ErrNoRows {
-		return Publication{AllTables: c.Autocreate == "all_tables", ViaRoot: c.ViaRoot, Generated: version >= 180000, Owned: true}, nil
+		return Publication{AllTables: c.Autocreate == "all_tables", ViaRoot: c.ViaRoot, Generated: db.version() >= 18, Owned: true}, nil
 	}
 	return p, err
 }
@@ -176,4 +173,13 @@ func (p *planner) statement() string {
 		statement += " WITH (" + strings.Join(options, ", ") + ")"
 	}
 	return statement
+}
+
+// Publish adds a table to a publication.
+func (db DB) Publish(ctx context.Context, publication string, table Table) error {
+	statement := "ALTER PUBLICATION " + Quote(publication) + " ADD TABLE " + table.SQL()
+	if _, err := db.Exec(ctx, statement); err != nil {
+		return fmt.Errorf("running %s: %w", statement, err)
+	}
+	return nil
 }

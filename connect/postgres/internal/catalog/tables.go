@@ -11,12 +11,15 @@ import (
 	"github.com/moldau/moldau/connect/postgres/internal/types"
 )
 
+// firstUserOID is the first OID that is not PostgreSQL's own.
+const firstUserOID = 16384
+
 // A Table is a table as a publication publishes it.
 type Table struct {
 	OID          uint32
 	Schema, Name string
 	Partitioned  bool
-	Published    []string // the publication's list of columns, or nil
+	Published    []string // the columns that are sent, or nil for all that [DB.Columns] returns
 	RowFilter    string   // the publication's condition as SQL, or ""
 }
 
@@ -48,28 +51,51 @@ type Column struct {
 	Type *types.Type `db:"-"`
 }
 
-// Tables returns the tables of a publication in the order of their OIDs.
+// Tables returns the tables of a publication in the order of their OIDs. It does not read the view
+// pg_publication_tables, which from version 16 on waits for every table that someone has locked.
 func (db DB) Tables(ctx context.Context, publication string) ([]Table, error) {
-	// to_jsonb reads the columns that servers before version 15 lack.
-	rows, _ := db.Query(ctx, `SELECT DISTINCT c.oid, nspname, relname, relkind = 'p', to_jsonb(p)->'attnames', coalesce(to_jsonb(p)->>'rowfilter', '')
-		FROM pg_publication_tables p JOIN pg_namespace n ON nspname = schemaname JOIN pg_class c ON relnamespace = n.oid AND relname = tablename
-		WHERE pubname = $1 ORDER BY 1`, publication)
+	schemas, listed, filter, generated := "NULL::oid", "NULL::int2[]", "NULL", "true"
+	if db.version() >= 15 {
+		schemas = "SELECT pnnspid FROM pg_publication_namespace WHERE pnpubid = p.oid"
+		listed, filter = "prattrs::int2[]", "pg_get_expr(prqual, prrelid)"
+	}
+	if db.version() >= 18 {
+		generated = "pubgencols = 's' OR NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 's')"
+	}
+	rows, _ := db.Query(ctx, fmt.Sprintf(`WITH RECURSIVE p AS (SELECT * FROM pg_publication WHERE pubname = $1),
+		tree(member, below) AS (
+			SELECT c.oid, false FROM pg_class c, p WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND c.oid >= %[5]d
+				AND (puballtables OR relnamespace IN (%[1]s) OR c.oid IN (SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid))
+			UNION SELECT inhrelid, true FROM tree JOIN pg_inherits ON inhparent = member JOIN pg_class c ON c.oid = inhrelid WHERE relispartition),
+		members AS (SELECT member, bool_or(below) AS below FROM tree GROUP BY member)
+		SELECT c.oid, nspname, relname, relkind = 'p',
+			CASE WHEN %[2]s IS NOT NULL OR NOT (%[4]s) THEN ARRAY(SELECT attname::text FROM pg_attribute
+				WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND coalesce(attnum = ANY (%[2]s), attgenerated = '')) END,
+			CASE WHEN relnamespace IN (%[1]s) THEN '' ELSE coalesce(%[3]s, '') END
+		FROM p CROSS JOIN members JOIN pg_class c ON c.oid = member JOIN pg_namespace n ON n.oid = relnamespace
+			LEFT JOIN pg_publication_rel ON prpubid = p.oid AND prrelid = c.oid
+		WHERE CASE WHEN pubviaroot THEN NOT below ELSE relkind = 'r' AND relpersistence = 'p' END
+		ORDER BY 1`, schemas, listed, filter, generated, firstUserOID), publication)
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[Table])
 }
 
 // Columns returns the columns that replication can send of a table, without their Type. Those that
 // it does send are in [Table.Published]. It returns none for a table that has been dropped.
 func (db DB) Columns(ctx context.Context, table uint32) ([]Column, error) {
-	columns, err := db.ColumnsOf(ctx, []uint32{table})
+	columns, err := db.columns(ctx, []uint32{table}, true)
 	return columns[table], err
 }
 
-// ColumnsOf is Columns for many tables.
+// ColumnsOf is Columns for many tables. It leaves out the defaults, which are read under a table's lock.
 func (db DB) ColumnsOf(ctx context.Context, tables []uint32) (map[uint32][]Column, error) {
+	return db.columns(ctx, tables, false)
+}
+
+func (db DB) columns(ctx context.Context, tables []uint32, defaults bool) (map[uint32][]Column, error) {
 	// From version 18 on, NOT NULL can be unvalidated, and stored generated columns can be published.
 	rows, _ := db.Query(ctx, `SELECT attrelid, attname, atttypid, atttypmod,
 			attnotnull AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'n' AND NOT convalidated AND attnum = ANY (conkey)),
-			CASE attgenerated WHEN '' THEN coalesce(pg_get_expr(adbin, adrelid), '') ELSE '' END,
+			CASE WHEN $2 AND attgenerated = '' THEN coalesce(pg_get_expr(adbin, adrelid), '') ELSE '' END,
 			coalesce(place, 0), NOT coalesce(indimmediate, true), attndims,
 			'::' || format_type(atttypid, atttypmod) || coalesce((SELECT format(' COLLATE %I.%I', nspname, collname)
 				FROM pg_collation c JOIN pg_namespace n ON n.oid = collnamespace WHERE c.oid = attcollation), '')
@@ -78,7 +104,7 @@ func (db DB) ColumnsOf(ctx context.Context, tables []uint32) (map[uint32][]Colum
 				WHERE indrelid = attrelid AND indisprimary AND number = attnum AND place <= indnkeyatts) pk ON true
 		WHERE attrelid = ANY ($1) AND attnum > 0 AND NOT attisdropped
 			AND (attgenerated = '' OR attgenerated = 's' AND current_setting('server_version_num')::int >= 180000)
-		ORDER BY attrelid, attnum`, tables)
+		ORDER BY attrelid, attnum`, tables, defaults)
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[tableColumn])
 	columns := map[uint32][]Column{}
 	for _, c := range found {

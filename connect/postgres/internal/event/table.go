@@ -24,6 +24,8 @@ type Options struct {
 	AsText func(name string) bool
 	Mask   func(name string) *Mask
 	Naming Naming
+	// TransactionTopic gets the BEGIN and END records of transactions. If it is empty, there are none.
+	TransactionTopic string
 	// AcceptLoss has a value that its field cannot hold exactly logged, where it would be an error.
 	AcceptLoss bool
 	// Tolerant has a row that cannot be converted passed to the worker, where it would be an error.

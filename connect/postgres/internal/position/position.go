@@ -16,7 +16,7 @@ const format = 1
 // AllTables is the Table of the last part of a complete snapshot.
 const AllTables = math.MaxUint32
 
-// A Position says which events have been delivered. Its slices are never modified.
+// A Position says which events have been delivered. Its slices and maps are never modified.
 type Position struct {
 	// LSN is where the stream resumes: transactions that commit before it are delivered. It is zero
 	// before the first start.
@@ -25,6 +25,8 @@ type Position struct {
 	// Commit. PostgreSQL sends a transaction again from its start, always in the same order.
 	Commit  pglogrepl.LSN
 	Changes int64
+	// Counts has the numbers of that transaction's events by table, if events are numbered.
+	Counts map[string]int64
 	// Parts describes the snapshot, until the stream has passed the LSN of every part.
 	Parts []Part
 	// Tracked says that each table that is known has an offset, so that one without is new.
@@ -63,12 +65,20 @@ func (p Position) Advance(lsn pglogrepl.LSN) Position {
 		return p
 	}
 	if p.LSN = lsn; lsn > p.Commit {
-		p.Commit, p.Changes = 0, 0
+		p.Commit, p.Changes, p.Counts = 0, 0, nil
 	}
 	if n := len(p.Parts); n > 0 && lsn >= p.Parts[n-1].LSN {
 		p.Parts = nil
 	}
 	return p
+}
+
+// CountsOf returns Counts if they are those of the transaction that commits at commit.
+func (p Position) CountsOf(commit pglogrepl.LSN) map[string]int64 {
+	if commit != p.Commit {
+		return nil
+	}
+	return p.Counts
 }
 
 // InParts reports whether the snapshot already contains a change to a row of a table, made by the
@@ -136,6 +146,10 @@ func (p Position) Offset() map[string]any {
 	if p.Changes > 0 {
 		offset["commit"], offset["changes"] = p.Commit.String(), p.Changes
 	}
+	if len(p.Counts) > 0 {
+		text, _ := json.Marshal(p.Counts) // numbers and strings cannot fail
+		offset["counts"] = string(text)
+	}
 	if len(p.Parts) > 0 {
 		text, _ := json.Marshal(p.Parts) // numbers and strings cannot fail
 		offset["snapshot"] = string(text)
@@ -179,6 +193,11 @@ func Parse(offset map[string]any) (p Position, err error) {
 		}
 		if p.Commit, err = parseLSN(offset, "commit"); err != nil {
 			return p, err
+		}
+	}
+	if counts, set := offset["counts"]; set {
+		if text, _ := counts.(string); json.Unmarshal([]byte(text), &p.Counts) != nil {
+			return p, errors.New(`the offset's "counts" is not as the connector wrote it; remove it`)
 		}
 	}
 	if snapshot, set := offset["snapshot"]; set {

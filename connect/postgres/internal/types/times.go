@@ -124,7 +124,11 @@ func zonedTimestamp() *Mapping {
 	const layout = "2006-01-02T15:04:05.000000Z"
 	return &Mapping{Schema: named(connect.TypeString, "time.ZonedTimestamp"), Zero: epoch.Format(time.RFC3339), computed: epoch.Format(layout),
 		Parse: scanned(func(t pgtype.Timestamptz) any {
-			return infinity(t.InfinityModifier, "-infinity", t.Time.UTC().Format(layout), "infinity")
+			text := t.Time.UTC().Format(layout)
+			if t.Time.UTC().Year() > 9999 {
+				text = "+" + text // ISO 8601 asks for a sign before a longer year
+			}
+			return infinity(t.InfinityModifier, "-infinity", text, "infinity")
 		})}
 }
 
