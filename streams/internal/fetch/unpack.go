@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -165,6 +166,7 @@ func (u *unpacker) takeRecord(p *piece, size, from int64) error {
 func (u *unpacker) newRecord(p *piece, offset, timeDelta int64) *kgo.Record {
 	if len(p.block) == 0 {
 		p.block = make([]kgo.Record, min(u.left+1, recordsPerBlock))
+		p.records = slices.Grow(p.records, len(p.block))
 	}
 	r := &p.block[0]
 	p.block = p.block[1:]

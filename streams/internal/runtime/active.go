@@ -204,6 +204,7 @@ func (a *active) turn(interrupt *atomic.Bool, tick bool) (more bool, err error) 
 	if err == nil && tick {
 		err = a.task.Tick(time.Now())
 	}
+	a.passBurst()
 	return taken > 0, err
 }
 

@@ -125,6 +125,7 @@ func (a *active) flush() error {
 	}
 	a.passMarks()
 	a.checkReplay()
+	a.passBurst()
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	goruntime "runtime"
 	"sync/atomic"
 	"time"
 
@@ -127,6 +128,7 @@ func (in *Instance) Run(ctx context.Context) (err error) {
 		return err
 	}
 	in.db.Store(db)
+	defer goruntime.KeepAlive(in.cfg.ballast())
 	defer in.listeners.drain()
 	defer func() {
 		in.setView(&view{phase: Stopped})

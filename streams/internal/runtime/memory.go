@@ -1,8 +1,11 @@
 package runtime
 
 import (
+	"slices"
+
 	"github.com/moldau/moldau/streams/internal/resident"
 	"github.com/moldau/moldau/streams/internal/restore"
+	"github.com/moldau/moldau/streams/internal/topology"
 )
 
 // The shares of the memory budget, in percent. The rest is for decoded records and for the copies
@@ -25,6 +28,19 @@ const fixedBytes = 32 << 20
 func (c Config) share(percent int64) int64 {
 	return (c.MemoryBytes - min(fixedBytes, c.MemoryBytes/4)) / 100 * percent / 2
 }
+
+// ballast returns memory to keep, untouched, while an application without stores runs. Its heap is so
+// small that the garbage collector would otherwise run all the time; this gives it a part of the share
+// that no cache uses.
+func (c Config) ballast() []byte {
+	hasStores := func(sub *topology.Subtopology) bool { return len(sub.Stores) > 0 }
+	if len(c.Topology.Globals) > 0 || slices.ContainsFunc(c.Topology.Subtopologies, hasStores) {
+		return nil
+	}
+	return make([]byte, min(c.share(cacheShare), maxBallastBytes))
+}
+
+const maxBallastBytes = 48 << 20
 
 // loadStores reads the stores that fit into memory, which would otherwise hold up all commits when
 // the task opens.

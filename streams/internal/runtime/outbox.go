@@ -20,32 +20,50 @@ type outbox struct {
 	mode     atomic.Int32
 
 	// These belong to whoever has the task.
-	held      []*kgo.Record
-	heldBytes int64
+	burst      []*kgo.Record
+	burstBytes int64
+	held       []*kgo.Record
+	heldBytes  int64
 }
+
+// maxBurstBytes is how much a task collects before it passes it on. The producer takes a lock for each
+// record, which costs more than the record's processing if tasks on several cores take turns at it.
+const maxBurstBytes = 128 << 10
 
 // The modes of an outbox.
 const (
 	outboxUnused  = iota // the producer has got nothing since the last commit
-	outboxSending        // records go to the producer at once
+	outboxSending        // records go to the producer
 	outboxHolding        // records wait for release
 	outboxClosed         // records are dropped
 )
 
-// Send implements a part of task.Output.
+// Send implements a part of task.Output. Each turn ends with passBurst.
 func (o *outbox) Send(r *kgo.Record) {
+	o.burst = append(o.burst, r)
+	if o.burstBytes += int64(task.RecordBytes(r)); o.burstBytes >= maxBurstBytes {
+		o.passBurst()
+	}
+}
+
+// passBurst sends, holds or drops the records that were collected.
+func (o *outbox) passBurst() {
+	if len(o.burst) == 0 {
+		return
+	}
+	o.mode.CompareAndSwap(outboxUnused, outboxSending)
 	switch o.mode.Load() {
 	case outboxSending:
-		o.producer.Send(r)
-	case outboxUnused:
-		o.mode.CompareAndSwap(outboxUnused, outboxSending)
-		o.Send(r)
+		for _, r := range o.burst {
+			o.producer.Send(r)
+		}
 	case outboxHolding:
-		size := int64(task.RecordBytes(r))
-		o.held = append(o.held, r)
-		o.heldBytes += size
-		o.budget.Charge(size)
+		o.held = append(o.held, o.burst...)
+		o.heldBytes += o.burstBytes
+		o.budget.Charge(o.burstBytes)
 	}
+	clear(o.burst)
+	o.burst, o.burstBytes = o.burst[:0], 0
 }
 
 // hold keeps the task's records from the producer until release, and reports true, unless it is too

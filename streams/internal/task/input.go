@@ -44,6 +44,7 @@ type Input struct {
 	source     Source
 	partitions int32
 	processed  *atomic.Int64
+	uncounted  int64 // processed records that the counter, which all tasks share, does not have yet
 	watchers   []func(ms int64)
 
 	queue    []*kgo.Record
@@ -101,9 +102,13 @@ func (t *Task) AddSource(cfg SourceConfig, source Source) {
 // Inputs returns one input for each source topic of the sub-topology.
 func (t *Task) Inputs() []*Input { return t.inputs }
 
-// Add queues records, which belong to the task from now on.
+// Add queues records. They and their slice belong to the task from now on.
 func (in *Input) Add(records ...*kgo.Record) {
-	in.queue = append(in.queue, records...)
+	if len(in.queue) == 0 {
+		in.queue = records
+	} else {
+		in.queue = append(in.queue, records...)
+	}
 	for _, r := range records {
 		in.bytes += RecordBytes(r)
 	}
@@ -134,6 +139,7 @@ func RecordBytes(r *kgo.Record) int { return recordOverhead + payloadBytes(r.Key
 // or interrupt is set. It returns how many it took from the inputs. Closing what a watermark has
 // passed comes first, and counts as one if it is left unfinished.
 func (t *Task) Process(interrupt *atomic.Bool) (taken int, err error) {
+	defer t.countProcessed()
 	err = t.run(func() {
 		if t.catchingUp && !t.catchUp(interrupt) {
 			taken = 1
@@ -147,6 +153,13 @@ func (t *Task) Process(interrupt *atomic.Bool) (taken int, err error) {
 		}
 	})
 	return taken, err
+}
+
+func (t *Task) countProcessed() {
+	for _, in := range t.inputs {
+		in.processed.Add(in.uncounted)
+		in.uncounted = 0
+	}
 }
 
 // processOne takes one record, unless none is ready.
@@ -179,7 +192,7 @@ func (t *Task) processOne() bool {
 	}
 	next.source.Emit()
 	next.pop()
-	next.processed.Add(1)
+	next.uncounted++
 	t.punctuateByStream()
 	return true
 }
