@@ -2,6 +2,7 @@ package resident
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 )
 
@@ -10,7 +11,10 @@ const (
 	// maxPairBytes limits a key and its value, so that half a page has room for one more entry.
 	maxPairBytes = 2000
 
-	slotBytes = 2
+	// A slot is an entry's offset and its head.
+	offsetBytes = 2
+	headBytes   = 4
+	slotBytes   = offsetBytes + headBytes
 	// headerBytes is an entry's flags, and the lengths of its key and its value.
 	headerBytes = 5
 )
@@ -22,10 +26,15 @@ const (
 )
 
 // leaf has the entries from its low key up to that of the next leaf. The page starts with their
-// offsets, in order of keys, and the entries fill it from its end.
+// slots, in order of keys, and the entries fill it from its end.
+//
+// An entry's head is the bytes of its key after those that it shares with all others and with low.
+// A search compares heads, which lie together, and so reads few entries, each of which is a cache miss.
 type leaf struct {
 	low        []byte
+	shortLow   [40]byte // backs a low key that fits, which saves a cache miss too
 	page       []byte
+	shared     int // the length of the prefix of low that all entries have
 	n          int // entries
 	top        int // where they begin
 	garbage    int // bytes after top that no entry uses
@@ -48,11 +57,19 @@ func (e entry) setValue(value []byte) {
 
 func (l *leaf) at(i int) entry { return l.page[binary.LittleEndian.Uint16(l.page[i*slotBytes:]):] }
 
-// search returns the index of the first entry whose key is not below key.
+// search returns the index of the first entry whose key is not below key, which is not below low.
 func (l *leaf) search(key []byte) (i int, found bool) {
+	if !bytes.HasPrefix(key, l.low[:l.shared]) {
+		return l.n, false
+	}
+	head := l.headOf(key)
 	for end := l.n; i < end; {
 		middle := (i + end) / 2
-		switch order := bytes.Compare(l.at(middle).key(), key); {
+		order := cmp.Compare(binary.BigEndian.Uint32(l.page[middle*slotBytes+offsetBytes:]), head)
+		if order == 0 {
+			order = bytes.Compare(l.at(middle).key(), key)
+		}
+		switch {
 		case order < 0:
 			i = middle + 1
 		case order > 0:
@@ -64,12 +81,41 @@ func (l *leaf) search(key []byte) (i int, found bool) {
 	return i, false
 }
 
+// headOf pads with zeros, so keys with equal heads can differ in their length.
+func (l *leaf) headOf(key []byte) uint32 {
+	if len(key) >= l.shared+headBytes {
+		return binary.BigEndian.Uint32(key[l.shared:])
+	}
+	var head [headBytes]byte
+	copy(head[:], key[l.shared:])
+	return binary.BigEndian.Uint32(head[:])
+}
+
+func (l *leaf) setHead(i int, key []byte) {
+	binary.BigEndian.PutUint32(l.page[i*slotBytes+offsetBytes:], l.headOf(key))
+}
+
+// share shortens the shared prefix to what key has of it.
+func (l *leaf) share(key []byte) {
+	if bytes.HasPrefix(key, l.low[:l.shared]) {
+		return
+	}
+	l.shared = 0
+	for l.shared < len(key) && key[l.shared] == l.low[l.shared] {
+		l.shared++
+	}
+	for i := range l.n {
+		l.setHead(i, l.at(i).key())
+	}
+}
+
 func (l *leaf) free() int { return l.top - l.n*slotBytes }
 
 func spaceFor(key, value []byte) int { return slotBytes + headerBytes + len(key) + len(value) }
 
 // insert adds an entry for which the page has free space.
 func (l *leaf) insert(i int, flags byte, key, value []byte) {
+	l.share(key)
 	l.top -= headerBytes + len(key) + len(value)
 	e := entry(l.page[l.top:])
 	e[0] = flags
@@ -80,6 +126,7 @@ func (l *leaf) insert(i int, flags byte, key, value []byte) {
 	slots := l.page[i*slotBytes : (l.n+1)*slotBytes]
 	copy(slots[slotBytes:], slots)
 	binary.LittleEndian.PutUint16(slots, uint16(l.top))
+	l.setHead(i, key)
 	l.n++
 	l.hasUnsaved = l.hasUnsaved || flags&unsaved != 0
 }
@@ -100,10 +147,13 @@ func (l *leaf) remove(i int) {
 	l.n--
 }
 
-// middle returns the index that divides the bytes of the entries in two.
-func (l *leaf) middle() (i int) {
-	for left := (pageBytes - l.free() - l.garbage) / 2; left > 0 && i < l.n-1; i++ {
-		left -= slotBytes + l.at(i).size()
+// used returns the bytes of the entries and their slots.
+func (l *leaf) used() int { return pageBytes - l.free() - l.garbage }
+
+// after returns the index of the first entry after that many bytes, or of the last.
+func (l *leaf) after(bytes int) (i int) {
+	for ; bytes > 0 && i < l.n-1; i++ {
+		bytes -= slotBytes + l.at(i).size()
 	}
 	return i
 }
@@ -116,10 +166,22 @@ func (l *leaf) appendFrom(source *leaf, i, end int) {
 	}
 }
 
-// repack keeps the first n entries, without garbage between them. scratch has the size of a page.
-func (l *leaf) repack(n int, scratch []byte) {
-	copy(scratch, l.page)
-	old := leaf{page: scratch}
-	l.n, l.top, l.garbage = 0, pageBytes, 0
+// repack keeps the first n entries, without garbage between them.
+func (l *leaf) repack(n int) {
+	old := l.copyTo(new([pageBytes]byte))
+	l.reset(l.low)
 	l.appendFrom(&old, 0, n)
+}
+
+// copyTo returns a leaf for reading l's entries, on another page.
+func (l *leaf) copyTo(page *[pageBytes]byte) leaf {
+	copy(page[:], l.page)
+	return leaf{page: page[:], n: l.n}
+}
+
+// reset empties the leaf and gives it a low key.
+func (l *leaf) reset(low []byte) {
+	l.low = append(l.shortLow[:0], low...)
+	l.shared, l.hasUnsaved = len(low), false
+	l.n, l.top, l.garbage = 0, pageBytes, 0
 }

@@ -2,7 +2,7 @@ package resident
 
 const (
 	minSlabBytes = 2 * pageBytes
-	maxSlabBytes = 512 << 10
+	maxSlabBytes = 2 << 20 // a huge page
 )
 
 // pages allocates the pages of one tree. It takes memory in slabs, and returns all of it at once.

@@ -9,6 +9,7 @@ func newSlab(size int) slab {
 	if err != nil {
 		return slab{memory: make([]byte, size)}
 	}
+	useHugePages(memory)
 	return slab{memory: memory, mapped: true}
 }
 

@@ -11,20 +11,20 @@ import (
 // tree is an ordered map with all keys of a partition, and the deletions that are not saved yet.
 // What its methods return points into its pages, and is valid until the next change.
 type tree struct {
-	leaves  []*leaf // in order; the low key of the first is empty
-	pages   pages
-	scratch []byte
+	leaves []*leaf // in order; the low key of the first is empty
+	pages  pages
 }
 
 func newTree(pool *Pool) *tree {
 	t := &tree{pages: pages{pool: pool}}
-	t.scratch = t.pages.take()
 	t.leaves = []*leaf{t.newLeaf(nil)}
 	return t
 }
 
 func (t *tree) newLeaf(low []byte) *leaf {
-	return &leaf{low: bytes.Clone(low), page: t.pages.take(), top: pageBytes}
+	l := &leaf{page: t.pages.take()}
+	l.reset(low)
+	return l
 }
 
 // leafOf returns the index of the leaf in whose range key lies.
@@ -76,7 +76,7 @@ func (t *tree) put(key, value []byte) {
 		t.insert(at, i, unsaved, key, value)
 	case value == nil && l.at(i)[0]&onDisk == 0:
 		l.remove(i)
-		t.dropIfEmpty(at)
+		t.mergeIfSparse(at)
 	case len(value) <= len(l.at(i).value()):
 		l.overwrite(i, value)
 	default:
@@ -93,36 +93,19 @@ func (t *tree) insert(at, i int, flags byte, key, value []byte) {
 	case space <= l.free():
 	// Repacking for a few bytes would have to be repeated at once.
 	case space <= l.free()+l.garbage && l.garbage >= pageBytes/16:
-		l.repack(l.n, t.scratch)
-	case i == l.n:
+		l.repack(l.n)
+	case i == l.n && at == len(t.leaves)-1:
 		// Keys that come in order fill their pages.
 		l, i = t.newLeaf(key), 0
 		t.leaves = slices.Insert(t.leaves, at+1, l)
 	default:
-		t.split(at)
+		t.makeRoom(at, space)
 		at = t.leafOf(key)
 		i, _ = t.leaves[at].search(key)
 		t.insert(at, i, flags, key, value)
 		return
 	}
 	l.insert(i, flags, key, value)
-}
-
-func (t *tree) split(at int) {
-	left := t.leaves[at]
-	middle := left.middle()
-	right := t.newLeaf(left.at(middle).key())
-	right.appendFrom(left, middle, left.n)
-	left.repack(middle, t.scratch)
-	t.leaves = slices.Insert(t.leaves, at+1, right)
-}
-
-// dropIfEmpty gives the range of an empty leaf to the one before it.
-func (t *tree) dropIfEmpty(at int) {
-	if l := t.leaves[at]; l.n == 0 && at > 0 {
-		t.pages.give(l.page)
-		t.leaves = slices.Delete(t.leaves, at, at+1)
-	}
 }
 
 // appendUnsaved appends the writes that the disk lacks of a leaf.
@@ -149,7 +132,7 @@ func (t *tree) markSaved() {
 	for at, l := range slices.Backward(t.leaves) {
 		if l.hasUnsaved {
 			l.markSaved()
-			t.dropIfEmpty(at)
+			t.mergeIfSparse(at)
 		}
 	}
 }
