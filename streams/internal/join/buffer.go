@@ -40,7 +40,8 @@ const (
 // to the other's progress. Reads leave out what has expired, and a cursor that circles through the
 // store deletes it later, so no result depends on where the cursor is.
 type buffer struct {
-	store *state.Store
+	store    *state.Store
+	presence *presence
 	// keep is how far a record may be behind the newest of its side before it expires.
 	keep [2]int64
 
@@ -61,6 +62,7 @@ var (
 
 func newBuffer(store *state.Store, keep [2]int64) *buffer {
 	b := &buffer{store: store, keep: keep, newest: [2]int64{state.NoTime, state.NoTime}, cursor: recordsStart}
+	b.presence = newPresence(store)
 	if p := store.Get(progressKey); p != nil {
 		b.newest = [2]int64{state.ReadTime(p), state.ReadTime(p[state.TimeBytes:])}
 		p = p[2*state.TimeBytes:]
@@ -91,6 +93,7 @@ func (b *buffer) add(key []byte, s side, ms int64, value []byte) []byte {
 	}
 	b.key = binary.BigEndian.AppendUint64(appendPosition(b.key[:0], key, s, ms), b.added)
 	b.store.Put(b.key, value)
+	b.presence.note(keyAndSide(b.key))
 	return b.key
 }
 
@@ -100,28 +103,37 @@ func (b *buffer) between(key []byte, s side, first, last int64) iter.Seq2[[]byte
 	b.from = appendPosition(b.from[:0], key, s, max(first, b.oldest(s)))
 	// No count of records reaches a first byte of 0xff.
 	b.to = append(appendPosition(b.to[:0], key, s, last), 0xff)
-	if bytes.Compare(b.from, b.to) > 0 {
-		b.to = append(b.to[:0], b.from...)
+	return b.partners
+}
+
+// partners yields the range from b.from to b.to.
+func (b *buffer) partners(yield func(storeKey, value []byte) bool) {
+	if bytes.Compare(b.from, b.to) < 0 && b.presence.mayHave(b.from[:len(b.from)-state.TimeBytes]) {
+		b.store.Scan(b.from, b.to)(yield)
 	}
-	return b.store.Scan(b.from, b.to)
 }
 
 func (b *buffer) sweep() {
 	from, checked := b.cursor, 0
 	b.cursor = recordsStart
-	// Deleting within the loop would make the scan look each further key up again.
 	var expired [][]byte
-	for storeKey := range b.store.ScanKeys(from, recordsEnd) {
+	b.store.VisitKeys(from, recordsEnd, func(storeKey []byte) bool {
 		if checked++; checked > sweepLength {
-			b.cursor = storeKey
-			break
+			b.cursor = bytes.Clone(storeKey)
+			return false
 		}
 		if _, s, ms := parsePosition(storeKey); ms < b.oldest(s) {
 			expired = append(expired, bytes.Clone(storeKey))
+		} else {
+			b.presence.note(keyAndSide(storeKey))
 		}
-	}
+		return true
+	})
 	for _, storeKey := range expired {
 		b.store.Put(storeKey, nil)
+	}
+	if checked <= sweepLength {
+		b.presence.endRound()
 	}
 }
 
@@ -129,6 +141,9 @@ func (b *buffer) sweep() {
 func appendPosition(dst, key []byte, s side, ms int64) []byte {
 	return state.AppendTime(append(state.AppendKey(append(dst, spaceRecords), key), byte(s)), ms)
 }
+
+// keyAndSide cuts the time and the number off a record's store key.
+func keyAndSide(storeKey []byte) []byte { return storeKey[:len(storeKey)-state.TimeBytes-8] }
 
 func parsePosition(storeKey []byte) (key []byte, s side, ms int64) {
 	key, rest := state.CutKey(storeKey[1:])

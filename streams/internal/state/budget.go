@@ -8,6 +8,7 @@ import "sync/atomic"
 type Budget struct {
 	total    int64
 	reserved atomic.Int64
+	optional atomic.Int64 // the part of reserved that operators have
 	used     atomic.Int64
 }
 
@@ -17,6 +18,16 @@ func NewBudget(limit int64) *Budget { return &Budget{total: limit} }
 // Reserve takes n bytes away from the caches, for memory that no commit frees. A negative n
 // returns them.
 func (b *Budget) Reserve(n int64) { b.reserved.Add(n) }
+
+// reserveOptional is Reserve for at most an eighth of the budget in all.
+func (b *Budget) reserveOptional(n int64) bool {
+	if b.optional.Add(n) > b.total/8 && n > 0 {
+		b.optional.Add(-n)
+		return false
+	}
+	b.Reserve(n)
+	return true
+}
 
 // Reserved returns the bytes that are reserved.
 func (b *Budget) Reserved() int64 { return b.reserved.Load() }

@@ -1,5 +1,7 @@
 package state
 
+import "github.com/tidwall/btree"
+
 // Flush returns the writes since the last commit, one for each key, for the changelog. Their bytes
 // never change. The next call on s must be Commit, with the same writes, or Close.
 func (s *Store) Flush() []Pair {
@@ -8,8 +10,7 @@ func (s *Store) Flush() []Pair {
 	}
 	writes := make([]Pair, 0, len(s.dirty))
 	for _, e := range s.dirty {
-		// A key that came and went between two commits leaves no trace.
-		if e.value != nil || e.stored {
+		if e.isWrite() {
 			writes = append(writes, Pair{e.Key(), e.value})
 		}
 	}
@@ -35,9 +36,10 @@ func (s *Store) byRank(writes []Pair) []Pair {
 	return ordered
 }
 
-// Commit applies the writes that Flush returned to the backend, together with checkpoint. After an
-// error the caller must Close s.
+// Commit applies the writes that Flush returned to the backend, together with checkpoint. It may
+// reorder them. After an error the caller must Close s.
 func (s *Store) Commit(writes []Pair, checkpoint []byte) error {
+	s.sort(writes)
 	if err := s.committed.Backend.Apply(writes, checkpoint); err != nil {
 		return err
 	}
@@ -49,10 +51,28 @@ func (s *Store) Commit(writes []Pair, checkpoint []byte) error {
 	}
 	s.dirty = nil
 	s.committedTime = s.time
-	s.budget.used.Add(-s.charged)
+	s.report(-s.charged)
 	s.charged = 0
 	return nil
 }
+
+// sort orders the writes of Flush by key, if the index has that order at little cost. A backend takes
+// them faster, because neighbors are on the same page.
+func (s *Store) sort(writes []Pair) {
+	if s.index == nil || len(writes) < s.index.Len()/4 {
+		return
+	}
+	writes = writes[:0]
+	s.index.Scan(func(item indexed) bool {
+		if e := item.entry; e.isWrite() {
+			writes = append(writes, Pair{e.Key(), e.value})
+		}
+		return true
+	})
+}
+
+// isWrite reports whether a commit writes e. A key that came and went since the last leaves no trace.
+func (e *Entry) isWrite() bool { return e.dirty && (e.value != nil || e.stored) }
 
 // Trim evicts entries until the cache has the given share of its size, first those that were not
 // used since the last Trim. It is called between a commit and the next record.
@@ -82,6 +102,7 @@ func (s *Store) TrimBeforeMemory(share float64) {
 	s.entries = make(map[string]*Entry, len(s.entries)/2)
 	if s.index != nil {
 		s.index = newIndex()
+		s.merger.cached = btree.IterG[indexed]{} // It would keep the old one alive.
 	}
 	s.account(-s.cached)
 }

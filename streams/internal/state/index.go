@@ -17,10 +17,12 @@ type indexed struct {
 	entry     *Entry
 }
 
-// inlineOverhead is what the inline bytes add to entryOverhead, in nodes that are two thirds full.
-const inlineOverhead = 24
+// indexOverhead is what an index adds to entryOverhead, in nodes that are about half full.
+const indexOverhead = 88
 
-func newIndex() *index { return btree.NewBTreeGOptions(indexed.less, btree.Options{NoLocks: true}) }
+func newIndex() *index {
+	return btree.NewBTreeGOptions(indexed.less, btree.Options{NoLocks: true, Degree: 16})
+}
 
 func indexedAs(key string, e *Entry) indexed {
 	var start [16]byte

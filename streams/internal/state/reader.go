@@ -38,6 +38,9 @@ const (
 	firstChunk    = 8
 	maxChunk      = 256
 	maxChunkBytes = 1 << 20
+	// The copies of several pairs share an allocation.
+	minBlockBytes = 512
+	maxBlockBytes = 16 << 10
 )
 
 // View reads the committed content of a store. It is safe for concurrent use.
@@ -71,27 +74,44 @@ func (v View) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 }
 
 // chunk copies the first pairs of [from, to). If more is true, it returns at least one.
-func (v View) chunk(from, to []byte, limit int) (chunk []Pair, more bool) {
-	size := 0
-	var block []byte // its free capacity takes the next pairs
-	err := v.Backend.Scan(from, to, func(key, value []byte) bool {
-		if n := len(key) + len(value); n > cap(block) {
-			block = make([]byte, 0, max(n, size))
-		}
-		if chunk == nil && limit > firstChunk {
-			chunk = make([]Pair, 0, limit) // the chunk before was full
-		}
-		both := append(append(block, key...), value...)
-		block, both = both[len(both):], slices.Clip(both)
-		chunk = append(chunk, Pair{both[:len(key):len(key)], both[len(key):]})
-		size += len(both)
-		more = len(chunk) >= limit || size >= maxChunkBytes
-		return !more
-	})
-	if err != nil {
+func (v View) chunk(from, to []byte, limit int) (pairs []Pair, more bool) {
+	c := chunk{limit: limit}
+	if err := v.Backend.Scan(from, to, c.addCopy); err != nil {
 		panic(Failure{err})
 	}
-	return chunk, more
+	return c.pairs, c.full
+}
+
+// chunk collects pairs until it is full.
+type chunk struct {
+	pairs []Pair
+	limit int
+	full  bool
+	size  int    // of the copies
+	block []byte // its free capacity takes the next copies
+}
+
+// reset empties c. The bytes of the pairs that it had stay valid.
+func (c *chunk) reset(limit int) {
+	*c = chunk{pairs: c.pairs[:0], limit: limit, block: c.block}
+}
+
+// add reports whether c has room for another pair.
+func (c *chunk) add(p Pair) bool {
+	c.pairs = append(c.pairs, p)
+	c.full = len(c.pairs) >= c.limit || c.size >= maxChunkBytes
+	return !c.full
+}
+
+// addCopy is add for bytes that are valid only during the call.
+func (c *chunk) addCopy(key, value []byte) bool {
+	if n := len(key) + len(value); n > cap(c.block) {
+		c.block = make([]byte, 0, max(n, min(c.size, maxBlockBytes), minBlockBytes))
+	}
+	both := append(append(c.block, key...), value...)
+	c.block = both[len(both):]
+	c.size += len(both)
+	return c.add(Pair{both[:len(key):len(key)], slices.Clip(both[len(key):])})
 }
 
 // successor returns the smallest key above key.

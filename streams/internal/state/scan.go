@@ -3,43 +3,29 @@ package state
 import (
 	"bytes"
 	"iter"
+
+	"github.com/tidwall/btree"
 )
 
 // Scan implements Reader. The loop may write to the store: it never gets a key that was deleted or
 // a value that was replaced meanwhile, and may or may not get a key that was added. It must not
 // change the bytes of to.
 func (s *Store) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
-	return func(yield func(key, value []byte) bool) { s.scan(s.committed, from, to, yield) }
+	return func(yield func(key, value []byte) bool) { s.scan(from, to, yield) }
 }
 
-// ScanKeys is Scan without the cost of copying values.
-func (s *Store) ScanKeys(from, to []byte) iter.Seq[[]byte] {
-	return func(yield func(key []byte) bool) {
-		s.scan(View{Backend: firstBytes{s.committed.Backend}}, from, to, func(key, _ []byte) bool { return yield(key) })
-	}
-}
-
-// firstBytes is a backend whose scans cut each value to its first byte.
-type firstBytes struct{ Backend }
-
-func (b firstBytes) Scan(from, to []byte, visit func(key, value []byte) bool) error {
-	return b.Backend.Scan(from, to, func(key, value []byte) bool { return visit(key, value[:1]) })
-}
-
-func (s *Store) scan(committed View, from, to []byte, yield func(key, value []byte) bool) {
-	if s.index == nil {
-		s.buildIndex()
-	}
+func (s *Store) scan(from, to []byte, yield func(key, value []byte) bool) {
 	var buffer [firstChunk]Pair
-	chunk := buffer[:0]
+	pairs := buffer[:0]
 	for limit := firstChunk; ; limit = min(2*limit, maxChunk) {
-		if s.complete {
-			chunk, from = s.cachedChunk(chunk[:0], from, to, limit)
-		} else {
-			chunk, from = s.mergedChunk(committed, from, to, limit)
-		}
-		writes := s.writes
-		for _, p := range chunk {
+		c := &s.merger.chunk
+		c.reset(limit)
+		s.merge(from, to, nil)
+		// The loop may scan too.
+		pairs = append(pairs[:0], c.pairs...)
+		clear(c.pairs)
+		more, writes := c.full, s.writes
+		for _, p := range pairs {
 			if s.writes != writes {
 				if e := s.entries[string(p.Key)]; e != nil && e.dirty {
 					p.Value = e.value
@@ -49,60 +35,77 @@ func (s *Store) scan(committed View, from, to []byte, yield func(key, value []by
 				return
 			}
 		}
-		if from == nil {
+		if !more {
 			return
 		}
+		from = successor(pairs[len(pairs)-1].Key)
 	}
 }
 
-// cachedChunk appends the first entries of [from, to) to chunk, deleted ones too. It returns
-// where the next chunk starts, or nil after the last.
-func (s *Store) cachedChunk(chunk []Pair, from, to []byte, limit int) (_ []Pair, next []byte) {
-	end := indexedAs(asString(to), nil)
-	s.index.Ascend(indexedAs(asString(from), nil), func(item indexed) bool {
-		if to != nil && !item.less(end) {
-			return false
+// VisitKeys calls visit with the keys in [from, to) in order, until it returns false. It copies
+// nothing, so a key is valid only during the call, and visit must not use the store.
+func (s *Store) VisitKeys(from, to []byte, visit func(key []byte) bool) { s.merge(from, to, visit) }
+
+// merge passes a range to visit, or if that is nil to the merger's chunk.
+func (s *Store) merge(from, to []byte, visit func(key []byte) bool) {
+	if s.index == nil {
+		s.buildIndex()
+	}
+	m := &s.merger
+	m.visit, m.stopped = visit, false
+	m.cached.Init(s.index, false)
+	m.hasCached = m.cached.SeekHint(indexedAs(asString(from), nil), &s.hint)
+	if !s.complete {
+		if err := s.committed.Backend.Scan(from, to, m.onStored); err != nil {
+			panic(Failure{err})
 		}
-		e := item.entry
-		if len(chunk) == limit {
-			next = e.Key()
-			return false
-		}
-		if e.dirty || e.value != nil {
-			chunk = append(chunk, Pair{e.Key(), e.value})
-		}
-		return true
-	})
-	return chunk, next
+	}
+	m.passCached(to)
+	m.cached.Release()
 }
 
-// mergedChunk is cachedChunk with the backend's pairs under those of the cache.
-func (s *Store) mergedChunk(committed View, from, to []byte, limit int) (chunk []Pair, next []byte) {
-	cached, next := s.cachedChunk(nil, from, to, limit)
-	if next != nil {
-		to = next
+// merger lays the entries of a cache over the pairs of its backend, in one scan at a time.
+type merger struct {
+	cached    btree.IterG[indexed]
+	hasCached bool // cached is at an entry that was not passed on yet
+	stopped   bool
+	onStored  func(key, value []byte) bool // the method stored, allocated once
+
+	visit func(key []byte) bool
+	chunk chunk
+}
+
+// stored takes the backend's next pair.
+func (m *merger) stored(key, value []byte) bool {
+	m.passCached(key)
+	switch {
+	case m.stopped:
+	case m.hasCached && m.cached.Item().key == asString(key):
+		// The cache's entry stands for the pair, and is passed on before the next.
+	case m.visit != nil:
+		m.stopped = !m.visit(key)
+	default:
+		m.stopped = !m.chunk.addCopy(key, value)
 	}
-	stored, more := committed.chunk(from, to, limit)
-	if more {
-		next = successor(stored[len(stored)-1].Key)
-	}
-	if len(cached) == 0 {
-		return stored, next
-	}
-	chunk = make([]Pair, 0, len(stored)+len(cached))
-	for _, p := range stored {
-		for len(cached) > 0 && bytes.Compare(cached[0].Key, p.Key) < 0 {
-			chunk, cached = append(chunk, cached[0]), cached[1:]
+	return !m.stopped
+}
+
+// passCached passes on the cache's entries below a key, where nil is the end.
+func (m *merger) passCached(below []byte) {
+	end := indexedAs(asString(below), nil)
+	for ; m.hasCached && !m.stopped; m.hasCached = m.cached.Next() {
+		item := m.cached.Item()
+		if below != nil && !item.less(end) {
+			return
 		}
-		if len(cached) > 0 && bytes.Equal(cached[0].Key, p.Key) {
-			p, cached = cached[0], cached[1:]
+		switch e := item.entry; {
+		case e.value == nil:
+		case m.visit != nil:
+			m.stopped = !m.visit(e.Key())
+		default:
+			m.stopped = !m.chunk.add(Pair{e.Key(), e.value})
 		}
-		chunk = append(chunk, p)
 	}
-	if !more {
-		chunk = append(chunk, cached...)
-	}
-	return chunk, next
 }
 
 // buildIndex orders the cache. A scan of the backend costs ten times one of the cache, so it also
@@ -111,14 +114,14 @@ func (s *Store) buildIndex() {
 	s.index = newIndex()
 	for key, e := range s.entries {
 		s.index.Set(indexedAs(key, e))
-		s.account(inlineOverhead)
+		s.account(indexOverhead)
 	}
 	if s.complete {
 		return
 	}
 	room := s.budget.free() / 4
 	err := s.committed.Backend.Scan(nil, nil, func(key, value []byte) bool {
-		room -= int64(entryOverhead + inlineOverhead + len(key) + len(value))
+		room -= int64(entryOverhead + indexOverhead + len(key) + len(value))
 		return room >= 0
 	})
 	if err != nil {

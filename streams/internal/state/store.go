@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+
+	"github.com/tidwall/btree"
 )
 
 // MaxEntryBytes limits a key and its value together. A changelog accepts records of this size.
@@ -14,8 +16,11 @@ const MaxEntryBytes = 8 << 20
 var ErrTooLarge = errors.New("state entry is too large")
 
 // entryOverhead estimates the heap that an entry takes beside its key and value: the Entry, its
-// slots in the map, the index and the dirty list, and the rounding of allocations.
-const entryOverhead = 144
+// slots in the map and the dirty list, its Pair in a commit, and the rounding of allocations.
+const entryOverhead = 192
+
+// reportSteps is the number of steps in which stores report a whole budget's worth of memory.
+const reportSteps = 16 << 10
 
 // NoTime is the time of a store that has seen no record.
 const NoTime int64 = -1
@@ -27,7 +32,9 @@ type Store struct {
 	budget    *Budget
 
 	entries map[string]*Entry
-	index   *index // entries in order; nil until the first Scan
+	index   *index         // entries in order; nil until the first Scan
+	hint    btree.PathHint // of index: scans and writes tend to be near the last one
+	merger  merger
 	dirty   []*Entry
 	rank    func(Pair) int // or nil; see OrderWrites
 	// complete says that entries has every key of the backend, so reads need not go there.
@@ -40,6 +47,9 @@ type Store struct {
 
 	cached  int64 // bytes charged for entries
 	charged int64 // bytes charged by Charge since the last commit
+	// unreported is the part of those two that the budget does not know of yet.
+	unreported int64
+	reserved   int64 // by Reserve
 
 	time, committedTime int64
 }
@@ -53,6 +63,8 @@ type Entry struct {
 	dirty  bool
 	stored bool // the backend has the key, or may have it
 	used   bool // since the last Trim
+	// short backs a key that fits. The entry then fills one cache line, and a lookup reads no other.
+	short [16]byte
 }
 
 // Key returns the key, which the caller must not change.
@@ -67,6 +79,7 @@ func (e *Entry) size() int64 { return int64(entryOverhead + len(e.key) + len(e.v
 // Open returns an empty cache of backend. Only the Store may write to the backend until Close.
 func Open(backend Backend, budget *Budget) (*Store, error) {
 	s := &Store{committed: View{backend}, budget: budget, entries: map[string]*Entry{}, time: NoTime}
+	s.merger.onStored = s.merger.stored
 	err := Catch(func() {
 		first, _ := s.committed.chunk(nil, nil, 1)
 		s.complete = len(first) == 0
@@ -78,7 +91,8 @@ func Open(backend Backend, budget *Budget) (*Store, error) {
 
 // Close drops the cache, with all uncommitted writes, and returns its memory to the budget.
 func (s *Store) Close() {
-	s.budget.used.Add(-s.cached - s.charged)
+	s.budget.used.Add(s.unreported - s.cached - s.charged)
+	s.Reserve(int(-s.reserved))
 	*s = Store{budget: s.budget}
 }
 
@@ -111,6 +125,17 @@ func (s *Store) Entry(key []byte) *Entry {
 		value = s.committed.Get(key)
 	}
 	return s.insert(key, value, value != nil)
+}
+
+// KnownEntry is Entry for a key whose value, or nil, the caller has just got from a scan. It saves
+// reading the backend again.
+func (s *Store) KnownEntry(key, value []byte) *Entry {
+	s.reads++
+	if e := s.entries[string(key)]; e != nil {
+		e.used = true
+		return e
+	}
+	return s.insert(key, bytes.Clone(value), value != nil)
 }
 
 // Cached returns the entry of key if the cache has one, and otherwise nil.
@@ -158,7 +183,17 @@ func CheckSize(n int) {
 // Charge counts memory that the operator holds until the next commit against the budget.
 func (s *Store) Charge(bytes int) {
 	s.charged += int64(bytes)
-	s.budget.used.Add(int64(bytes))
+	s.report(int64(bytes))
+}
+
+// Reserve takes memory from the budget until Close, for something that the operator can do without,
+// and reports whether there was enough. Negative bytes return it.
+func (s *Store) Reserve(bytes int) bool {
+	if !s.budget.reserveOptional(int64(bytes)) {
+		return false
+	}
+	s.reserved += int64(bytes)
+	return true
 }
 
 // Time returns the highest time passed to Advance, or NoTime. It is committed with the store.
@@ -176,11 +211,16 @@ func TimeOf(r Reader) int64 {
 }
 
 func (s *Store) insert(key, value []byte, stored bool) *Entry {
-	e := &Entry{key: string(key), value: value, stored: stored}
+	e := &Entry{value: value, stored: stored}
+	if len(key) <= len(e.short) {
+		e.key = asString(append(e.short[:0], key...))
+	} else {
+		e.key = string(key)
+	}
 	s.entries[e.key] = e
 	if s.index != nil {
-		s.index.Set(indexedAs(e.key, e))
-		s.account(inlineOverhead)
+		s.index.SetHint(indexedAs(e.key, e), &s.hint)
+		s.account(indexOverhead)
 	}
 	s.account(e.size())
 	return e
@@ -189,13 +229,22 @@ func (s *Store) insert(key, value []byte, stored bool) *Entry {
 func (s *Store) remove(e *Entry) {
 	delete(s.entries, e.key)
 	if s.index != nil {
-		s.index.Delete(indexedAs(e.key, e))
-		s.account(-inlineOverhead)
+		s.index.DeleteHint(indexedAs(e.key, e), &s.hint)
+		s.account(-indexOverhead)
 	}
 	s.account(-e.size())
 }
 
 func (s *Store) account(bytes int64) {
 	s.cached += bytes
-	s.budget.used.Add(bytes)
+	s.report(bytes)
+}
+
+// report tells the budget of changes in steps, because the tasks on all cores read and write it.
+func (s *Store) report(bytes int64) {
+	s.unreported += bytes
+	if step := s.budget.total / reportSteps; s.unreported > step || s.unreported < -step {
+		s.budget.used.Add(s.unreported)
+		s.unreported = 0
+	}
 }

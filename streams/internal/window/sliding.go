@@ -22,7 +22,8 @@ func (a *Aggregator[K, W, A]) stageSliding() {
 		return
 	}
 	a.nearby = a.nearby[:0]
-	prefix := keyPrefix(nil, spaceRows, a.key)
+	a.buf = keyPrefix(a.buf, spaceRows, a.key)
+	prefix := a.buf
 	for key, stored := range a.store.Scan(filter{minEnd: ms - size, maxEnd: ms + 1 + size}.bounds(prefix)) {
 		a.nearby = append(a.nearby, Row{Span: readSpan(key[len(prefix):]), Stored: stored})
 	}
@@ -77,7 +78,7 @@ func (a *Aggregator[K, W, A]) stageEarly() {
 // stageInto stages a window with the records of stored, which may be nil, and the new one.
 func (a *Aggregator[K, W, A]) stageInto(span Span, stored []byte) {
 	if a.accepts(span) {
-		a.stage(a.entry(span), span, a.withRecord(a.table.Row(stored)))
+		a.stage(a.nearbyEntry(span), span, a.withRecord(a.table.Row(stored)))
 	}
 }
 
@@ -98,8 +99,14 @@ func (a *Aggregator[K, W, A]) stageRightOf(stored []byte) {
 func (a *Aggregator[K, W, A]) stageRight(latest []byte) {
 	span := a.slidingFrom(a.update.Time + 1)
 	if latest != nil && state.ReadTime(latest) >= span.Start && len(a.startingIn(span.Start, span.Start)) == 0 {
-		a.stage(a.entry(span), span, a.table.Row(latest))
+		a.stage(a.nearbyEntry(span), span, a.table.Row(latest))
 	}
+}
+
+// nearbyEntry is entry for a window within the range that was scanned.
+func (a *Aggregator[K, W, A]) nearbyEntry(span Span) *state.Entry {
+	a.buf = rowKey(a.buf, a.key, span)
+	return a.store.KnownEntry(a.buf, last(a.startingIn(span.Start, span.Start)))
 }
 
 func (a *Aggregator[K, W, A]) slidingFrom(start int64) Span {
