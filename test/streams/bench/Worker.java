@@ -14,10 +14,14 @@ import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.JoinWindows;
 import org.apache.kafka.streams.kstream.KStream;
 import org.apache.kafka.streams.kstream.Produced;
+import org.apache.kafka.streams.kstream.SlidingWindows;
 import org.apache.kafka.streams.kstream.StreamJoined;
+import org.apache.kafka.streams.kstream.WindowedSerdes;
 
 /** The counterpart of worker.go for Kafka Streams, with the same arguments and the same output. */
 public final class Worker {
+    private static final Duration GRACE = Duration.ofSeconds(10);
+
     private final StreamsBuilder builder = new StreamsBuilder();
     private final CountDownLatch finished = new CountDownLatch(1);
     private final long records;
@@ -58,12 +62,20 @@ public final class Worker {
         switch (topology) {
             case "map" -> in.mapValues(Worker::invert).to(output, bytes);
             case "count" -> in.groupByKey().count().toStream().to(output, Produced.with(Serdes.String(), Serdes.Long()));
-            case "join" -> in.join(source(inputs[1]), (left, right) -> left,
-                    JoinWindows.ofTimeDifferenceAndGrace(Duration.ofSeconds(50), Duration.ofSeconds(10)),
-                    StreamJoined.with(Serdes.String(), Serdes.ByteArray(), Serdes.ByteArray()))
-                .to(output, bytes);
+            case "join" -> join(in, source(inputs[1]), Duration.ofSeconds(50)).to(output, bytes);
+            case "long-join" -> join(in, source(inputs[1]), Duration.ofSeconds(400)).to(output, bytes);
+            case "sliding" -> in.groupByKey()
+                .windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(Duration.ofMinutes(1), GRACE))
+                .count()
+                .toStream()
+                .to(output, Produced.with(WindowedSerdes.timeWindowedSerdeFrom(String.class, 60_000), Serdes.Long()));
             default -> throw new IllegalArgumentException("unknown topology " + topology);
         }
+    }
+
+    private static KStream<String, byte[]> join(KStream<String, byte[]> left, KStream<String, byte[]> right, Duration within) {
+        return left.join(right, (value, other) -> value, JoinWindows.ofTimeDifferenceAndGrace(within, GRACE),
+            StreamJoined.with(Serdes.String(), Serdes.ByteArray(), Serdes.ByteArray()));
     }
 
     private KStream<String, byte[]> source(String topic) {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # run.sh measures the streams package beside Kafka Streams 4.3.1, against one Moldau node. It needs a JDK and
-# about 10 minutes. A missed target is reported and does not fail the script.
-#   WORKLOADS="map join"   some of: map count-100k count-1m join exactly-once resume
+# about 15 minutes. A missed target is reported and does not fail the script.
+#   WORKLOADS="map join"   some of: map count-100k count-1m join join-large sliding exactly-once resume
 #   SIDES=go               only one library: go or java
 #   PROFILES=/some/dir     where the Go workers write CPU profiles
 #   PORT=20292             the broker's port

@@ -77,9 +77,19 @@ func (w *worker) define(b *streams.Builder) {
 	case "count":
 		in[0].Count("counts").Stream().To(streams.NewTopic(w.app, streams.String, streams.Int64))
 	case "join":
-		window := streams.Within(50 * time.Second).Grace(10 * time.Second)
-		streams.Join(in[0], in[1], "join", window, func(_ string, left, _ []byte) []byte { return left }).To(out)
+		join(in[0], in[1], 50*time.Second).To(out)
+	case "long-join":
+		join(in[0], in[1], 400*time.Second).To(out)
+	case "sliding":
+		counts := streams.WindowBy(in[0], streams.Sliding(time.Minute).Grace(grace)).Count("counts")
+		counts.Stream().To(streams.NewTopic(w.app, streams.WindowedSerde(streams.String), streams.Int64))
 	}
+}
+
+const grace = 10 * time.Second
+
+func join(left, right streams.Stream[string, []byte], within time.Duration) streams.Stream[string, []byte] {
+	return streams.Join(left, right, "join", streams.Within(within).Grace(grace), func(_ string, value, _ []byte) []byte { return value })
 }
 
 func invert(value []byte) []byte {

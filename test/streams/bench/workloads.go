@@ -43,6 +43,8 @@ var (
 	fewKeys  = []input{{"few-keys", 3_000_000, 100_000}}
 	manyKeys = []input{{"many-keys", 2_000_000, 1_000_000}}
 	twoSides = []input{{"left", 1_000_000, 100_000}, {"right", 1_000_000, 100_000}}
+	twoLarge = []input{{"large-left", 1_000_000, 1_000_000}, {"large-right", 1_000_000, 1_000_000}}
+	busyKeys = []input{{"busy-keys", 600_000, 20_000}}
 )
 
 var workloads = []workload{
@@ -50,6 +52,8 @@ var workloads = []workload{
 	{name: "count-100k", topology: "count", inputs: fewKeys, commit: time.Second, target: 5},
 	{name: "count-1m", topology: "count", inputs: manyKeys, commit: time.Second, target: 3},
 	{name: "join", topology: "join", inputs: twoSides, commit: time.Second, target: 2},
+	{name: "join-large", topology: "long-join", inputs: twoLarge, commit: time.Second},
+	{name: "sliding", topology: "sliding", inputs: busyKeys, commit: time.Second},
 	{name: "exactly-once", topology: "count", inputs: fewKeys, exactlyOnce: true, commit: 100 * time.Millisecond, target: 4},
 	{name: "resume", topology: "count", inputs: manyKeys, exactlyOnce: true, commit: 100 * time.Millisecond, resume: true},
 }
