@@ -19,14 +19,14 @@ const (
 	residentShare = 40
 )
 
-// fixedBytes is set aside, up to a quarter of the budget, for what does not shrink with it: the
+// fixedBytes is set aside, up to half of the budget, for what does not shrink with it: the
 // program's code, the clients and the batches in flight.
-const fixedBytes = 32 << 20
+const fixedBytes = 44 << 20
 
 // share returns the live heap that a share may have. That is half of it, because the garbage
 // collector lets the heap grow to twice what is live.
 func (c Config) share(percent int64) int64 {
-	return (c.MemoryBytes - min(fixedBytes, c.MemoryBytes/4)) / 100 * percent / 2
+	return (c.MemoryBytes - min(fixedBytes, c.MemoryBytes/2)) / 100 * percent / 2
 }
 
 // ballast returns memory to keep, untouched, while an application without stores runs. Its heap is so
