@@ -95,14 +95,20 @@ func (e *examiner) readDirs(ctx context.Context, members []kmsg.DescribeClusterR
 	return all
 }
 
-// largestTopics returns the largest topic of each directory of a broker, except internal ones.
+// largestTopics returns the largest topic of each directory of a broker, except internal ones and those
+// that the caller may not describe, which brokers list with their directories all the same.
 func largestTopics(ctx context.Context, client *kgo.Client, broker int32) map[string]topicSize {
-	dirs, _ := kadm.NewClient(client).DescribeBrokerLogDirs(ctx, broker, nil) // the advice does without
+	// After an error the advice does without.
+	dirs, _ := kadm.NewClient(client).DescribeBrokerLogDirs(ctx, broker, nil)
+	visible, _ := kadm.NewClient(client).ListTopics(ctx)
 	largest := make(map[string]topicSize)
 	for name, dir := range dirs {
 		sizes := make(map[string]int64)
 		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
-			if sizes[p.Topic] += p.Size; sizes[p.Topic] > largest[name].bytes && !strings.HasPrefix(p.Topic, "__") {
+			if !visible.Has(p.Topic) || strings.HasPrefix(p.Topic, "__") {
+				return
+			}
+			if sizes[p.Topic] += p.Size; sizes[p.Topic] > largest[name].bytes {
 				largest[name] = topicSize{p.Topic, sizes[p.Topic]}
 			}
 		})

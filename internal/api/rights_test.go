@@ -1,11 +1,15 @@
 package api_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/api"
 )
 
@@ -18,6 +22,24 @@ func securedCluster(t *testing.T, users []string, opts ...embedded.Option) *embe
 		opts = append(opts, embedded.Allow("root", resource, "All"))
 	}
 	return embedded.Start(t, append(opts, fewSharePartitions)...)
+}
+
+func TestAdviceOnALowDiskNamesOnlyVisibleTopics(t *testing.T) {
+	t.Parallel()
+	cluster := securedCluster(t, []string{"watcher"},
+		embedded.Allow("watcher", "cluster", "Describe"), embedded.Allow("watcher", "topic:open", "Describe"))
+	root := newSession(t, api.Config{}, "root", cluster.ClientOptions("root")...)
+	root.fill("open", "a")
+	root.fill("secret", "a", "b", "c", "d")
+
+	client, ctx := newSession(t, api.Config{}, "watcher", cluster.ClientOptions("watcher")...).client()
+	opts := admin.DefaultHealthOptions(time.Minute)
+	opts.MinFreePercent = 100
+	health, err := admin.CheckHealth(ctx, client, client, opts)
+	root.check(err)
+	if text := fmt.Sprintf("%+v", *health); strings.Contains(text, "secret") || !strings.Contains(text, "keep less of open") {
+		t.Errorf("the advice must name the topic open, and not the other: %s", text)
+	}
 }
 
 func TestRights(t *testing.T) {
