@@ -81,7 +81,7 @@ func testNothingIsIgnored(c client) {
 	} {
 		c.expect(request, code(400))
 	}
-	c.expect("GET /subjects?deleted=False&deleted_only=false&format=", `=["o"]`)
+	c.expect("GET /subjects?deleted=False&deleted_only=false&format=&nocache=17", `=["o"]`)
 	for _, config := range []string{`"compatability":"NONE"`, `"validateRules":true`, `"aliasForDeks":"x"`, `"compatibilityPolicy":"LOGICAL"`} {
 		c.expect("PUT /config {"+config+"}", code(422))
 	}

@@ -92,7 +92,7 @@ func encode(value any) []byte {
 func (r *request) serve() (any, error) {
 	route, err := r.match()
 	if err == nil {
-		err = checkQuery(r.query)
+		err = checkQuery(r.http.Method, r.query)
 	}
 	if err != nil {
 		return nil, err

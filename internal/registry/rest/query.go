@@ -2,6 +2,7 @@ package rest
 
 import (
 	"maps"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -23,18 +24,21 @@ var parameters = map[string][]string{
 
 	"contextPrefix": nil, "findTags": nil, "key": nil, "limit": nil, "offset": nil, "ruleType": nil,
 	"subject": nil, "subjectPrefix": nil, "value": nil,
-	"_": nil, // browsers defeat caches with it
+
+	"resourceType": {}, // Confluent's, for associations
 }
 
-// checkQuery returns an error for a parameter that would be ignored. An unknown one that is empty or
-// false asks for nothing.
-func checkQuery(query url.Values) error {
+// checkQuery returns an error for a parameter that asks for something and would be ignored. Proxies and
+// clients add their own, so an unknown one is an error only where to ignore it could destroy something,
+// or if it is a known one in another spelling.
+func checkQuery(method string, query url.Values) error {
+	destructive := method == http.MethodDelete || method == http.MethodPut
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		allowed, known := parameters[name]
 		for _, value := range query[name] {
 			switch lower := strings.ToLower(value); {
 			case value == "":
-			case !known && lower != "false":
+			case !known && lower != "false" && (destructive || isMisspelled(name)), allowed != nil && len(allowed) == 0:
 				return state.BadRequest.Errorf("this registry has no parameter %.100q; check its spelling, or remove it", name)
 			case allowed != nil && !slices.Contains(allowed, lower):
 				return state.BadRequest.Errorf("the parameter %s cannot be %.100q; use one of %s", name, value, strings.Join(allowed, ", "))
@@ -45,4 +49,14 @@ func checkQuery(query url.Values) error {
 		return state.BadRequest.Errorf("each parameter key needs a parameter value")
 	}
 	return nil
+}
+
+func isMisspelled(name string) bool {
+	plain := strings.ReplaceAll(name, "_", "")
+	for known := range parameters {
+		if strings.EqualFold(plain, known) {
+			return true
+		}
+	}
+	return false
 }
