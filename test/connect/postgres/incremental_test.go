@@ -250,13 +250,12 @@ func TestTableIsReadWhenItIsAddedToARunningTaskOrToTheConfig(t *testing.T) {
 }
 
 func TestWhatNoSnapshotRepairsIsReported(t *testing.T) {
-	k := newTask(t, fourRows+"CREATE TABLE keyless (v int); INSERT INTO keyless VALUES (1)")
+	k := newTask(t, fourRows)
 	k.catchUp()
-	k.exec("ALTER TABLE t ALTER id TYPE int USING id + 1; ALTER TABLE keyless ADD n int DEFAULT 1")
-	k.awaitObstacle("give it a primary key")
-	k.pollUntil("the warnings", func() bool { return k.log.has("may keep rows") && k.log.has("cannot go on") })
+	k.exec("ALTER TABLE t ALTER id TYPE int USING id + 1")
+	k.pollUntil("the warning", func() bool { return k.log.has("may keep rows") })
 	k.cfg["incremental.snapshot.automatic"] = "false"
-	k.pollUntil("the snapshot", func() bool { return k.progress()[1].State == connect.SnapshotDone })
+	k.pollUntil("the snapshot", func() bool { return k.progress()[0].State == connect.SnapshotDone })
 	k.crash()
 	k.exec("ALTER TABLE t ADD n int DEFAULT 1")
 	k.pollUntil("the warning", func() bool { return k.log.has("automatic snapshots are off") })
@@ -270,7 +269,23 @@ func TestNewTableWithoutAKeyNeedsNoSnapshotUntilItIsRenamed(t *testing.T) {
 		t.Errorf("got %+v", k.progress())
 	}
 	k.exec("ALTER TABLE keyless RENAME TO other")
-	k.awaitObstacle("give it a primary key")
+	if err := k.failure(); !strings.Contains(err.Error(), "give it a primary key") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestRewrittenTableWithoutAKeyStopsTheTask(t *testing.T) {
+	k := newTask(t, "CREATE TABLE keyless (v int); INSERT INTO keyless VALUES (1)")
+	k.expect("r[1]")
+	k.exec("ALTER TABLE keyless ADD n int DEFAULT 1")
+	if err := k.failure(); !strings.Contains(err.Error(), "incremental.snapshot.automatic=false") {
+		t.Fatalf("got %v", err)
+	}
+	k.cfg["incremental.snapshot.automatic"] = "false"
+	k.crash()
+	k.exec("INSERT INTO keyless VALUES (2, 2)")
+	k.expect("c[2 2]")
+	k.pollUntil("the warning", func() bool { return k.log.has("automatic snapshots are off") || k.log.has("cannot go on") })
 }
 
 func TestOffsetOfRelease020GoesOnWithoutASnapshot(t *testing.T) {
@@ -303,7 +318,9 @@ func TestNewSnapshotKeepsTheDeletesThatTheSlotHas(t *testing.T) {
 	k.crash()
 	k.stored, k.offsets = nil, nil
 	k.exec("INSERT INTO u VALUES (1); DELETE FROM t WHERE id IN (20, 30); INSERT INTO t VALUES (30, 1)")
-	k.expect("r[10 0]", "r[30 1]", "r[40 0]", "r[1]", "d[20]", "d[30]", "c[30 1]")
+	k.exec("ALTER TABLE t ALTER v TYPE int USING v + 5")
+	k.poll()
+	k.expectFinished("r[10 5]", "r[30 6]", "r[40 5]", "r[1]", "d[20]", "d[30]", "c[30 1]", "r[10 5]", "r[30 6]", "r[40 5]")
 }
 
 // documents has a large value that updates leave alone, in a table that is not published yet.

@@ -19,6 +19,7 @@ type relation struct {
 	events  *event.Table // nil if the table is not captured
 	// inspected says that the table has been compared with the catalog since the message was made.
 	inspected bool
+	readAt    pglogrepl.LSN // the table's, when the message came
 }
 
 // describe joins the server's description of a table with the catalog's.
@@ -137,6 +138,9 @@ func keepUnchanged(before, after event.Row) {
 }
 
 func (s *stream) emit(ctx context.Context, r *relation, op event.Op, before, after event.Row) (err error) {
+	if s.commit < r.readAt {
+		s.supersede(r)
+	}
 	wanted, err := s.needed(ctx, r, op, before, after)
 	if err != nil {
 		return err

@@ -95,7 +95,7 @@ func (s *stream) notice(ctx context.Context, r *relation) error {
 	if r.events == nil {
 		return nil
 	}
-	r.inspected = s.inspected.view.Sees(s.xid())
+	r.inspected, r.readAt = s.inspected.view.Sees(s.xid()), s.ledger.Get(r.name()).ReadAt
 	var names []string
 	for _, c := range r.columns {
 		if s.Events.IncludesColumn(r.name().String() + "." + c.Name) {
@@ -116,6 +116,17 @@ func (s *stream) notice(ctx context.Context, r *relation) error {
 		}
 	}
 	return nil
+}
+
+// supersede has a table read again, because a change from before its snapshot is delivered after that.
+// The later changes follow too, but not what an ALTER TABLE has done to the row since.
+func (s *stream) supersede(r *relation) {
+	t := s.ledger.Get(r.name())
+	t.ReadAt, r.readAt = 0, 0
+	s.repair(r.name(), t, incremental.Change{
+		Reasons: []string{"changes from before its snapshot were repeated"},
+		Stale:   len(t.Shape.Key) > 0, // without a key, a change replaces no row
+	})
 }
 
 // needed returns the unchanged values of after for which no placeholder can stand. That is all of

@@ -76,6 +76,9 @@ func (s *stream) advanceSnapshots(ctx context.Context) error {
 		a.pause, a.logged = 0, ""
 	case s.db.IsClosed() || ctx.Err() != nil:
 		return err
+	case errors.Is(err, errNoKey) && s.Automatic:
+		return fmt.Errorf("table %s must be read again (%s), but %w; to go on without that, exclude the table or set incremental.snapshot.automatic=false",
+			name, s.ledger.Get(name).Job.Reason, err)
 	default:
 		s.postpone(name, a, time.Since(start), err)
 	}

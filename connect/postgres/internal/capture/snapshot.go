@@ -72,7 +72,7 @@ func openSnapshot(ctx context.Context, k *tracker, db catalog.DB, from position.
 		s.tables = slices.DeleteFunc(s.tables, func(t catalog.Table) bool { return t.OID < last.Table || t.OID == last.Table && len(last.Key) == 0 })
 	} else {
 		s.from.Tracked = true
-		if err := k.adopt(ctx, db, s.tables); err != nil {
+		if err := k.adopt(ctx, db, s.tables, s.origin.LSN); err != nil {
 			return nil, err
 		}
 	}

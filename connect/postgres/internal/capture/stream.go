@@ -63,7 +63,7 @@ func openStream(ctx context.Context, k *tracker, db catalog.DB, from position.Po
 		if err != nil {
 			return nil, err
 		}
-		if err := k.adopt(ctx, db, tables); err != nil {
+		if err := k.adopt(ctx, db, tables, 0); err != nil {
 			return nil, err
 		}
 	}

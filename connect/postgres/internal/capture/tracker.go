@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/jackc/pglogrepl"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
@@ -110,10 +111,13 @@ func (k *tracker) narrow(t catalog.Shaped) incremental.Shape {
 }
 
 // adopt takes the tables as they are, because their topics are about to be or are taken to be complete.
-func (k *tracker) adopt(ctx context.Context, db catalog.DB, tables []catalog.Table) error {
+// readAt is the place of their snapshot, or zero if there is none.
+func (k *tracker) adopt(ctx context.Context, db catalog.DB, tables []catalog.Table, readAt pglogrepl.LSN) error {
 	shapes, err := k.shapes(ctx, db, tables)
 	for name, shaped := range shapes {
-		k.ledger.Stage(name, k.ledger.Get(name).Reshape(shaped.Shape))
+		t := k.ledger.Get(name).Reshape(shaped.Shape)
+		t.ReadAt = readAt
+		k.ledger.Stage(name, t)
 	}
 	return err
 }

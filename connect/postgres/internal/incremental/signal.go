@@ -84,6 +84,8 @@ func (s Signal) Apply(t Table) Table {
 	case s.Refusal != nil && s.kind == executeSignal:
 		t.ended, t.outcome = &Job{Reason: "a signal was refused: " + s.Refusal.Error()}, connect.SnapshotCancelled
 	case s.Refusal != nil:
+	case s.kind == executeSignal && len(t.Shape.Key) == 0:
+		t.ended, t.outcome = &Job{Reason: "a signal was refused: the table has no primary key"}, connect.SnapshotCancelled
 	case s.kind == executeSignal:
 		return t.Scan("requested by a signal", false)
 	case s.kind == stopSignal:

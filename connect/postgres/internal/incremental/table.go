@@ -33,6 +33,8 @@ type Table struct {
 	Job *Job `json:"job,omitempty"`
 	// Until is where the log ended when the last chunk was read.
 	Until pglogrepl.LSN `json:"until,omitempty"`
+	// ReadAt is where in the log the first snapshot has read the table, until an earlier change follows it.
+	ReadAt pglogrepl.LSN `json:"read_at,omitempty"`
 
 	ended   *Job
 	outcome connect.SnapshotState
