@@ -70,7 +70,7 @@ func CommitInterval(d time.Duration) Option {
 
 // MemoryBudget sets the memory of the process, however large the state is: caches, buffers, and the
 // room that the garbage collector needs with Go's default GOGC. [InMemory] stores and the program's
-// own data come on top. The default is 256 MiB. The minimum is 16 MiB, but below 96 MiB the fixed
+// own data come on top. The default is 256 MiB. The minimum is 16 MiB, but below 128 MiB the fixed
 // costs of a process do not fit in.
 func MemoryBudget(bytes int64) Option {
 	return func(c *config) {

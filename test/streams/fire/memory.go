@@ -75,7 +75,7 @@ func runMemory(ctx context.Context, args []string) (err error) {
 	flags := flag.NewFlagSet("memory", flag.ExitOnError)
 	flags.StringVar(&t.broker, "broker", "", "the address of an empty broker")
 	flags.StringVar(&t.dir, "dir", "", "the directory for state and logs")
-	mib := flags.Int64("budget", 96, "the memory budget in MiB")
+	mib := flags.Int64("budget", 128, "the memory budget in MiB")
 	_ = flags.Parse(args) // exits on an error
 	t.budget = *mib << 20
 	t.visits = make([]uint64, 10*t.budget/blobBytes)

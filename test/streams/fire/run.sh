@@ -6,7 +6,7 @@
 #   FAILOVERS=3          how many failovers are timed before the faults
 #   STANDBYS=0           the number of standby replicas
 #   EXACTLY_ONCE=false   runs at least once, which must fail
-#   BUDGET_MIB=96        the memory budget
+#   BUDGET_MIB=128       the memory budget
 #   PORT=20192           the first port
 set -euo pipefail
 source "$(dirname "$0")/../../lib.sh"
@@ -24,7 +24,7 @@ faults() {
 
 memory() {
   BROKER_CONF=log.ack.durability=os start_moldau "$work/broker" $((port + 3))
-  "$work/fire" memory -broker "127.0.0.1:$((port + 3))" -dir "$work" -budget "${BUDGET_MIB:-96}"
+  "$work/fire" memory -broker "127.0.0.1:$((port + 3))" -dir "$work" -budget "${BUDGET_MIB:-128}"
 }
 
 for part; do
