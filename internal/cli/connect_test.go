@@ -2,12 +2,18 @@ package cli
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path"
+	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -32,6 +38,28 @@ func startScriptWorker(ts *testscript.TestScript, _ bool, _ []string) {
 	ts.Check(err)
 	ts.Defer(func() { _ = s.Stop() })
 	ts.Setenv(connectURLEnv, s.URLs()[0])
+}
+
+// startCannedWorker stands in for a worker that needs a database. It responds with the file that is named
+// after the last part of the path, and appends each request with a body to the file "requests".
+func startCannedWorker(ts *testscript.TestScript, _ bool, _ []string) {
+	dir := ts.MkAbs(".")
+	var requests []byte
+	var mu sync.Mutex
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		if body, _ := io.ReadAll(r.Body); len(body) > 0 {
+			requests = fmt.Appendf(requests, "%s %s\n", r.URL.Path, bytes.TrimSpace(body))
+		}
+		response, err := os.ReadFile(filepath.Join(dir, path.Base(r.URL.Path)))
+		if err := errors.Join(err, os.WriteFile(filepath.Join(dir, "requests"), requests, 0o644)); err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+		}
+		_, _ = w.Write(response)
+	}))
+	ts.Defer(server.Close)
+	ts.Setenv(connectURLEnv, server.URL)
 }
 
 func TestStatusShowsProgressAndFailures(t *testing.T) {

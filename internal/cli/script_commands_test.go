@@ -52,6 +52,7 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 	},
 
 	"connectworker": startScriptWorker,
+	"cannedworker":  startCannedWorker,
 
 	"get": scriptGet,
 
