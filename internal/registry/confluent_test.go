@@ -82,10 +82,10 @@ func testNothingIsIgnored(c client) {
 		c.expect(request, code(400))
 	}
 	c.expect("GET /subjects?deleted=False&deleted_only=false&format=&nocache=17", `=["o"]`)
-	for _, config := range []string{`"compatability":"NONE"`, `"validateRules":true`, `"aliasForDeks":"x"`, `"compatibilityPolicy":"LOGICAL"`} {
+	for _, config := range []string{`"compatability":"NONE"`, `"aliasForDeks":"x"`, `"compatibilityPolicy":"LOGICAL"`} {
 		c.expect("PUT /config {"+config+"}", code(422))
 	}
-	c.expect(`PUT /config {"validateRules":false,"future":null}`, "200")
+	c.expect(`PUT /config {"validateRules":true,"future":null}`, "200")
 	for _, empty := range []string{`{"mode":null}`, `{}`} {
 		c.expect(`PUT /mode {"mode":"READONLY"}`, "200")
 		c.expect("PUT /mode "+empty, "={}")

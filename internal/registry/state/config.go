@@ -27,9 +27,10 @@ type Config struct {
 	ValidateFields     *bool `json:"validateFields,omitempty"`
 	ValidateNewSchemas *bool `json:"validateNewSchemas,omitempty"`
 
-	// These are kept if the topic has them, and cannot be turned on.
-	AliasForDeks  string `json:"aliasForDeks,omitempty"`
-	ValidateRules *bool  `json:"validateRules,omitempty"`
+	// ValidateRules is only kept, because the form of rules is always checked.
+	ValidateRules *bool `json:"validateRules,omitempty"`
+	// AliasForDeks is kept if the topic has it, and cannot be set.
+	AliasForDeks string `json:"aliasForDeks,omitempty"`
 }
 
 const defaultLevel = "BACKWARD"
@@ -132,9 +133,6 @@ func checkConfigNames(changes map[string]json.RawMessage) error {
 func (c Config) unsupported() (settings []string) {
 	if c.AliasForDeks != "" {
 		settings = append(settings, "aliasForDeks")
-	}
-	if valueOf(c.ValidateRules) {
-		settings = append(settings, "validateRules")
 	}
 	if c.Policy == "LOGICAL" {
 		settings = append(settings, "the compatibilityPolicy LOGICAL")
