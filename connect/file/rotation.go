@@ -45,7 +45,7 @@ func (r rotation) locate(m mark) (at *cursor, err error) {
 	if at != nil || err != nil || current == nil {
 		return at, err
 	}
-	r.c.Logger.Warn("the file was truncated or replaced, and the old one is not beside it; reading the new one from its start. "+
+	r.c.Logger.Error("the file was truncated or replaced, and the old one is not beside it; reading the new one from its start. "+
 		"Any lines that the old one had after the position are not delivered", "file", r.path, "position", m.position)
 	return &cursor{handle: current}, nil
 }
@@ -161,7 +161,7 @@ func (r rotation) reportSkipped(siblings []fs.FileInfo, old, current fs.FileInfo
 		name := info.Name()
 		rotated := r.isRotatedName(name) || r.isRotatedName(strings.TrimSuffix(name, filepath.Ext(name)))
 		if rotated && info.Size() > 0 && info.ModTime().After(old.ModTime()) && !os.SameFile(info, old) && !os.SameFile(info, current) {
-			r.c.Logger.Warn("not reading a file that may have been rotated after the one just read; if it was, its lines are not delivered",
+			r.c.Logger.Error("not reading a file that may have been rotated after the one just read; if it was, its lines are not delivered",
 				"file", r.path, "skipped", name)
 		}
 	}
@@ -199,7 +199,7 @@ func (r rotation) siblings() []fs.FileInfo {
 		dir.release()
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.c.Logger.Warn("cannot look for rotated files, so their lines may be missed", "file", r.path, "err", err)
+		r.c.Logger.Error("cannot look for rotated files, so their lines may be missed", "file", r.path, "err", err)
 	}
 	infos = slices.DeleteFunc(infos, func(info fs.FileInfo) bool { return !info.Mode().IsRegular() || info.Name() == filepath.Base(r.path) })
 	slices.SortFunc(infos, func(a, b fs.FileInfo) int {

@@ -38,7 +38,7 @@ func newPartition(cfg *config, t topic, number int32, from stored, logger *slog.
 		return nil, p.lost("the topic was deleted and created again")
 	}
 	if differ(p.saved.targetID, t.targetID) {
-		logger.Warn("the target topic was created again; to copy the earlier records again, reset the connector's offsets", "topic", t.target, "partition", number)
+		logger.Error("the target topic was created again; to copy the earlier records again, reset the connector's offsets", "topic", t.target, "partition", number)
 		p.saved.index = nil
 	}
 	if differ(p.saved.sourceID, t.id) {

@@ -141,7 +141,7 @@ func (t *task) apply(l *listing) error {
 	}
 	for tp, p := range t.partitions {
 		if _, listed := l.topics[tp.Topic]; p.reading && !listed {
-			t.logger.Warn("the source topic is gone; records from this offset on were not mirrored, if it had any",
+			t.logger.Error("the source topic is gone; records from this offset on were not mirrored, if it had any",
 				"topic", tp.Topic, "partition", tp.Partition, "offset", max(0, p.position.next))
 			t.source.PurgeTopicsFromConsuming(tp.Topic)
 			t.lag.DeletePartialMatch(prometheus.Labels{"topic": tp.Topic})

@@ -164,7 +164,7 @@ func (s *sink) prepareIndex(ctx context.Context, index string, r *connect.Record
 		state.origin = r.Origin.Topic
 	case state.origin != r.Origin.Topic:
 		state.warned = true
-		s.task.Logger.Warn("a transform routes two topics to one index; a key that they have in common is one document",
+		s.task.Logger.Error("a transform routes two topics to one index; a key that they have in common is one document",
 			"index", index, "topic", state.origin, "other_topic", r.Origin.Topic)
 	}
 	value, ok := r.Value.Value.(*connect.Struct)

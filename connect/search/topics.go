@@ -54,7 +54,7 @@ func (s *sink) checkFeed(ctx context.Context, f feed) error {
 		return err
 	}
 	if state = s.feeds[f]; state.stamped && !exists && !state.warned {
-		s.task.Logger.Warn("the index was deleted, and gets only the records from here on; for all of them, reset the connector's offsets", "index", f.index, "topic", f.topic)
+		s.task.Logger.Error("the index was deleted, and gets only the records from here on; for all of them, reset the connector's offsets", "index", f.index, "topic", f.topic)
 	}
 	state.checked, state.stamped = time.Now(), exists && len(unstamped) == 0
 	s.feeds[f] = state

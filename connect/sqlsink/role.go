@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -48,7 +49,7 @@ func (s *sink) roleFor(ctx context.Context, t *table, copied bool) (role, error)
 			return 0, err
 		}
 		if warning != "" {
-			s.warnOnce(warning)
+			s.logOnce(ctx, slog.LevelWarn, warning)
 		}
 		t.copyRole = &chosen
 	}

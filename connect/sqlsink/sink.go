@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"time"
 
@@ -280,7 +281,7 @@ func (s *sink) reject(ctx context.Context, r *connect.Record, cause error) error
 func (s *sink) Flush(ctx context.Context) (err error) {
 	for _, t := range s.tables {
 		if t.missedUpdate {
-			s.warnOnce("an update has found no row in table " + t.quoted + ", and its record is left out; set insert.mode=upsert to insert such rows")
+			s.logOnce(ctx, slog.LevelError, "an update has found no row in table "+t.quoted+", and its record is left out; set insert.mode=upsert to insert such rows")
 		}
 	}
 	clear(s.tables)
@@ -303,10 +304,10 @@ func (s *sink) flush(ctx context.Context) error {
 	return s.retryWaiting(ctx)
 }
 
-func (s *sink) warnOnce(warning string) {
-	if !s.warned[warning] {
-		s.warned[warning] = true
-		s.logger.Warn(warning)
+func (s *sink) logOnce(ctx context.Context, level slog.Level, text string) {
+	if !s.warned[text] {
+		s.warned[text] = true
+		s.logger.Log(ctx, level, text)
 	}
 }
 

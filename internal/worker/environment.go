@@ -108,7 +108,7 @@ func (e *Environment) Validate(ctx context.Context, raw map[string]string) *plug
 	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
 	defer cancel()
 	var logged warnings
-	collector := warningHandler{next: e.connectorLogger(c).Handler(), warnings: &logged}
+	collector := task.Listener{Next: e.connectorLogger(c).Handler(), Hear: logged.add, Level: slog.LevelWarn, Consume: true}
 	view := task.View(e.Loader, c, client, c.RedactLog(slog.New(collector)))
 	result := make(chan error, 1)
 	go func() { result <- plugins.Guard(func() error { return c.Plugin.Validate(ctx, &view) }) }()

@@ -43,7 +43,7 @@ var Metrics = []Metric{
 		func(u *unit, _ store.Status) float64 { return float64(u.monitor.DeadLetters.Load()) }},
 	{"moldau_connect_records_missed_total", "Offsets that a sink has passed under errors.missed.records=warn.", taskLabels, prometheus.CounterValue,
 		func(_ *unit, s store.Status) float64 { return float64(s.Progress.MissedRecords) }},
-	{"moldau_connect_task_notices_total", "Times that the task has gone on after missed records, a lost offset or a topic that was created again.", taskLabels, prometheus.CounterValue,
+	{"moldau_connect_task_notices_total", "Times that the task has gone on after missed records, a lost offset, a topic that was created again, or an error that its connector has logged.", taskLabels, prometheus.CounterValue,
 		func(u *unit, _ store.Status) float64 { return float64(u.monitor.Notices.Load()) }},
 	{"moldau_connect_snapshots_pending", "Snapshots of a source that wait, run or are paused.", taskLabels, prometheus.GaugeValue, pendingSnapshots},
 	{Name: snapshotRows, Help: "Rows that the latest snapshot of a table has read.", Labels: tableLabels, kind: prometheus.GaugeValue},

@@ -75,7 +75,7 @@ func (r *reporter) writeStatuses(ctx context.Context) error {
 	for id, last := range r.written {
 		if _, has := own[id]; !has {
 			if delete(r.written, id); stored[id].Equal(last.Status) {
-				report.Statuses[id] = store.Status{State: store.StateUnassigned, WorkerID: w.ID, Generation: last.Generation}
+				report.Statuses[id] = last.Unassigned()
 			}
 		}
 	}
@@ -138,6 +138,9 @@ func (w *Worker) takeStatuses() (own map[store.ID]store.Status, used map[store.T
 		}
 		if id.IsConnector() {
 			status.Progress = store.Progress{}
+		}
+		if status.Progress.Notice != "" {
+			status.NoticeRevision = u.stored.Revision
 		}
 		own[id] = status
 	}

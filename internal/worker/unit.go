@@ -48,6 +48,8 @@ func (w *Worker) startUnit(id store.ID, stored store.Connector, previous *unit) 
 	u := &unit{w: w, id: id, stored: stored, monitor: task.NewMonitor(func() { signal(w.report) })}
 	if previous != nil && previous.stored.Revision == stored.Revision {
 		u.monitor = previous.monitor
+	} else if earlier := w.statuses.Get(id); earlier.NoticeRevision == stored.Revision {
+		u.monitor.Recall(earlier.Progress)
 	}
 	if previous != nil && previous.restarting.Load() {
 		u.monitor.SetState(store.StateRestarting)

@@ -1,11 +1,7 @@
 package worker
 
 import (
-	"context"
-	"fmt"
-	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 )
 
@@ -30,41 +26,4 @@ func (w *warnings) all() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.texts)
-}
-
-// A warningHandler collects warnings, whatever the level of the log, and passes on the rest.
-type warningHandler struct {
-	next     slog.Handler
-	warnings *warnings
-	attrs    []slog.Attr
-}
-
-func (h warningHandler) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= slog.LevelWarn || h.next.Enabled(ctx, level)
-}
-
-func (h warningHandler) Handle(ctx context.Context, r slog.Record) error {
-	if r.Level < slog.LevelWarn {
-		return h.next.Handle(ctx, r)
-	}
-	var details []string
-	for _, a := range slices.AppendSeq(slices.Clone(h.attrs), r.Attrs) {
-		details = append(details, a.String())
-	}
-	if len(details) > 0 {
-		r.Message = fmt.Sprintf("%s (%s)", r.Message, strings.Join(details, ", "))
-	}
-	h.warnings.add(r.Message)
-	return nil
-}
-
-func (h warningHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	h.next = h.next.WithAttrs(attrs)
-	h.attrs = slices.Concat(h.attrs, attrs)
-	return h
-}
-
-func (h warningHandler) WithGroup(name string) slog.Handler {
-	h.next = h.next.WithGroup(name)
-	return h
 }

@@ -299,3 +299,33 @@ func TestAWorkerReportsWhatHappensToItsConfigTopic(t *testing.T) {
 		t.Error("the log does not name the lost connector")
 	}
 }
+
+func TestAnErrorThatAPluginLogsStaysInItsStatus(t *testing.T) {
+	c := newCluster(t)
+	c.opened = func(task connect.Task) error {
+		task.Logger.Warn("only for the log")
+		task.Logger.Error("rows are missing", "table", "t", "url", "db://u:"+task.Config["password"])
+		c.opened = nil
+		return nil
+	}
+	n := c.start()
+	n.do(201, "PUT", "/connectors/n/config", source("password", "sesame-open"))
+	n.awaitNotice("n", "rows are missing (table=t, url=db://u:")
+	n.awaitBody("/metrics", `moldau_connect_task_notices_total{connector="n",task="0"} 1`)
+	if status := n.do(200, "GET", "/connectors/n/status", nil); strings.Contains(status+c.log.String(), "sesame-open") {
+		t.Errorf("the password is in the log or in %s", status)
+	}
+	if !strings.Contains(c.log.String(), `level=ERROR msg="rows are missing"`) {
+		t.Error("the log lacks the error")
+	}
+
+	n.Stop()
+	c.with(func() { c.limit = 1 })
+	n = c.start()
+	written := func(t rest.TaskStatus) bool { return t.Progress.Records == 1 }
+	if notice := n.awaitTasks("n", written)[0].Progress.Notice; !strings.Contains(notice, "rows are missing") {
+		t.Errorf("on the next worker, the notice is %q", notice)
+	}
+	n.do(200, "PUT", "/connectors/n/config", source())
+	n.awaitTasks("n", func(t rest.TaskStatus) bool { return t.Progress.Notice == "" })
+}

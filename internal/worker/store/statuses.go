@@ -59,6 +59,19 @@ type Status struct {
 	Progress   Progress `json:"progress,omitzero"`
 	// Opened says that a source's plugin is open, so that Progress has its snapshots.
 	Opened bool `json:"opened,omitempty"`
+	// NoticeRevision is that of the config to which the notice in Progress belongs.
+	NoticeRevision int64 `json:"notice_revision,omitempty"`
+}
+
+// Unassigned returns the status of the task once it has left its worker. The next one recalls the notice.
+func (s Status) Unassigned() Status {
+	return Status{
+		State:          StateUnassigned,
+		WorkerID:       s.WorkerID,
+		Generation:     s.Generation,
+		Progress:       Progress{Notice: s.Progress.Notice, NoticeAt: s.Progress.NoticeAt},
+		NoticeRevision: s.NoticeRevision,
+	}
 }
 
 // Equal reports whether two statuses are the same.
@@ -131,6 +144,13 @@ func (s *Statuses) apply(r *kgo.Record) error {
 		}
 	}
 	return errors.New("the key names no connector, task or topic")
+}
+
+// Get returns a status that has been read, or the zero value.
+func (s *Statuses) Get(id ID) Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.statuses[id]
 }
 
 // All returns the statuses that have been read so far.

@@ -59,6 +59,13 @@ func NewMonitor(changed func()) *Monitor {
 	return &Monitor{changed: changed, state: store.StateUnassigned}
 }
 
+// Recall takes over the notice of a status that was stored before the task came to this worker.
+func (m *Monitor) Recall(earlier store.Progress) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.progress.Notice, m.progress.NoticeAt = earlier.Notice, earlier.NoticeAt
+}
+
 // Status returns the state, the trace and the progress.
 func (m *Monitor) Status() store.Status {
 	m.mu.Lock()

@@ -110,8 +110,11 @@ func View(loader *plugins.Loader, c *plugins.Connector, client []kgo.Opt, logger
 }
 
 // view returns what a plugin is opened with. It is good for one call of NewSource or NewSink.
+// An error that the plugin logs is one that it goes on after, and so becomes the task's notice.
 func (a *attempt) view() connect.Task {
-	return connect.Task{Connector: View(a.Loader, a.Connector, a.Client, a.Logger), ID: a.ID, Count: a.Count, Metrics: a.NewMetrics()}
+	notice := func(text string) { a.Monitor.notice(text, 0) }
+	logger := a.Connector.RedactLog(slog.New(Listener{Next: a.Logger.Handler(), Hear: notice, Level: slog.LevelError}))
+	return connect.Task{Connector: View(a.Loader, a.Connector, a.Client, logger), ID: a.ID, Count: a.Count, Metrics: a.NewMetrics()}
 }
 
 // retry calls a plugin until its error is not retriable, or patience ends. It returns the last error.
