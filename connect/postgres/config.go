@@ -29,6 +29,7 @@ func load(c *connect.Connector) (*capture.Config, error) {
 	identities, _ := parseIdentities(cfg["replica.identity.autoset.values"]) // the setting's Check has parsed it
 	mode := cfg["snapshot.mode"]
 	initial := mode != "no_data" && mode != "never"
+	excluded := anyOf(cfg["column.exclude.list"])
 	loaded := &capture.Config{
 		Server: catalog.Server{Host: cfg["database.hostname"], Port: uint16(cfg.Int("database.port")), Database: cfg["database.dbname"],
 			User: cfg["database.user"], Password: cfg["database.password"], TLS: ways, Connector: c.Name},
@@ -50,6 +51,7 @@ func load(c *connect.Connector) (*capture.Config, error) {
 		Heartbeat:      heartbeat,
 		Signals:        signals,
 		StatusInterval: cfg.Millis("status.update.interval.ms"),
+		Hides:          func(column string) bool { return excluded(column) || events.Mask(column) != nil },
 	}
 	loaded.Survey = review.Config{Capture: &loaded.Capture, Events: &loaded.Events, Patterns: reviewedPatterns(cfg)}.Survey
 	return loaded, nil

@@ -43,7 +43,7 @@ func (s *stream) describe(ctx context.Context, m *pglogrepl.RelationMessage) (*r
 	}
 	outside := func(i int) bool { return !catalog.InIdentity(m.Columns[i]) }
 	if slices.ContainsFunc(m.Columns, catalog.InIdentity) && slices.ContainsFunc(r.events.KeyColumns(), outside) {
-		s.logger.Warn("a table's key is not in its replica identity, so a delete has no key and a change of the key leaves the old one behind; "+
+		s.logger.Error("a table's key is not in its replica identity, so a delete has no key and a change of the key leaves the old one behind; "+
 			"set the table's REPLICA IDENTITY to FULL", "table", r.events.String())
 	}
 	return r, nil

@@ -121,7 +121,7 @@ func (s *stream) signal(ctx context.Context, id, kind, data string) error {
 	}
 	selected, unmatched := signal.Select(slices.DeleteFunc(s.ledger.Names(), func(name incremental.Name) bool { return s.ledger.Get(name).Gone }))
 	if unmatched != nil {
-		s.logger.Warn("a signal names tables that are not captured; write them as SCHEMA.TABLE", "id", id, "tables", unmatched)
+		s.logger.Error("a signal names tables that are not captured; write them as SCHEMA.TABLE", "id", id, "tables", unmatched)
 	}
 	for _, name := range selected {
 		if t := s.ledger.Get(name); signal.Starts() || t.Job != nil {

@@ -41,6 +41,8 @@ type Config struct {
 	// can the stream leave out what a resumed snapshot contains. Otherwise a row may have been written
 	// just before a crash and deleted before the snapshot resumed, and only the stream has the delete.
 	Transactional bool
+	// Hides reports whether a column, given as SCHEMA.TABLE.COLUMN, is masked or in column.exclude.list.
+	Hides func(name string) bool
 	// Survey returns what is not captured, or not captured rightly, of the database as it is now.
 	Survey func(context.Context, catalog.DB) ([]error, error)
 }

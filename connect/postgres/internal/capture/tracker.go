@@ -84,7 +84,7 @@ func (k *tracker) shapes(ctx context.Context, db catalog.DB, tables []catalog.Ta
 			shapes[shaped.Name] = shaped
 		}
 	}
-	return shapes, nil
+	return shapes, k.checkHidden(shapes)
 }
 
 // narrow applies the config's choice of columns and key.
@@ -93,6 +93,9 @@ func (k *tracker) narrow(t catalog.Shaped) incremental.Shape {
 	numbers := map[string]int{}
 	for _, c := range shape.Columns {
 		numbers[c.Name] = c.Number
+		if name := t.Name.String() + "." + c.Name; k.Hides(name) {
+			shape.Hidden = append(shape.Hidden, incremental.Hidden{Number: c.Number, Name: name})
+		}
 	}
 	// If the setting does not fit the table, the task fails with the table's first event.
 	if custom, _ := k.Events.KeyColumns(t.Name.String(), t.Published); custom != nil {
@@ -125,7 +128,7 @@ func (k *tracker) adopt(ctx context.Context, db catalog.DB, tables []catalog.Tab
 // compare stages what has happened to the table of a name. now is zero if none is captured.
 func (k *tracker) compare(name incremental.Name, now incremental.Shape) {
 	switch t := k.ledger.Get(name); {
-	case t.Shape.OID == 0 && len(now.Key) == 0 && k.published[now.OID] && now.Pristine() && !k.renamed(now.OID):
+	case t.Shape.OID == 0 && len(now.Key) == 0 && k.published[now.OID] && now.Pristine() && k.lastShape(name, now.OID).OID == 0:
 		// No snapshot could read it, and none is needed: the stream has all of its rows.
 		k.ledger.Stage(name, t.Reshape(now))
 	case now.OID != 0 && (t.Gone || !reflect.DeepEqual(t.Shape, now)):
@@ -135,11 +138,6 @@ func (k *tracker) compare(name incremental.Name, now incremental.Shape) {
 			"a table is not captured any more, and no event removes its rows from a copy")
 		k.ledger.Stage(name, t.Leave())
 	}
-}
-
-// renamed reports whether a table has been captured under another name.
-func (k *tracker) renamed(oid uint32) bool {
-	return slices.ContainsFunc(k.ledger.Names(), func(name incremental.Name) bool { return k.ledger.Get(name).Shape.OID == oid })
 }
 
 // repair stages a table with the snapshot that a change calls for.
@@ -163,6 +161,6 @@ func (k *tracker) repair(name incremental.Name, t incremental.Table, c increment
 
 // report says that a copy of a table may stay wrong.
 func (k *tracker) report(name incremental.Name, reason, message string) {
-	k.logger.Warn(message, "table", name.String(), "reason", reason)
+	k.logger.Error(message, "table", name.String(), "reason", reason)
 	k.unrepaired.Inc()
 }

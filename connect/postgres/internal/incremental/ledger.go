@@ -3,6 +3,7 @@ package incremental
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -73,6 +74,22 @@ func (l *Ledger) Names() []Name {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(l.committed)), maps.Keys(l.staged))
 	slices.SortFunc(names, compareNames)
 	return slices.Compact(names)
+}
+
+// All returns all tables, with what is staged, in any order.
+func (l *Ledger) All() iter.Seq[Table] {
+	return func(yield func(Table) bool) {
+		for _, t := range l.staged {
+			if !yield(t) {
+				return
+			}
+		}
+		for name, t := range l.committed {
+			if _, replaced := l.staged[name]; !replaced && !yield(t) {
+				return
+			}
+		}
+	}
 }
 
 func compareNames(a, b Name) int {

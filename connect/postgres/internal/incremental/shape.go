@@ -20,6 +20,23 @@ type Shape struct {
 	// Columns are those that events have, and Key the numbers of those in their key.
 	Columns []Column `json:"columns,omitempty"`
 	Key     []int    `json:"key,omitempty"`
+	// Hidden are the columns that the config excludes or masks.
+	Hidden []Hidden `json:"hidden,omitempty"`
+}
+
+// Hidden is a column with the name, as SCHEMA.TABLE.COLUMN, by which the config hides it.
+type Hidden struct {
+	Number int    `json:"i"`
+	Name   string `json:"n"`
+}
+
+// Column returns the column with a number, if events have it.
+func (s Shape) Column(number int) (_ Column, found bool) {
+	i := slices.IndexFunc(s.Columns, func(c Column) bool { return c.Number == number })
+	if i < 0 {
+		return Column{}, false
+	}
+	return s.Columns[i], true
 }
 
 // A Column is a column of a Shape. The names are short because a table has many.
@@ -118,8 +135,8 @@ func (s Shape) compareFiles(now Shape, c *Change) (rewritten bool) {
 }
 
 func (t Table) compareColumn(now Column, rewritten bool, c *Change) {
-	i := slices.IndexFunc(t.Shape.Columns, func(was Column) bool { return was.Number == now.Number })
-	if i < 0 {
+	was, known := t.Shape.Column(now.Number)
+	if !known {
 		switch {
 		case now.Number <= t.Shape.Numbers:
 			c.stale("column %s was included", now.Name)
@@ -130,7 +147,7 @@ func (t Table) compareColumn(now Column, rewritten bool, c *Change) {
 		}
 		return
 	}
-	switch was := t.Shape.Columns[i]; {
+	switch {
 	case was.converted(now, rewritten):
 		c.stale("the values of column %s were converted", now.Name)
 		c.Removed = c.Removed || slices.Contains(t.Shape.Key, now.Number)

@@ -142,7 +142,7 @@ func (t Table) Leave() Table {
 		t.Until = math.MaxUint64
 	}
 	t.Gone = true
-	t.Shape = Shape{OID: t.Shape.OID}
+	t.Shape = Shape{OID: t.Shape.OID, Hidden: t.Shape.Hidden}
 	return t.Cancel()
 }
 

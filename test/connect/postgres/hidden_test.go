@@ -1,0 +1,37 @@
+//go:build manual
+
+package postgres
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestARenameDoesNotDiscloseAHiddenColumn(t *testing.T) {
+	for _, c := range []struct{ name, setting, rename, now, table string }{
+		{"excluded", "column.exclude.list", "RENAME secret TO code", "public.t.code", "t"},
+		{"masked", "column.mask.with.3.chars", "RENAME secret TO code", "public.t.code", "t"},
+		{"table", "column.exclude.list", "RENAME TO u", "public.u.secret", "u"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			k := newTask(t, "CREATE TABLE t (id int PRIMARY KEY, secret text); INSERT INTO t VALUES (1, 'pin')", c.setting, "public.t.secret")
+			k.catchUp()
+			k.exec("ALTER TABLE t " + c.rename + "; INSERT INTO " + c.table + " VALUES (2, 'pin')")
+			for range 2 { // the second time after a restart
+				k.expectFailure("column public.t.secret, which the config excludes or masks, is now " + c.now)
+			}
+			k.cfg[c.setting] = c.now
+			k.settle()
+			if got := fmt.Sprint(events(k.stored)); strings.Contains(got, "pin") || !strings.Contains(got, "c[2") {
+				t.Errorf("got the events %s", got)
+			}
+			delete(k.cfg, c.setting)
+			k.exec("INSERT INTO " + c.table + " VALUES (3, 'pin')")
+			k.settle()
+			if got := fmt.Sprint(events(k.stored)); !strings.Contains(got, "c[3 pin]") {
+				t.Errorf("without the setting, got the events %s", got)
+			}
+		})
+	}
+}
