@@ -68,6 +68,7 @@ func openStream(ctx context.Context, k *tracker, db catalog.DB, from position.Po
 		}
 	}
 	from.Tracked = true
+	from = from.Advance(from.LSN) // passes a snapshot that was taken here, although the log may never grow
 	w, err := openWire(ctx, k.Config, from.LSN, stored)
 	if err != nil {
 		return nil, err

@@ -61,7 +61,7 @@ func (p Position) InSnapshot() bool {
 
 // Advance returns the position between transactions at lsn, or p if that is further.
 func (p Position) Advance(lsn pglogrepl.LSN) Position {
-	if lsn <= p.LSN {
+	if lsn < p.LSN {
 		return p
 	}
 	if p.LSN = lsn; lsn > p.Commit {

@@ -56,6 +56,10 @@ func TestAdvanceForgetsOnlyWhatItHasPassed(t *testing.T) {
 	if p := interrupted.Advance(300).Advance(50); !reflect.DeepEqual(p, Position{LSN: 300}) {
 		t.Errorf("at the last part: %+v", p)
 	}
+	taken := Position{LSN: 100, Parts: []Part{{LSN: 100, Table: AllTables}}}
+	if p := taken.Advance(100); p.Parts != nil {
+		t.Errorf("in a log that has not grown since the snapshot: %+v", p)
+	}
 }
 
 func TestRemovalBeforeTheSnapshotIsDeliveredWithAllThatFollows(t *testing.T) {
