@@ -340,6 +340,9 @@ bench-connect: ## Compare the file connectors' CPU time and memory with Kafka Co
 bench-capture: ## Compare the CPU time and memory of PostgreSQL change capture with Debezium's; needs a JDK and Maven
 	test/connect/replica/run.sh -bench
 
+bench-snapshot: ## Measure how fast PostgreSQL change capture streams, alone and during a snapshot
+	test/connect/replica/run.sh -snapshot
+
 bench-s3: ## Measure how fast the S3 sink catches up with one partition and with 1,000; needs micromamba and Python
 	test/connect/objects/run.sh bench
 

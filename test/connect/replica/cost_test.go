@@ -47,14 +47,18 @@ func TestCost(t *testing.T) {
 	fmt.Printf("%-20s %9d %9d\n", "peak RSS, MiB", ours.peakMiB, theirs.peakMiB)
 }
 
+const (
+	createOrders = "CREATE TABLE orders (id bigint PRIMARY KEY, customer text, amount numeric(12,2), paid boolean, created timestamptz);"
+	insert       = "INSERT INTO orders SELECT i, 'customer-' || i, i / 100.0, i %% 2 = 0, now() FROM generate_series(%s, %s) i"
+)
+
+// inTens runs a statement for n from 1 to rows in steps of 10, each in a transaction of its own.
+func inTens(statement string) string {
+	return fmt.Sprintf("DO $$ BEGIN FOR n IN 1..%d BY 10 LOOP %s; COMMIT; END LOOP; END $$", *rows, statement)
+}
+
 func measure(t *testing.T, d *database, name string, more settings, command ...string) (c cost) {
-	const insert = "INSERT INTO orders SELECT i, 'customer-' || i, i / 100.0, i %% 2 = 0, now() FROM generate_series(%s, %s) i"
-	// inTens runs a statement for n from 1 to rows in steps of 10, each in a transaction of its own.
-	inTens := func(statement string) string {
-		return fmt.Sprintf("DO $$ BEGIN FOR n IN 1..%d BY 10 LOOP %s; COMMIT; END LOOP; END $$", *rows, statement)
-	}
-	d.run(`DROP TABLE IF EXISTS orders; CREATE TABLE orders (id bigint PRIMARY KEY, customer text, amount numeric(12,2), paid boolean, created timestamptz);` +
-		fmt.Sprintf(insert, fmt.Sprint(-*rows), "-1"))
+	d.run("DROP TABLE IF EXISTS orders;" + createOrders + fmt.Sprintf(insert, fmt.Sprint(-*rows), "-1"))
 	worker := startWorker(t, name, more, command...)
 	defer worker.Kill()
 	createConnector(t, name, d.capture(name))

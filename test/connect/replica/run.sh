@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # run.sh [go test flags] keeps a copy of a database under pgbench while its processes are killed.
 # run.sh -bench [go test flags] compares change capture with Debezium, which needs a JDK and Maven.
-# Both install PostgreSQL and need Linux. After a failure the logs and the broker's data are kept.
+# run.sh -snapshot [go test flags] measures the rate of changes during a snapshot.
+# All install PostgreSQL and need Linux. After a failure the logs and the broker's data are kept.
 #   DURATION=90s   how long processes are killed
 #   PORT=21592     the first port
 set -euo pipefail
@@ -16,6 +17,10 @@ if [ "${1:-}" = -bench ]; then
   need_room 4 -rows 200000
   "$kafka" install
   flags=(-run Cost -debezium "$(../postgres/debezium.sh)") durability=log.ack.durability=os
+elif [ "${1:-}" = -snapshot ]; then
+  shift
+  need_room 8 -rows 200000
+  flags=(-run RateDuringSnapshot) durability=log.ack.durability=os
 fi
 BROKER_CONF=$'group.initial.rebalance.delay.ms=0\noffsets.topic.num.partitions=2\ntransaction.state.log.num.partitions=2\n'$durability \
   moldau_properties "$work" "$port"
