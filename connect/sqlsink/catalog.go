@@ -35,6 +35,7 @@ func (c *catalog) tableOf(ctx context.Context, to destination, r *row) (t *table
 		if !c.evolve || i < r.keys {
 			return nil, rejectf("field %.100q has no column in table %s; add one, or for a field outside the key set auto.evolve=true or fields.whitelist", f.name, t.quoted)
 		}
+		c.checkLogicalTypes(t.name, r)
 		if t, err = c.addColumn(ctx, t, f); err != nil {
 			return nil, err
 		}
@@ -80,7 +81,16 @@ func (c *catalog) load(ctx context.Context, to destination, r *row) (*table, err
 	if len(key) > 0 {
 		definitions = append(definitions, "PRIMARY KEY ("+strings.Join(key, ", ")+")")
 	}
+	c.checkLogicalTypes(name, r)
 	return c.createTable(ctx, name, strings.Join(definitions, ", "))
+}
+
+// checkLogicalTypes reports columns that are made for a change event in which a date looks like any number.
+func (c *catalog) checkLogicalTypes(name tableName, r *row) {
+	if r.event && !r.logical {
+		c.logger.Error("columns are created from change events without logical types, so any dates and times are stored as numbers; "+
+			"create the columns yourself, or use AvroConverter, JsonSchemaConverter or JsonConverter with schemas", "table", c.dialect.quoteTable(name))
+	}
 }
 
 func (c *config) missingTable(name tableName) error {

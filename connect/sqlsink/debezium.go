@@ -46,6 +46,9 @@ func (r *row) readSource(envelope any) {
 	r.source.Schema, _ = fieldOf(source, "schema").value.(string)
 	r.source.Table, _ = fieldOf(source, "table").value.(string)
 	r.position = positionOf(envelope)
+	// Debezium gives this field a logical type, so it shows whether the converter keeps those.
+	marker := fieldOf(source, "snapshot").schema
+	r.logical = marker != nil && marker.Name != ""
 }
 
 // positionOf returns the zero position for a value that is no envelope.
@@ -53,7 +56,8 @@ func positionOf(envelope any) (p position) {
 	source := fieldOf(envelope, "source").value
 	p.LSN, _ = integer(fieldOf(source, "lsn").value)
 	p.Millis, _ = integer(fieldOf(source, "ts_ms").value)
-	p.Incremental = fieldOf(source, "snapshot").value == "incremental"
+	marker := fieldOf(source, "snapshot").value
+	p.Incremental = marker == "incremental" || marker == "true" && fieldOf(envelope, "op").value == "t"
 	if source != nil {
 		p.MadeNanos, _ = integer(fieldOf(envelope, "ts_ns").value)
 	}

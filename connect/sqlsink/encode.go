@@ -55,10 +55,7 @@ func (e encoder) append(b []byte, c *column, s *connect.Schema, v any) ([]byte, 
 	case kindInterval:
 		return appendInterval(b, c, v)
 	case kindJSON:
-		if text, ok := v.(string); ok && s != nil {
-			return append(b, text...), nil
-		}
-		return appendJSON(b, s, v)
+		return appendDocument(b, c, s, v)
 	case kindHstore:
 		if _, isText := v.(string); !isText {
 			return appendHstore(b, s, v)

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -28,6 +30,49 @@ func logicalText(v any) (string, bool) {
 		return string(v), true
 	}
 	return "", false
+}
+
+// appendDocument encodes a value for a column of JSON.
+func appendDocument(b []byte, c *column, s *connect.Schema, v any) (_ []byte, err error) {
+	if text, ok := v.(string); ok && s != nil {
+		v = jsonText(text)
+	}
+	start := len(b)
+	if b, err = appendJSON(b, s, v); err != nil || c.dialect != mysqlDialect {
+		return b, err
+	}
+	return b, checkMySQLNumbers(b[start:])
+}
+
+// checkMySQLNumbers fails on a number that MySQL's JSON would round: it has 64-bit integers and doubles.
+// It leaves errors of syntax to the server.
+func checkMySQLNumbers(document []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(document))
+	decoder.UseNumber()
+	for {
+		token, err := decoder.Token()
+		if err != nil {
+			return nil
+		}
+		if n, ok := token.(json.Number); ok && !fits64Bits(string(n)) {
+			return fmt.Errorf("MySQL would round the number %.100s in it; make the column a longtext", n)
+		}
+	}
+}
+
+func fits64Bits(number string) bool {
+	_, signedErr := strconv.ParseInt(number, 10, 64)
+	_, unsignedErr := strconv.ParseUint(number, 10, 64)
+	if signedErr == nil || unsignedErr == nil {
+		return true
+	}
+	f, err := strconv.ParseFloat(number, 64)
+	return err == nil && significantDigits(strconv.FormatFloat(f, 'e', -1, 64)) == significantDigits(number)
+}
+
+func significantDigits(number string) string {
+	mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
+	return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
 }
 
 func appendJSON(b []byte, s *connect.Schema, v any) ([]byte, error) {

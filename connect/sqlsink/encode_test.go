@@ -124,3 +124,20 @@ func TestRowThatResemblesAnEvent(t *testing.T) {
 		}
 	}
 }
+
+func TestMySQLsJSONRoundsNoNumber(t *testing.T) {
+	for document, fits := range map[string]bool{
+		`[18446744073709551615, -9223372036854775808, 0.0, -1.50, 1E+300, 0.1, "0.1234567890123456789"]`: true,
+		`{"a": [18446744073709551617]}`: false,
+		`0.1234567890123456789`:         false,
+		`1e400`:                         false,
+		`1e-400`:                        false,
+	} {
+		for _, d := range []*dialect{mysqlDialect, postgresDialect} {
+			_, err := encoder{}.append(nil, &column{kind: kindJSON, dialect: d}, &connect.Schema{Type: connect.TypeString}, document)
+			if (err == nil) != (fits || d == postgresDialect) {
+				t.Errorf("%s: got %v", document, err)
+			}
+		}
+	}
+}

@@ -13,8 +13,8 @@ import (
 type position struct {
 	LSN    int64 `json:"lsn"`   // 0 if the event has none
 	Millis int64 `json:"ts_ms"` // 0 if the event has none
-	// Incremental marks the events of a snapshot that is read while changes stream. They hold no lock,
-	// so a transaction can have lower LSNs and still follow them.
+	// Incremental marks the events of a snapshot that is read while changes stream, and the truncation
+	// that starts any snapshot. They hold no lock, so a transaction can have lower LSNs and still follow them.
 	Incremental bool `json:"incremental,omitempty"`
 	// MadeNanos is when capture made the event, by its worker's clock; 0 if the event does not say.
 	MadeNanos int64 `json:"made_ns,omitempty"`

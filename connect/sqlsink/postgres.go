@@ -63,7 +63,7 @@ func openPostgres(ctx context.Context, a *address) (database, error) {
 	}
 	p := &postgres{conn: conn}
 	// The last two make values that are read fit to be written again.
-	session := fmt.Sprintf("SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; SET DateStyle = ISO; SET extra_float_digits = 3",
+	session := fmt.Sprintf("SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; SET DateStyle = ISO; SET extra_float_digits = 3; SET array_nulls = on",
 		lockTimeout.Milliseconds(), abandonTimeout.Milliseconds())
 	if err := conn.Exec(ctx, session).Close(); err != nil {
 		p.close()

@@ -29,6 +29,7 @@ type row struct {
 	source   sourceTable
 	position position
 	snapshot bool
+	logical  bool // its schema has the logical types
 	// twins are the fields of the value that have the name of a field of the record's key.
 	twins []field
 	// absent is, for opPatch, a field that holds a placeholder, so that the row must exist. Without

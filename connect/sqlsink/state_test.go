@@ -125,6 +125,19 @@ func TestPositionAroundIncrementalSnapshot(t *testing.T) {
 	}
 }
 
+func TestTransactionThatSpansTheStartOfANewSnapshotFollowsItsTruncation(t *testing.T) {
+	event := func(op, snapshot string, lsn, made int64) position {
+		return positionOf(map[string]any{"op": op, "ts_ns": made, "source": map[string]any{"snapshot": snapshot, "lsn": lsn, "ts_ms": made}})
+	}
+	spanning := event("u", "false", 90, 51)
+	if before, err := spanning.before(event("t", "true", 100, 50)); before || err != nil {
+		t.Errorf("with the snapshot's truncation: got %v, %v", before, err)
+	}
+	if before, err := spanning.before(event("t", "false", 100, 50)); !before || err != nil {
+		t.Errorf("with a TRUNCATE: got %v, %v", before, err)
+	}
+}
+
 func TestChooseRole(t *testing.T) {
 	plain := &table{dialect: postgresDialect}
 	triggered := &table{dialect: postgresDialect, triggers: []string{"trigger touch"}}

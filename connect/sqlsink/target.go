@@ -56,10 +56,8 @@ func (s *sink) admit(ctx context.Context, r *connect.Record) (*target, error) {
 	if err := s.checkFeed(ctx, feed{topic: way.Topic, target: *t}); err != nil {
 		return nil, err
 	}
-	if stored := s.offsets.stored[way.TopicPartition]; way.event && stored.Unproven && stored.Offset < 0 {
-		if err := s.checkFilled(ctx, name); err != nil {
-			return nil, err
-		}
+	if err := s.checkBeginning(ctx, r, name); err != nil {
+		return nil, err
 	}
 	if len(s.routes) >= routesMax {
 		clear(s.routes)
@@ -169,24 +167,6 @@ func (s *sink) checkNew(ctx context.Context, name tableName) error {
 	if t, err := s.db.describe(ctx, name); t != nil || err != nil { // another task has just created it
 		return err
 	}
-	return fmt.Errorf("table %s is gone with the records that were written to it; to write them again, %s; "+
+	return fmt.Errorf("table %s is gone with the records that were written to it; to write those that the topic still has, %s; "+
 		"to go on without them, create the table yourself", id, resetAdvice)
-}
-
-// checkFilled returns an error if a copy that resumes at the group's offset cannot have the earlier events.
-func (s *sink) checkFilled(ctx context.Context, name tableName) error {
-	t, err := s.db.describe(ctx, name)
-	if err != nil {
-		return err
-	}
-	if t != nil {
-		rows, err := s.db.query(ctx, "SELECT 1 FROM "+t.quoted+" LIMIT 1")
-		if connect.IsRetriable(err) {
-			return err
-		}
-		if err != nil || len(rows) > 0 { // a user who only inserts may not look
-			return nil
-		}
-	}
-	return fmt.Errorf("table %s is missing or empty: %s", s.dialect.quoteTable(name), unprovenWarning)
 }

@@ -85,6 +85,44 @@ func TestDatabaseFromBeforeTheConnector(t *testing.T) {
 	d.open(replica).put(created("t", 1, ""))
 }
 
+func TestCopyThatBeginsAfterDeletedEventsIsReported(t *testing.T) {
+	t.Parallel()
+	d := newTarget(t, "postgres")
+	d.run("CREATE TABLE t (id int PRIMARY KEY)")
+	d.clientOptions = []kgo.Opt{kgo.SeedBrokers(embedded.Start(t, embedded.Topic("t", 1)).Addrs()...)}
+	client, err := kgo.NewClient(d.clientOptions...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	begin := func() {
+		s := d.open(replica)
+		s.next = 1
+		s.put(created("t", 1, ""))
+		d.run("DELETE FROM moldau_sink_offsets")
+	}
+	if begin(); d.logged.Len() > 0 { // as after compaction
+		t.Errorf("got %s", d.logged.String())
+	}
+	var offsets kadm.Offsets
+	offsets.AddOffset("t", 0, 1, -1)
+	if _, err := kadm.NewClient(client).DeleteRecords(t.Context(), offsets); err != nil {
+		t.Fatal(err)
+	}
+	begin()
+	d.expectLogged("ERROR...first events were deleted...moldau connect snapshot")
+}
+
+func TestColumnsForEventsWithoutLogicalTypesAreReported(t *testing.T) {
+	t.Parallel()
+	d := newTarget(t, "postgres")
+	d.open(settings{"auto.create": "true"}).put(created("t", 1, `, "day": 18262`))
+	d.expectLogged("ERROR...without logical types")
+}
+
 // createOldOffsets makes the table and the row as release 0.2.0 left them after five records.
 func (d *target) createOldOffsets() {
 	text := d.pick("varchar", "varbinary")
