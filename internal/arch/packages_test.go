@@ -85,6 +85,7 @@ var packages = map[string]rule{
 	"internal/worker/converters": layer(6),
 	"internal/worker/transforms": layer(6, "internal/worker/converters"),
 	"internal/worker/verify":     layer(1),
+	"internal/worker/tasklog":    layer(0),
 	"internal/worker/values":     layer(5),
 
 	"internal/worker/converters/confluent": layer(6, "internal/worker/converters", "internal/worker/converters/confluent/mapping",

@@ -55,6 +55,9 @@ var ErrorSettings = connect.Settings{
 		Doc: "How long a task may neither make progress nor be caught up before its status flags a stall."},
 }
 
+// AddedPartitionsSetting says whether the keys of a captured table may move to other partitions.
+const AddedPartitionsSetting = "topic.added.partitions.enable"
+
 // SourceSettings are those that the worker reads from a source connector's config.
 var SourceSettings = connect.Settings{
 	{Name: "exactly.once.support", OneOf: []string{"requested", "required"}, Default: "requested",
@@ -62,6 +65,8 @@ var SourceSettings = connect.Settings{
 	{Name: "transaction.boundary", OneOf: []string{"poll", "interval", "connector"}, Default: "poll",
 		Doc: "When an exactly-once source commits: after each batch at which it can resume (`poll` and `connector`), or at intervals."},
 	{Name: "transaction.boundary.interval.ms", Type: connect.SettingLong, Check: connect.AtLeast(0), Doc: "That interval. By default the worker's `offset.flush.interval.ms`."},
+	{Name: AddedPartitionsSetting, Type: connect.SettingBoolean, Default: "false",
+		Doc: "Have a source that captures tables use the partitions that are added to its topics. Keys then move, so a reader that is behind can get a row's changes out of order."},
 	{Name: "offsets.storage.topic", Check: CheckTopic, Doc: "A topic for this connector's offsets, instead of the worker's."},
 	{Name: "topic.creation.groups", Type: connect.SettingList,
 		Doc: "Names for groups of topics that are created with their own settings, under `topic.creation.NAME.`. The group `default` needs no mention."},

@@ -329,3 +329,31 @@ func TestAnErrorThatAPluginLogsStaysInItsStatus(t *testing.T) {
 	n.do(200, "PUT", "/connectors/n/config", source())
 	n.awaitTasks("n", func(t rest.TaskStatus) bool { return t.Progress.Notice == "" })
 }
+
+func TestRowsKeepTheirPartitionsWhenSomeAreAdded(t *testing.T) {
+	const rows = 20
+	c := newCluster(t, embedded.Topic("rows", 2))
+	c.limit = rows
+	n := c.start()
+	n.do(201, "PUT", "/connectors/t/config", map[string]string{"connector.class": "test.TablesSourceConnector"})
+	moved := func(times int) (moved bool) {
+		partitions := map[string]int32{}
+		for _, r := range c.consume("rows", atLeast(times*rows)) {
+			first, seen := partitions[string(r.Key)]
+			moved = moved || seen && first != r.Partition
+			partitions[string(r.Key)] = r.Partition
+		}
+		return moved
+	}
+	moved(1)
+	c.must(c.admin().UpdatePartitions(t.Context(), 5, "rows"))
+	n.do(204, "POST", "/connectors/t/tasks/0/restart", nil)
+	n.awaitNotice("t", `partitions were added to topic "rows", and the source keeps to its first 2`)
+	if moved(2) {
+		t.Error("a key has moved")
+	}
+	n.do(200, "PATCH", "/connectors/t/config", `{"topic.added.partitions.enable": "true"}`)
+	if !moved(3) {
+		t.Error("the added partitions are not used")
+	}
+}

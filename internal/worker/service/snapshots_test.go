@@ -20,6 +20,7 @@ type tables struct {
 	c       *cluster
 	state   string
 	unsaved bool
+	rows    int64 // that have been written, of the cluster's limit
 }
 
 func (c *cluster) tablesPlugin() connect.Plugin {
@@ -62,6 +63,11 @@ func (s *tables) Poll(context.Context) (batch connect.Batch, _ error) {
 		batch.Offsets = []connect.SourceOffset{{Partition: map[string]any{"table": "t"}, Offset: map[string]any{"state": s.state}}}
 	}
 	s.unsaved = false
+	s.c.with(func() {
+		for ; s.rows < s.c.limit; s.rows++ {
+			batch.Records = append(batch.Records, connect.Record{Topic: "rows", Key: connect.Data{Value: fmt.Sprint(s.rows)}})
+		}
+	})
 	return batch, nil
 }
 

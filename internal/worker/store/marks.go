@@ -17,6 +17,7 @@ const wholeTopic = -1
 type Mark struct {
 	TopicID string
 	// Partitions, of a topic that a sink reads, is how many it had before the sink began to read it.
+	// Of a source's topic, it is how many the source spreads its keys over.
 	Partitions int
 	// Offset, of a partition, is one that the sink has reached. Epoch is the leader epoch of the
 	// record before it, or -1.

@@ -215,6 +215,8 @@ func (s *source) route(r *kgo.Record, previous *topic) (to *topic, _ *recordErro
 			return nil, nil, err
 		} else if err := s.targets.use(to.name, connect.TopicInfo{ID: to.id, Partitions: to.partitions}); err != nil {
 			return nil, nil, err
+		} else {
+			s.targets.pinKeys(to)
 		}
 		s.Used(r.Topic)
 	}

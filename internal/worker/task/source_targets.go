@@ -2,6 +2,7 @@ package task
 
 import (
 	"fmt"
+	"sync"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/worker/plugins"
@@ -59,10 +60,27 @@ func (t *targets) use(name string, topic connect.TopicInfo) error {
 		t.s.notice(gap, 0)
 	}
 	t.s.watch.note(name, topic)
-	if known && old.TopicID == topic.ID {
+	if known && old.TopicID == topic.ID && (old.Partitions == topic.Partitions || !t.usesAddedPartitions()) {
 		return nil
 	}
-	return t.store(name, &store.Mark{TopicID: topic.ID})
+	return t.store(name, &store.Mark{TopicID: topic.ID, Partitions: topic.Partitions})
+}
+
+func (t *targets) usesAddedPartitions() bool {
+	return t.s.Connector.Config.Bool(plugins.AddedPartitionsSetting)
+}
+
+// pinKeys keeps the keys of a table's topic in their partitions, so that each row's changes stay in order.
+func (t *targets) pinKeys(to *topic) {
+	if t.s.snapshots.plugin == nil || t.usesAddedPartitions() {
+		return
+	}
+	pinned := t.marks[store.TopicKey(to.name)].Partitions
+	to.keyPartitions = pinned
+	to.noticeUnused = sync.OnceFunc(func() {
+		t.s.notice(fmt.Sprintf("partitions were added to topic %q, and the source keeps to its first %d, so that each row's changes stay in order; "+
+			"to use them all, wait until its readers have caught up, and set %s=true", to.name, pinned, plugins.AddedPartitionsSetting), 0)
+	})
 }
 
 func (t *targets) store(name string, mark *store.Mark) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/worker/clients"
 	"github.com/moldau/moldau/internal/worker/plugins"
 	"github.com/moldau/moldau/internal/worker/store"
+	"github.com/moldau/moldau/internal/worker/tasklog"
 )
 
 // Config is what a task runs with.
@@ -78,13 +79,20 @@ type attempt struct {
 func newAttempt(ctx context.Context, cfg Config) *attempt {
 	a := &attempt{Config: cfg}
 	a.watch.seen = map[string]connect.TopicInfo{}
-	a.ctx, a.stop = context.WithCancelCause(ctx)
+	a.ctx, a.stop = context.WithCancelCause(tasklog.With(ctx, cfg.pluginLogger()))
 	a.closing, a.abort = context.WithCancel(context.WithoutCancel(ctx))
 	context.AfterFunc(a.ctx, func() {
 		clients.Sleep(a.closing, cfg.Loader.Worker.Millis("task.shutdown.graceful.timeout.ms"))
 		a.abort()
 	})
 	return a
+}
+
+// pluginLogger returns the logger of the task's plugins. An error that one logs is one that it goes
+// on after, and so becomes the task's notice.
+func (c Config) pluginLogger() *slog.Logger {
+	notice := func(text string) { c.Monitor.notice(text, 0) }
+	return c.Connector.RedactLog(slog.New(Listener{Next: c.Logger.Handler(), Hear: notice, Level: slog.LevelError}))
 }
 
 func (a *attempt) flushInterval() time.Duration {
@@ -110,11 +118,8 @@ func View(loader *plugins.Loader, c *plugins.Connector, client []kgo.Opt, logger
 }
 
 // view returns what a plugin is opened with. It is good for one call of NewSource or NewSink.
-// An error that the plugin logs is one that it goes on after, and so becomes the task's notice.
 func (a *attempt) view() connect.Task {
-	notice := func(text string) { a.Monitor.notice(text, 0) }
-	logger := a.Connector.RedactLog(slog.New(Listener{Next: a.Logger.Handler(), Hear: notice, Level: slog.LevelError}))
-	return connect.Task{Connector: View(a.Loader, a.Connector, a.Client, logger), ID: a.ID, Count: a.Count, Metrics: a.NewMetrics()}
+	return connect.Task{Connector: View(a.Loader, a.Connector, a.Client, tasklog.From(a.ctx)), ID: a.ID, Count: a.Count, Metrics: a.NewMetrics()}
 }
 
 // retry calls a plugin until its error is not retriable, or patience ends. It returns the last error.

@@ -44,6 +44,10 @@ type topic struct {
 	partitions    int
 	batchBytesMax int
 	compacted     bool
+	// keyPartitions, unless it is 0, is how many partitions get the records with a key. noticeUnused
+	// is called if there are more. Both are set before the topic's first record is sent.
+	keyPartitions int
+	noticeUnused  func()
 
 	// latest is a later description, taken at latestAt. Both belong to recheck.
 	latest   *topic
@@ -53,7 +57,7 @@ type topic struct {
 // producerOptions returns the options of a client that writes these topics.
 func (t *topics) producerOptions() []kgo.Opt {
 	return append(clients.Producer(t.a.Connector.Producer),
-		kgo.RecordPartitioner(partitioner{kgo.StickyKeyPartitioner(nil)}),
+		kgo.RecordPartitioner(partitioner{topics: t, byKey: kgo.StickyKeyPartitioner(nil)}),
 		kgo.UnknownTopicRetries(20),
 		kgo.ProducerBatchMaxBytesFn(func(name string) int32 {
 			if known, ok := t.known.Load(name); ok {
@@ -138,14 +142,22 @@ func batchBytes(r *kgo.Record) int {
 }
 
 // partitioner keeps a record's partition if it has one, and otherwise does as Kafka's producer does.
-type partitioner struct{ byKey kgo.Partitioner }
+type partitioner struct {
+	topics *topics
+	byKey  kgo.Partitioner
+}
 
 func (p partitioner) ForTopic(name string) kgo.TopicPartitioner {
 	byKey := p.byKey.ForTopic(name)
-	return &topicPartitioner{byKey, byKey.(kgo.TopicPartitionerOnNewBatch)}
+	made := &topicPartitioner{topic: new(topic), byKey: byKey, TopicPartitionerOnNewBatch: byKey.(kgo.TopicPartitionerOnNewBatch)}
+	if known, ok := p.topics.known.Load(name); ok {
+		made.topic = known.(*topic)
+	}
+	return made
 }
 
 type topicPartitioner struct {
+	topic *topic
 	byKey kgo.TopicPartitioner
 	kgo.TopicPartitionerOnNewBatch
 }
@@ -157,6 +169,10 @@ func (p *topicPartitioner) RequiresConsistency(r *kgo.Record) bool {
 func (p *topicPartitioner) Partition(r *kgo.Record, n int) int {
 	if r.Partition != anyPartition {
 		return int(r.Partition)
+	}
+	if pinned := p.topic.keyPartitions; r.Key != nil && 0 < pinned && pinned < n {
+		p.topic.noticeUnused()
+		n = pinned
 	}
 	return p.byKey.Partition(r, n)
 }

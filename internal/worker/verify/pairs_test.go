@@ -33,7 +33,7 @@ func TestEquivalentValues(t *testing.T) {
 		{of(ZonedTime), of(Text), "13:14:15.5+05", "13:14:15.500+05:00", "08:14:15.5Z"},
 		{of(Interval), of(Interval), "1 day -01:00:00", "23:00:00", "1 day 01:00:00"},
 		{of(Interval), of(Text), "-1 years -2 mons +3 days -00:00:01.5", "P-1Y-2M3DT0H0M-1.5S", "P-1Y-2M3DT0H0M1.5S"},
-		{of(Interval), of(Interval), "1 mon", "720:00:00", "730:30:00"},
+		{of(Interval), of(Interval), "1 year 1 day", "12 mons 24:00:00", "361 days"},
 		{of(JSON), of(JSON), `{"b":1.0, "a":"\u00e9"}`, `{"a": "é", "b": 1}`, `{"a": "é", "b": "1"}`},
 		{of(JSON), of(JSON), `[12345678901234567890]`, `[12345678901234567890]`, `[12345678901234567000]`},
 		{of(Hstore), of(JSON), `"b"=>NULL, "a"=>"1"`, `{"a": "1", "b": null}`, `{"a": "1", "b": "NULL"}`},

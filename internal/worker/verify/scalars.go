@@ -123,33 +123,34 @@ func canonicalZonedTime(text string) string {
 
 var isoInterval = regexp.MustCompile(`^P(?:(-?\d+)Y)?(?:(-?\d+)M)?(?:(-?\d+)D)?T(?:(-?\d+)H)?(?:(-?\d+)M)?(?:(-?[\d.]+)S)?$`)
 
-// canonicalInterval gives intervals the same text if PostgreSQL takes them for equal: a month has 30
-// days, and a day 24 hours.
+// canonicalInterval takes a day for 24 hours, as a copy does. Months stay months, because their lengths differ.
 func canonicalInterval(text string) string {
 	const microsPerDay = 24 * 3600e6
-	days, micros, ok := parseInterval(text)
+	i, ok := parseInterval(text)
 	if !ok {
 		return text
 	}
-	days += micros / microsPerDay
-	if micros %= microsPerDay; micros < 0 {
+	days, micros := i.days+i.micros/microsPerDay, i.micros%microsPerDay
+	if micros < 0 {
 		days--
 		micros += microsPerDay
 	}
-	return fmt.Sprintf("%d days +%s", days, time.UnixMicro(micros).UTC().Format("15:04:05.999999"))
+	return fmt.Sprintf("%d mons %+d days +%s", i.months, days, time.UnixMicro(micros).UTC().Format("15:04:05.999999"))
 }
 
-func parseInterval(text string) (days, micros int64, ok bool) {
+type interval struct{ months, days, micros int64 }
+
+func parseInterval(text string) (_ interval, ok bool) {
 	match := isoInterval.FindStringSubmatch(text)
 	if match == nil {
 		var i pgtype.Interval
 		err := i.Scan(text)
-		return 30*int64(i.Months) + int64(i.Days), i.Microseconds, err == nil && (strings.Contains(text, ":") || strings.Contains(text, " "))
+		return interval{months: int64(i.Months), days: int64(i.Days), micros: i.Microseconds}, err == nil && strings.ContainsAny(text, ": ")
 	}
 	var n [5]int64 // years, months, days, hours and minutes; a part that is absent is 0
 	for i := range n {
 		n[i], _ = strconv.ParseInt(match[i+1], 10, 64)
 	}
 	seconds, _ := time.ParseDuration(match[6] + "s")
-	return 360*n[0] + 30*n[1] + n[2], n[3]*3600e6 + n[4]*60e6 + seconds.Microseconds(), true
+	return interval{months: 12*n[0] + n[1], days: n[2], micros: n[3]*3600e6 + n[4]*60e6 + seconds.Microseconds()}, true
 }

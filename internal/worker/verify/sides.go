@@ -23,7 +23,16 @@ type Source interface {
 	Tables(ctx context.Context) ([]string, error)
 	// Table describes one of those.
 	Table(ctx context.Context, name string) (*SourceTable, error)
+	// Former returns the tables that a source with these stored offsets has captured, and that Tables has not returned.
+	Former(offsets []connect.SourceOffset) ([]FormerTable, error)
 	Close()
+}
+
+// A FormerTable is a table that is not captured any more.
+type FormerTable struct {
+	Name   string
+	Origin Origin
+	Topic  string // before any transform
 }
 
 // A SourceTable is a captured table.

@@ -75,6 +75,41 @@ func (r *run) compareAll(ctx context.Context) ([]TableReport, error) {
 		}
 		reports = append(reports, report)
 	}
+	if len(r.Tables) > 0 {
+		return reports, nil
+	}
+	abandoned, err := r.abandonedCopies(ctx)
+	return append(reports, abandoned...), err
+}
+
+// abandonedCopies reports the copies of tables that are not captured any more.
+func (r *run) abandonedCopies(ctx context.Context) (reports []TableReport, _ error) {
+	offsets, err := r.Pipeline.SourceOffsets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	former, err := r.Source.Former(offsets)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range former {
+		route, err := r.Pipeline.Route(ctx, t.Topic)
+		if err != nil {
+			continue // its rows have not been traceable to a copy
+		}
+		report := TableReport{Table: t.Name, Result: Equal}
+		report.Copy, _ = r.Copy.TableName(route.AtSink, t.Origin) // Table returns the same error
+		switch copied, err := r.Copy.Table(ctx, route.AtSink, t.Origin); {
+		case err != nil:
+			report.skip(err.Error())
+		case copied == nil:
+			continue
+		default:
+			report.skip("the table is not captured any more, so its copy is not kept up to date; " +
+				"add it to the publication and the config again, or drop or rename the copy")
+		}
+		reports = append(reports, report)
+	}
 	return reports, nil
 }
 

@@ -63,6 +63,7 @@ func TestVerdicts(t *testing.T) {
 		"a missing column":         {func(w *world) { w.copyType = map[string]*Type{"b": nil} }, "incomplete; column b: the copy has no such column"},
 		"a column of a new type":   {func(w *world) { w.copyType = map[string]*Type{"a": {Name: "date", Kind: Date}} }, "incomplete; column a: its type text"},
 		"two tables in one copy":   {func(w *world) { w.tables = []string{"t", "u"} }, "incomplete; tables t and u are both written to copy"},
+		"a table that has left":    {func(w *world) { w.former = []FormerTable{{Name: "u"}} }, "incomplete; the table is not captured any more"},
 		"a difference and a skip":  {func(w *world) { w.copyType = map[string]*Type{"b": nil}; delete(w.copy, "1") }, "different; missing 1; column b"},
 	} {
 		t.Run(name, func(t *testing.T) {

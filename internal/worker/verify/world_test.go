@@ -24,6 +24,7 @@ type world struct {
 	beforeRead func(copy bool)
 
 	tables   []string
+	former   []FormerTable
 	key      []int
 	copyType map[string]*Type // by column, if it is not text; nil if the column is missing
 	paused   bool
@@ -107,6 +108,8 @@ type worldSource struct{ *world }
 
 func (w worldSource) Tables(context.Context) ([]string, error) { return w.tables, nil }
 
+func (w worldSource) Former([]connect.SourceOffset) ([]FormerTable, error) { return w.former, nil }
+
 func (w worldSource) Table(context.Context, string) (*SourceTable, error) {
 	t := &SourceTable{Reader: w.reader(false), Topic: "topic", Key: w.key}
 	for _, name := range columnNames {
@@ -180,7 +183,7 @@ func (w *world) Keys(_ context.Context, _ string, from, to Offsets, each func(co
 	return nil
 }
 
-// verify returns the report of the first table. It must be called in a bubble.
+// verify returns the report of the last table. It must be called in a bubble.
 func (w *world) verify(t *testing.T, passBytes int64) TableReport {
 	t.Helper()
 	cfg := Config{Source: worldSource{w}, Copy: worldCopy{w}, Pipeline: w, Patience: time.Minute}
@@ -188,5 +191,5 @@ func (w *world) verify(t *testing.T, passBytes int64) TableReport {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return reports[0]
+	return reports[len(reports)-1]
 }

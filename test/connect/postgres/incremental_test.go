@@ -218,6 +218,19 @@ func TestChangesWithoutEventsAreRead(t *testing.T) {
 			{"ALTER TABLE t DETACH PARTITION t1", "t r[2] r[3]"},
 			{"TRUNCATE t2", "t r[3]"},
 			{"ALTER TABLE t ADD n int DEFAULT 1", "r[3 1]"},
+			{"ALTER TABLE t DETACH PARTITION t3; UPDATE t3 SET n = 2; ALTER TABLE t ATTACH PARTITION t3 FOR VALUES IN (3)", "t r[3 2]"},
+		}},
+		"partitions with their own topics": {parts + "; ALTER PUBLICATION dbz_publication SET (publish_via_partition_root = false)", []step{
+			{"ALTER TABLE t DETACH PARTITION t1; DELETE FROM t1; ALTER TABLE t ATTACH PARTITION t1 FOR VALUES IN (1)", "t"},
+			{"ALTER PUBLICATION dbz_publication DROP TABLE t; ALTER PUBLICATION dbz_publication ADD TABLE t", "t t r[2]"},
+		}},
+		"operations": {plain, []step{
+			{"ALTER PUBLICATION dbz_publication SET (publish = 'insert'); UPDATE t SET n = 3", ""},
+			{"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete, truncate')", "t r[1 a 3]"},
+		}},
+		"composite types": {"CREATE TYPE c AS (a int, b int); CREATE TABLE t (id int PRIMARY KEY, v c); INSERT INTO t VALUES (1, (1, 2))", []step{
+			{"ALTER TYPE c RENAME ATTRIBUTE a TO x", ""},
+			{"ALTER TYPE c DROP ATTRIBUTE b, ADD ATTRIBUTE b int", "r[1 (1,)]"},
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -202,3 +202,17 @@ func TestUnchangedValueIsReadOnlyOnceItsTransactionIsVisible(t *testing.T) {
 		t.Errorf("got %s", k.lastFlags())
 	}
 }
+
+func TestLargeValueInAPartitionWithoutItsTablesFullIdentity(t *testing.T) {
+	k := newTask(t, `CREATE TABLE t (id int PRIMARY KEY, body text) PARTITION BY RANGE (id); ALTER TABLE t ALTER body SET STORAGE EXTERNAL, REPLICA IDENTITY FULL;
+		CREATE PUBLICATION dbz_publication FOR TABLE t WITH (publish_via_partition_root)`)
+	k.catchUp()
+	k.exec("CREATE TABLE t1 PARTITION OF t DEFAULT; INSERT INTO t VALUES (1, repeat('x', 5000))")
+	k.settle()
+	k.stored = nil
+	k.exec("UPDATE t SET id = 2")
+	k.expect("d[1]", "c[2 "+strings.Repeat("x", 5000)+"]")
+	if !k.log.has(`level=ERROR msg="publish.via.partition.root: table public.t has REPLICA IDENTITY FULL`) {
+		t.Error("the partition is not reported")
+	}
+}

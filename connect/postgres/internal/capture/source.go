@@ -44,7 +44,8 @@ type Config struct {
 	// Hides reports whether a column, given as SCHEMA.TABLE.COLUMN, is masked or in column.exclude.list.
 	Hides func(name string) bool
 	// Survey returns what is not captured, or not captured rightly, of the database as it is now.
-	Survey func(context.Context, catalog.DB) ([]error, error)
+	// Problems would have the config rejected.
+	Survey func(context.Context, catalog.DB) (problems, warnings []error, _ error)
 }
 
 // A reader is a phase of the capture, with its connections.
@@ -121,6 +122,10 @@ func (s *source) Poll(ctx context.Context) (batch connect.Batch, err error) {
 		}
 	}
 	c, err := s.reader.read(ctx)
+	if errors.Is(err, errSilent) {
+		// The server's process keeps the slot, and may only be busy, so a new connection would not help.
+		return batch, connect.Retriable(err)
+	}
 	if err != nil || c.last {
 		s.closeReader()
 	}

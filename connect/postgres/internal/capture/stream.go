@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -151,7 +152,7 @@ func (s *stream) fill(ctx context.Context) error {
 	for !s.releaseIfReached() && !s.full() && ctx.Err() == nil {
 		data, err := s.wire.receive()
 		if data == nil {
-			return err
+			return cmp.Or(err, s.wire.checkSilence(3*s.StatusInterval))
 		}
 		within := s.commit != 0
 		if err := s.handle(ctx, data); err != nil {

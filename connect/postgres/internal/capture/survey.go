@@ -3,6 +3,7 @@ package capture
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -27,7 +28,7 @@ func (k *tracker) survey(ctx context.Context, db catalog.DB) {
 	if start.Before(k.surveys.next) {
 		return
 	}
-	findings, err := k.surveyWithoutWaiting(ctx, db)
+	problems, warnings, err := k.surveyWithoutWaiting(ctx, db)
 	k.surveys.next = time.Now().Add(max(k.StatusInterval, surveyShare*time.Since(start)))
 	if err != nil {
 		if !db.IsClosed() && catalog.Code(err) != lockTimeout {
@@ -36,22 +37,26 @@ func (k *tracker) survey(ctx context.Context, db catalog.DB) {
 		return
 	}
 	current := map[string]bool{}
-	for _, finding := range findings {
-		current[finding.Error()] = true
-		if !k.surveys.logged[finding.Error()] {
-			k.logger.Warn(finding.Error())
+	log := func(level slog.Level, findings []error) {
+		for _, finding := range findings {
+			current[finding.Error()] = true
+			if !k.surveys.logged[finding.Error()] {
+				k.logger.Log(ctx, level, finding.Error())
+			}
 		}
 	}
+	log(slog.LevelWarn, warnings)
+	log(slog.LevelError, problems)
 	k.surveys.logged = current
 	k.surveys.findings.Set(float64(len(current)))
 }
 
 // surveyWithoutWaiting keeps a table that someone has locked from holding up the stream.
-func (k *tracker) surveyWithoutWaiting(ctx context.Context, db catalog.DB) ([]error, error) {
+func (k *tracker) surveyWithoutWaiting(ctx context.Context, db catalog.DB) (problems, warnings []error, err error) {
 	if _, err := db.Exec(ctx, "SET lock_timeout = '200ms'"); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	findings, err := k.Survey(ctx, db)
+	problems, warnings, err = k.Survey(ctx, db)
 	_, resetErr := db.Exec(ctx, "RESET lock_timeout")
-	return findings, cmp.Or(err, resetErr)
+	return problems, warnings, cmp.Or(err, resetErr)
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pglogrepl"
 	"github.com/prometheus/client_golang/prometheus"
@@ -90,6 +91,7 @@ func (k *tracker) shapes(ctx context.Context, db catalog.DB, tables []catalog.Ta
 // narrow applies the config's choice of columns and key.
 func (k *tracker) narrow(t catalog.Shaped) incremental.Shape {
 	shape := t.Shape
+	shape.Omitted = k.unskipped(shape.Omitted)
 	numbers := map[string]int{}
 	for _, c := range shape.Columns {
 		numbers[c.Name] = c.Number
@@ -113,6 +115,16 @@ func (k *tracker) narrow(t catalog.Shaped) incremental.Shape {
 	return shape
 }
 
+// unskipped returns those of some operations that the config does not skip.
+func (k *tracker) unskipped(operations string) string {
+	for _, op := range k.Events.Skipped {
+		if op != "none" {
+			operations = strings.ReplaceAll(operations, op, "")
+		}
+	}
+	return operations
+}
+
 // adopt takes the tables as they are, because their topics are about to be or are taken to be complete.
 // readAt is the place of their snapshot, or zero if there is none.
 func (k *tracker) adopt(ctx context.Context, db catalog.DB, tables []catalog.Table, readAt pglogrepl.LSN) error {
@@ -127,11 +139,16 @@ func (k *tracker) adopt(ctx context.Context, db catalog.DB, tables []catalog.Tab
 
 // compare stages what has happened to the table of a name. now is zero if none is captured.
 func (k *tracker) compare(name incremental.Name, now incremental.Shape) {
-	switch t := k.ledger.Get(name); {
+	t := k.ledger.Get(name)
+	t.Shape.Omitted = k.unskipped(t.Shape.Omitted)
+	switch {
 	case t.Shape.OID == 0 && len(now.Key) == 0 && k.published[now.OID] && now.Pristine() && k.lastShape(name, now.OID).OID == 0:
 		// No snapshot could read it, and none is needed: the stream has all of its rows.
 		k.ledger.Stage(name, t.Reshape(now))
 	case now.OID != 0 && (t.Gone || !reflect.DeepEqual(t.Shape, now)):
+		if !t.Gone && now.OmitsMore(t.Shape) {
+			k.report(name, "publish leaves out "+now.Omitted, "the publication has stopped sending some changes of a table, so a copy differs until it sends them again")
+		}
 		k.repair(name, t.Reshape(now), t.Compare(now))
 	case now.OID == 0 && (!t.Gone || t.Job != nil):
 		k.report(name, "it was dropped, renamed, or taken out of the publication or the config",

@@ -21,11 +21,9 @@ var errInvisible = errors.New("the transaction is not visible yet; its commit ma
 func (s *stream) complete(ctx context.Context, r *relation, row event.Row, wanted []int) error {
 	lookup := catalog.Lookup{Table: r.RelationID, Columns: r.columns, Wanted: wanted}
 	known := true
-	for i, c := range r.Columns {
-		if catalog.InIdentity(c) {
-			lookup.Keys, lookup.Key = append(lookup.Keys, i), append(lookup.Key, []byte(row[i].Text))
-			known = known && row[i].State == event.Present
-		}
+	for _, i := range r.identifying() {
+		lookup.Keys, lookup.Key = append(lookup.Keys, i), append(lookup.Key, []byte(row[i].Text))
+		known = known && row[i].State == event.Present
 	}
 	var values map[int][]byte
 	if known && lookup.Keys != nil {
@@ -51,6 +49,20 @@ func (s *stream) complete(ctx context.Context, r *relation, row event.Row, wante
 		}
 	}
 	return nil
+}
+
+// identifying returns the columns to find a row by. The identity of a partitioned table can be FULL,
+// and so include the very values that a partition with another identity has left out.
+func (r *relation) identifying() (places []int) {
+	for i, c := range r.Columns {
+		if catalog.InIdentity(c) {
+			places = append(places, i)
+		}
+	}
+	if len(places) == len(r.Columns) && r.events.KeyColumns() != nil && !r.events.CustomKey() {
+		return r.events.KeyColumns()
+	}
+	return places
 }
 
 // awaitVisible waits until queries see the transaction that is being received. Until then they

@@ -50,6 +50,23 @@ func (o *original) Tables(ctx context.Context) (names []string, _ error) {
 	return names, nil
 }
 
+func (o *original) Former(offsets []connect.SourceOffset) (former []verify.FormerTable, _ error) {
+	ledger, err := incremental.Load(o.Events.Prefix, offsets)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range ledger.Names() {
+		if _, captured := o.tables[name.String()]; !captured {
+			former = append(former, verify.FormerTable{
+				Name:   name.String(),
+				Origin: verify.Origin{Database: o.Events.Database, Schema: name.Schema, Table: name.Table},
+				Topic:  o.Events.Topic(name.Schema, name.Table),
+			})
+		}
+	}
+	return former, nil
+}
+
 func (o *original) Table(ctx context.Context, name string) (*verify.SourceTable, error) {
 	if err := o.reconnect(ctx); err != nil {
 		return nil, err

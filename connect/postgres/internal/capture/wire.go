@@ -3,6 +3,7 @@ package capture
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,14 +18,26 @@ import (
 // confirmInterval is how often the server hears from a task, well within its wal_sender_timeout.
 const confirmInterval = time.Second
 
-var errStreamEnded = errors.New("the server has ended replication")
+const (
+	// askAfter is how long the server may be quiet before it is asked for a reply.
+	askAfter = 3 * time.Second
+	// silenceMin is the shortest silence that is reported.
+	silenceMin = 4 * askAfter
+)
+
+var (
+	errStreamEnded = errors.New("the server has ended replication")
+	errSilent      = errors.New("the server's process that reads the slot does not answer")
+)
 
 // wire is a connection that streams. It goes on confirming while the worker does not poll, which
 // keeps the server from dropping the connection when the brokers are slow.
 type wire struct {
-	// mu guards conn. A poll holds it from start to end.
-	mu      sync.Mutex
-	conn    *pgconn.PgConn
+	// mu guards conn and quiet. A poll holds it from start to end.
+	mu   sync.Mutex
+	conn *pgconn.PgConn
+	// quiet counts the confirmations since the last message.
+	quiet   int
 	stored  *atomic.Uint64
 	stop    chan struct{}
 	running sync.WaitGroup
@@ -59,10 +72,23 @@ func (w *wire) confirm() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	_ = w.conn.Conn().SetWriteDeadline(time.Now().Add(10 * confirmInterval))
-	status := pglogrepl.StandbyStatusUpdate{WALWritePosition: pglogrepl.LSN(w.stored.Load())}
+	w.quiet++
+	status := pglogrepl.StandbyStatusUpdate{WALWritePosition: pglogrepl.LSN(w.stored.Load()), ReplyRequested: w.silence() >= askAfter}
 	if pglogrepl.SendStandbyStatusUpdate(context.Background(), w.conn, status) != nil {
 		_ = w.conn.Conn().Close() // so that receive fails
 	}
+}
+
+// silence returns how long no message has been received. The caller holds mu.
+func (w *wire) silence() time.Duration { return time.Duration(w.quiet) * confirmInterval }
+
+// checkSilence is called when receive has found nothing. The caller holds mu.
+func (w *wire) checkSilence(patience time.Duration) error {
+	if w.silence() <= max(patience, silenceMin) {
+		return nil
+	}
+	return fmt.Errorf("%w; it has the ID %d, and has been silent for %v. Unless it is decoding a large transaction, end it, or check the network",
+		errSilent, w.conn.PID(), w.silence())
 }
 
 // waitUntil sets when receive gives up. The caller holds mu.
@@ -78,6 +104,7 @@ func (w *wire) receive() ([]byte, error) {
 		} else if err != nil {
 			return nil, err
 		}
+		w.quiet = 0
 		switch m := message.(type) {
 		case *pgproto3.CopyData:
 			if len(m.Data) > 0 {

@@ -43,7 +43,7 @@ func (s Server) config() (*pgx.ConnConfig, error) {
 	}
 	cfg.RuntimeParams = map[string]string{
 		"application_name": "moldau", "client_encoding": "UTF8", "standard_conforming_strings": "on",
-		"DateStyle": "ISO", "TimeZone": "UTC", "IntervalStyle": "postgres", "bytea_output": "hex", "extra_float_digits": "3",
+		"DateStyle": "ISO", "TimeZone": "UTC", "IntervalStyle": "postgres", "bytea_output": "hex", "extra_float_digits": "3", "array_nulls": "on",
 		"statement_timeout": "0", "idle_in_transaction_session_timeout": "0",
 		"jit":          "off", // compiling a query of the catalog takes far longer than running it
 		"row_security": "off", // a policy then fails a snapshot, instead of hiding rows from it

@@ -27,21 +27,41 @@ type Shaped struct {
 // Shapes describes those of the tables that exist, by their OIDs. It is one query, so that all of a
 // shape is of one moment. to_jsonb reads the columns that older servers lack.
 func (db DB) Shapes(ctx context.Context, publication string, tables []uint32) (map[uint32]Shaped, error) {
-	rows, _ := db.Query(ctx, tree+`, storage AS (
+	schemaEntry := "NULL"
+	if db.version() >= 15 {
+		schemaEntry = "(SELECT s.oid FROM pg_publication_namespace s WHERE pnpubid = p.oid AND pnnspid = c.relnamespace)"
+	}
+	rows, _ := db.Query(ctx, tree+`, lineage(root, member) AS (SELECT t, t FROM unnest($1::oid[]) t
+			UNION ALL SELECT root, inhparent FROM lineage JOIN pg_class c ON c.oid = member JOIN pg_inherits ON inhrelid = member WHERE relispartition
+		), links AS (
+			SELECT root, jsonb_object_agg(member, i.xmin::text::bigint) AS links FROM (SELECT * FROM tree WHERE member <> root
+				UNION ALL SELECT * FROM lineage WHERE NOT EXISTS (SELECT FROM pg_publication p WHERE pubname = $2
+					AND (puballtables OR EXISTS (SELECT FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = root)))) m
+			JOIN pg_inherits i ON inhrelid = member JOIN pg_class c ON c.oid = member WHERE relispartition GROUP BY root
+		), parents AS (
+			SELECT root, min(r.oid::bigint) AS entry FROM lineage JOIN pg_publication_rel r ON prrelid = member
+			JOIN pg_publication p ON p.oid = prpubid WHERE pubname = $2 GROUP BY root
+		), storage AS (
 			SELECT root, jsonb_object_agg(member, relfilenode::bigint) AS files, sum(reltuples) FILTER (WHERE reltuples > 0) AS tuples
 			FROM tree JOIN pg_class c ON c.oid = member WHERE relkind = 'r' GROUP BY root
 		), filled AS (
 			SELECT root, array_agg(DISTINCT attname) AS names FROM tree JOIN pg_attribute ON attrelid = member WHERE atthasmissing GROUP BY root)
 		SELECT c.oid, nspname, relname, relnatts, files, coalesce(tuples, -1)::bigint,
-			coalesce(r.oid, 0),
+			coalesce(r.oid, entry::oid, `+schemaEntry+`, p.oid, 0), links,
+			concat(CASE WHEN NOT pubinsert THEN 'c' END, CASE WHEN NOT pubupdate THEN 'u' END, CASE WHEN NOT pubdelete THEN 'd' END,
+				CASE WHEN NOT pubtruncate THEN 't' END),
 			(SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_index WHERE indrelid = c.oid AND indisprimary),
 			(SELECT json_agg(json_build_object('i', attnum, 'n', attname, 't', atttypid::bigint, 'v', a.xmin::text::bigint, 'f', attname = ANY (names),
 					'd', (SELECT oid::bigint FROM pg_attrdef WHERE adrelid = attrelid AND adnum = attnum),
-					'l', (SELECT array_agg(hashtext(e.oid || enumlabel) ORDER BY e.oid) FROM pg_enum e WHERE enumtypid IN (t.oid, typelem, typbasetype))) ORDER BY attnum)
+					'l', (SELECT array_agg(hashtext(part) ORDER BY part) FROM (
+						SELECT e.oid || enumlabel FROM pg_enum e WHERE enumtypid IN (t.oid, t.typelem, t.typbasetype)
+						UNION ALL SELECT f.attnum || ' ' || f.atttypid FROM pg_type u JOIN pg_attribute f ON f.attrelid = u.typrelid
+						WHERE u.oid IN (t.oid, t.typelem, t.typbasetype) AND f.attnum > 0 AND NOT f.attisdropped) parts (part))) ORDER BY attnum)
 				FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid
 				WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND coalesce(attnum::text = ANY (listed),
 					attgenerated = '' OR attgenerated = 's' AND to_jsonb(p)->>'pubgencols' = 's'))
 		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN storage ON storage.root = c.oid LEFT JOIN filled ON filled.root = c.oid
+			LEFT JOIN links ON links.root = c.oid LEFT JOIN parents ON parents.root = c.oid
 			LEFT JOIN pg_publication p ON pubname = $2 LEFT JOIN pg_publication_rel r ON prpubid = p.oid AND prrelid = c.oid,
 			regexp_split_to_array(to_jsonb(r)->>'prattrs', '\D+') listed
 		WHERE c.oid = ANY ($1)`, tables, publication)
@@ -50,7 +70,7 @@ func (db DB) Shapes(ctx context.Context, publication string, tables []uint32) (m
 	for rows.Next() {
 		var t Shaped
 		s := &t.Shape
-		if err := rows.Scan(&s.OID, &t.Name.Schema, &t.Name.Table, &s.Numbers, &s.Files, &t.Estimate, &s.Membership, &s.Key, &s.Columns); err != nil {
+		if err := rows.Scan(&s.OID, &t.Name.Schema, &t.Name.Table, &s.Numbers, &s.Files, &t.Estimate, &s.Membership, &s.Links, &s.Omitted, &s.Key, &s.Columns); err != nil {
 			return nil, err
 		}
 		for _, c := range s.Columns {

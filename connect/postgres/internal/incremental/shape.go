@@ -11,8 +11,13 @@ import (
 // that replication does not send. Its slices and maps are never modified.
 type Shape struct {
 	OID uint32 `json:"oid"`
-	// Membership is the OID of the table's entry in the publication, or zero if it has none of its own.
+	// Membership is the OID of what publishes the table: the publication's entry for it, for a table
+	// above it or for its schema, or else the publication.
 	Membership uint32 `json:"membership,omitempty"`
+	// Omitted has the operations that the publication leaves out, of c, u, d and t.
+	Omitted string `json:"omitted,omitempty"`
+	// Links has, by OID, the transaction that attached each partition that is published only while it is attached.
+	Links map[uint32]uint32 `json:"links,omitempty"`
 	// Files has the file of the table, or those of its partitions, by their OIDs.
 	Files map[uint32]uint32 `json:"files,omitempty"`
 	// Numbers is the highest number that a column has or had.
@@ -50,7 +55,7 @@ type Column struct {
 	Default uint32 `json:"d,omitempty"`
 	// Filled says that the column was added with a default, and old rows were not rewritten.
 	Filled bool `json:"f,omitempty"`
-	// Labels has a hash for each value of an enum.
+	// Labels has a hash for each value of an enum, or each attribute of a composite type.
 	Labels []int32 `json:"l,omitempty"`
 }
 
@@ -97,6 +102,10 @@ func (t Table) Compare(now Shape) (c Change) {
 		return replaced("the table was added again")
 	case was.Membership != now.Membership:
 		return replaced("the table's entry in the publication has changed")
+	case was.OmitsMore(now):
+		return replaced("the publication has left out operations for a while")
+	case was.reattached(now):
+		return replaced("a partition was detached and attached again")
 	case !slices.Equal(was.Key, now.Key):
 		return replaced("the table's key has changed")
 	}
@@ -105,6 +114,20 @@ func (t Table) Compare(now Shape) (c Change) {
 		t.compareColumn(column, rewritten, &c)
 	}
 	return c
+}
+
+// OmitsMore reports whether s has an operation left out that the same table has in another shape.
+func (s Shape) OmitsMore(other Shape) bool {
+	return s.OID == other.OID && strings.ContainsFunc(s.Omitted, func(op rune) bool { return !strings.ContainsRune(other.Omitted, op) })
+}
+
+func (s Shape) reattached(now Shape) bool {
+	for oid, link := range s.Links {
+		if current, attached := now.Links[oid]; attached && current != link {
+			return true
+		}
+	}
+	return false
 }
 
 // compareFiles reports whether the table or a partition has a new file.

@@ -10,26 +10,26 @@ import (
 
 // Survey is the review for a task that runs. It returns problems and warnings alike. In mode
 // filtered, it also publishes the tables that have come to match, unless that would make updates fail.
-func (c Config) Survey(ctx context.Context, db catalog.DB) (findings []error, _ error) {
+func (c Config) Survey(ctx context.Context, db catalog.DB) (problems, warnings []error, _ error) {
 	plan, err := db.Plan(ctx, c.Capture)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	d, err := Read(ctx, db, plan)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if plan.Exists {
 		r := &review{Config: c, Database: d}
 		for _, table := range plan.Added {
 			if err := r.publish(ctx, db, table); err != nil {
-				findings = append(findings, fmt.Errorf("table %s matches the config, and is not captured yet: %w", table, err))
+				problems = append(problems, fmt.Errorf("table %s matches the config, and is not captured yet: %w", table, err))
 			}
 		}
 	}
 	d.Plan.Added = nil // each is now published or reported
 	judged := c.Judge(d)
-	return slices.Concat(findings, judged.Problems, judged.Warnings), nil
+	return slices.Concat(problems, judged.Problems), judged.Warnings, nil
 }
 
 func (r *review) publish(ctx context.Context, db catalog.DB, table catalog.Table) error {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/tasklog"
 	"github.com/moldau/moldau/internal/worker/transforms"
 	"github.com/moldau/moldau/internal/worker/values"
 )
@@ -75,7 +75,7 @@ func NewOutbox(cfg connect.Config) (connect.Transform, error) {
 	}))
 }
 
-func (o *outbox) Apply(_ context.Context, r *connect.Record) (bool, error) {
+func (o *outbox) Apply(ctx context.Context, r *connect.Record) (bool, error) {
 	envelope := envelopeOf(r)
 	if envelope == nil {
 		return r.Value.Value != nil, nil
@@ -85,7 +85,7 @@ func (o *outbox) Apply(_ context.Context, r *connect.Record) (bool, error) {
 	case updated && o.cfg["table.op.invalid.behavior"] == "fatal":
 		return false, errors.New("a row of the outbox table was updated; only insert into it, or set table.op.invalid.behavior=warn")
 	case updated:
-		slog.Warn("an update of an outbox table is dropped", "topic", r.Topic)
+		tasklog.From(ctx).Warn("an update of an outbox table is dropped", "topic", r.Topic)
 		return false, nil
 	case !ok:
 		return false, nil

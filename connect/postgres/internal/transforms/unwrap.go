@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/worker/tasklog"
 	"github.com/moldau/moldau/internal/worker/values"
 )
 
@@ -120,7 +120,7 @@ func (a addition) of(envelope *connect.Struct, setting string) (connect.Data, er
 	return d, err
 }
 
-func (u *unwrap) Apply(_ context.Context, r *connect.Record) (bool, error) {
+func (u *unwrap) Apply(ctx context.Context, r *connect.Record) (bool, error) {
 	envelope, previous := envelopeOf(r), u.deleted
 	u.deleted = nil
 	switch {
@@ -131,7 +131,7 @@ func (u *unwrap) Apply(_ context.Context, r *connect.Record) (bool, error) {
 	case envelope.Get("op") == "d":
 		return u.delete(r, envelope)
 	case envelope.Get("op") == "t":
-		slog.Warn("ExtractNewRecordState drops a truncation, so a copy keeps the table's old rows", "topic", r.Topic)
+		tasklog.From(ctx).Error("ExtractNewRecordState drops a truncation, so a copy keeps the table's old rows", "topic", r.Topic)
 	}
 	row, ok := envelope.Get("after").(*connect.Struct)
 	if !ok {
