@@ -3,6 +3,7 @@ package runtime_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/embedded"
@@ -52,7 +53,11 @@ func TestPatternFollowsTopicsThatComeAndGo(t *testing.T) {
 
 	_, err := e.admin.DeleteTopic(t.Context(), "a")
 	e.must(err)
-	a.awaitLog(`topic \"a\" was deleted`)
+	// The instance that sees it second may restart for a commit that fails, before it has looked.
+	e.eventually(func() error {
+		return expect(strings.Contains(a.log.String()+b.log.String(), `topic \"a\" was deleted`), "no instance has noticed the deletion")
+	})
+	a.awaitLog(`is no longer fed by topic \"a\"`)
 	e.produceKeys(keys)
 	counts.awaitCounts(keys, 3)
 }
