@@ -336,6 +336,34 @@ func TestNewSnapshotKeepsTheDeletesThatTheSlotHas(t *testing.T) {
 	k.expectFinished("r[10 5]", "r[30 6]", "r[40 5]", "r[1]", "d[20]", "d[30]", "c[30 1]", "r[10 5]", "r[30 6]", "r[40 5]")
 }
 
+func TestRepeatedChangeOfADroppedPartitionLeavesNoRow(t *testing.T) {
+	k := newTask(t, `CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (10);
+		CREATE TABLE high PARTITION OF t DEFAULT; INSERT INTO t VALUES (1), (11)`, "publish.via.partition.root", "true", "skipped.operations", "none")
+	k.catchUp()
+	k.crash()
+	k.stored, k.offsets = nil, nil
+	k.exec("UPDATE t SET id = 2 WHERE id = 1; DROP TABLE low")
+	k.poll()
+	k.expectFinished("r[11]", "d[1]", "c[2]", "t", "r[11]")
+}
+
+func TestRepeatedTruncationIsNotEarlierThanTheSnapshot(t *testing.T) {
+	k := newTask(t, "CREATE TABLE t (v int)", "skipped.operations", "none")
+	k.catchUp()
+	k.crash()
+	k.stored, k.offsets = nil, nil
+	k.exec("TRUNCATE t; INSERT INTO t VALUES (1)")
+	k.catchUp()
+	stored := k.stored
+	k.expect("r[1]", "t", "c[1]")
+	source := func(i int) *connect.Struct {
+		return stored[i].Value.Value.(*connect.Struct).Get("source").(*connect.Struct)
+	}
+	if source(1).Get("lsn") != source(0).Get("lsn") || source(1).Get("snapshot") != "true" {
+		t.Errorf("the row has the source %v, and the truncation %v", source(0).Values, source(1).Values)
+	}
+}
+
 // documents has a large value that updates leave alone, in a table that is not published yet.
 const documents = `CREATE TABLE t (id int PRIMARY KEY, n int, body varchar); ALTER TABLE t ALTER body SET STORAGE EXTERNAL;
 	INSERT INTO t VALUES (1, 0, repeat('x', 3000)); CREATE PUBLICATION dbz_publication;`

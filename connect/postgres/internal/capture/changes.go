@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pglogrepl"
 
@@ -92,8 +93,18 @@ func (s *stream) truncate(r *relation) {
 	var deliver bool
 	if s.position, deliver = s.position.Truncate(r.RelationID, s.commit); deliver {
 		first := len(s.records)
-		s.records = s.transaction.Number(append(s.records, r.events.Truncate(s.origin)), first, r.events)
+		s.records = s.transaction.Number(append(s.records, r.events.Truncate(s.truncationOrigin(r))), first, r.events)
 	}
+}
+
+// truncationOrigin places a truncation that is repeated after the first snapshot at the end of that.
+// Its own LSN would have a sink that orders several partitions keep the snapshot's rows.
+func (s *stream) truncationOrigin(r *relation) event.Origin {
+	origin := s.origin
+	if parts := s.position.Parts; s.position.Repeats(r.RelationID, s.commit) {
+		origin.LSN, origin.Time, origin.Snapshot = parts[len(parts)-1].LSN, time.Now(), event.InSnapshot
+	}
+	return origin
 }
 
 func (s *stream) rowChange(ctx context.Context, op event.Op, id uint32, oldTuple, newTuple *pglogrepl.TupleData) (err error) {

@@ -123,9 +123,11 @@ func (s *stream) notice(ctx context.Context, r *relation) error {
 func (s *stream) supersede(r *relation) {
 	t := s.ledger.Get(r.name())
 	t.ReadAt, r.readAt = 0, 0
+	keyed := len(t.Shape.Key) > 0 // without a key, a change replaces no row
 	s.repair(r.name(), t, incremental.Change{
 		Reasons: []string{"changes from before its snapshot were repeated"},
-		Stale:   len(t.Shape.Key) > 0, // without a key, a change replaces no row
+		Stale:   keyed,
+		Removed: keyed && t.Shape.MayHaveLost(r.RelationID, s.xid()),
 	})
 }
 

@@ -222,15 +222,17 @@ func (t Table) Sent(names []string) (_ Table, c Change) {
 }
 
 // Predates reports whether a change that comes before the first chunk of an added table may be of a
-// row that was gone without an event when the table was first seen: the change is of another table
-// of that name, the key has been converted since, or its partition may have been dropped.
+// row that was gone without an event when the table was first seen.
 func (t Table) Predates(relation, xid uint32) bool {
-	if t.Job == nil || !t.Job.Added || t.Job.Truncate {
-		return false
-	}
-	file, plain := t.Shape.Files[t.Shape.OID]
-	newerKey := func(c Column) bool { return slices.Contains(t.Shape.Key, c.Number) && int32(c.Version-xid) >= 0 }
-	return relation != t.Shape.OID || !plain || file != t.Shape.OID && slices.ContainsFunc(t.Shape.Columns, newerKey)
+	return t.Job != nil && t.Job.Added && !t.Job.Truncate && t.Shape.MayHaveLost(relation, xid)
+}
+
+// MayHaveLost reports whether the row of an earlier change may be gone without an event: the change is
+// of another table of that name, the key has been converted since, or its partition may have been dropped.
+func (s Shape) MayHaveLost(relation, xid uint32) bool {
+	file, plain := s.Files[s.OID]
+	newerKey := func(c Column) bool { return slices.Contains(s.Key, c.Number) && int32(c.Version-xid) >= 0 }
+	return relation != s.OID || !plain || file != s.OID && slices.ContainsFunc(s.Columns, newerKey)
 }
 
 // Reshape returns the table with a new shape.
