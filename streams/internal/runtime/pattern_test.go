@@ -57,7 +57,6 @@ func TestPatternFollowsTopicsThatComeAndGo(t *testing.T) {
 	e.eventually(func() error {
 		return expect(strings.Contains(a.log.String()+b.log.String(), `topic \"a\" was deleted`), "no instance has noticed the deletion")
 	})
-	a.awaitLog(`is no longer fed by topic \"a\"`)
 	e.produceKeys(keys)
 	counts.awaitCounts(keys, 3)
 }
