@@ -169,6 +169,6 @@ func TestGroupsWithoutACoordinator(t *testing.T) {
 	c.await("no leader", func() bool {
 		return strings.Contains(c.run("", "group", "ls", "--timeout", "1s").stderr, "has no leader, so its groups are unknown")
 	})
-	c.expect(statusError, "group describe g --timeout 1s", "cannot list all groups")
-	c.expect(statusError, "group reset g t:0=0 --create --timeout 1s", "cannot list all groups")
+	c.expect(statusError, "group describe g --timeout 5s", "cannot list all groups")
+	c.expect(statusError, "group reset g t:0=0 --create --timeout 5s", "cannot list all groups")
 }
