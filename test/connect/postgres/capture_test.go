@@ -93,8 +93,8 @@ func TestAtLeastOnceDeliversTheDeleteOfARowBeyondTheOffset(t *testing.T) {
 	k.crash()
 	k.offsets = nil
 	k.exec("DELETE FROM t WHERE id = 40")
-	k.catchUp()
-	if got := events(k.stored); got[len(got)-1] != "d[40]" {
+	k.settle()
+	if got := strings.Join(events(k.stored), " "); !strings.HasSuffix(got, "d[40] r[10 0] r[20 0]") {
 		t.Errorf("after a crash before the first offset, got %q", got)
 	}
 }
