@@ -219,7 +219,7 @@ func TestRotation(t *testing.T) {
 				f.expect(restart, "a", "b")
 				c.rotate(f)
 				f.expect(restart, c.want...)
-				if warned := strings.Contains(f.log.String(), "ERROR"); warned != c.warns {
+				if warned := strings.Contains(f.log.String(), "ERROR"); warned != c.warns || strings.Contains(f.log.String(), "WARN") {
 					t.Errorf("warned = %v; the log:\n%s", warned, &f.log)
 				}
 			})
