@@ -10,11 +10,11 @@ GO_TEST = go test -trimpath -tags invariants -timeout 30m -p $$(($(CORES) + 1)) 
 
 # The race detector covers every package except these, which are slow under it and gain nothing:
 # the seeded simulators and other tests on one goroutine, and the checks of the source tree.
-NO_RACE := sim|sim/cluster|sim/replication|internal/arch|internal/balance|streams/internal/join|test/streams/oracle|test/connect/oracle
+NO_RACE := sim|sim/cluster|sim/replication|internal/arch|internal/kafka/balance|streams/internal/join|test/streams/oracle|test/connect/oracle
 # Without this, every process that a test starts sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
 RACE_PACKAGES = $$(go list ./... | grep -vE '^github.com/moldau/moldau/($(NO_RACE))$$')
-# These tests of internal/log enumerate thousands of cases and need minutes under the race detector.
+# These tests of internal/storage/log enumerate thousands of cases and need minutes under the race detector.
 # make test runs them without it, and make race-long with it.
 RACE_LONG_ONLY := TestPowerCutsDuringCompaction|TestPowerCutsAfterAnOvertakenCleaning|TestEverySyncOfACompactionIsNeeded|TestPowerLossKeepsWhatWasSynced|TestUncheckedRanges
 
@@ -52,10 +52,10 @@ console: ## Rebuild the console's bundle, which is committed; needs Node.js
 	cd internal/console/web && npm ci --no-audit --no-fund --ignore-scripts && npm run types && npm run format && npm run build
 
 docs: ## Regenerate the pages that come from tables in the code
-	go generate ./internal/cli ./internal/config ./internal/handler ./internal/metrics
+	go generate ./internal/cli ./internal/broker/config ./internal/broker/handler ./internal/broker/metrics
 
 docs-test: ## Run the commands of the README and the quickstart in order; needs kcat
-	CGO_ENABLED=0 go test -trimpath -tags invariants,manual -timeout 30m -count=1 ./test/docs
+	CGO_ENABLED=0 go test -trimpath -tags invariants,manual -timeout 30m -count=1 ./test/e2e/docs
 
 test-times: ## List the 30 slowest tests of make test
 	@set -o pipefail; CGO_ENABLED=0 $(GO_TEST) -short -v ./... | sed -nE 's/^--- ([A-Z]+): (.*) \((.*)\)$$/\3 \1 \2/p' | sort -rn | sed -n 1,30p
@@ -77,7 +77,7 @@ dist: ## Build archives, .deb packages and checksums in dist/; PLATFORMS="linux/
 	tools/release/dist.sh $(PLATFORMS)
 
 packages: ## Install and run the packages, and start the nodes of the Compose files and the Helm chart; needs root
-	test/packages/run.sh
+	test/e2e/packages/run.sh
 
 ##@ Long forms
 
@@ -90,7 +90,7 @@ race-long: ## Run the long form under the race detector
 	CGO_ENABLED=1 $(GO_TEST) -timeout 2h -race $(RACE_PACKAGES)
 
 transactions: ## Copy a topic exactly once while nodes crash 200 times
-	CGO_ENABLED=0 $(GO_TEST) -count=1 -run TestReadProcessWrite ./test/transactions -crashes 200
+	CGO_ENABLED=0 $(GO_TEST) -count=1 -run TestReadProcessWrite ./test/e2e/transactions -crashes 200
 
 lint-full: ## Like lint, and also vet for macOS, Windows and all nested modules
 	./.ci/lint --full
@@ -103,21 +103,21 @@ fuzz: ## Run each fuzz target for FUZZTIME=60s
 	./.ci/fuzz $(FUZZTIME)
 
 sim: ## Simulate the quorum and replication with 200 seeds; SEED=7 replays one, RESULTS=DIR makes the run resumable
-	test/sim/run.sh
+	test/fault/sim/run.sh
 
 sim-whole: ## Simulate whole brokers and clients for HOURS=50 of virtual time (about one core-hour)
-	WORLDS=whole HOURS=$(or $(HOURS),50) test/sim/run.sh
+	WORLDS=whole HOURS=$(or $(HOURS),50) test/fault/sim/run.sh
 
 sim-slips: ## Simulate operators' slips on whole brokers with N=500 seeds; SEED=7 runs one, SLIPS="wipe unmount" selects some
-	WORLDS=slips N=$(or $(N),$(if $(SEED),1,500)) test/sim/run.sh
+	WORLDS=slips N=$(or $(N),$(if $(SEED),1,500)) test/fault/sim/run.sh
 
 ##@ Compatibility with Apache Kafka
 
 oracle: ## Compare every API version's responses with Apache Kafka's, recorded and live
-	test/oracle/run.sh
+	test/compat/oracle/run.sh
 
 oracle-authorization: ## Check the recorded authorization matrix against Apache Kafka, and manage ACLs with kafka-acls
-	test/oracle/authorization.sh
+	test/compat/oracle/authorization.sh
 
 streams-oracle: ## Check the recorded outputs that the streams package must match against Kafka Streams; needs a JDK
 	test/streams/oracle/record.sh check
@@ -135,8 +135,8 @@ connectors-versions: ## Test change capture and the SQL sink on PostgreSQL 13, 1
 	done
 
 connect-contract: ## Compare Connect's REST API with that of Kafka's worker; RECORD=true records its responses; needs a JDK
-	test/kafka/kafka.sh install
-	CGO_ENABLED=0 $(GO_TEST) -count=1 ./test/connect/contract -kafka "$(CURDIR)/test/kafka/kafka.sh" -rewrite=$(or $(RECORD),false)
+	test/harness/kafka/kafka.sh install
+	CGO_ENABLED=0 $(GO_TEST) -count=1 ./test/connect/contract -kafka "$(CURDIR)/test/harness/kafka/kafka.sh" -rewrite=$(or $(RECORD),false)
 
 connectors-search: ## Test the search sink against OpenSearch, with workers killed; needs a JDK and Maven
 	test/connect/search/run.sh
@@ -151,38 +151,38 @@ streams-examples: ## Follow the README of each Streams example, on Moldau and on
 	test/streams/examples.sh
 
 behaviour: ## Run the same client scenarios against Apache Kafka and Moldau
-	test/behaviour/run.sh
+	test/compat/behaviour/run.sh
 
 conformance: ## Run third-party clients; RECORDS=1000 shortens it, CLIENTS="kcat java-4.4.0" selects clients, ONLY=transactions that step
-	test/conformance/run.sh $(CLIENTS)
+	test/compat/conformance/run.sh $(CLIENTS)
 
 conformance-cluster: ## Run those clients against three nodes, killing one every 20 s
-	NODES=3 KILL_EVERY=$${KILL_EVERY-20} test/conformance/run.sh $(CLIENTS)
+	NODES=3 KILL_EVERY=$${KILL_EVERY-20} test/compat/conformance/run.sh $(CLIENTS)
 
 frameworks: ## Run Spark, Flink, Spring, Kafka Streams, Connect, MirrorMaker and the transaction and job queue examples; FRAMEWORKS="spark" selects some
-	test/frameworks/run.sh $(FRAMEWORKS)
+	test/compat/frameworks/run.sh $(FRAMEWORKS)
 
 queues-java: ## Check share groups with Java's KafkaShareConsumer and Apache Kafka's tools; needs a JDK
-	test/queues/java/run.sh
+	test/e2e/queues/java/run.sh
 
 suites: ## Run the test suites of client libraries; SUITES="kgo" selects some
-	test/suites/run.sh $(SUITES)
+	test/compat/suites/run.sh $(SUITES)
 
 suites-cluster: ## Run franz-go's tests against three nodes; KILL_EVERY=20 kills one every 20 s
-	NODES=3 test/suites/run.sh kgo
+	NODES=3 test/compat/suites/run.sh kgo
 
 files: ## Check that Apache Kafka's tools read Moldau's files, and that Moldau reads Kafka's
-	test/files/run.sh
+	test/compat/files/run.sh
 
 compaction: ## Compare the result of compaction with Apache Kafka's; RECORDS=50000 shortens it
-	test/compaction/run.sh
+	test/compat/compaction/run.sh
 
 cli-kafka: ## Run the command line's protocol-only scripts against Apache Kafka, and compare lag with its tool; SCRIPTS=REGEX selects some
-	test/cli/kafka.sh
-	test/cli/lag.sh
+	test/compat/cli/kafka.sh
+	test/compat/cli/lag.sh
 
 cluster-tools: ## Run Apache Kafka's admin tools against three nodes, one of which is killed
-	test/cluster/tools.sh
+	test/e2e/cluster/tools.sh
 
 ##@ Connectors
 
@@ -221,10 +221,10 @@ connectors-sql: ## Test the SQL sink against PostgreSQL and MariaDB, which it in
 ##@ Schemas and the console
 
 console-test: ## Drive the console in Chromium, with and without security; SUITES="plain" selects some; needs Node.js
-	test/console/run.sh $(SUITES)
+	test/e2e/console/run.sh $(SUITES)
 
 console-kafka: ## Drive the console's topic, record and group screens against Apache Kafka; needs Node.js and a JDK
-	test/console/run.sh kafka
+	test/e2e/console/run.sh kafka
 
 schemas-pipeline: ## Run PostgreSQL capture, Streams and Parquet on Avro while columns are added; needs micromamba and Python
 	test/connect/objects/run.sh schemas
@@ -242,31 +242,31 @@ schemas-start: ## Measure the start and the memory of a registry with 10,000 sch
 	test/schemas/fire/run.sh -start
 
 api-kafka: ## Run the HTTP API's tests against Apache Kafka; needs a JDK
-	test/api/kafka.sh
+	test/e2e/api/kafka.sh
 
 api-fuzz: ## Check with schemathesis that the HTTP API never responds with 5xx, and as its OpenAPI document says; needs Python
-	test/api/fuzz.sh
+	test/e2e/api/fuzz.sh
 
 ##@ Failures
 
 security-clients: ## Log in with Java, librdkafka, franz-go, sarama and KafkaJS by TLS and each SASL mechanism, against an OIDC server too
-	test/security/clients/run.sh
+	test/compat/security/clients/run.sh
 
 badinput: ## Check that each kind of bad input gets one clear error message
-	test/badinput/run.sh
+	test/e2e/badinput/run.sh
 
 pki: ## Serve TLS from stores made by keytool and openssl, to Java and librdkafka; needs a JDK, openssl and kcat
-	test/pki/run.sh
+	test/compat/pki/run.sh
 
 crash: ## Kill a broker with SIGKILL under load, and simulate power loss
-	test/crash/run.sh
-	test/crash/powerloss.sh
+	test/fault/crash/run.sh
+	test/fault/crash/powerloss.sh
 
 cluster: ## Run three node processes through startup, failures, recovery and misconfiguration
-	test/cluster/run.sh
+	test/e2e/cluster/run.sh
 
 monitoring: ## Check the metrics, alerts and dashboard with a real Prometheus in a scripted incident
-	test/monitoring/run.sh
+	test/e2e/monitoring/run.sh
 
 fault: ## Inject process, network and disk faults into three nodes under load; SEED=7 SECONDS=600 vary it
 	test/fault/run.sh
@@ -300,7 +300,7 @@ connect-fire: ## Check Connect's exactly-once sources and its sinks under kills 
 	test/connect/fire/run.sh
 
 queues-fire: ## Check share groups with 20 workers on three brokers under kills for DURATION=10m
-	test/queues/fire/run.sh
+	test/e2e/queues/fire/run.sh
 
 ##@ Benchmarks (see docs/performance.md)
 
@@ -347,13 +347,13 @@ bench-s3: ## Measure how fast the S3 sink catches up with one partition and with
 	test/connect/objects/run.sh bench
 
 quotas: ## Manage quotas with kafka-configs, and measure Java's clients and a neighbour under them
-	test/quotas/run.sh
+	test/compat/quotas/run.sh
 
 bench-metrics: ## Measure the CPU share of metrics, and scrapes of 10,000 partitions
-	test/monitoring/cost.sh
+	test/e2e/monitoring/cost.sh
 
 weight: ## Measure startup time and memory with many idle partitions and connections
 	test/bench/weight.sh
 
 groups: ## Measure large groups, many groups and many committed offsets
-	test/groups/run.sh
+	test/bench/groups/run.sh

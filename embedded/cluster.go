@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/internal/broker"
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/inproc"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/security/clientsec"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 type node = inproc.Node[*broker.Broker]

@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/custody"
-	"github.com/moldau/moldau/internal/log"
+	"github.com/moldau/moldau/internal/control/custody"
+	"github.com/moldau/moldau/internal/storage/log"
 )
 
 func must(t *testing.T, err error) {

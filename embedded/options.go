@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/inproc"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/inproc"
 )
 
 // An Option configures the cluster that [Start] or [New] starts. If options set the same thing, the

@@ -16,12 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/auth/jaas"
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/inproc"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/security/auth/jaas"
+	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // TLS encrypts the clients' connections, with a certificate from a new authority.

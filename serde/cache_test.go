@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 func TestCacheForgetsFailures(t *testing.T) {

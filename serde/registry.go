@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/moldau/moldau/internal/budget"
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/internal/schema/formats"
 	"github.com/moldau/moldau/internal/schema/protoschema"

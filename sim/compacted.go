@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
 )
 
 // numberHeader is the name of the header that tells one record of a compacted topic from all others.

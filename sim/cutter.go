@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/storage/vfs"
 	"github.com/moldau/moldau/sim/machine"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // disk is an FS that calls after when something has become durable.

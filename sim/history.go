@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // instant counts the events of a history. What a client did lies between two instants.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/synctest"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // number is a setting from the environment.

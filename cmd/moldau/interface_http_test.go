@@ -42,7 +42,7 @@ type openAPISchema struct {
 
 // describeHTTPAPI adds the routes of the HTTP API, with their parameters and the fields of their bodies.
 func describeHTTPAPI(t *testing.T, f facts) {
-	text, err := os.ReadFile("../../internal/api/openapi.json")
+	text, err := os.ReadFile("../../internal/console/api/openapi.json")
 	if errors.Is(err, fs.ErrNotExist) { // a release from before the API
 		return
 	}

@@ -22,7 +22,7 @@ var (
 	catalogRow = regexp.MustCompile("(?m)^\\| `(moldau_\\w+)(.*?)` \\| (counter|gauge|histogram) \\|")
 )
 
-// describeNodeMetrics reads the tables that a test of internal/metrics keeps equal to its catalog.
+// describeNodeMetrics reads the tables that a test of internal/broker/metrics keeps equal to its catalog.
 // A scrape would lack the metrics of everything that has not happened yet.
 func describeNodeMetrics(t *testing.T, f facts) {
 	page, err := os.ReadFile("../../docs/metrics.md")

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
 )
 
 // brokerConfig loads a single node's configuration with the given NAME=VALUE settings on top.

@@ -12,8 +12,8 @@ import (
 )
 
 // The files interface*_test.go are copied into the source of a release to record it (see
-// test/upgrade), so they may use only what every release has, unless its row there leaves them
-// out. The Go API is compared in test/upgrade, because that needs the source of the release.
+// test/e2e/upgrade), so they may use only what every release has, unless its row there leaves them
+// out. The Go API is compared in test/e2e/upgrade, because that needs the source of the release.
 
 var recordInterface = flag.String("record-interface", "", "write the interface of this source tree to the given file")
 

@@ -10,10 +10,10 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/moldau/moldau/internal/broker"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/cli"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/server"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 func deps(logger *slog.Logger) broker.Deps {

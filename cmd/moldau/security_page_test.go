@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 // hardened is the cluster of docs/security.md, moved to loopback and a temporary directory.

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // TestRelaxTimers asks every thread, Go's monitor among them, which is why it is there: AllThreadsSyscall panics where they do not agree.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/plugins"
-	"github.com/moldau/moldau/internal/worker/store"
+	"github.com/moldau/moldau/internal/connect/plugins"
+	"github.com/moldau/moldau/internal/connect/store"
 )
 
 // A batch is one that Poll has returned, with what a worker takes from it at once.

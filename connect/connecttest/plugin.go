@@ -6,7 +6,7 @@ import (
 	"regexp"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/internal/connect/plugins"
 )
 
 var secretName = regexp.MustCompile(`(?i)(password|passphrase|secret|secret\.access\.key|secret\.key)$`)

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/internal/connect/plugins"
 )
 
 // A SinkSystem is what a sink writes to in one subtest.

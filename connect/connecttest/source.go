@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/internal/connect/plugins"
 )
 
 // A SourceSystem is what a source reads in one subtest. Write and Outage are called from a goroutine

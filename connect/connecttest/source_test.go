@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/synctest"
-	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/connect/plugins"
 )
 
 // checkVerdict runs each scenario with several seeds, in virtual time. With every seed, one must

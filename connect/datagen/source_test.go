@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 func open(t *testing.T, id, count int, offsets []connect.SourceOffset, settings ...string) (connect.Source, error) {

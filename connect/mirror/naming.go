@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/clients"
+	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 // naming decides which topics are mirrored, and under which names.

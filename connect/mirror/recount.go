@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kclient"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // recountMax is the most records that a recount reads from each cluster.

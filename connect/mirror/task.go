@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/kclient"
-	"github.com/moldau/moldau/internal/worker/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
+	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/worker/clients"
+	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const validateTimeout = 10 * time.Second

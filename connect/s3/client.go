@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/filesink"
 	"github.com/moldau/moldau/connect/internal/httpsink"
-	"github.com/moldau/moldau/internal/s3client"
+	"github.com/moldau/moldau/internal/base/s3client"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/httpsink"
-	"github.com/moldau/moldau/internal/s3client"
-	"github.com/moldau/moldau/internal/worker/clients"
+	"github.com/moldau/moldau/internal/base/s3client"
+	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 // awsHost matches the hosts of S3 itself. Other names below amazonaws.com, such as those of load

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/clients"
+	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 // giveWorkerKeys gives the worker static keys, and points every later source of credentials at mock.

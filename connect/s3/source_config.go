@@ -9,9 +9,9 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/filesink"
-	"github.com/moldau/moldau/connect/internal/filesink/format"
 	"github.com/moldau/moldau/connect/internal/filesink/layout"
 	"github.com/moldau/moldau/connect/internal/httpsink"
+	"github.com/moldau/moldau/internal/connect/format"
 )
 
 // Source reads files in a bucket into topics.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/filesink"
-	"github.com/moldau/moldau/connect/internal/filesink/format"
+	"github.com/moldau/moldau/internal/connect/format"
 )
 
 // A fileReader reads the records of a file from local copies of its objects, so that a failing

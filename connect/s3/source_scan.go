@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/connect/internal/filesink/format"
 	"github.com/moldau/moldau/connect/internal/filesink/layout"
+	"github.com/moldau/moldau/internal/connect/format"
 )
 
 // A series is a source partition: a sink's files of one partition, in the order of their first

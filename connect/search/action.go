@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/converters"
-	"github.com/moldau/moldau/internal/worker/values"
+	"github.com/moldau/moldau/internal/connect/converters"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // idBytesMax is the servers' limit. One longer ID would fail its whole bulk request.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/unchanged"
-	"github.com/moldau/moldau/internal/worker/converters"
+	"github.com/moldau/moldau/internal/connect/converters"
 )
 
 // placeholders are the forms, in a document's JSON, of the value that change capture puts in the place

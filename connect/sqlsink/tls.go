@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/certs"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 type security int

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/verify"
+	"github.com/moldau/moldau/internal/connect/verify"
 )
 
 // copies reads the sink's tables for a comparison with their sources. It changes nothing.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/httpsink"
-	"github.com/moldau/moldau/internal/worker/clients"
+	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 // An outcome is the prefix of the settings of one of the two topics that responses are written to.

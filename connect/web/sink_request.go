@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/httpsink"
-	"github.com/moldau/moldau/internal/worker/converters"
+	"github.com/moldau/moldau/internal/connect/converters"
 )
 
 const (

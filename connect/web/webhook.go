@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
 // pollWait is how long Poll waits for a first request.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/httpsink"
-	"github.com/moldau/moldau/internal/httpserver"
-	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/internal/client/httpserver"
+	"github.com/moldau/moldau/internal/connect/plugins"
 )
 
 // Webhook listens for HTTP requests and writes each as a record. It responds with success only once

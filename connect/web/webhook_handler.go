@@ -16,8 +16,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/httpserver"
-	"github.com/moldau/moldau/internal/worker/converters"
+	"github.com/moldau/moldau/internal/client/httpserver"
+	"github.com/moldau/moldau/internal/connect/converters"
 )
 
 // A refusal is a response other than success. It tells a sender nothing about the brokers.

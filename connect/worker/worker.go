@@ -21,8 +21,8 @@ import (
 	"syscall"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker"
-	"github.com/moldau/moldau/internal/worker/service"
+	"github.com/moldau/moldau/internal/connect/service"
+	"github.com/moldau/moldau/internal/connect/worker"
 )
 
 // Config is what a worker runs with.

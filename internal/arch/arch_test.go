@@ -77,8 +77,8 @@ func nestedModule(dir string) bool {
 func TestBubblesAreOurs(t *testing.T) {
 	for _, s := range sources(t) {
 		for _, im := range s.file.Imports {
-			if im.Path.Value == `"testing/synctest"` && s.dir != "internal/synctest" {
-				t.Errorf("%s imports testing/synctest, which can kill the race detector: use internal/synctest", s.path)
+			if im.Path.Value == `"testing/synctest"` && s.dir != "internal/base/synctest" {
+				t.Errorf("%s imports testing/synctest, which can kill the race detector: use internal/base/synctest", s.path)
 			}
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/quorum"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // bootstrapIDs is where the ids of controllers begin, downwards, that are known by address only.

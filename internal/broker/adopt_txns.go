@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/coordinator/txn"
-	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/coordinator/txn"
+	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/log"
 )
 
 // inquiryReadBytes is how much of __transaction_state is read at a time.

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/internal/audit"
-	"github.com/moldau/moldau/internal/handler"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/broker/audit"
+	"github.com/moldau/moldau/internal/broker/handler"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // auditFlushTimeout is how long a node that stops waits for the audit topic.

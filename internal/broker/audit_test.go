@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/audit"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/broker/audit"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/control/peer"
 )
 
 // readAudit reads the topic __audit until there is an event with each of the wanted texts.

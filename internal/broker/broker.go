@@ -11,14 +11,14 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/controller"
-	"github.com/moldau/moldau/internal/custody"
-	"github.com/moldau/moldau/internal/handler"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/handler"
+	"github.com/moldau/moldau/internal/control/controller"
+	"github.com/moldau/moldau/internal/control/custody"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // Deps is the world that a broker lives in.

@@ -8,16 +8,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/moldau/moldau/internal/auth"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/custody"
-	"github.com/moldau/moldau/internal/handler"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/partition"
-	"github.com/moldau/moldau/internal/replica"
-	"github.com/moldau/moldau/internal/server"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/handler"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/broker/replica"
+	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/control/custody"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/security/auth"
+	"github.com/moldau/moldau/internal/storage/log"
 )
 
 // brokerRole is the part of a node that holds partitions and serves clients (Java: BrokerServer).

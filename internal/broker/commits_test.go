@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // commits is what a group has committed for a partition: the last offset that was acknowledged, and the last one

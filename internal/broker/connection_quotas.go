@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/quota"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/control/quota"
 )
 
 // connectionQuotas is the broker's server.ConnectionQuotas.

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/server"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/server"
 )
 
 // connectionsMax says how many connections clients may have now: all of them, and those of one address.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // Limits of connections hold as they are altered, and those of single hosts go before that of all.

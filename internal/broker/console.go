@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/moldau/moldau/internal/auth"
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/console"
-	"github.com/moldau/moldau/internal/metadata"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/security/auth"
 )
 
 // consoleSeedsMax bounds the bootstrap addresses of the console's clients.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/inproc"
+	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 var withConsole = []string{"http.listener", "127.0.0.1:0", "console.enable", "true"}

@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"github.com/moldau/moldau/internal/contract"
+	"github.com/moldau/moldau/internal/broker/contract"
 )
 
 // startContracts prepares the checks of topics that have a schema contract.

@@ -4,15 +4,15 @@ import (
 	"context"
 	"time"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/coordinator/group"
-	"github.com/moldau/moldau/internal/coordinator/markers"
-	"github.com/moldau/moldau/internal/coordinator/runtime"
-	"github.com/moldau/moldau/internal/coordinator/share"
-	"github.com/moldau/moldau/internal/coordinator/txn"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/queue"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/coordinator/group"
+	"github.com/moldau/moldau/internal/broker/coordinator/markers"
+	"github.com/moldau/moldau/internal/broker/coordinator/runtime"
+	"github.com/moldau/moldau/internal/broker/coordinator/share"
+	"github.com/moldau/moldau/internal/broker/coordinator/txn"
+	"github.com/moldau/moldau/internal/broker/queue"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // txnCommitTimeout is how long the transaction coordinator waits for the in-sync replicas before it

@@ -3,9 +3,9 @@ package broker
 import (
 	"slices"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/wire"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
 // diskReport says whether this broker waits for a rollback to be confirmed, and which offline

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // seeds knows all nodes.

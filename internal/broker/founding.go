@@ -6,8 +6,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/internal/quorum"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/control/quorum"
 )
 
 // foundingWait is how long an empty sole voter with an open controller listener listens for nodes of an existing

@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/inproc"
-	"github.com/moldau/moldau/internal/quorum"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 func refusesSecondCluster(t *testing.T, err error) {

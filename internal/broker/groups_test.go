@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // reads are the records that the members of a group have seen, with how often.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // names is a resolver: the addresses of names, and the names of addresses.

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/console"
-	"github.com/moldau/moldau/internal/httpserver"
 )
 
 // HTTPURL returns where the node serves metrics and health checks, or "" if it does not.

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/inproc"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // anyHTTPPort is the setting for a node whose URL is known once it has started.

@@ -1,9 +1,9 @@
 package broker
 
 import (
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/inproc"
-	"github.com/moldau/moldau/internal/server"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/broker/server"
 )
 
 // NewInProcess is New for a node of an inproc.Cluster.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/moldau/moldau/internal/custody"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/metadata"
+	"github.com/moldau/moldau/internal/control/custody"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/log"
 )
 
 // ledgerPause is the least time between two writes of the ledger.

@@ -3,8 +3,8 @@ package broker
 import (
 	"maps"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/log"
 )
 
 // A directory's stamp rises while its logs take records. Heartbeats report it only once it is durable in

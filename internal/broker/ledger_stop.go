@@ -3,7 +3,7 @@ package broker
 import (
 	"errors"
 
-	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // announceStop makes durable that this process is about to ask for a controlled shutdown. If the

@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/controller"
-	"github.com/moldau/moldau/internal/custody"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/wire"
+	"github.com/moldau/moldau/internal/control/controller"
+	"github.com/moldau/moldau/internal/control/custody"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
 // lifecycle makes this node a broker and keeps it one: it registers, waits until it is

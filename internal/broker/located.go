@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/partition"
-	"github.com/moldau/moldau/internal/replica"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/broker/replica"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // located is the table for requests: of what is not in it, it knows whether another broker has it (error 6).

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/partition"
-	"github.com/moldau/moldau/internal/quorum"
-	"github.com/moldau/moldau/internal/replica"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/broker/replica"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // shown is everybody who follows the metadata, and calls look when partitions are shown something.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/metrics"
+	"github.com/moldau/moldau/internal/broker/metrics"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/log"
 )
 
 // monitor is what a node keeps for its HTTP listener.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/partition"
-	"github.com/moldau/moldau/internal/wire"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
 // Each node leads one partition, so the coordinator has to learn of rejected fetches from the others.

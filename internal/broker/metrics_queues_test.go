@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // startStuckQueue returns a node whose queue q has accepted one record, and has rejected one for a

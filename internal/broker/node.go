@@ -11,16 +11,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/moldau/moldau/internal/audit"
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/contract"
-	"github.com/moldau/moldau/internal/handler"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/quota"
-	"github.com/moldau/moldau/internal/server"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/broker/audit"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/contract"
+	"github.com/moldau/moldau/internal/broker/handler"
+	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/control/quota"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // node is what every node has, whatever its roles. It knows nothing of them. The steps of Start

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/internal/quorum"
-	"github.com/moldau/moldau/internal/server"
+	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/metadata"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 func TestControllerWithTLSAvoidsUnencryptedListeners(t *testing.T) {

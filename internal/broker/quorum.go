@@ -10,10 +10,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/internal/quorum"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // following is how a node gets the committed metadata: as a controller, which stores the log, or as

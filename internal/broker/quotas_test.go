@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/controller"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/quota"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/control/controller"
+	"github.com/moldau/moldau/internal/control/quota"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 func setQuota(t *testing.T, cl *kgo.Client, entityType, name string, kind quota.Kind, value float64) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/inproc"
+	"github.com/moldau/moldau/internal/broker/inproc"
 )
 
 // lastSource records which broker a client last read a batch from.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // phase is how far a node is between Start and Stop.

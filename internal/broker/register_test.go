@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/metadata"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/control/metadata"
 )
 
 func TestAdvertisedPortZeroIsThePortOfTheSameListener(t *testing.T) {

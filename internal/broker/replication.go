@@ -6,11 +6,11 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/partition"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/internal/replica"
-	"github.com/moldau/moldau/internal/throttle"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/broker/replica"
+	"github.com/moldau/moldau/internal/broker/throttle"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // replication has this broker follow the leaders of partitions, and tell the controller who follows it.

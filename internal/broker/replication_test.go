@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // inSync waits until every partition of a topic has that many replicas in sync, as node i sees it.

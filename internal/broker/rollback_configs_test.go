@@ -14,13 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/internal/vfs"
-	"github.com/moldau/moldau/internal/wire"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/wire"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // awaitProblem waits until health reports a problem with a text, or until it does not.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/moldau/moldau/internal/audit"
-	"github.com/moldau/moldau/internal/auth"
-	"github.com/moldau/moldau/internal/auth/scram"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/server"
+	"github.com/moldau/moldau/internal/broker/audit"
+	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/security/auth"
+	"github.com/moldau/moldau/internal/security/auth/scram"
 )
 
 // prepareSASL loads what the SASL listeners need, before the data is touched.

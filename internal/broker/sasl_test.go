@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/moldau/moldau/internal/inproc"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/control/peer"
 )
 
 // saslSettings turn the harness's listener into one with SASL, on which admin has the password "first".

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/moldau/moldau/internal/coordinator/group"
-	"github.com/moldau/moldau/internal/coordinator/runtime"
-	"github.com/moldau/moldau/internal/coordinator/share"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/queue"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/broker/coordinator/group"
+	"github.com/moldau/moldau/internal/broker/coordinator/runtime"
+	"github.com/moldau/moldau/internal/broker/coordinator/share"
+	"github.com/moldau/moldau/internal/broker/queue"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
 )
 
 const (

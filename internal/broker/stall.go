@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/server"
+	"github.com/moldau/moldau/internal/broker/server"
 )
 
 // A disk that hangs reports no error, and holds whoever has called it, with his locks: first appends, then fetches and the metadata of this

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/custody"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
+	"github.com/moldau/moldau/internal/control/custody"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/log"
 )
 
 // straysNamed is how many stray directories one line of the log names.

@@ -6,14 +6,14 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/partition"
-	"github.com/moldau/moldau/internal/record"
-	"github.com/moldau/moldau/internal/replica"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/broker/replica"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // silent has no leader answer.

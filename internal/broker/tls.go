@@ -14,11 +14,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/internal/server"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 // certificateCheckInterval is how often the stores are checked while no new connection causes that.

@@ -19,10 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/inproc"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 // stores is a directory with a key store and a trust store in PEM format.

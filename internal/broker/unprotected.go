@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
 )
 
 // aclCheckInterval is how often a node without an authorizer looks whether the cluster has ACLs.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/controller"
+	"github.com/moldau/moldau/internal/control/controller"
 )
 
 // usageReporter tells the balancer what is on this broker's disks, when the controller asks. It

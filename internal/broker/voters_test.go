@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/inproc"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/internal/quorum"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // growth is a cluster that node 1 founds alone. Node i is Nodes[i-1].

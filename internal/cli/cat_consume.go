@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/records"
-	"github.com/moldau/moldau/internal/budget"
-	"github.com/moldau/moldau/internal/kclient"
-	"github.com/moldau/moldau/internal/prose"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/records"
+	"github.com/moldau/moldau/internal/client/kclient"
+	"github.com/moldau/moldau/internal/kafka/record"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin/filter"
-	"github.com/moldau/moldau/internal/admin/records"
+	"github.com/moldau/moldau/internal/client/admin/filter"
+	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/serde"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kclient"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // A timestampFixer restores timestamps beyond the year 2262, such as those of a producer that counts

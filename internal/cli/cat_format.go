@@ -3,7 +3,7 @@ package cli
 import (
 	"errors"
 
-	"github.com/moldau/moldau/internal/admin/records"
+	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
 const formatNames = "auto, text, binary, or Java's int16, int32, int64, float32 or float64"

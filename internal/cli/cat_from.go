@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // places parses --from and --until.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin/records"
-	"github.com/moldau/moldau/internal/kclient"
+	"github.com/moldau/moldau/internal/client/admin/records"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // A transactionMarker finds the printed records that are not committed, which franz-go does not tell

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // The exit statuses.

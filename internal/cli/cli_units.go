@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/moldau/moldau/internal/units"
+	"github.com/moldau/moldau/internal/base/units"
 )
 
 // acceptUnits makes package units the parser of the flags of cmd and its subcommands that are

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // Secrets have no flags, because other users of a machine can read a command line.

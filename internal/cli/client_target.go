@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // connection returns the brokers and the security that the flags, the environment, a file or a

@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/prose"
-	"github.com/moldau/moldau/internal/wire"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/kafka/balance"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
 func (p *Program) clusterDrain() *cobra.Command {

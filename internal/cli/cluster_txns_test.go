@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 func TestHealthNamesStuckTransactions(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 var wholeUpgrade = []admin.FeatureUpgrade{{Name: "moldau.version", From: 3, To: 4}, {Name: "a.version", To: 2}}

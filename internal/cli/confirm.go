@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/base/prose"
 )
 
 var errDeclined = errors.New("not confirmed, so nothing was changed; answer y, or give --yes")

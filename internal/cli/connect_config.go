@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/worker/rest"
+	"github.com/moldau/moldau/internal/connect/rest"
 )
 
 func (p *Program) connectConfig() *cobra.Command {

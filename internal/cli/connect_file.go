@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/worker/rest"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/connect/rest"
 )
 
 // connectFileMax is the most that a worker accepts in a request.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/prose"
-	"github.com/moldau/moldau/internal/worker/rest"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/connect/rest"
 )
 
 const connectOffsetsHelp = `Show a connector's offsets. With --set, --file or --reset, change them first, for which the connector

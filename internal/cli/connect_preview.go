@@ -14,12 +14,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/admin/records"
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/prose"
-	"github.com/moldau/moldau/internal/worker"
-	"github.com/moldau/moldau/internal/worker/plugins"
-	"github.com/moldau/moldau/internal/worker/task"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/client/admin/records"
+	"github.com/moldau/moldau/internal/connect/plugins"
+	"github.com/moldau/moldau/internal/connect/task"
+	"github.com/moldau/moldau/internal/connect/worker"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const previewHelp = `Check a connector's config, and show what it would make of its first records. This runs in this process,

@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/prose"
-	"github.com/moldau/moldau/internal/worker"
-	"github.com/moldau/moldau/internal/worker/clients"
-	"github.com/moldau/moldau/internal/worker/plugins"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/connect/plugins"
+	"github.com/moldau/moldau/internal/connect/worker"
 )
 
 //go:generate go test -run TestConnectReference -rewrite

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/worker/rest"
-	"github.com/moldau/moldau/internal/worker/store"
+	"github.com/moldau/moldau/internal/connect/rest"
+	"github.com/moldau/moldau/internal/connect/store"
 )
 
 // snapshotPollInterval is how often --wait asks for progress.

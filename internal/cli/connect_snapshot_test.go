@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/moldau/moldau/internal/worker/store"
+	"github.com/moldau/moldau/internal/connect/store"
 )
 
 func TestSnapshotWaitsForItsTable(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/prose"
-	"github.com/moldau/moldau/internal/worker/rest"
-	"github.com/moldau/moldau/internal/worker/store"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/connect/rest"
+	"github.com/moldau/moldau/internal/connect/store"
 )
 
 // connectorStatus is rest.ConnectorStatus with what Kafka's worker does not report made optional.

@@ -20,10 +20,10 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/moldau/moldau/internal/worker"
-	"github.com/moldau/moldau/internal/worker/rest"
-	"github.com/moldau/moldau/internal/worker/service"
-	"github.com/moldau/moldau/internal/worker/store"
+	"github.com/moldau/moldau/internal/connect/rest"
+	"github.com/moldau/moldau/internal/connect/service"
+	"github.com/moldau/moldau/internal/connect/store"
+	"github.com/moldau/moldau/internal/connect/worker"
 )
 
 // startScriptWorker starts a worker like dev's on the script's cluster, and sets $MOLDAU_CONNECT_URL.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/prose"
-	"github.com/moldau/moldau/internal/worker/rest"
-	"github.com/moldau/moldau/internal/worker/verify"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/connect/rest"
+	"github.com/moldau/moldau/internal/connect/verify"
 )
 
 const connectVerifyHelp = `Compare the tables that a PostgreSQL source captures with the copies that a SQL sink keeps, while both

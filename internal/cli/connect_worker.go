@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/worker"
-	"github.com/moldau/moldau/internal/worker/service"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/connect/service"
+	"github.com/moldau/moldau/internal/connect/worker"
 )
 
 // workerFlags say where the settings of a Connect worker come from.

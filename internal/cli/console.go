@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/console"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const oidcSecretEnv = "MOLDAU_CONSOLE_OIDC_CLIENT_SECRET"

@@ -14,7 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/certs"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 // getText returns the status and the body of a response. login is USER:PASSWORD, or "".

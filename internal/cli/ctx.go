@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const contextEnv = "MOLDAU_CONTEXT"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const contextAddHelp = `Add a context. It keeps what the TLS and SASL flags, their variables and --command-config say.

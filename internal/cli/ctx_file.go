@@ -12,7 +12,7 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // contextsVersion is the format of the file of contexts. A reader rejects a later version and unknown

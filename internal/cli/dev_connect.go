@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/worker"
-	"github.com/moldau/moldau/internal/worker/converters"
-	"github.com/moldau/moldau/internal/worker/service"
+	"github.com/moldau/moldau/internal/connect/converters"
+	"github.com/moldau/moldau/internal/connect/service"
+	"github.com/moldau/moldau/internal/connect/worker"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"os"
 	"sync"
 
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/demo"
+	"github.com/moldau/moldau/internal/cli/demo"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // startDemo runs the shop until the services stop.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/registry"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // startRegistry serves a schema registry, which touches the brokers at its first request.

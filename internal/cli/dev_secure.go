@@ -14,11 +14,11 @@ import (
 	"text/template"
 	"unicode/utf16"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const (

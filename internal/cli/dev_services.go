@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
 // devServiceFlags place one of the services that dev runs beside the brokers.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 const doctorHelp = `Look for wrong advertised addresses, low file limits, clock skew, missing brokers and leaders, low disk space,

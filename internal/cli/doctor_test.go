@@ -12,14 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/storage/vfs"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/wire"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)

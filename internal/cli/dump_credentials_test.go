@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/record"
 )
 
 func TestDumpHidesCredentials(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/log"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/log"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
 )
 
 const stamp = 1700000000000 // 2023-11-14T22:13:20Z

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 const troubledConnectors = `{

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/broker"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/inproc"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/inproc"
 )
 
 // startRacks starts voters 1 to 3 in racks a, b and c, and the broker-only node 4 in rack a. Topic t

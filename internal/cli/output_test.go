@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 func TestSafeText(t *testing.T) {

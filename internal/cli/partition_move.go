@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // manualMove is one run of partition move.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/units"
+	"github.com/moldau/moldau/internal/base/units"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // Kafka's replication throttle (KIP-73) is a rate on each broker, and on each topic a list of the

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/aside"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/kafka/aside"
 )
 
 func TestUncleanElectionPreviewsAndElectsTheBestReplica(t *testing.T) {

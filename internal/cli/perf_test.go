@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 func TestHistogram(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin/records"
+	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
 const putHelp = `Write records to a topic: one for each line of standard input or --file, or one for each VALUE.

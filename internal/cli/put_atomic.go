@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/worker/clients"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 // markerPoll is how often put --atomic checks whether its markers are written.

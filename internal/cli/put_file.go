@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/base/prose"
 )
 
 // openInput returns the file that --file names, or standard input.

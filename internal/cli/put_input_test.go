@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/moldau/moldau/internal/admin/records"
+	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
 func TestPutInput(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin/records"
+	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
 // recordExample ends the errors about JSON that is well formed but not a record.

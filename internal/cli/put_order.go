@@ -3,8 +3,8 @@ package cli
 import (
 	"fmt"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/records"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
 // orderCheck warns once if the input has the records of a partition in another order than they had.

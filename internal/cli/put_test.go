@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/admin/records"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
 func TestCopyKeepsOldTimestamps(t *testing.T) {

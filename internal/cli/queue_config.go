@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 func (p *Program) queueConfig() *cobra.Command {

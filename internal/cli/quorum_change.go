@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 func (p *Program) quorumAdd() *cobra.Command {

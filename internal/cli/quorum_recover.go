@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // Survivor describes the metadata from which RecoverQuorum would rebuild the quorum.

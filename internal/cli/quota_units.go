@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/units"
+	"github.com/moldau/moldau/internal/base/units"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // quotaKind is one thing that can be limited.

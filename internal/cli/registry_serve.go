@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/registry"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // registryGCPercent keeps the heap near the size of the schemas. Those are mostly text, which costs a

@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // resolve finds the server's URL and the settings for it, once. A context that no flag names gives its

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/serde"
 )

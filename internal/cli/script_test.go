@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // fakeBroker stands for a broker in scripts. It writes to the file FAKE_LOG what is asked of it.
@@ -130,7 +130,7 @@ func TestMain(m *testing.M) {
 }
 
 // kafkaEnv names the brokers of an Apache Kafka for TestKafkaScripts, which deletes all of their
-// topics and groups. test/cli/kafka.sh sets it.
+// topics and groups. test/compat/cli/kafka.sh sets it.
 const kafkaEnv = "SCRATCH_KAFKA_BROKERS"
 
 // TestScripts runs testdata/script: usage, errors, and what only Moldau can do. A script has no

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/control/peer"
 )
 
 func (p *Program) secret() *cobra.Command {

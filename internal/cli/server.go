@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
 )
 
 // stopTimeout bounds how long a stop waits for clients and other nodes. For its disks it waits as long as they answer.

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/term"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // topIntervalMin keeps top from loading the cluster that it watches.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 func (p *Program) topic() *cobra.Command {

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/prose"
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 func (p *Program) txn() *cobra.Command {

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
 )
 
 // unverified lets a producer write in a transaction that no coordinator knows.

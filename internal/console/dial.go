@@ -8,7 +8,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/moldau/moldau/internal/clientsec"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // A TLSFunc returns the configuration for a connection to host. As with package certs, its

@@ -7,7 +7,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/moldau/moldau/internal/api"
+	"github.com/moldau/moldau/internal/console/api"
 )
 
 // What the tests with brokers need. They are in package console_test, because brokers import this one.

@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
 const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; font-src 'self'; " +

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/budget"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
 func TestUsersCannotKeepAnAdministratorOut(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/client/httpserver"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 
-	"github.com/moldau/moldau/internal/auth/jwks"
+	"github.com/moldau/moldau/internal/security/auth/jwks"
 )
 
 // verifyIDToken checks an ID token against the provider's current keys, which it reads as the brokers

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/test/idp"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/test/harness/idp"
 )
 
 func startOIDCSite(t *testing.T) (*site, *idp.Provider) {

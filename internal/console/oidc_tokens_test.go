@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 // handlerTransport serves requests without a network, so that they work in a synctest bubble.

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/internal/api"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/client/httpserver"
+	"github.com/moldau/moldau/internal/console/api"
 )
 
 // bundle has dist/index.html, and the files of dist/assets in gzip only. Their names include a hash

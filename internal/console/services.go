@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // services is the way to the schema registry and to Connect, and to nothing else.

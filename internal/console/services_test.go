@@ -15,9 +15,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/config"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // echoLogin responds with who a request is from. Only /open needs no login.

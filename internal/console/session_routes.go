@@ -8,8 +8,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/moldau/moldau/internal/api"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/client/httpserver"
+	"github.com/moldau/moldau/internal/console/api"
 )
 
 const sessionPath = api.Prefix + "/session"

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/budget"
+	"github.com/moldau/moldau/internal/base/budget"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/budget"
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 func startFor(t *testing.T, s *sessions, user string) (string, *visitor) {

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/budget"
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/httpserver"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // recheckWait is how long requests wait for a check of their credentials. They then go on, so that

@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/clientsec"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/registry"
+	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // securedFollower starts two instances with HTTPS and a login, whose own user has only the documented

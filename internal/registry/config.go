@@ -18,9 +18,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/certs"
-	"github.com/moldau/moldau/internal/httpserver"
-	"github.com/moldau/moldau/internal/worker/clients"
+	"github.com/moldau/moldau/internal/client/httpserver"
+	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 // The defaults of Config. The names are Confluent's.

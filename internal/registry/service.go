@@ -12,12 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/client/httpserver"
+	"github.com/moldau/moldau/internal/client/topiclog"
 	"github.com/moldau/moldau/internal/registry/election"
 	"github.com/moldau/moldau/internal/registry/rest"
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/registry/store"
-	"github.com/moldau/moldau/internal/topiclog"
 )
 
 // A Service is one instance of the registry.

@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"syscall"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/quorum"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 const (

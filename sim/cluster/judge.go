@@ -6,8 +6,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/quorum"
+	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // judge remembers what members have shown, and finds what cannot be.

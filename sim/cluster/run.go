@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // Outcome is what one seed has come to.

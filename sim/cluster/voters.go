@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/quorum"
+	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // mover is the one node whose address changes. If all did, nobody could find anybody.

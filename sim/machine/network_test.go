@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 // pair is two processes, and a connection that the first has opened.

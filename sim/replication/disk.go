@@ -4,9 +4,9 @@ import (
 	"math/rand/v2"
 	"sort"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/partition"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
 )
 
 // disk is the log of one replica: a model of log.Log, with whole batches and leader epochs.

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/partition"
-	"github.com/moldau/moldau/internal/replica"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/broker/replica"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // fetching is the follower's side of one leader.

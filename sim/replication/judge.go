@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/partition"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // judge remembers what replicas have shown, and finds what cannot be.

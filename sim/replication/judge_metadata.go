@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/metadata"
-	"github.com/moldau/moldau/internal/partition"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // heartbeat looks at what a heartbeat is granted. Epochs count as committed: of what is in flight they are not known.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/moldau/moldau/internal/ids"
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/sim/schedule"
 )
 

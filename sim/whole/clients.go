@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/sim/machine"
-	"github.com/moldau/moldau/test/history"
+	"github.com/moldau/moldau/test/harness/history"
 )
 
 const (

@@ -5,12 +5,12 @@
 // faults processes are killed, machines lose their power one at a time (at will where every replica syncs), links are cut in one direction or both,
 // disks run full and fail; in a world of power all machines lose their power at the same moment, again and again, some of them in the middle of
 // a write or a sync. Between faults everything heals: then each partition has to be written to and read from again within recoveryMax. In the
-// end the judge of test/history compares what is there with what was acknowledged, and all replicas have to be the same to the byte. What
+// end the judge of test/harness/history compares what is there with what was acknowledged, and all replicas have to be the same to the byte. What
 // topics of ack.durability=auto and os lose with the power of all machines is counted; it must be the end of a log, and nothing acknowledged since.
 //
-// The read-process-write workload of test/pipeline runs beside these clients, on its own topics, and has its own history.
+// The read-process-write workload of test/harness/pipeline runs beside these clients, on its own topics, and has its own history.
 //
-// RunSlips is another kind of world: it lends the same machines to the operator of test/slips, who has a workload and a checker of their own.
+// RunSlips is another kind of world: it lends the same machines to the operator of test/harness/slips, who has a workload and a checker of their own.
 //
 // The seed decides what happens when, but goroutines run as they like: a seed that failed may have to be run some times before it fails again. It
 // prints its last events.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/synctest"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // trap is sprung by a disk: in the middle of a write, a rename or a sync.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/vfs"
-	"github.com/moldau/moldau/test/history"
+	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/history"
 )
 
 // verdict judges the history. What the power of all machines may have taken is counted first, and not judged as acknowledged then.

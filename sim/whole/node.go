@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/broker"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/storage/vfs"
 	"github.com/moldau/moldau/sim/machine"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/test/history"
+	"github.com/moldau/moldau/test/harness/history"
 )
 
 // records is what clients did and were told, of all partitions under one numbering.

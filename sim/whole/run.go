@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/test/history"
+	"github.com/moldau/moldau/test/harness/history"
 )
 
 // Outcome is what one seed has come to.

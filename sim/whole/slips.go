@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/broker"
-	"github.com/moldau/moldau/internal/config"
-	"github.com/moldau/moldau/internal/vfs"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/storage/vfs"
 	"github.com/moldau/moldau/sim/machine"
-	"github.com/moldau/moldau/test/slips"
+	"github.com/moldau/moldau/test/harness/slips"
 )
 
 // RunSlips plays the operator's slips of a seed, in a bubble. It returns the last events too.

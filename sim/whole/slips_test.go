@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 // TestSlips plays the operator's slips of the seeds from FIRST=1 on. SEEDS says how many, and

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/vfs"
-	"github.com/moldau/moldau/test/history"
-	"github.com/moldau/moldau/test/pipeline"
+	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/history"
+	"github.com/moldau/moldau/test/harness/pipeline"
 )
 
 const (

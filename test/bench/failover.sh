@@ -4,7 +4,7 @@
 # KILLS: 50. CONTROLLER_KILLS: 20. STOPS: 10. KAFKA_KILLS: 6, of each kind; 0 leaves Apache Kafka out. PORT: 19292 and up.
 # BROKER_BIN measures that binary. With KEEP=1 data and logs stay, and their place is printed.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19292} kafka_kills=${KAFKA_KILLS:-6} out=$root/test/bench/results
 mkdir -p "$out" && rm -f "$out"/failover*
 build_moldau

@@ -9,7 +9,7 @@
 #   BROKER_BIN=PATH    measure this binary instead of building one
 # Results go to test/bench/results/move.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19292} mb=${MB:-2000} rounds=${ROUNDS:-3} throttle=${THROTTLE:-52428800}
 out=$root/test/bench/results/move bench=$root/bin/bench
 need_room $((10 + mb / 250)) MB "$mb"

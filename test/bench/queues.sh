@@ -8,7 +8,7 @@
 #   BROKER_BIN=PATH   measure this binary instead of building one
 # Results go to test/bench/results/queues.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19292} sizes=${SIZES:-100} mb=${MB:-200} rounds=${ROUNDS:-3}
 out=$root/test/bench/results/queues bench=$root/bin/bench
 need_room $((5 + mb / 200)) MB "$mb"

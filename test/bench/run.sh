@@ -17,7 +17,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 if [ -z "${BENCH_ISOLATED:-}" ]; then
   [ -n "${BROKER_BIN:-}" ] || make -s -C "$here/../.." build
   (cd "$here" && CGO_ENABLED=0 go build -trimpath -o ../../bin/bench .)
-  "$here/../kafka/kafka.sh" install >/dev/null
+  "$here/../harness/kafka/kafka.sh" install >/dev/null
   export BROKER_BIN=${BROKER_BIN:-$here/../../bin/moldau} BENCH_ISOLATED=no
   isolate=(unshare --net)
   [ "$(id -u)" = 0 ] || isolate+=(--map-root-user)
@@ -26,7 +26,7 @@ if [ -z "${BENCH_ISOLATED:-}" ]; then
   fi
 fi
 
-source "$here/../lib.sh"
+source "$here/../harness/lib.sh"
 source "$here/loads.sh"
 build_moldau
 bench=$root/bin/bench port=${PORT:-19292} rounds=${ROUNDS:-3} warmup_limit=${WARMUP_LIMIT:-300}

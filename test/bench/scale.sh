@@ -6,7 +6,7 @@
 # Results: test/bench/results/. Exit status 1 where a bar is missed. TOPICS: 100. ROUNDS: 4, an even number. PORT: 19292 and up.
 # BROKER_BIN measures that binary. With KEEP=1 data and logs stay, and their place is printed.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19292} topics=${TOPICS:-100} rounds=${ROUNDS:-4} out=$root/test/bench/results
 most=$((topics * 100))
 need_room $((5 + rounds * topics / 10)) ROUNDS "$rounds" # all loads stay, three times on the disk; full it has brokers give up what they lead

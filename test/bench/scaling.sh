@@ -21,7 +21,7 @@ if [ -z "${BENCH_ISOLATED:-}" ]; then
   BROKER_BIN=${BROKER_BIN:-$here/../../bin/moldau} BENCH_ISOLATED=yes exec unshare --net --mount "$0"
 fi
 
-source "$here/../lib.sh"
+source "$here/../harness/lib.sh"
 build_moldau
 bench=$root/bin/bench out=$here/results/scaling mbit=${MBIT:-200} net=10.78.0
 records_per_broker=$((mbit * 125000 * ${SECONDS_PER_RUN:-8} / 1024))

@@ -2,7 +2,7 @@
 # weight.sh measures what a Moldau broker weighs and how fast it is up, against the project's bars. About 90 s.
 # Needs: nothing else writing to the disk. BROKER_BIN measures that binary. PORT: 19242. PARTITIONS: 10000.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19242} partitions=${PARTITIONS:-10000} missed=0
 build_moldau
 bench=$work/bench

@@ -2,7 +2,7 @@
 # zerocopy.sh shows that a fetch leaves the broker without a copy: it counts system calls under strace during raw fetches.
 # Needs strace (installed with apt where it is missing) and the right to trace. PORT: 19262.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19262}
 build_moldau
 (cd "$root/test/bench" && go build -o "$work/bench" .)

@@ -1,4 +1,4 @@
-# Starts Connect workers, Moldau's and Apache Kafka's, from the same properties. Source it after test/lib.sh.
+# Starts Connect workers, Moldau's and Apache Kafka's, from the same properties. Source it after test/harness/lib.sh.
 #   worker_properties FILE BROKER_PORT REST_PORT GROUP [LINE...]
 #   start_worker moldau|kafka FILE REST_PORT   returns when the worker is ready; sets worker_pid and rest
 #   create_connector NAME CLASS [SETTING=VALUE...]

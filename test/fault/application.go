@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/test/history"
+	"github.com/moldau/moldau/test/harness/history"
 )
 
 // transactionRecords is how many records a transactional application writes in one transaction.

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // scenario is one kind of fault.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/test/nodes"
-	"github.com/moldau/moldau/test/pipeline"
+	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/harness/pipeline"
 )
 
 const (

@@ -10,7 +10,7 @@
 # run with "unable to dial", mostly while the killed node has the coordinator's only replica.
 # After a failure the histories, the data and the logs are kept, and their directory is printed.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 source "$root/test/fault/rolling/clients.sh"
 port=${PORT:-19392}
 build_moldau

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // commandMax is how long a moldau command may take, with the moves that it waits for.

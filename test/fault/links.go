@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // links are the connections between the nodes' CONTROLLER listeners, each direction through a proxy of its own, so that a node can be cut off

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // clients is who the nodes' clients are where nodes are told by their ids.

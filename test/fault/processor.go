@@ -20,8 +20,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/test/history"
-	"github.com/moldau/moldau/test/pipeline"
+	"github.com/moldau/moldau/test/harness/history"
+	"github.com/moldau/moldau/test/harness/pipeline"
 )
 
 func transactionalID(processor int) string { return fmt.Sprint("processor-", processor) }

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/record"
-	"github.com/moldau/moldau/test/nodes"
-	"github.com/moldau/moldau/test/pipeline"
+	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/harness/pipeline"
 )
 
 var comparedTopics = []string{topic, pipeline.InputTopic, pipeline.OutputTopic, "__consumer_offsets", "__transaction_state"}

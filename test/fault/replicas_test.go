@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/ids"
-	"github.com/moldau/moldau/internal/record"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
 )
 
 // replicas writes what three nodes have of a partition, each a list of segments, and as much of the other partitions.

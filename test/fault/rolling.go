@@ -18,8 +18,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/moldau/moldau/test/history"
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/history"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 const (

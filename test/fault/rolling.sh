@@ -9,7 +9,7 @@
 #   CLIENTS="java librdkafka"   beside franz-go
 # PORT: 19392 and up. Where something fails the histories, the data and the logs stay, and their place is printed.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 source "$root/test/fault/rolling/clients.sh"
 port=${PORT:-19392}
 build_moldau

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/test/history"
+	"github.com/moldau/moldau/test/harness/history"
 )
 
 func TestWhatApplicationsMustNotBeTold(t *testing.T) {

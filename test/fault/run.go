@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/test/history"
-	"github.com/moldau/moldau/test/load"
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/history"
+	"github.com/moldau/moldau/test/harness/load"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 const (

@@ -13,12 +13,12 @@
 # The network is made of namespaces that end with the program, and the program with this script.
 seconds=$(printenv SECONDS || echo 300) # which bash would count up
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19392} results=${RESULTS:-$root/test/fault/results} schedules=${SCHEDULES:-0}
 limit=${LIMIT:-$([ "$schedules" = 0 ] && echo 30m || echo 5h)}
 build_moldau
-(cd "$root" && go test -tags fault ./internal/vfs >&2 && CGO_ENABLED=0 go build -tags fault -o "$work/faulty" ./cmd/moldau && go build -o "$work/run" ./test/fault)
-code=(cmd internal go.mod go.sum test/fault test/history test/load test/nodes test/pipeline)
+(cd "$root" && go test -tags fault ./internal/storage/vfs >&2 && CGO_ENABLED=0 go build -tags fault -o "$work/faulty" ./cmd/moldau && go build -o "$work/run" ./test/fault)
+code=(cmd internal go.mod go.sum test/fault test/harness/history test/harness/load test/harness/nodes test/harness/pipeline)
 commit=$(git -C "$root" log -1 --format=%h --abbrev=10 -- "${code[@]}")
 git -C "$root" diff --quiet HEAD -- "${code[@]}" || commit+="+$(git -C "$root" diff HEAD -- "${code[@]}" | sha256sum | cut -c1-7)"
 # A disk counts as hung after 3 s, so that the faults of a schedule last long enough for it.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 func TestSchedulesAreOfTheirSeed(t *testing.T) {

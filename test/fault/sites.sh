@@ -6,7 +6,7 @@
 #   PORT=19392                  the first port
 # After a failure the history, the data and the logs are kept, and their directory is printed.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19392}
 alone=(setpriv --pdeathsig KILL unshare --net --mount --pid --fork --kill-child --mount-proc)
 command -v nft >/dev/null || apt-get install -y -qq --no-install-recommends nftables >/dev/null 2>&1 || true

@@ -12,9 +12,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/moldau/moldau/internal/vfs"
-	"github.com/moldau/moldau/test/nodes"
-	"github.com/moldau/moldau/test/slips"
+	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/harness/slips"
 )
 
 // playSlips plays the slips of some seeds, each on a new cluster. The first that fails leaves its data.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // needed says what a need is of.

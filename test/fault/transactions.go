@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/test/nodes"
-	"github.com/moldau/moldau/test/pipeline"
+	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/harness/pipeline"
 )
 
 const (

@@ -7,7 +7,7 @@
 #   PORT=19392     the first port
 # After a failure the history, the data and the logs are kept, and their directory is printed.
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19392}
 build_moldau
 (cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault)

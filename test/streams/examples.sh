@@ -4,7 +4,7 @@
 #   BROKERS="moldau kafka"   the brokers to run on
 #   PORT=19892               and the ports above it
 set -euo pipefail
-source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../harness/lib.sh"
 examples=("$@"); [ $# -gt 0 ] || examples=(wordcount sessions inventory payments logalerts schemas)
 port=${PORT:-19892}
 registry_port=$((port + 8))

@@ -11,7 +11,7 @@ import (
 	"path"
 	"time"
 
-	"github.com/moldau/moldau/connect/internal/filesink/format"
+	"github.com/moldau/moldau/internal/connect/format"
 )
 
 // A batch is a range of offsets of one partition, whose files are committed together.

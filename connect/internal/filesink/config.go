@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/connect/internal/filesink/format"
 	"github.com/moldau/moldau/connect/internal/filesink/layout"
 	"github.com/moldau/moldau/connect/internal/httpsink"
+	"github.com/moldau/moldau/internal/connect/format"
 )
 
 // Settings are those that all file sinks have.

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/converters"
+	"github.com/moldau/moldau/internal/connect/converters"
 )
 
 // packHeaders returns an array of objects with "key", and "value" for text or "base64" for bytes.

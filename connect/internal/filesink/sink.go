@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/connect/internal/filesink/format"
 	"github.com/moldau/moldau/connect/internal/filesink/layout"
+	"github.com/moldau/moldau/internal/connect/format"
 )
 
 const (

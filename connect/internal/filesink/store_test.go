@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/connect/internal/filesink/format"
 	"github.com/moldau/moldau/connect/internal/filesink/layout"
+	"github.com/moldau/moldau/internal/connect/format"
 )
 
 // memory is the content of a store.

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/connect/internal/filesink/format"
 	"github.com/moldau/moldau/connect/internal/filesink/layout"
+	"github.com/moldau/moldau/internal/connect/format"
 )
 
 // The setting that says how Debezium's types are written, and its values.

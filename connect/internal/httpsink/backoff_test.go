@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/synctest"
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 func TestRetryAfter(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"crypto/x509"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/certs"
+	"github.com/moldau/moldau/internal/security/certs"
 )
 
 // Roots returns the authorities in content, which is that of the file that a setting names. It logs

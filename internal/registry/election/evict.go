@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/worker/clients"
+	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 const (

@@ -3,7 +3,7 @@ package rest
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/schema"
 )

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/budget"
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/registry/election"
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/registry/store"

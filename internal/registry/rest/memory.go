@@ -3,7 +3,7 @@ package rest
 import (
 	"context"
 
-	"github.com/moldau/moldau/internal/budget"
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/registry/state"
 )
 

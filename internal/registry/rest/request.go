@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/internal/httpserver"
+	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/schema"
 )

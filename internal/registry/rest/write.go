@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/registry/election"
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/registry/store"
-	"github.com/moldau/moldau/internal/worker/clients"
 )
 
 const (

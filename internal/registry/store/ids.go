@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/topiclog"
 	"github.com/moldau/moldau/internal/registry/state"
-	"github.com/moldau/moldau/internal/topiclog"
 )
 
 // idsTopic has a copy of the highest id of each context, which outlives the loss of the main topic.

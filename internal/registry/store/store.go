@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/topiclog"
+	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/registry/state"
-	"github.com/moldau/moldau/internal/topiclog"
-	"github.com/moldau/moldau/internal/worker/clients"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/registry/state"
-	"github.com/moldau/moldau/internal/worker/clients"
 )
 
 // watchInterval is how often an instance checks its topic.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/registry/state"
-	"github.com/moldau/moldau/internal/worker/clients"
 )
 
 // writeTimeout bounds a write, and how long the transaction of a dead writer stays open.

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/client/topiclog"
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/registry/store"
-	"github.com/moldau/moldau/internal/topiclog"
 )
 
 func newTopic(t *testing.T) topiclog.Topic {

@@ -5,7 +5,7 @@
 #   SIDES="moldau kafka"   the workers to measure
 #   PORT=25292             the first of the ports, of which it uses up to 100
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 source "$root/test/connect/workers.sh"
 port=${PORT:-25292} records=${RECORDS:-2000000}
 build_moldau

@@ -19,12 +19,12 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/cli"
-	"github.com/moldau/moldau/internal/worker"
-	"github.com/moldau/moldau/internal/worker/service"
+	"github.com/moldau/moldau/internal/connect/service"
+	"github.com/moldau/moldau/internal/connect/worker"
 )
 
 var (
-	kafkaScript = flag.String("kafka", "", "the path of test/kafka/kafka.sh, to run Apache Kafka's worker too")
+	kafkaScript = flag.String("kafka", "", "the path of test/harness/kafka/kafka.sh, to run Apache Kafka's worker too")
 	rewrite     = flag.Bool("rewrite", false, "with -kafka, record its responses in testdata")
 )
 

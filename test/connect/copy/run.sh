@@ -7,7 +7,7 @@
 #     JOBS=4              how many seeds run at once
 # PORT=21700 is the first of 30 ports. After a failure the logs and the broker's data are kept.
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 cd "$(dirname "$0")"
 port=${PORT:-21700} suite=${1:?name a suite}
 ../servers/install.sh postgres

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // A fault is injected by the call, and lasts until heal is called.

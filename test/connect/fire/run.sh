@@ -6,7 +6,7 @@
 #   EXACTLY_ONCE=false   runs the sources at least once, which must fail
 #   PORT=20392           the first port
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-20392}
 build_moldau
 (cd "$root" && CGO_ENABLED=0 go build -o "$work/fire" ./test/connect/fire)

@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // sessionTimeout is the shortest that brokers accept by default, so that a run has many faults.

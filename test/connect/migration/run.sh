@@ -3,7 +3,7 @@
 # exactly-once, and that it runs on Apache Kafka's broker. It needs a JDK and curl.
 #   PORT=25092   the first of the ports, of which it uses up to 100
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 source "$root/test/connect/workers.sh"
 port=${PORT:-25092} pause=0.2
 build_moldau

@@ -24,7 +24,7 @@ var (
 	linkedAddr = flag.String("linked", "", "the source's listener that advertises the link")
 	dir        = flag.String("dir", "", "the directory for the workers' files")
 	moldau     = flag.String("moldau", "", "the moldau binary")
-	kafka      = flag.String("kafka", "", "test/kafka/kafka.sh")
+	kafka      = flag.String("kafka", "", "test/harness/kafka/kafka.sh")
 	duration   = flag.Duration("duration", 0, "how long the load of migrate lasts")
 	records    = flag.Int64("records", 0, "how many records bench mirrors")
 	sides      = flag.String("sides", "", "what bench measures: go, java or both")

@@ -7,7 +7,7 @@
 #   SIDES=go           only one side of the benchmark: go or java
 #   PORT=20392         the first port; the others are up to 60 higher
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-20392}
 source_port=$port target_port=$((port + 1)) link_port=$((port + 2)) linked_port=$((port + 3)) rest_port=$((port + 4))
 build_moldau

@@ -2,7 +2,7 @@
 # run.sh s3|hdfs|pipeline|copy|schemas|memory|bench|upgrade [GO TEST FLAGS] installs and starts the servers of a suite on loopback, and runs it.
 # All need Python; hdfs needs a JDK and Maven, and the others micromamba. PORT=21100 is the first of ten ports.
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 here=$root/test/connect/objects cache=${XDG_CACHE_HOME:-$HOME/.cache} port=${PORT:-21100} suite=${1:?name a suite}
 # Only the static keys of this script are ever used.
 export AWS_EC2_METADATA_DISABLED=true AWS_ACCESS_KEY_ID=moldau AWS_SECRET_ACCESS_KEY=moldau-secret AWS_REGION=us-west-2
@@ -61,7 +61,7 @@ case $suite in
   pipeline) "$here/../servers/install.sh" postgres; start_s3; tests=^TestPipeline ;;
   copy) "$here/../servers/install.sh" postgres; start_s3; tests=^TestCopyADatabase ;;
   schemas) "$here/../servers/install.sh" postgres; start_s3; tests=. here=$root/test/schemas/pipeline ;;
-  upgrade) start_s3; "$root/test/upgrade/run.sh" "${@:2}" "${flags[@]}"; exit ;;
+  upgrade) start_s3; "$root/test/e2e/upgrade/run.sh" "${@:2}" "${flags[@]}"; exit ;;
   *) die "unknown suite $suite" ;;
 esac
 build_moldau

@@ -13,7 +13,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/values"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 const (

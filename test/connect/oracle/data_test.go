@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/values"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // A gen makes one case. Its fields steer it clear of the deliberate differences.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/values"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // Cases and results cross between Go and Java as JSON in which all scalars are strings, and which

@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/converters"
-	"github.com/moldau/moldau/internal/worker/transforms"
+	"github.com/moldau/moldau/internal/connect/converters"
+	"github.com/moldau/moldau/internal/connect/transforms"
 )
 
 var (

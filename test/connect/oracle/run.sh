@@ -3,7 +3,7 @@
 # cases. With "record" it also rewrites testdata. It needs a JDK and takes about a minute.
 # Environment: CASES (of each kind, 2500), SEED (a random one).
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 here=$root/test/connect/oracle
 case ${1:-} in
   "") rewrite=false ;;

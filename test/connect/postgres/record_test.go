@@ -159,7 +159,7 @@ func startDebezium(t *testing.T, broker *embedded.Cluster, configs map[string]ma
 	for name, cfg := range configs {
 		write(name, cfg)
 	}
-	cmd := exec.Command("../../kafka/kafka.sh", args...)
+	cmd := exec.Command("../../harness/kafka/kafka.sh", args...)
 	cmd.Env, cmd.Stderr = append(os.Environ(), "KAFKA_HEAP=768M", "TZ=UTC"), os.Stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

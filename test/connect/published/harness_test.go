@@ -30,8 +30,8 @@ import (
 	"github.com/moldau/moldau/connect/web"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/worker/converters"
-	"github.com/moldau/moldau/internal/worker/converters/confluent"
+	"github.com/moldau/moldau/internal/connect/converters"
+	"github.com/moldau/moldau/internal/connect/converters/confluent"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/test/connect/servers"
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 var (

@@ -33,7 +33,7 @@ func TestCost(t *testing.T) {
 	d.run("CREATE PUBLICATION dbz_publication FOR ALL TABLES")
 	t.Setenv("KAFKA_HEAP", "1G")
 	ours := measure(t, d, "moldau", nil, *moldau, "connect", "worker", "-c")
-	theirs := measure(t, d, "debezium", settings{"plugin.path": *debezium, "plugin.discovery": "service_load"}, "../../kafka/kafka.sh", "connect-distributed")
+	theirs := measure(t, d, "debezium", settings{"plugin.path": *debezium, "plugin.discovery": "service_load"}, "../../harness/kafka/kafka.sh", "connect-distributed")
 	line := func(name string, n int, ours, theirs float64) {
 		fmt.Printf("%-20s %9.0f %9.0f %6.1f\n", name, float64(n)/ours, float64(n)/theirs, theirs/ours)
 	}

@@ -6,7 +6,7 @@
 #   DURATION=90s   how long processes are killed
 #   PORT=21592     the first port
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 cd "$(dirname "$0")"
 port=${PORT:-21592}
 ../servers/install.sh postgres

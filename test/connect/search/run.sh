@@ -2,7 +2,7 @@
 # run.sh [GO TEST FLAGS] checks the search sink against a real OpenSearch node on loopback. It needs a
 # JDK and Maven, and takes about a minute. Environment: OPENSEARCH_JARS (where the jars are kept).
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 here=$root/test/connect/search
 jars=${OPENSEARCH_JARS:-$HOME/.cache/opensearch/2.19.7}
 

@@ -13,7 +13,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 // Rolling BOOTSTRAP TOPIC PARTITIONS RATE: an application with a producer and a consumer, both with default settings, that says in the
-// lines of test/history what it is told, until its standard input ends and it has everything back. With TRANSACTIONAL=true in the
+// lines of test/harness/history what it is told, until its standard input ends and it has everything back. With TRANSACTIONAL=true in the
 // environment, it writes in transactions and reads only what is committed.
 public class Rolling {
   static final int PRODUCER = 0, CONSUMER = 1;

@@ -1,4 +1,4 @@
-# Builds the applications of this directory. Source it after test/lib.sh.
+# Builds the applications of this directory. Source it after test/harness/lib.sh.
 #   client_java, client_librdkafka   set command to the command line of one
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/moldau-conformance here=$root/test/fault/rolling
 
@@ -7,7 +7,7 @@ client_java() {
   bin=$(ls /usr/lib/jvm/temurin-*/bin/java 2>/dev/null | tail -1 || true)
   bin=$(dirname "$(readlink -f "${bin:-$(command -v java)}")")
   if [ ! -f "$jars/.done" ]; then
-    mvn -q -B -f "$root/test/conformance/java/pom.xml" -Dkafka.version=4.4.0 dependency:copy-dependencies -DoutputDirectory="$jars" >&2
+    mvn -q -B -f "$root/test/compat/conformance/java/pom.xml" -Dkafka.version=4.4.0 dependency:copy-dependencies -DoutputDirectory="$jars" >&2
     touch "$jars/.done"
   fi
   mkdir -p "$work/java"

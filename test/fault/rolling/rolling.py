@@ -1,5 +1,5 @@
 """rolling.py BOOTSTRAP TOPIC PARTITIONS RATE: an application with a producer and a consumer of confluent-kafka (librdkafka), both with
-default settings, that says in the lines of test/history what it is told, until its standard input ends and it has everything back.
+default settings, that says in the lines of test/harness/history what it is told, until its standard input ends and it has everything back.
 IDEMPOTENT=true in the environment sets enable.idempotence, which is off by default in this client. With
 TRANSACTIONAL=true it writes in transactions; this client reads only what is committed by default."""
 

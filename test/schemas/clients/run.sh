@@ -2,7 +2,7 @@
 # run.sh exchanges Avro, Protobuf and JSON Schema records between package serde and Confluent's clients
 # for Python and JavaScript. Arguments go to `go test`.
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 clients=${XDG_CACHE_HOME:-$HOME/.cache}/moldau-schemas
 python_packages=("confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.0")
 npm_packages=(@confluentinc/kafka-javascript@1.10.1 @confluentinc/schemaregistry@1.10.1)

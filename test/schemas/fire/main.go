@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 var (

@@ -6,7 +6,7 @@
 #   SEED=1          when faults are injected
 #   PORT=21200      the broker's port; the instances are 10 and 11 above
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-21200}
 build_moldau
 (cd "$root" && CGO_ENABLED=0 go build -o "$work/fire" ./test/schemas/fire)

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 const (

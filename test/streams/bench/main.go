@@ -35,7 +35,7 @@ func runBench() error {
 	b := &bench{}
 	flag.StringVar(&b.brokers, "brokers", "127.0.0.1:9092", "the address of an empty broker")
 	flag.StringVar(&b.dir, "dir", "", "the directory for the workers' state")
-	kafka := flag.String("kafka", "test/kafka/kafka.sh", "the script that runs Java classes")
+	kafka := flag.String("kafka", "test/harness/kafka/kafka.sh", "the script that runs Java classes")
 	names := flag.String("workloads", "", "the workloads to run, separated by spaces; all if empty")
 	sides := flag.String("sides", "go java", "the libraries to run")
 	flag.Parse()

@@ -6,7 +6,7 @@
 #   PROFILES=/some/dir     where the Go workers write CPU profiles
 #   PORT=20292             the broker's port
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-20292} sides=${SIDES:-go java}
 build_moldau
 (cd "$root" && CGO_ENABLED=0 go build -o "$work/bench" ./test/streams/bench)

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/streams"
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // worker runs a workload with package streams, like Worker.java with Kafka Streams.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // patience limits every wait that is not measured.

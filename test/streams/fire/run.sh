@@ -9,7 +9,7 @@
 #   BUDGET_MIB=128       the memory budget
 #   PORT=20192           the first port
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-20192}
 [ $# -gt 0 ] || set -- faults memory
 build_moldau

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/test/nodes"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 // schedule kills processes at random and starts them again.

@@ -3,7 +3,7 @@
 # inputs and outputs to testdata. With "check" it fails if they differ from what is there. It needs
 # a JDK and takes about 30 s.
 set -euo pipefail
-source "$(dirname "$0")/../../lib.sh"
+source "$(dirname "$0")/../../harness/lib.sh"
 here=$root/test/streams/oracle
 case ${1:-} in
   "") out=$here/testdata ;;

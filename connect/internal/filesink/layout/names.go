@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/values"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // StateDir is the directory in topics.dir with the sinks' commit logs. Hadoop's readers skip a name

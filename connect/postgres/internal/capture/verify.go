@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 	"github.com/moldau/moldau/connect/postgres/internal/position"
 	"github.com/moldau/moldau/connect/postgres/internal/types"
-	"github.com/moldau/moldau/internal/worker/verify"
+	"github.com/moldau/moldau/internal/connect/verify"
 )
 
 // original reads the captured tables for a comparison with their copies. It changes nothing.

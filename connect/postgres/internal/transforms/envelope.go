@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/values"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // envelopeOf returns the change event that is a record's value, or nil.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/tasklog"
-	"github.com/moldau/moldau/internal/worker/transforms"
-	"github.com/moldau/moldau/internal/worker/values"
+	"github.com/moldau/moldau/internal/connect/tasklog"
+	"github.com/moldau/moldau/internal/connect/transforms"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 const placementSetting = "table.fields.additional.placement"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
-	"github.com/moldau/moldau/internal/worker/transforms"
-	"github.com/moldau/moldau/internal/worker/values"
+	"github.com/moldau/moldau/internal/connect/transforms"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // RouterSettings are those of [NewRouter].

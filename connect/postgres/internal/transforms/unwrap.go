@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/worker/tasklog"
-	"github.com/moldau/moldau/internal/worker/values"
+	"github.com/moldau/moldau/internal/connect/tasklog"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // UnwrapSettings are those of [NewUnwrap].

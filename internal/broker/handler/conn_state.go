@@ -1,0 +1,18 @@
+package handler
+
+import "github.com/moldau/moldau/internal/broker/server"
+
+// connState is what the handlers keep for a connection. It belongs to the connection's goroutine.
+type connState struct {
+	grants   *grants
+	reported reportedTopics
+}
+
+func stateOf(conn *server.Conn) *connState {
+	s, ok := conn.HandlerState.(*connState)
+	if !ok {
+		s = new(connState)
+		conn.HandlerState = s
+	}
+	return s
+}

@@ -1,0 +1,31 @@
+package handler
+
+import (
+	"context"
+
+	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/kafka/ids"
+)
+
+const (
+	// waitingPartitionBytes is about what a partition of a waiting fetch takes, with its result.
+	waitingPartitionBytes = 640
+	// uncountedPartitionsMax take no more than the connection does.
+	uncountedPartitionsMax = 16
+)
+
+// reserveWaiting charges the client's share of the memory budget for the partitions that the cache of
+// sessions does not count. A client can have a fetch wait on each connection, so one that finds the
+// share used up responds at once.
+func (c *fetchCall) reserveWaiting() (release func(), ok bool) {
+	uncounted := c.s.weight()
+	if c.s.id != noSession {
+		uncounted -= c.s.size
+	}
+	if uncounted <= uncountedPartitionsMax || c.s.follower != ids.NoNode {
+		return func() {}, true
+	}
+	user := budget.User(c.x.Conn.Identity().Principal.Name)
+	memory := budget.Memory.Hold(budget.WithPrincipal(context.Background(), user))
+	return memory.Release, memory.TryGrow(int64(uncounted) * waitingPartitionBytes)
+}

@@ -1,0 +1,168 @@
+package handler
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/broker/contract"
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/kafka/acl"
+	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/kafka/wire"
+	"github.com/moldau/moldau/internal/schema"
+)
+
+// zstdSince is the first version whose clients know zstd (KIP-110).
+const zstdSince = 7
+
+// append validates and writes every batch that has no error yet.
+func (c *produceCall) append(acks int16) {
+	// A client that has one batch in flight has nothing else for this goroutine to do.
+	syncHere := acks == partition.AcksAll && len(c.batches) == 1 && c.x.Alone()
+	now := time.Now().UnixMilli()
+	for i := range c.batches {
+		b := &c.batches[i]
+		t := &c.topics[b.topic]
+		if b.err == nil {
+			b.err = c.inTurn(t, b)
+		}
+		if b.err == nil {
+			b.err = c.appendBatch(b, acks, now, syncHere)
+		}
+		if b.err != nil {
+			b.err = c.keepTransaction(t, b)
+			c.reject(b)
+			c.noteRefused(t, b)
+		}
+		b.records = nil
+	}
+	c.noteWrites(now)
+}
+
+func (c *produceCall) appendBatch(b *produceBatch, acks int16, now int64, syncHere bool) error {
+	p := b.partition
+	policy := p.Policy()
+	batch, err := c.validate(b, policy, now)
+	if err != nil {
+		return err
+	}
+	appended, unsynced, err := p.AppendUnsynced(batch, acks, b.guard)
+	switch {
+	case err != nil:
+		return b.rejectedByLog(err)
+	case unsynced && syncHere:
+		p.Log().SyncHere()
+	case unsynced:
+		p.Log().RequestSync()
+	}
+	b.out.BaseOffset, b.out.LogStartOffset = appended.BaseOffset, appended.LogStart
+	if policy.LogAppendTime {
+		b.out.LogAppendTimeMs = appended.TimestampMs
+	}
+	if acks == partition.AcksAll {
+		b.awaited = c.wait.Add(p, appended)
+	}
+	return nil
+}
+
+// validate returns the batch as the topic wants it stored.
+func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now int64) (record.Batch, error) {
+	c.limits = recordLimits(policy, now, c.x.Version)
+	c.limits.Sums, c.limits.Budget = c.x.Sums(), c.x
+	batch, invalid := record.Validate(b.records, &c.limits)
+	if invalid == nil && batch.ProducerEpoch() == record.DeadLetterEpoch {
+		if _, node := c.x.Conn.Node(); !node {
+			return nil, errForgedLetter
+		}
+	}
+	if invalid == nil && policy.Contract != (schema.Contract{}) {
+		invalid = c.checkContract(b, batch, policy.Contract, now)
+	}
+	if invalid != nil {
+		for _, r := range invalid.Records {
+			if c.messageBytes += len(r.Message) + recordErrorBytes; c.messageBytes <= toldBytesMax {
+				b.out.RecordErrors = append(b.out.RecordErrors, wire.ProduceRecordError{Index: r.Index, Message: r.Message})
+			}
+		}
+		if !oneBatch(b.records) || c.x.Version < zstdSince && code(invalid) == kerr.UnsupportedCompressionType.Code {
+			return nil, invalid // Kafka finds these before it asks the log
+		}
+		return nil, b.rejectedByLog(invalid)
+	}
+	if policy.Recompress {
+		if batch, invalid = batch.Recompress(policy.Codec, policy.Level, &c.limits); invalid != nil {
+			return nil, b.rejectedByLog(invalid)
+		}
+	}
+	return batch, nil
+}
+
+// checkContract may wait for the schema registry.
+func (c *produceCall) checkContract(b *produceBatch, batch record.Batch, demands schema.Contract, now int64) *record.Error {
+	defer c.x.Resume()
+	return c.h.Contracts.Check(c.x, contract.Batch{
+		Batch: batch, Topic: b.partition.TopicPartition().Topic, Contract: demands, Limits: &c.limits, Arrived: time.UnixMilli(now),
+		MayDescribe: c.mayDescribe, User: c.x.Conn.Identity().Principal.Name,
+	})
+}
+
+func (c *produceCall) mayDescribe(topic string) bool {
+	return c.h.access(c.x).allows(acl.Describe, acl.Topic, topic)
+}
+
+func recordLimits(policy *partition.Policy, now int64, produceVersion int16) record.Limits {
+	return record.Limits{
+		MaxMessageBytes:      policy.MaxMessageBytes,
+		SegmentBytes:         policy.SegmentBytes,
+		Now:                  now,
+		TimestampBeforeMaxMs: policy.TimestampBeforeMaxMs,
+		TimestampAfterMaxMs:  policy.TimestampAfterMaxMs,
+		LogAppendTime:        policy.LogAppendTime,
+		Compact:              policy.Compact,
+		ProduceVersion:       produceVersion,
+	}
+}
+
+// oneBatch tells whether records is exactly one whole batch of magic 2.
+func oneBatch(records []byte) bool {
+	b, rest, err := record.First(records)
+	return err == nil && len(rest) == 0 && b.Magic() == 2
+}
+
+// rejectedByLog gives an error the log start offset if Kafka does: if the log itself judged the
+// batch, and not its size, its checksum or the partition.
+func (b *produceBatch) rejectedByLog(err error) error {
+	switch code(err) {
+	case kerr.RecordListTooLarge.Code, kerr.MessageTooLarge.Code, kerr.CorruptMessage.Code,
+		kerr.NotLeaderForPartition.Code, kerr.UnknownTopicOrPartition.Code, kerr.KafkaStorageError.Code:
+	default:
+		b.out.LogStartOffset = b.partition.Log().StartOffset()
+	}
+	return err
+}
+
+const (
+	// toldBytesMax bounds the error messages of a response, which has only codes beyond that: a
+	// request may name one partition thousands of times, each with a thousand invalid records.
+	toldBytesMax = 1 << 20
+	// recordErrorBytes is what a record error takes besides its message.
+	recordErrorBytes = 8
+)
+
+// reject puts the error of a batch into its response.
+func (c *produceCall) reject(b *produceBatch) {
+	b.out.ErrorCode = code(b.err)
+	// librdkafka, from 2.4 on, frees the message before the application asks for it.
+	if c.x.Conn.Identity().SoftwareName != "librdkafka" && c.messageBytes <= toldBytesMax {
+		b.out.ErrorMessage = b.err.Error()
+		c.messageBytes += len(b.out.ErrorMessage)
+	}
+	if c.failed == nil {
+		c.failed = b.err
+	}
+	if b.out.ErrorCode == kerr.UnknownServerError.Code {
+		c.h.Logger.Error("produce failed", "peer", c.x.Conn.RemoteAddr(), "partition", b.out.Partition, "err", b.err)
+	}
+	b.err = nil // the response has what is needed of it
+}

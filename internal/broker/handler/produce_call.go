@@ -1,0 +1,176 @@
+package handler
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/kafka/wire"
+	"github.com/moldau/moldau/internal/storage/log"
+)
+
+// produceCall is one produce request from its first stage to its response. It belongs to the
+// connection's goroutine until it waits, and then to whoever ends the wait. Calls are pooled, so
+// that a request allocates nothing.
+type produceCall struct {
+	h       *Handlers
+	x       *server.Exchange
+	topics  []produceTopic
+	batches []produceBatch // of all topics, in the order of the request
+	names   []byte         // holds the topics' names, which outlive the bytes of the request
+	wait    *partition.CommitWait
+
+	hints        leaderHints
+	again        secondLook
+	grants       *grants         // of the connection
+	refused      *refusedBatches // of the connection; nil if there are none
+	limits       record.Limits   // of the batch at hand
+	failed       error           // the first error, for acks=0, which can only close the connection
+	messageBytes int             // of the error messages so far
+	waited       bool            // the response comes after the handler has returned
+}
+
+// produceTopic is one topic of a request. A version has either name or id.
+type produceTopic struct {
+	name    []byte
+	id      ids.TopicID
+	batches int
+}
+
+// produceBatch is one partition of a request. A stage skips it once it has an error.
+type produceBatch struct {
+	topic     int    // index in produceCall.topics
+	records   []byte // aliases the request; nil after the append stage
+	partition *partition.Partition
+	guard     log.TxnGuard
+	err       error // until the append stage puts it into out
+	awaited   int   // index in produceCall.wait, or notAwaited
+	out       wire.ProducePartitionResponse
+}
+
+const notAwaited = -1
+
+// pooledBatchesMax is the size of request up to which a call is worth keeping.
+const pooledBatchesMax = 4096
+
+// produceCallPool keeps calls that nothing points to any more.
+type produceCallPool struct{ calls sync.Pool }
+
+func (p *produceCallPool) get(h *Handlers, x *server.Exchange) *produceCall {
+	c, ok := p.calls.Get().(*produceCall)
+	if !ok {
+		c = &produceCall{h: h}
+		c.wait = partition.NewCommitWait(h.lease(), c.finish)
+	}
+	c.x = x
+	return c
+}
+
+func (c *produceCall) recycle() {
+	if !c.wait.Reset() || max(cap(c.batches), cap(c.topics)) > pooledBatchesMax {
+		return
+	}
+	clear(c.topics)
+	clear(c.batches)
+	*c = produceCall{
+		h: c.h, wait: c.wait, topics: c.topics[:0], batches: c.batches[:0], names: c.names[:0], hints: leaderHints{c.hints.nodes[:0]},
+	}
+	c.h.produceCalls.calls.Put(c)
+}
+
+// addTopic returns the index of the topic.
+func (c *produceCall) addTopic(t *wire.ProduceTopics) int {
+	start := len(c.names)
+	c.names = append(c.names, t.Name...)
+	c.topics = append(c.topics, produceTopic{name: c.names[start:], id: t.ID, batches: t.PartitionCount})
+	return len(c.topics) - 1
+}
+
+// addBatch returns a pointer that is valid until the next call.
+func (c *produceCall) addBatch(topic int, p *wire.ProducePartitions) *produceBatch {
+	c.batches = append(c.batches, produceBatch{
+		topic: topic, records: p.Records, awaited: notAwaited,
+		out: wire.ProducePartitionResponse{Partition: p.Partition, BaseOffset: -1, LogAppendTimeMs: -1, LogStartOffset: -1},
+	})
+	return &c.batches[len(c.batches)-1]
+}
+
+// finishUnanswered ends a request with acks=0. It has no response, so an error closes the
+// connection: the client would never learn of it otherwise.
+func (c *produceCall) finishUnanswered() {
+	x, failed := c.x, c.failed
+	c.recycle()
+	if failed != nil {
+		x.NoteError(code(failed))
+		x.Close(fmt.Errorf("a produce request with acks=0 failed: %w", failed))
+		return
+	}
+	x.NoReply()
+}
+
+// await responds as soon as every append with acks=all is committed, before it returns if they are.
+func (c *produceCall) await(timeout time.Duration) {
+	if c.wait.Register() {
+		c.finish()
+		return
+	}
+	c.waited = true
+	c.x.Later()
+	c.x.FreeBody()
+	c.wait.Await(timeout)
+}
+
+// finish takes the outcomes of the wait and responds.
+func (c *produceCall) finish() {
+	lost := false
+	for i := range c.batches {
+		b := &c.batches[i]
+		if b.awaited == notAwaited {
+			continue
+		}
+		if err := c.wait.Err(b.awaited); err != nil {
+			b.out.ErrorCode, b.out.BaseOffset = code(err), ids.NoOffset
+			lost = lost || b.out.ErrorCode == kerr.NotLeaderForPartition.Code
+		}
+	}
+	switch {
+	case !lost || c.x.Version < wire.ProduceLeaderHints:
+		c.respond()
+	case c.waited: // whoever ended the wait may be applying the very metadata that names the leader
+		go c.respondWithNewLeaders()
+	default:
+		c.respondWithNewLeaders()
+	}
+}
+
+func (c *produceCall) respondWithNewLeaders() {
+	c.h.catchUp(c.x)
+	c.respond()
+}
+
+// respond encodes the response and sends it.
+func (c *produceCall) respond() {
+	x, batches := c.x, c.batches
+	body := wire.AppendProduceResponse(x.Buffer(), x.Version, len(c.topics))
+	for i := range c.topics {
+		t := &c.topics[i]
+		body = wire.AppendProduceTopic(body, x.Version, t.name, t.id, t.batches)
+		for j := range batches[:t.batches] {
+			b := &batches[j]
+			b.out.CurrentLeader = c.leaderHint(t, b)
+			x.NoteError(b.out.ErrorCode)
+			body = wire.AppendProducePartition(body, x.Version, &b.out)
+		}
+		batches = batches[t.batches:]
+		body = wire.AppendProduceTopicEnd(body, x.Version)
+	}
+	body = wire.AppendProduceResponseEnd(body, x.Version, x.ThrottleMillis(), c.hints.nodes)
+	c.recycle()
+	x.ReplyBody(body, nil)
+}

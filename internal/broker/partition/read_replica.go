@@ -1,0 +1,56 @@
+package partition
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
+)
+
+// ReadReplica returns the follower that a consumer at from should read from (KIP-392): of the
+// in-sync ones that have that offset and that near accepts, the most caught up. It returns
+// ids.NoNode if there is none, or if this replica does not lead. near must not block.
+func (p *Partition) ReadReplica(from ids.Offset, near func(ids.NodeID) bool) ids.NodeID {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	p.progress.Lock()
+	defer p.progress.Unlock()
+	best, bestEnd := ids.NoNode, ids.NoOffset
+	for _, f := range p.mu.core.leader.followers {
+		if f.start <= from && from <= f.end && f.end > bestEnd && slices.Contains(p.mu.core.state.ISR, f.node) && near(f.node) {
+			best, bestEnd = f.node, f.end
+		}
+	}
+	return best
+}
+
+// StaleFollowerError is why a follower that may be behind does not serve a consumer in its rack.
+type StaleFollowerError struct {
+	Leader ids.NodeID // as far as the follower knows; ids.NoNode if there is none
+}
+
+func (e StaleFollowerError) Error() string { return "this follower is out of sync or cut off" }
+
+// Unwrap makes errors.Is find the Kafka error.
+func (e StaleFollowerError) Unwrap() error { return kerr.NotLeaderForPartition }
+
+// fenceNearbyLocked returns why this replica does not serve a consumer in its rack. A follower that
+// is out of sync, or whose broker is cut off, would fall behind unnoticed, so it sends the consumer
+// back to the leader. mu is held.
+func (p *Partition) fenceNearbyLocked(req *FetchRequest) error {
+	c, l := &p.mu.core, p.Log()
+	if err := c.FenceEpoch(req.CurrentEpoch); err != nil || c.Leads() {
+		return err
+	}
+	switch {
+	case !slices.Contains(c.state.ISR, c.node) || !req.Nearby():
+		return StaleFollowerError{c.state.Leader}
+	case req.From > l.EndOffset():
+		return fmt.Errorf("this follower's log ends at %d: %w", l.EndOffset(), kerr.OffsetOutOfRange)
+	case req.From > l.HighWatermark():
+		return fmt.Errorf("this follower's high watermark is %d: %w", l.HighWatermark(), kerr.OffsetNotAvailable)
+	}
+	return nil
+}

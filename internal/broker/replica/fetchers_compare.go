@@ -1,0 +1,48 @@
+package replica
+
+import (
+	"bytes"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/control/custody"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/kafka/ids"
+)
+
+// comparison is a leader's answer to HasBatch.
+type comparison struct {
+	reign
+	offset ids.Offset
+	header []byte // empty if it has no such batch, or is of a release that does not say
+}
+
+// HasBatch implements Followers. An answer counts once.
+func (f *Fetchers) HasBatch(local *metadata.LocalPartition, offset ids.Offset, header []byte) (has, answered bool) {
+	key, now := PartitionKey{local.TopicID, local.TP.Partition}, reign{local.Leader, local.LeaderEpoch}
+	f.mu.Lock()
+	last, ok := f.mu.compared[key]
+	delete(f.mu.compared, key)
+	f.mu.Unlock()
+	if ok && last.reign == now && last.offset == offset {
+		return len(header) > 0 && bytes.Equal(last.header, header), true
+	}
+	req := epochRequest(f.cfg.Node, local)
+	custody.OffsetField.Set(&req.Topics[0].Partitions[0].UnknownTags, offset)
+	f.cfg.Requester.Ask(now.leader, req, func(resp kmsg.Response, in *peer.Memory, err error) {
+		defer in.Release()
+		answer, ok := resp.(*kmsg.OffsetForLeaderEpochResponse)
+		if err != nil || !ok || !leads(answer) {
+			return
+		}
+		result := comparison{reign: now, offset: offset}
+		if theirs, _ := custody.HeaderField.Get(&answer.Topics[0].Partitions[0].UnknownTags); theirs != nil {
+			result.header = *theirs
+		}
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.mu.compared[key] = result
+	})
+	return false, false
+}

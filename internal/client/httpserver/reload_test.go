@@ -1,0 +1,43 @@
+package httpserver
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/moldau/moldau/internal/security/certs"
+)
+
+func TestCertificateReloads(t *testing.T) {
+	cfg := Config{CertFile: filepath.Join(t.TempDir(), "cert.pem"), KeyFile: filepath.Join(t.TempDir(), "key.pem")}
+	issue := func() *tls.Config {
+		ca, err := certs.NewAuthority("ca")
+		if err != nil {
+			t.Fatal(err)
+		}
+		pair, err := ca.Issue(certs.Request{Hosts: []string{"127.0.0.1"}})
+		if err = errors.Join(err, os.WriteFile(cfg.CertFile, pair.Certificate, 0o600), os.WriteFile(cfg.KeyFile, pair.Key, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		client := &tls.Config{RootCAs: x509.NewCertPool()}
+		client.RootCAs.AppendCertsFromPEM(ca.Pair().Certificate)
+		return client
+	}
+	issue()
+	address := strings.TrimPrefix(start(t, hello, cfg).URL(), "https://")
+	second := issue()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		conn, err := tls.Dial("tcp", address, second)
+		if err == nil {
+			conn.Close()
+			return
+		} else if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
+}

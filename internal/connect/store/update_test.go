@@ -1,0 +1,41 @@
+package store
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/client/topiclog"
+	"github.com/moldau/moldau/internal/connect/clients"
+)
+
+// cancelOnWrite ends a context once the brokers have acknowledged a record.
+type cancelOnWrite context.CancelFunc
+
+func (cancel cancelOnWrite) OnProduceRecordUnbuffered(*kgo.Record, error) { cancel() }
+
+func TestCancelledUpdateLeavesNoOpenTransaction(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	topic := topiclog.Topic{
+		Name: "configs", NewTopic: clients.NewTopic{Partitions: 1}, Logger: slog.New(slog.DiscardHandler),
+		Client: []kgo.Opt{kgo.SeedBrokers(embedded.Start(t).Addrs()...), kgo.WithHooks(cancelOnWrite(cancel))},
+	}
+	configs, err := OpenConfigs(t.Context(), topic, "writer", ConfigEvents{Changed: func() {}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer configs.Close()
+	_ = configs.Update(ctx, func(*Snapshot) ([]Change, error) { // it may return either way
+		return []Change{PutConnector("a", map[string]string{"name": "a"})}, nil
+	})
+	if err := configs.Sync(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if _, stored := configs.Snapshot().Connectors["a"]; !stored {
+		t.Error("the transaction was left to time out")
+	}
+}

@@ -1,0 +1,110 @@
+package controller
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/security/auth/scram"
+)
+
+// explain writes one line for every fence, election and change of in-sync replicas that
+// recs make of the image before, with the reason.
+func explain(logger *slog.Logger, before *metadata.Image, recs []metadata.Record, why string) {
+	for _, rec := range recs {
+		switch rec := rec.(type) {
+		case *metadata.RegisterBrokerRecord:
+			logger.Info("broker registered", "broker", int32(rec.BrokerID), "incarnation", rec.IncarnationID.String(), "fenced", rec.Fenced, "clean", rec.CleanShutdown)
+		case *metadata.BrokerChangeRecord:
+			explainBroker(logger, rec, why)
+		case *metadata.ScramRecord:
+			logger.Info("SCRAM credential changed", "user", rec.User, "mechanism", scram.Mechanism(rec.Mechanism).String(), "deleted", rec.Credential == nil, "why", why)
+		case *metadata.BalancerRecord:
+			logger.Info("balancer state changed", "joined", rec.Joined, "draining", rec.Draining, "why", why)
+		case *metadata.ProducerIdsRecord:
+			if rec.BrokerID == ids.NoNode {
+				logger.Warn("skipping producer ids that the metadata does not know to be in use", "next", int64(rec.NextProducerID), "why", why)
+			}
+		case *metadata.PartitionChangeRecord:
+			if t, ok := before.TopicByID(rec.TopicID); ok && !explainMove(logger, t, rec, why) {
+				explainPartition(logger, t, rec, why)
+			}
+		}
+	}
+}
+
+func explainBroker(logger *slog.Logger, rec *metadata.BrokerChangeRecord, why string) {
+	what := "broker is unfenced"
+	switch {
+	case rec.OfflineDirs != nil || rec.FullDirs != nil:
+		logger.Warn("broker log directories changed", "broker", int32(rec.BrokerID), "offline", rec.OfflineDirs, "full", rec.FullDirs, "why", why)
+		return
+	case rec.Fenced:
+		what = "broker is fenced"
+	case rec.InControlledShutdown:
+		what = "broker is in controlled shutdown"
+	}
+	logger.Info(what, "broker", int32(rec.BrokerID), "epoch", rec.BrokerEpoch, "why", why)
+}
+
+// explainMove logs rec and returns true, if rec changes the move of a partition.
+func explainMove(logger *slog.Logger, t *metadata.Topic, rec *metadata.PartitionChangeRecord, why string) bool {
+	p := &t.Partitions[rec.PartitionID]
+	attrs := []any{"topic", t.Name, "partition", rec.PartitionID, "from", originalOf(p), "why", why}
+	switch {
+	case rec.Placement == nil:
+		return false
+	case rec.Placement.Move != nil && rec.Placement.Move.Started:
+		logger.Info("reassignment started", append(attrs, "to", rec.Placement.Move.Target)...)
+	case rec.Placement.Move != nil:
+		logger.Debug("reassignment queued", append(attrs, "to", rec.Placement.Move.Target)...)
+	case rec.Replicas == nil && !p.Moving():
+		logger.Debug("partition stays where it is", attrs...)
+	case rec.Replicas == nil:
+		logger.Info("reassignment ended", append(attrs, "replicas", p.Replicas)...)
+	default:
+		logger.Info("reassignment ended", append(attrs, "replicas", rec.Replicas)...)
+	}
+	return true
+}
+
+// onlyCopy reports whether no replica of p can have more than the one on node: it is the only one,
+// apart from those that a move is adding, and was the last to be in sync.
+func onlyCopy(p *metadata.Partition, node ids.NodeID) bool {
+	alone := []ids.NodeID{node}
+	return len(p.Replicas) == 1 || slices.Equal(originalOf(p), alone) && slices.Equal(p.LastKnownELR, alone)
+}
+
+func explainPartition(logger *slog.Logger, t *metadata.Topic, rec *metadata.PartitionChangeRecord, why string) {
+	p := &t.Partitions[rec.PartitionID]
+	isr, elr := p.ISR, p.ELR
+	if rec.ISR != nil {
+		isr = rec.ISR
+	}
+	if rec.ELR != nil {
+		elr = rec.ELR
+	}
+	level, what := slog.LevelInfo, "in-sync replicas changed"
+	switch {
+	case rec.Replicas != nil:
+		level, what = slog.LevelDebug, "replicas changed"
+	case rec.Directories != nil && rec.Leader == metadata.NoLeaderChange && rec.ISR == nil:
+		level, what = slog.LevelDebug, "replica assigned to a directory"
+	case rec.Leader == p.Leader && rec.ISR == nil:
+		level, what = slog.LevelDebug, "leader epoch bumped"
+	case rec.Leader == ids.NoNode:
+		level, what = slog.LevelWarn, "partition has no leader"
+	case rec.Leader != metadata.NoLeaderChange && !onlyCopy(p, rec.Leader) && !slices.Contains(p.ISR, rec.Leader) && !slices.Contains(p.ELR, rec.Leader):
+		level, what = slog.LevelWarn, "leader was not in sync: records may be lost"
+	case rec.Leader != metadata.NoLeaderChange:
+		what = "leader is elected"
+	}
+	leader, epoch := p.Leader, p.LeaderEpoch
+	if rec.Leader != metadata.NoLeaderChange {
+		leader, epoch = rec.Leader, epoch+1
+	}
+	logger.Log(context.Background(), level, what, "topic", t.Name, "partition", rec.PartitionID, "leader", int32(leader), "before", int32(p.Leader),
+		"epoch", int32(epoch), "isr", isr, "elr", elr, "why", why)
+}

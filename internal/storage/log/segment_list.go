@@ -1,0 +1,164 @@
+package log
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
+)
+
+// Compaction leaves gaps between segments, so a gap does not prove that a file is lost. A clean stop
+// therefore lists the segments, and the next start compares the list with the names that it reads anyway.
+// Unlike a manifest, such a list is safe while an earlier release may run again.
+const (
+	segmentListFile    = ".moldau_segments" // in a data directory
+	segmentListVersion = 1
+	// missingFile keeps a damaged log's part of the list in its own directory, for later starts.
+	missingFile = "missing-segments"
+)
+
+// segmentLists is the content of both files.
+type segmentLists struct {
+	Version int `json:"version"`
+	// BrokerEpoch is that of the clean shutdown marker. An earlier release writes the marker and leaves the list.
+	BrokerEpoch int64 `json:"broker_epoch"`
+	// Logs has the base offsets, ascending, by the name of the partition's directory.
+	Logs map[string][]ids.Offset `json:"logs"`
+}
+
+// decodeSegmentLists returns no lists for content that it does not understand.
+func decodeSegmentLists(content []byte) (lists segmentLists) {
+	if json.Unmarshal(content, &lists) != nil || lists.Version != segmentListVersion {
+		return segmentLists{}
+	}
+	return lists
+}
+
+func (s segmentLists) encode() []byte {
+	s.Version = segmentListVersion
+	content, _ := json.Marshal(s) // no field can fail
+	return content
+}
+
+// writeSegmentLists lists the segments of closed logs. The recovery point vouches for a single segment.
+func (d *dataDir) writeSegmentLists(logs []*Log) error {
+	lists := segmentLists{BrokerEpoch: d.store.brokerEpoch.Load(), Logs: make(map[string][]ids.Offset)}
+	for _, l := range logs {
+		if segs := *l.segments.Load(); len(segs) > 1 {
+			name := l.tp.String()
+			for _, s := range segs {
+				lists.Logs[name] = append(lists.Logs[name], s.base)
+			}
+		}
+	}
+	if len(lists.Logs) == 0 {
+		return nil
+	}
+	if err := writeFileAtomic(d.env.fs, d.path, segmentListFile, lists.encode()); !exhausted(err) {
+		return err
+	}
+	return nil // a full disk still stops cleanly
+}
+
+// readSegmentLists returns the lists of the clean stop that has left the marker.
+func (d *dataDir) readSegmentLists() (map[string][]ids.Offset, error) {
+	if d.marked == nil || !d.has(segmentListFile) {
+		return nil, nil
+	}
+	content, err := readSmallFile(d.env.fs, d.path, segmentListFile, checkpointBytesMax)
+	if err != nil && !isRotten(err) {
+		return nil, err
+	}
+	if lists := decodeSegmentLists(content); lists.BrokerEpoch == *d.marked {
+		return lists.Logs, nil
+	}
+	return nil, nil
+}
+
+// removeSegmentLists must precede any change of a log's segments.
+func (d *dataDir) removeSegmentLists() error {
+	if !d.has(segmentListFile) {
+		return nil
+	}
+	if err := d.env.fs.Remove(filepath.Join(d.path, segmentListFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("removing %s: %w", segmentListFile, err)
+	}
+	return nil
+}
+
+// checkSegmentList refuses a log that lacks a listed segment. names are those in its directory.
+func (l *Log) checkSegmentList(names []string, opts openOptions) error {
+	var listed []ids.Offset
+	noted := slices.Contains(names, missingFile)
+	if noted {
+		content, err := readLogFile(l.env.fs, l.dir, missingFile, checkpointBytesMax)
+		if err != nil {
+			return err
+		}
+		listed = decodeSegmentLists(content).Logs[l.tp.String()]
+	} else if opts.clean {
+		listed = opts.segments
+	}
+	i, missing := firstMissing(listed, names, opts.logStart)
+	switch {
+	case !missing && noted:
+		return l.removeIfThere(filepath.Join(l.dir, missingFile))
+	case !missing:
+		return nil
+	case !noted:
+		note := segmentLists{Logs: map[string][]ids.Offset{l.tp.String(): listed}}
+		if err := writeFileAtomic(l.env.fs, l.dir, missingFile, note.encode()); err != nil {
+			l.env.logger.Warn("cannot record that a segment is missing; the next start will not refuse the log", "dir", l.dir, "err", err)
+		}
+	}
+	return fmt.Errorf("%w: segment %s, with offsets %d to %d, is missing; restore it, or accept the loss by removing the file %s beside it",
+		ErrCorruptBelowRecovery, segmentFileName(listed[i], logSuffix), listed[i], listed[i+1]-1, missingFile)
+}
+
+// firstMissing returns the index of the first listed segment that reaches above start and has no file. It leaves
+// the last one to the recovery point. A directory with other segments is another replica's copy, and is not judged.
+func firstMissing(listed []ids.Offset, names []string, start ids.Offset) (i int, missing bool) {
+	if len(listed) == 0 {
+		return 0, false
+	}
+	present := make([]bool, len(listed))
+	for _, name := range names {
+		base, suffix, ok := parseSegmentFileName(name)
+		if !ok || suffix != logSuffix || base < listed[0] {
+			continue
+		}
+		at, found := slices.BinarySearch(listed, base)
+		if !found {
+			return 0, false
+		}
+		present[at] = true
+	}
+	for i := range len(listed) - 1 {
+		if !present[i] && listed[i+1] > start {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// Gap is the offsets in [From, To), which no segment has.
+type Gap struct{ From, To ids.Offset }
+
+// noteGap remembers the first gap that a start after an unclean stop finds among synced segments.
+func (ld *loader) noteGap(from, to ids.Offset) {
+	from = max(from, ld.opts.logStart)
+	if !ld.opts.clean && !ld.opts.foreign && from < to && from < ld.opts.recoveryPoint && ld.log.gap == (Gap{}) {
+		ld.log.gap = Gap{From: from, To: to}
+	}
+}
+
+// UnexplainedGap returns a gap that was found after an unclean stop, unless compaction may account for it.
+// Either a segment is lost, or the topic was compacted at some time before this replica was copied.
+func (l *Log) UnexplainedGap() (gap Gap, found bool) {
+	compacted := l.config.Load().CompactPolicy || l.CleanedOffset() > 0
+	return l.gap, !compacted && l.gap != (Gap{}) && l.gap.To >= l.StartOffset()
+}

@@ -1,0 +1,123 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
+)
+
+// Replica describes a log of the store, open or damaged.
+type Replica struct {
+	ids.TopicPartition
+	TopicID     ids.TopicID     // zero if the directory does not say
+	LeaderEpoch ids.LeaderEpoch // the latest in the log; NoLeaderEpoch if it has none, or is damaged
+	Empty       bool            // it is known to hold no records
+}
+
+// Replica describes the log of a partition, if there is one.
+func (s *Store) Replica(tp ids.TopicPartition) (Replica, bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if l := s.mu.logs[tp]; l != nil {
+		return Replica{TopicPartition: tp, TopicID: l.TopicID(), LeaderEpoch: l.LatestEpoch(), Empty: l.EndOffset() == l.StartOffset()}, true
+	}
+	left := s.mu.left[tp]
+	return Replica{TopicPartition: tp, TopicID: left.id, LeaderEpoch: ids.NoLeaderEpoch}, left.err != nil
+}
+
+// Replicas describes all logs, in no order.
+func (s *Store) Replicas() (all []Replica) {
+	s.mu.RLock()
+	names := slices.AppendSeq(slices.Collect(maps.Keys(s.mu.logs)), maps.Keys(s.mu.left))
+	s.mu.RUnlock()
+	for _, tp := range names {
+		if r, ok := s.Replica(tp); ok {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// BatchHeader returns the header of the batch that holds an offset, or of the next one. It is empty if there is none.
+func (l *Log) BatchHeader(o ids.Offset) ([]byte, error) {
+	end := l.EndOffset()
+	if o < l.StartOffset() || o >= end {
+		return nil, nil
+	}
+	s, err := l.Read(o, end, 1, true)
+	if err != nil || s.Len() == 0 {
+		return nil, err
+	}
+	defer s.Release()
+	header := make([]byte, record.HeaderBytes)
+	_, err = s.ReadInto(header)
+	return header, err
+}
+
+// ledgerFile holds the custody.Ledger of a data directory.
+const ledgerFile = ".moldau_ledger"
+
+// ReadLedger returns the ledger of a data directory that is online, or nil if it has none.
+func (s *Store) ReadLedger(id ids.DirectoryID) ([]byte, error) {
+	if d := s.online(id); d != nil {
+		return d.readLedger()
+	}
+	return nil, nil
+}
+
+func (d *dataDir) readLedger() ([]byte, error) {
+	if !d.has(ledgerFile) {
+		return nil, nil
+	}
+	return readSmallFile(d.env.fs, d.path, ledgerFile, checkpointBytesMax)
+}
+
+// WriteLedger replaces the ledger of a data directory that is online. It also makes durable which
+// logs have been deleted from the directory, or set aside.
+func (s *Store) WriteLedger(id ids.DirectoryID, content []byte) error {
+	d := s.online(id)
+	if d == nil {
+		return nil
+	}
+	if err := writeFileAtomic(d.env.fs, d.path, ledgerFile, content); err != nil {
+		return d.writeFailed(fmt.Errorf("writing %s: %w", ledgerFile, err))
+	}
+	return nil
+}
+
+// RemoveLedger removes the ledger of a data directory that is online, which needs no disk space.
+func (s *Store) RemoveLedger(id ids.DirectoryID) error {
+	d := s.online(id)
+	if d == nil {
+		return nil
+	}
+	err := d.env.fs.Remove(filepath.Join(d.path, ledgerFile))
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = d.env.fs.SyncDir(d.path)
+	}
+	if err != nil {
+		return d.writeFailed(fmt.Errorf("removing %s: %w", ledgerFile, err))
+	}
+	return nil
+}
+
+// ClusterDir returns a data directory that held replicas of a Moldau cluster when the store was
+// made, and that cluster's id. Both are "" if there is none.
+func (s *Store) ClusterDir() (path, clusterID string) {
+	for _, d := range s.dirs {
+		holdsReplicas := slices.ContainsFunc(d.names, func(name string) bool {
+			_, ok := parsePartitionDir(name)
+			return ok && name != metadataLogName
+		})
+		if d.err() == nil && d.wasInCluster && holdsReplicas {
+			return d.path, s.ClusterID()
+		}
+	}
+	return "", ""
+}

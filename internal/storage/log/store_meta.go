@@ -1,0 +1,146 @@
+package log
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
+)
+
+// checkOwners refuses directories that are not this node's, and settles the cluster's id.
+// It writes nothing.
+func (s *Store) checkOwners() error {
+	cluster, clusterFrom := s.cfg.ClusterID, "this node's configuration or metadata"
+	seen := make(map[ids.DirectoryID]string)
+	for _, d := range s.dirs {
+		if d.err() != nil {
+			continue
+		}
+		if err := d.checkOwner(); err != nil {
+			return err
+		}
+		if c := d.meta.ClusterID; c != "" && cluster != "" && c != cluster {
+			return fmt.Errorf("data directory %s belongs to cluster %s, but %s says cluster %s: give this node directories of one cluster",
+				d.path, c, clusterFrom, cluster)
+		} else if c != "" && cluster == "" {
+			cluster, clusterFrom = c, filepath.Join(d.path, metaPropertiesFile)
+		}
+		if id := d.meta.DirectoryID; !id.IsZero() {
+			if other, twice := seen[id]; twice {
+				return fmt.Errorf("data directories %s and %s have the same directory.id %s: one is a copy of the other; remove the copy from log.dirs",
+					other, d.path, id)
+			}
+			seen[id] = d.path
+		}
+	}
+	s.mu.Lock()
+	s.mu.clusterID = cluster
+	s.mu.Unlock()
+	return nil
+}
+
+func (d *dataDir) checkOwner() error {
+	switch {
+	case !d.metaFound:
+		return d.checkFormattable()
+	case d.meta.NodeID != d.store.cfg.NodeID:
+		return fmt.Errorf("data directory %s belongs to node %d, this is node %d: correct node.id, or give this node a directory of its own",
+			d.path, d.meta.NodeID, d.store.cfg.NodeID)
+	case d.meta.Format == 0 && d.has(metadataLogName):
+		return fmt.Errorf("data directory %s holds the cluster metadata of Apache Kafka (%s), which Moldau cannot take over: "+
+			"use an empty directory. For a single-node cluster, copy the partition directories there, without %s and %s, and register them with 'moldau topic adopt'; "+
+			"for a multi-node cluster, use MirrorMaker 2",
+			d.path, metadataLogName, metadataLogName, metaPropertiesFile)
+	}
+	return nil
+}
+
+// checkFormattable refuses to make a data directory of one that holds something else, or that
+// was one and has lost its meta.properties.
+func (d *dataDir) checkFormattable() error {
+	if d.has(metadataLogName) {
+		return fmt.Errorf("data directory %s holds a cluster's metadata (%s) but no %s: restore that file from a backup, or use an empty directory",
+			d.path, metadataLogName, metaPropertiesFile)
+	}
+	dirs := slices.DeleteFunc(slices.Clone(d.foreign), func(name string) bool { return !d.suggestsWrongPath(name) })
+	if len(dirs) == 0 {
+		return nil
+	}
+	if len(dirs) > 3 {
+		dirs = append(dirs[:3], "...")
+	}
+	return fmt.Errorf("%s is not a data directory and holds other directories (%s): set log.dirs to an empty directory", d.path, strings.Join(dirs, ", "))
+}
+
+// suggestsWrongPath reports whether a foreign entry of an unformatted directory is a sign that
+// log.dirs names the wrong place, such as a home directory. Files, hidden directories, those that
+// systems put on a new volume, and names that resemble a log's are not.
+func (d *dataDir) suggestsWrongPath(name string) bool {
+	if strings.ContainsAny(name[:1], ".$@#") || name == "System Volume Information" || logLikeName.MatchString(name) {
+		return false
+	}
+	info, err := d.env.fs.Stat(filepath.Join(d.path, name))
+	return err == nil && info.IsDir()
+}
+
+var logLikeName = regexp.MustCompile(`(-[0-9]+|` + deleteSuffix + `|` + straySuffix + `|` + futureSuffix + `)$`)
+
+// writeMeta makes the directory this node's where it is new, or was Apache Kafka's. The format is moldauFormat, or 0 while the gaps in its
+// logs are Kafka's.
+func (d *dataDir) writeMeta(format int) error {
+	want := d.meta
+	switch {
+	case d.metaFound:
+	case d.holdsLogs():
+		d.store.cfg.Logger.Warn("data directory holds partitions but no "+metaPropertiesFile+"; creating one for this node", "dir", d.path)
+	default:
+		d.store.cfg.Logger.Info("formatted empty data directory; if you expected data here, check that its disk is mounted", "dir", d.path)
+	}
+	want.NodeID, want.Format = d.store.cfg.NodeID, format
+	if want.DirectoryID.IsZero() {
+		want.DirectoryID = ids.NewUUID()
+	}
+	if cluster := d.store.ClusterID(); cluster != "" {
+		want.ClusterID = cluster
+	}
+	d.id = want.DirectoryID
+	if d.metaFound && want.ClusterID == d.meta.ClusterID && want.DirectoryID == d.meta.DirectoryID && want.Format == d.meta.Format {
+		return nil
+	}
+	if err := writeMetaProperties(d.env.fs, d.path, want); err != nil {
+		return err
+	}
+	d.meta, d.metaFound = want, true
+	return nil
+}
+
+func (d *dataDir) setClusterID(id string) error {
+	if d.meta.ClusterID == id {
+		return nil
+	}
+	if d.meta.ClusterID != "" {
+		return fmt.Errorf("data directory %s belongs to cluster %s, not to %s", d.path, d.meta.ClusterID, id)
+	}
+	want := d.meta
+	want.ClusterID = id
+	if err := writeMetaProperties(d.env.fs, d.path, want); err != nil {
+		return d.writeFailed(err)
+	}
+	d.meta = want
+	return nil
+}
+
+// setTopicID gives a log that was found without a topic id the one that metadata knows it
+// by. Before the log is used.
+func (l *Log) setTopicID(id ids.TopicID) error {
+	if err := writePartitionMetadata(l.env.fs, l.dir, id); err != nil {
+		return l.ioError("writing the topic id", err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.id = id
+	return nil
+}

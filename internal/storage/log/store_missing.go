@@ -1,0 +1,68 @@
+package log
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
+)
+
+// noteIfMissing notes a partition that has no directory although the checkpoints say that records of it
+// were synced. Its lines stay in the checkpoints until dropMissing, so a start that fails forgets nothing.
+func (d *dataDir) noteIfMissing(tp ids.TopicPartition, opts openOptions, renamed []renamedDir) {
+	s, name := d.store, tp.String()
+	if !opts.syncedWanted() || d.kafkas || slices.ContainsFunc(s.dirs, func(o *dataDir) bool { return o.has(name) }) {
+		return
+	}
+	// A crash may have come between a renaming and the next checkpoint.
+	if d.marked == nil && slices.ContainsFunc(renamed, func(r renamedDir) bool { return r.mayBeOf(tp) }) {
+		return
+	}
+	s.cfg.Logger.Warn("the directory of a partition is missing, although records were synced to it",
+		"dir", filepath.Join(d.path, name), "start_offset", opts.logStart, "synced_to", opts.recoveryPoint)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.missing[tp] = leftDir{dir: d, offsets: opts}
+}
+
+// renamedDir is the directory of a deleted, set-aside or future log.
+type renamedDir struct {
+	tp        ids.TopicPartition
+	truncated bool // its name may hold only the beginning of the topic's
+}
+
+func (r renamedDir) mayBeOf(tp ids.TopicPartition) bool {
+	return r.tp == tp || r.truncated && r.tp.Partition == tp.Partition && strings.HasPrefix(tp.Topic, r.tp.Topic)
+}
+
+func (d *dataDir) renamedDirs() (all []renamedDir) {
+	for _, name := range d.names {
+		if tp, ok := parseAsideDir(name); ok {
+			all = append(all, renamedDir{tp: tp, truncated: len(name) == nameBytesMax})
+		}
+	}
+	return all
+}
+
+// Missing returns the partitions whose directories Open did not find although they had synced records, with
+// the data directory of each. It returns none once a log has been created or Start has been called.
+func (s *Store) Missing() map[ids.TopicPartition]ids.DirectoryID {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	missing := make(map[ids.TopicPartition]ids.DirectoryID)
+	for tp, m := range s.mu.missing {
+		missing[tp] = m.dir.id
+	}
+	return missing
+}
+
+// dropMissing lets the checkpoints forget the missing partitions. The controller has been told of them by now.
+func (s *Store) dropMissing() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for tp, m := range s.mu.missing {
+		s.noteStaleLocked(tp, m.dir)
+	}
+	clear(s.mu.missing)
+}

@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# kafka.sh runs the HTTP API's tests that need only Kafka's protocol against Apache Kafka. About 1 min. PORT: 19592
+set -euo pipefail
+source "$(dirname "$0")/../../harness/lib.sh"
+port=${PORT:-19592}
+KAFKA_HEAP=512M KAFKA_CONF='offsets.topic.num.partitions=1
+transaction.state.log.num.partitions=1
+share.coordinator.state.topic.num.partitions=1
+group.initial.rebalance.delay.ms=0' start_kafka "$work/kafka" "$port"
+cd "$root"
+CGO_ENABLED=0 go test -trimpath -tags invariants -count=1 -parallel 1 -run '^TestAny' ./internal/console/api -brokers "127.0.0.1:$port"

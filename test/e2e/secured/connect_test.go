@@ -1,0 +1,179 @@
+package secured
+
+import (
+	"encoding/json"
+	"io"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli"
+	"github.com/moldau/moldau/internal/connect/service"
+	"github.com/moldau/moldau/internal/connect/worker"
+)
+
+var storage = []string{"GROUP", "workers", "CONFIGS", "configs", "OFFSETS", "offsets", "STATUSES", "statuses"}
+
+// workerUsers are the worker's user, and two of its REST API.
+func workerUsers(t *testing.T) []embedded.Option {
+	return append(documented(t, "worker", "connect.md", "ACLs of a worker", storage...),
+		user("operator"), embedded.Allow("operator", "topic:configs", "Write"),
+		user("viewer"), embedded.Allow("viewer", "topic:configs", "Describe"))
+}
+
+type restAPI struct {
+	t   *testing.T
+	url string
+}
+
+func startWorker(t *testing.T, c *embedded.Cluster) restAPI {
+	settings := c.ClientProperties("worker")
+	maps.Copy(settings, map[string]string{
+		"group.id": "workers", "config.storage.topic": "configs", "offset.storage.topic": "offsets", "status.storage.topic": "statuses",
+		"offset.storage.partitions": "1", "status.storage.partitions": "1", "offset.flush.interval.ms": "50", "session.timeout.ms": "30000",
+		"key.converter": "StringConverter", "value.converter": "StringConverter",
+		"exactly.once.source.support": "enabled", "rest.authentication.enable": "true", "rest.authentication.mechanisms": "SCRAM-SHA-256",
+	})
+	env, err := worker.NewEnvironment(worker.Options{Settings: settings, Plugins: cli.BuiltinConnectors(), Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := service.Start(env, service.Listener{Listener: l})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := s.Stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	return restAPI{t, s.URLs()[0]}
+}
+
+// do sends a request. login is USER, USER:PASSWORD, or a whole header with a space in it.
+func (a restAPI) do(want int, login, method, path string, body map[string]string) string {
+	a.t.Helper()
+	var payload []byte
+	if body != nil {
+		payload, _ = json.Marshal(body)
+	}
+	req, _ := http.NewRequestWithContext(a.t.Context(), method, a.url+path, strings.NewReader(string(payload)))
+	req.Close = true
+	req.Header.Set("Content-Type", "application/json")
+	switch name, password, given := strings.Cut(login, ":"); {
+	case strings.Contains(login, " "):
+		req.Header.Set("Authorization", login)
+	case given:
+		req.SetBasicAuth(name, password)
+	case name != "":
+		req.SetBasicAuth(name, "sesame-"+name)
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(resp.Body)
+	if resp.StatusCode != want || strings.Contains(string(text), "sesame") {
+		a.t.Fatalf("%s %s as %q: %d %s, want %d and no secret", method, path, login, resp.StatusCode, text, want)
+	}
+	return string(text)
+}
+
+func TestConnectWithTheDocumentedACLs(t *testing.T) {
+	t.Parallel()
+	c := start(t, []embedded.Option{embedded.Nodes(3)}, workerUsers(t),
+		documented(t, "source", "connect.md", "ACLs of a source", append(storage, "NAME", "in", "TOPIC", "orders")...),
+		documented(t, "sink", "connect.md", "ACLs of a sink", "NAME", "out", "TOPIC", "orders"))
+	api, file := startWorker(t, c), filepath.Join(t.TempDir(), "out")
+	api.do(201, "operator", "PUT", "/connectors/in/config", map[string]string{
+		"connector.class": "DatagenSource", "topic": "orders", "rate": "0", "limit": "20", "exactly.once.support": "required",
+		"topic.creation.default.partitions": "2", "producer.override.sasl.jaas.config": c.ClientProperties("source")["sasl.jaas.config"],
+	})
+	consume(t.Context(), t, c, "orders", 20)
+	api.do(201, "operator", "PUT", "/connectors/out/config", map[string]string{
+		"connector.class": "FileStreamSink", "topics": "orders", "file": file,
+		"consumer.override.sasl.username": "sink", "consumer.override.sasl.password": "sesame-sink",
+	})
+	// A new config makes the worker fence the source's task, which resumes from its offset.
+	api.do(200, "operator", "PATCH", "/connectors/in/config", map[string]string{"limit": "30"})
+	eventually(t, "30 lines", func() (bool, any) {
+		text, _ := os.ReadFile(file)
+		return strings.Count(string(text), "\n") == 30, api.do(200, "viewer", "GET", "/connectors?expand=status", nil)
+	})
+}
+
+func TestMirrorAndItsSecrets(t *testing.T) {
+	t.Parallel()
+	from := start(t, []embedded.Option{embedded.Topic("t", 1), user("mirror"), embedded.Allow("mirror", "topic:t", "Read", "DescribeConfigs")})
+	to := start(t, workerUsers(t), []embedded.Option{embedded.Allow("worker", "topic:source.*", "Create", "Read", "Write", "Alter", "DescribeConfigs", "AlterConfigs")})
+	if err := admin(t, from).ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	api, config := startWorker(t, to), map[string]string{"connector.class": "Mirror"}
+	for name, value := range from.ClientProperties("mirror") {
+		config["source.cluster."+name] = value
+	}
+	const path, brokers = "/connectors/m/config", "source.cluster.bootstrap.servers"
+	api.do(201, "operator", "PUT", path, config)
+	if got := consume(t.Context(), t, to, "source.t", 1)[0].Value; string(got) != "v" {
+		t.Errorf("mirrored %q", got)
+	}
+
+	var masked map[string]string
+	if err := json.Unmarshal([]byte(api.do(200, "viewer", "GET", path, nil)), &masked); err != nil {
+		t.Fatal(err)
+	}
+	api.do(200, "operator", "PUT", path, masked)
+	masked[brokers] = to.Addrs()[0]
+	for method, body := range map[string]map[string]string{"PUT": masked, "PATCH": {brokers: masked[brokers]}} {
+		if got := api.do(400, "operator", method, path, body); !strings.Contains(got, "masked value") {
+			t.Errorf("%s of another host: %s", method, got)
+		}
+	}
+	delete(config, "source.cluster.sasl.jaas.config")
+	if got := api.do(400, "operator", "PUT", path, config); !strings.Contains(got, "needs a user and a password") {
+		t.Errorf("without credentials of its own: %s", got)
+	}
+	config["source.cluster.sasl.username"], config["source.cluster.sasl.password.file"] = "mirror", write(t, "password", "sesame-mirror")
+	if got := api.do(400, "operator", "PUT", path, config); !strings.Contains(got, "files.allowed.paths") {
+		t.Errorf("with a file of the worker's: %s", got)
+	}
+}
+
+func TestRESTLogin(t *testing.T) {
+	t.Parallel()
+	c := start(t, workerUsers(t), []embedded.Option{user("stranger")})
+	api := startWorker(t, c)
+	api.do(200, "", "GET", "/livez", nil)
+	for _, path := range []string{"/connectors", "/metrics", "/health", "/openapi.json"} {
+		api.do(401, "", "GET", path, nil)
+		api.do(403, "stranger", "GET", path, nil)
+		api.do(200, "viewer", "GET", path, nil)
+	}
+	api.do(401, "Bearer token", "GET", "/connectors", nil)
+	api.do(403, "viewer", "DELETE", "/connectors/c", nil)
+	api.do(404, "operator", "DELETE", "/connectors/c", nil)
+
+	home := "HOME=" + t.TempDir()
+	moldau(t, "needs a login; give --sasl-user", "connect ls --url "+api.url, home)
+	moldau(t, "401 Unauthorized; check the user", "connect ls --sasl-user operator --url "+api.url, home, "MOLDAU_SASL_PASSWORD=wrong")
+	moldau(t, "", "ctx add c --use -b kafka.invalid --sasl-user viewer", home, "MOLDAU_SASL_PASSWORD=sesame-viewer")
+	moldau(t, "needs a login", "connect ls --url "+api.url, home) // not the context's worker
+	moldau(t, "", "connect ls --context c --url "+api.url, home)
+	moldau(t, "", "ctx add c --replace -b kafka.invalid --sasl-user viewer --connect-url "+api.url, home, "MOLDAU_SASL_PASSWORD=sesame-viewer")
+	moldau(t, `user "viewer" needs Write on topic "configs"`, "connect rm c", home)
+	moldau(t, `user "viewer" needs Write on topic "configs"`, "connect verify c d", home)
+}

@@ -1,0 +1,161 @@
+package transactions
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/pipeline"
+)
+
+var crashes = flag.Int("crashes", 3, "how many times a node crashes in each test")
+
+// patience bounds a wait for progress, which takes a few seconds at most.
+const patience = 2 * time.Minute
+
+// Processors copy a topic in transactions while they abort, die and are replaced, and while nodes
+// crash. A read_committed consumer must see every record once, in order per key.
+func TestReadProcessWrite(t *testing.T) {
+	for name, legacy := range map[string]bool{"transaction.version 2": false, "clients before 4.0": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := embedded.Start(t, embedded.Nodes(3))
+			p, err := pipeline.Start(t.Context(), pipeline.Config{Options: clientOpts(c), Rate: 400, MaxBacklog: 400, Timeout: patience})
+			must(t, err)
+			defer p.Close()
+			stopProcessors := startProcessors(t, c, p, legacy)
+			defer stopProcessors()
+			for crash := range *crashes {
+				node := 1 + crash%3
+				await(t, p.Probe()) // so that the node crashes while transactions are under way
+				must(t, c.Crash(node))
+				await(t, p.Probe())
+				must(t, c.Restart(t.Context(), node))
+				awaitInSync(t, c)
+			}
+			verdict, err := p.Finish(t.Context(), stopProcessors)
+			must(t, err)
+			t.Log(verdict)
+		})
+	}
+}
+
+func startProcessors(t *testing.T, c *embedded.Cluster, p *pipeline.Pipeline, legacy bool) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var processors sync.WaitGroup
+	for id := range uint64(2) {
+		processor := &pipeline.Processor{
+			TransactionalID: fmt.Sprint("copy-", id), Legacy: legacy, Rand: rand.New(rand.NewPCG(1, id)), Record: p.Record, Logf: t.Logf,
+			Options: clientOpts(c, kgo.TransactionTimeout(5*time.Second), kgo.HeartbeatInterval(100*time.Millisecond),
+				kgo.SessionTimeout(6*time.Second), kgo.RebalanceTimeout(6*time.Second)),
+		}
+		processors.Go(func() {
+			if err := processor.Run(ctx); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	return func() {
+		cancel()
+		processors.Wait()
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func clientOpts(c *embedded.Cluster, opts ...kgo.Opt) []kgo.Opt {
+	return append([]kgo.Opt{
+		kgo.SeedBrokers(c.Addrs()...), kgo.MetadataMinAge(50 * time.Millisecond), kgo.FetchMaxWait(100 * time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+	}, opts...)
+}
+
+// await returns once done returns nil.
+func await(t *testing.T, done func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); done() != nil; time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			must(t, done())
+		}
+	}
+}
+
+// awaitInSync returns once every partition can lose another replica.
+func awaitInSync(t *testing.T, c *embedded.Cluster) {
+	client, err := kgo.NewClient(clientOpts(c)...)
+	must(t, err)
+	defer client.Close()
+	await(t, func() error {
+		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client)
+		if err != nil {
+			return err
+		}
+		for _, topic := range resp.Topics {
+			for _, partition := range topic.Partitions {
+				if len(partition.ISR) < 3 {
+					return fmt.Errorf("%s-%d has the in-sync replicas %v", *topic.Topic, partition.Partition, partition.ISR)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// An open transaction outlives a crash of the only node, with its pending offsets.
+func TestOpenTransactionSurvivesACrash(t *testing.T) {
+	t.Parallel()
+	c := embedded.Start(t, embedded.Topic("in", 1), embedded.Topic("out", 1))
+	client, err := kgo.NewClient(clientOpts(c, kgo.TransactionalID("app"), kgo.DefaultProduceTopic("out"))...)
+	must(t, err)
+	defer client.Close()
+	ctx, admin := t.Context(), kadm.NewClient(client)
+	must(t, client.BeginTransaction())
+	must(t, client.ProduceSync(ctx, kgo.StringRecord("0")).FirstErr())
+	commitInTxn(t, client, 7)
+	must(t, c.Crash())
+	must(t, c.Restart(ctx))
+
+	if offsets, err := admin.FetchOffsets(ctx, "g"); err != nil || len(offsets) > 0 {
+		t.Fatalf("before the commit the group has %v, %v", offsets, err)
+	}
+	if stable, err := admin.ListCommittedOffsets(ctx, "out"); err != nil || stable["out"][0].Offset != 0 {
+		t.Fatalf("before the commit the last stable offset is %v, %v", stable, err)
+	}
+	must(t, client.EndTransaction(ctx, kgo.TryCommit))
+	client.AddConsumeTopics("out")
+	polling, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if fetches := client.PollFetches(polling); fetches.NumRecords() != 1 || string(fetches.Records()[0].Value) != "0" {
+		t.Fatalf("after the commit a consumer gets %v, %v", fetches.Records(), fetches.Err())
+	}
+	if offsets, err := admin.FetchOffsets(kadm.RequireStable(ctx), "g"); err != nil || offsets["in"][0].At != 7 {
+		t.Fatalf("after the commit the group has %v, %v", offsets, err)
+	}
+}
+
+// commitInTxn commits an offset of group g for in-0, in the client's open transaction.
+func commitInTxn(t *testing.T, client *kgo.Client, offset int64) {
+	id, epoch, err := client.ProducerID(t.Context())
+	must(t, err)
+	req := kmsg.NewPtrTxnOffsetCommitRequest()
+	req.TransactionalID, req.Group, req.ProducerID, req.ProducerEpoch = "app", "g", id, epoch
+	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "in", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}
+	resp, err := req.RequestWith(t.Context(), client)
+	if err != nil || resp.Topics[0].Partitions[0].ErrorCode != 0 {
+		t.Fatalf("%+v, %v", resp, err)
+	}
+}

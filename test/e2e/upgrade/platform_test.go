@@ -1,0 +1,150 @@
+//go:build upgrade && linux
+
+package upgrade
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/moldau/moldau/test/harness/nodes"
+)
+
+// A part is one kind of thing that the platform stores. In each round it checks all that it stored
+// in the earlier ones, and stores more. Parts run at the same time, and do not share topics.
+type part func(r *round)
+
+// A round is the time between two restarts of everything.
+type round struct {
+	*cluster
+	number    int
+	version   programs
+	ended     shutdown // how the round before ended
+	processes *processes
+}
+
+// programs are built from one version of the source.
+type programs struct{ moldau, streamsApp string }
+
+// TestReleasedPlatformOpens stops the brokers, the registry, Connect and a Streams application, and
+// starts them all with other binaries: forward, back, forward to finalize, and once more. The short
+// form goes back after a clean stop, and finalizes after kill -9.
+func TestReleasedPlatformOpens(t *testing.T) {
+	tree := programs{current, buildStreamsApp(t, "counter", repository, t.TempDir(), "invariants")}
+	for _, r := range releases {
+		if r.brokerOnly {
+			continue
+		}
+		released := programs{r.binary(t), buildStreamsApp(t, "counter", r.source(t), r.cacheDir(t), "")}
+		for _, how := range []shutdown{cleanStop, kill9} {
+			versions := []programs{released, tree}
+			if r == latestRelease() && (!testing.Short() || how == cleanStop) {
+				versions = append(versions, released)
+			}
+			switch {
+			case !testing.Short():
+				versions = append(versions, tree, tree)
+			case len(versions) == 2:
+				versions = append(versions, tree)
+			}
+			t.Run(fmt.Sprintf("%s/%s", r.version, how), func(t *testing.T) { testPlatformOpens(t, how, versions) })
+		}
+	}
+}
+
+func testPlatformOpens(t *testing.T, how shutdown, versions []programs) {
+	c := newCluster(t, nodes.Count)
+	c.configurePlatform(versions[0].moldau)
+	c.start(versions[0].moldau)
+	running := &processes{}
+	t.Cleanup(func() { running.close(t) })
+	parts := map[string]part{
+		"transactions": newTransactions(t),
+		"queue":        queueRound,
+		"security":     securityRound,
+		"move":         moveRound,
+		"registry":     newRegistry(),
+		"connect":      newConnect(t),
+		"streams":      streamsRound,
+	}
+	for number, version := range versions {
+		if number > 0 {
+			running.end(t, how)
+			c.restartAll(how, version.moldau)
+		}
+		if number == len(versions)-2 && version == versions[number+1] { // there is no going back any more
+			c.mustRun(current, "cluster", "upgrade")
+			c.awaitFinalized()
+		}
+		runParts(parts, round{cluster: c, number: number, version: version, ended: how, processes: running})
+	}
+}
+
+func runParts(parts map[string]part, shared round) {
+	var all sync.WaitGroup
+	for name, p := range parts {
+		all.Go(func() {
+			shared.t.Run(fmt.Sprintf("round %d/%s", shared.number, name), func(t *testing.T) {
+				r := shared
+				r.cluster = &cluster{Cluster: shared.Cluster, t: t, ctx: shared.ctx}
+				p(&r)
+			})
+		})
+	}
+	all.Wait()
+	if shared.t.Failed() {
+		shared.t.FailNow()
+	}
+}
+
+// platformSettings turn on ACLs, keep the internal topics small, and let a throttled move take
+// many fetches.
+const platformSettings = `authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:ANONYMOUS
+sasl.enabled.mechanisms=SCRAM-SHA-256
+listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT
+balancer.enable=false
+replica.fetch.max.bytes=65536
+group.share.min.heartbeat.interval.ms=200
+group.share.heartbeat.interval.ms=200
+group.share.assignment.interval.ms=0
+share.coordinator.state.topic.num.partitions=3
+transaction.state.log.num.partitions=3
+`
+
+func (c *cluster) configurePlatform(binary string) {
+	secret := c.path("cluster.secret")
+	must(c.t, run(".", binary, "secret", "new", "--out", secret))
+	for _, n := range c.Nodes {
+		id := int32(n.ID)
+		listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,CONTROLLER://%s,USERS://%s", c.Address(id), c.ControllerAddress(id), c.extraAddress(n.ID))
+		for _, setting := range append(lines(platformSettings), listeners, "cluster.secret.file="+secret) {
+			n.Args = append(n.Args, "--override", setting)
+		}
+	}
+}
+
+// path names a file that lasts for all rounds.
+func (c *cluster) path(name string) string { return filepath.Join(filepath.Dir(c.Node(1).Data), name) }
+
+// named returns the name of something that belongs to a round.
+func named(what string, round int) string { return fmt.Sprint(what, "-", round) }
+
+// upTo returns the names of some things for each round up to last, in order.
+func upTo(last int, what ...string) (names []string) {
+	for round := range last + 1 {
+		for _, w := range what {
+			names = append(names, named(w, round))
+		}
+	}
+	return names
+}
+
+func same[T comparable](what string, got, want []T) error {
+	if !slices.Equal(got, want) {
+		return fmt.Errorf("%s: got %v, want %v", what, got, want)
+	}
+	return nil
+}
