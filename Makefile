@@ -66,7 +66,7 @@ ci: ## Run the checks that every commit on main must pass (.ci/run)
 clean: ## Remove bin/ and dist/
 	rm -rf bin dist
 
-##@ Installing and releasing (see docs/install.md)
+##@ Installing and releasing (see docs/start/install.md)
 
 PREFIX ?= /usr/local
 install: build ## Copy bin/moldau to PREFIX=/usr/local; DESTDIR stages it
@@ -302,7 +302,7 @@ connect-fire: ## Check Connect's exactly-once sources and its sinks under kills 
 queues-fire: ## Check share groups with 20 workers on three brokers under kills for DURATION=10m
 	test/e2e/queues/fire/run.sh
 
-##@ Benchmarks (see docs/performance.md)
+##@ Benchmarks (see docs/reference/performance.md)
 
 bench: ## Compare one broker with a warmed-up Apache Kafka at equal durability
 	test/bench/run.sh

@@ -25,7 +25,7 @@ var (
 // describeNodeMetrics reads the tables that a test of internal/broker/metrics keeps equal to its catalog.
 // A scrape would lack the metrics of everything that has not happened yet.
 func describeNodeMetrics(t *testing.T, f facts) {
-	page, err := os.ReadFile("../../docs/metrics.md")
+	page, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a release from before the metrics has none
 		t.Fatal(err)
 	}

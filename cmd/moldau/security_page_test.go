@@ -18,7 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/security/certs"
 )
 
-// hardened is the cluster of docs/security.md, moved to loopback and a temporary directory.
+// hardened is the cluster of docs/operate/security.md, moved to loopback and a temporary directory.
 type hardened struct {
 	t     *testing.T
 	dir   string
@@ -60,7 +60,7 @@ func newHardened(t *testing.T) *hardened {
 
 // block returns the first block in a language of the page's section about this cluster.
 func (h *hardened) block(language string) string {
-	page, err := os.ReadFile("../../docs/security.md")
+	page, err := os.ReadFile("../../docs/operate/security.md")
 	h.check(err)
 	return string(regexp.MustCompile("(?s)## A hardened cluster.*?```" + language + "\n(.*?)```").FindSubmatch(page)[1])
 }

@@ -4,5 +4,5 @@
 //
 // Every task lists the source's topics for itself and takes the partitions that hash to its ID, so
 // tasks need no coordination. For each partition it keeps an index from source to target offsets,
-// which it stores among the connector's source offsets; see docs/format/mirror-offsets.md.
+// which it stores among the connector's source offsets; see docs/develop/format/mirror-offsets.md.
 package mirror

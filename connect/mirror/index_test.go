@@ -127,7 +127,7 @@ func TestDroppedRecordsAreNotCounted(t *testing.T) {
 	}
 }
 
-// The example of docs/format/mirror-offsets.md.
+// The example of docs/develop/format/mirror-offsets.md.
 func TestIndexFormat(t *testing.T) {
 	fields := map[string]any{"version": int64(1), "spans": "BQAKAAABAWQCAw", "records": int64(110), "topic_id": "s", "target_topic_id": "t"}
 	saved, err := decodeSavedIndex(fields)

@@ -1,5 +1,5 @@
 // Package sqlsink is a sink connector for PostgreSQL, MySQL and MariaDB. It takes the class names
-// and the settings of Confluent's and Debezium's JDBC sinks; docs/connectors/sql.md is its manual.
+// and the settings of Confluent's and Debezium's JDBC sinks; docs/use/connect/sql.md is its manual.
 //
 // Each record becomes a change: an operation on one row of a table, with its values encoded for the
 // table's columns. Databases round and truncate some values without an error, so the encoders

@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/connect"
 )
 
-// offsetsVersion is that of docs/format/sql-sink-offsets.md.
+// offsetsVersion is that of docs/develop/format/sql-sink-offsets.md.
 const offsetsVersion = "1"
 
 // offsetsColumns returns the definition of the offsets table. MySQL's text types could ignore case.

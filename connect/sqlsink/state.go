@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// stateVersion is that of the column "state" in docs/format/sql-sink-offsets.md.
+// stateVersion is that of the column "state" in docs/develop/format/sql-sink-offsets.md.
 const stateVersion = 1
 
 // A state is what the offsets table holds for a partition. One that has been stored is never

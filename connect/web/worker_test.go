@@ -19,7 +19,7 @@ import (
 // create creates the connector of a page's first JSON block, with other addresses.
 func create(t *testing.T, api, page string, replacements ...string) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/connectors/" + page)
+	text, err := os.ReadFile("../../docs/use/connect/" + page)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-# Alert rules for Moldau. docs/runbook.md says what to do about each.
+# Alert rules for Moldau. docs/operate/runbook.md says what to do about each.
 # They assume one Prometheus job for each cluster, scraped at least every 30 s.
 groups:
   - name: moldau-availability
@@ -9,14 +9,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not respond to scrapes"
-          runbook: docs/runbook.md#moldaunodedown
+          runbook: docs/operate/runbook.md#moldaunodedown
       - alert: MoldauNodeNotReady
         expr: moldau_node_ready == 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is running but not ready"
-          runbook: docs/runbook.md#moldaunodenotready
+          runbook: docs/operate/runbook.md#moldaunodenotready
       - alert: MoldauNoActiveController
         expr: >-
           sum by (job) (moldau_controller_active) != 1
@@ -25,34 +25,34 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The cluster does not have exactly one active controller"
-          runbook: docs/runbook.md#moldaunoactivecontroller
+          runbook: docs/operate/runbook.md#moldaunoactivecontroller
       - alert: MoldauOfflinePartitions
         expr: max by (job) (moldau_cluster_offline_partitions) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have no leader"
-          runbook: docs/runbook.md#moldauofflinepartitions
+          runbook: docs/operate/runbook.md#moldauofflinepartitions
       - alert: MoldauBrokerFenced
         expr: max by (job) (moldau_cluster_brokers{state="fenced"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} brokers are fenced"
-          runbook: docs/runbook.md#moldaubrokerfenced
+          runbook: docs/operate/runbook.md#moldaubrokerfenced
       - alert: MoldauUnstableQuorum
         expr: max by (job) (changes(moldau_quorum_epoch[15m])) > 5
         labels: {severity: warning}
         annotations:
           summary: "The controller quorum keeps electing leaders"
-          runbook: docs/runbook.md#moldauunstablequorum
+          runbook: docs/operate/runbook.md#moldauunstablequorum
       - alert: MoldauMetadataLag
         expr: moldau_metadata_applied_offset + 1 < on (job) group_left max by (job) (moldau_quorum_high_watermark offset 1m)
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is more than a minute behind the metadata log"
-          runbook: docs/runbook.md#moldaumetadatalag
+          runbook: docs/operate/runbook.md#moldaumetadatalag
   - name: moldau-replication
     rules:
       - alert: MoldauUnderMinISR
@@ -61,34 +61,34 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have too few in-sync replicas for writes"
-          runbook: docs/runbook.md#moldauunderminisr
+          runbook: docs/operate/runbook.md#moldauunderminisr
       - alert: MoldauUnderReplicatedPartitions
         expr: sum by (job) (moldau_under_replicated_partitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions lack an in-sync replica"
-          runbook: docs/runbook.md#moldauunderreplicatedpartitions
+          runbook: docs/operate/runbook.md#moldauunderreplicatedpartitions
       - alert: MoldauISRFlapping
         expr: sum by (job) (increase(moldau_controller_isr_shrinks_total[5m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Replicas keep dropping out of sync"
-          runbook: docs/runbook.md#moldauisrflapping
+          runbook: docs/operate/runbook.md#moldauisrflapping
       - alert: MoldauUncleanLeaderElection
         expr: sum by (job) (increase(moldau_controller_unclean_leader_elections_total[10m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "A replica that was not in sync became a leader"
-          runbook: docs/runbook.md#moldauuncleanleaderelection
+          runbook: docs/operate/runbook.md#moldauuncleanleaderelection
       - alert: MoldauMovesNotFinishing
         expr: max by (job) (moldau_cluster_moving_partitions) > 0
         for: 6h
         labels: {severity: warning}
         annotations:
           summary: "Partitions have been moving for six hours"
-          runbook: docs/runbook.md#moldaumovesnotfinishing
+          runbook: docs/operate/runbook.md#moldaumovesnotfinishing
   - name: moldau-disks
     rules:
       - alert: MoldauLogDirectoryOffline
@@ -96,39 +96,39 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} has failed"
-          runbook: docs/runbook.md#moldaulogdirectoryoffline
+          runbook: docs/operate/runbook.md#moldaulogdirectoryoffline
       - alert: MoldauReplicasSetAside
         expr: moldau_replicas_set_aside > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has set aside {{ $value }} replicas"
-          runbook: docs/runbook.md#moldaureplicassetaside
+          runbook: docs/operate/runbook.md#moldaureplicassetaside
       - alert: MoldauDiskStalled
         expr: moldau_disk_stalled == 1
         labels: {severity: critical}
         annotations:
           summary: "A disk of {{ $labels.instance }} does not respond"
-          runbook: docs/runbook.md#moldaudiskstalled
+          runbook: docs/operate/runbook.md#moldaudiskstalled
       - alert: MoldauDiskFull
         expr: moldau_log_dir_full == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} is full"
-          runbook: docs/runbook.md#moldaudiskfull
+          runbook: docs/operate/runbook.md#moldaudiskfull
       - alert: MoldauDiskSpaceLow
         expr: moldau_log_dir_available_bytes / moldau_log_dir_capacity_bytes < 0.15
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
-          runbook: docs/runbook.md#moldaudiskspacelow
+          runbook: docs/operate/runbook.md#moldaudiskspacelow
       - alert: MoldauSlowFsync
         expr: histogram_quantile(0.99, rate(moldau_fsync_duration_seconds_bucket[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Syncs in {{ $labels.dir }} on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
-          runbook: docs/runbook.md#moldauslowfsync
+          runbook: docs/operate/runbook.md#moldauslowfsync
   - name: moldau-clients
     rules:
       - alert: MoldauConsumerLag
@@ -137,7 +137,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
-          runbook: docs/runbook.md#moldauconsumerlag
+          runbook: docs/operate/runbook.md#moldauconsumerlag
       - alert: MoldauGroupMissedRecords
         expr: |
           max by (job, group, topic, reason) (moldau_group_missed_records)
@@ -146,28 +146,28 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Group {{ $labels.group }} has missed records of {{ $labels.topic }} ({{ $labels.reason }})"
-          runbook: docs/runbook.md#moldaugroupmissedrecords
+          runbook: docs/operate/runbook.md#moldaugroupmissedrecords
       - alert: MoldauGroupRebalancing
         expr: max by (job, group) (changes(moldau_group_epoch[5m])) > 2
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} keeps rebalancing"
-          runbook: docs/runbook.md#moldaugrouprebalancing
+          runbook: docs/operate/runbook.md#moldaugrouprebalancing
       - alert: MoldauHangingTransaction
         expr: max by (job, topic) (moldau_topic_stable_offset_stall_seconds) > 1200
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "An open transaction blocks consumers of {{ $labels.topic }}"
-          runbook: docs/runbook.md#moldauhangingtransaction
+          runbook: docs/operate/runbook.md#moldauhangingtransaction
       - alert: MoldauDeadLettersStuck
         expr: moldau_queue_records{state="awaiting_dead_letter"} > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write the dead letters of a share group"
-          runbook: docs/runbook.md#moldaudeadlettersstuck
+          runbook: docs/operate/runbook.md#moldaudeadlettersstuck
       - alert: MoldauQueueMissedRecords
         expr: >-
           increase(moldau_queue_missed_records_total[15m]) > 0
@@ -175,21 +175,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.group }} has missed records: {{ $labels.cause }}"
-          runbook: docs/runbook.md#moldauqueuemissedrecords
+          runbook: docs/operate/runbook.md#moldauqueuemissedrecords
       - alert: MoldauQueueStalled
         expr: moldau_queue_stalled_partitions{cause=~"delays|transaction"} > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.group }} holds back records because of {{ $labels.cause }}"
-          runbook: docs/runbook.md#moldauqueuestalled
+          runbook: docs/operate/runbook.md#moldauqueuestalled
       - alert: MoldauCoordinatorNotLoaded
         expr: moldau_coordinator_partitions{state!="active"} > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.coordinator }} coordinator on {{ $labels.instance }} has partitions that are {{ $labels.state }}"
-          runbook: docs/runbook.md#moldaucoordinatornotloaded
+          runbook: docs/operate/runbook.md#moldaucoordinatornotloaded
       - alert: MoldauRequestErrors
         expr: >-
           sum by (job, api) (rate(moldau_request_errors_total{origin="client", api=~"Produce|Fetch", error!="CONNECTION_CLOSED"}[5m]))
@@ -198,14 +198,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of {{ $labels.api }} requests fail"
-          runbook: docs/runbook.md#moldaurequesterrors
+          runbook: docs/operate/runbook.md#moldaurequesterrors
       - alert: MoldauSlowProduce
         expr: histogram_quantile(0.99, rate(moldau_request_duration_seconds_bucket{api="Produce", origin="client"}[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Produce requests to {{ $labels.instance }} take {{ $value | humanizeDuration }}"
-          runbook: docs/runbook.md#moldauslowproduce
+          runbook: docs/operate/runbook.md#moldauslowproduce
   - name: moldau-process
     rules:
       - alert: MoldauFileLimit
@@ -214,31 +214,31 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has nearly as many files open as it may"
-          runbook: docs/runbook.md#moldaufilelimit
+          runbook: docs/operate/runbook.md#moldaufilelimit
       - alert: MoldauCertificateExpiring
         expr: moldau_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.store }} of listener {{ $labels.listener }} on {{ $labels.instance }} expires within 14 days"
-          runbook: docs/runbook.md#moldaucertificateexpiring
+          runbook: docs/operate/runbook.md#moldaucertificateexpiring
       - alert: MoldauCertificateReloadFailing
         expr: moldau_tls_reload_failing == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot load the certificate files of listener {{ $labels.listener }}"
-          runbook: docs/runbook.md#moldaucertificatereloadfailing
+          runbook: docs/operate/runbook.md#moldaucertificatereloadfailing
       - alert: MoldauErrorsLogged
         expr: increase(moldau_logged_errors_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has logged errors"
-          runbook: docs/runbook.md#moldauerrorslogged
+          runbook: docs/operate/runbook.md#moldauerrorslogged
       - alert: MoldauMetricsIncomplete
         expr: moldau_collector_up == 0 or moldau_group_lag_stale_offsets > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Some metrics of {{ $labels.instance }} are missing or stale"
-          runbook: docs/runbook.md#moldaumetricsincomplete
+          runbook: docs/operate/runbook.md#moldaumetricsincomplete

@@ -71,7 +71,7 @@ func TestEveryNamedMetricExists(t *testing.T) {
 		live[name], live[strings.TrimSuffix(name, "_bucket")] = true, true
 	}
 	metricName := regexp.MustCompile(`\b(moldau|process|go)_[a-z0-9_]*[a-z0-9]\b`)
-	for _, path := range []string{"docs/metrics.md", "docs/runbook.md", "deploy/prometheus/alerts.yml", "deploy/grafana/moldau.json"} {
+	for _, path := range []string{"docs/reference/metrics.md", "docs/operate/runbook.md", "deploy/prometheus/alerts.yml", "deploy/grafana/moldau.json"} {
 		text, err := os.ReadFile("../../" + path)
 		names := metricName.FindAllString(string(text), -1)
 		if len(names) == 0 {

@@ -158,7 +158,7 @@ func (l *saslLoad) advance(t *testing.T) {
 	}
 }
 
-// The steps are those of docs/authentication.md.
+// The steps are those of docs/operate/authentication.md.
 func TestPasswordIsRotatedUnderLoad(t *testing.T) {
 	t.Parallel()
 	secret := filepath.Join(t.TempDir(), "cluster.secret")

@@ -76,7 +76,7 @@ func (n *node) warnOfPlaintext(context.Context) error {
 		}
 	}
 	if len(exposed) > 0 {
-		n.deps.Logger.Warn("listening without encryption on an address that may be public; use TLS (docs/tls.md), or bind to a private address",
+		n.deps.Logger.Warn("listening without encryption on an address that may be public; use TLS (docs/operate/tls.md), or bind to a private address",
 			"listeners", strings.Join(exposed, ","))
 	}
 	return nil

@@ -274,7 +274,7 @@ func TestTLSCertificatesRotateUnderLoad(t *testing.T) {
 	awaitISR(c, "load")
 }
 
-// The three rolling restarts of docs/tls.md take a plaintext cluster to TLS while it is written to.
+// The three rolling restarts of docs/operate/tls.md take a plaintext cluster to TLS while it is written to.
 func TestTLSByRollingRestarts(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -19,12 +19,12 @@ import (
 
 //go:generate go test -run TestConnectReference -rewrite
 
-var rewrite = flag.Bool("rewrite", false, "write docs/connect-reference.md")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/connect.md")
 
 const referenceHead = `<!-- Generated from the definitions of settings by make docs; do not edit. -->
 # Connect reference
 
-Every setting of the worker and of its built-in plugins, and its metrics. [Connect](connect.md) is the manual.
+Every setting of the worker and of its built-in plugins, and its metrics. [Connect](../use/connect/README.md) is the manual.
 A plugin is named by its class, or by the part after the last dot, also without the ending ` + "`Connector` or `Converter`" + `.
 
 [Worker](#worker) · [Clients](#clients) · [All connectors](#all-connectors) · [Sources](#sources) · [Sinks](#sinks) ·
@@ -32,7 +32,7 @@ A plugin is named by its class, or by the part after the last dot, also without 
 `
 
 func TestConnectReference(t *testing.T) {
-	const page = "../../docs/connect-reference.md"
+	const page = "../../docs/reference/connect.md"
 	env, err := worker.NewEnvironment(new(Program).workerOptions(devWorkerSettings([]string{defaultBrokers}), slog.Default()))
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +44,7 @@ func TestConnectReference(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(page); err != nil || string(got) != want {
-		t.Errorf("docs/connect-reference.md differs from the definitions (%v); run make docs", err)
+		t.Errorf("docs/reference/connect.md differs from the definitions (%v); run make docs", err)
 	}
 }
 

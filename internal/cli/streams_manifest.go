@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/client/kclient"
 )
 
-// The manifest of a Streams application is described in docs/format/streams-state.md. The library
+// The manifest of a Streams application is described in docs/develop/format/streams-state.md. The library
 // has its own reader, in streams/internal/topics, where a test runs this one against it.
 const (
 	manifestSuffix  = admin.StreamsManifestSuffix

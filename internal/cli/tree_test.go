@@ -16,7 +16,7 @@ var withoutData = []string{"moldau console", "moldau dev", "moldau registry serv
 // withoutLiveNames are the commands whose arguments are files or new names.
 var withoutLiveNames = []string{"moldau debug dump-log", "moldau topic adopt", "moldau topic create", "moldau config check"}
 
-// TestEveryCommand holds each command, including future ones, to what docs/cli.md says of all.
+// TestEveryCommand holds each command, including future ones, to what docs/reference/cli.md says of all.
 func TestEveryCommand(t *testing.T) {
 	root := new(Program).root()
 	scripted := scriptedCommands(t, root)

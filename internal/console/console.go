@@ -106,10 +106,10 @@ func (c *Console) WarnIfExposed(address net.Addr, https bool) {
 	case ok && tcp.IP.IsLoopback():
 	case c.auth == nil:
 		c.cfg.Logger.Warn("the console has no login, so whoever reaches its port can use the cluster; "+
-			"use a SASL listener, or bind the console to 127.0.0.1 (docs/console.md)", "address", address.String(), "read_only", c.cfg.ReadOnly)
+			"use a SASL listener, or bind the console to 127.0.0.1 (docs/use/console.md)", "address", address.String(), "read_only", c.cfg.ReadOnly)
 	case !https:
 		c.cfg.Logger.Warn("the console has no TLS, so passwords and records cross the network unencrypted; "+
-			"give it a certificate, or let only a proxy with TLS reach its port (docs/console.md)", "address", address.String())
+			"give it a certificate, or let only a proxy with TLS reach its port (docs/use/console.md)", "address", address.String())
 	}
 }
 

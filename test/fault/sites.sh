@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # sites.sh runs three sites in network namespaces, 30 ms apart each way, with the settings of
-# docs/scaling.md. It checks that consumers with a client.rack read from their own site, and that
+# docs/operate/scaling.md. It checks that consumers with a client.rack read from their own site, and that
 # writes go on while each site is lost. It needs root, ip, nft, kcat, Java and Maven.
 #   CLIENTS="java librdkafka"   the consumers beside franz-go
 #   PORT=19392                  the first port

@@ -19,10 +19,10 @@ joinOnly: false
 # Settings for every node, by Kafka's names. default.replication.factor is 3 unless initialVoters is 1.
 config: {}
 #  num.partitions: 6
-#  console.enable: true  # the web console on port 8080; read docs/console.md first
+#  console.enable: true  # the web console on port 8080; read docs/use/console.md first
 
 # The protocol, and the name, of the listener for clients: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.
-# It cannot change in a rolling update. docs/security.md has values for TLS, SCRAM and ACLs.
+# It cannot change in a rolling update. docs/operate/security.md has values for TLS, SCRAM and ACLs.
 protocol: PLAINTEXT
 
 # Secrets with certificates or passwords. Each is mounted at /etc/moldau/secrets/NAME, for the

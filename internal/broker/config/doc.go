@@ -3,7 +3,7 @@
 // A setting is one row: its name (Kafka's where Kafka has it), type, unit, default,
 // range, whether it can change while the broker runs, and one line that says what it
 // does. Reading files, the environment and flags, validation, the answers of
-// DescribeConfigs, the rules for altering configs and docs/configuration.md all come
+// DescribeConfigs, the rules for altering configs and docs/reference/configuration.md all come
 // from these rows.
 //
 // Broker is the result of reading: an immutable, typed view of what one broker was

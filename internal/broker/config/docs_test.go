@@ -12,11 +12,11 @@ import (
 
 //go:generate go test -run TestDocs -rewrite
 
-var rewrite = flag.Bool("rewrite", false, "write docs/configuration.md anew")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/configuration.md anew")
 
-// TestDocs: docs/configuration.md is what the table says.
+// TestDocs: docs/reference/configuration.md is what the table says.
 func TestDocs(t *testing.T) {
-	path := filepath.Join("..", "..", "..", "docs", "configuration.md")
+	path := filepath.Join("..", "..", "..", "docs", "reference", "configuration.md")
 	want := docs()
 	if *rewrite {
 		if err := os.WriteFile(path, want, 0o644); err != nil {
@@ -25,7 +25,7 @@ func TestDocs(t *testing.T) {
 	}
 	got, err := os.ReadFile(path)
 	if err != nil || !bytes.Equal(got, want) {
-		t.Fatalf("docs/configuration.md is not what the table says (%v); run go generate ./internal/broker/config", err)
+		t.Fatalf("docs/reference/configuration.md is not what the table says (%v); run go generate ./internal/broker/config", err)
 	}
 }
 
@@ -37,7 +37,7 @@ const docsHead = `# Configuration
 A node reads its settings from three sources. A later source takes precedence.
 
 1. One file: Kafka’s 'server.properties', or YAML with dotted or nested names.
-2. Environment variables: 'MOLDAU_LOG_DIRS' sets 'log.dirs'. In a container, [so does 'KAFKA_LOG_DIRS'](install.md#replacing-the-apachekafka-image).
+2. Environment variables: 'MOLDAU_LOG_DIRS' sets 'log.dirs'. In a container, [so does 'KAFKA_LOG_DIRS'](../start/install.md#replacing-the-apachekafka-image).
 3. Flags: '--override log.dirs=/data'.
 
 A properties file can be UTF-8, Latin-1, or UTF-16 with a byte order mark. The file can have up to 4 MiB, and
@@ -91,7 +91,7 @@ func docs() []byte {
 			fmt.Fprintf(&out, "| `%s` | %s | %s | %s | %s | %s |\n", s.Name, typeText(s), defaultText(s), s.Valid.text, codeList(s.Synonyms), docText(s))
 		}
 	}
-	out.WriteString("\n## Groups\n\n`consumer.*` apply to consumer protocol groups, and the others to [share groups](queues.md). Set them with IncrementalAlterConfigs, even before the group exists, within the bounds of the broker's" +
+	out.WriteString("\n## Groups\n\n`consumer.*` apply to consumer protocol groups, and the others to [share groups](../use/queues.md). Set them with IncrementalAlterConfigs, even before the group exists, within the bounds of the broker's" +
 		" `group.consumer.min.*`, `group.consumer.max.*`, `group.share.min.*` and `group.share.max.*`.\n\n| name | type | default | valid | broker setting | description |\n|---|---|---|---|---|---|\n")
 	for i := range groupSettings {
 		s := &groupSettings[i]

@@ -146,7 +146,7 @@ func TestRefused(t *testing.T) {
 		{"a name of ZooKeeper's time", "zookeeper.connect=a", "test.properties:1: zookeeper.connect was removed from Apache Kafka (ZooKeeper is no longer used; controller.quorum.voters replaces it); delete it"},
 		{"another of those", "password.encoder.secret=a", "test.properties:1: password.encoder.secret was removed from Apache Kafka"},
 		{"a name near another", "controlled.shutdown.retry.backoff.ms=1", "test.properties:1: controlled.shutdown.retry.backoff.ms was removed from Apache Kafka (a stopping broker waits until its leaderships have moved); delete it"},
-		{"a name like nothing", "xyzzy=1", "test.properties:1: unknown broker config name xyzzy; see docs/configuration.md for the supported names"},
+		{"a name like nothing", "xyzzy=1", "test.properties:1: unknown broker config name xyzzy; see docs/reference/configuration.md for the supported names"},
 		{"a type", "node.id=one", "test.properties:1: node.id=one: it must be a whole number of at most 32 bits"},
 		{"a range", "node.id=-1", "test.properties:1: node.id=-1: it must be at least 0"},
 		{"retention of nothing", "node.id=1\nlog.retention.ms=0", "test.properties:2: log.retention.ms=0: it must be at least 1, or -1 for no limit"},

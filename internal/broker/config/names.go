@@ -132,5 +132,5 @@ func unknown(kind, name string, known []string) error {
 	if near := nearest(name, known); near != "" {
 		return fmt.Errorf("unknown %s config name %s; did you mean %s?", kind, name, near)
 	}
-	return fmt.Errorf("unknown %s config name %s; see docs/configuration.md for the supported names", kind, name)
+	return fmt.Errorf("unknown %s config name %s; see docs/reference/configuration.md for the supported names", kind, name)
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Brokers keep who set DeadLetterTopic or DeadLetterCopy in further configs of the group, which clients
-// neither see nor set. See docs/format/metadata.md.
+// neither see nor set. See docs/develop/format/metadata.md.
 const (
 	DeadLetterTopicSetter = DeadLetterTopic + setterSuffix
 	DeadLetterCopySetter  = DeadLetterCopy + setterSuffix

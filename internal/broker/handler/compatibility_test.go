@@ -20,22 +20,22 @@ import (
 
 //go:generate go test -run TestCompatibilityPage -rewrite
 
-var rewrite = flag.Bool("rewrite", false, "write the generated part of docs/compatibility.md anew")
+var rewrite = flag.Bool("rewrite", false, "write the generated part of docs/reference/compatibility.md anew")
 
 // byHand ends the generated part of the page.
 const byHand = "<!-- Written by hand from here on. -->\n"
 
-// TestCompatibilityPage: docs/compatibility.md is what the registry says and what the
+// TestCompatibilityPage: docs/reference/compatibility.md is what the registry says and what the
 // suite that compares us with Apache Kafka allows.
 func TestCompatibilityPage(t *testing.T) {
-	path := filepath.Join("..", "..", "..", "docs", "compatibility.md")
+	path := filepath.Join("..", "..", "..", "docs", "reference", "compatibility.md")
 	got, err := os.ReadFile(path)
 	if err != nil && !*rewrite {
 		t.Fatal(err)
 	}
 	_, kept, found := bytes.Cut(got, []byte(byHand))
 	if !found && !*rewrite {
-		t.Fatalf("docs/compatibility.md lacks the line %q", byHand)
+		t.Fatalf("docs/reference/compatibility.md lacks the line %q", byHand)
 	}
 	want := slices.Concat(compatibilityPage(t), []byte(byHand), kept)
 	if *rewrite {
@@ -45,7 +45,7 @@ func TestCompatibilityPage(t *testing.T) {
 		return
 	}
 	if !bytes.Equal(got, want) {
-		t.Fatal("docs/compatibility.md is not what the registry and test/compat/oracle say; run go generate ./internal/broker/handler")
+		t.Fatal("docs/reference/compatibility.md is not what the registry and test/compat/oracle say; run go generate ./internal/broker/handler")
 	}
 }
 
@@ -64,7 +64,7 @@ func compatibilityPage(t *testing.T) []byte {
 	fmt.Fprintf(&b, "\nIn total: %d APIs in %d versions.\n\n", len(APIs()), pairs)
 	b.WriteString("## Responses that differ\n\n" +
 		"`make oracle` sends every version of every API to Moldau and to Apache Kafka 4.3.1 and compares the responses. It\n" +
-		"allows only the differences below. The [design decisions](adr/README.md) (ADRs) give the reasons.\n\n" +
+		"allows only the differences below. The [design decisions](../develop/adr/README.md) (ADRs) give the reasons.\n\n" +
 		"| difference | APIs |\n| --- | --- |\n")
 	for _, d := range oracleDifferences(t) {
 		fmt.Fprintf(&b, "| %s | %s |\n", linkADR(t, d.reason), strings.Join(d.apis, ", "))
@@ -127,10 +127,10 @@ func linkADR(t *testing.T, reason string) string {
 	if m == nil {
 		return reason
 	}
-	files, err := filepath.Glob(filepath.Join("..", "..", "..", "docs", "adr", m[1]+"-*.md"))
+	files, err := filepath.Glob(filepath.Join("..", "..", "..", "docs", "develop", "adr", m[1]+"-*.md"))
 	if err != nil || len(files) != 1 {
 		t.Errorf("%q: %d pages have that number", reason, len(files))
 		return reason
 	}
-	return fmt.Sprintf("[%s](adr/%s)%s", m[0], filepath.Base(files[0]), reason[len(m[0]):])
+	return fmt.Sprintf("[%s](../develop/adr/%s)%s", m[0], filepath.Base(files[0]), reason[len(m[0]):])
 }

@@ -16,8 +16,8 @@ type API struct {
 	Key         kmsg.Key
 	Min, Max    int16  // the advertised versions
 	ServedFirst int16  // versions below it are advertised but rejected; Min if unset
-	Remark      string // what a reader of docs/compatibility.md has to know; "" for nothing
-	// Rights says, for docs/authorization.md, what the handler checks with an access. Every API
+	Remark      string // what a reader of docs/reference/compatibility.md has to know; "" for nothing
+	// Rights says, for docs/operate/authorization.md, what the handler checks with an access. Every API
 	// that clients may use has it, and has a case in test/compat/oracle's authorization matrix.
 	Rights string
 

@@ -1,6 +1,6 @@
 // Package metrics exports the state of one node to Prometheus. Each node has its own Registry.
 //
-// catalog.go defines every metric, and docs/metrics.md is generated from it. Names and labels are a
+// catalog.go defines every metric, and docs/reference/metrics.md is generated from it. Names and labels are a
 // released interface.
 //
 // Only what cannot be known later is counted when it happens: requests, syncs and the controller's

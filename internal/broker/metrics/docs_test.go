@@ -11,7 +11,7 @@ import (
 
 //go:generate go test -run TestDocs -rewrite
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/metrics.md")
+var rewrite = flag.Bool("rewrite", false, "write the tables of docs/reference/metrics.md")
 
 const tablesBegin, tablesEnd = "<!-- Generated from internal/broker/metrics by make docs; do not edit. -->\n", "<!-- End of the generated part. -->\n"
 
@@ -27,16 +27,16 @@ func read(t *testing.T, path string) string {
 }
 
 func TestDocs(t *testing.T) {
-	got := read(t, "docs/metrics.md")
+	got := read(t, "docs/reference/metrics.md")
 	head, _, _ := strings.Cut(got, tablesBegin)
 	_, tail, _ := strings.Cut(got, tablesEnd)
 	want := head + tablesBegin + tables() + "\n" + tablesEnd + tail
 	if *rewrite {
-		if err := os.WriteFile("../../../docs/metrics.md", []byte(want), 0o644); err != nil {
+		if err := os.WriteFile("../../../docs/reference/metrics.md", []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	} else if got != want {
-		t.Error("docs/metrics.md differs from the catalog; run make docs")
+		t.Error("docs/reference/metrics.md differs from the catalog; run make docs")
 	}
 }
 
@@ -56,13 +56,13 @@ func tables() string {
 }
 
 func TestEveryAlertHasARunbookEntry(t *testing.T) {
-	rules, runbook := read(t, "deploy/prometheus/alerts.yml"), read(t, "docs/runbook.md")
+	rules, runbook := read(t, "deploy/prometheus/alerts.yml"), read(t, "docs/operate/runbook.md")
 	alerts := regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(rules, -1)
 	if entries := strings.Count(runbook, "\n### Moldau"); len(alerts) == 0 || entries != len(alerts) {
 		t.Errorf("%d alerts have %d entries in the runbook", len(alerts), entries)
 	}
 	for _, alert := range alerts {
-		if name := alert[1]; !strings.Contains(runbook, "\n### "+name+"\n") || !strings.Contains(rules, "docs/runbook.md#"+strings.ToLower(name)+"\n") {
+		if name := alert[1]; !strings.Contains(runbook, "\n### "+name+"\n") || !strings.Contains(rules, "docs/operate/runbook.md#"+strings.ToLower(name)+"\n") {
 			t.Errorf("%s has no entry in the runbook, or no link to it", name)
 		}
 	}

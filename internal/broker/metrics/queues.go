@@ -32,9 +32,9 @@ var (
 	queueGroupRecords      = ofQueues.gauge("queue_group_records", "`moldau_queue_records` of one group.", "group", "state")
 
 	queueMissed = ofQueues.counter("queue_missed_records_total",
-		"Records that were [not delivered as promised](queues.md#missed-records): deleted, given_up, circular, truncated or undelayed.", "group", "cause")
+		"Records that were [not delivered as promised](../use/queues.md#missed-records): deleted, given_up, circular, truncated or undelayed.", "group", "cause")
 	queueStalled = ofQueues.gauge("queue_stalled_partitions",
-		"Partitions that [hold back records](queues.md#stalls), by what they wait for: dead_letters, delays, keys or transaction.", "group", "cause")
+		"Partitions that [hold back records](../use/queues.md#stalls), by what they wait for: dead_letters, delays, keys or transaction.", "group", "cause")
 	queueLag = ofQueues.gauge("queue_lag_records", "The offsets that a share group has not finished. Absent while that of any partition is unknown.", "group")
 )
 

@@ -3,7 +3,7 @@ package admin
 import "strings"
 
 // StreamsManifestSuffix follows the name of an application of Moldau's Streams library in the name
-// of its manifest topic (docs/format/streams-state.md).
+// of its manifest topic (docs/develop/format/streams-state.md).
 const StreamsManifestSuffix = "-streams-manifest"
 
 // streamsApps are the applications of Moldau's Streams library and of Kafka Streams. An application's

@@ -2,6 +2,6 @@
 // without schemas, and the text of headers.
 //
 // They give the same bytes and values as Kafka's, except where Kafka's would lose data without an
-// error; docs/connect-differences.md lists those cases. No error quotes a value from a record, since
+// error; docs/reference/connect-differences.md lists those cases. No error quotes a value from a record, since
 // errors reach logs and the REST API.
 package converters

@@ -4,5 +4,5 @@
 // Each store follows its topic on one goroutine and holds the result in memory, behind a mutex. A
 // read shows what has arrived so far; Sync waits for everything that was written before it.
 //
-// docs/format/connect-topics.md describes the records.
+// docs/develop/format/connect-topics.md describes the records.
 package store

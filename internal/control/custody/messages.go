@@ -36,7 +36,7 @@ type Restore struct {
 	NextProducerID ids.ProducerID  `json:"next_producer_id"`
 }
 
-// Tagged fields between nodes. docs/format/peer.md describes them.
+// Tagged fields between nodes. docs/develop/format/peer.md describes them.
 const (
 	// ReportField is of a BrokerRegistration request.
 	ReportField tagged.Field[Report] = 10_030

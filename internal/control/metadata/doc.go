@@ -8,7 +8,7 @@
 // Everything is pure data: no goroutine, no lock, no file. Images may be shared
 // between goroutines freely; a Delta belongs to one.
 //
-// The bytes are described in docs/format/metadata.md. Kafka counterpart:
+// The bytes are described in docs/develop/format/metadata.md. Kafka counterpart:
 // org.apache.kafka.image and the records of the metadata module. Left out: ACLs,
 // quotas, SCRAM credentials, delegation tokens and reassignments.
 package metadata

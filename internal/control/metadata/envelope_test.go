@@ -79,7 +79,7 @@ func TestEnvelopeRoundTrip(t *testing.T) {
 	}
 }
 
-// The bytes are a format: they may change only with a version. docs/format/metadata.md
+// The bytes are a format: they may change only with a version. docs/develop/format/metadata.md
 // walks through the same envelope.
 func TestEnvelopeBytes(t *testing.T) {
 	recs := []Record{

@@ -2,7 +2,7 @@
 //
 // A connection between nodes opens with a hello frame, which no Kafka client sends, and a handshake in which each side
 // proves that it has the cluster's secret: for this connection, in this role, as this node with this directory and
-// epoch. docs/format/peer.md draws the four frames. Dialer and Acceptor are the two sides, pure: a frame goes in, the
+// epoch. docs/develop/format/peer.md draws the four frames. Dialer and Acceptor are the two sides, pure: a frame goes in, the
 // next frame comes out. Dial carries a Dialer over a connection; the listener that has read a hello carries the Acceptor.
 //
 // The handshake says who is at the other end when the connection opens. It does not hide or protect what follows:

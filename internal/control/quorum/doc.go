@@ -4,7 +4,7 @@
 // One raft entry is one batch with one record of __cluster_metadata-0, in our own log: offset =
 // index, from 1; leader epoch = term. Beside the log's files lie quorum-state (term, vote, commit),
 // quorum-member (what the directory may do in a quorum of several voters) and the newest snapshot of
-// the state machine. docs/format/quorum.md draws them.
+// the state machine. docs/develop/format/quorum.md draws them.
 //
 // Core is pure: proposals, messages and ticks go in, Effects come out. Member carries the effects out on
 // its disk, in this order: entries, synced; then term, vote and commit, synced; then messages; then what is

@@ -130,7 +130,7 @@ func TestMemberFileRefuses(t *testing.T) {
 	}
 }
 
-// The example of docs/format/quorum.md.
+// The example of docs/develop/format/quorum.md.
 func TestMemberFileAsDocumented(t *testing.T) {
 	p := func(node ids.NodeID) Peer { return peerOf(node, byte(100+5*node)) }
 	want := standing{p(1).Identity, voter, 2, []Peer{p(0), p(1), p(2)}}

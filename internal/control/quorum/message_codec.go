@@ -26,7 +26,7 @@ const (
 // ErrMessage is a message that cannot be read.
 var ErrMessage = errors.New("malformed metadata quorum message")
 
-// Append appends the message as it travels (docs/format/quorum.md).
+// Append appends the message as it travels (docs/develop/format/quorum.md).
 func (m *Message) Append(dst []byte) ([]byte, error) {
 	dst = append(dst, messageVersion)
 	dst = appendText(dst, m.ClusterID)

@@ -18,7 +18,7 @@ import (
 // been acknowledged. What a power cut tears is of the last group alone.
 //
 // Damage at or below the commit is found without this. Damage in the last group cannot be told from a
-// torn write: see docs/adr/0017. Entries from cut on, where it is not 0, were being given up for those of a
+// torn write: see docs/develop/adr/0017. Entries from cut on, where it is not 0, were being given up for those of a
 // leader of a later term: of these anything may be left.
 func checkTail(fsys vfs.FS, dir string, commit, cut uint64) error {
 	names, err := fsys.List(dir)

@@ -212,7 +212,7 @@ func TestBuilderGivesItsBatchAway(t *testing.T) {
 
 // The example in the page on the format is one.
 func TestDocumentedExample(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "format", "batch.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "develop", "format", "batch.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

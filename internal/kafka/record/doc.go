@@ -3,7 +3,7 @@
 //
 // A Batch is a view over bytes that somebody else owns, the frame of a request
 // or what was read of a segment; nothing here keeps one or copies one. The page
-// docs/format/batch.md draws the bytes.
+// docs/develop/format/batch.md draws the bytes.
 //
 //   - batch.go, attributes.go: the 61 bytes of the header, CRC-32C, stamping.
 //   - first.go: splitting a run of batches; the header alone, for scanners.

@@ -61,7 +61,7 @@ func refuse(code *kerr.Error, format string, args ...any) *Error {
 
 // Validate checks what a Produce request carries for one partition: one batch, as Apache Kafka's ProduceRequest, UnifiedLog and LogValidator
 // want it, in their order, so that the answer to a batch with two faults is theirs;
-// docs/format/batch.md lists the answers and where they differ. The checks that need a producer's state or
+// docs/develop/format/batch.md lists the answers and where they differ. The checks that need a producer's state or
 // its transaction are not among them.
 //
 // As Kafka does, it takes the records' word for the max timestamp and the topic's for

@@ -26,7 +26,7 @@ const (
 	DiskOld      = "old"      // it was restored from an old copy
 )
 
-// docs/format/ledger.md describes these fields.
+// docs/develop/format/ledger.md describes these fields.
 const (
 	// DiskReportField of a DescribeLogDirs request asks for the same field in the response.
 	DiskReportField tagged.Field[DiskReport] = 10_125

@@ -5,7 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The tagged fields of docs/format/extensions.md. Each starts with a version, and a reader treats
+// The tagged fields of docs/develop/format/extensions.md. Each starts with a version, and a reader treats
 // another version, or a malformed value, as a missing field. A later release may append to a value
 // without changing its version.
 const (

@@ -10,7 +10,7 @@ import (
 // A GapReason says why a consumer group has missed records.
 type GapReason int8
 
-// The values are stored; see docs/format/consumer-offsets.md.
+// The values are stored; see docs/develop/format/consumer-offsets.md.
 const (
 	// GapDeleted is offsets that were deleted before the group committed them.
 	GapDeleted GapReason = 1

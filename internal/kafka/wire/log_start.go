@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// logStartTag is a tagged field of a partition in a ListOffsets response to a node. See docs/format/peer.md.
+// logStartTag is a tagged field of a partition in a ListOffsets response to a node. See docs/develop/format/peer.md.
 const logStartTag = 10_021
 
 // The most that a leader reports of a partition.

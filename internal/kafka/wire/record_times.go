@@ -7,7 +7,7 @@ import (
 )
 
 // recordTimesTag is a tagged field of a partition in ListOffsets, from version 6 on, with which one
-// node asks another for the timestamps of the records at some offsets. See docs/format/peer.md.
+// node asks another for the timestamps of the records at some offsets. See docs/develop/format/peer.md.
 const recordTimesTag = 10_020
 
 // NoRecordTime is the timestamp of an offset that no record follows, or of a record that has none.

@@ -7,7 +7,7 @@ import (
 )
 
 // Incompatibilities returns why s does not accept all values that writer does, by the rules of
-// Confluent's registry. docs/schemas/compatibility.md lists them.
+// Confluent's registry. docs/reference/schema-compatibility.md lists them.
 func (s *Schema) Incompatibilities(writer schema.Schema) []schema.Incompatibility {
 	return s.diff(writer, false)
 }

@@ -4,7 +4,7 @@
 // offset index, a time index and, where transactions were aborted, a transaction index. Beside
 // them lie the leader epochs, snapshots of the producers' state and the topic id. A Store is
 // all logs of a broker in its data directories, with their checkpoints, the group commit and the
-// housekeeping. Files and bytes are Apache Kafka's; docs/format has a page for each.
+// housekeeping. Files and bytes are Apache Kafka's; docs/develop/format has a page for each.
 //
 // A batch is never decoded here but for its header, and never copied: appending writes the
 // caller's bytes with one write, reading answers with a Slice of the file. What an append

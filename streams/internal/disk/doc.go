@@ -10,5 +10,5 @@
 // for long enough. Neither suits a library. Here the first failure closes the database, and every
 // call returns that failure from then on.
 //
-// docs/format/streams-state.md describes the directory and the keys.
+// docs/develop/format/streams-state.md describes the directory and the keys.
 package disk

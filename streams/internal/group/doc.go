@@ -11,5 +11,5 @@
 // an instance miss a rebalance. franz-go's group consumer is not used because it holds back
 // commits while it rejoins, and ties the assignment to its own fetching.
 //
-// docs/format/streams-state.md describes the user data of subscriptions and assignments.
+// docs/develop/format/streams-state.md describes the user data of subscriptions and assignments.
 package group

@@ -3,6 +3,6 @@
 // another.
 //
 // Each opens one step of one task, and fails that step instead of returning errors. Times are Unix
-// milliseconds. The package starts no goroutine. docs/format/streams-state.md describes its stores
+// milliseconds. The package starts no goroutine. docs/develop/format/streams-state.md describes its stores
 // and topics.
 package join

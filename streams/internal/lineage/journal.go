@@ -24,7 +24,7 @@ const (
 	startKind = "start"
 )
 
-// Journal is the latest record of each key of the journal topic, which docs/format/streams-state.md
+// Journal is the latest record of each key of the journal topic, which docs/develop/format/streams-state.md
 // describes. The slices and maps in its records never change.
 type Journal struct {
 	Inputs map[cluster.Partition]SavedInput

@@ -9,7 +9,7 @@ import (
 )
 
 // waitingSpaces returns the namespaces in which a store has what it is yet to emit, as
-// docs/format/streams-state.md lists them.
+// docs/develop/format/streams-state.md lists them.
 func waitingSpaces(layout string) []byte {
 	switch kind, _, _ := strings.Cut(layout, ","); kind {
 	case "suppression", "wall-clock timers":

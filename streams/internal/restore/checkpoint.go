@@ -44,7 +44,7 @@ const (
 // RefreshInterval is how often the Time of an idle backend's checkpoint is renewed.
 const RefreshInterval = time.Hour
 
-// Encode returns the checkpoint as docs/format/streams-state.md describes it.
+// Encode returns the checkpoint as docs/develop/format/streams-state.md describes it.
 func (c Checkpoint) Encode() []byte {
 	data := append(make([]byte, 0, offsetsAt+12*len(c.Offsets)), withEpochs)
 	if len(c.Offsets) == 1 {

@@ -10,5 +10,5 @@
 // Operators cannot do anything about a failed read, so a [Reader] panics with a [Failure], which
 // the task or the query turns back into an error.
 //
-// The package starts no goroutine. docs/format/streams-state.md describes the keys and values.
+// The package starts no goroutine. docs/develop/format/streams-state.md describes the keys and values.
 package state

@@ -7,5 +7,5 @@
 // A reader takes a [Sample] of those offsets and of the partitions' ends. A [Tracker] turns samples
 // into a [Mark], which holds for a task once it has read its partitions up to the sample's ends.
 //
-// The package is pure. Times are Unix milliseconds. docs/adr/0053-watermarks.md has the reasons.
+// The package is pure. Times are Unix milliseconds. docs/develop/adr/0053-watermarks.md has the reasons.
 package watermark

@@ -5,6 +5,6 @@
 // it has expired: reads no longer see it, and it is deleted a little later, a batch at a time.
 //
 // An [Aggregator] runs a windowed aggregation in a task, a [Store] holds the windows of a processor,
-// and a [Reader] reads either. Times are Unix milliseconds. docs/format/streams-state.md describes
+// and a [Reader] reads either. Times are Unix milliseconds. docs/develop/format/streams-state.md describes
 // the keys. The package starts no goroutine.
 package window

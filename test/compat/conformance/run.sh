@@ -8,7 +8,7 @@
 #   KILL_EVERY=20         with three: one after the other is killed every 20 s with SIGKILL, and started again DOWN_FOR=3 seconds later
 #   RESULTS=DIR           what each client did; with it a run may be continued: if no clients are named, those that passed there on
 #                         this commit are left out
-#   DOC=FILE              where the table of clients and features goes; docs/conformance.md if all clients passed on Moldau
+#   DOC=FILE              where the table of clients and features goes; docs/reference/clients.md if all clients passed on Moldau
 # Exit status 1 where anything failed. A client that fails does not stop the others.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -154,7 +154,7 @@ kept_part() { # TITLE
     on && $0 != "" {printf "%s%s\n", blank, $0; blank = ""}' "$doc"
 }
 doc=${DOC:-}
-if [ -z "$doc" ] && [ "$broker" = moldau ] && all_passed; then doc=$root/docs/conformance.md; fi
+if [ -z "$doc" ] && [ "$broker" = moldau ] && all_passed; then doc=$root/docs/reference/clients.md; fi
 if [ -n "$doc" ]; then
   mkdir -p "$(dirname "$doc")"
   document >"$work/doc"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # streams-secured.sh runs Kafka Streams (4.3.1, exactly once) on three nodes with SASL_SSL and the authorizer. Its user has only the
-# ACLs of the table in docs/streams.md. Sessions last five seconds, and a second instance restores the state from the changelog.
+# ACLs of the table in docs/use/streams/README.md. Sessions last five seconds, and a second instance restores the state from the changelog.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/common.sh"
@@ -54,9 +54,9 @@ X
 # grant_documented_acls has kafka-acls add each row of the table.
 grant_documented_acls() {
   local resource name operations operation flags
-  sed -n '/^### ACLs of an application/,/^## /p' "$root/docs/streams.md" | grep '^| [a-z-]* | `' |
+  sed -n '/^### ACLs of an application/,/^## /p' "$root/docs/use/streams/README.md" | grep '^| [a-z-]* | `' |
     tr -d '` ' | sed "s/APP/$app/; s/INPUT/lines/; s/OUTPUT/counts/" >"$work/acls"
-  [ -s "$work/acls" ] || die "docs/streams.md has no table of ACLs"
+  [ -s "$work/acls" ] || die "docs/use/streams/README.md has no table of ACLs"
   while IFS='|' read -r _ resource name operations _; do
     flags=("--$resource" "${name%\*}")
     [[ $name != *\* ]] || flags+=(--resource-pattern-type prefixed)

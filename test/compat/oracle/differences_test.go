@@ -13,7 +13,7 @@ type expected struct {
 	api    int16
 	title  string // of the entries, a regular expression
 	at     string // path and field, a regular expression; a whole struct has the field ""
-	reason string // an ADR of docs/adr, or the API or feature that is not built yet
+	reason string // an ADR of docs/develop/adr, or the API or feature that is not built yet
 }
 
 // differences is the whole list for a single node. A difference that is not here fails the suite, and so does a row that explains nothing.

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A difference is one that docs/connect-differences.md explains.
+// A difference is one that docs/reference/connect-differences.md explains.
 type difference struct {
 	row   string   // the first cell of its row there
 	calls []string // each must show it; none for a difference that any call can show
@@ -48,7 +48,7 @@ func unexplained(t *testing.T, name string, lines []string) []string {
 }
 
 func TestDifferencesAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/connect-differences.md")
+	page, err := os.ReadFile("../../../docs/reference/connect-differences.md")
 	if err != nil {
 		t.Fatal(err)
 	}

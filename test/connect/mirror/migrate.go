@@ -18,7 +18,7 @@ import (
 
 const group = "billing"
 
-// migrationConfig is the config of "A migration" in docs/connect-mirror.md.
+// migrationConfig is the config of "A migration" in docs/use/connect/mirror.md.
 func migrationConfig() map[string]string {
 	return map[string]string{
 		"connector.class": "MirrorSourceConnector", "tasks.max": "2", "exactly.once.support": "required",

@@ -138,7 +138,7 @@ func blocks(page string) (texts []string) {
 // configOf returns the connector in a block of a page, with some settings changed.
 func configOf(page string, block int, entries ...string) map[string]string {
 	var connector struct{ Config map[string]string }
-	must(0, json.Unmarshal([]byte(blocks("docs/connectors/" + page)[block]), &connector))
+	must(0, json.Unmarshal([]byte(blocks("docs/use/connect/" + page)[block]), &connector))
 	for _, entry := range entries {
 		name, value, _ := strings.Cut(entry, "=")
 		connector.Config[name] = value

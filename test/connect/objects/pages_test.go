@@ -66,7 +66,7 @@ func awaitOutput(t *testing.T, script, want string) {
 // Each script of the page must succeed, or in time print the text that follows it.
 func TestCopyADatabase(t *testing.T) {
 	startForPage(t)
-	page := string(must(os.ReadFile("../../../docs/connectors/copy-a-database.md")))
+	page := string(must(os.ReadFile("../../../docs/use/connect/copy-a-database.md")))
 	steps := regexp.MustCompile("(?s)```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?").FindAllStringSubmatch(page, -1)
 	if len(steps) == 0 {
 		t.Fatal("the page has no script")

@@ -14,7 +14,7 @@ import (
 )
 
 // A difference is a case in which Moldau deliberately departs from Kafka. Its name is the first cell
-// of a row in docs/connect-differences.md. kafka and moldau are parts of the results.
+// of a row in docs/reference/connect-differences.md. kafka and moldau are parts of the results.
 type difference struct {
 	name          string
 	call          testCase
@@ -147,7 +147,7 @@ func TestDifferences(t *testing.T) {
 }
 
 func TestDifferencesAreThoseOfTheManual(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/connect-differences.md")
+	page, err := os.ReadFile("../../../docs/reference/connect-differences.md")
 	check(t, err)
 	_, section, _ := strings.Cut(string(page), "## Converters and transforms")
 	section, _, _ = strings.Cut(section, "\n## ")

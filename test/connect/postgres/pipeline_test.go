@@ -20,7 +20,7 @@ import (
 func TestConfigOfThePage(t *testing.T) {
 	t.Parallel()
 	block := func(language string) string {
-		return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(readFile(t, "../../../docs/connectors/postgres.md"))[1]
+		return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(readFile(t, "../../../docs/use/connect/postgres.md"))[1]
 	}
 	d := newDatabase(t, shared, block("sql")+"INSERT INTO orders VALUES (1, 'tea')")
 	var cfg map[string]string

@@ -88,7 +88,7 @@ func (r *rig) startWorker() *worker {
 // create creates the connector of the sink's page, with some settings changed.
 func (r *rig) create(w *worker, name string, entries ...string) {
 	r.Helper()
-	page, err := os.ReadFile("../../../docs/connectors/search.md")
+	page, err := os.ReadFile("../../../docs/use/connect/search.md")
 	if err != nil {
 		r.Fatal(err)
 	}

@@ -63,7 +63,7 @@ func await(t *testing.T, what string, done func() bool) {
 
 // createDocumented creates the connector of the manual's first JSON block, with the test's connection.
 func createDocumented(t *testing.T, url string, d *target) {
-	page, err := os.ReadFile("../../../docs/connectors/sql.md")
+	page, err := os.ReadFile("../../../docs/use/connect/sql.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,19 +14,19 @@ func TestTransactionsPageQuotesTheExamples(t *testing.T) {
 		"python": "examples/transactions/python/uppercase.py",
 	}
 	quoted := map[string]bool{}
-	for _, block := range splitMarkdown(readFile(t, filepath.Join(root, "docs", "transactions.md"))) {
+	for _, block := range splitMarkdown(readFile(t, filepath.Join(root, "docs", "use", "transactions.md"))) {
 		program, ok := programs[block.language]
 		if !ok || block.text == "" {
 			continue
 		}
 		quoted[block.language] = true
 		if !isExcerpt(block.text, readFile(t, filepath.Join(root, program))) {
-			t.Errorf("docs/transactions.md:%d: the code differs from %s; copy it from there", block.line, program)
+			t.Errorf("docs/use/transactions.md:%d: the code differs from %s; copy it from there", block.line, program)
 		}
 	}
 	for language, program := range programs {
 		if !quoted[language] {
-			t.Errorf("docs/transactions.md has no code from %s", program)
+			t.Errorf("docs/use/transactions.md has no code from %s", program)
 		}
 	}
 }
@@ -36,9 +36,9 @@ func TestConnectorPageQuotesTheExample(t *testing.T) {
 	for _, name := range []string{"main.go", "inbox.go", "inbox_test.go"} {
 		source += readFile(t, filepath.Join(root, "examples", "connector", name))
 	}
-	for _, block := range splitMarkdown(readFile(t, filepath.Join(root, "docs", "connect-sdk.md"))) {
+	for _, block := range splitMarkdown(readFile(t, filepath.Join(root, "docs", "use", "connect", "sdk.md"))) {
 		if block.language == "go" && !isExcerpt(block.text, source) {
-			t.Errorf("docs/connect-sdk.md:%d: the code differs from examples/connector; copy it from there", block.line)
+			t.Errorf("docs/use/connect/sdk.md:%d: the code differs from examples/connector; copy it from there", block.line)
 		}
 	}
 }

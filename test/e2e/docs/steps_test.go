@@ -12,12 +12,12 @@ import (
 // tutorial lists the pages whose commands are run, in reading order.
 var tutorial = []string{
 	"README.md",
-	"docs/quickstart/run.md",
-	"docs/quickstart/configure.md",
-	"docs/quickstart/cluster.md",
-	"docs/quickstart/migrate.md",
-	"docs/quickstart/troubleshoot.md",
-	"docs/connect.md",
+	"docs/start/run.md",
+	"docs/start/configure.md",
+	"docs/start/cluster.md",
+	"docs/start/migrate.md",
+	"docs/start/troubleshoot.md",
+	"docs/use/connect/README.md",
 }
 
 // A step is one thing that the reader of a page does or sees.
@@ -67,12 +67,12 @@ func readSteps(t *testing.T, page string) []step {
 }
 
 func TestEveryQuickstartPageIsRun(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join(root, "docs", "quickstart", "*.md"))
+	pages, err := filepath.Glob(filepath.Join(root, "docs", "start", "*.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range pages {
-		if page := "docs/quickstart/" + filepath.Base(path); !slices.Contains(tutorial, page) {
+		if page := "docs/start/" + filepath.Base(path); !slices.Contains(tutorial, page) {
 			t.Errorf("%s is missing from the list of pages whose commands are run", page)
 		}
 	}

@@ -24,7 +24,7 @@ var storage = []string{"GROUP", "workers", "CONFIGS", "configs", "OFFSETS", "off
 
 // workerUsers are the worker's user, and two of its REST API.
 func workerUsers(t *testing.T) []embedded.Option {
-	return append(documented(t, "worker", "connect.md", "ACLs of a worker", storage...),
+	return append(documented(t, "worker", "use/connect/README.md", "ACLs of a worker", storage...),
 		user("operator"), embedded.Allow("operator", "topic:configs", "Write"),
 		user("viewer"), embedded.Allow("viewer", "topic:configs", "Describe"))
 }
@@ -95,8 +95,8 @@ func (a restAPI) do(want int, login, method, path string, body map[string]string
 func TestConnectWithTheDocumentedACLs(t *testing.T) {
 	t.Parallel()
 	c := start(t, []embedded.Option{embedded.Nodes(3)}, workerUsers(t),
-		documented(t, "source", "connect.md", "ACLs of a source", append(storage, "NAME", "in", "TOPIC", "orders")...),
-		documented(t, "sink", "connect.md", "ACLs of a sink", "NAME", "out", "TOPIC", "orders"))
+		documented(t, "source", "use/connect/README.md", "ACLs of a source", append(storage, "NAME", "in", "TOPIC", "orders")...),
+		documented(t, "sink", "use/connect/README.md", "ACLs of a sink", "NAME", "out", "TOPIC", "orders"))
 	api, file := startWorker(t, c), filepath.Join(t.TempDir(), "out")
 	api.do(201, "operator", "PUT", "/connectors/in/config", map[string]string{
 		"connector.class": "DatagenSource", "topic": "orders", "rate": "0", "limit": "20", "exactly.once.support": "required",

@@ -51,7 +51,7 @@ func (l *logins) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time
 
 func TestStreamsWithTheDocumentedACLs(t *testing.T) {
 	t.Parallel()
-	c := start(t, documented(t, "app", "streams.md", "ACLs of an application", "APP", "word-count", "INPUT", "lines", "OUTPUT", "counts"),
+	c := start(t, documented(t, "app", "use/streams/README.md", "ACLs of an application", "APP", "word-count", "INPUT", "lines", "OUTPUT", "counts"),
 		[]embedded.Option{embedded.Nodes(3), embedded.Topic("lines", 2), embedded.Topic("counts", 1), embedded.Config("connections.max.reauth.ms", "3000")})
 	client, sent := admin(t, c), 0
 	count := func(ctx context.Context) {

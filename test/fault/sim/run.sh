@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # run.sh lets the worlds of sim/cluster and sim/replication pass: members of the metadata quorum, then brokers that replicate partitions, with everything
 # that can go wrong between and below them, judged after every event. 200 seeds take about 40 s and 15 s on two cores.
-# WORLDS=whole is clusters of whole brokers with real clients, in virtual time, judged at the end (docs/testing.md).
+# WORLDS=whole is clusters of whole brokers with real clients, in virtual time, judged at the end (docs/develop/testing.md).
 # WORLDS=slips is the same brokers under an operator who makes mistakes; SLIPS="wipe unmount" selects some.
 #   SEED=1 N=200    which seeds; SEED alone: that one
 #   STEPS=5000      how many steps with faults a world of replication has before it heals; a step is one event: something arrives, is due or goes wrong

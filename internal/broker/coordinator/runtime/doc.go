@@ -13,7 +13,7 @@
 //
 // A partition that this broker begins to lead is loaded by replaying its log; one that it leads no
 // longer is discarded with its shard, and whoever still waits is told NOT_COORDINATOR. So it is where a shard panics, which is then loaded again.
-// One that cannot be read is loaded again, too. Config.DataLoss decides whether damaged records may be skipped (docs/adr/0025).
+// One that cannot be read is loaded again, too. Config.DataLoss decides whether damaged records may be skipped (docs/develop/adr/0025).
 //
 // Goroutines: one for each partition while it loads, and one for each message that is being sent. A shard runs on the goroutine of whoever
 // brings the event, one at a time; between events it is a value and at most two timers. Who has nothing else to do

@@ -3,7 +3,7 @@
 // partition decides that, in package queue; the group coordinator creates and deletes the state.
 //
 // The records are Apache Kafka's. Unlike Kafka's, each update holds everything since its snapshot,
-// so the topic is compacted instead of pruned (docs/format/share-state.md).
+// so the topic is compacted instead of pruned (docs/develop/format/share-state.md).
 //
 // Client, which takes a request to the shard on whichever broker has it, is the one part that blocks.
 //

@@ -13,7 +13,7 @@
 //
 // The transitions are functions of a state value (transition.go). Requests that arrive while
 // markers are being written wait for them briefly (shard.go), where Apache Kafka has the client
-// back off and retry. Records are Apache Kafka's (record.go, docs/format/transaction-state.md).
+// back off and retry. Records are Apache Kafka's (record.go, docs/develop/format/transaction-state.md).
 //
 // Goroutines, locks, files: none.
 package txn

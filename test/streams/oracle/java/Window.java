@@ -86,7 +86,7 @@ record Window(Window.Kind kind, int grace, boolean onClose) {
 
     /**
      * Java's results depend on the retention of its store, and its default loses some of them; see
-     * docs/streams-differences.md. A store of sessions must keep exactly the open ones. Any other
+     * docs/reference/streams-differences.md. A store of sessions must keep exactly the open ones. Any other
      * only has to keep enough.
      */
     private Duration retention() {
