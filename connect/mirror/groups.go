@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // commitMark begins the metadata of the mirror's commits. The source offset follows.
@@ -48,7 +48,7 @@ func (g *groupSyncer) run(ctx context.Context) {
 		if err := g.sync(ctx); err != nil && ctx.Err() == nil {
 			g.logger.Warn("cannot mirror the offsets of all groups; retrying", "err", err)
 		}
-		if !clients.Sleep(ctx, g.cfg.groupsInterval) {
+		if !kclient.Sleep(ctx, g.cfg.groupsInterval) {
 			return
 		}
 	}

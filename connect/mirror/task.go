@@ -18,7 +18,6 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/client/kclient"
-	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 const (
@@ -75,7 +74,7 @@ func (t *task) open(ctx context.Context, st *connect.SourceTask) (err error) {
 	if t.stored, err = decodeOffsets(st, t.cfg.sourceAlias); err != nil {
 		return err
 	}
-	own := []kgo.Opt{kgo.ClientID(fmt.Sprintf("mirror-%s-%d", st.Name, st.ID)), clients.Logger(st.Logger)}
+	own := []kgo.Opt{kgo.ClientID(fmt.Sprintf("mirror-%s-%d", st.Name, st.ID)), kclient.Logger(st.Logger)}
 	if t.source, err = kgo.NewClient(slices.Concat(t.cfg.source, own, kclient.Consumer())...); err != nil {
 		return fmt.Errorf("the %s* settings do not fit together: %w", sourcePrefix, err)
 	}
@@ -101,7 +100,7 @@ func (t *task) open(ctx context.Context, st *connect.SourceTask) (err error) {
 
 // classify marks the errors that may pass by themselves.
 func classify(err error) error {
-	if clients.Transient(err) || errors.Is(err, context.DeadlineExceeded) {
+	if kclient.Transient(err) || errors.Is(err, context.DeadlineExceeded) {
 		return connect.Retriable(err)
 	}
 	return err
@@ -237,7 +236,7 @@ func (t *task) fetchError(p *partition, f kgo.FetchTopicPartition) error {
 		return p.lost(fmt.Sprintf("the log was truncated to offset %d, so the target has records that the source has lost", truncated.ResetTo))
 	case p != nil && errors.Is(f.Err, kerr.OffsetOutOfRange):
 		return p.lost("the log does not have that offset; its records were deleted before they were mirrored, or it was truncated")
-	case clients.Transient(f.Err):
+	case kclient.Transient(f.Err):
 		t.watcher.hurry() // the topic may be gone
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // A topic is a source topic and its copy.
@@ -71,7 +71,7 @@ func (w *watcher) run(ctx context.Context) {
 	if w.cfg.syncConfigs {
 		interval = min(interval, w.cfg.configsInterval)
 	}
-	for clients.Sleep(ctx, time.Second) {
+	for kclient.Sleep(ctx, time.Second) {
 		select {
 		case <-ctx.Done():
 			return
@@ -89,7 +89,7 @@ func (w *watcher) refresh(ctx context.Context) *listing {
 	round, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	l := new(listing)
-	l.err = clients.Retry(round, func(err error) bool { return errors.Is(err, errPending) }, func() (err error) {
+	l.err = kclient.Retry(round, func(err error) bool { return errors.Is(err, errPending) }, func() (err error) {
 		l.topics, err = w.list(round)
 		return err
 	})

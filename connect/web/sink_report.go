@@ -14,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/httpsink"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/clients"
 )
 
@@ -72,7 +73,7 @@ func (r *reporter) prepare(ctx context.Context) error {
 		if r.ready || topic == "" {
 			continue
 		}
-		_, err := clients.EnsureTopic(ctx, r.client, topic, &clients.NewTopic{
+		_, err := kclient.EnsureTopic(ctx, r.client, topic, &kclient.NewTopic{
 			Partitions:        int32(r.cfg.Int(string(o) + "partitions")),
 			ReplicationFactor: int16(r.cfg.Int(string(o) + "replication.factor")),
 		})

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/admin"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // markerPoll is how often put --atomic checks whether its markers are written.
@@ -66,7 +66,7 @@ func (a *atomicPut) run(ctx context.Context, client *kgo.Client, produce func() 
 	ending, cancel := a.step(context.WithoutCancel(ctx))
 	defer cancel()
 	if result.cause == nil && result.inputErr == nil {
-		err := clients.Commit(ending, client)
+		err := kclient.Commit(ending, client)
 		if err == nil {
 			a.awaitMarkers(ending, client)
 			return errors.Join(a.printHeld(), a.report.finish(ctx, client, result))

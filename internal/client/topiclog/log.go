@@ -15,13 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/kclient"
-	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 // A Topic says where a log is, and how to create it.
 type Topic struct {
 	Name string
-	clients.NewTopic
+	kclient.NewTopic
 	Client []kgo.Opt
 	Logger *slog.Logger
 }
@@ -44,14 +43,14 @@ type Log struct {
 }
 
 // Open creates the topic if it is missing, and calls apply for each of its records, on one goroutine.
-func Open(ctx context.Context, t Topic, apply func(*kgo.Record) error) (*Log, clients.Topic, error) {
+func Open(ctx context.Context, t Topic, apply func(*kgo.Record) error) (*Log, kclient.Topic, error) {
 	client, err := kgo.NewClient(slices.Concat(t.Client, kclient.Consumer(), []kgo.Opt{
-		clients.Logger(t.Logger), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
+		kclient.Logger(t.Logger), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxBytes(4 << 20), kgo.FetchMaxWait(time.Second), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 	})...)
 	if err != nil {
-		return nil, clients.Topic{}, err
+		return nil, kclient.Topic{}, err
 	}
 	described, err := ensureCompacted(ctx, client, t)
 	if err != nil {
@@ -64,13 +63,13 @@ func Open(ctx context.Context, t Topic, apply func(*kgo.Record) error) (*Log, cl
 	return l, described, nil
 }
 
-func ensureCompacted(ctx context.Context, client *kgo.Client, t Topic) (described clients.Topic, err error) {
+func ensureCompacted(ctx context.Context, client *kgo.Client, t Topic) (described kclient.Topic, err error) {
 	spec := t.NewTopic
 	spec.Configs = map[string]string{"segment.bytes": segmentBytes}
 	maps.Copy(spec.Configs, t.Configs)
 	spec.Configs["cleanup.policy"] = "compact"
-	err = clients.Retry(ctx, clients.Transient, func() (err error) {
-		described, err = clients.EnsureTopic(ctx, client, t.Name, &spec)
+	err = kclient.Retry(ctx, kclient.Transient, func() (err error) {
+		described, err = kclient.EnsureTopic(ctx, client, t.Name, &spec)
 		return err
 	})
 	if policy, known := described.Configs["cleanup.policy"]; err == nil && known && policy != "compact" {
@@ -142,7 +141,7 @@ func (l *Log) SyncCommitted(ctx context.Context) error {
 func (l *Log) sync(ctx context.Context, listEnds func(*kadm.Client, context.Context, ...string) (kadm.ListedOffsets, error)) error {
 	var starts, ends kadm.ListedOffsets
 	admin := kadm.NewClient(l.client)
-	err := clients.Retry(ctx, clients.Transient, func() (err error) {
+	err := kclient.Retry(ctx, kclient.Transient, func() (err error) {
 		if ends, err = listEnds(admin, ctx, l.topic); err == nil {
 			starts, err = admin.ListStartOffsets(ctx, l.topic)
 		}

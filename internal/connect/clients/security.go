@@ -12,6 +12,9 @@ import (
 
 // The entries of a connector's config in which the worker describes itself.
 const (
+	// WorkerTopics lists the worker's storage topics, so that a connector which chooses topics by
+	// pattern can leave them out.
+	WorkerTopics = "__worker.topics"
 	// WorkerProtocol is the worker's security.protocol.
 	WorkerProtocol = "__worker.protocol"
 	// WorkerConfined is "true" if the worker confines the files that connectors open.

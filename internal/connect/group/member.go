@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/store"
 )
 
@@ -118,7 +118,7 @@ func (m *Member) handle(ctx context.Context, err error) error {
 		m.cfg.Assigned(Assignment{})
 	default:
 		m.cfg.Logger.Warn("cannot join the group of workers; retrying", "group", m.cfg.Group, "err", err)
-		clients.Sleep(ctx, heartbeatInterval)
+		kclient.Sleep(ctx, heartbeatInterval)
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
@@ -125,7 +125,7 @@ func (c *Connector) Reads(topic string) bool {
 }
 
 // NewTopic returns how a source creates a topic, or nil if its config says nothing on that.
-func (c *Connector) NewTopic(topic string) *clients.NewTopic {
+func (c *Connector) NewTopic(topic string) *kclient.NewTopic {
 	settings := c.Config.Under("topic.creation.default.")
 	for _, alias := range c.Config.List("topic.creation.groups") {
 		group := c.Config.Under("topic.creation." + alias + ".")
@@ -138,7 +138,7 @@ func (c *Connector) NewTopic(topic string) *clients.NewTopic {
 	if len(settings) == 0 {
 		return nil
 	}
-	spec := &clients.NewTopic{
+	spec := &kclient.NewTopic{
 		Partitions:        int32(cmp.Or(settings.Int("partitions"), -1)),
 		ReplicationFactor: int16(cmp.Or(settings.Int("replication.factor"), -1)),
 		Configs:           settings,

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/client/topiclog"
-	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 // updateTimeout bounds how long a writer that dies in an update keeps the others from reading on.
@@ -48,7 +48,7 @@ func (c *Configs) Update(ctx context.Context, decide func(*Snapshot) ([]Change, 
 		return ctx.Err()
 	}
 	var rejection error
-	err := clients.Retry(ctx, func(err error) bool { return overtaken(err) || clients.Transient(err) }, func() error {
+	err := kclient.Retry(ctx, func(err error) bool { return overtaken(err) || kclient.Transient(err) }, func() error {
 		return c.tryUpdate(ctx, func(s *Snapshot) (changes []Change) {
 			if changes, rejection = decide(s); rejection != nil {
 				return nil
@@ -79,11 +79,11 @@ func (c *Configs) tryUpdate(ctx context.Context, decide func(*Snapshot) []Change
 	closeClient := sync.OnceFunc(client.Close)
 	defer closeClient()
 	defer context.AfterFunc(ctx, func() {
-		clients.Sleep(writing, commitGrace)
+		kclient.Sleep(writing, commitGrace)
 		giveUp()
 		closeClient()
 	})()
-	if err := clients.BeginFirstTransaction(ctx, client); err != nil {
+	if err := kclient.BeginFirstTransaction(ctx, client); err != nil {
 		return err
 	}
 	if err := c.Sync(ctx); err != nil {
@@ -99,7 +99,7 @@ func (c *Configs) tryUpdate(ctx context.Context, decide func(*Snapshot) []Change
 	if err := client.ProduceSync(writing, records...).FirstErr(); err != nil {
 		return err
 	}
-	if err := clients.Commit(writing, client); err != nil {
+	if err := kclient.Commit(writing, client); err != nil {
 		return err
 	}
 	return c.Await(ctx, 0, records[len(records)-1].Offset+1)

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/client/topiclog"
-	"github.com/moldau/moldau/internal/connect/clients"
 )
 
 // cancelOnWrite ends a context once the brokers have acknowledged a record.
@@ -21,7 +21,7 @@ func TestCancelledUpdateLeavesNoOpenTransaction(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	topic := topiclog.Topic{
-		Name: "configs", NewTopic: clients.NewTopic{Partitions: 1}, Logger: slog.New(slog.DiscardHandler),
+		Name: "configs", NewTopic: kclient.NewTopic{Partitions: 1}, Logger: slog.New(slog.DiscardHandler),
 		Client: []kgo.Opt{kgo.SeedBrokers(embedded.Start(t).Addrs()...), kgo.WithHooks(cancelOnWrite(cancel))},
 	}
 	configs, err := OpenConfigs(t.Context(), topic, "writer", ConfigEvents{Changed: func() {}})

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/converters"
 	"github.com/moldau/moldau/internal/connect/plugins"
 )
@@ -71,7 +71,7 @@ func (e *errorPolicy) deadLetter(r *kgo.Record, failed *recordError) (*kgo.Recor
 	if name == "" {
 		return nil, nil
 	}
-	spec := clients.NewTopic{Partitions: 1, ReplicationFactor: int16(cfg.Int("errors.deadletterqueue.topic.replication.factor"))}
+	spec := kclient.NewTopic{Partitions: 1, ReplicationFactor: int16(cfg.Int("errors.deadletterqueue.topic.replication.factor"))}
 	topic, err := e.topics.ensure(name, &spec)
 	if err != nil {
 		return nil, err

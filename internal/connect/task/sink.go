@@ -115,7 +115,7 @@ func (s *sink) pump() error {
 			due = time.Now().Add(s.flushInterval())
 		}
 		if err := fetches.Err(); err != nil && fetches.NumRecords() == 0 && !errors.Is(err, context.DeadlineExceeded) {
-			clients.Sleep(s.ctx, errorPause)
+			kclient.Sleep(s.ctx, errorPause)
 		}
 	}
 	return nil
@@ -172,7 +172,7 @@ func (s *sink) checkFetches(fetches kgo.Fetches) (failure error) {
 			// The next attempt finds the gap, as it would have if the sink had been stopped.
 			s.Logger.Warn("the log no longer has the sink's position", "topic", topic, "partition", partition, "err", err)
 			failure = cmp.Or(failure, fmt.Errorf("topic %q, partition %d: %w: %w", topic, partition, err, ErrOutdated))
-		case rejoining, clients.Transient(err):
+		case rejoining, kclient.Transient(err):
 			s.Logger.Warn("the consumer goes on after an error", "topic", topic, "partition", partition, "err", err)
 			s.Monitor.wait("consuming: " + s.Connector.Redact(err.Error()))
 		default:

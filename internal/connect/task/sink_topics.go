@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/store"
 )
@@ -47,7 +47,7 @@ func (s *sink) noteMissing(names []string, all bool) {
 func (s *sink) markTopics() error {
 	defer s.Monitor.enter("looking up its topics")()
 	var found map[string]connect.TopicInfo
-	err := clients.Retry(s.ctx, clients.Transient, func() (err error) {
+	err := kclient.Retry(s.ctx, kclient.Transient, func() (err error) {
 		found, err = s.findTopics()
 		return err
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/store"
 )
@@ -85,7 +85,7 @@ func runSource(a *attempt) (err error) {
 func (s *source) open() (plugin connect.Source, err error) {
 	if s.TransactionalID != "" {
 		s.Monitor.wait("starting transactions")
-		if err := clients.BeginFirstTransaction(s.ctx, s.client); err != nil {
+		if err := kclient.BeginFirstTransaction(s.ctx, s.client); err != nil {
 			return nil, fmt.Errorf("starting transactions with ID %q: %w", s.TransactionalID, err)
 		}
 		if err := s.Confirm(s.ctx); err != nil {
@@ -130,7 +130,7 @@ func (s *source) pump(plugin connect.Source, c committer) (err error) {
 			err = c.add(s.send(batch))
 		} else {
 			err = c.idle()
-			clients.Sleep(s.ctx, idlePause-time.Since(polled))
+			kclient.Sleep(s.ctx, idlePause-time.Since(polled))
 		}
 	}
 	return err
@@ -236,7 +236,7 @@ func (s *source) route(r *kgo.Record, previous *topic) (to *topic, _ *recordErro
 // ErrOutdated ends an attempt that has not failed, and that another should follow at once.
 var ErrOutdated = errors.New("the task starts again")
 
-func (s *source) newTopic(name string) *clients.NewTopic {
+func (s *source) newTopic(name string) *kclient.NewTopic {
 	if !s.Loader.Worker.Bool("topic.creation.enable") {
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/store"
@@ -82,7 +83,7 @@ func newAttempt(ctx context.Context, cfg Config) *attempt {
 	a.ctx, a.stop = context.WithCancelCause(tasklog.With(ctx, cfg.pluginLogger()))
 	a.closing, a.abort = context.WithCancel(context.WithoutCancel(ctx))
 	context.AfterFunc(a.ctx, func() {
-		clients.Sleep(a.closing, cfg.Loader.Worker.Millis("task.shutdown.graceful.timeout.ms"))
+		kclient.Sleep(a.closing, cfg.Loader.Worker.Millis("task.shutdown.graceful.timeout.ms"))
 		a.abort()
 	})
 	return a
@@ -100,7 +101,7 @@ func (a *attempt) flushInterval() time.Duration {
 }
 
 func (a *attempt) newClient(options ...[]kgo.Opt) (*kgo.Client, error) {
-	own := []kgo.Opt{kgo.WithContext(a.closing), kgo.ClientID(fmt.Sprintf("connector-%s-%d", a.Connector.Name, a.ID)), clients.Logger(a.Logger)}
+	own := []kgo.Opt{kgo.WithContext(a.closing), kgo.ClientID(fmt.Sprintf("connector-%s-%d", a.Connector.Name, a.ID)), kclient.Logger(a.Logger)}
 	client, err := kgo.NewClient(slices.Concat(a.Client, own, slices.Concat(options...))...)
 	if err != nil {
 		return nil, fmt.Errorf("the settings of the task's Kafka client do not fit together: %w", err)
@@ -138,7 +139,7 @@ func (a *attempt) retry(patience context.Context, what string, call func() error
 		}
 		a.Logger.Warn("retrying", "err", err, "in", pause)
 		a.Monitor.wait("retrying: " + a.Connector.Redact(err.Error()))
-		if !clients.Sleep(patience, pause-rand.N(pause/4)) {
+		if !kclient.Sleep(patience, pause-rand.N(pause/4)) {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/clients"
 )
 
@@ -75,7 +76,7 @@ func (t *topics) batchBytesMax(configs map[string]string) int {
 }
 
 // ensure describes a topic, which it creates first if it is missing.
-func (t *topics) ensure(name string, spec *clients.NewTopic) (*topic, error) {
+func (t *topics) ensure(name string, spec *kclient.NewTopic) (*topic, error) {
 	if known, ok := t.known.Load(name); ok {
 		return known.(*topic), nil
 	}
@@ -96,12 +97,12 @@ func (t *topics) recheck(known *topic, r *kgo.Record) (_ *topic, err error) {
 	return known.latest, err
 }
 
-func (t *topics) describe(name string, spec *clients.NewTopic) (*topic, error) {
+func (t *topics) describe(name string, spec *kclient.NewTopic) (*topic, error) {
 	ctx, cancel := context.WithTimeout(t.a.ctx, topicWait)
 	defer cancel()
-	var described clients.Topic
-	err := clients.Retry(ctx, clients.Transient, func() (err error) {
-		described, err = clients.EnsureTopic(ctx, t.client, name, spec)
+	var described kclient.Topic
+	err := kclient.Retry(ctx, kclient.Transient, func() (err error) {
+		described, err = kclient.EnsureTopic(ctx, t.client, name, spec)
 		return err
 	})
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && spec == nil {

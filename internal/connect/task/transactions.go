@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // transactions commits batches and their offsets in one transaction (KIP-618). The client is always
@@ -52,7 +52,7 @@ func (t *transactions) end() error {
 	if now != t.producer {
 		return errAborted
 	}
-	return clients.Commit(t.s.closing, t.s.client)
+	return kclient.Commit(t.s.closing, t.s.client)
 }
 
 func (t *transactions) add(f *flight) error {

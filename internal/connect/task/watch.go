@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -65,7 +65,7 @@ func (a *attempt) startWatch(client *kgo.Client, also func()) (wait func()) {
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		suspected := "" // a broker's metadata can be behind, so it takes two checks
-		for clients.Sleep(a.ctx, watchInterval) {
+		for kclient.Sleep(a.ctx, watchInterval) {
 			name := a.watch.changed(a.ctx, client)
 			if name != "" && name == suspected {
 				a.Logger.Info("a topic was deleted or created again", "topic", name)

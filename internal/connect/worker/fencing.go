@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/store"
 	"github.com/moldau/moldau/internal/connect/task"
 )
@@ -53,7 +53,7 @@ func (u *unit) fenceEarlierTasks(ctx context.Context) error {
 		if c, err := u.current(w.configs.Snapshot()); err != nil || w.isFenced(c) {
 			return err
 		}
-		if u.id.Task == 0 || time.Now().After(deadline) || !clients.Sleep(ctx, 20*time.Millisecond) {
+		if u.id.Task == 0 || time.Now().After(deadline) || !kclient.Sleep(ctx, 20*time.Millisecond) {
 			break
 		}
 	}
@@ -88,7 +88,7 @@ func (u *unit) confirm(ctx context.Context) error {
 func (w *Worker) fenceIdleSources(ctx context.Context) {
 	grace := w.Worker.Millis("task.shutdown.graceful.timeout.ms")
 	var since map[store.Fence]time.Time
-	for clients.Sleep(ctx, 500*time.Millisecond) {
+	for kclient.Sleep(ctx, 500*time.Millisecond) {
 		s, earlier := w.configs.Snapshot(), since
 		since = map[store.Fence]time.Time{}
 		for name, fence := range s.Fences {
@@ -128,7 +128,7 @@ func (w *Worker) fenceTasks(ctx context.Context, connector string, count int) er
 	for i := range count {
 		g.Go(func() error {
 			id := w.transactionalID(store.ID{Connector: connector, Task: i})
-			if err := clients.Fence(ctx, w.admin, id); err != nil {
+			if err := kclient.Fence(ctx, w.admin, id); err != nil {
 				return fmt.Errorf("fencing the producer %q of an earlier task: %w", id, err)
 			}
 			return nil

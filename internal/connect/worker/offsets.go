@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/group"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/store"
@@ -117,7 +117,7 @@ func (w *Worker) awaitSourceStopped(ctx context.Context, name string) error {
 	errRunning := errors.New("its tasks have not stopped yet; try again")
 	ctx, cancel := context.WithTimeout(ctx, w.Worker.Millis("task.shutdown.graceful.timeout.ms")+2*w.Worker.Millis("session.timeout.ms"))
 	defer cancel()
-	return clients.Retry(ctx, func(err error) bool { return err == errRunning || clients.Transient(err) }, func() error {
+	return kclient.Retry(ctx, func(err error) bool { return err == errRunning || kclient.Transient(err) }, func() error {
 		running, err := group.MayRun(ctx, w.admin, w.Worker["group.id"], name)
 		if running && err == nil {
 			return errRunning

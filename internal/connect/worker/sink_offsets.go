@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/store"
 	"github.com/moldau/moldau/internal/connect/task"
@@ -54,7 +54,7 @@ func (w *Worker) changeSinkOffsets(ctx context.Context, c *plugins.Connector, of
 	}
 	waiting, cancel := context.WithTimeout(ctx, stopping)
 	defer cancel()
-	err = clients.Retry(waiting, hasMembers, func() error {
+	err = kclient.Retry(waiting, hasMembers, func() error {
 		if len(offsets) == 0 {
 			_, err := admin.DeleteGroup(ctx, group)
 			return err
@@ -165,7 +165,7 @@ func (w *Worker) awaitEmptyGroup(ctx context.Context, limit time.Duration, group
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	occupied := errHasMembers(group)
-	return clients.Retry(ctx, func(err error) bool { return err == occupied || clients.Transient(err) }, func() error {
+	return kclient.Retry(ctx, func(err error) bool { return err == occupied || kclient.Transient(err) }, func() error {
 		described, err := kadm.NewClient(w.admin).DescribeGroups(ctx, group)
 		if err = cmp.Or(err, described[group].Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 			return fmt.Errorf("describing group %q: %w", group, err)

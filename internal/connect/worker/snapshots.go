@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/store"
 )
@@ -91,7 +91,7 @@ func (w *Worker) awaitOpened(ctx context.Context, name string, deadline time.Tim
 		if err != nil || status.Opened {
 			return status, err
 		}
-		if time.Now().After(deadline) || !clients.Sleep(ctx, snapshotCheckInterval) {
+		if time.Now().After(deadline) || !kclient.Sleep(ctx, snapshotCheckInterval) {
 			cause := cmp.Or(status.Progress.Waiting, "it is starting, or its worker is of a release without snapshots")
 			return status, errorf(ErrUnavailable, "task 0 of connector %s is not ready: %s", name, cause)
 		}

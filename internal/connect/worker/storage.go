@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/store"
 	"github.com/moldau/moldau/internal/connect/task"
 )
@@ -35,7 +35,7 @@ func (w *Worker) storageNames() (names []string) {
 
 // identifyStorage notes the ids of the worker's topics, which it has just opened.
 func (w *Worker) identifyStorage(ctx context.Context) error {
-	return clients.Retry(ctx, clients.Transient, func() (err error) {
+	return kclient.Retry(ctx, kclient.Transient, func() (err error) {
 		if w.storage, err = task.DescribeTopics(ctx, w.admin, w.storageNames()); err == nil && len(w.storage) < len(storageLosses) {
 			return kerr.UnknownTopicOrPartition // this broker has not learnt of one yet
 		}
@@ -67,7 +67,7 @@ func (w *Worker) warnOfLostConfigs(ctx context.Context) error {
 // the worker has in memory would then differ from what the next one reads.
 func (w *Worker) watchStorage(ctx context.Context) error {
 	var suspected error // a broker's metadata can be behind, so it takes two checks
-	for clients.Sleep(ctx, storageCheckInterval) {
+	for kclient.Sleep(ctx, storageCheckInterval) {
 		lost := w.lostStorage(ctx)
 		if lost != nil && suspected != nil {
 			return lost

@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/store"
 	"github.com/moldau/moldau/internal/connect/task"
@@ -99,7 +99,7 @@ func (u *unit) run(ctx context.Context) {
 			if pause = min(2*pause, outdatedPauseMax); pause == 0 || time.Since(began) > 2*outdatedPauseMax {
 				pause = firstOutdatedPause
 			}
-			clients.Sleep(ctx, pause)
+			kclient.Sleep(ctx, pause)
 			continue
 		}
 		if delay = min(2*delay, c.Config.Millis("errors.restart.delay.max.ms")); delay == 0 || time.Since(began) > stableAfter+delay {
@@ -108,7 +108,7 @@ func (u *unit) run(ctx context.Context) {
 		if c.Err() != nil {
 			delay = invalidRetryInterval
 		}
-		if !u.fail(c, err, delay) || !clients.Sleep(ctx, delay) {
+		if !u.fail(c, err, delay) || !kclient.Sleep(ctx, delay) {
 			return
 		}
 	}

@@ -17,7 +17,6 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/client/kclient"
-	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/connect/store"
 	"github.com/moldau/moldau/internal/connect/verify"
 )
@@ -121,7 +120,7 @@ func (p *verifiedPipeline) EndOffsets(ctx context.Context, topic string) (verify
 func (p *verifiedPipeline) retry(ctx context.Context, try func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
 	defer cancel()
-	return clients.Retry(ctx, clients.Transient, try)
+	return kclient.Retry(ctx, kclient.Transient, try)
 }
 
 // Keys also reads aborted records and markers, so that it reaches the end of each partition.

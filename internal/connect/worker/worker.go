@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/client/topiclog"
-	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/connect/group"
 	"github.com/moldau/moldau/internal/connect/store"
 )
@@ -85,7 +85,7 @@ func (w *Worker) connect(ctx context.Context) (err error) {
 		return err
 	}
 	var warned time.Time
-	return clients.Retry(ctx, clients.Transient, func() error {
+	return kclient.Retry(ctx, kclient.Transient, func() error {
 		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
 		cluster, err := kadm.NewClient(w.admin).BrokerMetadata(attempt)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 const (
@@ -37,7 +37,7 @@ func (m *Member) keepSweeping(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var sweeping sync.WaitGroup
 	sweeping.Go(func() {
-		for clients.Sleep(ctx, sweepInterval) {
+		for kclient.Sleep(ctx, sweepInterval) {
 			_, _ = m.sweep(ctx, false) // the join reports the same errors
 		}
 	})
@@ -51,7 +51,7 @@ func (m *Member) keepSweeping(ctx context.Context) (stop func()) {
 // this one's URL is its predecessor.
 func (m *Member) sweep(ctx context.Context, first bool) (remaining int, err error) {
 	var group kmsg.DescribeGroupsResponseGroup
-	err = clients.Retry(ctx, clients.Transient, func() error {
+	err = kclient.Retry(ctx, kclient.Transient, func() error {
 		resp, err := (&kmsg.DescribeGroupsRequest{Groups: []string{m.cfg.Group}}).RequestWith(ctx, m.client)
 		if err != nil || len(resp.Groups) != 1 {
 			return cmp.Or(err, errors.New("the coordinator did not describe the group"))

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 const (
@@ -139,7 +139,7 @@ func (m *Member) handle(ctx context.Context, err error) error {
 		m.setWriter(Writer{})
 	default:
 		m.cfg.Logger.Warn("cannot join the registry's group; retrying", "group", m.cfg.Group, "err", err)
-		clients.Sleep(ctx, HeartbeatInterval)
+		kclient.Sleep(ctx, HeartbeatInterval)
 	}
 	return nil
 }
@@ -207,7 +207,7 @@ func (m *Member) choose(members []kmsg.JoinGroupResponseMember) Writer {
 
 // stay sends heartbeats until the member must rejoin.
 func (m *Member) stay(ctx context.Context) error {
-	for clients.Sleep(ctx, HeartbeatInterval) {
+	for kclient.Sleep(ctx, HeartbeatInterval) {
 		req := kmsg.NewPtrHeartbeatRequest()
 		req.Group, req.Generation, req.MemberID = m.cfg.Group, m.generation, m.id
 		attempt, cancel := context.WithTimeout(ctx, m.cfg.SessionTimeout/2)

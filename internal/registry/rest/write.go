@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/registry/election"
 	"github.com/moldau/moldau/internal/registry/state"
 	"github.com/moldau/moldau/internal/registry/store"
@@ -61,7 +61,7 @@ func (r *request) pause(term context.Context) bool {
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
 	defer context.AfterFunc(term, cancel)()
-	clients.Sleep(ctx, 2*election.HeartbeatInterval)
+	kclient.Sleep(ctx, 2*election.HeartbeatInterval)
 	return r.ctx.Err() == nil
 }
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/client/topiclog"
-	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/registry/state"
 )
 
@@ -83,12 +83,12 @@ func (s *Store) apply(r *kgo.Record) error {
 	return s.machine.Apply(state.Record{Key: r.Key, Value: r.Value}, r.Timestamp.UnixMilli())
 }
 
-func (s *Store) load(ctx context.Context, described clients.Topic) error {
+func (s *Store) load(ctx context.Context, described kclient.Topic) error {
 	if described.Partitions != 1 {
 		return fmt.Errorf("topic %q has %d partitions, and the registry needs exactly one to order its changes; create it anew, or name another topic", s.topic.Name, described.Partitions)
 	}
-	again := func(err error) bool { return clients.Transient(err) || errors.Is(err, errMissing) }
-	err := clients.Retry(ctx, again, func() (err error) {
+	again := func(err error) bool { return kclient.Transient(err) || errors.Is(err, errMissing) }
+	err := kclient.Retry(ctx, again, func() (err error) {
 		s.id, err = s.topicID(ctx, s.topic.Name)
 		return err
 	})
@@ -104,7 +104,7 @@ func (s *Store) load(ctx context.Context, described clients.Topic) error {
 
 // sync reads what is committed now.
 func (s *Store) sync(ctx context.Context) error {
-	err := clients.Retry(ctx, clients.Transient, func() error { return s.checkIdentity(ctx) })
+	err := kclient.Retry(ctx, kclient.Transient, func() error { return s.checkIdentity(ctx) })
 	if err == nil {
 		err = s.log.SyncCommitted(ctx)
 	}

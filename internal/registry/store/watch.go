@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/registry/state"
 )
 
@@ -34,7 +34,7 @@ func (s *Store) Problem() error {
 func (s *Store) SinceCurrent() time.Duration { return time.Since(*s.current.Load()) }
 
 func (s *Store) watch() {
-	for s.lost.Load() == nil && clients.Sleep(s.ctx, watchInterval) {
+	for s.lost.Load() == nil && kclient.Sleep(s.ctx, watchInterval) {
 		err := s.inspect()
 		if old := s.problem.Swap(&err); err != nil && s.ctx.Err() == nil && (old == nil || *old == nil) {
 			s.topic.Logger.Error("the registry does not follow its topic", "topic", s.topic.Name, "err", err)

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/registry/state"
 )
 
@@ -77,7 +77,7 @@ func (s *Store) takeOver(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := clients.BeginFirstTransaction(ctx, s.producer); err != nil {
+	if err := kclient.BeginFirstTransaction(ctx, s.producer); err != nil {
 		return err
 	}
 	if err := s.produceAndCommit(ctx, recordsFor(s.topic.Name, []state.Record{state.Barrier()})); err != nil {
@@ -140,7 +140,7 @@ func (s *Store) produce(ctx context.Context, batch []*kgo.Record) (end int64, er
 }
 
 func (s *Store) commit(ctx context.Context, end int64) error {
-	if err := clients.Commit(ctx, s.producer); err != nil {
+	if err := kclient.Commit(ctx, s.producer); err != nil {
 		return err
 	}
 	return s.log.Await(ctx, 0, end)

@@ -1,4 +1,4 @@
-package clients
+package kclient
 
 import (
 	"context"
@@ -95,7 +95,3 @@ func (t *Topic) set(key, value string) {
 	}
 	t.Configs[key] = value
 }
-
-// WorkerTopics is the entry of a connector's config in which the worker lists its storage topics, so
-// that a connector which chooses topics by pattern can leave them out.
-const WorkerTopics = "__worker.topics"

@@ -1,4 +1,4 @@
-package clients_test
+package kclient_test
 
 import (
 	"sync"
@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // metadataGate holds up a client's metadata requests while it is locked.
@@ -40,7 +40,7 @@ func TestCommitRightAfterTheFirstRecordOfATopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	if err := clients.BeginFirstTransaction(t.Context(), client); err != nil {
+	if err := kclient.BeginFirstTransaction(t.Context(), client); err != nil {
 		t.Fatal(err)
 	}
 	acked := make(chan error)
@@ -51,7 +51,7 @@ func TestCommitRightAfterTheFirstRecordOfATopic(t *testing.T) {
 	err = <-acked
 	time.AfterFunc(200*time.Millisecond, func() { close(held) })
 	if err == nil {
-		err = clients.Commit(t.Context(), client)
+		err = kclient.Commit(t.Context(), client)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package clients
+package kclient
 
 import (
 	"context"
