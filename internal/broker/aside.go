@@ -53,7 +53,7 @@ func (b *brokerRole) restore(ctx context.Context, r aside.Replica) (advice strin
 	if err := b.askRestore(ctx, step); err != nil {
 		return "", err
 	}
-	l, err := b.swap(r, func() error { return b.store.BringBack(r.Name) })
+	l, err := b.swap(r, func() error { return b.store.RestoreAside(r.Name) })
 	if err == nil && l == nil {
 		err = kerr.KafkaStorageError
 	}

@@ -184,7 +184,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 		Config:                        b.unconfiguredLog,
 		Logger:                        b.deps.Logger,
 		OnDirFailure:                  b.dirFailed,
-		OnRoom:                        b.dirsChanged,
+		OnDiskFullChange:              b.dirsChanged,
 		OnDamage:                      b.logDamaged,
 		Check:                         b.checkDirectory,
 		Outdates:                      custody.Outdates,
@@ -204,7 +204,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 		}
 	}
 	// Nobody needs the vote of a lone node, which would fence itself meanwhile; and until Kafka's logs are taken over the metadata log would pass for Kafka's too.
-	if b.cfg.Lone() || store.HasKafkasLogs() {
+	if b.cfg.Lone() || store.HasKafkaLogs() {
 		return b.openLogs(ctx)
 	}
 	return nil

@@ -174,11 +174,11 @@ func (t *Table) place(p *partition.Partition, local *metadata.LocalPartition, im
 	known, dir := local.Directory(t.cfg.Node), t.cfg.Logs.Directory(p.Log())
 	switch {
 	case known == dir:
-		p.Log().Told()
+		p.Log().CompleteDirAssignment()
 		return
 	case known == metadata.GoneDirectory && local.Leader == ids.NoNode && p.Log().EndOffset() > 0: // restored after all
 		dir = metadata.LostDirectory
-	case p.Log().Untold() && slices.Contains(local.LastKnownELR, t.cfg.Node) && t.away(known, img): // moved before that disk went
+	case p.Log().DirAssignmentPending() && slices.Contains(local.LastKnownELR, t.cfg.Node) && t.away(known, img): // moved before that disk went
 		dir = metadata.LostDirectory
 	}
 	t.cfg.Places.Assign(keyOf(p), dir)
@@ -207,7 +207,7 @@ func (t *Table) Moved(p *partition.Partition) {
 		return
 	}
 	if !t.cfg.Places.Ready() {
-		p.Log().Told() // the cluster does not want to know
+		p.Log().CompleteDirAssignment() // the cluster does not want to know
 	}
 	t.cfg.Places.Assign(keyOf(p), t.cfg.Logs.Directory(p.Log()))
 }

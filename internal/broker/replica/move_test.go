@@ -221,8 +221,8 @@ func TestMoveIsToldToNobody(t *testing.T) {
 		p, m := f.partition("t", 0), f.mover()
 		move(t, m, p)
 		m.Stop()
-		if p.Log().Untold() != to.Ready() {
-			t.Errorf("the cluster wants to know: %t; the log is untold: %t", to.Ready(), p.Log().Untold())
+		if p.Log().DirAssignmentPending() != to.Ready() {
+			t.Errorf("the cluster wants to know: %t; the log is untold: %t", to.Ready(), p.Log().DirAssignmentPending())
 		}
 	}
 }

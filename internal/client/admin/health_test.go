@@ -158,7 +158,7 @@ func TestSingleNodeHasNoReplicaWarning(t *testing.T) {
 // The package imports nothing of the broker, so it repeats a few of its constants.
 func TestConstantsMatchTheBroker(t *testing.T) {
 	if offsetsTopic != config.OffsetsTopic || transactionsTopic != config.TransactionsTopic ||
-		VersionFeature != metadata.VersionFeature || roomMin != log.RoomAgain*log.DefaultReservedBytes {
+		VersionFeature != metadata.VersionFeature || roomMin != log.ResumeReserveFactor*log.DefaultReservedBytes {
 		t.Error("a constant differs from the broker's")
 	}
 }

@@ -34,7 +34,7 @@ const (
 var errDamagedFile = errors.New("damaged file")
 
 // damaged returns an error that names the file, what is wrong with it and what to do.
-func damaged(dir, name, advice string, why error) error {
+func damagedFileError(dir, name, advice string, why error) error {
 	return fmt.Errorf("%w %s: %w; %s", errDamagedFile, filepath.Join(dir, name), why, advice)
 }
 
@@ -51,7 +51,7 @@ func readSmallFile(fsys vfs.FS, dir, name string, bytesMax int64) ([]byte, error
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
 	case errors.Is(err, vfs.ErrTooLarge):
-		return nil, damaged(dir, name, "restore it from a backup", err)
+		return nil, damagedFileError(dir, name, "restore it from a backup", err)
 	}
 	return content, err
 }
@@ -76,7 +76,7 @@ func readOffsetCheckpoint(fsys vfs.FS, dir, name string) (map[ids.TopicPartition
 	}
 	m, err := decodeOffsetCheckpoint(content)
 	if err != nil {
-		return nil, damaged(dir, name, checkpointAdvice(name), err)
+		return nil, damagedFileError(dir, name, checkpointAdvice(name), err)
 	}
 	return m, nil
 }
@@ -108,7 +108,7 @@ func encodeOffsetCheckpoint(m map[ids.TopicPartition]ids.Offset) []byte {
 		}
 		return int(a.Partition) - int(b.Partition)
 	})
-	b := appendCheckpointHead(nil, len(m))
+	b := appendCheckpointHeader(nil, len(m))
 	for _, tp := range tps {
 		b = append(b, tp.Topic...)
 		b = append(b, ' ')
@@ -121,7 +121,7 @@ func encodeOffsetCheckpoint(m map[ids.TopicPartition]ids.Offset) []byte {
 }
 
 func decodeOffsetCheckpoint(content []byte) (map[ids.TopicPartition]ids.Offset, error) {
-	rest, count, err := cutCheckpointHead(content)
+	rest, count, err := cutCheckpointHeader(content)
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +151,7 @@ func decodeOffsetCheckpoint(content []byte) (map[ids.TopicPartition]ids.Offset, 
 }
 
 // appendCheckpointHead writes the two lines that open every checkpoint of Kafka: version and number of entries.
-func appendCheckpointHead(b []byte, count int) []byte {
+func appendCheckpointHeader(b []byte, count int) []byte {
 	b = strconv.AppendInt(b, checkpointVersion, 10)
 	b = append(b, '\n')
 	b = strconv.AppendInt(b, int64(count), 10)
@@ -159,7 +159,7 @@ func appendCheckpointHead(b []byte, count int) []byte {
 }
 
 // cutCheckpointHead reads those two lines. The count is what the file says; how many entries rest has is another matter.
-func cutCheckpointHead(content []byte) (rest []byte, count int, err error) {
+func cutCheckpointHeader(content []byte) (rest []byte, count int, err error) {
 	line, rest := cutLine(content)
 	version, err := strconv.Atoi(string(bytes.TrimSpace(line)))
 	if err != nil {

@@ -307,7 +307,7 @@ func (s *Store) freeForCleaning(l *Log) int64 {
 	if err != nil {
 		return math.MaxInt64 // what is wrong with the disk shows where it is written
 	}
-	return int64(min(free, math.MaxInt64)) - RoomAgain*max(0, s.cfg.ReservedBytes)
+	return int64(min(free, math.MaxInt64)) - ResumeReserveFactor*max(0, s.cfg.ReservedBytes)
 }
 
 // pace keeps what all cleanings read and write below so many bytes a second.

@@ -104,7 +104,7 @@ func TestBadSectorsAtAStart(t *testing.T) {
 // TestBadSectorInASmallFile of a log costs that log at most, and no more than time where the file can be made again.
 func TestBadSectorInASmallFile(t *testing.T) {
 	for name, offline := range map[string]bool{
-		partitionMetadataFile: true, leftFile: true, epochCheckpoint: true, "*" + txnIndexSuffix: true, "*" + producerSnapshotSuffix: false,
+		partitionMetadataFile: true, moveTargetFile: true, epochCheckpoint: true, "*" + txnIndexSuffix: true, "*" + producerSnapshotSuffix: false,
 	} {
 		fault, bad := vfs.NewFault(vfs.NewMem()), partition("t", 0)
 		s := openedStore(t, storeConfig(fault, "/a"))
@@ -120,8 +120,8 @@ func TestBadSectorInASmallFile(t *testing.T) {
 		}
 		s.checkpointRecoveryPoints()
 		killed(s)
-		if name == leftFile {
-			writeTestFile(t, fault, "/a/t-0/"+leftFile, "where")
+		if name == moveTargetFile {
+			writeTestFile(t, fault, "/a/t-0/"+moveTargetFile, "where")
 		}
 		sector := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRead}, Path: "/a/t-0/" + name, Err: syscall.EIO})
 		s = openedStore(t, storeConfig(fault, "/a"))
@@ -163,7 +163,7 @@ func TestAdviceOnADamagedTransactionIndex(t *testing.T) {
 		t.Fatal(damage)
 	}
 	closedStore(t, s)
-	for _, name := range []string{index, filepath.Join(l.root, recoveryPointCheckpoint), filepath.Join(l.root, cleanFile)} {
+	for _, name := range []string{index, filepath.Join(l.root, recoveryPointCheckpoint), filepath.Join(l.root, cleanShutdownFile)} {
 		if strings.Contains(damage.Error(), filepath.Base(name)) {
 			if err := mem.Remove(name); err != nil {
 				t.Fatal(err)
@@ -199,7 +199,7 @@ func TestAdviceOnAnOlderCopy(t *testing.T) {
 		t.Fatalf("damage is %v", damage)
 	}
 	closedStore(t, s)
-	for _, name := range []string{recoveryPointCheckpoint, cleanFile} {
+	for _, name := range []string{recoveryPointCheckpoint, cleanShutdownFile} {
 		if !strings.Contains(damage.Error(), name) {
 			t.Errorf("%q does not name %s", damage, name)
 		}

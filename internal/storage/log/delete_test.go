@@ -67,11 +67,11 @@ func TestDeletionDuringASync(t *testing.T) {
 				t.Error("the deletion waits for the sync")
 				return
 			}
-			if err := s.dirs[0].forgetFormer(); err != nil {
+			if err := s.dirs[0].cleanUpStale(); err != nil {
 				t.Error(err)
 			}
-			s.noteWait(time.Now().Add(-time.Hour)) // a creation has no time left
-			if _, err := s.Create(tp, testTopicID("t"), DefaultConfig()); !errors.Is(err, errSlowToForget) {
+			s.chargeWait(time.Now().Add(-time.Hour)) // a creation has no time left
+			if _, err := s.Create(tp, testTopicID("t"), DefaultConfig()); !errors.Is(err, errCleanupPending) {
 				t.Errorf("created while the former log is synced: %v", err)
 			}
 		})

@@ -115,13 +115,13 @@ func readEpochCache(fsys vfs.FS, dir string) (c epochCache, found bool, err erro
 		return epochCache{}, false, err
 	}
 	if c, err = decodeEpochCache(content); err != nil {
-		return epochCache{}, true, damaged(dir, epochCheckpoint, epochCheckpointAdvice, err)
+		return epochCache{}, true, damagedFileError(dir, epochCheckpoint, epochCheckpointAdvice, err)
 	}
 	return c, true, nil
 }
 
 func (c *epochCache) encode() []byte {
-	b := appendCheckpointHead(nil, len(c.entries))
+	b := appendCheckpointHeader(nil, len(c.entries))
 	for _, e := range c.entries {
 		b = strconv.AppendInt(b, int64(e.epoch), 10)
 		b = append(b, ' ')
@@ -132,7 +132,7 @@ func (c *epochCache) encode() []byte {
 }
 
 func decodeEpochCache(content []byte) (epochCache, error) {
-	rest, count, err := cutCheckpointHead(content)
+	rest, count, err := cutCheckpointHeader(content)
 	if err != nil {
 		return epochCache{}, err
 	}

@@ -17,13 +17,13 @@ import (
 // leftFile has, in a partition's directory, the id of the data directory that a move takes the log to. It is there from before the copy has its name. A start
 // that does not find that data directory uses neither this log, for which the other may have gone on for days, nor a new one.
 const (
-	leftFile         = "left"
-	leftFileBytesMax = 4096
+	moveTargetFile     = "left"
+	moveTargetBytesMax = 4096
 )
 
 // leaveWordLocked writes the leftFile, once, durably with all that tells whose it is.
-func (m *Move) leaveWordLocked() error {
-	if m.mu.left {
+func (m *Move) recordTargetLocked() error {
+	if m.mu.targetRecorded {
 		return nil
 	}
 	l := m.from
@@ -37,7 +37,7 @@ func (m *Move) leaveWordLocked() error {
 		err = writePartitionMetadata(l.env.fs, l.dir, l.id)
 	}
 	if err == nil {
-		err = writeFileAtomic(l.env.fs, l.dir, leftFile, []byte(m.to.id.String()))
+		err = writeFileAtomic(l.env.fs, l.dir, moveTargetFile, []byte(m.to.id.String()))
 	}
 	if err == nil {
 		err = l.env.fs.SyncDir(l.root)
@@ -45,39 +45,39 @@ func (m *Move) leaveWordLocked() error {
 	if err != nil {
 		return l.ioError("recording the destination of the move", err)
 	}
-	m.mu.left = true
+	m.mu.targetRecorded = true
 	return nil
 }
 
 // readLeft returns what the leftFile of a partition's directory says, zero where there is none.
-func readLeft(fsys vfs.FS, dir string) (to ids.DirectoryID, err error) {
-	content, err := readLogFile(fsys, dir, leftFile, leftFileBytesMax)
+func readMoveTarget(fsys vfs.FS, dir string) (to ids.DirectoryID, err error) {
+	content, err := readLogFile(fsys, dir, moveTargetFile, moveTargetBytesMax)
 	if err != nil || content == nil {
 		return to, err
 	}
 	if to, err = ids.ParseUUID(string(content)); err != nil {
-		return to, damaged(dir, leftFile, "remove it if no other data directory has the partition", err)
+		return to, damagedFileError(dir, moveTargetFile, "remove it if no other data directory has the partition", err)
 	}
 	return to, nil
 }
 
 // settleFormer decides on the logs that say where they went, once all others are open. Where that data directory has the copy they are put aside; where it is there and has
 // not, they have never left.
-func (s *Store) settleFormer() {
+func (s *Store) resolveMovedAway() {
 	s.mu.RLock()
-	former := maps.Clone(s.mu.former)
+	former := maps.Clone(s.mu.movedAway)
 	s.mu.RUnlock()
 	for tp, f := range former {
-		to := s.online(f.to)
+		to := s.onlineDirByID(f.movedTo)
 		switch {
 		case to == nil:
 		case to.has(tp.String()):
-			s.dropFormer(tp)
-			if err := f.dir.supersede(tp); err != nil {
+			s.unregisterMovedAway(tp)
+			if err := f.dir.deleteMoveSource(tp); err != nil {
 				f.dir.failAtOpen(err)
 			}
 		default:
-			s.reopen(tp, f)
+			s.reopenMoveSource(tp, f)
 		}
 	}
 	for _, d := range s.dirs {
@@ -85,7 +85,7 @@ func (s *Store) settleFormer() {
 			if d.err() != nil || !strings.HasSuffix(name, deleteSuffix) {
 				continue
 			}
-			if err := d.findFormer(name); isRotten(err) {
+			if err := d.registerIfMovedAway(name); isRotten(err) {
 				s.cfg.Logger.Warn("cannot read the move destination of a log that is pending deletion", "dir", d.path, "name", name, "cause", err)
 			} else if err != nil {
 				d.failAtOpen(err)
@@ -95,44 +95,44 @@ func (s *Store) settleFormer() {
 }
 
 // findFormer notes a log that is to be removed, if it says where it went, that is not there, and nothing else of the partition is.
-func (d *dataDir) findFormer(name string) error {
+func (d *dataDir) registerIfMovedAway(name string) error {
 	s := d.store
-	tp, _ := parseAsideDir(name)
+	tp, _ := parseSuffixedDir(name)
 	s.mu.RLock()
-	_, noted := s.mu.former[tp]
+	_, noted := s.mu.movedAway[tp]
 	s.mu.RUnlock()
 	if noted || slices.ContainsFunc(s.dirs, func(o *dataDir) bool { return o.err() == nil && o.has(tp.String()) }) {
 		return nil
 	}
-	to, err := readLeft(d.env.fs, filepath.Join(d.path, name))
-	if err != nil || to.IsZero() || s.online(to) != nil {
+	to, err := readMoveTarget(d.env.fs, filepath.Join(d.path, name))
+	if err != nil || to.IsZero() || s.onlineDirByID(to) != nil {
 		return err
 	}
 	id, _, err := readPartitionMetadata(d.env.fs, filepath.Join(d.path, name))
 	if err == nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.mu.former[tp] = leftDir{dir: d, id: id, to: to, name: name}
+		s.mu.movedAway[tp] = unopenedDir{dir: d, id: id, movedTo: to, renamedTo: name}
 	}
 	return err
 }
 
 // isWanted tells whether a directory that is to be removed may be all that tells where its partition is.
-func (s *Store) isWanted(r *removal) bool {
+func (s *Store) mustKeep(r *removal) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	l := s.mu.logs[r.tp]
-	return l != nil && l.Untold() || s.mu.former[r.tp].name == r.name
+	return l != nil && l.DirAssignmentPending() || s.mu.movedAway[r.tp].renamedTo == r.name
 }
 
-func (s *Store) dropFormer(tp ids.TopicPartition) {
+func (s *Store) unregisterMovedAway(tp ids.TopicPartition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.mu.former, tp)
+	delete(s.mu.movedAway, tp)
 }
 
 // online returns the data directory of that id, nil where it is not there.
-func (s *Store) online(id ids.DirectoryID) *dataDir {
+func (s *Store) onlineDirByID(id ids.DirectoryID) *dataDir {
 	for _, d := range s.dirs {
 		if d.id == id && d.err() == nil {
 			return d
@@ -146,31 +146,31 @@ func (s *Store) online(id ids.DirectoryID) *dataDir {
 func (s *Store) MovedTo(tp ids.TopicPartition, id ids.TopicID) (to ids.DirectoryID, away bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	f, ok := s.mu.former[tp]
-	return f.to, ok && f.id == id
+	f, ok := s.mu.movedAway[tp]
+	return f.movedTo, ok && f.id == id
 }
 
 // takeFormer opens what a log has left behind whose data directory is gone for good, nil where there is no such.
-func (s *Store) takeFormer(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
+func (s *Store) openMovedAway(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
 	s.mu.RLock()
-	f, ok := s.mu.former[tp]
+	f, ok := s.mu.movedAway[tp]
 	s.mu.RUnlock()
 	if !ok || f.id != id {
 		return nil, nil
 	}
 	if s.AnyOffline() {
-		return nil, fmt.Errorf("log %s has moved to data directory %s, which is offline: %w", tp, f.to, kerr.KafkaStorageError)
+		return nil, fmt.Errorf("log %s has moved to data directory %s, which is offline: %w", tp, f.movedTo, kerr.KafkaStorageError)
 	}
 	s.cfg.Logger.Error("partition was moved to a data directory that is gone; using the old copy, so records written since the move are lost",
-		"partition", tp.String(), "dir", f.dir.path, "gone", f.to.String())
-	if err := s.nameAgain(tp, f); err != nil {
+		"partition", tp.String(), "dir", f.dir.path, "gone", f.movedTo.String())
+	if err := s.restoreName(tp, f); err != nil {
 		return nil, err
 	}
-	if err := newLog(f.dir.env, f.dir.path, tp, id, cfg).unmark(untoldFile); err != nil {
+	if err := newLog(f.dir.env, f.dir.path, tp, id, cfg).removeMarker(assignmentPendingFile); err != nil {
 		return nil, err
 	}
-	s.reopen(tp, f)
-	l, err := s.existing(tp, id)
+	s.reopenMoveSource(tp, f)
+	l, err := s.existingLog(tp, id)
 	if l == nil {
 		return nil, fmt.Errorf("opening log %s: %w", tp, errors.Join(err, s.Damaged()[tp], f.dir.err()))
 	}
@@ -179,28 +179,28 @@ func (s *Store) takeFormer(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*
 }
 
 // nameAgain gives a former log that was to be removed the partition's name, durably.
-func (s *Store) nameAgain(tp ids.TopicPartition, f leftDir) error {
+func (s *Store) restoreName(tp ids.TopicPartition, f unopenedDir) error {
 	d := f.dir
-	if f.name != "" {
-		if err := d.env.fs.Rename(filepath.Join(d.path, f.name), filepath.Join(d.path, tp.String())); err != nil {
-			return d.writeFailed(fmt.Errorf("renaming %s: %w", f.name, err))
+	if f.renamedTo != "" {
+		if err := d.env.fs.Rename(filepath.Join(d.path, f.renamedTo), filepath.Join(d.path, tp.String())); err != nil {
+			return d.handleWriteError(fmt.Errorf("renaming %s: %w", f.renamedTo, err))
 		}
-		f.name = ""
+		f.renamedTo = ""
 		s.mu.Lock()
-		s.mu.former[tp] = f
+		s.mu.movedAway[tp] = f
 		s.mu.Unlock()
 	}
 	if err := d.env.fs.SyncDir(d.path); err != nil {
-		return d.writeFailed(fmt.Errorf("syncing data directory %s: %w", d.path, err))
+		return d.handleWriteError(fmt.Errorf("syncing data directory %s: %w", d.path, err))
 	}
 	return nil
 }
 
 // reopen makes a log that was left behind the partition's again.
-func (s *Store) reopen(tp ids.TopicPartition, f leftDir) {
-	if err := newLog(f.dir.env, f.dir.path, tp, f.id, s.cfg.Config(tp.Topic)).unmark(leftFile); err != nil {
+func (s *Store) reopenMoveSource(tp ids.TopicPartition, f unopenedDir) {
+	if err := newLog(f.dir.env, f.dir.path, tp, f.id, s.cfg.Config(tp.Topic)).removeMarker(moveTargetFile); err != nil {
 		return
 	}
 	f.dir.openPartition(tp, f.offsets)
-	s.dropFormer(tp)
+	s.unregisterMovedAway(tp)
 }

@@ -99,7 +99,7 @@ func TestDeletedAfterAMoveToADiskThatGoes(t *testing.T) {
 
 // TestDamageInAFormerLog that is to be removed costs no other log.
 func TestDamageInAFormerLog(t *testing.T) {
-	for n, name := range []string{leftFile, partitionMetadataFile, leftFile, partitionMetadataFile} {
+	for n, name := range []string{moveTargetFile, partitionMetadataFile, moveTargetFile, partitionMetadataFile} {
 		mem := vfs.NewMem()
 		s, tp := openedStore(t, crashConfig(mem)), partition("t", 0)
 		appendValues(t, createdLog(t, s, tp), "gone")
@@ -155,8 +155,8 @@ func TestMovedToADiskThatIsGone(t *testing.T) {
 	s = openedStore(t, cfg)
 	l := createdLog(t, s, tp)
 	wantValues(t, l, "one")
-	if _, away := s.MovedTo(tp, l.TopicID()); away || l.Untold() {
-		t.Errorf("it is still taken for another: away is %t, untold %t", away, l.Untold())
+	if _, away := s.MovedTo(tp, l.TopicID()); away || l.DirAssignmentPending() {
+		t.Errorf("it is still taken for another: away is %t, untold %t", away, l.DirAssignmentPending())
 	}
 	cut := mem.CrashClone(vfs.NoUnsynced, 0)
 	killed(s)
@@ -248,7 +248,7 @@ func TestFormerLogStaysUntilTold(t *testing.T) {
 		t.Errorf("without the new disk it ends at %d", end)
 	}
 
-	l.Told()
+	l.CompleteDirAssignment()
 	fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRemoveAll}, Err: syscall.EIO}) // it has come as far as the last segment
 	s.removeDue(testLongAfter)
 	dir := whereIs(t, s, tp)[0]

@@ -14,19 +14,19 @@ import (
 )
 
 // roomCheckInterval is how often the free space of each directory is looked at.
-const roomCheckInterval = time.Second
+const spaceCheckInterval = time.Second
 
 // idleFilesInterval is how often files are closed that were not used since the last time.
 const idleFilesInterval = time.Minute
 
 // firstRetentionAfter is when retention runs first, as in Kafka: not in the rush of a start.
-const firstRetentionAfter = 30 * time.Second
+const initialRetentionDelay = 30 * time.Second
 
 // removalRetry is how long a directory waits that could not be removed for want of descriptors or room.
-const removalRetry = 10 * time.Second
+const removalRetryDelay = 10 * time.Second
 
 // droppedInterval is how often the files of segments are removed that have left their logs long enough ago.
-const droppedInterval = 30 * time.Second
+const droppedSegmentsInterval = 30 * time.Second
 
 // fullRetentionInterval is how often retention makes room while a disk is full.
 const fullRetentionInterval = 10 * time.Second
@@ -34,7 +34,7 @@ const fullRetentionInterval = 10 * time.Second
 // longTailsInterval is how often some of the logs are synced that nobody else syncs, and longTailsTurns how many times it takes to get to all.
 const (
 	longTailsInterval = 2 * time.Second
-	longTailsTurns    = 30
+	longTailsRounds   = 30
 )
 
 // retentionsMax bounds how many logs retention is applied to at a time. Those whose log start is raised share the writes that make it durable.
@@ -50,7 +50,7 @@ type housekeeping struct {
 	quit    chan struct{} // nil before Start
 	stopped sync.WaitGroup
 
-	madeRoom time.Time // when retention ran last for a full disk; of the goroutine
+	lastFullRetention time.Time // when retention ran last for a full disk; of the goroutine
 }
 
 // removal is a renamed directory that has to go.
@@ -65,14 +65,14 @@ type removal struct {
 
 // isDue tells whether the directory is to go now. On a full disk nothing waits for its delay.
 func (r *removal) isDue(now time.Time) bool {
-	return !now.Before(r.due) || r.dir.room.full && !r.failed
+	return !now.Before(r.due) || r.dir.space.full && !r.failed
 }
 
 // chore is something to do again and again.
-type chore struct {
-	every time.Duration
-	due   time.Time
-	run   func(now time.Time)
+type periodicTask struct {
+	interval time.Duration
+	due      time.Time
+	run      func(now time.Time)
 }
 
 // Start begins the housekeeping.
@@ -82,14 +82,14 @@ func (s *Store) Start() {
 	h := &s.housekeeping
 	h.quit = make(chan struct{})
 	now := time.Now()
-	var chores []*chore
+	var chores []*periodicTask
 	add := func(every, first time.Duration, run func(time.Time)) {
 		if every > 0 {
-			chores = append(chores, &chore{every, now.Add(min(first, every)), run})
+			chores = append(chores, &periodicTask{every, now.Add(min(first, every)), run})
 		}
 	}
 	c := &s.cfg
-	add(c.RetentionCheckInterval, firstRetentionAfter, s.retainAll)
+	add(c.RetentionCheckInterval, initialRetentionDelay, s.enforceRetention)
 	add(c.ProducerExpirationInterval, c.ProducerExpirationInterval, s.expireProducers)
 	add(c.FlushCheckInterval, c.FlushCheckInterval, s.flushDue)
 	add(longTailsInterval, longTailsInterval, s.flushLongTails)
@@ -97,13 +97,13 @@ func (s *Store) Start() {
 	add(c.StartOffsetCheckpointInterval, c.StartOffsetCheckpointInterval, func(time.Time) {
 		s.checkpointAll(func(d *dataDir) *checkpointFile { return &d.logStarts })
 	})
-	add(droppedInterval, droppedInterval, s.removeDropped)
-	add(roomCheckInterval, 0, s.checkRoom)
+	add(droppedSegmentsInterval, droppedSegmentsInterval, s.removeDropped)
+	add(spaceCheckInterval, 0, s.checkDiskSpace)
 	add(idleFilesInterval, idleFilesInterval, func(time.Time) { s.files.closeIdle() })
-	cleaning := &chore{due: now}
-	cleaning.run = func(now time.Time) { cleaning.every = s.cleaner.look(now) }
+	cleaning := &periodicTask{due: now}
+	cleaning.run = func(now time.Time) { cleaning.interval = s.cleaner.look(now) }
 	chores = append(chores, cleaning)
-	h.stopped.Go(func() { s.keepHouse(chores) })
+	h.stopped.Go(func() { s.runHousekeeping(chores) })
 }
 
 // stop returns when the housekeeping has ended.
@@ -122,7 +122,7 @@ func (h *housekeeping) wakeUp() {
 }
 
 // keepHouse sleeps until something is due and does it.
-func (s *Store) keepHouse(chores []*chore) {
+func (s *Store) runHousekeeping(chores []*periodicTask) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -130,14 +130,14 @@ func (s *Store) keepHouse(chores []*chore) {
 		case <-s.housekeeping.quit:
 			return
 		case <-s.housekeeping.wake:
-			s.checkRoom(time.Now())
+			s.checkDiskSpace(time.Now())
 		case <-timer.C:
 		}
 		next := s.removeDue(time.Now())
 		for _, c := range chores {
 			if now := time.Now(); !now.Before(c.due) {
 				c.run(now)
-				c.due = now.Add(c.every)
+				c.due = now.Add(c.interval)
 			}
 			if next.IsZero() || c.due.Before(next) {
 				next = c.due
@@ -189,19 +189,19 @@ func (d *dataDir) removeAll(due []removal) {
 	if len(due) == 0 || d.err() != nil {
 		return
 	}
-	if err := d.forgetFormer(); err != nil && d.err() == nil {
+	if err := d.cleanUpStale(); err != nil && d.err() == nil {
 		d.store.cfg.Logger.Warn("checkpoints of deleted partitions failed; retrying", "dir", d.path, "cause", err)
 	}
 	for _, r := range due {
-		if d.store.isWanted(&r) {
-			r.due, r.failed = time.Now().Add(removalRetry), true
+		if d.store.mustKeep(&r) {
+			r.due, r.failed = time.Now().Add(removalRetryDelay), true
 			d.store.housekeeping.add(r)
 			continue
 		}
-		err := d.removeWhole(r.name)
+		err := d.removeDeletedDir(r.name)
 		if exhausted(err) {
 			d.store.cfg.Logger.Warn("removing a deleted partition failed; retrying", "dir", d.path, "name", r.name, "cause", err)
-			r.due, r.failed = time.Now().Add(removalRetry), true
+			r.due, r.failed = time.Now().Add(removalRetryDelay), true
 			d.store.housekeeping.add(r)
 		} else if err != nil {
 			d.fail(fmt.Errorf("removing %s: %w", r.name, err))
@@ -210,9 +210,9 @@ func (d *dataDir) removeAll(due []removal) {
 }
 
 // removeWhole removes a partition's directory, and first what tells where its log went: a start may use what that is in.
-func (d *dataDir) removeWhole(name string) error {
+func (d *dataDir) removeDeletedDir(name string) error {
 	path := filepath.Join(d.path, name)
-	err := d.env.fs.Remove(filepath.Join(path, leftFile))
+	err := d.env.fs.Remove(filepath.Join(path, moveTargetFile))
 	if err == nil {
 		err = d.env.fs.SyncDir(path)
 	}
@@ -223,7 +223,7 @@ func (d *dataDir) removeWhole(name string) error {
 }
 
 // retainAll applies retention. A log judges its errors by itself and fails its directory where it must.
-func (s *Store) retainAll(now time.Time) {
+func (s *Store) enforceRetention(now time.Time) {
 	logs := s.all(nil)
 	// Several at a time, so that those which drop segments share writes of the log starts.
 	inParallel(retentionsMax, len(logs), func(i int) {
@@ -267,7 +267,7 @@ func (s *Store) flushLongTails(time.Time) {
 		}
 	}
 	slices.SortFunc(long, func(a, b tail) int { return cmp.Compare(b.bytes, a.bytes) })
-	for _, t := range long[:(len(long)+longTailsTurns-1)/longTailsTurns] {
+	for _, t := range long[:(len(long)+longTailsRounds-1)/longTailsRounds] {
 		t.log.RequestSync()
 	}
 }
@@ -309,16 +309,16 @@ func (s *Store) removeDropped(now time.Time) {
 }
 
 // checkRoom looks how much is free, and has retention make room where a disk is full.
-func (s *Store) checkRoom(now time.Time) {
+func (s *Store) checkDiskSpace(now time.Time) {
 	full := false
 	for _, d := range s.dirs {
 		if d.err() == nil {
-			d.room.check(d, now)
-			full = full || d.room.full
+			d.space.check(d, now)
+			full = full || d.space.full
 		}
 	}
-	if h := &s.housekeeping; full && now.Sub(h.madeRoom) >= fullRetentionInterval {
-		h.madeRoom = now
-		s.retainAll(now)
+	if h := &s.housekeeping; full && now.Sub(h.lastFullRetention) >= fullRetentionInterval {
+		h.lastFullRetention = now
+		s.enforceRetention(now)
 	}
 }

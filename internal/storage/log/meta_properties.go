@@ -49,7 +49,7 @@ func readMetaProperties(fsys vfs.FS, dir string) (m metaProperties, found bool, 
 	}
 	m, err = decodeMetaProperties(content)
 	if err != nil {
-		return metaProperties{}, true, damaged(dir, metaPropertiesFile, metaPropertiesAdvice, err)
+		return metaProperties{}, true, damagedFileError(dir, metaPropertiesFile, metaPropertiesAdvice, err)
 	}
 	return m, true, nil
 }

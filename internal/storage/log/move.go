@@ -23,7 +23,7 @@ import (
 const movedFile = "moved"
 
 // untoldFile says, in a partition's directory, that it was moved here, and that nobody may know of that yet but this broker.
-const untoldFile = "untold"
+const assignmentPendingFile = "untold"
 
 // moveStepBytes is how much a move copies at a time, unless a batch is larger.
 const moveStepBytes = 1 << 20
@@ -52,19 +52,19 @@ type Move struct {
 
 	// resume lets the log be cleaned again: a tombstone that went while the copy had the record
 	// below it already would be missing there. Called once, when the move leaves the store.
-	resume func()
+	resumeCleaning func()
 
 	// mu is held across each step but Sync, so that Cancel returns when nothing of the copy is used any more but by that.
 	// Before Store.mu and all locks of both logs.
 	mu struct {
 		sync.Mutex
-		starts bool // the copy has its first offset
+		hasStartOffset bool // the copy has its first offset
 		// truncations is how often the log had been cut when the copy began: what was cut off since may be in the copy.
-		truncations uint64
-		left        bool // the log says where it goes
-		switched    *Log // what the copy became; nil before
-		ended       bool
-		buf         []byte
+		truncations    uint64
+		targetRecorded bool // the log says where it goes
+		switched       *Log // what the copy became; nil before
+		ended          bool
+		buf            []byte
 	}
 }
 
@@ -79,7 +79,7 @@ type MoveInfo struct {
 // BeginMove makes the directory in dir that a partition's log is to be copied to; dir is as log.dirs
 // has it. It returns nil where the log is in dir already. A move that went elsewhere is called off.
 func (s *Store) BeginMove(tp ids.TopicPartition, dir string) (*Move, error) {
-	to, err := s.onlineDir(dir)
+	to, err := s.onlineDirByPath(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -98,23 +98,23 @@ func (s *Store) BeginMove(tp ids.TopicPartition, dir string) (*Move, error) {
 	if l.root == to.path {
 		return nil, nil
 	}
-	if err := errors.Join(s.makeWay(tp, l.id, (*forgetting).await), s.forgetMoved(l)); err != nil {
+	if err := errors.Join(s.prepareName(tp, l.id, (*staleCleanup).wait), s.clearMovedMarker(l)); err != nil {
 		return nil, fmt.Errorf("moving %s: %w: %w", tp, kerr.KafkaStorageError, err)
 	}
-	m := &Move{store: s, from: l, to: to, resume: l.holdCleaning()}
+	m := &Move{store: s, from: l, to: to, resumeCleaning: l.holdCleaning()}
 	m.mu.truncations = l.truncations.Load()
 	m.future = newLog(to.env, to.path, tp, l.id, l.Config())
-	m.future.dir = filepath.Join(to.path, asideName(tp, futureSuffix))
+	m.future.dir = filepath.Join(to.path, suffixedDirName(tp, futureSuffix))
 	s.mu.Lock()
 	if s.mu.closed || s.mu.logs[tp] != l || s.mu.moves[tp] != nil {
 		s.mu.Unlock()
-		m.resume()
+		m.resumeCleaning()
 		return nil, fmt.Errorf("moving %s: %w: %w", tp, ErrUnknownPartition, ErrMoveEnded)
 	}
 	s.mu.moves[tp] = m
 	s.mu.Unlock()
-	to.failIfMissed(m.future)
-	if err := m.future.bear(); err != nil {
+	to.failIfOffline(m.future)
+	if err := m.future.createEmptyDir(); err != nil {
 		m.Cancel()
 		return nil, fmt.Errorf("moving %s: %w", tp, err)
 	}
@@ -122,7 +122,7 @@ func (s *Store) BeginMove(tp ids.TopicPartition, dir string) (*Move, error) {
 }
 
 // onlineDir finds a directory of log.dirs: error 57 where there is no such, 56 where it is offline.
-func (s *Store) onlineDir(dir string) (*dataDir, error) {
+func (s *Store) onlineDirByPath(dir string) (*dataDir, error) {
 	i := slices.IndexFunc(s.dirs[:len(s.cfg.Dirs)], func(d *dataDir) bool { return samePath(d.path, dir) })
 	if i < 0 {
 		return nil, fmt.Errorf("%s is not in log.dirs: %w", dir, kerr.LogDirNotFound)
@@ -138,9 +138,9 @@ func samePath(configured, asked string) bool {
 
 // forgetMoved has the mark of an earlier move go before the next one begins, but not where an offline directory may still have the former
 // copy: that says where the log went first, and a start at which it is back would find two, and not know which one to keep.
-func (s *Store) forgetMoved(l *Log) error {
+func (s *Store) clearMovedMarker(l *Log) error {
 	if s.AnyOffline() {
-		marked, err := s.dirOf(l).isMoved(l.tp.String())
+		marked, err := s.dirOf(l).hasMovedMarker(l.tp.String())
 		if err != nil {
 			return l.ioError("reading the move marker", err)
 		}
@@ -148,11 +148,11 @@ func (s *Store) forgetMoved(l *Log) error {
 			return fmt.Errorf("a data directory that is offline may have a former copy: bring it back or take it out of log.dirs, and restart the broker: %w", kerr.KafkaStorageError)
 		}
 	}
-	return l.unmark(movedFile)
+	return l.removeMarker(movedFile)
 }
 
 // unmark removes a mark of a move, durably.
-func (l *Log) unmark(mark string) error {
+func (l *Log) removeMarker(mark string) error {
 	err := l.env.fs.Remove(filepath.Join(l.dir, mark))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -166,12 +166,12 @@ func (l *Log) unmark(mark string) error {
 	return nil
 }
 
-// Untold tells whether a move has brought the log here, with what it had, and Told has not been called since.
-func (l *Log) Untold() bool { return l.untold.Load() }
+// DirAssignmentPending tells whether a move has brought the log here, with what it had, and Told has not been called since.
+func (l *Log) DirAssignmentPending() bool { return l.untold.Load() }
 
 // Told notes that the cluster knows in which directory the log is. Where that is not written down it is to be noted again after the next start.
-func (l *Log) Told() {
-	if !l.Untold() {
+func (l *Log) CompleteDirAssignment() {
+	if !l.DirAssignmentPending() {
 		return
 	}
 	l.mu.Lock()
@@ -179,7 +179,7 @@ func (l *Log) Told() {
 	if l.Err() != nil { // the name may be another log's
 		return
 	}
-	if err := l.removeIfThere(filepath.Join(l.dir, untoldFile)); err != nil {
+	if err := l.removeIfThere(filepath.Join(l.dir, assignmentPendingFile)); err != nil {
 		_ = l.ioError("recording the completed move", err) // judged there
 		return
 	}
@@ -187,7 +187,7 @@ func (l *Log) Told() {
 }
 
 // bear makes the directory of a log that is still empty, durably.
-func (l *Log) bear() error {
+func (l *Log) createEmptyDir() error {
 	l.mu.Lock()
 	err := l.bornLocked()
 	l.mu.Unlock()
@@ -209,11 +209,11 @@ func (m *Move) Copy() (caughtUp bool, err error) {
 	if err := m.stepLocked(); err != nil {
 		return false, fmt.Errorf("copying %s to %s: %w", m.from.tp, m.to.path, err)
 	}
-	return m.future.EndOffset() >= end && m.isOfSourceLocked(), nil
+	return m.future.EndOffset() >= end && m.matchesSourceLocked(), nil
 }
 
 // isOfSourceLocked tells whether all that is in the copy is in the log too.
-func (m *Move) isOfSourceLocked() bool { return m.mu.truncations == m.from.truncations.Load() }
+func (m *Move) matchesSourceLocked() bool { return m.mu.truncations == m.from.truncations.Load() }
 
 // Sync makes durable what has been copied, so that Switch has little left to do. Cancel does not wait for it.
 func (m *Move) Sync() error {
@@ -226,7 +226,7 @@ func (m *Move) Sync() error {
 	if err != nil {
 		return err
 	}
-	return m.leaveWordLocked()
+	return m.recordTargetLocked()
 }
 
 // stepLocked copies what follows the end of the copy, if there is anything.
@@ -234,12 +234,12 @@ func (m *Move) stepLocked() error {
 	if m.mu.ended {
 		return ErrMoveEnded
 	}
-	if !m.isOfSourceLocked() {
-		return m.beginAnewLocked()
+	if !m.matchesSourceLocked() {
+		return m.resetLocked()
 	}
 	from, end := max(m.from.StartOffset(), m.future.EndOffset()), m.from.EndOffset()
 	if from >= end {
-		return m.restartLocked(from)
+		return m.restartAtLocked(from)
 	}
 	s, err := m.from.Read(from, end, moveStepBytes, true)
 	if errors.Is(err, kerr.OffsetOutOfRange) && from < m.from.StartOffset() {
@@ -266,21 +266,21 @@ func (m *Move) stepLocked() error {
 }
 
 // beginAnewLocked empties the copy of a log that was cut.
-func (m *Move) beginAnewLocked() error {
+func (m *Move) resetLocked() error {
 	truncations := m.from.truncations.Load()
 	if err := m.future.TruncateFullyAndStartAt(m.from.StartOffset()); err != nil {
 		return err
 	}
-	m.mu.truncations, m.mu.starts = truncations, false
+	m.mu.truncations, m.mu.hasStartOffset = truncations, false
 	return nil
 }
 
 // restartLocked has the copy begin anew at the end of a log in which nothing is left.
-func (m *Move) restartLocked(end ids.Offset) error {
+func (m *Move) restartAtLocked(end ids.Offset) error {
 	if m.future.EndOffset() >= end {
 		return nil
 	}
-	m.mu.starts = true
+	m.mu.hasStartOffset = true
 	return m.future.TruncateFullyAndStartAt(end)
 }
 
@@ -295,10 +295,10 @@ func (m *Move) skipLocked(from, end ids.Offset) error {
 
 // startLocked gives the copy its first offset, once.
 func (m *Move) startLocked(o ids.Offset) error {
-	if m.mu.starts {
+	if m.mu.hasStartOffset {
 		return nil
 	}
-	m.mu.starts = true
+	m.mu.hasStartOffset = true
 	return m.future.TruncateFullyAndStartAt(o)
 }
 
@@ -326,14 +326,14 @@ func (m *Move) switchOver() (*Log, error) {
 	if err := m.completeLocked(); err != nil {
 		return nil, err
 	}
-	if err := m.leaveWordLocked(); err != nil {
+	if err := m.recordTargetLocked(); err != nil {
 		return nil, err
 	}
 	at := openOptions{
 		recoveryPoint: m.future.EndOffset(), logStart: m.from.StartOffset(), highWatermark: m.from.HighWatermark(),
 		cleaned: m.from.CleanedOffset(), clean: true,
 	}
-	if err := m.announceLocked(at); err != nil {
+	if err := m.checkpointLocked(at); err != nil {
 		return nil, err
 	}
 	l, err := m.renameLocked(at)
@@ -346,15 +346,15 @@ func (m *Move) switchOver() (*Log, error) {
 	s, tp := m.store, m.from.tp
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.mu.arriving, tp)
+	delete(s.mu.promoting, tp)
 	s.mu.logs[tp] = l
-	m.to.failIfMissed(l)
+	m.to.failIfOffline(l)
 	return l, nil
 }
 
 // completeLocked leaves the copy whole, closed, durable and marked as one that was moved, of which nobody knows.
 func (m *Move) completeLocked() error {
-	if !m.mu.ended && !m.isOfSourceLocked() {
+	if !m.mu.ended && !m.matchesSourceLocked() {
 		return ErrCopyOutdated // nobody may wait for all of it to be copied again
 	}
 	for m.mu.ended || m.future.EndOffset() < m.from.EndOffset() {
@@ -363,13 +363,13 @@ func (m *Move) completeLocked() error {
 		}
 	}
 	future := m.future
-	for _, mark := range []string{movedFile, untoldFile} {
+	for _, mark := range []string{movedFile, assignmentPendingFile} {
 		f, err := m.to.env.fs.Create(filepath.Join(future.dir, mark))
 		if err == nil {
 			err = f.Close()
 		}
 		if err != nil {
-			return m.to.writeFailed(err)
+			return m.to.handleWriteError(err)
 		}
 	}
 	m.from.mu.Lock()
@@ -383,14 +383,14 @@ func (m *Move) completeLocked() error {
 }
 
 // announceLocked writes the lines of the checkpoints, which come before the name that they are about.
-func (m *Move) announceLocked(at openOptions) error {
+func (m *Move) checkpointLocked(at openOptions) error {
 	s, tp, d := m.store, m.from.tp, m.to
 	s.mu.Lock()
 	if s.mu.closed || s.mu.logs[tp] != m.from {
 		s.mu.Unlock()
 		return ErrMoveEnded
 	}
-	s.mu.arriving[tp] = leftDir{dir: d, offsets: at}
+	s.mu.promoting[tp] = unopenedDir{dir: d, offsets: at}
 	s.mu.Unlock()
 	return d.writeCheckpoints()
 }
@@ -403,7 +403,7 @@ func (m *Move) renameLocked(at openOptions) (*Log, error) {
 	}
 	err := d.env.fs.Rename(m.future.dir, filepath.Join(d.path, tp.String()))
 	if err != nil && exhausted(err) {
-		return nil, d.writeFailed(err)
+		return nil, d.handleWriteError(err)
 	}
 	var l *Log
 	if err == nil {
@@ -435,15 +435,15 @@ func (m *Move) finishLocked() error {
 		return nil
 	}
 	m.mu.ended = true
-	defer m.forget()
+	defer m.unregister()
 	s, tp := m.store, m.from.tp
 	former := s.dirOf(m.from)
-	left := former.leaveSoon(m.from)
+	left := former.quiesceAsync(m.from)
 	if former.err() != nil || m.mu.switched.Err() != nil {
 		left()
 		return nil // the former log says where it went
 	}
-	name, err := former.setAside(tp, deleteSuffix)
+	name, err := former.renamePartitionDir(tp, deleteSuffix)
 	left() // the checkpoint of all recovery points may wait for the log
 	if err != nil {
 		return fmt.Errorf("%s has moved to %s, but its former directory stays: %w", tp, m.to.path, err)
@@ -451,10 +451,10 @@ func (m *Move) finishLocked() error {
 	if name != "" {
 		s.housekeeping.removeLater(former, name, tp, m.from.Config().FileDeleteDelayMs)
 	}
-	if err := former.forgetFormer(); err != nil || former.err() != nil {
+	if err := former.cleanUpStale(); err != nil || former.err() != nil {
 		return err
 	}
-	return m.mu.switched.unmark(movedFile)
+	return m.mu.switched.removeMarker(movedFile)
 }
 
 // Cancel ends the move and removes the copy, or does what Finish has to do where it is the partition's log by
@@ -470,22 +470,22 @@ func (m *Move) Cancel() {
 		return
 	}
 	m.mu.ended = true
-	m.forget()
-	m.stayLocked()
+	m.unregister()
+	m.clearTargetLocked()
 	_ = m.future.fail(errLogGone) // returns what it was given
-	m.to.noteStale(m.from.tp)
-	name := m.setCopyAside()
+	m.to.markStale(m.from.tp)
+	name := m.renameFutureForDeletion()
 	if m.future.isSyncing() { // gigabytes may be on their way to the disk, and who follows the metadata waits here
-		m.store.background.Go(func() { m.dropCopy(name) })
+		m.store.background.Go(func() { m.removeFuture(name) })
 		return
 	}
-	m.dropCopy(name) // no sync begins any more
+	m.removeFuture(name) // no sync begins any more
 }
 
 // setCopyAside renames the copy, which the next start would make again by its name, and returns how it is called now. What a sync still does by
 // the former name fails, and counts for nothing unless the copy had failed before.
-func (m *Move) setCopyAside() (name string) {
-	name = asideName(m.from.tp, deleteSuffix)
+func (m *Move) renameFutureForDeletion() (name string) {
+	name = suffixedDirName(m.from.tp, deleteSuffix)
 	if !m.future.gone() || m.to.env.fs.Rename(m.future.dir, filepath.Join(m.to.path, name)) != nil {
 		return filepath.Base(m.future.dir) // its removal judges the disk
 	}
@@ -493,22 +493,22 @@ func (m *Move) setCopyAside() (name string) {
 }
 
 // dropCopy has the copy removed once no sync of it runs.
-func (m *Move) dropCopy(name string) {
-	m.future.leave()()
+func (m *Move) removeFuture(name string) {
+	m.future.quiesce()()
 	if m.to.err() == nil {
 		m.store.housekeeping.removeLater(m.to, name, m.from.tp, 0)
 	}
 }
 
 // forget takes the move out of the store.
-func (m *Move) forget() {
-	m.resume()
+func (m *Move) unregister() {
+	m.resumeCleaning()
 	s := m.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.moves[m.from.tp] == m {
 		delete(s.mu.moves, m.from.tp)
-		delete(s.mu.arriving, m.from.tp)
+		delete(s.mu.promoting, m.from.tp)
 	}
 }
 
@@ -519,14 +519,14 @@ func (m *Move) abandon() {
 	if m.mu.switched == nil {
 		m.mu.ended = true
 		m.future.closeAbrupt()
-		m.stayLocked()
+		m.clearTargetLocked()
 	}
 }
 
 // stayLocked takes back that the log has gone elsewhere.
-func (m *Move) stayLocked() {
+func (m *Move) clearTargetLocked() {
 	if m.from.Err() == nil {
-		_ = m.from.unmark(leftFile) // judged there
+		_ = m.from.removeMarker(moveTargetFile) // judged there
 	}
 }
 
@@ -559,7 +559,7 @@ func (s *Store) allMoves() []*Move {
 }
 
 // copiesTo returns the copies that are being made in a directory.
-func (s *Store) copiesTo(d *dataDir) []*Log {
+func (s *Store) futureLogsIn(d *dataDir) []*Log {
 	var copies []*Log
 	for _, m := range s.allMoves() {
 		if m.to == d {
@@ -596,12 +596,12 @@ func (s *Store) Interrupted() map[ids.TopicPartition]string {
 
 // dropCopies removes what is left of copies that were being made when the process ended, but for
 // one that may be all that there is of its partition.
-func (d *dataDir) dropCopies() error {
+func (d *dataDir) removeFutureLogs() error {
 	for _, name := range d.names {
 		if !strings.HasSuffix(name, futureSuffix) {
 			continue
 		}
-		tp, _ := parseAsideDir(name)
+		tp, _ := parseSuffixedDir(name)
 		if !slices.ContainsFunc(d.store.dirs, func(o *dataDir) bool { return o.err() == nil && o.has(tp.String()) }) {
 			d.store.cfg.Logger.Warn("keeping the future replica of a partition that is in no data directory", "dir", d.path, "name", name)
 			continue
@@ -615,8 +615,8 @@ func (d *dataDir) dropCopies() error {
 }
 
 // supersede puts the former log of a move aside.
-func (d *dataDir) supersede(tp ids.TopicPartition) error {
-	name, err := d.setAside(tp, deleteSuffix)
+func (d *dataDir) deleteMoveSource(tp ids.TopicPartition) error {
+	name, err := d.renamePartitionDir(tp, deleteSuffix)
 	if err == nil && name != "" {
 		d.store.housekeeping.removeLater(d, name, tp, d.store.cfg.Config(tp.Topic).FileDeleteDelayMs)
 	}
@@ -625,9 +625,9 @@ func (d *dataDir) supersede(tp ids.TopicPartition) error {
 
 // settle decides which of two directories that hold a partition has the one to keep, where a crash came before
 // the former log of a move was renamed, or the disk of a deleted topic was offline. It returns false where neither is so.
-func settle(a, b *dataDir, name string) (bool, error) {
+func resolveDuplicate(a, b *dataDir, name string) (bool, error) {
 	for _, move := range [][2]*dataDir{{a, b}, {b, a}} {
-		to, err := readLeft(move[0].env.fs, filepath.Join(move[0].path, name))
+		to, err := readMoveTarget(move[0].env.fs, filepath.Join(move[0].path, name))
 		if err != nil {
 			return false, err
 		}
@@ -635,12 +635,12 @@ func settle(a, b *dataDir, name string) (bool, error) {
 			return true, nil
 		}
 	}
-	return differ(a, b, name)
+	return resolveByTopicID(a, b, name)
 }
 
 // differ tells whether two directories of a partition are of different topics. Which of these was deleted is not known yet: the
 // second is a twin until then.
-func differ(a, b *dataDir, name string) (bool, error) {
+func resolveByTopicID(a, b *dataDir, name string) (bool, error) {
 	aID, _, err := readPartitionMetadata(a.env.fs, filepath.Join(a.path, name))
 	if err != nil {
 		return false, err
@@ -649,14 +649,14 @@ func differ(a, b *dataDir, name string) (bool, error) {
 	if err != nil || aID == bID || aID.IsZero() || bID.IsZero() {
 		return false, err
 	}
-	if b.twins == nil {
-		b.twins = make(map[string]ids.TopicID)
+	if b.duplicates == nil {
+		b.duplicates = make(map[string]ids.TopicID)
 	}
-	b.twins[name] = bID
+	b.duplicates[name] = bID
 	return true, nil
 }
 
-func (d *dataDir) isMoved(name string) (bool, error) {
+func (d *dataDir) hasMovedMarker(name string) (bool, error) {
 	_, err := d.env.fs.Stat(filepath.Join(d.path, name, movedFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil

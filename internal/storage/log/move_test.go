@@ -117,7 +117,7 @@ func TestMoveKeepsWhatTheLogKnows(t *testing.T) {
 		if err != nil || !dup.Duplicate || dup.BaseOffset != 40 {
 			t.Errorf("a retry is %+v, %v", dup, err)
 		}
-		l.Told()
+		l.CompleteDirAssignment()
 		s.removeDue(testLongAfter)
 		if got := whereIs(t, s, tp); !slices.Equal(got, []string{filepath.Join(b, "t-0")}) {
 			t.Errorf("it is in %v", got)
@@ -482,7 +482,7 @@ func TestMoveIsUntold(t *testing.T) {
 	appendValues(t, l, "here")
 	want := func(when string, l *Log, untold bool) {
 		t.Helper()
-		if l.Untold() != untold {
+		if l.DirAssignmentPending() != untold {
 			t.Errorf("%s: untold is %t", when, !untold)
 		}
 	}
@@ -505,7 +505,7 @@ func TestMoveIsUntold(t *testing.T) {
 	want("after a stop", s.Log(tp), true)
 	l = movedTo(t, s, tp, "/a")
 	want("moved on", l, true)
-	l.Told()
+	l.CompleteDirAssignment()
 	want("told", l, false)
 	closedStore(t, s)
 	s = openedStore(t, cfg)

@@ -61,7 +61,7 @@ func (l *Log) load(opts openOptions) error {
 	}
 	l.mu.born = err == nil
 	l.reportForeign(names)
-	l.untold.Store(slices.Contains(names, untoldFile))
+	l.untold.Store(slices.Contains(names, assignmentPendingFile))
 	if l.mu.born && !opts.clean {
 		// A crash says nothing about the names: the next sync makes them durable.
 		l.mu.namesDirty, l.mu.rootDirty = true, true
@@ -184,7 +184,7 @@ type loader struct {
 }
 
 const (
-	checkAllAdvice = "stop the broker, remove " + recoveryPointCheckpoint + " and " + cleanFile +
+	checkAllAdvice = "stop the broker, remove " + recoveryPointCheckpoint + " and " + cleanShutdownFile +
 		" from the data directory and start again: every log there is then recovered from its start"
 	// A backup ends where the log ended then.
 	olderCopyAdvice = "if it was restored from an older copy, " + checkAllAdvice

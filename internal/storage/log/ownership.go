@@ -22,7 +22,7 @@ var (
 	// TOPIC-PARTITION, with the characters that a topic name may have.
 	partitionDirPattern = regexp.MustCompile(`^([a-zA-Z0-9._-]+)-(0|[1-9][0-9]*)$`)
 	// TOPIC-PARTITION.UNIQUE-SUFFIX, as asideName and Kafka's LocalLog.logDirNameWithSuffix make it.
-	asideDirPattern = regexp.MustCompile(`^(.+)\.[0-9a-f]{32}(?:` + deleteSuffix + `|` + straySuffix + `|` + futureSuffix + `)$`)
+	suffixedDirPattern = regexp.MustCompile(`^(.+)\.[0-9a-f]{32}(?:` + deleteSuffix + `|` + straySuffix + `|` + futureSuffix + `)$`)
 )
 
 // errNameTaken reports that a foreign entry has the name that a partition's directory needs.
@@ -39,8 +39,8 @@ func parsePartitionDir(name string) (tp ids.TopicPartition, ok bool) {
 }
 
 // parseAsideDir parses the name of a deleted, stray or future log. The topic may be truncated.
-func parseAsideDir(name string) (tp ids.TopicPartition, ok bool) {
-	m := asideDirPattern.FindStringSubmatch(name)
+func parseSuffixedDir(name string) (tp ids.TopicPartition, ok bool) {
+	m := suffixedDirPattern.FindStringSubmatch(name)
 	if m == nil {
 		return tp, false
 	}
@@ -50,7 +50,7 @@ func parseAsideDir(name string) (tp ids.TopicPartition, ok bool) {
 // isDataDirFile reports whether a broker keeps a file of this name in a data directory.
 func isDataDirFile(name string) bool {
 	switch strings.TrimSuffix(name, tmpSuffix) {
-	case lockFile, cleanFile, reserveFile, metaPropertiesFile, QuorumFile, ledgerFile, segmentListFile, "bootstrap.checkpoint",
+	case lockFile, cleanShutdownFile, reserveFile, metaPropertiesFile, QuorumFile, ledgerFile, segmentListFile, "bootstrap.checkpoint",
 		recoveryPointCheckpoint, logStartCheckpoint, highWatermarkCheckpoint, cleanedCheckpoint:
 		return true
 	}
@@ -73,7 +73,7 @@ func provesLog(name string) bool {
 // isForeignFile reports whether no broker keeps a file of this name in a partition's directory.
 func isForeignFile(name string) bool {
 	base := strings.TrimSuffix(name, tmpSuffix)
-	return !provesLog(name) && base != leftFile && base != movedFile && base != untoldFile && base != asideFile && base != missingFile && base != manifestFile
+	return !provesLog(name) && base != moveTargetFile && base != movedFile && base != assignmentPendingFile && base != asideFile && base != missingFile && base != manifestFile
 }
 
 // isForeignDir reports whether path, which is named like the directory of a log, is something else.
@@ -128,7 +128,7 @@ func (d *dataDir) isForeign(name string) bool {
 	if tp, ok := parsePartitionDir(name); ok {
 		return isForeignDir(d.env.fs, path) && !d.isCheckpointed(tp)
 	}
-	_, ok := parseAsideDir(name)
+	_, ok := parseSuffixedDir(name)
 	return !ok || isForeignDir(d.env.fs, path)
 }
 

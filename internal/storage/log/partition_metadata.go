@@ -33,7 +33,7 @@ func readPartitionMetadata(fsys vfs.FS, dir string) (id ids.TopicID, found bool,
 	}
 	id, err = decodePartitionMetadata(content)
 	if err != nil {
-		return ids.ZeroUUID, true, damaged(dir, partitionMetadataFile, partitionMetadataAdvice, err)
+		return ids.ZeroUUID, true, damagedFileError(dir, partitionMetadataFile, partitionMetadataAdvice, err)
 	}
 	return id, true, nil
 }

@@ -148,7 +148,7 @@ func readProducerSnapshot(fsys vfs.FS, dir string, at ids.Offset) (map[ids.Produ
 	}
 	producers, err := decodeProducerSnapshot(content)
 	if err != nil {
-		return nil, damaged(dir, snapshotName(at), snapshotAdvice, err)
+		return nil, damagedFileError(dir, snapshotName(at), snapshotAdvice, err)
 	}
 	return producers, nil
 }

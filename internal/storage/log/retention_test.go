@@ -36,7 +36,7 @@ func TestRetentionIsLogged(t *testing.T) {
 			l.SetHighWatermark(l.EndOffset())
 			logged.Reset()
 			for range 3 {
-				s.retainAll(now)
+				s.enforceRetention(now)
 			}
 			if got := strings.Count(logged.String(), "\n"); got != min(1, len(tc.want)) {
 				t.Errorf("%d lines:\n%s", got, &logged)

@@ -66,14 +66,14 @@ func (d *dataDir) writeSegmentLists(logs []*Log) error {
 
 // readSegmentLists returns the lists of the clean stop that has left the marker.
 func (d *dataDir) readSegmentLists() (map[string][]ids.Offset, error) {
-	if d.marked == nil || !d.has(segmentListFile) {
+	if d.shutdownEpoch == nil || !d.has(segmentListFile) {
 		return nil, nil
 	}
 	content, err := readSmallFile(d.env.fs, d.path, segmentListFile, checkpointBytesMax)
 	if err != nil && !isRotten(err) {
 		return nil, err
 	}
-	if lists := decodeSegmentLists(content); lists.BrokerEpoch == *d.marked {
+	if lists := decodeSegmentLists(content); lists.BrokerEpoch == *d.shutdownEpoch {
 		return lists.Logs, nil
 	}
 	return nil, nil

@@ -64,8 +64,8 @@ type StoreConfig struct {
 	// OnDirFailure is told, on a goroutine of its own, of each directory that goes offline
 	// after Open has returned. Dirs tells of those that failed before.
 	OnDirFailure func(dir string, id ids.DirectoryID, err error)
-	// OnRoom is told when a directory has become full, or has room again. It must not block.
-	OnRoom func()
+	// OnDiskFullChange is told when a directory has become full, or has room again. It must not block.
+	OnDiskFullChange func()
 	// OnDamage is told, on a goroutine of its own, of a log that was found damaged after Open has returned: by a read, which
 	// takes it offline, or by a cleaning, which does not. Damaged tells of those that were found before.
 	OnDamage func(tp ids.TopicPartition, cause error)
@@ -130,24 +130,24 @@ type Store struct {
 		logs map[ids.TopicPartition]*Log
 		// left is the partition directories that are in no log's hands: damaged ones, and
 		// those that Forget gave up.
-		left map[ids.TopicPartition]leftDir
+		unopened map[ids.TopicPartition]unopenedDir
 		// twins is the directories of another topic id than that of the log with the same name in another data directory: one of
 		// the two topics was deleted while the disk of its partition was offline. Create takes the one that it is told to.
-		twins map[ids.TopicPartition]leftDir
+		duplicates map[ids.TopicPartition]unopenedDir
 		// former is the directories of logs that have moved to a data directory which is not there, from Open on.
-		former map[ids.TopicPartition]leftDir
+		movedAway map[ids.TopicPartition]unopenedDir
 		// missing is the partitions that have synced records and no directory: see noteIfMissing.
-		missing map[ids.TopicPartition]leftDir
+		missing map[ids.TopicPartition]unopenedDir
 		// stale is the logs that have left a directory and are not forgotten for good: a checkpoint may have a line about
 		// one, or a power cut may undo its renaming. Each has its place in the order in which they were noted last.
-		stale      map[formerLog]uint64
-		staleNoted uint64
+		stale    map[staleLog]uint64
+		staleSeq uint64
 		// leaving is the deleted logs of which a sync has yet to end, which may make files by their names.
-		leaving map[formerLog]*forgetting
+		draining map[staleLog]*staleCleanup
 		// replaced is the partitions of which Replace has taken a log away, until the next one is made.
 		replaced map[ids.TopicPartition]bool
 		// waitsMadeUp is when creations will have gone on for as long as they have waited until logs were forgotten.
-		waitsMadeUp time.Time
+		waitBudgetFullAt time.Time
 
 		// aside is the directories that are set aside, by name.
 		aside map[string]asideDir
@@ -155,27 +155,27 @@ type Store struct {
 		moves map[ids.TopicPartition]*Move
 		// arriving is the copies that are about to get their partition's name: their lines in the
 		// checkpoints come first.
-		arriving  map[ids.TopicPartition]leftDir
+		promoting map[ids.TopicPartition]unopenedDir
 		clusterID string
 		closed    bool
 	}
 
-	housekeeping housekeeping
-	cleaner      *logCleaner
-	background   sync.WaitGroup // calls of OnDirFailure, and the last syncs of deleted logs and copies
-	forgettings  sync.WaitGroup // runs of forgetFormer for who needs a name
+	housekeeping  housekeeping
+	cleaner       *logCleaner
+	background    sync.WaitGroup // calls of OnDirFailure, and the last syncs of deleted logs and copies
+	staleCleanups sync.WaitGroup // runs of forgetFormer for who needs a name
 }
 
 // leftDir is a partition's directory that no log has open. Its entries in the checkpoints stay.
-type leftDir struct {
-	dir     *dataDir
-	offsets openOptions
-	log     *Log            // of one that was forgotten: it may still be closing its files
-	err     error           // why it could not be opened; nil for one that was forgotten, or deleted
-	deleted bool            // it still has its name, for want of room
-	id      ids.TopicID     // of a twin or a former log, or of a damaged one, where it can be read
-	to      ids.DirectoryID // that a former log has moved to
-	name    string          // of the directory of a former log that was to be removed; "" where it has the partition's
+type unopenedDir struct {
+	dir           *dataDir
+	offsets       openOptions
+	log           *Log            // of one that was forgotten: it may still be closing its files
+	err           error           // why it could not be opened; nil for one that was forgotten, or deleted
+	deletePending bool            // it still has its name, for want of room
+	id            ids.TopicID     // of a twin or a former log, or of a damaged one, where it can be read
+	movedTo       ids.DirectoryID // that a former log has moved to
+	renamedTo     string          // of the directory of a former log that was to be removed; "" where it has the partition's
 }
 
 // ErrUnknownPartition says that the store has no such log.
@@ -219,7 +219,7 @@ func (s *Store) Damaged() map[ids.TopicPartition]error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	damaged := make(map[ids.TopicPartition]error)
-	for tp, left := range s.mu.left {
+	for tp, left := range s.mu.unopened {
 		if left.err != nil {
 			damaged[tp] = left.err
 		}
@@ -235,10 +235,12 @@ func (s *Store) Holds(tp ids.TopicPartition, id ids.TopicID) bool {
 	if l := s.mu.logs[tp]; l != nil {
 		return l.TopicID() == id || l.idLost && l.TopicID().IsZero()
 	}
-	return s.mu.left[tp].damagedOf(id)
+	return s.mu.unopened[tp].isDamagedLogOf(id)
 }
 
-func (l leftDir) damagedOf(id ids.TopicID) bool { return l.err != nil && (l.id == id || l.id.IsZero()) }
+func (l unopenedDir) isDamagedLogOf(id ids.TopicID) bool {
+	return l.err != nil && (l.id == id || l.id.IsZero())
+}
 
 // ClusterID returns the cluster that the directories belong to, "" for none yet.
 func (s *Store) ClusterID() string {
@@ -287,13 +289,13 @@ func (s *Store) PreviousBrokerEpoch() int64 {
 	epoch := int64(noBrokerEpoch)
 	for _, d := range s.dirs {
 		switch {
-		case d.marked == nil && d.known: // empty, and not for the first time: somebody has emptied it
+		case d.shutdownEpoch == nil && d.wasFormatted: // empty, and not for the first time: somebody has emptied it
 			return noBrokerEpoch
-		case d.marked == nil: // new
-		case *d.marked == noBrokerEpoch || epoch != noBrokerEpoch && *d.marked != epoch:
+		case d.shutdownEpoch == nil: // new
+		case *d.shutdownEpoch == noBrokerEpoch || epoch != noBrokerEpoch && *d.shutdownEpoch != epoch:
 			return noBrokerEpoch
 		default:
-			epoch = *d.marked
+			epoch = *d.shutdownEpoch
 		}
 	}
 	return epoch
@@ -317,7 +319,7 @@ type DirInfo struct {
 func (s *Store) Dirs() []DirInfo {
 	infos := make([]DirInfo, 0, len(s.cfg.Dirs))
 	for _, d := range s.dirs[:len(s.cfg.Dirs)] {
-		infos = append(infos, DirInfo{d.path, d.id, d.err(), d.env.full.Load() && d.room.told.Load()})
+		infos = append(infos, DirInfo{d.path, d.id, d.err(), d.env.full.Load() && d.space.fullPublished.Load()})
 	}
 	return infos
 }
@@ -350,17 +352,17 @@ func (s *Store) Volume(dir string) (totalBytes, usableBytes int64) {
 // append. A log of the same topic id that is there already is returned; one that was found
 // without a topic id gets this one.
 func (s *Store) Create(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
-	l, err := s.existing(tp, id)
+	l, err := s.existingLog(tp, id)
 	if l != nil || err != nil {
 		return l, err
 	}
-	if l, err := s.takeTwin(tp, id, cfg); l != nil || err != nil {
+	if l, err := s.openDuplicate(tp, id, cfg); l != nil || err != nil {
 		return l, err
 	}
-	if l, err := s.takeFormer(tp, id, cfg); l != nil || err != nil {
+	if l, err := s.openMovedAway(tp, id, cfg); l != nil || err != nil {
 		return l, err
 	}
-	if err := s.makeWay(tp, id, (*forgetting).awaitBriefly); err != nil {
+	if err := s.prepareName(tp, id, (*staleCleanup).waitWithinBudget); err != nil {
 		return nil, fmt.Errorf("creating log %s: %w: %w", tp, kerr.KafkaStorageError, err)
 	}
 	s.mu.Lock()
@@ -371,19 +373,19 @@ func (s *Store) Create(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log,
 	if l := s.mu.logs[tp]; l != nil {
 		return l, nil // somebody was faster
 	}
-	d := s.emptiestLocked()
+	d := s.leastLoadedDirLocked()
 	if d == nil {
 		return nil, fmt.Errorf("creating log %s: every data directory is offline: %w", tp, kerr.KafkaStorageError)
 	}
 	l = newLog(d.env, d.path, tp, id, cfg)
 	s.mu.logs[tp] = l
 	delete(s.mu.replaced, tp)
-	d.failIfMissed(l)
+	d.failIfOffline(l)
 	return l, nil
 }
 
 // makeWay sees to it that nothing of a former log of the name meets the one of topic id after a crash.
-func (s *Store) makeWay(tp ids.TopicPartition, id ids.TopicID, await func(*forgetting) error) error {
+func (s *Store) prepareName(tp ids.TopicPartition, id ids.TopicID, await func(*staleCleanup) error) error {
 	s.dropMissing()
 	if err := s.clearName(tp, id); err != nil {
 		return err
@@ -392,8 +394,8 @@ func (s *Store) makeWay(tp ids.TopicPartition, id ids.TopicID, await func(*forge
 		if err := d.checkNameFree(tp); err != nil {
 			return err
 		}
-		for d.err() == nil && s.isStale(formerLog{tp, d}) {
-			f := d.beginForgetting(tp)
+		for d.err() == nil && s.isStale(staleLog{tp, d}) {
+			f := d.startStaleCleanup(tp)
 			if f == nil {
 				return errLogGone
 			}
@@ -409,17 +411,17 @@ func (s *Store) makeWay(tp ids.TopicPartition, id ids.TopicID, await func(*forge
 // somebody may restore it.
 func (s *Store) clearName(tp ids.TopicPartition, id ids.TopicID) error {
 	s.mu.RLock()
-	left := s.mu.left[tp]
+	left := s.mu.unopened[tp]
 	s.mu.RUnlock()
-	if left.damagedOf(id) {
+	if left.isDamagedLogOf(id) {
 		return left.err
 	}
-	if left.deleted {
+	if left.deletePending {
 		if err := s.Delete(tp); err != nil {
 			return err
 		}
 	}
-	for _, dirs := range []map[ids.TopicPartition]leftDir{s.mu.left, s.mu.twins, s.mu.former} {
+	for _, dirs := range []map[ids.TopicPartition]unopenedDir{s.mu.unopened, s.mu.duplicates, s.mu.movedAway} {
 		if err := s.setStrayAside(tp, dirs); err != nil {
 			return err
 		}
@@ -428,7 +430,7 @@ func (s *Store) clearName(tp ids.TopicPartition, id ids.TopicID) error {
 }
 
 // setStrayAside renames the directory that one of the store's tables has for a partition.
-func (s *Store) setStrayAside(tp ids.TopicPartition, table map[ids.TopicPartition]leftDir) error {
+func (s *Store) setStrayAside(tp ids.TopicPartition, table map[ids.TopicPartition]unopenedDir) error {
 	s.mu.RLock()
 	stray, ok := table[tp]
 	s.mu.RUnlock()
@@ -436,11 +438,11 @@ func (s *Store) setStrayAside(tp ids.TopicPartition, table map[ids.TopicPartitio
 		return nil
 	}
 	if stray.log != nil {
-		defer stray.log.leave()()
+		defer stray.log.quiesce()()
 	}
 	aside := stray.dir.err() == nil // else the next start finds it, and whose it is
 	if aside {
-		if err := stray.dir.putAside(tp); err != nil {
+		if err := stray.dir.setAside(tp); err != nil {
 			return err
 		}
 	}
@@ -448,22 +450,22 @@ func (s *Store) setStrayAside(tp ids.TopicPartition, table map[ids.TopicPartitio
 	defer s.mu.Unlock()
 	delete(table, tp)
 	if aside {
-		s.noteStaleLocked(tp, stray.dir) // once more: until now the table had checkpoints keep its line
+		s.markStaleLocked(tp, stray.dir) // once more: until now the table had checkpoints keep its line
 	}
 	return nil
 }
 
 // takeTwin opens the directory of a topic id that was left aside for another's, nil where there is none.
-func (s *Store) takeTwin(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
+func (s *Store) openDuplicate(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
 	s.mu.Lock()
-	twin, ok := s.mu.twins[tp]
+	twin, ok := s.mu.duplicates[tp]
 	if !ok || twin.id != id || s.mu.closed {
 		s.mu.Unlock()
 		return nil, nil
 	}
-	delete(s.mu.twins, tp)
-	if s.mu.left[tp].deleted {
-		delete(s.mu.left, tp) // RetryDeletions would take the log for it; the next start finds it again
+	delete(s.mu.duplicates, tp)
+	if s.mu.unopened[tp].deletePending {
+		delete(s.mu.unopened, tp) // RetryDeletions would take the log for it; the next start finds it again
 	}
 	s.mu.Unlock()
 	twin.dir.openPartition(tp, twin.offsets)
@@ -476,7 +478,7 @@ func (s *Store) takeTwin(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Lo
 }
 
 // existing returns the log of tp if it is one of topic id, and an error if it is another's.
-func (s *Store) existing(tp ids.TopicPartition, id ids.TopicID) (*Log, error) {
+func (s *Store) existingLog(tp ids.TopicPartition, id ids.TopicID) (*Log, error) {
 	l := s.Log(tp)
 	if l == nil || l.TopicID() == id {
 		return l, nil
@@ -492,7 +494,7 @@ func (s *Store) existing(tp ids.TopicPartition, id ids.TopicID) (*Log, error) {
 }
 
 // emptiestLocked returns the directory with the fewest logs, the first of equals, of those that have room where one has; nil where all are offline.
-func (s *Store) emptiestLocked() *dataDir {
+func (s *Store) leastLoadedDirLocked() *dataDir {
 	counts := make(map[string]int, len(s.dirs))
 	if len(s.cfg.Dirs) > 1 {
 		for _, l := range s.mu.logs {
@@ -524,7 +526,7 @@ func (s *Store) Forget(tp ids.TopicPartition) (closeFiles func() error, err erro
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.logs, tp)
-	s.mu.left[tp] = leftDir{dir: s.dirOf(l), log: l, offsets: openOptions{recoveryPoint: recovery, logStart: l.StartOffset(), highWatermark: l.HighWatermark(), cleaned: l.CleanedOffset()}}
+	s.mu.unopened[tp] = unopenedDir{dir: s.dirOf(l), log: l, offsets: openOptions{recoveryPoint: recovery, logStart: l.StartOffset(), highWatermark: l.HighWatermark(), cleaned: l.CleanedOffset()}}
 	return func() error {
 		if err := l.closeClean(); err != nil && !errors.Is(err, errLogGone) { // gone: another log has the name
 			return fmt.Errorf("forgetting %s: %w", tp, err)
@@ -553,12 +555,12 @@ func (s *Store) Close() error {
 	s.mu.closed = true
 	s.mu.Unlock()
 	if !s.opened {
-		s.abandon()
+		s.closeUnopened()
 		s.background.Wait()
 		return nil
 	}
 	s.housekeeping.stop()
-	s.forgettings.Wait()
+	s.staleCleanups.Wait()
 	for _, m := range s.allMoves() {
 		m.abandon()
 	}
@@ -574,7 +576,7 @@ func (s *Store) Close() error {
 }
 
 // abandon gives up what a store holds that has not opened its logs, and writes nothing.
-func (s *Store) abandon() {
+func (s *Store) closeUnopened() {
 	for l := range s.All() {
 		l.closeAbrupt()
 	}
@@ -612,13 +614,13 @@ func (s *Store) CheckpointHighWatermarks() error {
 
 // in returns the logs in d, and the directories there that no log has open under the partition's name, as of one moment: a copy that gets
 // its name goes from the second to the first, and a checkpoint without its line would take back what is promised of it.
-func (s *Store) in(d *dataDir) ([]*Log, map[ids.TopicPartition]leftDir) {
+func (s *Store) contentsOf(d *dataDir) ([]*Log, map[ids.TopicPartition]unopenedDir) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	others := make(map[ids.TopicPartition]leftDir)
-	for _, table := range []map[ids.TopicPartition]leftDir{s.mu.left, s.mu.twins, s.mu.former, s.mu.arriving, s.mu.missing} {
+	others := make(map[ids.TopicPartition]unopenedDir)
+	for _, table := range []map[ids.TopicPartition]unopenedDir{s.mu.unopened, s.mu.duplicates, s.mu.movedAway, s.mu.promoting, s.mu.missing} {
 		for tp, l := range table {
-			if l.dir == d && l.name == "" {
+			if l.dir == d && l.renamedTo == "" {
 				others[tp] = l
 			}
 		}

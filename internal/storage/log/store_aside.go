@@ -26,7 +26,7 @@ const (
 var ErrNotAside = errors.New("no such set-aside replica")
 
 // asideNote is the content of asideFile. It keeps the log's lines of the checkpoints, which go with its name.
-type asideNote struct {
+type asideInfo struct {
 	Version       int        `json:"version"`
 	Topic         string     `json:"topic"` // the directory's name may have only a part of it
 	Partitions    int32      `json:"partitions"`
@@ -46,7 +46,7 @@ type asideDir struct {
 }
 
 // SetAside takes a log away like Delete, but keeps its directory under another name until
-// BringBack or Discard. partitions is the size of its topic, 0 if that is not known.
+// RestoreAside or Discard. partitions is the size of its topic, 0 if that is not known.
 func (s *Store) SetAside(tp ids.TopicPartition, partitions int32, reason string) error {
 	s.cancelMove(tp)
 	end := ids.NoOffset
@@ -57,19 +57,19 @@ func (s *Store) SetAside(tp ids.TopicPartition, partitions int32, reason string)
 		}
 	}
 	s.mu.RLock()
-	left, ok := s.mu.left[tp]
+	left, ok := s.mu.unopened[tp]
 	s.mu.RUnlock()
 	if !ok {
 		return fmt.Errorf("setting %s aside: %w", tp, ErrUnknownPartition)
 	}
-	note := newAsideNote(tp, left.offsets, reason)
+	note := newAsideInfo(tp, left.offsets, reason)
 	note.Partitions, note.EndOffset = partitions, end
-	left.dir.writeAsideNote(tp, note)
-	return s.setStrayAside(tp, s.mu.left)
+	left.dir.writeAsideInfo(tp, note)
+	return s.setStrayAside(tp, s.mu.unopened)
 }
 
-func newAsideNote(tp ids.TopicPartition, offsets openOptions, reason string) asideNote {
-	return asideNote{
+func newAsideInfo(tp ids.TopicPartition, offsets openOptions, reason string) asideInfo {
+	return asideInfo{
 		Version:       asideFileVersion,
 		Topic:         tp.Topic,
 		StartOffset:   offsets.logStart,
@@ -82,17 +82,17 @@ func newAsideNote(tp ids.TopicPartition, offsets openOptions, reason string) asi
 }
 
 // putAside renames a partition's directory, if it has one, and lists it.
-func (d *dataDir) putAside(tp ids.TopicPartition) error {
-	name, err := d.setAside(tp, straySuffix)
+func (d *dataDir) setAside(tp ids.TopicPartition) error {
+	name, err := d.renamePartitionDir(tp, straySuffix)
 	if name != "" {
-		d.noteAside(name)
+		d.registerAside(name)
 	}
 	return err
 }
 
 // settleByLedgers decides between two directories that hold a partition, if one of them was missing
 // at a start: the broker has made the replica anew in the other. Open sets the earlier copy aside.
-func (s *Store) settleByLedgers(a, b *dataDir, name string) bool {
+func (s *Store) resolveByLedgers(a, b *dataDir, name string) bool {
 	for _, pair := range [][2]*dataDir{{a, b}, {b, a}} {
 		later, laterErr := pair[0].readLedger()
 		earlier, earlierErr := pair[1].readLedger()
@@ -105,7 +105,7 @@ func (s *Store) settleByLedgers(a, b *dataDir, name string) bool {
 }
 
 // writeAsideNote may fail, as on a full disk: the records matter more than the note.
-func (d *dataDir) writeAsideNote(tp ids.TopicPartition, note asideNote) {
+func (d *dataDir) writeAsideInfo(tp ids.TopicPartition, note asideInfo) {
 	content, err := json.Marshal(note)
 	if err == nil {
 		err = writeFileAtomic(d.env.fs, filepath.Join(d.path, tp.String()), asideFile, content)
@@ -116,12 +116,12 @@ func (d *dataDir) writeAsideNote(tp ids.TopicPartition, note asideNote) {
 }
 
 // noteAside lists a directory that is set aside, with whatever can be read of it.
-func (d *dataDir) noteAside(name string) {
-	tp, _ := parseAsideDir(name)
+func (d *dataDir) registerAside(name string) {
+	tp, _ := parseSuffixedDir(name)
 	path := filepath.Join(d.path, name)
-	note := asideNote{Topic: tp.Topic, StartOffset: ids.NoOffset, EndOffset: ids.NoOffset, Reason: "another topic needed the name of its directory"}
+	note := asideInfo{Topic: tp.Topic, StartOffset: ids.NoOffset, EndOffset: ids.NoOffset, Reason: "another topic needed the name of its directory"}
 	if content, err := readSmallFile(d.env.fs, path, asideFile, asideFileBytesMax); err == nil {
-		var read asideNote
+		var read asideInfo
 		if json.Unmarshal(content, &read) == nil && read.Version == asideFileVersion {
 			note = read
 		}
@@ -189,7 +189,7 @@ func (s *Store) renameAside(a asideDir, to string) error {
 	d := a.dir
 	err := d.env.fs.Rename(filepath.Join(d.path, a.Name), filepath.Join(d.path, to))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return d.writeFailed(fmt.Errorf("renaming %s: %w", a.Name, err))
+		return d.handleWriteError(fmt.Errorf("renaming %s: %w", a.Name, err))
 	}
 	s.mu.Lock()
 	delete(s.mu.aside, a.Name)
@@ -198,7 +198,7 @@ func (s *Store) renameAside(a asideDir, to string) error {
 		return fmt.Errorf("%w: %s was removed from %s", ErrNotAside, a.Name, d.path)
 	}
 	if err := d.env.fs.SyncDir(d.path); err != nil {
-		return d.writeFailed(fmt.Errorf("syncing data directory %s: %w", d.path, err))
+		return d.handleWriteError(fmt.Errorf("syncing data directory %s: %w", d.path, err))
 	}
 	return nil
 }
@@ -219,8 +219,8 @@ func (s *Store) Discard(name string) error {
 	return nil
 }
 
-// BringBack makes a set-aside replica the log of its partition, which must have none.
-func (s *Store) BringBack(name string) error {
+// RestoreAside makes a set-aside replica the log of its partition, which must have none.
+func (s *Store) RestoreAside(name string) error {
 	a, err := s.findAside(name)
 	if err != nil {
 		return err
@@ -229,7 +229,7 @@ func (s *Store) BringBack(name string) error {
 	if s.Log(tp) != nil {
 		return fmt.Errorf("bringing back %s: partition %s has a log", name, tp)
 	}
-	if err := s.makeWay(tp, a.TopicID, (*forgetting).await); err != nil {
+	if err := s.prepareName(tp, a.TopicID, (*staleCleanup).wait); err != nil {
 		return fmt.Errorf("bringing back %s: %w", name, err)
 	}
 	if err := s.renameAside(a, tp.String()); err != nil {
@@ -243,7 +243,7 @@ func (s *Store) BringBack(name string) error {
 		return err
 	}
 	if err := d.env.fs.Remove(filepath.Join(d.path, tp.String(), asideFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return d.writeFailed(err)
+		return d.handleWriteError(err)
 	}
 	return nil
 }

@@ -64,11 +64,11 @@ func TestSetAsideLogComesBackAsItWas(t *testing.T) {
 	if len(all) != 1 || all[0].TopicID != f.id || all[0].StartOffset != 2 || all[0].EndOffset != 5 || all[0].Partitions != 3 || all[0].Reason != "why" {
 		t.Fatalf("set aside: %+v", all)
 	}
-	if err := s.BringBack(all[0].Name); err == nil {
+	if err := s.RestoreAside(all[0].Name); err == nil {
 		t.Fatal("it has replaced the partition's log")
 	}
 	f.must(s.Delete(f.tp))
-	f.must(s.BringBack(all[0].Name))
+	f.must(s.RestoreAside(all[0].Name))
 	f.must(s.Close())
 
 	s = f.open("/a")

@@ -40,12 +40,12 @@ func (s *sharedRun) do() error {
 	s.mu.running = true
 	s.mu.Unlock()
 	err := s.run()
-	s.passOn()
+	s.startNextRound()
 	return err
 }
 
 // passOn ends a run, and begins the next one, on a goroutine of its own, for those who came meanwhile.
-func (s *sharedRun) passOn() {
+func (s *sharedRun) startNextRound() {
 	s.mu.Lock()
 	round := s.mu.next
 	s.mu.next = nil
@@ -57,26 +57,26 @@ func (s *sharedRun) passOn() {
 	go func() {
 		round.err = s.run()
 		close(round.done)
-		s.passOn()
+		s.startNextRound()
 	}()
 }
 
 // checkpointFile is one of the files of a directory that hold an offset for each of its partitions.
 type checkpointFile struct {
-	dir  *dataDir
-	name string
-	of   func(*Log) ids.Offset        // what it says of a log
-	left func(openOptions) ids.Offset // and of a directory that no log has open
+	dir              *dataDir
+	name             string
+	offsetOfLog      func(*Log) ids.Offset        // what it says of a log
+	offsetOfUnopened func(openOptions) ids.Offset // and of a directory that no log has open
 
 	shared sharedRun
 
 	// Owned by the run of shared.
-	seed    maphash.Seed
-	written uint64 // what sum gives for the content of the file, 0 where there is none
+	seed       maphash.Seed
+	writtenSum uint64 // what sum gives for the content of the file, 0 where there is none
 }
 
 func (c *checkpointFile) init(d *dataDir, name string, of func(*Log) ids.Offset, left func(openOptions) ids.Offset) {
-	c.dir, c.name, c.of, c.left = d, name, of, left
+	c.dir, c.name, c.offsetOfLog, c.offsetOfUnopened = d, name, of, left
 	c.seed = maphash.MakeSeed()
 	c.shared.run = c.writeIfChanged
 }
@@ -92,11 +92,11 @@ type checkpointEntry struct {
 
 // entries asks every log for its offset, several at a time: one that is being appended to may have them wait. Those of 0 need no line.
 func (c *checkpointFile) entries() []checkpointEntry {
-	logs, others := c.dir.store.in(c.dir)
+	logs, others := c.dir.store.contentsOf(c.dir)
 	entries := make([]checkpointEntry, len(logs))
-	inParallel(syncsMax, len(logs), func(i int) { entries[i] = checkpointEntry{logs[i].tp, c.of(logs[i])} })
+	inParallel(syncsMax, len(logs), func(i int) { entries[i] = checkpointEntry{logs[i].tp, c.offsetOfLog(logs[i])} })
 	for tp, left := range others {
-		entries = append(entries, checkpointEntry{tp, c.left(left.offsets)})
+		entries = append(entries, checkpointEntry{tp, c.offsetOfUnopened(left.offsets)})
 	}
 	return slices.DeleteFunc(entries, func(e checkpointEntry) bool { return e.offset <= 0 })
 }
@@ -119,7 +119,7 @@ func (c *checkpointFile) read() (map[ids.TopicPartition]ids.Offset, error) {
 	for tp, o := range offsets {
 		entries = append(entries, checkpointEntry{tp, o})
 	}
-	c.written = c.sum(entries)
+	c.writtenSum = c.sum(entries)
 	return offsets, nil
 }
 
@@ -129,26 +129,26 @@ func (c *checkpointFile) writeIfChanged() error {
 		return err
 	}
 	sum := c.sum(entries)
-	if sum == c.written {
+	if sum == c.writtenSum {
 		return nil
 	}
 	offsets := make(map[ids.TopicPartition]ids.Offset, len(entries))
 	for _, e := range entries {
 		offsets[e.tp] = e.offset
 	}
-	c.written = ^sum // a write that fails may have changed the file, or not
+	c.writtenSum = ^sum // a write that fails may have changed the file, or not
 	if err := writeOffsetCheckpoint(c.dir.env.fs, c.dir.path, c.name, offsets); err != nil {
-		return c.dir.writeFailed(fmt.Errorf("checkpoint: %w", err))
+		return c.dir.handleWriteError(fmt.Errorf("checkpoint: %w", err))
 	}
-	c.written = sum
+	c.writtenSum = sum
 	return nil
 }
 
 // writeFailed judges an error of writing to the directory: want of room or of descriptors passes, anything else takes it offline.
-func (d *dataDir) writeFailed(err error) error {
+func (d *dataDir) handleWriteError(err error) error {
 	if exhausted(err) {
 		if !noDescriptor(err) {
-			d.noRoom(err)
+			d.reportNoSpace(err)
 		}
 		return err
 	}

@@ -165,7 +165,7 @@ func TestKilledFirstStartsOnKafkasDirectory(t *testing.T) {
 	tp, mem := partition("t", 0), vfs.NewMem()
 	s, want := compactedLog(t, mem)
 	closedStore(t, s)
-	if err := mem.Remove("/a/" + cleanFile); err != nil {
+	if err := mem.Remove("/a/" + cleanShutdownFile); err != nil {
 		t.Fatal(err)
 	}
 	writeTestFile(t, mem, "/a/"+metaPropertiesFile, fmt.Sprintf("version=1\ncluster.id=%s\nnode.id=%d\n", testCluster, testNode))
@@ -267,7 +267,7 @@ func TestOldMessageFormatIsRefused(t *testing.T) {
 			closedStore(t, openedStore(t, storeConfig(mem, "/a")))
 			writeTestFile(t, mem, file, test.content)
 			if !test.clean {
-				if err := mem.Remove("/a/" + cleanFile); err != nil {
+				if err := mem.Remove("/a/" + cleanShutdownFile); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -238,10 +238,10 @@ func (r *crashRun) append(l *Log) {
 func createPatiently(s *Store, tp ids.TopicPartition) (*Log, error) {
 	id := testTopicID(tp.Topic)
 	l, err := s.Create(tp, id, crashLogConfig())
-	if !errors.Is(err, errSlowToForget) {
+	if !errors.Is(err, errCleanupPending) {
 		return l, err
 	}
-	if err := s.makeWay(tp, id, (*forgetting).await); err != nil {
+	if err := s.prepareName(tp, id, (*staleCleanup).wait); err != nil {
 		return nil, err
 	}
 	return s.Create(tp, id, crashLogConfig())

@@ -19,11 +19,11 @@ import (
 
 // Names in a data directory beside those of the checkpoints; all but the last two are Kafka's.
 const (
-	lockFile        = ".lock"
-	cleanFile       = ".kafka_cleanshutdown"
-	metadataLogName = "__cluster_metadata-0"
-	reserveFile     = ".moldau_reserve"
-	QuorumFile      = ".moldau_quorum" // of package quorum
+	lockFile          = ".lock"
+	cleanShutdownFile = ".kafka_cleanshutdown"
+	metadataLogName   = "__cluster_metadata-0"
+	reserveFile       = ".moldau_reserve"
+	QuorumFile        = ".moldau_quorum" // of package quorum
 
 	deleteSuffix = "-delete"
 	straySuffix  = "-stray"
@@ -32,13 +32,13 @@ const (
 
 // cleanMark is what cleanFile holds (Java: CleanShutdownFileHandler). That it is there says that the logs are as they were
 // closed; BrokerEpoch says which registration of the broker that was true of without a break, -1 for none.
-type cleanMark struct {
+type cleanShutdownMarker struct {
 	Version     int   `json:"version"`
 	BrokerEpoch int64 `json:"brokerEpoch"`
 }
 
 // cleanMarkBytesMax is more than a mark ever has.
-const cleanMarkBytesMax = 1024
+const cleanShutdownBytesMax = 1024
 
 // dataDir is one data directory.
 type dataDir struct {
@@ -48,20 +48,20 @@ type dataDir struct {
 	lock  io.Closer
 
 	// Set by NewStore and Open, constant after them.
-	clean        bool     // closed cleanly the last time, or new
-	marked       *int64   // the broker epoch of cleanFile, nil where there was none
-	known        bool     // there was a meta.properties
-	wasInCluster bool     // and it named a Moldau cluster
-	kafkas       bool     // Apache Kafka had it until now, or its partitions: there was no meta.properties of ours
-	names        []string // sorted: the entries that a broker created
-	foreign      []string // sorted: the other entries
-	id           ids.DirectoryID
-	outdated     []string               // the partitions that another directory has a later copy of
-	interrupted  []ids.TopicPartition   // partitions that were being moved here
-	twins        map[string]ids.TopicID // of the partitions that another directory has of another topic id
+	clean         bool     // closed cleanly the last time, or new
+	shutdownEpoch *int64   // the broker epoch of cleanFile, nil where there was none
+	wasFormatted  bool     // there was a meta.properties
+	wasInCluster  bool     // and it named a Moldau cluster
+	fromKafka     bool     // Apache Kafka had it until now, or its partitions: there was no meta.properties of ours
+	names         []string // sorted: the entries that a broker created
+	foreign       []string // sorted: the other entries
+	id            ids.DirectoryID
+	outdated      []string               // the partitions that another directory has a later copy of
+	interrupted   []ids.TopicPartition   // partitions that were being moved here
+	duplicates    map[string]ids.TopicID // of the partitions that another directory has of another topic id
 
-	commit     *groupCommit
-	forgetting *forgetting // guarded by Store.mu; nil while none runs
+	commit       *groupCommit
+	staleCleanup *staleCleanup // guarded by Store.mu; nil while none runs
 
 	// meta is meta.properties. Owned by NewStore, Open, then by SetClusterID.
 	meta      metaProperties
@@ -72,7 +72,7 @@ type dataDir struct {
 	highWatermarks checkpointFile
 	cleanedOffsets checkpointFile
 
-	room room
+	space diskSpace
 
 	unreadable atomic.Int32 // logs that the disk did not give when they were opened
 
@@ -89,8 +89,8 @@ func newDataDir(s *Store, path string) *dataDir {
 		checkpointRecovery: func(l *Log) error { l.recoveryPoint(); return d.recoveryPoints.write() },
 		checkpointCleaned:  func(*Log) error { return d.cleanedOffsets.write() },
 		keepManifests:      s.cfg.KeepManifests,
-		noRoom:             d.noRoom,
-		damaged:            d.damaged,
+		noRoom:             d.reportNoSpace,
+		damaged:            d.reportDamage,
 	}
 	d.recoveryPoints.init(d, recoveryPointCheckpoint, (*Log).lastRecoveryPoint, func(o openOptions) ids.Offset { return o.recoveryPoint })
 	d.logStarts.init(d, logStartCheckpoint, (*Log).StartOffset, func(o openOptions) ids.Offset { return o.logStart })
@@ -138,7 +138,7 @@ func (d *dataDir) fail(cause error) {
 }
 
 // damaged tells of a partition's log that is damaged. A copy that is being moved here is not that.
-func (d *dataDir) damaged(l *Log, cause error) {
+func (d *dataDir) reportDamage(l *Log, cause error) {
 	if s := d.store; s.cfg.OnDamage != nil && s.Log(l.tp) == l {
 		s.background.Go(func() { s.cfg.OnDamage(l.tp, cause) })
 	}
@@ -157,7 +157,7 @@ func (d *dataDir) takeOffline(cause error) (err error, first bool) {
 	}
 	d.commit.stop()
 	s := d.store
-	for _, l := range append(s.all(d), s.copiesTo(d)...) {
+	for _, l := range append(s.all(d), s.futureLogsIn(d)...) {
 		_ = l.fail(err) // returns what it was given
 	}
 	s.cfg.Logger.Error("data directory is offline until this broker restarts: its partitions are not served",
@@ -166,7 +166,7 @@ func (d *dataDir) takeOffline(cause error) (err error, first bool) {
 }
 
 // failIfMissed takes a log offline that the store has just got to know, where the directory failed before and may have missed it.
-func (d *dataDir) failIfMissed(l *Log) {
+func (d *dataDir) failIfOffline(l *Log) {
 	if err := d.err(); err != nil {
 		_ = l.fail(err) // returns what it was given
 	}
@@ -235,10 +235,10 @@ func (d *dataDir) markDirty() error {
 	if err := d.removeSegmentLists(); err != nil {
 		return err
 	}
-	if !d.has(cleanFile) {
+	if !d.has(cleanShutdownFile) {
 		return nil
 	}
-	if err := d.store.cfg.FS.Remove(filepath.Join(d.path, cleanFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := d.store.cfg.FS.Remove(filepath.Join(d.path, cleanShutdownFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("removing the clean shutdown marker: %w", err)
 	}
 	if err := d.store.cfg.FS.SyncDir(d.path); err != nil {
@@ -249,15 +249,15 @@ func (d *dataDir) markDirty() error {
 
 // readMark returns the broker epoch of the mark of a clean close, nil where there is no mark. One that says nothing that is
 // understood is of epoch -1.
-func (d *dataDir) readMark() (*int64, error) {
-	if !d.has(cleanFile) {
+func (d *dataDir) readCleanShutdown() (*int64, error) {
+	if !d.has(cleanShutdownFile) {
 		return nil, nil
 	}
-	data, err := vfs.ReadFile(d.store.cfg.FS, filepath.Join(d.path, cleanFile), cleanMarkBytesMax)
+	data, err := vfs.ReadFile(d.store.cfg.FS, filepath.Join(d.path, cleanShutdownFile), cleanShutdownBytesMax)
 	if err != nil && !errors.Is(err, vfs.ErrTooLarge) {
 		return nil, fmt.Errorf("reading the clean shutdown marker: %w", err)
 	}
-	var mark cleanMark
+	var mark cleanShutdownMarker
 	if json.Unmarshal(data, &mark) != nil || mark.Version != 0 {
 		mark.BrokerEpoch = noBrokerEpoch
 	}
@@ -270,11 +270,11 @@ func (d *dataDir) markClean(logs []*Log) error {
 	if err := d.writeSegmentLists(logs); err != nil {
 		return err
 	}
-	content, err := json.Marshal(cleanMark{BrokerEpoch: d.store.brokerEpoch.Load()})
+	content, err := json.Marshal(cleanShutdownMarker{BrokerEpoch: d.store.brokerEpoch.Load()})
 	if err != nil {
 		return err
 	}
-	f, err := d.store.cfg.FS.Create(filepath.Join(d.path, cleanFile))
+	f, err := d.store.cfg.FS.Create(filepath.Join(d.path, cleanShutdownFile))
 	if err == nil {
 		_, err = f.WriteAt(content, 0)
 		err = errors.Join(err, f.Close())
@@ -301,8 +301,8 @@ func (d *dataDir) close() error {
 		}
 		return nil // told when it failed
 	}
-	if d.room.full {
-		d.room.release(d)
+	if d.space.full {
+		d.space.releaseReserve(d)
 	}
 	errs := make([]error, len(logs))
 	inParallel(syncsMax, len(logs), func(i int) {
@@ -314,7 +314,7 @@ func (d *dataDir) close() error {
 	if err == nil {
 		err = d.writeCheckpoints()
 	}
-	if err == nil && !d.holdsDamage() {
+	if err == nil && !d.hasDamagedLog() {
 		err = d.markClean(logs)
 	}
 	if err != nil {
@@ -325,8 +325,8 @@ func (d *dataDir) close() error {
 
 // holdsDamage tells whether a log of the directory could not be opened. The next start has to find that again, and checks nothing in
 // a clean directory.
-func (d *dataDir) holdsDamage() bool {
-	_, others := d.store.in(d)
+func (d *dataDir) hasDamagedLog() bool {
+	_, others := d.store.contentsOf(d)
 	for _, l := range others {
 		if l.err != nil {
 			return true

@@ -27,14 +27,14 @@ func (s *Store) Replica(tp ids.TopicPartition) (Replica, bool) {
 	if l := s.mu.logs[tp]; l != nil {
 		return Replica{TopicPartition: tp, TopicID: l.TopicID(), LeaderEpoch: l.LatestEpoch(), Empty: l.EndOffset() == l.StartOffset()}, true
 	}
-	left := s.mu.left[tp]
+	left := s.mu.unopened[tp]
 	return Replica{TopicPartition: tp, TopicID: left.id, LeaderEpoch: ids.NoLeaderEpoch}, left.err != nil
 }
 
 // Replicas describes all logs, in no order.
 func (s *Store) Replicas() (all []Replica) {
 	s.mu.RLock()
-	names := slices.AppendSeq(slices.Collect(maps.Keys(s.mu.logs)), maps.Keys(s.mu.left))
+	names := slices.AppendSeq(slices.Collect(maps.Keys(s.mu.logs)), maps.Keys(s.mu.unopened))
 	s.mu.RUnlock()
 	for _, tp := range names {
 		if r, ok := s.Replica(tp); ok {
@@ -65,7 +65,7 @@ const ledgerFile = ".moldau_ledger"
 
 // ReadLedger returns the ledger of a data directory that is online, or nil if it has none.
 func (s *Store) ReadLedger(id ids.DirectoryID) ([]byte, error) {
-	if d := s.online(id); d != nil {
+	if d := s.onlineDirByID(id); d != nil {
 		return d.readLedger()
 	}
 	return nil, nil
@@ -81,19 +81,19 @@ func (d *dataDir) readLedger() ([]byte, error) {
 // WriteLedger replaces the ledger of a data directory that is online. It also makes durable which
 // logs have been deleted from the directory, or set aside.
 func (s *Store) WriteLedger(id ids.DirectoryID, content []byte) error {
-	d := s.online(id)
+	d := s.onlineDirByID(id)
 	if d == nil {
 		return nil
 	}
 	if err := writeFileAtomic(d.env.fs, d.path, ledgerFile, content); err != nil {
-		return d.writeFailed(fmt.Errorf("writing %s: %w", ledgerFile, err))
+		return d.handleWriteError(fmt.Errorf("writing %s: %w", ledgerFile, err))
 	}
 	return nil
 }
 
 // RemoveLedger removes the ledger of a data directory that is online, which needs no disk space.
 func (s *Store) RemoveLedger(id ids.DirectoryID) error {
-	d := s.online(id)
+	d := s.onlineDirByID(id)
 	if d == nil {
 		return nil
 	}
@@ -102,7 +102,7 @@ func (s *Store) RemoveLedger(id ids.DirectoryID) error {
 		err = d.env.fs.SyncDir(d.path)
 	}
 	if err != nil {
-		return d.writeFailed(fmt.Errorf("removing %s: %w", ledgerFile, err))
+		return d.handleWriteError(fmt.Errorf("removing %s: %w", ledgerFile, err))
 	}
 	return nil
 }

@@ -127,7 +127,7 @@ func (d *dataDir) setClusterID(id string) error {
 	want := d.meta
 	want.ClusterID = id
 	if err := writeMetaProperties(d.env.fs, d.path, want); err != nil {
-		return d.writeFailed(err)
+		return d.handleWriteError(err)
 	}
 	d.meta = want
 	return nil

@@ -10,20 +10,20 @@ import (
 
 // noteIfMissing notes a partition that has no directory although the checkpoints say that records of it
 // were synced. Its lines stay in the checkpoints until dropMissing, so a start that fails forgets nothing.
-func (d *dataDir) noteIfMissing(tp ids.TopicPartition, opts openOptions, renamed []renamedDir) {
+func (d *dataDir) recordIfMissing(tp ids.TopicPartition, opts openOptions, renamed []renamedDir) {
 	s, name := d.store, tp.String()
-	if !opts.syncedWanted() || d.kafkas || slices.ContainsFunc(s.dirs, func(o *dataDir) bool { return o.has(name) }) {
+	if !opts.syncedWanted() || d.fromKafka || slices.ContainsFunc(s.dirs, func(o *dataDir) bool { return o.has(name) }) {
 		return
 	}
 	// A crash may have come between a renaming and the next checkpoint.
-	if d.marked == nil && slices.ContainsFunc(renamed, func(r renamedDir) bool { return r.mayBeOf(tp) }) {
+	if d.shutdownEpoch == nil && slices.ContainsFunc(renamed, func(r renamedDir) bool { return r.mayBelongTo(tp) }) {
 		return
 	}
 	s.cfg.Logger.Warn("the directory of a partition is missing, although records were synced to it",
 		"dir", filepath.Join(d.path, name), "start_offset", opts.logStart, "synced_to", opts.recoveryPoint)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.missing[tp] = leftDir{dir: d, offsets: opts}
+	s.mu.missing[tp] = unopenedDir{dir: d, offsets: opts}
 }
 
 // renamedDir is the directory of a deleted, set-aside or future log.
@@ -32,13 +32,13 @@ type renamedDir struct {
 	truncated bool // its name may hold only the beginning of the topic's
 }
 
-func (r renamedDir) mayBeOf(tp ids.TopicPartition) bool {
+func (r renamedDir) mayBelongTo(tp ids.TopicPartition) bool {
 	return r.tp == tp || r.truncated && r.tp.Partition == tp.Partition && strings.HasPrefix(tp.Topic, r.tp.Topic)
 }
 
 func (d *dataDir) renamedDirs() (all []renamedDir) {
 	for _, name := range d.names {
-		if tp, ok := parseAsideDir(name); ok {
+		if tp, ok := parseSuffixedDir(name); ok {
 			all = append(all, renamedDir{tp: tp, truncated: len(name) == nameBytesMax})
 		}
 	}
@@ -62,7 +62,7 @@ func (s *Store) dropMissing() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for tp, m := range s.mu.missing {
-		s.noteStaleLocked(tp, m.dir)
+		s.markStaleLocked(tp, m.dir)
 	}
 	clear(s.mu.missing)
 }

@@ -31,7 +31,7 @@ type OneConfig struct {
 }
 
 // oneFilesMax bounds the open files of a log that is opened by itself.
-const oneFilesMax = 32
+const standaloneFilesMax = 32
 
 // OpenOne opens or makes a single log with a group commit of its own: that of the quorum,
 // which no checkpoint covers. It reads all of it, every time. A tail that a power cut tore is
@@ -42,10 +42,10 @@ func OpenOne(cfg OneConfig) (*Log, io.Closer, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	o := new(one)
+	o := new(standaloneLog)
 	o.commit = newGroupCommit(cfg.FS, cfg.Dir, o.fail)
 	env := &logEnv{
-		fs: cfg.FS, files: newFileCache(cfg.FS, oneFilesMax), logger: cfg.Logger, sync: logCommit{o.commit}, rescanned: true,
+		fs: cfg.FS, files: newFileCache(cfg.FS, standaloneFilesMax), logger: cfg.Logger, sync: logCommit{o.commit}, rescanned: true,
 		failDir: func(_ string, err error) { o.commit.stop() },
 	}
 	_, err := cfg.FS.Stat(filepath.Join(cfg.Dir, cfg.TopicPartition.String()))
@@ -62,18 +62,18 @@ func OpenOne(cfg OneConfig) (*Log, io.Closer, error) {
 }
 
 // one is a log that is opened by itself.
-type one struct {
+type standaloneLog struct {
 	log    *Log
 	commit *groupCommit
 }
 
-func (o *one) fail(err error) {
+func (o *standaloneLog) fail(err error) {
 	o.commit.stop()
 	_ = o.log.fail(err) // returns what it was given
 }
 
 // Close implements io.Closer.
-func (o *one) Close() error {
+func (o *standaloneLog) Close() error {
 	o.commit.wait()
 	if err := o.log.Err(); err != nil {
 		o.log.closeAbrupt()

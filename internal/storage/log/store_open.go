@@ -17,7 +17,7 @@ import (
 )
 
 // progressEvery is how often a recovery tells how far it is.
-const progressEvery = 5 * time.Second
+const progressLogInterval = 5 * time.Second
 
 // unreadableMax is how many logs of a data directory may be unreadable at a start without a doubt about its disk. Of one that fails as a whole each read may take
 // a minute.
@@ -47,16 +47,16 @@ func NewStore(cfg StoreConfig) (*Store, error) {
 	s.housekeeping.wake = make(chan struct{}, 1)
 	s.cleaner = newLogCleaner(s)
 	s.mu.logs = make(map[ids.TopicPartition]*Log)
-	s.mu.left = make(map[ids.TopicPartition]leftDir)
-	s.mu.twins = make(map[ids.TopicPartition]leftDir)
-	s.mu.former = make(map[ids.TopicPartition]leftDir)
-	s.mu.missing = make(map[ids.TopicPartition]leftDir)
-	s.mu.stale = make(map[formerLog]uint64)
+	s.mu.unopened = make(map[ids.TopicPartition]unopenedDir)
+	s.mu.duplicates = make(map[ids.TopicPartition]unopenedDir)
+	s.mu.movedAway = make(map[ids.TopicPartition]unopenedDir)
+	s.mu.missing = make(map[ids.TopicPartition]unopenedDir)
+	s.mu.stale = make(map[staleLog]uint64)
 	s.mu.replaced = make(map[ids.TopicPartition]bool)
-	s.mu.leaving = make(map[formerLog]*forgetting)
+	s.mu.draining = make(map[staleLog]*staleCleanup)
 	s.mu.aside = make(map[string]asideDir)
 	s.mu.moves = make(map[ids.TopicPartition]*Move)
-	s.mu.arriving = make(map[ids.TopicPartition]leftDir)
+	s.mu.promoting = make(map[ids.TopicPartition]unopenedDir)
 	paths := make(map[string]bool)
 	for _, path := range append(append([]string(nil), cfg.Dirs...), cfg.MetadataDir) {
 		path = filepath.Clean(path)
@@ -69,7 +69,7 @@ func NewStore(cfg StoreConfig) (*Store, error) {
 		paths[path] = true
 	}
 	if err := s.acquire(); err != nil {
-		s.abandon()
+		s.closeUnopened()
 		return nil, err
 	}
 	return s, nil
@@ -93,7 +93,7 @@ func (s *Store) acquire() error {
 		return err
 	}
 	if d := s.metadataDir(); d.err() == nil {
-		d.room.begin(d)
+		d.space.releaseIfLow(d)
 		if err := s.cfg.Check(d.meta.DirectoryID); err != nil {
 			return err
 		}
@@ -103,12 +103,12 @@ func (s *Store) acquire() error {
 			for _, name := range d.foreign {
 				s.cfg.Logger.Warn("ignoring an entry of a data directory that is unreadable or that no broker created", "dir", d.path, "name", name)
 			}
-			if err := d.own(); err != nil {
+			if err := d.claim(); err != nil {
 				d.failAtOpen(err)
 			}
 		}
 	}
-	return s.anyOnline()
+	return s.checkAnyOnline()
 }
 
 // Open opens the logs that are in the directories: from the checkpoints alone where they were closed cleanly, else by reading each log from its
@@ -144,8 +144,8 @@ func (s *Store) Open(ctx context.Context) error {
 			}
 		}
 	}
-	s.settleFormer() // which may check logs that the next start has to check again, should this one end
-	if err := s.anyOnline(); err != nil {
+	s.resolveMovedAway() // which may check logs that the next start has to check again, should this one end
+	if err := s.checkAnyOnline(); err != nil {
 		return err
 	}
 	s.found = s.all(nil)
@@ -154,13 +154,13 @@ func (s *Store) Open(ctx context.Context) error {
 	return nil
 }
 
-// HasKafkasLogs tells whether a directory holds logs of Apache Kafka that Open has yet to take over.
-func (s *Store) HasKafkasLogs() bool {
+// HasKafkaLogs tells whether a directory holds logs of Apache Kafka that Open has yet to take over.
+func (s *Store) HasKafkaLogs() bool {
 	return slices.ContainsFunc(s.dirs, func(d *dataDir) bool { return d.err() == nil && d.meta.Format != moldauFormat })
 }
 
 // anyOnline returns the errors of the directories of log.dirs where all have failed.
-func (s *Store) anyOnline() error {
+func (s *Store) checkAnyOnline() error {
 	var errs []error
 	for _, d := range s.dirs[:len(s.cfg.Dirs)] {
 		if d.err() == nil {
@@ -182,7 +182,7 @@ func (d *dataDir) failAtOpen(err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.mu.left, func(_ ids.TopicPartition, l leftDir) bool { return l.dir == d })
+	maps.DeleteFunc(s.mu.unopened, func(_ ids.TopicPartition, l unopenedDir) bool { return l.dir == d })
 }
 
 // checkDuplicates refuses a partition that two directories hold, unless a move was about to end or they are of different topics.
@@ -197,11 +197,11 @@ func (s *Store) checkDuplicates() error {
 			if in[name] = d; !twice {
 				continue
 			}
-			settled, err := settle(other, d, name)
+			settled, err := resolveDuplicate(other, d, name)
 			if err != nil {
 				return fmt.Errorf("partition %s is in two data directories, %s and %s, and which is the one to keep cannot be read: %w", name, other.path, d.path, err)
 			}
-			if !settled && !s.settleByLedgers(other, d, name) {
+			if !settled && !s.resolveByLedgers(other, d, name) {
 				return fmt.Errorf("partition %s is in two data directories, %s and %s: move the copy that is not wanted away", name, other.path, d.path)
 			}
 		}
@@ -224,11 +224,11 @@ func (s *Store) checkMetadataDir() error {
 }
 
 // own makes the directory this node's. Its format stays Kafka's where Kafka's logs are in it: see takeOver.
-func (d *dataDir) own() error {
-	d.known = d.metaFound
+func (d *dataDir) claim() error {
+	d.wasFormatted = d.metaFound
 	d.wasInCluster = d.metaFound && d.meta.Format == moldauFormat && d.meta.ClusterID != ""
-	d.kafkas = !d.metaFound || d.meta.Format == 0
-	if d.kafkas && d.holdsLogs() {
+	d.fromKafka = !d.metaFound || d.meta.Format == 0
+	if d.fromKafka && d.holdsLogs() {
 		return d.writeMeta(0)
 	}
 	return d.writeMeta(moldauFormat)
@@ -243,11 +243,11 @@ func (d *dataDir) open(ctx context.Context) (refused bool, err error) {
 			return errors.Is(err, errDamagedFile), err
 		}
 	}
-	if d.marked, err = d.readMark(); err != nil {
+	if d.shutdownEpoch, err = d.readCleanShutdown(); err != nil {
 		return false, err
 	}
-	d.clean = d.marked != nil || !d.holdsLogs()
-	if err := d.dropCopies(); err != nil {
+	d.clean = d.shutdownEpoch != nil || !d.holdsLogs()
+	if err := d.removeFutureLogs(); err != nil {
 		return false, err
 	}
 	segments, err := d.readSegmentLists()
@@ -257,7 +257,7 @@ func (d *dataDir) open(ctx context.Context) (refused bool, err error) {
 	optionsOf := func(tp ids.TopicPartition) openOptions {
 		return openOptions{
 			recoveryPoint: offsets[0][tp], logStart: offsets[1][tp], highWatermark: offsets[2][tp], cleaned: offsets[3][tp],
-			segments: segments[tp.String()], clean: d.clean, foreign: d.kafkas,
+			segments: segments[tp.String()], clean: d.clean, foreign: d.fromKafka,
 		}
 	}
 	var tps []ids.TopicPartition
@@ -266,34 +266,34 @@ func (d *dataDir) open(ctx context.Context) (refused bool, err error) {
 		switch {
 		case name == metadataLogName: // the quorum's, which opens it by itself
 		case ok && slices.Contains(d.outdated, name):
-			d.writeAsideNote(tp, newAsideNote(tp, optionsOf(tp), "it was made anew in another data directory while this one was missing"))
-			if err := d.putAside(tp); err != nil {
+			d.writeAsideInfo(tp, newAsideInfo(tp, optionsOf(tp), "it was made anew in another data directory while this one was missing"))
+			if err := d.setAside(tp); err != nil {
 				return false, err
 			}
-		case ok && !d.twins[name].IsZero():
+		case ok && !d.duplicates[name].IsZero():
 			opts := optionsOf(tp)
 			opts.clean = false // a stop in good order may have come since a crash, and has not looked at it
-			d.leaveTwin(tp, leftDir{dir: d, offsets: opts, id: d.twins[name]})
+			d.registerDuplicate(tp, unopenedDir{dir: d, offsets: opts, id: d.duplicates[name]})
 		case ok:
 			tps = append(tps, tp)
 		case strings.HasSuffix(name, straySuffix):
-			d.noteAside(name)
+			d.registerAside(name)
 		case strings.HasSuffix(name, deleteSuffix):
-			tp, _ := parseAsideDir(name)
+			tp, _ := parseSuffixedDir(name)
 			d.store.housekeeping.removeLater(d, name, tp, d.store.cfg.Config(tp.Topic).FileDeleteDelayMs)
 		}
 	}
 	for _, m := range offsets {
 		for tp := range m {
 			if !d.has(tp.String()) {
-				d.noteStale(tp)
+				d.markStale(tp)
 			}
 		}
 	}
 	renamed := d.renamedDirs()
 	for tp := range offsets[0] {
 		if !d.has(tp.String()) {
-			d.noteIfMissing(tp, optionsOf(tp), renamed)
+			d.recordIfMissing(tp, optionsOf(tp), renamed)
 		}
 	}
 	if err := d.openLogs(ctx, tps, optionsOf); err != nil || d.meta.Format == moldauFormat {
@@ -315,7 +315,7 @@ func (d *dataDir) takeOver() error {
 // that begins above its line counts as damaged. The recovery points follow at once: a log without one passes for a copied one, and a
 // gap that a power cut leaves in it for one that compaction has left.
 func (d *dataDir) openLogs(ctx context.Context, tps []ids.TopicPartition, optionsOf func(ids.TopicPartition) openOptions) error {
-	p := newProgress(d, len(tps))
+	p := newRecoveryProgress(d, len(tps))
 	inParallel(d.store.cfg.RecoveryThreads, len(tps), func(i int) {
 		if ctx.Err() != nil {
 			return
@@ -327,7 +327,7 @@ func (d *dataDir) openLogs(ctx context.Context, tps []ids.TopicPartition, option
 		return context.Cause(ctx) // the checkpoints would lose their lines about logs that are not open
 	}
 	p.end()
-	if err := errors.Join(d.err(), d.readsNothing()); err != nil {
+	if err := errors.Join(d.err(), d.checkReadable()); err != nil {
 		return err
 	}
 	err := d.logStarts.write()
@@ -341,8 +341,8 @@ func (d *dataDir) openLogs(ctx context.Context, tps []ids.TopicPartition, option
 }
 
 // readsNothing returns an error where logs could not be read and none could.
-func (d *dataDir) readsNothing() error {
-	logs, others := d.store.in(d)
+func (d *dataDir) checkReadable() error {
+	logs, others := d.store.contentsOf(d)
 	if d.unreadable.Load() == 0 || slices.ContainsFunc(logs, func(l *Log) bool { return l.SizeBytes() > 0 }) {
 		return nil
 	}
@@ -355,13 +355,13 @@ func (d *dataDir) readsNothing() error {
 }
 
 // leaveTwin leaves a directory aside whose partition another data directory has too, of another topic id.
-func (d *dataDir) leaveTwin(tp ids.TopicPartition, twin leftDir) {
+func (d *dataDir) registerDuplicate(tp ids.TopicPartition, twin unopenedDir) {
 	s := d.store
 	s.cfg.Logger.Warn("partition is also in another data directory, with a different topic id; this copy is used if the other belongs to a deleted topic",
 		"dir", filepath.Join(d.path, tp.String()), "topicID", twin.id.String())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.twins[tp] = twin
+	s.mu.duplicates[tp] = twin
 }
 
 // holdsLogs tells whether there is anything that an unclean end could have harmed.
@@ -384,13 +384,13 @@ func (d *dataDir) openPartition(tp ids.TopicPartition, opts openOptions) {
 	id, err := d.topicIDOf(dir, opts)
 	var to ids.DirectoryID
 	if err == nil {
-		to, err = readLeft(d.env.fs, dir)
+		to, err = readMoveTarget(d.env.fs, dir)
 	}
 	if !to.IsZero() {
 		opts.clean = false // a stop in good order may come before the next crash, and does not look at it
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.mu.former[tp] = leftDir{dir: d, offsets: opts, id: id, to: to}
+		s.mu.movedAway[tp] = unopenedDir{dir: d, offsets: opts, id: id, movedTo: to}
 		return
 	}
 	var l *Log
@@ -402,7 +402,7 @@ func (d *dataDir) openPartition(tp ids.TopicPartition, opts openOptions) {
 		s.mu.Lock()
 		s.mu.logs[tp] = l
 		s.mu.Unlock()
-		d.failIfMissed(l)
+		d.failIfOffline(l)
 	case errors.Is(err, ErrCorrupt) || errors.Is(err, errDamagedFile) || errors.Is(err, errUnreadable) && d.unreadable.Add(1) <= unreadableMax:
 		if !errors.Is(err, ErrCorrupt) {
 			err = fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -410,7 +410,7 @@ func (d *dataDir) openPartition(tp ids.TopicPartition, opts openOptions) {
 		s.cfg.Logger.Error("partition is offline: its log is damaged. Restore its directory from a backup or another replica, or delete the topic",
 			"dir", dir, "cause", err)
 		s.mu.Lock()
-		s.mu.left[tp] = leftDir{dir: d, offsets: opts, err: err, id: id}
+		s.mu.unopened[tp] = unopenedDir{dir: d, offsets: opts, err: err, id: id}
 		s.mu.Unlock()
 	default:
 		d.takeOffline(fmt.Errorf("opening log %s: %w", tp, err))
@@ -446,21 +446,21 @@ func (d *dataDir) openWithReserve(tp ids.TopicPartition, id ids.TopicID, opts op
 type Progress struct{ Found, Done atomic.Int64 }
 
 // progress tells how far a recovery is. A clean open says nothing.
-type progress struct {
+type recoveryProgress struct {
 	dir   *dataDir
 	logs  int
 	began time.Time
 
 	mu struct {
 		sync.Mutex
-		done int
-		told time.Time
+		done       int
+		lastLogged time.Time
 	}
 }
 
-func newProgress(d *dataDir, logs int) *progress {
-	p := &progress{dir: d, logs: logs, began: time.Now()}
-	p.mu.told = p.began
+func newRecoveryProgress(d *dataDir, logs int) *recoveryProgress {
+	p := &recoveryProgress{dir: d, logs: logs, began: time.Now()}
+	p.mu.lastLogged = p.began
 	d.store.cfg.Progress.Found.Add(int64(logs))
 	if !d.clean {
 		d.store.cfg.Logger.Info("checking logs after an unclean stop", "dir", d.path, "logs", logs)
@@ -468,13 +468,13 @@ func newProgress(d *dataDir, logs int) *progress {
 	return p
 }
 
-func (p *progress) opened(tp ids.TopicPartition) {
+func (p *recoveryProgress) opened(tp ids.TopicPartition) {
 	p.dir.store.cfg.Progress.Done.Add(1)
 	p.mu.Lock()
 	p.mu.done++
-	done, tell := p.mu.done, !p.dir.clean && time.Since(p.mu.told) >= progressEvery
+	done, tell := p.mu.done, !p.dir.clean && time.Since(p.mu.lastLogged) >= progressLogInterval
 	if tell {
-		p.mu.told = time.Now()
+		p.mu.lastLogged = time.Now()
 	}
 	p.mu.Unlock()
 	if tell {
@@ -482,7 +482,7 @@ func (p *progress) opened(tp ids.TopicPartition) {
 	}
 }
 
-func (p *progress) end() {
+func (p *recoveryProgress) end() {
 	if !p.dir.clean && p.dir.err() == nil {
 		p.dir.store.cfg.Logger.Info("logs checked", "dir", p.dir.path, "logs", p.logs, "took", time.Since(p.began).Round(time.Millisecond))
 	}

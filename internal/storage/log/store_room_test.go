@@ -100,7 +100,7 @@ func TestNoRoomThoughBytesAreFree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fault, changes := vfs.NewFault(vfs.NewMem()), atomic.Int32{}
 		cfg := storeConfig(fault, "/a")
-		cfg.OnRoom = func() { changes.Add(1) }
+		cfg.OnDiskFullChange = func() { changes.Add(1) }
 		s := openedStore(t, cfg)
 		s.Start()
 		l := createdLog(t, s, partition("t", 0))
@@ -116,7 +116,7 @@ func TestNoRoomThoughBytesAreFree(t *testing.T) {
 			t.Errorf("the directory became full, or had room again, %d times", n)
 		}
 		quota.Remove()
-		time.Sleep(noRoomWaitMax + 2*roomCheckInterval)
+		time.Sleep(fullBackoffMax + 2*spaceCheckInterval)
 		appendValues(t, l, "z")
 		wantValues(t, l, "x", "z")
 		closedStore(t, s)
@@ -139,7 +139,7 @@ func TestFullDiskHasRetentionMakeRoom(t *testing.T) {
 		value := strings.Repeat("v", 300<<10)
 		for range 60 { // twice what the disk holds
 			if _, err := l.AppendAsLeader(storeBatch(value), 1); errors.Is(err, syscall.ENOSPC) {
-				time.Sleep(fullRetentionInterval + roomCheckInterval)
+				time.Sleep(fullRetentionInterval + spaceCheckInterval)
 			} else if err != nil {
 				t.Fatal(err)
 			}
@@ -180,7 +180,7 @@ func TestRecoveryOnAFullDisk(t *testing.T) {
 	tp := partition("t", 0)
 	mem, cfg := smallDisk(4 << 20)
 	s := openedStore(t, cfg)
-	s.checkRoom(time.Now())
+	s.checkDiskSpace(time.Now())
 	appendValues(t, createdLog(t, s, tp), "x")
 	killed(s)
 	free, _, _ := mem.Usage("/a")
@@ -264,7 +264,7 @@ func TestDiskOfUnknownSizeIsFullOnlyAfterAFailedWrite(t *testing.T) {
 			t.Fatal(err)
 		}
 		full.Remove()
-		time.Sleep(noRoomWaitMax)
+		time.Sleep(fullBackoffMax)
 		appendValues(t, l, "again")
 	})
 }
@@ -275,7 +275,7 @@ func TestReserveDoesNotCompress(t *testing.T) {
 		cfg.ReservedBytes = 2 << 20
 		writeTestFile(t, mem, "/a/"+reserveFile, before)
 		s := openedStore(t, cfg)
-		s.checkRoom(time.Now())
+		s.checkDiskSpace(time.Now())
 		reserve := readTestFile(t, mem, "/a/"+reserveFile)
 		if got := len(s2.Encode(nil, []byte(reserve))); got < 2<<20 || reserve[:1<<20] == reserve[1<<20:] {
 			t.Errorf("a reserve of %d bytes compresses to %d, or repeats itself", len(reserve), got)

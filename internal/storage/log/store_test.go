@@ -85,7 +85,7 @@ func killed(s *Store) {
 	for _, d := range s.dirs {
 		d.commit.wait()
 	}
-	s.abandon()
+	s.closeUnopened()
 }
 
 func TestCreateTouchesNoDisk(t *testing.T) {
@@ -298,7 +298,7 @@ func TestRemovalWaitsForDescriptors(t *testing.T) {
 			t.Errorf("tried %d times, and the directory says %v", hits, err)
 		}
 		none.Remove()
-		time.Sleep(removalRetry + time.Second)
+		time.Sleep(removalRetryDelay + time.Second)
 		if at := whereIs(t, s, tp); len(at) != 0 {
 			t.Errorf("%v is left", at)
 		}
@@ -324,8 +324,8 @@ func TestNoLogIsBornAmongOldRecords(t *testing.T) {
 				}
 			}
 			full.Remove()
-			s.checkRoom(time.Now()) // finds it full
-			s.checkRoom(time.Now())
+			s.checkDiskSpace(time.Now()) // finds it full
+			s.checkDiskSpace(time.Now())
 			appendValues(t, createdLog(t, s, tp), "new")
 			killed(s)
 			s = openedStore(t, storeConfig(fault, "/a"))
@@ -375,7 +375,7 @@ func TestCreationDoesNotWaitForSlowDisks(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				if took := time.Since(began); took > makeWayMax {
+				if took := time.Since(began); took > cleanupWaitBudget {
 					t.Errorf("it took %v", took)
 				}
 				time.Sleep(time.Minute)
@@ -405,8 +405,8 @@ func TestCreationAfterAStandstill(t *testing.T) {
 		s := openedStore(t, storeConfig(fault, "/a"))
 		slowSyncs(fault, 5*time.Millisecond)
 		appendValues(t, createdLog(t, s, tp), "x")
-		s.noteWait(time.Now().Add(-time.Hour))
-		time.Sleep(makeWayMax)
+		s.chargeWait(time.Now().Add(-time.Hour))
+		time.Sleep(cleanupWaitBudget)
 		if err := s.Delete(tp); err != nil {
 			t.Fatal(err)
 		}
@@ -434,10 +434,10 @@ func TestCreationOverAndOver(t *testing.T) {
 
 func TestAsideNamesFit(t *testing.T) {
 	long := partition(strings.Repeat("t", 249), 1<<31-1)
-	if name := asideName(long, deleteSuffix); len(name) != nameBytesMax || !strings.HasSuffix(name, deleteSuffix) {
+	if name := suffixedDirName(long, deleteSuffix); len(name) != nameBytesMax || !strings.HasSuffix(name, deleteSuffix) {
 		t.Fatalf("%d bytes: %s", len(name), name)
 	}
-	if got, _ := parseAsideDir(asideName(partition("a.b-1", 3), deleteSuffix)); got != partition("a.b-1", 3) {
+	if got, _ := parseSuffixedDir(suffixedDirName(partition("a.b-1", 3), deleteSuffix)); got != partition("a.b-1", 3) {
 		t.Fatal(got)
 	}
 }
@@ -769,7 +769,7 @@ func TestWhatACleanCloseVouchesFor(t *testing.T) {
 		closedStore(t, open(append(dirs, filepath.Join(root, "new")), 12))
 		// Another disk with the same meta.properties, and nothing else.
 		swapped := filepath.Join(root, "new")
-		if err := fsys.Remove(filepath.Join(swapped, cleanFile)); err != nil {
+		if err := fsys.Remove(filepath.Join(swapped, cleanShutdownFile)); err != nil {
 			t.Fatal(err)
 		}
 		killed(open(append(dirs, swapped), -1))
