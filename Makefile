@@ -54,8 +54,8 @@ console: ## Rebuild the console's bundle, which is committed; needs Node.js
 docs: ## Regenerate the pages that come from tables in the code
 	go generate ./internal/cli ./internal/broker/config ./internal/broker/handler ./internal/broker/metrics
 
-docs-test: ## Run the commands of the README and the quickstart in order; needs kcat
-	CGO_ENABLED=0 go test -trimpath -tags invariants,manual -timeout 30m -count=1 ./test/e2e/docs
+docs-test: ## Run the commands of the README and of every guide; needs kcat, curl, jq and openssl
+	CGO_ENABLED=0 go test -trimpath -tags invariants,manual -timeout 30m -parallel $$(($(CORES) + 2)) -count=1 ./test/e2e/docs
 
 test-times: ## List the 30 slowest tests of make test
 	@set -o pipefail; CGO_ENABLED=0 $(GO_TEST) -short -v ./... | sed -nE 's/^--- ([A-Z]+): (.*) \((.*)\)$$/\3 \1 \2/p' | sort -rn | sed -n 1,30p

@@ -1,18 +1,28 @@
 // Package docs holds the tests of the manual.
 //
-// A plain go test checks that relative links and anchors resolve, and that the README and the
-// quickstart are marked up correctly. With -tags manual it also runs their shell blocks in the
-// order written, in a copy of the repository. That needs bash, git, make and kcat, and ports 8083,
-// 9092 and 9192 to 9197.
+// A plain go test checks that links and anchors resolve, that the front page leads to every page,
+// and that the guides are marked up correctly. The guides are the README and the pages of
+// docs/start, docs/use and docs/operate.
+//
+// With -tags manual, it also follows each guide from top to bottom, in a copy of the repository
+// with moldau on the PATH. That needs bash, git, make, curl, jq, openssl and kcat. On Linux each
+// guide gets a network namespace. If that is not permitted, the guides run one at a time and the
+// default ports must be free.
 //
 // Every ```sh block runs to completion and must succeed. Exported variables carry over to later
 // blocks. A comment on the line before a block changes that:
 //
-//	<!-- test: background -->    a server: wait until it reports that it is ready, and leave it running
-//	<!-- test: skip REASON -->   do not run the block
-//	<!-- test: output -->        the block holds exactly what the previous block printed
+//	<!-- test: background -->       a server: wait until it is ready, and leave it running
+//	<!-- test: background TEXT -->  the same, ready once it has printed TEXT ("-" means at once)
+//	<!-- test: file NAME -->        save the block as NAME
+//	<!-- test: output -->           the block holds exactly what the previous block printed
+//	<!-- test: fails -->            the block must exit with an error
+//	<!-- test: poll -->             repeat the block until it succeeds, and prints the output that follows it
+//	<!-- test: skip REASON -->      do not run the block; its commands and flags must still exist
 //
-// One comment stands alone, where the text tells the reader to press Ctrl-C:
+// Three comments stand alone:
 //
-//	<!-- test: interrupt -->     interrupt the server and wait for it to exit
+//	<!-- test: given COMMAND -->    start a server that the text assumes to be running
+//	<!-- test: do COMMAND -->       run a command that the reader does not need to see
+//	<!-- test: interrupt -->        press Ctrl-C on the last server that was started
 package docs

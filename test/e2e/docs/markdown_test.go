@@ -21,6 +21,7 @@ type element struct {
 func splitMarkdown(page string) []element {
 	var all []element
 	open := false
+	indent := "" // of the open block, as in a list item
 	for i, line := range strings.Split(page, "\n") {
 		language, fence := strings.CutPrefix(strings.TrimSpace(line), "```")
 		switch {
@@ -28,9 +29,10 @@ func splitMarkdown(page string) []element {
 			open = false
 		case fence:
 			open = true
+			indent, _, _ = strings.Cut(line, "```")
 			all = append(all, element{line: i + 1, fenced: true, language: language})
 		case open:
-			all[len(all)-1].text += line + "\n"
+			all[len(all)-1].text += strings.TrimPrefix(line, indent) + "\n"
 		default:
 			all = append(all, element{line: i + 1, text: line})
 		}

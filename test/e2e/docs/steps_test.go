@@ -1,83 +1,96 @@
 package docs
 
 import (
+	"errors"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// tutorial lists the pages whose commands are run, in reading order.
-var tutorial = []string{
-	"README.md",
-	"docs/start/run.md",
-	"docs/start/configure.md",
-	"docs/start/cluster.md",
-	"docs/start/migrate.md",
-	"docs/start/troubleshoot.md",
-	"docs/use/connect/README.md",
-}
-
 // A step is one thing that the reader of a page does or sees.
 type step struct {
-	line   int
-	action string // "run", or the word of a directive: see the package comment
-	text   string // the code block
+	line     int
+	action   string // "run", or the word of a directive: see the package comment
+	argument string // the rest of the directive
+	text     string // the code block
 }
 
 var directive = regexp.MustCompile(`^<!-- test: (\S+) *(.*?) *-->$`)
+
+// directives holds the syntax of each directive.
+var directives = map[string]struct {
+	block    bool   // whether it applies to the code block on the next line
+	requires string // what its argument is, if it must have one
+}{
+	"background": {block: true},
+	"file":       {block: true, requires: "a name"},
+	"output":     {block: true},
+	"fails":      {block: true},
+	"poll":       {block: true},
+	"skip":       {block: true, requires: "a reason"},
+	"given":      {requires: "a command"},
+	"do":         {requires: "a command"},
+	"interrupt":  {},
+}
 
 func parseSteps(page string) ([]step, error) {
 	var steps []step
 	elements := splitMarkdown(page)
 	for i := 0; i < len(elements); i++ {
 		e := elements[i]
-		m := directive.FindStringSubmatch(e.text)
+		m := directive.FindStringSubmatch(strings.TrimSpace(e.text))
 		switch {
 		case e.fenced && e.language == "sh":
-			steps = append(steps, step{e.line, "run", e.text})
+			steps = append(steps, step{line: e.line, action: "run", text: e.text})
 		case e.fenced && slices.Contains([]string{"", "bash", "shell", "console"}, e.language):
 			return nil, fmt.Errorf("line %d: this block would not be run; mark it as sh, or as text", e.line)
-		case m == nil: // prose, or a block in another language
-		case m[1] == "interrupt":
-			steps = append(steps, step{e.line, m[1], ""})
-		case !slices.Contains([]string{"background", "skip", "output"}, m[1]):
-			return nil, fmt.Errorf("line %d: unknown directive %q", e.line, m[1])
-		case m[1] == "skip" && m[2] == "":
-			return nil, fmt.Errorf("line %d: skip needs a reason", e.line)
-		case i+1 == len(elements) || !elements[i+1].fenced:
-			return nil, fmt.Errorf("line %d: a code block must start on the next line", e.line)
-		default:
-			i++
-			steps = append(steps, step{elements[i].line, m[1], elements[i].text})
+		case m != nil:
+			s, err := applyDirective(step{line: e.line, action: m[1], argument: m[2]}, elements[i+1:])
+			if err != nil {
+				return nil, fmt.Errorf("line %d: %w", e.line, err)
+			}
+			if directives[s.action].block {
+				i++
+			}
+			steps = append(steps, s)
 		}
 	}
 	return steps, nil
 }
 
+// applyDirective checks a directive, and completes its step from the elements that follow it.
+func applyDirective(s step, rest []element) (step, error) {
+	syntax, known := directives[s.action]
+	switch {
+	case !known:
+		return s, fmt.Errorf("unknown directive %q", s.action)
+	case syntax.requires != "" && s.argument == "":
+		return s, fmt.Errorf("%s needs %s", s.action, syntax.requires)
+	case !syntax.block:
+		return s, nil
+	case len(rest) == 0 || !rest[0].fenced:
+		return s, errors.New("a code block must start on the next line")
+	}
+	s.line = rest[0].line
+	s.text = rest[0].text
+	return s, nil
+}
+
 func readSteps(t *testing.T, page string) []step {
 	t.Helper()
-	steps, err := parseSteps(readFile(t, filepath.Join(root, page)))
+	steps, err := parseSteps(readPage(t, page))
 	if err != nil {
 		t.Fatalf("%s: %v", page, err)
 	}
 	return steps
 }
 
-func TestEveryQuickstartPageIsRun(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join(root, "docs", "start", "*.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, path := range pages {
-		if page := "docs/start/" + filepath.Base(path); !slices.Contains(tutorial, page) {
-			t.Errorf("%s is missing from the list of pages whose commands are run", page)
-		}
-	}
-	for _, page := range tutorial {
-		if !slices.ContainsFunc(readSteps(t, page), func(s step) bool { return s.action == "run" }) {
+func TestEveryGuideHasACommandThatIsRun(t *testing.T) {
+	isRun := func(s step) bool { return slices.Contains([]string{"run", "poll", "background"}, s.action) }
+	for _, page := range guides(t) {
+		if !slices.ContainsFunc(readSteps(t, page), isRun) {
 			t.Errorf("%s has no command that is run", page)
 		}
 	}
@@ -91,8 +104,18 @@ func TestParseSteps(t *testing.T) {
 		"```yaml", "not: run", "```",
 		"<!-- test: skip needs root -->", "```sh", "d", "```",
 		"<!-- test: interrupt -->",
+		"<!-- test: given serve --demo -->",
+		"1. An item:", "   <!-- test: file e.json -->", "   ```json", "   {", "     }", "   ```",
 	}, "\n"))
-	want := []step{{2, "background", "serve\n"}, {5, "run", "a\nb\n"}, {10, "output", "c\n"}, {17, "skip", "d\n"}, {20, "interrupt", ""}}
+	want := []step{
+		{line: 2, action: "background", text: "serve\n"},
+		{line: 5, action: "run", text: "a\nb\n"},
+		{line: 10, action: "output", text: "c\n"},
+		{line: 17, action: "skip", argument: "needs root", text: "d\n"},
+		{line: 20, action: "interrupt"},
+		{line: 21, action: "given", argument: "serve --demo"},
+		{line: 24, action: "file", argument: "e.json", text: "{\n  }\n"},
+	}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
