@@ -512,10 +512,10 @@ func TestEverySyncIsNeeded(t *testing.T) {
 		if site.Func == "log.(*Log).writeCheckpoint" && site.Op == vfs.OpSyncDir {
 			continue // TestRecoveryPointHasItsIndexesNamed: it takes two crashes in one place
 		}
-		if site.Func == "log.(*Log).unmark" || site.Func == "log.(*Move).leaveWordLocked" {
+		if site.Func == "log.(*Log).removeMarker" || site.Func == "log.(*Move).recordTargetLocked" {
 			continue // TestMovedToADiskThatGoes and TestMovedToADiskThatIsGone: they are for a start without one of the disks
 		}
-		if site.Func == "log.(*dataDir).removeWhole" {
+		if site.Func == "log.(*dataDir).removeDeletedDir" {
 			continue // TestFormerLogStaysUntilTold, for the same reason
 		}
 		t.Run(site.String(), func(t *testing.T) {
