@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/inproc"
 )
 
@@ -23,7 +23,7 @@ type options struct {
 	nodes    int
 	dir      string
 	logger   *slog.Logger
-	settings []config.Entry
+	settings []settings.Entry
 	topics   []topic
 	registry bool
 
@@ -67,7 +67,7 @@ func Config(name, value string) Option {
 		if slices.Contains(managedSettings, name) {
 			return fmt.Errorf("Config(%q): the cluster sets this for each node; use Nodes, DataDir and Addrs instead", name)
 		}
-		o.settings = append(o.settings, config.Entry{Name: name, Value: value, Where: "Config"})
+		o.settings = append(o.settings, settings.Entry{Name: name, Value: value, Where: "Config"})
 		return nil
 	}}
 }
@@ -131,7 +131,7 @@ func newOptions(opts []Option) (*options, error) {
 }
 
 // defaults returns the settings that differ from those of a server.
-func (o *options) defaults() []config.Entry {
+func (o *options) defaults() []settings.Entry {
 	replicas := strconv.Itoa(min(o.nodes, 3))
 	return inproc.Settings(
 		"default.replication.factor", replicas,

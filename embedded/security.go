@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/security/auth/jaas"
@@ -166,8 +166,8 @@ func (c *Cluster) secure(o *options) (err error) {
 }
 
 // securityDefaults returns the settings of a secured cluster that Config can change.
-func (c *Cluster) securityDefaults(o *options) (settings []config.Entry, err error) {
-	add := func(pairs ...string) { settings = append(settings, inproc.Settings(pairs...)...) }
+func (c *Cluster) securityDefaults(o *options) (entries []settings.Entry, err error) {
+	add := func(pairs ...string) { entries = append(entries, inproc.Settings(pairs...)...) }
 	if len(o.passwords) > 0 {
 		add("sasl.enabled.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN", "sasl.plain.scram.users.enable", "true")
 	}
@@ -187,14 +187,14 @@ func (c *Cluster) securityDefaults(o *options) (settings []config.Entry, err err
 		add("ssl.keystore.type", "PEM", "ssl.keystore.key", string(pair.Key), "ssl.keystore.certificate.chain", string(pair.Certificate))
 	}
 	if o.nodes == 1 {
-		return settings, nil
+		return entries, nil
 	}
 	if c.secretDir, err = os.MkdirTemp("", "moldau-embedded-secret-"); err != nil {
 		return nil, err
 	}
 	path := filepath.Join(c.secretDir, "cluster.secret")
 	add("cluster.secret.file", path)
-	return settings, os.WriteFile(path, []byte(peer.NewSecret().Text()), 0o600)
+	return entries, os.WriteFile(path, []byte(peer.NewSecret().Text()), 0o600)
 }
 
 // createUsers returns once each broker knows the users.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/storage/vfs"
@@ -29,10 +30,10 @@ const (
 
 // startNode starts a broker on a disk, with settings over those that make checkpoints,
 // snapshots and removals frequent.
-func startNode(fs vfs.FS, settings map[string]string, logger *slog.Logger) (*node, error) {
-	entries := []config.Entry{}
+func startNode(fs vfs.FS, overrides map[string]string, logger *slog.Logger) (*node, error) {
+	entries := []settings.Entry{}
 	add := func(name, value string) {
-		entries = append(entries, config.Entry{Name: name, Value: value, Where: "sim"})
+		entries = append(entries, settings.Entry{Name: name, Value: value, Where: "sim"})
 	}
 	add("node.id", "1")
 	add("listeners", "PLAINTEXT://"+nodeAddress)
@@ -44,9 +45,9 @@ func startNode(fs vfs.FS, settings map[string]string, logger *slog.Logger) (*nod
 	add("log.retention.check.interval.ms", "11000")
 	add("log.segment.delete.delay.ms", "4000")
 	add("log.cleaner.backoff.ms", fmt.Sprint(cleanerBackoff.Milliseconds()))
-	over := []config.Entry{}
-	for name, value := range settings {
-		over = append(over, config.Entry{Name: name, Value: value, Where: "sim"})
+	over := []settings.Entry{}
+	for name, value := range overrides {
+		over = append(over, settings.Entry{Name: name, Value: value, Where: "sim"})
 	}
 	cfg, err := config.New(entries, over)
 	if err != nil {

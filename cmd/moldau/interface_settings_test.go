@@ -8,16 +8,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 )
 
 // brokerConfig loads a single node's configuration with the given NAME=VALUE settings on top.
-func brokerConfig(settings ...string) (*config.Broker, error) {
-	base, err := config.ReadOverrides([]string{"node.id=1", "log.dirs=/data", "listeners=PLAINTEXT://127.0.0.1:9092"})
+func brokerConfig(pairs ...string) (*config.Broker, error) {
+	base, err := settings.ReadOverrides([]string{"node.id=1", "log.dirs=/data", "listeners=PLAINTEXT://127.0.0.1:9092"})
 	if err != nil {
 		return nil, err
 	}
-	overrides, err := config.ReadOverrides(settings)
+	overrides, err := settings.ReadOverrides(pairs)
 	if err != nil {
 		return nil, err
 	}

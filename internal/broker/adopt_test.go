@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -92,7 +93,7 @@ func TestAdoptedTopicKeepsEverything(t *testing.T) {
 	client.Close()
 	stopped(t, from)
 	forgetCluster(t, disk)
-	cfg, err := config.New([]config.Entry{
+	cfg, err := config.New([]settings.Entry{
 		{Name: "node.id", Value: "1"}, {Name: "log.dirs", Value: "/data"}, {Name: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
 		{Name: "log.retention.ms", Value: "1"}, {Name: "log.cleanup.policy", Value: "compact"},
 	})

@@ -4,12 +4,13 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/control/metadata"
 )
 
 func TestAdvertisedPortZeroIsThePortOfTheSameListener(t *testing.T) {
-	cfg, err := config.New([]config.Entry{
+	cfg, err := config.New([]settings.Entry{
 		{Name: "node.id", Value: "1"},
 		{Name: "listeners", Value: "HIDDEN://localhost:9091,PLAINTEXT://localhost:9092"},
 		{Name: "listener.security.protocol.map", Value: "HIDDEN:PLAINTEXT,PLAINTEXT:PLAINTEXT"},

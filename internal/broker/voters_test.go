@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/control/peer"
@@ -37,7 +38,7 @@ func newGrowth(t *testing.T) *growth {
 	return g
 }
 
-func (g *growth) joining() []config.Entry {
+func (g *growth) joining() []settings.Entry {
 	return inproc.Settings("controller.quorum.join", g.Nodes[0].ControllerAddr)
 }
 
@@ -207,11 +208,11 @@ func TestJoinersAreRejected(t *testing.T) {
 	g.Nodes[0].Settings = append(g.Nodes[0].Settings, secret...)
 	g.startNodes(g.Nodes[0])
 	joiner := g.Nodes[1]
-	reject := func(reason string, settings ...config.Entry) {
+	reject := func(reason string, extra ...settings.Entry) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
 		defer cancel()
-		joiner.Settings = append(g.joining(), settings...)
+		joiner.Settings = append(g.joining(), extra...)
 		if err := joiner.Start(ctx); err == nil || !strings.Contains(err.Error(), reason) {
 			t.Fatalf("%v, want %q", err, reason)
 		}

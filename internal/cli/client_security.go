@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
@@ -109,7 +109,7 @@ func (f *securityFlags) commandConfig() (*clusterContext, error) {
 	if path == "" {
 		return nil, nil
 	}
-	all, err := config.ReadClientProperties(path)
+	all, err := settings.ReadClientProperties(path)
 	if unreadable, ok := errors.AsType[*fs.PathError](err); ok && unreadable.Path == path {
 		return nil, fmt.Errorf("cannot read the client's settings: %w; check --%s and $%s", err, commandConfigFlag, flagEnv(commandConfigFlag))
 	} else if err != nil {

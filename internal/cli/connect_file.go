@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/connect/rest"
 )
 
@@ -67,13 +67,13 @@ func (p *Program) readConnectorFile(ctx context.Context, file string) (spec conn
 	}
 	switch ext := strings.ToLower(filepath.Ext(file)); {
 	case ext == ".yaml" || ext == ".yml":
-		spec, err = p.specOfEntries(config.ReadYAML(label, []byte(text)))
+		spec, err = p.specOfEntries(settings.ReadYAML(label, []byte(text)))
 	case ext == ".json" || strings.IndexAny(strings.TrimSpace(text), "{[") == 0:
 		if spec, err = parseConnectorJSON([]byte(text)); err != nil {
 			err = fmt.Errorf("%s is not a connector's JSON: %w", label, err)
 		}
 	default:
-		spec, err = p.specOfEntries(config.ReadProperties(label, []byte(text)))
+		spec, err = p.specOfEntries(settings.ReadProperties(label, []byte(text)))
 	}
 	if err != nil {
 		return spec, err
@@ -111,7 +111,7 @@ func (p *Program) readText(ctx context.Context, file string) (label, text string
 		return "", "", ctx.Err()
 	}
 	if err == nil {
-		text, err = config.DecodeText(content)
+		text, err = settings.DecodeText(content)
 	}
 	switch {
 	case len(content) > connectFileMax:
@@ -125,9 +125,9 @@ func (p *Program) readText(ctx context.Context, file string) (label, text string
 }
 
 // specOfEntries makes a connector of the result of reading properties or YAML.
-func (p *Program) specOfEntries(entries []config.Entry, err error) (connectorSpec, error) {
+func (p *Program) specOfEntries(entries []settings.Entry, err error) (connectorSpec, error) {
 	spec, places := connectorSpec{Config: map[string]string{}}, map[string]string{}
-	nested := slices.ContainsFunc(entries, func(e config.Entry) bool { return e.Name == "config.connector.class" })
+	nested := slices.ContainsFunc(entries, func(e settings.Entry) bool { return e.Name == "config.connector.class" })
 	for _, e := range entries {
 		if earlier, repeated := places[e.Name]; repeated {
 			fmt.Fprintln(p.Stderr, safeText(fmt.Sprintf("warning: %s: %s was already set at %s; the later value takes precedence", e.Where, e.Name, earlier)))

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/connect/service"
 	"github.com/moldau/moldau/internal/connect/worker"
 )
@@ -29,7 +29,7 @@ func (f *workerFlags) add(cmd *cobra.Command) {
 }
 
 func (f *workerFlags) read() (map[string]string, error) {
-	if _, err := config.ReadOverrides(f.overrides); err != nil {
+	if _, err := settings.ReadOverrides(f.overrides); err != nil {
 		return nil, usagef("%v", err)
 	}
 	settings, err := service.ReadSettings(f.file, f.overrides)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/console"
 	"github.com/moldau/moldau/internal/security/clientsec"
@@ -22,7 +22,7 @@ const oidcSecretEnv = "MOLDAU_CONSOLE_OIDC_CLIENT_SECRET"
 type consoleFlags struct {
 	client       clientFlags
 	logs         logFlags
-	options      config.ConsoleOptions
+	options      settings.ConsoleOptions
 	registryURLs []string
 	listen       string
 	https        httpserver.Config
@@ -62,8 +62,8 @@ func (f *consoleFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&o.OIDC.IssuerURL, "oidc-issuer-url", "", "`URL` of an OpenID Connect provider whose access tokens the brokers accept")
 	flags.StringVar(&o.OIDC.ClientID, "oidc-client-id", "", "the console's client `ID` at the provider; a secret is read from $"+oidcSecretEnv)
 	flags.StringVar(&o.OIDC.Audience, "oidc-audience", "", "`audience` to request from a provider that needs one, such as Auth0")
-	flags.StringSliceVar(&o.OIDC.Scopes, "oidc-scopes", strings.Split(config.OIDCScopes, ","), "`scopes` to request from the provider")
-	flags.StringVar(&o.OIDC.RedirectURL, "oidc-redirect-url", "", "the console's `URL` followed by "+config.OIDCCallbackPath+", behind a proxy that changes the Host header")
+	flags.StringSliceVar(&o.OIDC.Scopes, "oidc-scopes", strings.Split(settings.OIDCScopes, ","), "`scopes` to request from the provider")
+	flags.StringVar(&o.OIDC.RedirectURL, "oidc-redirect-url", "", "the console's `URL` followed by "+settings.OIDCCallbackPath+", behind a proxy that changes the Host header")
 	for _, name := range []string{"listen", "allowed-hosts", "connect-url", "schema-registry-url", "oidc-issuer-url", "oidc-client-id", "oidc-audience", "oidc-scopes", "oidc-redirect-url"} {
 		_ = cmd.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
 	}
@@ -129,7 +129,7 @@ func (f *consoleFlags) config(p *Program, logger *slog.Logger) (cfg console.Conf
 		return cfg, err
 	}
 	for _, url := range f.registryURLs {
-		if _, err := config.ParseServiceURL(url); err != nil {
+		if _, err := settings.ParseServiceURL(url); err != nil {
 			return cfg, usagef("--schema-registry-url: %v", err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 )
 
@@ -175,16 +176,16 @@ func (f *devFlags) logDir(dir string) string {
 }
 
 // singleSettings are those of a broker that nobody configured.
-func (f *devFlags) singleSettings(dir string) []config.Entry {
-	return slices.Concat(f.security.nodeSettings(false), []config.Entry{
+func (f *devFlags) singleSettings(dir string) []settings.Entry {
+	return slices.Concat(f.security.nodeSettings(false), []settings.Entry{
 		devSetting("node.id", "1"),
 		devSetting("listeners", f.security.protocol()+"://"+devAddress(f.port)),
 		devSetting("log.dirs", f.logDir(dir)),
 	})
 }
 
-func devSetting(name, value string) config.Entry {
-	return config.Entry{Name: name, Value: value, Where: "moldau dev"}
+func devSetting(name, value string) settings.Entry {
+	return settings.Entry{Name: name, Value: value, Where: "moldau dev"}
 }
 
 func devAddress(port int) string { return net.JoinHostPort(devHost, strconv.Itoa(port)) }

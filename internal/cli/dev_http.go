@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/client/httpserver"
 )
@@ -33,11 +34,11 @@ func firstHTTPPort(kafkaPorts []int) int {
 }
 
 // loadSingle returns the configuration of a single node.
-func (f *devFlags) loadSingle(p *Program, settings []config.Entry) (*config.Broker, error) {
+func (f *devFlags) loadSingle(p *Program, entries []settings.Entry) (*config.Broker, error) {
 	if f.httpPort != httpPortAuto {
-		return f.load(p, append(settings, devSetting(httpListener, devAddress(f.httpPort))))
+		return f.load(p, append(entries, devSetting(httpListener, devAddress(f.httpPort))))
 	}
-	cfg, err := f.load(p, settings)
+	cfg, err := f.load(p, entries)
 	if err != nil || f.overridden(httpListener) {
 		return cfg, err
 	}
@@ -45,7 +46,7 @@ func (f *devFlags) loadSingle(p *Program, settings []config.Entry) (*config.Brok
 	for _, l := range slices.Concat(cfg.Listeners, cfg.ControllerListeners) {
 		ports = append(ports, int(l.Port))
 	}
-	if cfg, err = f.load(p, append(settings, devSetting(httpListener, devAddress(firstHTTPPort(ports))))); err != nil {
+	if cfg, err = f.load(p, append(entries, devSetting(httpListener, devAddress(firstHTTPPort(ports))))); err != nil {
 		return nil, err
 	}
 	cfg.HTTP.NextFreePort = true
@@ -53,8 +54,8 @@ func (f *devFlags) loadSingle(p *Program, settings []config.Entry) (*config.Brok
 }
 
 func (f *devFlags) overridden(setting string) bool {
-	overrides, _ := config.ReadOverrides(f.overrides) // load has reported any error
-	return slices.ContainsFunc(overrides, func(o config.Entry) bool { return o.Name == setting })
+	overrides, _ := settings.ReadOverrides(f.overrides) // load has reported any error
+	return slices.ContainsFunc(overrides, func(o settings.Entry) bool { return o.Name == setting })
 }
 
 // httpPorts returns one port for each node of a cluster whose controllers have the given ports.

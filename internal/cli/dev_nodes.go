@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -31,8 +31,8 @@ type devNode struct {
 	addr     string // for clients
 	httpURL  string // "" without an HTTP listener
 	console  bool
-	defaults []config.Entry // which the user may override
-	settings []config.Entry // which nobody may
+	defaults []settings.Entry // which the user may override
+	settings []settings.Entry // which nobody may
 	cmd      *exec.Cmd
 	out      *prefixed
 }
@@ -90,9 +90,9 @@ func devNodes(first int, controllerPorts []int, dir string, security *devSecurit
 	var nodes []*devNode
 	for id := 1; id <= count; id++ {
 		n := &devNode{id: id, addr: devAddress(first + id - 1)}
-		n.defaults = []config.Entry{devSetting("default.replication.factor", "3")} // a process may be killed, and its records are there
+		n.defaults = []settings.Entry{devSetting("default.replication.factor", "3")} // a process may be killed, and its records are there
 		n.defaults = append(n.defaults, security.nodeSettings(true)...)
-		n.settings = []config.Entry{
+		n.settings = []settings.Entry{
 			devSetting("node.id", strconv.Itoa(id)),
 			devSetting("listeners", security.protocol()+"://"+n.addr+",CONTROLLER://"+controller(id)),
 			devSetting("controller.listener.names", "CONTROLLER"),
@@ -132,7 +132,7 @@ func (n *devNode) command(ctx context.Context, p *Program, flags *devFlags) (*ex
 
 // checkOverrides refuses to override what tells the nodes apart.
 func (f *devFlags) checkOverrides(nodes []*devNode) error {
-	overrides, err := config.ReadOverrides(f.overrides)
+	overrides, err := settings.ReadOverrides(f.overrides)
 	if err != nil {
 		return usagef("%v", err)
 	}

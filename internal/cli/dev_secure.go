@@ -15,6 +15,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/security/certs"
@@ -123,11 +124,11 @@ func (s *devSecurity) protocol() string {
 }
 
 // nodeSettings returns what secures a node.
-func (s *devSecurity) nodeSettings(clustered bool) []config.Entry {
+func (s *devSecurity) nodeSettings(clustered bool) []settings.Entry {
 	if s == nil {
 		return nil
 	}
-	settings := []config.Entry{
+	entries := []settings.Entry{
 		devSetting("ssl.keystore.type", "PEM"), devSetting("ssl.keystore.location", s.path(devNodeFile)),
 		devSetting("ssl.truststore.type", "PEM"), devSetting("ssl.truststore.location", s.path(devCAFile)),
 		devSetting("sasl.enabled.mechanisms", devMechanism+",SCRAM-SHA-256"),
@@ -136,10 +137,10 @@ func (s *devSecurity) nodeSettings(clustered bool) []config.Entry {
 		devSetting("http.tls.certificate.file", s.path(devNodeFile)), devSetting("http.tls.key.file", s.path(devNodeFile)),
 	}
 	if clustered {
-		settings = append(settings, devSetting("cluster.secret.file", s.path(devSecretFile)),
+		entries = append(entries, devSetting("cluster.secret.file", s.path(devSecretFile)),
 			devSetting("listener.security.protocol.map", "SASL_SSL:SASL_SSL,CONTROLLER:SSL"))
 	}
-	return settings
+	return entries
 }
 
 // nodeEnviron has the nodes' login to the schema registry, which other users must not see in ps.

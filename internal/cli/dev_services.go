@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
@@ -117,9 +117,9 @@ func (s *devServices) url(l net.Listener) string {
 // nodeSettings returns what tells a node where the services are, and turns its console on. Overrides can
 // ask for security that the console would get around, which is no reason for the node not to start.
 // Opening the metrics to other machines does not open the records and Connect's files to them.
-func (s *devServices) nodeSettings(p *Program, node []config.Entry) []config.Entry {
+func (s *devServices) nodeSettings(p *Program, node []settings.Entry) []settings.Entry {
 	places, enable := s.places(), devSetting("console.enable", "true")
-	without := slices.Concat(node, places, []config.Entry{devSetting(httpListener, devAddress(0))})
+	without := slices.Concat(node, places, []settings.Entry{devSetting(httpListener, devAddress(0))})
 	if cfg, err := s.flags.load(p, without); err != nil || cfg.HTTP.Address == "" {
 		return places // the caller reports err
 	}
@@ -138,17 +138,17 @@ func (s *devServices) nodeSettings(p *Program, node []config.Entry) []config.Ent
 	return append(places, enable)
 }
 
-func (s *devServices) places() (settings []config.Entry) {
+func (s *devServices) places() (entries []settings.Entry) {
 	if url := s.url(s.connectListener); url != "" {
-		settings = append(settings, devSetting("console.connect.url", url))
+		entries = append(entries, devSetting("console.connect.url", url))
 	}
 	if url := s.url(s.registryListener); url != "" {
-		settings = append(settings, devSetting("schema.registry.url", url))
+		entries = append(entries, devSetting("schema.registry.url", url))
 		if security := s.flags.security; security != nil {
-			settings = append(settings, devSetting("schema.registry.ssl.ca.location", security.path(devCAFile)))
+			entries = append(entries, devSetting("schema.registry.ssl.ca.location", security.path(devCAFile)))
 		}
 	}
-	return settings
+	return entries
 }
 
 // devURLs are those of the services that have started.

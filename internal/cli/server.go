@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 )
 
@@ -52,12 +53,12 @@ func (f *configFlags) addOverrides(cmd *cobra.Command) {
 
 // load reads the settings of the file, over them those of the environment, over them
 // those that the command itself gives, and over all --override.
-func (f *configFlags) load(p *Program, given []config.Entry) (*config.Broker, error) {
+func (f *configFlags) load(p *Program, given []settings.Entry) (*config.Broker, error) {
 	fromFile, err := f.readFile()
 	if err != nil {
 		return nil, err
 	}
-	overrides, err := config.ReadOverrides(f.overrides)
+	overrides, err := settings.ReadOverrides(f.overrides)
 	if err != nil {
 		return nil, usagef("%v", err)
 	}
@@ -74,7 +75,7 @@ func (f *configFlags) load(p *Program, given []config.Entry) (*config.Broker, er
 }
 
 // readFile reads the file of --config or else, with --kafka-env, the mounted file if there is one.
-func (f *configFlags) readFile() ([]config.Entry, error) {
+func (f *configFlags) readFile() ([]settings.Entry, error) {
 	name, next := f.file, "check the path given with --config"
 	if name == "" && f.kafkaEnv {
 		name, next = config.ContainerFile, "mount a file that the container's user can read"
@@ -82,7 +83,7 @@ func (f *configFlags) readFile() ([]config.Entry, error) {
 	if name == "" {
 		return nil, nil
 	}
-	entries, err := config.LoadFile(name)
+	entries, err := settings.LoadFile(name)
 	if f.file == "" && errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -148,11 +149,11 @@ func addJoinFlag(cmd *cobra.Command, addresses *[]string) {
 }
 
 // joinSettings returns the setting that --join stands for.
-func joinSettings(addresses []string) []config.Entry {
+func joinSettings(addresses []string) []settings.Entry {
 	if len(addresses) == 0 {
 		return nil
 	}
-	return []config.Entry{{Name: "controller.quorum.join", Value: strings.Join(addresses, ","), Where: "--join"}}
+	return []settings.Entry{{Name: "controller.quorum.join", Value: strings.Join(addresses, ","), Where: "--join"}}
 }
 
 // outliveReaders has the process go on when whoever reads its output has gone: Go ends one that writes to a broken pipe there.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -101,7 +101,7 @@ func keyValues(flag string, args []string) (map[string]*string, error) {
 		}
 		m[name] = &value
 	}
-	if err := config.ConvertUnits(m); err != nil {
+	if err := settings.ConvertUnits(m); err != nil {
 		return nil, err // not one of usage, like a value that the broker rejects
 	}
 	return m, nil

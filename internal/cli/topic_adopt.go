@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 // adoptedTopic is one element of topic adopt -o json.
@@ -48,7 +48,7 @@ as Kafka decided. Without them, all open transactions are aborted, even those th
 			if err != nil {
 				return err
 			}
-			node, given := p, []config.Entry(nil)
+			node, given := p, []settings.Entry(nil)
 			if cfgFlags.file == "" && !cfgFlags.kafkaEnv {
 				node, given = p.apart(), new(devFlags).singleSettings(dir)
 			}

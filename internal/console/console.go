@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/console/api"
 	"github.com/moldau/moldau/internal/security/clientsec"
@@ -21,7 +21,7 @@ import (
 
 // Config configures a Console.
 type Config struct {
-	config.ConsoleOptions
+	settings.ConsoleOptions
 	RegistryURLs []string
 	// RegistryCAFile, if set, has further authorities for the registry's and Connect's certificates.
 	RegistryCAFile string

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
@@ -29,7 +29,7 @@ func setSecurityHeaders(h http.Header) {
 func (c *Console) guard(r *http.Request) string {
 	switch {
 	case !httpserver.KnownHost(r.Host, c.hosts):
-		return fmt.Sprintf("host name %.300q is not allowed; use an IP address or localhost, or add the name to %s", r.Host, c.cfg.NameOf(config.ConsoleAllowedHosts))
+		return fmt.Sprintf("host name %.300q is not allowed; use an IP address or localhost, or add the name to %s", r.Host, c.cfg.NameOf(settings.ConsoleAllowedHosts))
 	case crossOrigin(r) && !followsLink(r):
 		return "cross-site requests are not allowed"
 	}

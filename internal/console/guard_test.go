@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 // offline returns a console for requests that need no broker.
@@ -45,7 +45,7 @@ func serve(h http.Handler, line string, headers ...string) *httptest.ResponseRec
 }
 
 func TestForeignHostsAreRejected(t *testing.T) {
-	c := offline(t, Config{ConsoleOptions: config.ConsoleOptions{AllowedHosts: []string{"console.example"}}, OwnHosts: []string{"kafka-1"}})
+	c := offline(t, Config{ConsoleOptions: settings.ConsoleOptions{AllowedHosts: []string{"console.example"}}, OwnHosts: []string{"kafka-1"}})
 	for host, want := range map[string]int{
 		"localhost:8080": 200, "127.0.0.1": 200, "[::1]:8080": 200, "192.0.2.7:8080": 200, "Console.Example": 200, "kafka-1:8080": 200,
 		"other.example:8080": 403, "localhost.other.example": 403, "127.0.0.1.other.example": 403, "a.console.example": 403,

@@ -10,13 +10,13 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/base/budget"
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
 func TestUsersCannotKeepAnAdministratorOut(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, config.OIDC{}, embedded.User("nobody", "nobody-secret"))
+	s := startSite(t, settings.OIDC{}, embedded.User("nobody", "nobody-secret"))
 	s.console.SetRecheckInterval(time.Hour)
 	small := budget.NewLimit(2, "things", 0)
 	s.console.AddRoute("/test/take", func(ctx context.Context, w http.ResponseWriter) {

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/console"
 	"github.com/moldau/moldau/internal/console/api"
 	"github.com/moldau/moldau/internal/security/clientsec"
@@ -39,14 +39,14 @@ type site struct {
 	console *console.Console
 }
 
-func startSite(t *testing.T, oidc config.OIDC, opts ...embedded.Option) *site {
+func startSite(t *testing.T, oidc settings.OIDC, opts ...embedded.Option) *site {
 	t.Helper()
 	cluster := embedded.Start(t, append(opts,
 		embedded.User("ann", "ann-secret"), embedded.User("bob", "bob-secret"), embedded.User("root", "root-secret"), embedded.Config("super.users", "User:root"),
 		embedded.Topic("anns", 1), embedded.Topic("bobs", 1), embedded.Allow("ann", "topic:anns", "read"), embedded.Allow("bob", "topic:bobs", "read"),
 		embedded.Config("connection.failed.authentication.delay.ms", "0"))...)
 	c, err := console.New(console.Config{
-		ConsoleOptions: config.ConsoleOptions{OIDC: oidc}, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		ConsoleOptions: settings.ConsoleOptions{OIDC: oidc}, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Cluster: console.Cluster{Brokers: cluster.Addrs, Login: true, PasswordMechanisms: []string{clientsec.Scram256}},
 	})
 	if err != nil {
@@ -144,7 +144,7 @@ func await(t *testing.T, what string, done func() bool) {
 
 func TestVisitorsHaveTheirOwnRights(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, config.OIDC{})
+	s := startSite(t, settings.OIDC{})
 	ann, bob, script := s.browser(), s.browser(), s.browser()
 	ann.get(session, `"login_required":true,"login_methods":["password"],"user":null,"read_only":false,"registry":false,"connect":false}`)
 	ann.get(topics, "401 ")
@@ -163,7 +163,7 @@ func TestVisitorsHaveTheirOwnRights(t *testing.T) {
 
 func TestLogoutEndsTheSessionAndItsStreams(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, config.OIDC{})
+	s := startSite(t, settings.OIDC{})
 	ann, other := s.browser().logIn("ann", "ann-secret", "200 "), s.browser().logIn("ann", "ann-secret", "200 ")
 	running, otherRunning := ann.open(http.MethodGet, tail, ""), other.open(http.MethodGet, tail, "")
 	copied := running.Request.Cookies()[0]
@@ -178,7 +178,7 @@ func TestLogoutEndsTheSessionAndItsStreams(t *testing.T) {
 
 func TestChangedCredentialsEndLogins(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, config.OIDC{})
+	s := startSite(t, settings.OIDC{})
 	ann, bob := s.browser().logIn("ann", "ann-secret", "200 "), s.browser().logIn("bob", "bob-secret", "200 ")
 	streams := []*http.Response{ann.open(http.MethodGet, stream, ""), s.browser().open(http.MethodGet, stream, "", basic("bob", "bob-secret"))}
 	root, err := kgo.NewClient(s.cluster.ClientOptions("root")...)
@@ -201,7 +201,7 @@ func TestChangedCredentialsEndLogins(t *testing.T) {
 
 func TestSessionOutlastsAnOutage(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, config.OIDC{})
+	s := startSite(t, settings.OIDC{})
 	s.console.SetRecheckInterval(4) // nanoseconds, so that each request checks
 	ann := s.browser().logIn("ann", "ann-secret", "200 ")
 	if err := s.cluster.Stop(1); err != nil {
@@ -214,7 +214,7 @@ func TestSessionOutlastsAnOutage(t *testing.T) {
 
 func TestFormAndBasicShareTheLimitOnFailures(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, config.OIDC{})
+	s := startSite(t, settings.OIDC{})
 	before, guesser := s.browser().logIn("ann", "ann-secret", "200 "), s.browser()
 	guesses := 0
 	// The window of the limit may turn over at any moment, so this does not count on one guess.

@@ -18,14 +18,14 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const (
 	oidcLoginPath    = "/auth/oidc/login"
-	oidcCallbackPath = config.OIDCCallbackPath
+	oidcCallbackPath = settings.OIDCCallbackPath
 	providerTimeout  = 10 * time.Second
 	// nextBytesMax keeps the login's cookie below the 4 KiB that browsers store.
 	nextBytesMax = 1024
@@ -45,12 +45,12 @@ const (
 // oidcLogin is the client of an OpenID Connect provider, for the authorization code flow with PKCE.
 // A login in progress is kept in the browser's cookie, so strangers cannot fill the console's memory.
 type oidcLogin struct {
-	cfg      config.OIDC
+	cfg      settings.OIDC
 	client   *http.Client
 	provider atomic.Pointer[oidc.Provider] // nil until discovery has succeeded
 }
 
-func newOIDCLogin(cfg config.OIDC, cluster *Cluster) *oidcLogin {
+func newOIDCLogin(cfg settings.OIDC, cluster *Cluster) *oidcLogin {
 	return &oidcLogin{cfg: cfg, client: &http.Client{
 		Timeout:   providerTimeout,
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, DialContext: cluster.dialPlain, DialTLSContext: cluster.httpsDialer(nil)},
@@ -151,7 +151,7 @@ func (c *Console) redeem(r *http.Request, flow url.Values) (_ *visitor, failure 
 	caller, err := c.auth.LogIn(r, "", token.AccessToken)
 	switch {
 	case errors.Is(err, httpserver.ErrRejected):
-		return nil, failedRejected, errors.New("the brokers rejected the access token; check its issuer and audience against their sasl.oauthbearer settings, and whether the provider needs " + c.cfg.NameOf(config.OIDCAudience))
+		return nil, failedRejected, errors.New("the brokers rejected the access token; check its issuer and audience against their sasl.oauthbearer settings, and whether the provider needs " + c.cfg.NameOf(settings.OIDCAudience))
 	case errors.Is(err, httpserver.ErrBlocked):
 		return nil, failedLimit, err
 	case err != nil:

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/test/harness/idp"
 )
 
@@ -20,7 +20,7 @@ func startOIDCSite(t *testing.T) (*site, *idp.Provider) {
 	for name, value := range provider.BrokerSettings() {
 		opts = append(opts, embedded.Config(name, value))
 	}
-	return startSite(t, config.OIDC{IssuerURL: provider.URL, ClientID: idp.ClientID, ClientSecret: idp.ClientSecret, Audience: idp.Audience}, opts...), provider
+	return startSite(t, settings.OIDC{IssuerURL: provider.URL, ClientID: idp.ClientID, ClientSecret: idp.ClientSecret, Audience: idp.Audience}, opts...), provider
 }
 
 // follow opens a link from another site, and returns where it redirects to.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/security/certs"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
@@ -37,17 +37,17 @@ func newServices(cfg *Config) (*services, error) {
 	s := &services{
 		transport: &http.Transport{DialContext: cfg.Cluster.dialPlain, DialTLSContext: cfg.Cluster.httpsDialer(registryTLS), IdleConnTimeout: 30 * time.Second},
 		trusted:   map[string]bool{},
-		advice:    "use an https URL, or set " + cfg.NameOf(config.ConsolePlaintextCredentials),
+		advice:    "use an https URL, or set " + cfg.NameOf(settings.ConsolePlaintextCredentials),
 	}
 	for _, text := range append(slices.Clone(cfg.RegistryURLs), cfg.ConnectURL) {
 		if text == "" {
 			continue
 		}
-		u, err := config.ParseServiceURL(text)
+		u, err := settings.ParseServiceURL(text)
 		if err != nil {
 			return nil, fmt.Errorf("the console cannot use the URL of the schema registry or of Connect: %w", err)
 		}
-		trusted := cfg.PlaintextCredentials || config.IsConfidential(u)
+		trusted := cfg.PlaintextCredentials || settings.IsConfidential(u)
 		if s.trusted[originOf(u)] = trusted; !trusted && cfg.Cluster.Login {
 			cfg.Logger.Warn("the console does not send credentials over plain HTTP; if this service needs a login, "+s.advice, "url", text)
 		}

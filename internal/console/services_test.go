@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/security/certs"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
@@ -62,7 +62,7 @@ func TestCredentialsGoOnlyToTheServices(t *testing.T) {
 		{"http://registry.example:8081/", true, `user="ann" cookies=0`},
 	} {
 		cfg := Config{
-			ConsoleOptions: config.ConsoleOptions{ConnectURL: "http://127.0.0.1:8083", PlaintextCredentials: test.plaintext},
+			ConsoleOptions: settings.ConsoleOptions{ConnectURL: "http://127.0.0.1:8083", PlaintextCredentials: test.plaintext},
 			RegistryURLs:   []string{"http://registry.example:8081"},
 		}
 		if got := askService(t, server, cfg, test.url); !strings.Contains(got, test.want) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/control/controller"
@@ -95,11 +96,11 @@ func newWorld(seed uint64) *world {
 	w.unclean = rng.IntN(10) == 0
 	w.coreConfig = controller.CoreConfig{SessionTimeout: sessionTimeout * time.Millisecond, BalanceInterval: time.Duration(200+rng.IntN(3*second)) * time.Millisecond}
 	w.judge = newJudge(w, partitions)
-	file := []config.Entry{{Name: "node.id", Value: "0"}}
+	file := []settings.Entry{{Name: "node.id", Value: "0"}}
 	w.schema = w.newSchema(file)
 	w.brokers = w.schema
 	if rng.IntN(4) == 0 {
-		w.brokers = w.newSchema(append(file, config.Entry{Name: minISR, Value: "1"}))
+		w.brokers = w.newSchema(append(file, settings.Entry{Name: minISR, Value: "1"}))
 	}
 	w.net = newNetwork(nodes+seats, w.lateMax)
 	w.quorum = newQuorum(w, ids.NodeID(nodes), seats)
@@ -157,7 +158,7 @@ func (w *world) partition(p int) *metadata.Partition {
 	return known
 }
 
-func (w *world) newSchema(file []config.Entry) *config.Schema {
+func (w *world) newSchema(file []settings.Entry) *config.Schema {
 	broker, err := config.New(file)
 	if err != nil {
 		w.judge.fail("the configuration: %w", err)

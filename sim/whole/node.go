@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/storage/vfs"
@@ -23,7 +24,7 @@ type node struct {
 	id    int    // from 1 on
 	host  string // a loopback address: elsewhere nodes need a secret
 
-	settings []config.Entry // of the next process
+	settings []settings.Entry // of the next process
 
 	mem    *vfs.Mem // what the next process finds, or the present one has
 	life   *life    // nil while no process runs
@@ -67,7 +68,7 @@ func (w *world) start(n *node) {
 }
 
 // run is the process, once nothing is left of the one before.
-func (l *life) run(before *life, settings []config.Entry) {
+func (l *life) run(before *life, settings []settings.Entry) {
 	if before != nil {
 		<-before.over
 	}
@@ -83,7 +84,7 @@ func (l *life) run(before *life, settings []config.Entry) {
 	close(l.over)
 }
 
-func (l *life) serve(settings []config.Entry) error {
+func (l *life) serve(settings []settings.Entry) error {
 	if l.ctx.Err() != nil {
 		return l.ctx.Err()
 	}
@@ -192,10 +193,10 @@ func (w *world) buryLocked(nodes []*node) {
 }
 
 // config is what a process is told.
-func (n *node) config() []config.Entry {
-	var entries []config.Entry
+func (n *node) config() []settings.Entry {
+	var entries []settings.Entry
 	add := func(name, value string) {
-		entries = append(entries, config.Entry{Name: name, Value: value, Where: "sim"})
+		entries = append(entries, settings.Entry{Name: name, Value: value, Where: "sim"})
 	}
 	var voters []string
 	for _, other := range n.world.nodes {

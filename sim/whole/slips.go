@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/storage/vfs"
@@ -46,14 +47,14 @@ type operated struct {
 
 func (m operated) node(id int32) *node { return m.nodes[id-1] }
 
-func (m operated) entries(settings []string) []config.Entry {
+func (m operated) entries(lines []string) []settings.Entry {
 	if m.powerCuts {
-		settings = append(slices.Clone(settings), "log.ack.durability=fsync")
+		lines = append(slices.Clone(lines), "log.ack.durability=fsync")
 	}
-	var entries []config.Entry
-	for _, line := range settings {
+	var entries []settings.Entry
+	for _, line := range lines {
 		name, value, _ := strings.Cut(line, "=")
-		entries = append(entries, config.Entry{Name: name, Value: value, Where: "sim"})
+		entries = append(entries, settings.Entry{Name: name, Value: value, Where: "sim"})
 	}
 	return entries
 }

@@ -3,6 +3,8 @@ package config
 import (
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 func TestAuditSettings(t *testing.T) {
@@ -17,7 +19,7 @@ func TestAuditSettings(t *testing.T) {
 		{settings: "audit.topic=a/b", problem: "is not a topic name"},
 		{settings: "audit.topic=__consumer_offsets", problem: "belongs to a coordinator"},
 	} {
-		entries, err := ReadOverrides(strings.Fields("node.id=1 " + c.settings))
+		entries, err := settings.ReadOverrides(strings.Fields("node.id=1 " + c.settings))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,10 +1,14 @@
 package config
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/moldau/moldau/internal/base/settings"
+)
 
 // BenchmarkTopic resolves what a broker asks for once a topic at a start.
 func BenchmarkTopic(b *testing.B) {
-	broker, err := New([]Entry{{Name: "node.id", Value: "1"}})
+	broker, err := New([]settings.Entry{{Name: "node.id", Value: "1"}})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/coordinator/group"
 	"github.com/moldau/moldau/internal/broker/coordinator/txn"
 	"github.com/moldau/moldau/internal/control/peer"
@@ -388,7 +389,7 @@ func (b *Broker) checkOverrides() error {
 // parseIPLimits reads HOST:COUNT elements.
 func parseIPLimits(text string) (map[string]int32, error) {
 	limits := make(map[string]int32)
-	for _, e := range splitList(trimTrailingComma(text)) {
+	for _, e := range settings.SplitList(settings.TrimTrailingComma(text)) {
 		host, count, err := splitHostPort(e)
 		if err != nil || host == "" {
 			return nil, fmt.Errorf("%q is not HOST:COUNT", e)

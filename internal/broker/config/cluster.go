@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -58,7 +59,7 @@ func checkVoters(voters []Voter) error {
 		if v.Port == 0 || isAny(v.Host) {
 			return fmt.Errorf("%s is not a reachable address; use a host and port that the other nodes can connect to", v)
 		}
-		if err := checkHost(v.Host); err != nil {
+		if err := settings.CheckHost(v.Host); err != nil {
 			return fmt.Errorf("%s: %w", v, err)
 		}
 		for _, other := range voters[:i] {
@@ -153,7 +154,7 @@ func (b *Broker) checkBootstrapAddresses(name string) error {
 	var errs []error
 	for _, address := range b.Bootstrap {
 		host, port, _ := splitHostPort(address)
-		err := checkHost(host)
+		err := settings.CheckHost(host)
 		if port == 0 {
 			err = errors.New("port 0 cannot be connected to; use the port of the controller's listener")
 		}
@@ -201,7 +202,7 @@ func (b *Broker) hasControllerAt(host string, port int32) bool {
 		}
 		everywhere := l.Host == "" || isAny(l.Host)
 		ofClients := func(a Listener) bool { return strings.EqualFold(a.Host, host) }
-		if isLoopback(host) && isLoopback(l.Host) || everywhere && (isThisMachine(host) || slices.ContainsFunc(advertised, ofClients)) {
+		if settings.IsLoopback(host) && settings.IsLoopback(l.Host) || everywhere && (isThisMachine(host) || slices.ContainsFunc(advertised, ofClients)) {
 			return true
 		}
 	}
@@ -210,7 +211,7 @@ func (b *Broker) hasControllerAt(host string, port int32) bool {
 
 // isThisMachine tells whether host is the name or an address of this machine, without asking a name server.
 func isThisMachine(host string) bool {
-	if name, err := os.Hostname(); isLoopback(host) || err == nil && strings.EqualFold(name, host) {
+	if name, err := os.Hostname(); settings.IsLoopback(host) || err == nil && strings.EqualFold(name, host) {
 		return true
 	}
 	ip, err := netip.ParseAddr(host)
@@ -286,11 +287,11 @@ func readSecret(path string) (peer.Secret, error) {
 		return peer.Secret{}, fmt.Errorf("other users can read or modify %s (mode %04o); run: chmod 600 %s, "+
 			"or, in a container, mount the secret with mode 0440 (Kubernetes: defaultMode: 0440, Docker Swarm: mode: 0440, Docker Compose: the mode of the file on the host)", path, mode, path)
 	}
-	content, err := readLimited(path, secretFileMax)
+	content, err := settings.ReadLimited(path, secretFileMax)
 	if err != nil {
 		return peer.Secret{}, err
 	}
-	text, err := DecodeText(content)
+	text, err := settings.DecodeText(content)
 	if err != nil {
 		return peer.Secret{}, fmt.Errorf("%s: %w", path, err)
 	}
@@ -306,17 +307,17 @@ func readSecret(path string) (peer.Secret, error) {
 func (b *Broker) checkOnlyLoopback() error {
 	var outside string
 	for _, v := range b.Voters {
-		if v.Host != "" && !isLoopback(v.Host) {
+		if v.Host != "" && !settings.IsLoopback(v.Host) {
 			outside = "the voter " + v.String()
 		}
 	}
 	for _, address := range b.Bootstrap {
-		if host, _, _ := splitHostPort(address); !isLoopback(host) {
+		if host, _, _ := splitHostPort(address); !settings.IsLoopback(host) {
 			outside = "the controller " + address
 		}
 	}
 	for _, l := range slices.Concat(b.Listeners, b.ControllerListeners) {
-		if !isLoopback(l.Host) {
+		if !settings.IsLoopback(l.Host) {
 			outside = "the listener " + l.String()
 		}
 	}
@@ -330,11 +331,6 @@ func (b *Broker) checkOnlyLoopback() error {
 	}
 	return b.problem("cluster.secret.file", "it must be set, because %s is not on a loopback address and nodes without a secret do not authenticate each other; "+
 		"run: moldau secret new --out cluster.secret, and copy that file to every node", outside)
-}
-
-func isLoopback(host string) bool {
-	addr, err := netip.ParseAddr(host)
-	return err == nil && addr.Unmap().IsLoopback() || strings.EqualFold(host, "localhost")
 }
 
 // checkControllerListener wants the other nodes to find a controller where they were told that it is.

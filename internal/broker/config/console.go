@@ -3,146 +3,62 @@ package config
 import (
 	"errors"
 	"net"
-	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/security/auth"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
-
-// The settings that messages of other packages name.
-const (
-	ConsoleAllowedHosts         = "console.allowed.hosts"
-	ConsolePlaintextCredentials = "console.allow.plaintext.credentials"
-)
-
-// OIDCCallbackPath is where an identity provider sends the browser back to.
-const OIDCCallbackPath = "/auth/oidc/callback"
-
-// OIDCAudience is the name of a setting that messages of the console refer to.
-const OIDCAudience = "console.oidc.audience"
-
-// OIDCScopes is the default of console.oidc.scopes.
-const OIDCScopes = "openid,profile,email"
 
 const (
 	consoleEnable       = "console.enable"
 	consoleListener     = "console.listener.name"
 	consoleClientConfig = "console.client.config"
-	consoleConnectURL   = "console.connect.url"
-	oidcIssuer          = "console.oidc.issuer.url"
-	oidcClientID        = "console.oidc.client.id"
-	oidcRedirect        = "console.oidc.redirect.url"
 )
 
 var consoleSettings = []Setting{
-	{Name: ConsolePlaintextCredentials, Type: Boolean, Default: "false", Ours: true,
+	{Name: settings.ConsolePlaintextCredentials, Type: Boolean, Default: "false", Ours: true,
 		Doc: "Whether the console sends a visitor's password or token to a schema registry or Connect on another machine over plain HTTP."},
-	{Name: ConsoleAllowedHosts, Type: List, Default: "", Ours: true,
+	{Name: settings.ConsoleAllowedHosts, Type: List, Default: "", Ours: true,
 		Doc: "The host names under which the console is served, besides IP addresses, localhost, and the hosts of advertised.listeners and http.listener."},
 	{Name: consoleClientConfig, Type: String, NoValue: true, Ours: true,
 		Doc: "A client properties file whose ssl.* settings the console connects with. Its SASL credentials are never used. By default the console trusts what the node trusts, and presents no certificate."},
-	{Name: consoleConnectURL, Type: String, NoValue: true, Ours: true,
+	{Name: settings.ConsoleConnectURL, Type: String, NoValue: true, Ours: true,
 		Doc: "The URL of the Connect worker whose connectors the console shows."},
 	{Name: consoleEnable, Type: Boolean, Default: "false", Ours: true,
 		Doc: "Whether a broker serves the web console at / of http.listener, and the HTTP API under /api/v1."},
 	{Name: consoleListener, Type: String, NoValue: true, Ours: true,
 		Doc: "The listener through which the console reaches the brokers. By default it is a SASL listener, with which visitors must log in, and else the inter-broker listener. Naming a listener without SASL gives every visitor its rights."},
-	{Name: OIDCAudience, Type: String, NoValue: true, Ours: true,
+	{Name: settings.OIDCAudience, Type: String, NoValue: true, Ours: true,
 		Doc: "The audience parameter of a login. Providers such as Auth0 need it to issue an access token that the brokers accept."},
-	{Name: oidcClientID, Type: String, NoValue: true, Ours: true,
+	{Name: settings.OIDCClientID, Type: String, NoValue: true, Ours: true,
 		Doc: "The console's client ID at the OpenID Connect provider."},
 	{Name: "console.oidc.client.secret", Type: Password, NoValue: true, Ours: true,
 		Doc: "The secret of console.oidc.client.id. A public client has none."},
-	{Name: oidcIssuer, Type: String, NoValue: true, Ours: true,
+	{Name: settings.OIDCIssuer, Type: String, NoValue: true, Ours: true,
 		Doc: "The issuer of an OpenID Connect provider with which visitors can log in. The console's listener must accept its access tokens by OAUTHBEARER."},
-	{Name: oidcRedirect, Type: String, NoValue: true, Ours: true,
-		Doc: "The console's URL followed by " + OIDCCallbackPath + ". By default it is derived from each request; set it behind a proxy that changes the Host header."},
-	{Name: "console.oidc.scopes", Type: List, Default: OIDCScopes, Ours: true,
+	{Name: settings.OIDCRedirect, Type: String, NoValue: true, Ours: true,
+		Doc: "The console's URL followed by " + settings.OIDCCallbackPath + ". By default it is derived from each request; set it behind a proxy that changes the Host header."},
+	{Name: "console.oidc.scopes", Type: List, Default: settings.OIDCScopes, Ours: true,
 		Doc: "The scopes that the console requests. Some providers issue a refresh token only with offline_access."},
 	{Name: "console.read.only", Type: Boolean, Default: "false", Ours: true,
 		Doc: "Whether the console and its API reject every change, whatever the visitor's rights."},
 }
 
-// ConsoleOptions are the console.* settings that moldau console has as flags.
-type ConsoleOptions struct {
-	ReadOnly             bool
-	AllowedHosts         []string
-	ConnectURL           string
-	PlaintextCredentials bool
-	OIDC                 OIDC
-}
-
-// OIDC configures a login by OpenID Connect. There is none if IssuerURL is "".
-type OIDC struct {
-	IssuerURL, ClientID, ClientSecret, RedirectURL string
-	Audience                                       string
-	Scopes                                         []string
-}
-
-// String keeps the secret out of logs.
-func (o OIDC) String() string { return o.IssuerURL }
-
 // Console configures the web console of a broker.
 type Console struct {
-	ConsoleOptions
+	settings.ConsoleOptions
 	// Listener is the name of the listener that the console connects to, or "" if there is no console.
 	Listener string
 	// Client has the TLS settings of console.client.config, and is nil without any.
 	Client *clientsec.Security
 }
 
-// Check returns what is wrong with the options, as errors that problem makes for a setting.
-func (o *ConsoleOptions) Check(problem func(setting, format string, args ...any) error) error {
-	for _, host := range o.AllowedHosts {
-		if host == "" || checkHost(host) != nil {
-			return problem(ConsoleAllowedHosts, "%q is not a host name; write it without scheme, port or wildcard, for example console.example.com", host)
-		}
-	}
-	for _, s := range [][2]string{{consoleConnectURL, o.ConnectURL}, {oidcIssuer, o.OIDC.IssuerURL}, {oidcRedirect, o.OIDC.RedirectURL}} {
-		setting, text := s[0], s[1]
-		switch u, err := ParseServiceURL(text); {
-		case text == "":
-		case err != nil:
-			return problem(setting, "%v", err)
-		case setting == oidcIssuer && !IsConfidential(u):
-			return problem(setting, "tokens would cross the network unencrypted; use an https URL")
-		case setting == oidcRedirect && u.Path != OIDCCallbackPath:
-			return problem(setting, "its path must be %s", OIDCCallbackPath)
-		}
-	}
-	switch oidc := o.OIDC; {
-	case oidc.IssuerURL != "" && oidc.ClientID == "":
-		return problem(oidcClientID, "a login by OpenID Connect needs it; register the console with the provider, and give its client ID")
-	case oidc.IssuerURL == "" && oidc.ClientID+oidc.ClientSecret+oidc.RedirectURL != "":
-		return problem(oidcIssuer, "a login by OpenID Connect needs it; give the provider's issuer, or remove the other OIDC settings")
-	}
-	return nil
-}
-
-// ParseServiceURL parses the URL of an HTTP service. Its errors do not quote the text, which may
-// contain a password.
-func ParseServiceURL(text string) (*url.URL, error) {
-	switch u, err := url.Parse(text); {
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
-		return nil, errors.New("write it as https://HOST:PORT or http://HOST:PORT, optionally with a path")
-	case u.User != nil:
-		return nil, errors.New("it must not contain credentials, because every visitor would act with them")
-	default:
-		return u, nil
-	}
-}
-
-// IsConfidential reports whether requests to u are encrypted or stay on this machine.
-func IsConfidential(u *url.URL) bool {
-	return u.Scheme == "https" || isLoopback(u.Hostname())
-}
-
 // ConsoleIsOpen reports whether there is a console that other machines can use without a login.
 func (b *Broker) ConsoleIsOpen() bool {
 	host, _, _ := net.SplitHostPort(b.HTTP.Address) // it has been checked
-	return b.Console.Listener != "" && !isLoopback(host) && !b.Protocol(b.Console.Listener).SASL()
+	return b.Console.Listener != "" && !settings.IsLoopback(host) && !b.Protocol(b.Console.Listener).SASL()
 }
 
 // resolveConsole needs the listeners, their security and HTTP to be resolved without errors.
@@ -156,12 +72,12 @@ func (b *Broker) resolveConsole() error {
 		return nil
 	}
 	c := &b.Console
-	c.ConsoleOptions = ConsoleOptions{
-		ReadOnly: v.flag("console.read.only"), AllowedHosts: v.list(ConsoleAllowedHosts),
-		ConnectURL: v.str(consoleConnectURL), PlaintextCredentials: v.flag(ConsolePlaintextCredentials),
-		OIDC: OIDC{
-			IssuerURL: v.str(oidcIssuer), ClientID: v.str(oidcClientID), ClientSecret: v.str("console.oidc.client.secret"),
-			RedirectURL: v.str(oidcRedirect), Scopes: v.list("console.oidc.scopes"), Audience: v.str(OIDCAudience),
+	c.ConsoleOptions = settings.ConsoleOptions{
+		ReadOnly: v.flag("console.read.only"), AllowedHosts: v.list(settings.ConsoleAllowedHosts),
+		ConnectURL: v.str(settings.ConsoleConnectURL), PlaintextCredentials: v.flag(settings.ConsolePlaintextCredentials),
+		OIDC: settings.OIDC{
+			IssuerURL: v.str(settings.OIDCIssuer), ClientID: v.str(settings.OIDCClientID), ClientSecret: v.str("console.oidc.client.secret"),
+			RedirectURL: v.str(settings.OIDCRedirect), Scopes: v.list("console.oidc.scopes"), Audience: v.str(settings.OIDCAudience),
 		},
 	}
 	if err := errors.Join(c.Check(b.problem), b.resolveConsoleClient(), b.resolveConsoleListener()); err != nil {
@@ -172,7 +88,7 @@ func (b *Broker) resolveConsole() error {
 		return b.problem(consoleClientConfig, "the listener %s needs a client certificate, and the console never presents the node's; "+
 			"name a client properties file with a certificate for the console", c.Listener)
 	case c.OIDC.IssuerURL != "" && !slices.Contains(b.SASL[c.Listener].Mechanisms, auth.OAuthBearer):
-		return b.problem(oidcIssuer, "the console's listener %s does not accept tokens; add OAUTHBEARER to its %s, or set %s", c.Listener, enabledMechanisms, consoleListener)
+		return b.problem(settings.OIDCIssuer, "the console's listener %s does not accept tokens; add OAUTHBEARER to its %s, or set %s", c.Listener, enabledMechanisms, consoleListener)
 	}
 	return nil
 }
@@ -182,16 +98,16 @@ func (b *Broker) resolveConsoleClient() error {
 	if path == "" {
 		return nil
 	}
-	all, err := ReadClientProperties(path)
+	all, err := settings.ReadClientProperties(path)
 	if err != nil {
 		return b.problem(consoleClientConfig, "%v", err)
 	}
-	settings := clientsec.Select(all).Without(func(name string) bool { return !clientsec.IsTLS(name) })
-	if len(settings) == 0 {
+	tls := clientsec.Select(all).Without(func(name string) bool { return !clientsec.IsTLS(name) })
+	if len(tls) == 0 {
 		return nil
 	}
-	settings[clientsec.Protocol] = string(SSL)
-	if b.Console.Client, err = clientsec.New(settings); err != nil {
+	tls[clientsec.Protocol] = string(SSL)
+	if b.Console.Client, err = clientsec.New(tls); err != nil {
 		return b.problem(consoleClientConfig, "%s: %v", path, err)
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 // The conventions of the apache/kafka container image. Java: KafkaDockerWrapper.
@@ -34,12 +36,12 @@ var (
 // of environ take precedence over file, and the layers of over take precedence over both.
 //
 // Configurations written for that image have no cluster secret, so none is required (ADR 0036).
-func NewInContainer(environ []string, file []Entry, over ...[]Entry) (*Broker, error) {
+func NewInContainer(environ []string, file []settings.Entry, over ...[]settings.Entry) (*Broker, error) {
 	return newInContainer(environ, isDirectory, file, over...)
 }
 
-func newInContainer(environ []string, isDir func(string) bool, file []Entry, over ...[]Entry) (*Broker, error) {
-	l := loader{entries: make(map[string]Entry), inContainer: true}
+func newInContainer(environ []string, isDir func(string) bool, file []settings.Entry, over ...[]settings.Entry) (*Broker, error) {
+	l := loader{entries: make(map[string]settings.Entry), inContainer: true}
 	clusterID, idErr := readClusterID(environ)
 	l.add(file)
 	l.add(l.readKafkaEnviron(environ))
@@ -77,15 +79,15 @@ func readClusterID(environ []string) (id string, err error) {
 
 // readKafkaEnviron turns KAFKA_LOG_DIRS=x into log.dirs=x. Kafka ignores names that it does not
 // know, and working Compose files are full of them, so they are only warned of.
-func (l *loader) readKafkaEnviron(environ []string) []Entry {
-	var entries []Entry
+func (l *loader) readKafkaEnviron(environ []string) []settings.Entry {
+	var entries []settings.Entry
 	for _, text := range environ {
 		variable, value, _ := strings.Cut(text, "=")
 		name, ok := strings.CutPrefix(variable, kafkaEnvPrefix)
 		if !ok || name == "" || jvmVariable.MatchString(name) || serviceVariable.MatchString(name) {
 			continue
 		}
-		e := Entry{Name: underscores.Replace(strings.ToLower(name)), Value: strings.TrimSpace(value), Where: "environment variable " + variable}
+		e := settings.Entry{Name: underscores.Replace(strings.ToLower(name)), Value: strings.TrimSpace(value), Where: "environment variable " + variable}
 		switch {
 		case e.Value == "" && (e.Name == "listeners" || e.Name == "advertised.listeners"):
 			// The image treats these two as unset.
@@ -107,7 +109,7 @@ func (l *loader) hasAny(names ...string) bool {
 
 func (l *loader) setDefault(name, value string) {
 	if !l.hasAny(name) {
-		l.entries[name] = Entry{Name: name, Value: value, Where: containerDefault}
+		l.entries[name] = settings.Entry{Name: name, Value: value, Where: containerDefault}
 	}
 }
 
@@ -154,11 +156,11 @@ func (l *loader) defaultSingleNode() {
 // voter, as they can in Kafka. No other container could reach a voter on a loopback address.
 func (l *loader) openSoleController() {
 	voters, err := parseVoters(l.list("controller.quorum.voters"))
-	if err == nil && len(voters) == 1 && !isLoopback(voters[0].Host) && checkVoters(voters) == nil {
+	if err == nil && len(voters) == 1 && !settings.IsLoopback(voters[0].Host) && checkVoters(voters) == nil {
 		l.setDefault("controller.listener.enable", "true")
 	}
 }
 
 func (l *loader) list(name string) []string {
-	return splitList(trimTrailingComma(l.entries[name].Value))
+	return settings.SplitList(settings.TrimTrailingComma(l.entries[name].Value))
 }

@@ -6,38 +6,36 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 // base is what every scenario of testdata/kafka-describe.txt has in its file.
-func base(t *testing.T) []Entry {
+func base(t *testing.T) []settings.Entry {
 	t.Helper()
 	return append(readTestdata(t, "one-node.properties"), properties(t, "listeners=PLAINTEXT://127.0.0.1:19392,CONTROLLER://127.0.0.1:19443\n"+
 		"advertised.listeners=PLAINTEXT://127.0.0.1:19392\ncontroller.quorum.voters=1@127.0.0.1:19443")...)
 }
 
-func readTestdata(t *testing.T, name string) []Entry {
+func readTestdata(t *testing.T, name string) []settings.Entry {
 	t.Helper()
-	content, err := os.ReadFile("testdata/" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	entries, err := parseFile(name, content)
+	entries, err := settings.LoadFile("testdata/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return entries
 }
 
-func properties(t *testing.T, text string) []Entry {
+func properties(t *testing.T, text string) []settings.Entry {
 	t.Helper()
-	entries, err := ReadProperties("test.properties", []byte(text))
+	entries, err := settings.ReadProperties("test.properties", []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return entries
 }
 
-func newBroker(t *testing.T, layers ...[]Entry) *Broker {
+func newBroker(t *testing.T, layers ...[]settings.Entry) *Broker {
 	t.Helper()
 	b, err := New(layers...)
 	if err != nil {

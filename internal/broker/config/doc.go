@@ -19,8 +19,8 @@
 // data is (a policy, tiered storage) the setting is
 // refused instead.
 //
-// Goroutines, locks: none. LoadFile reads a configuration file; New reads cluster.secret.file, and
-// the files and environment variables that config providers are asked for.
+// Goroutines, locks: none. Package settings parses the files and resolves the variables. New reads
+// cluster.secret.file, and the files and environment variables that config providers are asked for.
 //
 // Kafka counterpart: AbstractKafkaConfig, ServerLogConfigs, LogConfig, ConfigDef,
 // ServerTopicConfigSynonyms, DynamicBrokerConfig, ConfigHelper, KafkaConfigSchema.

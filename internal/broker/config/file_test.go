@@ -10,6 +10,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/control/peer"
 )
 
@@ -49,16 +50,16 @@ func TestPropertiesInAnyEncoding(t *testing.T) {
 		"Latin-1":                      "broker.rack=Z\xfcrich\nnode.id=1",
 		"UTF-8 with a Latin-1 comment": text + "\n# gr\xfcn",
 	} {
-		got, err := ReadProperties("f", []byte(content))
-		if want := []Entry{{"broker.rack", "Zürich", "f:1"}, {"node.id", "1", "f:2"}}; err != nil || !slices.Equal(got, want) {
+		got, err := settings.ReadProperties("f", []byte(content))
+		if want := []settings.Entry{{Name: "broker.rack", Value: "Zürich", Where: "f:1"}, {Name: "node.id", Value: "1", Where: "f:2"}}; err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
-	if got, err := ReadProperties("f", []byte("\uFEFFa=1")); err != nil || !slices.Equal(got, []Entry{{"a", "1", "f:1"}}) {
+	if got, err := settings.ReadProperties("f", []byte("\uFEFFa=1")); err != nil || !slices.Equal(got, []settings.Entry{{Name: "a", Value: "1", Where: "f:1"}}) {
 		t.Errorf("a mark before the only line: %q, %v", got, err)
 	}
 	for _, content := range []string{inUTF16(text, binary.LittleEndian), inUTF16("\uFEFF"+text, binary.BigEndian) + "x"} {
-		_, err := ReadProperties("f", []byte(content))
+		_, err := settings.ReadProperties("f", []byte(content))
 		wantError(t, err, "save it as UTF-8")
 	}
 }
@@ -80,31 +81,31 @@ func TestDirectoryWithALatin1NameIsStillFound(t *testing.T) {
 }
 
 func TestFilesHaveALimit(t *testing.T) {
-	atLimit := "node.id=1\n#" + strings.Repeat("x", fileBytesMax-len("node.id=1\n#"))
-	if entries, err := LoadFile(writeFile(t, "a.properties", atLimit)); err != nil || len(entries) != 1 {
+	atLimit := "node.id=1\n#" + strings.Repeat("x", settings.FileBytesMax-len("node.id=1\n#"))
+	if entries, err := settings.LoadFile(writeFile(t, "a.properties", atLimit)); err != nil || len(entries) != 1 {
 		t.Errorf("a file at the limit: %d entries, %v", len(entries), err)
 	}
 	large := writeFile(t, "b.properties", atLimit+"x")
-	_, err := LoadFile(large)
+	_, err := settings.LoadFile(large)
 	wantError(t, err, "b.properties is larger than the limit of 4096 KiB")
-	_, err = New([]Entry{{Name: "config.providers", Value: "file"}, {Name: "node.id", Value: "${file:" + large + ":node.id}"}})
+	_, err = New([]settings.Entry{{Name: "config.providers", Value: "file"}, {Name: "node.id", Value: "${file:" + large + ":node.id}"}})
 	wantError(t, err, "b.properties is larger than the limit of 4096 KiB")
 	_, err = readSecret(writeFile(t, "secret", strings.Repeat("x", secretFileMax+1)))
 	wantError(t, err, "secret is larger than the limit of 4 KiB")
 
 	mebibyte := "${file:" + writeFile(t, "c", "k="+strings.Repeat("x", 1<<20)) + ":k}"
-	_, err = New([]Entry{{Name: "config.providers", Value: "file"}, {Name: "broker.rack", Value: strings.Repeat(mebibyte, 1000)}})
+	_, err = New([]settings.Entry{{Name: "config.providers", Value: "file"}, {Name: "broker.rack", Value: strings.Repeat(mebibyte, 1000)}})
 	wantError(t, err, "the resolved values exceed the limit of 4096 KiB")
 }
 
 func TestProblemsHaveALimit(t *testing.T) {
-	var entries []Entry
+	var entries []settings.Entry
 	for i := range 10_000 {
-		entries = append(entries, Entry{Name: fmt.Sprint("word", i)})
+		entries = append(entries, settings.Entry{Name: fmt.Sprint("word", i)})
 	}
 	_, err := New(entries)
 	wantError(t, err, "stopped checking after 50 problems")
-	if lines := strings.Count(err.Error(), "\n"); lines != problemsMax {
+	if lines := strings.Count(err.Error(), "\n"); lines != settings.ProblemsMax {
 		t.Errorf("%d problems are listed", lines)
 	}
 }

@@ -3,6 +3,8 @@ package config
 import (
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 // HTTP configures a node's listener for metrics and health checks.
@@ -35,7 +37,7 @@ func (b *Broker) resolveHTTP() error {
 	if err != nil || port > 65535 || strings.ContainsAny(host, "/@ ") {
 		return b.problem(name, "%q is not HOST:PORT; write for example 127.0.0.1:8080, or :8080 for all interfaces", text)
 	}
-	if err := checkHost(host); err != nil {
+	if err := settings.CheckHost(host); err != nil {
 		return b.problem(name, "%q: %v", text, err)
 	}
 	everywhere := func(host string) bool { return host == "" || isAny(host) }

@@ -3,13 +3,15 @@ package config
 import (
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 func TestHTTPListener(t *testing.T) {
 	load := func(pairs ...string) (*Broker, error) {
-		entries := []Entry{{Name: "node.id", Value: "1"}, {Name: "log.dirs", Value: "/data"}, {Name: "listeners", Value: "PLAINTEXT://127.0.0.1:9092"}}
+		entries := []settings.Entry{{Name: "node.id", Value: "1"}, {Name: "log.dirs", Value: "/data"}, {Name: "listeners", Value: "PLAINTEXT://127.0.0.1:9092"}}
 		for i := 0; i < len(pairs); i += 2 {
-			entries = append(entries, Entry{Name: pairs[i], Value: pairs[i+1]})
+			entries = append(entries, settings.Entry{Name: pairs[i], Value: pairs[i+1]})
 		}
 		return New(entries)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 // lenient marks all rows of a table as Lenient.
@@ -59,7 +61,7 @@ func (b *Broker) warn(problem error) {
 }
 
 // ignoredWarning reports an invalid entry of a Lenient setting.
-func ignoredWarning(e Entry, problem error) string {
+func ignoredWarning(e settings.Entry, problem error) string {
 	if row := brokerByName[e.Name]; row != nil && !row.NoValue {
 		return fmt.Sprintf("%s: %v; the default, %s, is used instead", e.Where, problem, row.Default)
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 var securityProtocols = []string{string(Plaintext), string(SSL), string(SASLPlaintext), string(SASLSSL)}
@@ -30,7 +32,7 @@ func parseListeners(list []string) ([]Listener, error) {
 func (b *Broker) workingListeners(name string, given []Listener, needed func(Listener) bool) ([]Listener, error) {
 	var working []Listener
 	for _, l := range given {
-		switch err := checkHost(l.Host); {
+		switch err := settings.CheckHost(l.Host); {
 		case err == nil:
 			working = append(working, l)
 		case needed(l):
@@ -158,7 +160,7 @@ func bothFamilies(a, b string) bool {
 func (b *Broker) checkProtocols(all []Listener, controllers []string) error {
 	const name = "listener.security.protocol.map"
 	b.protocols = make(map[string]Protocol)
-	for _, e := range splitList(trimTrailingComma(b.values.str(name))) {
+	for _, e := range settings.SplitList(settings.TrimTrailingComma(b.values.str(name))) {
 		listener, protocol, ok := strings.Cut(e, ":")
 		listener, protocol = strings.ToUpper(strings.TrimSpace(listener)), strings.ToUpper(strings.TrimSpace(protocol))
 		if !ok || listener == "" || !slices.Contains(securityProtocols, protocol) {

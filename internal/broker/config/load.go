@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 // envPrefix begins the variables of the environment that are settings.
@@ -17,8 +19,8 @@ var serviceVariable = regexp.MustCompile(`^(.+_)?(SERVICE_HOST|SERVICE_PORT(_.+)
 
 // ReadEnviron turns MOLDAU_LOG_DIRS=x into log.dirs=x. Names in reserved, given without
 // the prefix, are for others and left alone.
-func ReadEnviron(environ []string, reserved ...string) []Entry {
-	var entries []Entry
+func ReadEnviron(environ []string, reserved ...string) []settings.Entry {
+	var entries []settings.Entry
 	for _, e := range environ {
 		variable, value, ok := strings.Cut(e, "=")
 		name, ours := strings.CutPrefix(variable, envPrefix)
@@ -26,29 +28,16 @@ func ReadEnviron(environ []string, reserved ...string) []Entry {
 			continue
 		}
 		name = strings.ReplaceAll(strings.ToLower(name), "_", ".")
-		entries = append(entries, Entry{Name: name, Value: value, Where: "environment variable " + variable})
+		entries = append(entries, settings.Entry{Name: name, Value: value, Where: "environment variable " + variable})
 	}
-	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(entries, func(a, b settings.Entry) int { return strings.Compare(a.Name, b.Name) })
 	return entries
-}
-
-// ReadOverrides reads NAME=VALUE arguments of --override.
-func ReadOverrides(args []string) ([]Entry, error) {
-	var entries []Entry
-	for _, arg := range args {
-		name, value, ok := strings.Cut(arg, "=")
-		if name = strings.TrimSpace(name); !ok || name == "" {
-			return nil, fmt.Errorf("--override %s: write it as NAME=VALUE", arg)
-		}
-		entries = append(entries, Entry{Name: name, Value: value, Where: "--override"})
-	}
-	return entries, nil
 }
 
 // New makes the configuration of a broker from layers of entries; a later layer wins. It resolves
 // the variables of config providers. Its error names everything that is wrong, each with its place.
-func New(layers ...[]Entry) (*Broker, error) {
-	l := loader{entries: make(map[string]Entry)}
+func New(layers ...[]settings.Entry) (*Broker, error) {
+	l := loader{entries: make(map[string]settings.Entry)}
 	for _, layer := range layers {
 		l.add(layer)
 	}
@@ -56,33 +45,33 @@ func New(layers ...[]Entry) (*Broker, error) {
 }
 
 func (l *loader) load() (*Broker, error) {
-	vars, err := resolveVariables(l.entries, openFollowingLinks)
+	vars, err := settings.ResolveVariables(l.entries)
 	if err != nil {
 		return nil, err
 	}
 	b, err := l.broker(vars)
 	if err != nil {
-		err = vars.redactError(err)
-		for _, warning := range vars.literal { // often the cause
+		err = vars.RedactError(err)
+		for _, warning := range vars.Warnings() { // often the cause
 			err = errors.Join(err, errors.New(warning))
 		}
 		return nil, err
 	}
 	for i, warning := range b.Warnings {
-		b.Warnings[i] = vars.redact(warning)
+		b.Warnings[i] = vars.Redact(warning)
 	}
-	b.Warnings = append(b.Warnings, vars.literal...)
+	b.Warnings = append(b.Warnings, vars.Warnings()...)
 	return b, nil
 }
 
-func (l *loader) broker(vars *variables) (*Broker, error) {
+func (l *loader) broker(vars *settings.Variables) (*Broker, error) {
 	l.nodeID()
 	static := l.checkEntries()
 	if err := errors.Join(l.errs...); err != nil {
 		return nil, err
 	}
 	b := &Broker{values: values{static: static}, where: make(map[string]string), inContainer: l.inContainer}
-	b.WithoutEffect, b.Warnings = slices.DeleteFunc(l.withoutEffect, vars.configuresProvider), l.warnings
+	b.WithoutEffect, b.Warnings = slices.DeleteFunc(l.withoutEffect, vars.ConfiguresProvider), l.warnings
 	for name, e := range l.entries {
 		b.where[name] = e.Where
 	}
@@ -92,7 +81,7 @@ func (l *loader) broker(vars *variables) (*Broker, error) {
 
 // loader gathers what New is given.
 type loader struct {
-	entries       map[string]Entry
+	entries       map[string]settings.Entry
 	withoutEffect []string
 	warnings      []string
 	errs          []error
@@ -101,7 +90,7 @@ type loader struct {
 
 // add lays one source over what is there, in whatever unit either speaks. A name that a source gives twice has the last
 // of its values, as in Kafka, and a warning.
-func (l *loader) add(layer []Entry) {
+func (l *loader) add(layer []settings.Entry) {
 	for _, e := range layer {
 		for _, name := range stronger(e.Name) {
 			delete(l.entries, name)
@@ -139,23 +128,20 @@ func (l *loader) nodeID() {
 		l.errs = append(l.errs, fmt.Errorf("%s: broker.id=%s is not node.id=%s (%s); delete broker.id", old.Where, old.Value, now.Value, now.Where))
 		return
 	}
-	l.entries["node.id"] = Entry{Name: "node.id", Value: old.Value, Where: old.Where}
+	l.entries["node.id"] = settings.Entry{Name: "node.id", Value: old.Value, Where: old.Where}
 }
-
-// problemsMax bounds the work and the output for a file that is not a configuration at all.
-const problemsMax = 50
 
 // checkEntries judges each entry alone and returns the values of all.
 func (l *loader) checkEntries() map[string]string {
 	static := make(map[string]string)
 	for _, name := range slices.Sorted(maps.Keys(l.entries)) {
-		if len(l.errs) == problemsMax {
-			l.errs = append(l.errs, fmt.Errorf("stopped checking after %d problems", problemsMax))
+		if len(l.errs) == settings.ProblemsMax {
+			l.errs = append(l.errs, fmt.Errorf("stopped checking after %d problems", settings.ProblemsMax))
 			break
 		}
 		e := l.entries[name]
 		if row := brokerByName[name]; row != nil && row.Type == List {
-			e.Value = trimTrailingComma(e.Value)
+			e.Value = settings.TrimTrailingComma(e.Value)
 		}
 		switch value, err := l.checkWithUnits(e); {
 		case err == nil:
@@ -170,7 +156,7 @@ func (l *loader) checkEntries() map[string]string {
 	return static
 }
 
-func (l *loader) checkEntry(e Entry) error {
+func (l *loader) checkEntry(e settings.Entry) error {
 	row := brokerRow(e.Name)
 	switch {
 	case saslRow(e.Name) != nil:
@@ -245,4 +231,14 @@ func refuseUnsafe(name, value string) error {
 		return nil
 	}
 	return fmt.Errorf("%s=%s: %s; delete the line to run without it", name, value, u.missing)
+}
+
+// checkWithUnits is checkEntry for a value that may have a unit. It returns the plain value.
+func (l *loader) checkWithUnits(e settings.Entry) (plain string, err error) {
+	if brokerByName[e.Name] != nil {
+		if e.Value, err = settings.ConvertUnit(e.Name, e.Value); err != nil {
+			return "", err
+		}
+	}
+	return e.Value, l.checkEntry(e)
 }

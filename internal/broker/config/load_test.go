@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 func TestKafkasFilesAreAccepted(t *testing.T) {
@@ -62,7 +64,7 @@ func TestDefaults(t *testing.T) {
 func TestPrecedence(t *testing.T) {
 	file := properties(t, "node.id=1\nnum.partitions=1\nfetch.max.bytes=1111\nlog.dirs=/file\nnum.partitions=2")
 	env := ReadEnviron([]string{"MOLDAU_FETCH_MAX_BYTES=2222", "MOLDAU_LOG_DIRS=/env", "OTHER=1", "MOLDAU_BROKERS=h:1", "MOLDAU_=1", "MOLDAU_NODE_ID"}, "BROKERS")
-	flags, err := ReadOverrides([]string{"log.dirs=/flag=x"})
+	flags, err := settings.ReadOverrides([]string{"log.dirs=/flag=x"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +76,7 @@ func TestPrecedence(t *testing.T) {
 		t.Errorf("warnings %v", b.Warnings)
 	}
 	for _, arg := range []string{"a", "=b", " =b"} {
-		if _, err := ReadOverrides([]string{arg}); err == nil {
+		if _, err := settings.ReadOverrides([]string{arg}); err == nil {
 			t.Errorf("--override %s is accepted", arg)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 func suggestion(err error) string {
@@ -33,7 +35,7 @@ func TestSuggestionsAreCounterpartsOrNone(t *testing.T) {
 		if brokerByName[row.Name] != nil {
 			continue
 		}
-		_, err := New([]Entry{{Name: row.Name}})
+		_, err := New([]settings.Entry{{Name: row.Name}})
 		if got, want := suggestion(err), append(slices.Clone(row.Synonyms), "")[0]; got != want {
 			t.Errorf("%s: suggested %q, want %q", row.Name, got, want)
 		}

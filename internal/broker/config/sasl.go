@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/security/auth"
 	"github.com/moldau/moldau/internal/security/auth/jaas"
 )
@@ -233,7 +234,7 @@ func (s saslScope) oauth() (auth.OAuthConfig, error) {
 		return c, s.problem(issuer, "it must be set, because a provider's keys may also sign the tokens of others; set it to the iss claim of your tokens")
 	case len(c.Audiences) == 0:
 		return c, s.problem(audience, "it must be set, or tokens for any other service would be accepted; set it to the aud claim of your tokens")
-	case u.Scheme == "http" && !isLoopback(u.Hostname()):
+	case u.Scheme == "http" && !settings.IsLoopback(u.Hostname()):
 		s.b.warn(s.problem(endpoint, "the keys are fetched without TLS, so whoever can intercept that request can forge tokens; use https"))
 	}
 	c.JWKS = u
@@ -269,11 +270,11 @@ func readPassword(path string) (string, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
 		return "", fmt.Errorf("%s is not a regular file", path)
 	}
-	content, err := readLimited(path, secretFileMax)
+	content, err := settings.ReadLimited(path, secretFileMax)
 	if err != nil {
 		return "", err
 	}
-	text, err := DecodeText(content)
+	text, err := settings.DecodeText(content)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}

@@ -1,12 +1,13 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 // Type is the type of a setting with Kafka's number for it (ConfigType of DescribeConfigs).
@@ -217,34 +218,11 @@ func (s *Setting) parseType(text string) (v value, problem string) {
 			return v, "it must be a number"
 		}
 	case List:
-		v.list = splitList(text)
+		v.list = settings.SplitList(text)
 	default:
 		v.s = text
 	}
 	return v, ""
-}
-
-// splitList splits at commas, drops the spaces around elements and every element that
-// was there before (Kafka stops where a list names something twice; the first is meant).
-func splitList(text string) []string {
-	if text == "" {
-		return nil
-	}
-	var list []string
-	seen := make(map[string]bool)
-	for e := range strings.SplitSeq(text, ",") {
-		if e = strings.TrimSpace(e); !seen[e] {
-			seen[e] = true
-			list = append(list, e)
-		}
-	}
-	return list
-}
-
-// trimTrailingComma removes one comma that follows the last element of a list or a map.
-func trimTrailingComma(text string) string {
-	text = strings.TrimSpace(text)
-	return cmp.Or(strings.TrimSuffix(text, ","), text)
 }
 
 // text is how DescribeConfigs writes the value (Java: ConfigDef.convertToString).

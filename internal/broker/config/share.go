@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/coordinator/group"
 	"github.com/moldau/moldau/internal/broker/queue"
 )
@@ -20,7 +21,7 @@ const (
 	shareReset         = "share.auto.offset.reset"
 	shareIsolation     = "share.isolation.level"
 	shareRenew         = "share.renew.acknowledge.enable"
-	shareBackoff       = "share.retry.backoff"
+	shareBackoff       = settings.ShareRetryBackoff
 	shareDelays        = "share.delay.enable"
 	shareKeyOrder      = "share.key.order.enable"
 	shareWaitingMax    = "share.partition.max.waiting.records"
@@ -203,12 +204,12 @@ func parseISODuration(text string) (total time.Duration, ok bool) {
 // backoffMax bounds one step of share.retry.backoff.
 const backoffMax = 7 * 24 * time.Hour
 
-// parseBackoffs does not use splitList, because a step may repeat.
+// parseBackoffs does not use SplitList, because a step may repeat.
 func parseBackoffs(schedule string) (steps []time.Duration, _ error) {
 	if schedule == "" {
 		return nil, nil
 	}
-	for text := range strings.SplitSeq(trimTrailingComma(schedule), ",") {
+	for text := range strings.SplitSeq(settings.TrimTrailingComma(schedule), ",") {
 		step, err := time.ParseDuration(strings.TrimSpace(text))
 		if err != nil || step < 0 || step > backoffMax {
 			return nil, fmt.Errorf("%q is not a duration from 0s to 168h, such as 500ms, 10s or 1m", text)

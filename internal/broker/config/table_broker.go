@@ -3,6 +3,8 @@ package config
 import (
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/internal/base/settings"
 )
 
 // brokerSettings are the settings of a broker that have an effect, those that give topics a default, and
@@ -63,7 +65,7 @@ var generalSettings = []Setting{
 		Doc: "Default of the topic setting of the same name."},
 	{Name: "compression.zstd.level", Type: Int, Default: "3", Valid: between(-131072, 22), Mode: ClusterWide,
 		Doc: "Default of the topic setting of the same name."},
-	{Name: providersSetting, Type: List, Default: "", Mode: ClusterWide, Fixed: true,
+	{Name: settings.ProvidersSetting, Type: List, Default: "", Mode: ClusterWide, Fixed: true,
 		Doc: "The config providers that resolve variables in the values of other settings, for example env,file."},
 	{Name: "connections.max.idle.ms", Type: Long, Unit: "ms", Default: "600000",
 		Doc: "Connections that are idle for this long are closed. A negative value disables the limit."},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/security/certs"
 )
@@ -29,7 +30,7 @@ func testStores(t *testing.T) (keystore, truststore string) {
 func withStores(t *testing.T, lines string) (*Broker, error) {
 	keystore, truststore := testStores(t)
 	return New(properties(t, "node.id=1\nlog.dirs=/d"),
-		[]Entry{{Name: "ssl.keystore.location", Value: keystore}, {Name: "ssl.truststore.location", Value: truststore}}, properties(t, lines))
+		[]settings.Entry{{Name: "ssl.keystore.location", Value: keystore}, {Name: "ssl.truststore.location", Value: truststore}}, properties(t, lines))
 }
 
 func TestTLSPerListener(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/complexity"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/storage/log"
 )
@@ -172,7 +173,7 @@ func TestLongList(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "0:1, %d:1 ", n-1)
 		return func() {
-			if list := splitList(b.String()); len(list) != n {
+			if list := settings.SplitList(b.String()); len(list) != n {
 				t.Errorf("%d elements, want %d", len(list), n)
 			}
 		}

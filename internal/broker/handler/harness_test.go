@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/broker/replica"
@@ -84,11 +85,11 @@ func startBroker(t testing.TB, settings ...string) *broker {
 }
 
 // startBrokerOn starts a broker on a directory of a file system, or on several with colons between.
-func startBrokerOn(t testing.TB, fs vfs.FS, dirs string, settings ...string) *broker {
+func startBrokerOn(t testing.TB, fs vfs.FS, dirs string, pairs ...string) *broker {
 	t.Helper()
-	entries := []config.Entry{{Name: "node.id", Value: fmt.Sprint(testNode)}, {Name: "log.dirs", Value: strings.Join(filepath.SplitList(dirs), ",")}}
-	for i := 0; i < len(settings); i += 2 {
-		entries = append(entries, config.Entry{Name: settings[i], Value: settings[i+1]})
+	entries := []settings.Entry{{Name: "node.id", Value: fmt.Sprint(testNode)}, {Name: "log.dirs", Value: strings.Join(filepath.SplitList(dirs), ",")}}
+	for i := 0; i < len(pairs); i += 2 {
+		entries = append(entries, settings.Entry{Name: pairs[i], Value: pairs[i+1]})
 	}
 	cfg, err := config.New(entries)
 	if err != nil {

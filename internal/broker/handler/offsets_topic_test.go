@@ -3,6 +3,7 @@ package handler
 import (
 	"testing"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/control/metadata"
 )
@@ -26,12 +27,12 @@ func TestReplicasOfTheOffsetsTopic(t *testing.T) {
 		if c.voters != "" && c.roles != "broker" {
 			listeners += ",CONTROLLER://localhost:1"
 		}
-		cfg, err := config.New([]config.Entry{
+		cfg, err := config.New([]settings.Entry{
 			{Name: "node.id", Value: c.node}, {Name: "process.roles", Value: c.roles}, {Name: "controller.quorum.voters", Value: c.voters},
 			{Name: "listeners", Value: listeners}, {Name: "controller.listener.names", Value: "CONTROLLER"}, {Name: "offsets.topic.replication.factor", Value: c.replicas},
 		})
 		if c.voters == "" && err != nil { // a lone node has no listener of controllers
-			cfg, err = config.New([]config.Entry{{Name: "node.id", Value: c.node}, {Name: "offsets.topic.replication.factor", Value: c.replicas}})
+			cfg, err = config.New([]settings.Entry{{Name: "node.id", Value: c.node}, {Name: "offsets.topic.replication.factor", Value: c.replicas}})
 		}
 		if err != nil {
 			t.Fatal(err)

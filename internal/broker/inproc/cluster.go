@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
@@ -22,7 +23,7 @@ var Combined = config.Roles{Broker: true, Controller: true}
 type Cluster[B Broker] struct {
 	New      func(*config.Broker, Env) (B, error) // broker.NewInProcess
 	Logger   *slog.Logger
-	Settings []config.Entry // of every node
+	Settings []settings.Entry // of every node
 	// Disposable says that the data need not outlive the process: nothing is synced, and no disk
 	// space is held in reserve.
 	Disposable bool
@@ -57,7 +58,7 @@ func (c *Cluster[B]) ReserveAddr() (string, error) {
 }
 
 // placement returns the settings that say where n is and which nodes it forms a cluster with.
-func (c *Cluster[B]) placement(n *Node[B]) []config.Entry {
+func (c *Cluster[B]) placement(n *Node[B]) []settings.Entry {
 	own := Settings("node.id", strconv.Itoa(n.ID), "log.dirs", n.Dir)
 	if len(c.Nodes) == 1 && n.Roles == Combined {
 		return append(own, Settings("listeners", "PLAINTEXT://"+n.Addr)...)
@@ -83,10 +84,10 @@ func (c *Cluster[B]) placement(n *Node[B]) []config.Entry {
 }
 
 // Settings turns name, value pairs into entries.
-func Settings(pairs ...string) []config.Entry {
-	var entries []config.Entry
+func Settings(pairs ...string) []settings.Entry {
+	var entries []settings.Entry
 	for i := 0; i < len(pairs); i += 2 {
-		entries = append(entries, config.Entry{Name: pairs[i], Value: pairs[i+1], Where: "embedded"})
+		entries = append(entries, settings.Entry{Name: pairs[i], Value: pairs[i+1], Where: "embedded"})
 	}
 	return entries
 }

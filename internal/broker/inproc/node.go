@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
@@ -38,8 +39,8 @@ type Node[B Broker] struct {
 	Addr           string // for clients
 	ControllerAddr string // for other nodes
 	FS             vfs.FS
-	Dir            string         // log.dirs
-	Settings       []config.Entry // take precedence over those of the cluster
+	Dir            string           // log.dirs
+	Settings       []settings.Entry // take precedence over those of the cluster
 	Logger         *slog.Logger
 
 	cluster *Cluster[B]

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/connect/clients"
 )
 
@@ -100,7 +100,7 @@ func (c *Connector) WithProblems(err error) *Connector {
 
 func (ld *loading) resolve() {
 	ld.c.Config = connect.Config{}
-	providers, _ := config.NewConfinedProviders(ld.Worker, ld.Worker[AllowedPathsSetting]) // checked when the worker started
+	providers, _ := settings.NewConfinedProviders(ld.Worker, ld.Worker[AllowedPathsSetting]) // checked when the worker started
 	for name, value := range ld.c.raw {
 		if !structural(name) {
 			var supplied []string

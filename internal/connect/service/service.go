@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/rest"
@@ -22,17 +22,17 @@ import (
 
 // ReadSettings reads a worker's config file, and then NAME=VALUE overrides.
 func ReadSettings(file string, overrides []string) (map[string]string, error) {
-	var entries []config.Entry
+	var entries []settings.Entry
 	var err error
 	if file != "" {
-		entries, err = config.LoadFile(file)
+		entries, err = settings.LoadFile(file)
 	}
-	overriding, invalid := config.ReadOverrides(overrides)
-	settings := map[string]string{}
+	overriding, invalid := settings.ReadOverrides(overrides)
+	values := map[string]string{}
 	for _, e := range append(entries, overriding...) {
-		settings[e.Name] = e.Value
+		values[e.Name] = e.Value
 	}
-	return settings, errors.Join(err, invalid)
+	return values, errors.Join(err, invalid)
 }
 
 // Run runs a worker on the listeners of its settings until ctx ends or it fails. It logs "ready"

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/connect/plugins"
 )
@@ -104,7 +104,7 @@ func unsupported(name, value string, cfg connect.Config) string {
 
 // parseSettings resolves variables and checks the settings. It returns the names that have no effect.
 func parseSettings(raw map[string]string) (cfg connect.Config, unused []string, err error) {
-	providers, err := config.NewProviders(raw)
+	providers, err := settings.NewProviders(raw)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/base/units"
-	"github.com/moldau/moldau/internal/broker/config"
 )
 
 // A configValue is the text of a JSON string, number or boolean. A number keeps its digits.
@@ -40,7 +40,7 @@ func (v configValues) plain() (map[string]*string, error) {
 	if err := checkConfigLengths(values); err != nil {
 		return nil, err
 	}
-	if err := config.ConvertUnits(values); err != nil {
+	if err := settings.ConvertUnits(values); err != nil {
 		return nil, statusErrorf(http.StatusUnprocessableEntity, "%v", err)
 	}
 	return values, nil

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker"
-	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
@@ -45,7 +45,7 @@ func startBrokerWith(t *testing.T, more string) string {
 		t.Fatal(err)
 	}
 	n.FS, n.Dir = vfs.OS, dir
-	if n.Settings, err = config.ReadProperties("server.properties", append(fmt.Appendf(nil, properties, n.Addr), more...)); err != nil {
+	if n.Settings, err = settings.ReadProperties("server.properties", append(fmt.Appendf(nil, properties, n.Addr), more...)); err != nil {
 		t.Fatal(err)
 	}
 	if err := n.Start(t.Context()); err != nil {

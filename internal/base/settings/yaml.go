@@ -1,4 +1,4 @@
-package config
+package settings
 
 import (
 	"bytes"
@@ -28,7 +28,7 @@ func ReadYAML(file string, content []byte) ([]Entry, error) {
 	if root := doc.Content[0]; root.Kind == yaml.MappingNode {
 		w.mapping("", root)
 	} else if root.Tag != "!!null" {
-		w.refuse(root, "expected settings in the form NAME: VALUE")
+		w.reject(root, "expected settings in the form NAME: VALUE")
 	}
 	return w.entries, errors.Join(w.errs...)
 }
@@ -41,7 +41,7 @@ type yamlWalker struct {
 	errs    []error
 }
 
-func (w *yamlWalker) refuse(n *yaml.Node, format string, args ...any) {
+func (w *yamlWalker) reject(n *yaml.Node, format string, args ...any) {
 	w.errs = append(w.errs, fmt.Errorf("%s:%d: %s", w.file, n.Line, fmt.Sprintf(format, args...)))
 }
 
@@ -49,7 +49,7 @@ func (w *yamlWalker) mapping(prefix string, n *yaml.Node) {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, child := n.Content[i], n.Content[i+1]
 		if key.Kind != yaml.ScalarNode || key.Value == "" || key.Tag == "!!merge" {
-			w.refuse(key, "a name is expected before the colon")
+			w.reject(key, "a name is expected before the colon")
 			continue
 		}
 		name := prefix + key.Value
@@ -59,11 +59,11 @@ func (w *yamlWalker) mapping(prefix string, n *yaml.Node) {
 		}
 		value, problem := yamlValue(child)
 		if problem != "" {
-			w.refuse(key, "%s: %s", name, problem)
+			w.reject(key, "%s: %s", name, problem)
 			continue
 		}
 		if line, twice := w.seen[name]; twice {
-			w.refuse(key, "%s is already set on line %d; delete one of the two", name, line)
+			w.reject(key, "%s is already set on line %d; delete one of the two", name, line)
 			continue
 		}
 		w.seen[name] = key.Line

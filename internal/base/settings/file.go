@@ -1,4 +1,4 @@
-package config
+package settings
 
 import (
 	"bytes"
@@ -6,23 +6,25 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
 )
 
-// fileBytesMax limits a configuration file, a file that a config provider reads, and the sum of
+// FileBytesMax limits a configuration file, a file that a config provider reads, and the sum of
 // all values that providers supply. Real ones have a few KiB, certificate chains some more.
-const fileBytesMax = 4 << 20
+const FileBytesMax = 4 << 20
+
+// ProblemsMax is the most errors that are reported for one configuration. It bounds the work and the
+// output for a file that is not a configuration at all.
+const ProblemsMax = 50
 
 // LoadFile reads the configuration file with the given name, which may be a pipe. An error from
 // the file system is an *fs.PathError.
 func LoadFile(name string) ([]Entry, error) {
-	content, err := readLimited(name, fileBytesMax)
+	content, err := ReadLimited(name, FileBytesMax)
 	if err != nil {
 		return nil, err
 	}
@@ -60,8 +62,8 @@ func parseFile(name string, content []byte) ([]Entry, error) {
 	return ReadProperties(name, content)
 }
 
-// readLimited reads a whole file, and stops with an error as soon as it exceeds limit.
-func readLimited(name string, limit int) ([]byte, error) {
+// ReadLimited reads a whole file, and stops with an error as soon as it exceeds limit.
+func ReadLimited(name string, limit int) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
@@ -110,25 +112,4 @@ func decodeUTF16(content []byte, order binary.ByteOrder) (string, error) {
 		units[i] = order.Uint16(content[2*i:])
 	}
 	return string(utf16.Decode(units)), nil
-}
-
-// onDisk returns the spelling under which a configured path exists. Release 0.1.0 passed the bytes
-// of a Latin-1 file to the system undecoded, and the directories that it created must be found.
-func onDisk(path string) string {
-	var latin1 []byte
-	for _, r := range path {
-		if r > unicode.MaxLatin1 {
-			return path
-		}
-		latin1 = append(latin1, byte(r))
-	}
-	if string(latin1) == path {
-		return path
-	}
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		if _, err := os.Stat(string(latin1)); err == nil {
-			return string(latin1)
-		}
-	}
-	return path
 }

@@ -1,4 +1,4 @@
-package config
+package settings
 
 import (
 	"cmp"
@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-const providersSetting = "config.providers"
+// ProvidersSetting lists the aliases of the config providers in use.
+const ProvidersSetting = "config.providers"
 
 // A provider returns the value of the variable ${ALIAS:PATH:KEY} (KIP-421). Its errors never
 // contain a value.
@@ -27,12 +28,12 @@ var providerClasses = map[string]string{
 // newProvider makes the provider with an alias from its config.providers.ALIAS.* entries. Unlike
 // Kafka it needs no class if the alias is the customary one.
 func newProvider(alias string, entries map[string]Entry, open opener) (provider, error) {
-	prefix := providersSetting + "." + alias + "."
+	prefix := ProvidersSetting + "." + alias + "."
 	kind := alias
 	if class, ok := entries[prefix+"class"]; ok {
 		kind = providerClasses[strings.TrimSpace(class.Value)]
 	}
-	allowed := splitList(trimTrailingComma(entries[prefix+"param.allowed.paths"].Value))
+	allowed := SplitList(TrimTrailingComma(entries[prefix+"param.allowed.paths"].Value))
 	switch kind {
 	case "env":
 		return envProvider(entries[prefix+"param.allowlist.pattern"])
@@ -43,7 +44,7 @@ func newProvider(alias string, entries map[string]Entry, open opener) (provider,
 	}
 	return nil, fmt.Errorf("%s: %s: provider %q is not built in, and Java plugins cannot be loaded; set %sclass to "+
 		"org.apache.kafka.common.config.provider.EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider",
-		entries[providersSetting].Where, providersSetting, alias, prefix)
+		entries[ProvidersSetting].Where, ProvidersSetting, alias, prefix)
 }
 
 // envProvider resolves ${env:NAME} for the names that match allowlist as a whole.
@@ -120,11 +121,11 @@ func readAllowed(path, name string, allowed []string, open opener) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	return readAndClose(f, fileBytesMax)
+	return readAndClose(f, FileBytesMax)
 }
 
 // Providers resolves variables in settings other than a broker's. It reads each file once.
-type Providers struct{ variables *variables }
+type Providers struct{ variables *Variables }
 
 // NewProviders returns the providers that the config.providers entries of settings define.
 func NewProviders(settings map[string]string) (*Providers, error) {
@@ -140,11 +141,11 @@ func NewConfinedProviders(settings map[string]string, allowedPaths string) (*Pro
 
 func newProviders(settings map[string]string, allowedPaths string, open opener) (*Providers, error) {
 	entries := make(map[string]Entry)
-	for _, alias := range splitList(trimTrailingComma(settings[providersSetting])) {
-		entries[providersSetting+"."+alias+".param.allowed.paths"] = Entry{Value: allowedPaths}
+	for _, alias := range SplitList(TrimTrailingComma(settings[ProvidersSetting])) {
+		entries[ProvidersSetting+"."+alias+".param.allowed.paths"] = Entry{Value: allowedPaths}
 	}
 	for name, value := range settings {
-		if strings.HasPrefix(name, providersSetting) && value != "" {
+		if strings.HasPrefix(name, ProvidersSetting) && value != "" {
 			entries[name] = Entry{Name: name, Value: value, Where: "worker config"}
 		}
 	}

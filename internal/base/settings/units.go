@@ -1,7 +1,6 @@
-package config
+package settings
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,14 +10,17 @@ import (
 	"github.com/moldau/moldau/internal/base/units"
 )
 
-// unitOf returns the unit of a topic, group or broker config. One that only Apache Kafka has goes by
-// its name.
-func unitOf(name string) units.Unit {
-	row := cmp.Or(topicByName[name], groupByName[name], brokerByName[name])
-	if byName := units.OfName(name); byName != units.None || row == nil {
-		return byName
+// ShareRetryBackoff names the group setting whose value is a list of durations.
+const ShareRetryBackoff = "share.retry.backoff"
+
+// UnitOf returns the unit of a topic, group or broker config. Nearly all names end in their unit.
+// A test of the broker's tables checks that the exceptions here are complete.
+func UnitOf(name string) units.Unit {
+	switch name {
+	case "log.cleaner.dedupe.buffer.size", "log.cleaner.io.buffer.size", "metadata.log.max.record.bytes.between.snapshots":
+		return units.Bytes
 	}
-	return units.Unit(row.Unit)
+	return units.OfName(name)
 }
 
 // ConvertUnits replaces values such as 7d and 1GB by the plain numbers that the Kafka protocol takes.
@@ -27,7 +29,7 @@ func ConvertUnits(values map[string]*string) error {
 		if values[name] == nil {
 			continue
 		}
-		plain, err := plainValue(name, *values[name])
+		plain, err := ConvertUnit(name, *values[name])
 		if err != nil {
 			return err
 		}
@@ -36,11 +38,12 @@ func ConvertUnits(values map[string]*string) error {
 	return nil
 }
 
-func plainValue(name, value string) (string, error) {
-	if name == shareBackoff {
+// ConvertUnit is ConvertUnits for one config.
+func ConvertUnit(name, value string) (string, error) {
+	if name == ShareRetryBackoff {
 		return plainBackoffs(value), nil
 	}
-	plain, err := unitOf(name).Convert(value)
+	plain, err := UnitOf(name).Convert(value)
 	if err != nil {
 		return "", fmt.Errorf("%s=%s: %w", name, value, err)
 	}
@@ -59,14 +62,4 @@ func plainBackoffs(schedule string) string {
 		}
 	}
 	return strings.Join(steps, ",")
-}
-
-// checkWithUnits is checkEntry for a value that may have a unit. It returns the plain value.
-func (l *loader) checkWithUnits(e Entry) (plain string, err error) {
-	if brokerByName[e.Name] != nil {
-		if e.Value, err = plainValue(e.Name, e.Value); err != nil {
-			return "", err
-		}
-	}
-	return e.Value, l.checkEntry(e)
 }

@@ -1,4 +1,4 @@
-package config
+package settings
 
 import (
 	"errors"
@@ -8,8 +8,8 @@ import (
 	"unicode/utf16"
 )
 
-// Entry is one name and value as somebody wrote it, and where: FILE:LINE, a variable
-// of the environment, or a flag.
+// An Entry is one name and value as the user wrote them. Where is its source, for messages:
+// FILE:LINE, an environment variable, or a flag.
 type Entry struct {
 	Name, Value string
 	Where       string
@@ -35,7 +35,7 @@ func ReadProperties(file string, content []byte) ([]Entry, error) {
 	return entries, nil
 }
 
-// lineReader joins natural lines to logical ones and skips those that say nothing.
+// lineReader joins natural lines into logical lines, and skips comments and blank lines.
 type lineReader struct {
 	rest   string
 	number int // of the natural line read last, from 1
@@ -57,14 +57,15 @@ func (r *lineReader) next() bool {
 			line = r.natural()
 		}
 		joined.WriteString(line)
-		if r.line = joined.String(); r.line != "" {
+		r.line = joined.String()
+		if r.line != "" {
 			return true
 		}
 	}
 	return false
 }
 
-// natural takes one line and the blanks before its text away from the rest.
+// natural consumes one natural line, and returns it without leading blanks.
 func (r *lineReader) natural() string {
 	r.number++
 	line := r.rest
@@ -77,7 +78,7 @@ func (r *lineReader) natural() string {
 	return strings.TrimLeft(line, " \t\f")
 }
 
-// continues tells whether an odd number of backslashes ends the line.
+// continues reports whether an odd number of backslashes ends the line.
 func continues(line string) bool {
 	return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1
 }
@@ -118,8 +119,9 @@ func unescape(s string) (string, error) {
 			out.WriteByte(s[i])
 			continue
 		}
-		if i++; i == len(s) {
-			break // a backslash that nothing follows says nothing
+		i++
+		if i == len(s) {
+			break // a trailing backslash is dropped
 		}
 		if s[i] == 'u' {
 			r, used, err := unescapeUnicode(s[i+1:])

@@ -1,4 +1,4 @@
-package config
+package settings
 
 import (
 	"errors"
@@ -20,9 +20,9 @@ var (
 
 const hostBytesMax = 254 // of a DNS name with its final dot
 
-// checkHost rejects a host that no TCP connection can be made to on any network. It does no DNS
+// CheckHost rejects a host that no TCP connection can be made to on any network. It does no DNS
 // lookup: a name may resolve only for clients, or only later. The empty host means all interfaces.
-func checkHost(host string) error {
+func CheckHost(host string) error {
 	addr, err := netip.ParseAddr(host)
 	switch {
 	case host == "":
@@ -48,4 +48,10 @@ func isIPv4(host string) bool {
 		_, err := strconv.ParseUint(part, 10, 8)
 		return err != nil
 	})
+}
+
+// IsLoopback reports whether host is localhost or a loopback address. It does no DNS lookup.
+func IsLoopback(host string) bool {
+	addr, err := netip.ParseAddr(host)
+	return err == nil && addr.Unmap().IsLoopback() || strings.EqualFold(host, "localhost")
 }

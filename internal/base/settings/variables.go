@@ -1,4 +1,4 @@
-package config
+package settings
 
 import (
 	"cmp"
@@ -17,9 +17,9 @@ import (
 // ${ALIAS}, which no provider resolves.
 var variablePattern = regexp.MustCompile(`\$\{([^:}]*)(?::(?:([^:}]*):)?([^}]*))?\}`)
 
-// variables resolves the variables in static settings. Providers usually supply secrets, so it
+// Variables resolves the variables in static settings. Providers usually supply secrets, so it
 // remembers their values in order to keep them out of errors and warnings.
-type variables struct {
+type Variables struct {
 	providers map[string]provider // by alias
 	resolved  []substitution
 	bytes     int      // of all resolved values
@@ -29,12 +29,16 @@ type variables struct {
 // substitution is a variable in the value of a setting, and what replaced it.
 type substitution struct{ setting, variable, value string }
 
-// resolveVariables replaces the variables in the values of entries. A variable that its provider
+// ResolveVariables replaces the variables in the values of entries. A variable that its provider
 // cannot resolve is an error; Kafka keeps its text, and creates a directory named ${env:DATA}.
-func resolveVariables(entries map[string]Entry, open opener) (*variables, error) {
-	v := &variables{providers: make(map[string]provider)}
+func ResolveVariables(entries map[string]Entry) (*Variables, error) {
+	return resolveVariables(entries, openFollowingLinks)
+}
+
+func resolveVariables(entries map[string]Entry, open opener) (*Variables, error) {
+	v := &Variables{providers: make(map[string]provider)}
 	var errs []error
-	for _, alias := range splitList(trimTrailingComma(entries[providersSetting].Value)) {
+	for _, alias := range SplitList(TrimTrailingComma(entries[ProvidersSetting].Value)) {
 		p, err := newProvider(alias, entries, open)
 		if err != nil {
 			return nil, err
@@ -43,7 +47,7 @@ func resolveVariables(entries map[string]Entry, open opener) (*variables, error)
 	}
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		e, err := v.resolve(entries[name])
-		if err != nil && len(errs) < problemsMax {
+		if err != nil && len(errs) < ProblemsMax {
 			errs = append(errs, err)
 		}
 		entries[name] = e
@@ -51,18 +55,20 @@ func resolveVariables(entries map[string]Entry, open opener) (*variables, error)
 	return v, errors.Join(errs...)
 }
 
-func (v *variables) resolve(e Entry) (_ Entry, err error) {
+func (v *Variables) resolve(e Entry) (_ Entry, err error) {
 	literal := false
 	e.Value = variablePattern.ReplaceAllStringFunc(e.Value, func(variable string) string {
 		parts := variablePattern.FindStringSubmatch(variable)
 		lookUp := v.providers[parts[1]]
-		if literal = literal || lookUp == nil; lookUp == nil || err != nil || v.bytes > fileBytesMax {
+		literal = literal || lookUp == nil
+		if lookUp == nil || err != nil || v.bytes > FileBytesMax {
 			return variable
 		}
 		var value string
 		value, err = lookUp(parts[2], parts[3])
-		if v.bytes += len(value); v.bytes > fileBytesMax {
-			err = fmt.Errorf("the resolved values exceed the limit of %d KiB", fileBytesMax>>10)
+		v.bytes += len(value)
+		if v.bytes > FileBytesMax {
+			err = fmt.Errorf("the resolved values exceed the limit of %d KiB", FileBytesMax>>10)
 		}
 		if err != nil {
 			err = fmt.Errorf("%s: %s: cannot resolve %s: %w", e.Where, e.Name, variable, err)
@@ -70,17 +76,20 @@ func (v *variables) resolve(e Entry) (_ Entry, err error) {
 		v.resolved = append(v.resolved, substitution{e.Name, variable, value})
 		return value
 	})
-	if literal && len(v.literal) < problemsMax {
+	if literal && len(v.literal) < ProblemsMax {
 		v.literal = append(v.literal, fmt.Sprintf("%s: %s: the text ${...} is taken literally, because it names no provider of %s; "+
-			"to use ${env:NAME} or ${file:PATH:KEY}, set %[3]s=env,file", e.Where, e.Name, providersSetting))
+			"to use ${env:NAME} or ${file:PATH:KEY}, set %[3]s=env,file", e.Where, e.Name, ProvidersSetting))
 	}
 	return e, err
 }
 
-// configuresProvider reports whether a setting is the class or a parameter of a provider in use.
-func (v *variables) configuresProvider(name string) bool {
+// Warnings returns a message for each setting with a variable that names no provider.
+func (v *Variables) Warnings() []string { return v.literal }
+
+// ConfiguresProvider reports whether a setting is the class or a parameter of a provider in use.
+func (v *Variables) ConfiguresProvider(name string) bool {
 	for alias := range v.providers {
-		switch strings.TrimPrefix(name, providersSetting+"."+alias+".") {
+		switch strings.TrimPrefix(name, ProvidersSetting+"."+alias+".") {
 		case "class", "param.allowed.paths", "param.allowlist.pattern":
 			return true
 		}
@@ -88,23 +97,23 @@ func (v *variables) configuresProvider(name string) bool {
 	return false
 }
 
-// redactError applies redact to each of the errors that err joins.
-func (v *variables) redactError(err error) error {
+// RedactError applies Redact to each of the errors that err joins.
+func (v *Variables) RedactError(err error) error {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if !ok {
-		return errors.New(v.redact(err.Error()))
+		return errors.New(v.Redact(err.Error()))
 	}
 	var errs []error
 	for _, err := range joined.Unwrap() {
-		errs = append(errs, v.redactError(err))
+		errs = append(errs, v.RedactError(err))
 	}
 	return errors.Join(errs...)
 }
 
-// redact puts variables back in place of their values in a message. A message names a setting
+// Redact puts variables back in place of their values in a message. A message names a setting
 // before it shows its value, or an element of it; what precedes the name is left alone, because a
 // value such as 1 would match a line number.
-func (v *variables) redact(message string) string {
+func (v *Variables) Redact(message string) string {
 	for _, s := range v.resolved {
 		name := s.setting
 		if name == "broker.id" && !strings.Contains(message, name) {
@@ -126,7 +135,7 @@ func (v *variables) redact(message string) string {
 // plain or quoted, and in capitals as the name of a listener.
 func shownAs(value string) []string {
 	var forms []string
-	elements := splitList(value)
+	elements := SplitList(value)
 	for _, e := range append(elements[:min(len(elements), elementsMax)], strings.TrimSpace(value)) {
 		if quoted := strconv.Quote(e); e != "" {
 			forms = append(forms, e, quoted[1:len(quoted)-1], strings.ToUpper(e))
@@ -136,7 +145,7 @@ func shownAs(value string) []string {
 	return forms
 }
 
-// elementsMax bounds the time that redact takes. No real list is as long.
+// elementsMax bounds the time that Redact takes. No real list is as long.
 const elementsMax = 1000
 
 // shortBytesMax is the length up to which a value occurs inside other words by chance.
@@ -147,7 +156,8 @@ func replaceWord(text, old, replacement string) string {
 	var out strings.Builder
 	for {
 		before, after, found := strings.Cut(text, old)
-		if out.WriteString(before); !found {
+		out.WriteString(before)
+		if !found {
 			return out.String()
 		}
 		if len(old) <= shortBytesMax && (sameWord(before, old) || sameWord(old, after)) {
