@@ -39,7 +39,7 @@ func TestEveryAPIDeclaresItsRights(t *testing.T) {
 		}
 		table += fmt.Sprintf("| %s | %s |\n", apiName(int16(a.Key)), a.Rights)
 	}
-	path := filepath.Join("..", "..", "..", "docs", "operate", "authorization.md")
+	path := filepath.Join("..", "..", "..", "docs", "reference", "security.md")
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -51,7 +51,7 @@ func TestEveryAPIDeclaresItsRights(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if got != table {
-		t.Error("docs/operate/authorization.md is not what the registry says; run go generate ./internal/broker/handler")
+		t.Error("docs/reference/security.md is not what the registry says; run go generate ./internal/broker/handler")
 	}
 }
 

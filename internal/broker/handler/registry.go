@@ -17,7 +17,7 @@ type API struct {
 	Min, Max    int16  // the advertised versions
 	ServedFirst int16  // versions below it are advertised but rejected; Min if unset
 	Remark      string // what a reader of docs/reference/compatibility.md has to know; "" for nothing
-	// Rights says, for docs/operate/authorization.md, what the handler checks with an access. Every API
+	// Rights says, for docs/reference/security.md, what the handler checks with an access. Every API
 	// that clients may use has it, and has a case in test/compat/oracle's authorization matrix.
 	Rights string
 
