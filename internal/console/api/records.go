@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
-// Limits of the record routes. docs/use/api.md lists them.
+// Limits of the record routes. docs/reference/api.md lists them.
 const (
 	// scanBudget is how long a page is scanned for, and pageBytesMax how large it may get.
 	scanBudget   = 2 * time.Second

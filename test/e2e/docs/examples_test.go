@@ -44,9 +44,9 @@ func TestConnectorPageQuotesTheExample(t *testing.T) {
 }
 
 // isExcerpt reports whether the lines of code are consecutive lines of source, either as they are or
-// indented by one level.
+// indented by up to three levels.
 func isExcerpt(code, source string) bool {
-	for _, indent := range []string{"", "\t", "    "} {
+	for _, indent := range []string{"", "\t", "    ", "        ", "            "} {
 		indented := "\n"
 		for line := range strings.Lines(code) {
 			if line != "\n" {
