@@ -14,37 +14,38 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// Names of the offset checkpoints of a data directory, Kafka's.
+// The offset checkpoints of a data directory. The names are Kafka's.
 const (
 	recoveryPointCheckpoint = "recovery-point-offset-checkpoint" // everything below is synced
 	highWatermarkCheckpoint = "replication-offset-checkpoint"
-	logStartCheckpoint      = "log-start-offset-checkpoint" // what DeleteRecords has cut off
+	logStartCheckpoint      = "log-start-offset-checkpoint" // advanced by DeleteRecords and retention
 	cleanedCheckpoint       = "cleaner-offset-checkpoint"   // everything below has been compacted
 )
 
 const (
-	tmpSuffix               = vfs.TmpSuffix // what a crash leaves under it means nothing
+	tmpSuffix               = vfs.TmpSuffix // such files are ignored after a crash
 	checkpointVersion       = 0
-	checkpointEntryBytesMin = 4 // two numbers of one digit, a blank and a newline
-	// A line names a topic of at most 249 bytes, so this is room for 200,000 partitions.
+	checkpointEntryBytesMin = 4 // two digits, a space and a newline
+	// A topic name has at most 249 bytes, so this is enough for 200,000 partitions.
 	checkpointBytesMax = 64 << 20
 )
 
-// errDamagedFile marks a small file whose content cannot be what was written.
+// errDamagedFile marks a small file whose content is invalid.
 var errDamagedFile = errors.New("damaged file")
 
-// damaged returns an error that names the file, what is wrong with it and what to do.
+// damagedFileError returns an error that names the file, the problem and the remedy.
 func damagedFileError(dir, name, advice string, why error) error {
 	return fmt.Errorf("%w %s: %w; %s", errDamagedFile, filepath.Join(dir, name), why, advice)
 }
 
-// writeFileAtomic replaces a file so that a crash leaves the old or the new content whole,
-// and the new one is durable when it returns.
+// writeFileAtomic replaces a file so that a crash leaves either the old or the new content. The new
+// content is durable when it returns.
 func writeFileAtomic(fsys vfs.FS, dir, name string, content []byte) error {
 	return vfs.ReplaceFile(fsys, dir, name, content)
 }
 
-// readSmallFile reads a whole file, nil where there is none. It refuses one of more than bytesMax.
+// readSmallFile reads a whole file. It returns nil if the file does not exist, and errDamagedFile
+// if it is larger than bytesMax.
 func readSmallFile(fsys vfs.FS, dir, name string, bytesMax int64) ([]byte, error) {
 	content, err := vfs.ReadFile(fsys, filepath.Join(dir, name), bytesMax)
 	switch {
@@ -67,8 +68,8 @@ func writeOffsetCheckpoint(fsys vfs.FS, dir, name string, m map[ids.TopicPartiti
 	return writeFileAtomic(fsys, dir, name, encodeOffsetCheckpoint(m))
 }
 
-// readOffsetCheckpoint reads what writeOffsetCheckpoint or Kafka wrote. A missing file has no
-// entries, and neither has one of 0 bytes: Kafka creates its checkpoints empty.
+// readOffsetCheckpoint reads a checkpoint written by writeOffsetCheckpoint or by Kafka. A missing
+// or empty file has no entries; Kafka creates its checkpoints empty.
 func readOffsetCheckpoint(fsys vfs.FS, dir, name string) (map[ids.TopicPartition]ids.Offset, error) {
 	content, err := readSmallFile(fsys, dir, name, checkpointBytesMax)
 	if err != nil || len(content) == 0 {
@@ -81,7 +82,7 @@ func readOffsetCheckpoint(fsys vfs.FS, dir, name string) (map[ids.TopicPartition
 	return m, nil
 }
 
-// checkpointAdvice says what an operator can do about a damaged checkpoint, and at what price.
+// checkpointAdvice returns what an operator can do about a damaged checkpoint, and the consequence.
 func checkpointAdvice(name string) string {
 	const remove = "restore it from a backup, or remove it and start again: "
 	switch name {
@@ -150,7 +151,8 @@ func decodeOffsetCheckpoint(content []byte) (map[ids.TopicPartition]ids.Offset, 
 	return m, nil
 }
 
-// appendCheckpointHead writes the two lines that open every checkpoint of Kafka: version and number of entries.
+// appendCheckpointHeader appends the two lines that begin every Kafka checkpoint: the version and
+// the number of entries.
 func appendCheckpointHeader(b []byte, count int) []byte {
 	b = strconv.AppendInt(b, checkpointVersion, 10)
 	b = append(b, '\n')
@@ -158,7 +160,8 @@ func appendCheckpointHeader(b []byte, count int) []byte {
 	return append(b, '\n')
 }
 
-// cutCheckpointHead reads those two lines. The count is what the file says; how many entries rest has is another matter.
+// cutCheckpointHeader parses the header of a checkpoint. The caller must verify that rest holds
+// count entries.
 func cutCheckpointHeader(content []byte) (rest []byte, count int, err error) {
 	line, rest := cutLine(content)
 	version, err := strconv.Atoi(string(bytes.TrimSpace(line)))

@@ -15,15 +15,15 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// nameBytesMax is the longest name that the usual file systems take.
+// nameBytesMax is the longest file name that common file systems accept.
 const nameBytesMax = 255
 
-// Delete takes a log away at once: its directory is renamed, and removed after
-// file.delete.delay.ms. It waits for no reader and no sync. A partition that is not there is no error.
+// Delete removes a log from the store. Its directory is renamed immediately, and removed after
+// file.delete.delay.ms. Delete does not wait for readers or syncs. Deleting an unknown partition is
+// not an error.
 //
-// The rename is not synced before somebody makes a log of the same name, or the directory is
-// removed: one that a power cut brings back is found at the next start with a topic id that no
-// metadata knows any more.
+// The rename is not synced until the name is reused or the directory is removed. If a power loss
+// undoes it, the next start finds a log whose topic id is no longer in the cluster metadata.
 func (s *Store) Delete(tp ids.TopicPartition) error {
 	_, err := s.deleteLog(tp)
 	s.mu.Lock()
@@ -32,7 +32,8 @@ func (s *Store) Delete(tp ids.TopicPartition) error {
 	return err
 }
 
-// RetryDeletions deletes again what Delete found no room for. Like Delete it may not run beside Create of the same partitions.
+// RetryDeletions retries the deletions whose rename failed for lack of disk space. Like Delete, it
+// must not run concurrently with Create for the same partitions.
 func (s *Store) RetryDeletions() {
 	s.mu.RLock()
 	var again []ids.TopicPartition
@@ -44,32 +45,34 @@ func (s *Store) RetryDeletions() {
 	s.mu.RUnlock()
 	for _, tp := range again {
 		if _, err := s.deleteLog(tp); err != nil {
-			return // told at the first try, and likely to be the same for the others
+			return // reported by the first attempt; the others would probably fail too
 		}
 	}
 }
 
-// Replace is Delete where another log of the same topic is to be made. Its error says too that the present one may be in a data directory that is
-// offline: when that comes back there would be two.
+// Replace is like Delete, for a log that will be recreated with the same topic id. It also returns
+// an error if the current log may be in an offline data directory, because there would be two
+// copies once that directory is back.
 func (s *Store) Replace(tp ids.TopicPartition) error {
 	found, err := s.deleteLog(tp)
 	s.mu.Lock()
 	if found {
-		s.mu.replaced[tp] = true // should the next one not be made at once
+		s.mu.replaced[tp] = true // lets Replace be retried if creating the next log fails
 	}
 	found = s.mu.replaced[tp]
 	s.mu.Unlock()
 	if err == nil && !found && s.AnyOffline() {
-		return fmt.Errorf("it may be in a data directory that is offline: %w", kerr.KafkaStorageError)
+		return fmt.Errorf("it may be in an offline data directory: %w", kerr.KafkaStorageError)
 	}
 	return err
 }
 
-// takeAway is Delete. It tells whether there was a log in a directory that is online.
+// deleteLog implements Delete, and reports whether the log was in an online directory.
 func (s *Store) deleteLog(tp ids.TopicPartition) (found bool, err error) {
 	s.cancelMove(tp)
 	s.mu.Lock()
-	l, left := s.mu.logs[tp], s.mu.unopened[tp]
+	l := s.mu.logs[tp]
+	left := s.mu.unopened[tp]
 	if l == nil && left.dir == nil {
 		left = s.mu.movedAway[tp]
 		delete(s.mu.movedAway, tp)
@@ -80,16 +83,20 @@ func (s *Store) deleteLog(tp ids.TopicPartition) (found bool, err error) {
 	if l == nil {
 		l = left.log
 	}
-	d, delayMs := left.dir, s.cfg.Config(tp.Topic).FileDeleteDelayMs
+	d := left.dir
+	delayMs := s.cfg.Config(tp.Topic).FileDeleteDelayMs
 	if l != nil {
-		d, delayMs = s.dirOf(l), l.Config().FileDeleteDelayMs
-		defer d.quiesceAsync(l)()
+		d = s.dirOf(l)
+		delayMs = l.Config().FileDeleteDelayMs
+		release := d.quiesceAsync(l)
+		defer release()
 	}
 	if d == nil {
 		return false, nil
 	}
 	if d.err() != nil {
-		return false, s.deleteMoveSources(tp) // on a disk that is offline it is a stray when that comes back
+		// The log becomes a stray once its directory is back online.
+		return false, s.deleteMoveSources(tp)
 	}
 	name, err := d.renamePartitionDir(tp, deleteSuffix)
 	if err != nil {
@@ -104,7 +111,8 @@ func (s *Store) deleteLog(tp ids.TopicPartition) (found bool, err error) {
 	return true, nil
 }
 
-// deleteFormer takes away what a move has left behind whose target has failed before its end: a log that is made anew would be in its place.
+// deleteMoveSources deletes the source of any move of tp whose target failed before the move
+// finished. It would otherwise be in the way of a new log.
 func (s *Store) deleteMoveSources(tp ids.TopicPartition) error {
 	for _, d := range s.dirs {
 		if d.err() != nil {
@@ -121,11 +129,11 @@ func (s *Store) deleteMoveSources(tp ids.TopicPartition) error {
 	return nil
 }
 
-// leave ends a log whose directory is about to be renamed. Nothing changes a file of it by
-// name, which may soon be that of another log's file, once it has returned: what had begun has
-// ended, what begins finds the log offline. The function it returns is to be called after the rename.
-func (l *Log) quiesce() (left func()) {
-	_ = l.fail(errLogGone) // returns what it was given
+// quiesce takes a log offline and waits for its operations in progress, so that its directory can
+// be renamed. After it returns, the log no longer changes files by path, which matters because the
+// paths may soon belong to another log. The caller must call release after the rename.
+func (l *Log) quiesce() (release func()) {
+	_ = l.fail(errLogGone) // only returns the log's error
 	resume := l.pauseCleaning()
 	l.syncing.Lock()
 	l.checkpointing.Lock()
@@ -137,31 +145,35 @@ func (l *Log) quiesce() (left func()) {
 	}
 }
 
-// leaveSoon is leave for who follows the metadata, and waits for no sync: gigabytes may be on their way to the disk. What that does by name after the rename
-// fails and counts for nothing, and who wants the name waits for its end: see makeWay.
-func (d *dataDir) quiesceAsync(l *Log) (left func()) {
-	_ = l.fail(errLogGone) // returns what it was given
-	// Of a log that has failed before, what the sync does not find would count as a failure of the disk.
+// quiesceAsync is like quiesce, but does not wait for a sync in progress, which could delay
+// metadata for as long as it takes to write gigabytes. After the rename, that sync fails on the old
+// paths and its errors are ignored. prepareName waits for it before the name is reused.
+func (d *dataDir) quiesceAsync(l *Log) (release func()) {
+	_ = l.fail(errLogGone) // only returns the log's error
+	// If the log had already failed for another reason, the sync's errors would count as a disk
+	// failure, so wait for it.
 	if !l.isSyncing() || !l.gone() && d.err() == nil {
 		return l.quiesce()
 	}
 	resume := l.pauseCleaning()
-	l.dropFiles() // after an append that has begun
-	s, former, f := d.store, staleLog{l.tp, d}, &staleCleanup{dir: d, done: make(chan struct{})}
+	l.dropFiles() // waits for an append in progress
+	s := d.store
+	key := staleLog{tp: l.tp, dir: d}
+	f := &staleCleanup{dir: d, done: make(chan struct{})}
 	s.mu.Lock()
-	s.mu.draining[former] = f
+	s.mu.draining[key] = f
 	s.mu.Unlock()
 	s.background.Go(func() {
 		l.quiesce()()
 		s.mu.Lock()
-		delete(s.mu.draining, former)
+		delete(s.mu.draining, key)
 		s.mu.Unlock()
 		close(f.done)
 	})
 	return resume
 }
 
-// isSyncing tells whether a sync or a checkpoint of the log is under way, or a truncation.
+// isSyncing reports whether a sync, a checkpoint or a truncation of the log is in progress.
 func (l *Log) isSyncing() bool {
 	if !l.syncing.TryLock() {
 		return true
@@ -174,7 +186,8 @@ func (l *Log) isSyncing() bool {
 	return false
 }
 
-// setAside renames a partition's directory and returns its new name, "" where it was never made.
+// renamePartitionDir gives a partition's directory a unique name with the given suffix, marks the
+// log as stale, and returns the new name. It returns "" if the log has no directory.
 func (d *dataDir) renamePartitionDir(tp ids.TopicPartition, suffix string) (name string, err error) {
 	path := filepath.Join(d.path, tp.String())
 	if isForeignDir(d.env.fs, path) && !d.isCheckpointed(tp) {
@@ -192,13 +205,13 @@ func (d *dataDir) renamePartitionDir(tp ids.TopicPartition, suffix string) (name
 	return name, nil
 }
 
-// formerLog is a log that has left a directory.
+// staleLog identifies a log that has been removed from a data directory; see Store.mu.stale.
 type staleLog struct {
 	tp  ids.TopicPartition
 	dir *dataDir
 }
 
-// noteStale remembers that a log of the name was in the directory.
+// markStale records that the directory held a log with this name, whose removal is not durable yet.
 func (d *dataDir) markStale(tp ids.TopicPartition) {
 	s := d.store
 	s.mu.Lock()
@@ -208,38 +221,42 @@ func (d *dataDir) markStale(tp ids.TopicPartition) {
 
 func (s *Store) markStaleLocked(tp ids.TopicPartition, d *dataDir) {
 	s.mu.staleSeq++
-	s.mu.stale[staleLog{tp, d}] = s.mu.staleSeq
+	s.mu.stale[staleLog{tp: tp, dir: d}] = s.mu.staleSeq
 }
 
-func (s *Store) isStale(former staleLog) bool {
+func (s *Store) isStale(key staleLog) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	_, stale := s.mu.stale[former]
-	return stale || s.mu.draining[former] != nil
+	_, stale := s.mu.stale[key]
+	return stale || s.mu.draining[key] != nil
 }
 
-// makeWayMax is how long creations that follow each other wait until former logs are forgotten, all together. That may take many syncs, and who follows
-// the metadata is missed by the other controllers after three seconds (ADR 0023).
+// cleanupWaitBudget limits the total time that consecutive calls of Create wait for stale cleanups.
+// A cleanup may take many syncs, metadata is not applied meanwhile, and the other controllers
+// consider a node unreachable after three seconds (ADR 0023).
 const cleanupWaitBudget = time.Second
 
 var errCleanupPending = errors.New("still removing a previous log of this name")
 
-// forgetting is a run of forgetFormer, for all who need the names meanwhile, or what comes before it: the last sync of a deleted log.
+// staleCleanup is background work that must finish before a partition's name is reused: either a
+// run of cleanUpStale, which all waiters share, or the last sync of a deleted log.
 type staleCleanup struct {
 	dir  *dataDir
 	done chan struct{}
 	err  error // set before done is closed
 }
 
-// await returns when the run has ended.
+// wait blocks until the cleanup has finished.
 func (f *staleCleanup) wait() error {
 	<-f.done
 	return f.err
 }
 
-// awaitBriefly returns an error where the run takes longer than is left of makeWayMax; a later call finds it done.
+// waitWithinBudget is like wait, but returns errCleanupPending once cleanupWaitBudget is used up.
+// The cleanup continues, so a later attempt can succeed.
 func (f *staleCleanup) waitWithinBudget() error {
-	s, began := f.dir.store, time.Now()
+	s := f.dir.store
+	began := time.Now()
 	s.mu.RLock()
 	late := time.NewTimer(cleanupWaitBudget - max(0, s.mu.waitBudgetFullAt.Sub(began)))
 	s.mu.RUnlock()
@@ -253,8 +270,9 @@ func (f *staleCleanup) waitWithinBudget() error {
 	}
 }
 
-// noteWait notes that a creation has waited: the time is made up for after as long without a wait. No more than makeWayMax is: a process
-// that was stopped meanwhile has not waited for a disk.
+// chargeWait charges the time since began to cleanupWaitBudget. The budget refills after an equally
+// long time without waiting. The charge is capped at the whole budget, because a longer wait means
+// that the process was suspended, not that the disk was slow.
 func (s *Store) chargeWait(began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -268,13 +286,14 @@ func (s *Store) chargeWait(began time.Time) {
 	}
 }
 
-// beginForgetting returns what a new log of the name waits for next: the last sync of the former one, the run that is under way, or a new run; nil where the store
-// is closed.
+// startStaleCleanup returns what a new log for tp must wait for next: the last sync of its
+// predecessor, the cleanup in progress, or a new cleanup. It returns nil instead of starting one if
+// the store is closed.
 func (d *dataDir) startStaleCleanup(tp ids.TopicPartition) *staleCleanup {
 	s := d.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f := s.mu.draining[staleLog{tp, d}]; f != nil {
+	if f := s.mu.draining[staleLog{tp: tp, dir: d}]; f != nil {
 		return f
 	}
 	if d.staleCleanup != nil || s.mu.closed {
@@ -292,11 +311,12 @@ func (d *dataDir) startStaleCleanup(tp ids.TopicPartition) *staleCleanup {
 	return f
 }
 
-// forgetFormer makes durable that the logs which have left the directory so far have left it, and takes
-// their lines out of its checkpoints: all at once, for a topic may have thousands of partitions.
+// cleanUpStale makes the removal of all stale logs in the directory durable: it rewrites the
+// checkpoints without them and syncs the renames. It handles them together because a deleted topic
+// may have thousands of partitions.
 func (d *dataDir) cleanUpStale() error {
 	if d.err() != nil {
-		return nil // nothing of it is read before the next start
+		return nil // the directory is not read again before the next start
 	}
 	s := d.store
 	s.mu.RLock()
@@ -310,14 +330,15 @@ func (d *dataDir) cleanUpStale() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.mu.stale, func(l staleLog, noted uint64) bool { return l.dir == d && noted <= last })
+	maps.DeleteFunc(s.mu.stale, func(l staleLog, seq uint64) bool { return l.dir == d && seq <= last })
 	return nil
 }
 
-// asideName returns TOPIC-PARTITION.UNIQUE and the suffix; a topic that would make it too long is cut, as Kafka does.
+// suffixedDirName returns TOPIC-PARTITION.UNIQUE followed by suffix. Like Kafka, it truncates the
+// topic if the name would be too long.
 func suffixedDirName(tp ids.TopicPartition, suffix string) string {
 	var unique [16]byte
-	rand.Read(unique[:]) // never fails: crypto/rand ends the process instead
+	rand.Read(unique[:]) // never returns an error
 	tail := fmt.Sprintf("-%d.%s%s", tp.Partition, hex.EncodeToString(unique[:]), suffix)
 	return tp.Topic[:min(len(tp.Topic), nameBytesMax-len(tail))] + tail
 }

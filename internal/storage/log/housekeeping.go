@@ -13,79 +13,88 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// roomCheckInterval is how often the free space of each directory is looked at.
+// spaceCheckInterval is how often the free disk space of each directory is checked.
 const spaceCheckInterval = time.Second
 
-// idleFilesInterval is how often files are closed that were not used since the last time.
+// idleFilesInterval is how often idle files are closed. A file is idle if it has not been used for
+// a whole interval.
 const idleFilesInterval = time.Minute
 
-// firstRetentionAfter is when retention runs first, as in Kafka: not in the rush of a start.
+// initialRetentionDelay postpones the first retention pass until startup is over, as in Kafka.
 const initialRetentionDelay = 30 * time.Second
 
-// removalRetry is how long a directory waits that could not be removed for want of descriptors or room.
+// removalRetryDelay is the delay before the removal of a directory is tried again.
 const removalRetryDelay = 10 * time.Second
 
-// droppedInterval is how often the files of segments are removed that have left their logs long enough ago.
+// droppedSegmentsInterval is how often the files of deleted segments are checked for removal.
 const droppedSegmentsInterval = 30 * time.Second
 
-// fullRetentionInterval is how often retention makes room while a disk is full.
+// fullRetentionInterval is how often retention runs while a disk is full.
 const fullRetentionInterval = 10 * time.Second
 
-// longTailsInterval is how often some of the logs are synced that nobody else syncs, and longTailsTurns how many times it takes to get to all.
+// flushLongTails runs every longTailsInterval, and syncs one in longTailsRounds of the logs with a
+// long unsynced tail.
 const (
 	longTailsInterval = 2 * time.Second
 	longTailsRounds   = 30
 )
 
-// retentionsMax bounds how many logs retention is applied to at a time. Those whose log start is raised share the writes that make it durable.
+// retentionsMax limits the number of logs that retention processes concurrently. Those whose start
+// offset advances share the checkpoint writes.
 const retentionsMax = 256
 
-// housekeeping does what has to be done now and then, on one goroutine for the whole store.
+// housekeeping is the state of the store's one background goroutine, which runs the periodic tasks
+// and removes the directories of deleted logs.
 type housekeeping struct {
 	mu struct {
 		sync.Mutex // leaf
 		removals   []removal
 	}
-	wake    chan struct{} // a removal was added, or a disk is full
+	wake    chan struct{} // signaled when a removal is added or a disk is full
 	quit    chan struct{} // nil before Start
 	stopped sync.WaitGroup
 
-	lastFullRetention time.Time // when retention ran last for a full disk; of the goroutine
+	// lastFullRetention is when retention last ran because of a full disk. It is owned by the
+	// goroutine.
+	lastFullRetention time.Time
 }
 
-// removal is a renamed directory that has to go.
+// removal is a renamed partition directory that is scheduled for removal.
 type removal struct {
 	dir  *dataDir
 	name string
-	tp   ids.TopicPartition // whose it was
+	tp   ids.TopicPartition // the partition that it belonged to
 	due  time.Time
-	// failed says that a try has failed, and due when the next is.
+	// failed is set once an attempt has failed or been put off. due is then the time of the next
+	// one.
 	failed bool
 }
 
-// isDue tells whether the directory is to go now. On a full disk nothing waits for its delay.
+// isDue reports whether the directory should be removed now. On a full disk, the first attempt does
+// not wait for file.delete.delay.ms.
 func (r *removal) isDue(now time.Time) bool {
 	return !now.Before(r.due) || r.dir.space.full && !r.failed
 }
 
-// chore is something to do again and again.
+// periodicTask is a task that the housekeeping goroutine runs at an interval.
 type periodicTask struct {
 	interval time.Duration
 	due      time.Time
 	run      func(now time.Time)
 }
 
-// Start begins the housekeeping.
+// Start starts the housekeeping goroutine.
 func (s *Store) Start() {
-	s.found = nil // they may be deleted, or move, and would stay in memory
+	s.found = nil // do not keep logs in memory after they are deleted or moved
 	s.dropMissing()
 	h := &s.housekeeping
 	h.quit = make(chan struct{})
 	now := time.Now()
-	var chores []*periodicTask
-	add := func(every, first time.Duration, run func(time.Time)) {
-		if every > 0 {
-			chores = append(chores, &periodicTask{every, now.Add(min(first, every)), run})
+	var tasks []*periodicTask
+	add := func(interval, first time.Duration, run func(time.Time)) {
+		if interval > 0 {
+			due := now.Add(min(first, interval))
+			tasks = append(tasks, &periodicTask{interval: interval, due: due, run: run})
 		}
 	}
 	c := &s.cfg
@@ -102,11 +111,11 @@ func (s *Store) Start() {
 	add(idleFilesInterval, idleFilesInterval, func(time.Time) { s.files.closeIdle() })
 	cleaning := &periodicTask{due: now}
 	cleaning.run = func(now time.Time) { cleaning.interval = s.cleaner.look(now) }
-	chores = append(chores, cleaning)
-	h.stopped.Go(func() { s.runHousekeeping(chores) })
+	tasks = append(tasks, cleaning)
+	h.stopped.Go(func() { s.runHousekeeping(tasks) })
 }
 
-// stop returns when the housekeeping has ended.
+// stop stops the housekeeping goroutine and waits for it to exit.
 func (h *housekeeping) stop() {
 	if h.quit != nil {
 		close(h.quit)
@@ -117,12 +126,12 @@ func (h *housekeeping) stop() {
 func (h *housekeeping) wakeUp() {
 	select {
 	case h.wake <- struct{}{}:
-	default: // it will look
+	default: // a wake-up is already pending
 	}
 }
 
-// keepHouse sleeps until something is due and does it.
-func (s *Store) runHousekeeping(chores []*periodicTask) {
+// runHousekeeping runs removals and tasks as they become due, until the store is closed.
+func (s *Store) runHousekeeping(tasks []*periodicTask) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -134,7 +143,7 @@ func (s *Store) runHousekeeping(chores []*periodicTask) {
 		case <-timer.C:
 		}
 		next := s.removeDue(time.Now())
-		for _, c := range chores {
+		for _, c := range tasks {
 			if now := time.Now(); !now.Before(c.due) {
 				c.run(now)
 				c.due = now.Add(c.interval)
@@ -147,7 +156,7 @@ func (s *Store) runHousekeeping(chores []*periodicTask) {
 	}
 }
 
-// removeLater has a directory removed after the delay.
+// removeLater schedules a directory for removal after delayMs, but at most one day.
 func (h *housekeeping) removeLater(d *dataDir, name string, tp ids.TopicPartition, delayMs int64) {
 	due := time.Now().Add(time.Duration(min(delayMs, int64(24*time.Hour/time.Millisecond))) * time.Millisecond)
 	h.add(removal{dir: d, name: name, tp: tp, due: due})
@@ -160,7 +169,8 @@ func (h *housekeeping) add(r removal) {
 	h.wakeUp()
 }
 
-// removeDue removes what is due and returns when the next is; zero for never.
+// removeDue runs the removals that are due. It returns when the next one is due, or the zero time
+// if there is none.
 func (s *Store) removeDue(now time.Time) (next time.Time) {
 	h := &s.housekeeping
 	h.mu.Lock()
@@ -184,7 +194,7 @@ func (s *Store) removeDue(now time.Time) (next time.Time) {
 	return next
 }
 
-// removeAll removes directories, once no checkpoint has a line about them.
+// removeAll removes directories of deleted logs, after dropping their checkpoint entries.
 func (d *dataDir) removeAll(due []removal) {
 	if len(due) == 0 || d.err() != nil {
 		return
@@ -194,14 +204,16 @@ func (d *dataDir) removeAll(due []removal) {
 	}
 	for _, r := range due {
 		if d.store.mustKeep(&r) {
-			r.due, r.failed = time.Now().Add(removalRetryDelay), true
+			r.due = time.Now().Add(removalRetryDelay)
+			r.failed = true
 			d.store.housekeeping.add(r)
 			continue
 		}
 		err := d.removeDeletedDir(r.name)
 		if exhausted(err) {
 			d.store.cfg.Logger.Warn("removing a deleted partition failed; retrying", "dir", d.path, "name", r.name, "cause", err)
-			r.due, r.failed = time.Now().Add(removalRetryDelay), true
+			r.due = time.Now().Add(removalRetryDelay)
+			r.failed = true
 			d.store.housekeeping.add(r)
 		} else if err != nil {
 			d.fail(fmt.Errorf("removing %s: %w", r.name, err))
@@ -209,7 +221,9 @@ func (d *dataDir) removeAll(due []removal) {
 	}
 }
 
-// removeWhole removes a partition's directory, and first what tells where its log went: a start may use what that is in.
+// removeDeletedDir removes the directory of a deleted log. It durably removes the moveTargetFile
+// first, because a later start may fall back to a directory that has one, and must not find it
+// partly removed.
 func (d *dataDir) removeDeletedDir(name string) error {
 	path := filepath.Join(d.path, name)
 	err := d.env.fs.Remove(filepath.Join(path, moveTargetFile))
@@ -222,10 +236,12 @@ func (d *dataDir) removeDeletedDir(name string) error {
 	return d.removeLogDir(path)
 }
 
-// retainAll applies retention. A log judges its errors by itself and fails its directory where it must.
+// enforceRetention applies retention to every log. Each log handles its own errors, and takes its
+// directory offline if necessary.
 func (s *Store) enforceRetention(now time.Time) {
 	logs := s.all(nil)
-	// Several at a time, so that those which drop segments share writes of the log starts.
+	// In parallel, so that logs that delete segments share the writes of the start offset
+	// checkpoint.
 	inParallel(retentionsMax, len(logs), func(i int) {
 		if l := logs[i]; l.Err() == nil {
 			if err := l.retain(now); err != nil {
@@ -235,7 +251,7 @@ func (s *Store) enforceRetention(now time.Time) {
 	})
 }
 
-// expireProducers forgets the producers that have been idle for producer.id.expiration.ms.
+// expireProducers removes the producers that have been idle for producer.id.expiration.ms.
 func (s *Store) expireProducers(now time.Time) {
 	for l := range s.All() {
 		if l.Err() == nil { // an append to an offline log may hang with its lock held
@@ -244,7 +260,7 @@ func (s *Store) expireProducers(now time.Time) {
 	}
 }
 
-// flushDue asks for the syncs that flush.ms wants.
+// flushDue requests a sync of each log whose flush.ms has elapsed.
 func (s *Store) flushDue(now time.Time) {
 	for l := range s.All() {
 		if l.flushDue(now) {
@@ -253,8 +269,9 @@ func (s *Store) flushDue(now time.Time) {
 	}
 }
 
-// flushLongTails asks for the syncs without which a log that nobody has synced, as of most partitions with several replicas, would be read
-// again from the beginning of its segment after a crash. The longest go first and few at a time: writes wait while a disk is given gigabytes at once.
+// flushLongTails requests syncs of logs with much unsynced data. Most replicated partitions are
+// otherwise never synced, so recovery would have to read their whole active segment. It takes the
+// longest tails first, and only a few at a time, because flushing gigabytes at once stalls writes.
 func (s *Store) flushLongTails(time.Time) {
 	type tail struct {
 		log   *Log
@@ -263,7 +280,7 @@ func (s *Store) flushLongTails(time.Time) {
 	var long []tail
 	for l := range s.All() {
 		if n := l.unsyncedBytes(); n >= unsyncedMax && l.Err() == nil {
-			long = append(long, tail{l, n})
+			long = append(long, tail{log: l, bytes: n})
 		}
 	}
 	slices.SortFunc(long, func(a, b tail) int { return cmp.Compare(b.bytes, a.bytes) })
@@ -272,7 +289,8 @@ func (s *Store) flushLongTails(time.Time) {
 	}
 }
 
-// checkpointRecoveryPoints moves the recovery point of every log, several at a time, for that takes syncs, and writes them down.
+// checkpointRecoveryPoints advances the recovery point of every log and writes the checkpoints. It
+// processes the logs in parallel, because each may need syncs.
 func (s *Store) checkpointRecoveryPoints() {
 	s.checkpointAll(func(d *dataDir) *checkpointFile {
 		logs := s.all(d)
@@ -296,7 +314,7 @@ func (s *Store) checkpointAll(which func(*dataDir) *checkpointFile) {
 	}
 }
 
-// removeDropped removes the files of segments that retention, a cleaning or a truncation has taken out of their logs.
+// removeDropped removes the files of segments that retention, compaction or truncation has deleted.
 func (s *Store) removeDropped(now time.Time) {
 	for l := range s.All() {
 		if l.Err() != nil {
@@ -308,7 +326,8 @@ func (s *Store) removeDropped(now time.Time) {
 	}
 }
 
-// checkRoom looks how much is free, and has retention make room where a disk is full.
+// checkDiskSpace updates the full state of each directory, and runs retention early if a disk is
+// full.
 func (s *Store) checkDiskSpace(now time.Time) {
 	full := false
 	for _, d := range s.dirs {
@@ -317,7 +336,8 @@ func (s *Store) checkDiskSpace(now time.Time) {
 			full = full || d.space.full
 		}
 	}
-	if h := &s.housekeeping; full && now.Sub(h.lastFullRetention) >= fullRetentionInterval {
+	h := &s.housekeeping
+	if full && now.Sub(h.lastFullRetention) >= fullRetentionInterval {
 		h.lastFullRetention = now
 		s.enforceRetention(now)
 	}

@@ -19,29 +19,29 @@ const (
 	metaPropertiesVersion  = 1
 	metaPropertiesAdvice   = "restore it from a backup; if the directory holds nothing to keep, empty it and it is formatted again"
 
-	// moldauFormat is the version of what a data directory of ours holds beside Kafka's
-	// files. A directory without the key was formatted by Apache Kafka.
+	// moldauFormat is the version of the files that Moldau adds to Kafka's in a data directory. A
+	// directory without the moldau.format key was formatted by Apache Kafka.
 	moldauFormat = 1
 )
 
-// metaProperties says whose a data directory is. Java: MetaProperties, version 1.
+// metaProperties identifies a data directory and its owner. Java: MetaProperties, version 1.
 type metaProperties struct {
-	ClusterID   string // "" while the directory belongs to no cluster yet
+	ClusterID   string // "" until the node has joined a cluster
 	NodeID      ids.NodeID
 	DirectoryID ids.DirectoryID
-	Format      int // moldau.format; 0: Apache Kafka formatted the directory
+	Format      int // moldau.format; 0 if Apache Kafka formatted the directory
 
-	unknown []property // keys of others, kept when the file is written again
+	unknown []property // unrecognized keys, preserved when the file is rewritten
 }
 
 type property struct{ key, value string }
 
-// writeMetaProperties replaces the file and makes it durable.
+// writeMetaProperties atomically and durably replaces meta.properties.
 func writeMetaProperties(fsys vfs.FS, dir string, m metaProperties) error {
 	return writeFileAtomic(fsys, dir, metaPropertiesFile, m.encode())
 }
 
-// readMetaProperties returns found false where a directory has no such file.
+// readMetaProperties reads meta.properties. found is false if the file does not exist.
 func readMetaProperties(fsys vfs.FS, dir string) (m metaProperties, found bool, err error) {
 	content, err := readSmallFile(fsys, dir, metaPropertiesFile, metaPropertiesBytesMax)
 	if err != nil || content == nil {
@@ -55,18 +55,22 @@ func readMetaProperties(fsys vfs.FS, dir string) (m metaProperties, found bool, 
 }
 
 func (m metaProperties) encode() []byte {
-	all := []property{{"node.id", strconv.Itoa(int(m.NodeID))}, {"version", strconv.Itoa(metaPropertiesVersion)}}
+	all := []property{
+		{key: "node.id", value: strconv.Itoa(int(m.NodeID))},
+		{key: "version", value: strconv.Itoa(metaPropertiesVersion)},
+	}
 	if m.ClusterID != "" {
-		all = append(all, property{"cluster.id", m.ClusterID})
+		all = append(all, property{key: "cluster.id", value: m.ClusterID})
 	}
 	if !m.DirectoryID.IsZero() {
-		all = append(all, property{"directory.id", m.DirectoryID.String()})
+		all = append(all, property{key: "directory.id", value: m.DirectoryID.String()})
 	}
 	if m.Format != 0 {
-		all = append(all, property{"moldau.format", strconv.Itoa(m.Format)})
+		all = append(all, property{key: "moldau.format", value: strconv.Itoa(m.Format)})
 	}
 	all = append(all, m.unknown...)
-	slices.SortFunc(all, func(x, y property) int { return strings.Compare(x.key, y.key) }) // as Java's store does
+	// Java's Properties.store also sorts by key.
+	slices.SortFunc(all, func(x, y property) int { return strings.Compare(x.key, y.key) })
 	var b []byte
 	for _, p := range all {
 		b = appendPropertyText(b, p.key, true)
@@ -103,27 +107,28 @@ func decodeMetaProperties(content []byte) (metaProperties, error) {
 }
 
 func (m *metaProperties) set(p property) error {
-	var err error
 	switch p.key {
 	case "cluster.id":
 		m.ClusterID = p.value
 	case "node.id":
-		var n int64
-		if n, err = strconv.ParseInt(p.value, 10, 32); err != nil || n < 0 {
+		n, err := strconv.ParseInt(p.value, 10, 32)
+		if err != nil || n < 0 {
 			return fmt.Errorf("its node.id %q is not a non-negative number", p.value)
 		}
 		m.NodeID = ids.NodeID(n)
 	case "directory.id":
-		if m.DirectoryID, err = ids.ParseUUID(p.value); err != nil {
+		id, err := ids.ParseUUID(p.value)
+		if err != nil {
 			return fmt.Errorf("its directory.id: %w", err)
 		}
+		m.DirectoryID = id
 	case "moldau.format":
 		n, err := strconv.Atoi(p.value)
 		if err != nil || n < 1 {
 			return fmt.Errorf("its moldau.format %q is not a positive number", p.value)
 		}
 		if n > moldauFormat {
-			return fmt.Errorf("its moldau.format is %d and this release knows up to %d: a later release wrote it", n, moldauFormat)
+			return fmt.Errorf("its moldau.format is %d and this release supports up to %d: a later release wrote it", n, moldauFormat)
 		}
 		m.Format = n
 	default:
@@ -259,7 +264,7 @@ func utf16Unit(s string) (unit rune, ok bool) {
 	return rune(n), err == nil
 }
 
-// appendPropertyText escapes what parseProperties, and Java, would read as something else.
+// appendPropertyText appends a key or value, escaped as java.util.Properties requires.
 func appendPropertyText(b []byte, s string, key bool) []byte {
 	for i, r := range s {
 		switch {
@@ -282,7 +287,7 @@ func appendPropertyText(b []byte, s string, key bool) []byte {
 	return b
 }
 
-// appendEscapedRune writes UTF-16 units as \uXXXX: the file's own encoding does not matter then.
+// appendEscapedRune appends r as UTF-16 \uXXXX escapes, which are valid in any file encoding.
 func appendEscapedRune(b []byte, r rune) []byte {
 	if r > 0xffff {
 		r -= 0x10000

@@ -18,73 +18,86 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// movedFile says, in a partition's directory, that another data directory may have a former copy. It is there from before the copy has
-// its name until the other has lost its.
+// movedFile marks a partition directory whose old copy may still be in another data directory. It
+// exists from before the future replica is promoted until the old copy has been renamed.
 const movedFile = "moved"
 
-// untoldFile says, in a partition's directory, that it was moved here, and that nobody may know of that yet but this broker.
+// assignmentPendingFile marks a partition directory that was moved here and whose new location the
+// controller may not have recorded yet.
 const assignmentPendingFile = "untold"
 
-// moveStepBytes is how much a move copies at a time, unless a batch is larger.
+// moveStepBytes is how much a move copies in one step, unless a single batch is larger.
 const moveStepBytes = 1 << 20
 
-// switchWaitMax is how long a copy that has got its name waits for a descriptor: nobody can use the partition meanwhile, and who follows the metadata waits
-// for it too, whom the other controllers miss after three seconds (ADR 0023).
+// switchWaitMax limits how long a promoted future replica waits for a file descriptor. Meanwhile
+// the partition is unavailable and metadata is not applied, and the other controllers consider a
+// node unreachable after three seconds (ADR 0023).
 const switchWaitMax = 2 * time.Second
 
-// ErrMoveEnded says that the partition went away, or that the move was called off.
+// ErrMoveEnded is returned if the move was canceled or its partition was deleted.
 var ErrMoveEnded = errors.New("the move has ended")
 
-// ErrCopyOutdated says that the log was cut since it was copied: Copy has to begin anew before the next Switch.
+// ErrCopyOutdated is returned by Switch if the source log was truncated after it was copied. The
+// move continues, but Copy must catch up again before the next Switch.
 var ErrCopyOutdated = errors.New("the log was truncated after it was copied")
 
-// Move copies a partition's log to another data directory, where it then goes on (KIP-113). It is
-// Kafka's future replica: TOPIC-PARTITION.UNIQUE-future until Switch.
+// Move transfers a partition's log to another data directory (KIP-113). It copies the source log to
+// a future replica, TOPIC-PARTITION.UNIQUE-future, while the source stays in use.
 //
-// What a crash leaves of a copy is thrown away and made again, for which Interrupted tells that
-// there was one. Copy, Sync, Switch and Finish are for one goroutine, Cancel is for all.
+// The caller repeats Copy until it has caught up and calls Sync. It then blocks appends and calls
+// Switch, which promotes the future replica to be the partition's log. Finish deletes the source.
+// These four methods must be called from one goroutine. Cancel may be called from any.
+//
+// The rename in Switch is the commit point. After a crash before it, Open discards the future
+// replica, and Store.Interrupted reports the move so that it can be restarted. After a crash behind
+// it, marker files show which of the two directories to keep; see move_recovery.go.
 type Move struct {
 	store *Store
 	from  *Log
 	to    *dataDir
-	// future is the copy. Set before the move is known to the store, which takes it offline with its directory.
+	// future is the future replica. It is set before the move is added to the store, which takes it
+	// offline if its directory fails.
 	future *Log
 
-	// resume lets the log be cleaned again: a tombstone that went while the copy had the record
-	// below it already would be missing there. Called once, when the move leaves the store.
+	// resumeCleaning allows compaction of the source again. It is paused during the move, because
+	// the future replica would miss a tombstone that was removed after the record it deletes had
+	// been copied. It is called once, when the move leaves the store.
 	resumeCleaning func()
 
-	// mu is held across each step but Sync, so that Cancel returns when nothing of the copy is used any more but by that.
-	// Before Store.mu and all locks of both logs.
+	// mu is held for every step except the sync in Sync, so once Cancel returns, only that sync can
+	// still use the future replica. It is acquired before Store.mu and all locks of both logs.
 	mu struct {
 		sync.Mutex
-		hasStartOffset bool // the copy has its first offset
-		// truncations is how often the log had been cut when the copy began: what was cut off since may be in the copy.
+		hasStartOffset bool // the future replica's first offset has been set
+		// truncations is the source's truncation count when copying began. If the count has
+		// changed, the future replica may hold records that the source no longer has.
 		truncations    uint64
-		targetRecorded bool // the log says where it goes
-		switched       *Log // what the copy became; nil before
+		targetRecorded bool // the source has its moveTargetFile
+		switched       *Log // the promoted future replica; nil before Switch
 		ended          bool
 		buf            []byte
 	}
 }
 
-// MoveInfo describes a move that has not ended.
+// MoveInfo describes a move in progress.
 type MoveInfo struct {
 	TopicPartition ids.TopicPartition
 	Dir            string
 	SizeBytes      int64
-	OffsetLag      int64 // how far the copy is behind
+	OffsetLag      int64 // how far the future replica is behind the source
 }
 
-// BeginMove makes the directory in dir that a partition's log is to be copied to; dir is as log.dirs
-// has it. It returns nil where the log is in dir already. A move that went elsewhere is called off.
+// BeginMove starts moving a partition's log to dir, the absolute path of an entry of log.dirs, and
+// creates the future replica's directory. It cancels a move to any other directory. It returns nil
+// if the log is already in dir or on its way there.
 func (s *Store) BeginMove(tp ids.TopicPartition, dir string) (*Move, error) {
 	to, err := s.onlineDirByPath(dir)
 	if err != nil {
 		return nil, err
 	}
 	s.mu.RLock()
-	l, running := s.mu.logs[tp], s.mu.moves[tp]
+	l := s.mu.logs[tp]
+	running := s.mu.moves[tp]
 	s.mu.RUnlock()
 	if l == nil {
 		return nil, fmt.Errorf("moving %s: %w", tp, ErrUnknownPartition)
@@ -121,7 +134,8 @@ func (s *Store) BeginMove(tp ids.TopicPartition, dir string) (*Move, error) {
 	return m, nil
 }
 
-// onlineDir finds a directory of log.dirs: error 57 where there is no such, 56 where it is offline.
+// onlineDirByPath finds a directory of log.dirs. The error is LOG_DIR_NOT_FOUND if there is no such
+// directory, and KAFKA_STORAGE_ERROR if it is offline.
 func (s *Store) onlineDirByPath(dir string) (*dataDir, error) {
 	i := slices.IndexFunc(s.dirs[:len(s.cfg.Dirs)], func(d *dataDir) bool { return samePath(d.path, dir) })
 	if i < 0 {
@@ -130,14 +144,15 @@ func (s *Store) onlineDirByPath(dir string) (*dataDir, error) {
 	return s.dirs[i], s.dirs[i].err()
 }
 
-// samePath tells whether an absolute path names the directory that the configuration calls configured.
+// samePath reports whether asked is the absolute form of the configured path.
 func samePath(configured, asked string) bool {
 	abs, err := filepath.Abs(configured)
 	return err == nil && abs == asked
 }
 
-// forgetMoved has the mark of an earlier move go before the next one begins, but not where an offline directory may still have the former
-// copy: that says where the log went first, and a start at which it is back would find two, and not know which one to keep.
+// clearMovedMarker removes the marker of an earlier move before the next one begins. It fails if an
+// offline directory may still hold the earlier move's source. That source names only the first
+// target, so once it is back, Open would find two copies and could not choose between them.
 func (s *Store) clearMovedMarker(l *Log) error {
 	if s.AnyOffline() {
 		marked, err := s.dirOf(l).hasMovedMarker(l.tp.String())
@@ -145,13 +160,13 @@ func (s *Store) clearMovedMarker(l *Log) error {
 			return l.ioError("reading the move marker", err)
 		}
 		if marked {
-			return fmt.Errorf("a data directory that is offline may have a former copy: bring it back or take it out of log.dirs, and restart the broker: %w", kerr.KafkaStorageError)
+			return fmt.Errorf("an offline data directory may hold an old copy: bring it back or take it out of log.dirs, and restart the broker: %w", kerr.KafkaStorageError)
 		}
 	}
 	return l.removeMarker(movedFile)
 }
 
-// unmark removes a mark of a move, durably.
+// removeMarker durably removes one of a move's marker files from the log's directory.
 func (l *Log) removeMarker(mark string) error {
 	err := l.env.fs.Remove(filepath.Join(l.dir, mark))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -166,27 +181,29 @@ func (l *Log) removeMarker(mark string) error {
 	return nil
 }
 
-// DirAssignmentPending tells whether a move has brought the log here, with what it had, and Told has not been called since.
+// DirAssignmentPending reports whether the log was moved to its data directory, with its records,
+// and CompleteDirAssignment has not been called since.
 func (l *Log) DirAssignmentPending() bool { return l.untold.Load() }
 
-// Told notes that the cluster knows in which directory the log is. Where that is not written down it is to be noted again after the next start.
+// CompleteDirAssignment records that the controller knows which data directory the log is in. The
+// change is not synced, so the assignment may be pending again after a restart.
 func (l *Log) CompleteDirAssignment() {
 	if !l.DirAssignmentPending() {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.Err() != nil { // the name may be another log's
+	if l.Err() != nil { // the path may belong to another log by now
 		return
 	}
 	if err := l.removeIfThere(filepath.Join(l.dir, assignmentPendingFile)); err != nil {
-		_ = l.ioError("recording the completed move", err) // judged there
+		_ = l.ioError("recording the completed move", err) // ioError handles the failure
 		return
 	}
 	l.untold.Store(false)
 }
 
-// bear makes the directory of a log that is still empty, durably.
+// createEmptyDir durably creates the directory of a log that is still empty.
 func (l *Log) createEmptyDir() error {
 	l.mu.Lock()
 	err := l.bornLocked()
@@ -198,10 +215,11 @@ func (l *Log) createEmptyDir() error {
 	return err
 }
 
-// TopicPartition returns whose log is moved.
+// TopicPartition returns the partition that is being moved.
 func (m *Move) TopicPartition() ids.TopicPartition { return m.from.tp }
 
-// Copy copies a piece and tells whether the copy then had all that there was before.
+// Copy copies up to moveStepBytes, and reports whether the future replica has reached the end
+// offset that the source had when the call began.
 func (m *Move) Copy() (caughtUp bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -212,10 +230,11 @@ func (m *Move) Copy() (caughtUp bool, err error) {
 	return m.future.EndOffset() >= end && m.matchesSourceLocked(), nil
 }
 
-// isOfSourceLocked tells whether all that is in the copy is in the log too.
+// matchesSourceLocked reports whether the source has not been truncated since copying began.
 func (m *Move) matchesSourceLocked() bool { return m.mu.truncations == m.from.truncations.Load() }
 
-// Sync makes durable what has been copied, so that Switch has little left to do. Cancel does not wait for it.
+// Sync makes the copied data durable, so that Switch has little left to sync. Cancel does not wait
+// for it.
 func (m *Move) Sync() error {
 	err := m.future.Sync()
 	m.mu.Lock()
@@ -229,7 +248,7 @@ func (m *Move) Sync() error {
 	return m.recordTargetLocked()
 }
 
-// stepLocked copies what follows the end of the copy, if there is anything.
+// stepLocked copies the next batches, if there are any.
 func (m *Move) stepLocked() error {
 	if m.mu.ended {
 		return ErrMoveEnded
@@ -237,13 +256,14 @@ func (m *Move) stepLocked() error {
 	if !m.matchesSourceLocked() {
 		return m.resetLocked()
 	}
-	from, end := max(m.from.StartOffset(), m.future.EndOffset()), m.from.EndOffset()
+	from := max(m.from.StartOffset(), m.future.EndOffset())
+	end := m.from.EndOffset()
 	if from >= end {
 		return m.restartAtLocked(from)
 	}
 	s, err := m.from.Read(from, end, moveStepBytes, true)
 	if errors.Is(err, kerr.OffsetOutOfRange) && from < m.from.StartOffset() {
-		return nil // deleted in this moment
+		return nil // the log start offset has just advanced
 	}
 	if err != nil {
 		return err
@@ -257,7 +277,7 @@ func (m *Move) stepLocked() error {
 	if err != nil && err != io.EOF {
 		return err
 	}
-	// The first batch may reach below the log start, or compaction have left a gap before it.
+	// The first batch may begin below the log start offset, or after a gap left by compaction.
 	if err := m.startLocked(min(from, record.Batch(m.mu.buf).BaseOffset())); err != nil {
 		return err
 	}
@@ -265,17 +285,19 @@ func (m *Move) stepLocked() error {
 	return err
 }
 
-// beginAnewLocked empties the copy of a log that was cut.
+// resetLocked empties the future replica after the source has been truncated.
 func (m *Move) resetLocked() error {
 	truncations := m.from.truncations.Load()
 	if err := m.future.TruncateFullyAndStartAt(m.from.StartOffset()); err != nil {
 		return err
 	}
-	m.mu.truncations, m.mu.hasStartOffset = truncations, false
+	m.mu.truncations = truncations
+	m.mu.hasStartOffset = false
 	return nil
 }
 
-// restartLocked has the copy begin anew at the end of a log in which nothing is left.
+// restartAtLocked restarts the future replica at end, if the source has no records left that it
+// could copy to get there.
 func (m *Move) restartAtLocked(end ids.Offset) error {
 	if m.future.EndOffset() >= end {
 		return nil
@@ -284,8 +306,8 @@ func (m *Move) restartAtLocked(end ids.Offset) error {
 	return m.future.TruncateFullyAndStartAt(end)
 }
 
-// skipLocked has the copy go on at the end of a log that has nothing from an offset on: Kafka's cleaner may leave no batch before an
-// active segment that is empty.
+// skipLocked advances the future replica to end, if the source has no batches in [from, end).
+// Kafka's cleaner can leave such a gap before an empty active segment.
 func (m *Move) skipLocked(from, end ids.Offset) error {
 	if err := m.startLocked(from); err != nil {
 		return err
@@ -293,7 +315,7 @@ func (m *Move) skipLocked(from, end ids.Offset) error {
 	return m.future.skipTo(end)
 }
 
-// startLocked gives the copy its first offset, once.
+// startLocked sets the future replica's first offset, unless it is already set.
 func (m *Move) startLocked(o ids.Offset) error {
 	if m.mu.hasStartOffset {
 		return nil
@@ -302,12 +324,13 @@ func (m *Move) startLocked(o ids.Offset) error {
 	return m.future.TruncateFullyAndStartAt(o)
 }
 
-// Switch copies the rest, gives the copy the partition's name and returns it as the partition's log.
-// Nobody may append meanwhile, or delete records. The former log is still open, for those who read it,
-// and Finish must follow. After an error the log is where it was and the move has ended, but for ErrCopyOutdated.
+// Switch copies the remaining records, promotes the future replica, and returns it as the
+// partition's log. The caller must prevent appends and record deletions meanwhile, and must call
+// Finish afterwards. Until then, the source stays open for its readers. After an error, the source
+// is still the partition's log, and the move has ended unless the error is ErrCopyOutdated.
 //
-// From the change of the name on there is no way back: a copy that is in doubt because its disk fails is
-// the partition's log all the same, an offline one, for at the next start it would be the one to keep.
+// The rename cannot be undone. If the target disk fails during or after it, Switch still succeeds
+// and returns an offline log, because the next start would keep the promoted copy.
 func (m *Move) Switch() (*Log, error) {
 	l, err := m.switchOver()
 	if errors.Is(err, ErrCopyOutdated) {
@@ -330,8 +353,11 @@ func (m *Move) switchOver() (*Log, error) {
 		return nil, err
 	}
 	at := openOptions{
-		recoveryPoint: m.future.EndOffset(), logStart: m.from.StartOffset(), highWatermark: m.from.HighWatermark(),
-		cleaned: m.from.CleanedOffset(), clean: true,
+		recoveryPoint: m.future.EndOffset(),
+		logStart:      m.from.StartOffset(),
+		highWatermark: m.from.HighWatermark(),
+		cleaned:       m.from.CleanedOffset(),
+		clean:         true,
 	}
 	if err := m.checkpointLocked(at); err != nil {
 		return nil, err
@@ -343,7 +369,8 @@ func (m *Move) switchOver() (*Log, error) {
 	l.StartEpoch(m.from.LatestEpoch())
 	l.onDurable.Store(m.from.onDurable.Load())
 	m.mu.switched = l
-	s, tp := m.store, m.from.tp
+	s := m.store
+	tp := m.from.tp
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.promoting, tp)
@@ -352,10 +379,11 @@ func (m *Move) switchOver() (*Log, error) {
 	return l, nil
 }
 
-// completeLocked leaves the copy whole, closed, durable and marked as one that was moved, of which nobody knows.
+// completeLocked copies the remaining records, creates movedFile and assignmentPendingFile, and
+// then syncs and closes the future replica.
 func (m *Move) completeLocked() error {
 	if !m.mu.ended && !m.matchesSourceLocked() {
-		return ErrCopyOutdated // nobody may wait for all of it to be copied again
+		return ErrCopyOutdated // copying everything again would block appends for too long
 	}
 	for m.mu.ended || m.future.EndOffset() < m.from.EndOffset() {
 		if err := m.stepLocked(); err != nil {
@@ -377,14 +405,19 @@ func (m *Move) completeLocked() error {
 	m.from.mu.Unlock()
 	future.mu.Lock()
 	future.mu.namesDirty = true
-	future.mu.producers = producers // the copy has seen neither the batches that were deleted before, nor who was forgotten
+	// Use the source's producer state. The future replica has seen neither the batches that were
+	// deleted before the move nor the expiration of producers.
+	future.mu.producers = producers
 	future.mu.Unlock()
 	return future.closeClean()
 }
 
-// announceLocked writes the lines of the checkpoints, which come before the name that they are about.
+// checkpointLocked adds the future replica to the target's checkpoints, which must list it before
+// it is renamed.
 func (m *Move) checkpointLocked(at openOptions) error {
-	s, tp, d := m.store, m.from.tp, m.to
+	s := m.store
+	tp := m.from.tp
+	d := m.to
 	s.mu.Lock()
 	if s.mu.closed || s.mu.logs[tp] != m.from {
 		s.mu.Unlock()
@@ -395,9 +428,11 @@ func (m *Move) checkpointLocked(at openOptions) error {
 	return d.writeCheckpoints()
 }
 
-// renameLocked gives the copy its name and opens it. An error says that it has not got it.
+// renameLocked gives the future replica the partition's name and opens it. It returns an error only
+// if the rename has certainly not happened.
 func (m *Move) renameLocked(at openOptions) (*Log, error) {
-	tp, d := m.from.tp, m.to
+	tp := m.from.tp
+	d := m.to
 	if err := checkNameFree(d.env.fs, filepath.Join(d.path, tp.String())); err != nil {
 		return nil, fmt.Errorf("%w: %w", kerr.KafkaStorageError, err)
 	}
@@ -408,7 +443,8 @@ func (m *Move) renameLocked(at openOptions) (*Log, error) {
 	var l *Log
 	if err == nil {
 		err = untilDescriptor(switchWaitMax, func() bool { return d.err() != nil }, func() (err error) {
-			if err = d.env.fs.SyncDir(d.path); err == nil {
+			err = d.env.fs.SyncDir(d.path)
+			if err == nil {
 				l, err = openLog(d.env, d.path, tp, m.from.id, m.from.Config(), at)
 			}
 			return err
@@ -417,13 +453,14 @@ func (m *Move) renameLocked(at openOptions) (*Log, error) {
 	if err == nil {
 		return l, nil
 	}
-	d.fail(fmt.Errorf("moving %s there: %w", tp, err))
+	d.fail(fmt.Errorf("moving %s to it: %w", tp, err))
 	l = newLog(d.env, d.path, tp, m.from.id, m.from.Config())
-	_ = l.fail(d.err()) // returns what it was given
+	_ = l.fail(d.err()) // the caller sees the error through the log
 	return l, nil
 }
 
-// Finish takes the former log away. A failure is its directory's: the partition has moved.
+// Finish deletes the source log after Switch. An error concerns only the source's data directory:
+// the partition has moved regardless.
 func (m *Move) Finish() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -436,29 +473,30 @@ func (m *Move) finishLocked() error {
 	}
 	m.mu.ended = true
 	defer m.unregister()
-	s, tp := m.store, m.from.tp
-	former := s.dirOf(m.from)
-	left := former.quiesceAsync(m.from)
-	if former.err() != nil || m.mu.switched.Err() != nil {
-		left()
-		return nil // the former log says where it went
+	s := m.store
+	tp := m.from.tp
+	source := s.dirOf(m.from)
+	release := source.quiesceAsync(m.from)
+	if source.err() != nil || m.mu.switched.Err() != nil {
+		release()
+		return nil // the next start follows the source's moveTargetFile
 	}
-	name, err := former.renamePartitionDir(tp, deleteSuffix)
-	left() // the checkpoint of all recovery points may wait for the log
+	name, err := source.renamePartitionDir(tp, deleteSuffix)
+	release() // before cleanUpStale, whose recovery point checkpoint may wait for this log
 	if err != nil {
-		return fmt.Errorf("%s has moved to %s, but its former directory stays: %w", tp, m.to.path, err)
+		return fmt.Errorf("%s has moved to %s, but its old directory could not be removed: %w", tp, m.to.path, err)
 	}
 	if name != "" {
-		s.housekeeping.removeLater(former, name, tp, m.from.Config().FileDeleteDelayMs)
+		s.housekeeping.removeLater(source, name, tp, m.from.Config().FileDeleteDelayMs)
 	}
-	if err := former.cleanUpStale(); err != nil || former.err() != nil {
+	if err := source.cleanUpStale(); err != nil || source.err() != nil {
 		return err
 	}
 	return m.mu.switched.removeMarker(movedFile)
 }
 
-// Cancel ends the move and removes the copy, or does what Finish has to do where it is the partition's log by
-// now. It waits for a step, but for no sync of the copy.
+// Cancel ends the move and removes the future replica. After Switch, it is equivalent to Finish. It
+// waits for a step in progress, but not for a sync of the future replica.
 func (m *Move) Cancel() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -466,33 +504,34 @@ func (m *Move) Cancel() {
 		return
 	}
 	if m.mu.switched != nil {
-		_ = m.finishLocked() // judged there
+		_ = m.finishLocked() // the directory handles its own failure
 		return
 	}
 	m.mu.ended = true
 	m.unregister()
 	m.clearTargetLocked()
-	_ = m.future.fail(errLogGone) // returns what it was given
+	_ = m.future.fail(errLogGone) // only returns the log's error
 	m.to.markStale(m.from.tp)
 	name := m.renameFutureForDeletion()
-	if m.future.isSyncing() { // gigabytes may be on their way to the disk, and who follows the metadata waits here
+	if m.future.isSyncing() { // the sync may take long, and must not delay metadata
 		m.store.background.Go(func() { m.removeFuture(name) })
 		return
 	}
-	m.removeFuture(name) // no sync begins any more
+	m.removeFuture(name) // no new sync can begin
 }
 
-// setCopyAside renames the copy, which the next start would make again by its name, and returns how it is called now. What a sync still does by
-// the former name fails, and counts for nothing unless the copy had failed before.
+// renameFutureForDeletion renames the future replica, so that the next start does not restart the
+// move, and returns its current name. A sync in progress then fails on the old path. That error is
+// ignored unless the future replica had already failed, in which case it keeps its name.
 func (m *Move) renameFutureForDeletion() (name string) {
 	name = suffixedDirName(m.from.tp, deleteSuffix)
 	if !m.future.gone() || m.to.env.fs.Rename(m.future.dir, filepath.Join(m.to.path, name)) != nil {
-		return filepath.Base(m.future.dir) // its removal judges the disk
+		return filepath.Base(m.future.dir) // the removal detects a failed disk
 	}
 	return name
 }
 
-// dropCopy has the copy removed once no sync of it runs.
+// removeFuture waits for any sync of the future replica, and then schedules its removal.
 func (m *Move) removeFuture(name string) {
 	m.future.quiesce()()
 	if m.to.err() == nil {
@@ -500,7 +539,7 @@ func (m *Move) removeFuture(name string) {
 	}
 }
 
-// forget takes the move out of the store.
+// unregister removes the move from the store and resumes compaction.
 func (m *Move) unregister() {
 	m.resumeCleaning()
 	s := m.store
@@ -512,7 +551,7 @@ func (m *Move) unregister() {
 	}
 }
 
-// abandon ends the move as a crash would: the next start makes the copy again.
+// abandon ends the move as a crash would, so that the next start restarts it.
 func (m *Move) abandon() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -523,14 +562,14 @@ func (m *Move) abandon() {
 	}
 }
 
-// stayLocked takes back that the log has gone elsewhere.
+// clearTargetLocked removes the source's moveTargetFile, since the log stays where it is.
 func (m *Move) clearTargetLocked() {
 	if m.from.Err() == nil {
-		_ = m.from.removeMarker(moveTargetFile) // judged there
+		_ = m.from.removeMarker(moveTargetFile) // removeMarker handles the failure
 	}
 }
 
-// info describes the move; ok is false where the copy is the partition's log by now.
+// info describes the move. ok is false once the move has ended or switched.
 func (m *Move) info() (info MoveInfo, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -538,10 +577,15 @@ func (m *Move) info() (info MoveInfo, ok bool) {
 		return MoveInfo{}, false
 	}
 	lag := max(0, m.from.EndOffset()-m.future.EndOffset())
-	return MoveInfo{m.from.tp, m.to.path, m.future.SizeBytes(), int64(lag)}, true
+	return MoveInfo{
+		TopicPartition: m.from.tp,
+		Dir:            m.to.path,
+		SizeBytes:      m.future.SizeBytes(),
+		OffsetLag:      int64(lag),
+	}, true
 }
 
-// Moves describes the moves that are under way, in no order.
+// Moves describes the moves in progress, in no particular order.
 func (s *Store) Moves() []MoveInfo {
 	var infos []MoveInfo
 	for _, m := range s.allMoves() {
@@ -558,7 +602,7 @@ func (s *Store) allMoves() []*Move {
 	return slices.Collect(maps.Values(s.mu.moves))
 }
 
-// copiesTo returns the copies that are being made in a directory.
+// futureLogsIn returns the future replicas in d.
 func (s *Store) futureLogsIn(d *dataDir) []*Log {
 	var copies []*Log
 	for _, m := range s.allMoves() {
@@ -578,8 +622,8 @@ func (s *Store) cancelMove(tp ids.TopicPartition) {
 	}
 }
 
-// Interrupted returns to which directories Open found that partitions were being moved. The
-// copies are gone.
+// Interrupted returns the target directory of each move that was in progress when the broker last
+// stopped. Open has removed their future replicas.
 func (s *Store) Interrupted() map[ids.TopicPartition]string {
 	moves := make(map[ids.TopicPartition]string)
 	for _, d := range s.dirs {
@@ -594,8 +638,8 @@ func (s *Store) Interrupted() map[ids.TopicPartition]string {
 	return moves
 }
 
-// dropCopies removes what is left of copies that were being made when the process ended, but for
-// one that may be all that there is of its partition.
+// removeFutureLogs removes the future replicas that the previous process left behind. It keeps one
+// whose partition is in no online directory, because that may be the only remaining copy.
 func (d *dataDir) removeFutureLogs() error {
 	for _, name := range d.names {
 		if !strings.HasSuffix(name, futureSuffix) {
@@ -614,7 +658,7 @@ func (d *dataDir) removeFutureLogs() error {
 	return nil
 }
 
-// supersede puts the former log of a move aside.
+// deleteMoveSource renames the source directory of a completed move and schedules its removal.
 func (d *dataDir) deleteMoveSource(tp ids.TopicPartition) error {
 	name, err := d.renamePartitionDir(tp, deleteSuffix)
 	if err == nil && name != "" {
@@ -623,8 +667,9 @@ func (d *dataDir) deleteMoveSource(tp ids.TopicPartition) error {
 	return err
 }
 
-// settle decides which of two directories that hold a partition has the one to keep, where a crash came before
-// the former log of a move was renamed, or the disk of a deleted topic was offline. It returns false where neither is so.
+// resolveDuplicate reports whether there is an explanation for two data directories holding the
+// same partition. Either a crash prevented the deletion of a move's source, or a topic was deleted
+// and recreated while a disk was offline.
 func resolveDuplicate(a, b *dataDir, name string) (bool, error) {
 	for _, move := range [][2]*dataDir{{a, b}, {b, a}} {
 		to, err := readMoveTarget(move[0].env.fs, filepath.Join(move[0].path, name))
@@ -638,8 +683,8 @@ func resolveDuplicate(a, b *dataDir, name string) (bool, error) {
 	return resolveByTopicID(a, b, name)
 }
 
-// differ tells whether two directories of a partition are of different topics. Which of these was deleted is not known yet: the
-// second is a twin until then.
+// resolveByTopicID reports whether the two directories of a partition have different topic ids. It
+// is not known yet which topic was deleted, so the one in b is recorded as a duplicate.
 func resolveByTopicID(a, b *dataDir, name string) (bool, error) {
 	aID, _, err := readPartitionMetadata(a.env.fs, filepath.Join(a.path, name))
 	if err != nil {

@@ -14,14 +14,16 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// leftFile has, in a partition's directory, the id of the data directory that a move takes the log to. It is there from before the copy has its name. A start
-// that does not find that data directory uses neither this log, for which the other may have gone on for days, nor a new one.
+// moveTargetFile, in the source directory of a move, holds the id of the target data directory. It
+// is written before the future replica is promoted. If the target is unavailable at startup, the
+// broker neither uses the source, which may be days out of date, nor creates a new log.
 const (
 	moveTargetFile     = "left"
 	moveTargetBytesMax = 4096
 )
 
-// leaveWordLocked writes the leftFile, once, durably with all that tells whose it is.
+// recordTargetLocked durably writes the source's moveTargetFile, once. It also makes the source's
+// directory and topic id durable, so that the file can be attributed after a crash.
 func (m *Move) recordTargetLocked() error {
 	if m.mu.targetRecorded {
 		return nil
@@ -49,20 +51,24 @@ func (m *Move) recordTargetLocked() error {
 	return nil
 }
 
-// readLeft returns what the leftFile of a partition's directory says, zero where there is none.
+// readMoveTarget returns the id in a partition directory's moveTargetFile, or zero if there is no
+// such file.
 func readMoveTarget(fsys vfs.FS, dir string) (to ids.DirectoryID, err error) {
 	content, err := readLogFile(fsys, dir, moveTargetFile, moveTargetBytesMax)
 	if err != nil || content == nil {
 		return to, err
 	}
-	if to, err = ids.ParseUUID(string(content)); err != nil {
+	to, err = ids.ParseUUID(string(content))
+	if err != nil {
 		return to, damagedFileError(dir, moveTargetFile, "remove it if no other data directory has the partition", err)
 	}
 	return to, nil
 }
 
-// settleFormer decides on the logs that say where they went, once all others are open. Where that data directory has the copy they are put aside; where it is there and has
-// not, they have never left.
+// resolveMovedAway handles the logs that have a moveTargetFile, once all other logs are open. If
+// the target directory has the partition, the move was committed and the source is deleted. If the
+// target is online without the partition, the source is reopened. If the target is unavailable, the
+// source stays in movedAway.
 func (s *Store) resolveMovedAway() {
 	s.mu.RLock()
 	former := maps.Clone(s.mu.movedAway)
@@ -94,14 +100,15 @@ func (s *Store) resolveMovedAway() {
 	}
 }
 
-// findFormer notes a log that is to be removed, if it says where it went, that is not there, and nothing else of the partition is.
+// registerIfMovedAway adds a directory that is pending deletion to movedAway, if it is the source
+// of a move whose target is unavailable and no other directory has the partition.
 func (d *dataDir) registerIfMovedAway(name string) error {
 	s := d.store
 	tp, _ := parseSuffixedDir(name)
 	s.mu.RLock()
-	_, noted := s.mu.movedAway[tp]
+	_, registered := s.mu.movedAway[tp]
 	s.mu.RUnlock()
-	if noted || slices.ContainsFunc(s.dirs, func(o *dataDir) bool { return o.err() == nil && o.has(tp.String()) }) {
+	if registered || slices.ContainsFunc(s.dirs, func(o *dataDir) bool { return o.err() == nil && o.has(tp.String()) }) {
 		return nil
 	}
 	to, err := readMoveTarget(d.env.fs, filepath.Join(d.path, name))
@@ -117,7 +124,8 @@ func (d *dataDir) registerIfMovedAway(name string) error {
 	return err
 }
 
-// isWanted tells whether a directory that is to be removed may be all that tells where its partition is.
+// mustKeep reports whether a directory that is due for removal may be the only record of where its
+// partition has moved.
 func (s *Store) mustKeep(r *removal) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -131,7 +139,7 @@ func (s *Store) unregisterMovedAway(tp ids.TopicPartition) {
 	delete(s.mu.movedAway, tp)
 }
 
-// online returns the data directory of that id, nil where it is not there.
+// onlineDirByID returns the data directory with the given id, or nil if it is offline or unknown.
 func (s *Store) onlineDirByID(id ids.DirectoryID) *dataDir {
 	for _, d := range s.dirs {
 		if d.id == id && d.err() == nil {
@@ -141,8 +149,9 @@ func (s *Store) onlineDirByID(id ids.DirectoryID) *dataDir {
 	return nil
 }
 
-// MovedTo returns the data directory that a partition's log has moved to, where that has not come back. Until it does, or no data directory is offline any
-// more, Create makes no log. Then it takes the one that was left behind.
+// MovedTo returns the data directory that a partition's log has moved to, if that directory is
+// unavailable. Create fails for such a partition while any data directory is offline. If none is,
+// the target is gone for good, and Create falls back to the source of the move.
 func (s *Store) MovedTo(tp ids.TopicPartition, id ids.TopicID) (to ids.DirectoryID, away bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -150,7 +159,8 @@ func (s *Store) MovedTo(tp ids.TopicPartition, id ids.TopicID) (to ids.Directory
 	return f.movedTo, ok && f.id == id
 }
 
-// takeFormer opens what a log has left behind whose data directory is gone for good, nil where there is no such.
+// openMovedAway opens the source of a move whose target directory is gone for good. It returns nil
+// if the partition has no such source.
 func (s *Store) openMovedAway(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
 	s.mu.RLock()
 	f, ok := s.mu.movedAway[tp]
@@ -178,7 +188,7 @@ func (s *Store) openMovedAway(tp ids.TopicPartition, id ids.TopicID, cfg Config)
 	return l, err
 }
 
-// nameAgain gives a former log that was to be removed the partition's name, durably.
+// restoreName durably gives the partition's name back to a move's source that was pending deletion.
 func (s *Store) restoreName(tp ids.TopicPartition, f unopenedDir) error {
 	d := f.dir
 	if f.renamedTo != "" {
@@ -196,7 +206,7 @@ func (s *Store) restoreName(tp ids.TopicPartition, f unopenedDir) error {
 	return nil
 }
 
-// reopen makes a log that was left behind the partition's again.
+// reopenMoveSource makes the source of a move the partition's log again.
 func (s *Store) reopenMoveSource(tp ids.TopicPartition, f unopenedDir) {
 	if err := newLog(f.dir.env, f.dir.path, tp, f.id, s.cfg.Config(tp.Topic)).removeMarker(moveTargetFile); err != nil {
 		return

@@ -21,7 +21,8 @@ import (
 var (
 	// TOPIC-PARTITION, with the characters that a topic name may have.
 	partitionDirPattern = regexp.MustCompile(`^([a-zA-Z0-9._-]+)-(0|[1-9][0-9]*)$`)
-	// TOPIC-PARTITION.UNIQUE-SUFFIX, as asideName and Kafka's LocalLog.logDirNameWithSuffix make it.
+	// TOPIC-PARTITION.UNIQUE-SUFFIX, as made by suffixedDirName and by Kafka's
+	// LocalLog.logDirNameWithSuffix.
 	suffixedDirPattern = regexp.MustCompile(`^(.+)\.[0-9a-f]{32}(?:` + deleteSuffix + `|` + straySuffix + `|` + futureSuffix + `)$`)
 )
 
@@ -38,7 +39,7 @@ func parsePartitionDir(name string) (tp ids.TopicPartition, ok bool) {
 	return ids.TopicPartition{Topic: m[1], Partition: int32(n)}, err == nil
 }
 
-// parseAsideDir parses the name of a deleted, stray or future log. The topic may be truncated.
+// parseSuffixedDir parses the name of a deleted, stray or future log. The topic may be truncated.
 func parseSuffixedDir(name string) (tp ids.TopicPartition, ok bool) {
 	m := suffixedDirPattern.FindStringSubmatch(name)
 	if m == nil {
@@ -77,8 +78,8 @@ func isForeignFile(name string) bool {
 }
 
 // isForeignDir reports whether path, which is named like the directory of a log, is something else.
-// An empty directory is a log, because a crash can leave one. Errors of the disk count as false:
-// the operation that follows meets and handles them.
+// An empty directory is a log, because a crash can leave one. After a disk error it returns false,
+// so that the next operation on the path hits the error and handles it.
 func isForeignDir(fsys vfs.FS, path string) bool {
 	info, err := fsys.Stat(path)
 	if err != nil {

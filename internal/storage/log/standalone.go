@@ -12,32 +12,34 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// OneConfig is what OpenOne is told.
+// OneConfig configures OpenOne.
 type OneConfig struct {
 	FS             vfs.FS
-	Dir            string // the data directory, which somebody else has locked
+	Dir            string // the data directory, which the caller has locked
 	TopicPartition ids.TopicPartition
 	TopicID        ids.TopicID
 	Config         Config
 
-	// LogStart says that the records below have gone, whatever files of them are left.
+	// LogStart is the log start offset. Records below it are deleted, even if their files remain.
 	LogStart ids.Offset
-	// SyncedTo is exclusive: the caller knows that every record below it was synced. A log that ends
-	// below it, or is damaged there, is ErrCorrupt and stays as it is. Beyond it nothing has been promised, and
-	// what follows the last whole batch is cut off. 0: the caller does not know.
+	// SyncedTo is an offset below which the caller knows every record to be synced, or 0 if it
+	// knows of none. If the log ends or is damaged below SyncedTo, OpenOne returns ErrCorrupt and
+	// leaves the log unchanged. Above it, the log is truncated after the last valid batch.
 	SyncedTo ids.Offset
 
 	Logger *slog.Logger
 }
 
-// oneFilesMax bounds the open files of a log that is opened by itself.
+// standaloneFilesMax limits the open files of a standalone log.
 const standaloneFilesMax = 32
 
-// OpenOne opens or makes a single log with a group commit of its own: that of the quorum,
-// which no checkpoint covers. It reads all of it, every time. A tail that a power cut tore is
-// cut off; any other damage is ErrCorrupt.
+// OpenOne opens or creates a standalone log: one that belongs to no Store, has its own group
+// commit, and is in no checkpoint. The quorum keeps the metadata log this way. OpenOne always reads
+// the whole log. It truncates a tail torn by a power loss, and returns ErrCorrupt for any other
+// damage.
 //
-// Close of what it returns syncs the log. A failed sync fails the log, for good: Log.Err.
+// The returned Closer syncs and closes the log. A failed sync takes the log offline permanently;
+// see Log.Err.
 func OpenOne(cfg OneConfig) (*Log, io.Closer, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -45,15 +47,20 @@ func OpenOne(cfg OneConfig) (*Log, io.Closer, error) {
 	o := new(standaloneLog)
 	o.commit = newGroupCommit(cfg.FS, cfg.Dir, o.fail)
 	env := &logEnv{
-		fs: cfg.FS, files: newFileCache(cfg.FS, standaloneFilesMax), logger: cfg.Logger, sync: logCommit{o.commit}, rescanned: true,
-		failDir: func(_ string, err error) { o.commit.stop() },
+		fs:        cfg.FS,
+		files:     newFileCache(cfg.FS, standaloneFilesMax),
+		logger:    cfg.Logger,
+		sync:      logCommit{groupCommit: o.commit},
+		rescanned: true,
+		failDir:   func(_ string, err error) { o.commit.stop() },
 	}
 	_, err := cfg.FS.Stat(filepath.Join(cfg.Dir, cfg.TopicPartition.String()))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		o.log = newLog(env, cfg.Dir, cfg.TopicPartition, cfg.TopicID, cfg.Config)
 	case err == nil:
-		o.log, err = openLog(env, cfg.Dir, cfg.TopicPartition, cfg.TopicID, cfg.Config, openOptions{strict: cfg.SyncedTo == 0, logStart: cfg.LogStart, syncedTo: cfg.SyncedTo})
+		opts := openOptions{strict: cfg.SyncedTo == 0, logStart: cfg.LogStart, syncedTo: cfg.SyncedTo}
+		o.log, err = openLog(env, cfg.Dir, cfg.TopicPartition, cfg.TopicID, cfg.Config, opts)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, fmt.Errorf("opening log %s in %s: %w", cfg.TopicPartition, cfg.Dir, err)
@@ -61,7 +68,7 @@ func OpenOne(cfg OneConfig) (*Log, io.Closer, error) {
 	return o.log, o, nil
 }
 
-// one is a log that is opened by itself.
+// standaloneLog owns a log that OpenOne has opened, and its group commit.
 type standaloneLog struct {
 	log    *Log
 	commit *groupCommit
@@ -69,7 +76,7 @@ type standaloneLog struct {
 
 func (o *standaloneLog) fail(err error) {
 	o.commit.stop()
-	_ = o.log.fail(err) // returns what it was given
+	_ = o.log.fail(err) // the caller sees the error through the log
 }
 
 // Close implements io.Closer.
@@ -77,7 +84,7 @@ func (o *standaloneLog) Close() error {
 	o.commit.wait()
 	if err := o.log.Err(); err != nil {
 		o.log.closeAbrupt()
-		return nil // told when it failed
+		return nil // reported when the log failed
 	}
 	return o.log.closeClean()
 }

@@ -19,62 +19,72 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// StoreConfig is what a broker says of its data directories.
+// StoreConfig configures a Store.
 type StoreConfig struct {
 	FS   vfs.FS
 	Dirs []string // log.dirs
-	// MetadataDir is metadata.log.dir: locked and checked like the others, but no partition
-	// is put there unless it is one of Dirs. "" is the first of Dirs.
+	// MetadataDir is metadata.log.dir; "" means the first of Dirs. It is locked and checked like
+	// the other directories, but holds partitions only if it is also one of Dirs.
 	MetadataDir string
 	NodeID      ids.NodeID
-	ClusterID   string // "": what the directories say, or none until SetClusterID
+	// ClusterID is the cluster that the directories must belong to. If it is "", the store takes
+	// the id from meta.properties, or has none until SetClusterID is called.
+	ClusterID string
 
-	OpenFilesMax    int // with those of LendFiles; 0 is 1,000
-	RecoveryThreads int // num.recovery.threads.per.data.dir; 0 is one for each processor
+	OpenFilesMax    int // includes the descriptors lent by LendFiles; 0 means 1,000
+	RecoveryThreads int // num.recovery.threads.per.data.dir; 0 means one per processor
 
-	// 0 is Kafka's default; below 0 is never.
+	// The intervals of periodic tasks. Zero selects Kafka's default, and a negative value disables
+	// the task.
 	RetentionCheckInterval        time.Duration // log.retention.check.interval.ms
 	ProducerExpirationInterval    time.Duration // producer.id.expiration.check.interval.ms
-	FlushCheckInterval            time.Duration // log.flush.scheduler.interval.ms; 0 is one second
+	FlushCheckInterval            time.Duration // log.flush.scheduler.interval.ms; 0 means 1 s
 	RecoveryCheckpointInterval    time.Duration // log.flush.offset.checkpoint.interval.ms
 	StartOffsetCheckpointInterval time.Duration // log.flush.start.offset.checkpoint.interval.ms
 
-	Cleaner func() CleanerConfig // asked whenever the cleaner looks for work; nil is Kafka's defaults
+	// Cleaner is called each time the cleaner looks for work. Nil selects Kafka's defaults.
+	Cleaner func() CleanerConfig
 
-	// ReservedBytes is kept free in each directory for the time when the disk is full; 0 for none.
+	// ReservedBytes is the disk space that each directory sets aside for use once its disk is full.
+	// Zero disables the reserve.
 	ReservedBytes int64
 
-	// Check is asked once the directories have turned out to be this node's, before anything in
-	// them changes but the reserve, unless the disk of MetadataDir fails. It gets the id of that directory, zero where that
-	// has none yet. Its error refuses them.
+	// Check lets the caller reject the directories by returning an error. NewStore calls it after
+	// verifying that they belong to this node, and before changing anything in them except the
+	// reserve. Its argument is the id of MetadataDir, or zero if that has no id yet. It is not
+	// called if MetadataDir is offline.
 	Check func(metadata ids.DirectoryID) error
 
-	// Outdates reports whether one data directory was in use while another was away, from their ledgers. Nil means never.
+	// Outdates reports, from the ledgers of two data directories, whether the first was in use
+	// while the other was missing. Nil means never.
 	Outdates func(ledger, other []byte) bool
 
-	// KeepManifests reports whether logs may have manifests, which an earlier release would not keep up to date.
-	// It is called with the lock of a log held. Nil means never.
+	// KeepManifests reports whether logs may have segment manifests, which an earlier release would
+	// not keep up to date. It is called with a log's lock held. Nil means never.
 	KeepManifests func() bool
 
 	// Progress, if not nil, is kept up to date by Open.
 	Progress *Progress
 
-	Config func(topic string) Config // of a log that is found on disk
+	// Config returns the configuration for a log that is found on disk.
+	Config func(topic string) Config
 	Logger *slog.Logger
-	// OnDirFailure is told, on a goroutine of its own, of each directory that goes offline
-	// after Open has returned. Dirs tells of those that failed before.
+	// OnDirFailure is called, on a new goroutine, for each directory that goes offline after Open
+	// has returned. Store.Dirs reports earlier failures.
 	OnDirFailure func(dir string, id ids.DirectoryID, err error)
-	// OnDiskFullChange is told when a directory has become full, or has room again. It must not block.
+	// OnDiskFullChange is called when a directory becomes full or stops being full. It must not
+	// block.
 	OnDiskFullChange func()
-	// OnDamage is told, on a goroutine of its own, of a log that was found damaged after Open has returned: by a read, which
-	// takes it offline, or by a cleaning, which does not. Damaged tells of those that were found before.
+	// OnDamage is called, on a new goroutine, if a log is found to be damaged after Open has
+	// returned. A read that finds damage takes the log offline; the cleaner does not. Store.Damaged
+	// reports the damage that Open found.
 	OnDamage func(tp ids.TopicPartition, cause error)
 }
 
 func (c *StoreConfig) setDefaults() {
-	orDefault := func(d *time.Duration, is time.Duration) {
+	orDefault := func(d *time.Duration, value time.Duration) {
 		if *d == 0 {
-			*d = is
+			*d = value
 		}
 	}
 	orDefault(&c.RetentionCheckInterval, 5*time.Minute)
@@ -108,53 +118,89 @@ func (c *StoreConfig) setDefaults() {
 	}
 }
 
-// Store is the data directories of one broker and the logs in them. It is safe for
-// concurrent use. Java: LogManager.
+// Store manages the data directories of one broker (Kafka's log directories: the entries of
+// log.dirs and metadata.log.dir) and the logs in them. It places, creates, moves and deletes logs,
+// writes the offset checkpoints, and runs retention and compaction. It knows nothing of cluster
+// metadata: the broker decides which logs should exist. Java: LogManager.
 //
-// Goroutines: one for housekeeping from Start to Close; those of each directory's group
-// commit, and those of the cleaner, while there is work; one for each directory whose former logs are forgotten for a new one.
+// # Life cycle
+//
+// NewStore locks the directories and checks that they belong to this node. Open loads the logs, and
+// recovers them if the last shutdown was unclean. Start begins the periodic tasks. Close syncs
+// everything and writes the clean shutdown markers. The steps are separate so that a node can run
+// its metadata log during a long recovery, and can compare the logs on disk with the cluster
+// metadata before retention deletes anything.
+//
+// # Invariants
+//
+//   - A partition has at most one open log. Its future replica, if it has one, belongs to a Move.
+//   - A partition directory that has no open log keeps its checkpoint entries for as long as it has
+//     the partition's name. Without them, the next start could not tell damage from a torn tail.
+//   - Directories and checkpoint entries are keyed by name, not by topic id. A name is therefore
+//     reused only after the removal of the previous log is durable; see prepareName.
+//   - Failures are contained. A disk error takes one data directory offline until the next start. A
+//     corrupt log takes one partition offline. A full disk rejects produce requests until space is
+//     freed.
+//   - Files that no broker created are never changed; see ownership.go.
+//
+// # Concurrency
+//
+// A Store is safe for concurrent use between Open and Close, except that Create and Delete of the
+// same partition must not overlap. The broker calls those two while it applies metadata, so they
+// avoid long waits for the disk: a deletion is a rename, and a new log has no directory until its
+// first append.
+//
+// One housekeeping goroutine runs from Start to Close. The goroutines of the cleaner, and of each
+// directory's group commit and stale cleanup, run only while they have work.
 type Store struct {
 	cfg   StoreConfig
 	files *fileCache
-	dirs  []*dataDir // of cfg.Dirs, in that order; then the metadata directory where it is another
+	dirs  []*dataDir // cfg.Dirs in order, then the metadata directory if it is separate
 
-	found  []*Log // what Open found, until Start
+	found  []*Log // the logs that Open found; cleared by Start
 	opened bool   // Open has succeeded
 
-	brokerEpoch atomic.Int64 // for the marks of a clean close
+	brokerEpoch atomic.Int64 // recorded in the clean shutdown markers
 
-	// mu guards the table of logs. No lock of a log is taken with it held: a log that fails
-	// its directory holds its own lock and takes this one.
+	// mu guards the tables of logs and partition directories. No log's lock may be acquired while
+	// it is held, because a log that takes its directory offline acquires mu while holding its own
+	// lock.
 	mu struct {
 		sync.RWMutex
 		logs map[ids.TopicPartition]*Log
-		// left is the partition directories that are in no log's hands: damaged ones, and
-		// those that Forget gave up.
+		// unopened holds the partition directories that are damaged, were released by Forget, or
+		// could not be renamed by Delete.
 		unopened map[ids.TopicPartition]unopenedDir
-		// twins is the directories of another topic id than that of the log with the same name in another data directory: one of
-		// the two topics was deleted while the disk of its partition was offline. Create takes the one that it is told to.
+		// duplicates holds the second directory of a partition that two data directories have with
+		// different topic ids. One of the two topics was deleted while its disk was offline. Create
+		// opens the directory with the requested topic id.
 		duplicates map[ids.TopicPartition]unopenedDir
-		// former is the directories of logs that have moved to a data directory which is not there, from Open on.
+		// movedAway holds the source directories of moves whose target data directory is offline or
+		// missing. Open fills it.
 		movedAway map[ids.TopicPartition]unopenedDir
-		// missing is the partitions that have synced records and no directory: see noteIfMissing.
+		// missing holds the partitions that have synced records but no directory; see
+		// recordIfMissing.
 		missing map[ids.TopicPartition]unopenedDir
-		// stale is the logs that have left a directory and are not forgotten for good: a checkpoint may have a line about
-		// one, or a power cut may undo its renaming. Each has its place in the order in which they were noted last.
+		// stale holds the logs whose removal from a data directory is not durable yet: a checkpoint
+		// may still list them, or a power loss may undo the rename. Each maps to the value of
+		// staleSeq when it was last marked, so that a cleanup can skip those marked after it began.
 		stale    map[staleLog]uint64
 		staleSeq uint64
-		// leaving is the deleted logs of which a sync has yet to end, which may make files by their names.
+		// draining holds the deleted logs that still have a sync in progress, which may create
+		// files under the old path.
 		draining map[staleLog]*staleCleanup
-		// replaced is the partitions of which Replace has taken a log away, until the next one is made.
+		// replaced holds the partitions whose log Replace has deleted, until the next log is
+		// created.
 		replaced map[ids.TopicPartition]bool
-		// waitsMadeUp is when creations will have gone on for as long as they have waited until logs were forgotten.
+		// waitBudgetFullAt is when all of cleanupWaitBudget is available again; see chargeWait.
 		waitBudgetFullAt time.Time
 
-		// aside is the directories that are set aside, by name.
+		// aside holds the set-aside replicas, by directory name.
 		aside map[string]asideDir
 
 		moves map[ids.TopicPartition]*Move
-		// arriving is the copies that are about to get their partition's name: their lines in the
-		// checkpoints come first.
+		// promoting holds the future replicas that are about to be renamed to their partition's
+		// name. Their checkpoint entries are written before the rename.
 		promoting map[ids.TopicPartition]unopenedDir
 		clusterID string
 		closed    bool
@@ -162,36 +208,37 @@ type Store struct {
 
 	housekeeping  housekeeping
 	cleaner       *logCleaner
-	background    sync.WaitGroup // calls of OnDirFailure, and the last syncs of deleted logs and copies
-	staleCleanups sync.WaitGroup // runs of forgetFormer for who needs a name
+	background    sync.WaitGroup // callbacks, and the last syncs of deleted and future logs
+	staleCleanups sync.WaitGroup // the goroutines of startStaleCleanup
 }
 
-// leftDir is a partition's directory that no log has open. Its entries in the checkpoints stay.
+// unopenedDir describes a partition directory that has no open log. The checkpoints keep listing
+// its offsets.
 type unopenedDir struct {
 	dir           *dataDir
 	offsets       openOptions
-	log           *Log            // of one that was forgotten: it may still be closing its files
-	err           error           // why it could not be opened; nil for one that was forgotten, or deleted
-	deletePending bool            // it still has its name, for want of room
-	id            ids.TopicID     // of a twin or a former log, or of a damaged one, where it can be read
-	movedTo       ids.DirectoryID // that a former log has moved to
-	renamedTo     string          // of the directory of a former log that was to be removed; "" where it has the partition's
+	log           *Log            // the log that Forget released, which may still be closing its files
+	err           error           // why the log could not be opened; nil unless it is damaged
+	deletePending bool            // deleted, but the rename failed, typically on a full disk
+	id            ids.TopicID     // of a duplicate, a move's source or a damaged log, if readable
+	movedTo       ids.DirectoryID // the target data directory of a move
+	renamedTo     string          // the name of a move's source that awaits deletion, or ""
 }
 
-// ErrUnknownPartition says that the store has no such log.
+// ErrUnknownPartition is returned for a partition that has no log in the store.
 var ErrUnknownPartition = errors.New("no such log")
 
-// Log returns the log of a partition, nil where there is none.
+// Log returns the log of a partition, or nil if there is none.
 func (s *Store) Log(tp ids.TopicPartition) *Log {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.mu.logs[tp]
 }
 
-// All goes through the logs that are there when it is called, in no order.
+// All iterates over a snapshot of the open logs, in no particular order.
 func (s *Store) All() iter.Seq[*Log] { return slices.Values(s.all(nil)) }
 
-// all returns the logs of a directory, of every one where it is nil.
+// all returns the open logs in d, or in every directory if d is nil.
 func (s *Store) all(d *dataDir) []*Log {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -208,13 +255,13 @@ func (s *Store) allLocked(d *dataDir) []*Log {
 	return logs
 }
 
-// Found returns the logs that Open found on disk, and none once Start has been called. A topic id of zero means that
-// partition.metadata is missing: Kafka before 2.8 made the directory, or power was cut before
-// the first append was synced.
+// Found returns the logs that Open found on disk, or nil once Start has been called. A log has a
+// zero topic id if its partition.metadata is missing: either Kafka before 2.8 created it, or power
+// was lost before the first append was synced.
 func (s *Store) Found() []*Log { return s.found }
 
-// Damaged returns the partitions whose directories could not be opened, and why. They stay
-// as they are on disk, and Create refuses them, until Delete.
+// Damaged returns the partitions whose logs could not be opened, with the cause for each. Their
+// directories are left unchanged, and Create rejects them until Delete is called.
 func (s *Store) Damaged() map[ids.TopicPartition]error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -227,8 +274,8 @@ func (s *Store) Damaged() map[ids.TopicPartition]error {
 	return damaged
 }
 
-// Holds tells whether there is a log of this topic's partition, be it damaged. One that does not tell whose it is counts as that, unless power was cut
-// before anything of it was synced.
+// Holds reports whether the store has a log, even a damaged one, for this partition and topic id. A
+// log whose topic id is unknown matches any id, unless power was lost before any of it was synced.
 func (s *Store) Holds(tp ids.TopicPartition, id ids.TopicID) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -242,14 +289,14 @@ func (l unopenedDir) isDamagedLogOf(id ids.TopicID) bool {
 	return l.err != nil && (l.id == id || l.id.IsZero())
 }
 
-// ClusterID returns the cluster that the directories belong to, "" for none yet.
+// ClusterID returns the cluster that the directories belong to, or "" if there is none yet.
 func (s *Store) ClusterID() string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.mu.clusterID
 }
 
-// MetadataDirectory returns the id of the directory of the metadata log, zero where that is offline.
+// MetadataDirectory returns the id of the metadata log's directory, or zero if it is offline.
 func (s *Store) MetadataDirectory() ids.DirectoryID {
 	if d := s.metadataDir(); d.err() == nil {
 		return d.id
@@ -257,7 +304,7 @@ func (s *Store) MetadataDirectory() ids.DirectoryID {
 	return ids.ZeroUUID
 }
 
-// MetadataErr returns why the directory of the metadata log is offline, nil while it is not.
+// MetadataErr returns why the metadata log's directory is offline, or nil if it is online.
 func (s *Store) MetadataErr() error { return s.metadataDir().err() }
 
 // metadataDir returns the directory of the metadata log.
@@ -266,7 +313,7 @@ func (s *Store) metadataDir() *dataDir {
 	return s.dirs[slices.IndexFunc(s.dirs, func(d *dataDir) bool { return d.path == path })]
 }
 
-// CleanShutdown tells whether every directory was closed cleanly the last time, or is new.
+// CleanShutdown reports whether every directory is new or was last closed cleanly.
 func (s *Store) CleanShutdown() bool {
 	for _, d := range s.dirs {
 		if !d.clean {
@@ -276,12 +323,12 @@ func (s *Store) CleanShutdown() bool {
 	return true
 }
 
-// noBrokerEpoch is the broker epoch of a broker that is not known.
+// noBrokerEpoch stands for an unknown broker epoch.
 const noBrokerEpoch = -1
 
-// PreviousBrokerEpoch returns under which registration of the broker the directories were last written to, where they were closed
-// cleanly then and every time since, and -1 otherwise: a process that finds a crash behind it and ends in good order before it could
-// register does not make the crash undone.
+// PreviousBrokerEpoch returns the broker epoch under which the directories were last written, if
+// that shutdown and every later one were clean. Otherwise it returns -1. A process that recovers
+// from a crash and then stops cleanly before it registers therefore does not hide the crash.
 func (s *Store) PreviousBrokerEpoch() int64 {
 	if !s.CleanShutdown() {
 		return noBrokerEpoch
@@ -289,9 +336,9 @@ func (s *Store) PreviousBrokerEpoch() int64 {
 	epoch := int64(noBrokerEpoch)
 	for _, d := range s.dirs {
 		switch {
-		case d.shutdownEpoch == nil && d.wasFormatted: // empty, and not for the first time: somebody has emptied it
+		case d.shutdownEpoch == nil && d.wasFormatted: // someone has emptied it
 			return noBrokerEpoch
-		case d.shutdownEpoch == nil: // new
+		case d.shutdownEpoch == nil: // a new directory
 		case *d.shutdownEpoch == noBrokerEpoch || epoch != noBrokerEpoch && *d.shutdownEpoch != epoch:
 			return noBrokerEpoch
 		default:
@@ -301,25 +348,31 @@ func (s *Store) PreviousBrokerEpoch() int64 {
 	return epoch
 }
 
-// LendFiles leaves n descriptors of OpenFilesMax more to others, below 0 fewer: files that nobody uses are closed for them.
+// LendFiles lends n more of the OpenFilesMax file descriptors to the caller, and closes idle files
+// to make up for them. A negative n returns descriptors.
 func (s *Store) LendFiles(n int) { s.files.lend(n) }
 
-// SetBrokerEpoch tells under which registration the directories are written to from now on.
+// SetBrokerEpoch sets the broker epoch under which the directories are written from now on.
 func (s *Store) SetBrokerEpoch(epoch int64) { s.brokerEpoch.Store(epoch) }
 
 // DirInfo describes a data directory.
 type DirInfo struct {
 	Path string
 	ID   ids.DirectoryID
-	Err  error // why it is offline; nil while it is not
-	Full bool  // produce is refused for want of room, and the reserve is given back
+	Err  error // why the directory is offline, or nil
+	Full bool  // the disk is full: produce is rejected and the reserve is released
 }
 
 // Dirs describes the directories of log.dirs, in that order.
 func (s *Store) Dirs() []DirInfo {
 	infos := make([]DirInfo, 0, len(s.cfg.Dirs))
 	for _, d := range s.dirs[:len(s.cfg.Dirs)] {
-		infos = append(infos, DirInfo{d.path, d.id, d.err(), d.env.full.Load() && d.space.fullPublished.Load()})
+		infos = append(infos, DirInfo{
+			Path: d.path,
+			ID:   d.id,
+			Err:  d.err(),
+			Full: d.env.full.Load() && d.space.fullPublished.Load(),
+		})
 	}
 	return infos
 }
@@ -332,13 +385,13 @@ func (s *Store) Directory(l *Log) ids.DirectoryID {
 	return ids.ZeroUUID
 }
 
-// AnyOffline tells whether a directory of log.dirs has failed.
+// AnyOffline reports whether any directory of log.dirs is offline.
 func (s *Store) AnyOffline() bool {
 	return slices.ContainsFunc(s.dirs[:len(s.cfg.Dirs)], func(d *dataDir) bool { return d.err() != nil })
 }
 
-// Volume returns the size of the file system that holds a data directory and what this process
-// may still write there; -1 for both where the system does not tell.
+// Volume returns the size of the file system that holds a data directory, and the space on it that
+// is available to this process. Both are -1 if they are unknown.
 func (s *Store) Volume(dir string) (totalBytes, usableBytes int64) {
 	free, total, err := s.cfg.FS.Usage(dir)
 	if err != nil {
@@ -347,10 +400,12 @@ func (s *Store) Volume(dir string) (totalBytes, usableBytes int64) {
 	return int64(min(total, math.MaxInt64)), int64(min(free, math.MaxInt64))
 }
 
-// Create makes the log of a partition in the directory that has the fewest, and room. It touches no
-// disk, unless a log of the same name was there not long ago, for which it waits a second at most: the directory appears at the first
-// append. A log of the same topic id that is there already is returned; one that was found
-// without a topic id gets this one.
+// Create returns the log of a partition, and creates it if necessary. An existing log must have the
+// given topic id, or none, in which case it is assigned this one.
+//
+// A new log is placed by leastLoadedDirLocked. Its directory is created by the first append, so
+// Create does no I/O unless another log recently had the same name. In that case it waits up to
+// cleanupWaitBudget for the cleanup of that log.
 func (s *Store) Create(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
 	l, err := s.existingLog(tp, id)
 	if l != nil || err != nil {
@@ -371,7 +426,7 @@ func (s *Store) Create(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log,
 		return nil, errLogGone
 	}
 	if l := s.mu.logs[tp]; l != nil {
-		return l, nil // somebody was faster
+		return l, nil // created concurrently
 	}
 	d := s.leastLoadedDirLocked()
 	if d == nil {
@@ -384,8 +439,10 @@ func (s *Store) Create(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log,
 	return l, nil
 }
 
-// makeWay sees to it that nothing of a former log of the name meets the one of topic id after a crash.
-func (s *Store) prepareName(tp ids.TopicPartition, id ids.TopicID, await func(*staleCleanup) error) error {
+// prepareName frees a partition's name for a log with the given topic id. When it returns nil, no
+// crash can bring back the directory or the checkpoint entries of an earlier log with that name. It
+// calls wait for each cleanup that has to finish first.
+func (s *Store) prepareName(tp ids.TopicPartition, id ids.TopicID, wait func(*staleCleanup) error) error {
 	s.dropMissing()
 	if err := s.clearName(tp, id); err != nil {
 		return err
@@ -394,12 +451,12 @@ func (s *Store) prepareName(tp ids.TopicPartition, id ids.TopicID, await func(*s
 		if err := d.checkNameFree(tp); err != nil {
 			return err
 		}
-		for d.err() == nil && s.isStale(staleLog{tp, d}) {
+		for d.err() == nil && s.isStale(staleLog{tp: tp, dir: d}) {
 			f := d.startStaleCleanup(tp)
 			if f == nil {
 				return errLogGone
 			}
-			if err := await(f); err != nil {
+			if err := wait(f); err != nil {
 				return err
 			}
 		}
@@ -407,8 +464,8 @@ func (s *Store) prepareName(tp ids.TopicPartition, id ids.TopicID, await func(*s
 	return nil
 }
 
-// clearName renames the directories that no log has open and that still have the partition's name. A damaged one of the same topic stays:
-// somebody may restore it.
+// clearName renames the unopened directories that still have the partition's name. A damaged log of
+// the same topic is kept, so that an operator can restore it, and its error is returned.
 func (s *Store) clearName(tp ids.TopicPartition, id ids.TopicID) error {
 	s.mu.RLock()
 	left := s.mu.unopened[tp]
@@ -429,7 +486,7 @@ func (s *Store) clearName(tp ids.TopicPartition, id ids.TopicID) error {
 	return nil
 }
 
-// setStrayAside renames the directory that one of the store's tables has for a partition.
+// setStrayAside sets aside the directory that table, one of the maps in s.mu, has for a partition.
 func (s *Store) setStrayAside(tp ids.TopicPartition, table map[ids.TopicPartition]unopenedDir) error {
 	s.mu.RLock()
 	stray, ok := table[tp]
@@ -440,7 +497,8 @@ func (s *Store) setStrayAside(tp ids.TopicPartition, table map[ids.TopicPartitio
 	if stray.log != nil {
 		defer stray.log.quiesce()()
 	}
-	aside := stray.dir.err() == nil // else the next start finds it, and whose it is
+	// If the data directory is offline, the next start finds the stray and its topic id.
+	aside := stray.dir.err() == nil
 	if aside {
 		if err := stray.dir.setAside(tp); err != nil {
 			return err
@@ -450,12 +508,14 @@ func (s *Store) setStrayAside(tp ids.TopicPartition, table map[ids.TopicPartitio
 	defer s.mu.Unlock()
 	delete(table, tp)
 	if aside {
-		s.markStaleLocked(tp, stray.dir) // once more: until now the table had checkpoints keep its line
+		// Mark it again: checkpoints written since the rename still took its entry from table.
+		s.markStaleLocked(tp, stray.dir)
 	}
 	return nil
 }
 
-// takeTwin opens the directory of a topic id that was left aside for another's, nil where there is none.
+// openDuplicate opens the duplicate directory of a partition if it has the given topic id. It
+// returns nil if there is no such directory.
 func (s *Store) openDuplicate(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
 	s.mu.Lock()
 	twin, ok := s.mu.duplicates[tp]
@@ -465,7 +525,8 @@ func (s *Store) openDuplicate(tp ids.TopicPartition, id ids.TopicID, cfg Config)
 	}
 	delete(s.mu.duplicates, tp)
 	if s.mu.unopened[tp].deletePending {
-		delete(s.mu.unopened, tp) // RetryDeletions would take the log for it; the next start finds it again
+		// RetryDeletions would delete the wrong log. The next start finds the deleted one again.
+		delete(s.mu.unopened, tp)
 	}
 	s.mu.Unlock()
 	twin.dir.openPartition(tp, twin.offsets)
@@ -477,14 +538,15 @@ func (s *Store) openDuplicate(tp ids.TopicPartition, id ids.TopicID, cfg Config)
 	return l, nil
 }
 
-// existing returns the log of tp if it is one of topic id, and an error if it is another's.
+// existingLog returns the open log of tp, or nil if there is none. It returns an error if the log
+// has a different topic id, and assigns id to a log that has none.
 func (s *Store) existingLog(tp ids.TopicPartition, id ids.TopicID) (*Log, error) {
 	l := s.Log(tp)
 	if l == nil || l.TopicID() == id {
 		return l, nil
 	}
 	if !l.TopicID().IsZero() {
-		return nil, fmt.Errorf("creating log %s of topic id %s: %s holds one of topic id %s; delete that first",
+		return nil, fmt.Errorf("creating log %s of topic id %s: %s holds a log of topic id %s; delete that log first",
 			tp, id, l.Dir(), l.TopicID())
 	}
 	if err := l.setTopicID(id); err != nil {
@@ -493,7 +555,8 @@ func (s *Store) existingLog(tp ids.TopicPartition, id ids.TopicID) (*Log, error)
 	return l, nil
 }
 
-// emptiestLocked returns the directory with the fewest logs, the first of equals, of those that have room where one has; nil where all are offline.
+// leastLoadedDirLocked returns the online directory with the fewest logs, preferring directories
+// that are not full. Ties go to the first in log.dirs. It returns nil if all are offline.
 func (s *Store) leastLoadedDirLocked() *dataDir {
 	counts := make(map[string]int, len(s.dirs))
 	if len(s.cfg.Dirs) > 1 {
@@ -515,8 +578,10 @@ func (s *Store) leastLoadedDirLocked() *dataDir {
 	return best
 }
 
-// Forget gives up a log and leaves its directory alone: one that no metadata knows. The function that it returns closes the files and waits for the disk.
-// A log created under the name later waits for that too, and moves the directory to NAME.UUID-stray first.
+// Forget removes a log from the store but leaves its directory in place. It is meant for logs that
+// the cluster metadata does not know. The returned function syncs and closes the log's files, so it
+// may block. If a log with the same name is created later, Create waits for that too, and first
+// renames the directory to NAME.UUID-stray.
 func (s *Store) Forget(tp ids.TopicPartition) (closeFiles func() error, err error) {
 	l := s.Log(tp)
 	if l == nil {
@@ -526,9 +591,19 @@ func (s *Store) Forget(tp ids.TopicPartition) (closeFiles func() error, err erro
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.logs, tp)
-	s.mu.unopened[tp] = unopenedDir{dir: s.dirOf(l), log: l, offsets: openOptions{recoveryPoint: recovery, logStart: l.StartOffset(), highWatermark: l.HighWatermark(), cleaned: l.CleanedOffset()}}
+	s.mu.unopened[tp] = unopenedDir{
+		dir: s.dirOf(l),
+		log: l,
+		offsets: openOptions{
+			recoveryPoint: recovery,
+			logStart:      l.StartOffset(),
+			highWatermark: l.HighWatermark(),
+			cleaned:       l.CleanedOffset(),
+		},
+	}
 	return func() error {
-		if err := l.closeClean(); err != nil && !errors.Is(err, errLogGone) { // gone: another log has the name
+		// errLogGone means that another log has taken the name.
+		if err := l.closeClean(); err != nil && !errors.Is(err, errLogGone) {
 			return fmt.Errorf("forgetting %s: %w", tp, err)
 		}
 		return nil
@@ -544,8 +619,9 @@ func (s *Store) dirOf(l *Log) *dataDir {
 	return nil
 }
 
-// Close ends the store. Every directory that is still online is left clean: everything is
-// synced, and the next Open reads checkpoints only. No log is used during or after it. Before Open has succeeded it writes nothing.
+// Close syncs and closes all logs, and marks each online directory as cleanly shut down, so that
+// the next Open needs no recovery. No log may be used once Close has been called. If Open has not
+// succeeded, Close writes nothing.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	if s.mu.closed {
@@ -575,7 +651,8 @@ func (s *Store) Close() error {
 	return errors.Join(errs...)
 }
 
-// abandon gives up what a store holds that has not opened its logs, and writes nothing.
+// closeUnopened releases the files and locks of a store that did not finish opening. It writes
+// nothing.
 func (s *Store) closeUnopened() {
 	for l := range s.All() {
 		l.closeAbrupt()
@@ -585,8 +662,8 @@ func (s *Store) closeUnopened() {
 	}
 }
 
-// SetClusterID writes the cluster's id into every directory that has none yet. One that
-// belongs to another cluster is an error.
+// SetClusterID writes the cluster id to every online directory that has none yet. It returns an
+// error if a directory belongs to another cluster.
 func (s *Store) SetClusterID(id string) error {
 	for _, d := range s.dirs {
 		if d.err() != nil {
@@ -602,8 +679,8 @@ func (s *Store) SetClusterID(id string) error {
 	return nil
 }
 
-// CheckpointHighWatermarks writes replication-offset-checkpoint of every directory where a
-// high watermark has moved since the last time.
+// CheckpointHighWatermarks writes replication-offset-checkpoint in every directory in which a high
+// watermark has changed.
 func (s *Store) CheckpointHighWatermarks() error {
 	var errs []error
 	for _, d := range s.dirs {
@@ -612,8 +689,9 @@ func (s *Store) CheckpointHighWatermarks() error {
 	return errors.Join(errs...)
 }
 
-// in returns the logs in d, and the directories there that no log has open under the partition's name, as of one moment: a copy that gets
-// its name goes from the second to the first, and a checkpoint without its line would take back what is promised of it.
+// contentsOf returns the open logs in d, and the unopened directories in d that need checkpoint
+// entries. Both come from one critical section: a promoted future replica moves from the second set
+// to the first, and a checkpoint that missed it would lose its recovery point.
 func (s *Store) contentsOf(d *dataDir) ([]*Log, map[ids.TopicPartition]unopenedDir) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -16,19 +16,20 @@ import (
 )
 
 const (
-	// asideFile is in the directory of a log that was set aside.
+	// asideFile holds an asideInfo, in the directory of a set-aside replica.
 	asideFile         = "set-aside"
 	asideFileBytesMax = 64 << 10
 	asideFileVersion  = 1
 )
 
-// ErrNotAside says that no directory of that name is set aside.
+// ErrNotAside is returned if no set-aside replica has the given name.
 var ErrNotAside = errors.New("no such set-aside replica")
 
-// asideNote is the content of asideFile. It keeps the log's lines of the checkpoints, which go with its name.
+// asideInfo is the content of asideFile. It preserves the log's checkpoint entries, which are
+// dropped when the directory loses the partition's name.
 type asideInfo struct {
 	Version       int        `json:"version"`
-	Topic         string     `json:"topic"` // the directory's name may have only a part of it
+	Topic         string     `json:"topic"` // the directory name may hold only a prefix
 	Partitions    int32      `json:"partitions"`
 	StartOffset   ids.Offset `json:"start_offset"`
 	EndOffset     ids.Offset `json:"end_offset"`
@@ -38,15 +39,16 @@ type asideInfo struct {
 	Reason        string     `json:"reason"`
 }
 
-// asideDir is a directory with straySuffix.
+// asideDir is a set-aside replica: a directory whose name ends in straySuffix.
 type asideDir struct {
 	aside.Replica
 	dir     *dataDir
 	offsets openOptions
 }
 
-// SetAside takes a log away like Delete, but keeps its directory under another name until
-// RestoreAside or Discard. partitions is the size of its topic, 0 if that is not known.
+// SetAside removes a log from the store like Delete, but keeps its directory under another name
+// until RestoreAside or Discard is called. partitions is the topic's partition count, or 0 if that
+// is unknown.
 func (s *Store) SetAside(tp ids.TopicPartition, partitions int32, reason string) error {
 	s.cancelMove(tp)
 	end := ids.NoOffset
@@ -62,9 +64,10 @@ func (s *Store) SetAside(tp ids.TopicPartition, partitions int32, reason string)
 	if !ok {
 		return fmt.Errorf("setting %s aside: %w", tp, ErrUnknownPartition)
 	}
-	note := newAsideInfo(tp, left.offsets, reason)
-	note.Partitions, note.EndOffset = partitions, end
-	left.dir.writeAsideInfo(tp, note)
+	info := newAsideInfo(tp, left.offsets, reason)
+	info.Partitions = partitions
+	info.EndOffset = end
+	left.dir.writeAsideInfo(tp, info)
 	return s.setStrayAside(tp, s.mu.unopened)
 }
 
@@ -81,7 +84,7 @@ func newAsideInfo(tp ids.TopicPartition, offsets openOptions, reason string) asi
 	}
 }
 
-// putAside renames a partition's directory, if it has one, and lists it.
+// setAside renames a partition's directory, if it exists, and registers it as set aside.
 func (d *dataDir) setAside(tp ids.TopicPartition) error {
 	name, err := d.renamePartitionDir(tp, straySuffix)
 	if name != "" {
@@ -90,8 +93,9 @@ func (d *dataDir) setAside(tp ids.TopicPartition) error {
 	return err
 }
 
-// settleByLedgers decides between two directories that hold a partition, if one of them was missing
-// at a start: the broker has made the replica anew in the other. Open sets the earlier copy aside.
+// resolveByLedgers chooses between two data directories that hold the same partition, and reports
+// whether it could. If one of them was missing at an earlier start, the broker has recreated the
+// replica in the other. Open then sets the older copy aside.
 func (s *Store) resolveByLedgers(a, b *dataDir, name string) bool {
 	for _, pair := range [][2]*dataDir{{a, b}, {b, a}} {
 		later, laterErr := pair[0].readLedger()
@@ -104,7 +108,8 @@ func (s *Store) resolveByLedgers(a, b *dataDir, name string) bool {
 	return false
 }
 
-// writeAsideNote may fail, as on a full disk: the records matter more than the note.
+// writeAsideInfo writes asideFile. A failure, as on a full disk, is only logged: keeping the
+// records matters more than describing them.
 func (d *dataDir) writeAsideInfo(tp ids.TopicPartition, note asideInfo) {
 	content, err := json.Marshal(note)
 	if err == nil {
@@ -115,11 +120,16 @@ func (d *dataDir) writeAsideInfo(tp ids.TopicPartition, note asideInfo) {
 	}
 }
 
-// noteAside lists a directory that is set aside, with whatever can be read of it.
+// registerAside adds a set-aside directory to the store, with whatever can be read about it.
 func (d *dataDir) registerAside(name string) {
 	tp, _ := parseSuffixedDir(name)
 	path := filepath.Join(d.path, name)
-	note := asideInfo{Topic: tp.Topic, StartOffset: ids.NoOffset, EndOffset: ids.NoOffset, Reason: "another topic needed the name of its directory"}
+	note := asideInfo{
+		Topic:       tp.Topic,
+		StartOffset: ids.NoOffset,
+		EndOffset:   ids.NoOffset,
+		Reason:      "another topic needed the name of its directory",
+	}
 	if content, err := readSmallFile(d.env.fs, path, asideFile, asideFileBytesMax); err == nil {
 		var read asideInfo
 		if json.Unmarshal(content, &read) == nil && read.Version == asideFileVersion {
@@ -129,11 +139,24 @@ func (d *dataDir) registerAside(name string) {
 	id, _, _ := readPartitionMetadata(d.env.fs, path) // zero if it cannot be read
 	found := asideDir{
 		Replica: aside.Replica{
-			Name: name, Dir: d.path, Topic: note.Topic, TopicID: id, Partition: tp.Partition, Partitions: note.Partitions,
-			StartOffset: note.StartOffset, EndOffset: note.EndOffset, Bytes: d.sizeOf(path), Time: note.Time, Reason: note.Reason,
+			Name:        name,
+			Dir:         d.path,
+			Topic:       note.Topic,
+			TopicID:     id,
+			Partition:   tp.Partition,
+			Partitions:  note.Partitions,
+			StartOffset: note.StartOffset,
+			EndOffset:   note.EndOffset,
+			Bytes:       d.sizeOf(path),
+			Time:        note.Time,
+			Reason:      note.Reason,
 		},
-		dir:     d,
-		offsets: openOptions{recoveryPoint: note.RecoveryPoint, logStart: max(note.StartOffset, 0), highWatermark: note.HighWatermark},
+		dir: d,
+		offsets: openOptions{
+			recoveryPoint: note.RecoveryPoint,
+			logStart:      max(note.StartOffset, 0),
+			highWatermark: note.HighWatermark,
+		},
 	}
 	s := d.store
 	s.cfg.Logger.Error("a replica is set aside and not served; list it with moldau partition aside ls, then restore or discard it",
@@ -143,7 +166,7 @@ func (d *dataDir) registerAside(name string) {
 	s.mu.aside[name] = found
 }
 
-// sizeOf adds up the files of a directory that can be read.
+// sizeOf returns the total size of the files in a directory, ignoring errors.
 func (d *dataDir) sizeOf(path string) (bytes int64) {
 	names, _ := d.env.fs.List(path)
 	for _, name := range names {
@@ -154,7 +177,7 @@ func (d *dataDir) sizeOf(path string) (bytes int64) {
 	return bytes
 }
 
-// Aside returns the replicas that are set aside, by topic and partition. It does not touch the disks.
+// Aside returns the set-aside replicas, sorted by topic and partition. It does no I/O.
 func (s *Store) Aside() []aside.Replica {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -168,7 +191,7 @@ func (s *Store) Aside() []aside.Replica {
 	return all
 }
 
-// FindAside returns the set-aside replica whose directory has that name.
+// FindAside returns the set-aside replica with the given directory name.
 func (s *Store) FindAside(name string) (aside.Replica, error) {
 	a, err := s.findAside(name)
 	return a.Replica, err
@@ -184,7 +207,7 @@ func (s *Store) findAside(name string) (asideDir, error) {
 	return a, a.dir.err()
 }
 
-// renameAside gives a set-aside directory another name, durably, and takes it off the list.
+// renameAside durably renames a set-aside directory and unregisters it.
 func (s *Store) renameAside(a asideDir, to string) error {
 	d := a.dir
 	err := d.env.fs.Rename(filepath.Join(d.path, a.Name), filepath.Join(d.path, to))
@@ -203,7 +226,7 @@ func (s *Store) renameAside(a asideDir, to string) error {
 	return nil
 }
 
-// Discard deletes a set-aside replica, after file.delete.delay.ms.
+// Discard schedules a set-aside replica for deletion after file.delete.delay.ms.
 func (s *Store) Discard(name string) error {
 	a, err := s.findAside(name)
 	if err != nil {
@@ -219,18 +242,19 @@ func (s *Store) Discard(name string) error {
 	return nil
 }
 
-// RestoreAside makes a set-aside replica the log of its partition, which must have none.
+// RestoreAside makes a set-aside replica the log of its partition, which must not have a log.
 func (s *Store) RestoreAside(name string) error {
 	a, err := s.findAside(name)
 	if err != nil {
 		return err
 	}
-	tp, d := ids.TopicPartition{Topic: a.Topic, Partition: a.Partition}, a.dir
+	tp := ids.TopicPartition{Topic: a.Topic, Partition: a.Partition}
+	d := a.dir
 	if s.Log(tp) != nil {
-		return fmt.Errorf("bringing back %s: partition %s has a log", name, tp)
+		return fmt.Errorf("restoring %s: partition %s already has a log", name, tp)
 	}
 	if err := s.prepareName(tp, a.TopicID, (*staleCleanup).wait); err != nil {
-		return fmt.Errorf("bringing back %s: %w", name, err)
+		return fmt.Errorf("restoring %s: %w", name, err)
 	}
 	if err := s.renameAside(a, tp.String()); err != nil {
 		return err

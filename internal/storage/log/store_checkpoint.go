@@ -9,23 +9,25 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// sharedRun makes concurrent callers share the runs of a function that one goroutine at
-// a time may run. A caller gets the result of a run that began after it called.
+// sharedRun serializes the calls of a function and lets concurrent callers share them. Each caller
+// gets the result of a run that began after its call.
 type sharedRun struct {
 	run func() error // set before use
 
 	mu struct {
-		sync.Mutex // leaf; not held while run runs
+		sync.Mutex // leaf; not held during a run
 		running    bool
-		next       *runRound // those who came during this run; nil for nobody
+		next       *runRound // the callers that arrived during this run, or nil
 	}
 }
 
+// runRound is one run that several callers wait for.
 type runRound struct {
 	done chan struct{}
 	err  error // set before done is closed
 }
 
+// do waits for a run that begins after the call, and returns its error.
 func (s *sharedRun) do() error {
 	s.mu.Lock()
 	if s.mu.running {
@@ -44,7 +46,8 @@ func (s *sharedRun) do() error {
 	return err
 }
 
-// passOn ends a run, and begins the next one, on a goroutine of its own, for those who came meanwhile.
+// startNextRound ends the current run. If callers arrived during it, it starts their run on a new
+// goroutine.
 func (s *sharedRun) startNextRound() {
 	s.mu.Lock()
 	round := s.mu.next
@@ -61,47 +64,55 @@ func (s *sharedRun) startNextRound() {
 	}()
 }
 
-// checkpointFile is one of the files of a directory that hold an offset for each of its partitions.
+// checkpointFile is a file in a data directory that holds one offset per partition. It is rewritten
+// as a whole, and only if an offset has changed. Concurrent writers share a write.
 type checkpointFile struct {
-	dir              *dataDir
-	name             string
-	offsetOfLog      func(*Log) ids.Offset        // what it says of a log
-	offsetOfUnopened func(openOptions) ids.Offset // and of a directory that no log has open
+	dir  *dataDir
+	name string
+	// These return the offset to record for an open log and for an unopened directory.
+	offsetOfLog      func(*Log) ids.Offset
+	offsetOfUnopened func(openOptions) ids.Offset
 
 	shared sharedRun
 
-	// Owned by the run of shared.
+	// Owned by the current run of shared.
 	seed       maphash.Seed
-	writtenSum uint64 // what sum gives for the content of the file, 0 where there is none
+	writtenSum uint64 // the sum of the entries in the file; 0 if there are none
 }
 
-func (c *checkpointFile) init(d *dataDir, name string, of func(*Log) ids.Offset, left func(openOptions) ids.Offset) {
-	c.dir, c.name, c.offsetOfLog, c.offsetOfUnopened = d, name, of, left
+func (c *checkpointFile) init(d *dataDir, name string, ofLog func(*Log) ids.Offset, ofUnopened func(openOptions) ids.Offset) {
+	c.dir = d
+	c.name = name
+	c.offsetOfLog = ofLog
+	c.offsetOfUnopened = ofUnopened
 	c.seed = maphash.MakeSeed()
 	c.shared.run = c.writeIfChanged
 }
 
-// write makes what the logs say now durable.
+// write makes the current offsets durable.
 func (c *checkpointFile) write() error { return c.shared.do() }
 
-// checkpointEntry is a line of a checkpoint.
+// checkpointEntry is one line of a checkpoint.
 type checkpointEntry struct {
 	tp     ids.TopicPartition
 	offset ids.Offset
 }
 
-// entries asks every log for its offset, several at a time: one that is being appended to may have them wait. Those of 0 need no line.
+// entries collects the current offsets, omitting zeros. It queries the logs in parallel, because a
+// log may block during an append.
 func (c *checkpointFile) entries() []checkpointEntry {
 	logs, others := c.dir.store.contentsOf(c.dir)
 	entries := make([]checkpointEntry, len(logs))
-	inParallel(syncsMax, len(logs), func(i int) { entries[i] = checkpointEntry{logs[i].tp, c.offsetOfLog(logs[i])} })
+	inParallel(syncsMax, len(logs), func(i int) {
+		entries[i] = checkpointEntry{tp: logs[i].tp, offset: c.offsetOfLog(logs[i])}
+	})
 	for tp, left := range others {
-		entries = append(entries, checkpointEntry{tp, c.offsetOfUnopened(left.offsets)})
+		entries = append(entries, checkpointEntry{tp: tp, offset: c.offsetOfUnopened(left.offsets)})
 	}
 	return slices.DeleteFunc(entries, func(e checkpointEntry) bool { return e.offset <= 0 })
 }
 
-// sum is of hashes, so that the order does not matter.
+// sum adds up the hashes of the entries, so the result does not depend on their order.
 func (c *checkpointFile) sum(entries []checkpointEntry) (sum uint64) {
 	for _, e := range entries {
 		sum += maphash.Comparable(c.seed, e)
@@ -109,7 +120,8 @@ func (c *checkpointFile) sum(entries []checkpointEntry) (sum uint64) {
 	return sum
 }
 
-// read returns what the file says, and remembers that it says so. Before the first write.
+// read returns the offsets in the file and remembers their sum. It must be called before the first
+// write.
 func (c *checkpointFile) read() (map[ids.TopicPartition]ids.Offset, error) {
 	offsets, err := readOffsetCheckpoint(c.dir.env.fs, c.dir.path, c.name)
 	if err != nil {
@@ -117,7 +129,7 @@ func (c *checkpointFile) read() (map[ids.TopicPartition]ids.Offset, error) {
 	}
 	entries := make([]checkpointEntry, 0, len(offsets))
 	for tp, o := range offsets {
-		entries = append(entries, checkpointEntry{tp, o})
+		entries = append(entries, checkpointEntry{tp: tp, offset: o})
 	}
 	c.writtenSum = c.sum(entries)
 	return offsets, nil
@@ -136,7 +148,7 @@ func (c *checkpointFile) writeIfChanged() error {
 	for _, e := range entries {
 		offsets[e.tp] = e.offset
 	}
-	c.writtenSum = ^sum // a write that fails may have changed the file, or not
+	c.writtenSum = ^sum // after a failed write, the file's content is unknown
 	if err := writeOffsetCheckpoint(c.dir.env.fs, c.dir.path, c.name, offsets); err != nil {
 		return c.dir.handleWriteError(fmt.Errorf("checkpoint: %w", err))
 	}
@@ -144,7 +156,8 @@ func (c *checkpointFile) writeIfChanged() error {
 	return nil
 }
 
-// writeFailed judges an error of writing to the directory: want of room or of descriptors passes, anything else takes it offline.
+// handleWriteError handles a failed write to the directory and returns err. Running out of disk
+// space or file descriptors is transient. Any other error takes the directory offline.
 func (d *dataDir) handleWriteError(err error) error {
 	if exhausted(err) {
 		if !noDescriptor(err) {

@@ -17,53 +17,71 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// Names in a data directory beside those of the checkpoints; all but the last two are Kafka's.
+// The entries of a data directory, other than checkpoints and logs. reserveFile and QuorumFile are
+// Moldau's; the other names are Kafka's.
 const (
 	lockFile          = ".lock"
 	cleanShutdownFile = ".kafka_cleanshutdown"
 	metadataLogName   = "__cluster_metadata-0"
 	reserveFile       = ".moldau_reserve"
-	QuorumFile        = ".moldau_quorum" // of package quorum
+	QuorumFile        = ".moldau_quorum" // written by package quorum
 
 	deleteSuffix = "-delete"
 	straySuffix  = "-stray"
 	futureSuffix = "-future"
 )
 
-// cleanMark is what cleanFile holds (Java: CleanShutdownFileHandler). That it is there says that the logs are as they were
-// closed; BrokerEpoch says which registration of the broker that was true of without a break, -1 for none.
+// cleanShutdownMarker is the content of cleanShutdownFile. The file's presence means that the logs
+// are exactly as they were closed. BrokerEpoch is the broker epoch since which every shutdown has
+// been clean, or -1 if there is none. Java: CleanShutdownFileHandler.
 type cleanShutdownMarker struct {
 	Version     int   `json:"version"`
 	BrokerEpoch int64 `json:"brokerEpoch"`
 }
 
-// cleanMarkBytesMax is more than a mark ever has.
+// cleanShutdownBytesMax exceeds the size of any valid marker.
 const cleanShutdownBytesMax = 1024
 
-// dataDir is one data directory.
+// dataDir is one data directory of a Store: an entry of log.dirs, or metadata.log.dir. Its logs are
+// in the tables of the Store. The dataDir holds what they share: the file lock that keeps other
+// processes out, meta.properties, the four offset checkpoints, the group commit and the disk space
+// reserve.
+//
+// A data directory is the unit of disk failure. It goes offline at the first I/O error other than a
+// bad sector in one log or a lack of disk space or file descriptors, and takes all its logs with
+// it. It stays offline until the broker restarts. A failed sync cannot be retried, because the
+// kernel may have dropped the dirty pages, so only recovery can establish what is on the disk. The
+// other directories keep working. Java: LogDirFailureChannel.
+//
+// The clean shutdown marker is present only while no log in the directory can have changed. Open
+// durably removes it before the first append, and close writes it after everything is synced.
+//
+// A dataDir has no mutex. Most fields are constant after Open; the others are atomic, synchronize
+// themselves, or name their owner below.
 type dataDir struct {
 	store *Store
 	path  string
-	env   *logEnv // of its logs
+	env   *logEnv // shared by its logs
 	lock  io.Closer
 
-	// Set by NewStore and Open, constant after them.
-	clean         bool     // closed cleanly the last time, or new
-	shutdownEpoch *int64   // the broker epoch of cleanFile, nil where there was none
-	wasFormatted  bool     // there was a meta.properties
-	wasInCluster  bool     // and it named a Moldau cluster
-	fromKafka     bool     // Apache Kafka had it until now, or its partitions: there was no meta.properties of ours
-	names         []string // sorted: the entries that a broker created
-	foreign       []string // sorted: the other entries
+	// Set by NewStore and Open, and constant afterwards.
+	clean         bool     // new, or last closed cleanly
+	shutdownEpoch *int64   // from the clean shutdown marker; nil if there was none
+	wasFormatted  bool     // meta.properties existed
+	wasInCluster  bool     // meta.properties named a Moldau cluster
+	fromKafka     bool     // meta.properties was Apache Kafka's, or missing
+	names         []string // the entries that a broker created, sorted
+	foreign       []string // all other entries, sorted
 	id            ids.DirectoryID
-	outdated      []string               // the partitions that another directory has a later copy of
+	outdated      []string               // partitions with a newer copy in another directory
 	interrupted   []ids.TopicPartition   // partitions that were being moved here
-	duplicates    map[string]ids.TopicID // of the partitions that another directory has of another topic id
+	duplicates    map[string]ids.TopicID // see Store.mu.duplicates
 
 	commit       *groupCommit
-	staleCleanup *staleCleanup // guarded by Store.mu; nil while none runs
+	staleCleanup *staleCleanup // the cleanup in progress, or nil; guarded by Store.mu
 
-	// meta is meta.properties. Owned by NewStore, Open, then by SetClusterID.
+	// meta is the content of meta.properties. It is owned by NewStore, then Open, then
+	// SetClusterID.
 	meta      metaProperties
 	metaFound bool
 
@@ -74,7 +92,7 @@ type dataDir struct {
 
 	space diskSpace
 
-	unreadable atomic.Int32 // logs that the disk did not give when they were opened
+	unreadable atomic.Int32 // the number of logs that hit an I/O error while opening
 
 	offline atomic.Pointer[offline]
 }
@@ -83,7 +101,10 @@ func newDataDir(s *Store, path string) *dataDir {
 	d := &dataDir{store: s, path: path}
 	d.commit = newGroupCommit(s.cfg.FS, path, d.fail)
 	d.env = &logEnv{
-		fs: s.cfg.FS, files: s.files, logger: s.cfg.Logger, sync: logCommit{d.commit},
+		fs:                 s.cfg.FS,
+		files:              s.files,
+		logger:             s.cfg.Logger,
+		sync:               logCommit{groupCommit: d.commit},
 		failDir:            func(_ string, err error) { d.fail(err) },
 		checkpointStart:    func(*Log) error { return d.logStarts.write() },
 		checkpointRecovery: func(l *Log) error { l.recoveryPoint(); return d.recoveryPoints.write() },
@@ -99,12 +120,12 @@ func newDataDir(s *Store, path string) *dataDir {
 	return d
 }
 
-// checkpoints returns the files that hold an offset for each partition.
+// checkpoints returns the directory's offset checkpoints. dataDir.open relies on their order.
 func (d *dataDir) checkpoints() [4]*checkpointFile {
 	return [...]*checkpointFile{&d.recoveryPoints, &d.logStarts, &d.highWatermarks, &d.cleanedOffsets}
 }
 
-// writeCheckpoints makes durable what the logs say now.
+// writeCheckpoints makes the current offsets of all logs in the directory durable.
 func (d *dataDir) writeCheckpoints() error {
 	for _, c := range d.checkpoints() {
 		if err := c.write(); err != nil {
@@ -114,7 +135,7 @@ func (d *dataDir) writeCheckpoints() error {
 	return nil
 }
 
-// logCommit is a groupCommit as a Log sees it.
+// logCommit adapts a groupCommit to the interface that a Log uses.
 type logCommit struct{ *groupCommit }
 
 func (c logCommit) request(l *Log) { c.groupCommit.request(l) }
@@ -129,52 +150,56 @@ func (d *dataDir) err() error {
 	return nil
 }
 
-// fail takes the directory and every log in it offline, once. A log may call it with its lock held.
+// fail takes the directory and all its logs offline, and calls OnDirFailure the first time. A log
+// may call it while holding its own lock.
 func (d *dataDir) fail(cause error) {
 	err, first := d.takeOffline(cause)
-	if s := d.store; first && s.cfg.OnDirFailure != nil {
+	s := d.store
+	if first && s.cfg.OnDirFailure != nil {
 		s.background.Go(func() { s.cfg.OnDirFailure(d.path, d.id, err) })
 	}
 }
 
-// damaged tells of a partition's log that is damaged. A copy that is being moved here is not that.
+// reportDamage calls OnDamage if l is its partition's current log, rather than a future replica.
 func (d *dataDir) reportDamage(l *Log, cause error) {
 	if s := d.store; s.cfg.OnDamage != nil && s.Log(l.tp) == l {
 		s.background.Go(func() { s.cfg.OnDamage(l.tp, cause) })
 	}
 }
 
-// takeOffline is fail without telling anybody but the log. It returns why the directory is
-// offline and whether it was not before.
+// takeOffline is like fail, but does not call OnDirFailure. It returns why the directory is
+// offline, and whether this call took it offline.
 func (d *dataDir) takeOffline(cause error) (err error, first bool) {
 	err = cause
 	if !errors.Is(err, kerr.KafkaStorageError) {
 		err = fmt.Errorf("%w: %w", kerr.KafkaStorageError, cause)
 	}
 	err = fmt.Errorf("data directory %s is offline: %w", d.path, err)
-	if !d.offline.CompareAndSwap(nil, &offline{err}) {
+	if !d.offline.CompareAndSwap(nil, &offline{err: err}) {
 		return d.err(), false
 	}
 	d.commit.stop()
 	s := d.store
 	for _, l := range append(s.all(d), s.futureLogsIn(d)...) {
-		_ = l.fail(err) // returns what it was given
+		_ = l.fail(err) // l is failing already
 	}
 	s.cfg.Logger.Error("data directory is offline until this broker restarts: its partitions are not served",
 		"dir", d.path, "cause", cause)
 	return err, true
 }
 
-// failIfMissed takes a log offline that the store has just got to know, where the directory failed before and may have missed it.
+// failIfOffline takes a newly registered log offline if the directory is offline. A concurrent
+// takeOffline may have listed the logs before this one was added.
 func (d *dataDir) failIfOffline(l *Log) {
 	if err := d.err(); err != nil {
-		_ = l.fail(err) // returns what it was given
+		_ = l.fail(err) // the caller sees the error through the log
 	}
 }
 
-// acquire makes the directory where it is missing, locks it and reads what is in it.
-// refused tells that the directory is not for this process; other errors are the disk's.
-func (d *dataDir) acquire() (refused bool, err error) {
+// acquire creates the directory if necessary, locks it, and reads its entries and meta.properties.
+// rejected reports that the error must stop the node: another process holds the lock, or
+// meta.properties is damaged. Other errors are disk failures.
+func (d *dataDir) acquire() (rejected bool, err error) {
 	fsys := d.store.cfg.FS
 	if err := makeDir(fsys, d.path); err != nil {
 		return false, fmt.Errorf("creating data directory %s: %w", d.path, err)
@@ -195,7 +220,7 @@ func (d *dataDir) acquire() (refused bool, err error) {
 	return errors.Is(err, errDamagedFile), err
 }
 
-// makeDir makes a directory with its missing parents and makes their names durable.
+// makeDir durably creates a directory and any missing parents.
 func makeDir(fsys vfs.FS, dir string) error {
 	var missing []string
 	for p := dir; ; p = filepath.Dir(p) {
@@ -219,18 +244,19 @@ func makeDir(fsys vfs.FS, dir string) error {
 
 func (d *dataDir) unlock() {
 	if d.lock != nil {
-		_ = d.lock.Close() // the lock goes with the descriptor, whatever close says
+		_ = d.lock.Close() // closing the descriptor releases the lock even on error
 		d.lock = nil
 	}
 }
 
+// has reports whether the directory held a broker's entry with this name at startup.
 func (d *dataDir) has(name string) bool {
 	_, found := slices.BinarySearch(d.names, name)
 	return found
 }
 
-// markDirty takes the sign of a clean close away before anything is changed that a
-// clean open would not check.
+// markDirty durably removes the segment lists and the clean shutdown marker. It must precede any
+// change that only recovery would check.
 func (d *dataDir) markDirty() error {
 	if err := d.removeSegmentLists(); err != nil {
 		return err
@@ -247,8 +273,8 @@ func (d *dataDir) markDirty() error {
 	return nil
 }
 
-// readMark returns the broker epoch of the mark of a clean close, nil where there is no mark. One that says nothing that is
-// understood is of epoch -1.
+// readCleanShutdown returns the broker epoch in the clean shutdown marker, or nil if there is no
+// marker. A marker that cannot be parsed has epoch -1.
 func (d *dataDir) readCleanShutdown() (*int64, error) {
 	if !d.has(cleanShutdownFile) {
 		return nil, nil
@@ -264,8 +290,9 @@ func (d *dataDir) readCleanShutdown() (*int64, error) {
 	return &mark.BrokerEpoch, nil
 }
 
-// markClean is not synced: a mark that a power cut loses costs a check of the logs' tails.
-// Everything that it vouches for has been synced before.
+// markClean writes the segment lists and the clean shutdown marker. The logs must already be
+// synced. The marker itself is not synced, because losing it only costs a recovery of the logs'
+// tails.
 func (d *dataDir) markClean(logs []*Log) error {
 	if err := d.writeSegmentLists(logs); err != nil {
 		return err
@@ -285,7 +312,8 @@ func (d *dataDir) markClean(logs []*Log) error {
 	return nil
 }
 
-// close leaves the directory clean if it is online and everything could be written.
+// close closes the logs and unlocks the directory. It writes the clean shutdown marker if the
+// directory is online, every write has succeeded, and no log is damaged.
 func (d *dataDir) close() error {
 	defer d.unlock()
 	logs := d.store.all(d)
@@ -299,14 +327,15 @@ func (d *dataDir) close() error {
 		for _, l := range logs {
 			l.closeAbrupt()
 		}
-		return nil // told when it failed
+		return nil // reported when the directory failed
 	}
 	if d.space.full {
 		d.space.releaseReserve(d)
 	}
 	errs := make([]error, len(logs))
 	inParallel(syncsMax, len(logs), func(i int) {
-		if errs[i] = logs[i].closeClean(); errs[i] != nil {
+		errs[i] = logs[i].closeClean()
+		if errs[i] != nil {
 			logs[i].closeAbrupt()
 		}
 	})
@@ -323,8 +352,8 @@ func (d *dataDir) close() error {
 	return nil
 }
 
-// holdsDamage tells whether a log of the directory could not be opened. The next start has to find that again, and checks nothing in
-// a clean directory.
+// hasDamagedLog reports whether a log in the directory could not be opened. The directory must not
+// be marked clean then, or the next start would skip recovery and miss the damage.
 func (d *dataDir) hasDamagedLog() bool {
 	_, others := d.store.contentsOf(d)
 	for _, l := range others {
@@ -335,7 +364,7 @@ func (d *dataDir) hasDamagedLog() bool {
 	return false
 }
 
-// inParallel calls f with 0 to n-1 on up to workers goroutines and returns when all are done.
+// inParallel calls f(0) to f(n-1) on up to workers goroutines, and waits for all calls to return.
 func inParallel(workers, n int, f func(i int)) {
 	var next atomic.Int64
 	var wg sync.WaitGroup

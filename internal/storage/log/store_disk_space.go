@@ -14,53 +14,58 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// DefaultReservedBytes is what a broker keeps in reserve in each data directory.
+// DefaultReservedBytes is the disk space that a broker reserves in each data directory.
 const DefaultReservedBytes = 16 << 20
 
-// ResumeReserveFactor times the reserve must be free before produce is accepted again. One of them
-// becomes the reserve.
+// ResumeReserveFactor is how many times the size of the reserve must be free before a full
+// directory accepts produce requests again. This includes the space for the new reserve.
 const ResumeReserveFactor = 3
 
-// noRoomWaitMax is the longest that a directory stays full though bytes are free.
-const fullBackoffMax = 10 * time.Second // other partitions are refused with the one that finds no room
+// fullBackoffMax limits how long a directory stays full while the disk reports free space. It is
+// short because all partitions in the directory are rejected, not only the one whose write failed.
+const fullBackoffMax = 10 * time.Second
 
-// reserveChunkBytes of the reserve are written at a time.
+// reserveChunkBytes is the size of each write to the reserve file.
 const reserveChunkBytes = 1 << 20
 
-// room keeps a directory usable when its disk is full. A file of ReservedBytes holds some
-// space. Where that much is not free any more, or a write found none, the directory is full:
-// produce is refused, and the file goes, so that there is room for metadata, checkpoints and
-// deletions. It ends when ResumeReserveFactor times as much is free.
+// diskSpace keeps a data directory usable when its disk is full. A reserve file occupies
+// ReservedBytes of the disk. The directory becomes full if less than that is free, or if a write
+// runs out of space. Produce requests are then rejected, and the reserve file is removed to leave
+// space for metadata, checkpoints and deletions. The directory stops being full once
+// ResumeReserveFactor times ReservedBytes is free.
 //
-// Appends read logEnv.full. The rest is owned by NewStore, then by housekeeping, and by Close after that has ended.
+// Appends read only logEnv.full. The non-atomic fields here are owned by NewStore, then by the
+// housekeeping goroutine, and by Close after that has exited.
 type diskSpace struct {
-	writeErr      atomic.Pointer[error] // why a write found none; nil where none did
+	writeErr      atomic.Pointer[error] // of a write that ran out of space since the last check
 	full          bool
-	reserveHeld   bool        // the file is there, whole
-	fullPublished atomic.Bool // full, for others to see
+	reserveHeld   bool        // the reserve file is complete
+	fullPublished atomic.Bool // a copy of full for other goroutines
 
-	// Inodes and quotas do not show in what is free. Where a write found no room though there seems to be enough the directory stays full until then, and for twice
-	// as long when that is soon repeated.
+	// Free space does not reflect inodes or quotas. If a write fails although enough space seems to
+	// be free, the directory stays full until fullUntil. The backoff doubles if that soon recurs.
 	fullUntil time.Time
 	backoff   time.Duration
 }
 
-// noRoom is told by a write that found no room, and why. It does not block.
+// reportNoSpace marks the directory as full after a write ran out of space. It does not block.
 func (d *dataDir) reportNoSpace(cause error) {
 	d.env.full.Store(true)
 	d.space.writeErr.Store(&cause)
 	d.store.housekeeping.wakeUp()
 }
 
-// check brings full and the reserve in line with what is free.
+// check compares the free space with the reserve, updates the full state, and releases or allocates
+// the reserve accordingly.
 func (r *diskSpace) check(d *dataDir, now time.Time) {
 	reserved := uint64(max(0, d.store.cfg.ReservedBytes))
 	free, _, err := d.env.fs.Usage(d.path)
-	unknown := errors.Is(err, errors.ErrUnsupported) // only a failed write shows that such a disk is full
+	unknown := errors.Is(err, errors.ErrUnsupported) // then only a failed write shows a full disk
 	if err != nil && !unknown {
-		return // what is wrong with the disk shows where it is written
+		return // a failing disk is detected by the next write
 	}
-	cause, enough := r.writeErr.Swap(nil), unknown || free >= ResumeReserveFactor*reserved
+	cause := r.writeErr.Swap(nil)
+	enough := unknown || free >= ResumeReserveFactor*reserved
 	short := cause != nil || !unknown && free < reserved
 	switch {
 	case short && !r.full:
@@ -90,7 +95,8 @@ func (r *diskSpace) check(d *dataDir, now time.Time) {
 	}
 }
 
-// delay has a directory stay full though bytes are free: not at all at first, for they may have become free right after the write.
+// extendBackoff keeps the directory full for a while although the disk reports free space. The
+// first backoff is zero, because space may have been freed just after the write failed.
 func (r *diskSpace) extendBackoff(now time.Time) {
 	if now.Sub(r.fullUntil) > fullBackoffMax {
 		r.backoff = 0
@@ -100,8 +106,8 @@ func (r *diskSpace) extendBackoff(now time.Time) {
 	r.fullUntil = now.Add(r.backoff)
 }
 
-// begin gives the reserve of a full disk back before there is any housekeeping, which finds the directory full then: the metadata log has to
-// write when it is opened.
+// releaseIfLow releases the reserve at startup if the disk is full, because opening the metadata
+// log has to write before housekeeping runs. The first check then marks the directory as full.
 func (r *diskSpace) releaseIfLow(d *dataDir) {
 	if free, _, err := d.env.fs.Usage(d.path); err == nil && free < uint64(max(0, d.store.cfg.ReservedBytes)) {
 		var cause error = syscall.ENOSPC
@@ -116,7 +122,8 @@ func (s *Store) notifyDiskFullChange() {
 	}
 }
 
-// hold makes the reserve where it is not there. It is not synced: the blocks are taken when they are written.
+// allocateReserve creates or completes the reserve file. It does not sync, because a write already
+// claims the disk space.
 func (r *diskSpace) allocateReserve(d *dataDir) {
 	reserved := d.store.cfg.ReservedBytes
 	if reserved <= 0 {
@@ -129,12 +136,13 @@ func (r *diskSpace) allocateReserve(d *dataDir) {
 	}
 	size, err := f.Size()
 	if err == nil && size > 0 && beginsWithZeros(f) {
-		size = 0 // as Moldau 0.1.0 wrote it
+		size = 0 // Moldau 0.1.0 wrote zeros; overwrite them
 	}
 	if err == nil && size < reserved {
 		err = fillRandom(f, d.id, size, reserved)
 	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if err != nil {
 		_ = d.handleWriteError(err)
 		return
 	}
@@ -146,7 +154,8 @@ func (r *diskSpace) allocateReserve(d *dataDir) {
 func fillRandom(f vfs.File, dir ids.DirectoryID, from, to int64) error {
 	var seed [32]byte
 	binary.BigEndian.PutUint64(seed[copy(seed[:], dir[:]):], uint64(from))
-	random, chunk := rand.NewChaCha8(seed), make([]byte, min(reserveChunkBytes, to-from))
+	random := rand.NewChaCha8(seed)
+	chunk := make([]byte, min(reserveChunkBytes, to-from))
 	for ; from < to; from += int64(len(chunk)) {
 		chunk = chunk[:min(int64(len(chunk)), to-from)]
 		_, _ = random.Read(chunk) // never fails
@@ -163,7 +172,7 @@ func beginsWithZeros(f vfs.File) bool {
 	return err == nil && head == [8]byte{}
 }
 
-// release gives the reserved space back.
+// releaseReserve removes the reserve file.
 func (r *diskSpace) releaseReserve(d *dataDir) {
 	err := d.env.fs.Remove(filepath.Join(d.path, reserveFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// checkOwners refuses directories that are not this node's, and settles the cluster's id.
-// It writes nothing.
+// checkOwners rejects directories that belong to another node or cluster, or that are copies of
+// each other, and determines the cluster id. It writes nothing.
 func (s *Store) checkOwners() error {
 	cluster, clusterFrom := s.cfg.ClusterID, "this node's configuration or metadata"
 	seen := make(map[ids.DirectoryID]string)
@@ -26,7 +26,8 @@ func (s *Store) checkOwners() error {
 			return fmt.Errorf("data directory %s belongs to cluster %s, but %s says cluster %s: give this node directories of one cluster",
 				d.path, c, clusterFrom, cluster)
 		} else if c != "" && cluster == "" {
-			cluster, clusterFrom = c, filepath.Join(d.path, metaPropertiesFile)
+			cluster = c
+			clusterFrom = filepath.Join(d.path, metaPropertiesFile)
 		}
 		if id := d.meta.DirectoryID; !id.IsZero() {
 			if other, twice := seen[id]; twice {
@@ -58,8 +59,8 @@ func (d *dataDir) checkOwner() error {
 	return nil
 }
 
-// checkFormattable refuses to make a data directory of one that holds something else, or that
-// was one and has lost its meta.properties.
+// checkFormattable returns an error if an unformatted directory appears to hold unrelated data, or
+// is a data directory that has lost its meta.properties.
 func (d *dataDir) checkFormattable() error {
 	if d.has(metadataLogName) {
 		return fmt.Errorf("data directory %s holds a cluster's metadata (%s) but no %s: restore that file from a backup, or use an empty directory",
@@ -88,8 +89,9 @@ func (d *dataDir) suggestsWrongPath(name string) bool {
 
 var logLikeName = regexp.MustCompile(`(-[0-9]+|` + deleteSuffix + `|` + straySuffix + `|` + futureSuffix + `)$`)
 
-// writeMeta makes the directory this node's where it is new, or was Apache Kafka's. The format is moldauFormat, or 0 while the gaps in its
-// logs are Kafka's.
+// writeMeta brings meta.properties up to date with this node's id, a directory id and the cluster
+// id. format is moldauFormat, or 0 while the directory holds logs from Apache Kafka that have not
+// been taken over.
 func (d *dataDir) writeMeta(format int) error {
 	want := d.meta
 	switch {
@@ -99,7 +101,8 @@ func (d *dataDir) writeMeta(format int) error {
 	default:
 		d.store.cfg.Logger.Info("formatted empty data directory; if you expected data here, check that its disk is mounted", "dir", d.path)
 	}
-	want.NodeID, want.Format = d.store.cfg.NodeID, format
+	want.NodeID = d.store.cfg.NodeID
+	want.Format = format
 	if want.DirectoryID.IsZero() {
 		want.DirectoryID = ids.NewUUID()
 	}
@@ -113,7 +116,8 @@ func (d *dataDir) writeMeta(format int) error {
 	if err := writeMetaProperties(d.env.fs, d.path, want); err != nil {
 		return err
 	}
-	d.meta, d.metaFound = want, true
+	d.meta = want
+	d.metaFound = true
 	return nil
 }
 
@@ -133,8 +137,8 @@ func (d *dataDir) setClusterID(id string) error {
 	return nil
 }
 
-// setTopicID gives a log that was found without a topic id the one that metadata knows it
-// by. Before the log is used.
+// setTopicID assigns a topic id to a log that was found without one. It must be called before the
+// log is used.
 func (l *Log) setTopicID(id ids.TopicID) error {
 	if err := writePartitionMetadata(l.env.fs, l.dir, id); err != nil {
 		return l.ioError("writing the topic id", err)

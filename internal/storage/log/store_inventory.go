@@ -12,12 +12,12 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// Replica describes a log of the store, open or damaged.
+// Replica describes an open or damaged log in the store.
 type Replica struct {
 	ids.TopicPartition
-	TopicID     ids.TopicID     // zero if the directory does not say
-	LeaderEpoch ids.LeaderEpoch // the latest in the log; NoLeaderEpoch if it has none, or is damaged
-	Empty       bool            // it is known to hold no records
+	TopicID     ids.TopicID     // zero if unknown
+	LeaderEpoch ids.LeaderEpoch // the latest; NoLeaderEpoch if there is none or the log is damaged
+	Empty       bool            // the log is known to hold no records
 }
 
 // Replica describes the log of a partition, if there is one.
@@ -25,13 +25,18 @@ func (s *Store) Replica(tp ids.TopicPartition) (Replica, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if l := s.mu.logs[tp]; l != nil {
-		return Replica{TopicPartition: tp, TopicID: l.TopicID(), LeaderEpoch: l.LatestEpoch(), Empty: l.EndOffset() == l.StartOffset()}, true
+		return Replica{
+			TopicPartition: tp,
+			TopicID:        l.TopicID(),
+			LeaderEpoch:    l.LatestEpoch(),
+			Empty:          l.EndOffset() == l.StartOffset(),
+		}, true
 	}
 	left := s.mu.unopened[tp]
 	return Replica{TopicPartition: tp, TopicID: left.id, LeaderEpoch: ids.NoLeaderEpoch}, left.err != nil
 }
 
-// Replicas describes all logs, in no order.
+// Replicas describes all open and damaged logs, in no particular order.
 func (s *Store) Replicas() (all []Replica) {
 	s.mu.RLock()
 	names := slices.AppendSeq(slices.Collect(maps.Keys(s.mu.logs)), maps.Keys(s.mu.unopened))
@@ -44,7 +49,8 @@ func (s *Store) Replicas() (all []Replica) {
 	return all
 }
 
-// BatchHeader returns the header of the batch that holds an offset, or of the next one. It is empty if there is none.
+// BatchHeader returns the header of the batch that contains offset o, or of the next batch if o is
+// in a gap. It returns nil if there is no such batch.
 func (l *Log) BatchHeader(o ids.Offset) ([]byte, error) {
 	end := l.EndOffset()
 	if o < l.StartOffset() || o >= end {
@@ -63,7 +69,7 @@ func (l *Log) BatchHeader(o ids.Offset) ([]byte, error) {
 // ledgerFile holds the custody.Ledger of a data directory.
 const ledgerFile = ".moldau_ledger"
 
-// ReadLedger returns the ledger of a data directory that is online, or nil if it has none.
+// ReadLedger returns the ledger of a data directory, or nil if it has none or is not online.
 func (s *Store) ReadLedger(id ids.DirectoryID) ([]byte, error) {
 	if d := s.onlineDirByID(id); d != nil {
 		return d.readLedger()
@@ -78,8 +84,8 @@ func (d *dataDir) readLedger() ([]byte, error) {
 	return readSmallFile(d.env.fs, d.path, ledgerFile, checkpointBytesMax)
 }
 
-// WriteLedger replaces the ledger of a data directory that is online. It also makes durable which
-// logs have been deleted from the directory, or set aside.
+// WriteLedger replaces the ledger of a data directory, if it is online. This syncs the directory,
+// so earlier renames of deleted and set-aside logs become durable too.
 func (s *Store) WriteLedger(id ids.DirectoryID, content []byte) error {
 	d := s.onlineDirByID(id)
 	if d == nil {
@@ -91,7 +97,7 @@ func (s *Store) WriteLedger(id ids.DirectoryID, content []byte) error {
 	return nil
 }
 
-// RemoveLedger removes the ledger of a data directory that is online, which needs no disk space.
+// RemoveLedger removes the ledger of a data directory, if it is online. It needs no disk space.
 func (s *Store) RemoveLedger(id ids.DirectoryID) error {
 	d := s.onlineDirByID(id)
 	if d == nil {
@@ -107,8 +113,8 @@ func (s *Store) RemoveLedger(id ids.DirectoryID) error {
 	return nil
 }
 
-// ClusterDir returns a data directory that held replicas of a Moldau cluster when the store was
-// made, and that cluster's id. Both are "" if there is none.
+// ClusterDir returns a data directory that held replicas of a Moldau cluster when NewStore ran, and
+// that cluster's id. Both are "" if there is no such directory.
 func (s *Store) ClusterDir() (path, clusterID string) {
 	for _, d := range s.dirs {
 		holdsReplicas := slices.ContainsFunc(d.names, func(name string) bool {

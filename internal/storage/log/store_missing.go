@@ -8,14 +8,16 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// noteIfMissing notes a partition that has no directory although the checkpoints say that records of it
-// were synced. Its lines stay in the checkpoints until dropMissing, so a start that fails forgets nothing.
+// recordIfMissing records a partition as missing if it has no directory although the checkpoints
+// show that it had synced records. Its checkpoint entries stay until dropMissing, so a start that
+// fails does not lose the evidence.
 func (d *dataDir) recordIfMissing(tp ids.TopicPartition, opts openOptions, renamed []renamedDir) {
-	s, name := d.store, tp.String()
+	s := d.store
+	name := tp.String()
 	if !opts.syncedWanted() || d.fromKafka || slices.ContainsFunc(s.dirs, func(o *dataDir) bool { return o.has(name) }) {
 		return
 	}
-	// A crash may have come between a renaming and the next checkpoint.
+	// The broker may have crashed between renaming the directory and the next checkpoint.
 	if d.shutdownEpoch == nil && slices.ContainsFunc(renamed, func(r renamedDir) bool { return r.mayBelongTo(tp) }) {
 		return
 	}
@@ -29,7 +31,7 @@ func (d *dataDir) recordIfMissing(tp ids.TopicPartition, opts openOptions, renam
 // renamedDir is the directory of a deleted, set-aside or future log.
 type renamedDir struct {
 	tp        ids.TopicPartition
-	truncated bool // its name may hold only the beginning of the topic's
+	truncated bool // tp.Topic may be only a prefix of the topic name
 }
 
 func (r renamedDir) mayBelongTo(tp ids.TopicPartition) bool {
@@ -45,8 +47,9 @@ func (d *dataDir) renamedDirs() (all []renamedDir) {
 	return all
 }
 
-// Missing returns the partitions whose directories Open did not find although they had synced records, with
-// the data directory of each. It returns none once a log has been created or Start has been called.
+// Missing returns the partitions that had synced records but whose directories Open did not find,
+// with the data directory of each. The result is empty once a log has been created or Start has
+// been called.
 func (s *Store) Missing() map[ids.TopicPartition]ids.DirectoryID {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -57,7 +60,8 @@ func (s *Store) Missing() map[ids.TopicPartition]ids.DirectoryID {
 	return missing
 }
 
-// dropMissing lets the checkpoints forget the missing partitions. The controller has been told of them by now.
+// dropMissing lets the checkpoints drop the missing partitions, which have been reported to the
+// controller by now.
 func (s *Store) dropMissing() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,14 +16,14 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// progressEvery is how often a recovery tells how far it is.
+// progressLogInterval is how often recovery logs its progress.
 const progressLogInterval = 5 * time.Second
 
-// unreadableMax is how many logs of a data directory may be unreadable at a start without a doubt about its disk. Of one that fails as a whole each read may take
-// a minute.
+// unreadableMax is how many logs in a data directory may hit I/O errors at startup before the whole
+// disk counts as failed. On a failed disk, each further read could take a minute.
 const unreadableMax = 3
 
-// OpenStore is NewStore and Open.
+// OpenStore calls NewStore and Open.
 func OpenStore(ctx context.Context, cfg StoreConfig) (*Store, error) {
 	s, err := NewStore(cfg)
 	if err != nil {
@@ -35,13 +35,14 @@ func OpenStore(ctx context.Context, cfg StoreConfig) (*Store, error) {
 	return s, nil
 }
 
-// NewStore locks the data directories, checks that they belong to this node and gives each its id. They have no logs before Open. A directory
-// whose disk fails is offline, and so are its partitions; the store goes on with the others. It changes nothing where it returns an error that is
-// about whose directories they are.
+// NewStore locks the data directories, checks that they belong to this node, and formats those that
+// are new. The store has no logs until Open is called. A directory whose disk fails goes offline
+// with its partitions, and the store continues with the others. If the ownership check fails, the
+// directories are left unchanged.
 func NewStore(cfg StoreConfig) (*Store, error) {
 	cfg.setDefaults()
 	if len(cfg.Dirs) == 0 {
-		return nil, errors.New("log.dirs names no directory")
+		return nil, errors.New("log.dirs is empty")
 	}
 	s := &Store{cfg: cfg, files: newFileCache(cfg.FS, cfg.OpenFilesMax)}
 	s.housekeeping.wake = make(chan struct{}, 1)
@@ -77,7 +78,7 @@ func NewStore(cfg StoreConfig) (*Store, error) {
 
 func (s *Store) acquire() error {
 	for _, d := range s.dirs {
-		if refused, err := d.acquire(); refused {
+		if rejected, err := d.acquire(); rejected {
 			return err
 		} else if err != nil {
 			d.failAtOpen(err)
@@ -111,9 +112,10 @@ func (s *Store) acquire() error {
 	return s.checkAnyOnline()
 }
 
-// Open opens the logs that are in the directories: from the checkpoints alone where they were closed cleanly, else by reading each log from its
-// recovery point. Where ctx ends it gives up, as a crash would: the next start reads the logs again. After an error the store is good for Close alone,
-// and where they are open it does nothing.
+// Open loads the logs in all directories. If a directory was closed cleanly, it relies on the
+// checkpoints; otherwise it recovers each log from its recovery point. If ctx is canceled, Open
+// stops as a crash would, and the next start repeats the recovery. After an error, only Close may
+// be called. Calling Open on an open store does nothing.
 func (s *Store) Open(ctx context.Context) error {
 	if s.opened {
 		return nil
@@ -125,8 +127,8 @@ func (s *Store) Open(ctx context.Context) error {
 			continue
 		}
 		wg.Go(func() {
-			refused, err := d.open(ctx)
-			if refused || ctx.Err() != nil {
+			rejected, err := d.open(ctx)
+			if rejected || ctx.Err() != nil {
 				errs[i] = err
 			} else if err != nil {
 				d.failAtOpen(err)
@@ -144,7 +146,9 @@ func (s *Store) Open(ctx context.Context) error {
 			}
 		}
 	}
-	s.resolveMovedAway() // which may check logs that the next start has to check again, should this one end
+	// This may recover logs. It follows markDirty so that the next start recovers them again if
+	// this one is interrupted.
+	s.resolveMovedAway()
 	if err := s.checkAnyOnline(); err != nil {
 		return err
 	}
@@ -154,12 +158,13 @@ func (s *Store) Open(ctx context.Context) error {
 	return nil
 }
 
-// HasKafkaLogs tells whether a directory holds logs of Apache Kafka that Open has yet to take over.
+// HasKafkaLogs reports whether a directory holds logs from Apache Kafka that Open has not taken
+// over yet.
 func (s *Store) HasKafkaLogs() bool {
 	return slices.ContainsFunc(s.dirs, func(d *dataDir) bool { return d.err() == nil && d.meta.Format != moldauFormat })
 }
 
-// anyOnline returns the errors of the directories of log.dirs where all have failed.
+// checkAnyOnline returns an error if every directory of log.dirs is offline.
 func (s *Store) checkAnyOnline() error {
 	var errs []error
 	for _, d := range s.dirs[:len(s.cfg.Dirs)] {
@@ -171,8 +176,9 @@ func (s *Store) checkAnyOnline() error {
 	return fmt.Errorf("no data directory can be used: %w", errors.Join(errs...))
 }
 
-// failAtOpen takes a directory offline before there is anybody to tell but the log. Nor are logs there known to be damaged any more: they would be replaced
-// in another directory, and both be there when this one is back.
+// failAtOpen takes a directory offline during startup, without calling OnDirFailure, and drops its
+// logs from the store. It drops the damaged logs too. Otherwise they would be replaced in another
+// directory, and both copies would exist once this one is back.
 func (d *dataDir) failAtOpen(err error) {
 	d.takeOffline(err)
 	s := d.store
@@ -185,7 +191,8 @@ func (d *dataDir) failAtOpen(err error) {
 	maps.DeleteFunc(s.mu.unopened, func(_ ids.TopicPartition, l unopenedDir) bool { return l.dir == d })
 }
 
-// checkDuplicates refuses a partition that two directories hold, unless a move was about to end or they are of different topics.
+// checkDuplicates returns an error if two directories hold the same partition and neither
+// resolveDuplicate nor resolveByLedgers can choose between them.
 func (s *Store) checkDuplicates() error {
 	in := make(map[string]*dataDir)
 	for _, d := range s.dirs {
@@ -194,28 +201,30 @@ func (s *Store) checkDuplicates() error {
 				continue
 			}
 			other, twice := in[name]
-			if in[name] = d; !twice {
+			in[name] = d
+			if !twice {
 				continue
 			}
-			settled, err := resolveDuplicate(other, d, name)
+			resolved, err := resolveDuplicate(other, d, name)
 			if err != nil {
-				return fmt.Errorf("partition %s is in two data directories, %s and %s, and which is the one to keep cannot be read: %w", name, other.path, d.path, err)
+				return fmt.Errorf("partition %s is in two data directories, %s and %s, and the one to keep cannot be determined: %w", name, other.path, d.path, err)
 			}
-			if !settled && !s.resolveByLedgers(other, d, name) {
-				return fmt.Errorf("partition %s is in two data directories, %s and %s: move the copy that is not wanted away", name, other.path, d.path)
+			if !resolved && !s.resolveByLedgers(other, d, name) {
+				return fmt.Errorf("partition %s is in two data directories, %s and %s: move the unwanted copy out of its data directory", name, other.path, d.path)
 			}
 		}
 	}
 	return nil
 }
 
-// checkMetadataDir refuses partitions in a directory that is for the metadata log alone. The controller hears of those of log.dirs, and would have them
-// be offline for ever.
+// checkMetadataDir returns an error if a dedicated metadata directory holds partitions. Only the
+// directories of log.dirs are reported to the controller, so those partitions would stay offline
+// forever.
 func (s *Store) checkMetadataDir() error {
 	for _, d := range s.dirs[len(s.cfg.Dirs):] {
 		for _, name := range d.names {
 			if _, ok := parsePartitionDir(name); ok && name != metadataLogName {
-				return fmt.Errorf("%s is the metadata.log.dir and holds partitions, such as %s, but log.dirs does not name it: add %s to log.dirs, or move the partitions away that are not wanted",
+				return fmt.Errorf("%s is the metadata.log.dir and holds partitions, such as %s, but log.dirs does not name it: add %s to log.dirs, or move the partitions out of it",
 					d.path, name, d.path)
 			}
 		}
@@ -223,7 +232,8 @@ func (s *Store) checkMetadataDir() error {
 	return nil
 }
 
-// own makes the directory this node's. Its format stays Kafka's where Kafka's logs are in it: see takeOver.
+// claim records the state in which the directory was found, and formats it for this node. If it
+// holds logs from Apache Kafka, it keeps Kafka's format until takeOver.
 func (d *dataDir) claim() error {
 	d.wasFormatted = d.metaFound
 	d.wasInCluster = d.metaFound && d.meta.Format == moldauFormat && d.meta.ClusterID != ""
@@ -234,16 +244,18 @@ func (d *dataDir) claim() error {
 	return d.writeMeta(moldauFormat)
 }
 
-// open reads the checkpoints and opens every log of the directory. refused tells that a
-// file's content, not the disk, is at fault.
-func (d *dataDir) open(ctx context.Context) (refused bool, err error) {
+// open reads the checkpoints and opens every log in the directory. rejected reports that the error
+// comes from a damaged checkpoint, which must stop the node, rather than from the disk.
+func (d *dataDir) open(ctx context.Context) (rejected bool, err error) {
 	var offsets [4]map[ids.TopicPartition]ids.Offset
 	for i, c := range d.checkpoints() {
-		if offsets[i], err = c.read(); err != nil {
+		offsets[i], err = c.read()
+		if err != nil {
 			return errors.Is(err, errDamagedFile), err
 		}
 	}
-	if d.shutdownEpoch, err = d.readCleanShutdown(); err != nil {
+	d.shutdownEpoch, err = d.readCleanShutdown()
+	if err != nil {
 		return false, err
 	}
 	d.clean = d.shutdownEpoch != nil || !d.holdsLogs()
@@ -256,23 +268,29 @@ func (d *dataDir) open(ctx context.Context) (refused bool, err error) {
 	}
 	optionsOf := func(tp ids.TopicPartition) openOptions {
 		return openOptions{
-			recoveryPoint: offsets[0][tp], logStart: offsets[1][tp], highWatermark: offsets[2][tp], cleaned: offsets[3][tp],
-			segments: segments[tp.String()], clean: d.clean, foreign: d.fromKafka,
+			recoveryPoint: offsets[0][tp],
+			logStart:      offsets[1][tp],
+			highWatermark: offsets[2][tp],
+			cleaned:       offsets[3][tp],
+			segments:      segments[tp.String()],
+			clean:         d.clean,
+			foreign:       d.fromKafka,
 		}
 	}
 	var tps []ids.TopicPartition
 	for _, name := range d.names {
 		tp, ok := parsePartitionDir(name)
 		switch {
-		case name == metadataLogName: // the quorum's, which opens it by itself
+		case name == metadataLogName: // opened by package quorum
 		case ok && slices.Contains(d.outdated, name):
-			d.writeAsideInfo(tp, newAsideInfo(tp, optionsOf(tp), "it was made anew in another data directory while this one was missing"))
+			d.writeAsideInfo(tp, newAsideInfo(tp, optionsOf(tp), "it was recreated in another data directory while this one was missing"))
 			if err := d.setAside(tp); err != nil {
 				return false, err
 			}
 		case ok && !d.duplicates[name].IsZero():
 			opts := optionsOf(tp)
-			opts.clean = false // a stop in good order may have come since a crash, and has not looked at it
+			// This log may have missed the recovery from an earlier crash.
+			opts.clean = false
 			d.registerDuplicate(tp, unopenedDir{dir: d, offsets: opts, id: d.duplicates[name]})
 		case ok:
 			tps = append(tps, tp)
@@ -302,8 +320,9 @@ func (d *dataDir) open(ctx context.Context) (refused bool, err error) {
 	return false, d.takeOver()
 }
 
-// takeOver makes the directory ours once its logs are open. From then on a gap past the recovery point is what a crash has left, so
-// that these points come first.
+// takeOver switches a directory from Apache Kafka's format to Moldau's once its logs are open. From
+// then on, a gap above a log's recovery point counts as the result of a crash, so the checkpoints
+// must be written first.
 func (d *dataDir) takeOver() error {
 	if err := d.writeCheckpoints(); err != nil {
 		return err
@@ -311,9 +330,12 @@ func (d *dataDir) takeOver() error {
 	return d.writeMeta(moldauFormat)
 }
 
-// openLogs opens the logs of partitions, several at a time, and writes down where they start: once there is a recovery point, a log
-// that begins above its line counts as damaged. The recovery points follow at once: a log without one passes for a copied one, and a
-// gap that a power cut leaves in it for one that compaction has left.
+// openLogs opens the logs of the given partitions in parallel, and then writes two checkpoints.
+//
+// The log start offsets come first, because a log that has a recovery point counts as damaged if it
+// begins above its checkpointed start. The recovery points follow immediately, because a log
+// without one is treated as copied from elsewhere, and a gap from a power loss in it would be
+// mistaken for compaction.
 func (d *dataDir) openLogs(ctx context.Context, tps []ids.TopicPartition, optionsOf func(ids.TopicPartition) openOptions) error {
 	p := newRecoveryProgress(d, len(tps))
 	inParallel(d.store.cfg.RecoveryThreads, len(tps), func(i int) {
@@ -324,7 +346,7 @@ func (d *dataDir) openLogs(ctx context.Context, tps []ids.TopicPartition, option
 		p.opened(tps[i])
 	})
 	if ctx.Err() != nil {
-		return context.Cause(ctx) // the checkpoints would lose their lines about logs that are not open
+		return context.Cause(ctx) // a checkpoint would now drop the unopened logs
 	}
 	p.end()
 	if err := errors.Join(d.err(), d.checkReadable()); err != nil {
@@ -340,7 +362,8 @@ func (d *dataDir) openLogs(ctx context.Context, tps []ids.TopicPartition, option
 	return nil
 }
 
-// readsNothing returns an error where logs could not be read and none could.
+// checkReadable returns an error if some logs hit I/O errors and no log with data could be opened.
+// That indicates a failed disk rather than bad sectors.
 func (d *dataDir) checkReadable() error {
 	logs, others := d.store.contentsOf(d)
 	if d.unreadable.Load() == 0 || slices.ContainsFunc(logs, func(l *Log) bool { return l.SizeBytes() > 0 }) {
@@ -348,13 +371,15 @@ func (d *dataDir) checkReadable() error {
 	}
 	for _, l := range others {
 		if errors.Is(l.err, errUnreadable) {
-			return fmt.Errorf("no log can be read: %w: %v", syscall.EIO, l.err) // which is not damage of the logs
+			// l.err is not wrapped, so that the result is not mistaken for log damage.
+			return fmt.Errorf("no log can be read: %w: %v", syscall.EIO, l.err)
 		}
 	}
 	return nil
 }
 
-// leaveTwin leaves a directory aside whose partition another data directory has too, of another topic id.
+// registerDuplicate records, without opening it, a partition directory that another data directory
+// also has with a different topic id.
 func (d *dataDir) registerDuplicate(tp ids.TopicPartition, twin unopenedDir) {
 	s := d.store
 	s.cfg.Logger.Warn("partition is also in another data directory, with a different topic id; this copy is used if the other belongs to a deleted topic",
@@ -364,7 +389,7 @@ func (d *dataDir) registerDuplicate(tp ids.TopicPartition, twin unopenedDir) {
 	s.mu.duplicates[tp] = twin
 }
 
-// holdsLogs tells whether there is anything that an unclean end could have harmed.
+// holdsLogs reports whether the directory held any partition directories at startup.
 func (d *dataDir) holdsLogs() bool {
 	for _, name := range d.names {
 		if _, ok := parsePartitionDir(name); ok {
@@ -374,7 +399,8 @@ func (d *dataDir) holdsLogs() bool {
 	return false
 }
 
-// openPartition opens one log. Damage is that partition's alone, and so is a bad sector; any other error of the disk is the directory's.
+// openPartition opens one log and adds it to the store. Corruption or a bad sector takes only that
+// partition offline. Any other disk error takes the directory offline.
 func (d *dataDir) openPartition(tp ids.TopicPartition, opts openOptions) {
 	if d.err() != nil {
 		return
@@ -387,7 +413,8 @@ func (d *dataDir) openPartition(tp ids.TopicPartition, opts openOptions) {
 		to, err = readMoveTarget(d.env.fs, dir)
 	}
 	if !to.IsZero() {
-		opts.clean = false // a stop in good order may come before the next crash, and does not look at it
+		// This log may stay unopened, and so miss its recovery, until after a clean shutdown.
+		opts.clean = false
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.mu.movedAway[tp] = unopenedDir{dir: d, offsets: opts, id: id, movedTo: to}
@@ -417,27 +444,29 @@ func (d *dataDir) openPartition(tp ids.TopicPartition, opts openOptions) {
 	}
 }
 
-// topicIDOf reads whose a partition's directory is, zero where it does not tell.
+// topicIDOf reads the topic id of a partition directory. It returns zero if the id is unknown.
 func (d *dataDir) topicIDOf(dir string, opts openOptions) (ids.TopicID, error) {
 	id, _, err := readPartitionMetadata(d.env.fs, dir)
 	if !errors.Is(err, errDamagedFile) || d.clean || opts.isListed() {
 		return id, err
 	}
 	if c, _, unread := readEpochCache(d.env.fs, dir); unread != nil || len(c.entries) > 0 {
-		return id, err // a checkpoint was made of the log, which the data directory does not know
+		return id, err // the log has been checkpointed before, so the damage is real
 	}
-	// The first sync covers this file before anything in the log is promised, so nothing was. The next start would take it for damage.
+	// The first sync of a log covers partition.metadata, so no record was ever acknowledged as
+	// durable. Remove the torn file, or the next start would report it as damage.
 	return ids.ZeroUUID, d.env.fs.Remove(filepath.Join(dir, partitionMetadataFile))
 }
 
-// openWithReserve opens a log. What a check has to write on a full disk gets the room of the reserve, which housekeeping makes again.
+// openWithReserve opens a log. If recovery runs out of disk space, it removes the reserve file and
+// tries again. Housekeeping recreates the reserve later.
 func (d *dataDir) openWithReserve(tp ids.TopicPartition, id ids.TopicID, opts openOptions) (*Log, error) {
 	cfg := d.store.cfg.Config(tp.Topic)
 	l, err := openLog(d.env, d.path, tp, id, cfg, opts)
 	if !exhausted(err) || noDescriptor(err) {
 		return l, err
 	}
-	_ = d.env.fs.Remove(filepath.Join(d.path, reserveFile)) // another log may have had it removed
+	_ = d.env.fs.Remove(filepath.Join(d.path, reserveFile)) // another log may have removed it
 	return openLog(d.env, d.path, tp, id, cfg, opts)
 }
 
@@ -445,7 +474,8 @@ func (d *dataDir) openWithReserve(tp ids.TopicPartition, id ids.TopicID, opts op
 // has opened or given up on.
 type Progress struct{ Found, Done atomic.Int64 }
 
-// progress tells how far a recovery is. A clean open says nothing.
+// recoveryProgress tracks the opening of one directory's logs. It logs only after an unclean
+// shutdown.
 type recoveryProgress struct {
 	dir   *dataDir
 	logs  int
@@ -472,12 +502,13 @@ func (p *recoveryProgress) opened(tp ids.TopicPartition) {
 	p.dir.store.cfg.Progress.Done.Add(1)
 	p.mu.Lock()
 	p.mu.done++
-	done, tell := p.mu.done, !p.dir.clean && time.Since(p.mu.lastLogged) >= progressLogInterval
-	if tell {
+	done := p.mu.done
+	report := !p.dir.clean && time.Since(p.mu.lastLogged) >= progressLogInterval
+	if report {
 		p.mu.lastLogged = time.Now()
 	}
 	p.mu.Unlock()
-	if tell {
+	if report {
 		p.dir.store.cfg.Logger.Info("checking logs", "dir", p.dir.path, "done", done, "of", p.logs, "last", tp.String())
 	}
 }
