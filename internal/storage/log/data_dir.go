@@ -1,14 +1,12 @@
 package log
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -30,17 +28,6 @@ const (
 	straySuffix  = "-stray"
 	futureSuffix = "-future"
 )
-
-// cleanShutdownMarker is the content of cleanShutdownFile. The file's presence means that the logs
-// are exactly as they were closed. BrokerEpoch is the broker epoch since which every shutdown has
-// been clean, or -1 if there is none. Java: CleanShutdownFileHandler.
-type cleanShutdownMarker struct {
-	Version     int   `json:"version"`
-	BrokerEpoch int64 `json:"brokerEpoch"`
-}
-
-// cleanShutdownBytesMax exceeds the size of any valid marker.
-const cleanShutdownBytesMax = 1024
 
 // dataDir is one data directory of a Store: an entry of log.dirs, or metadata.log.dir. Its logs are
 // in the tables of the Store. The dataDir holds what they share: the file lock that keeps other
@@ -255,125 +242,15 @@ func (d *dataDir) has(name string) bool {
 	return found
 }
 
-// markDirty durably removes the segment lists and the clean shutdown marker. It must precede any
-// change that only recovery would check.
-func (d *dataDir) markDirty() error {
-	if err := d.removeSegmentLists(); err != nil {
+// handleWriteError handles a failed write to the directory and returns err. Running out of disk
+// space or file descriptors is transient. Any other error takes the directory offline.
+func (d *dataDir) handleWriteError(err error) error {
+	if exhausted(err) {
+		if !noDescriptor(err) {
+			d.reportNoSpace(err)
+		}
 		return err
 	}
-	if !d.has(cleanShutdownFile) {
-		return nil
-	}
-	if err := d.store.cfg.FS.Remove(filepath.Join(d.path, cleanShutdownFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("removing the clean shutdown marker: %w", err)
-	}
-	if err := d.store.cfg.FS.SyncDir(d.path); err != nil {
-		return fmt.Errorf("removing the clean shutdown marker: %w", err)
-	}
-	return nil
-}
-
-// readCleanShutdown returns the broker epoch in the clean shutdown marker, or nil if there is no
-// marker. A marker that cannot be parsed has epoch -1.
-func (d *dataDir) readCleanShutdown() (*int64, error) {
-	if !d.has(cleanShutdownFile) {
-		return nil, nil
-	}
-	data, err := vfs.ReadFile(d.store.cfg.FS, filepath.Join(d.path, cleanShutdownFile), cleanShutdownBytesMax)
-	if err != nil && !errors.Is(err, vfs.ErrTooLarge) {
-		return nil, fmt.Errorf("reading the clean shutdown marker: %w", err)
-	}
-	var mark cleanShutdownMarker
-	if json.Unmarshal(data, &mark) != nil || mark.Version != 0 {
-		mark.BrokerEpoch = noBrokerEpoch
-	}
-	return &mark.BrokerEpoch, nil
-}
-
-// markClean writes the segment lists and the clean shutdown marker. The logs must already be
-// synced. The marker itself is not synced, because losing it only costs a recovery of the logs'
-// tails.
-func (d *dataDir) markClean(logs []*Log) error {
-	if err := d.writeSegmentLists(logs); err != nil {
-		return err
-	}
-	content, err := json.Marshal(cleanShutdownMarker{BrokerEpoch: d.store.brokerEpoch.Load()})
-	if err != nil {
-		return err
-	}
-	f, err := d.store.cfg.FS.Create(filepath.Join(d.path, cleanShutdownFile))
-	if err == nil {
-		_, err = f.WriteAt(content, 0)
-		err = errors.Join(err, f.Close())
-	}
-	if err != nil {
-		return fmt.Errorf("marking %s as closed cleanly: %w", d.path, err)
-	}
-	return nil
-}
-
-// close closes the logs and unlocks the directory. It writes the clean shutdown marker if the
-// directory is online, every write has succeeded, and no log is damaged.
-func (d *dataDir) close() error {
-	defer d.unlock()
-	logs := d.store.all(d)
-	for _, l := range logs {
-		if l.DurableEnd() < l.EndOffset() {
-			l.RequestSync()
-		}
-	}
-	d.commit.wait()
-	if d.err() != nil {
-		for _, l := range logs {
-			l.closeAbrupt()
-		}
-		return nil // reported when the directory failed
-	}
-	if d.space.full {
-		d.space.releaseReserve(d)
-	}
-	errs := make([]error, len(logs))
-	inParallel(syncsMax, len(logs), func(i int) {
-		errs[i] = logs[i].closeClean()
-		if errs[i] != nil {
-			logs[i].closeAbrupt()
-		}
-	})
-	err := errors.Join(errs...)
-	if err == nil {
-		err = d.writeCheckpoints()
-	}
-	if err == nil && !d.hasDamagedLog() {
-		err = d.markClean(logs)
-	}
-	if err != nil {
-		return fmt.Errorf("closing data directory %s: %w", d.path, err)
-	}
-	return nil
-}
-
-// hasDamagedLog reports whether a log in the directory could not be opened. The directory must not
-// be marked clean then, or the next start would skip recovery and miss the damage.
-func (d *dataDir) hasDamagedLog() bool {
-	_, others := d.store.contentsOf(d)
-	for _, l := range others {
-		if l.err != nil {
-			return true
-		}
-	}
-	return false
-}
-
-// inParallel calls f(0) to f(n-1) on up to workers goroutines, and waits for all calls to return.
-func inParallel(workers, n int, f func(i int)) {
-	var next atomic.Int64
-	var wg sync.WaitGroup
-	for range min(workers, n) {
-		wg.Go(func() {
-			for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
-				f(int(i))
-			}
-		})
-	}
-	wg.Wait()
+	d.fail(err)
+	return err
 }

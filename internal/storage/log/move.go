@@ -4,11 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -17,14 +15,6 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 )
-
-// movedFile marks a partition directory whose old copy may still be in another data directory. It
-// exists from before the future replica is promoted until the old copy has been renamed.
-const movedFile = "moved"
-
-// assignmentPendingFile marks a partition directory that was moved here and whose new location the
-// controller may not have recorded yet.
-const assignmentPendingFile = "untold"
 
 // moveStepBytes is how much a move copies in one step, unless a single batch is larger.
 const moveStepBytes = 1 << 20
@@ -50,7 +40,7 @@ var ErrCopyOutdated = errors.New("the log was truncated after it was copied")
 //
 // The rename in Switch is the commit point. After a crash before it, Open discards the future
 // replica, and Store.Interrupted reports the move so that it can be restarted. After a crash behind
-// it, marker files show which of the two directories to keep; see move_recovery.go.
+// it, marker files show which of the two directories to keep; see move_markers.go.
 type Move struct {
 	store *Store
 	from  *Log
@@ -132,75 +122,6 @@ func (s *Store) BeginMove(tp ids.TopicPartition, dir string) (*Move, error) {
 		return nil, fmt.Errorf("moving %s: %w", tp, err)
 	}
 	return m, nil
-}
-
-// onlineDirByPath finds a directory of log.dirs. The error is LOG_DIR_NOT_FOUND if there is no such
-// directory, and KAFKA_STORAGE_ERROR if it is offline.
-func (s *Store) onlineDirByPath(dir string) (*dataDir, error) {
-	i := slices.IndexFunc(s.dirs[:len(s.cfg.Dirs)], func(d *dataDir) bool { return samePath(d.path, dir) })
-	if i < 0 {
-		return nil, fmt.Errorf("%s is not in log.dirs: %w", dir, kerr.LogDirNotFound)
-	}
-	return s.dirs[i], s.dirs[i].err()
-}
-
-// samePath reports whether asked is the absolute form of the configured path.
-func samePath(configured, asked string) bool {
-	abs, err := filepath.Abs(configured)
-	return err == nil && abs == asked
-}
-
-// clearMovedMarker removes the marker of an earlier move before the next one begins. It fails if an
-// offline directory may still hold the earlier move's source. That source names only the first
-// target, so once it is back, Open would find two copies and could not choose between them.
-func (s *Store) clearMovedMarker(l *Log) error {
-	if s.AnyOffline() {
-		marked, err := s.dirOf(l).hasMovedMarker(l.tp.String())
-		if err != nil {
-			return l.ioError("reading the move marker", err)
-		}
-		if marked {
-			return fmt.Errorf("an offline data directory may hold an old copy: bring it back or take it out of log.dirs, and restart the broker: %w", kerr.KafkaStorageError)
-		}
-	}
-	return l.removeMarker(movedFile)
-}
-
-// removeMarker durably removes one of a move's marker files from the log's directory.
-func (l *Log) removeMarker(mark string) error {
-	err := l.env.fs.Remove(filepath.Join(l.dir, mark))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err == nil {
-		err = l.env.fs.SyncDir(l.dir)
-	}
-	if err != nil {
-		return l.ioError("removing the move marker", err)
-	}
-	return nil
-}
-
-// DirAssignmentPending reports whether the log was moved to its data directory, with its records,
-// and CompleteDirAssignment has not been called since.
-func (l *Log) DirAssignmentPending() bool { return l.untold.Load() }
-
-// CompleteDirAssignment records that the controller knows which data directory the log is in. The
-// change is not synced, so the assignment may be pending again after a restart.
-func (l *Log) CompleteDirAssignment() {
-	if !l.DirAssignmentPending() {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.Err() != nil { // the path may belong to another log by now
-		return
-	}
-	if err := l.removeIfThere(filepath.Join(l.dir, assignmentPendingFile)); err != nil {
-		_ = l.ioError("recording the completed move", err) // ioError handles the failure
-		return
-	}
-	l.untold.Store(false)
 }
 
 // createEmptyDir durably creates the directory of a log that is still empty.
@@ -562,13 +483,6 @@ func (m *Move) abandon() {
 	}
 }
 
-// clearTargetLocked removes the source's moveTargetFile, since the log stays where it is.
-func (m *Move) clearTargetLocked() {
-	if m.from.Err() == nil {
-		_ = m.from.removeMarker(moveTargetFile) // removeMarker handles the failure
-	}
-}
-
 // info describes the move. ok is false once the move has ended or switched.
 func (m *Move) info() (info MoveInfo, ok bool) {
 	m.mu.Lock()
@@ -620,91 +534,4 @@ func (s *Store) cancelMove(tp ids.TopicPartition) {
 	if m != nil {
 		m.Cancel()
 	}
-}
-
-// Interrupted returns the target directory of each move that was in progress when the broker last
-// stopped. Open has removed their future replicas.
-func (s *Store) Interrupted() map[ids.TopicPartition]string {
-	moves := make(map[ids.TopicPartition]string)
-	for _, d := range s.dirs {
-		path, err := filepath.Abs(d.path)
-		if err != nil {
-			continue
-		}
-		for _, tp := range d.interrupted {
-			moves[tp] = path
-		}
-	}
-	return moves
-}
-
-// removeFutureLogs removes the future replicas that the previous process left behind. It keeps one
-// whose partition is in no online directory, because that may be the only remaining copy.
-func (d *dataDir) removeFutureLogs() error {
-	for _, name := range d.names {
-		if !strings.HasSuffix(name, futureSuffix) {
-			continue
-		}
-		tp, _ := parseSuffixedDir(name)
-		if !slices.ContainsFunc(d.store.dirs, func(o *dataDir) bool { return o.err() == nil && o.has(tp.String()) }) {
-			d.store.cfg.Logger.Warn("keeping the future replica of a partition that is in no data directory", "dir", d.path, "name", name)
-			continue
-		}
-		if err := d.removeLogDir(filepath.Join(d.path, name)); err != nil {
-			return fmt.Errorf("removing %s: %w", name, err)
-		}
-		d.interrupted = append(d.interrupted, tp)
-	}
-	return nil
-}
-
-// deleteMoveSource renames the source directory of a completed move and schedules its removal.
-func (d *dataDir) deleteMoveSource(tp ids.TopicPartition) error {
-	name, err := d.renamePartitionDir(tp, deleteSuffix)
-	if err == nil && name != "" {
-		d.store.housekeeping.removeLater(d, name, tp, d.store.cfg.Config(tp.Topic).FileDeleteDelayMs)
-	}
-	return err
-}
-
-// resolveDuplicate reports whether there is an explanation for two data directories holding the
-// same partition. Either a crash prevented the deletion of a move's source, or a topic was deleted
-// and recreated while a disk was offline.
-func resolveDuplicate(a, b *dataDir, name string) (bool, error) {
-	for _, move := range [][2]*dataDir{{a, b}, {b, a}} {
-		to, err := readMoveTarget(move[0].env.fs, filepath.Join(move[0].path, name))
-		if err != nil {
-			return false, err
-		}
-		if !to.IsZero() && to == move[1].meta.DirectoryID {
-			return true, nil
-		}
-	}
-	return resolveByTopicID(a, b, name)
-}
-
-// resolveByTopicID reports whether the two directories of a partition have different topic ids. It
-// is not known yet which topic was deleted, so the one in b is recorded as a duplicate.
-func resolveByTopicID(a, b *dataDir, name string) (bool, error) {
-	aID, _, err := readPartitionMetadata(a.env.fs, filepath.Join(a.path, name))
-	if err != nil {
-		return false, err
-	}
-	bID, _, err := readPartitionMetadata(b.env.fs, filepath.Join(b.path, name))
-	if err != nil || aID == bID || aID.IsZero() || bID.IsZero() {
-		return false, err
-	}
-	if b.duplicates == nil {
-		b.duplicates = make(map[string]ids.TopicID)
-	}
-	b.duplicates[name] = bID
-	return true, nil
-}
-
-func (d *dataDir) hasMovedMarker(name string) (bool, error) {
-	_, err := d.env.fs.Stat(filepath.Join(d.path, name, movedFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
 }

@@ -11,59 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/vfs"
 )
-
-// moveTargetFile, in the source directory of a move, holds the id of the target data directory. It
-// is written before the future replica is promoted. If the target is unavailable at startup, the
-// broker neither uses the source, which may be days out of date, nor creates a new log.
-const (
-	moveTargetFile     = "left"
-	moveTargetBytesMax = 4096
-)
-
-// recordTargetLocked durably writes the source's moveTargetFile, once. It also makes the source's
-// directory and topic id durable, so that the file can be attributed after a crash.
-func (m *Move) recordTargetLocked() error {
-	if m.mu.targetRecorded {
-		return nil
-	}
-	l := m.from
-	l.mu.Lock()
-	err := l.bornLocked()
-	l.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	if !l.id.IsZero() {
-		err = writePartitionMetadata(l.env.fs, l.dir, l.id)
-	}
-	if err == nil {
-		err = writeFileAtomic(l.env.fs, l.dir, moveTargetFile, []byte(m.to.id.String()))
-	}
-	if err == nil {
-		err = l.env.fs.SyncDir(l.root)
-	}
-	if err != nil {
-		return l.ioError("recording the destination of the move", err)
-	}
-	m.mu.targetRecorded = true
-	return nil
-}
-
-// readMoveTarget returns the id in a partition directory's moveTargetFile, or zero if there is no
-// such file.
-func readMoveTarget(fsys vfs.FS, dir string) (to ids.DirectoryID, err error) {
-	content, err := readLogFile(fsys, dir, moveTargetFile, moveTargetBytesMax)
-	if err != nil || content == nil {
-		return to, err
-	}
-	to, err = ids.ParseUUID(string(content))
-	if err != nil {
-		return to, damagedFileError(dir, moveTargetFile, "remove it if no other data directory has the partition", err)
-	}
-	return to, nil
-}
 
 // resolveMovedAway handles the logs that have a moveTargetFile, once all other logs are open. If
 // the target directory has the partition, the move was committed and the source is deleted. If the
@@ -139,16 +87,6 @@ func (s *Store) unregisterMovedAway(tp ids.TopicPartition) {
 	delete(s.mu.movedAway, tp)
 }
 
-// onlineDirByID returns the data directory with the given id, or nil if it is offline or unknown.
-func (s *Store) onlineDirByID(id ids.DirectoryID) *dataDir {
-	for _, d := range s.dirs {
-		if d.id == id && d.err() == nil {
-			return d
-		}
-	}
-	return nil
-}
-
 // MovedTo returns the data directory that a partition's log has moved to, if that directory is
 // unavailable. Create fails for such a partition while any data directory is offline. If none is,
 // the target is gone for good, and Create falls back to the source of the move.
@@ -213,4 +151,49 @@ func (s *Store) reopenMoveSource(tp ids.TopicPartition, f unopenedDir) {
 	}
 	f.dir.openPartition(tp, f.offsets)
 	s.unregisterMovedAway(tp)
+}
+
+// Interrupted returns the target directory of each move that was in progress when the broker last
+// stopped. Open has removed their future replicas.
+func (s *Store) Interrupted() map[ids.TopicPartition]string {
+	moves := make(map[ids.TopicPartition]string)
+	for _, d := range s.dirs {
+		path, err := filepath.Abs(d.path)
+		if err != nil {
+			continue
+		}
+		for _, tp := range d.interrupted {
+			moves[tp] = path
+		}
+	}
+	return moves
+}
+
+// removeFutureLogs removes the future replicas that the previous process left behind. It keeps one
+// whose partition is in no online directory, because that may be the only remaining copy.
+func (d *dataDir) removeFutureLogs() error {
+	for _, name := range d.names {
+		if !strings.HasSuffix(name, futureSuffix) {
+			continue
+		}
+		tp, _ := parseSuffixedDir(name)
+		if !slices.ContainsFunc(d.store.dirs, func(o *dataDir) bool { return o.err() == nil && o.has(tp.String()) }) {
+			d.store.cfg.Logger.Warn("keeping the future replica of a partition that is in no data directory", "dir", d.path, "name", name)
+			continue
+		}
+		if err := d.removeLogDir(filepath.Join(d.path, name)); err != nil {
+			return fmt.Errorf("removing %s: %w", name, err)
+		}
+		d.interrupted = append(d.interrupted, tp)
+	}
+	return nil
+}
+
+// deleteMoveSource renames the source directory of a completed move and schedules its removal.
+func (d *dataDir) deleteMoveSource(tp ids.TopicPartition) error {
+	name, err := d.renamePartitionDir(tp, deleteSuffix)
+	if err == nil && name != "" {
+		d.store.housekeeping.removeLater(d, name, tp, d.store.cfg.Config(tp.Topic).FileDeleteDelayMs)
+	}
+	return err
 }

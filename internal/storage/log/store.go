@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"log/slog"
 	"math"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,107 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/vfs"
 )
-
-// StoreConfig configures a Store.
-type StoreConfig struct {
-	FS   vfs.FS
-	Dirs []string // log.dirs
-	// MetadataDir is metadata.log.dir; "" means the first of Dirs. It is locked and checked like
-	// the other directories, but holds partitions only if it is also one of Dirs.
-	MetadataDir string
-	NodeID      ids.NodeID
-	// ClusterID is the cluster that the directories must belong to. If it is "", the store takes
-	// the id from meta.properties, or has none until SetClusterID is called.
-	ClusterID string
-
-	OpenFilesMax    int // includes the descriptors lent by LendFiles; 0 means 1,000
-	RecoveryThreads int // num.recovery.threads.per.data.dir; 0 means one per processor
-
-	// The intervals of periodic tasks. Zero selects Kafka's default, and a negative value disables
-	// the task.
-	RetentionCheckInterval        time.Duration // log.retention.check.interval.ms
-	ProducerExpirationInterval    time.Duration // producer.id.expiration.check.interval.ms
-	FlushCheckInterval            time.Duration // log.flush.scheduler.interval.ms; 0 means 1 s
-	RecoveryCheckpointInterval    time.Duration // log.flush.offset.checkpoint.interval.ms
-	StartOffsetCheckpointInterval time.Duration // log.flush.start.offset.checkpoint.interval.ms
-
-	// Cleaner is called each time the cleaner looks for work. Nil selects Kafka's defaults.
-	Cleaner func() CleanerConfig
-
-	// ReservedBytes is the disk space that each directory sets aside for use once its disk is full.
-	// Zero disables the reserve.
-	ReservedBytes int64
-
-	// Check lets the caller reject the directories by returning an error. NewStore calls it after
-	// verifying that they belong to this node, and before changing anything in them except the
-	// reserve. Its argument is the id of MetadataDir, or zero if that has no id yet. It is not
-	// called if MetadataDir is offline.
-	Check func(metadata ids.DirectoryID) error
-
-	// Outdates reports, from the ledgers of two data directories, whether the first was in use
-	// while the other was missing. Nil means never.
-	Outdates func(ledger, other []byte) bool
-
-	// KeepManifests reports whether logs may have segment manifests, which an earlier release would
-	// not keep up to date. It is called with a log's lock held. Nil means never.
-	KeepManifests func() bool
-
-	// Progress, if not nil, is kept up to date by Open.
-	Progress *Progress
-
-	// Config returns the configuration for a log that is found on disk.
-	Config func(topic string) Config
-	Logger *slog.Logger
-	// OnDirFailure is called, on a new goroutine, for each directory that goes offline after Open
-	// has returned. Store.Dirs reports earlier failures.
-	OnDirFailure func(dir string, id ids.DirectoryID, err error)
-	// OnDiskFullChange is called when a directory becomes full or stops being full. It must not
-	// block.
-	OnDiskFullChange func()
-	// OnDamage is called, on a new goroutine, if a log is found to be damaged after Open has
-	// returned. A read that finds damage takes the log offline; the cleaner does not. Store.Damaged
-	// reports the damage that Open found.
-	OnDamage func(tp ids.TopicPartition, cause error)
-}
-
-func (c *StoreConfig) setDefaults() {
-	orDefault := func(d *time.Duration, value time.Duration) {
-		if *d == 0 {
-			*d = value
-		}
-	}
-	orDefault(&c.RetentionCheckInterval, 5*time.Minute)
-	orDefault(&c.ProducerExpirationInterval, 10*time.Minute)
-	orDefault(&c.FlushCheckInterval, time.Second)
-	orDefault(&c.RecoveryCheckpointInterval, time.Minute)
-	orDefault(&c.StartOffsetCheckpointInterval, time.Minute)
-	if c.OpenFilesMax == 0 {
-		c.OpenFilesMax = 1000
-	}
-	if c.RecoveryThreads == 0 {
-		c.RecoveryThreads = runtime.GOMAXPROCS(0)
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	if c.Progress == nil {
-		c.Progress = new(Progress)
-	}
-	if c.Check == nil {
-		c.Check = func(ids.DirectoryID) error { return nil }
-	}
-	if c.Cleaner == nil {
-		c.Cleaner = DefaultCleanerConfig
-	}
-	if c.Config == nil {
-		c.Config = func(string) Config { return DefaultConfig() }
-	}
-	if c.MetadataDir == "" && len(c.Dirs) > 0 {
-		c.MetadataDir = c.Dirs[0]
-	}
-}
 
 // Store manages the data directories of one broker (Kafka's log directories: the entries of
 // log.dirs and metadata.log.dir) and the logs in them. It places, creates, moves and deletes logs,
@@ -313,47 +211,9 @@ func (s *Store) metadataDir() *dataDir {
 	return s.dirs[slices.IndexFunc(s.dirs, func(d *dataDir) bool { return d.path == path })]
 }
 
-// CleanShutdown reports whether every directory is new or was last closed cleanly.
-func (s *Store) CleanShutdown() bool {
-	for _, d := range s.dirs {
-		if !d.clean {
-			return false
-		}
-	}
-	return true
-}
-
-// noBrokerEpoch stands for an unknown broker epoch.
-const noBrokerEpoch = -1
-
-// PreviousBrokerEpoch returns the broker epoch under which the directories were last written, if
-// that shutdown and every later one were clean. Otherwise it returns -1. A process that recovers
-// from a crash and then stops cleanly before it registers therefore does not hide the crash.
-func (s *Store) PreviousBrokerEpoch() int64 {
-	if !s.CleanShutdown() {
-		return noBrokerEpoch
-	}
-	epoch := int64(noBrokerEpoch)
-	for _, d := range s.dirs {
-		switch {
-		case d.shutdownEpoch == nil && d.wasFormatted: // someone has emptied it
-			return noBrokerEpoch
-		case d.shutdownEpoch == nil: // a new directory
-		case *d.shutdownEpoch == noBrokerEpoch || epoch != noBrokerEpoch && *d.shutdownEpoch != epoch:
-			return noBrokerEpoch
-		default:
-			epoch = *d.shutdownEpoch
-		}
-	}
-	return epoch
-}
-
 // LendFiles lends n more of the OpenFilesMax file descriptors to the caller, and closes idle files
 // to make up for them. A negative n returns descriptors.
 func (s *Store) LendFiles(n int) { s.files.lend(n) }
-
-// SetBrokerEpoch sets the broker epoch under which the directories are written from now on.
-func (s *Store) SetBrokerEpoch(epoch int64) { s.brokerEpoch.Store(epoch) }
 
 // DirInfo describes a data directory.
 type DirInfo struct {
@@ -400,216 +260,6 @@ func (s *Store) Volume(dir string) (totalBytes, usableBytes int64) {
 	return int64(min(total, math.MaxInt64)), int64(min(free, math.MaxInt64))
 }
 
-// Create returns the log of a partition, and creates it if necessary. An existing log must have the
-// given topic id, or none, in which case it is assigned this one.
-//
-// A new log is placed by leastLoadedDirLocked. Its directory is created by the first append, so
-// Create does no I/O unless another log recently had the same name. In that case it waits up to
-// cleanupWaitBudget for the cleanup of that log.
-func (s *Store) Create(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
-	l, err := s.existingLog(tp, id)
-	if l != nil || err != nil {
-		return l, err
-	}
-	if l, err := s.openDuplicate(tp, id, cfg); l != nil || err != nil {
-		return l, err
-	}
-	if l, err := s.openMovedAway(tp, id, cfg); l != nil || err != nil {
-		return l, err
-	}
-	if err := s.prepareName(tp, id, (*staleCleanup).waitWithinBudget); err != nil {
-		return nil, fmt.Errorf("creating log %s: %w: %w", tp, kerr.KafkaStorageError, err)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.mu.closed {
-		return nil, errLogGone
-	}
-	if l := s.mu.logs[tp]; l != nil {
-		return l, nil // created concurrently
-	}
-	d := s.leastLoadedDirLocked()
-	if d == nil {
-		return nil, fmt.Errorf("creating log %s: every data directory is offline: %w", tp, kerr.KafkaStorageError)
-	}
-	l = newLog(d.env, d.path, tp, id, cfg)
-	s.mu.logs[tp] = l
-	delete(s.mu.replaced, tp)
-	d.failIfOffline(l)
-	return l, nil
-}
-
-// prepareName frees a partition's name for a log with the given topic id. When it returns nil, no
-// crash can bring back the directory or the checkpoint entries of an earlier log with that name. It
-// calls wait for each cleanup that has to finish first.
-func (s *Store) prepareName(tp ids.TopicPartition, id ids.TopicID, wait func(*staleCleanup) error) error {
-	s.dropMissing()
-	if err := s.clearName(tp, id); err != nil {
-		return err
-	}
-	for _, d := range s.dirs {
-		if err := d.checkNameFree(tp); err != nil {
-			return err
-		}
-		for d.err() == nil && s.isStale(staleLog{tp: tp, dir: d}) {
-			f := d.startStaleCleanup(tp)
-			if f == nil {
-				return errLogGone
-			}
-			if err := wait(f); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// clearName renames the unopened directories that still have the partition's name. A damaged log of
-// the same topic is kept, so that an operator can restore it, and its error is returned.
-func (s *Store) clearName(tp ids.TopicPartition, id ids.TopicID) error {
-	s.mu.RLock()
-	left := s.mu.unopened[tp]
-	s.mu.RUnlock()
-	if left.isDamagedLogOf(id) {
-		return left.err
-	}
-	if left.deletePending {
-		if err := s.Delete(tp); err != nil {
-			return err
-		}
-	}
-	for _, dirs := range []map[ids.TopicPartition]unopenedDir{s.mu.unopened, s.mu.duplicates, s.mu.movedAway} {
-		if err := s.setStrayAside(tp, dirs); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// setStrayAside sets aside the directory that table, one of the maps in s.mu, has for a partition.
-func (s *Store) setStrayAside(tp ids.TopicPartition, table map[ids.TopicPartition]unopenedDir) error {
-	s.mu.RLock()
-	stray, ok := table[tp]
-	s.mu.RUnlock()
-	if !ok {
-		return nil
-	}
-	if stray.log != nil {
-		defer stray.log.quiesce()()
-	}
-	// If the data directory is offline, the next start finds the stray and its topic id.
-	aside := stray.dir.err() == nil
-	if aside {
-		if err := stray.dir.setAside(tp); err != nil {
-			return err
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(table, tp)
-	if aside {
-		// Mark it again: checkpoints written since the rename still took its entry from table.
-		s.markStaleLocked(tp, stray.dir)
-	}
-	return nil
-}
-
-// openDuplicate opens the duplicate directory of a partition if it has the given topic id. It
-// returns nil if there is no such directory.
-func (s *Store) openDuplicate(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log, error) {
-	s.mu.Lock()
-	twin, ok := s.mu.duplicates[tp]
-	if !ok || twin.id != id || s.mu.closed {
-		s.mu.Unlock()
-		return nil, nil
-	}
-	delete(s.mu.duplicates, tp)
-	if s.mu.unopened[tp].deletePending {
-		// RetryDeletions would delete the wrong log. The next start finds the deleted one again.
-		delete(s.mu.unopened, tp)
-	}
-	s.mu.Unlock()
-	twin.dir.openPartition(tp, twin.offsets)
-	l := s.Log(tp)
-	if l == nil {
-		return nil, fmt.Errorf("opening log %s: %w", tp, errors.Join(s.Damaged()[tp], twin.dir.err()))
-	}
-	l.SetConfig(cfg)
-	return l, nil
-}
-
-// existingLog returns the open log of tp, or nil if there is none. It returns an error if the log
-// has a different topic id, and assigns id to a log that has none.
-func (s *Store) existingLog(tp ids.TopicPartition, id ids.TopicID) (*Log, error) {
-	l := s.Log(tp)
-	if l == nil || l.TopicID() == id {
-		return l, nil
-	}
-	if !l.TopicID().IsZero() {
-		return nil, fmt.Errorf("creating log %s of topic id %s: %s holds a log of topic id %s; delete that log first",
-			tp, id, l.Dir(), l.TopicID())
-	}
-	if err := l.setTopicID(id); err != nil {
-		return nil, err
-	}
-	return l, nil
-}
-
-// leastLoadedDirLocked returns the online directory with the fewest logs, preferring directories
-// that are not full. Ties go to the first in log.dirs. It returns nil if all are offline.
-func (s *Store) leastLoadedDirLocked() *dataDir {
-	counts := make(map[string]int, len(s.dirs))
-	if len(s.cfg.Dirs) > 1 {
-		for _, l := range s.mu.logs {
-			counts[l.root]++
-		}
-	}
-	var best *dataDir
-	bestFull := false
-	for _, d := range s.dirs[:len(s.cfg.Dirs)] {
-		if d.err() != nil {
-			continue
-		}
-		full := d.env.full.Load()
-		if best == nil || bestFull && !full || full == bestFull && counts[d.path] < counts[best.path] {
-			best, bestFull = d, full
-		}
-	}
-	return best
-}
-
-// Forget removes a log from the store but leaves its directory in place. It is meant for logs that
-// the cluster metadata does not know. The returned function syncs and closes the log's files, so it
-// may block. If a log with the same name is created later, Create waits for that too, and first
-// renames the directory to NAME.UUID-stray.
-func (s *Store) Forget(tp ids.TopicPartition) (closeFiles func() error, err error) {
-	l := s.Log(tp)
-	if l == nil {
-		return nil, fmt.Errorf("forgetting %s: %w", tp, ErrUnknownPartition)
-	}
-	recovery := l.lastRecoveryPoint()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.mu.logs, tp)
-	s.mu.unopened[tp] = unopenedDir{
-		dir: s.dirOf(l),
-		log: l,
-		offsets: openOptions{
-			recoveryPoint: recovery,
-			logStart:      l.StartOffset(),
-			highWatermark: l.HighWatermark(),
-			cleaned:       l.CleanedOffset(),
-		},
-	}
-	return func() error {
-		// errLogGone means that another log has taken the name.
-		if err := l.closeClean(); err != nil && !errors.Is(err, errLogGone) {
-			return fmt.Errorf("forgetting %s: %w", tp, err)
-		}
-		return nil
-	}, nil
-}
-
 func (s *Store) dirOf(l *Log) *dataDir {
 	for _, d := range s.dirs {
 		if d.path == l.root {
@@ -617,76 +267,6 @@ func (s *Store) dirOf(l *Log) *dataDir {
 		}
 	}
 	return nil
-}
-
-// Close syncs and closes all logs, and marks each online directory as cleanly shut down, so that
-// the next Open needs no recovery. No log may be used once Close has been called. If Open has not
-// succeeded, Close writes nothing.
-func (s *Store) Close() error {
-	s.mu.Lock()
-	if s.mu.closed {
-		s.mu.Unlock()
-		return nil
-	}
-	s.mu.closed = true
-	s.mu.Unlock()
-	if !s.opened {
-		s.closeUnopened()
-		s.background.Wait()
-		return nil
-	}
-	s.housekeeping.stop()
-	s.staleCleanups.Wait()
-	for _, m := range s.allMoves() {
-		m.abandon()
-	}
-	s.cleaner.close()
-	errs := make([]error, len(s.dirs))
-	var wg sync.WaitGroup
-	for i, d := range s.dirs {
-		wg.Go(func() { errs[i] = d.close() })
-	}
-	wg.Wait()
-	s.background.Wait()
-	return errors.Join(errs...)
-}
-
-// closeUnopened releases the files and locks of a store that did not finish opening. It writes
-// nothing.
-func (s *Store) closeUnopened() {
-	for l := range s.All() {
-		l.closeAbrupt()
-	}
-	for _, d := range s.dirs {
-		d.unlock()
-	}
-}
-
-// SetClusterID writes the cluster id to every online directory that has none yet. It returns an
-// error if a directory belongs to another cluster.
-func (s *Store) SetClusterID(id string) error {
-	for _, d := range s.dirs {
-		if d.err() != nil {
-			continue
-		}
-		if err := d.setClusterID(id); err != nil {
-			return err
-		}
-	}
-	s.mu.Lock()
-	s.mu.clusterID = id
-	s.mu.Unlock()
-	return nil
-}
-
-// CheckpointHighWatermarks writes replication-offset-checkpoint in every directory in which a high
-// watermark has changed.
-func (s *Store) CheckpointHighWatermarks() error {
-	var errs []error
-	for _, d := range s.dirs {
-		errs = append(errs, d.highWatermarks.write())
-	}
-	return errors.Join(errs...)
 }
 
 // contentsOf returns the open logs in d, and the unopened directories in d that need checkpoint
@@ -704,4 +284,36 @@ func (s *Store) contentsOf(d *dataDir) ([]*Log, map[ids.TopicPartition]unopenedD
 		}
 	}
 	return s.allLocked(d), others
+}
+
+// onlineDirByPath finds a directory of log.dirs. The error is LOG_DIR_NOT_FOUND if there is no such
+// directory, and KAFKA_STORAGE_ERROR if it is offline.
+func (s *Store) onlineDirByPath(dir string) (*dataDir, error) {
+	i := slices.IndexFunc(s.dirs[:len(s.cfg.Dirs)], func(d *dataDir) bool { return samePath(d.path, dir) })
+	if i < 0 {
+		return nil, fmt.Errorf("%s is not in log.dirs: %w", dir, kerr.LogDirNotFound)
+	}
+	return s.dirs[i], s.dirs[i].err()
+}
+
+// samePath reports whether asked is the absolute form of the configured path.
+func samePath(configured, asked string) bool {
+	abs, err := filepath.Abs(configured)
+	return err == nil && abs == asked
+}
+
+// onlineDirByID returns the data directory with the given id, or nil if it is offline or unknown.
+func (s *Store) onlineDirByID(id ids.DirectoryID) *dataDir {
+	for _, d := range s.dirs {
+		if d.id == id && d.err() == nil {
+			return d
+		}
+	}
+	return nil
+}
+
+func (s *Store) remove(tp ids.TopicPartition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.mu.logs, tp)
 }

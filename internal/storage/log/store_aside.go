@@ -93,21 +93,6 @@ func (d *dataDir) setAside(tp ids.TopicPartition) error {
 	return err
 }
 
-// resolveByLedgers chooses between two data directories that hold the same partition, and reports
-// whether it could. If one of them was missing at an earlier start, the broker has recreated the
-// replica in the other. Open then sets the older copy aside.
-func (s *Store) resolveByLedgers(a, b *dataDir, name string) bool {
-	for _, pair := range [][2]*dataDir{{a, b}, {b, a}} {
-		later, laterErr := pair[0].readLedger()
-		earlier, earlierErr := pair[1].readLedger()
-		if laterErr == nil && earlierErr == nil && s.cfg.Outdates != nil && s.cfg.Outdates(later, earlier) {
-			pair[1].outdated = append(pair[1].outdated, name)
-			return true
-		}
-	}
-	return false
-}
-
 // writeAsideInfo writes asideFile. A failure, as on a full disk, is only logged: keeping the
 // records matters more than describing them.
 func (d *dataDir) writeAsideInfo(tp ids.TopicPartition, note asideInfo) {

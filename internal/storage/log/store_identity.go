@@ -137,14 +137,19 @@ func (d *dataDir) setClusterID(id string) error {
 	return nil
 }
 
-// setTopicID assigns a topic id to a log that was found without one. It must be called before the
-// log is used.
-func (l *Log) setTopicID(id ids.TopicID) error {
-	if err := writePartitionMetadata(l.env.fs, l.dir, id); err != nil {
-		return l.ioError("writing the topic id", err)
+// SetClusterID writes the cluster id to every online directory that has none yet. It returns an
+// error if a directory belongs to another cluster.
+func (s *Store) SetClusterID(id string) error {
+	for _, d := range s.dirs {
+		if d.err() != nil {
+			continue
+		}
+		if err := d.setClusterID(id); err != nil {
+			return err
+		}
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.id = id
+	s.mu.Lock()
+	s.mu.clusterID = id
+	s.mu.Unlock()
 	return nil
 }

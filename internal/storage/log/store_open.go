@@ -9,15 +9,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
-	"time"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
-
-// progressLogInterval is how often recovery logs its progress.
-const progressLogInterval = 5 * time.Second
 
 // unreadableMax is how many logs in a data directory may hit I/O errors at startup before the whole
 // disk counts as failed. On a failed disk, each further read could take a minute.
@@ -191,32 +186,6 @@ func (d *dataDir) failAtOpen(err error) {
 	maps.DeleteFunc(s.mu.unopened, func(_ ids.TopicPartition, l unopenedDir) bool { return l.dir == d })
 }
 
-// checkDuplicates returns an error if two directories hold the same partition and neither
-// resolveDuplicate nor resolveByLedgers can choose between them.
-func (s *Store) checkDuplicates() error {
-	in := make(map[string]*dataDir)
-	for _, d := range s.dirs {
-		for _, name := range d.names {
-			if _, ok := parsePartitionDir(name); !ok || name == metadataLogName {
-				continue
-			}
-			other, twice := in[name]
-			in[name] = d
-			if !twice {
-				continue
-			}
-			resolved, err := resolveDuplicate(other, d, name)
-			if err != nil {
-				return fmt.Errorf("partition %s is in two data directories, %s and %s, and the one to keep cannot be determined: %w", name, other.path, d.path, err)
-			}
-			if !resolved && !s.resolveByLedgers(other, d, name) {
-				return fmt.Errorf("partition %s is in two data directories, %s and %s: move the unwanted copy out of its data directory", name, other.path, d.path)
-			}
-		}
-	}
-	return nil
-}
-
 // checkMetadataDir returns an error if a dedicated metadata directory holds partitions. Only the
 // directories of log.dirs are reported to the controller, so those partitions would stay offline
 // forever.
@@ -378,17 +347,6 @@ func (d *dataDir) checkReadable() error {
 	return nil
 }
 
-// registerDuplicate records, without opening it, a partition directory that another data directory
-// also has with a different topic id.
-func (d *dataDir) registerDuplicate(tp ids.TopicPartition, twin unopenedDir) {
-	s := d.store
-	s.cfg.Logger.Warn("partition is also in another data directory, with a different topic id; this copy is used if the other belongs to a deleted topic",
-		"dir", filepath.Join(d.path, tp.String()), "topicID", twin.id.String())
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.mu.duplicates[tp] = twin
-}
-
 // holdsLogs reports whether the directory held any partition directories at startup.
 func (d *dataDir) holdsLogs() bool {
 	for _, name := range d.names {
@@ -468,53 +426,4 @@ func (d *dataDir) openWithReserve(tp ids.TopicPartition, id ids.TopicID, opts op
 	}
 	_ = d.env.fs.Remove(filepath.Join(d.path, reserveFile)) // another log may have removed it
 	return openLog(d.env, d.path, tp, id, cfg, opts)
-}
-
-// Progress counts the logs that Open has found in the data directories, and those of them that it
-// has opened or given up on.
-type Progress struct{ Found, Done atomic.Int64 }
-
-// recoveryProgress tracks the opening of one directory's logs. It logs only after an unclean
-// shutdown.
-type recoveryProgress struct {
-	dir   *dataDir
-	logs  int
-	began time.Time
-
-	mu struct {
-		sync.Mutex
-		done       int
-		lastLogged time.Time
-	}
-}
-
-func newRecoveryProgress(d *dataDir, logs int) *recoveryProgress {
-	p := &recoveryProgress{dir: d, logs: logs, began: time.Now()}
-	p.mu.lastLogged = p.began
-	d.store.cfg.Progress.Found.Add(int64(logs))
-	if !d.clean {
-		d.store.cfg.Logger.Info("checking logs after an unclean stop", "dir", d.path, "logs", logs)
-	}
-	return p
-}
-
-func (p *recoveryProgress) opened(tp ids.TopicPartition) {
-	p.dir.store.cfg.Progress.Done.Add(1)
-	p.mu.Lock()
-	p.mu.done++
-	done := p.mu.done
-	report := !p.dir.clean && time.Since(p.mu.lastLogged) >= progressLogInterval
-	if report {
-		p.mu.lastLogged = time.Now()
-	}
-	p.mu.Unlock()
-	if report {
-		p.dir.store.cfg.Logger.Info("checking logs", "dir", p.dir.path, "done", done, "of", p.logs, "last", tp.String())
-	}
-}
-
-func (p *recoveryProgress) end() {
-	if !p.dir.clean && p.dir.err() == nil {
-		p.dir.store.cfg.Logger.Info("logs checked", "dir", p.dir.path, "logs", p.logs, "took", time.Since(p.began).Round(time.Millisecond))
-	}
 }
