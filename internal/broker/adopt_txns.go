@@ -29,7 +29,7 @@ type adoptedTxns struct {
 // part of it is missing or damaged, before anything is aborted for want of that part.
 func (b *brokerRole) inquireTxns(found map[string]map[int32]*log.Log) (*adoptedTxns, error) {
 	txns := new(adoptedTxns)
-	_, txns.coordinated = b.metadata.coming.Load().Topic(config.TransactionsTopic)
+	_, txns.coordinated = b.metadata.pendingImage.Load().Topic(config.TransactionsTopic)
 	for _, logs := range found {
 		for _, l := range logs {
 			for _, p := range l.ActiveProducers() {

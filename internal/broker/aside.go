@@ -95,7 +95,7 @@ func (b *brokerRole) askRestore(ctx context.Context, step custody.Restore) error
 func (b *brokerRole) swap(r aside.Replica, bringBack func() error) (*log.Log, error) {
 	b.metadata.applying.Lock()
 	defer b.metadata.applying.Unlock()
-	img, tp := b.metadata.coming.Load(), ids.TopicPartition{Topic: r.Topic, Partition: r.Partition}
+	img, tp := b.metadata.pendingImage.Load(), ids.TopicPartition{Topic: r.Topic, Partition: r.Partition}
 	t, known := img.TopicByID(r.TopicID)
 	p, _ := img.Partition(tp)
 	if !known || p == nil || p.Leader != ids.NoNode || !slices.Contains(p.Replicas, b.cfg.NodeID) {

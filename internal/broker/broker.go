@@ -296,7 +296,7 @@ func (b *Broker) createHandlers() {
 	deps := handler.Deps{
 		Node:            b.cfg.NodeID,
 		Image:           b.metadata.Image,
-		Coming:          b.metadata.coming.Load,
+		PendingImage:    b.metadata.pendingImage.Load,
 		Controller:      noController{},
 		LocalController: noController{},
 		Quorum:          b.quorum,

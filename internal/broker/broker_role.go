@@ -86,7 +86,7 @@ func (b *brokerRole) startPartitions() {
 	table := replica.Config{Node: b.cfg.NodeID, Logs: b.store, Settings: b.settings, Logger: b.deps.Logger}
 	if r := b.replication; r != nil {
 		table.Peers = b.peers()
-		table.Standing = b.metadata.standing
+		table.ActiveBrokerEpoch = b.metadata.standing
 		table.Followers = r.fetchers
 	}
 	b.startAssigner(&table)
@@ -158,7 +158,7 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 	deps.AlterAside = b.alterAside
 	deps.DiskReport = b.diskReport
 	deps.Controller, deps.ToController, deps.Groups = b.forward, b.forward.toController, b.coordinators.groups
-	deps.Transactions, deps.Markers, deps.Counts = b.coordinators.transactions, b.coordinators.markers, b.hasValidLease
+	deps.Transactions, deps.Markers, deps.HasValidLease = b.coordinators.transactions, b.coordinators.markers, b.hasValidLease
 	deps.Queues, deps.ShareStates = b.coordinators.queues, b.coordinators.shares
 	if b.monitor.history != nil {
 		deps.History = b.monitor.history

@@ -49,7 +49,7 @@ func (b *brokerRole) newGroupCoordinator(c *coordinators) *runtime.Runtime {
 		Topic:      config.OffsetsTopic,
 		Partitions: b.table,
 		NewShard: func(number int32, batchBytesMax func() int) runtime.Shard {
-			return group.New(func() group.Config { return b.current.Load().Groups }, b.metadata.coming.Load, batchBytesMax, b.deps.Logger, number)
+			return group.New(func() group.Config { return b.current.Load().Groups }, b.metadata.pendingImage.Load, batchBytesMax, b.deps.Logger, number)
 		},
 		CommitTimeout: b.cfg.OffsetsCommitTimeout,
 		Send:          c.changeShareState,
@@ -62,7 +62,7 @@ func (b *brokerRole) newGroupCoordinator(c *coordinators) *runtime.Runtime {
 // newTransactionCoordinator sets no DataLoss: without one of its records, a coordinator could abort
 // a transaction that some partitions have committed.
 func (b *brokerRole) newTransactionCoordinator(local *markers.Writer) *runtime.Runtime {
-	sender := &markers.Sender{Node: b.cfg.NodeID, Local: local, Image: b.metadata.coming.Load, Logger: b.deps.Logger}
+	sender := &markers.Sender{Node: b.cfg.NodeID, Local: local, Image: b.metadata.pendingImage.Load, Logger: b.deps.Logger}
 	if b.replication != nil {
 		sender.Remote = b.replication.markers.Request
 	}
@@ -72,7 +72,7 @@ func (b *brokerRole) newTransactionCoordinator(local *markers.Writer) *runtime.R
 		NewShard: func(_ int32, batchBytesMax func() int) runtime.Shard {
 			return txn.New(txn.Deps{
 				Config:        b.cfg.Transactions,
-				EpochPerTxn:   func() bool { return b.metadata.coming.Load().EpochPerTxn() },
+				EpochPerTxn:   func() bool { return b.metadata.pendingImage.Load().EpochPerTxn() },
 				BatchBytesMax: batchBytesMax,
 				Logger:        b.deps.Logger,
 			})

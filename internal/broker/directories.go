@@ -68,7 +68,7 @@ func (b *brokerRole) startAssigner(table *replica.Config) {
 			return id.String() // deleted meanwhile
 		},
 	})
-	table.Places = b.assigner
+	table.Assigner = b.assigner
 	b.assigner.Start()
 	b.onStop(func(context.Context) error { b.assigner.Stop(); return nil })
 }

@@ -45,10 +45,10 @@ type metadataLog struct {
 	node        ids.NodeID
 	incarnation ids.UUID
 	epoch       atomic.Int64 // of this process's registration, -1 before
-	// coming is what the table is being shown, or has been, and what coordinators go by: they have heard of a deletion in it
+	// pendingImage is what the table is being shown, or has been, and what coordinators go by: they have heard of a deletion in it
 	// before anybody reads it. The high watermark of a partition that has lost a replica must
 	// not wait for it because the image that everybody reads still has that broker at work.
-	coming atomic.Pointer[metadata.Image]
+	pendingImage atomic.Pointer[metadata.Image]
 	// caughtUp is false until this process has registered; the quorum's goroutine's. The table is not shown
 	// what comes before, entries of earlier lives: what it did then must not be done twice, like deleting the
 	// log of a topic whose name, and directory, another one has since.
@@ -61,13 +61,13 @@ func newMetadataLog(node ids.NodeID, logger *slog.Logger) *metadataLog {
 	m := &metadataLog{node: node, incarnation: ids.NewUUID(), changed: make(chan struct{}, 1), logger: logger}
 	m.epoch.Store(-1)
 	m.image.Store(metadata.NewDelta(nil).Apply(0, 0))
-	m.coming.Store(m.image.Load())
+	m.pendingImage.Store(m.image.Load())
 	return m
 }
 
 // standing is the epoch under which a broker may be in sync with a partition, NoBrokerEpoch where it may not.
 func (m *metadataLog) standing(key replica.PartitionKey, node ids.NodeID) int64 {
-	img := m.coming.Load()
+	img := m.pendingImage.Load()
 	b, ok := img.Broker(node)
 	if !ok || !b.Active() {
 		return partition.NoBrokerEpoch
@@ -150,7 +150,7 @@ func (m *metadataLog) noteChange() {
 func (m *metadataLog) lead(delta *metadata.Delta, img *metadata.Image) {
 	m.applying.Lock()
 	defer m.applying.Unlock()
-	m.coming.Store(img)
+	m.pendingImage.Store(img)
 	if m.caughtUp {
 		m.followers.partitions.Apply(delta, img)
 		m.followers.coordinators.Apply(delta, img)
@@ -161,7 +161,7 @@ func (m *metadataLog) lead(delta *metadata.Delta, img *metadata.Image) {
 func (m *metadataLog) retry() {
 	m.applying.Lock()
 	defer m.applying.Unlock()
-	if led := m.followers.partitions.Retry(m.coming.Load()); len(led) > 0 {
+	if led := m.followers.partitions.Retry(m.pendingImage.Load()); len(led) > 0 {
 		m.followers.coordinators.Elected(led)
 	}
 	m.noteChange()

@@ -28,7 +28,7 @@ type nodes struct {
 	local    func() peer.Local
 	dialer   func(ctx context.Context, network, address string) (net.Conn, error)
 	network  *quorum.Network // nil on a broker-only node
-	refusals server.Refusals
+	refusals server.LogLimiter
 	// requests carries what is forwarded, heartbeats what must not wait behind that. Of an observer, metadata waits for news,
 	// and reads asks how far it is.
 	requests, heartbeats, metadata, reads *peer.Client
@@ -128,7 +128,7 @@ func (n *nodes) greet(ctx context.Context, to route, node ids.NodeID, channel pe
 // Admit implements server.Peers. A node that is refused comes back several times a second: one line says why, now and then.
 func (n *nodes) Admit(nc net.Conn, _ string, hello []byte) (from peer.Identity, served bool, err error) {
 	from, served, err = n.admit(nc, hello)
-	if err != nil && n.refusals.Told(err.Error()) {
+	if err != nil && n.refusals.Suppress(err.Error()) {
 		return peer.Identity{}, true, nil
 	}
 	return from, served, err

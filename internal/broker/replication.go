@@ -67,10 +67,10 @@ func (b *brokerRole) peers() partition.Peers {
 	follower := func() int64 { return b.current.Load().Throttles.Follower }
 	balancer := func() int64 { return b.current.Load().Throttles.Balancer }
 	return partition.Peers{
-		ISRWanted:      b.replication.isr.Want,
-		Send:           partition.Limiters{Listed: throttle.NewLimiter(leader), Planned: throttle.NewLimiter(balancer)},
-		Receive:        partition.Limiters{Listed: throttle.NewLimiter(follower), Planned: throttle.NewLimiter(balancer)},
-		FollowersServe: b.cfg.Replication.RackAware,
+		ScheduleISRCheck: b.replication.isr.Schedule,
+		Send:             partition.Limiters{Listed: throttle.NewLimiter(leader), Planned: throttle.NewLimiter(balancer)},
+		Receive:          partition.Limiters{Listed: throttle.NewLimiter(follower), Planned: throttle.NewLimiter(balancer)},
+		FollowersServe:   b.cfg.Replication.RackAware,
 	}
 }
 
@@ -87,7 +87,7 @@ func (b *Broker) brokersChanged() {
 		b.nodes.meet(b.metadata.Image)
 	}
 	if r := b.brokerRole; r != nil && r.replication != nil {
-		r.replication.isr.WantAll()
+		r.replication.isr.ScheduleAll()
 	}
 }
 

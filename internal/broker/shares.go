@@ -30,7 +30,7 @@ func (b *brokerRole) newShareCoordinator() *share.Client {
 		Topic:      share.Topic,
 		Partitions: b.table,
 		NewShard: func(_ int32, batchBytesMax func() int) runtime.Shard {
-			return share.New(b.metadata.coming.Load, batchBytesMax)
+			return share.New(b.metadata.pendingImage.Load, batchBytesMax)
 		},
 		CommitTimeout: shareCommitTimeout,
 		DataLoss: "The acknowledgements in them are lost, and their records are delivered again. " +

@@ -45,13 +45,13 @@ func (b *Broker) lookAtDisks() {
 	switch {
 	case !stalled:
 		if srv != nil {
-			srv.TurnAway(nil)
+			srv.RejectAll(nil)
 		}
 		b.deps.Logger.Info("the disks of all data directories are responding again")
 	case srv == nil || b.cfg.Lone():
 		b.deps.Logger.Error("the disk of a data directory is not responding, and requests that need it are blocked; check the device", "dir", dir, "seconds", waited.Seconds())
 	default:
-		srv.TurnAway(errStalled)
+		srv.RejectAll(errStalled)
 		b.deps.Logger.Error("the disk of a data directory is not responding; until it recovers, this broker serves no clients and its partitions fail over; "+
 			"check the device, and if it is only slow, raise log.dir.stall.timeout.ms", "dir", dir, "seconds", waited.Seconds())
 	}

@@ -48,7 +48,7 @@ func (b *brokerRole) dispose(tp ids.TopicPartition) {
 	if !ok || b.isAssigned(tp) {
 		return
 	}
-	switch fate, err := b.table.Dispose(r, b.metadata.coming.Load()); {
+	switch fate, err := b.table.Dispose(r, b.metadata.pendingImage.Load()); {
 	case err != nil:
 		b.deps.Logger.Error("failed to remove a replica that the metadata does not give this broker", "partition", tp.String(), "err", err)
 	case fate == custody.Delete:
@@ -58,7 +58,7 @@ func (b *brokerRole) dispose(tp ids.TopicPartition) {
 
 // isAssigned reports whether the metadata gives this broker the log that it has of a partition.
 func (b *brokerRole) isAssigned(tp ids.TopicPartition) bool {
-	t, ok := b.metadata.coming.Load().Topic(tp.Topic)
+	t, ok := b.metadata.pendingImage.Load().Topic(tp.Topic)
 	return ok && b.store.Holds(tp, t.ID) && int(tp.Partition) < len(t.Partitions) && slices.Contains(t.Partitions[tp.Partition].Replicas, b.cfg.NodeID)
 }
 

@@ -71,9 +71,9 @@ func TestStrays(t *testing.T) {
 		}
 		img := delta.Apply(1, 1)
 		b := &brokerRole{node: &node{cfg: &config.Broker{NodeID: self}, store: store, metadata: newMetadataLog(self, logger)}}
-		b.metadata.coming.Store(img)
+		b.metadata.pendingImage.Store(img)
 		b.table = replica.NewTable(replica.Config{
-			Node: self, Logs: store, Places: replica.NewAssigner(replica.AssignerConfig{}), Followers: silent{}, Logger: logger,
+			Node: self, Logs: store, Assigner: replica.NewAssigner(replica.AssignerConfig{}), Followers: silent{}, Logger: logger,
 			Settings: func(*metadata.Image, string) (log.Config, partition.Policy) {
 				return log.DefaultConfig(), partition.Policy{}
 			},

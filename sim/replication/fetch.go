@@ -94,8 +94,8 @@ func (h *host) follow(f *fetching, resp *kmsg.FetchResponse) {
 	}
 }
 
-func (h *host) followPartition(r *held, a *replica.Answer) bool {
-	if r.core.FenceFollower(a.Epoch, a.From) != nil {
+func (h *host) followPartition(r *held, a *replica.PartitionResponse) bool {
+	if r.core.CheckFollower(a.Epoch, a.From) != nil {
 		return true
 	}
 	d := r.disk
@@ -106,7 +106,7 @@ func (h *host) followPartition(r *held, a *replica.Answer) bool {
 		h.truncated(r, r.core.Truncated(d.start, d.end(), d.durable))
 	case a.Diverging != nil:
 		_, ownEnd := d.endOffsetFor(a.Diverging.Epoch)
-		to := a.Diverging.Cut(ownEnd, d.end())
+		to := a.Diverging.TruncationOffset(ownEnd, d.end())
 		h.world.tracef("node %d: partition %d is cut from %d to %d", h.node, r.number, d.end(), to)
 		d.truncateTo(to)
 		h.truncated(r, r.core.Truncated(d.start, d.end(), d.durable))
@@ -117,14 +117,14 @@ func (h *host) followPartition(r *held, a *replica.Answer) bool {
 	return true
 }
 
-func (h *host) appendPartition(r *held, a *replica.Answer) bool {
+func (h *host) appendPartition(r *held, a *replica.PartitionResponse) bool {
 	d := r.disk
-	batches, err := partition.OfEpoch(a.Batches, a.Epoch)
+	batches, err := partition.TrimNewerEpochs(a.Batches, a.Epoch)
 	if err != nil {
 		return false
 	}
 	start := max(a.LogStart, d.start)
-	base, rebase := partition.BeginsBelow(batches, start, d.end())
+	base, rebase := partition.OverlapsLogEnd(batches, start, d.end())
 	if rebase {
 		d.restartAt(base)
 	}
@@ -268,15 +268,15 @@ func (h *host) read(f *fetch, a *asked) kmsg.FetchResponseTopicPartition {
 	out.HighWatermark = -1
 	r := h.replicas[a.Partition]
 	from, last := ids.Offset(a.FetchOffset), ids.LeaderEpoch(a.LastFetchedEpoch)
-	err := r.core.FenceLeader(ids.LeaderEpoch(a.CurrentLeaderEpoch))
-	var diverging *partition.Diverging
+	err := r.core.CheckLeader(ids.LeaderEpoch(a.CurrentLeaderEpoch))
+	var diverging *partition.DivergingEpoch
 	if err == nil {
 		out.LogStartOffset = int64(r.disk.start)
 		epoch, end := r.disk.endOffsetFor(last)
-		diverging, err = partition.Divergence(from, last, epoch, end)
+		diverging, err = partition.FindDivergence(from, last, epoch, end)
 	}
 	if err == nil && diverging == nil {
-		err = partition.CheckPlace(from, r.disk.start, r.disk.end())
+		err = partition.CheckFetchOffset(from, r.disk.start, r.disk.end())
 	}
 	if err == nil && diverging == nil {
 		var joins bool
@@ -284,7 +284,7 @@ func (h *host) read(f *fetch, a *asked) kmsg.FetchResponseTopicPartition {
 		if joins {
 			h.isr.want(r.number)
 		}
-		if _, broken := r.core.Advance(); broken != nil {
+		if _, broken := r.core.AdvanceHighWatermark(); broken != nil {
 			h.world.judge.fail("node %d: %w", h.node, broken)
 		}
 	}

@@ -80,7 +80,7 @@ type waiter struct {
 func (h *host) open(p int) {
 	d := h.disks[p]
 	r := &held{number: p, disk: d, core: partition.NewCore(h.node, d.end(), d.durable, max(d.highWatermark, d.start)), judged: ids.NoLeaderEpoch, leads: ids.NoLeaderEpoch}
-	r.core.SetStanding(func(node ids.NodeID) int64 { return h.standing(p, node) })
+	r.core.SetActiveBrokerEpoch(func(node ids.NodeID) int64 { return h.standing(p, node) })
 	r.shown, r.state = r.core.HighWatermark(), r.core.State()
 	h.replicas[p] = r
 }
@@ -249,7 +249,7 @@ func (h *host) show(delta *metadata.Delta) {
 			}
 		}
 		switch {
-		case r.core.Leads():
+		case r.core.IsLeader():
 			h.lead(r, state)
 		default:
 			r.waiters, r.leads = nil, ids.NoLeaderEpoch
@@ -300,7 +300,7 @@ func (h *host) settle() {
 }
 
 func (h *host) settleReplica(r *held) {
-	hw, err := r.core.Advance()
+	hw, err := r.core.AdvanceHighWatermark()
 	if err != nil {
 		h.world.judge.fail("node %d: %w", h.node, err)
 		return
@@ -340,7 +340,7 @@ func (h *host) tick() {
 		if h.world.rng.IntN(8) == 0 && !r.syncing {
 			h.sync(r) // the system's own
 		}
-		if r.core.Leads() && h.world.rng.IntN(20) == 0 && h.world.faults {
+		if r.core.IsLeader() && h.world.rng.IntN(20) == 0 && h.world.faults {
 			r.disk.raiseStart(r.core.HighWatermark() - ids.Offset(h.world.rng.IntN(2)*h.world.rng.IntN(10)))
 		}
 	}
@@ -351,7 +351,7 @@ func (h *host) tick() {
 // wantAll has every partition that the broker leads asked who should be in sync.
 func (h *host) wantAll() {
 	for _, r := range h.replicas {
-		if r != nil && r.core.Leads() {
+		if r != nil && r.core.IsLeader() {
 			h.isr.want(r.number)
 		}
 	}
@@ -430,7 +430,7 @@ func (h *host) down(what string) {
 // produce appends records at a broker that leads, as far as it knows.
 func (h *host) produce(p int, acksAll bool) {
 	r := h.replicas[p]
-	if r == nil || !r.core.Leads() || acksAll && r.core.EnoughInSync() != nil {
+	if r == nil || !r.core.IsLeader() || acksAll && r.core.CheckMinISR() != nil {
 		return
 	}
 	from := r.disk.end()
@@ -460,10 +460,10 @@ func (s *isrSender) send(h *host) {
 	if s.busy || !h.caughtUp {
 		return
 	}
-	var changes []replica.Alteration
+	var changes []replica.ISRProposal
 	for _, p := range s.wanted {
-		if change, ok := h.replicas[p].core.ChangeISR(h.world.clock()); ok {
-			changes = append(changes, replica.Alteration{Key: keyOf(p), ISRChange: change})
+		if change, ok := h.replicas[p].core.ProposeISR(h.world.clock()); ok {
+			changes = append(changes, replica.ISRProposal{Key: keyOf(p), ISRChange: change})
 		}
 	}
 	s.wanted = nil
@@ -487,9 +487,9 @@ func (s *isrSender) send(h *host) {
 	h.call(func(seat *seat, reply func(func())) {
 		seat.alterPartition(req, func(resp *kmsg.AlterPartitionResponse) {
 			reply(func() {
-				answers := replica.AlterPartitionAnswers(changes, resp)
+				answers := replica.AlterPartitionErrors(changes, resp)
 				done(func(i int) bool {
-					return h.replicas[changes[i].Key.Partition].core.ISRAnswered(&changes[i].ISRChange, answers[i], w.clock())
+					return h.replicas[changes[i].Key.Partition].core.HandleISRResponse(&changes[i].ISRChange, answers[i], w.clock())
 				})
 			})
 		})

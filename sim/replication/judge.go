@@ -110,7 +110,7 @@ func (j *judge) saw(h *host, r *held) {
 		return
 	}
 	r.judged = r.core.State().LeaderEpoch
-	if r.core.Leads() {
+	if r.core.IsLeader() {
 		j.sawAdvance(h, r)
 	}
 	for o := max(before, r.disk.start); o < hw; o++ {

@@ -127,7 +127,7 @@ func TestRevocationReachesAParkedFetch(t *testing.T) {
 		defer writer.close()
 		req := waiting(fetchRequest("t", 0, 0), time.Minute)
 		reader.send(req)
-		if synctest.Wait(); b.partition("t", 0).Watching() == 0 {
+		if synctest.Wait(); b.partition("t", 0).WatcherCount() == 0 {
 			t.Fatal("the fetch does not park")
 		}
 		b.revoke(acl.Read, "t")

@@ -55,8 +55,8 @@ func addPartitionsToTxn(h *Handlers, x *server.Exchange) {
 	if slices.ContainsFunc(partitions, func(p []ids.TopicPartition) bool { return slices.ContainsFunc(p, h.unknownPartition) }) {
 		h.catchUp(x)
 	}
-	version, alone := x.Version, x.Version < addPartitionsBrokersSince && x.Alone()
-	x.Later()
+	version, alone := x.Version, x.Version < addPartitionsBrokersSince && x.Unpipelined()
+	x.Defer()
 	x.FreeBody()
 	results := make([]kmsg.AddPartitionsToTxnResponseTransaction, len(req.Transactions))
 	all := newGather(len(results), func() { reply(x, addPartitionsResponse(version, results)) })
@@ -71,7 +71,7 @@ func addPartitionsToTxn(h *Handlers, x *server.Exchange) {
 }
 
 func (h *Handlers) unknownPartition(tp ids.TopicPartition) bool {
-	_, known := h.Coming().Partition(tp)
+	_, known := h.PendingImage().Partition(tp)
 	return !known
 }
 

@@ -26,7 +26,7 @@ func alterConfigs(ctx context.Context, h *Handlers, call *controllerCall) kmsg.R
 		return nil
 	}
 	resp := kmsg.NewPtrAlterConfigsResponse()
-	var words told
+	var messages errorMessageBudget
 	a := h.callerAccess(call)
 	here := func(r *kmsg.AlterConfigsRequestResource) *kmsg.AlterConfigsResponseResource {
 		err := a.checkConfigs(acl.AlterConfigs, r.ResourceType, r.ResourceName)
@@ -35,7 +35,7 @@ func alterConfigs(ctx context.Context, h *Handlers, call *controllerCall) kmsg.R
 			err = h.checkLetterConfig(ctx, call, a, res, r.Configs[i].Name, r.Configs[i].Value)
 		}
 		if err != nil {
-			return &kmsg.AlterConfigsResponseResource{ErrorCode: code(err), ErrorMessage: words.tell(err), ResourceType: r.ResourceType, ResourceName: r.ResourceName}
+			return &kmsg.AlterConfigsResponseResource{ErrorCode: code(err), ErrorMessage: messages.message(err), ResourceType: r.ResourceType, ResourceName: r.ResourceName}
 		}
 		err = h.checkAltered(call, r.ResourceType, r.ResourceName, func(set map[string]string) {
 			clear(set)
@@ -48,7 +48,7 @@ func alterConfigs(ctx context.Context, h *Handlers, call *controllerCall) kmsg.R
 		if err == nil {
 			return nil
 		}
-		return &kmsg.AlterConfigsResponseResource{ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: words.tell(err), ResourceType: r.ResourceType, ResourceName: r.ResourceName}
+		return &kmsg.AlterConfigsResponseResource{ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: messages.message(err), ResourceType: r.ResourceType, ResourceName: r.ResourceName}
 	}
 	named := func(r *kmsg.AlterConfigsRequestResource) metadata.ConfigResource {
 		return metadata.ConfigResource{Type: int8(r.ResourceType), Name: r.ResourceName}

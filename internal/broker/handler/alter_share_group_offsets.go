@@ -27,7 +27,7 @@ func alterShareGroupOffsets(h *Handlers, x *server.Exchange) {
 		if err != nil {
 			resp = &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: code(err), ErrorMessage: message(err)}
 		}
-		if resp.ErrorMessage = fit(resp.ErrorMessage); resp.ErrorCode == 0 {
+		if resp.ErrorMessage = truncateMessage(resp.ErrorMessage); resp.ErrorCode == 0 {
 			resp.Topics = append(resp.Topics, denied...)
 		}
 		reply(x, resp)

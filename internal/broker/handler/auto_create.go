@@ -78,7 +78,7 @@ type topicCreator struct {
 	topics func(context.Context, controller.Caller, *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse
 	logger *slog.Logger
 
-	refusals server.Refusals
+	refusals server.LogLimiter
 
 	ctx    context.Context // ends with stop
 	cancel context.CancelFunc
@@ -174,7 +174,7 @@ func (c *topicCreator) ask(batch []kmsg.CreateTopicsRequestTopic) {
 		case errors.Is(err, kerr.TopicAlreadyExists): // somebody else was faster
 		case errors.Is(err, kerr.ThrottlingQuotaExceeded):
 			logger.Debug("topic auto-creation throttled", "reason", reason)
-		case !c.refusals.Told(err.Error() + reason): // clients ask again, several times a second
+		case !c.refusals.Suppress(err.Error() + reason): // clients ask again, several times a second
 			logger.Warn("topic auto-creation failed", "err", err, "reason", reason)
 		}
 	}

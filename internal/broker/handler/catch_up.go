@@ -32,11 +32,11 @@ func (h *Handlers) catchUp(x *server.Exchange) {
 	}
 }
 
-// secondLook is what one request has: a single time it looks again before it is refused.
-type secondLook struct{ taken bool }
+// metadataRetry is what one request has: a single time it looks again before it is refused.
+type metadataRetry struct{ taken bool }
 
-// caughtUp tells whether to look again for x: err may have come of old metadata, and this broker has caught up since, for which it waits.
-func (l *secondLook) caughtUp(h *Handlers, x *server.Exchange, err error) bool {
+// shouldRetry tells whether to look again for x: err may have come of old metadata, and this broker has caught up since, for which it waits.
+func (l *metadataRetry) shouldRetry(h *Handlers, x *server.Exchange, err error) bool {
 	if err == nil || l.taken || h.CaughtUp == nil || !ofOldMetadata(err) {
 		return false
 	}

@@ -248,7 +248,7 @@ func TestOffsetsOfATopicThatIsComing(t *testing.T) {
 	id := b.create("t", 1)
 	after := b.handlers.Image()
 	coming := after
-	b.handlers.Image, b.handlers.Coming = func() *metadata.Image { return before }, func() *metadata.Image { return coming }
+	b.handlers.Image, b.handlers.PendingImage = func() *metadata.Image { return before }, func() *metadata.Image { return coming }
 	b.handlers.CaughtUp = func(context.Context) error { coming = after; return nil }
 	fetch := &kmsg.OffsetFetchRequest{Version: topicIDsSince, Groups: []kmsg.OffsetFetchRequestGroup{
 		{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{TopicID: id, Partitions: []int32{0}}}}}}

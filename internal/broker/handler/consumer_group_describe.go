@@ -27,7 +27,7 @@ func consumerGroupDescribe(h *Handlers, x *server.Exchange) {
 		return
 	}
 	a := h.access(x)
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	req.Groups = slices.DeleteFunc(firstGroups(req.Groups), again[string]())
 	resp := kmsg.NewPtrConsumerGroupDescribeResponse()
@@ -44,7 +44,7 @@ func consumerGroupDescribe(h *Handlers, x *server.Exchange) {
 				out.ErrorCode, out.ErrorMessage = code(err), new("the group is assigned topics that the client may not describe")
 			} else {
 				*out = described.Groups[0]
-				out.ErrorMessage = fit(out.ErrorMessage)
+				out.ErrorMessage = truncateMessage(out.ErrorMessage)
 			}
 			out.AuthorizedOperations = a.operations(req.IncludeAuthorizedOperations && out.ErrorCode == 0, acl.Group, name)
 			all.end()

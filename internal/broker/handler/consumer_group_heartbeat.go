@@ -42,7 +42,7 @@ func consumerGroupHeartbeat(h *Handlers, x *server.Exchange) {
 			refuse(code(err))
 			return
 		}
-		resp.ErrorMessage = fit(resp.ErrorMessage)
+		resp.ErrorMessage = truncateMessage(resp.ErrorMessage)
 		reply(x, resp)
 	})
 }

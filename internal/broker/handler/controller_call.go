@@ -62,7 +62,7 @@ func (a *API) run(h *Handlers, c *controllerCall) kmsg.Response {
 	} else if req, ok := c.req.(kmsg.TimeoutRequest); ok {
 		timeoutMs = req.Timeout()
 	}
-	ctx, cancel := within(c.x, timeoutMs)
+	ctx, cancel := requestContext(c.x, timeoutMs)
 	defer cancel()
 	return a.byController(ctx, h, c)
 }

@@ -57,7 +57,7 @@ func (h *Handlers) coordinatorNode(kind *coordinatorKind, key string) (ids.NodeI
 
 // ledPartitions returns how many partitions of a coordinator's topic this broker leads.
 func (h *Handlers) ledPartitions(kind *coordinatorKind) (n int) {
-	if t, ok := h.Coming().Topic(kind.topic); ok {
+	if t, ok := h.PendingImage().Topic(kind.topic); ok {
 		for i := range t.Partitions {
 			if t.Partitions[i].Leader == h.Node {
 				n++

@@ -19,12 +19,12 @@ func createPartitions(ctx context.Context, h *Handlers, call *controllerCall) km
 		return decide(ctx, h, call)
 	}
 	var denied []kmsg.CreatePartitionsResponseTopic
-	var words told
+	var messages errorMessageBudget
 	name := func(t kmsg.CreatePartitionsRequestTopic) string { return t.Topic }
 	req.Topics = withoutDenied(req.Topics, name, func(t kmsg.CreatePartitionsRequestTopic) bool {
 		err := a.check(acl.Alter, acl.Topic, t.Topic)
 		if err != nil {
-			denied = append(denied, kmsg.CreatePartitionsResponseTopic{Topic: t.Topic, ErrorCode: code(err), ErrorMessage: words.tell(err)})
+			denied = append(denied, kmsg.CreatePartitionsResponseTopic{Topic: t.Topic, ErrorCode: code(err), ErrorMessage: messages.message(err)})
 		}
 		return err != nil
 	})

@@ -26,7 +26,7 @@ func createTopics(ctx context.Context, h *Handlers, call *controllerCall) kmsg.R
 		return decide(ctx, h, call)
 	}
 	var denied []kmsg.CreateTopicsResponseTopic
-	var words told
+	var messages errorMessageBudget
 	name := func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic }
 	req.Topics = withoutDenied(req.Topics, name, func(t kmsg.CreateTopicsRequestTopic) bool {
 		if t.Topic == metadataTopic { // the controller rejects it for everybody
@@ -35,7 +35,7 @@ func createTopics(ctx context.Context, h *Handlers, call *controllerCall) kmsg.R
 		err := a.checkCreate(t.Topic)
 		if err != nil {
 			out := kmsg.NewCreateTopicsResponseTopic()
-			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, code(err), words.tell(err)
+			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, code(err), messages.message(err)
 			out.Configs = []kmsg.CreateTopicsResponseTopicConfig{} // not null, as in Kafka
 			denied = append(denied, out)
 		}

@@ -24,7 +24,7 @@ func deleteGroups(h *Handlers, x *server.Exchange) {
 	}
 	req.Groups = distinct(firstGroups(req.Groups))
 	a := h.access(x)
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	resp := kmsg.NewPtrDeleteGroupsResponse()
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(req.Groups))

@@ -27,7 +27,7 @@ func deleteShareGroupOffsets(h *Handlers, x *server.Exchange) {
 		if err != nil {
 			resp = &kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: code(err), ErrorMessage: message(err)}
 		}
-		if resp.ErrorMessage = fit(resp.ErrorMessage); resp.ErrorCode == 0 {
+		if resp.ErrorMessage = truncateMessage(resp.ErrorMessage); resp.ErrorCode == 0 {
 			resp.Topics = append(denied, resp.Topics...)
 		}
 		reply(x, resp)
@@ -37,11 +37,11 @@ func deleteShareGroupOffsets(h *Handlers, x *server.Exchange) {
 		answer(nil, err)
 		return
 	}
-	var words told
+	var messages errorMessageBudget
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.DeleteShareGroupOffsetsRequestTopic) bool {
 		err := a.check(acl.Read, acl.Topic, t.Topic)
 		if err != nil {
-			denied = append(denied, kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: t.Topic, ErrorCode: code(err), ErrorMessage: words.tell(err)})
+			denied = append(denied, kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: t.Topic, ErrorCode: code(err), ErrorMessage: messages.message(err)})
 		}
 		return err != nil
 	})

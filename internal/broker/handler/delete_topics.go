@@ -49,10 +49,10 @@ func deletionKey(t kmsg.DeleteTopicsRequestTopic) topicKey {
 
 // topicDeletions authorizes the topics of one request (Java: ControllerApis.deleteTopics).
 type topicDeletions struct {
-	img    *metadata.Image
-	access *access
-	denied []kmsg.DeleteTopicsResponseTopic
-	words  told
+	img      *metadata.Image
+	access   *access
+	denied   []kmsg.DeleteTopicsResponseTopic
+	messages errorMessageBudget
 }
 
 func (d *topicDeletions) denies(t kmsg.DeleteTopicsRequestTopic) bool {
@@ -87,7 +87,7 @@ func (d *topicDeletions) deniesName(name string) bool {
 // deny reports whether there is an error, and adds it to the response.
 func (d *topicDeletions) deny(name *string, id ids.TopicID, err error) bool {
 	if err != nil {
-		d.denied = append(d.denied, kmsg.DeleteTopicsResponseTopic{Topic: name, TopicID: id, ErrorCode: code(err), ErrorMessage: d.words.tell(err)})
+		d.denied = append(d.denied, kmsg.DeleteTopicsResponseTopic{Topic: name, TopicID: id, ErrorCode: code(err), ErrorMessage: d.messages.message(err)})
 	}
 	return err != nil
 }

@@ -37,7 +37,7 @@ func describeConfigs(h *Handlers, x *server.Exchange) {
 	}
 	resp := kmsg.NewPtrDescribeConfigsResponse()
 	named := again[metadata.ConfigResource]()
-	var words told
+	var messages errorMessageBudget
 	plainGroups, a := 0, h.access(x)
 	for i := range req.Resources {
 		asked := &req.Resources[i]
@@ -53,7 +53,7 @@ func describeConfigs(h *Handlers, x *server.Exchange) {
 		configs, err := h.describe(a, asked, &plainGroups)
 		out.ErrorCode, out.ErrorMessage = code(err), kmsg.StringPtr("")
 		if err != nil {
-			out.ErrorMessage = words.tell(err)
+			out.ErrorMessage = messages.message(err)
 		}
 		for i := range configs {
 			if len(asked.ConfigNames) == 0 || slices.Contains(asked.ConfigNames, configs[i].Name) {

@@ -25,7 +25,7 @@ func describeGroups(h *Handlers, x *server.Exchange) {
 		return
 	}
 	a := h.access(x)
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	req.Groups = slices.DeleteFunc(firstGroups(req.Groups), again[string]())
 	resp := kmsg.NewPtrDescribeGroupsResponse()
@@ -46,7 +46,7 @@ func describeGroups(h *Handlers, x *server.Exchange) {
 			out.Group = name
 			if described, ok := response.(*kmsg.DescribeGroupsResponse); ok && err == nil {
 				*out = described.Groups[0]
-				out.ErrorMessage = fit(out.ErrorMessage)
+				out.ErrorMessage = truncateMessage(out.ErrorMessage)
 			} else {
 				out.ErrorCode = code(err)
 			}

@@ -28,7 +28,7 @@ func describeProducers(h *Handlers, x *server.Exchange) {
 	}
 	resp := kmsg.NewPtrDescribeProducersResponse()
 	named := again[ids.TopicPartition]()
-	var words told
+	var messages errorMessageBudget
 	a := h.access(x)
 	for i := range req.Topics {
 		t := &req.Topics[i]
@@ -43,7 +43,7 @@ func describeProducers(h *Handlers, x *server.Exchange) {
 			producers, err := h.activeProducers(a, t.Topic, number)
 			p.ActiveProducers, p.ErrorCode = producers, code(err)
 			if err != nil {
-				p.ErrorMessage = words.tell(err)
+				p.ErrorMessage = messages.message(err)
 			}
 			out.Partitions = append(out.Partitions, p)
 		}

@@ -84,14 +84,14 @@ var errNotTheQuestion = errors.New("the request must name only partition 0 of " 
 func quorumUnknown(req *kmsg.DescribeQuorumRequest) *kmsg.DescribeQuorumResponse {
 	resp := kmsg.NewPtrDescribeQuorumResponse()
 	resp.ErrorMessage = kmsg.StringPtr("")
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Topics {
 		out := kmsg.NewDescribeQuorumResponseTopic()
 		out.Topic = req.Topics[i].Topic
 		for _, asked := range req.Topics[i].Partitions {
 			p := kmsg.NewDescribeQuorumResponseTopicPartition()
 			p.Partition, p.ErrorCode = asked.Partition, kerr.UnknownTopicOrPartition.Code
-			p.ErrorMessage = words.tell(errNotTheQuestion)
+			p.ErrorMessage = messages.message(errNotTheQuestion)
 			out.Partitions = append(out.Partitions, p)
 		}
 		resp.Topics = append(resp.Topics, out)

@@ -44,7 +44,7 @@ func describeShareGroupOffsets(h *Handlers, x *server.Exchange) {
 	a, resp := h.access(x), kmsg.NewPtrDescribeShareGroupOffsetsResponse()
 	ctx, cancel := context.WithTimeout(x.Context(), shareOffsetsTimeout)
 	defer cancel()
-	var words told
+	var messages errorMessageBudget
 	for _, g := range firstGroups(req.Groups) {
 		out := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: g.GroupID}
 		var keys group.ShareKeys
@@ -52,7 +52,7 @@ func describeShareGroupOffsets(h *Handlers, x *server.Exchange) {
 		if err == nil {
 			keys, err = h.sharePartitions(ctx, g.GroupID)
 		}
-		if out.ErrorCode, out.ErrorMessage = words.outcome(err); err == nil {
+		if out.ErrorCode, out.ErrorMessage = messages.outcome(err); err == nil {
 			reports := wire.ShareReportsAsked(&g.UnknownTags)
 			if !reports { // Kafka knows only the partitions that have state
 				keys.Unstarted = nil

@@ -27,7 +27,7 @@ func describeTransactions(h *Handlers, x *server.Exchange) {
 	}
 	named := slices.DeleteFunc(firstGroups(req.TransactionalIDs), again[string]())
 	a := h.access(x)
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(named))

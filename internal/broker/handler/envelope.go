@@ -33,7 +33,7 @@ func envelope(h *Handlers, x *server.Exchange) {
 	}
 	resp, err := h.serveForwarded(x, &req)
 	if err != nil {
-		if !h.refusals.Told(err.Error()) {
+		if !h.logLimiter.Suppress(err.Error()) {
 			h.Logger.Warn("forwarded request rejected", "peer", x.Conn.RemoteAddr(), "err", err)
 		}
 		reply(x, &kmsg.EnvelopeResponse{ErrorCode: code(err)})

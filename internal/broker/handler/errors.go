@@ -20,34 +20,34 @@ func code(err error) int16 {
 	return kerr.UnknownServerError.Code
 }
 
-// told is how many bytes of what is wrong an answer has in words.
-type told int
+// errorMessageBudget is how many bytes of what is wrong an answer has in words.
+type errorMessageBudget int
 
-// tell returns err in words, or null from toldBytesMax on. What a Kafka error that it wraps says in general is left out: the client has its code.
-func (t *told) tell(err error) *string {
-	if *t > toldBytesMax {
+// message returns err in words, or null from errorMessagesBytesMax on. What a Kafka error that it wraps says in general is left out: the client has its code.
+func (t *errorMessageBudget) message(err error) *string {
+	if *t > errorMessagesBytesMax {
 		return nil
 	}
 	message := err.Error()
 	if k := (*kerr.Error)(nil); errors.As(err, &k) {
 		message = strings.TrimSuffix(message, ": "+k.Error())
 	}
-	words := fit(&message)
-	*t += told(len(*words))
-	return words
+	messages := truncateMessage(&message)
+	*t += errorMessageBudget(len(*messages))
+	return messages
 }
 
-// wordsBytesMax bounds a text, which may quote what was asked for: it has to fit a string of the protocol.
-const wordsBytesMax = 8 << 10
+// errorMessageBytesMax bounds a text, which may quote what was asked for: it has to fit a string of the protocol.
+const errorMessageBytesMax = 8 << 10
 
-// fit shortens a text that is too long. nil stays nil.
-func fit(text *string) *string {
-	if text == nil || len(*text) <= wordsBytesMax {
+// truncateMessage shortens a text that is too long. nil stays nil.
+func truncateMessage(text *string) *string {
+	if text == nil || len(*text) <= errorMessageBytesMax {
 		return text
 	}
-	short := strings.ToValidUTF8((*text)[:wordsBytesMax], "") + "..."
+	short := strings.ToValidUTF8((*text)[:errorMessageBytesMax], "") + "..."
 	return &short
 }
 
 // message returns err in words, for a response that has one error.
-func message(err error) *string { return new(told).tell(err) }
+func message(err error) *string { return new(errorMessageBudget).message(err) }

@@ -14,7 +14,7 @@ func TestWordsAreOfThisError(t *testing.T) {
 		kerr.InvalidRequest.Error(): kerr.InvalidRequest,
 		"disk: it is gone":          fmt.Errorf("disk: %w", fmt.Errorf("it is gone")),
 	} {
-		if got := *new(told).tell(err); got != want {
+		if got := *new(errorMessageBudget).message(err); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

@@ -55,13 +55,13 @@ func fetch(h *Handlers, x *server.Exchange) {
 	req.MaxBytes = min(req.MaxBytes, allowed.maxBytes)
 	s, err := h.sessions.open(h, x.Conn, &req, follower)
 	if err != nil {
-		refuseFetch(x, err)
+		rejectFetch(x, err)
 		return
 	}
 	c := fetchCalls.Get().(*fetchCall)
 	c.begin(h, x, s, &req)
 	if refused != nil {
-		c.refused = refused
+		c.requestErr = refused
 	}
 	c.run()
 	c.reply(allowed)
@@ -69,10 +69,10 @@ func fetch(h *Handlers, x *server.Exchange) {
 	c.recycle()
 }
 
-// refuseFetch answers with an error of the whole request.
-func refuseFetch(x *server.Exchange, err error) {
+// rejectFetch answers with an error of the whole request.
+func rejectFetch(x *server.Exchange, err error) {
 	body := wire.AppendFetchResponse(x.Buffer(), x.Version, 0, code(err), 0, 0)
-	x.NoteError(code(err))
+	x.RecordError(code(err))
 	x.ReplyBody(wire.AppendFetchResponseEnd(body, x.Version, nil), nil)
 }
 
@@ -86,22 +86,22 @@ type fetchCall struct {
 	maxBytes, minBytes int
 	wait               time.Duration
 	brokerEpoch        int64 // of a follower
-	committed          bool  // isolation level read_committed
+	readCommitted      bool  // isolation level read_committed
 	anyReplica         bool  // the debug reader
-	refused            error // of every partition
+	requestErr         error // of every partition
 	topCode            int16 // error code of the whole answer
 	rack               rackRoute
 
-	results []fetchResult // what was read, in the order of the session's queue
-	bytes   int           // of all results
-	ready   int           // what counts towards minBytes
-	urgent  bool          // a result that must not wait: a diverging epoch, or an error, but for damage and, beside other partitions, what no topic has
-	heldFor time.Duration // until a throttle may release records that it withheld; 0 if none did
-	moved   []int32       // scratch: keys with news
-	parts   []server.Part
-	hints   leaderHints
-	again   secondLook
-	grants  *grants // of the connection
+	results       []fetchResult // what was read, in the order of the session's queue
+	bytes         int           // of all results
+	ready         int           // what counts towards minBytes
+	urgent        bool          // a result that must not wait: a diverging epoch, or an error, but for damage and, beside other partitions, what no topic has
+	throttleDelay time.Duration // until a throttle may release records that it withheld; 0 if none did
+	changed       []int32       // scratch: keys with news
+	parts         []server.Part
+	hints         leaderHints
+	retry         metadataRetry
+	grants        *grants // of the connection
 }
 
 type fetchResult struct {
@@ -128,10 +128,10 @@ func (c *fetchCall) begin(h *Handlers, x *server.Exchange, s *fetchSession, req 
 	if idleMax := h.Config().ConnectionsMaxIdle; idleMax > 0 {
 		c.wait = min(c.wait, idleMax) // nobody notices meanwhile that the client has gone
 	}
-	c.committed, c.anyReplica = req.IsolationLevel == readCommitted, replicaOf(req) == debugReplica
-	c.refused, c.topCode, c.rack = nil, 0, h.routeByRack(x, req.Rack)
+	c.readCommitted, c.anyReplica = req.IsolationLevel == readCommitted, replicaOf(req) == debugReplica
+	c.requestErr, c.topCode, c.rack = nil, 0, h.routeByRack(x, req.Rack)
 	if req.IsolationLevel != readUncommitted && req.IsolationLevel != readCommitted {
-		c.refused = fmt.Errorf("unknown isolation level %d: %w", req.IsolationLevel, kerr.UnknownServerError)
+		c.requestErr = fmt.Errorf("unknown isolation level %d: %w", req.IsolationLevel, kerr.UnknownServerError)
 		c.topCode = kerr.UnknownServerError.Code
 		return
 	}
@@ -151,7 +151,7 @@ func followerOf(h *Handlers, x *server.Exchange, req *kmsg.FetchRequest) (ids.No
 		return ids.NoNode, kerr.TopicAuthorizationFailed // Kafka's error
 	}
 	const refused = "replica fetch rejected"
-	if !h.refusals.Told(refused) { // whoever it is: numbers are made up in no time
+	if !h.logLimiter.Suppress(refused) { // whoever it is: numbers are made up in no time
 		h.Logger.Warn(refused, "peer", x.Conn.RemoteAddr(), "replica", replica)
 	}
 	return ids.NoNode, fmt.Errorf("replica fetch for node %d on a connection that is not authenticated as that node: %w", replica, kerr.ClusterAuthorizationFailed)
@@ -186,13 +186,13 @@ func (c *fetchCall) run() {
 		}
 	}
 	stopping := c.x.Park()
-	wait, another := c.patience()
+	wait, another := c.maxWait()
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	deadline := time.Now().Add(wait)
 	for over := false; !over && !c.enough(); {
-		if c.heldFor > 0 {
-			timer.Reset(min(c.heldFor, time.Until(deadline)))
+		if c.throttleDelay > 0 {
+			timer.Reset(min(c.throttleDelay, time.Until(deadline)))
 		}
 		c.s.park(c.results)
 		c.release() // a parked fetch holds no segment
@@ -207,25 +207,25 @@ func (c *fetchCall) run() {
 			over = true
 		}
 		c.x.Resume()
-		c.moved = c.s.watch.Take(c.moved[:0])
-		c.s.enqueueKeys(c.moved)
+		c.changed = c.s.watch.Take(c.changed[:0])
+		c.s.enqueueKeys(c.changed)
 		c.read()
 	}
 }
 
-// anotherWait is how long a follower's fetch waits while there may be another partition that it has to ask for.
-const anotherWait = 20 * time.Millisecond
+// newLeaderWait is how long a follower's fetch waits while there may be another partition that it has to ask for.
+const newLeaderWait = 20 * time.Millisecond
 
-// patience is how long the fetch waits for news. A follower has one request on its way: it can ask for a partition that
+// maxWait is how long the fetch waits for news. A follower has one request on its way: it can ask for a partition that
 // this broker has just begun to lead only after the answer, and until it does nothing is committed there. Such a fetch is
 // answered at once, and those that come before the follower has heard of its leader too do not wait long.
-func (c *fetchCall) patience() (wait time.Duration, another <-chan struct{}) {
+func (c *fetchCall) maxWait() (wait time.Duration, another <-chan struct{}) {
 	if c.s.follower == ids.NoNode {
 		return c.wait, nil
 	}
-	began, another := c.h.Partitions.Led()
+	began, another := c.h.Partitions.LastBecameLeader()
 	if time.Since(began) < c.wait {
-		return min(c.wait, anotherWait), another
+		return min(c.wait, newLeaderWait), another
 	}
 	return c.wait, another
 }
@@ -238,37 +238,37 @@ func (c *fetchCall) enough() bool { return c.urgent || c.ready >= c.minBytes }
 // ask on and on for a topic that was deleted.
 func (c *fetchCall) read() {
 	c.results, c.bytes, c.ready, c.urgent = c.results[:0], 0, 0, len(c.s.partitions) == 0
-	c.heldFor = 0
+	c.throttleDelay = 0
 	c.recheckAccess()
 	absent := false
 	for _, p := range c.s.queue {
 		r := fetchResult{p: p}
 		known := p.part != nil
-		if r.err = c.refused; r.err == nil {
+		if r.err = c.requestErr; r.err == nil {
 			r.err = c.readOne(&r)
 		}
-		if c.s.follower == ids.NoNode && c.again.caughtUp(c.h, c.x, r.err) {
+		if c.s.follower == ids.NoNode && c.retry.shouldRetry(c.h, c.x, r.err) {
 			r.unknown = false
 			r.err = c.readOne(&r)
 		}
 		unknown := !known && c.s.follower == ids.NoNode && (errors.Is(r.err, kerr.UnknownTopicOrPartition) || errors.Is(r.err, kerr.UnknownTopicID))
 		// Nor does a denied topic end the wait for the others: the client would ask in a busy loop.
-		unknown = unknown || c.refused == nil && errors.Is(r.err, kerr.TopicAuthorizationFailed)
+		unknown = unknown || c.requestErr == nil && errors.Is(r.err, kerr.TopicAuthorizationFailed)
 		absent = absent || unknown
 		refused := r.err != nil && !unknown && !errors.Is(r.err, kerr.CorruptMessage) // aiokafka asks again and again for what is damaged
-		if refused || r.res.Diverging != nil || r.redirected && c.rack.inRack != nil || c.s.follower != ids.NoNode && c.followerAwaits(&r) {
+		if refused || r.res.Diverging != nil || r.redirected && c.rack.inRack != nil || c.s.follower != ids.NoNode && c.urgentForFollower(&r) {
 			c.urgent = true
 		}
 		c.ready += c.readable(&r)
 		c.bytes += r.res.Slice.Len()
 		c.results = append(c.results, r)
 	}
-	c.urgent = c.urgent || absent && !c.s.reads()
+	c.urgent = c.urgent || absent && !c.s.hasLocalPartition()
 }
 
-// followerAwaits reports whether a follower must get a result at once. Throttled records have been
+// urgentForFollower reports whether a follower must get a result at once. Throttled records have been
 // counted, so they must not be read a second time.
-func (c *fetchCall) followerAwaits(r *fetchResult) bool {
+func (c *fetchCall) urgentForFollower(r *fetchResult) bool {
 	if r.p.startMoved(r) || r.res.Throttled && r.res.Slice.Len() > 0 {
 		return true
 	}
@@ -283,11 +283,11 @@ func (c *fetchCall) readable(r *fetchResult) int {
 	if bytes > 0 {
 		next = r.res.Slice.NextOffset()
 	}
-	if c.committed {
+	if c.readCommitted {
 		end = r.res.LastStable
 	}
 	if next < end && c.bytes+bytes > 0 {
-		bytes = max(bytes, int(c.room(r.p)))
+		bytes = max(bytes, int(c.remainingBytes(r.p)))
 	}
 	return bytes
 }
@@ -312,11 +312,11 @@ func (c *fetchCall) readOne(r *fetchResult) error {
 		From:             p.from,
 		CurrentEpoch:     p.currentEpoch,
 		LastFetchedEpoch: p.lastFetchedEpoch,
-		MaxBytes:         c.room(p),
+		MaxBytes:         c.remainingBytes(p),
 		AtLeastOne:       c.bytes == 0,
-		ReadCommitted:    c.committed,
+		ReadCommitted:    c.readCommitted,
 		AnyReplica:       c.anyReplica,
-		Nearby:           c.rack.nearby,
+		FollowerLease:    c.rack.followerLease,
 	}
 	if c.rack.inRack != nil {
 		r.readReplica = p.part.ReadReplica(p.from, c.rack.inRack)
@@ -329,14 +329,14 @@ func (c *fetchCall) readOne(r *fetchResult) error {
 	if err != nil {
 		c.s.forgetReplica(p)
 	}
-	if c.sendBack(r, err) {
+	if c.redirectToLeader(r, err) {
 		return nil
 	}
 	return c.h.outOfRange(err)
 }
 
-// room is how many bytes of a partition the answer still takes.
-func (c *fetchCall) room(p *sessionPartition) int32 {
+// remainingBytes is how many bytes of a partition the answer still takes.
+func (c *fetchCall) remainingBytes(p *sessionPartition) int32 {
 	return int32(max(0, min(int(p.maxBytes), c.maxBytes-c.bytes)))
 }
 
@@ -351,11 +351,11 @@ func (c *fetchCall) readAsFollower(r *fetchResult) error {
 		Start:            p.start,
 		CurrentEpoch:     p.currentEpoch,
 		LastFetchedEpoch: p.lastFetchedEpoch,
-		MaxBytes:         c.room(p),
+		MaxBytes:         c.remainingBytes(p),
 		AtLeastOne:       c.bytes == 0,
 	})
-	if held := r.res.HeldFor; held > 0 && (c.heldFor == 0 || held < c.heldFor) {
-		c.heldFor = held
+	if held := r.res.ThrottleDelay; held > 0 && (c.throttleDelay == 0 || held < c.throttleDelay) {
+		c.throttleDelay = held
 	}
 	if err != nil {
 		c.s.forgetReplica(p)
@@ -378,8 +378,8 @@ func (c *fetchCall) reply(allowed fetchQuota) {
 	kept := c.results[:0]
 	for i := range c.results {
 		r := &c.results[i]
-		if !c.s.incremental || r.p.news(r) {
-			r.p.sent(r)
+		if !c.s.incremental || r.p.mustRespond(r) {
+			r.p.recordSent(r)
 			kept = append(kept, *r)
 		}
 	}
@@ -389,7 +389,7 @@ func (c *fetchCall) reply(allowed fetchQuota) {
 			topics++
 		}
 	}
-	c.x.NoteError(c.topCode)
+	c.x.RecordError(c.topCode)
 	body := wire.AppendFetchResponse(c.x.Buffer(), c.version, 0, c.topCode, c.s.id, topics)
 	for i := 0; i < len(kept); {
 		n := 1
@@ -418,7 +418,7 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 		RecordsBytes:         r.res.Slice.Len(),
 	}
 	if r.err != nil {
-		c.x.NoteError(out.ErrorCode)
+		c.x.RecordError(out.ErrorCode)
 		out.HighWatermark, out.LastStableOffset, out.LogStartOffset = -1, -1, -1
 		if c.s.follower != ids.NoNode && out.ErrorCode == kerr.OffsetOutOfRange.Code {
 			out.LogStartOffset = r.res.LogStart // where the follower begins anew
@@ -434,7 +434,7 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 		if out.ErrorCode == kerr.NotLeaderForPartition.Code || out.ErrorCode == kerr.FencedLeaderEpoch.Code {
 			out.CurrentLeader = c.hints.leaderOf(c.h, c.x, out.ErrorCode, r.p.topic, r.p.topicID, r.p.partition)
 		}
-	} else if c.committed {
+	} else if c.readCommitted {
 		out.Aborted = make([]wire.AbortedTransaction, 0, len(r.res.Aborted))
 		for _, a := range r.res.Aborted {
 			out.Aborted = append(out.Aborted, wire.AbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset})
@@ -482,6 +482,6 @@ func (c *fetchCall) errorCode(err error) int16 {
 func (c *fetchCall) recycle() {
 	clear(c.results)
 	clear(c.parts)
-	*c = fetchCall{results: c.results[:0], parts: c.parts[:0], moved: c.moved[:0], hints: leaderHints{c.hints.nodes[:0]}}
+	*c = fetchCall{results: c.results[:0], parts: c.parts[:0], changed: c.changed[:0], hints: leaderHints{c.hints.nodes[:0]}}
 	fetchCalls.Put(c)
 }

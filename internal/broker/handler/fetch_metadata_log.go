@@ -48,8 +48,8 @@ func fetchMetadataLog(h *Handlers, x *server.Exchange) {
 	reply(x, h.MetadataLog.Fetch(x.Context(), quorum.Identity{Node: from.Node, Directory: from.Directory}, &req))
 }
 
-// historyPatience is how long a controller tries to catch up with an observer that is ahead of it.
-const historyPatience = time.Second
+// historyCatchUpTimeout is how long a controller tries to catch up with an observer that is ahead of it.
+const historyCatchUpTimeout = time.Second
 
 // checkHistory refuses an observer that has applied decisions which the quorum has lost. Offsets and
 // terms cannot show that, and this node may merely be behind, so it catches up before it judges.
@@ -57,7 +57,7 @@ func (h *Handlers) checkHistory(ctx context.Context, seen *metadata.Position) er
 	if seen == nil || !h.Image().Contradicts(*seen) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, historyPatience)
+	ctx, cancel := context.WithTimeout(ctx, historyCatchUpTimeout)
 	defer cancel()
 	if h.CaughtUp(ctx) != nil {
 		return kerr.NotController

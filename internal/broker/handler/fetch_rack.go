@@ -11,8 +11,8 @@ import (
 // rackRoute is what a consumer's client.rack means for its fetch (KIP-392). The zero value has
 // leaders serve it.
 type rackRoute struct {
-	// nearby is set if this broker is in the consumer's rack, and so serves it as a follower too.
-	nearby partition.Lease
+	// followerLease is set if this broker is in the consumer's rack, and so serves it as a follower too.
+	followerLease partition.Lease
 	// inRack is set if this broker, as a leader, sends the consumer to the followers that it accepts.
 	inRack func(ids.NodeID) bool
 }
@@ -25,7 +25,7 @@ func (h *Handlers) routeByRack(x *server.Exchange, rack string) rackRoute {
 	case rack == "":
 		return rackRoute{}
 	case rack == h.Config().Rack:
-		return rackRoute{nearby: h.lease()}
+		return rackRoute{followerLease: h.lease()}
 	case !h.Config().Replication.RackAware || !h.lease()():
 		return rackRoute{}
 	}
@@ -39,7 +39,7 @@ func (h *Handlers) routeByRack(x *server.Exchange, rack string) rackRoute {
 // recheckWithoutLease has a broker without a lease read every partition of a consumer in its rack. A
 // session reads only partitions with news, and a follower that is cut off never has any.
 func (c *fetchCall) recheckWithoutLease() {
-	if c.rack.nearby == nil || c.rack.nearby() {
+	if c.rack.followerLease == nil || c.rack.followerLease() {
 		return
 	}
 	for _, p := range c.s.byKey {
@@ -49,13 +49,13 @@ func (c *fetchCall) recheckWithoutLease() {
 	}
 }
 
-// sendBack turns the error of a stale follower into a redirection to the leader, and reports whether
+// redirectToLeader turns the error of a stale follower into a redirection to the leader, and reports whether
 // it did. NOT_LEADER_OR_FOLLOWER would not do: franz-go and librdkafka refresh their metadata, find
 // the leader unchanged, and stay with the follower for minutes.
 //
 // Unlike a leader's redirection, this one does not end the fetch's wait. The leader may not know yet
 // that the follower is stale, and the consumer would go back and forth without a pause.
-func (c *fetchCall) sendBack(r *fetchResult, err error) bool {
+func (c *fetchCall) redirectToLeader(r *fetchResult, err error) bool {
 	stale, ok := errors.AsType[partition.StaleFollowerError](err)
 	if ok && stale.Leader != ids.NoNode {
 		r.redirected, r.readReplica = true, stale.Leader

@@ -38,7 +38,7 @@ func TestStaleFollowerSendsItsConsumersToTheLeader(t *testing.T) {
 			b := startBroker(t, "broker.rack", "here")
 			defer b.stop()
 			var cutOff atomic.Bool
-			b.handlers.Counts = func() bool { return !cutOff.Load() }
+			b.handlers.HasValidLease = func() bool { return !cutOff.Load() }
 			id := b.followed("t")
 			part := b.partition("t", 0)
 			state := part.State()

@@ -33,8 +33,8 @@ const (
 	sessionPartitionsMax  = 1_000_000
 	sessionPartitionBytes = 256
 
-	// smallerEvery is how often a full cache is searched for a smaller session: who has none asks for one at every fetch.
-	smallerEvery = 100 * time.Millisecond
+	// smallerSearchInterval is how often a full cache is searched for a smaller session: who has none asks for one at every fetch.
+	smallerSearchInterval = 100 * time.Millisecond
 )
 
 // fetchSessions is the broker's cache of sessions.
@@ -49,7 +49,7 @@ type fetchSessions struct {
 		followers list.List                    // likewise
 		size      int                          // partitions of clients' sessions, as of their last requests
 		users     map[ids.Principal]sessionUse // of clients' sessions
-		rests     *time.Timer                  // for rest; nil once stopped
+		idleTimer *time.Timer                  // for rest; nil once stopped
 		searched  time.Time                    // for a smaller session
 	}
 }
@@ -68,27 +68,27 @@ func newFetchSessions(slots int) *fetchSessions {
 	fs.mu.byID = map[int32]*list.Element{}
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	fs.mu.rests = time.AfterFunc(sessionIdleEviction, fs.rest)
+	fs.mu.idleTimer = time.AfterFunc(sessionIdleEviction, fs.suspendIdle)
 	return fs
 }
 
 func (fs *fetchSessions) stop() {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	fs.mu.rests.Stop()
-	fs.mu.rests = nil
+	fs.mu.idleTimer.Stop()
+	fs.mu.idleTimer = nil
 }
 
-// rest has sessions that were unused for long watch nothing, as whoever moves a high watermark goes through all that watch: most
+// suspendIdle has sessions that were unused for long watch nothing, as whoever moves a high watermark goes through all that watch: most
 // often they are those of clients that were killed.
-func (fs *fetchSessions) rest() {
+func (fs *fetchSessions) suspendIdle() {
 	for _, s := range fs.idle() {
 		fs.mu.Lock()
 		if s.busy || s.closed {
 			fs.mu.Unlock()
 			continue
 		}
-		s.resting = true
+		s.suspended = true
 		s.unwatching.Lock() // before anybody else can take the session
 		fs.mu.Unlock()
 		s.unwatchAllLocked()
@@ -96,8 +96,8 @@ func (fs *fetchSessions) rest() {
 	}
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	if fs.mu.rests != nil {
-		fs.mu.rests.Reset(sessionIdleEviction)
+	if fs.mu.idleTimer != nil {
+		fs.mu.idleTimer.Reset(sessionIdleEviction)
 	}
 }
 
@@ -106,7 +106,7 @@ func (fs *fetchSessions) idle() (idle []*fetchSession) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	for _, e := range fs.mu.byID {
-		if s := e.Value.(*fetchSession); !s.busy && !s.resting && time.Since(s.used) >= sessionIdleEviction {
+		if s := e.Value.(*fetchSession); !s.busy && !s.suspended && time.Since(s.used) >= sessionIdleEviction {
 			idle = append(idle, s)
 		}
 	}
@@ -142,8 +142,8 @@ func (p *sessionPartition) sameTopic(o *sessionPartition) bool {
 	return p.topic == o.topic && p.topicID == o.topicID
 }
 
-// news tells whether an incremental answer has to name the partition.
-func (p *sessionPartition) news(r *fetchResult) bool {
+// mustRespond tells whether an incremental answer has to name the partition.
+func (p *sessionPartition) mustRespond(r *fetchResult) bool {
 	return r.err != nil || r.res.Slice.Len() > 0 || r.res.Diverging != nil || r.redirected ||
 		r.res.HighWatermark != p.sentHighWatermark || r.res.LogStart != p.sentLogStart
 }
@@ -154,8 +154,8 @@ func (p *sessionPartition) startMoved(r *fetchResult) bool {
 	return p.sentLogStart != ids.NoOffset && r.res.LogStart != p.sentLogStart
 }
 
-// sent notes what the client hears of the partition with this answer.
-func (p *sessionPartition) sent(r *fetchResult) {
+// recordSent notes what the client hears of the partition with this answer.
+func (p *sessionPartition) recordSent(r *fetchResult) {
 	p.sentHighWatermark, p.sentLogStart = r.res.HighWatermark, r.res.LogStart
 	if r.err != nil {
 		p.sentHighWatermark = ids.NoOffset // so that the end of the error is news
@@ -183,14 +183,14 @@ type fetchSession struct {
 	checked     sessionAccess
 
 	// These are guarded by fetchSessions.mu.
-	busy   bool
-	closed bool  // out of the cache; the fetch that has it cleans up
-	epoch  int32 // of the next request
-	made   time.Time
-	used   time.Time
-	size   int // weight after the last request
+	busy    bool
+	closed  bool  // out of the cache; the fetch that has it cleans up
+	epoch   int32 // of the next request
+	created time.Time
+	used    time.Time
+	size    int // weight after the last request
 
-	resting    bool       // it watches nothing, or is about to; of fetchSessions.mu, and of the fetch that has the session
+	suspended  bool       // it watches nothing, or is about to; of fetchSessions.mu, and of the fetch that has the session
 	unwatching sync.Mutex // held by whoever ends its watching
 
 	partitions map[partitionKey]*sessionPartition
@@ -224,8 +224,8 @@ func (fs *fetchSessions) open(h *Handlers, conn *server.Conn, req *kmsg.FetchReq
 		return nil, err
 	}
 	s.incremental = true
-	if s.resting {
-		s.wake()
+	if s.suspended {
+		s.resume()
 	}
 	s.update(h, req)
 	if len(s.partitions) == 0 {
@@ -269,9 +269,9 @@ func nextEpoch(epoch int32) int32 {
 // Without one the session keeps id 0, which tells the client that there is none.
 func (fs *fetchSessions) insert(s *fetchSession) {
 	fs.mu.Lock()
-	s.made, s.size = time.Now(), s.weight()
-	evicted := fs.makeRoomLocked(s)
-	if fs.hasRoomLocked(s) {
+	s.created, s.size = time.Now(), s.weight()
+	evicted := fs.evictLocked(s)
+	if fs.hasCapacityLocked(s) {
 		fs.countLocked(s, 1, s.size)
 		for s.id == noSession || fs.mu.byID[s.id] != nil {
 			s.id = rand.Int32()
@@ -286,7 +286,7 @@ func (fs *fetchSessions) insert(s *fetchSession) {
 	}
 }
 
-func (fs *fetchSessions) hasRoomLocked(s *fetchSession) bool {
+func (fs *fetchSessions) hasCapacityLocked(s *fetchSession) bool {
 	return s.follower != ids.NoNode || fs.mu.clients.Len() < fs.slots && fs.fitsLocked(s)
 }
 
@@ -294,29 +294,29 @@ func (fs *fetchSessions) fitsLocked(s *fetchSession) bool {
 	return fs.mu.size+s.size <= fs.partitionsMax
 }
 
-// makeRoomLocked evicts what it takes for s to have room, as far as it may, and returns the sessions that the caller has to clean up.
-func (fs *fetchSessions) makeRoomLocked(s *fetchSession) (evicted []*fetchSession) {
+// evictLocked evicts what it takes for s to have room, as far as it may, and returns the sessions that the caller has to clean up.
+func (fs *fetchSessions) evictLocked(s *fetchSession) (evicted []*fetchSession) {
 	sessions := fs.listLocked(s)
 	evict := func(e *list.Element) {
 		if other := fs.removeLocked(e); other != nil {
 			evicted = append(evicted, other)
 		}
 	}
-	for s.follower != ids.NoNode || !fs.hasRoomLocked(s) {
+	for s.follower != ids.NoNode || !fs.hasCapacityLocked(s) {
 		stale := staleLocked(sessions)
 		if stale == nil {
 			break
 		}
 		evict(stale)
 	}
-	for !fs.hasRoomLocked(s) {
+	for !fs.hasCapacityLocked(s) {
 		excess := fs.excessLocked(s)
 		if excess == nil {
 			break
 		}
 		evict(excess)
 	}
-	if !fs.hasRoomLocked(s) && fs.fitsLocked(s) {
+	if !fs.hasCapacityLocked(s) && fs.fitsLocked(s) {
 		if smaller := fs.smallerLocked(s); smaller != nil {
 			evict(smaller)
 		}
@@ -339,13 +339,13 @@ func staleLocked(sessions *list.List) *list.Element {
 // smallerLocked finds the client's session with the fewest partitions that has fewer than s and is not new (Java:
 // FetchSessionCacheShard.tryEvict).
 func (fs *fetchSessions) smallerLocked(s *fetchSession) (smallest *list.Element) {
-	if s.made.Sub(fs.mu.searched) < smallerEvery {
+	if s.created.Sub(fs.mu.searched) < smallerSearchInterval {
 		return nil
 	}
-	fs.mu.searched = s.made
+	fs.mu.searched = s.created
 	size := s.size
 	for e := fs.mu.clients.Front(); e != nil; e = e.Next() {
-		if other := e.Value.(*fetchSession); other.size < size && s.made.Sub(other.made) >= sessionIdleEviction {
+		if other := e.Value.(*fetchSession); other.size < size && s.created.Sub(other.created) >= sessionIdleEviction {
 			smallest, size = e, other.size
 		}
 	}
@@ -483,8 +483,8 @@ func (s *fetchSession) resolve(h *Handlers, p *sessionPartition) error {
 	return nil
 }
 
-// reads tells whether any of the partitions is on this broker.
-func (s *fetchSession) reads() bool {
+// hasLocalPartition tells whether any of the partitions is on this broker.
+func (s *fetchSession) hasLocalPartition() bool {
 	for _, p := range s.partitions {
 		if p.part != nil {
 			return true
@@ -530,11 +530,11 @@ func (s *fetchSession) watchAll() (began bool) {
 	return began
 }
 
-// wake has the session read all partitions, as nobody has told it which have news.
-func (s *fetchSession) wake() {
+// resume has the session read all partitions, as nobody has told it which have news.
+func (s *fetchSession) resume() {
 	s.unwatching.Lock()
 	defer s.unwatching.Unlock()
-	s.resting = false
+	s.suspended = false
 	for _, p := range s.byKey {
 		if p != nil {
 			s.enqueue(p)
@@ -575,7 +575,7 @@ func (s *fetchSession) park(results []fetchResult) {
 	for i := range results {
 		r := &results[i]
 		r.p.queued = false
-		if r.p.news(r) || s.readAgain(r.p, r) {
+		if r.p.mustRespond(r) || s.readAgain(r.p, r) {
 			s.enqueue(r.p)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 func TestFetchSessionsAreSharedByPrincipal(t *testing.T) {
 	fs := newFetchSessions(4)
-	defer fs.mu.rests.Stop()
+	defer fs.mu.idleTimer.Stop()
 	fs.partitionsMax = 100
 	open := func(user, topic string) bool {
 		s := newFetchSession(false, ids.NoNode)

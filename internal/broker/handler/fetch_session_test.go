@@ -266,7 +266,7 @@ func TestFetchSessionTwice(t *testing.T) {
 		producer.putTo("t", 0)
 		wantFetch(t, "whoever waits in a closed session is answered", answer[*kmsg.FetchResponse](c, req), "t-0:0..1")
 		wantFetchError(t, "and then it is gone", c.fetch(incremental(id, 2)), kerr.FetchSessionIDNotFound)
-		if n := b.partition("t", 0).Watching(); n != 0 {
+		if n := b.partition("t", 0).WatcherCount(); n != 0 {
 			t.Errorf("%d still watch", n)
 		}
 	})
@@ -298,7 +298,7 @@ func TestFetchSessionEviction(t *testing.T) {
 		if resp := c.fetch(incremental(first, 2)); resp.ErrorCode != 0 {
 			t.Errorf("the one in use was evicted: %d", resp.ErrorCode)
 		}
-		if n := b.partition("t", 0).Watching(); n != 2 {
+		if n := b.partition("t", 0).WatcherCount(); n != 2 {
 			t.Errorf("%d watch, want the 2 sessions there are", n)
 		}
 	})
@@ -334,7 +334,7 @@ func TestLargerFetchSession(t *testing.T) {
 		wantFetch(t, "who waits in the smallest", answer[*kmsg.FetchResponse](waits, req), "")
 		wantFetchError(t, "the smallest", c.fetch(incremental(small, 2)), kerr.FetchSessionIDNotFound)
 		wantFetch(t, "the other", c.fetch(incremental(middle, 2)), "")
-		if n := b.partition("t", 0).Watching(); n != 2 {
+		if n := b.partition("t", 0).WatcherCount(); n != 2 {
 			t.Errorf("%d watch, want the 2 sessions there are", n)
 		}
 	})
@@ -396,7 +396,7 @@ func TestFetchSessionRests(t *testing.T) {
 		id := c.fetch(opening(fetchRequest("t", 0, 0, 1))).SessionID
 		time.Sleep(2 * sessionIdleEviction)
 		synctest.Wait()
-		if n := b.partition("t", 0).Watching(); n != 0 || b.cached() != 1 {
+		if n := b.partition("t", 0).WatcherCount(); n != 0 || b.cached() != 1 {
 			t.Errorf("%d watch, %d sessions are cached", n, b.cached())
 		}
 		c.putTo("t", 1)
@@ -483,7 +483,7 @@ func TestFetchSessionChurn(t *testing.T) {
 	if len(s.byKey) > 2 || len(s.partitions) != 2 || len(s.queue) > 2 {
 		t.Errorf("%d keys, %d partitions, %d in the queue", len(s.byKey), len(s.partitions), len(s.queue))
 	}
-	if n := b.partition("t", 1).Watching(); n != 1 {
+	if n := b.partition("t", 1).WatcherCount(); n != 1 {
 		t.Errorf("%d watch", n)
 	}
 }

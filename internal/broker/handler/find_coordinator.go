@@ -43,31 +43,31 @@ func findCoordinator(h *Handlers, x *server.Exchange) {
 	}
 	h.catchUp(x)
 	resp := kmsg.NewPtrFindCoordinatorResponse()
-	var words told
+	var messages errorMessageBudget
 	a := h.access(x)
 	if x.Version < 4 {
-		c := h.findCoordinator(x, a, req.CoordinatorType, req.CoordinatorKey, &words)
+		c := h.findCoordinator(x, a, req.CoordinatorType, req.CoordinatorKey, &messages)
 		resp.ErrorCode, resp.ErrorMessage, resp.NodeID, resp.Host, resp.Port = c.ErrorCode, c.ErrorMessage, c.NodeID, c.Host, c.Port
 		reply(x, resp)
 		return
 	}
 	for _, key := range slices.DeleteFunc(req.CoordinatorKeys, again[string]()) {
-		resp.Coordinators = append(resp.Coordinators, h.findCoordinator(x, a, req.CoordinatorType, key, &words))
+		resp.Coordinators = append(resp.Coordinators, h.findCoordinator(x, a, req.CoordinatorType, key, &messages))
 	}
 	reply(x, resp)
 }
 
-func (h *Handlers) findCoordinator(x *server.Exchange, a *access, keyType int8, key string, words *told) kmsg.FindCoordinatorResponseCoordinator {
+func (h *Handlers) findCoordinator(x *server.Exchange, a *access, keyType int8, key string, messages *errorMessageBudget) kmsg.FindCoordinatorResponseCoordinator {
 	c := kmsg.NewFindCoordinatorResponseCoordinator()
 	c.Key, c.NodeID, c.Port = key, int32(ids.NoNode), -1
 	if err := a.checkCoordinator(keyType, key); err != nil {
-		c.ErrorCode, c.ErrorMessage = code(err), words.tell(err)
+		c.ErrorCode, c.ErrorMessage = code(err), messages.message(err)
 		return c
 	}
 	node, endpoint, err := h.coordinatorOf(x, keyType, key)
 	c.ErrorCode = code(err)
 	if err != nil {
-		c.ErrorMessage = words.tell(err)
+		c.ErrorMessage = messages.message(err)
 		return c
 	}
 	c.ErrorMessage = kmsg.StringPtr("")
@@ -98,7 +98,7 @@ func (h *Handlers) coordinatorOf(x *server.Exchange, keyType int8, key string) (
 			break
 		}
 		const refused = "rejected a producer with a transactional.id: run moldau cluster upgrade to enable transactions"
-		if !h.refusals.Told(refused) { // librdkafka asks for ever, and keeps the answer to itself
+		if !h.logLimiter.Suppress(refused) { // librdkafka asks for ever, and keeps the answer to itself
 			h.Logger.Warn(refused, "peer", x.Conn.RemoteAddr())
 		}
 		return ids.NoNode, none, errTransactionsOff

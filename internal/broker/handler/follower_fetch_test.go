@@ -26,7 +26,7 @@ func (b *broker) followed(name string) ids.TopicID {
 	p := leads(id, 0, 3)
 	p.Replicas, p.ISR, p.Directories = both, both, append(p.Directories, metadata.UnassignedDirectory)
 	b.applyTopic(name, id, p)
-	b.partition(name, 0).SetPeers(partition.Peers{Standing: func(ids.NodeID) int64 { return 1 }})
+	b.partition(name, 0).SetPeers(partition.Peers{ActiveBrokerEpoch: func(ids.NodeID) int64 { return 1 }})
 	return id
 }
 
@@ -292,7 +292,7 @@ func TestDeleteRecordsWaitsWithoutMemory(t *testing.T) {
 // ledLongAgo has fetches of followers wait for as long as they ask.
 type ledLongAgo struct{ Partitions }
 
-func (ledLongAgo) Led() (time.Time, <-chan struct{}) { return time.Time{}, nil }
+func (ledLongAgo) LastBecameLeader() (time.Time, <-chan struct{}) { return time.Time{}, nil }
 
 // A follower whose fetch is parked hears of records that are deleted at once.
 func TestFollowerHearsOfDeletedRecords(t *testing.T) {

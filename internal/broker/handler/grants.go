@@ -96,7 +96,7 @@ func (g *grants) checkTopicID(op acl.Operation, id ids.TopicID) error {
 	if g == nil {
 		return nil
 	}
-	t, ok := g.access.h.Coming().TopicByID(id)
+	t, ok := g.access.h.PendingImage().TopicByID(id)
 	if !ok {
 		return kerr.UnknownTopicID
 	}

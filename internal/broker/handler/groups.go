@@ -28,14 +28,14 @@ func toGroupAsMember[T kmsg.Response](h *Handlers, x *server.Exchange, groupID s
 // toGroup has the coordinator of a group answer message. The handler returns meanwhile; message
 // must not alias the request. answer gets what it says as a T, or an error.
 func toGroup[T kmsg.Response](h *Handlers, x *server.Exchange, groupID string, message kmsg.Request, answer func(T, error)) {
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	if groupID == "" && needsGroupID(message) {
 		var none T
 		answer(none, kerr.InvalidGroupID)
 		return
 	}
-	h.askGroup(x, groupID, message, x.Alone(), func(response any, err error) {
+	h.askGroup(x, groupID, message, x.Unpipelined(), func(response any, err error) {
 		resp, ok := response.(T)
 		if err == nil && !ok {
 			err = fmt.Errorf("the coordinator of group %q responded to a %T with a %T: %w", groupID, message, response, kerr.UnknownServerError)
@@ -108,9 +108,9 @@ func javaHost(addr net.Addr) string {
 	if ip == nil || ip.To4() != nil {
 		return "/" + host
 	}
-	words := make([]string, 0, net.IPv6len/2)
+	messages := make([]string, 0, net.IPv6len/2)
 	for i := 0; i < net.IPv6len; i += 2 {
-		words = append(words, fmt.Sprintf("%x", int(ip[i])<<8|int(ip[i+1])))
+		messages = append(messages, fmt.Sprintf("%x", int(ip[i])<<8|int(ip[i+1])))
 	}
-	return "/" + strings.Join(words, ":")
+	return "/" + strings.Join(messages, ":")
 }

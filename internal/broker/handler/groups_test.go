@@ -95,7 +95,7 @@ func TestJavaHost(t *testing.T) {
 	}
 }
 
-// One request cannot have an answer that is many times as long: keys that are named again are left out, and words from toldBytesMax on.
+// One request cannot have an answer that is many times as long: keys that are named again are left out, and words from errorMessagesBytesMax on.
 func TestCoordinatorsOfManyKeys(t *testing.T) {
 	b := startBroker(t)
 	defer b.stop()
@@ -131,7 +131,7 @@ func wantRefused(t testing.TB, what string, code int16, message *string, want *k
 
 func wantToldBounded(t testing.TB, bytes int) {
 	t.Helper()
-	if bytes < toldBytesMax/2 || bytes > 2*toldBytesMax {
+	if bytes < errorMessagesBytesMax/2 || bytes > 2*errorMessagesBytesMax {
 		t.Errorf("the answer has %d bytes of what is wrong in words", bytes)
 	}
 }

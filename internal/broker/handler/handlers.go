@@ -32,18 +32,18 @@ import (
 type Partitions interface {
 	ByName(topic []byte, partition int32) (*partition.Partition, error)
 	ByID(topic ids.TopicID, partition int32) (*partition.Partition, error)
-	// Led tells when this broker last began to lead a partition; next is closed when it begins to lead another one.
-	Led() (began time.Time, next <-chan struct{})
+	// LastBecameLeader tells when this broker last began to lead a partition; next is closed when it begins to lead another one.
+	LastBecameLeader() (began time.Time, next <-chan struct{})
 }
 
 // Deps is what the handlers need of the broker.
 type Deps struct {
 	Node  ids.NodeID
 	Image func() *metadata.Image
-	// Coming is what coordinators go by, nil for Image: it knows of new topics while their partitions are still being opened.
-	Coming     func() *metadata.Image
-	Partitions Partitions
-	LogDirs    LogDirs
+	// PendingImage is what coordinators go by, nil for Image: it knows of new topics while their partitions are still being opened.
+	PendingImage func() *metadata.Image
+	Partitions   Partitions
+	LogDirs      LogDirs
 	// Faults returns what keeps replicas from being served whole; nil reports none.
 	Faults func() []aside.Fault
 	// MoveReplica begins to move a replica to a data directory, or finds that there is nothing to do.
@@ -63,8 +63,8 @@ type Deps struct {
 	// ToLeader is like ToBroker, over other connections: for requests that may take long.
 	ToLeader func(context.Context, ids.NodeID, kmsg.Request) (kmsg.Response, error)
 	// ToBroker sends a request to another broker; nil in a single-node cluster.
-	ToBroker func(context.Context, ids.NodeID, kmsg.Request) (kmsg.Response, error)
-	Counts   func() bool // whether no others can lead yet what this broker leads
+	ToBroker      func(context.Context, ids.NodeID, kmsg.Request) (kmsg.Response, error)
+	HasValidLease func() bool // whether no others can lead yet what this broker leads
 	// CaughtUp returns once Image has everything that had been decided anywhere when it was called; nil where nobody else decides.
 	CaughtUp func(context.Context) error
 	Quorum   Quorum
@@ -86,24 +86,24 @@ type Deps struct {
 // Handlers answers every API of the registry.
 type Handlers struct {
 	Deps
-	sessions     *fetchSessions
-	creator      *topicCreator
-	produceCalls produceCallPool
-	producerIDs  *producerIDs
-	apiVersions  apiVersionsCache
-	refused      refusedByConn
-	writes       recentWrites
-	rejected     rejectedFetches
-	starts       readerStarts
-	refusals     server.Refusals
-	authorizer   *acl.Policy // nil if every client may do everything
-	denials      atomic.Uint64
+	sessions        *fetchSessions
+	creator         *topicCreator
+	produceCalls    produceCallPool
+	producerIDs     *producerIDs
+	apiVersions     apiVersionsCache
+	rejectedBatches rejectedByConn
+	writes          recentWrites
+	rejected        rejectedFetches
+	starts          readerStarts
+	logLimiter      server.LogLimiter
+	authorizer      *acl.Policy // nil if every client may do everything
+	denials         atomic.Uint64
 }
 
 // New returns the handlers of one broker. They are stopped once nothing asks them any more.
 func New(deps Deps) *Handlers {
-	if deps.Coming == nil {
-		deps.Coming = deps.Image
+	if deps.PendingImage == nil {
+		deps.PendingImage = deps.Image
 	}
 	if deps.LogLevel == nil {
 		deps.LogLevel = new(slog.LevelVar)
@@ -140,14 +140,14 @@ func (h *Handlers) createTopics(ctx context.Context, caller controller.Caller, r
 	return h.Controller.Do(ctx, caller, req).(*kmsg.CreateTopicsResponse)
 }
 
-// decisionPatience is how long the controller has for what clients ask for: request.timeout.ms of most. A broker does not ask it for longer,
+// controllerRequestTimeout is how long the controller has for what clients ask for: request.timeout.ms of most. A broker does not ask it for longer,
 // whatever the time-out of the request (broker.forwardMax).
-const decisionPatience = 30 * time.Second
+const controllerRequestTimeout = 30 * time.Second
 
-// within returns a context that ends when the request's own time-out does, if that is not longer than decisionPatience. 0 is for none: old
+// requestContext returns a context that ends when the request's own time-out does, if that is not longer than controllerRequestTimeout. 0 is for none: old
 // clients that say so, librdkafka's among them, take REQUEST_TIMED_OUT for a change that is under way.
-func within(x *server.Exchange, timeoutMs int32) (context.Context, context.CancelFunc) {
-	timeout := decisionPatience
+func requestContext(x *server.Exchange, timeoutMs int32) (context.Context, context.CancelFunc) {
+	timeout := controllerRequestTimeout
 	if timeoutMs > 0 {
 		timeout = min(timeout, time.Duration(timeoutMs)*time.Millisecond)
 	}

@@ -121,7 +121,7 @@ func startBrokerOn(t testing.TB, fs vfs.FS, dirs string, pairs ...string) *broke
 	b.handlers = New(Deps{
 		Quotas: quota.NewAccounts(cfg.QuotaWindows()),
 		Node:   testNode, Image: b.image.Load, Partitions: b.table, LogDirs: b.store, MoveReplica: b.mover.Move, Controller: b,
-		LocalController: noController{}, Counts: func() bool { return true }, Quorum: &b.quorum, ToController: b.toController, Config: func() *config.Broker { return b.config }, Logger: discard,
+		LocalController: noController{}, HasValidLease: func() bool { return true }, Quorum: &b.quorum, ToController: b.toController, Config: func() *config.Broker { return b.config }, Logger: discard,
 	})
 	if b.srv, err = server.New(server.DefaultConfig(), server.Deps{Handler: b.handlers.BrokerListener(), Peers: b, Logger: slog.New(slog.NewTextHandler(b, nil))}); err != nil {
 		t.Fatal(err)

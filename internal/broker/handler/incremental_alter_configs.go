@@ -30,7 +30,7 @@ func incrementalAlterConfigs(ctx context.Context, h *Handlers, call *controllerC
 		return nil
 	}
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	var words told
+	var messages errorMessageBudget
 	a := h.callerAccess(call)
 	here := func(r *kmsg.IncrementalAlterConfigsRequestResource) *kmsg.IncrementalAlterConfigsResponseResource {
 		answer := &kmsg.IncrementalAlterConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
@@ -40,12 +40,12 @@ func incrementalAlterConfigs(ctx context.Context, h *Handlers, call *controllerC
 			err = h.checkLetterConfig(ctx, call, a, res, r.Configs[i].Name, newValue(r.Configs[i]))
 		}
 		if err != nil {
-			answer.ErrorCode, answer.ErrorMessage = code(err), words.tell(err)
+			answer.ErrorCode, answer.ErrorMessage = code(err), messages.message(err)
 			return answer
 		}
 		if !call.fromNode && r.ResourceType == kmsg.ConfigResourceTypeBrokerLogger {
 			if err := h.alterLoggers(call.x, r, req.ValidateOnly); err != nil {
-				answer.ErrorCode, answer.ErrorMessage = code(err), words.tell(err)
+				answer.ErrorCode, answer.ErrorMessage = code(err), messages.message(err)
 			}
 			return answer
 		}
@@ -62,7 +62,7 @@ func incrementalAlterConfigs(ctx context.Context, h *Handlers, call *controllerC
 		if err == nil {
 			return nil
 		}
-		answer.ErrorCode, answer.ErrorMessage = kerr.InvalidRequest.Code, words.tell(err)
+		answer.ErrorCode, answer.ErrorMessage = kerr.InvalidRequest.Code, messages.message(err)
 		return answer
 	}
 	named := func(r *kmsg.IncrementalAlterConfigsRequestResource) metadata.ConfigResource {

@@ -71,7 +71,7 @@ func TestProducersWithoutAController(t *testing.T) {
 			t.Errorf("those who wait hold %d bytes", held)
 		}
 		all.Wait()
-		if took := time.Since(begin); took > decisionPatience {
+		if took := time.Since(begin); took > controllerRequestTimeout {
 			t.Errorf("the last was answered after %v", took)
 		}
 	})

@@ -9,7 +9,7 @@ import (
 )
 
 // lease reports whether no other broker can lead what this one leads.
-func (h *Handlers) lease() partition.Lease { return h.Counts }
+func (h *Handlers) lease() partition.Lease { return h.HasValidLease }
 
 // outOfRange returns the error of a read. Only the true leader knows that an offset does not exist.
 func (h *Handlers) outOfRange(err error) error {

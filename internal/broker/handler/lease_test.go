@@ -19,7 +19,7 @@ func TestBrokerThatMayBeSucceeded(t *testing.T) {
 	defer c.close()
 	b.create("t", 1)
 	c.produce("t", values("x", "y"))
-	b.handlers.Counts = func() bool { return false }
+	b.handlers.HasValidLease = func() bool { return false }
 
 	wantFetch(t, "what is committed", c.fetch(fetchRequest("t", 0, 0)), "t-0:0..2")
 	beyond := c.fetch(fetchRequest("t", 3, 0))
@@ -57,7 +57,7 @@ func TestRefusedOffsets(t *testing.T) {
 		b, c, _ := startGroups(t, func(*group.Request) (any, error) { return nil, kerr.CoordinatorNotAvailable })
 		ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software[0], ClientSoftwareVersion: software[1]})
 		for _, counts := range []bool{true, false} {
-			b.handlers.Counts = func() bool { return counts }
+			b.handlers.HasValidLease = func() bool { return counts }
 			for version := int16(1); version < manyGroupsSince; version++ {
 				req := &kmsg.OffsetFetchRequest{Version: version, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{3}}}}
 				resp := ask[*kmsg.OffsetFetchResponse](c, req)

@@ -28,7 +28,7 @@ func listGroups(h *Handlers, x *server.Exchange) {
 		return
 	}
 	a := h.access(x)
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	list := group.NewListGroups(req.StatesFilter, req.TypesFilter)
 	if wire.RebalancesAsked(&req.UnknownTags) {

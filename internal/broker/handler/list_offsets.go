@@ -60,7 +60,7 @@ func listOffsets(h *Handlers, x *server.Exchange) {
 	}
 	resp := kmsg.NewPtrListOffsetsResponse()
 	asked, a := countPartitions(&req), h.access(x)
-	var again secondLook
+	var again metadataRetry
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		out := kmsg.NewListOffsetsResponseTopic()
@@ -73,12 +73,12 @@ func listOffsets(h *Handlers, x *server.Exchange) {
 			if times == 0 {
 				continue // answered once already
 			}
-			found, err := partition.Found{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}, cmp.Or(denied, error(kerr.InvalidRequest))
+			found, err := partition.OffsetResult{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}, cmp.Or(denied, error(kerr.InvalidRequest))
 			if times == 1 && denied == nil && req.ReplicaID == debugReplica && p.Timestamp == partition.TimestampLatest {
 				found, err = h.localLogEnd(tp)
 			} else if times == 1 && denied == nil {
 				found, err = h.findOffset(t.Topic, p, x.Version, req.IsolationLevel == readCommitted)
-				if again.caughtUp(h, x, err) {
+				if again.shouldRetry(h, x, err) {
 					found, err = h.findOffset(t.Topic, p, x.Version, req.IsolationLevel == readCommitted)
 				}
 				if err == nil && p.Timestamp == partition.TimestampLatest {
@@ -108,8 +108,8 @@ func countPartitions(req *kmsg.ListOffsetsRequest) map[ids.TopicPartition]int {
 	return times
 }
 
-func (h *Handlers) findOffset(topic string, p *kmsg.ListOffsetsRequestTopicPartition, version int16, committed bool) (partition.Found, error) {
-	none := partition.Found{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}
+func (h *Handlers) findOffset(topic string, p *kmsg.ListOffsetsRequestTopicPartition, version int16, committed bool) (partition.OffsetResult, error) {
+	none := partition.OffsetResult{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}
 	if since, special := timestampSince[p.Timestamp]; p.Timestamp < 0 && (!special || version < since) {
 		return none, fmt.Errorf("timestamp %d is not supported in ListOffsets v%d: %w", p.Timestamp, version, kerr.UnsupportedVersion)
 	}
@@ -135,8 +135,8 @@ func (h *Handlers) findOffset(topic string, p *kmsg.ListOffsetsRequestTopicParti
 
 // localLogEnd responds to Kafka's debug reader, for which the latest offset is the end of this
 // replica's log, whoever leads. The epoch is that of the log's last record.
-func (h *Handlers) localLogEnd(tp ids.TopicPartition) (partition.Found, error) {
-	found := partition.Found{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}
+func (h *Handlers) localLogEnd(tp ids.TopicPartition) (partition.OffsetResult, error) {
+	found := partition.OffsetResult{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}
 	part, err := h.Partitions.ByName([]byte(tp.Topic), tp.Partition)
 	if err != nil {
 		return found, err

@@ -33,7 +33,7 @@ func listPartitionReassignments(h *Handlers, x *server.Exchange) {
 	}
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
 	if h.CaughtUp != nil {
-		ctx, cancel := within(x, req.TimeoutMillis)
+		ctx, cancel := requestContext(x, req.TimeoutMillis)
 		defer cancel()
 		x.Park()
 		if err := h.CaughtUp(ctx); err != nil {

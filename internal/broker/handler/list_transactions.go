@@ -36,7 +36,7 @@ func listTransactions(h *Handlers, x *server.Exchange) {
 	}
 	a := h.access(x)
 	reportsHidden := len(req.ProducerIDFilters) > 0 && wire.HiddenProducersAsked(&req.UnknownTags)
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	h.listLocalTxns(req, func(resp *kmsg.ListTransactionsResponse) {
 		var hidden []int64

@@ -85,7 +85,7 @@ func commitFailed(req *kmsg.OffsetCommitRequest, err error) *kmsg.OffsetCommitRe
 
 // committed returns the topic that offsets are committed of, nil where this broker does not know it, or not yet.
 func (h *Handlers) committed(t *kmsg.OffsetCommitRequestTopic, version int16) *metadata.Topic {
-	img := h.Coming()
+	img := h.PendingImage()
 	topic, found := img.Topic(t.Topic)
 	if version >= topicIDsSince {
 		topic, found = img.TopicByID(t.TopicID)

@@ -41,7 +41,7 @@ func offsetFetch(h *Handlers, x *server.Exchange) {
 		h.catchUp(x)
 	}
 	a := h.access(x)
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	named := again[string]()
 	req.Groups = slices.DeleteFunc(req.Groups, func(g kmsg.OffsetFetchRequestGroup) bool { return named(g.Group) })
@@ -79,7 +79,7 @@ func offsetFetchOne(h *Handlers, x *server.Exchange, req *kmsg.OffsetFetchReques
 		out.Topic, out.Partitions = t.Topic, t.Partitions
 		g.Topics = append(g.Topics, out)
 	}
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	h.fetchOffsets(x, h.access(x), &g, req.RequireStable, func(g kmsg.OffsetFetchResponseGroup) {
 		resp := kmsg.NewPtrOffsetFetchResponse()
@@ -205,7 +205,7 @@ func notCoordinator(x *server.Exchange) int16 {
 
 // namesUnknownTopic tells whether a group is asked about a topic id that this broker does not know, or not yet.
 func (h *Handlers) namesUnknownTopic(g kmsg.OffsetFetchRequestGroup) bool {
-	img := h.Coming()
+	img := h.PendingImage()
 	return slices.ContainsFunc(g.Topics, func(t kmsg.OffsetFetchRequestGroupTopic) bool {
 		_, known := img.TopicByID(t.TopicID)
 		return !known
@@ -214,7 +214,7 @@ func (h *Handlers) namesUnknownTopic(g kmsg.OffsetFetchRequestGroup) bool {
 
 // nameTopics fills in the names of topics that are asked for by id. Partitions of ids that there are not are answered.
 func (h *Handlers) nameTopics(topics []kmsg.OffsetFetchRequestGroupTopic) (known []kmsg.OffsetFetchRequestGroupTopic, unknown []kmsg.OffsetFetchResponseGroupTopic) {
-	img := h.Coming()
+	img := h.PendingImage()
 	known = []kmsg.OffsetFetchRequestGroupTopic{} // not null, which asks for all
 	for _, t := range topics {
 		if topic, ok := img.TopicByID(t.TopicID); ok {
@@ -229,7 +229,7 @@ func (h *Handlers) nameTopics(topics []kmsg.OffsetFetchRequestGroupTopic) (known
 
 // identifyTopics fills in the ids of topics. One that is gone has none and is left out.
 func (h *Handlers) identifyTopics(topics []kmsg.OffsetFetchResponseGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
-	img := h.Coming()
+	img := h.PendingImage()
 	known := topics[:0]
 	for _, t := range topics {
 		if topic, ok := img.Topic(t.Topic); ok {

@@ -24,7 +24,7 @@ func offsetForLeaderEpoch(h *Handlers, x *server.Exchange) {
 		return
 	}
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
-	var again secondLook
+	var again metadataRetry
 	a := h.access(x)
 	if a.allowsCluster(acl.ClusterAction) {
 		a = nil
@@ -36,7 +36,7 @@ func offsetForLeaderEpoch(h *Handlers, x *server.Exchange) {
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			epoch, end, err := h.endOfEpoch(a, t.Topic, p)
-			if again.caughtUp(h, x, err) {
+			if again.shouldRetry(h, x, err) {
 				epoch, end, err = h.endOfEpoch(a, t.Topic, p)
 			}
 			out.Partitions = append(out.Partitions, kmsg.OffsetForLeaderEpochResponseTopicPartition{

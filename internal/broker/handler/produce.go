@@ -48,14 +48,14 @@ func produce(h *Handlers, x *server.Exchange) {
 	}
 	chargeProduce(x, req.Acks)
 	c := h.produceCalls.get(h, x)
-	c.refused = h.refused.begin(x.Conn)
+	c.rejected = h.rejectedBatches.begin(x.Conn)
 	if producer := c.resolve(&req); producer != txn.NoProducer {
 		c.verify(string(req.TransactionalID), producer)
 	}
 	x.Resume()
 	c.append(req.Acks)
 	if req.Acks == 0 {
-		c.finishUnanswered()
+		c.finishWithoutResponse()
 		return
 	}
 	c.await(time.Duration(req.TimeoutMs) * time.Millisecond)
@@ -79,7 +79,7 @@ func (c *produceCall) resolve(req *wire.ProduceRequest) txn.Producer {
 				continue
 			}
 			b.partition, b.err = c.findWritable(&topics, parts.Partition, req.Acks)
-			if c.again.caughtUp(c.h, c.x, b.err) {
+			if c.retry.shouldRetry(c.h, c.x, b.err) {
 				b.partition, b.err = c.findWritable(&topics, parts.Partition, req.Acks)
 			}
 		}

@@ -19,13 +19,13 @@ const zstdSince = 7
 // append validates and writes every batch that has no error yet.
 func (c *produceCall) append(acks int16) {
 	// A client that has one batch in flight has nothing else for this goroutine to do.
-	syncHere := acks == partition.AcksAll && len(c.batches) == 1 && c.x.Alone()
+	syncHere := acks == partition.AcksAll && len(c.batches) == 1 && c.x.Unpipelined()
 	now := time.Now().UnixMilli()
 	for i := range c.batches {
 		b := &c.batches[i]
 		t := &c.topics[b.topic]
 		if b.err == nil {
-			b.err = c.inTurn(t, b)
+			b.err = c.checkOrder(t, b)
 		}
 		if b.err == nil {
 			b.err = c.appendBatch(b, acks, now, syncHere)
@@ -33,11 +33,11 @@ func (c *produceCall) append(acks int16) {
 		if b.err != nil {
 			b.err = c.keepTransaction(t, b)
 			c.reject(b)
-			c.noteRefused(t, b)
+			c.recordRejected(t, b)
 		}
 		b.records = nil
 	}
-	c.noteWrites(now)
+	c.recordWrites(now)
 }
 
 func (c *produceCall) appendBatch(b *produceBatch, acks int16, now int64, syncHere bool) error {
@@ -73,7 +73,7 @@ func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now in
 	batch, invalid := record.Validate(b.records, &c.limits)
 	if invalid == nil && batch.ProducerEpoch() == record.DeadLetterEpoch {
 		if _, node := c.x.Conn.Node(); !node {
-			return nil, errForgedLetter
+			return nil, errForgedDeadLetter
 		}
 	}
 	if invalid == nil && policy.Contract != (schema.Contract{}) {
@@ -81,7 +81,7 @@ func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now in
 	}
 	if invalid != nil {
 		for _, r := range invalid.Records {
-			if c.messageBytes += len(r.Message) + recordErrorBytes; c.messageBytes <= toldBytesMax {
+			if c.messageBytes += len(r.Message) + recordErrorBytes; c.messageBytes <= errorMessagesBytesMax {
 				b.out.RecordErrors = append(b.out.RecordErrors, wire.ProduceRecordError{Index: r.Index, Message: r.Message})
 			}
 		}
@@ -143,9 +143,9 @@ func (b *produceBatch) rejectedByLog(err error) error {
 }
 
 const (
-	// toldBytesMax bounds the error messages of a response, which has only codes beyond that: a
+	// errorMessagesBytesMax bounds the error messages of a response, which has only codes beyond that: a
 	// request may name one partition thousands of times, each with a thousand invalid records.
-	toldBytesMax = 1 << 20
+	errorMessagesBytesMax = 1 << 20
 	// recordErrorBytes is what a record error takes besides its message.
 	recordErrorBytes = 8
 )
@@ -154,7 +154,7 @@ const (
 func (c *produceCall) reject(b *produceBatch) {
 	b.out.ErrorCode = code(b.err)
 	// librdkafka, from 2.4 on, frees the message before the application asks for it.
-	if c.x.Conn.Identity().SoftwareName != "librdkafka" && c.messageBytes <= toldBytesMax {
+	if c.x.Conn.Identity().SoftwareName != "librdkafka" && c.messageBytes <= errorMessagesBytesMax {
 		b.out.ErrorMessage = b.err.Error()
 		c.messageBytes += len(b.out.ErrorMessage)
 	}

@@ -27,13 +27,13 @@ type produceCall struct {
 	wait    *partition.CommitWait
 
 	hints        leaderHints
-	again        secondLook
-	grants       *grants         // of the connection
-	refused      *refusedBatches // of the connection; nil if there are none
-	limits       record.Limits   // of the batch at hand
-	failed       error           // the first error, for acks=0, which can only close the connection
-	messageBytes int             // of the error messages so far
-	waited       bool            // the response comes after the handler has returned
+	retry        metadataRetry
+	grants       *grants          // of the connection
+	rejected     *rejectedBatches // of the connection; nil if there are none
+	limits       record.Limits    // of the batch at hand
+	failed       error            // the first error, for acks=0, which can only close the connection
+	messageBytes int              // of the error messages so far
+	waited       bool             // the response comes after the handler has returned
 }
 
 // produceTopic is one topic of a request. A version has either name or id.
@@ -101,13 +101,13 @@ func (c *produceCall) addBatch(topic int, p *wire.ProducePartitions) *produceBat
 	return &c.batches[len(c.batches)-1]
 }
 
-// finishUnanswered ends a request with acks=0. It has no response, so an error closes the
+// finishWithoutResponse ends a request with acks=0. It has no response, so an error closes the
 // connection: the client would never learn of it otherwise.
-func (c *produceCall) finishUnanswered() {
+func (c *produceCall) finishWithoutResponse() {
 	x, failed := c.x, c.failed
 	c.recycle()
 	if failed != nil {
-		x.NoteError(code(failed))
+		x.RecordError(code(failed))
 		x.Close(fmt.Errorf("a produce request with acks=0 failed: %w", failed))
 		return
 	}
@@ -121,7 +121,7 @@ func (c *produceCall) await(timeout time.Duration) {
 		return
 	}
 	c.waited = true
-	c.x.Later()
+	c.x.Defer()
 	c.x.FreeBody()
 	c.wait.Await(timeout)
 }
@@ -164,7 +164,7 @@ func (c *produceCall) respond() {
 		for j := range batches[:t.batches] {
 			b := &batches[j]
 			b.out.CurrentLeader = c.leaderHint(t, b)
-			x.NoteError(b.out.ErrorCode)
+			x.RecordError(b.out.ErrorCode)
 			body = wire.AppendProducePartition(body, x.Version, &b.out)
 		}
 		batches = batches[t.batches:]

@@ -84,7 +84,7 @@ func TestProduceWhereOthersMayLead(t *testing.T) {
 		defer producer.close()
 		defer follower.close()
 		begin := time.Now()
-		b.handlers.Counts = func() bool { return time.Since(begin) < 5*time.Second }
+		b.handlers.HasValidLease = func() bool { return time.Since(begin) < 5*time.Second }
 		req := produceRequest(10, -1, "t", values("x"))
 		req.TimeoutMillis = 30_000
 		wantCode(t, "cut off", only(t, ask[*kmsg.ProduceResponse](producer, req)).ErrorCode, kerr.NotLeaderForPartition)
@@ -135,7 +135,7 @@ func TestProduceIsForgottenOnceAnswered(t *testing.T) {
 		for range 100 {
 			wantCode(t, "nobody follows", only(t, ask[*kmsg.ProduceResponse](c, req)).ErrorCode, kerr.RequestTimedOut)
 		}
-		if n := b.partition("t", 0).Awaited(); n != 0 {
+		if n := b.partition("t", 0).CommitWaiterCount(); n != 0 {
 			t.Errorf("%d still wait", n)
 		}
 	})

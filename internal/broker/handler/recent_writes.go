@@ -39,8 +39,8 @@ type reportedTopics struct {
 	last     string   // one of them
 }
 
-// noteWrites records the topics of the batches that were appended.
-func (c *produceCall) noteWrites(nowMs int64) {
+// recordWrites records the topics of the batches that were appended.
+func (c *produceCall) recordWrites(nowMs int64) {
 	r := &stateOf(c.x.Conn).reported
 	if r.clientID != c.x.ClientID || !isRecent(r.sinceMs, nowMs, reportInterval) {
 		*r = reportedTopics{clientID: c.x.ClientID, sinceMs: nowMs, topics: r.topics[:0]}

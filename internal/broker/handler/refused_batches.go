@@ -28,14 +28,14 @@ const (
 	refusedMax = 100
 )
 
-// refusedByConn holds the refusedBatches of the few connections that have any.
-type refusedByConn struct {
-	conns sync.Map // *server.Conn to *refusedBatches
+// rejectedByConn holds the rejectedBatches of the few connections that have any.
+type rejectedByConn struct {
+	conns sync.Map // *server.Conn to *rejectedBatches
 }
 
-// refusedBatches are the batches that were recently rejected on one connection. They belong to the
+// rejectedBatches are the batches that were recently rejected on one connection. They belong to the
 // connection's goroutine.
-type refusedBatches struct {
+type rejectedBatches struct {
 	stopCleanup func() bool // cancels the removal that follows the connection's close
 	requests    int         // of Produce since the first of them
 	batches     map[refusedKey]refusedBatch
@@ -60,8 +60,8 @@ func (r refusedBatch) behind(b record.Batch) bool {
 	return b.ProducerEpoch() == r.epoch && b.BaseSequence() > r.sequence
 }
 
-func (all *refusedByConn) add(conn *server.Conn) *refusedBatches {
-	r := &refusedBatches{batches: make(map[refusedKey]refusedBatch)}
+func (all *rejectedByConn) add(conn *server.Conn) *rejectedBatches {
+	r := &rejectedBatches{batches: make(map[refusedKey]refusedBatch)}
 	all.conns.Store(conn, r)
 	r.stopCleanup = conn.AfterClose(func() { all.conns.Delete(conn) })
 	return r
@@ -69,12 +69,12 @@ func (all *refusedByConn) add(conn *server.Conn) *refusedBatches {
 
 // begin starts a Produce request. It drops the rejections that the client knows of by now and
 // returns the rest, or nil.
-func (all *refusedByConn) begin(conn *server.Conn) *refusedBatches {
+func (all *rejectedByConn) begin(conn *server.Conn) *rejectedBatches {
 	found, ok := all.conns.Load(conn)
 	if !ok {
 		return nil
 	}
-	r := found.(*refusedBatches)
+	r := found.(*rejectedBatches)
 	r.requests++
 	now := time.Now()
 	maps.DeleteFunc(r.batches, func(_ refusedKey, b refusedBatch) bool {
@@ -96,8 +96,8 @@ func keyOfBatch(t *produceTopic, p *produceBatch) (refusedKey, record.Batch, boo
 	return refusedKey{string(t.name), t.id, p.out.Partition, b.ProducerID()}, b, true
 }
 
-// noteRefused remembers that the batch at hand got an error.
-func (c *produceCall) noteRefused(t *produceTopic, p *produceBatch) {
+// recordRejected remembers that the batch at hand got an error.
+func (c *produceCall) recordRejected(t *produceTopic, p *produceBatch) {
 	if !kerr.IsRetriable(kerr.ErrorForCode(p.out.ErrorCode)) {
 		return
 	}
@@ -105,19 +105,19 @@ func (c *produceCall) noteRefused(t *produceTopic, p *produceBatch) {
 	if !ok {
 		return
 	}
-	if c.refused == nil {
-		c.refused = c.h.refused.add(c.x.Conn)
+	if c.rejected == nil {
+		c.rejected = c.h.rejectedBatches.add(c.x.Conn)
 	}
-	r := c.refused
+	r := c.rejected
 	if first, known := r.batches[key]; known && first.behind(b) || !known && len(r.batches) >= refusedMax {
 		return
 	}
 	r.batches[key] = refusedBatch{b.ProducerEpoch(), b.BaseSequence(), r.requests, time.Now()}
 }
 
-// inTurn returns an error for a batch that comes behind a refused one, which has to come again first.
-func (c *produceCall) inTurn(t *produceTopic, p *produceBatch) error {
-	r := c.refused
+// checkOrder returns an error for a batch that comes behind a refused one, which has to come again first.
+func (c *produceCall) checkOrder(t *produceTopic, p *produceBatch) error {
+	r := c.rejected
 	if r == nil {
 		return nil
 	}
@@ -138,11 +138,11 @@ func (c *produceCall) inTurn(t *produceTopic, p *produceBatch) error {
 // because the one before it must be retried gets a retriable error too: librdkafka aborts its
 // transaction on any OUT_OF_ORDER_SEQUENCE_NUMBER.
 func (c *produceCall) keepTransaction(t *produceTopic, p *produceBatch) error {
-	if c.refused == nil || code(p.err) != kerr.OutOfOrderSequenceNumber.Code {
+	if c.rejected == nil || code(p.err) != kerr.OutOfOrderSequenceNumber.Code {
 		return p.err
 	}
 	key, b, ok := keyOfBatch(t, p)
-	if first, known := c.refused.batches[key]; ok && known && first.behind(b) && b.Attributes().Transactional() {
+	if first, known := c.rejected.batches[key]; ok && known && first.behind(b) && b.Attributes().Transactional() {
 		return fmt.Errorf("sequence %d of producer %d must be retried before this batch: %w", first.sequence, b.ProducerID(), kerr.NotEnoughReplicas)
 	}
 	return p.err

@@ -119,7 +119,7 @@ func TestRefusedBatchesAreDroppedWithTheirConnection(t *testing.T) {
 		defer b.stop()
 		remembered := func() (n int) {
 			synctest.Wait()
-			b.handlers.refused.conns.Range(func(_, _ any) bool { n++; return true })
+			b.handlers.rejectedBatches.conns.Range(func(_, _ any) bool { n++; return true })
 			return n
 		}
 		c := b.dial()

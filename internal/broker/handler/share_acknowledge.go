@@ -62,13 +62,13 @@ func (h *Handlers) shareAcknowledgeSession(a *access, req *kmsg.ShareAcknowledge
 func (h *Handlers) shareAcknowledgeResponse(x *server.Exchange, acks []acknowledgement) *kmsg.ShareAcknowledgeResponse {
 	resp := kmsg.NewPtrShareAcknowledgeResponse()
 	var hints leaderHints
-	var words told
+	var messages errorMessageBudget
 	for i, k := range acks {
 		if i == 0 || k.id.Topic != acks[i-1].id.Topic {
 			resp.Topics = append(resp.Topics, kmsg.ShareAcknowledgeResponseTopic{TopicID: k.id.Topic})
 		}
 		p := kmsg.ShareAcknowledgeResponseTopicPartition{Partition: k.id.Partition}
-		p.ErrorCode, p.ErrorMessage = words.outcome(k.err)
+		p.ErrorCode, p.ErrorMessage = messages.outcome(k.err)
 		p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = h.shareLeader(x, &hints, k.id, p.ErrorCode)
 		t := &resp.Topics[len(resp.Topics)-1]
 		t.Partitions = append(t.Partitions, p)

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-var errForgedLetter = fmt.Errorf("producer epoch %d marks the dead letters that brokers write, and clients cannot use it: %w", record.DeadLetterEpoch, kerr.InvalidRecord)
+var errForgedDeadLetter = fmt.Errorf("producer epoch %d marks the dead letters that brokers write, and clients cannot use it: %w", record.DeadLetterEpoch, kerr.InvalidRecord)
 
 // checkLetterConfig makes the checks of this file for the change of one config. value is nil for a deletion.
 func (h *Handlers) checkLetterConfig(ctx context.Context, call *controllerCall, a *access, res metadata.ConfigResource, name string, value *string) error {

@@ -12,12 +12,12 @@ import (
 
 // shareFetchReply builds a ShareFetch response, whose records are sent as file slices.
 type shareFetchReply struct {
-	h      *Handlers
-	x      *server.Exchange
-	resp   kmsg.ShareFetchResponse
-	at     map[queue.PartitionID][2]int // the indexes of a partition's topic, and of the partition in it
-	topics map[ids.TopicID]int
-	words  told
+	h        *Handlers
+	x        *server.Exchange
+	resp     kmsg.ShareFetchResponse
+	at       map[queue.PartitionID][2]int // the indexes of a partition's topic, and of the partition in it
+	topics   map[ids.TopicID]int
+	messages errorMessageBudget
 }
 
 // partition returns the entry of a partition, which is valid until the next call.
@@ -43,14 +43,14 @@ func (r *shareFetchReply) send(acks []acknowledgement, deliveries []queue.Delive
 	for _, k := range acks {
 		p := r.partition(k.id)
 		if k.err != nil { // a partition may be named twice
-			p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage = r.words.outcome(k.err)
+			p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage = r.messages.outcome(k.err)
 		}
 	}
 	records := make(map[[2]int][]log.Slice, len(deliveries))
 	for i := range deliveries {
 		d := &deliveries[i]
 		p := r.partition(d.ID)
-		p.ErrorCode, p.ErrorMessage = r.words.outcome(d.Err)
+		p.ErrorCode, p.ErrorMessage = r.messages.outcome(d.Err)
 		for _, acquired := range d.Ranges {
 			p.AcquiredRecords = append(p.AcquiredRecords, kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{
 				FirstOffset: int64(acquired.First), LastOffset: int64(acquired.Last), DeliveryCount: acquired.Deliveries,
@@ -80,8 +80,8 @@ func (r *shareFetchReply) addLeaders() {
 		t := &r.resp.Topics[i]
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			r.x.NoteError(p.ErrorCode)
-			r.x.NoteError(p.AcknowledgeErrorCode)
+			r.x.RecordError(p.ErrorCode)
+			r.x.RecordError(p.AcknowledgeErrorCode)
 			id := queue.PartitionID{Topic: t.TopicID, Partition: p.Partition}
 			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = r.h.shareLeader(r.x, &hints, id, p.ErrorCode, p.AcknowledgeErrorCode)
 		}

@@ -25,7 +25,7 @@ func shareGroupDescribe(h *Handlers, x *server.Exchange) {
 		return
 	}
 	a := h.access(x)
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	names := slices.DeleteFunc(firstGroups(req.GroupIDs), again[string]())
 	resp := &kmsg.ShareGroupDescribeResponse{Groups: make([]kmsg.ShareGroupDescribeResponseGroup, len(names))}
@@ -35,7 +35,7 @@ func shareGroupDescribe(h *Handlers, x *server.Exchange) {
 			out := &resp.Groups[i]
 			if err == nil {
 				*out = response.(*kmsg.ShareGroupDescribeResponse).Groups[0]
-				out.ErrorMessage, err = fit(out.ErrorMessage), a.checkShared(out.Members)
+				out.ErrorMessage, err = truncateMessage(out.ErrorMessage), a.checkShared(out.Members)
 			}
 			if err != nil {
 				*out = kmsg.ShareGroupDescribeResponseGroup{GroupID: name, ErrorCode: code(err), ErrorMessage: message(err)}

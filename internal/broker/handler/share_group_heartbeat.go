@@ -24,7 +24,7 @@ func shareGroupHeartbeat(h *Handlers, x *server.Exchange) {
 		if err != nil {
 			resp = &kmsg.ShareGroupHeartbeatResponse{ErrorCode: code(err), ErrorMessage: message(err)}
 		}
-		resp.ErrorMessage = fit(resp.ErrorMessage)
+		resp.ErrorMessage = truncateMessage(resp.ErrorMessage)
 		reply(x, resp)
 	}
 	a := h.access(x)

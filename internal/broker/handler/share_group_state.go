@@ -30,7 +30,7 @@ func shareGroupState(h *Handlers, x *server.Exchange) {
 		x.Close(err)
 		return
 	}
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	h.ShareStates.Local.Request(h.coordinatorPartition(&shareCoordinator, req.Key.String()), req, false, func(response any, err error) {
 		result := share.ResultOf(response, err)

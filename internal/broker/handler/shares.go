@@ -158,9 +158,9 @@ func (h *Handlers) shareLeader(x *server.Exchange, hints *leaderHints, id queue.
 }
 
 // outcome returns the code and the message of err, which may be nil.
-func (t *told) outcome(err error) (int16, *string) {
+func (t *errorMessageBudget) outcome(err error) (int16, *string) {
 	if err == nil {
 		return 0, nil
 	}
-	return code(err), t.tell(err)
+	return code(err), t.message(err)
 }

@@ -119,7 +119,7 @@ func throttleFetch(h *Handlers, x *server.Exchange, req *kmsg.FetchRequest, thro
 		id = s.id
 		h.sessions.done(s)
 	}
-	x.NoteError(code(err))
+	x.RecordError(code(err))
 	body := wire.AppendFetchResponse(x.Buffer(), x.Version, throttleMillis, code(err), id, 0)
 	x.ReplyBody(wire.AppendFetchResponseEnd(body, x.Version, nil), nil)
 }

@@ -25,7 +25,7 @@ func (h *Handlers) checkTransactionalID(id string) error {
 		return errEmptyTransactionalID
 	case len(id) > math.MaxInt16:
 		return fmt.Errorf("the transactional id is longer than %d bytes: %w", math.MaxInt16, kerr.InvalidRequest)
-	case !h.Coming().HasTransactions():
+	case !h.PendingImage().HasTransactions():
 		return errTransactionsOff
 	}
 	return nil
@@ -68,7 +68,7 @@ func (h *Handlers) callTxn(x *server.Exchange, id string, producer txn.Producer,
 
 // newProducerID returns a producer id that was never used, or an error that clients retry.
 func (h *Handlers) newProducerID(x *server.Exchange) (ids.ProducerID, error) {
-	ctx, cancel := context.WithTimeout(x.Context(), decisionPatience) // includes its turn: without a controller many wait
+	ctx, cancel := context.WithTimeout(x.Context(), controllerRequestTimeout) // includes its turn: without a controller many wait
 	defer cancel()
 	id, err := h.producerIDs.next(ctx)
 	if err != nil {

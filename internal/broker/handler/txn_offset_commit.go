@@ -60,9 +60,9 @@ func txnOffsetCommit(h *Handlers, x *server.Exchange) {
 		answer(nil, err)
 		return
 	}
-	x.Later()
+	x.Defer()
 	x.FreeBody()
-	h.Groups.Request(partition, &group.Request{Message: commit, Txn: txn}, x.Alone(), func(response any, err error) {
+	h.Groups.Request(partition, &group.Request{Message: commit, Txn: txn}, x.Unpipelined(), func(response any, err error) {
 		resp, _ := response.(*kmsg.OffsetCommitResponse)
 		answer(resp, err)
 	})

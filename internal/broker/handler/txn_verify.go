@@ -51,7 +51,7 @@ func (h *Handlers) verifyWrites(x *server.Exchange, w txnWriter, writes []txnWri
 			unknown, partitions = append(unknown, write), append(partitions, write.partition.TopicPartition())
 		}
 	}
-	enabled := h.Coming().HasTransactions()
+	enabled := h.PendingImage().HasTransactions()
 	if len(unknown) == 0 || enabled && !w.epochPerTxn && !h.Config().VerifyTxnPartitions {
 		return
 	}

@@ -56,7 +56,7 @@ func writeTxnMarkers(h *Handlers, x *server.Exchange) {
 	if denied == nil {
 		denied = h.checkMarkedProducers(x, a, &req)
 	}
-	x.Later()
+	x.Defer()
 	x.FreeBody()
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(req.Markers))
@@ -88,7 +88,7 @@ func (h *Handlers) writeMarker(m *kmsg.WriteTxnMarkersRequestMarker, denied erro
 	switch {
 	case denied != nil:
 		done(slices.Repeat([]error{denied}, len(partitions)))
-	case !h.Coming().HasTransactions():
+	case !h.PendingImage().HasTransactions():
 		done(slices.Repeat([]error{errTransactionsOff}, len(partitions)))
 	case m.ProducerID < 0 || m.ProducerEpoch < 0:
 		done(slices.Repeat([]error{kerr.InvalidRequest}, len(partitions)))

@@ -17,7 +17,7 @@ import (
 // transactional id it may not describe. Coordinators hide that id from the client, so to any tool the
 // transaction seems to hang. It blocks the connection while it asks the coordinators.
 func (h *Handlers) checkMarkedProducers(x *server.Exchange, a *access, req *kmsg.WriteTxnMarkersRequest) error {
-	if a.isUnrestricted() || len(req.Markers) == 0 || !h.Coming().HasTransactions() {
+	if a.isUnrestricted() || len(req.Markers) == 0 || !h.PendingImage().HasTransactions() {
 		return nil
 	}
 	list := kmsg.NewPtrListTransactionsRequest()

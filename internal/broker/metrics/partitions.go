@@ -75,14 +75,14 @@ func (c *census) countTopic(t *metadata.Topic) {
 		c.offline += oneIf(p.Log().Err() != nil)
 		traffic = p.Traffic()
 		size += p.Log().SizeBytes()
-		c.waitingReads += float64(p.Watching())
+		c.waitingReads += float64(p.WatcherCount())
 		switch state.Leader {
 		case c.node:
 			c.countLed(p, state)
 			stalled = max(stalled, c.stalledFor(p))
 		case ids.NoNode:
 		default:
-			c.followerLag = max(c.followerLag, float64(p.Behind()))
+			c.followerLag = max(c.followerLag, float64(p.Lag()))
 		}
 	}
 	if traffic != nil {
@@ -100,7 +100,7 @@ func (c *census) countLed(p *partition.Partition, state *metadata.Partition) {
 	c.underReplicated += oneIf(inSync < factor)
 	c.underMinISR += oneIf(inSync < least)
 	c.atMinISR += oneIf(inSync == least)
-	c.waitingWrites += float64(p.Awaited())
+	c.waitingWrites += float64(p.CommitWaiterCount())
 	if c.cfg.PartitionMetrics {
 		l, tp := p.Log(), p.TopicPartition()
 		c.partitionRows = append(c.partitionRows, row{[]string{tp.Topic, strconv.Itoa(int(tp.Partition))}, []float64{

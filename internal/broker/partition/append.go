@@ -35,25 +35,25 @@ func (p *Partition) AppendUnsynced(b record.Batch, acks int16, guard log.TxnGuar
 		return appended, false, nil
 	}
 	p.traffic.appended(b)
-	gated := p.advance()
-	p.replicas.tellAny()
-	return appended, gated, nil
+	needsSync := p.advanceHighWatermark()
+	p.followerWatchers.wakeIfAny()
+	return appended, needsSync, nil
 }
 
 func (p *Partition) append(b record.Batch, acks int16, guard log.TxnGuard) (log.Appended, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if p.mu.gone != nil {
-		return log.Appended{}, p.mu.gone
+	if p.mu.closedErr != nil {
+		return log.Appended{}, p.mu.closedErr
 	}
 	if err := p.Log().Err(); err != nil {
 		return log.Appended{}, err
 	}
-	if err := p.mu.core.FenceLeader(ids.NoLeaderEpoch); err != nil {
+	if err := p.mu.core.CheckLeader(ids.NoLeaderEpoch); err != nil {
 		return log.Appended{}, err
 	}
 	if acks == AcksAll {
-		if err := p.mu.core.EnoughInSync(); err != nil {
+		if err := p.mu.core.CheckMinISR(); err != nil {
 			return log.Appended{}, err
 		}
 	}
@@ -64,8 +64,8 @@ func (p *Partition) append(b record.Batch, acks int16, guard log.TxnGuard) (log.
 // where it is, or with an error where it cannot be any more: not either, where another
 // broker has led since epoch, in which it was appended.
 func (p *Partition) WhenCommitted(end ids.Offset, epoch ids.LeaderEpoch, w deferred.Waiter) {
-	p.committed.Add(end, epoch, w)
+	p.commitWaiters.Add(end, epoch, w)
 }
 
 // Forget ends the waits that WhenCommitted began of all whom gone names. They may be on their way to be told.
-func (p *Partition) Forget(gone func(deferred.Waiter) bool) { p.committed.RemoveAll(gone) }
+func (p *Partition) Forget(gone func(deferred.Waiter) bool) { p.commitWaiters.RemoveAll(gone) }

@@ -23,7 +23,7 @@ func withGap(t *testing.T) *fixture {
 		b.SetLeaderEpoch(1)
 		batches = append(batches, b...)
 	}
-	if err := f.AppendAsFollower(&Replicated{Epoch: 1, Batches: batches, HighWatermark: 7}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{Epoch: 1, Batches: batches, HighWatermark: 7}); err != nil {
 		t.Fatal(err)
 	}
 	return f
@@ -92,7 +92,7 @@ func TestPurgeHoldFollowsTheFollower(t *testing.T) {
 	fetch(30)
 	wantLimit("while it copies", 30)
 	now = now.Add(purgeHoldMax + time.Second)
-	c.ChangeISR(now)
+	c.ProposeISR(now)
 	wantLimit("after it has gone", log.NoPurgeLimit)
 	if fetch(30) {
 		t.Error("a follower whose hold has expired may cross purges")
@@ -106,7 +106,7 @@ func TestPurgeHoldFollowsTheFollower(t *testing.T) {
 func TestCompactedLogThatLosesCommittedRecordsIsEmptied(t *testing.T) {
 	f := withGap(t)
 	f.SetState(pair(other, 2))
-	lost, err := f.TruncateAsFollower(2, 7, Diverging{Epoch: 1, End: 6})
+	lost, err := f.TruncateAsFollower(2, 7, DivergingEpoch{Epoch: 1, End: 6})
 	if err != nil || !lost || f.Log().EndOffset() != 0 {
 		t.Fatalf("lost %v, %v; the log ends at %d", lost, err, f.Log().EndOffset())
 	}

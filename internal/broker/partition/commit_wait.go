@@ -116,8 +116,8 @@ func (w *CommitWait) check() {
 	}
 	for i := range w.appends { // or partitions would keep the wait for as long as the outage lasts
 		if a := &w.appends[i]; !a.settled {
-			a.partition.committed.Remove(a.end, a)
-			a.partition.givenUp.Store(int64(a.end))
+			a.partition.commitWaiters.Remove(a.end, a)
+			a.partition.abandonedEnd.Store(int64(a.end))
 		}
 	}
 	w.done()
@@ -130,9 +130,9 @@ func (w *CommitWait) expire() bool {
 	if w.mu.finished {
 		return false
 	}
-	deserted := func(a awaitedAppend) bool { return !a.settled && a.partition.unattended() }
+	stranded := func(a awaitedAppend) bool { return !a.settled && a.partition.followersUnreachable() }
 	err, left := kerr.RequestTimedOut, time.Until(w.deadline)
-	if !w.lease() && slices.ContainsFunc(w.appends, deserted) {
+	if !w.lease() && slices.ContainsFunc(w.appends, stranded) {
 		err = kerr.NotLeaderForPartition
 	} else if left > 0 {
 		w.timer.Reset(min(left, LeaseCheckInterval))

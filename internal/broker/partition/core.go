@@ -49,18 +49,18 @@ type Rules struct {
 // NoBrokerEpoch is the broker epoch of a broker that is not known.
 const NoBrokerEpoch int64 = -1
 
-// Standing returns the broker epoch under which a broker may be in sync as of the metadata at hand: NoBrokerEpoch
+// ActiveBrokerEpoch returns the broker epoch under which a broker may be in sync as of the metadata at hand: NoBrokerEpoch
 // where it is not registered, fenced or shutting down (KIP-841). It must not block.
-type Standing func(ids.NodeID) int64
+type ActiveBrokerEpoch func(ids.NodeID) int64
 
 // Core is the pure part of a partition: events go in, the high watermark and changes of the ISR come
 // out. It holds no lock, reads no clock and touches no file. core_leader.go has what a leader knows of
 // its followers, core_follower.go what a follower makes of its leader's answers.
 type Core struct {
-	node     ids.NodeID
-	standing Standing // nil: no other broker is known
-	state    State
-	rules    Rules
+	node              ids.NodeID
+	activeBrokerEpoch ActiveBrokerEpoch // nil: no other broker is known
+	state             State
+	rules             Rules
 
 	// end and durable are exclusive: this replica's OS has all below end, its disk all below durable.
 	// Invariant: durable <= end.
@@ -86,8 +86,8 @@ func NewCore(node ids.NodeID, end, durable, hw ids.Offset) Core {
 	}
 }
 
-// SetStanding has the core ask s who may join the ISR. To be set before the first state.
-func (c *Core) SetStanding(s Standing) { c.standing = s }
+// SetActiveBrokerEpoch has the core ask s who may join the ISR. To be set before the first state.
+func (c *Core) SetActiveBrokerEpoch(s ActiveBrokerEpoch) { c.activeBrokerEpoch = s }
 
 // SetState takes over what the metadata says at now; the core must have been told how far the log goes. A partition epoch
 // older than the one at hand is stale and changes nothing; the answer tells whether it was taken.
@@ -101,17 +101,17 @@ func (c *Core) SetState(s State, now time.Time) bool {
 		c.catchUp = catchUp{copyEnd: c.end}
 	}
 	switch {
-	case !c.Leads():
+	case !c.IsLeader():
 		c.leader = leaderState{}
 	case s.LeaderEpoch > before.LeaderEpoch:
 		followers := c.leader.followers
-		c.beginToLead(now)
+		c.becomeLeader(now)
 		if s.LeaderEpoch == before.LeaderEpoch+1 { // no other replica has led in between
 			c.keepHolds(followers)
 		}
 	case s.PartitionEpoch > before.PartitionEpoch:
-		c.leader.change, c.leader.answered = nil, time.Time{} // it is part of s, or came too late for the controller
-		c.leader.followers = c.followersOf(now)
+		c.leader.pendingISR, c.leader.respondedAt = nil, time.Time{} // it is part of s, or came too late for the controller
+		c.leader.followers = c.rebuildFollowers(now)
 	}
 	return true
 }
@@ -122,17 +122,19 @@ func (c *Core) SetRules(r Rules) { c.rules = r }
 // State returns what the metadata last said.
 func (c *Core) State() State { return c.state }
 
-// Leads tells whether this replica leads.
-func (c *Core) Leads() bool { return c.state.Leader == c.node }
+// IsLeader tells whether this replica leads.
+func (c *Core) IsLeader() bool { return c.state.Leader == c.node }
 
-// alone tells whether this replica leads and no other may take over.
-func (c *Core) alone() bool {
-	atWork := func(n ids.NodeID) bool { return n != c.node && (c.standing == nil || c.standing(n) != NoBrokerEpoch) }
-	return c.Leads() && !slices.ContainsFunc(c.state.ISR, atWork) && !slices.ContainsFunc(c.state.ELR, atWork)
+// soleCandidate tells whether this replica leads and no other may take over.
+func (c *Core) soleCandidate() bool {
+	active := func(n ids.NodeID) bool {
+		return n != c.node && (c.activeBrokerEpoch == nil || c.activeBrokerEpoch(n) != NoBrokerEpoch)
+	}
+	return c.IsLeader() && !slices.ContainsFunc(c.state.ISR, active) && !slices.ContainsFunc(c.state.ELR, active)
 }
 
-// End returns where this replica's log ends.
-func (c *Core) End() ids.Offset { return c.end }
+// EndOffset returns where this replica's log ends.
+func (c *Core) EndOffset() ids.Offset { return c.end }
 
 // HighWatermark returns how far records are committed, as far as this replica knows.
 func (c *Core) HighWatermark() ids.Offset { return c.highWatermark }
@@ -146,23 +148,23 @@ func (c *Core) durability() Durability {
 	return c.rules.Durability
 }
 
-// GatedBySync tells whether records become committed only once they are synced here. Where this replica
+// CommitNeedsSync tells whether records become committed only once they are synced here. Where this replica
 // may be the only one in sync already, because it asked for that, it counts as such.
-func (c *Core) GatedBySync() bool {
+func (c *Core) CommitNeedsSync() bool {
 	switch c.durability() {
 	case DurabilityFsync:
 		return true
 	case DurabilityOS:
 		return false
 	}
-	return len(c.state.ISR) <= 1 || c.leader.change != nil && len(c.leader.change.ISR) <= 1
+	return len(c.state.ISR) <= 1 || c.leader.pendingISR != nil && len(c.leader.pendingISR.ISR) <= 1
 }
 
 // NeedsSync tells whether records wait for a sync that nobody may have asked for yet: for their commit here, or
 // for the leader to hear of them.
 func (c *Core) NeedsSync() bool {
-	if c.Leads() {
-		return c.GatedBySync() && c.durable < c.end
+	if c.IsLeader() {
+		return c.CommitNeedsSync() && c.durable < c.end
 	}
 	return !c.MayFetch()
 }
@@ -173,24 +175,24 @@ func (c *Core) Appended(end ids.Offset) { c.end = max(c.end, end) }
 // Durable tells that all below end is synced. It must hold at the time of the call: a truncation takes it back.
 func (c *Core) Durable(end ids.Offset) { c.durable = max(c.durable, min(end, c.end)) }
 
-// Advance moves the high watermark as far as the in-sync replicas allow and returns it. It stays where it is while
-// EnoughInSync says that they are too few.
-func (c *Core) Advance() (ids.Offset, error) {
-	if !c.Leads() {
+// AdvanceHighWatermark moves the high watermark as far as the in-sync replicas allow and returns it. It stays where it is while
+// CheckMinISR says that they are too few.
+func (c *Core) AdvanceHighWatermark() (ids.Offset, error) {
+	if !c.IsLeader() {
 		return c.highWatermark, nil
 	}
 	if len(c.state.ISR) > 0 && !slices.Contains(c.state.ISR, c.node) {
 		return c.highWatermark, invariant.Check(false, "node %d leads but is not in the ISR %v", c.node, c.state.ISR)
 	}
-	if !c.enoughInSync() {
+	if !c.hasMinISR() {
 		return c.highWatermark, nil
 	}
 	to := c.end
-	if c.GatedBySync() {
+	if c.CommitNeedsSync() {
 		to = min(c.end, c.durable)
 	}
 	for i := range c.leader.followers {
-		if f := &c.leader.followers[i]; f.end < to && c.counts(f) {
+		if f := &c.leader.followers[i]; f.end < to && c.holdsHighWatermark(f) {
 			to = f.end
 		}
 	}
@@ -198,26 +200,26 @@ func (c *Core) Advance() (ids.Offset, error) {
 	return c.highWatermark, nil
 }
 
-// inSyncMin is the effective min.insync.replicas, which never asks for more than there are replicas.
-func (c *Core) inSyncMin() int {
+// minISR is the effective min.insync.replicas, which never asks for more than there are replicas.
+func (c *Core) minISR() int {
 	return metadata.MinISR(c.rules.MinInSyncReplicas, c.state.ReplicationFactor())
 }
 
-// FenceLeader checks a client's or follower's leader epoch against this replica's and
+// CheckLeader checks a client's or follower's leader epoch against this replica's and
 // that it leads: 74 for an older epoch, 75 for a newer one, 6 where another leads (KIP-320).
 // current is -1 where the request carries none.
-func (c *Core) FenceLeader(current ids.LeaderEpoch) error {
-	if err := c.FenceEpoch(current); err != nil {
+func (c *Core) CheckLeader(current ids.LeaderEpoch) error {
+	if err := c.CheckLeaderEpoch(current); err != nil {
 		return err
 	}
-	if !c.Leads() {
+	if !c.IsLeader() {
 		return kerr.NotLeaderForPartition
 	}
 	return nil
 }
 
-// FenceEpoch is FenceLeader for who reads of any replica.
-func (c *Core) FenceEpoch(current ids.LeaderEpoch) error {
+// CheckLeaderEpoch is CheckLeader for who reads of any replica.
+func (c *Core) CheckLeaderEpoch(current ids.LeaderEpoch) error {
 	switch {
 	case current == ids.NoLeaderEpoch || current == c.state.LeaderEpoch:
 		return nil
@@ -228,19 +230,19 @@ func (c *Core) FenceEpoch(current ids.LeaderEpoch) error {
 	}
 }
 
-// enoughInSync tells whether more may be committed. Whoever leaves the ISR while it has fewer than min.insync.replicas has
+// hasMinISR tells whether more may be committed. Whoever leaves the ISR while it has fewer than min.insync.replicas has
 // everything that is committed, and may be elected (KIP-966): so nothing more is, until the controller says that nobody is
 // eligible any more. That the configs at hand ask for less is not enough, as the controller may not have decided by them.
-func (c *Core) enoughInSync() bool {
-	return len(c.state.ISR) >= c.inSyncMin() && len(c.state.ELR) == 0
+func (c *Core) hasMinISR() bool {
+	return len(c.state.ISR) >= c.minISR() && len(c.state.ELR) == 0
 }
 
-// EnoughInSync checks min.insync.replicas (error 19).
-func (c *Core) EnoughInSync() error {
-	if c.enoughInSync() {
+// CheckMinISR checks min.insync.replicas (error 19).
+func (c *Core) CheckMinISR() error {
+	if c.hasMinISR() {
 		return nil
 	}
-	if need := c.inSyncMin(); len(c.state.ISR) < need {
+	if need := c.minISR(); len(c.state.ISR) < need {
 		return fmt.Errorf("%d replicas are in sync, but min.insync.replicas requires %d: %w", len(c.state.ISR), need, kerr.NotEnoughReplicas)
 	}
 	return fmt.Errorf("in-sync replicas %v are below the controller's min.insync.replicas (eligible leader replicas: %v): %w", c.state.ISR, c.state.ELR, kerr.NotEnoughReplicas)

@@ -10,42 +10,42 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// ErrOutdated says that an answer is one to a fetch of another epoch, or from another offset, than this replica now has.
-var ErrOutdated = errors.New("the leader's fetch response is stale")
+// ErrStaleResponse says that an answer is one to a fetch of another epoch, or from another offset, than this replica now has.
+var ErrStaleResponse = errors.New("the leader's fetch response is stale")
 
-// Diverging tells a reader the end of the largest epoch that is not above the one
+// DivergingEpoch tells a reader the end of the largest epoch that is not above the one
 // it fetched last (Fetch v12+).
-type Diverging struct {
+type DivergingEpoch struct {
 	Epoch ids.LeaderEpoch
 	End   ids.Offset
 }
 
-// Divergence compares the log of a reader, whose last record before from has epoch last, with this one, whose largest epoch that is not
+// FindDivergence compares the log of a reader, whose last record before from has epoch last, with this one, whose largest epoch that is not
 // above last is found and ends at end. It returns nil where the reader's log may be the beginning of this one, and an error
 // where this log cannot tell.
-func Divergence(from ids.Offset, last, found ids.LeaderEpoch, end ids.Offset) (*Diverging, error) {
+func FindDivergence(from ids.Offset, last, found ids.LeaderEpoch, end ids.Offset) (*DivergingEpoch, error) {
 	switch {
 	case last == ids.NoLeaderEpoch:
 		return nil, nil
 	case end == ids.NoOffset || found == ids.NoLeaderEpoch:
 		return nil, kerr.OffsetOutOfRange
 	case found < last || end < from:
-		return &Diverging{found, end}, nil
+		return &DivergingEpoch{found, end}, nil
 	}
 	return nil, nil
 }
 
-// CheckPlace checks that a follower asks for what lies between the start and the end of this log (error 1).
-func CheckPlace(from, start, end ids.Offset) error {
+// CheckFetchOffset checks that a follower asks for what lies between the start and the end of this log (error 1).
+func CheckFetchOffset(from, start, end ids.Offset) error {
 	if from < start || from > end {
 		return fmt.Errorf("offset %d is not between %d and %d: %w", from, start, end, kerr.OffsetOutOfRange)
 	}
 	return nil
 }
 
-// Cut returns where a follower cuts its log that differs from the leader's as d says: ownEnd is the end, by its own log, of its
+// TruncationOffset returns where a follower cuts its log that differs from the leader's as d says: ownEnd is the end, by its own log, of its
 // largest epoch that is not above d.Epoch, NoOffset where it cannot tell. Its next fetch finds out whether that was enough.
-func (d Diverging) Cut(ownEnd, logEnd ids.Offset) ids.Offset {
+func (d DivergingEpoch) TruncationOffset(ownEnd, logEnd ids.Offset) ids.Offset {
 	to := min(d.End, logEnd)
 	if ownEnd != ids.NoOffset {
 		to = min(to, ownEnd)
@@ -53,9 +53,9 @@ func (d Diverging) Cut(ownEnd, logEnd ids.Offset) ids.Offset {
 	return to
 }
 
-// OfEpoch returns the batches before the first that is of a later epoch than the leader was asked in: the leader's log may have been
+// TrimNewerEpochs returns the batches before the first that is of a later epoch than the leader was asked in: the leader's log may have been
 // cut and written anew between its answer and the sending of the bytes (KAFKA-18723).
-func OfEpoch(batches []byte, epoch ids.LeaderEpoch) ([]byte, error) {
+func TrimNewerEpochs(batches []byte, epoch ids.LeaderEpoch) ([]byte, error) {
 	for rest := batches; len(rest) > 0; {
 		b, after, err := record.First(rest)
 		if err != nil {
@@ -69,10 +69,10 @@ func OfEpoch(batches []byte, epoch ids.LeaderEpoch) ([]byte, error) {
 	return batches, nil
 }
 
-// BeginsBelow tells that the first of the batches begins below this log's end, which is no lower than start, the higher one of the starts of both
+// OverlapsLogEnd tells that the first of the batches begins below this log's end, which is no lower than start, the higher one of the starts of both
 // logs: one of them starts within that batch. Nothing of this log is worth keeping then. It has to begin anew at base with the
 // batches (Core.Rebased), and starts where it did.
-func BeginsBelow(batches []byte, start, end ids.Offset) (base ids.Offset, begins bool) {
+func OverlapsLogEnd(batches []byte, start, end ids.Offset) (base ids.Offset, overlaps bool) {
 	if len(batches) == 0 || start < end {
 		return ids.NoOffset, false
 	}
@@ -83,7 +83,7 @@ func BeginsBelow(batches []byte, start, end ids.Offset) (base ids.Offset, begins
 // MayFetch tells whether a fetch from this replica's end says no more than the leader makes of it: where acks=all waits for syncs of every
 // replica in sync, that everything below is synced.
 func (c *Core) MayFetch() bool {
-	if c.filling() && c.durability() != DurabilityOS {
+	if c.isAdding() && c.durability() != DurabilityOS {
 		if c.catchUp.lag == lagBehind {
 			return true // a fetch from below the high watermark cannot get it into the ISR
 		}
@@ -96,13 +96,13 @@ func (c *Core) MayFetch() bool {
 
 // Follows tells whether this replica follows a leader in that epoch.
 func (c *Core) Follows(epoch ids.LeaderEpoch) bool {
-	return !c.Leads() && c.state.Leader != ids.NoNode && c.state.LeaderEpoch == epoch
+	return !c.IsLeader() && c.state.Leader != ids.NoNode && c.state.LeaderEpoch == epoch
 }
 
-// FenceFollower checks that the answer to a fetch from an offset in an epoch still concerns this replica.
-func (c *Core) FenceFollower(epoch ids.LeaderEpoch, from ids.Offset) error {
+// CheckFollower checks that the answer to a fetch from an offset in an epoch still concerns this replica.
+func (c *Core) CheckFollower(epoch ids.LeaderEpoch, from ids.Offset) error {
 	if !c.Follows(epoch) || from != c.end {
-		return fmt.Errorf("%w: it is for offset %d in epoch %d, but the replica is at offset %d in epoch %d", ErrOutdated, from, epoch, c.end, c.state.LeaderEpoch)
+		return fmt.Errorf("%w: it is for offset %d in epoch %d, but the replica is at offset %d in epoch %d", ErrStaleResponse, from, epoch, c.end, c.state.LeaderEpoch)
 	}
 	return nil
 }

@@ -29,11 +29,11 @@ func TestDivergence(t *testing.T) {
 		{"the leader cannot tell", 5, 3, -1, -1, false, kerr.OffsetOutOfRange},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			d, err := Divergence(tc.from, tc.last, tc.found, tc.end)
+			d, err := FindDivergence(tc.from, tc.last, tc.found, tc.end)
 			if tc.err == nil && err != nil || tc.err != nil && !errors.Is(err, tc.err) {
 				t.Fatalf("%v", err)
 			}
-			if (d != nil) != tc.diverging || d != nil && *d != (Diverging{tc.found, tc.end}) {
+			if (d != nil) != tc.diverging || d != nil && *d != (DivergingEpoch{tc.found, tc.end}) {
 				t.Fatalf("%+v", d)
 			}
 		})
@@ -51,7 +51,7 @@ func TestCut(t *testing.T) {
 		{"the log is shorter", 9, 8, 7, 7},
 		{"this replica knows of no epoch", 9, ids.NoOffset, 12, 9},
 	} {
-		if got := (Diverging{3, tc.leader}).Cut(tc.own, tc.end); got != tc.want {
+		if got := (DivergingEpoch{3, tc.leader}).TruncationOffset(tc.own, tc.end); got != tc.want {
 			t.Errorf("%s: %d, want %d", tc.name, got, tc.want)
 		}
 	}
@@ -67,11 +67,11 @@ func TestOfEpoch(t *testing.T) {
 		sizes = append(sizes, len(all))
 	}
 	for epoch, batches := range map[ids.LeaderEpoch]int{1: 0, 2: 1, 3: 2, 4: 4, 9: 4} {
-		if got, err := OfEpoch(all, epoch); len(got) != sizes[batches] || err != nil {
+		if got, err := TrimNewerEpochs(all, epoch); len(got) != sizes[batches] || err != nil {
 			t.Errorf("epoch %d: %d bytes, %v, want %d", epoch, len(got), err, sizes[batches])
 		}
 	}
-	if _, err := OfEpoch(all[:len(all)-1], 9); !errors.Is(err, record.ErrTruncated) {
+	if _, err := TrimNewerEpochs(all[:len(all)-1], 9); !errors.Is(err, record.ErrTruncated) {
 		t.Errorf("half a batch: %v", err)
 	}
 }
@@ -117,7 +117,7 @@ func TestFenceFollower(t *testing.T) {
 		{"to one who leads", leader, 3, 0, false},
 		{"without a leader", nobody, 5, 5, false},
 	} {
-		if err := tc.core.FenceFollower(tc.epoch, tc.from); tc.ok != (err == nil) || err != nil && !errors.Is(err, ErrOutdated) {
+		if err := tc.core.CheckFollower(tc.epoch, tc.from); tc.ok != (err == nil) || err != nil && !errors.Is(err, ErrStaleResponse) {
 			t.Errorf("%s: %v", tc.name, err)
 		}
 	}
@@ -136,8 +136,8 @@ func TestTruncated(t *testing.T) {
 		{"anew further back", 2, 2, 2, true},
 	} {
 		c := followingCore(DurabilityFsync, 10, 8, 6)
-		if lost := c.Truncated(tc.start, tc.end, tc.end); lost != tc.lost || c.End() != tc.end || c.HighWatermark() != tc.hw || !c.MayFetch() {
-			t.Errorf("%s: lost %v, end %d, high watermark %d, may fetch %v", tc.name, lost, c.End(), c.HighWatermark(), c.MayFetch())
+		if lost := c.Truncated(tc.start, tc.end, tc.end); lost != tc.lost || c.EndOffset() != tc.end || c.HighWatermark() != tc.hw || !c.MayFetch() {
+			t.Errorf("%s: lost %v, end %d, high watermark %d, may fetch %v", tc.name, lost, c.EndOffset(), c.HighWatermark(), c.MayFetch())
 		}
 		c.Durable(30) // of a sync that is told of late; nothing above the end is synced
 		c.Appended(25)
@@ -178,11 +178,11 @@ func TestBeginsBelow(t *testing.T) {
 		{"one of which nothing is left", 20, 11, true},
 		{"one behind it", 13, 13, false},
 	} {
-		if base, begins := BeginsBelow(b, tc.start, tc.end); begins != tc.begins || begins && base != 10 {
+		if base, begins := OverlapsLogEnd(b, tc.start, tc.end); begins != tc.begins || begins && base != 10 {
 			t.Errorf("%s: %d, %v", tc.name, base, begins)
 		}
 	}
-	if _, begins := BeginsBelow(nil, 5, 5); begins {
+	if _, begins := OverlapsLogEnd(nil, 5, 5); begins {
 		t.Error("nothing begins")
 	}
 }
@@ -190,8 +190,8 @@ func TestBeginsBelow(t *testing.T) {
 func TestRebased(t *testing.T) {
 	c := followingCore(DurabilityFsync, 12, 12, 12)
 	c.Rebased(10, 15)
-	if c.End() != 15 || c.HighWatermark() != 12 || c.MayFetch() {
-		t.Fatalf("end %d, high watermark %d, may fetch %v", c.End(), c.HighWatermark(), c.MayFetch())
+	if c.EndOffset() != 15 || c.HighWatermark() != 12 || c.MayFetch() {
+		t.Fatalf("end %d, high watermark %d, may fetch %v", c.EndOffset(), c.HighWatermark(), c.MayFetch())
 	}
 	if hw := c.Replicated(15, 11); hw != 12 {
 		t.Fatalf("high watermark %d", hw)

@@ -13,49 +13,49 @@ import (
 
 // leaderState is what a leader knows beside its own log, in its present epoch.
 type leaderState struct {
-	// begin is where the log ended when the epoch began: a follower that has not got so far may lack what was
+	// epochStart is where the log ended when the epoch began: a follower that has not got so far may lack what was
 	// committed before.
-	begin     ids.Offset
-	now       time.Time  // the latest that an event brought
-	followers []follower // the replicas but this one
-	change    *ISRChange // asked for, and nobody knows yet whether it is in force
-	attempts  int        // how often change was sent, or may have been
-	asked     time.Time  // when change was first sent
-	answered  time.Time  // when the controller left it to the metadata to say what became of change; zero: it has not
+	epochStart  ids.Offset
+	now         time.Time  // the latest that an event brought
+	followers   []follower // the replicas but this one
+	pendingISR  *ISRChange // asked for, and nobody knows yet whether it is in force
+	attempts    int        // how often change was sent, or may have been
+	sentAt      time.Time  // when change was first sent
+	respondedAt time.Time  // when the controller left it to the metadata to say what became of change; zero: it has not
 }
 
 // follower is another replica as its fetches tell of it. Java: Replica.
 type follower struct {
-	node  ids.NodeID
-	epoch int64      // its broker's; NoBrokerEpoch before its first fetch
-	end   ids.Offset // where its log ends, or what it has synced where that counts; NoOffset before its first fetch
+	node        ids.NodeID
+	brokerEpoch int64      // its broker's; NoBrokerEpoch before its first fetch
+	end         ids.Offset // where its log ends, or what it has synced where that counts; NoOffset before its first fetch
 
-	// caughtUp is the last time at which it had everything that this replica had. It has had so as of its
-	// last fetch, at fetched, once it asks for leaderEnd or more.
-	caughtUp, fetched time.Time
-	leaderEnd         ids.Offset
+	// lastCaughtUp is the last time at which it had everything that this replica had. It has had so as of its
+	// last fetch, at fetched, once it asks for lastFetchLeaderEnd or more.
+	lastCaughtUp, lastFetch time.Time
+	lastFetchLeaderEnd      ids.Offset
 
-	start ids.Offset // of its log, as it last said; NoOffset before its first fetch
-	sent  ids.Offset // where it was last sent records from; NoOffset for nowhere
+	start          ids.Offset // of its log, as it last said; NoOffset before its first fetch
+	lastSentOffset ids.Offset // where it was last sent records from; NoOffset for nowhere
 
 	hold *purgeHold // nil unless it is behind
 }
 
-// InSync is a member of an ISR that a leader asks for.
-type InSync struct {
-	Node  ids.NodeID
-	Epoch int64 // its broker's; NoBrokerEpoch where the leader has not heard from it
+// ISRMember is a member of an ISR that a leader asks for.
+type ISRMember struct {
+	Node        ids.NodeID
+	BrokerEpoch int64 // its broker's; NoBrokerEpoch where the leader has not heard from it
 }
 
 // ISRChange is an ISR that the leader wants in place of the one that the metadata had at PartitionEpoch (AlterPartition, KIP-497).
 type ISRChange struct {
 	LeaderEpoch    ids.LeaderEpoch
 	PartitionEpoch int32
-	ISR            []InSync
+	ISR            []ISRMember
 }
 
 func (s *ISRChange) has(node ids.NodeID) bool {
-	return s != nil && slices.ContainsFunc(s.ISR, func(m InSync) bool { return m.Node == node })
+	return s != nil && slices.ContainsFunc(s.ISR, func(m ISRMember) bool { return m.Node == node })
 }
 
 // FollowerFetch is what a replica's fetch says of it.
@@ -66,14 +66,14 @@ type FollowerFetch struct {
 	Start       ids.Offset // of its log
 }
 
-func (c *Core) beginToLead(now time.Time) {
-	c.leader = leaderState{begin: c.end, now: now}
-	c.leader.followers = c.followersOf(now)
+func (c *Core) becomeLeader(now time.Time) {
+	c.leader = leaderState{epochStart: c.end, now: now}
+	c.leader.followers = c.rebuildFollowers(now)
 }
 
-// followersOf returns what is known of the other replicas of the state at hand. Those in the ISR have replica.lag.time.max.ms
+// rebuildFollowers returns what is known of the other replicas of the state at hand. Those in the ISR have replica.lag.time.max.ms
 // from the beginning of the epoch on to show that they belong there.
-func (c *Core) followersOf(now time.Time) []follower {
+func (c *Core) rebuildFollowers(now time.Time) []follower {
 	c.leader.now = later(c.leader.now, now)
 	var out []follower
 	for _, node := range c.state.Replicas {
@@ -82,9 +82,9 @@ func (c *Core) followersOf(now time.Time) []follower {
 		case known != nil:
 			out = append(out, *known)
 		default:
-			f := follower{node: node, epoch: NoBrokerEpoch, end: ids.NoOffset, leaderEnd: ids.NoOffset, start: ids.NoOffset, sent: ids.NoOffset}
+			f := follower{node: node, brokerEpoch: NoBrokerEpoch, end: ids.NoOffset, lastFetchLeaderEnd: ids.NoOffset, start: ids.NoOffset, lastSentOffset: ids.NoOffset}
 			if slices.Contains(c.state.ISR, node) {
-				f.caughtUp = c.leader.now
+				f.lastCaughtUp = c.leader.now
 			}
 			out = append(out, f)
 		}
@@ -108,18 +108,18 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// FollowerFetched notes a fetch that fits this replica's leader epoch and log, which begins at start (see FenceLeader and Divergence). The high
-// watermark may advance now. joins tells that the follower may be in sync and is not, or that a move may complete, so that ChangeISR should be called.
+// FollowerFetched notes a fetch that fits this replica's leader epoch and log, which begins at start (see CheckLeader and Divergence). The high
+// watermark may advance now. joins tells that the follower may be in sync and is not, or that a move may complete, so that ProposeISR should be called.
 //
 // A follower that has nothing but records which lie below start, where they were deleted, does not count before it has deleted them too: whether
 // they are the same cannot be told any more, and it might come to lead with them.
 func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time) (joins bool, err error) {
 	f := c.follower(r.Node)
-	if !c.Leads() || f == nil {
+	if !c.IsLeader() || f == nil {
 		return false, fmt.Errorf("node %d is not a follower of this partition: %w", r.Node, kerr.NotLeaderForPartition)
 	}
-	if r.BrokerEpoch < f.epoch {
-		return false, fmt.Errorf("fetch from node %d has stale broker epoch %d; the latest is %d: %w", r.Node, r.BrokerEpoch, f.epoch, kerr.NotLeaderForPartition)
+	if r.BrokerEpoch < f.brokerEpoch {
+		return false, fmt.Errorf("fetch from node %d has stale broker epoch %d; the latest is %d: %w", r.Node, r.BrokerEpoch, f.brokerEpoch, kerr.NotLeaderForPartition)
 	}
 	c.leader.now = later(c.leader.now, now)
 	f.start = r.Start
@@ -128,13 +128,13 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 	}
 	switch {
 	case r.From >= c.end:
-		f.caughtUp = c.leader.now
-	case f.leaderEnd != ids.NoOffset && r.From >= f.leaderEnd:
-		f.caughtUp = later(f.caughtUp, f.fetched)
+		f.lastCaughtUp = c.leader.now
+	case f.lastFetchLeaderEnd != ids.NoOffset && r.From >= f.lastFetchLeaderEnd:
+		f.lastCaughtUp = later(f.lastCaughtUp, f.lastFetch)
 	}
-	f.epoch, f.end = r.BrokerEpoch, r.From
-	f.fetched, f.leaderEnd = c.leader.now, c.end
-	return c.leader.change == nil && c.mayJoin(f) || c.MoveConfirmable(), nil
+	f.brokerEpoch, f.end = r.BrokerEpoch, r.From
+	f.lastFetch, f.lastFetchLeaderEnd = c.leader.now, c.end
+	return c.leader.pendingISR == nil && c.mayJoin(f) || c.MoveConfirmable(), nil
 }
 
 // LowWatermark returns the lowest start of the logs of the replicas at work, of which this one's is given: NoOffset where one
@@ -142,106 +142,106 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 func (c *Core) LowWatermark(start ids.Offset) ids.Offset {
 	low := start
 	for i := range c.leader.followers {
-		if f := &c.leader.followers[i]; c.standing != nil && c.standing(f.node) != NoBrokerEpoch {
+		if f := &c.leader.followers[i]; c.activeBrokerEpoch != nil && c.activeBrokerEpoch(f.node) != NoBrokerEpoch {
 			low = min(low, f.start)
 		}
 	}
 	return low
 }
 
-// Sends notes that a follower is sent the records from an offset on, and tells whether it has been sent those the last time too: it
+// RecordSend notes that a follower is sent the records from an offset on, and tells whether it has been sent those the last time too: it
 // could not take them, perhaps because they are damaged here.
-func (c *Core) Sends(node ids.NodeID, from ids.Offset) (again bool) {
+func (c *Core) RecordSend(node ids.NodeID, from ids.Offset) (again bool) {
 	f := c.follower(node)
 	if f == nil {
 		return false
 	}
-	again = f.sent == from
-	f.sent = from
+	again = f.lastSentOffset == from
+	f.lastSentOffset = from
 	return again
 }
 
-// Unattended tells that there are other replicas and none has fetched since a time.
-func (c *Core) Unattended(since time.Time) bool {
+// NoFetchSince tells that there are other replicas and none has fetched since a time.
+func (c *Core) NoFetchSince(since time.Time) bool {
 	for i := range c.leader.followers {
-		if !c.leader.followers[i].fetched.Before(since) {
+		if !c.leader.followers[i].lastFetch.Before(since) {
 			return false
 		}
 	}
-	return c.Leads() && len(c.leader.followers) > 0
+	return c.IsLeader() && len(c.leader.followers) > 0
 }
 
-// BehindElection tells that the high watermark has not come to where this replica began to lead, because it has not heard from its
+// BelowEpochStart tells that the high watermark has not come to where this replica began to lead, because it has not heard from its
 // followers yet. The leader before may have shown more.
-func (c *Core) BehindElection() bool {
-	return c.Leads() && len(c.leader.followers) > 0 && c.highWatermark < c.leader.begin
+func (c *Core) BelowEpochStart() bool {
+	return c.IsLeader() && len(c.leader.followers) > 0 && c.highWatermark < c.leader.epochStart
 }
 
-// counts tells whether the high watermark waits for a follower: one that is in sync, or may be by now because
+// holdsHighWatermark tells whether the high watermark waits for a follower: one that is in sync, or may be by now because
 // this replica asked for it, and one that is about to be. Without the last a follower would never reach a high watermark that
 // a single replica moves with each append.
-func (c *Core) counts(f *follower) bool {
-	return slices.Contains(c.state.ISR, f.node) || c.leader.change.has(f.node) || c.eligible(f) && c.caughtUp(f)
+func (c *Core) holdsHighWatermark(f *follower) bool {
+	return slices.Contains(c.state.ISR, f.node) || c.leader.pendingISR.has(f.node) || c.eligible(f) && c.caughtUp(f)
 }
 
 // eligible tells whether the controller would have the follower in the ISR, in the life of its broker that fetched (KIP-841, KIP-903).
 func (c *Core) eligible(f *follower) bool {
-	return f.epoch != NoBrokerEpoch && c.standing != nil && c.standing(f.node) == f.epoch
+	return f.brokerEpoch != NoBrokerEpoch && c.activeBrokerEpoch != nil && c.activeBrokerEpoch(f.node) == f.brokerEpoch
 }
 
 func (c *Core) caughtUp(f *follower) bool {
-	return f.end == c.end || !f.caughtUp.IsZero() && c.leader.now.Sub(f.caughtUp) <= c.rules.LagMax
+	return f.end == c.end || !f.lastCaughtUp.IsZero() && c.leader.now.Sub(f.lastCaughtUp) <= c.rules.LagMax
 }
 
 // mayJoin tells whether a follower has all that may be committed and is missing in the ISR.
 func (c *Core) mayJoin(f *follower) bool {
-	return !slices.Contains(c.state.ISR, f.node) && f.end >= c.highWatermark && f.end >= c.leader.begin && c.eligible(f)
+	return !slices.Contains(c.state.ISR, f.node) && f.end >= c.highWatermark && f.end >= c.leader.epochStart && c.eligible(f)
 }
 
-// ChangeISR returns the ISR to ask the controller for, which is none where the one at hand is right, or while the
+// ProposeISR returns the ISR to ask the controller for, which is none where the one at hand is right, or while the
 // answer to the last one is due only from the metadata. Until then the high watermark waits for all that are in either.
 // The same change is returned again until it is answered: the answer may have been lost; and when the metadata says
 // nothing for replica.lag.time.max.ms after that: a controller that answered by what it had not committed may have lost it.
-func (c *Core) ChangeISR(now time.Time) (ISRChange, bool) {
+func (c *Core) ProposeISR(now time.Time) (ISRChange, bool) {
 	c.leader.now = later(c.leader.now, now)
-	c.noteIdle()
-	if !c.Leads() || !c.leader.answered.IsZero() && c.leader.now.Sub(c.leader.answered) <= c.rules.LagMax {
+	c.refreshCaughtUp()
+	if !c.IsLeader() || !c.leader.respondedAt.IsZero() && c.leader.now.Sub(c.leader.respondedAt) <= c.rules.LagMax {
 		return ISRChange{}, false
 	}
-	if c.leader.change == nil {
-		if c.leader.change = c.wantedISR(); c.leader.change == nil {
+	if c.leader.pendingISR == nil {
+		if c.leader.pendingISR = c.desiredISR(); c.leader.pendingISR == nil {
 			return ISRChange{}, false
 		}
-		c.leader.attempts, c.leader.asked, c.leader.answered = 0, c.leader.now, time.Time{}
+		c.leader.attempts, c.leader.sentAt, c.leader.respondedAt = 0, c.leader.now, time.Time{}
 	}
 	c.leader.attempts++
-	return *c.leader.change, true
+	return *c.leader.pendingISR, true
 }
 
-// noteIdle notes who has everything as of now. Where nothing is appended a fetch session says nothing of a partition, and
+// refreshCaughtUp notes who has everything as of now. Where nothing is appended a fetch session says nothing of a partition, and
 // the first append would make followers look as if they had lagged since the last one.
-func (c *Core) noteIdle() {
+func (c *Core) refreshCaughtUp() {
 	for i := range c.leader.followers {
 		if f := &c.leader.followers[i]; f.end == c.end {
-			f.caughtUp = c.leader.now
+			f.lastCaughtUp = c.leader.now
 		}
 	}
 }
 
-// wantedISR returns the change that is due, nil for none.
-func (c *Core) wantedISR() *ISRChange {
+// desiredISR returns the change that is due, nil for none.
+func (c *Core) desiredISR() *ISRChange {
 	own := NoBrokerEpoch
-	if c.standing != nil {
-		own = c.standing(c.node)
+	if c.activeBrokerEpoch != nil {
+		own = c.activeBrokerEpoch(c.node)
 	}
-	wanted := []InSync{{c.node, own}}
+	wanted := []ISRMember{{c.node, own}}
 	changed := false
 	for i := range c.leader.followers {
 		f := &c.leader.followers[i]
 		in := slices.Contains(c.state.ISR, f.node)
 		stays := in && c.caughtUp(f) || c.mayJoin(f)
 		if stays {
-			wanted = append(wanted, InSync{f.node, f.epoch})
+			wanted = append(wanted, ISRMember{f.node, f.brokerEpoch})
 		}
 		changed = changed || in != stays
 	}
@@ -254,28 +254,28 @@ func (c *Core) wantedISR() *ISRChange {
 // ErrNotSent takes the place of an answer where no controller has been asked.
 var ErrNotSent = errors.New("the request was not sent")
 
-// ISRAnswered takes the controller's answer to a change: nil, ErrNotSent or one of AlterPartition's errors. again tells that the change is
+// HandleISRResponse takes the controller's answer to a change: nil, ErrNotSent or one of AlterPartition's errors. again tells that the change is
 // to be sent once more.
 //
 // A change counts until the metadata has moved, whatever the answer, unless it is sure that it never comes into force: an
 // earlier copy whose answer was lost may have, or a late one still may. No copy is on its way for longer than
 // replica.lag.time.max.ms.
-func (c *Core) ISRAnswered(change *ISRChange, err error, now time.Time) (again bool) {
+func (c *Core) HandleISRResponse(change *ISRChange, err error, now time.Time) (again bool) {
 	l := &c.leader
-	if l.change == nil || l.change.LeaderEpoch != change.LeaderEpoch || l.change.PartitionEpoch != change.PartitionEpoch {
+	if l.pendingISR == nil || l.pendingISR.LeaderEpoch != change.LeaderEpoch || l.pendingISR.PartitionEpoch != change.PartitionEpoch {
 		return false
 	}
 	l.now = later(l.now, now)
 	switch {
 	case errors.Is(err, ErrNotSent):
 		if l.attempts--; l.attempts == 0 {
-			l.change = nil // what is wanted may be another by the time that there is a controller
+			l.pendingISR = nil // what is wanted may be another by the time that there is a controller
 		}
 	case err == nil, isAny(err, kerr.InvalidUpdateVersion, kerr.FencedLeaderEpoch, kerr.NewLeaderElected, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition):
-		l.answered = l.now
+		l.respondedAt = l.now
 		return false
-	case isAny(err, kerr.IneligibleReplica, kerr.InvalidRequest, kerr.OperationNotAttempted) && (l.attempts == 1 || l.now.Sub(l.asked) > c.rules.LagMax):
-		l.change, l.answered = nil, time.Time{}
+	case isAny(err, kerr.IneligibleReplica, kerr.InvalidRequest, kerr.OperationNotAttempted) && (l.attempts == 1 || l.now.Sub(l.sentAt) > c.rules.LagMax):
+		l.pendingISR, l.respondedAt = nil, time.Time{}
 		return false
 	}
 	return true

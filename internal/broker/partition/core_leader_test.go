@@ -26,7 +26,7 @@ func newCluster(t *testing.T, r Rules, isr ...ids.NodeID) *cluster {
 	c := &cluster{Core: NewCore(1, 0, 0, 0), t: t, now: begin, epochs: map[ids.NodeID]int64{1: 11, 2: 12, 3: 13}}
 	r.LagMax = lagMax
 	c.SetRules(r)
-	c.SetStanding(func(node ids.NodeID) int64 {
+	c.SetActiveBrokerEpoch(func(node ids.NodeID) int64 {
 		if e, ok := c.epochs[node]; ok {
 			return e
 		}
@@ -55,7 +55,7 @@ func (c *cluster) fetch(node ids.NodeID, from ids.Offset) (joins bool) {
 
 func (c *cluster) wantHW(what string, want ids.Offset) {
 	c.t.Helper()
-	if hw, err := c.Advance(); hw != want || err != nil {
+	if hw, err := c.AdvanceHighWatermark(); hw != want || err != nil {
 		c.t.Fatalf("%s: high watermark %d, %v, want %d", what, hw, err, want)
 	}
 }
@@ -63,7 +63,7 @@ func (c *cluster) wantHW(what string, want ids.Offset) {
 // wantChange checks which ISR is asked for; none where there are no nodes.
 func (c *cluster) wantChange(what string, isr ...ids.NodeID) ISRChange {
 	c.t.Helper()
-	change, ok := c.ChangeISR(c.now)
+	change, ok := c.ProposeISR(c.now)
 	var got []ids.NodeID
 	for _, m := range change.ISR {
 		got = append(got, m.Node)
@@ -97,7 +97,7 @@ func TestAlone(t *testing.T) {
 	c := newCluster(t, Rules{MinInSyncReplicas: 1}, 1)
 	want := func(what string, want bool) {
 		t.Helper()
-		if c.alone() != want {
+		if c.soleCandidate() != want {
 			t.Errorf("%s: alone is %v", what, !want)
 		}
 	}
@@ -115,19 +115,19 @@ func TestAlone(t *testing.T) {
 func TestUnattended(t *testing.T) {
 	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1, 2)
 	begun := c.now
-	if !c.Unattended(begun) {
+	if !c.NoFetchSince(begun) {
 		t.Error("nobody has fetched yet")
 	}
 	c.fetch(2, 0)
-	if c.Unattended(begun) {
+	if c.NoFetchSince(begun) {
 		t.Error("one has fetched")
 	}
 	c.now = c.now.Add(time.Second)
-	if !c.Unattended(c.now) {
+	if !c.NoFetchSince(c.now) {
 		t.Error("nobody has fetched for a second")
 	}
 	c.fetch(3, 0)
-	if c.Unattended(c.now) {
+	if c.NoFetchSince(c.now) {
 		t.Error("one that is not in sync has fetched")
 	}
 }
@@ -177,7 +177,7 @@ func TestWhoIsAskedForCounts(t *testing.T) {
 	}
 	c.wantHW("all have all", 10)
 	asked := c.wantChange("one has caught up", 1, 2, 3)
-	if !slices.Equal(asked.ISR, []InSync{{1, 11}, {2, 12}, {3, 13}}) || asked.LeaderEpoch != 1 || asked.PartitionEpoch != 0 {
+	if !slices.Equal(asked.ISR, []ISRMember{{1, 11}, {2, 12}, {3, 13}}) || asked.LeaderEpoch != 1 || asked.PartitionEpoch != 0 {
 		t.Fatalf("%+v", asked)
 	}
 	delete(c.epochs, 3) // it would not count any more but for the change
@@ -203,7 +203,7 @@ func TestShrinkWaitsForTheMetadata(t *testing.T) {
 	c.fetch(2, 10)
 	change := c.wantChange("one has lagged", 1, 2)
 	c.wantHW("it was only asked for", 5)
-	if c.ISRAnswered(&change, nil, c.now) {
+	if c.HandleISRResponse(&change, nil, c.now) {
 		t.Fatal("wants to send it again")
 	}
 	c.wantChange("answered, not yet in the metadata")
@@ -240,7 +240,7 @@ func TestWhoLags(t *testing.T) {
 			c.now = c.now.Add(lagMax)
 			tc.run(c)
 			c.now = c.now.Add(2)
-			if _, ok := c.ChangeISR(c.now); ok != tc.lags {
+			if _, ok := c.ProposeISR(c.now); ok != tc.lags {
 				t.Fatalf("leaves the ISR: %v", ok)
 			}
 		})
@@ -275,7 +275,7 @@ func TestWhoMayJoin(t *testing.T) {
 			if joins != tc.joins || err != nil {
 				t.Fatalf("joins %v, %v", joins, err)
 			}
-			if _, asks := c.ChangeISR(c.now); asks != tc.joins {
+			if _, asks := c.ProposeISR(c.now); asks != tc.joins {
 				t.Fatalf("asks for it: %v", asks)
 			}
 		})
@@ -325,7 +325,7 @@ func TestRefusedChanges(t *testing.T) {
 			}
 			c.now = c.now.Add(tc.after)
 			c.Appended(10)
-			if again := c.ISRAnswered(&change, tc.answer, c.now); again != tc.again {
+			if again := c.HandleISRResponse(&change, tc.answer, c.now); again != tc.again {
 				t.Fatalf("again %v", again)
 			}
 			if tc.again {
@@ -349,15 +349,15 @@ func TestChangeThatWasNotSent(t *testing.T) {
 		c.fetch(2, 0)
 		if lost {
 			change := c.wantChange("one has caught up", 1, 2)
-			c.ISRAnswered(&change, errors.New("connection lost"), c.now)
+			c.HandleISRResponse(&change, errors.New("connection lost"), c.now)
 		}
 		change := c.wantChange("to no controller", 1, 2)
-		if !c.ISRAnswered(&change, ErrNotSent, c.now) {
+		if !c.HandleISRResponse(&change, ErrNotSent, c.now) {
 			t.Error("not sent again")
 		}
 		change = c.wantChange("to the next controller", 1, 2)
 		delete(c.epochs, 2)
-		if again := c.ISRAnswered(&change, kerr.IneligibleReplica, c.now); again != lost {
+		if again := c.HandleISRResponse(&change, kerr.IneligibleReplica, c.now); again != lost {
 			t.Errorf("refused, with an answer lost before %v: again %v", lost, again)
 		}
 	}
@@ -368,12 +368,12 @@ func TestControllerThatForgot(t *testing.T) {
 	c := newCluster(t, Rules{Durability: DurabilityOS, MinInSyncReplicas: 1}, 1)
 	c.fetch(2, 0)
 	change := c.wantChange("one has caught up", 1, 2)
-	c.ISRAnswered(&change, kerr.InvalidUpdateVersion, c.now)
+	c.HandleISRResponse(&change, kerr.InvalidUpdateVersion, c.now)
 	c.now = c.now.Add(lagMax)
 	c.wantChange("the metadata may still come")
 	c.now = c.now.Add(1)
 	c.wantChange("it has not", 1, 2)
-	c.ISRAnswered(&change, nil, c.now)
+	c.HandleISRResponse(&change, nil, c.now)
 	c.wantChange("answered again")
 	c.metadata(1, 1, 1, 2)
 	c.fetch(3, 0)
@@ -386,7 +386,7 @@ func TestAnswerToAnOldChange(t *testing.T) {
 	old := c.wantChange("one has caught up", 1, 2)
 	c.metadata(1, 1, 1)
 	c.wantChange("after the metadata", 1, 2)
-	if c.ISRAnswered(&old, kerr.IneligibleReplica, c.now) {
+	if c.HandleISRResponse(&old, kerr.IneligibleReplica, c.now) {
 		t.Fatal("wants to send the old one again")
 	}
 	c.Appended(10)

@@ -40,24 +40,24 @@ func (c *catchUp) responded(end, leaderHighWatermark ids.Offset) {
 	}
 }
 
-// Placed returns the replicas of s as the metadata has them.
-func (s State) Placed() *metadata.Partition {
+// Metadata returns the replicas of s as the metadata has them.
+func (s State) Metadata() *metadata.Partition {
 	return &metadata.Partition{Replicas: s.Replicas, ISR: s.ISR, ELR: s.ELR, Placement: metadata.Placement{Move: s.Move}}
 }
 
-// filling reports whether a move has added this replica, and it is not in sync yet.
-func (c *Core) filling() bool { return c.state.Move != nil && c.state.Placed().Filling(c.node) }
+// isAdding reports whether a move has added this replica, and it is not in sync yet.
+func (c *Core) isAdding() bool { return c.state.Move != nil && c.state.Metadata().Filling(c.node) }
 
 // MoveConfirmable reports whether this leader should tell the controller that a move to a single
 // replica may complete, which it does by proposing the ISR as it is. The move began a leader epoch,
 // so the survivor has synced whatever it has fetched past in this one.
 func (c *Core) MoveConfirmable() bool {
-	if c.state.Move == nil || !c.Leads() || c.leader.change != nil {
+	if c.state.Move == nil || !c.IsLeader() || c.leader.pendingISR != nil {
 		return false
 	}
-	survivor := c.state.Placed().Survivor()
+	survivor := c.state.Metadata().Survivor()
 	if survivor == c.node {
-		return !c.GatedBySync() || c.durable >= c.leader.begin
+		return !c.CommitNeedsSync() || c.durable >= c.leader.epochStart
 	}
-	return slices.Contains(c.state.ISR, survivor) && c.follower(survivor).end >= c.leader.begin
+	return slices.Contains(c.state.ISR, survivor) && c.follower(survivor).end >= c.leader.epochStart
 }

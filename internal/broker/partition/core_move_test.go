@@ -70,7 +70,7 @@ func TestMoveToOneReplicaIsConfirmedOnceThatHasSynced(t *testing.T) {
 		} else if !c.fetch(2, 10) {
 			t.Error("the survivor's fetch does not call for a change")
 		}
-		if change, ok := c.ChangeISR(c.now); !ok || len(change.ISR) != 3 {
+		if change, ok := c.ProposeISR(c.now); !ok || len(change.ISR) != 3 {
 			t.Errorf("survivor %d: proposes %v, %v, want the ISR as it is", survivor, change, ok)
 		}
 	}

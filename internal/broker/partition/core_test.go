@@ -38,7 +38,7 @@ func TestWhatGatesTheHighWatermark(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := leading(tc.durability, tc.isr...)
-			if c.GatedBySync() != tc.gated {
+			if c.CommitNeedsSync() != tc.gated {
 				t.Fatalf("gated %v, want %v", !tc.gated, tc.gated)
 			}
 			c.Appended(10)
@@ -46,14 +46,14 @@ func TestWhatGatesTheHighWatermark(t *testing.T) {
 			if tc.gated {
 				want = 0
 			}
-			if hw, err := c.Advance(); hw != want || err != nil {
+			if hw, err := c.AdvanceHighWatermark(); hw != want || err != nil {
 				t.Fatalf("high watermark %d, %v after an append, want %d", hw, err, want)
 			}
 			c.Durable(7)
 			if tc.gated {
 				want = 7
 			}
-			if hw, _ := c.Advance(); hw != want {
+			if hw, _ := c.AdvanceHighWatermark(); hw != want {
 				t.Fatalf("high watermark %d after a sync up to 7, want %d", hw, want)
 			}
 		})
@@ -63,9 +63,9 @@ func TestWhatGatesTheHighWatermark(t *testing.T) {
 func TestHighWatermarkNeverGoesBack(t *testing.T) {
 	c := leading(DurabilityOS, 1)
 	c.Appended(10)
-	c.Advance()
+	c.AdvanceHighWatermark()
 	c.SetRules(Rules{Durability: DurabilityFsync})
-	if hw, _ := c.Advance(); hw != 10 {
+	if hw, _ := c.AdvanceHighWatermark(); hw != 10 {
 		t.Fatalf("high watermark went back to %d", hw)
 	}
 	if !c.NeedsSync() {
@@ -76,7 +76,7 @@ func TestHighWatermarkNeverGoesBack(t *testing.T) {
 func TestWithoutLeadershipNothingIsCommitted(t *testing.T) {
 	c := NewCore(1, 5, 5, 2)
 	c.SetRules(Rules{Durability: DurabilityOS})
-	if hw, _ := c.Advance(); hw != 2 {
+	if hw, _ := c.AdvanceHighWatermark(); hw != 2 {
 		t.Fatalf("high watermark %d", hw)
 	}
 }
@@ -85,7 +85,7 @@ func TestStaleStateIsIgnored(t *testing.T) {
 	c := leading(DurabilityOS, 1)
 	c.SetState(State{Leader: 1, LeaderEpoch: 4, PartitionEpoch: 2, Replicas: []ids.NodeID{1}, ISR: []ids.NodeID{1}}, begin)
 	for _, s := range []State{{Leader: 2, LeaderEpoch: 3, PartitionEpoch: 9}, {Leader: 2, LeaderEpoch: 4, PartitionEpoch: 1}} {
-		if c.SetState(s, begin) || !c.Leads() {
+		if c.SetState(s, begin) || !c.IsLeader() {
 			t.Fatalf("%+v was taken", s)
 		}
 	}
@@ -109,7 +109,7 @@ func TestFenceLeader(t *testing.T) {
 		{"no leader, older epoch", follower, 3, kerr.FencedLeaderEpoch},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			err := tc.core.FenceLeader(tc.current)
+			err := tc.core.CheckLeader(tc.current)
 			if tc.want == nil && err != nil || tc.want != nil && !errors.Is(err, tc.want) {
 				t.Fatalf("got %v, want %v", err, tc.want)
 			}
@@ -136,7 +136,7 @@ func TestEnoughInSync(t *testing.T) {
 			c := NewCore(1, 0, 0, 0)
 			c.SetRules(Rules{Durability: DurabilityOS, MinInSyncReplicas: tc.minISR})
 			c.SetState(State{Leader: 1, Replicas: tc.replicas, ISR: tc.isr, ELR: tc.elr}, begin)
-			if err := c.EnoughInSync(); tc.enough != (err == nil) || err != nil && !errors.Is(err, kerr.NotEnoughReplicas) {
+			if err := c.CheckMinISR(); tc.enough != (err == nil) || err != nil && !errors.Is(err, kerr.NotEnoughReplicas) {
 				t.Fatalf("got %v", err)
 			}
 		})

@@ -49,7 +49,7 @@ func TestReadAsFollower(t *testing.T) {
 	if res, n := f.mustFetch(t, 1, 1, 1); n == 0 || res.HighWatermark != 1 || !w.ended() || w.err != nil {
 		t.Fatalf("%d bytes, high watermark %d, acknowledged %v", n, res.HighWatermark, w.ended())
 	}
-	if res, n := f.mustFetch(t, 2, 1, 0); n != 0 || res.Diverging == nil || *res.Diverging != (Diverging{0, 0}) || f.Log().HighWatermark() != 1 {
+	if res, n := f.mustFetch(t, 2, 1, 0); n != 0 || res.Diverging == nil || *res.Diverging != (DivergingEpoch{0, 0}) || f.Log().HighWatermark() != 1 {
 		t.Fatalf("%+v, and the high watermark is %d", res, f.Log().HighWatermark())
 	}
 	for _, tc := range []struct {
@@ -86,8 +86,8 @@ func TestWriteThatHangs(t *testing.T) {
 			return err
 		}},
 		{"a look at the in-sync replicas", func() error {
-			change, _ := f.ChangeISR()
-			f.ISRAnswered(&change, nil)
+			change, _ := f.ProposeISR()
+			f.HandleISRResponse(&change, nil)
 			return nil
 		}},
 	} {
@@ -138,12 +138,12 @@ func TestFollowersHearOfAppends(t *testing.T) {
 func TestISRChange(t *testing.T) {
 	f := newFixture(t, DurabilityOS)
 	var wanted []*Partition
-	f.SetPeers(Peers{Standing: func(ids.NodeID) int64 { return 1 }, ISRWanted: func(p *Partition) { wanted = append(wanted, p) }})
+	f.SetPeers(Peers{ActiveBrokerEpoch: func(ids.NodeID) int64 { return 1 }, ScheduleISRCheck: func(p *Partition) { wanted = append(wanted, p) }})
 	s := pair(self, 1)
 	s.ISR = []ids.NodeID{self}
 	f.SetState(s)
 	f.mustFetch(t, 0, 1, -1)
-	change, ok := f.ChangeISR()
+	change, ok := f.ProposeISR()
 	if len(wanted) != 1 || !ok || len(change.ISR) != 2 {
 		t.Fatalf("%d wanted, %+v, %v", len(wanted), change, ok)
 	}
@@ -152,7 +152,7 @@ func TestISRChange(t *testing.T) {
 		t.Fatal("acknowledged without a replica that may be in sync")
 	}
 	f.SetPeers(Peers{}) // it is fenced
-	if f.ISRAnswered(&change, kerr.IneligibleReplica) || !w.ended() {
+	if f.HandleISRResponse(&change, kerr.IneligibleReplica) || !w.ended() {
 		t.Fatalf("acknowledged %v", w.ended())
 	}
 }
@@ -167,7 +167,7 @@ func TestSyncOfWhatCameBeforeAnISRChange(t *testing.T) {
 		if _, err := f.append(oneRecord(), AcksAll, log.TxnGuard{}); err != nil {
 			t.Fatal(err)
 		}
-		if change, ok := f.ChangeISR(); !ok || len(change.ISR) != 1 {
+		if change, ok := f.ProposeISR(); !ok || len(change.ISR) != 1 {
 			t.Fatalf("%+v, %v", change, ok)
 		}
 		synctest.Wait()
@@ -184,7 +184,7 @@ func TestNobodyWaitsForABrokerThatIsGone(t *testing.T) {
 	patient.ReplicaLagMax = time.Hour
 	f.Configure(log.DefaultConfig(), patient)
 	standing := int64(1)
-	f.SetPeers(Peers{Standing: func(ids.NodeID) int64 { return standing }})
+	f.SetPeers(Peers{ActiveBrokerEpoch: func(ids.NodeID) int64 { return standing }})
 	f.SetState(pair(self, 1))
 	f.mustFetch(t, 0, 1, -1)
 	w := f.wait(f.put(t))
@@ -195,7 +195,7 @@ func TestNobodyWaitsForABrokerThatIsGone(t *testing.T) {
 		t.Fatal("acknowledged without a replica that has everything but this record and may be in sync")
 	}
 	standing = NoBrokerEpoch
-	f.ChangeISR() // which its broker asks for when the metadata says that another is gone
+	f.ProposeISR() // which its broker asks for when the metadata says that another is gone
 	if !w.ended() {
 		t.Fatal("not acknowledged though the only other replica's broker is gone")
 	}
@@ -223,16 +223,16 @@ func TestAppendAsFollower(t *testing.T) {
 	f.SetState(pair(other, 1))
 	for _, tc := range []struct {
 		name           string
-		r              Replicated
+		r              FetchedRecords
 		err            error
 		start, hw, end ids.Offset
 	}{
-		{"records", Replicated{1, 0, batchesAt(0, 1, 2, 3), 4, 0, nil}, nil, 0, 4, 5},
-		{"the same answer again", Replicated{1, 0, batchesAt(0, 1, 2, 3), 5, 0, nil}, ErrOutdated, 0, 4, 5},
-		{"of an older epoch", Replicated{0, 5, batchesAt(5, 0, 1), 5, 0, nil}, ErrOutdated, 0, 4, 5},
-		{"nothing but a high watermark and a log start", Replicated{1, 5, nil, 9, 1, nil}, nil, 1, 5, 5},
-		{"a batch of a later epoch at the end", Replicated{1, 5, append(batchesAt(5, 1, 1), batchesAt(6, 2, 1)...), 5, 0, nil}, nil, 1, 5, 6},
-		{"damage", Replicated{1, 6, make([]byte, 100), 5, 0, nil}, record.ErrCorrupt, 1, 5, 6},
+		{"records", FetchedRecords{1, 0, batchesAt(0, 1, 2, 3), 4, 0, nil}, nil, 0, 4, 5},
+		{"the same answer again", FetchedRecords{1, 0, batchesAt(0, 1, 2, 3), 5, 0, nil}, ErrStaleResponse, 0, 4, 5},
+		{"of an older epoch", FetchedRecords{0, 5, batchesAt(5, 0, 1), 5, 0, nil}, ErrStaleResponse, 0, 4, 5},
+		{"nothing but a high watermark and a log start", FetchedRecords{1, 5, nil, 9, 1, nil}, nil, 1, 5, 5},
+		{"a batch of a later epoch at the end", FetchedRecords{1, 5, append(batchesAt(5, 1, 1), batchesAt(6, 2, 1)...), 5, 0, nil}, nil, 1, 5, 6},
+		{"damage", FetchedRecords{1, 6, make([]byte, 100), 5, 0, nil}, record.ErrCorrupt, 1, 5, 6},
 	} {
 		err := f.AppendAsFollower(&tc.r)
 		if tc.err == nil && err != nil || tc.err != nil && !errors.Is(err, tc.err) {
@@ -252,14 +252,14 @@ func TestLeaderThatStartsWithinABatch(t *testing.T) {
 	if _, err := f.RestartAsFollower(1, 0, 12); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.AppendAsFollower(&Replicated{1, 12, batchesAt(10, 1, 5, 2), 12, 12, nil}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{1, 12, batchesAt(10, 1, 5, 2), 12, 12, nil}); err != nil {
 		t.Fatal(err)
 	}
 	l := f.Log()
 	if l.StartOffset() != 12 || l.EndOffset() != 17 || l.HighWatermark() != 12 {
 		t.Fatalf("%d to %d, high watermark %d", l.StartOffset(), l.EndOffset(), l.HighWatermark())
 	}
-	if pos, ok := f.Position(1); !ok || pos != (Position{End: 17, LastEpoch: 1, Start: 12, Ready: true, Full: false}) {
+	if pos, ok := f.Position(1); !ok || pos != (Position{End: 17, LastEpoch: 1, Start: 12, Ready: true, DiskFull: false}) {
 		t.Fatalf("%+v, %v", pos, ok)
 	}
 }
@@ -269,17 +269,17 @@ func TestTruncateAsFollower(t *testing.T) {
 	f.put(t)
 	f.put(t)
 	f.SetState(pair(other, 1))
-	if err := f.AppendAsFollower(&Replicated{1, 2, batchesAt(2, 1, 1, 1), 3, 0, nil}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{1, 2, batchesAt(2, 1, 1, 1), 3, 0, nil}); err != nil {
 		t.Fatal(err)
 	}
 	f.SetState(pair(other, 2))
-	if _, err := f.TruncateAsFollower(1, 4, Diverging{1, 3}); !errors.Is(err, ErrOutdated) {
+	if _, err := f.TruncateAsFollower(1, 4, DivergingEpoch{1, 3}); !errors.Is(err, ErrStaleResponse) {
 		t.Fatalf("in an epoch that has ended: %v", err)
 	}
-	if lost, err := f.TruncateAsFollower(2, 4, Diverging{1, 3}); lost || err != nil || f.Log().EndOffset() != 3 {
+	if lost, err := f.TruncateAsFollower(2, 4, DivergingEpoch{1, 3}); lost || err != nil || f.Log().EndOffset() != 3 {
 		t.Fatalf("lost %v, %v, ends at %d", lost, err, f.Log().EndOffset())
 	}
-	if lost, err := f.TruncateAsFollower(2, 3, Diverging{0, 5}); !lost || err != nil || f.Log().EndOffset() != 2 || f.Log().HighWatermark() != 2 {
+	if lost, err := f.TruncateAsFollower(2, 3, DivergingEpoch{0, 5}); !lost || err != nil || f.Log().EndOffset() != 2 || f.Log().HighWatermark() != 2 {
 		t.Fatalf("lost %v, %v, ends at %d", lost, err, f.Log().EndOffset())
 	}
 }
@@ -289,7 +289,7 @@ func TestLateSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, DurabilityFsync)
 		f.SetState(pair(other, 1))
-		if err := f.AppendAsFollower(&Replicated{1, 0, batchesAt(0, 1, 4), 0, 0, nil}); err != nil {
+		if err := f.AppendAsFollower(&FetchedRecords{1, 0, batchesAt(0, 1, 4), 0, 0, nil}); err != nil {
 			t.Fatal(err)
 		}
 		if pos, ok := f.Position(1); !ok || pos.Ready {
@@ -304,10 +304,10 @@ func TestLateSync(t *testing.T) {
 		}
 		release := f.stall()
 		defer release()
-		if err := f.AppendAsFollower(&Replicated{1, 2, batchesAt(2, 1, 1), 0, 0, nil}); err != nil {
+		if err := f.AppendAsFollower(&FetchedRecords{1, 2, batchesAt(2, 1, 1), 0, 0, nil}); err != nil {
 			t.Fatal(err)
 		}
-		f.durable(4)
+		f.onSync(4)
 		if pos, ok := f.Position(1); !ok || pos.Ready {
 			t.Fatalf("%+v, %v: what was appended since counts as synced", pos, ok)
 		}
@@ -318,7 +318,7 @@ func TestLateSync(t *testing.T) {
 func TestLeadsWithWhatItReplicated(t *testing.T) {
 	f := newFixture(t, DurabilityOS)
 	f.SetState(pair(other, 1))
-	if err := f.AppendAsFollower(&Replicated{1, 0, batchesAt(0, 1, 4), 1, 0, nil}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{1, 0, batchesAt(0, 1, 4), 1, 0, nil}); err != nil {
 		t.Fatal(err)
 	}
 	f.SetState(pair(self, 2))
@@ -381,7 +381,7 @@ func TestLeaderChecksWhatIsAskedForAgain(t *testing.T) {
 func TestLowWatermark(t *testing.T) {
 	f := newFixture(t, DurabilityOS)
 	standing := int64(1)
-	f.SetPeers(Peers{Standing: func(ids.NodeID) int64 { return standing }})
+	f.SetPeers(Peers{ActiveBrokerEpoch: func(ids.NodeID) int64 { return standing }})
 	f.SetState(pair(self, 1))
 	f.put(t)
 	f.put(t)
@@ -409,7 +409,7 @@ func TestLowWatermark(t *testing.T) {
 	low(1)
 	_, changed, _ = f.LowWatermark()
 	standing = NoBrokerEpoch
-	f.ChangeISR() // as when brokers change
+	f.ProposeISR() // as when brokers change
 	<-changed
 	low(2)
 	_, changed, _ = f.LowWatermark()
@@ -425,10 +425,10 @@ func TestCutNothing(t *testing.T) {
 	f := newFixture(t, DurabilityFsync)
 	defer f.stall()()
 	f.SetState(pair(other, 1))
-	if err := f.AppendAsFollower(&Replicated{1, 0, batchesAt(0, 1, 4), 0, 0, nil}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{1, 0, batchesAt(0, 1, 4), 0, 0, nil}); err != nil {
 		t.Fatal(err)
 	}
-	if lost, err := f.TruncateAsFollower(1, 4, Diverging{1, 9}); lost || err != nil {
+	if lost, err := f.TruncateAsFollower(1, 4, DivergingEpoch{1, 9}); lost || err != nil {
 		t.Fatal(lost, err)
 	}
 	if pos, ok := f.Position(1); !ok || pos.Ready {
@@ -441,8 +441,8 @@ func TestFollowerKeepsCommittedRecords(t *testing.T) {
 		cut     func(*Partition) (bool, error)
 		refused bool
 	}{
-		"truncation above the high watermark": {cut: func(p *Partition) (bool, error) { return p.TruncateAsFollower(1, 3, Diverging{1, 2}) }},
-		"truncation below it":                 {cut: func(p *Partition) (bool, error) { return p.TruncateAsFollower(1, 3, Diverging{1, 1}) }, refused: true},
+		"truncation above the high watermark": {cut: func(p *Partition) (bool, error) { return p.TruncateAsFollower(1, 3, DivergingEpoch{1, 2}) }},
+		"truncation below it":                 {cut: func(p *Partition) (bool, error) { return p.TruncateAsFollower(1, 3, DivergingEpoch{1, 1}) }, refused: true},
 		"restart at a higher log start":       {cut: func(p *Partition) (bool, error) { return p.RestartAsFollower(1, 3, 9) }},
 		"restart at a lower log start":        {cut: func(p *Partition) (bool, error) { return p.RestartAsFollower(1, 3, 0) }, refused: true},
 		"missed tombstones":                   {cut: func(p *Partition) (bool, error) { return false, p.RefetchAsFollower(1, 3, 0) }},
@@ -452,15 +452,15 @@ func TestFollowerKeepsCommittedRecords(t *testing.T) {
 		policy.KeepCommitted = true
 		f.Configure(f.Log().Config(), policy)
 		f.SetState(pair(other, 1))
-		if err := f.AppendAsFollower(&Replicated{1, 0, batchesAt(0, 1, 1, 1, 1), 2, 0, nil}); err != nil {
+		if err := f.AppendAsFollower(&FetchedRecords{1, 0, batchesAt(0, 1, 1, 1, 1), 2, 0, nil}); err != nil {
 			t.Fatal(err)
 		}
 		_, err := c.cut(f.Partition)
 		_, fetches := f.Position(1)
-		if errors.Is(err, ErrLeaderLacks) != c.refused || f.Refuses() != c.refused || fetches == c.refused || (f.Log().EndOffset() == 3) != c.refused {
+		if errors.Is(err, ErrLeaderMissingRecords) != c.refused || f.TruncationRejected() != c.refused || fetches == c.refused || (f.Log().EndOffset() == 3) != c.refused {
 			t.Errorf("%s: %v; fetches: %v; the log ends at %d", name, err, fetches, f.Log().EndOffset())
 		}
-		if f.SetState(pair(other, 2)); f.Refuses() {
+		if f.SetState(pair(other, 2)); f.TruncationRejected() {
 			t.Errorf("%s: it refuses the next leader too", name)
 		}
 	}

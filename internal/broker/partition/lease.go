@@ -12,9 +12,9 @@ import (
 const (
 	// LeaseCheckInterval is how often a write that waits checks the broker's lease.
 	LeaseCheckInterval = 500 * time.Millisecond
-	// unattendedAfter is how long a leader goes without a fetch before its followers count as gone.
+	// followerSilenceMax is how long a leader goes without a fetch before its followers count as gone.
 	// A healthy follower fetches twice a second.
-	unattendedAfter = 2 * time.Second
+	followerSilenceMax = 2 * time.Second
 )
 
 // Lease reports whether the broker's session with the controller is still valid, so that no other
@@ -42,22 +42,22 @@ func (valid Lease) Check() error {
 // acks=all would wait in vain behind one that already has.
 func (p *Partition) Writable(acks int16, lease Lease) error {
 	p.mu.RLock()
-	err := p.serveLocked(ids.NoLeaderEpoch)
+	err := p.checkLeaderLocked(ids.NoLeaderEpoch)
 	p.mu.RUnlock()
 	if err != nil {
 		return fmt.Errorf("append to %s: %w", p.TopicPartition(), err)
 	}
-	if acks == AcksAll && ids.Offset(p.givenUp.Load()) > p.Log().HighWatermark() && p.unattended() {
+	if acks == AcksAll && ids.Offset(p.abandonedEnd.Load()) > p.Log().HighWatermark() && p.followersUnreachable() {
 		return lease.Check()
 	}
 	return nil
 }
 
-// unattended reports whether this replica leads and no follower has fetched of late.
-func (p *Partition) unattended() bool {
+// followersUnreachable reports whether this replica leads and no follower has fetched of late.
+func (p *Partition) followersUnreachable() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	p.progress.Lock()
 	defer p.progress.Unlock()
-	return p.mu.core.Unattended(time.Now().Add(-unattendedAfter))
+	return p.mu.core.NoFetchSince(time.Now().Add(-followerSilenceMax))
 }

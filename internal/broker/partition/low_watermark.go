@@ -8,26 +8,26 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// lowered is what those wait for who want records deleted on every replica.
-type lowered struct {
-	wanted atomic.Bool // next is not nil: somebody waits
-	mu     sync.Mutex  // leaf
-	next   chan struct{}
+// logStartSignal is what those wait for who want records deleted on every replica.
+type logStartSignal struct {
+	watched atomic.Bool // next is not nil: somebody waits
+	mu      sync.Mutex  // leaf
+	next    chan struct{}
 }
 
 // watch returns a channel that is closed when a replica's log start, or which replicas count, may have changed.
-func (l *lowered) watch() <-chan struct{} {
+func (l *logStartSignal) watch() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.next == nil {
 		l.next = make(chan struct{})
-		l.wanted.Store(true)
+		l.watched.Store(true)
 	}
 	return l.next
 }
 
-func (l *lowered) tell() {
-	if !l.wanted.Load() {
+func (l *logStartSignal) notify() {
+	if !l.watched.Load() {
 		return
 	}
 	l.mu.Lock()
@@ -35,17 +35,17 @@ func (l *lowered) tell() {
 	if l.next != nil {
 		close(l.next)
 		l.next = nil
-		l.wanted.Store(false)
+		l.watched.Store(false)
 	}
 }
 
 // LowWatermark returns the offset below which records are deleted on every replica at work, and a channel that is closed when
 // it may be another one.
 func (p *Partition) LowWatermark() (low ids.Offset, changed <-chan struct{}, err error) {
-	changed = p.starts.watch() // before looking, so that no change is missed
+	changed = p.logStarts.watch() // before looking, so that no change is missed
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if err := p.serveLocked(ids.NoLeaderEpoch); err != nil {
+	if err := p.checkLeaderLocked(ids.NoLeaderEpoch); err != nil {
 		return ids.NoOffset, nil, fmt.Errorf("low watermark of %s: %w", p.TopicPartition(), err)
 	}
 	p.progress.Lock()

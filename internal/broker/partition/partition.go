@@ -27,7 +27,7 @@ type Policy struct {
 	Compact              bool // cleanup.policy holds compact: every record needs a key
 	Contract             schema.Contract
 
-	// KeepCommitted forbids a follower to give up committed records that its leader lacks: see ErrLeaderLacks.
+	// KeepCommitted forbids a follower to give up committed records that its leader lacks: see ErrLeaderMissingRecords.
 	KeepCommitted bool
 
 	// Recompress has batches of another codec than Codec compressed with that, at Level (compression.type).
@@ -46,9 +46,9 @@ func (p *Policy) rules() Rules {
 
 // Peers is what a partition with other replicas needs of its broker. Neither function may block.
 type Peers struct {
-	Standing Standing
-	// ISRWanted is told that ChangeISR may have something for the controller. No lock of the partition is held.
-	ISRWanted func(*Partition)
+	ActiveBrokerEpoch ActiveBrokerEpoch
+	// ScheduleISRCheck is told that ProposeISR may have something for the controller. No lock of the partition is held.
+	ScheduleISRCheck func(*Partition)
 
 	Send, Receive Limiters
 	// FollowersServe says that consumers read from followers, whose fetches are therefore woken for a
@@ -66,11 +66,11 @@ type Partition struct {
 	// in an epoch that has ended. Java: Partition.leaderIsrUpdateLock.
 	mu struct {
 		sync.RWMutex
-		core Core
-		gone error // not nil once this broker has the partition no more
-		// refused says that the leader of refusedEpoch lacks committed records: see ErrLeaderLacks.
-		refused      bool
-		refusedEpoch ids.LeaderEpoch
+		core      Core
+		closedErr error // not nil once this broker has the partition no more
+		// truncationRejected says that the leader of rejectedEpoch lacks committed records: see ErrLeaderMissingRecords.
+		truncationRejected bool
+		rejectedEpoch      ids.LeaderEpoch
 
 		takeovers []Takeover
 	}
@@ -84,14 +84,14 @@ type Partition struct {
 
 	peers   Peers        // set before the first state
 	traffic *Traffic     // likewise
-	behind  atomic.Int64 // see Behind
+	lag     atomic.Int64 // see Behind
 
-	policy    atomic.Pointer[Policy]
-	committed deferred.Queue // waits for the high watermark
-	givenUp   atomic.Int64   // the end of a write that a client waits for no more; 0: none since the last state
-	readers   watchers       // fetches of consumers: they wait for the high watermark
-	starts    lowered        // waits for the log starts of other replicas
-	replicas  watchers       // fetches of followers: they wait for the end of the log
+	policy           atomic.Pointer[Policy]
+	commitWaiters    deferred.Queue // waits for the high watermark
+	abandonedEnd     atomic.Int64   // the end of a write that a client waits for no more; 0: none since the last state
+	consumerWatchers watchers       // fetches of consumers: they wait for the high watermark
+	logStarts        logStartSignal // waits for the log starts of other replicas
+	followerWatchers watchers       // fetches of followers: they wait for the end of the log
 }
 
 // New returns the partition of node that l holds, without a leader yet. Its high
@@ -103,15 +103,15 @@ func New(id ids.TopicID, node ids.NodeID, l *log.Log, policy Policy) *Partition 
 	p.mu.core.SetRules(policy.rules())
 	p.policy.Store(&policy)
 	l.SetHighWatermark(p.mu.core.highWatermark)
-	p.committed.CompleteUpTo(p.mu.core.highWatermark)
-	l.OnDurable(p.durable)
+	p.commitWaiters.CompleteUpTo(p.mu.core.highWatermark)
+	l.OnDurable(p.onSync)
 	return p
 }
 
 // SetPeers has the partition replicate with other brokers. To be called before the first SetState.
 func (p *Partition) SetPeers(peers Peers) {
 	p.peers = peers
-	p.mu.core.SetStanding(peers.Standing)
+	p.mu.core.SetActiveBrokerEpoch(peers.ActiveBrokerEpoch)
 }
 
 // TopicPartition names the partition.
@@ -130,16 +130,16 @@ func (p *Partition) ReplaceLog(replace func() (*log.Log, error)) error {
 	if err := p.replaceLog(replace); err != nil {
 		return err
 	}
-	p.advance()
-	p.news() // whoever waits for records finds them in the new log
+	p.advanceHighWatermark()
+	p.wakeFetches() // whoever waits for records finds them in the new log
 	return nil
 }
 
 func (p *Partition) replaceLog(replace func() (*log.Log, error)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.mu.gone != nil {
-		return p.mu.gone
+	if p.mu.closedErr != nil {
+		return p.mu.closedErr
 	}
 	l, err := replace()
 	if err != nil {
@@ -161,40 +161,40 @@ func (p *Partition) Configure(config log.Config, policy Policy) {
 	p.policy.Store(&policy)
 	p.mu.core.SetRules(policy.rules())
 	p.mu.Unlock()
-	p.advance()
+	p.advanceHighWatermark()
 	p.syncIfNeeded()
 }
 
 // SetState takes over what the metadata says of the partition; a stale state changes nothing.
 func (p *Partition) SetState(s State) {
-	taken, leads := p.setState(s)
-	if !taken {
+	accepted, leads := p.setState(s)
+	if !accepted {
 		return
 	}
 	if !leads {
-		p.committed.Fail(kerr.NotLeaderForPartition)
+		p.commitWaiters.Fail(kerr.NotLeaderForPartition)
 	}
-	p.advance()
+	p.advanceHighWatermark()
 	p.syncIfNeeded()
 	p.confirmMove()
-	p.tellAll()
-	p.starts.tell()
+	p.wakeAllFetches()
+	p.logStarts.notify()
 }
 
 // setState takes s over. The log and the queue know of a new epoch before its first append.
-func (p *Partition) setState(s State) (taken, leads bool) {
+func (p *Partition) setState(s State) (accepted, leads bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.core.Appended(p.Log().EndOffset()) // an append may be about to say so
-	if p.mu.gone != nil || !p.mu.core.SetState(s, time.Now()) {
+	if p.mu.closedErr != nil || !p.mu.core.SetState(s, time.Now()) {
 		return false, false
 	}
 	p.Log().SetPurgeLimit(p.mu.core.PurgeLimit())
-	if leads = p.mu.core.Leads(); leads {
+	if leads = p.mu.core.IsLeader(); leads {
 		p.Log().StartEpoch(s.LeaderEpoch)
-		p.noteTakeoverLocked(s.LeaderEpoch)
-		p.committed.Reset(p.mu.core.highWatermark, s.LeaderEpoch)
-		p.givenUp.Store(0)
+		p.recordTakeoverLocked(s.LeaderEpoch)
+		p.commitWaiters.Reset(p.mu.core.highWatermark, s.LeaderEpoch)
+		p.abandonedEnd.Store(0)
 	}
 	return true, leads
 }
@@ -230,16 +230,16 @@ func (p *Partition) Leader() (ids.NodeID, ids.LeaderEpoch) {
 // everybody who comes later. The log is the caller's to close.
 func (p *Partition) Close(err error) {
 	p.mu.Lock()
-	p.mu.gone = err
+	p.mu.closedErr = err
 	p.mu.Unlock()
-	p.committed.Fail(err)
-	p.tellAll()
-	p.starts.tell()
+	p.commitWaiters.Fail(err)
+	p.wakeAllFetches()
+	p.logStarts.notify()
 }
 
-// durable is the log's hook after each sync.
-func (p *Partition) durable(ids.Offset) {
-	p.advance()
+// onSync is the log's hook after each sync.
+func (p *Partition) onSync(ids.Offset) {
+	p.advanceHighWatermark()
 	p.confirmMove()
 }
 
@@ -250,21 +250,21 @@ func (p *Partition) confirmMove() {
 	due := p.mu.core.MoveConfirmable()
 	p.progress.Unlock()
 	p.mu.RUnlock()
-	if due && p.peers.ISRWanted != nil {
-		p.peers.ISRWanted(p)
+	if due && p.peers.ScheduleISRCheck != nil {
+		p.peers.ScheduleISRCheck(p)
 	}
 }
 
-// advance moves the high watermark as far as it goes, and tells those who waited for that. gated tells whether syncs hold it back.
-func (p *Partition) advance() (gated bool) {
-	hw, moved, gated, err := p.tellCore()
-	p.advanced(hw, moved, err)
-	return gated
+// advanceHighWatermark moves the high watermark as far as it goes, and tells those who waited for that. gated tells whether syncs hold it back.
+func (p *Partition) advanceHighWatermark() (needsSync bool) {
+	hw, moved, needsSync, err := p.updateCore()
+	p.afterAdvance(hw, moved, err)
+	return needsSync
 }
 
-// tellCore tells the core where the log ends and how far it is synced, and moves the high watermark. Both are read with mu held: the log may
+// updateCore tells the core where the log ends and how far it is synced, and moves the high watermark. Both are read with mu held: the log may
 // have been cut since who calls this has appended.
-func (p *Partition) tellCore() (hw ids.Offset, moved, gated bool, err error) {
+func (p *Partition) updateCore() (hw ids.Offset, moved, needsSync bool, err error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	p.progress.Lock()
@@ -272,69 +272,69 @@ func (p *Partition) tellCore() (hw ids.Offset, moved, gated bool, err error) {
 	p.mu.core.Appended(p.Log().EndOffset())
 	p.mu.core.Durable(p.Log().DurableEnd())
 	hw, moved, err = p.advanceLocked()
-	return hw, moved, p.mu.core.GatedBySync(), err
+	return hw, moved, p.mu.core.CommitNeedsSync(), err
 }
 
 // advanceLocked moves the high watermark; mu and progress are held. advanced is to follow without them.
 func (p *Partition) advanceLocked() (hw ids.Offset, moved bool, err error) {
 	before := p.mu.core.highWatermark
-	hw, err = p.mu.core.Advance()
+	hw, err = p.mu.core.AdvanceHighWatermark()
 	if hw > before {
 		p.Log().SetHighWatermark(hw)
 	}
 	return hw, hw > before, err
 }
 
-func (p *Partition) advanced(hw ids.Offset, moved bool, err error) {
+func (p *Partition) afterAdvance(hw ids.Offset, moved bool, err error) {
 	if err != nil {
 		p.Close(fmt.Errorf("%s: %w", p.TopicPartition(), err))
 		return
 	}
 	if moved {
-		p.moved(hw)
+		p.notifyHighWatermark(hw)
 	}
 }
 
-// moved tells everybody of a new high watermark: readers first, so that a producer that
+// notifyHighWatermark tells everybody of a new high watermark: readers first, so that a producer that
 // was answered finds its records with its next fetch, though that reads only what has news.
-func (p *Partition) moved(hw ids.Offset) {
-	p.readers.tellAny()
+func (p *Partition) notifyHighWatermark(hw ids.Offset) {
+	p.consumerWatchers.wakeIfAny()
 	if p.peers.FollowersServe {
-		p.replicas.tellAny()
+		p.followerWatchers.wakeIfAny()
 	} else {
-		p.replicas.mention() // a follower's fetch waits for records, and brings the high watermark with them or when its time is over
+		p.followerWatchers.markChanged() // a follower's fetch waits for records, and brings the high watermark with them or when its time is over
 	}
-	p.committed.CompleteUpTo(hw)
+	p.commitWaiters.CompleteUpTo(hw)
 }
 
-// news wakes the fetches that watch this partition.
-func (p *Partition) news() {
-	p.readers.tellAny()
-	p.replicas.tellAny()
+// wakeFetches wakes the fetches that watch this partition.
+func (p *Partition) wakeFetches() {
+	p.consumerWatchers.wakeIfAny()
+	p.followerWatchers.wakeIfAny()
 }
 
-// tellAll wakes them whoever they are.
-func (p *Partition) tellAll() {
-	p.readers.tell()
-	p.replicas.tell()
+// wakeAllFetches wakes them whoever they are.
+func (p *Partition) wakeAllFetches() {
+	p.consumerWatchers.wake()
+	p.followerWatchers.wake()
 }
 
 // Watch has w told under key about every later change that a consumer's fetch would answer
 // with. A change that raced with the registration is the caller's to find: register first, then read.
-func (p *Partition) Watch(w *Watch, key int32) { p.readers.add(w, key) }
+func (p *Partition) Watch(w *Watch, key int32) { p.consumerWatchers.add(w, key) }
 
 // Unwatch ends what Watch began.
-func (p *Partition) Unwatch(w *Watch, key int32) { p.readers.remove(w, key) }
+func (p *Partition) Unwatch(w *Watch, key int32) { p.consumerWatchers.remove(w, key) }
 
 // WatchAsFollower is Watch for a follower's fetch, which is told of appends too, and woken for a higher high watermark only
 // with Peers.FollowersServe.
-func (p *Partition) WatchAsFollower(w *Watch, key int32) { p.replicas.add(w, key) }
+func (p *Partition) WatchAsFollower(w *Watch, key int32) { p.followerWatchers.add(w, key) }
 
 // UnwatchAsFollower ends what WatchAsFollower began.
-func (p *Partition) UnwatchAsFollower(w *Watch, key int32) { p.replicas.remove(w, key) }
+func (p *Partition) UnwatchAsFollower(w *Watch, key int32) { p.followerWatchers.remove(w, key) }
 
-// Watching returns how many fetches of consumers watch the partition.
-func (p *Partition) Watching() int { return int(p.readers.count.Load()) }
+// WatcherCount returns how many fetches of consumers watch the partition.
+func (p *Partition) WatcherCount() int { return int(p.consumerWatchers.count.Load()) }
 
-// Awaited returns how many wait for a commit.
-func (p *Partition) Awaited() int { return p.committed.Len() }
+// CommitWaiterCount returns how many wait for a commit.
+func (p *Partition) CommitWaiterCount() int { return p.commitWaiters.Len() }

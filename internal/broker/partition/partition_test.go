@@ -92,7 +92,7 @@ func TestNewestWhileOneIsUncommitted(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if found, err := f.FindOffset(TimestampMax, -1, false); err != nil || found != (Found{0, 100, 0}) {
+		if found, err := f.FindOffset(TimestampMax, -1, false); err != nil || found != (OffsetResult{0, 100, 0}) {
 			t.Fatalf("%+v, %v", found, err)
 		}
 	})
@@ -259,7 +259,7 @@ func TestElectedWhileSearching(t *testing.T) {
 func TestPanicsLeaveNoLock(t *testing.T) {
 	for name, call := range map[string]func(*fixture){
 		"an append":             func(f *fixture) { f.AppendAsLeader(oneRecord(), AcksAll) },
-		"a sync":                func(f *fixture) { f.durable(0) },
+		"a sync":                func(f *fixture) { f.onSync(0) },
 		"a fetch of a follower": func(f *fixture) { f.ReadAsFollower(&FollowerRead{Node: self + 1}) },
 	} {
 		f := newFixture(t, DurabilityOS)
@@ -352,7 +352,7 @@ func TestWatchersWhileEverythingMoves(t *testing.T) {
 		f.Close(kerr.UnknownTopicOrPartition)
 	})
 	wg.Wait()
-	if n := f.Watching(); n != 0 {
+	if n := f.WatcherCount(); n != 0 {
 		t.Fatalf("%d watch", n)
 	}
 }

@@ -23,9 +23,9 @@ type FetchRequest struct {
 	Until            ids.Offset // if not 0, only batches that end at or before it are read
 	AnyReplica       bool       // answer though another leads, with what this replica knows to be committed
 
-	// Nearby is set for a consumer in this broker's rack, which an in-sync follower serves too for as
+	// FollowerLease is set for a consumer in this broker's rack, which an in-sync follower serves too for as
 	// long as that lease is valid.
-	Nearby Lease
+	FollowerLease Lease
 }
 
 // FetchResult is the answer for one partition. Its Slice holds a reference of a
@@ -36,12 +36,12 @@ type FetchResult struct {
 	LastStable    ids.Offset
 	LogStart      ids.Offset
 	Aborted       []log.AbortedTxn
-	Diverging     *Diverging // set instead of data where the reader's log is another than ours
+	Diverging     *DivergingEpoch // set instead of data where the reader's log is another than ours
 
-	// Throttled says that a throttle applied to a follower's read. HeldFor is how long it withholds
+	// Throttled says that a throttle applied to a follower's read. ThrottleDelay is how long it withholds
 	// the records, 0 if it does not.
-	Throttled bool
-	HeldFor   time.Duration
+	Throttled     bool
+	ThrottleDelay time.Duration
 }
 
 // Read returns what a fetch may see: whole batches below the high watermark, or below
@@ -57,16 +57,16 @@ func (p *Partition) Read(req *FetchRequest) (FetchResult, error) {
 }
 
 func (p *Partition) readLocked(req *FetchRequest) (FetchResult, error) {
-	var fence error
+	var leaderErr error
 	switch {
 	case req.AnyReplica:
-		fence = p.mu.core.FenceEpoch(req.CurrentEpoch)
-	case req.Nearby != nil:
-		fence = p.fenceNearbyLocked(req)
+		leaderErr = p.mu.core.CheckLeaderEpoch(req.CurrentEpoch)
+	case req.FollowerLease != nil:
+		leaderErr = p.checkFollowerReadLocked(req)
 	default:
-		fence = p.mu.core.FenceLeader(req.CurrentEpoch)
+		leaderErr = p.mu.core.CheckLeader(req.CurrentEpoch)
 	}
-	if err := p.fencedLocked(fence); err != nil {
+	if err := p.checkOnlineLocked(leaderErr); err != nil {
 		return FetchResult{HighWatermark: -1, LastStable: -1, LogStart: -1}, err
 	}
 	res := FetchResult{HighWatermark: p.Log().HighWatermark(), LastStable: p.Log().LastStableOffset(), LogStart: p.Log().StartOffset()}
@@ -81,7 +81,7 @@ func (p *Partition) readLocked(req *FetchRequest) (FetchResult, error) {
 	} else {
 		res.Slice, err = p.Log().ReadRecords(req.From, min(until, res.HighWatermark), req.MaxBytes, req.AtLeastOne)
 	}
-	if errors.Is(err, log.ErrCorrupt) && p.mu.core.alone() {
+	if errors.Is(err, log.ErrCorrupt) && p.mu.core.soleCandidate() {
 		// Nobody else can answer: the application has to know, and may go on behind it.
 		return res, fmt.Errorf("%w: %v", kerr.CorruptMessage, err)
 	}
@@ -89,38 +89,38 @@ func (p *Partition) readLocked(req *FetchRequest) (FetchResult, error) {
 }
 
 // divergenceLocked asks the log only where the reader knows of an epoch.
-func (p *Partition) divergenceLocked(from ids.Offset, last ids.LeaderEpoch) (*Diverging, error) {
+func (p *Partition) divergenceLocked(from ids.Offset, last ids.LeaderEpoch) (*DivergingEpoch, error) {
 	if last == ids.NoLeaderEpoch {
 		return nil, nil
 	}
 	epoch, end := p.Log().EndOffsetForEpoch(last)
-	return Divergence(from, last, epoch, end)
+	return FindDivergence(from, last, epoch, end)
 }
 
-// serveLocked tells whether this replica may answer a client that knows the leader epoch current.
-func (p *Partition) serveLocked(current ids.LeaderEpoch) error {
-	return p.fencedLocked(p.mu.core.FenceLeader(current))
+// checkLeaderLocked tells whether this replica may answer a client that knows the leader epoch current.
+func (p *Partition) checkLeaderLocked(current ids.LeaderEpoch) error {
+	return p.checkOnlineLocked(p.mu.core.CheckLeader(current))
 }
 
-// fencedLocked is what keeps this replica from answering: that it has gone, that it is fenced, or its log.
-func (p *Partition) fencedLocked(fence error) error {
-	if p.mu.gone != nil {
-		return p.mu.gone
+// checkOnlineLocked is what keeps this replica from answering: that it has gone, that it is fenced, or its log.
+func (p *Partition) checkOnlineLocked(leaderErr error) error {
+	if p.mu.closedErr != nil {
+		return p.mu.closedErr
 	}
 	if err := p.Log().Err(); err != nil {
 		return err // as in Kafka, whoever leads
 	}
-	return fence
+	return leaderErr
 }
 
-// Found is the answer to an offset look-up. Offset and Timestamp are -1 where nothing fits.
-type Found struct {
+// OffsetResult is the answer to an offset look-up. Offset and Timestamp are -1 where nothing fits.
+type OffsetResult struct {
 	Offset    ids.Offset
 	Timestamp int64 // ms
 	Epoch     ids.LeaderEpoch
 }
 
-var notFound = Found{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}
+var notFound = OffsetResult{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}
 
 // Offsets that ListOffsets asks for by a negative timestamp.
 const (
@@ -135,76 +135,76 @@ const (
 // election has left behind, the error is 78, and the client asks again (KIP-207).
 //
 // No election waits for the search, which reads and decompresses: it begins anew after one.
-func (p *Partition) FindOffset(timestamp int64, current ids.LeaderEpoch, readCommitted bool) (Found, error) {
+func (p *Partition) FindOffset(timestamp int64, current ids.LeaderEpoch, readCommitted bool) (OffsetResult, error) {
 	for {
-		in, err := p.visible(current, readCommitted)
+		in, err := p.visibleRange(current, readCommitted)
 		if err != nil {
 			return notFound, fmt.Errorf("look up an offset of %s: %w", p.TopicPartition(), err)
 		}
-		if found, err := in.find(timestamp); p.still(in) {
+		if found, err := in.find(timestamp); p.isCurrent(in) {
 			return found, err
 		}
 	}
 }
 
-// visible is the part of a log that a client may know of, from one leader epoch.
-type visible struct {
-	log    *log.Log
-	bound  ids.Offset
-	epoch  ids.LeaderEpoch
-	behind bool // the leader before may have shown more
+// visibleRange is the part of a log that a client may know of, from one leader epoch.
+type visibleRange struct {
+	log             *log.Log
+	bound           ids.Offset
+	epoch           ids.LeaderEpoch
+	belowEpochStart bool // the leader before may have shown more
 }
 
-func (p *Partition) visible(current ids.LeaderEpoch, readCommitted bool) (visible, error) {
+func (p *Partition) visibleRange(current ids.LeaderEpoch, readCommitted bool) (visibleRange, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if err := p.serveLocked(current); err != nil {
-		return visible{}, err
+	if err := p.checkLeaderLocked(current); err != nil {
+		return visibleRange{}, err
 	}
-	behind := p.behindElectionLocked() // asked first: the high watermark may move meanwhile
-	v := visible{p.Log(), p.Log().HighWatermark(), p.mu.core.state.LeaderEpoch, behind}
+	behind := p.belowEpochStartLocked() // asked first: the high watermark may move meanwhile
+	v := visibleRange{p.Log(), p.Log().HighWatermark(), p.mu.core.state.LeaderEpoch, behind}
 	if readCommitted {
 		v.bound = v.log.LastStableOffset()
 	}
 	return v, nil
 }
 
-// still tells whether v is of the log and the epoch of now.
-func (p *Partition) still(v visible) bool {
+// isCurrent tells whether v is of the log and the epoch of now.
+func (p *Partition) isCurrent(v visibleRange) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	return p.mu.gone == nil && p.Log() == v.log && p.mu.core.state.LeaderEpoch == v.epoch
+	return p.mu.closedErr == nil && p.Log() == v.log && p.mu.core.state.LeaderEpoch == v.epoch
 }
 
-func (v visible) find(timestamp int64) (Found, error) {
+func (v visibleRange) find(timestamp int64) (OffsetResult, error) {
 	if timestamp == TimestampEarliest || timestamp == TimestampEarliestLocal {
 		start := v.log.StartOffset()
-		return Found{start, -1, v.log.EpochAt(start)}, nil // no epoch where the log is empty from its start
+		return OffsetResult{start, -1, v.log.EpochAt(start)}, nil // no epoch where the log is empty from its start
 	}
 	found, err := v.search(timestamp)
-	if err == nil && v.behind && (found.Offset == ids.NoOffset || found.Offset >= v.bound) {
+	if err == nil && v.belowEpochStart && (found.Offset == ids.NoOffset || found.Offset >= v.bound) {
 		return notFound, kerr.OffsetNotAvailable
 	}
 	return found, err
 }
 
-func (v visible) search(timestamp int64) (Found, error) {
+func (v visibleRange) search(timestamp int64) (OffsetResult, error) {
 	switch timestamp {
 	case TimestampLatest:
-		return Found{v.bound, -1, v.epoch}, nil
+		return OffsetResult{v.bound, -1, v.epoch}, nil
 	case TimestampMax:
 		bound := v.bound
-		if v.behind {
+		if v.belowEpochStart {
 			bound = v.log.EndOffset() // what the leader before may have found
 		}
 		offset, ts, epoch, err := v.log.MaxTimestamp(bound)
-		return Found{offset, ts, epoch}, err
+		return OffsetResult{offset, ts, epoch}, err
 	}
 	offset, ts, epoch, found, err := v.log.OffsetForTimestamp(timestamp, v.bound)
 	if err != nil || !found {
 		return notFound, err
 	}
-	return Found{offset, ts, epoch}, nil
+	return OffsetResult{offset, ts, epoch}, nil
 }
 
 // AwaitsReplicas reports whether this replica leads, and cannot show where the committed records end
@@ -214,24 +214,24 @@ func (p *Partition) AwaitsReplicas() bool {
 	defer p.mu.RUnlock()
 	p.progress.Lock()
 	defer p.progress.Unlock()
-	return p.mu.core.BehindElection() && !p.mu.core.enoughInSync()
+	return p.mu.core.BelowEpochStart() && !p.mu.core.hasMinISR()
 }
 
-func (p *Partition) behindElectionLocked() bool {
+func (p *Partition) belowEpochStartLocked() bool {
 	p.progress.Lock()
 	defer p.progress.Unlock()
-	return p.mu.core.BehindElection()
+	return p.mu.core.BelowEpochStart()
 }
 
 // EndOffsetForEpoch answers OffsetForLeaderEpoch: the largest epoch that is not above
 // asked, and where it ends; -1 and -1 where that is not known (KIP-320).
-func (p *Partition) EndOffsetForEpoch(asked, current ids.LeaderEpoch) (ids.LeaderEpoch, ids.Offset, error) {
+func (p *Partition) EndOffsetForEpoch(requested, current ids.LeaderEpoch) (ids.LeaderEpoch, ids.Offset, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if err := p.serveLocked(current); err != nil {
+	if err := p.checkLeaderLocked(current); err != nil {
 		return ids.NoLeaderEpoch, ids.NoOffset, fmt.Errorf("look up an epoch of %s: %w", p.TopicPartition(), err)
 	}
-	epoch, end := p.Log().EndOffsetForEpoch(asked)
+	epoch, end := p.Log().EndOffsetForEpoch(requested)
 	return epoch, end, nil
 }
 
@@ -245,7 +245,7 @@ func (p *Partition) DeleteRecords(before ids.Offset) (ids.Offset, error) {
 	if err != nil {
 		return ids.NoOffset, fmt.Errorf("delete records of %s: %w", p.TopicPartition(), err)
 	}
-	p.news()
+	p.wakeFetches()
 	return start, nil
 }
 
@@ -253,7 +253,7 @@ func (p *Partition) DeleteRecords(before ids.Offset) (ids.Offset, error) {
 func (p *Partition) deleteRecords(before ids.Offset) (ids.Offset, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if err := p.serveLocked(ids.NoLeaderEpoch); err != nil {
+	if err := p.checkLeaderLocked(ids.NoLeaderEpoch); err != nil {
 		return ids.NoOffset, err
 	}
 	l := p.Log()

@@ -36,16 +36,16 @@ func (e StaleFollowerError) Error() string { return "this follower is out of syn
 // Unwrap makes errors.Is find the Kafka error.
 func (e StaleFollowerError) Unwrap() error { return kerr.NotLeaderForPartition }
 
-// fenceNearbyLocked returns why this replica does not serve a consumer in its rack. A follower that
+// checkFollowerReadLocked returns why this replica does not serve a consumer in its rack. A follower that
 // is out of sync, or whose broker is cut off, would fall behind unnoticed, so it sends the consumer
 // back to the leader. mu is held.
-func (p *Partition) fenceNearbyLocked(req *FetchRequest) error {
+func (p *Partition) checkFollowerReadLocked(req *FetchRequest) error {
 	c, l := &p.mu.core, p.Log()
-	if err := c.FenceEpoch(req.CurrentEpoch); err != nil || c.Leads() {
+	if err := c.CheckLeaderEpoch(req.CurrentEpoch); err != nil || c.IsLeader() {
 		return err
 	}
 	switch {
-	case !slices.Contains(c.state.ISR, c.node) || !req.Nearby():
+	case !slices.Contains(c.state.ISR, c.node) || !req.FollowerLease():
 		return StaleFollowerError{c.state.Leader}
 	case req.From > l.EndOffset():
 		return fmt.Errorf("this follower's log ends at %d: %w", l.EndOffset(), kerr.OffsetOutOfRange)

@@ -12,12 +12,12 @@ import (
 func TestFollowerServesItsRack(t *testing.T) {
 	f := newFixture(t, DurabilityOS)
 	f.SetState(pair(other, 1))
-	if err := f.AppendAsFollower(&Replicated{Epoch: 1, Batches: batchesAt(0, 1, 2, 2), HighWatermark: 2}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{Epoch: 1, Batches: batchesAt(0, 1, 2, 2), HighWatermark: 2}); err != nil {
 		t.Fatal(err)
 	}
 	read := func(what string, from ids.Offset, leased bool, want error) ids.Offset {
 		t.Helper()
-		res, err := f.Read(&FetchRequest{From: from, CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20, Nearby: func() bool { return leased }})
+		res, err := f.Read(&FetchRequest{From: from, CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20, FollowerLease: func() bool { return leased }})
 		if !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", what, err, want)
 		}

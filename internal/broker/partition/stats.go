@@ -28,6 +28,6 @@ func (p *Partition) ShareTraffic(t *Traffic) { p.traffic = t }
 // Traffic returns the counters of the partition's topic.
 func (p *Partition) Traffic() *Traffic { return p.traffic }
 
-// Behind returns how many offsets below the leader's high watermark this replica lacked after the
+// Lag returns how many offsets below the leader's high watermark this replica lacked after the
 // latest response to its fetches. It has no meaning while the replica leads. It takes no lock.
-func (p *Partition) Behind() int64 { return p.behind.Load() }
+func (p *Partition) Lag() int64 { return p.lag.Load() }

@@ -18,8 +18,8 @@ type Takeover struct {
 	Time  time.Time
 }
 
-// noteTakeoverLocked must be called before the first append of an epoch.
-func (p *Partition) noteTakeoverLocked(epoch ids.LeaderEpoch) {
+// recordTakeoverLocked must be called before the first append of an epoch.
+func (p *Partition) recordTakeoverLocked(epoch ids.LeaderEpoch) {
 	known := p.mu.takeovers
 	if len(known) > 0 && known[len(known)-1].Epoch == epoch {
 		return

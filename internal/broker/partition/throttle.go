@@ -34,7 +34,7 @@ func (p *Partition) sendLimiterLocked(node ids.NodeID) *throttle.Limiter {
 	}
 	p.progress.Lock()
 	defer p.progress.Unlock()
-	if f := c.follower(node); f == nil || c.counts(f) {
+	if f := c.follower(node); f == nil || c.holdsHighWatermark(f) {
 		return nil
 	}
 	listed := p.Policy().LeaderThrottled
@@ -56,16 +56,16 @@ func (p *Partition) receiveLimiterLocked() *throttle.Limiter {
 func (p *Partition) throttledReadLocked(req *FollowerRead, res *FetchResult) (err error) {
 	limiter := p.sendLimiterLocked(req.Node)
 	if limiter == nil || req.From == p.Log().EndOffset() {
-		res.Slice, err = p.sliceForLocked(req)
+		res.Slice, err = p.readForFollowerLocked(req)
 		return err
 	}
 	allowed, wait := limiter.Allow(time.Now())
-	if res.Throttled, res.HeldFor = true, wait; wait > 0 {
+	if res.Throttled, res.ThrottleDelay = true, wait; wait > 0 {
 		return nil
 	}
 	limited := *req
 	limited.MaxBytes = min(req.MaxBytes, allowed)
-	res.Slice, err = p.sliceForLocked(&limited)
+	res.Slice, err = p.readForFollowerLocked(&limited)
 	limiter.Record(res.Slice.Len())
 	return err
 }

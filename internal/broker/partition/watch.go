@@ -16,24 +16,24 @@ type Watch struct {
 
 	mu struct {
 		sync.Mutex
-		moved []int32 // keys with news, each once
-		noted map[int32]struct{}
+		changed []int32 // keys with news, each once
+		marked  map[int32]struct{}
 	}
 }
 
 // NewWatch returns a Watch of nothing.
 func NewWatch() *Watch {
 	w := &Watch{C: make(chan struct{}, 1)}
-	w.mu.noted = map[int32]struct{}{}
+	w.mu.marked = map[int32]struct{}{}
 	return w
 }
 
-// note records news of key, and wakes the fetch where that is asked for.
-func (w *Watch) note(key int32, wake bool) {
+// mark records news of key, and wakes the fetch where that is asked for.
+func (w *Watch) mark(key int32, wake bool) {
 	w.mu.Lock()
-	if _, known := w.mu.noted[key]; !known {
-		w.mu.noted[key] = struct{}{}
-		w.mu.moved = append(w.mu.moved, key)
+	if _, known := w.mu.marked[key]; !known {
+		w.mu.marked[key] = struct{}{}
+		w.mu.changed = append(w.mu.changed, key)
 	}
 	w.mu.Unlock()
 	if !wake {
@@ -53,9 +53,9 @@ func (w *Watch) Take(dst []int32) []int32 {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	dst = append(dst, w.mu.moved...)
-	w.mu.moved = w.mu.moved[:0]
-	clear(w.mu.noted)
+	dst = append(dst, w.mu.changed...)
+	w.mu.changed = w.mu.changed[:0]
+	clear(w.mu.marked)
 	return dst
 }
 
@@ -99,27 +99,27 @@ func (ws *watchers) remove(w *Watch, key int32) {
 	}
 }
 
-// tellAny is tell where somebody watches.
-func (ws *watchers) tellAny() {
+// wakeIfAny is tell where somebody watches.
+func (ws *watchers) wakeIfAny() {
 	if ws.count.Load() > 0 {
-		ws.tell()
+		ws.wake()
 	}
 }
 
-// tell wakes everybody who watches.
-func (ws *watchers) tell() { ws.note(true) }
+// wake wakes everybody who watches.
+func (ws *watchers) wake() { ws.mark(true) }
 
-// mention leaves news for everybody who watches, and wakes nobody for it.
-func (ws *watchers) mention() {
+// markChanged leaves news for everybody who watches, and wakes nobody for it.
+func (ws *watchers) markChanged() {
 	if ws.count.Load() > 0 {
-		ws.note(false)
+		ws.mark(false)
 	}
 }
 
-func (ws *watchers) note(wake bool) {
+func (ws *watchers) mark(wake bool) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	for _, w := range ws.mu.list {
-		w.watch.note(w.key, wake)
+		w.watch.mark(w.key, wake)
 	}
 }

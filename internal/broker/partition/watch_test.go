@@ -8,7 +8,7 @@ import (
 func TestWatchNamesEachPartitionOnce(t *testing.T) {
 	w := NewWatch()
 	for _, k := range []int32{4, 2, 4, 4, 9} {
-		w.note(k, true)
+		w.mark(k, true)
 	}
 	select {
 	case <-w.C:
@@ -21,8 +21,8 @@ func TestWatchNamesEachPartitionOnce(t *testing.T) {
 	if got := w.Take(nil); len(got) != 0 {
 		t.Fatalf("moved %v after it was taken", got)
 	}
-	w.note(4, true)
-	w.note(5, false)
+	w.mark(4, true)
+	w.mark(5, false)
 	if got := w.Take(nil); !slices.Equal(got, []int32{4, 5}) {
 		t.Fatalf("moved %v", got)
 	}
@@ -31,7 +31,7 @@ func TestWatchNamesEachPartitionOnce(t *testing.T) {
 		t.Fatal("a token for news that were taken")
 	default:
 	}
-	w.note(6, false)
+	w.mark(6, false)
 	select {
 	case <-w.C:
 		t.Fatal("a token for news that nobody is woken for")
@@ -47,7 +47,7 @@ func TestWatchersTellOnlyThoseWhoAreLeft(t *testing.T) {
 	ws.add(a, 3)
 	ws.remove(a, 1)
 	ws.remove(a, 7)
-	ws.tell()
+	ws.wake()
 	if got := a.Take(nil); !slices.Equal(got, []int32{3}) {
 		t.Fatalf("a: %v", got)
 	}

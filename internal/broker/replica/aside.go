@@ -90,8 +90,8 @@ func (t *Table) compare(local *metadata.LocalPartition, r log.Replica) error {
 	if err != nil {
 		return err
 	}
-	switch has, answered := t.cfg.Followers.HasBatch(local, last, header); {
-	case !answered:
+	switch has, responded := t.cfg.Followers.HasBatch(local, last, header); {
+	case !responded:
 		return errUnverified
 	case !has:
 		return t.setAside(r, fmt.Sprintf("it has records that the leader, broker %d, does not have", local.Leader))
@@ -99,10 +99,10 @@ func (t *Table) compare(local *metadata.LocalPartition, r log.Replica) error {
 	return nil
 }
 
-// setAsideRefusing sets aside the replicas that have committed records which their leaders lack, and fetches them anew.
-func (t *Table) setAsideRefusing(img *metadata.Image) {
+// setAsideRejected sets aside the replicas that have committed records which their leaders lack, and fetches them anew.
+func (t *Table) setAsideRejected(img *metadata.Image) {
 	for _, p := range t.all() {
-		if !p.Refuses() {
+		if !p.TruncationRejected() {
 			continue
 		}
 		tp := p.TopicPartition()
@@ -114,17 +114,17 @@ func (t *Table) setAsideRefusing(img *metadata.Image) {
 		local := &metadata.LocalPartition{TP: tp, TopicID: p.TopicID(), Partition: *state}
 		t.suspend(local)
 		if err := t.setAside(r, fmt.Sprintf("it has committed records that the leader, broker %d, does not have", local.Leader)); err != nil {
-			t.failed(local, err)
+			t.recordFailure(local, err)
 			continue
 		}
-		t.adopt(local, img)
+		t.applyState(local, img)
 	}
 }
 
 // suspend takes a partition out of service, if it is served, and leaves its log as it is.
 func (t *Table) suspend(local *metadata.LocalPartition) {
 	if p, err := t.ByID(local.TopicID, local.TP.Partition); err == nil {
-		_ = t.giveUp(p, local) // says that there is none any more
+		_ = t.closeReplica(p, local) // says that there is none any more
 	}
 }
 
@@ -136,7 +136,7 @@ func (t *Table) setAside(r log.Replica, reason string) error {
 // broker, and returns it. It must not run beside Apply.
 func (t *Table) Dispose(r log.Replica, img *metadata.Image) (custody.Fate, error) {
 	fate, reason := t.assessment().Fate(img, r)
-	return fate, t.carryOut(r, fate, reason)
+	return fate, t.applyFate(r, fate, reason)
 }
 
 // displace frees the name of a partition's directory from the log of another topic id.
@@ -149,13 +149,13 @@ func (t *Table) displace(local *metadata.LocalPartition, img *metadata.Image) er
 	if r.TopicID.IsZero() {
 		fate = custody.Delete // power was cut before anything of it was synced: see Logs.Holds
 	}
-	if err := t.carryOut(r, fate, reason); err != nil {
+	if err := t.applyFate(r, fate, reason); err != nil {
 		return fmt.Errorf("remove the log of topic id %s, whose name now belongs to topic id %s: %w", r.TopicID, local.TopicID, err)
 	}
 	return nil
 }
 
-func (t *Table) carryOut(r log.Replica, fate custody.Fate, reason string) (err error) {
+func (t *Table) applyFate(r log.Replica, fate custody.Fate, reason string) (err error) {
 	switch fate {
 	case custody.Keep:
 		return nil
@@ -175,7 +175,7 @@ func (t *Table) carryOut(r log.Replica, fate custody.Fate, reason string) (err e
 func (t *Table) drop(gone *metadata.LocalPartition, img *metadata.Image) error {
 	_, moved := img.TopicByID(gone.TopicID)
 	if r, ok := t.cfg.Logs.Replica(gone.TP); ok && moved && !r.Empty && t.isUnverified(gone) {
-		return t.carryOut(r, custody.SetAside, "it was moved away before it could be compared with the leader's log")
+		return t.applyFate(r, custody.SetAside, "it was moved away before it could be compared with the leader's log")
 	}
 	t.setUnverified(gone.TopicID, gone.TP.Partition, false)
 	return t.cfg.Logs.Delete(gone.TP)
@@ -185,13 +185,13 @@ func (t *Table) drop(gone *metadata.LocalPartition, img *metadata.Image) error {
 // place. The former one is set aside, unless it is empty. It must not run beside Apply.
 func (t *Table) Swap(local *metadata.LocalPartition, img *metadata.Image, bringBack func() error) error {
 	t.suspend(local)
-	defer t.adopt(local, img)
+	defer t.applyState(local, img)
 	if r, ok := t.cfg.Logs.Replica(local.TP); ok {
 		fate := custody.SetAside
 		if r.Empty {
 			fate = custody.Delete
 		}
-		if err := t.carryOut(r, fate, "a restore has taken its place"); err != nil {
+		if err := t.applyFate(r, fate, "a restore has taken its place"); err != nil {
 			return err
 		}
 	}

@@ -32,8 +32,8 @@ type AssignerConfig struct {
 const (
 	// assignTimeout is how long one request is waited for.
 	assignTimeout = 5 * time.Second
-	// assignPause lies between a request that was not answered and the next, and between looks whether the cluster wants to know.
-	assignPause = 500 * time.Millisecond
+	// assignBackoff lies between a request that was not answered and the next, and between looks whether the cluster wants to know.
+	assignBackoff = 500 * time.Millisecond
 	// assignBatchMax bounds the partitions of one request (Java: AssignReplicasToDirsRequestBuilder has 2250).
 	assignBatchMax = 2000
 )
@@ -52,7 +52,7 @@ type Assigner struct {
 
 	mu struct {
 		sync.Mutex // leaf
-		wanted     map[PartitionKey]ids.DirectoryID
+		pending    map[PartitionKey]ids.DirectoryID
 	}
 }
 
@@ -62,7 +62,7 @@ func (a *Assigner) Ready() bool { return a.cfg.Ready() }
 // NewAssigner returns an assigner that has nothing to tell.
 func NewAssigner(cfg AssignerConfig) *Assigner {
 	a := &Assigner{cfg: cfg, done: make(chan struct{}), wake: make(chan struct{}, 1), leaderless: make(map[PartitionKey]bool)}
-	a.mu.wanted = make(map[PartitionKey]ids.DirectoryID)
+	a.mu.pending = make(map[PartitionKey]ids.DirectoryID)
 	return a
 }
 
@@ -82,12 +82,12 @@ func (a *Assigner) Stop() {
 // Assign has the controller told where a replica is. It does not block.
 func (a *Assigner) Assign(key PartitionKey, dir ids.DirectoryID) {
 	a.mu.Lock()
-	a.mu.wanted[key] = dir
+	a.mu.pending[key] = dir
 	a.mu.Unlock()
-	a.tell()
+	a.notify()
 }
 
-func (a *Assigner) tell() {
+func (a *Assigner) notify() {
 	select {
 	case a.wake <- struct{}{}:
 	default:
@@ -102,20 +102,20 @@ func (a *Assigner) run(ctx context.Context) {
 			return
 		case <-a.wake:
 		}
-		for a.some() && !(a.cfg.Ready() && a.send(ctx)) {
+		for a.hasPending() && !(a.cfg.Ready() && a.send(ctx)) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(assignPause):
+			case <-time.After(assignBackoff):
 			}
 		}
 	}
 }
 
-func (a *Assigner) some() bool {
+func (a *Assigner) hasPending() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.mu.wanted) > 0
+	return len(a.mu.pending) > 0
 }
 
 // send tells what there is, and returns false where the controller is to be told again after a pause.
@@ -131,14 +131,14 @@ func (a *Assigner) send(ctx context.Context) bool {
 		a.cfg.Logger.Debug("failed to report replica directories to the controller; retrying", "cause", err)
 		return false
 	}
-	return a.answered(batch, AssignRefusals(resp))
+	return a.handleResponse(batch, AssignErrors(resp))
 }
 
 func (a *Assigner) batch() map[PartitionKey]ids.DirectoryID {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	batch := make(map[PartitionKey]ids.DirectoryID)
-	for key, dir := range a.mu.wanted {
+	for key, dir := range a.mu.pending {
 		if len(batch) == assignBatchMax {
 			break
 		}
@@ -147,36 +147,36 @@ func (a *Assigner) batch() map[PartitionKey]ids.DirectoryID {
 	return batch
 }
 
-// answered forgets what the controller has judged, unless there is other news by now. What it refuses is of partitions that it does not
+// handleResponse forgets what the controller has judged, unless there is other news by now. What it refuses is of partitions that it does not
 // have, or has elsewhere: the metadata is about to say so. An empty replica it wants to know of once the partition has a leader: then answered
 // returns false.
-func (a *Assigner) answered(batch map[PartitionKey]ids.DirectoryID, refused map[PartitionKey]error) bool {
+func (a *Assigner) handleResponse(batch map[PartitionKey]ids.DirectoryID, rejected map[PartitionKey]error) bool {
 	for key := range batch {
-		a.judged(key, refused[key])
+		a.handleResult(key, rejected[key])
 	}
 	a.mu.Lock()
-	maps.DeleteFunc(a.mu.wanted, func(key PartitionKey, dir ids.DirectoryID) bool {
-		told, ok := batch[key]
-		return ok && told == dir && !a.leaderless[key]
+	maps.DeleteFunc(a.mu.pending, func(key PartitionKey, dir ids.DirectoryID) bool {
+		sent, ok := batch[key]
+		return ok && sent == dir && !a.leaderless[key]
 	})
-	more := len(a.mu.wanted) > 0
+	more := len(a.mu.pending) > 0
 	a.mu.Unlock()
 	if len(a.leaderless) > 0 {
 		return false
 	}
 	if more {
-		a.tell()
+		a.notify()
 	}
 	return true
 }
 
-// judged notes what the controller says of one replica. That its partition has no leader may last until somebody does something about it, who is told once.
-func (a *Assigner) judged(key PartitionKey, refusal error) {
+// handleResult notes what the controller says of one replica. That its partition has no leader may last until somebody does something about it, who is told once.
+func (a *Assigner) handleResult(key PartitionKey, rejection error) {
 	switch {
-	case !errors.Is(refusal, kerr.LeaderNotAvailable):
+	case !errors.Is(rejection, kerr.LeaderNotAvailable):
 		delete(a.leaderless, key)
-		if refusal != nil {
-			a.cfg.Logger.Debug("the controller rejected a directory assignment", "topic", key.Topic.String(), "partition", key.Partition, "cause", refusal)
+		if rejection != nil {
+			a.cfg.Logger.Debug("the controller rejected a directory assignment", "topic", key.Topic.String(), "partition", key.Partition, "cause", rejection)
 		}
 	case !a.leaderless[key]:
 		a.leaderless[key] = true
@@ -217,18 +217,18 @@ func AssignRequest(node ids.NodeID, brokerEpoch int64, places map[PartitionKey]i
 	return req
 }
 
-// AssignRefusals returns what the controller does not agree to.
-func AssignRefusals(resp *kmsg.AssignReplicasToDirsResponse) map[PartitionKey]error {
-	refused := make(map[PartitionKey]error)
+// AssignErrors returns what the controller does not agree to.
+func AssignErrors(resp *kmsg.AssignReplicasToDirsResponse) map[PartitionKey]error {
+	rejected := make(map[PartitionKey]error)
 	for i := range resp.Directories {
 		for j := range resp.Directories[i].Topics {
 			t := &resp.Directories[i].Topics[j]
 			for _, p := range t.Partitions {
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					refused[PartitionKey{t.TopicID, p.Partition}] = err
+					rejected[PartitionKey{t.TopicID, p.Partition}] = err
 				}
 			}
 		}
 	}
-	return refused
+	return rejected
 }

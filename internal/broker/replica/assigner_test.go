@@ -49,10 +49,10 @@ func TestAssignedAgain(t *testing.T) {
 				if n := int(c.asked.Load()); n != 3*settled+1 {
 					t.Errorf("%s: told %d times without a pause", last, n)
 				}
-				time.Sleep(10 * assignPause)
+				time.Sleep(10 * assignBackoff)
 				synctest.Wait()
-				if n := int(c.asked.Load()); n != 3*settled+3 || a.some() {
-					t.Errorf("%s: told %d times, is there more to tell: %v", last, n, a.some())
+				if n := int(c.asked.Load()); n != 3*settled+3 || a.hasPending() {
+					t.Errorf("%s: told %d times, is there more to tell: %v", last, n, a.hasPending())
 				}
 				if n := strings.Count(logged.String(), "partition=t-7"); n != settled+1 {
 					t.Errorf("%s: the operator was told %d times of %d: %s", last, n, settled+1, &logged)

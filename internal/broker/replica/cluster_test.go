@@ -87,7 +87,7 @@ func (c *cluster) add(node ids.NodeID) {
 	m.Table = NewTable(Config{
 		Node: node, Logs: m.store, Logger: discard, Followers: m.fetchers,
 		Settings: func(*metadata.Image, string) (log.Config, partition.Policy) { return log.DefaultConfig(), c.policy },
-		Peers:    partition.Peers{Standing: func(n ids.NodeID) int64 { return int64(n) }, ISRWanted: m.sender.Want},
+		Peers:    partition.Peers{ActiveBrokerEpoch: func(n ids.NodeID) int64 { return int64(n) }, ScheduleISRCheck: m.sender.Schedule},
 	})
 	m.sender.Start(m.Table)
 	c.mu.seen[node] = c.mu.image

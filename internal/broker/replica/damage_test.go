@@ -38,7 +38,7 @@ func (l *leaders) HasBatch(*metadata.LocalPartition, ids.Offset, []byte) (has, a
 	return false, bool(*l)
 }
 
-func (l *leaders) Answers(*metadata.LocalPartition) bool { return bool(*l) }
+func (l *leaders) LeaderResponds(*metadata.LocalPartition) bool { return bool(*l) }
 
 // damage has the log in a directory not open again.
 func (f *fixture) damage(dir string) {
@@ -57,7 +57,7 @@ func TestDamagedReplica(t *testing.T) {
 	f := newFixture(t)
 	told := places{}
 	there := leaders(true)
-	f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Places: told, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
+	f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: told, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
 	const other = self + 1
 	pair, alone := ids.NewUUID(), ids.NewUUID()
 	f.apply(topicOf("pair", pair, self)...)
@@ -148,7 +148,7 @@ func TestDamagedLogWaitsForItsLeader(t *testing.T) {
 		case "before a restart":
 			follow(other)
 		}
-		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Places: places{}, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
+		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: places{}, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
 		f.Apply(metadata.Between(nil, f.image), f.image)
 		if found == "while used" {
 			f.partition("t", 0).Log().GiveUp(log.ErrCorrupt)
@@ -220,7 +220,7 @@ func TestDamagedLogIsRestored(t *testing.T) {
 			}
 		})
 		clear(told)
-		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Places: told, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
+		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: told, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
 		f.Apply(metadata.Between(nil, f.image), f.image)
 		f.Retry(f.image)
 	}
@@ -258,7 +258,7 @@ func TestDamagedLogIsOffline(t *testing.T) {
 		TopicID: id, Leader: ids.NoNode, Replicas: []ids.NodeID{self, self + 1}, ISR: []ids.NodeID{}, Directories: []ids.DirectoryID{metadata.LostDirectory, ids.NewUUID()},
 	})
 	f.restartAfter(func() { f.fs.Inject(vfs.Rule{Path: root + "/*", Err: syscall.EIO}) })
-	f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Places: told, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
+	f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: told, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
 	f.Apply(metadata.Between(nil, f.image), f.image)
 	f.want("t", id, 0, kerr.KafkaStorageError, kerr.KafkaStorageError)
 	if !f.store.AnyOffline() || len(told) != 0 {
@@ -275,7 +275,7 @@ func TestDiskOfADamagedLogGoes(t *testing.T) {
 	put(t, f.partition("t", 0))
 	damaged := f.partition("t", 0).Log()
 	follow := func() {
-		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Places: places{}, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
+		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: places{}, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
 		f.Apply(metadata.Between(nil, f.image), f.image)
 	}
 	follow()
@@ -351,7 +351,7 @@ func TestLogThatMayBeAnotherTopics(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
-		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Places: told, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
+		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: told, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
 		f.Apply(metadata.Between(nil, f.image), f.image)
 		f.want("t", id, 0, kerr.KafkaStorageError, kerr.KafkaStorageError)
 		if told[PartitionKey{id, 0}] != metadata.LostDirectory {

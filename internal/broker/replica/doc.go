@@ -17,6 +17,6 @@
 // Goroutines: of the Table none, Apply belongs to the broker's metadata loop, and Retry never runs beside it; of Fetchers one for each leader that something is followed
 // from, which waits while what the leader answers is carried out on the one that takes answers off the connection; of the ISRSender and of
 // the Assigner one; of the Mover one for each directory that something is moved to. Locks: Table.mu, ISRSender.mu and Mover.mu, held over no
-// disk call; Fetchers.mu before leaderFetch.mu before those of a partition. Kafka counterpart: kafka.server.ReplicaManager,
+// disk call; Fetchers.mu before leaderFetcher.mu before those of a partition. Kafka counterpart: kafka.server.ReplicaManager,
 // ReplicaFetcherManager and AlterPartitionManager, and BrokerMetadataPublisher as far as it concerns logs.
 package replica

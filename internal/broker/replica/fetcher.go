@@ -18,9 +18,9 @@ const fetchVersion = 17
 
 // What a session id and epoch say in a request (KIP-227).
 const (
-	noSession      int32 = 0
-	sessionAnew    int32 = 0 // makes a session, and closes the one that is named
-	firstInSession int32 = 1
+	noSession           int32 = 0
+	initialSessionEpoch int32 = 0 // makes a session, and closes the one that is named
+	firstSessionEpoch   int32 = 1
 )
 
 // PartitionKey names a partition by the life of its topic.
@@ -49,32 +49,32 @@ const backoffFirst = 10 * time.Millisecond
 type Fetcher struct {
 	cfg FetcherConfig
 
-	partitions map[PartitionKey]*followed
-	order      []*followed // who has not been served for longest comes first, where each request names all
-	changed    []*followed // whose part of the session may have to be another than at the last request; each once
+	partitions map[PartitionKey]*fetchState
+	order      []*fetchState // who has not been served for longest comes first, where each request names all
+	changed    []*fetchState // whose part of the session may have to be another than at the last request; each once
 
 	session      int32 // the last that the leader gave; noSession for none
 	sessionEpoch int32 // of the next request
-	inSession    int   // partitions
+	sessionSize  int   // partitions
 	brokerEpoch  int64 // that the last request named
 
 	failures int       // of whole requests, in a row
-	until    time.Time // nothing is asked before
+	retryAt  time.Time // nothing is asked before
 }
 
-// followed is one partition.
-type followed struct {
-	key   PartitionKey
-	epoch ids.LeaderEpoch
-	gone  bool // not followed any more, and to be taken out of the session
+// fetchState is one partition.
+type fetchState struct {
+	key     PartitionKey
+	epoch   ids.LeaderEpoch
+	removed bool // not followed any more, and to be taken out of the session
 
-	in    bool // the session, or the request that is on its way
-	sent  sentFetch
-	noted bool // in changed
+	inSession bool // the session, or the request that is on its way
+	sent      sentFetch
+	marked    bool // in changed
 
-	failures   int       // in a row
-	unfollowed bool      // the last answer was fine and could not be followed
-	until      time.Time // it is not asked for before
+	failures    int       // in a row
+	applyFailed bool      // the last answer was fine and could not be followed
+	retryAt     time.Time // it is not asked for before
 }
 
 // sentFetch is what the leader knows of a partition from the last request that named it.
@@ -86,11 +86,11 @@ type sentFetch struct {
 	maxBytes  int32
 }
 
-// Answer is what a leader's answer says of one partition: one of an error, another beginning, a divergence and records, or none.
-type Answer struct {
+// PartitionResponse is what a leader's answer says of one partition: one of an error, another beginning, a divergence and records, or none.
+type PartitionResponse struct {
 	Key PartitionKey
-	partition.Replicated
-	Diverging *partition.Diverging
+	partition.FetchedRecords
+	Diverging *partition.DivergingEpoch
 	Restart   bool // the leader has nothing at From; its log begins at LogStart
 	Refetch   bool // with Restart: the leader has From, but the follower has missed tombstones or markers
 	Err       error
@@ -98,33 +98,33 @@ type Answer struct {
 
 // NewFetcher returns a fetcher of nothing.
 func NewFetcher(cfg FetcherConfig) *Fetcher {
-	return &Fetcher{cfg: cfg, partitions: map[PartitionKey]*followed{}}
+	return &Fetcher{cfg: cfg, partitions: map[PartitionKey]*fetchState{}}
 }
 
 // Follow has a partition fetched from the leader in its epoch.
 func (f *Fetcher) Follow(key PartitionKey, epoch ids.LeaderEpoch) {
 	p := f.partitions[key]
 	if p == nil {
-		p = &followed{key: key}
+		p = &fetchState{key: key}
 		f.partitions[key] = p
 		f.order = append(f.order, p)
 	}
-	p.epoch, p.gone = epoch, false
-	p.failures, p.unfollowed, p.until = 0, false, time.Time{}
-	f.note(p)
+	p.epoch, p.removed = epoch, false
+	p.failures, p.applyFailed, p.retryAt = 0, false, time.Time{}
+	f.markChanged(p)
 }
 
 // Unfollow has a partition not fetched any more.
 func (f *Fetcher) Unfollow(key PartitionKey) {
 	if p := f.partitions[key]; p != nil {
-		p.gone = true
-		f.note(p)
+		p.removed = true
+		f.markChanged(p)
 	}
 }
 
-func (f *Fetcher) note(p *followed) {
-	if !p.noted {
-		p.noted = true
+func (f *Fetcher) markChanged(p *fetchState) {
+	if !p.marked {
+		p.marked = true
 		f.changed = append(f.changed, p)
 	}
 }
@@ -132,39 +132,39 @@ func (f *Fetcher) note(p *followed) {
 // Request returns the next request. Where there is nothing to ask for it returns when there may be; the zero time stands for not before
 // something is followed. position says where a partition goes on, and false where it is not followed in that epoch any more.
 func (f *Fetcher) Request(now time.Time, brokerEpoch int64, position func(PartitionKey, ids.LeaderEpoch) (partition.Position, bool)) (req *kmsg.FetchRequest, wait time.Time) {
-	if now.Before(f.until) {
-		return nil, f.until
+	if now.Before(f.retryAt) {
+		return nil, f.retryAt
 	}
 	if brokerEpoch != f.brokerEpoch {
 		// A leader counts a follower under the broker epoch of its last read, and of a session it reads what has moved: partitions
 		// in which nothing happens would stay those of a broker that is no more.
-		f.brokerEpoch, f.sessionEpoch = brokerEpoch, sessionAnew
+		f.brokerEpoch, f.sessionEpoch = brokerEpoch, initialSessionEpoch
 	}
-	look := f.changed
-	if f.sessionEpoch == sessionAnew {
-		look = f.order
+	candidates := f.changed
+	if f.sessionEpoch == initialSessionEpoch {
+		candidates = f.order
 		for _, p := range f.order {
-			p.in = false
+			p.inSession = false
 		}
-		f.inSession = 0
+		f.sessionSize = 0
 	}
 	f.changed = nil
-	for _, p := range look {
-		p.noted = false
+	for _, p := range candidates {
+		p.marked = false
 	}
 	b := fetchBuilder{Fetcher: f, now: now}
-	for _, p := range look {
+	for _, p := range candidates {
 		pos, ok := partition.Position{}, false
-		if !p.gone {
+		if !p.removed {
 			pos, ok = position(p.key, p.epoch)
 		}
 		b.add(p, pos, ok)
 	}
 	if b.dropped {
-		f.order = slices.DeleteFunc(f.order, func(p *followed) bool { return p.gone })
+		f.order = slices.DeleteFunc(f.order, func(p *fetchState) bool { return p.removed })
 	}
-	if f.inSession == 0 {
-		f.sessionEpoch = sessionAnew // what it still has need not be taken out of it
+	if f.sessionSize == 0 {
+		f.sessionEpoch = initialSessionEpoch // what it still has need not be taken out of it
 		return nil, b.wait
 	}
 	return b.request(brokerEpoch), time.Time{}
@@ -180,30 +180,30 @@ type fetchBuilder struct {
 	forgotten []kmsg.FetchRequestForgottenTopic
 }
 
-func (b *fetchBuilder) add(p *followed, pos partition.Position, ok bool) {
+func (b *fetchBuilder) add(p *fetchState, pos partition.Position, ok bool) {
 	switch {
 	case !ok:
-		b.leaveOut(p)
-		p.gone, b.dropped = true, true
+		b.exclude(p)
+		p.removed, b.dropped = true, true
 		delete(b.partitions, p.key)
-	case b.now.Before(p.until):
-		b.leaveOut(p)
-		b.lookAgain(p, p.until)
-	case pos.HeldFor > 0:
-		b.leaveOut(p)
-		b.lookAgain(p, b.now.Add(pos.HeldFor))
+	case b.now.Before(p.retryAt):
+		b.exclude(p)
+		b.retryLater(p, p.retryAt)
+	case pos.ThrottleDelay > 0:
+		b.exclude(p)
+		b.retryLater(p, b.now.Add(pos.ThrottleDelay))
 	case !pos.Ready:
-		b.leaveOut(p)
-		b.lookAgain(p, b.now.Add(backoffFirst))
+		b.exclude(p)
+		b.retryLater(p, b.now.Add(backoffFirst))
 	default:
-		b.ask(p, sentFetch{p.epoch, pos.End, pos.LastEpoch, pos.Start, b.bytes(pos)})
+		b.include(p, sentFetch{p.epoch, pos.End, pos.LastEpoch, pos.Start, b.maxBytes(pos)})
 	}
 }
 
-// bytes is how much of a partition is asked for. Without room for it a fetch tells the leader still that this replica is there,
+// maxBytes is how much of a partition is asked for. Without room for it a fetch tells the leader still that this replica is there,
 // and brings the high watermark and the log start.
-func (b *fetchBuilder) bytes(pos partition.Position) int32 {
-	if pos.Full {
+func (b *fetchBuilder) maxBytes(pos partition.Position) int32 {
+	if pos.DiskFull {
 		return 1
 	}
 	if pos.BytesMax > 0 {
@@ -212,19 +212,19 @@ func (b *fetchBuilder) bytes(pos partition.Position) int32 {
 	return b.cfg.PartitionBytes
 }
 
-func (b *fetchBuilder) lookAgain(p *followed, at time.Time) {
-	b.note(p)
+func (b *fetchBuilder) retryLater(p *fetchState, at time.Time) {
+	b.markChanged(p)
 	if b.wait.IsZero() || at.Before(b.wait) {
 		b.wait = at
 	}
 }
 
-func (b *fetchBuilder) leaveOut(p *followed) {
-	if !p.in {
+func (b *fetchBuilder) exclude(p *fetchState) {
+	if !p.inSession {
 		return
 	}
-	p.in = false
-	b.inSession--
+	p.inSession = false
+	b.sessionSize--
 	i := slices.IndexFunc(b.forgotten, func(t kmsg.FetchRequestForgottenTopic) bool { return t.TopicID == p.key.Topic })
 	if i < 0 {
 		t := kmsg.NewFetchRequestForgottenTopic()
@@ -234,13 +234,13 @@ func (b *fetchBuilder) leaveOut(p *followed) {
 	b.forgotten[i].Partitions = append(b.forgotten[i].Partitions, p.key.Partition)
 }
 
-func (b *fetchBuilder) ask(p *followed, now sentFetch) {
-	if p.in && p.sent == now {
+func (b *fetchBuilder) include(p *fetchState, now sentFetch) {
+	if p.inSession && p.sent == now {
 		return
 	}
-	if !p.in {
-		p.in = true
-		b.inSession++
+	if !p.inSession {
+		p.inSession = true
+		b.sessionSize++
 	}
 	p.sent = now
 	// Partitions of a topic come together mostly.
@@ -276,36 +276,36 @@ func (b *fetchBuilder) request(brokerEpoch int64) *kmsg.FetchRequest {
 }
 
 // Response returns what the leader answered to the last request. Its batches alias the response.
-func (f *Fetcher) Response(now time.Time, resp *kmsg.FetchResponse) []Answer {
+func (f *Fetcher) Response(now time.Time, resp *kmsg.FetchResponse) []PartitionResponse {
 	if resp.ErrorCode != 0 {
 		// Of the session mostly, which begins anew at once; if that does not help, with pauses.
 		f.failed(now, f.failures)
 		return nil
 	}
 	f.failures = 0
-	var out []Answer
+	var out []PartitionResponse
 	served := false
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			p := f.partitions[PartitionKey{t.TopicID, t.Partitions[j].Partition}]
-			if p == nil || p.gone || !p.in || p.sent.epoch != p.epoch {
+			if p == nil || p.removed || !p.inSession || p.sent.epoch != p.epoch {
 				continue
 			}
-			f.note(p)
-			answer := p.answer(&t.Partitions[j])
-			if answer.Err != nil {
+			f.markChanged(p)
+			result := p.parseResponse(&t.Partitions[j])
+			if result.Err != nil {
 				p.backOff(now, f.cfg.Backoff)
-			} else if !p.unfollowed {
+			} else if !p.applyFailed {
 				p.failures = 0
 			}
-			p.unfollowed = false
-			served = served || len(answer.Batches) > 0
-			out = append(out, answer)
+			p.applyFailed = false
+			served = served || len(result.Batches) > 0
+			out = append(out, result)
 		}
 	}
 	f.nextInSession(resp.SessionID)
-	if served && f.sessionEpoch == sessionAnew {
+	if served && f.sessionEpoch == initialSessionEpoch {
 		f.rotate(out)
 	}
 	return out
@@ -316,21 +316,21 @@ func (f *Fetcher) nextInSession(id int32) {
 	f.session = id
 	switch {
 	case id == noSession:
-		f.sessionEpoch = sessionAnew
+		f.sessionEpoch = initialSessionEpoch
 	case f.sessionEpoch == math.MaxInt32:
-		f.sessionEpoch = firstInSession
+		f.sessionEpoch = firstSessionEpoch
 	default:
 		f.sessionEpoch++
 	}
 }
 
 // rotate puts those that were served behind the others: the next answer has room for these first.
-func (f *Fetcher) rotate(answers []Answer) {
-	served := make(map[PartitionKey]bool, len(answers))
-	for i := range answers {
-		served[answers[i].Key] = len(answers[i].Batches) > 0
+func (f *Fetcher) rotate(results []PartitionResponse) {
+	served := make(map[PartitionKey]bool, len(results))
+	for i := range results {
+		served[results[i].Key] = len(results[i].Batches) > 0
 	}
-	slices.SortStableFunc(f.order, func(a, b *followed) int {
+	slices.SortStableFunc(f.order, func(a, b *fetchState) int {
 		switch {
 		case served[a.key] == served[b.key]:
 			return 0
@@ -341,9 +341,9 @@ func (f *Fetcher) rotate(answers []Answer) {
 	})
 }
 
-// answer says what one partition of a response means.
-func (p *followed) answer(in *kmsg.FetchResponseTopicPartition) Answer {
-	a := Answer{Key: p.key}
+// parseResponse says what one partition of a response means.
+func (p *fetchState) parseResponse(in *kmsg.FetchResponseTopicPartition) PartitionResponse {
+	a := PartitionResponse{Key: p.key}
 	a.Epoch, a.From = p.sent.epoch, p.sent.end
 	a.LogStart = ids.Offset(in.LogStartOffset)
 	switch err := kerr.ErrorForCode(in.ErrorCode); {
@@ -353,7 +353,7 @@ func (p *followed) answer(in *kmsg.FetchResponseTopicPartition) Answer {
 	case err != nil:
 		a.Err = err
 	case in.DivergingEpoch.EndOffset >= 0:
-		a.Diverging = &partition.Diverging{Epoch: ids.LeaderEpoch(in.DivergingEpoch.Epoch), End: ids.Offset(in.DivergingEpoch.EndOffset)}
+		a.Diverging = &partition.DivergingEpoch{Epoch: ids.LeaderEpoch(in.DivergingEpoch.Epoch), End: ids.Offset(in.DivergingEpoch.EndOffset)}
 	default:
 		a.Batches, a.HighWatermark = in.RecordBatches, ids.Offset(in.HighWatermark)
 	}
@@ -365,27 +365,27 @@ func (f *Fetcher) Failed(now time.Time) { f.failed(now, f.failures+1) }
 
 func (f *Fetcher) failed(now time.Time, pauses int) {
 	f.failures++
-	f.sessionEpoch = sessionAnew
+	f.sessionEpoch = initialSessionEpoch
 	if pauses > 0 {
-		f.until = now.Add(backoff(pauses, f.cfg.Backoff))
+		f.retryAt = now.Add(backoff(pauses, f.cfg.Backoff))
 	}
 }
 
 // Backoff says that an answer of a partition could not be followed: it rests. first tells that the one before could.
 func (f *Fetcher) Backoff(key PartitionKey, now time.Time) (first bool) {
 	p := f.partitions[key]
-	if p == nil || p.gone { // deleted while the answer was carried out
+	if p == nil || p.removed { // deleted while the answer was carried out
 		return false
 	}
-	p.unfollowed = true
+	p.applyFailed = true
 	p.backOff(now, f.cfg.Backoff)
-	f.note(p)
+	f.markChanged(p)
 	return p.failures == 1
 }
 
-func (p *followed) backOff(now time.Time, longest time.Duration) {
+func (p *fetchState) backOff(now time.Time, longest time.Duration) {
 	p.failures++
-	p.until = now.Add(backoff(p.failures, longest))
+	p.retryAt = now.Add(backoff(p.failures, longest))
 }
 
 func backoff(failures int, longest time.Duration) time.Duration {

@@ -103,7 +103,7 @@ func refusal(k PartitionKey, err *kerr.Error) part {
 }
 
 // hears has the fetcher take a response.
-func (s *script) hears(session int32, parts ...part) []Answer {
+func (s *script) hears(session int32, parts ...part) []PartitionResponse {
 	resp := kmsg.NewPtrFetchResponse()
 	resp.SessionID = session
 	for _, p := range parts {
@@ -214,7 +214,7 @@ func TestNoAnswer(t *testing.T) {
 	for _, pause := range []string{"10ms", "20ms", "40ms", "80ms", "160ms", "320ms", "640ms", "1s", "1s"} {
 		s.Failed(s.now)
 		s.wants("nothing for " + pause)
-		s.now = s.until
+		s.now = s.retryAt
 		s.wants("9/0 a0@5")
 	}
 	s.hears(10)
@@ -284,7 +284,7 @@ func TestPartitionWithoutRoom(t *testing.T) {
 	s := newScript(t, a0)
 	p := s.logs[a0]
 	for _, full := range []bool{false, true, false} {
-		p.Full = full
+		p.DiskFull = full
 		s.logs[a0] = p
 		req := s.wants("0/0 a0@5")
 		if got := req.Topics[0].Partitions[0].PartitionMaxBytes; (got == 1) != full {
@@ -316,18 +316,18 @@ func TestAnswers(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		part part
-		want func(Answer) bool
+		want func(PartitionResponse) bool
 	}{
-		{"records", records(a0, "abc"), func(a Answer) bool {
+		{"records", records(a0, "abc"), func(a PartitionResponse) bool {
 			return string(a.Batches) == "abc" && a.Diverging == nil && !a.Restart && a.Err == nil
 		}},
-		{"a divergence", diverging, func(a Answer) bool {
-			return a.Diverging != nil && *a.Diverging == partition.Diverging{Epoch: 1, End: 3} && len(a.Batches) == 0
+		{"a divergence", diverging, func(a PartitionResponse) bool {
+			return a.Diverging != nil && *a.Diverging == partition.DivergingEpoch{Epoch: 1, End: 3} && len(a.Batches) == 0
 		}},
-		{"outside the leader's log", outside, func(a Answer) bool { return a.Restart && !a.Refetch && a.LogStart == 40 && a.Err == nil }},
-		{"below purged tombstones", purged, func(a Answer) bool { return a.Restart && a.Refetch && a.LogStart == 0 }},
-		{"outside, and nobody knows of what", unknown, func(a Answer) bool { return !a.Restart && a.Err != nil }},
-		{"another error", refusal(a0, kerr.NotLeaderForPartition), func(a Answer) bool { return a.Err == kerr.NotLeaderForPartition }},
+		{"outside the leader's log", outside, func(a PartitionResponse) bool { return a.Restart && !a.Refetch && a.LogStart == 40 && a.Err == nil }},
+		{"below purged tombstones", purged, func(a PartitionResponse) bool { return a.Restart && a.Refetch && a.LogStart == 0 }},
+		{"outside, and nobody knows of what", unknown, func(a PartitionResponse) bool { return !a.Restart && a.Err != nil }},
+		{"another error", refusal(a0, kerr.NotLeaderForPartition), func(a PartitionResponse) bool { return a.Err == kerr.NotLeaderForPartition }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := newScript(t, a0)

@@ -41,24 +41,24 @@ type Fetchers struct {
 	cancel context.CancelFunc
 
 	mu struct {
-		sync.Mutex // -> leaderFetch.mu
-		leaders    map[ids.NodeID]*leaderFetch
-		following  map[PartitionKey]*leaderFetch
-		answered   map[PartitionKey]reign      // whose leader has answered; see Answers
-		compared   map[PartitionKey]comparison // see HasBatch
+		sync.Mutex // -> leaderFetcher.mu
+		leaders    map[ids.NodeID]*leaderFetcher
+		following  map[PartitionKey]*leaderFetcher
+		responded  map[PartitionKey]leaderAndEpoch // whose leader has answered; see Answers
+		compared   map[PartitionKey]comparison     // see HasBatch
 		stopped    bool
 	}
 	workers sync.WaitGroup // and answers that are being carried out
 }
 
-// reign is one leader's epoch of a partition.
-type reign struct {
+// leaderAndEpoch is one leader's epoch of a partition.
+type leaderAndEpoch struct {
 	leader ids.NodeID
 	epoch  ids.LeaderEpoch
 }
 
-// leaderFetch is what is followed from one leader.
-type leaderFetch struct {
+// leaderFetcher is what is followed from one leader.
+type leaderFetcher struct {
 	owner  *Fetchers
 	leader ids.NodeID
 	wake   chan struct{} // gets one token when something else is to be followed
@@ -76,9 +76,9 @@ type leaderFetch struct {
 func NewFetchers(cfg FetchersConfig) *Fetchers {
 	f := &Fetchers{cfg: cfg}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
-	f.mu.leaders = make(map[ids.NodeID]*leaderFetch)
-	f.mu.following = make(map[PartitionKey]*leaderFetch)
-	f.mu.answered = make(map[PartitionKey]reign)
+	f.mu.leaders = make(map[ids.NodeID]*leaderFetcher)
+	f.mu.following = make(map[PartitionKey]*leaderFetcher)
+	f.mu.responded = make(map[PartitionKey]leaderAndEpoch)
 	f.mu.compared = make(map[PartitionKey]comparison)
 	return f
 }
@@ -114,21 +114,21 @@ func (f *Fetchers) Unfollow(p *partition.Partition) {
 	}
 }
 
-// Answers implements Followers. An answer counts once.
-func (f *Fetchers) Answers(local *metadata.LocalPartition) bool {
-	key, now := PartitionKey{local.TopicID, local.TP.Partition}, reign{local.Leader, local.LeaderEpoch}
+// LeaderResponds implements Followers. An answer counts once.
+func (f *Fetchers) LeaderResponds(local *metadata.LocalPartition) bool {
+	key, now := PartitionKey{local.TopicID, local.TP.Partition}, leaderAndEpoch{local.Leader, local.LeaderEpoch}
 	f.mu.Lock()
-	last, ok := f.mu.answered[key]
-	delete(f.mu.answered, key)
+	last, ok := f.mu.responded[key]
+	delete(f.mu.responded, key)
 	f.mu.Unlock()
 	if ok && last == now {
 		return true
 	}
 	f.cfg.Requester.Ask(now.leader, epochRequest(f.cfg.Node, local), func(resp kmsg.Response, in *peer.Memory, err error) {
 		defer in.Release()
-		if answer, ok := resp.(*kmsg.OffsetForLeaderEpochResponse); err == nil && ok && leads(answer) {
+		if result, ok := resp.(*kmsg.OffsetForLeaderEpochResponse); err == nil && ok && respondedAsLeader(result) {
 			f.mu.Lock()
-			f.mu.answered[key] = now
+			f.mu.responded[key] = now
 			f.mu.Unlock()
 		}
 	})
@@ -145,9 +145,9 @@ func epochRequest(node ids.NodeID, local *metadata.LocalPartition) *kmsg.OffsetF
 	return req
 }
 
-// leads tells whether the leader of one partition has answered as such.
-func leads(answer *kmsg.OffsetForLeaderEpochResponse) bool {
-	return len(answer.Topics) == 1 && len(answer.Topics[0].Partitions) == 1 && answer.Topics[0].Partitions[0].ErrorCode == 0
+// respondedAsLeader tells whether the leader of one partition has answered as such.
+func respondedAsLeader(result *kmsg.OffsetForLeaderEpochResponse) bool {
+	return len(result.Topics) == 1 && len(result.Topics[0].Partitions) == 1 && result.Topics[0].Partitions[0].ErrorCode == 0
 }
 
 // Stop ends all fetches and waits for what is being carried out.
@@ -159,8 +159,8 @@ func (f *Fetchers) Stop() {
 	f.workers.Wait()
 }
 
-// begin has Stop wait for workers.Done. It returns false after Stop.
-func (f *Fetchers) begin() bool {
+// addWorker has Stop wait for workers.Done. It returns false after Stop.
+func (f *Fetchers) addWorker() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.mu.stopped {
@@ -171,10 +171,10 @@ func (f *Fetchers) begin() bool {
 }
 
 // leaderLocked returns what is followed from a leader, with its goroutine.
-func (f *Fetchers) leaderLocked(leader ids.NodeID) *leaderFetch {
+func (f *Fetchers) leaderLocked(leader ids.NodeID) *leaderFetcher {
 	l := f.mu.leaders[leader]
 	if l == nil {
-		l = &leaderFetch{owner: f, leader: leader, wake: make(chan struct{}, 1), idle: make(chan struct{}, 1)}
+		l = &leaderFetcher{owner: f, leader: leader, wake: make(chan struct{}, 1), idle: make(chan struct{}, 1)}
 		l.mu.fetcher = NewFetcher(f.cfg.FetcherConfig)
 		l.mu.partitions = make(map[PartitionKey]*partition.Partition)
 		f.mu.leaders[leader] = l
@@ -183,23 +183,23 @@ func (f *Fetchers) leaderLocked(leader ids.NodeID) *leaderFetch {
 	return l
 }
 
-func (l *leaderFetch) follow(key PartitionKey, p *partition.Partition, epoch ids.LeaderEpoch) {
+func (l *leaderFetcher) follow(key PartitionKey, p *partition.Partition, epoch ids.LeaderEpoch) {
 	l.mu.Lock()
 	l.mu.partitions[key] = p
 	l.mu.fetcher.Follow(key, epoch)
 	l.mu.Unlock()
-	l.tell()
+	l.notify()
 }
 
-func (l *leaderFetch) unfollow(key PartitionKey) {
+func (l *leaderFetcher) unfollow(key PartitionKey) {
 	l.mu.Lock()
 	delete(l.mu.partitions, key)
 	l.mu.fetcher.Unfollow(key)
 	l.mu.Unlock()
-	l.tell()
+	l.notify()
 }
 
-func (l *leaderFetch) tell() {
+func (l *leaderFetcher) notify() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -207,15 +207,15 @@ func (l *leaderFetch) tell() {
 }
 
 // run fetches until nothing is followed any more, or the end.
-func (l *leaderFetch) run() {
+func (l *leaderFetcher) run() {
 	f := l.owner
-	for f.ctx.Err() == nil && !l.ended() {
+	for f.ctx.Err() == nil && !l.retireIfEmpty() {
 		req, wait := l.request()
 		if req == nil {
-			l.rest(wait)
+			l.sleep(wait)
 			continue
 		}
-		l.ask(req)
+		l.send(req)
 		select {
 		case <-l.idle:
 		case <-f.ctx.Done():
@@ -223,37 +223,37 @@ func (l *leaderFetch) run() {
 	}
 }
 
-func (l *leaderFetch) ask(req *kmsg.FetchRequest) {
-	l.owner.cfg.Requester.Ask(l.leader, req, l.answered)
+func (l *leaderFetcher) send(req *kmsg.FetchRequest) {
+	l.owner.cfg.Requester.Ask(l.leader, req, l.handleResponse)
 }
 
-// answered does what the leader's answer says, and makes the next request if there is one to make at once.
-func (l *leaderFetch) answered(resp kmsg.Response, in *peer.Memory, err error) {
+// handleResponse does what the leader's answer says, and makes the next request if there is one to make at once.
+func (l *leaderFetcher) handleResponse(resp kmsg.Response, in *peer.Memory, err error) {
 	defer in.Release()
-	if !l.owner.begin() {
+	if !l.owner.addWorker() {
 		return
 	}
 	defer l.owner.workers.Done()
-	answer, ok := resp.(*kmsg.FetchResponse)
+	result, ok := resp.(*kmsg.FetchResponse)
 	if err == nil && !ok {
 		err = fmt.Errorf("unexpected response of type %T to a fetch", resp)
 	}
-	if l.noteOutcome(err); err != nil {
+	if l.logOutcome(err); err != nil {
 		l.mu.Lock()
 		l.mu.fetcher.Failed(time.Now())
 		l.mu.Unlock()
 	} else {
-		l.carryOut(answer, in.Sums())
+		l.applyResponse(result, in.Sums())
 		if req, _ := l.request(); req != nil {
-			l.ask(req)
+			l.send(req)
 			return
 		}
 	}
 	l.idle <- struct{}{}
 }
 
-// ended ends the work of a leader from which nothing is followed.
-func (l *leaderFetch) ended() bool {
+// retireIfEmpty ends the work of a leader from which nothing is followed.
+func (l *leaderFetcher) retireIfEmpty() bool {
 	f := l.owner
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -266,7 +266,7 @@ func (l *leaderFetch) ended() bool {
 	return true
 }
 
-func (l *leaderFetch) request() (*kmsg.FetchRequest, time.Time) {
+func (l *leaderFetcher) request() (*kmsg.FetchRequest, time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.fetcher.Request(time.Now(), l.owner.cfg.BrokerEpoch(), func(key PartitionKey, epoch ids.LeaderEpoch) (partition.Position, bool) {
@@ -282,8 +282,8 @@ func (l *leaderFetch) request() (*kmsg.FetchRequest, time.Time) {
 	})
 }
 
-// rest waits until a time, the zero time for none, or until something else is to be followed.
-func (l *leaderFetch) rest(until time.Time) {
+// sleep waits until a time, the zero time for none, or until something else is to be followed.
+func (l *leaderFetcher) sleep(until time.Time) {
 	var due <-chan time.Time
 	if !until.IsZero() {
 		t := time.NewTimer(time.Until(until))
@@ -297,8 +297,8 @@ func (l *leaderFetch) rest(until time.Time) {
 	}
 }
 
-// noteOutcome tells once of a leader that cannot be asked.
-func (l *leaderFetch) noteOutcome(err error) {
+// logOutcome tells once of a leader that cannot be asked.
+func (l *leaderFetcher) logOutcome(err error) {
 	logger := l.owner.cfg.Logger
 	switch {
 	case err != nil && !l.failing:
@@ -310,58 +310,58 @@ func (l *leaderFetch) noteOutcome(err error) {
 }
 
 const (
-	// cutsMax is how many logs are cut at the same time.
-	cutsMax = 16
-	// startsMax is how many log starts are raised at the same time. Those of a directory share the writes that make them durable.
-	startsMax = 256
+	// truncationsMax is how many logs are cut at the same time.
+	truncationsMax = 16
+	// startRaisesMax is how many log starts are raised at the same time. Those of a directory share the writes that make them durable.
+	startRaisesMax = 256
 )
 
-// toFollow is an answer and the partition that it is for.
-type toFollow struct {
-	Answer
-	p        *partition.Partition
-	raises   bool // the log start, which the next request promises to be durable
-	unsynced bool // a sync has to end before the next request
+// partitionUpdate is an answer and the partition that it is for.
+type partitionUpdate struct {
+	PartitionResponse
+	p           *partition.Partition
+	raisesStart bool // the log start, which the next request promises to be durable
+	unsynced    bool // a sync has to end before the next request
 }
 
-// cuts tells whether the log gets shorter.
-func (t toFollow) cuts() bool { return t.Err == nil && (t.Restart || t.Diverging != nil) }
+// truncates tells whether the log gets shorter.
+func (t partitionUpdate) truncates() bool { return t.Err == nil && (t.Restart || t.Diverging != nil) }
 
-// raisesOnly tells whether the log start is raised and nothing is cut.
-func (t toFollow) raisesOnly() bool { return t.raises && !t.cuts() }
+// onlyRaisesStart tells whether the log start is raised and nothing is cut.
+func (t partitionUpdate) onlyRaisesStart() bool { return t.raisesStart && !t.truncates() }
 
-// carryOut does what the leader's answer says. Before the next request it waits for the syncs that this is to promise.
-func (l *leaderFetch) carryOut(resp *kmsg.FetchResponse, sums *checksum.Sums) {
-	var todo []toFollow
+// applyFate does what the leader's answer says. Before the next request it waits for the syncs that this is to promise.
+func (l *leaderFetcher) applyResponse(resp *kmsg.FetchResponse, sums *checksum.Sums) {
+	var todo []partitionUpdate
 	l.mu.Lock()
 	for _, a := range l.mu.fetcher.Response(time.Now(), resp) {
 		if p := l.mu.partitions[a.Key]; p != nil {
 			a.Sums = sums
-			todo = append(todo, toFollow{Answer: a, p: p, raises: a.LogStart > p.Log().StartOffset()})
+			todo = append(todo, partitionUpdate{PartitionResponse: a, p: p, raisesStart: a.LogStart > p.Log().StartOffset()})
 		}
 	}
 	l.mu.Unlock()
-	l.sideBySide(todo, toFollow.cuts, cutsMax)
+	l.applyConcurrently(todo, partitionUpdate.truncates, truncationsMax)
 	for i := range todo {
-		if t := &todo[i]; !t.cuts() && !t.raises {
-			l.follows(t)
+		if t := &todo[i]; !t.truncates() && !t.raisesStart {
+			l.applyPartition(t)
 		}
 	}
-	l.sideBySide(todo, toFollow.raisesOnly, startsMax)
+	l.applyConcurrently(todo, partitionUpdate.onlyRaisesStart, startRaisesMax)
 	for i := range todo {
 		t := &todo[i]
 		if !t.unsynced {
 			continue
 		}
 		if err := t.p.Log().Sync(); err != nil {
-			l.failed(t, err)
+			l.backOff(t, err)
 		}
 	}
 }
 
-// sideBySide follows the answers of a kind, so many at the same time. Each of them waits for the disk, and everything that is followed
+// applyConcurrently follows the answers of a kind, so many at the same time. Each of them waits for the disk, and everything that is followed
 // from the leader waits for all. After a fail-over half of the partitions may be cut; many segments expire at the same time.
-func (l *leaderFetch) sideBySide(todo []toFollow, kind func(toFollow) bool, most int) {
+func (l *leaderFetcher) applyConcurrently(todo []partitionUpdate, kind func(partitionUpdate) bool, most int) {
 	if !slices.ContainsFunc(todo, kind) {
 		return
 	}
@@ -374,43 +374,43 @@ func (l *leaderFetch) sideBySide(todo []toFollow, kind func(toFollow) bool, most
 		}
 		places <- struct{}{}
 		all.Go(func() {
-			l.follows(t)
+			l.applyPartition(t)
 			<-places
 		})
 	}
 	all.Wait()
 }
 
-// follows does what one answer says.
-func (l *leaderFetch) follows(t *toFollow) {
-	if err := l.carryOutOne(t); err != nil {
-		l.failed(t, err)
+// applyPartition does what one answer says.
+func (l *leaderFetcher) applyPartition(t *partitionUpdate) {
+	if err := l.updateLog(t); err != nil {
+		l.backOff(t, err)
 		return
 	}
 	pos, ok := t.p.Position(t.Epoch)
 	// The sync has been asked for. That of a whole copy may take seconds, for which the other
 	// partitions of this leader must not wait.
-	t.unsynced = ok && !pos.Ready && !pos.Filling
+	t.unsynced = ok && !pos.Ready && !pos.Adding
 }
 
-func (l *leaderFetch) carryOutOne(t *toFollow) error {
+func (l *leaderFetcher) updateLog(t *partitionUpdate) error {
 	var err error
 	switch {
 	case t.Err != nil:
 		l.logger(t).Debug("the leader rejected a fetch", "offset", t.From, "cause", t.Err)
-	case t.cuts():
-		err = l.cut(t)
+	case t.truncates():
+		err = l.truncate(t)
 	default:
-		err = t.p.AppendAsFollower(&t.Replicated)
+		err = t.p.AppendAsFollower(&t.FetchedRecords)
 	}
-	if errors.Is(err, partition.ErrOutdated) {
+	if errors.Is(err, partition.ErrStaleResponse) {
 		return nil
 	}
 	return err
 }
 
-// cut gives up what the leader's log does not have.
-func (l *leaderFetch) cut(t *toFollow) (err error) {
+// truncate gives up what the leader's log does not have.
+func (l *leaderFetcher) truncate(t *partitionUpdate) (err error) {
 	logger, lost := l.logger(t), false
 	if t.Refetch {
 		logger.Warn("the leader has compacted away tombstones or transaction markers that this replica may have missed; fetching the partition anew", "offset", t.From, "logStart", t.LogStart)
@@ -422,7 +422,7 @@ func (l *leaderFetch) cut(t *toFollow) (err error) {
 	} else if lost, err = t.p.TruncateAsFollower(t.Epoch, t.From, *t.Diverging); err == nil {
 		logger.Info("the log diverged from the leader's and was truncated", "offset", t.From, "end", t.p.Log().EndOffset())
 	}
-	if errors.Is(err, partition.ErrLeaderLacks) {
+	if errors.Is(err, partition.ErrLeaderMissingRecords) {
 		logger.Error("the replica does not follow its leader, and will be set aside and fetched anew", "cause", err)
 		return nil
 	}
@@ -432,11 +432,11 @@ func (l *leaderFetch) cut(t *toFollow) (err error) {
 	return err
 }
 
-func (l *leaderFetch) logger(t *toFollow) *slog.Logger {
+func (l *leaderFetcher) logger(t *partitionUpdate) *slog.Logger {
 	return l.owner.cfg.Logger.With("partition", t.p.TopicPartition().String(), "leader", l.leader, "epoch", t.Epoch)
 }
 
-func (l *leaderFetch) failed(t *toFollow, err error) {
+func (l *leaderFetcher) backOff(t *partitionUpdate, err error) {
 	l.mu.Lock()
 	first := l.mu.fetcher.Backoff(t.Key, time.Now())
 	l.mu.Unlock()

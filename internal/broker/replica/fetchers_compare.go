@@ -13,31 +13,31 @@ import (
 
 // comparison is a leader's answer to HasBatch.
 type comparison struct {
-	reign
+	leaderAndEpoch
 	offset ids.Offset
 	header []byte // empty if it has no such batch, or is of a release that does not say
 }
 
 // HasBatch implements Followers. An answer counts once.
-func (f *Fetchers) HasBatch(local *metadata.LocalPartition, offset ids.Offset, header []byte) (has, answered bool) {
-	key, now := PartitionKey{local.TopicID, local.TP.Partition}, reign{local.Leader, local.LeaderEpoch}
+func (f *Fetchers) HasBatch(local *metadata.LocalPartition, offset ids.Offset, header []byte) (has, responded bool) {
+	key, now := PartitionKey{local.TopicID, local.TP.Partition}, leaderAndEpoch{local.Leader, local.LeaderEpoch}
 	f.mu.Lock()
 	last, ok := f.mu.compared[key]
 	delete(f.mu.compared, key)
 	f.mu.Unlock()
-	if ok && last.reign == now && last.offset == offset {
+	if ok && last.leaderAndEpoch == now && last.offset == offset {
 		return len(header) > 0 && bytes.Equal(last.header, header), true
 	}
 	req := epochRequest(f.cfg.Node, local)
 	custody.OffsetField.Set(&req.Topics[0].Partitions[0].UnknownTags, offset)
 	f.cfg.Requester.Ask(now.leader, req, func(resp kmsg.Response, in *peer.Memory, err error) {
 		defer in.Release()
-		answer, ok := resp.(*kmsg.OffsetForLeaderEpochResponse)
-		if err != nil || !ok || !leads(answer) {
+		epochResp, ok := resp.(*kmsg.OffsetForLeaderEpochResponse)
+		if err != nil || !ok || !respondedAsLeader(epochResp) {
 			return
 		}
-		result := comparison{reign: now, offset: offset}
-		if theirs, _ := custody.HeaderField.Get(&answer.Topics[0].Partitions[0].UnknownTags); theirs != nil {
+		result := comparison{leaderAndEpoch: now, offset: offset}
+		if theirs, _ := custody.HeaderField.Get(&epochResp.Topics[0].Partitions[0].UnknownTags); theirs != nil {
 			result.header = *theirs
 		}
 		f.mu.Lock()

@@ -24,13 +24,13 @@ func TestCutsRunSideBySide(t *testing.T) {
 	f := newFixture(t)
 	id := ids.NewUUID()
 	f.apply(topicOf("t", id, self, self)...)
-	var todo []toFollow
+	var todo []partitionUpdate
 	for number := range int32(2) {
 		p := f.partition("t", number)
 		put(t, p)
 		f.apply(&metadata.PartitionChangeRecord{TopicID: id, PartitionID: number, Leader: self + 1, Replicas: []ids.NodeID{self, self + 1}, ISR: []ids.NodeID{self + 1}})
 		_, epoch := p.Leader()
-		todo = append(todo, toFollow{Answer: Answer{Key: keyOf(p), Restart: true, Replicated: partition.Replicated{Epoch: epoch, From: 1}}, p: p})
+		todo = append(todo, partitionUpdate{PartitionResponse: PartitionResponse{Key: keyOf(p), Restart: true, FetchedRecords: partition.FetchedRecords{Epoch: epoch, From: 1}}, p: p})
 	}
 	var begun sync.WaitGroup
 	begun.Add(len(todo))
@@ -54,9 +54,9 @@ func TestCutsRunSideBySide(t *testing.T) {
 			}
 		}
 	})
-	l := &leaderFetch{owner: &Fetchers{cfg: FetchersConfig{Logger: slog.New(slog.DiscardHandler)}}}
+	l := &leaderFetcher{owner: &Fetchers{cfg: FetchersConfig{Logger: slog.New(slog.DiscardHandler)}}}
 	l.mu.fetcher = NewFetcher(FetcherConfig{})
-	l.sideBySide(todo, toFollow.cuts, cutsMax)
+	l.applyConcurrently(todo, partitionUpdate.truncates, truncationsMax)
 	f.fs.SetHook(nil)
 	for i := range todo {
 		if end := todo[i].p.Log().EndOffset(); end != 0 {
@@ -130,7 +130,7 @@ func TestLeaderAnswers(t *testing.T) {
 	defer f.Stop()
 	id := ids.NewUUID()
 	answers := func(leader ids.NodeID, epoch ids.LeaderEpoch) bool {
-		return f.Answers(&metadata.LocalPartition{TP: ids.TopicPartition{Topic: "t", Partition: 3}, TopicID: id, Partition: metadata.Partition{Leader: leader, LeaderEpoch: epoch}})
+		return f.LeaderResponds(&metadata.LocalPartition{TP: ids.TopicPartition{Topic: "t", Partition: 3}, TopicID: id, Partition: metadata.Partition{Leader: leader, LeaderEpoch: epoch}})
 	}
 	for i, c := range []struct {
 		leader ids.NodeID

@@ -13,17 +13,17 @@ import (
 // alterPartitionVersion is that of ISRs whose members have broker epochs (KIP-903).
 const alterPartitionVersion = 3
 
-// Alteration is the ISR that the leader of a partition asks for.
-type Alteration struct {
+// ISRProposal is the ISR that the leader of a partition asks for.
+type ISRProposal struct {
 	Key PartitionKey
 	partition.ISRChange
 }
 
-// errUnanswered says that the controller's answer leaves a partition out.
-var errUnanswered = errors.New("the controller's response does not include the partition")
+// errPartitionOmitted says that the controller's answer leaves a partition out.
+var errPartitionOmitted = errors.New("the controller's response does not include the partition")
 
 // AlterPartitionRequest asks the controller for changes, those of a topic together.
-func AlterPartitionRequest(node ids.NodeID, brokerEpoch int64, changes []Alteration) *kmsg.AlterPartitionRequest {
+func AlterPartitionRequest(node ids.NodeID, brokerEpoch int64, changes []ISRProposal) *kmsg.AlterPartitionRequest {
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version, req.BrokerID, req.BrokerEpoch = alterPartitionVersion, int32(node), brokerEpoch
 	topics := make(map[ids.TopicID]int)
@@ -41,7 +41,7 @@ func AlterPartitionRequest(node ids.NodeID, brokerEpoch int64, changes []Alterat
 		p.Partition, p.LeaderEpoch, p.PartitionEpoch = c.Key.Partition, int32(c.LeaderEpoch), c.PartitionEpoch
 		for _, m := range c.ISR {
 			in := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
-			in.BrokerID, in.BrokerEpoch = int32(m.Node), m.Epoch
+			in.BrokerID, in.BrokerEpoch = int32(m.Node), m.BrokerEpoch
 			p.NewEpochISR = append(p.NewEpochISR, in)
 		}
 		req.Topics[at].Partitions = append(req.Topics[at].Partitions, p)
@@ -49,26 +49,26 @@ func AlterPartitionRequest(node ids.NodeID, brokerEpoch int64, changes []Alterat
 	return req
 }
 
-// AlterPartitionAnswers returns what the controller says to each change, nil where it agreed.
-func AlterPartitionAnswers(changes []Alteration, resp *kmsg.AlterPartitionResponse) []error {
-	whole := kerr.ErrorForCode(resp.ErrorCode)
-	said := make(map[PartitionKey]error)
+// AlterPartitionErrors returns what the controller says to each change, nil where it agreed.
+func AlterPartitionErrors(changes []ISRProposal, resp *kmsg.AlterPartitionResponse) []error {
+	topLevel := kerr.ErrorForCode(resp.ErrorCode)
+	byKey := make(map[PartitionKey]error)
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
-			said[PartitionKey{t.TopidID, t.Partitions[j].Partition}] = kerr.ErrorForCode(t.Partitions[j].ErrorCode)
+			byKey[PartitionKey{t.TopidID, t.Partitions[j].Partition}] = kerr.ErrorForCode(t.Partitions[j].ErrorCode)
 		}
 	}
-	answers := make([]error, len(changes))
+	results := make([]error, len(changes))
 	for i := range changes {
-		err, ok := said[changes[i].Key]
+		err, ok := byKey[changes[i].Key]
 		switch {
-		case whole != nil:
-			err = whole
+		case topLevel != nil:
+			err = topLevel
 		case !ok:
-			err = errUnanswered
+			err = errPartitionOmitted
 		}
-		answers[i] = err
+		results[i] = err
 	}
-	return answers
+	return results
 }

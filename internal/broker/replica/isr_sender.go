@@ -32,8 +32,8 @@ type ISRSenderConfig struct {
 const (
 	// isrTimeout is how long one AlterPartition is waited for.
 	isrTimeout = 5 * time.Second
-	// isrPause lies between a request that was refused or not answered and the next.
-	isrPause = 50 * time.Millisecond
+	// isrBackoff lies between a request that was refused or not answered and the next.
+	isrBackoff = 50 * time.Millisecond
 	// isrBatchMax bounds the partitions of one request.
 	isrBatchMax = 10_000
 )
@@ -54,14 +54,14 @@ type ISRSender struct {
 
 	mu struct {
 		sync.Mutex // leaf
-		wanted     map[*partition.Partition]struct{}
+		scheduled  map[*partition.Partition]struct{}
 	}
 }
 
 // NewISRSender returns a sender for the partitions that this broker leads.
 func NewISRSender(cfg ISRSenderConfig) *ISRSender {
 	s := &ISRSender{cfg: cfg, batchMax: isrBatchMax, done: make(chan struct{}), wake: make(chan struct{}, 1)}
-	s.mu.wanted = make(map[*partition.Partition]struct{})
+	s.mu.scheduled = make(map[*partition.Partition]struct{})
 	return s
 }
 
@@ -78,25 +78,25 @@ func (s *ISRSender) Stop() {
 	<-s.done
 }
 
-// Want has the sender ask a partition for a change. It does not block.
-func (s *ISRSender) Want(p *partition.Partition) {
+// Schedule has the sender ask a partition for a change. It does not block.
+func (s *ISRSender) Schedule(p *partition.Partition) {
 	s.mu.Lock()
-	s.mu.wanted[p] = struct{}{}
+	s.mu.scheduled[p] = struct{}{}
 	s.mu.Unlock()
-	s.poke()
+	s.notify()
 }
 
-func (s *ISRSender) poke() {
+func (s *ISRSender) notify() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
 	}
 }
 
-// WantAll has the sender ask all partitions: who may be in sync depends on which brokers are at work.
-func (s *ISRSender) WantAll() {
+// ScheduleAll has the sender ask all partitions: who may be in sync depends on which brokers are at work.
+func (s *ISRSender) ScheduleAll() {
 	for _, p := range s.table.all() {
-		s.Want(p)
+		s.Schedule(p)
 	}
 }
 
@@ -109,14 +109,14 @@ func (s *ISRSender) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			s.WantAll()
+			s.ScheduleAll()
 		case <-s.wake:
 			if s.send(ctx) {
 				continue
 			}
 			select {
 			case <-ctx.Done():
-			case <-time.After(isrPause):
+			case <-time.After(isrBackoff):
 			}
 		}
 	}
@@ -127,12 +127,12 @@ func (s *ISRSender) take() []*partition.Partition {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var out []*partition.Partition
-	for p := range s.mu.wanted {
+	for p := range s.mu.scheduled {
 		if len(out) == s.batchMax {
-			s.poke()
+			s.notify()
 			break
 		}
-		delete(s.mu.wanted, p)
+		delete(s.mu.scheduled, p)
 		out = append(out, p)
 	}
 	return out
@@ -140,34 +140,34 @@ func (s *ISRSender) take() []*partition.Partition {
 
 // send sends the changes that are wanted, and tells whether the controller agreed to all.
 func (s *ISRSender) send(ctx context.Context) (agreed bool) {
-	var changes []Alteration
+	var changes []ISRProposal
 	var leaders []*partition.Partition
 	for _, p := range s.take() {
-		if change, ok := p.ChangeISR(); ok {
-			changes, leaders = append(changes, Alteration{keyOf(p), change}), append(leaders, p)
+		if change, ok := p.ProposeISR(); ok {
+			changes, leaders = append(changes, ISRProposal{keyOf(p), change}), append(leaders, p)
 		}
 	}
 	if len(changes) == 0 {
 		return true
 	}
-	answers, silent := s.ask(ctx, changes)
-	s.noteOutcome(silent)
-	agreed = silent == nil
+	results, requestErr := s.alterPartition(ctx, changes)
+	s.logOutcome(requestErr)
+	agreed = requestErr == nil
 	for i, p := range leaders {
-		err := answers[i]
-		if err != nil && silent == nil {
+		err := results[i]
+		if err != nil && requestErr == nil {
 			agreed = false
 			s.cfg.Logger.Warn("the controller rejected an ISR change", "partition", p.TopicPartition().String(), "epoch", changes[i].LeaderEpoch, "partitionEpoch", changes[i].PartitionEpoch, "cause", err)
 		}
-		if p.ISRAnswered(&changes[i].ISRChange, err) {
-			s.Want(p)
+		if p.HandleISRResponse(&changes[i].ISRChange, err) {
+			s.Schedule(p)
 		}
 	}
 	return agreed
 }
 
-// noteOutcome tells once of a controller that does not answer.
-func (s *ISRSender) noteOutcome(err error) {
+// logOutcome tells once of a controller that does not answer.
+func (s *ISRSender) logOutcome(err error) {
 	switch {
 	case err != nil && !s.failing:
 		s.cfg.Logger.Warn("no controller responds to ISR changes; retrying", "cause", err)
@@ -177,22 +177,22 @@ func (s *ISRSender) noteOutcome(err error) {
 	s.failing = err != nil
 }
 
-// ask returns the controller's answer to each change, and why there is none.
-func (s *ISRSender) ask(ctx context.Context, changes []Alteration) (answers []error, silent error) {
+// alterPartition returns the controller's answer to each change, and why there is none.
+func (s *ISRSender) alterPartition(ctx context.Context, changes []ISRProposal) (results []error, requestErr error) {
 	ctx, cancel := context.WithTimeout(ctx, isrTimeout)
 	defer cancel()
 	resp, err := s.cfg.Controller.AlterPartition(ctx, AlterPartitionRequest(s.cfg.Node, s.cfg.BrokerEpoch(), changes))
 	if err == nil {
-		return AlterPartitionAnswers(changes, resp), nil
+		return AlterPartitionErrors(changes, resp), nil
 	}
-	answer := error(unanswered{err})
+	result := error(noResponseError{err})
 	if errors.Is(err, partition.ErrNotSent) || errors.Is(err, peer.ErrUnreachable) || errors.Is(err, peer.ErrBusy) {
-		answer = partition.ErrNotSent
+		result = partition.ErrNotSent
 	}
-	return slices.Repeat([]error{answer}, len(changes)), err
+	return slices.Repeat([]error{result}, len(changes)), err
 }
 
-// unanswered is no answer at all, whatever Kafka error the cause wraps: what became of the request is not known.
-type unanswered struct{ cause error }
+// noResponseError is no answer at all, whatever Kafka error the cause wraps: what became of the request is not known.
+type noResponseError struct{ cause error }
 
-func (u unanswered) Error() string { return "no response from the controller: " + u.cause.Error() }
+func (u noResponseError) Error() string { return "no response from the controller: " + u.cause.Error() }

@@ -37,7 +37,7 @@ func TestMoreChangesThanOneRequestMayName(t *testing.T) {
 		s := NewISRSender(ISRSenderConfig{Node: 1, BrokerEpoch: func() int64 { return 1 }, Controller: leader, LagMax: time.Hour, Logger: c.logger})
 		s.batchMax = 1
 		for n := range int32(3) {
-			s.Want(c.partition(1, n))
+			s.Schedule(c.partition(1, n))
 		}
 		s.Start(leader.Table)
 		defer s.Stop()
@@ -67,7 +67,7 @@ func TestWhatMayHaveBeenSent(t *testing.T) {
 		{peer.ErrUnanswered, true}, {context.DeadlineExceeded, true}, {kerr.IneligibleReplica, true},
 	} {
 		s := NewISRSender(ISRSenderConfig{BrokerEpoch: func() int64 { return 1 }, Controller: unheard{fmt.Errorf("node 1: %w", c.err)}})
-		answers, silent := s.ask(t.Context(), make([]Alteration, 2))
+		answers, silent := s.alterPartition(t.Context(), make([]ISRProposal, 2))
 		if silent == nil || len(answers) != 2 || errors.Is(answers[1], partition.ErrNotSent) == c.sent || errors.Is(answers[1], kerr.IneligibleReplica) {
 			t.Errorf("%v: %v", c.err, answers)
 		}

@@ -22,9 +22,9 @@ func (l *leadership) begin() {
 	}
 }
 
-// Led returns when this broker last began to lead a partition, the zero time for never, and a channel that is closed when
+// LastBecameLeader returns when this broker last began to lead a partition, the zero time for never, and a channel that is closed when
 // it begins to lead another one.
-func (t *Table) Led() (began time.Time, next <-chan struct{}) {
+func (t *Table) LastBecameLeader() (began time.Time, next <-chan struct{}) {
 	l := &t.leadership
 	l.mu.Lock()
 	defer l.mu.Unlock()

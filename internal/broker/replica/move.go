@@ -96,13 +96,13 @@ func (m *Mover) work(dir string) {
 			return
 		}
 		if err := m.run(move); err != nil {
-			m.giveUp(move, dir, err)
+			m.abort(move, dir, err)
 		}
 	}
 }
 
-// giveUp tells of a move that failed, but not of one that was called off or whose partition was deleted.
-func (m *Mover) giveUp(move *log.Move, dir string, cause error) {
+// abort tells of a move that failed, but not of one that was called off or whose partition was deleted.
+func (m *Mover) abort(move *log.Move, dir string, cause error) {
 	move.Cancel()
 	tp := move.TopicPartition()
 	if _, err := m.table.ByName([]byte(tp.Topic), tp.Partition); err != nil || errors.Is(cause, log.ErrMoveEnded) {
@@ -126,9 +126,9 @@ func (m *Mover) next(dir string) (move *log.Move, ok bool) {
 // run copies until little is missing, and has the partition go on in the copy. It returns early when
 // the mover stops, or the move is called off.
 func (m *Mover) run(move *log.Move) error {
-	p, err := m.switched(move)
+	p, err := m.copyAndSwitch(move)
 	for errors.Is(err, log.ErrCopyOutdated) {
-		p, err = m.switched(move)
+		p, err = m.copyAndSwitch(move)
 	}
 	if p == nil || err != nil {
 		return err
@@ -142,9 +142,9 @@ func (m *Mover) run(move *log.Move) error {
 // leaves as much to copy as the one before.
 const moveSyncsMax = 5
 
-// switched copies a log and returns its partition, which goes on in the copy; nil where the mover stops. A sync may take seconds, and the
+// copyAndSwitch copies a log and returns its partition, which goes on in the copy; nil where the mover stops. A sync may take seconds, and the
 // partition waits for what is left to copy and to sync at the end: until that is little, both are done again.
-func (m *Mover) switched(move *log.Move) (*partition.Partition, error) {
+func (m *Mover) copyAndSwitch(move *log.Move) (*partition.Partition, error) {
 	for syncs := 0; ; syncs++ {
 		pieces, err := m.copyAll(move)
 		if pieces == 0 || err != nil {

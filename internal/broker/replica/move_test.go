@@ -185,7 +185,7 @@ func TestMoveBeforeTheDiskIsGone(t *testing.T) {
 	// toldOf is what a controller hears of the two replicas that has them in dir, while nobody leads.
 	toldOf := func(dir ids.DirectoryID) [2]ids.DirectoryID {
 		told := places{}
-		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Places: told, Logger: slog.New(slog.DiscardHandler)})
+		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: told, Logger: slog.New(slog.DiscardHandler)})
 		records := []metadata.Record{&metadata.RegisterBrokerRecord{BrokerID: self, LogDirs: []ids.DirectoryID{here}}}
 		for n := range int32(2) {
 			records = append(records, &metadata.PartitionChangeRecord{
@@ -214,9 +214,9 @@ func TestMoveBeforeTheDiskIsGone(t *testing.T) {
 
 // TestMoveIsToldToNobody: what a move has left behind would stay for ever in a cluster that does not want to know where replicas are.
 func TestMoveIsToldToNobody(t *testing.T) {
-	for _, to := range []Places{level2{places{}}, places{}} {
+	for _, to := range []DirAssigner{level2{places{}}, places{}} {
 		f := newFixture(t)
-		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Places: to, Logger: slog.New(slog.DiscardHandler)})
+		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: to, Logger: slog.New(slog.DiscardHandler)})
 		f.apply(topicOf("t", ids.NewUUID(), self)...)
 		p, m := f.partition("t", 0), f.mover()
 		move(t, m, p)

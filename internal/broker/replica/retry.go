@@ -12,8 +12,8 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// failed notes why a partition that this broker should have is not served.
-func (t *Table) failed(local *metadata.LocalPartition, cause error) {
+// recordFailure notes why a partition that this broker should have is not served.
+func (t *Table) recordFailure(local *metadata.LocalPartition, cause error) {
 	t.mu.Lock()
 	again := false
 	if known := t.mu.byID[local.TopicID]; known != nil {
@@ -25,9 +25,9 @@ func (t *Table) failed(local *metadata.LocalPartition, cause error) {
 	}
 	t.mu.Unlock()
 	key := PartitionKey{local.TopicID, local.TP.Partition}
-	if errors.Is(cause, log.ErrCorrupt) && !local.OnlyCopy(t.cfg.Node) && t.cfg.Places != nil {
+	if errors.Is(cause, log.ErrCorrupt) && !local.OnlyCopy(t.cfg.Node) && t.cfg.Assigner != nil {
 		if local.Directory(t.cfg.Node) != metadata.LostDirectory {
-			t.lost(key, local.TP, cause)
+			t.reportLost(key, local.TP, cause)
 		}
 		return
 	}
@@ -47,14 +47,14 @@ const retryMax = 100 * time.Millisecond
 // damaged, and is given up once another replica can take over. Likewise it deletes the logs of deleted partitions that found no room to go. It returns the
 // partitions that this broker leads since. img is what Apply was given last; neither may run beside the other.
 func (t *Table) Retry(img *metadata.Image) (led []metadata.LocalPartition) {
-	t.giveUpKept()
-	t.setAsideRefusing(img)
+	t.failOverDamaged()
+	t.setAsideRejected(img)
 	began := time.Now()
 	for _, local := range t.unopened(img) {
 		if time.Since(began) > retryMax {
 			break
 		}
-		if t.adopt(&local, img) {
+		if t.applyState(&local, img) {
 			led = append(led, local)
 		}
 		if _, err := t.ByID(local.TopicID, local.TP.Partition); err == nil {

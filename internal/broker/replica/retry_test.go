@@ -40,7 +40,7 @@ func TestRetry(t *testing.T) {
 	if led := f.Retry(f.image); len(led) != 0 {
 		t.Errorf("once it is open it is tried again: %v", led)
 	}
-	f.failed(&metadata.LocalPartition{TP: tp, TopicID: id}, log.ErrCorrupt)
+	f.recordFailure(&metadata.LocalPartition{TP: tp, TopicID: id}, log.ErrCorrupt)
 	if led := f.Retry(f.image); len(led) != 0 {
 		t.Errorf("a damaged log was tried again: %v", led)
 	}

@@ -37,10 +37,10 @@ type Settings func(img *metadata.Image, topic string) (log.Config, partition.Pol
 type Followers interface {
 	Follow(p *partition.Partition, leader ids.NodeID, epoch ids.LeaderEpoch)
 	Unfollow(p *partition.Partition)
-	// Answers tells whether the leader of a partition has answered as such in its present epoch. Where it has not it is asked, and a later call tells.
-	Answers(*metadata.LocalPartition) bool
+	// LeaderResponds tells whether the leader of a partition has answered as such in its present epoch. Where it has not it is asked, and a later call tells.
+	LeaderResponds(*metadata.LocalPartition) bool
 	// HasBatch reports whether the leader has a batch with this header at an offset. Like Answers it asks, and a later call tells.
-	HasBatch(local *metadata.LocalPartition, offset ids.Offset, header []byte) (has, answered bool)
+	HasBatch(local *metadata.LocalPartition, offset ids.Offset, header []byte) (has, responded bool)
 }
 
 // Config is what a Table needs.
@@ -50,15 +50,15 @@ type Config struct {
 	Settings  Settings
 	Peers     partition.Peers // of every partition; zero where there is no other broker
 	Followers Followers       // nil where there is no other broker
-	// Standing is partition.Standing for each partition, in place of that of Peers where it is set: directories differ.
-	Standing func(PartitionKey, ids.NodeID) int64
-	Places   Places // nil where the controller is not told where replicas are
-	Logger   *slog.Logger
+	// ActiveBrokerEpoch is partition.Standing for each partition, in place of that of Peers where it is set: directories differ.
+	ActiveBrokerEpoch func(PartitionKey, ids.NodeID) int64
+	Assigner          DirAssigner // nil where the controller is not told where replicas are
+	Logger            *slog.Logger
 }
 
-// Places tells the controller in which directory this broker has a replica, metadata.LostDirectory for one that is damaged, metadata.GoneDirectory once nothing is
+// DirAssigner tells the controller in which directory this broker has a replica, metadata.LostDirectory for one that is damaged, metadata.GoneDirectory once nothing is
 // left of that; *Assigner does.
-type Places interface {
+type DirAssigner interface {
 	Assign(PartitionKey, ids.DirectoryID)
 	// Ready tells whether the controller can be told now.
 	Ready() bool
@@ -84,7 +84,7 @@ type Table struct {
 type topic struct {
 	id         ids.TopicID
 	partitions []*partition.Partition // of all partitions by number; nil where this broker has no replica
-	here       int                    // how many are not nil
+	localCount int                    // how many are not nil
 	failed     map[int32]error        // why those are nil that this broker should have; nil for none
 	traffic    partition.Traffic      // atomic
 }
@@ -151,11 +151,11 @@ func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
 	for i := range changes.Deleted {
 		t.remove(&changes.Deleted[i], img)
 	}
-	for _, here := range [][]metadata.LocalPartition{changes.Leaders, changes.Followers} {
-		t.noteTopics(here, img)
+	for _, locals := range [][]metadata.LocalPartition{changes.Leaders, changes.Followers} {
+		t.addTopics(locals, img)
 		led := false
-		for i := range here {
-			led = t.adopt(&here[i], img) || led
+		for i := range locals {
+			led = t.applyState(&locals[i], img) || led
 		}
 		if led {
 			t.leadership.begin()
@@ -173,8 +173,8 @@ func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
 	}
 }
 
-// noteTopics makes room for topics that are new here, or have more partitions now.
-func (t *Table) noteTopics(changed []metadata.LocalPartition, img *metadata.Image) {
+// addTopics makes room for topics that are new here, or have more partitions now.
+func (t *Table) addTopics(changed []metadata.LocalPartition, img *metadata.Image) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	last := ""
@@ -199,24 +199,24 @@ func (t *Table) noteTopics(changed []metadata.LocalPartition, img *metadata.Imag
 	}
 }
 
-// adopt makes the partition where it is new, gives it its state, and has it follow whoever leads. It tells whether this
+// applyState makes the partition where it is new, gives it its state, and has it follow whoever leads. It tells whether this
 // broker leads it from now on.
-func (t *Table) adopt(local *metadata.LocalPartition, img *metadata.Image) (led bool) {
+func (t *Table) applyState(local *metadata.LocalPartition, img *metadata.Image) (led bool) {
 	if err := t.verify(local); err != nil {
-		t.failed(local, err)
+		t.recordFailure(local, err)
 		return false
 	}
 	p, err := t.ByID(local.TopicID, local.TP.Partition)
 	if err == nil && t.replaceable(local) && errors.Is(p.Log().Err(), log.ErrCorrupt) {
-		err = t.giveUp(p, local)
+		err = t.closeReplica(p, local)
 	}
 	if err != nil {
 		if p, err = t.open(local, img); err != nil {
-			t.failed(local, err)
+			t.recordFailure(local, err)
 			return false
 		}
 	}
-	t.place(p, local, img)
+	t.reportDirectory(p, local, img)
 	_, epoch := p.Leader()
 	p.SetState(partition.State{
 		Leader:         local.Leader,
@@ -246,7 +246,7 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 	if ours {
 		l.SetConfig(config) // by which its retention goes, be it used or kept as the last copy
 	}
-	if err := t.movedAway(local, img); err != nil {
+	if err := t.checkMovedDirectory(local, img); err != nil {
 		return nil, err
 	}
 	switch {
@@ -261,7 +261,7 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 	case ours && l.TopicID().IsZero() && !local.OnlyCopy(t.cfg.Node):
 		return nil, fmt.Errorf("%w: partition.metadata is missing in %s, which may belong to a deleted topic", log.ErrCorrupt, l.Dir())
 	}
-	if l == nil && t.offline(local, img) {
+	if l == nil && t.mayBeOffline(local, img) {
 		return nil, fmt.Errorf("its log is in a data directory that is offline: %w", kerr.KafkaStorageError)
 	}
 	if err := t.displace(local, img); err != nil {
@@ -274,16 +274,16 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 		}
 	}
 	if !ours {
-		t.reportLoss(local, img)
+		t.logDataLoss(local, img)
 	}
 	if gap, found := l.UnexplainedGap(); found {
 		t.cfg.Logger.Warn("a segment may be missing; run moldau cluster health", "dir", l.Dir(), "from", gap.From, "to", gap.To-1)
 	}
 	p := partition.New(local.TopicID, t.cfg.Node, l, policy)
 	peers := t.cfg.Peers
-	if t.cfg.Standing != nil {
+	if t.cfg.ActiveBrokerEpoch != nil {
 		key := keyOf(p)
-		peers.Standing = func(n ids.NodeID) int64 { return t.cfg.Standing(key, n) }
+		peers.ActiveBrokerEpoch = func(n ids.NodeID) int64 { return t.cfg.ActiveBrokerEpoch(key, n) }
 	}
 	p.SetPeers(peers)
 	t.mu.Lock()
@@ -291,7 +291,7 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 	known := t.mu.byID[local.TopicID]
 	p.ShareTraffic(&known.traffic)
 	known.partitions[local.TP.Partition] = p
-	known.here++
+	known.localCount++
 	delete(known.failed, local.TP.Partition)
 	return p, nil
 }
@@ -302,11 +302,11 @@ func (t *Table) remove(gone *metadata.LocalPartition, img *metadata.Image) {
 		if t.cfg.Followers != nil {
 			t.cfg.Followers.Unfollow(p)
 		}
-		why := kerr.UnknownTopicOrPartition
+		cause := kerr.UnknownTopicOrPartition
 		if _, moved := img.TopicByID(gone.TopicID); moved {
-			why = kerr.NotLeaderForPartition
+			cause = kerr.NotLeaderForPartition
 		}
-		p.Close(why)
+		p.Close(cause)
 	}
 	if _, away := t.cfg.Logs.MovedTo(gone.TP, gone.TopicID); !away && !t.cfg.Logs.Holds(gone.TP, gone.TopicID) {
 		return // never made, or of another topic
@@ -328,10 +328,10 @@ func (t *Table) take(gone *metadata.LocalPartition) *partition.Partition {
 	p := known.partitions[gone.TP.Partition]
 	if p != nil {
 		known.partitions[gone.TP.Partition] = nil
-		known.here--
+		known.localCount--
 	}
 	delete(known.failed, gone.TP.Partition)
-	if known.here == 0 && len(known.failed) == 0 {
+	if known.localCount == 0 && len(known.failed) == 0 {
 		delete(t.mu.byID, gone.TopicID)
 		if t.mu.byName[gone.TP.Topic] == known {
 			delete(t.mu.byName, gone.TP.Topic)
@@ -343,21 +343,21 @@ func (t *Table) take(gone *metadata.LocalPartition) *partition.Partition {
 // reconfigure gives the partitions of a topic its configs of now.
 func (t *Table) reconfigure(name string, img *metadata.Image) {
 	t.mu.RLock()
-	var here []*partition.Partition
+	var locals []*partition.Partition
 	if known := t.mu.byName[name]; known != nil {
-		here = known.appendHereLocked(nil)
+		locals = known.appendLocalLocked(nil)
 	}
 	t.mu.RUnlock()
-	if len(here) == 0 {
+	if len(locals) == 0 {
 		return
 	}
 	config, policy := t.cfg.Settings(img, name)
-	for _, p := range here {
+	for _, p := range locals {
 		p.Configure(config, policy)
 	}
 }
 
-func (k *topic) appendHereLocked(dst []*partition.Partition) []*partition.Partition {
+func (k *topic) appendLocalLocked(dst []*partition.Partition) []*partition.Partition {
 	for _, p := range k.partitions {
 		if p != nil {
 			dst = append(dst, p)
@@ -376,9 +376,9 @@ func (t *Table) CloseAll(err error) {
 func (t *Table) all() []*partition.Partition {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	var here []*partition.Partition
+	var locals []*partition.Partition
 	for _, known := range t.mu.byName {
-		here = known.appendHereLocked(here)
+		locals = known.appendLocalLocked(locals)
 	}
-	return here
+	return locals
 }

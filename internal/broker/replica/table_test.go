@@ -27,7 +27,7 @@ type fixture struct {
 	t      *testing.T
 	fs     *vfs.Fault
 	store  *log.Store
-	places Places          // of the tables that open makes
+	places DirAssigner     // of the tables that open makes
 	logged strings.Builder // by the tables that open makes
 	image  *metadata.Image
 	offset ids.Offset
@@ -52,7 +52,7 @@ func (f *fixture) open() {
 		f.t.Fatal(err)
 	}
 	f.store, f.image = store, metadata.NewDelta(nil).Apply(0, 0)
-	f.Table = NewTable(Config{Node: self, Logs: store, Settings: settings, Places: f.places, Logger: slog.New(slog.NewTextHandler(&f.logged, nil))})
+	f.Table = NewTable(Config{Node: self, Logs: store, Settings: settings, Assigner: f.places, Logger: slog.New(slog.NewTextHandler(&f.logged, nil))})
 }
 
 // restart closes the store cleanly and follows the whole metadata again, as a broker does.

@@ -24,7 +24,7 @@ func (s *Server) Serve(l net.Listener, name string) error { return s.serve(l, na
 // ServeNodes is Serve for a listener that is for nodes alone: each connection begins with a hello.
 func (s *Server) ServeNodes(l net.Listener, name string) error { return s.serve(l, name, true) }
 
-func (s *Server) serve(l net.Listener, name string, toNodes bool) error {
+func (s *Server) serve(l net.Listener, name string, nodeListener bool) error {
 	s.mu.Lock()
 	if s.mu.stopping {
 		s.mu.Unlock()
@@ -42,8 +42,8 @@ func (s *Server) serve(l net.Listener, name string, toNodes bool) error {
 		switch {
 		case err == nil:
 			backoff = acceptBackoffMin
-			if toNodes || s.withinRate(nc, name) {
-				s.accepted(nc, name, toNodes)
+			if nodeListener || s.withinRate(nc, name) {
+				s.accepted(nc, name, nodeListener)
 			}
 		case s.stopping.Load():
 			return ErrStopped
@@ -72,30 +72,30 @@ func (s *Server) pause(d time.Duration) bool {
 }
 
 // accepted starts a connection, or refuses it.
-func (s *Server) accepted(nc net.Conn, name string, toNodes bool) {
+func (s *Server) accepted(nc net.Conn, name string, nodeListener bool) {
 	ip := peerIP(nc)
 	limits := s.limits(ip)
 	s.mu.Lock()
-	if toNodes && len(s.mu.toNodes) >= nodeConnectionsMax {
-		s.dropSilentLocked()
+	if nodeListener && len(s.mu.nodeConns) >= nodeConnectionsMax {
+		s.dropUnauthenticatedLocked()
 	}
-	refusal := s.admitLocked(ip, limits, name, toNodes)
-	if refusal != nil && (toNodes || !s.takesGuestLocked(ip, limits, name, refusal)) {
+	rejection := s.admitLocked(ip, limits, name, nodeListener)
+	if rejection != nil && (nodeListener || !s.acceptsGuestLocked(ip, limits, name, rejection)) {
 		s.mu.Unlock()
 		nc.Close()
-		s.log.write(refusal.kind, "peer", nc.RemoteAddr().String(), "listener", name, "cause", refusal.err.Error())
+		s.log.write(rejection.kind, "peer", nc.RemoteAddr().String(), "listener", name, "cause", rejection.err.Error())
 		return
 	}
 	s.mu.nextID++
-	c := newConn(s, nc, s.mu.nextID, name, toNodes)
-	if toNodes {
-		s.mu.toNodes[c] = struct{}{}
+	c := newConn(s, nc, s.mu.nextID, name, nodeListener)
+	if nodeListener {
+		s.mu.nodeConns[c] = struct{}{}
 		ip = netip.Addr{}
 	} else if ip.IsValid() {
 		s.mu.perIP[ip]++
 	}
-	if refusal != nil {
-		s.addGuestLocked(c, refusal)
+	if rejection != nil {
+		s.addGuestLocked(c, rejection)
 	}
 	s.mu.conns[c] = ip
 	s.mu.perListener[name]++
@@ -105,11 +105,11 @@ func (s *Server) accepted(nc net.Conn, name string, toNodes bool) {
 	go c.run()
 }
 
-// dropSilentLocked closes the connection to a listener for nodes that has waited longest for its hello, if one does: a node
+// dropUnauthenticatedLocked closes the connection to a listener for nodes that has waited longest for its hello, if one does: a node
 // says it at once, and strangers would keep others out.
-func (s *Server) dropSilentLocked() {
+func (s *Server) dropUnauthenticatedLocked() {
 	var oldest *Conn
-	for c := range s.mu.toNodes {
+	for c := range s.mu.nodeConns {
 		if _, node := c.Node(); !node && c.phase.Load() != phaseBusy && (oldest == nil || c.id < oldest.id) {
 			oldest = c
 		}
@@ -118,13 +118,13 @@ func (s *Server) dropSilentLocked() {
 		return
 	}
 	delete(s.mu.conns, oldest)
-	delete(s.mu.toNodes, oldest)
+	delete(s.mu.nodeConns, oldest)
 	oldest.closeLater(&closeError{causeNode, errors.New("no handshake received while other connections are waiting")})
 }
 
 // admitLocked says why there may not be one connection more. What clients may have is theirs: they cannot keep nodes out
 // of a listener that is for nodes.
-func (s *Server) admitLocked(ip netip.Addr, limits ConnectionsMax, listener string, toNodes bool) *closeError {
+func (s *Server) admitLocked(ip netip.Addr, limits ConnectionsMax, listener string, nodeListener bool) *closeError {
 	protected := listener == s.config.ProtectedListener
 	files, memory := s.config.ConnectionFilesMax, s.config.ConnectionMemoryMax
 	if !protected {
@@ -134,17 +134,17 @@ func (s *Server) admitLocked(ip netip.Addr, limits ConnectionsMax, listener stri
 	switch {
 	case s.mu.stopping:
 		return &closeError{causeStopped, ErrStopped}
-	case s.mu.away != nil:
-		return &closeError{causeStopped, s.mu.away}
-	case toNodes && len(s.mu.toNodes) >= nodeConnectionsMax:
-		return &closeError{causeLimit, fmt.Errorf("there are %d connections to listeners for nodes", len(s.mu.toNodes))}
-	case toNodes:
+	case s.mu.rejectErr != nil:
+		return &closeError{causeStopped, s.mu.rejectErr}
+	case nodeListener && len(s.mu.nodeConns) >= nodeConnectionsMax:
+		return &closeError{causeLimit, fmt.Errorf("there are %d connections to listeners for nodes", len(s.mu.nodeConns))}
+	case nodeListener:
 		return nil
-	case files > 0 && len(s.mu.conns)-len(s.mu.toNodes) >= files:
+	case files > 0 && len(s.mu.conns)-len(s.mu.nodeConns) >= files:
 		return &closeError{causeLimit, fmt.Errorf("the open file limit allows only %d client connections: raise it (ulimit -n, LimitNOFILE= of a systemd unit)", files)}
-	case memory > 0 && len(s.mu.conns)-len(s.mu.toNodes) >= memory:
+	case memory > 0 && len(s.mu.conns)-len(s.mu.nodeConns) >= memory:
 		return &closeError{causeLimit, fmt.Errorf("the memory limit allows only %d client connections: raise it (GOMEMLIMIT, or that of the container)", memory)}
-	case !protected && len(s.mu.conns)-len(s.mu.toNodes) >= limits.All:
+	case !protected && len(s.mu.conns)-len(s.mu.nodeConns) >= limits.All:
 		return &closeError{causeLimit, fmt.Errorf("max.connections is %d", limits.All)}
 	case s.quotas != nil && s.mu.perListener[listener] >= s.quotas.ListenerMax(listener):
 		return &closeError{causeLimit, fmt.Errorf("max.connections is %d for this listener", s.quotas.ListenerMax(listener))}

@@ -60,16 +60,16 @@ type saslSession struct {
 
 	// failure is set once a login has failed and that was reported. The connection is closed when
 	// the client has been told, which may take one more request.
-	failure *auth.Failure
-	told    bool
+	failure     *auth.Failure
+	failureSent bool
 }
 
-var errLoginFailed = &closeError{causeRejected, errors.New("authentication failed")}
+var errLoginFailed = &closeError{causeLoginClosed, errors.New("authentication failed")}
 
 // requireLogin starts the session if the listener has SASL.
 func (c *Conn) requireLogin() {
 	l := c.srv.sasl[c.Listener()]
-	if l == nil || c.toNodes {
+	if l == nil || c.nodeListener {
 		return
 	}
 	c.sasl = &saslSession{listener: l, deadline: time.AfterFunc(loginTimeout, func() {
@@ -116,7 +116,7 @@ func frameTooLarge(n int) *auth.Failure {
 // afterLoginRequest follows each request on a SASL listener. An error ends the connection.
 func (c *Conn) afterLoginRequest() error {
 	switch s := c.sasl; {
-	case s.told:
+	case s.failureSent:
 		return errLoginFailed
 	case s.raw:
 		return c.exchangeRawTokens()

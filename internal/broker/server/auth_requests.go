@@ -24,7 +24,7 @@ func (c *Conn) SASLHandshake(req *kmsg.SASLHandshakeRequest) *kmsg.SASLHandshake
 		return resp
 	case s.login != nil || s.failure != nil:
 		c.failLogin(&auth.Failure{Cause: "a second SaslHandshake during a login"})
-		s.told = true
+		s.failureSent = true
 		return resp
 	case s.user != "" && s.expires.IsZero(): // only a session that ends can be renewed
 		return resp
@@ -36,7 +36,7 @@ func (c *Conn) SASLHandshake(req *kmsg.SASLHandshakeRequest) *kmsg.SASLHandshake
 	switch {
 	case !slices.Contains(s.listener.Mechanisms, req.Mechanism):
 		c.failLogin(&auth.Failure{Cause: fmt.Sprintf("the mechanism %q is not one of %s", clip(req.Mechanism), strings.Join(s.listener.Mechanisms, ", "))})
-		resp.ErrorCode, s.told = kerr.UnsupportedSaslMechanism.Code, true
+		resp.ErrorCode, s.failureSent = kerr.UnsupportedSaslMechanism.Code, true
 		return resp
 	case s.user != "" && req.Mechanism != s.mechanism: // as in Kafka, the next request gets the error
 		cause := fmt.Sprintf("SASL mechanism '%s' requested by client is not supported for re-authentication of mechanism '%s'", req.Mechanism, s.mechanism)
@@ -55,12 +55,12 @@ func (c *Conn) SASLAuthenticate(req *kmsg.SASLAuthenticateRequest) *kmsg.SASLAut
 	case s.login == nil:
 		const cause = "SaslAuthenticate request received before SaslHandshake"
 		c.failLogin(&auth.Failure{Cause: cause})
-		s.told = true
+		s.failureSent = true
 		return loginError(kerr.IllegalSaslState, cause)
 	}
 	token, ok := c.stepLogin(req.SASLAuthBytes)
 	if !ok {
-		s.told = true
+		s.failureSent = true
 		return loginError(kerr.SaslAuthenticationFailed, s.failureMessage())
 	}
 	resp := &kmsg.SASLAuthenticateResponse{SASLAuthBytes: token}
@@ -106,7 +106,7 @@ func (c *Conn) exchangeRawTokens() error {
 		}
 		x := Exchange{buf: c.memory.takeBuffer()}
 		x.buf.b = append(binary.BigEndian.AppendUint32(x.buf.b[:0], uint32(len(token))), token...)
-		if c.answerInline(&x); x.buf != nil { // it was copied behind the previous response
+		if c.respondInline(&x); x.buf != nil { // it was copied behind the previous response
 			c.memory.freeBuffer(x.buf)
 		}
 	}

@@ -48,7 +48,7 @@ func (h *saslHandler) Serve(x *Exchange) {
 		resp.Version = x.Version
 		x.Reply(resp)
 	case x.Key == keyProduce:
-		x.Later()
+		x.Defer()
 		h.held <- x
 	default:
 		x.ReplyBody(append(x.Buffer(), x.Conn.Identity().Principal.Name...), nil)

@@ -95,7 +95,7 @@ func moody(x *Exchange) {
 	case "refuse me":
 		x.Close(errors.New("the handler says no"))
 	case "refuse me later":
-		x.Later()
+		x.Defer()
 		go x.Close(errors.New("the handler says no later"))
 	case "say too much":
 		resp := kmsg.NewPtrMetadataResponse()
@@ -197,7 +197,7 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 		h := start(t, config, func(x *Exchange) {
 			switch x.Key {
 			case keyProduce:
-				x.Later()
+				x.Defer()
 				time.AfterFunc(10*time.Minute, func() { echo(x) })
 			case keyFetch:
 				time.Sleep(5 * time.Minute)
@@ -298,7 +298,7 @@ func FuzzConnection(f *testing.F) {
 			want := expectedAnswers(input)
 			h := startMem(t, DefaultConfig(), func(x *Exchange) {
 				if x.CorrelationID%3 == 0 {
-					x.Later()
+					x.Defer()
 					time.AfterFunc(time.Duration(x.CorrelationID%7)*time.Millisecond, func() { echo(x) })
 					return
 				}

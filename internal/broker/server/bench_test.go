@@ -43,7 +43,7 @@ func BenchmarkProduce(b *testing.B) {
 			b.Run(fmt.Sprint("bytes=", size, "/later=", later), func(b *testing.B) {
 				h := startTCP(b, DefaultConfig(), func(x *Exchange) {
 					if later {
-						x.Later()
+						x.Defer()
 					}
 					x.ReplyBody(x.Buffer(), nil)
 				})

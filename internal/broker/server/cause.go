@@ -31,13 +31,13 @@ const (
 	causeTruncated                    // the peer closed in the middle of a frame
 	causeHeader                       // a header that cannot be read
 	causeUnsupported                  // an API or version that is not served
-	causeRefused                      // Exchange.Close
+	causeHandler                      // Exchange.Close
 	causeReadStall                    // a begun frame makes no progress
 	causeWriteStall                   // a begun answer makes no progress
 	causeSource                       // the bytes of an answer could not be read
 	causeNode                         // no hello where one is due, or a node that is not admitted
 	causeSASL                         // a SASL login failed
-	causeRejected                     // the end of a connection after causeSASL was logged
+	causeLoginClosed                  // the end of a connection after causeSASL was logged
 	causeBug                          // a handler panicked or broke its contract
 	causeLimit                        // too many connections
 	causeAccept                       // accept failed
@@ -47,7 +47,7 @@ const (
 // level is how loud a cause is: what a peer or an operator may do any time is not a warning.
 func (k causeKind) level() slog.Level {
 	switch k {
-	case causePeerClosed, causeStopped, causeIdle, causeIO, causeRejected:
+	case causePeerClosed, causeStopped, causeIdle, causeIO, causeLoginClosed:
 		return slog.LevelDebug
 	case causeTruncated:
 		return slog.LevelInfo
@@ -130,7 +130,7 @@ func (l *boundedLog) write(kind causeKind, args ...any) {
 		return
 	}
 	suppressed, write := l.count(kind, time.Now(), 1)
-	l.tellSuppressed(kind, suppressed)
+	l.logSuppressed(kind, suppressed)
 	if write {
 		l.logger.Log(ctx, kind.level(), kind.event(), args...)
 	}
@@ -140,7 +140,7 @@ func (l *boundedLog) write(kind causeKind, args ...any) {
 func (l *boundedLog) sweep(now time.Time) {
 	for kind := range causeKinds {
 		suppressed, _ := l.count(kind, now, 0)
-		l.tellSuppressed(kind, suppressed)
+		l.logSuppressed(kind, suppressed)
 	}
 }
 
@@ -158,7 +158,7 @@ func (l *boundedLog) count(kind causeKind, now time.Time, lines int) (suppressed
 	return suppressed, k.lines <= logLinesMax
 }
 
-func (l *boundedLog) tellSuppressed(kind causeKind, n int) {
+func (l *boundedLog) logSuppressed(kind causeKind, n int) {
 	if n > 0 {
 		l.logger.Log(context.Background(), kind.level(), kind.event()+": further messages with the same cause were suppressed", "count", n)
 	}
@@ -166,16 +166,16 @@ func (l *boundedLog) tellSuppressed(kind causeKind, n int) {
 
 // What the log lines say happened.
 const (
-	eventClosed  = "connection closed"
-	eventSASL    = "authentication failed"
-	eventRefused = "connection refused"
-	eventAccept  = "cannot accept connections, will try again"
+	eventClosed   = "connection closed"
+	eventSASL     = "authentication failed"
+	eventRejected = "connection refused"
+	eventAccept   = "cannot accept connections, will try again"
 )
 
 func (k causeKind) event() string {
 	switch k {
 	case causeLimit:
-		return eventRefused
+		return eventRejected
 	case causeSASL:
 		return eventSASL
 	case causeAccept:

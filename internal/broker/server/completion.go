@@ -22,7 +22,7 @@ type Completion struct {
 	Closed bool
 
 	// Response is what was given to Exchange.Reply, and is valid only during the call. It is nil if
-	// the handler encoded the response itself; ErrorCode then has what it gave to NoteError.
+	// the handler encoded the response itself; ErrorCode then has what it gave to RecordError.
 	Response  kmsg.Response
 	ErrorCode int16
 }
@@ -49,7 +49,7 @@ func (x *Exchange) complete(closed bool) {
 		Response: response, ErrorCode: x.errorCode,
 	}
 	if !done.Closed {
-		done.ResponseBytes = x.answerBytes()
+		done.ResponseBytes = x.responseBytes()
 	}
 	c.srv.completed(done)
 }

@@ -44,7 +44,7 @@ func TestEveryRequestCompletesOnce(t *testing.T) {
 						finish(x)
 						return
 					}
-					x.Later()
+					x.Defer()
 					go finish(x)
 				}, func(c Completion) { completions <- c })
 				nc := h.dial()

@@ -23,39 +23,39 @@ type Conn struct {
 	// HandlerState belongs to the Handler, on the connection's goroutine.
 	HandlerState any
 
-	srv      *Server
-	nc       net.Conn
-	io       transport
-	memory   *memory // the clients' or the nodes'
-	id       uint64
-	toNodes  bool                          // the listener is for nodes alone
-	node     atomic.Pointer[peer.Identity] // set once, by the reader
-	identity atomic.Pointer[Identity]      // replaced by the reader
-	secure   atomic.Pointer[secure]        // io, after a TLS handshake
+	srv          *Server
+	nc           net.Conn
+	io           transport
+	memory       *memoryPool // the clients' or the nodes'
+	id           uint64
+	nodeListener bool                          // the listener is for nodes alone
+	node         atomic.Pointer[peer.Identity] // set once, by the reader
+	identity     atomic.Pointer[Identity]      // replaced by the reader
+	tlsTransport atomic.Pointer[tlsTransport]  // io, after a TLS handshake
 
 	mutedUntil atomic.Int64 // Server.uptime before which no request starts; 0 if it never was muted
 	meter      Meter        // the reader's
 
 	// Of the reader goroutine.
-	in       input
-	sasl     *saslSession // nil on a listener without SASL
-	spare    *Exchange    // of the last request, for the next one
-	clientID string       // the last one seen: it hardly ever changes
-	begun    bool         // a request or a hello was taken
-	serving  bool         // a request, which is in the chunk
-	current  *Exchange    // in Handler.Serve
-	overlaps bool         // an answer may be outstanding
-	unsent   int          // bytes answered inline and not yet sent, about
-	ahead    int          // bytes that have come since then
-	alone    int          // requests in a row with which nothing else had come and no answer was outstanding
+	in          input
+	sasl        *saslSession // nil on a listener without SASL
+	spare       *Exchange    // of the last request, for the next one
+	clientID    string       // the last one seen: it hardly ever changes
+	begun       bool         // a request or a hello was taken
+	serving     bool         // a request, which is in the chunk
+	current     *Exchange    // in Handler.Serve
+	overlaps    bool         // an answer may be outstanding
+	unsent      int          // bytes answered inline and not yet sent, about
+	ahead       int          // bytes that have come since then
+	unpipelined int          // requests in a row with which nothing else had come and no answer was outstanding
 
 	// Written by the reader or the writer, read by the sweeper.
-	phase  atomic.Int32  // connPhase
-	reads  atomic.Uint64 // bytes that have come
-	writes atomic.Uint64 // bytes that have left
-	held   atomic.Uint64 // bytes of the chunk with a begun frame, as of when it last waited for more
-	owed   atomic.Uint64 // bytes of memory that a begun answer keeps while it waits for the peer
-	watch  watch         // the sweeper's
+	phase      atomic.Int32  // connPhase
+	reads      atomic.Uint64 // bytes that have come
+	writes     atomic.Uint64 // bytes that have left
+	readHeld   atomic.Uint64 // bytes of the chunk with a begun frame, as of when it last waited for more
+	writeHeld  atomic.Uint64 // bytes of memory that a begun answer keeps while it waits for the peer
+	sweepState sweepState    // the sweeper's
 
 	sending struct { // of whoever has the write turn
 		bytes  int  // of encoded answers
@@ -65,7 +65,7 @@ type Conn struct {
 	mu struct {
 		sync.Mutex
 		changed  sync.Cond   // with Mutex: anything below has changed that the reader may wait for
-		awaited  []*Exchange // Later was called, or answered behind such a one; in request order
+		inFlight []*Exchange // Later was called, or answered behind such a one; in request order
 		out      []*buffer   // answers ready to be sent, in order
 		outSpare []*buffer   // backing array for the next out
 		outBytes int         // of answers given and not yet sent
@@ -104,10 +104,10 @@ func (c *Conn) ID() uint64 { return c.id }
 // to stop, unless stop is called first.
 func (c *Conn) AfterClose(f func()) (stop func() bool) { return context.AfterFunc(c.context(), f) }
 
-func newConn(srv *Server, nc net.Conn, id uint64, listener string, toNodes bool) *Conn {
-	c := &Conn{srv: srv, nc: nc, memory: &srv.memory, id: id, toNodes: toNodes}
+func newConn(srv *Server, nc net.Conn, id uint64, listener string, nodeListener bool) *Conn {
+	c := &Conn{srv: srv, nc: nc, memory: &srv.memory, id: id, nodeListener: nodeListener}
 	c.identity.Store(&Identity{Principal: ids.Anonymous, Listener: listener})
-	if toNodes {
+	if nodeListener {
 		c.memory = &srv.nodeMemory
 	}
 	c.mu.changed.L = &c.mu.Mutex
@@ -118,22 +118,22 @@ func newConn(srv *Server, nc net.Conn, id uint64, listener string, toNodes bool)
 // run is the reader goroutine.
 func (c *Conn) run() {
 	defer c.srv.forget(c)
-	defer c.gone()
+	defer c.reportNodeGone()
 	defer c.dropInput()
 	defer func() {
 		if p := recover(); p != nil {
-			c.panicked(p)
+			c.handlePanic(p)
 		}
 	}()
 	c.close(c.serve())
 }
 
-// panicked keeps a bug that one request has met from ending all others. Test builds want to see it.
-func (c *Conn) panicked(p any) {
+// handlePanic keeps a bug that one request has met from ending all others. Test builds want to see it.
+func (c *Conn) handlePanic(p any) {
 	if invariant.Enabled {
 		panic(p)
 	}
-	if x := c.current; x != nil && !x.later && x.state == statePending {
+	if x := c.current; x != nil && !x.deferred && x.state == statePending {
 		x.complete(true)
 	}
 	c.close(&closeError{causeBug, fmt.Errorf("panic: %v\n%s", p, debug.Stack())})
@@ -142,24 +142,24 @@ func (c *Conn) panicked(p any) {
 // serve takes request after request. Its error is why the connection ends.
 func (c *Conn) serve() error {
 	if err := c.startTLS(); err != nil {
-		return c.ending(err)
+		return c.finish(err)
 	}
 	c.requireLogin()
 	defer c.stopLoginDeadline()
-	if c.toNodes {
-		if err := c.greet(); err != nil {
-			return c.ending(err)
+	if c.nodeListener {
+		if err := c.nodeHandshake(); err != nil {
+			return c.finish(err)
 		}
 	}
 	for {
 		frame, policy, err := c.nextFrame()
 		if err != nil {
 			if !errors.Is(err, errHello) {
-				return c.ending(err)
+				return c.finish(err)
 			}
 			c.stopLoginDeadline() // greet has its own, and admits only nodes
-			if err := c.greet(); err != nil {
-				return c.ending(err)
+			if err := c.nodeHandshake(); err != nil {
+				return c.finish(err)
 			}
 			continue
 		}
@@ -172,7 +172,7 @@ func (c *Conn) serve() error {
 		}
 		if c.sasl != nil {
 			if err := c.afterLoginRequest(); err != nil {
-				return c.ending(err)
+				return c.finish(err)
 			}
 		}
 		if c.unsent >= flushBytes {
@@ -181,9 +181,9 @@ func (c *Conn) serve() error {
 	}
 }
 
-// ending sends what is still owed where the peer has only stopped asking, or the server
+// finish sends what is still owed where the peer has only stopped asking, or the server
 // is stopping, and otherwise what is ready.
-func (c *Conn) ending(err error) error {
+func (c *Conn) finish(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && c.stopping(), errors.Is(err, errStopped):
 		c.drain()
@@ -213,7 +213,7 @@ func (c *Conn) peekFrame() (int, Policy, error) {
 	if c.stopping() {
 		return 0, Policy{}, errStopped
 	}
-	if c.memory.pressed() {
+	if c.memory.underPressure() {
 		c.shrink(chunkBytes[0]) // or a peer that never stops sending would keep its chunk for ever
 	}
 	if err := c.fill(wire.LengthBytes); err != nil {
@@ -223,13 +223,13 @@ func (c *Conn) peekFrame() (int, Policy, error) {
 	if err != nil {
 		return 0, Policy{}, frameCause(err)
 	}
-	if err := c.fill(beginBytes); err != nil {
+	if err := c.fill(framePrefixBytes); err != nil {
 		return 0, Policy{}, err
 	}
 	key, version, _ := wire.FixedHeader(c.in.unread()[wire.LengthBytes:])
 	policy, served := c.srv.handler.Policy(key, version, c.node.Load() != nil)
 	if !served {
-		return 0, Policy{}, c.unserved(key, version)
+		return 0, Policy{}, c.unservedError(key, version)
 	}
 	if c.sasl != nil {
 		if err := c.checkLogin(key, n); err != nil {
@@ -245,8 +245,8 @@ func (c *Conn) peekFrame() (int, Policy, error) {
 // readFrame returns when the next size bytes are buffered and their request may start.
 func (c *Conn) readFrame(size int, policy Policy) error {
 	if policy.Batches { // of others the rest is not read before their turn
-		if size-wire.LengthBytes >= summedBytesMin {
-			c.sumUp(size)
+		if size-wire.LengthBytes >= checksumBytesMin {
+			c.startChecksums(size)
 		}
 		if err := c.fill(size); err != nil {
 			return err
@@ -260,7 +260,7 @@ func (c *Conn) readFrame(size int, policy Policy) error {
 	if err := c.fill(size); err != nil { // also where memory was given back meanwhile
 		return err
 	}
-	c.in.whole = max(c.in.whole, size)
+	c.in.largestFrame = max(c.in.largestFrame, size)
 	return nil
 }
 
@@ -284,18 +284,18 @@ func (c *Conn) serveFrame(frame []byte, policy Policy) error {
 		x.started = c.srv.uptime()
 	}
 	c.begun = true
-	if c.alone++; c.overlaps || c.unsent > 0 || c.in.buffered() > 0 {
-		c.alone = 0
+	if c.unpipelined++; c.overlaps || c.unsent > 0 || c.in.buffered() > 0 {
+		c.unpipelined = 0
 	}
 	c.current = x
 	c.srv.handler.Serve(x)
 	c.current = nil
-	c.dropSums()
-	if x.later {
-		c.served(x)
+	c.dropChecksums()
+	if x.deferred {
+		c.afterServe(x)
 		return nil
 	}
-	if err := x.checkAnswered(); err != nil {
+	if err := x.checkResponded(); err != nil {
 		return &closeError{causeBug, err}
 	}
 	c.spare = x
@@ -328,19 +328,19 @@ func (c *Conn) tryAdmit(overlap Overlap) (bool, error) {
 	if !c.admitsLocked(overlap) {
 		return false, nil
 	}
-	c.overlaps = len(c.mu.awaited) > 0 || c.mu.writing
+	c.overlaps = len(c.mu.inFlight) > 0 || c.mu.writing
 	return true, nil
 }
 
 func (c *Conn) admitsLocked(overlap Overlap) bool {
-	full := len(c.mu.awaited) >= waitingRequestsMax || c.mu.outBytes >= unsentBytesMax
-	return !full && c.startsLocked(overlap)
+	full := len(c.mu.inFlight) >= waitingRequestsMax || c.mu.outBytes >= unsentBytesMax
+	return !full && c.mayOverlapLocked(overlap)
 }
 
 // drain waits until every answer has been given and sent, or the connection is closed.
 func (c *Conn) drain() {
 	c.await(func() bool {
-		return len(c.mu.awaited) == 0 && len(c.mu.out) == 0 && !c.mu.writing
+		return len(c.mu.inFlight) == 0 && len(c.mu.out) == 0 && !c.mu.writing
 	})
 }
 
@@ -351,7 +351,7 @@ func (c *Conn) await(done func() bool) {
 		c.mu.Lock()
 		var out []*buffer
 		for !c.mu.closed && !done() {
-			if out = c.takeTurnLocked(); out != nil {
+			if out = c.acquireWriterLocked(); out != nil {
 				break
 			}
 			c.mu.changed.Wait()
@@ -404,11 +404,11 @@ func (c *Conn) close(cause error) {
 	}
 	c.mu.closed = true
 	quiet := !c.mu.writing && !c.mu.lent
-	out, awaited, cancel := c.mu.out, c.mu.awaited, c.mu.cancel
-	c.mu.out, c.mu.awaited = nil, nil
+	out, inFlight, cancel := c.mu.out, c.mu.inFlight, c.mu.cancel
+	c.mu.out, c.mu.inFlight = nil, nil
 	c.mu.changed.Broadcast()
-	for _, x := range awaited {
-		if x.state == stateAnswered {
+	for _, x := range inFlight {
+		if x.state == stateResponded {
 			c.retireLocked(x)
 		}
 	}
@@ -419,7 +419,7 @@ func (c *Conn) close(cause error) {
 	if cancel != nil {
 		cancel()
 	}
-	if s := c.secure.Load(); s != nil && quiet {
+	if s := c.tlsTransport.Load(); s != nil && quiet {
 		s.notifyClose()
 	}
 	c.nc.Close() // an error says that it is closed

@@ -62,13 +62,13 @@ type Exchange struct {
 	requestBytes int
 	started      time.Duration // Server.uptime; set only for Deps.Completed
 	response     kmsg.Response // of Reply, until complete
-	errorCode    int16         // of NoteError
+	errorCode    int16         // of RecordError
 	metering     metering
 	onReply      func(kmsg.Response)
 	onPark       func()
 
-	buf   *buffer // of Buffer; the handler's until the answer is given
-	later bool    // set on the connection's goroutine before anybody else knows x
+	buf      *buffer // of Buffer; the handler's until the answer is given
+	deferred bool    // set on the connection's goroutine before anybody else knows x
 
 	// The rest is guarded by Conn.mu where later is set, and otherwise the connection's
 	// goroutine's.
@@ -81,9 +81,9 @@ type Exchange struct {
 type exchangeState uint8
 
 const (
-	statePending  exchangeState = iota
-	stateAnswered               // and waiting for the answers before it
-	stateGone                   // its answer is the connection's
+	statePending   exchangeState = iota
+	stateResponded               // and waiting for the answers before it
+	stateDone                    // its answer is the connection's
 )
 
 // Reply answers with resp, which has the version that it is to be encoded in.
@@ -105,9 +105,9 @@ func (x *Exchange) OnReply(f func(kmsg.Response)) { x.onReply = f }
 // OnPark has each Park call f. f must not block.
 func (x *Exchange) OnPark(f func()) { x.onPark = f }
 
-// NoteError records an error code of a response that is not given with Reply, for Deps.Completed.
+// RecordError records an error code of a response that is not given with Reply, for Deps.Completed.
 // The first one that is not 0 is kept.
-func (x *Exchange) NoteError(code int16) {
+func (x *Exchange) RecordError(code int16) {
 	if x.errorCode == 0 {
 		x.errorCode = code
 	}
@@ -139,37 +139,37 @@ func (x *Exchange) ReplyBody(body []byte, parts []Part) {
 	x.buf.b = body
 	x.buf.parts = append(x.buf.parts[:0], parts...)
 	x.complete(false)
-	x.Conn.answer(x)
+	x.Conn.respond(x)
 }
 
 // NoReply ends an exchange that has no answer (acks=0).
 func (x *Exchange) NoReply() {
 	x.complete(false)
-	x.Conn.answer(x)
+	x.Conn.respond(x)
 }
 
 // Close closes the connection, without an answer and with one line in the log that names
 // the peer and the cause. Answers to earlier requests that are ready still leave.
 func (x *Exchange) Close(cause error) {
 	x.complete(true)
-	if x.later {
-		x.Conn.close(&closeError{causeRefused, cause})
-		x.Conn.answer(x)
+	if x.deferred {
+		x.Conn.close(&closeError{causeHandler, cause})
+		x.Conn.respond(x)
 		return
 	}
-	x.cause = &closeError{causeRefused, cause}
-	x.state = stateGone
+	x.cause = &closeError{causeHandler, cause}
+	x.state = stateDone
 }
 
-// Later says that the answer comes later, from any goroutine: Serve may return. The
+// Defer says that the answer comes later, from any goroutine: Serve may return. The
 // connection then goes on with the next request if that may overlap (ADR 0014), and waits otherwise.
-func (x *Exchange) Later() {
-	if x.later {
+func (x *Exchange) Defer() {
+	if x.deferred {
 		return
 	}
 	x.Pause()
-	x.later, x.serving = true, true
-	x.Conn.expect(x)
+	x.deferred, x.serving = true, true
+	x.Conn.reserveSlot(x)
 }
 
 // Sums returns checksums of Body as it came, for Serve until it returns; nil for a small one and for those that hold no batches.
@@ -182,16 +182,16 @@ func (x *Exchange) Charge(bytes int) { x.Conn.memory.charge(bytes) }
 // Discharge undoes Charge. The handler calls it before it responds.
 func (x *Exchange) Discharge(bytes int) { x.Conn.memory.discharge(bytes) }
 
-// Alone tells, on the connection's goroutine, that the client waits for this answer before it
+// Unpipelined tells, on the connection's goroutine, that the client waits for this answer before it
 // sends more, as far as its last requests show. A handler that has to wait for something may then
 // as well do it itself, on this goroutine.
-func (x *Exchange) Alone() bool { return x.Conn.alone >= aloneMin }
+func (x *Exchange) Unpipelined() bool { return x.Conn.unpipelined >= unpipelinedMin }
 
 // FreeBody gives the bytes of the request back early. A handler that waits long for
 // its answer calls it once it needs them no more.
 func (x *Exchange) FreeBody() {
 	x.Body = nil
-	if x.later {
+	if x.deferred {
 		x.Conn.mu.Lock()
 		x.Conn.unpinLocked(x)
 		x.Conn.mu.Unlock()
@@ -212,7 +212,7 @@ func (x *Exchange) Context() context.Context {
 
 // Flush has the answers to earlier requests leave, for a handler that is about to wait whether or not anything ends.
 func (x *Exchange) Flush() {
-	if !x.later {
+	if !x.deferred {
 		x.Pause()
 		x.Conn.flush()
 	}
@@ -225,15 +225,15 @@ func (x *Exchange) Park() <-chan struct{} {
 	if x.onPark != nil {
 		x.onPark()
 	}
-	if !x.later {
+	if !x.deferred {
 		x.Conn.park() // before the peer is waited for, which may not take earlier answers
 		x.Conn.shrink(chunkBytes[0])
 	}
 	return x.Done()
 }
 
-// checkAnswered reports a handler that returned without an answer.
-func (x *Exchange) checkAnswered() error {
+// checkResponded reports a handler that returned without an answer.
+func (x *Exchange) checkResponded() error {
 	if x.state != statePending {
 		return nil
 	}

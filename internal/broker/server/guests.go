@@ -19,15 +19,15 @@ const (
 
 var errReplaced = &closeError{causeLimit, errors.New("the broker has all the connections that it may have, and another user has fewer")}
 
-// takesGuestLocked reports whether a connection that admitLocked has refused may try to log in.
-func (s *Server) takesGuestLocked(ip netip.Addr, limits ConnectionsMax, listener string, refusal *closeError) bool {
+// acceptsGuestLocked reports whether a connection that admitLocked has refused may try to log in.
+func (s *Server) acceptsGuestLocked(ip netip.Addr, limits ConnectionsMax, listener string, rejection *closeError) bool {
 	secure := s.tls[listener]
 	hasLogin := s.sasl[listener] != nil || secure != nil && secure.Principal != nil
-	return hasLogin && refusal.kind == causeLimit && s.mu.perIP[ip] < limits.PerIP
+	return hasLogin && rejection.kind == causeLimit && s.mu.perIP[ip] < limits.PerIP
 }
 
 // addGuestLocked notes why c is to be closed unless it earns a place. It replaces the oldest of too many.
-func (s *Server) addGuestLocked(c *Conn, refusal *closeError) {
+func (s *Server) addGuestLocked(c *Conn, rejection *closeError) {
 	var oldest *Conn
 	waiting := 0
 	for guest, cause := range s.mu.guests {
@@ -42,12 +42,12 @@ func (s *Server) addGuestLocked(c *Conn, refusal *closeError) {
 	if waiting >= guestsMax {
 		s.dismissLocked(oldest, s.mu.guests[oldest])
 	}
-	s.mu.guests[c] = refusal
+	s.mu.guests[c] = rejection
 	time.AfterFunc(guestTimeout, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.mu.guests[c] != nil {
-			s.dismissLocked(c, refusal)
+			s.dismissLocked(c, rejection)
 		}
 	})
 }
@@ -61,8 +61,8 @@ func (s *Server) dismissLocked(c *Conn, cause *closeError) {
 func (s *Server) settleGuest(c *Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	refusal := s.mu.guests[c]
-	if refusal == nil {
+	rejection := s.mu.guests[c]
+	if rejection == nil {
 		return
 	}
 	own := c.Identity().Principal
@@ -74,7 +74,7 @@ func (s *Server) settleGuest(c *Conn) {
 		}
 	}
 	if counts[most] <= counts[own]+1 {
-		s.dismissLocked(c, &closeError{causeLimit, fmt.Errorf("%w, and %s has its share", refusal.err, own)})
+		s.dismissLocked(c, &closeError{causeLimit, fmt.Errorf("%w, and %s has its share", rejection.err, own)})
 		return
 	}
 	delete(s.mu.guests, c)
@@ -87,7 +87,7 @@ func (s *Server) countByPrincipalLocked() (counts map[ids.Principal]int, newest 
 	counts, newest = map[ids.Principal]int{}, map[ids.Principal]*Conn{}
 	for c := range s.mu.conns {
 		_, guest := s.mu.guests[c]
-		if _, node := c.Node(); guest || node || c.toNodes {
+		if _, node := c.Node(); guest || node || c.nodeListener {
 			continue
 		}
 		principal := c.Identity().Principal

@@ -15,14 +15,14 @@ import (
 // A chunk that answers to come still pin is left to them while the reader waits, and
 // taken back if they still have it then, so that many small requests which wait share one.
 type input struct {
-	chunk  *chunk
-	r, w   int    // chunk.b[r:w] is unread
-	stash  []byte // begin of a frame, while there is no chunk
-	pinned bool   // exchanges may pin the chunk
-	left   bool   // the chunk may be in Conn.mu.left; r is where it has room
-	wanted int    // how many bytes have to be unread for fill to return
-	whole  int    // bytes of the largest frame that has come whole
-	ready  bool   // the last bytes were there when they were asked for: the peer has not waited for an answer
+	chunk        *chunk
+	r, w         int    // chunk.b[r:w] is unread
+	stash        []byte // begin of a frame, while there is no chunk
+	pinned       bool   // exchanges may pin the chunk
+	left         bool   // the chunk may be in Conn.mu.left; r is where it has room
+	wanted       int    // how many bytes have to be unread for fill to return
+	largestFrame int    // bytes of the largest frame that has come whole
+	ready        bool   // the last bytes were there when they were asked for: the peer has not waited for an answer
 
 	sums *checksum.Sums // of the frame that is being read or served; nil for none
 }
@@ -30,9 +30,9 @@ type input struct {
 func (in *input) buffered() int  { return in.w - in.r + len(in.stash) }
 func (in *input) unread() []byte { return in.chunk.b[in.r:in.w] }
 
-// room returns where to read to. What is summed up comes in pieces that the cache still has then. A larger chunk
+// freeSpace returns where to read to. What is summed up comes in pieces that the cache still has then. A larger chunk
 // than those of the first class is not filled beyond what fits into one of these, for Conn.shrink.
-func (in *input) room() []byte {
+func (in *input) freeSpace() []byte {
 	p := in.chunk.b[in.w:]
 	if len(in.chunk.b) > chunkBytes[0] {
 		p = p[:min(len(p), in.wanted-(in.w-in.r)+readAheadBytesMax)]
@@ -50,14 +50,14 @@ func (in *input) take(n int) []byte {
 	return p
 }
 
-// sumUp has the frame of n bytes summed up that fill is about to be called for, unless it is there already.
-func (c *Conn) sumUp(n int) {
+// startChecksums has the frame of n bytes summed up that fill is about to be called for, unless it is there already.
+func (c *Conn) startChecksums(n int) {
 	if c.in.buffered() < n {
 		c.in.sums = c.memory.takeSums()
 	}
 }
 
-func (c *Conn) dropSums() {
+func (c *Conn) dropChecksums() {
 	if c.in.sums != nil {
 		c.memory.freeSums(c.in.sums)
 		c.in.sums = nil
@@ -74,10 +74,10 @@ func (c *Conn) fill(n int) error {
 	}
 	for c.in.chunk == nil || c.in.w-c.in.r < n {
 		if !c.in.ready || c.ahead >= aheadBytesMax {
-			c.sendUnsent()
+			c.flushIfUnsent()
 		}
 		if c.in.chunk != nil {
-			if err := c.makeRoom(n); err != nil {
+			if err := c.ensureSpace(n); err != nil {
 				return err
 			}
 		}
@@ -89,8 +89,8 @@ func (c *Conn) fill(n int) error {
 				c.in.sums.Extend(c.in.unread()[:min(c.in.w-c.in.r, n)])
 			}
 		case errors.Is(err, errUnsent):
-			c.sendUnsent()
-		case errors.Is(err, errStarved):
+			c.flushIfUnsent()
+		case errors.Is(err, errNoMemory):
 			if err := c.waitChunk(); err != nil {
 				return err
 			}
@@ -103,9 +103,9 @@ func (c *Conn) fill(n int) error {
 	return nil
 }
 
-// makeRoom provides for room behind what is unread, in a chunk that the frame of n bytes
+// ensureSpace provides for room behind what is unread, in a chunk that the frame of n bytes
 // fits into as soon as enough of it has come.
-func (c *Conn) makeRoom(n int) error {
+func (c *Conn) ensureSpace(n int) error {
 	in := &c.in
 	pinned := c.isPinned()
 	if in.r == in.w && !pinned {
@@ -127,10 +127,10 @@ func (c *Conn) makeRoom(n int) error {
 	}
 	have := in.w - in.r
 	old := in.chunk
-	if n > in.whole {
+	if n > in.largestFrame {
 		n = grownBytes(have, n)
 	}
-	if c.sendUnsent(); in.chunk == nil { // memory may have to be waited for; the peer was, and the chunk given back
+	if c.flushIfUnsent(); in.chunk == nil { // memory may have to be waited for; the peer was, and the chunk given back
 		return nil
 	}
 	grown, err := c.memory.growChunk(old, chunkSize(n), c.context().Done())
@@ -260,7 +260,7 @@ func (c *Conn) unpark() bool {
 
 // waitChunk gets a chunk when it is this connection's turn.
 func (c *Conn) waitChunk() error {
-	c.sendUnsent()
+	c.flushIfUnsent()
 	c.phase.Store(phaseBusy)
 	k, err := c.memory.waitChunk(c.context().Done())
 	if err != nil {
@@ -279,29 +279,29 @@ func (c *Conn) useChunk(k *chunk) {
 
 // dropInput gives back what the reader holds when it ends.
 func (c *Conn) dropInput() {
-	c.dropSums()
+	c.dropChecksums()
 	if c.in.chunk != nil {
 		c.dropChunk()
 	}
 }
 
-// waits notes, before the reader waits for the peer, what it waits for.
-func (c *Conn) waits() {
+// beforeReadWait notes, before the reader waits for the peer, what it waits for.
+func (c *Conn) beforeReadWait() {
 	c.park()
 	if c.in.buffered() > 0 {
 		held := 0
 		if c.in.chunk != nil {
 			held = len(c.in.chunk.b)
 		}
-		c.held.Store(uint64(held))
+		c.readHeld.Store(uint64(held))
 		c.phase.Store(phaseFrame)
 	} else {
 		c.phase.Store(phaseIdle)
 	}
 }
 
-// wokeUp notes that n bytes have come.
-func (c *Conn) wokeUp(n int) {
+// recordRead notes that n bytes have come.
+func (c *Conn) recordRead(n int) {
 	c.in.w += n
 	c.reads.Add(uint64(n))
 	if c.in.ready = c.phase.Load() == phaseBusy; !c.in.ready {
@@ -312,5 +312,5 @@ func (c *Conn) wokeUp(n int) {
 	}
 }
 
-// beginBytes is how much of a frame is looked at before its memory is provided for.
-const beginBytes = wire.LengthBytes + wire.FixedHeaderBytes
+// framePrefixBytes is how much of a frame is looked at before its memory is provided for.
+const framePrefixBytes = wire.LengthBytes + wire.FixedHeaderBytes

@@ -37,7 +37,7 @@ func TestFramesArriveWhole(t *testing.T) {
 						summed++
 					}
 					if later {
-						x.Later()
+						x.Defer()
 						go echo(x)
 						return
 					}
@@ -60,7 +60,7 @@ func TestFramesArriveWhole(t *testing.T) {
 					var p []byte
 					for i, n := range sizes {
 						frame := request(keyProduce, 1, int32(i), all[:n])
-						if n >= summedBytesMin { // the server has the beginning alone, whatever its socket had room for
+						if n >= checksumBytesMin { // the server has the beginning alone, whatever its socket had room for
 							nc.Write(p)
 							for answered.Load() < int32(i) {
 								time.Sleep(time.Millisecond)
@@ -220,7 +220,7 @@ func TestStalledFramesMakeRoom(t *testing.T) {
 		nc := h.dial()
 		go nc.Write(request(keyMetadata, 1, 7, "hello"))
 		wantAnswer(t, nc, 7, "hello")
-		if d := time.Since(begin); d > pressedStallTimeout+2*sweepInterval {
+		if d := time.Since(begin); d > pressureStallTimeout+2*sweepInterval {
 			t.Errorf("an answer after %v", d)
 		}
 		for _, nc := range append(stalled, nc) {
@@ -247,7 +247,7 @@ func TestSlowFramesMakeRoom(t *testing.T) {
 				begun := 2 * chunkBytes[0]
 				_, err := nc.Write(frame[:begun])
 				for ; err == nil; begun++ {
-					time.Sleep(pressedStallTimeout - sweepInterval)
+					time.Sleep(pressureStallTimeout - sweepInterval)
 					_, err = nc.Write(frame[begun : begun+1])
 				}
 			})
@@ -263,7 +263,7 @@ func TestSlowFramesMakeRoom(t *testing.T) {
 		}
 		go nc.Write(request(keyProduce, 1, 8, large))
 		wantAnswer(t, nc, 8, large)
-		if d := time.Since(begin); d > pressedStallTimeout+2*sweepInterval {
+		if d := time.Since(begin); d > pressureStallTimeout+2*sweepInterval {
 			t.Errorf("a large answer after %v", d)
 		}
 		if lines := h.log.lines(); !strings.Contains(lines[0], errReadSlow.Error()) {
@@ -292,10 +292,10 @@ func TestSlowReadersMakeRoom(t *testing.T) {
 		}, 5, 0},
 		{"encoded", memoryBytesMin>>20 + 1, func(x *Exchange) {
 			x.ReplyBody(append(x.Buffer(), pattern(1<<20)...), nil)
-		}, chunkBytes[0], pressedStallTimeout + 2*sweepInterval},
+		}, chunkBytes[0], pressureStallTimeout + 2*sweepInterval},
 		{"small", memoryBytesMin/(79<<10) + 1, func(x *Exchange) {
 			x.ReplyBody(append(x.Buffer(), pattern(79<<10)...), nil)
-		}, 5, pressedStallTimeout + 2*sweepInterval},
+		}, 5, pressureStallTimeout + 2*sweepInterval},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -434,7 +434,7 @@ func TestReadersThatKeepNobodyWaiting(t *testing.T) {
 				}
 				mustWrite(t, other, request(keyMetadata, 1, 7, "hello"))
 				time.Sleep(tc.until - tc.others)
-				if !h.srv.memory.pressed() {
+				if !h.srv.memory.underPressure() {
 					t.Error("nobody waits for memory")
 				}
 				for range memoryBytesMin / chunkBytes[0] {
@@ -477,7 +477,7 @@ func TestLargeChunksAreGivenUp(t *testing.T) {
 					body := string(x.Body)
 					switch x.Key {
 					case keyProduce:
-						h.srv.memory.waiting[larger].Add(others)
+						h.srv.memory.waiting[largeLane].Add(others)
 					case keyFetch:
 						if others == 0 {
 							x.Park()
@@ -500,7 +500,7 @@ func TestLargeChunksAreGivenUp(t *testing.T) {
 				if held[0] != int64(chunkBytes[0]) {
 					t.Errorf("%d bytes are held behind a large frame, want %d", held[0], chunkBytes[0])
 				}
-				h.srv.memory.waiting[larger].Add(-others)
+				h.srv.memory.waiting[largeLane].Add(-others)
 				nc.Close()
 				h.stop()
 			})
@@ -513,7 +513,7 @@ func TestBodiesOutliveTheReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var later []*Exchange
 		h := startMem(t, DefaultConfig(), func(x *Exchange) {
-			x.Later()
+			x.Defer()
 			later = append(later, x)
 		})
 		nc := h.dial()

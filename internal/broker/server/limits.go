@@ -4,17 +4,17 @@ import "time"
 
 // What one connection may take. The bound over all of them is Config.MemoryBytes.
 const (
-	// aloneMin is how many requests in a row have to be alone for the next to be taken for it: a client
+	// unpipelinedMin is how many requests in a row have to be alone for the next to be taken for it: a client
 	// that keeps many in flight has one by itself now and then.
-	aloneMin = 2
+	unpipelinedMin = 2
 
 	// waitingRequestsMax and unsentBytesMax stop the reader: so many requests wait
 	// for their answers, so many bytes of answers wait for the peer.
 	waitingRequestsMax = 64
 	unsentBytesMax     = 8 << 20
-	// summedBytesMin is from which size on a Produce request is summed up while it comes. A smaller one is in the
+	// checksumBytesMin is from which size on a Produce request is summed up while it comes. A smaller one is in the
 	// processor's cache still when it is served.
-	summedBytesMin = 128 << 10
+	checksumBytesMin = 128 << 10
 	// flushBytes is how much is gathered before it is sent although further requests are buffered.
 	flushBytes = 64 << 10
 	// aheadBytesMax is how much is read at most before an answer is sent that is ready.
@@ -41,22 +41,22 @@ const (
 	// protectedShare is the part of ConnectionFilesMax, a quarter, that is left to Config.ProtectedListener and to nodes.
 	protectedShare = 4
 
-	// firstClassShare is the part of MemoryBytes, a quarter, that larger chunks and answers leave to chunks of the first class.
-	firstClassShare = 4
+	// smallChunksShare is the part of MemoryBytes, a quarter, that larger chunks and answers leave to chunks of the first class.
+	smallChunksShare = 4
 
-	// smallAnswersShare is the part of MemoryBytes, a quarter, that answers may keep together which are each smaller than a
+	// smallResponsesShare is the part of MemoryBytes, a quarter, that answers may keep together which are each smaller than a
 	// chunk of the first class, whoever waits.
-	smallAnswersShare = 4
+	smallResponsesShare = 4
 
 	// stallTimeout closes a connection on which a begun frame makes no progress, or an answer; that of a client has Config.IdleMax for it, where that is
-	// longer. While others wait for memory, a frame has to fill pressedProgress, a sixteenth, of the chunk that it holds within pressedStallTimeout: 14 KB/s for a batch of 1 MiB. The peer has to take answers as fast that hold
-	// what a waiter needs, a chunk of the first class; beyond smallAnswersShare, those too that hold stashBytesMax.
-	stallTimeout        = 30 * time.Second
-	pressedStallTimeout = 5 * time.Second
-	pressedProgress     = 16
-	sweepInterval       = time.Second
+	// longer. While others wait for memory, a frame has to fill pressureProgress, a sixteenth, of the chunk that it holds within pressureStallTimeout: 14 KB/s for a batch of 1 MiB. The peer has to take answers as fast that hold
+	// what a waiter needs, a chunk of the first class; beyond smallResponsesShare, those too that hold stashBytesMax.
+	stallTimeout         = 30 * time.Second
+	pressureStallTimeout = 5 * time.Second
+	pressureProgress     = 16
+	sweepInterval        = time.Second
 
-	// partingTimeout is what requests and answers may take that are in progress when the server stops. Who stops a broker, as orchestrators do, has it
+	// drainTimeout is what requests and answers may take that are in progress when the server stops. Who stops a broker, as orchestrators do, has it
 	// killed after a while, and its logs are to be closed by then.
-	partingTimeout = 5 * time.Second
+	drainTimeout = 5 * time.Second
 )

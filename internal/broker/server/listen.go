@@ -21,7 +21,7 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 		return nil, listenError(address, err)
 	}
 	if tcp := l.(*net.TCPListener); tcp.Addr().(*net.TCPAddr).IP.IsLoopback() {
-		unpace(tcp)
+		disablePacing(tcp)
 	}
 	return l, nil
 }

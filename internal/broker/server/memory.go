@@ -35,7 +35,7 @@ type buffer struct {
 // bufferBytesMax is the largest buffer that goes back to the pool.
 const bufferBytesMax = 128 << 10
 
-// memory is the budget and the pools that connections share: those of clients one, those of nodes another.
+// memoryPool is the budget and the pools that connections share: those of clients one, those of nodes another.
 //
 // The budget counts chunks in use, answers that are being sent and what handlers charge. Chunks wait for it
 // in turn, but those of the first class not behind larger ones, which have to leave them
@@ -43,7 +43,7 @@ const bufferBytesMax = 128 << 10
 // over slow links, or answers. A connection that is in the middle of a frame and needs a larger chunk could
 // wait for others that do the same, so one at a time may exceed the budget: it finishes
 // its frame, or is closed because it stalls. Whoever has a larger chunk gives it up behind the frame while others wait.
-type memory struct {
+type memoryPool struct {
 	limitBytes int64
 	usedBytes  atomic.Int64
 	largeBytes atomic.Int64        // those of usedBytes that are in pieces above the first class
@@ -64,16 +64,16 @@ type memory struct {
 
 // Who waits for memory waits in one of two lanes.
 const (
-	firstClass = iota // for a chunk of the first class
-	larger
+	smallLane = iota // for a chunk of the first class
+	largeLane
 	lanes
 )
 
 func laneOf(n int64) int {
 	if n <= int64(chunkBytes[0]) {
-		return firstClass
+		return smallLane
 	}
-	return larger
+	return largeLane
 }
 
 type memoryWaiter struct {
@@ -84,9 +84,9 @@ type memoryWaiter struct {
 }
 
 // reserve takes n bytes of the budget if they are there.
-func (m *memory) reserve(n int64) bool {
-	limit, shared := m.limitBytes, m.limitBytes-m.limitBytes/firstClassShare
-	if laneOf(n) == larger {
+func (m *memoryPool) reserve(n int64) bool {
+	limit, shared := m.limitBytes, m.limitBytes-m.limitBytes/smallChunksShare
+	if laneOf(n) == largeLane {
 		limit = shared
 	} else {
 		limit += max(0, m.largeBytes.Load()-shared) // answers do not wait until there is room
@@ -97,68 +97,68 @@ func (m *memory) reserve(n int64) bool {
 			return false
 		}
 		if m.usedBytes.CompareAndSwap(used, used+n) {
-			m.noteLarge(n)
+			m.countLarge(n)
 			return true
 		}
 	}
 }
 
 // use counts a piece of n bytes, or one that is given back where n is negative.
-func (m *memory) use(n int64) {
+func (m *memoryPool) use(n int64) {
 	m.usedBytes.Add(n)
-	m.noteLarge(n)
+	m.countLarge(n)
 }
 
-func (m *memory) noteLarge(n int64) {
-	if laneOf(max(n, -n)) == larger {
+func (m *memoryPool) countLarge(n int64) {
+	if laneOf(max(n, -n)) == largeLane {
 		m.largeBytes.Add(n)
 	}
 }
 
 // charge counts a piece of n bytes that exists already.
-func (m *memory) charge(n int) { m.use(int64(n)) }
+func (m *memoryPool) charge(n int) { m.use(int64(n)) }
 
 // discharge gives a piece of n bytes back and serves who waits.
-func (m *memory) discharge(n int) {
+func (m *memoryPool) discharge(n int) {
 	m.use(-int64(n))
-	if m.pressed() {
+	if m.underPressure() {
 		m.mu.Lock()
 		m.dispatchLocked()
 		m.mu.Unlock()
 	}
 }
 
-// pressed tells whether somebody waits.
-func (m *memory) pressed() bool {
-	return m.waiting[firstClass].Load() > 0 || m.waiting[larger].Load() > 0
+// underPressure tells whether somebody waits.
+func (m *memoryPool) underPressure() bool {
+	return m.waiting[smallLane].Load() > 0 || m.waiting[largeLane].Load() > 0
 }
 
 // halfUsed tells whether who is about to wait for its peer has to give its chunk back, which it then has to get again for its next request. Those
 // who keep theirs have at most half of the budget together, and nobody hurries them for it.
-func (m *memory) halfUsed() bool { return m.usedBytes.Load() > m.limitBytes/2 }
+func (m *memoryPool) halfUsed() bool { return m.usedBytes.Load() > m.limitBytes/2 }
 
 // needed returns from how many bytes on others need what a begun answer keeps; 0 while nobody waits. small is what those keep
 // together that are each less than a waiter needs.
-func (m *memory) needed(small uint64) uint64 {
+func (m *memoryPool) needed(small uint64) uint64 {
 	switch {
-	case !m.pressed():
+	case !m.underPressure():
 		return 0
-	case small > uint64(m.limitBytes/smallAnswersShare):
+	case small > uint64(m.limitBytes/smallResponsesShare):
 		return stashBytesMax
 	}
 	return uint64(chunkBytes[0])
 }
 
 // tryChunk returns a chunk of the first class, or nil where the budget is used up.
-func (m *memory) tryChunk() *chunk {
-	if m.waiting[firstClass].Load() > 0 || !m.reserve(int64(chunkBytes[0])) {
+func (m *memoryPool) tryChunk() *chunk {
+	if m.waiting[smallLane].Load() > 0 || !m.reserve(int64(chunkBytes[0])) {
 		return nil
 	}
 	return m.takeChunk(chunkBytes[0])
 }
 
 // waitChunk returns a chunk of the first class, or errStopped once stop is closed.
-func (m *memory) waitChunk(stop <-chan struct{}) (*chunk, error) {
+func (m *memoryPool) waitChunk(stop <-chan struct{}) (*chunk, error) {
 	overdrawn, err := m.wait(chunkBytes[0], false, stop)
 	if err != nil {
 		return nil, err
@@ -169,13 +169,13 @@ func (m *memory) waitChunk(stop <-chan struct{}) (*chunk, error) {
 }
 
 // swapChunk returns a chunk of n bytes to who is about to give a larger one up, and so need not wait for it.
-func (m *memory) swapChunk(n int) *chunk {
+func (m *memoryPool) swapChunk(n int) *chunk {
 	m.charge(n)
 	return m.takeChunk(n)
 }
 
 // growChunk returns a chunk of n bytes for a frame of which a part is in old.
-func (m *memory) growChunk(old *chunk, n int, stop <-chan struct{}) (*chunk, error) {
+func (m *memoryPool) growChunk(old *chunk, n int, stop <-chan struct{}) (*chunk, error) {
 	overdrawn := old.overdrawn
 	if overdrawn {
 		m.charge(n)
@@ -202,7 +202,7 @@ func chunkSize(n int) int {
 }
 
 // takeChunk makes or reuses a chunk whose bytes are reserved already.
-func (m *memory) takeChunk(n int) *chunk {
+func (m *memoryPool) takeChunk(n int) *chunk {
 	for class, size := range chunkBytes {
 		if n == size {
 			if k, ok := m.chunks[class].Get().(*chunk); ok {
@@ -215,7 +215,7 @@ func (m *memory) takeChunk(n int) *chunk {
 }
 
 // freeChunk gives a chunk back. Nobody has a part of it any more.
-func (m *memory) freeChunk(k *chunk) {
+func (m *memoryPool) freeChunk(k *chunk) {
 	n, overdrawn := len(k.b), k.overdrawn
 	k.overdrawn, k.detached = false, false
 	if k.class >= 0 {
@@ -233,7 +233,7 @@ func (m *memory) freeChunk(k *chunk) {
 }
 
 // wait takes n bytes when it is their turn and tells whether they exceed the budget.
-func (m *memory) wait(n int, growth bool, stop <-chan struct{}) (overdrawn bool, err error) {
+func (m *memoryPool) wait(n int, growth bool, stop <-chan struct{}) (overdrawn bool, err error) {
 	w := &memoryWaiter{bytes: int64(n), growth: growth, granted: make(chan struct{})}
 	lane := laneOf(w.bytes)
 	m.mu.Lock()
@@ -262,7 +262,7 @@ func (m *memory) wait(n int, growth bool, stop <-chan struct{}) (overdrawn bool,
 }
 
 // dispatchLocked grants in turn what fits, then the overdraft to the first in line who may have it.
-func (m *memory) dispatchLocked() {
+func (m *memoryPool) dispatchLocked() {
 	for lane := range m.mu.queues {
 		for len(m.mu.queues[lane]) > 0 && m.reserve(m.mu.queues[lane][0].bytes) {
 			m.grantLocked(m.mu.queues[lane][0])
@@ -281,12 +281,12 @@ func (m *memory) dispatchLocked() {
 	}
 }
 
-func (m *memory) grantLocked(w *memoryWaiter) {
+func (m *memoryPool) grantLocked(w *memoryWaiter) {
 	m.removeLocked(w)
 	close(w.granted)
 }
 
-func (m *memory) removeLocked(w *memoryWaiter) {
+func (m *memoryPool) removeLocked(w *memoryWaiter) {
 	lane := laneOf(w.bytes)
 	if i := slices.Index(m.mu.queues[lane], w); i >= 0 {
 		m.mu.queues[lane] = slices.Delete(m.mu.queues[lane], i, i+1)
@@ -295,7 +295,7 @@ func (m *memory) removeLocked(w *memoryWaiter) {
 }
 
 // takeBuffer returns an empty buffer.
-func (m *memory) takeBuffer() *buffer {
+func (m *memoryPool) takeBuffer() *buffer {
 	if b, ok := m.buffers.Get().(*buffer); ok {
 		return b
 	}
@@ -303,7 +303,7 @@ func (m *memory) takeBuffer() *buffer {
 }
 
 // freeBuffer releases the slices of an answer and gives its buffer back.
-func (m *memory) freeBuffer(b *buffer) {
+func (m *memoryPool) freeBuffer(b *buffer) {
 	for i := range b.parts {
 		b.parts[i].Source.Release()
 	}
@@ -317,7 +317,7 @@ func (m *memory) freeBuffer(b *buffer) {
 // stageBytes is the size of a stage, in which an answer of many pieces is put together.
 const stageBytes = 64 << 10
 
-func (m *memory) takeStage() *[]byte {
+func (m *memoryPool) takeStage() *[]byte {
 	if s, ok := m.stages.Get().(*[]byte); ok {
 		return s
 	}
@@ -325,31 +325,31 @@ func (m *memory) takeStage() *[]byte {
 	return &s
 }
 
-func (m *memory) freeStage(s *[]byte) {
+func (m *memoryPool) freeStage(s *[]byte) {
 	*s = (*s)[:0]
 	m.stages.Put(s)
 }
 
-func (m *memory) takeSums() *checksum.Sums {
+func (m *memoryPool) takeSums() *checksum.Sums {
 	if s, ok := m.sums.Get().(*checksum.Sums); ok {
 		return s
 	}
 	return new(checksum.Sums)
 }
 
-func (m *memory) freeSums(s *checksum.Sums) {
+func (m *memoryPool) freeSums(s *checksum.Sums) {
 	s.Reset()
 	m.sums.Put(s)
 }
 
-func (m *memory) takeExchange() *Exchange {
+func (m *memoryPool) takeExchange() *Exchange {
 	if x, ok := m.spares.Get().(*Exchange); ok {
 		return x
 	}
 	return new(Exchange)
 }
 
-func (m *memory) freeExchange(x *Exchange) {
+func (m *memoryPool) freeExchange(x *Exchange) {
 	if x.buf != nil {
 		m.freeBuffer(x.buf)
 	}

@@ -37,8 +37,8 @@ func (c *Conn) Node() (peer.Identity, bool) {
 	return peer.Identity{}, false
 }
 
-// unserved says what is wrong with a request that is not served; errHello where it is none.
-func (c *Conn) unserved(key, version int16) error {
+// unservedError says what is wrong with a request that is not served; errHello where it is none.
+func (c *Conn) unservedError(key, version int16) error {
 	switch {
 	case !c.atHello():
 		return unsupported(key, version)
@@ -49,13 +49,13 @@ func (c *Conn) unserved(key, version int16) error {
 	}
 }
 
-// atHello tells whether what is unread begins like a hello. beginBytes of it are there.
+// atHello tells whether what is unread begins like a hello. framePrefixBytes of it are there.
 func (c *Conn) atHello() bool {
-	return string(c.in.unread()[wire.LengthBytes:beginBytes]) == peer.Magic
+	return string(c.in.unread()[wire.LengthBytes:framePrefixBytes]) == peer.Magic
 }
 
-// greet takes the hello that the connection has to begin with and has Peers decide on it.
-func (c *Conn) greet() error {
+// nodeHandshake takes the hello that the connection has to begin with and has Peers decide on it.
+func (c *Conn) nodeHandshake() error {
 	c.setDeadline(time.Now().Add(handshakeTimeout))
 	hello, err := c.takeHello()
 	switch {
@@ -92,14 +92,14 @@ func (c *Conn) takeHello() ([]byte, error) {
 	if err != nil {
 		return nil, frameCause(err)
 	}
-	if err := c.fill(beginBytes); err != nil {
+	if err := c.fill(framePrefixBytes); err != nil {
 		return nil, err
 	}
 	if !c.atHello() {
 		key, version, correlationID := wire.FixedHeader(c.in.unread()[wire.LengthBytes:])
 		if key == wire.KeyApiVersions && n <= peer.FrameBytesMax && c.fill(wire.LengthBytes+n) == nil {
 			c.in.take(wire.LengthBytes + n)
-			c.turnAway(version, correlationID)
+			c.rejectClient(version, correlationID)
 		}
 		return nil, &closeError{causeNode, fmt.Errorf("%s version %d on a controller listener; clients must use a broker listener", apiName(key), version)}
 	}
@@ -112,18 +112,18 @@ func (c *Conn) takeHello() ([]byte, error) {
 	return bytes.Clone(c.in.take(wire.LengthBytes + n)[wire.LengthBytes:]), nil
 }
 
-// turnAway tells a client that nothing is served here but this answer, and waits until it hangs up. Apache Kafka's, such as the tools with
+// rejectClient tells a client that nothing is served here but this answer, and waits until it hangs up. Apache Kafka's, such as the tools with
 // --bootstrap-controller, give up then; a connection that ends they take for one that broke, and try again for a minute.
-func (c *Conn) turnAway(version int16, correlationID int32) {
+func (c *Conn) rejectClient(version int16, correlationID int32) {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	if version < 0 || version > resp.MaxVersion() {
 		return
 	}
 	resp.Version = version
 	resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: wire.KeyApiVersions, MaxVersion: resp.MaxVersion()}}
-	answer := resp.AppendTo(wire.AppendResponseHeader(make([]byte, wire.LengthBytes), wire.KeyApiVersions, version, correlationID))
-	binary.BigEndian.PutUint32(answer, uint32(len(answer)-wire.LengthBytes))
-	if c.writeDirect(answer) == nil {
+	encoded := resp.AppendTo(wire.AppendResponseHeader(make([]byte, wire.LengthBytes), wire.KeyApiVersions, version, correlationID))
+	binary.BigEndian.PutUint32(encoded, uint32(len(encoded)-wire.LengthBytes))
+	if c.writeDirect(encoded) == nil {
 		_ = c.fill(1) // whatever comes ends the connection
 	}
 }
@@ -171,8 +171,8 @@ func (c *Conn) setDeadline(t time.Time) {
 	}
 }
 
-// gone tells that a node's connection has ended by itself.
-func (c *Conn) gone() {
+// reportNodeGone tells that a node's connection has ended by itself.
+func (c *Conn) reportNodeGone() {
 	if from, ok := c.Node(); ok && c.srv.nodeGone != nil && !c.stopping() {
 		c.srv.nodeGone(from)
 	}
@@ -180,13 +180,13 @@ func (c *Conn) gone() {
 
 // nodeCause sorts an error of Peers: what is none of the network's is worth a line.
 func nodeCause(err error) *closeError {
-	why := ioCause(err)
+	reason := ioCause(err)
 	var network net.Error
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		why.kind = causeTruncated
-	case why.kind == causeIO && !(errors.As(err, &network) && !network.Timeout()):
-		why.kind = causeNode
+		reason.kind = causeTruncated
+	case reason.kind == causeIO && !(errors.As(err, &network) && !network.Timeout()):
+		reason.kind = causeNode
 	}
-	return why
+	return reason
 }

@@ -476,7 +476,7 @@ func TestClientsCannotKeepNodesOut(t *testing.T) {
 				tellAsker(x)
 				return
 			}
-			x.Later()
+			x.Defer()
 			go func() {
 				<-done
 				x.NoReply()
@@ -486,7 +486,7 @@ func TestClientsCannotKeepNodesOut(t *testing.T) {
 		join(t, a)
 		join(t, b)
 		conns := []net.Conn{a, b}
-		for !k.srv.memory.pressed() {
+		for !k.srv.memory.underPressure() {
 			nc := k.clients.dial()
 			go nc.Write(request(keyProduce, 1, 1, "x"))
 			synctest.Wait()
@@ -509,7 +509,7 @@ func TestClientsCannotKeepNodesOut(t *testing.T) {
 		}
 		more := k.nodes.dial()
 		join(t, more)
-		if !k.srv.memory.pressed() {
+		if !k.srv.memory.underPressure() {
 			t.Error("clients have got memory meanwhile")
 		}
 		for _, nc := range append(conns, more) {

@@ -35,11 +35,11 @@ func TestAnswersLeaveInRequestOrder(t *testing.T) {
 				case d == 0 && x.CorrelationID%2 == 0:
 					echo(x)
 				case d == 0:
-					x.Later()
+					x.Defer()
 					echo(x)
 				default:
 					inProgress.Add(1)
-					x.Later()
+					x.Defer()
 					time.AfterFunc(d, func() {
 						inProgress.Add(-1)
 						if x.CorrelationID%7 == 3 {
@@ -92,7 +92,7 @@ func TestOverlap(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var waiting []*Exchange
 				h := startMem(t, DefaultConfig(), func(x *Exchange) {
-					x.Later()
+					x.Defer()
 					waiting = append(waiting, x)
 				})
 				nc := h.dial()
@@ -130,7 +130,7 @@ func TestOverlap(t *testing.T) {
 func TestAnswersToAClientThatReadsLate(t *testing.T) {
 	answered := make(chan struct{})
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {
-		x.Later()
+		x.Defer()
 		body := fmt.Sprint(x.CorrelationID, pattern(mergeBytesMax-100))
 		go func() {
 			for x.Conn.phase.Load() != phaseIdle { // until then the reader would send it, and wait for the client
@@ -163,9 +163,9 @@ func TestAlone(t *testing.T) {
 		var later *Exchange
 		alone := make(map[int32]bool)
 		h := startMem(t, DefaultConfig(), func(x *Exchange) {
-			alone[x.CorrelationID] = x.Alone()
+			alone[x.CorrelationID] = x.Unpipelined()
 			if x.CorrelationID == 6 {
-				x.Later()
+				x.Defer()
 				later = x
 				return
 			}
@@ -217,7 +217,7 @@ func TestNotAloneWithAnAnswerUnsent(t *testing.T) {
 	serving, sent := make(chan struct{}), make(chan struct{})
 	alone := make(map[int32]bool)
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {
-		alone[x.CorrelationID] = x.Alone()
+		alone[x.CorrelationID] = x.Unpipelined()
 		if x.CorrelationID == 3 || x.CorrelationID == 4 {
 			serving <- struct{}{}
 			<-sent
@@ -250,7 +250,7 @@ func TestRequestsWaitingAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var later []*Exchange
 		h := startMem(t, DefaultConfig(), func(x *Exchange) {
-			x.Later()
+			x.Defer()
 			later = append(later, x)
 		})
 		nc := h.dial()
@@ -291,7 +291,7 @@ func TestBytesWaitingAreBounded(t *testing.T) {
 		answer := pattern(1 << 20)
 		h := startMem(t, DefaultConfig(), func(x *Exchange) {
 			served++
-			x.Later()
+			x.Defer()
 			time.AfterFunc(time.Microsecond, func() { x.ReplyBody(append(x.Buffer(), answer...), nil) })
 		})
 		nc := h.dial()
@@ -406,7 +406,7 @@ func TestRequestsThatWaitHoldLittle(t *testing.T) {
 						return
 					}
 					first = x
-					x.Later()
+					x.Defer()
 					x.FreeBody()
 				})
 				nc := h.dial()

@@ -8,8 +8,8 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// expect takes the place of x in the order of answers and pins the chunk that its body is in.
-func (c *Conn) expect(x *Exchange) {
+// reserveSlot takes the place of x in the order of answers and pins the chunk that its body is in.
+func (c *Conn) reserveSlot(x *Exchange) {
 	c.overlaps = true
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -18,7 +18,7 @@ func (c *Conn) expect(x *Exchange) {
 		x.chunk.pins++
 		c.in.pinned = true
 	}
-	c.mu.awaited = append(c.mu.awaited, x)
+	c.mu.inFlight = append(c.mu.inFlight, x)
 }
 
 // unpinLocked lets go of the chunk that the body of x is in.
@@ -38,10 +38,10 @@ func (c *Conn) unpinLocked(x *Exchange) {
 	c.memory.freeChunk(k)
 }
 
-// answer takes the answer of x, in x.buf where there is one. It does not wait; it writes what leaves without a wait.
-func (c *Conn) answer(x *Exchange) {
-	if !x.later {
-		c.answerInline(x)
+// respond takes the answer of x, in x.buf where there is one. It does not wait; it writes what leaves without a wait.
+func (c *Conn) respond(x *Exchange) {
+	if !x.deferred {
+		c.respondInline(x)
 		return
 	}
 	c.mu.Lock()
@@ -51,33 +51,33 @@ func (c *Conn) answer(x *Exchange) {
 		c.mu.Unlock()
 		return
 	}
-	x.state = stateAnswered
-	c.mu.outBytes += x.answerBytes()
+	x.state = stateResponded
+	c.mu.outBytes += x.responseBytes()
 	serving := x.serving // then the reader sends, as soon as Serve returns
 	c.advanceLocked()
 	var out []*buffer
 	if !serving {
-		out = c.takeTurnLocked()
+		out = c.acquireWriterLocked()
 	}
 	if out != nil {
 		c.srv.running.Add(1)
 	}
-	last := len(c.mu.awaited) == 0 // others would leave in the same write
+	last := len(c.mu.inFlight) == 0 // others would leave in the same write
 	c.mu.changed.Broadcast()
 	c.mu.Unlock()
 	if out != nil && last {
-		if out = c.sendAtOnce(out); out == nil {
+		if out = c.trySend(out); out == nil {
 			c.srv.running.Done()
 		}
 	}
 	if out != nil {
-		go c.sendLater(out)
+		go c.sendAsync(out)
 	}
 }
 
-// sendAtOnce sends a small answer if the peer takes it without a wait, and gives the write turn back: whoever completes an answer must not
+// trySend sends a small answer if the peer takes it without a wait, and gives the write turn back: whoever completes an answer must not
 // be kept, and a goroutine for it costs more than the write. It returns what is left to send, with the turn.
-func (c *Conn) sendAtOnce(out []*buffer) []*buffer {
+func (c *Conn) trySend(out []*buffer) []*buffer {
 	b := out[0]
 	if len(out) > 1 || len(b.parts) > 0 || len(b.b) > mergeBytesMax {
 		return out
@@ -90,12 +90,12 @@ func (c *Conn) sendAtOnce(out []*buffer) []*buffer {
 		c.mu.Unlock()
 		return out
 	}
-	return c.sent(out, n)
+	return c.finishSend(out, n)
 }
 
-// answerInline is answer on the reader goroutine, before Serve returns.
-func (c *Conn) answerInline(x *Exchange) {
-	n := x.answerBytes()
+// respondInline is answer on the reader goroutine, before Serve returns.
+func (c *Conn) respondInline(x *Exchange) {
+	n := x.responseBytes()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.outBytes += n
@@ -105,25 +105,25 @@ func (c *Conn) answerInline(x *Exchange) {
 			c.memory.freeBuffer(x.buf)
 			x.buf = nil
 		}
-		x.state = stateGone
-	case len(c.mu.awaited) > 0: // behind answers to come
-		x.later, x.serving, x.state = true, true, stateAnswered
-		c.mu.awaited = append(c.mu.awaited, x)
+		x.state = stateDone
+	case len(c.mu.inFlight) > 0: // behind answers to come
+		x.deferred, x.serving, x.state = true, true, stateResponded
+		c.mu.inFlight = append(c.mu.inFlight, x)
 	default:
 		if n > 0 && c.enqueueLocked(x.buf) {
 			x.buf = nil
 		}
-		x.state = stateGone
+		x.state = stateDone
 		c.unsent += n
 	}
 }
 
-// served ends Serve for an exchange that took a place in the order of answers.
-func (c *Conn) served(x *Exchange) {
+// afterServe ends Serve for an exchange that took a place in the order of answers.
+func (c *Conn) afterServe(x *Exchange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	x.serving = false
-	if x.state == stateGone {
+	if x.state == stateDone {
 		c.retireLocked(x)
 	}
 	c.unsent += len(c.mu.out) // not bytes, but more than none
@@ -132,25 +132,25 @@ func (c *Conn) served(x *Exchange) {
 // advanceLocked queues the answers that nothing is awaited before.
 func (c *Conn) advanceLocked() {
 	n := 0
-	for n < len(c.mu.awaited) && c.mu.awaited[n].state == stateAnswered {
-		x := c.mu.awaited[n]
-		if x.answerBytes() > 0 && c.enqueueLocked(x.buf) {
+	for n < len(c.mu.inFlight) && c.mu.inFlight[n].state == stateResponded {
+		x := c.mu.inFlight[n]
+		if x.responseBytes() > 0 && c.enqueueLocked(x.buf) {
 			x.buf = nil
 		}
 		c.retireLocked(x)
 		n++
 	}
 	if n > 0 {
-		rest := copy(c.mu.awaited, c.mu.awaited[n:])
-		clear(c.mu.awaited[rest:])
-		c.mu.awaited = c.mu.awaited[:rest]
+		rest := copy(c.mu.inFlight, c.mu.inFlight[n:])
+		clear(c.mu.inFlight[rest:])
+		c.mu.inFlight = c.mu.inFlight[:rest]
 	}
 }
 
 // retireLocked ends an exchange whose answer has been taken; the reader does it for one
 // that it still serves.
 func (c *Conn) retireLocked(x *Exchange) {
-	x.state = stateGone
+	x.state = stateDone
 	if !x.serving {
 		c.memory.freeExchange(x)
 	}
@@ -171,8 +171,8 @@ func (c *Conn) enqueueLocked(b *buffer) bool {
 	return true
 }
 
-// answerBytes returns the size of the answer, slices included; 0 is none.
-func (x *Exchange) answerBytes() int {
+// responseBytes returns the size of the answer, slices included; 0 is none.
+func (x *Exchange) responseBytes() int {
 	if x.buf == nil {
 		return 0
 	}
@@ -187,9 +187,9 @@ func (b *buffer) bytes() int {
 	return n
 }
 
-// takeTurnLocked takes the write turn and what is ready; nil where nothing is, or
+// acquireWriterLocked takes the write turn and what is ready; nil where nothing is, or
 // somebody else has the turn and will send it. Who gets something calls send.
-func (c *Conn) takeTurnLocked() []*buffer {
+func (c *Conn) acquireWriterLocked() []*buffer {
 	if c.mu.writing || len(c.mu.out) == 0 {
 		return nil
 	}
@@ -203,8 +203,8 @@ func (c *Conn) takeOutLocked() []*buffer {
 	return out
 }
 
-// sendUnsent is flush where there may be something.
-func (c *Conn) sendUnsent() {
+// flushIfUnsent is flush where there may be something.
+func (c *Conn) flushIfUnsent() {
 	if c.unsent > 0 {
 		c.flush()
 	}
@@ -214,15 +214,15 @@ func (c *Conn) sendUnsent() {
 func (c *Conn) flush() {
 	c.unsent, c.ahead = 0, 0
 	c.mu.Lock()
-	out := c.takeTurnLocked()
+	out := c.acquireWriterLocked()
 	c.mu.Unlock()
 	if out != nil {
 		c.send(out, true)
 	}
 }
 
-// sendLater is the short-lived goroutine that sends answers which were completed by others.
-func (c *Conn) sendLater(out []*buffer) {
+// sendAsync is the short-lived goroutine that sends answers which were completed by others.
+func (c *Conn) sendAsync(out []*buffer) {
 	defer c.srv.running.Done()
 	c.send(out, false)
 }
@@ -237,37 +237,37 @@ func (c *Conn) send(out []*buffer, reader bool) {
 		}
 		c.memory.charge(held)
 		c.sending.bytes, c.sending.reader = held, reader
-		if err := c.sendAnswers(out); err != nil {
+		if err := c.writeResponses(out); err != nil {
 			c.close(ioCause(err))
 		}
 		c.memory.discharge(held)
-		out = c.sent(out, n)
+		out = c.finishSend(out, n)
 	}
 }
 
-// blocks gives memory back before a write waits for the peer, where there is not plenty, and notes what is kept.
-func (c *Conn) blocks() {
-	owed := c.sending.bytes
+// beforeWriteWait gives memory back before a write waits for the peer, where there is not plenty, and notes what is kept.
+func (c *Conn) beforeWriteWait() {
+	kept := c.sending.bytes
 	if c.sending.reader && (c.serving || c.memory.halfUsed()) {
 		if !c.serving {
 			c.park()
 		}
 		if c.in.chunk != nil {
-			owed += len(c.in.chunk.b)
+			kept += len(c.in.chunk.b)
 		}
 	}
-	c.owed.Store(uint64(owed))
+	c.writeHeld.Store(uint64(kept))
 }
 
-// unblocks notes that the peer is not waited for any more: what takes long now is somebody else's fault.
-func (c *Conn) unblocks() {
-	if c.owed.Load() > 0 {
-		c.owed.Store(0)
+// afterWriteWait notes that the peer is not waited for any more: what takes long now is somebody else's fault.
+func (c *Conn) afterWriteWait() {
+	if c.writeHeld.Load() > 0 {
+		c.writeHeld.Store(0)
 	}
 }
 
-// sent ends the sending of out, of n bytes. It returns what has become ready meanwhile, or gives the write turn back.
-func (c *Conn) sent(out []*buffer, n int) (next []*buffer) {
+// finishSend ends the sending of out, of n bytes. It returns what has become ready meanwhile, or gives the write turn back.
+func (c *Conn) finishSend(out []*buffer, n int) (next []*buffer) {
 	for i, b := range out {
 		c.memory.freeBuffer(b)
 		out[i] = nil
@@ -285,12 +285,12 @@ func (c *Conn) sent(out []*buffer, n int) (next []*buffer) {
 	return next
 }
 
-// sendAnswers sends answers in order.
-func (c *Conn) sendAnswers(out []*buffer) error {
+// writeResponses sends answers in order.
+func (c *Conn) writeResponses(out []*buffer) error {
 	if len(out) == 1 && len(out[0].parts) == 0 {
 		return c.io.write(out[0].b, false)
 	}
-	a := assembly{io: c.io, stage: c.memory.takeStage()}
+	a := writeCoalescer{io: c.io, stage: c.memory.takeStage()}
 	defer c.memory.freeStage(a.stage)
 	for _, b := range out {
 		at := 0
@@ -311,15 +311,15 @@ func (c *Conn) sendAnswers(out []*buffer) error {
 	return a.flush(false)
 }
 
-// assembly puts pieces together, so that small ones share a write and large ones are
+// writeCoalescer puts pieces together, so that small ones share a write and large ones are
 // not copied.
-type assembly struct {
+type writeCoalescer struct {
 	io    transport
 	stage *[]byte
 }
 
 // flush writes what has been gathered; more says that something follows for certain.
-func (a *assembly) flush(more bool) error {
+func (a *writeCoalescer) flush(more bool) error {
 	if len(*a.stage) == 0 {
 		return nil
 	}
@@ -330,7 +330,7 @@ func (a *assembly) flush(more bool) error {
 
 // bytes gathers or sends p. A write without more ends each direct one: what follows it
 // may be nothing, and the system would hold the bytes back.
-func (a *assembly) bytes(p []byte) error {
+func (a *writeCoalescer) bytes(p []byte) error {
 	if direct := len(p) > mergeBytesMax; direct || len(p) > cap(*a.stage)-len(*a.stage) {
 		if err := a.flush(true); err != nil {
 			return err
@@ -344,7 +344,7 @@ func (a *assembly) bytes(p []byte) error {
 }
 
 // source sends a slice: from its file where that pays, else through the stage.
-func (a *assembly) source(s Source) error {
+func (a *writeCoalescer) source(s Source) error {
 	n := s.Len()
 	if n >= pagesBytesMin && a.io.sendsFiles() {
 		file, pos := s.File()

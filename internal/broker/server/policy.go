@@ -27,15 +27,15 @@ const (
 	OverlapFromNodes
 )
 
-// startsLocked reports whether a request may start while the awaited responses are outstanding.
-func (c *Conn) startsLocked(overlap Overlap) bool {
+// mayOverlapLocked reports whether a request may start while the awaited responses are outstanding.
+func (c *Conn) mayOverlapLocked(overlap Overlap) bool {
 	switch {
 	case overlap == OverlapAlways, overlap == OverlapFromNodes && c.node.Load() != nil:
 		return true
 	case overlap == OverlapAppends:
-		return !slices.ContainsFunc(c.mu.awaited, func(x *Exchange) bool {
+		return !slices.ContainsFunc(c.mu.inFlight, func(x *Exchange) bool {
 			return x.overlap != OverlapAlways && x.overlap != OverlapAppends
 		})
 	}
-	return len(c.mu.awaited) == 0
+	return len(c.mu.inFlight) == 0
 }

@@ -108,8 +108,8 @@ type Server struct {
 	limits     func(netip.Addr) ConnectionsMax
 	quotas     ConnectionQuotas
 	held       atomic.Int32 // rejected connections that wait to be closed
-	memory     memory       // of clients
-	nodeMemory memory
+	memory     memoryPool   // of clients
+	nodeMemory memoryPool
 	log        boundedLog
 	pipes      pipes
 
@@ -124,11 +124,11 @@ type Server struct {
 		guests      map[*Conn]*closeError // those of conns beyond the limit, and why; nil for one that is being closed
 		perIP       map[netip.Addr]int
 		perListener map[string]int
-		toNodes     map[*Conn]struct{} // those of conns to listeners for nodes
+		nodeConns   map[*Conn]struct{} // those of conns to listeners for nodes
 		listeners   map[net.Listener]struct{}
 		nextID      uint64
 		stopping    bool
-		away        error // why every connection is refused; nil where none is
+		rejectErr   error // why every connection is refused; nil where none is
 	}
 }
 
@@ -152,7 +152,7 @@ func New(config Config, deps Deps) (*Server, error) {
 	s.mu.conns = make(map[*Conn]netip.Addr)
 	s.mu.guests = make(map[*Conn]*closeError)
 	s.mu.perIP = make(map[netip.Addr]int)
-	s.mu.toNodes = make(map[*Conn]struct{})
+	s.mu.nodeConns = make(map[*Conn]struct{})
 	s.mu.listeners = make(map[net.Listener]struct{})
 	s.running.Add(1)
 	go s.sweep()
@@ -178,7 +178,7 @@ func (s *Server) Stats() Stats {
 var longAgo = time.Unix(1, 0)
 
 // Stop closes the listeners, lets each request in progress end and its answer leave,
-// and closes the connections, after partingTimeout those too whose peers do not take their answers. When ctx ends first, it closes them at once
+// and closes the connections, after drainTimeout those too whose peers do not take their answers. When ctx ends first, it closes them at once
 // and returns its error; a handler that does not heed Done may then still run.
 func (s *Server) Stop(ctx context.Context) error {
 	s.mu.Lock()
@@ -202,13 +202,13 @@ func (s *Server) Stop(ctx context.Context) error {
 		s.pipes.close()
 		close(ended)
 	}()
-	parting := time.NewTimer(partingTimeout)
-	defer parting.Stop()
+	drain := time.NewTimer(drainTimeout)
+	defer drain.Stop()
 	select {
 	case <-ended:
 		return nil
-	case <-parting.C:
-		s.closeAll(errParting)
+	case <-drain.C:
+		s.closeAll(errDrainTimeout)
 	case <-ctx.Done():
 	}
 	select {
@@ -219,14 +219,14 @@ func (s *Server) Stop(ctx context.Context) error {
 	return fmt.Errorf("stopping the server: %d connections were not done in time: %w", s.closeAll(ctx.Err()), ctx.Err())
 }
 
-// TurnAway closes every connection, whatever its handler waits for, and every new one until it is called with nil. Peers go elsewhere
+// RejectAll closes every connection, whatever its handler waits for, and every new one until it is called with nil. Peers go elsewhere
 // then at once, and not when their requests time out.
-func (s *Server) TurnAway(why error) {
+func (s *Server) RejectAll(reason error) {
 	s.mu.Lock()
-	s.mu.away = why
+	s.mu.rejectErr = reason
 	s.mu.Unlock()
-	if why != nil {
-		s.closeAll(why)
+	if reason != nil {
+		s.closeAll(reason)
 	}
 }
 
@@ -258,7 +258,7 @@ func (s *Server) forget(c *Conn) {
 	s.mu.perListener[c.Listener()]--
 	delete(s.mu.conns, c)
 	delete(s.mu.guests, c)
-	delete(s.mu.toNodes, c)
+	delete(s.mu.nodeConns, c)
 	s.mu.Unlock()
 	s.connected(-1)
 	s.running.Done()
@@ -266,6 +266,6 @@ func (s *Server) forget(c *Conn) {
 
 // logClosed writes the one line of a closed connection.
 func (s *Server) logClosed(c *Conn, cause error) {
-	why := ioCause(cause)
-	s.log.write(why.kind, "peer", c.nc.RemoteAddr().String(), "listener", c.Listener(), "cause", why.err.Error())
+	reason := ioCause(cause)
+	s.log.write(reason.kind, "peer", c.nc.RemoteAddr().String(), "listener", c.Listener(), "cause", reason.err.Error())
 }

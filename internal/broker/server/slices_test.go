@@ -202,7 +202,7 @@ func TestSlicesOfLostAnswersAreReleased(t *testing.T) {
 	var answering sync.WaitGroup
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {
 		body := x.Buffer()
-		x.Later()
+		x.Defer()
 		made.Add(1)
 		answering.Go(func() { x.ReplyBody(body, []Part{{len(body), &fileSource{f, 0, 4 << 20, &released}}}) })
 	})

@@ -22,7 +22,7 @@ func TestStopFinishesWhatIsInProgress(t *testing.T) {
 		h := startMem(t, DefaultConfig(), func(x *Exchange) {
 			switch x.Key {
 			case keyProduce:
-				x.Later()
+				x.Defer()
 				time.AfterFunc(time.Second, func() { echo(x) })
 			case keyFetch:
 				body := string(x.Body)
@@ -74,7 +74,7 @@ func TestStopIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stuck *Exchange
 		h := startMem(t, DefaultConfig(), func(x *Exchange) {
-			x.Later()
+			x.Defer()
 			stuck = x
 		})
 		nc := h.dial()
@@ -106,7 +106,7 @@ func TestStopWaitsForNoSlowReader(t *testing.T) {
 		synctest.Wait()
 		begin := time.Now()
 		h.stop()
-		if d := time.Since(begin); d != partingTimeout {
+		if d := time.Since(begin); d != drainTimeout {
 			t.Errorf("Stop took %v", d)
 		}
 	})
@@ -155,7 +155,7 @@ func TestCloseThatHangs(t *testing.T) {
 // A peer that asks and ends its side still gets its answers.
 func TestAnswersAfterTheLastRequest(t *testing.T) {
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {
-		x.Later()
+		x.Defer()
 		time.AfterFunc(10*time.Millisecond, func() { echo(x) })
 	})
 	nc := h.dial().(*net.TCPConn)

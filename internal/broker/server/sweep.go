@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// watch is what the sweeper remembers of a connection: the counters as it last saw them
+// sweepState is what the sweeper remembers of a connection: the counters as it last saw them
 // change, and since when each wait lasts.
-type watch struct {
+type sweepState struct {
 	reads       uint64
 	idleSince   time.Time
 	frameSince  time.Time
@@ -20,12 +20,12 @@ type watch struct {
 }
 
 var (
-	errIdle       = errors.New("idle for connections.max.idle.ms")
-	errReadStall  = errors.New("the request stalled before it was complete")
-	errReadSlow   = errors.New("the request is arriving too slowly")
-	errWriteStall = errors.New("the peer is not reading its responses")
-	errParting    = errors.New("the broker is shutting down with a request in progress")
-	errWriteSlow  = errors.New("the peer is reading its responses too slowly")
+	errIdle         = errors.New("idle for connections.max.idle.ms")
+	errReadStall    = errors.New("the request stalled before it was complete")
+	errReadSlow     = errors.New("the request is arriving too slowly")
+	errWriteStall   = errors.New("the peer is not reading its responses")
+	errDrainTimeout = errors.New("the broker is shutting down with a request in progress")
+	errWriteSlow    = errors.New("the peer is reading its responses too slowly")
 )
 
 // sweep is the goroutine that closes connections on which nothing moves. It looks at
@@ -49,8 +49,8 @@ func (s *Server) sweep() {
 					c.sweep(now, 0, nodesNeed) // idle or not, it says that the node is there
 				} else {
 					c.sweep(now, s.config.IdleMax, clientsNeed)
-					if owed := c.owed.Load(); owed < uint64(chunkBytes[0]) {
-						small += owed
+					if kept := c.writeHeld.Load(); kept < uint64(chunkBytes[0]) {
+						small += kept
 					}
 				}
 				conns[i] = nil
@@ -64,47 +64,47 @@ func (s *Server) sweep() {
 func (c *Conn) sweep(now time.Time, idleMax time.Duration, needed uint64) {
 	c.mu.Lock()
 	writing := c.mu.writing
-	owes := writing || len(c.mu.awaited) > 0 || len(c.mu.out) > 0
+	responsesPending := writing || len(c.mu.inFlight) > 0 || len(c.mu.out) > 0
 	c.mu.Unlock()
 	phase, reads, writes := c.phase.Load(), c.reads.Load(), c.writes.Load()
-	w := &c.watch
+	w := &c.sweepState
 	read := reads != w.reads
 	w.reads = reads
-	if read || owes || phase != phaseIdle || w.idleSince.IsZero() {
+	if read || responsesPending || phase != phaseIdle || w.idleSince.IsZero() {
 		w.idleSince = now
 	}
 	readStall, progress := stallTimeout, uint64(1)
-	writeStall, leaves := stallTimeout, uint64(1)
+	writeStall, writeProgress := stallTimeout, uint64(1)
 	if _, node := c.Node(); !node { // some consumers take an answer as fast as they work on it
 		writeStall = max(stallTimeout, cmp.Or(idleMax, DefaultConfig().IdleMax))
 	}
 	if needed > 0 {
-		readStall, progress = pressedStallTimeout, max(1, c.held.Load()/pressedProgress)
+		readStall, progress = pressureStallTimeout, max(1, c.readHeld.Load()/pressureProgress)
 	}
-	if owed := c.owed.Load(); needed == 0 || owed < needed {
+	if kept := c.writeHeld.Load(); needed == 0 || kept < needed {
 		w.neededSince = time.Time{}
 	} else {
-		leaves = owed / pressedProgress
+		writeProgress = kept / pressureProgress
 		if w.neededSince.IsZero() {
 			w.neededSince = now
 		}
-		if now.Sub(w.neededSince) >= pressedStallTimeout { // before that a pause did no harm
-			writeStall = pressedStallTimeout
+		if now.Sub(w.neededSince) >= pressureStallTimeout { // before that a pause did no harm
+			writeStall = pressureStallTimeout
 		}
 	}
-	came := reads - w.frameReads
-	if came >= progress || phase != phaseFrame || w.frameSince.IsZero() {
+	received := reads - w.frameReads
+	if received >= progress || phase != phaseFrame || w.frameSince.IsZero() {
 		w.frameSince, w.frameReads = now, reads
 	}
 	left := writes - w.sentWrites
-	if left >= leaves || !writing || w.writeSince.IsZero() {
+	if left >= writeProgress || !writing || w.writeSince.IsZero() {
 		w.writeSince, w.sentWrites = now, writes
 	}
 	switch {
 	case now.Sub(w.writeSince) >= writeStall:
 		c.closeLater(&closeError{causeWriteStall, stalled(left, now.Sub(w.writeSince), errWriteSlow, errWriteStall)})
 	case now.Sub(w.frameSince) >= readStall:
-		c.closeLater(&closeError{causeReadStall, stalled(came, now.Sub(w.frameSince), errReadSlow, errReadStall)})
+		c.closeLater(&closeError{causeReadStall, stalled(received, now.Sub(w.frameSince), errReadSlow, errReadStall)})
 	case idleMax > 0 && now.Sub(w.idleSince) >= idleMax:
 		c.closeLater(&closeError{causeIdle, errIdle})
 	}

@@ -44,7 +44,7 @@ func (x *Exchange) DropMeter() { x.metering = metering{} }
 
 // Resume restarts the clock of a metered request after a wait.
 func (x *Exchange) Resume() {
-	if m := &x.metering; m.meter != nil && !m.running && !x.later {
+	if m := &x.metering; m.meter != nil && !m.running && !x.deferred {
 		m.running, m.since = true, x.Conn.srv.uptime()
 	}
 }
@@ -105,7 +105,7 @@ func (c *Conn) mutedFor() time.Duration {
 func (c *Conn) peekUnmuted() (int, Policy, error) {
 	for {
 		if d := c.mutedFor(); d > 0 {
-			if err := c.sitOut(d); err != nil {
+			if err := c.waitMuted(d); err != nil {
 				return 0, Policy{}, err
 			}
 			continue
@@ -116,10 +116,10 @@ func (c *Conn) peekUnmuted() (int, Policy, error) {
 	}
 }
 
-// sitOut waits for d without any memory of the budget; what was read ahead, one small chunk at
+// waitMuted waits for d without any memory of the budget; what was read ahead, one small chunk at
 // most, moves to the stash. To the sweeper the connection is idle, which also ends one whose peer
 // has left during a very long delay.
-func (c *Conn) sitOut(d time.Duration) error {
+func (c *Conn) waitMuted(d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	if in := &c.in; in.chunk != nil {

@@ -74,7 +74,7 @@ func (c *Conn) handshake(listener *TLS) error {
 		_, _ = io.WriteString(c.nc, unexpectedMessage) // a courtesy
 		return errPlaintext
 	}
-	s := newSecure(c, listener.Config, first)
+	s := newTLSTransport(c, listener.Config, first)
 	if err := s.conn.Handshake(); err != nil {
 		c.auditCertificate(listener, err)
 		return err
@@ -91,7 +91,7 @@ func (c *Conn) handshake(listener *TLS) error {
 	}
 	s.records.established()
 	c.io = s
-	c.secure.Store(s)
+	c.tlsTransport.Store(s)
 	return nil
 }
 
@@ -130,15 +130,15 @@ func (c *Conn) auditRejected(listener *TLS, cert *x509.Certificate, cause error)
 // handshakeCause classifies the error of a handshake. A peer that merely hangs up, as a load
 // balancer's health check does, is not worth a warning.
 func (c *Conn) handshakeCause(err error) error {
-	switch why := ioCause(err); {
+	switch reason := ioCause(err); {
 	case c.stopping():
 		return errStopped
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return &closeError{causeTLS, fmt.Errorf("the TLS handshake did not complete within %v", tlsHandshakeTimeout)}
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return &closeError{causeTruncated, errors.New("the peer closed in the middle of the TLS handshake")}
-	case why.kind == causePeerClosed, errors.Is(err, net.ErrClosed):
-		return why
+	case reason.kind == causePeerClosed, errors.Is(err, net.ErrClosed):
+		return reason
 	}
 	c.linger()
 	if errors.Is(err, errPlaintext) {
@@ -159,7 +159,7 @@ func (c *Conn) linger() {
 // direct returns the connection for ordinary blocking reads and writes, inside TLS if it has that.
 // The transport must not be used until done is called.
 func (c *Conn) direct() (nc net.Conn, done func()) {
-	s := c.secure.Load()
+	s := c.tlsTransport.Load()
 	if s == nil {
 		return c.nc, func() {}
 	}

@@ -74,7 +74,7 @@ func (r *records) established() {
 // NetConn returns the socket.
 func (r *records) NetConn() net.Conn { return r.Conn }
 
-func (r *records) room() []byte {
+func (r *records) freeSpace() []byte {
 	if r.in == nil {
 		r.in = takeCipherBuffer()
 	}

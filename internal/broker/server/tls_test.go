@@ -113,7 +113,7 @@ func TestTLSCarriesRequests(t *testing.T) {
 		case 0:
 			echo(x)
 		case 1:
-			x.Later()
+			x.Defer()
 			go echo(x)
 		default:
 			head := x.Buffer()
@@ -166,10 +166,10 @@ func (n narrow) offer(p []byte) int { return n.transport.offer(p[:min(len(p), n.
 func TestTLSOfferThatIsPartlyTaken(t *testing.T) {
 	waiting := make(chan *Exchange)
 	h := newTLSHarness(t, tls.NoClientCert, func(x *Exchange) {
-		if s := x.Conn.secure.Load(); x.CorrelationID == 0 {
+		if s := x.Conn.tlsTransport.Load(); x.CorrelationID == 0 {
 			s.under = narrow{s.under, 200}
 		}
-		x.Later()
+		x.Defer()
 		waiting <- x
 	})
 	h.overTCP()
@@ -345,7 +345,7 @@ func TestTLSIdleConnectionHoldsNoPooledBuffer(t *testing.T) {
 		runtime.Gosched()
 	}
 	h.stop() // frees neither buffer, and lets the test look at them
-	if r := &c.secure.Load().records; r.in != nil || r.takeOut() != nil {
+	if r := &c.tlsTransport.Load().records; r.in != nil || r.takeOut() != nil {
 		t.Error("an idle connection held a buffer")
 	}
 }

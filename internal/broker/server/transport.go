@@ -6,8 +6,8 @@ import (
 )
 
 var (
-	// errStarved says that bytes have come for which the budget has no memory now.
-	errStarved = errors.New("no memory to read into")
+	// errNoMemory says that bytes have come for which the budget has no memory now.
+	errNoMemory = errors.New("no memory to read into")
 	// errUnsent says that nothing has come and answers are ready that have not been sent.
 	errUnsent = errors.New("answers are to be sent before a wait")
 )
@@ -31,17 +31,17 @@ type transport interface {
 
 // sink is where a transport reads to: the connection's chunk, or the buffer under TLS.
 type sink interface {
-	// room returns the space for one read.
-	room() []byte
+	// freeSpace returns the space for one read.
+	freeSpace() []byte
 	// arrived follows each call of room, with the number of bytes that were read, which may be 0.
 	arrived(n int)
 }
 
-func (c *Conn) room() []byte { return c.in.room() }
+func (c *Conn) freeSpace() []byte { return c.in.freeSpace() }
 
 func (c *Conn) arrived(n int) {
 	if n > 0 {
-		c.wokeUp(n)
+		c.recordRead(n)
 	}
 }
 
@@ -64,9 +64,9 @@ func (s *stream) read(to sink) error {
 	if c.unsent > 0 {
 		return errUnsent
 	}
-	c.waits()
+	c.beforeReadWait()
 	if c.in.chunk != nil {
-		n, err := c.nc.Read(to.room())
+		n, err := c.nc.Read(to.freeSpace())
 		return s.arrived(to, n, err)
 	}
 	if s.first == nil {
@@ -79,7 +79,7 @@ func (s *stream) read(to sink) error {
 				return err
 			}
 		}
-		copy(to.room(), s.first[:n])
+		copy(to.freeSpace(), s.first[:n])
 	}
 	return s.arrived(to, n, err)
 }
@@ -94,9 +94,9 @@ func (s *stream) arrived(to sink, n int, err error) error {
 
 func (s *stream) write(p []byte, _ bool) error {
 	for len(p) > 0 {
-		s.c.blocks() // for all that is known
+		s.c.beforeWriteWait() // for all that is known
 		n, err := s.c.nc.Write(p[:min(len(p), streamWriteBytes)])
-		s.c.unblocks()
+		s.c.afterWriteWait()
 		if err != nil {
 			return err
 		}

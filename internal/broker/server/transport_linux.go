@@ -63,11 +63,11 @@ func (s *socket) read(to sink) error {
 func (s *socket) readSome(fd uintptr) bool {
 	c := s.c
 	if c.in.chunk == nil && !c.unpark() {
-		s.readErr = errStarved
+		s.readErr = errNoMemory
 		return true
 	}
 	for {
-		n, err := readNow(int(fd), s.to.room())
+		n, err := readNow(int(fd), s.to.freeSpace())
 		s.to.arrived(max(n, 0))
 		switch {
 		case err == unix.EINTR:
@@ -76,7 +76,7 @@ func (s *socket) readSome(fd uintptr) bool {
 			s.readErr = errUnsent
 			return true
 		case err == unix.EAGAIN:
-			c.waits()
+			c.beforeReadWait()
 			return false
 		case err != nil:
 			s.readErr = fmt.Errorf("read: %w", err)
@@ -139,7 +139,7 @@ func (s *socket) send() error {
 
 // sendSome sends as much as the socket takes; false has the poller wait until it takes more.
 func (s *socket) sendSome(fd uintptr) bool {
-	s.c.unblocks()
+	s.c.afterWriteWait()
 	for len(s.p) > 0 || s.n > 0 {
 		sent, err := s.sendOnce(int(fd))
 		if len(s.p) > 0 {
@@ -153,7 +153,7 @@ func (s *socket) sendSome(fd uintptr) bool {
 		switch err {
 		case nil, unix.EINTR:
 		case unix.EAGAIN:
-			s.c.blocks()
+			s.c.beforeWriteWait()
 			return false
 		default:
 			s.sendErr = err

@@ -10,11 +10,11 @@ import (
 // encryptBytes is how much is encrypted in one call: four full records.
 const encryptBytes = 64 << 10
 
-// secure is the transport of a TLS connection. It leaves all waiting to the transport under it, and
+// tlsTransport is the transport of a TLS connection. It leaves all waiting to the transport under it, and
 // uses crypto/tls only to turn buffered records into bytes and back. A TLS connection therefore
 // behaves like a plain one: it makes few large system calls, gathers responses, sends small ones
 // without a goroutine, and holds no pooled buffer while it is idle.
-type secure struct {
+type tlsTransport struct {
 	c       *Conn
 	under   transport
 	conn    *tls.Conn
@@ -24,16 +24,16 @@ type secure struct {
 	offered int  // the writer's: bytes at the start of the next write that offer has encrypted
 }
 
-// newSecure returns a transport whose handshake is still to be done. first was read from the peer.
-func newSecure(c *Conn, config *tls.Config, first []byte) *secure {
-	s := &secure{c: c, under: c.io}
+// newTLSTransport returns a transport whose handshake is still to be done. first was read from the peer.
+func newTLSTransport(c *Conn, config *tls.Config, first []byte) *tlsTransport {
+	s := &tlsTransport{c: c, under: c.io}
 	s.records.Conn, s.records.unread, s.records.handshakeBytes = c.nc, first, tlsHandshakeBytesMax
 	s.records.blocking.Store(true)
 	s.conn = tls.Server(&s.records, config)
 	return s
 }
 
-func (s *secure) read(to sink) error {
+func (s *tlsTransport) read(to sink) error {
 	for {
 		if s.drained {
 			if err := s.under.read(&s.records); err != nil {
@@ -42,9 +42,9 @@ func (s *secure) read(to sink) error {
 		}
 		s.drained = false
 		if s.c.in.chunk == nil && !s.c.unpark() {
-			return errStarved
+			return errNoMemory
 		}
-		n, err := s.decrypt(to.room())
+		n, err := s.decrypt(to.freeSpace())
 		if n > 0 { // an error that came with bytes comes again
 			to.arrived(n)
 			return nil
@@ -56,7 +56,7 @@ func (s *secure) read(to sink) error {
 }
 
 // decrypt fills p from the records that have arrived.
-func (s *secure) decrypt(p []byte) (n int, err error) {
+func (s *tlsTransport) decrypt(p []byte) (n int, err error) {
 	for n < len(p) && err == nil {
 		var got int
 		got, err = s.conn.Read(p[n:])
@@ -72,7 +72,7 @@ func (s *secure) decrypt(p []byte) (n int, err error) {
 	return n, &closeError{causeTLS, err}
 }
 
-func (s *secure) write(p []byte, more bool) error {
+func (s *tlsTransport) write(p []byte, more bool) error {
 	p, s.offered = p[s.offered:], 0
 	for len(p) > 0 {
 		n := min(len(p), encryptBytes)
@@ -93,7 +93,7 @@ func (s *secure) write(p []byte, more bool) error {
 }
 
 // flush sends the gathered records. They count as memory of the response while the peer is slow.
-func (s *secure) flush(more bool) error {
+func (s *tlsTransport) flush(more bool) error {
 	out := s.records.takeOut()
 	if out == nil {
 		return nil
@@ -110,7 +110,7 @@ func (s *secure) flush(more bool) error {
 
 // offer takes all of p or reports none of it. Encryption cannot be undone, so records that the
 // peer does not take stay gathered, and the write of p that follows only sends them.
-func (s *secure) offer(p []byte) int {
+func (s *tlsTransport) offer(p []byte) int {
 	if _, err := s.conn.Write(p); err != nil {
 		return 0 // write meets the error again
 	}
@@ -123,11 +123,11 @@ func (s *secure) offer(p []byte) int {
 
 // notifyClose tells the peer that the connection ends on purpose, if that needs no wait. Nobody
 // may have or get the write turn.
-func (s *secure) notifyClose() {
+func (s *tlsTransport) notifyClose() {
 	_ = s.conn.CloseWrite() // fails after a fatal alert, which is then what is offered
 	s.records.offerOut(s.under)
 }
 
-func (s *secure) sendsFiles() bool { return false }
+func (s *tlsTransport) sendsFiles() bool { return false }
 
-func (s *secure) sendFile(*os.File, int64, int) error { return errors.ErrUnsupported }
+func (s *tlsTransport) sendFile(*os.File, int64, int) error { return errors.ErrUnsupported }

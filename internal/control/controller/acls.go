@@ -34,7 +34,7 @@ func (c *Core) CreateACLs(req *kmsg.CreateACLsRequest) (*kmsg.CreateACLsResponse
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
 	rules, added := c.pending.ACLs(), make(map[acl.Rule]bool)
 	var recs []metadata.Record
-	var words told
+	var messages errorMessageBudget
 	for i, r := range req.Creations {
 		rule := acl.Rule{
 			Resource: r.ResourceType, Pattern: r.ResourcePatternType, Name: r.ResourceName,
@@ -50,7 +50,7 @@ func (c *Core) CreateACLs(req *kmsg.CreateACLsRequest) (*kmsg.CreateACLsResponse
 		default:
 			added[rule], recs = true, append(recs, &metadata.ACLRecord{Rule: rule})
 		}
-		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = words.wire(refusal)
+		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = messages.wire(refusal)
 	}
 	return resp, recs
 }
@@ -82,9 +82,9 @@ func checkRule(r acl.Rule) *Refusal {
 func rejectCreateACLs(req *kmsg.CreateACLsRequest, refusal *Refusal) *kmsg.CreateACLsResponse {
 	resp := kmsg.NewPtrCreateACLsResponse()
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
-	var words told
+	var messages errorMessageBudget
 	for i := range resp.Results {
-		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = words.wire(refusal)
+		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = messages.wire(refusal)
 	}
 	return resp
 }
@@ -95,7 +95,7 @@ func (c *Core) DeleteACLs(req *kmsg.DeleteACLsRequest) (*kmsg.DeleteACLsResponse
 	resp.Results = make([]kmsg.DeleteACLsResponseResult, len(req.Filters))
 	rules, removed := c.pending.ACLs(), make(map[acl.Rule]bool)
 	var recs []metadata.Record
-	var words told
+	var messages errorMessageBudget
 	read, listed := 0, 0
 	for i, f := range req.Filters {
 		out := &resp.Results[i]
@@ -103,7 +103,7 @@ func (c *Core) DeleteACLs(req *kmsg.DeleteACLsRequest) (*kmsg.DeleteACLsResponse
 			Resource: f.ResourceType, Pattern: f.ResourcePatternType, Name: f.ResourceName,
 			Principal: f.Principal, Host: f.Host, Operation: f.Operation, Permission: f.PermissionType,
 		}
-		if out.ErrorCode, out.ErrorMessage = words.wire(checkFilter(filter)); out.ErrorCode != 0 {
+		if out.ErrorCode, out.ErrorMessage = messages.wire(checkFilter(filter)); out.ErrorCode != 0 {
 			continue
 		}
 		if !filter.Indexed() {
@@ -138,9 +138,9 @@ func checkFilter(f acl.Filter) *Refusal {
 func rejectDeleteACLs(req *kmsg.DeleteACLsRequest, refusal *Refusal) *kmsg.DeleteACLsResponse {
 	resp := kmsg.NewPtrDeleteACLsResponse()
 	resp.Results = make([]kmsg.DeleteACLsResponseResult, len(req.Filters))
-	var words told
+	var messages errorMessageBudget
 	for i := range resp.Results {
-		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = words.wire(refusal)
+		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = messages.wire(refusal)
 	}
 	return resp
 }

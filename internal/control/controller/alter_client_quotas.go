@@ -58,7 +58,7 @@ func (c *Core) AlterClientQuotas(req *kmsg.AlterClientQuotasRequest, unresolved 
 	}
 	resp := kmsg.NewPtrAlterClientQuotasResponse()
 	var recs []metadata.Record
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Entries {
 		entry := &req.Entries[i]
 		var made []metadata.Record
@@ -75,7 +75,7 @@ func (c *Core) AlterClientQuotas(req *kmsg.AlterClientQuotasRequest, unresolved 
 		default:
 			made, refusal = c.alterQuotas(entity, entry.Ops)
 		}
-		resp.Entries = append(resp.Entries, quotaResult(entry, refusal, &words))
+		resp.Entries = append(resp.Entries, quotaResult(entry, refusal, &messages))
 		if recs = append(recs, made...); len(recs) > recordsMax {
 			return AlterClientQuotasRefused(req, refuseTooMany(len(recs))), nil
 		}
@@ -134,9 +134,9 @@ func (c *Core) alterQuotas(entity metadata.QuotaEntity, ops []kmsg.AlterClientQu
 	return recs, nil
 }
 
-func quotaResult(entry *kmsg.AlterClientQuotasRequestEntry, refusal *Refusal, words *told) kmsg.AlterClientQuotasResponseEntry {
+func quotaResult(entry *kmsg.AlterClientQuotasRequestEntry, refusal *Refusal, messages *errorMessageBudget) kmsg.AlterClientQuotasResponseEntry {
 	var result kmsg.AlterClientQuotasResponseEntry
-	result.ErrorCode, result.ErrorMessage = words.wire(refusal)
+	result.ErrorCode, result.ErrorMessage = messages.wire(refusal)
 	for _, c := range entry.Entity {
 		result.Entity = append(result.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: c.Type, Name: c.Name})
 	}
@@ -146,9 +146,9 @@ func quotaResult(entry *kmsg.AlterClientQuotasRequestEntry, refusal *Refusal, wo
 // AlterClientQuotasRefused gives every entity of a request the same error.
 func AlterClientQuotasRefused(req *kmsg.AlterClientQuotasRequest, refusal *Refusal) *kmsg.AlterClientQuotasResponse {
 	resp := kmsg.NewPtrAlterClientQuotasResponse()
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Entries {
-		resp.Entries = append(resp.Entries, quotaResult(&req.Entries[i], refusal, &words))
+		resp.Entries = append(resp.Entries, quotaResult(&req.Entries[i], refusal, &messages))
 	}
 	return resp
 }

@@ -58,9 +58,9 @@ func (c *Core) IncrementalAlterConfigs(node ids.NodeID, req *kmsg.IncrementalAlt
 	}
 	recs := c.alterAdmitted(req, admitted, refusals)
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Resources {
-		addAlteration(resp, &req.Resources[i], refusals[i], &words)
+		addAlteration(resp, &req.Resources[i], refusals[i], &messages)
 	}
 	if req.ValidateOnly {
 		recs = nil
@@ -331,19 +331,19 @@ func configRecords(res metadata.ConfigResource, set, next map[string]string, alt
 	return recs
 }
 
-func addAlteration(resp *kmsg.IncrementalAlterConfigsResponse, r *kmsg.IncrementalAlterConfigsRequestResource, refusal *Refusal, words *told) {
+func addAlteration(resp *kmsg.IncrementalAlterConfigsResponse, r *kmsg.IncrementalAlterConfigsRequestResource, refusal *Refusal, messages *errorMessageBudget) {
 	out := kmsg.NewIncrementalAlterConfigsResponseResource()
 	out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
-	out.ErrorCode, out.ErrorMessage = words.wire(refusal)
+	out.ErrorCode, out.ErrorMessage = messages.wire(refusal)
 	resp.Resources = append(resp.Resources, out)
 }
 
 // IncrementalAlterConfigsRefused answers every resource of a request alike.
 func IncrementalAlterConfigsRefused(req *kmsg.IncrementalAlterConfigsRequest, refusal *Refusal) *kmsg.IncrementalAlterConfigsResponse {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Resources {
-		addAlteration(resp, &req.Resources[i], refusal, &words)
+		addAlteration(resp, &req.Resources[i], refusal, &messages)
 	}
 	return resp
 }

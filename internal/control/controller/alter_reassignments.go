@@ -169,7 +169,7 @@ func (r *reassignment) admit(at located, added []ids.NodeID) *Refusal {
 func answerReassignments(req *kmsg.AlterPartitionAssignmentsRequest, judge func(string, *kmsg.AlterPartitionAssignmentsRequestTopicPartition) *Refusal) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Topics {
 		asked := &req.Topics[i]
 		out := kmsg.NewAlterPartitionAssignmentsResponseTopic()
@@ -177,7 +177,7 @@ func answerReassignments(req *kmsg.AlterPartitionAssignmentsRequest, judge func(
 		for j := range asked.Partitions {
 			p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			p.Partition = asked.Partitions[j].Partition
-			p.ErrorCode, p.ErrorMessage = words.wire(judge(asked.Topic, &asked.Partitions[j]))
+			p.ErrorCode, p.ErrorMessage = messages.wire(judge(asked.Topic, &asked.Partitions[j]))
 			out.Partitions = append(out.Partitions, p)
 		}
 		resp.Topics = append(resp.Topics, out)

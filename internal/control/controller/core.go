@@ -227,19 +227,19 @@ func (r *Refusal) wire() (int16, *string) {
 	return r.Code.Code, &r.Message
 }
 
-// told is how many bytes of refusals an answer has in words.
-type told int
+// errorMessageBudget is how many bytes of refusals an answer has in words.
+type errorMessageBudget int
 
-// toldBytesMax is from when on an answer has their codes alone: a request may name millions of things in a few bytes each.
-const toldBytesMax = 1 << 20
+// errorMessagesBytesMax is from when on an answer has their codes alone: a request may name millions of things in a few bytes each.
+const errorMessagesBytesMax = 1 << 20
 
 // wire returns what a response says of one thing of many.
-func (t *told) wire(r *Refusal) (int16, *string) {
+func (t *errorMessageBudget) wire(r *Refusal) (int16, *string) {
 	code, message := r.wire()
-	if message == nil || *t > toldBytesMax {
+	if message == nil || *t > errorMessagesBytesMax {
 		return code, nil
 	}
-	*t += told(len(*message))
+	*t += errorMessageBudget(len(*message))
 	return code, message
 }
 

@@ -637,7 +637,7 @@ func TestLongAnswers(t *testing.T) {
 		asked := len(req.AppendTo(nil))
 		for _, resp := range []kmsg.Response{decided, refused} {
 			resp.SetVersion(req.GetVersion())
-			if got := len(resp.AppendTo(nil)); got < names || got > 2*asked+toldBytesMax+refusalBytesMax {
+			if got := len(resp.AppendTo(nil)); got < names || got > 2*asked+errorMessagesBytesMax+refusalBytesMax {
 				t.Errorf("%s: %d bytes are answered with %d", kmsg.NameForKey(req.Key()), asked, got)
 			}
 		}

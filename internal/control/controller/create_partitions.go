@@ -12,15 +12,15 @@ import (
 // UNKNOWN_SERVER_ERROR, as in Kafka, but only for the topics that go beyond the limit.
 func (c *Core) CreatePartitions(req *kmsg.CreatePartitionsRequest) (*kmsg.CreatePartitionsResponse, []metadata.Record) {
 	resp := kmsg.NewPtrCreatePartitionsResponse()
-	var words told
+	var messages errorMessageBudget
 	topics, duplicates := withoutDuplicates(req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	for _, name := range duplicates {
-		addCreatePartitions(resp, name, refuse(kerr.InvalidRequest, "topic %q is in the request more than once", name), &words)
+		addCreatePartitions(resp, name, refuse(kerr.InvalidRequest, "topic %q is in the request more than once", name), &messages)
 	}
 	var recs []metadata.Record
 	for _, t := range topics {
 		made, refusal := c.createPartitions(t, len(recs))
-		addCreatePartitions(resp, t.Topic, refusal, &words)
+		addCreatePartitions(resp, t.Topic, refusal, &messages)
 		recs = append(recs, made...)
 	}
 	if req.ValidateOnly {
@@ -80,19 +80,19 @@ func (c *Core) morePartitions(t *kmsg.CreatePartitionsRequestTopic, factor, add,
 	return parts, nil
 }
 
-func addCreatePartitions(resp *kmsg.CreatePartitionsResponse, name string, refusal *Refusal, words *told) {
+func addCreatePartitions(resp *kmsg.CreatePartitionsResponse, name string, refusal *Refusal, messages *errorMessageBudget) {
 	t := kmsg.NewCreatePartitionsResponseTopic()
 	t.Topic = name
-	t.ErrorCode, t.ErrorMessage = words.wire(refusal)
+	t.ErrorCode, t.ErrorMessage = messages.wire(refusal)
 	resp.Topics = append(resp.Topics, t)
 }
 
 // CreatePartitionsRefused answers every topic of a request alike.
 func CreatePartitionsRefused(req *kmsg.CreatePartitionsRequest, refusal *Refusal) *kmsg.CreatePartitionsResponse {
 	resp := kmsg.NewPtrCreatePartitionsResponse()
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Topics {
-		addCreatePartitions(resp, req.Topics[i].Topic, refusal, &words)
+		addCreatePartitions(resp, req.Topics[i].Topic, refusal, &messages)
 	}
 	return resp
 }

@@ -31,13 +31,13 @@ func (c *Core) CreateTopics(req *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsRe
 		return CreateTopicsRefused(req, refuseTooMany(n)), nil
 	}
 	var recs []metadata.Record
-	var words told
+	var messages errorMessageBudget
 	placed := c.placed
 	c.hints = hintsMax
 	for _, t := range topics {
 		result, made, refusal := c.createTopic(t, placed, req.Version >= 5)
 		if refusal != nil {
-			resp.Topics = append(resp.Topics, createTopicRefused(t.Topic, refusal, &words))
+			resp.Topics = append(resp.Topics, createTopicRefused(t.Topic, refusal, &messages))
 			continue
 		}
 		resp.Topics = append(resp.Topics, result)
@@ -48,10 +48,10 @@ func (c *Core) CreateTopics(req *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsRe
 		}
 	}
 	for _, name := range duplicates {
-		resp.Topics = append(resp.Topics, createTopicRefused(name, refuse(kerr.InvalidRequest, "topic %q is in the request more than once", name), &words))
+		resp.Topics = append(resp.Topics, createTopicRefused(name, refuse(kerr.InvalidRequest, "topic %q is in the request more than once", name), &messages))
 	}
 	if prohibited >= 0 {
-		resp.Topics = append(resp.Topics, createTopicRefused(metadataTopic, refuse(kerr.InvalidRequest, "topic %s is reserved for the controller and cannot be created", metadataTopic), &words))
+		resp.Topics = append(resp.Topics, createTopicRefused(metadataTopic, refuse(kerr.InvalidRequest, "topic %s is reserved for the controller and cannot be created", metadataTopic), &messages))
 	}
 	if req.ValidateOnly {
 		recs = nil
@@ -264,10 +264,10 @@ func (c *Core) describeNewTopic(overrides map[string]string, factor int) []kmsg.
 	return out
 }
 
-func createTopicRefused(name string, refusal *Refusal, words *told) kmsg.CreateTopicsResponseTopic {
+func createTopicRefused(name string, refusal *Refusal, messages *errorMessageBudget) kmsg.CreateTopicsResponseTopic {
 	t := kmsg.NewCreateTopicsResponseTopic()
 	t.Topic = name
-	t.ErrorCode, t.ErrorMessage = words.wire(refusal)
+	t.ErrorCode, t.ErrorMessage = messages.wire(refusal)
 	t.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 	return t
 }
@@ -275,9 +275,9 @@ func createTopicRefused(name string, refusal *Refusal, words *told) kmsg.CreateT
 // CreateTopicsRefused answers every topic of a request alike.
 func CreateTopicsRefused(req *kmsg.CreateTopicsRequest, refusal *Refusal) *kmsg.CreateTopicsResponse {
 	resp := kmsg.NewPtrCreateTopicsResponse()
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Topics {
-		resp.Topics = append(resp.Topics, createTopicRefused(req.Topics[i].Topic, refusal, &words))
+		resp.Topics = append(resp.Topics, createTopicRefused(req.Topics[i].Topic, refusal, &messages))
 	}
 	return resp
 }

@@ -91,13 +91,13 @@ func (c *Core) DeleteTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsRe
 
 type deleteTopicsResponse struct {
 	*kmsg.DeleteTopicsResponse
-	words told
+	messages errorMessageBudget
 }
 
 func (r *deleteTopicsResponse) add(name *string, id ids.TopicID, refusal *Refusal) {
 	t := kmsg.NewDeleteTopicsResponseTopic()
 	t.Topic, t.TopicID = name, id
-	t.ErrorCode, t.ErrorMessage = r.words.wire(refusal)
+	t.ErrorCode, t.ErrorMessage = r.messages.wire(refusal)
 	r.Topics = append(r.Topics, t)
 }
 

@@ -44,7 +44,7 @@ func (c *Core) ElectLeaders(req *kmsg.ElectLeadersRequest) (*kmsg.ElectLeadersRe
 			if e.chosen = nil; candidates != nil && candidates[j] >= 0 {
 				e.chosen = new(ids.NodeID(candidates[j]))
 			}
-			addElection(&out, p, e.named(asked.Topic, p), &e.words)
+			addElection(&out, p, e.named(asked.Topic, p), &e.messages)
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
@@ -53,12 +53,12 @@ func (c *Core) ElectLeaders(req *kmsg.ElectLeadersRequest) (*kmsg.ElectLeadersRe
 
 // election is one request on its way.
 type election struct {
-	core    *Core
-	unclean bool
-	chosen  *ids.NodeID // for the partition at hand, if the request names a candidate
-	recs    []metadata.Record
-	decided map[*metadata.Partition]bool // those of recs
-	words   told
+	core     *Core
+	unclean  bool
+	chosen   *ids.NodeID // for the partition at hand, if the request names a candidate
+	recs     []metadata.Record
+	decided  map[*metadata.Partition]bool // those of recs
+	messages errorMessageBudget
 }
 
 func (e *election) all(t *metadata.Topic) kmsg.ElectLeadersResponseTopic {
@@ -66,7 +66,7 @@ func (e *election) all(t *metadata.Topic) kmsg.ElectLeadersResponseTopic {
 	out.Topic = t.Name
 	for i := range t.Partitions {
 		if refusal := e.elect(t, int32(i)); refusal == nil || refusal.Code != kerr.ElectionNotNeeded {
-			addElection(&out, int32(i), refusal, &e.words)
+			addElection(&out, int32(i), refusal, &e.messages)
 		}
 	}
 	return out
@@ -113,10 +113,10 @@ func (e *election) elect(t *metadata.Topic, number int32) *Refusal {
 	return nil
 }
 
-func addElection(t *kmsg.ElectLeadersResponseTopic, number int32, refusal *Refusal, words *told) {
+func addElection(t *kmsg.ElectLeadersResponseTopic, number int32, refusal *Refusal, messages *errorMessageBudget) {
 	p := kmsg.NewElectLeadersResponseTopicPartition()
 	p.Partition = number
-	p.ErrorCode, p.ErrorMessage = words.wire(refusal)
+	p.ErrorCode, p.ErrorMessage = messages.wire(refusal)
 	t.Partitions = append(t.Partitions, p)
 }
 
@@ -124,12 +124,12 @@ func addElection(t *kmsg.ElectLeadersResponseTopic, number int32, refusal *Refus
 func ElectLeadersRefused(req *kmsg.ElectLeadersRequest, refusal *Refusal) *kmsg.ElectLeadersResponse {
 	resp := kmsg.NewPtrElectLeadersResponse()
 	resp.ErrorCode, _ = refusal.wire()
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Topics {
 		out := kmsg.NewElectLeadersResponseTopic()
 		out.Topic = req.Topics[i].Topic
 		for _, p := range req.Topics[i].Partitions {
-			addElection(&out, p, refusal, &words)
+			addElection(&out, p, refusal, &messages)
 		}
 		resp.Topics = append(resp.Topics, out)
 	}

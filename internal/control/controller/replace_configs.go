@@ -57,9 +57,9 @@ func addReplacement(resp *kmsg.AlterConfigsResponse, r *kmsg.AlterConfigsRequest
 // AlterConfigsRefused answers every resource of a request alike.
 func AlterConfigsRefused(req *kmsg.AlterConfigsRequest, refusal *Refusal) *kmsg.AlterConfigsResponse {
 	resp := kmsg.NewPtrAlterConfigsResponse()
-	var words told
+	var messages errorMessageBudget
 	for i := range req.Resources {
-		code, message := words.wire(refusal)
+		code, message := messages.wire(refusal)
 		addReplacement(resp, &req.Resources[i], code, message)
 	}
 	return resp

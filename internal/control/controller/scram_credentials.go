@@ -46,7 +46,7 @@ func (c *Core) AlterUserScramCredentials(req *kmsg.AlterUserSCRAMCredentialsRequ
 func credentialResults(changes map[string]credentialChange) (*kmsg.AlterUserSCRAMCredentialsResponse, []metadata.Record) {
 	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	var recs []metadata.Record
-	var budget told
+	var budget errorMessageBudget
 	for _, user := range slices.Sorted(maps.Keys(changes)) {
 		result := kmsg.AlterUserSCRAMCredentialsResponseResult{User: user}
 		result.ErrorCode, result.ErrorMessage = budget.wire(changes[user].refusal)

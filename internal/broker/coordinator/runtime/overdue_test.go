@@ -61,7 +61,7 @@ func TestReplyThatIsNotCommittedInTime(t *testing.T) {
 // wantAwaited checks how many replies partition 0 keeps for a commit, which may take as long as an outage.
 func wantAwaited(t *testing.T, f *fixture, want int) {
 	t.Helper()
-	if got := f.partitions[0].Awaited(); got != want {
+	if got := f.partitions[0].CommitWaiterCount(); got != want {
 		t.Errorf("%d replies wait for a commit, want %d", got, want)
 	}
 }
