@@ -45,9 +45,10 @@ type metadataLog struct {
 	node        ids.NodeID
 	incarnation ids.UUID
 	epoch       atomic.Int64 // of this process's registration, -1 before
-	// pendingImage is what the table is being shown, or has been, and what coordinators go by: they have heard of a deletion in it
-	// before anybody reads it. The high watermark of a partition that has lost a replica must
-	// not wait for it because the image that everybody reads still has that broker at work.
+	// pendingImage is the image that is being applied to the table of partitions, or was last
+	// applied. It is ahead of the published image. Coordinators use it, so that they know of a
+	// deletion before any client does. Partitions use it, so that a high watermark does not wait
+	// for a lost replica whose broker is still active in the published image.
 	pendingImage atomic.Pointer[metadata.Image]
 	// caughtUp is false until this process has registered; the quorum's goroutine's. The table is not shown
 	// what comes before, entries of earlier lives: what it did then must not be done twice, like deleting the

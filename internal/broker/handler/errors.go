@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// code returns the Kafka error code of err: 0 for nil, UNKNOWN_SERVER_ERROR (-1) where
-// err wraps none.
+// code returns the Kafka error code of err: 0 for nil, and UNKNOWN_SERVER_ERROR (-1) if err wraps
+// no Kafka error.
 func code(err error) int16 {
 	if err == nil {
 		return 0
@@ -20,10 +20,11 @@ func code(err error) int16 {
 	return kerr.UnknownServerError.Code
 }
 
-// errorMessageBudget is how many bytes of what is wrong an answer has in words.
+// errorMessageBudget counts the bytes of error messages in one response.
 type errorMessageBudget int
 
-// message returns err in words, or null from errorMessagesBytesMax on. What a Kafka error that it wraps says in general is left out: the client has its code.
+// message returns the text of err, or nil once the response has errorMessagesBytesMax of them. It
+// omits the generic description of a wrapped Kafka error, since the client gets the code.
 func (t *errorMessageBudget) message(err error) *string {
 	if *t > errorMessagesBytesMax {
 		return nil
@@ -37,10 +38,11 @@ func (t *errorMessageBudget) message(err error) *string {
 	return messages
 }
 
-// errorMessageBytesMax bounds a text, which may quote what was asked for: it has to fit a string of the protocol.
+// errorMessageBytesMax bounds one message. A message may quote the request, and must fit in a
+// protocol string.
 const errorMessageBytesMax = 8 << 10
 
-// truncateMessage shortens a text that is too long. nil stays nil.
+// truncateMessage shortens a message that is too long. It returns nil for nil.
 func truncateMessage(text *string) *string {
 	if text == nil || len(*text) <= errorMessageBytesMax {
 		return text
@@ -49,5 +51,5 @@ func truncateMessage(text *string) *string {
 	return &short
 }
 
-// message returns err in words, for a response that has one error.
+// message returns the text of err, for a response that has only one error.
 func message(err error) *string { return new(errorMessageBudget).message(err) }

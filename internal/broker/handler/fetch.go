@@ -20,15 +20,17 @@ import (
 //
 //	v5 log start offset; v7 sessions (KIP-227); v9 leader epoch (KIP-320); v11 rack (KIP-392);
 //	v12 flexible, diverging epoch (KIP-595); v13 topic ids (KIP-516); v15 replica state (KIP-903);
-//	v16 node endpoints (KIP-951); v17 directory id (KIP-853); v18 high watermark of a follower (KIP-1166)
+//	v16 node endpoints (KIP-951); v17 directory id (KIP-853); v18 follower high watermark (KIP-1166)
 //
-// A fetch reads only what may have news: everything the first time, and then what the
-// session's Watch noted, what the request changes, and what the last answer had no room for.
+// A fetch reads only the partitions that may have something to return. The first request of a
+// session reads all of them. Later ones read those that the session's Watch has marked, that the
+// request updates, or that did not fit in the last response.
 //
-// A replica is answered if its connection has proved to be that node's. -2, Kafka's debug reader, is served like a consumer,
-// and by followers too: it compares replicas.
+// A follower's fetch is served only on a connection that is authenticated as that node. Replica id
+// -2, Kafka's debug consumer, is served like a consumer, but by followers too, since it is used to
+// compare replicas.
 //
-// A consumer that names its rack may be sent to a follower there: see fetch_rack.go.
+// A consumer that names its rack may be redirected to a follower there: see fetch_rack.go.
 func init() {
 	register(API{
 		Key: kmsg.Fetch, Min: 4, Max: 18, serve: fetch,
@@ -69,14 +71,16 @@ func fetch(h *Handlers, x *server.Exchange) {
 	c.recycle()
 }
 
-// rejectFetch answers with an error of the whole request.
+// rejectFetch responds with a top-level error.
 func rejectFetch(x *server.Exchange, err error) {
 	body := wire.AppendFetchResponse(x.Buffer(), x.Version, 0, code(err), 0, 0)
 	x.RecordError(code(err))
 	x.ReplyBody(wire.AppendFetchResponseEnd(body, x.Version, nil), nil)
 }
 
-// fetchCall is one fetch from its first read to its answer.
+// A fetchCall holds the state of one fetch request, from its first read to its response. It runs
+// entirely on the connection's goroutine, and blocks there while it waits for min.bytes. Calls are
+// pooled. Java: DelayedFetch.
 type fetchCall struct {
 	h       *Handlers
 	x       *server.Exchange
@@ -87,17 +91,17 @@ type fetchCall struct {
 	wait               time.Duration
 	brokerEpoch        int64 // of a follower
 	readCommitted      bool  // isolation level read_committed
-	anyReplica         bool  // the debug reader
-	requestErr         error // of every partition
-	topCode            int16 // error code of the whole answer
+	anyReplica         bool  // the debug consumer
+	requestErr         error // if set, every partition fails with it
+	topCode            int16 // the top-level error code
 	rack               rackRoute
 
-	results       []fetchResult // what was read, in the order of the session's queue
+	results       []fetchResult // in the order of the session's queue
 	bytes         int           // of all results
-	ready         int           // what counts towards minBytes
-	urgent        bool          // a result that must not wait: a diverging epoch, or an error, but for damage and, beside other partitions, what no topic has
-	throttleDelay time.Duration // until a throttle may release records that it withheld; 0 if none did
-	changed       []int32       // scratch: keys with news
+	ready         int           // the bytes that count toward minBytes
+	urgent        bool          // a result must be returned without waiting for minBytes
+	throttleDelay time.Duration // until a throttle may release withheld records, or 0
+	changed       []int32       // scratch space for Watch.Take
 	parts         []server.Part
 	hints         leaderHints
 	retry         metadataRetry
@@ -108,9 +112,9 @@ type fetchResult struct {
 	p       *sessionPartition
 	res     partition.FetchResult
 	err     error
-	unknown bool // err says that there is no such partition here
+	unknown bool // err means that the partition was not found, or access was denied
 
-	redirected  bool // the consumer is to read from readReplica instead
+	redirected  bool // the consumer should fetch from readReplica instead
 	readReplica ids.NodeID
 }
 
@@ -126,7 +130,7 @@ func (c *fetchCall) begin(h *Handlers, x *server.Exchange, s *fetchSession, req 
 	c.minBytes = min(int(req.MinBytes), c.maxBytes)
 	c.wait = time.Duration(req.MaxWaitMillis) * time.Millisecond
 	if idleMax := h.Config().ConnectionsMaxIdle; idleMax > 0 {
-		c.wait = min(c.wait, idleMax) // nobody notices meanwhile that the client has gone
+		c.wait = min(c.wait, idleMax) // a disconnect goes unnoticed during the wait
 	}
 	c.readCommitted, c.anyReplica = req.IsolationLevel == readCommitted, replicaOf(req) == debugReplica
 	c.requestErr, c.topCode, c.rack = nil, 0, h.routeByRack(x, req.Rack)
@@ -137,8 +141,9 @@ func (c *fetchCall) begin(h *Handlers, x *server.Exchange, s *fetchSession, req 
 	}
 }
 
-// followerOf returns the replica that fetches, NoNode for a client, Kafka's debug reader among these. A replica is
-// what the other end of the connection has proved to be: an error refuses every partition to who only says so.
+// followerOf returns the follower that sent the request, or NoNode for a consumer, including the
+// debug consumer. If the connection is not authenticated as the node that the request names, it
+// returns an error for all partitions.
 func followerOf(h *Handlers, x *server.Exchange, req *kmsg.FetchRequest) (ids.NodeID, error) {
 	replica := replicaOf(req)
 	if replica == noReplica || replica == debugReplica {
@@ -148,16 +153,17 @@ func followerOf(h *Handlers, x *server.Exchange, req *kmsg.FetchRequest) (ids.No
 		return from.Node, nil
 	}
 	if h.access(x).checkCluster(acl.ClusterAction) != nil {
-		return ids.NoNode, kerr.TopicAuthorizationFailed // Kafka's error
+		return ids.NoNode, kerr.TopicAuthorizationFailed // as in Kafka
 	}
 	const refused = "replica fetch rejected"
-	if !h.logLimiter.Suppress(refused) { // whoever it is: numbers are made up in no time
+	// Use one key for all replica ids, since a client can make up any number of them.
+	if !h.logLimiter.Suppress(refused) {
 		h.Logger.Warn(refused, "peer", x.Conn.RemoteAddr(), "replica", replica)
 	}
 	return ids.NoNode, fmt.Errorf("replica fetch for node %d on a connection that is not authenticated as that node: %w", replica, kerr.ClusterAuthorizationFailed)
 }
 
-// replicaOf is who a request says that it comes from.
+// replicaOf returns the replica id that the request claims.
 func replicaOf(req *kmsg.FetchRequest) int32 {
 	if req.Version >= 15 {
 		return req.ReplicaState.ID
@@ -165,7 +171,7 @@ func replicaOf(req *kmsg.FetchRequest) int32 {
 	return req.ReplicaID
 }
 
-// run reads until there is enough, something that cannot wait, or no time left.
+// run reads until there are minBytes, a result is urgent, or the wait has expired.
 func (c *fetchCall) run() {
 	c.recheckWithoutLease()
 	c.read()
@@ -178,7 +184,7 @@ func (c *fetchCall) run() {
 	}
 	defer release()
 	if c.s.watchAll() {
-		// What moved between the read and the registration is noted nowhere.
+		// A change between the read and the registration was not marked, so read again.
 		c.release()
 		c.read()
 		if c.enough() {
@@ -213,12 +219,15 @@ func (c *fetchCall) run() {
 	}
 }
 
-// newLeaderWait is how long a follower's fetch waits while there may be another partition that it has to ask for.
+// newLeaderWait bounds the wait of a follower's fetch just after this broker has become a leader.
 const newLeaderWait = 20 * time.Millisecond
 
-// maxWait is how long the fetch waits for news. A follower has one request on its way: it can ask for a partition that
-// this broker has just begun to lead only after the answer, and until it does nothing is committed there. Such a fetch is
-// answered at once, and those that come before the follower has heard of its leader too do not wait long.
+// maxWait returns how long the fetch may wait, and a channel that ends the wait early.
+//
+// A follower has one request in flight, so it cannot add a partition that this broker has just
+// started to lead until it gets a response, and nothing is committed there until it does. A new
+// leadership therefore ends a follower's wait. Its next fetches wait only briefly, in case it has
+// not seen the metadata change yet.
 func (c *fetchCall) maxWait() (wait time.Duration, another <-chan struct{}) {
 	if c.s.follower == ids.NoNode {
 		return c.wait, nil
@@ -232,10 +241,11 @@ func (c *fetchCall) maxWait() (wait time.Duration, another <-chan struct{}) {
 
 func (c *fetchCall) enough() bool { return c.urgent || c.ready >= c.minBytes }
 
-// read reads the partitions in the session's queue, within the bounds of the request.
+// read reads the partitions in the session's queue, within the request's size limits.
 //
-// What no topic has, and had not before this look, is told with the rest when that has waited, as in Apache Kafka: Java's consumers with assign()
-// ask on and on for a topic that was deleted.
+// An unknown partition does not complete the fetch early, unless it was known at the previous read
+// or the fetch has no other partitions. Apache Kafka does the same: Java consumers that use
+// assign() keep fetching a deleted topic.
 func (c *fetchCall) read() {
 	c.results, c.bytes, c.ready, c.urgent = c.results[:0], 0, 0, len(c.s.partitions) == 0
 	c.throttleDelay = 0
@@ -252,10 +262,12 @@ func (c *fetchCall) read() {
 			r.err = c.readOne(&r)
 		}
 		unknown := !known && c.s.follower == ids.NoNode && (errors.Is(r.err, kerr.UnknownTopicOrPartition) || errors.Is(r.err, kerr.UnknownTopicID))
-		// Nor does a denied topic end the wait for the others: the client would ask in a busy loop.
+		// Neither does a denied topic complete the fetch early: the client would retry in a busy
+		// loop.
 		unknown = unknown || c.requestErr == nil && errors.Is(r.err, kerr.TopicAuthorizationFailed)
 		absent = absent || unknown
-		refused := r.err != nil && !unknown && !errors.Is(r.err, kerr.CorruptMessage) // aiokafka asks again and again for what is damaged
+		// The same goes for corrupt records, which aiokafka refetches without a delay.
+		refused := r.err != nil && !unknown && !errors.Is(r.err, kerr.CorruptMessage)
 		if refused || r.res.Diverging != nil || r.redirected && c.rack.inRack != nil || c.s.follower != ids.NoNode && c.urgentForFollower(&r) {
 			c.urgent = true
 		}
@@ -266,8 +278,8 @@ func (c *fetchCall) read() {
 	c.urgent = c.urgent || absent && !c.s.hasLocalPartition()
 }
 
-// urgentForFollower reports whether a follower must get a result at once. Throttled records have been
-// counted, so they must not be read a second time.
+// urgentForFollower reports whether a follower must get a result at once. Throttled records have
+// already been counted, so they must not be read a second time.
 func (c *fetchCall) urgentForFollower(r *fetchResult) bool {
 	if r.p.startMoved(r) || r.res.Throttled && r.res.Slice.Len() > 0 {
 		return true
@@ -275,9 +287,13 @@ func (c *fetchCall) urgentForFollower(r *fetchResult) bool {
 	return c.s.id != noSession && r.res.HighWatermark != r.p.sentHighWatermark && c.h.Config().Replication.RackAware
 }
 
-// readable is what a result counts towards minBytes, before it is counted in bytes. Where more is left than may go, that is all that
-// may go: an answer ends with a whole batch (ADR 0010) and hardly ever reaches its bound. The first batch always has room: where none is found for an
-// empty answer there is none left, though offsets are.
+// readable returns how much a result counts toward minBytes. It is called before the result is
+// added to c.bytes.
+//
+// If the partition has more records than fit, the result counts as its full size limit: a response
+// ends on a batch boundary (ADR 0010), and so rarely reaches the limit. The exception is an empty
+// response. The first batch always fits, so finding none means that the remaining offsets have no
+// records.
 func (c *fetchCall) readable(r *fetchResult) int {
 	bytes, next, end := r.res.Slice.Len(), r.p.from, r.res.HighWatermark
 	if bytes > 0 {
@@ -292,7 +308,7 @@ func (c *fetchCall) readable(r *fetchResult) int {
 	return bytes
 }
 
-// readOne reads one partition, looking it up again where this broker's replica of it has gone.
+// readOne reads one partition. It looks the replica up first if the session has no reference to it.
 func (c *fetchCall) readOne(r *fetchResult) error {
 	p := r.p
 	if err := c.checkRead(p); err != nil {
@@ -335,12 +351,13 @@ func (c *fetchCall) readOne(r *fetchResult) error {
 	return c.h.outOfRange(err)
 }
 
-// remainingBytes is how many bytes of a partition the answer still takes.
+// remainingBytes returns how many bytes of a partition still fit in the response.
 func (c *fetchCall) remainingBytes(p *sessionPartition) int32 {
 	return int32(max(0, min(int(p.maxBytes), c.maxBytes-c.bytes)))
 }
 
-// readAsFollower reads for the replica that fetches, beyond the high watermark, and has the leader note how far it is.
+// readAsFollower reads up to the log end offset, and lets the partition record the follower's
+// progress.
 func (c *fetchCall) readAsFollower(r *fetchResult) error {
 	p := r.p
 	var err error
@@ -363,7 +380,7 @@ func (c *fetchCall) readAsFollower(r *fetchResult) error {
 	return err
 }
 
-// release gives back the segments of what was read.
+// release releases the segments that the results reference.
 func (c *fetchCall) release() {
 	for i := range c.results {
 		c.results[i].res.Slice.Release()
@@ -372,7 +389,7 @@ func (c *fetchCall) release() {
 	c.results = c.results[:0]
 }
 
-// reply encodes the results, in runs of one topic, and sends them.
+// reply encodes the results, grouping adjacent partitions of a topic, and sends the response.
 func (c *fetchCall) reply(allowed fetchQuota) {
 	c.s.requeue(c.results)
 	kept := c.results[:0]
@@ -421,12 +438,12 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 		c.x.RecordError(out.ErrorCode)
 		out.HighWatermark, out.LastStableOffset, out.LogStartOffset = -1, -1, -1
 		if c.s.follower != ids.NoNode && out.ErrorCode == kerr.OffsetOutOfRange.Code {
-			out.LogStartOffset = r.res.LogStart // where the follower begins anew
+			out.LogStartOffset = r.res.LogStart // where the follower restarts
 		} else if out.ErrorCode == kerr.OffsetOutOfRange.Code {
 			c.noteRejection(r)
 		}
 		if errors.Is(r.err, partition.ErrMissedTombstones) {
-			out.HighWatermark = r.res.HighWatermark // tells the follower that the leader has its records
+			out.HighWatermark = r.res.HighWatermark // signals a refetch: the leader has these offsets
 		}
 		if r.unknown {
 			out.Aborted = []wire.AbortedTransaction{}
@@ -452,7 +469,7 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 	body = wire.AppendFetchPartition(body, c.version, &out)
 	if out.RecordsBytes > 0 {
 		c.countSent(r.p.part, out.RecordsBytes)
-		slice := r.res.Slice // on the heap: it outlives this call, until it is sent
+		slice := r.res.Slice // escapes to the heap, since it must live until it is sent
 		c.parts = append(c.parts, server.Part{At: len(body), Source: &slice})
 	}
 	return wire.AppendFetchPartitionEnd(body, c.version, &out)
@@ -461,7 +478,7 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 // countSent adds the records of a response to the traffic of their topic.
 func (c *fetchCall) countSent(p *partition.Partition, bytes int) {
 	switch {
-	case p == nil: // the session has let go of it since the read
+	case p == nil: // the session has dropped its reference since the read
 	case c.s.follower == ids.NoNode:
 		p.Traffic().BytesOut.Add(int64(bytes))
 	default:
@@ -469,8 +486,9 @@ func (c *fetchCall) countSent(p *partition.Partition, bytes int) {
 	}
 }
 
-// errorCode is the code of an error of a partition. Clients before version 6 do not know KAFKA_STORAGE_ERROR; they look for
-// another leader instead (Java: KafkaApis.maybeDownConvertStorageError).
+// errorCode returns the code for a partition's error. Clients before version 6 do not know
+// KAFKA_STORAGE_ERROR, so they get an error that makes them look for another leader. Java:
+// KafkaApis.maybeDownConvertStorageError.
 func (c *fetchCall) errorCode(err error) int16 {
 	if c.version < 6 && errors.Is(err, kerr.KafkaStorageError) {
 		return kerr.NotLeaderForPartition.Code
@@ -478,7 +496,7 @@ func (c *fetchCall) errorCode(err error) int16 {
 	return code(err)
 }
 
-// recycle returns the call to the pool. The slices of its parts belong to the server by now.
+// recycle returns the call to the pool. The server now owns the sources of its parts.
 func (c *fetchCall) recycle() {
 	clear(c.results)
 	clear(c.parts)

@@ -2,15 +2,16 @@ package handler
 
 import "github.com/moldau/moldau/internal/kafka/acl"
 
-// sessionAccess is for whom and by which rules the partitions of a fetch session were last checked.
+// sessionAccess is the client and the ACLs for which a fetch session's partitions were last
+// checked.
 type sessionAccess struct {
 	rules *acl.Set
 	who   acl.Subject
 }
 
-// recheckAccess has the next read visit every partition of the session if the rules have changed,
-// also while the fetch was parked, or if another client has presented the session's id. Every read
-// of a partition is checked anyway; this reports a revoked right for idle partitions too.
+// recheckAccess makes the next read visit every partition of the session if the ACLs have changed,
+// even while the fetch was parked, or if another client has presented the session's id. Every read
+// of a partition is checked anyway; this reports a revoked permission for idle partitions too.
 func (c *fetchCall) recheckAccess() {
 	if c.grants == nil {
 		return
@@ -28,7 +29,7 @@ func (c *fetchCall) recheckAccess() {
 	}
 }
 
-// checkRead returns why the client may not read a partition, which the session then stops watching.
+// checkRead returns an error if the client may not read a partition, and then stops watching it.
 func (c *fetchCall) checkRead(p *sessionPartition) (err error) {
 	if c.s.usesIDs {
 		err = c.grants.checkTopicID(acl.Read, p.topicID)

@@ -8,15 +8,17 @@ import (
 )
 
 const (
-	// waitingPartitionBytes is about what a partition of a waiting fetch takes, with its result.
+	// waitingPartitionBytes is the approximate memory of one partition of a waiting fetch, with its
+	// result.
 	waitingPartitionBytes = 640
-	// uncountedPartitionsMax take no more than the connection does.
+	// Up to uncountedPartitionsMax partitions are not charged: they take no more than the
+	// connection.
 	uncountedPartitionsMax = 16
 )
 
-// reserveWaiting charges the client's share of the memory budget for the partitions that the cache of
-// sessions does not count. A client can have a fetch wait on each connection, so one that finds the
-// share used up responds at once.
+// reserveWaiting charges the client's share of the memory budget for the partitions that the
+// session cache does not count. A client can have a waiting fetch on each connection, so if its
+// share is exhausted, the fetch responds at once.
 func (c *fetchCall) reserveWaiting() (release func(), ok bool) {
 	uncounted := c.s.weight()
 	if c.s.id != noSession {

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ReadableLog is the committed metadata log, for brokers that follow it and have no vote.
+// ReadableLog is the committed metadata log, as served to observers.
 type ReadableLog interface {
 	Fetch(ctx context.Context, who quorum.Identity, req *kmsg.FetchRequest) *kmsg.FetchResponse
 	FetchSnapshot(*kmsg.FetchSnapshotRequest) *kmsg.FetchSnapshotResponse
@@ -48,11 +48,12 @@ func fetchMetadataLog(h *Handlers, x *server.Exchange) {
 	reply(x, h.MetadataLog.Fetch(x.Context(), quorum.Identity{Node: from.Node, Directory: from.Directory}, &req))
 }
 
-// historyCatchUpTimeout is how long a controller tries to catch up with an observer that is ahead of it.
+// historyCatchUpTimeout is how long a controller tries to catch up with an observer that is ahead
+// of it.
 const historyCatchUpTimeout = time.Second
 
-// checkHistory refuses an observer that has applied decisions which the quorum has lost. Offsets and
-// terms cannot show that, and this node may merely be behind, so it catches up before it judges.
+// checkHistory rejects an observer that has applied changes which the quorum has lost. Offsets and
+// terms cannot show that, and this node may merely be behind, so it catches up before it decides.
 func (h *Handlers) checkHistory(ctx context.Context, seen *metadata.Position) error {
 	if seen == nil || !h.Image().Contradicts(*seen) {
 		return nil

@@ -8,18 +8,21 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// rackRoute is what a consumer's client.rack means for its fetch (KIP-392). The zero value has
-// leaders serve it.
+// rackRoute says which replica serves a consumer, given its client.rack (KIP-392). The zero value
+// means the leader.
 type rackRoute struct {
-	// followerLease is set if this broker is in the consumer's rack, and so serves it as a follower too.
+	// followerLease is set if this broker is in the consumer's rack, and so also serves it as a
+	// follower.
 	followerLease partition.Lease
-	// inRack is set if this broker, as a leader, sends the consumer to the followers that it accepts.
+	// inRack is set if this broker, as a leader, redirects the consumer. It selects the eligible
+	// followers.
 	inRack func(ids.NodeID) bool
 }
 
-// routeByRack routes a fetch. Followers serve their rack whatever their own replica.selector.class
-// is, so that it can be set one broker at a time. A leader without a lease redirects nobody: if the
-// controller is down, the followers have none either and would send the consumer back.
+// routeByRack returns the route for a fetch. Followers serve their rack regardless of their own
+// replica.selector.class, so that it can be set one broker at a time. A leader without a lease does
+// not redirect: if the controller is down, the followers have no lease either, and would send the
+// consumer back.
 func (h *Handlers) routeByRack(x *server.Exchange, rack string) rackRoute {
 	switch {
 	case rack == "":
@@ -36,8 +39,9 @@ func (h *Handlers) routeByRack(x *server.Exchange, rack string) rackRoute {
 	}}
 }
 
-// recheckWithoutLease has a broker without a lease read every partition of a consumer in its rack. A
-// session reads only partitions with news, and a follower that is cut off never has any.
+// recheckWithoutLease makes a broker without a lease read every partition of a consumer in its
+// rack. A session reads only the partitions that have changed, and on a follower that is cut off
+// none ever do.
 func (c *fetchCall) recheckWithoutLease() {
 	if c.rack.followerLease == nil || c.rack.followerLease() {
 		return
@@ -49,9 +53,9 @@ func (c *fetchCall) recheckWithoutLease() {
 	}
 }
 
-// redirectToLeader turns the error of a stale follower into a redirection to the leader, and reports whether
-// it did. NOT_LEADER_OR_FOLLOWER would not do: franz-go and librdkafka refresh their metadata, find
-// the leader unchanged, and stay with the follower for minutes.
+// redirectToLeader turns the error of a stale follower into a redirect to the leader, and reports
+// whether it did. NOT_LEADER_OR_FOLLOWER would not work: franz-go and librdkafka refresh their
+// metadata, find the leader unchanged, and stay with the follower for minutes.
 //
 // Unlike a leader's redirection, this one does not end the fetch's wait. The leader may not know yet
 // that the follower is stale, and the consumer would go back and forth without a pause.

@@ -17,44 +17,45 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Fetch sessions (KIP-227): a consumer names its partitions once, then only changes;
-// the broker answers only with partitions that have news.
+// Fetch sessions (KIP-227): a fetcher names all its partitions once, and then only changes. The
+// broker responds only with the partitions that have changed.
 
 const (
 	noSession    int32 = 0
-	finalEpoch   int32 = -1 // closes the session, or asks for none
-	initialEpoch int32 = 0  // makes a session
+	finalEpoch   int32 = -1 // closes the session, or requests none
+	initialEpoch int32 = 0  // creates a session
 
-	// sessionIdleEviction is how long a session must be unused before a new one may
-	// take its place (min.incremental.fetch.session.eviction.ms), and before it watches its partitions no more.
+	// sessionIdleEviction is how long a session must be unused before it is suspended, and before a
+	// new one may evict it (min.incremental.fetch.session.eviction.ms).
 	sessionIdleEviction = 2 * time.Minute
 
 	// sessionPartitionsMax bounds the partitions of all clients' sessions together. A low memory limit lowers it.
 	sessionPartitionsMax  = 1_000_000
 	sessionPartitionBytes = 256
 
-	// smallerSearchInterval is how often a full cache is searched for a smaller session: who has none asks for one at every fetch.
+	// smallerSearchInterval limits how often a full cache is searched for a smaller session. A
+	// client without a session requests one with every fetch.
 	smallerSearchInterval = 100 * time.Millisecond
 )
 
-// fetchSessions is the broker's cache of sessions.
+// fetchSessions is the broker's fetch session cache. Java: FetchSessionCache.
 type fetchSessions struct {
-	slots         int // for clients; followers, of which there are few, always have sessions
-	partitionsMax int // likewise
+	slots         int // the limit on clients' sessions; followers always get one
+	partitionsMax int // the limit on their partitions
 
 	mu struct {
 		sync.Mutex
 		byID      map[int32]*list.Element      // of *fetchSession
 		clients   list.List                    // least recently used first
 		followers list.List                    // likewise
-		size      int                          // partitions of clients' sessions, as of their last requests
+		size      int                          // total weight of clients' sessions, as of their last requests
 		users     map[ids.Principal]sessionUse // of clients' sessions
-		idleTimer *time.Timer                  // for rest; nil once stopped
-		searched  time.Time                    // for a smaller session
+		idleTimer *time.Timer                  // runs suspendIdle; nil once stopped
+		searched  time.Time                    // the last search for a smaller session
 	}
 }
 
-// listLocked is where the cache has a session.
+// listLocked returns the LRU list for a session.
 func (fs *fetchSessions) listLocked(s *fetchSession) *list.List {
 	if s.follower == ids.NoNode {
 		return &fs.mu.clients
@@ -79,8 +80,8 @@ func (fs *fetchSessions) stop() {
 	fs.mu.idleTimer = nil
 }
 
-// suspendIdle has sessions that were unused for long watch nothing, as whoever moves a high watermark goes through all that watch: most
-// often they are those of clients that were killed.
+// suspendIdle makes idle sessions stop watching their partitions, because every advance of a high
+// watermark visits all watchers. Most idle sessions belong to clients that were killed.
 func (fs *fetchSessions) suspendIdle() {
 	for _, s := range fs.idle() {
 		fs.mu.Lock()
@@ -89,7 +90,7 @@ func (fs *fetchSessions) suspendIdle() {
 			continue
 		}
 		s.suspended = true
-		s.unwatching.Lock() // before anybody else can take the session
+		s.unwatching.Lock() // before a fetch can take the session
 		fs.mu.Unlock()
 		s.unwatchAllLocked()
 		s.unwatching.Unlock()
@@ -101,7 +102,8 @@ func (fs *fetchSessions) suspendIdle() {
 	}
 }
 
-// idle lists the sessions that were unused for long and do not rest yet.
+// idle returns the sessions that have been unused for sessionIdleEviction, and are not suspended
+// yet.
 func (fs *fetchSessions) idle() (idle []*fetchSession) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -113,25 +115,25 @@ func (fs *fetchSessions) idle() (idle []*fetchSession) {
 	return idle
 }
 
-// partitionKey names a partition in a session, which uses either names or ids.
+// partitionKey identifies a partition in a session, by topic name or by topic id.
 type partitionKey struct {
 	topic     string
 	topicID   ids.TopicID
 	partition int32
 }
 
-// sessionPartition is one partition of a session and what the client last heard of it.
+// sessionPartition is one partition of a session, with the offsets last sent to the fetcher.
 type sessionPartition struct {
 	partitionKey
 	key int32 // in the session's Watch
 
 	from             ids.Offset
 	maxBytes         int32
-	start            ids.Offset // of a follower's log
+	start            ids.Offset // a follower's log start offset
 	currentEpoch     ids.LeaderEpoch
 	lastFetchedEpoch ids.LeaderEpoch
 
-	part    *partition.Partition // nil until it is found, and after a read failed
+	part    *partition.Partition // nil until it is looked up, and after a failed read
 	watched bool
 	queued  bool
 
@@ -142,29 +144,29 @@ func (p *sessionPartition) sameTopic(o *sessionPartition) bool {
 	return p.topic == o.topic && p.topicID == o.topicID
 }
 
-// mustRespond tells whether an incremental answer has to name the partition.
+// mustRespond reports whether an incremental response must include the partition.
 func (p *sessionPartition) mustRespond(r *fetchResult) bool {
 	return r.err != nil || r.res.Slice.Len() > 0 || r.res.Diverging != nil || r.redirected ||
 		r.res.HighWatermark != p.sentHighWatermark || r.res.LogStart != p.sentLogStart
 }
 
-// startMoved tells whether the log start is another than the one that was last sent. A follower is told at once: whoever deletes
-// records waits for it.
+// startMoved reports whether the log start offset has changed since it was last sent. A follower
+// must get it at once, because DeleteRecords waits for the followers.
 func (p *sessionPartition) startMoved(r *fetchResult) bool {
 	return p.sentLogStart != ids.NoOffset && r.res.LogStart != p.sentLogStart
 }
 
-// recordSent notes what the client hears of the partition with this answer.
+// recordSent records the offsets that this response sends.
 func (p *sessionPartition) recordSent(r *fetchResult) {
 	p.sentHighWatermark, p.sentLogStart = r.res.HighWatermark, r.res.LogStart
 	if r.err != nil {
-		p.sentHighWatermark = ids.NoOffset // so that the end of the error is news
+		p.sentHighWatermark = ids.NoOffset // so that the recovery from the error is sent too
 	}
 }
 
-// readAgain tells whether the next fetch has to read the partition even if it does not
-// move: after an error, where data is left, and where nobody would tell that it moved. A follower asks for more than what is
-// committed, and names the partition anew once it has what it was sent.
+// readAgain reports whether the next fetch must read the partition even if it does not change:
+// after an error, if it is not watched, or if records remain. For a follower that includes
+// uncommitted records.
 func (s *fetchSession) readAgain(p *sessionPartition, r *fetchResult) bool {
 	if r.err != nil || !p.watched || r.res.HighWatermark > p.from {
 		return true
@@ -172,38 +174,43 @@ func (s *fetchSession) readAgain(p *sessionPartition, r *fetchResult) bool {
 	return s.follower != ids.NoNode && p.part.Log().EndOffset() > p.from
 }
 
-// fetchSession belongs to one fetch at a time: whoever got it from open, until done.
-// A session that is not in the cache (id 0) lives for one request.
+// A fetchSession is the set of partitions of one fetcher, with their fetch offsets. Its queue lists
+// the partitions that the next read must visit, and its Watch adds those that change, so idle
+// partitions cost nothing.
+//
+// A session belongs to one fetch at a time, from fetchSessions.open until fetchSessions.done. A
+// fetch without a session gets a temporary one with id 0, which is not in the cache.
 type fetchSession struct {
 	id          int32
-	user        ids.Principal // who has opened it
+	user        ids.Principal // the principal that created it
 	usesIDs     bool
-	follower    ids.NodeID // the replica that fetches, NoNode for a client
-	incremental bool       // this request's answer names only what has news
+	follower    ids.NodeID // NoNode for a consumer
+	incremental bool       // the current response includes only changed partitions
 	checked     sessionAccess
 
 	// These are guarded by fetchSessions.mu.
 	busy    bool
-	closed  bool  // out of the cache; the fetch that has it cleans up
+	closed  bool  // removed from the cache; if busy, its fetch cleans up
 	epoch   int32 // of the next request
 	created time.Time
 	used    time.Time
 	size    int // weight after the last request
 
-	suspended  bool       // it watches nothing, or is about to; of fetchSessions.mu, and of the fetch that has the session
-	unwatching sync.Mutex // held by whoever ends its watching
+	// suspended is set while the session watches nothing. It is guarded by fetchSessions.mu, or
+	// owned by the fetch that has the session.
+	suspended  bool
+	unwatching sync.Mutex // held while the watches are removed
 
 	partitions map[partitionKey]*sessionPartition
 	nameWeight int                 // see weight
-	byKey      []*sessionPartition // by Watch key; nil where forgotten
-	freeKeys   []int32             // of byKey that are nil
+	byKey      []*sessionPartition // by Watch key; nil for removed partitions
+	freeKeys   []int32             // the nil entries of byKey
 	watch      *partition.Watch    // nil until partitions are watched
-	queue      []*sessionPartition // what to read, least recently served first
+	queue      []*sessionPartition // the partitions to read, least recently served first
 }
 
-// open finds or makes the session of a request and brings it up to date. A session that
-// is left without partitions ends.
-// follower is the replica that fetches, NoNode for a client.
+// open finds or creates the session for a request, and applies the request's changes to it. A
+// session that is left without partitions is closed. follower is NoNode for a consumer.
 func (fs *fetchSessions) open(h *Handlers, conn *server.Conn, req *kmsg.FetchRequest, follower ids.NodeID) (*fetchSession, error) {
 	usesIDs := req.Version >= 13
 	switch {
@@ -257,7 +264,7 @@ func (fs *fetchSessions) take(id, epoch int32, usesIDs bool, follower ids.NodeID
 	return s, nil
 }
 
-// nextEpoch wraps to 1: 0 makes a session.
+// nextEpoch wraps around to 1, since 0 creates a session.
 func nextEpoch(epoch int32) int32 {
 	if epoch == 1<<31-1 {
 		return 1
@@ -265,8 +272,8 @@ func nextEpoch(epoch int32) int32 {
 	return epoch + 1
 }
 
-// insert caches a new session where there is room, or idle sessions or a smaller one to evict.
-// Without one the session keeps id 0, which tells the client that there is none.
+// insert caches a new session if there is capacity, or other sessions can be evicted. Otherwise the
+// session keeps id 0, which means to the client that it has none.
 func (fs *fetchSessions) insert(s *fetchSession) {
 	fs.mu.Lock()
 	s.created, s.size = time.Now(), s.weight()
@@ -294,7 +301,8 @@ func (fs *fetchSessions) fitsLocked(s *fetchSession) bool {
 	return fs.mu.size+s.size <= fs.partitionsMax
 }
 
-// evictLocked evicts what it takes for s to have room, as far as it may, and returns the sessions that the caller has to clean up.
+// evictLocked evicts sessions until s fits, as far as the rules allow. It returns those that the
+// caller must clean up.
 func (fs *fetchSessions) evictLocked(s *fetchSession) (evicted []*fetchSession) {
 	sessions := fs.listLocked(s)
 	evict := func(e *list.Element) {
@@ -324,7 +332,8 @@ func (fs *fetchSessions) evictLocked(s *fetchSession) (evicted []*fetchSession) 
 	return evicted
 }
 
-// staleLocked finds the session that was unused for longest, if that is long enough.
+// staleLocked returns the least recently used session, if it has been idle long enough to be
+// evicted.
 func staleLocked(sessions *list.List) *list.Element {
 	front := sessions.Front()
 	if front == nil {
@@ -336,8 +345,8 @@ func staleLocked(sessions *list.List) *list.Element {
 	return front
 }
 
-// smallerLocked finds the client's session with the fewest partitions that has fewer than s and is not new (Java:
-// FetchSessionCacheShard.tryEvict).
+// smallerLocked returns the smallest client session that is smaller than s and not recently
+// created. Java: FetchSessionCacheShard.tryEvict.
 func (fs *fetchSessions) smallerLocked(s *fetchSession) (smallest *list.Element) {
 	if s.created.Sub(fs.mu.searched) < smallerSearchInterval {
 		return nil
@@ -352,8 +361,8 @@ func (fs *fetchSessions) smallerLocked(s *fetchSession) (smallest *list.Element)
 	return smallest
 }
 
-// removeLocked takes a session out of the cache and returns it where the caller has to
-// clean up, nil where the fetch that has it will.
+// removeLocked removes a session from the cache. It returns the session if the caller must clean it
+// up, or nil if a fetch is using it and will do so.
 func (fs *fetchSessions) removeLocked(e *list.Element) *fetchSession {
 	s := e.Value.(*fetchSession)
 	fs.listLocked(s).Remove(e)
@@ -378,7 +387,7 @@ func (fs *fetchSessions) close(id int32) {
 	}
 }
 
-// done gives the session back after its answer.
+// done releases a session after the response.
 func (fs *fetchSessions) done(s *fetchSession) {
 	if s.id == noSession {
 		s.unwatchAll()
@@ -392,7 +401,7 @@ func (fs *fetchSessions) done(s *fetchSession) {
 		}
 		s.used, s.size = time.Now(), s.weight()
 		if s.follower == ids.NoNode && fs.mu.size > fs.partitionsMax {
-			fs.removeLocked(fs.mu.byID[s.id]) // the client goes on without
+			fs.removeLocked(fs.mu.byID[s.id]) // the client continues without a session
 		}
 	}
 	closed := s.closed
@@ -406,7 +415,7 @@ func newFetchSession(usesIDs bool, follower ids.NodeID) *fetchSession {
 	return &fetchSession{usesIDs: usesIDs, follower: follower, partitions: map[partitionKey]*sessionPartition{}}
 }
 
-// update adds, changes and forgets the partitions that the request names.
+// update adds, updates and removes the partitions that the request names.
 func (s *fetchSession) update(h *Handlers, req *kmsg.FetchRequest) {
 	for i := range req.Topics {
 		t := &req.Topics[i]
@@ -440,8 +449,8 @@ func (s *fetchSession) set(h *Handlers, k partitionKey, asked *kmsg.FetchRequest
 	s.enqueue(p)
 }
 
-// newKey returns a key that no partition has. News under a key that was another's costs
-// one read for nothing.
+// newKey returns an unused Watch key. A leftover mark from the key's previous partition only causes
+// one needless read.
 func (s *fetchSession) newKey() int32 {
 	if last := len(s.freeKeys) - 1; last >= 0 {
 		key := s.freeKeys[last]
@@ -452,7 +461,8 @@ func (s *fetchSession) newKey() int32 {
 	return int32(len(s.byKey) - 1)
 }
 
-// forget leaves the partition in the queue, for update to take it out with all others.
+// forget removes a partition, but leaves it in the queue. update then filters the queue in one
+// pass.
 func (s *fetchSession) forget(k partitionKey) {
 	p := s.partitions[k]
 	if p == nil {
@@ -465,7 +475,8 @@ func (s *fetchSession) forget(k partitionKey) {
 	p.queued = false
 }
 
-// resolve finds this broker's replica of the partition, and watches it where the session does.
+// resolve looks up this broker's replica of the partition, and watches it if the session has a
+// Watch.
 func (s *fetchSession) resolve(h *Handlers, p *sessionPartition) error {
 	var err error
 	if s.usesIDs {
@@ -483,7 +494,7 @@ func (s *fetchSession) resolve(h *Handlers, p *sessionPartition) error {
 	return nil
 }
 
-// hasLocalPartition tells whether any of the partitions is on this broker.
+// hasLocalPartition reports whether any of the session's partitions is on this broker.
 func (s *fetchSession) hasLocalPartition() bool {
 	for _, p := range s.partitions {
 		if p.part != nil {
@@ -493,7 +504,7 @@ func (s *fetchSession) hasLocalPartition() bool {
 	return false
 }
 
-// forgetReplica lets go of a replica that could not be read, or is not asked for any more.
+// forgetReplica drops the reference to a replica that could not be read, or is no longer fetched.
 func (s *fetchSession) forgetReplica(p *sessionPartition) {
 	if p.watched && s.follower == ids.NoNode {
 		p.part.Unwatch(s.watch, p.key)
@@ -503,7 +514,8 @@ func (s *fetchSession) forgetReplica(p *sessionPartition) {
 	p.part, p.watched = nil, false
 }
 
-// watchOne begins to watch a partition: a follower's fetch waits for what is appended, a client's for what is committed.
+// watchOne starts watching a partition: for appends if the fetcher is a follower, and for commits
+// otherwise.
 func (s *fetchSession) watchOne(p *sessionPartition) {
 	if s.follower == ids.NoNode {
 		p.part.Watch(s.watch, p.key)
@@ -513,8 +525,9 @@ func (s *fetchSession) watchOne(p *sessionPartition) {
 	p.watched = true
 }
 
-// watchAll begins to watch what a session of one request has found, and tells whether that is anything. One in the cache
-// watches each partition from when it is found: a follower of thousands does not go through them at every fetch.
+// watchAll makes a temporary session watch the partitions that it has found, and reports whether
+// there were any. A cached session already watches each partition from when it is found, so a
+// follower with thousands does not visit them all on every fetch.
 func (s *fetchSession) watchAll() (began bool) {
 	if s.watch != nil {
 		return false
@@ -530,7 +543,7 @@ func (s *fetchSession) watchAll() (began bool) {
 	return began
 }
 
-// resume has the session read all partitions, as nobody has told it which have news.
+// resume queues all partitions of a suspended session, since it has missed their changes.
 func (s *fetchSession) resume() {
 	s.unwatching.Lock()
 	defer s.unwatching.Unlock()
@@ -569,7 +582,8 @@ func (s *fetchSession) enqueueKeys(keys []int32) {
 	}
 }
 
-// park drops from the queue what has no news and nothing left to read; it comes back when it moves.
+// park removes from the queue the partitions that have nothing to return and nothing left to read.
+// The Watch queues them again when they change.
 func (s *fetchSession) park(results []fetchResult) {
 	s.queue = s.queue[:0]
 	for i := range results {
@@ -581,8 +595,8 @@ func (s *fetchSession) park(results []fetchResult) {
 	}
 }
 
-// requeue makes the queue of the next request. What got data goes last, so that the
-// others have their turn when an answer cannot hold all.
+// requeue builds the queue for the next request. Partitions that returned records go last, so that
+// the others are served when a response cannot hold them all.
 func (s *fetchSession) requeue(results []fetchResult) {
 	s.queue = s.queue[:0]
 	for i := range results {

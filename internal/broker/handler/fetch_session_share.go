@@ -6,14 +6,14 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// sessionUse is what one principal has of the cache of fetch sessions.
+// sessionUse is one principal's share of the fetch session cache.
 type sessionUse struct{ sessions, size int }
 
-// weight is the number of partitions, to which names that no topic can have add by their length. That
-// part does not shrink when they are forgotten.
+// weight is the session's size in partitions. Topic names that are too long to be valid add to it
+// by their length, and that part does not shrink when they are removed.
 func (s *fetchSession) weight() int { return len(s.partitions) + s.nameWeight }
 
-// countLocked notes that the principal of s has so many sessions more, of so much more weight.
+// countLocked adds sessions and size, which may be negative, to the usage of the principal of s.
 func (fs *fetchSessions) countLocked(s *fetchSession, sessions, size int) {
 	if s.follower != ids.NoNode {
 		return
@@ -29,8 +29,9 @@ func (fs *fetchSessions) countLocked(s *fetchSession, sessions, size int) {
 	}
 }
 
-// excessLocked returns the least recently used session of the principal who has most of what s lacks, if
-// that is over twice what the principal of s would have.
+// excessLocked returns a session to evict for fairness, or nil. It is the least recently used
+// session of the principal that uses the most of what s needs, slots or partitions, provided that
+// is over twice what the principal of s would use.
 func (fs *fetchSessions) excessLocked(s *fetchSession) *list.Element {
 	own := fs.mu.users[s.user]
 	amount, most := func(u sessionUse) int { return u.sessions }, 2*(own.sessions+1)

@@ -27,32 +27,35 @@ import (
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-// Partitions finds the partitions that this broker has. The error is the Kafka error
-// of a partition that it has not: unknown, known but led elsewhere, or another topic id.
+// Partitions looks up this broker's replicas. A failed lookup returns a Kafka error: the partition
+// is unknown, has no replica here or is offline, or the topic id is unknown.
 type Partitions interface {
 	ByName(topic []byte, partition int32) (*partition.Partition, error)
 	ByID(topic ids.TopicID, partition int32) (*partition.Partition, error)
-	// LastBecameLeader tells when this broker last began to lead a partition; next is closed when it begins to lead another one.
+	// LastBecameLeader returns when this broker last became the leader of a partition. next is
+	// closed the next time that happens.
 	LastBecameLeader() (began time.Time, next <-chan struct{})
 }
 
-// Deps is what the handlers need of the broker.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Node  ids.NodeID
 	Image func() *metadata.Image
-	// PendingImage is what coordinators go by, nil for Image: it knows of new topics while their partitions are still being opened.
+	// PendingImage returns the image that is being applied, which the coordinators use. Unlike
+	// Image, it includes new topics whose partitions are still being opened. It defaults to Image.
 	PendingImage func() *metadata.Image
 	Partitions   Partitions
 	LogDirs      LogDirs
-	// Faults returns what keeps replicas from being served whole; nil reports none.
+	// Faults returns the problems that keep replicas from being fully served. It may be nil.
 	Faults func() []aside.Fault
-	// MoveReplica begins to move a replica to a data directory, or finds that there is nothing to do.
+	// MoveReplica starts moving a replica to a data directory, unless it is already there.
 	MoveReplica func(tp ids.TopicPartition, dir string) error
 	// AlterAside restores or discards a set-aside replica, and returns what is left for the operator to do.
 	AlterAside func(context.Context, aside.Command) (advice string, err error)
-	// DiskReport says what the broker knows about its data beyond LogDirs.
+	// DiskReport returns what the broker knows about its data beyond LogDirs.
 	DiskReport func() wire.DiskReport
-	// Controller decides, or asks the node that does. LocalController is this node's own.
+	// Controller sends a request to the active controller, on this node or another. LocalController
+	// is this node's own.
 	Controller      Controller
 	LocalController Controller
 	Groups          Coordinator
@@ -60,30 +63,34 @@ type Deps struct {
 	Markers         MarkerWriter
 	Queues          *queue.Table
 	ShareStates     *share.Client
-	// ToLeader is like ToBroker, over other connections: for requests that may take long.
+	// ToLeader is like ToBroker, but uses separate connections, for requests that may take long.
 	ToLeader func(context.Context, ids.NodeID, kmsg.Request) (kmsg.Response, error)
 	// ToBroker sends a request to another broker; nil in a single-node cluster.
-	ToBroker      func(context.Context, ids.NodeID, kmsg.Request) (kmsg.Response, error)
-	HasValidLease func() bool // whether no others can lead yet what this broker leads
-	// CaughtUp returns once Image has everything that had been decided anywhere when it was called; nil where nobody else decides.
+	ToBroker func(context.Context, ids.NodeID, kmsg.Request) (kmsg.Response, error)
+	// HasValidLease reports whether the broker's session with the controller is valid. See
+	// partition.Lease.
+	HasValidLease func() bool
+	// CaughtUp waits until Image includes every change that was committed before the call. It is
+	// nil in a single-node cluster.
 	CaughtUp func(context.Context) error
 	Quorum   Quorum
 	// MetadataLog is served on controller listeners; nil on a broker-only node.
 	MetadataLog ReadableLog
-	// ChangeVoters is that of this node's member of the quorum; nil on a broker-only node.
+	// ChangeVoters changes the voters through this node's quorum member; nil on a broker-only node.
 	ChangeVoters func(context.Context, quorum.Change) error
-	// ToController has the active controller, which is another node, answer a request as it is.
+	// ToController forwards a request unchanged to the active controller on another node.
 	ToController func(context.Context, controller.Caller, kmsg.Request) (kmsg.Response, error)
-	Config       func() *config.Broker // of now, dynamic configs included
+	Config       func() *config.Broker // the current configs, including dynamic ones
 	Audit        *audit.Log
 	Quotas       *quota.Accounts
 	History      History           // nil on a node that keeps none
 	Contracts    *contract.Checker // nil without a schema registry
 	Logger       *slog.Logger
-	LogLevel     *slog.LevelVar // the least that Logger logs; nil: one that nothing heeds
+	LogLevel     *slog.LevelVar // the minimum level of Logger; may be nil
 }
 
-// Handlers answers every API of the registry.
+// Handlers holds the state that the API handlers of one node share. It is safe for concurrent use.
+// BrokerListener and ControllerListener return its server.Handler for each kind of listener.
 type Handlers struct {
 	Deps
 	sessions        *fetchSessions
@@ -100,7 +107,7 @@ type Handlers struct {
 	denials         atomic.Uint64
 }
 
-// New returns the handlers of one broker. They are stopped once nothing asks them any more.
+// New returns the handlers of one node. The caller must call Stop after the servers have stopped.
 func New(deps Deps) *Handlers {
 	if deps.PendingImage == nil {
 		deps.PendingImage = deps.Image
@@ -115,7 +122,8 @@ func New(deps Deps) *Handlers {
 	return h
 }
 
-// Stop ends what goes on behind answers.
+// Stop stops the background work: automatic topic creation, and the suspension of idle fetch
+// sessions.
 func (h *Handlers) Stop() {
 	h.creator.stop()
 	h.sessions.stop()
@@ -135,17 +143,18 @@ func (h *Handlers) allocateProducerIDs(ctx context.Context) (ids.ProducerID, int
 	return ids.ProducerID(resp.ProducerIDStart), resp.ProducerIDLen, nil
 }
 
-// createTopics creates topics on demand.
+// createTopics sends a request for automatic topic creation to the controller.
 func (h *Handlers) createTopics(ctx context.Context, caller controller.Caller, req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	return h.Controller.Do(ctx, caller, req).(*kmsg.CreateTopicsResponse)
 }
 
-// controllerRequestTimeout is how long the controller has for what clients ask for: request.timeout.ms of most. A broker does not ask it for longer,
-// whatever the time-out of the request (broker.forwardMax).
+// controllerRequestTimeout bounds the wait for the controller, whatever the request's own timeout.
+// It equals request.timeout.ms in most clients. See also broker.forwardMax.
 const controllerRequestTimeout = 30 * time.Second
 
-// requestContext returns a context that ends when the request's own time-out does, if that is not longer than controllerRequestTimeout. 0 is for none: old
-// clients that say so, librdkafka's among them, take REQUEST_TIMED_OUT for a change that is under way.
+// requestContext returns a context with the request's timeout, capped at controllerRequestTimeout.
+// A timeout of 0 gets the cap: old clients that send it, including librdkafka, take
+// REQUEST_TIMED_OUT to mean that the change is in progress.
 func requestContext(x *server.Exchange, timeoutMs int32) (context.Context, context.CancelFunc) {
 	timeout := controllerRequestTimeout
 	if timeoutMs > 0 {

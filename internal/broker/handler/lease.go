@@ -8,10 +8,11 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 )
 
-// lease reports whether no other broker can lead what this one leads.
+// lease returns the broker's lease on the partitions that it leads.
 func (h *Handlers) lease() partition.Lease { return h.HasValidLease }
 
-// outOfRange returns the error of a read. Only the true leader knows that an offset does not exist.
+// outOfRange makes an OFFSET_OUT_OF_RANGE error retriable if the lease has expired: only the true
+// leader knows that an offset does not exist. It returns other errors unchanged.
 func (h *Handlers) outOfRange(err error) error {
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		return errors.Join(h.lease().Check(), err)

@@ -16,15 +16,23 @@ import (
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-// Produce: v3-v13; v0-v2 are advertised, because librdkafka turns features off
-// otherwise (KAFKA-18659), and refused
+// Produce: v3-v13. v0-v2 are advertised, because librdkafka turns features off otherwise
+// (KAFKA-18659), but rejected.
 //
 //	v5 log start offset; v7 zstd (KIP-110); v8 record errors (KIP-467); v9 flexible;
-//	v10 current leader (KIP-951); v11 TRANSACTION_ABORTABLE; v12 implicit transaction partitions (KIP-890); v13 topic ids (KIP-516)
+//	v10 current leader (KIP-951); v11 TRANSACTION_ABORTABLE;
+//	v12 implicit transaction partitions (KIP-890); v13 topic ids (KIP-516)
 //
-// A request goes through five stages, over one list of its batches (produceCall). The first three
-// run on the connection's goroutine, so that batches reach the logs in the order they were sent.
-// While a request waits for its replicas, the connection goes on with the next.
+// A request goes through five stages, each a method of produceCall that visits all of its batches:
+//
+//  1. resolve checks the ACLs, and finds the partitions.
+//  2. verify checks transactional batches with the transaction coordinator.
+//  3. append validates each batch, and writes it to the leader's log.
+//  4. await waits, with acks=all, until the high watermarks have passed the batches.
+//  5. respond encodes the response.
+//
+// The first three run on the connection's goroutine, so that batches reach the logs in the order in
+// which they were sent. While a request waits in the fourth, the connection serves the next one.
 func init() {
 	register(API{
 		Key: kmsg.Produce, Min: 0, Max: 13, serve: produce,
@@ -34,7 +42,7 @@ func init() {
 	})
 }
 
-// The first versions of Produce that know TRANSACTION_ABORTABLE, and transaction.version 2.
+// The first versions of Produce that support TRANSACTION_ABORTABLE, and transaction.version 2.
 const (
 	produceAbortableSince   = 11
 	produceEpochPerTxnSince = 12
@@ -62,7 +70,7 @@ func produce(h *Handlers, x *server.Exchange) {
 }
 
 // resolve lists the batches of the request and finds their partitions. It returns the producer of
-// those that are transactional, NoProducer if none is.
+// the transactional batches, or NoProducer if there are none.
 func (c *produceCall) resolve(req *wire.ProduceRequest) txn.Producer {
 	producer, whole := checkProduce(req)
 	c.grants = c.h.grants(c.x)
@@ -87,7 +95,8 @@ func (c *produceCall) resolve(req *wire.ProduceRequest) txn.Producer {
 	return producer
 }
 
-// checkProduce returns the transactional producer of a request, or what fails all its partitions.
+// checkProduce returns the transactional producer of a request, or an error that applies to all of
+// its partitions.
 func checkProduce(req *wire.ProduceRequest) (txn.Producer, error) {
 	if req.Acks < partition.AcksAll || req.Acks > 1 {
 		return txn.NoProducer, fmt.Errorf("acks is %d, must be 0, 1 or -1: %w", req.Acks, kerr.InvalidRequiredAcks)
@@ -139,7 +148,7 @@ func (c *produceCall) findWritable(t *wire.ProduceTopics, number int32, acks int
 	return p, p.Writable(acks, c.h.lease())
 }
 
-// verify makes sure that each transactional batch belongs to the producer's open transaction.
+// verify checks that each transactional batch belongs to the producer's open transaction.
 func (c *produceCall) verify(transactionalID string, producer txn.Producer) {
 	var writes []txnWrite
 	var batches []*produceBatch
@@ -158,8 +167,8 @@ func (c *produceCall) verify(transactionalID string, producer txn.Producer) {
 	}
 }
 
-// verifyError turns an error of the transaction coordinator that passes into one that every
-// producer retries. Java: ReplicaManager.handleProduceAppend.
+// verifyError turns a transient error from the transaction coordinator into one that every producer
+// retries. Java: ReplicaManager.handleProduceAppend.
 func (c *produceCall) verifyError(err error) error {
 	switch code(err) {
 	case kerr.ConcurrentTransactions.Code:
@@ -173,7 +182,7 @@ func (c *produceCall) verifyError(err error) error {
 	return fmt.Errorf("cannot verify the transaction for now (%v): %w", err, kerr.NotEnoughReplicas)
 }
 
-// leaderHint names the leader of a partition that this broker does not lead (KIP-951).
+// leaderHint returns the current leader of a partition that this broker does not lead (KIP-951).
 func (c *produceCall) leaderHint(t *produceTopic, b *produceBatch) wire.LeaderIDAndEpoch {
 	if b.out.ErrorCode != kerr.NotLeaderForPartition.Code {
 		return wire.LeaderIDAndEpoch{}

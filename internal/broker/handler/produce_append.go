@@ -13,12 +13,13 @@ import (
 	"github.com/moldau/moldau/internal/schema"
 )
 
-// zstdSince is the first version whose clients know zstd (KIP-110).
+// zstdSince is the first version of Produce that supports zstd (KIP-110).
 const zstdSince = 7
 
 // append validates and writes every batch that has no error yet.
 func (c *produceCall) append(acks int16) {
-	// A client that has one batch in flight has nothing else for this goroutine to do.
+	// If the client has only this batch in flight, this goroutine has nothing else to do. It can
+	// run the fsync itself, which saves a handoff to the sync worker.
 	syncHere := acks == partition.AcksAll && len(c.batches) == 1 && c.x.Unpipelined()
 	now := time.Now().UnixMilli()
 	for i := range c.batches {
@@ -66,7 +67,7 @@ func (c *produceCall) appendBatch(b *produceBatch, acks int16, now int64, syncHe
 	return nil
 }
 
-// validate returns the batch as the topic wants it stored.
+// validate checks a batch against the topic's configs, and returns it as it will be stored.
 func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now int64) (record.Batch, error) {
 	c.limits = recordLimits(policy, now, c.x.Version)
 	c.limits.Sums, c.limits.Budget = c.x.Sums(), c.x
@@ -86,7 +87,7 @@ func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now in
 			}
 		}
 		if !oneBatch(b.records) || c.x.Version < zstdSince && code(invalid) == kerr.UnsupportedCompressionType.Code {
-			return nil, invalid // Kafka finds these before it asks the log
+			return nil, invalid // Kafka detects these before it reaches the log
 		}
 		return nil, b.rejectedByLog(invalid)
 	}
@@ -124,14 +125,15 @@ func recordLimits(policy *partition.Policy, now int64, produceVersion int16) rec
 	}
 }
 
-// oneBatch tells whether records is exactly one whole batch of magic 2.
+// oneBatch reports whether records is exactly one complete batch with magic 2.
 func oneBatch(records []byte) bool {
 	b, rest, err := record.First(records)
 	return err == nil && len(rest) == 0 && b.Magic() == 2
 }
 
-// rejectedByLog gives an error the log start offset if Kafka does: if the log itself judged the
-// batch, and not its size, its checksum or the partition.
+// rejectedByLog adds the log start offset to an error response in the cases in which Kafka does:
+// all except errors about the batch's size, its checksum or the partition's availability. It
+// returns err.
 func (b *produceBatch) rejectedByLog(err error) error {
 	switch code(err) {
 	case kerr.RecordListTooLarge.Code, kerr.MessageTooLarge.Code, kerr.CorruptMessage.Code,
@@ -143,10 +145,11 @@ func (b *produceBatch) rejectedByLog(err error) error {
 }
 
 const (
-	// errorMessagesBytesMax bounds the error messages of a response, which has only codes beyond that: a
-	// request may name one partition thousands of times, each with a thousand invalid records.
+	// errorMessagesBytesMax bounds the error messages in a response. Beyond it, only codes are
+	// sent. A request may name one partition thousands of times, each with a thousand invalid
+	// records.
 	errorMessagesBytesMax = 1 << 20
-	// recordErrorBytes is what a record error takes besides its message.
+	// recordErrorBytes is the size of a record error without its message.
 	recordErrorBytes = 8
 )
 
@@ -164,5 +167,5 @@ func (c *produceCall) reject(b *produceBatch) {
 	if b.out.ErrorCode == kerr.UnknownServerError.Code {
 		c.h.Logger.Error("produce failed", "peer", c.x.Conn.RemoteAddr(), "partition", b.out.Partition, "err", b.err)
 	}
-	b.err = nil // the response has what is needed of it
+	b.err = nil // the response now has the code and the message
 }

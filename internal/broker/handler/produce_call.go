@@ -15,9 +15,9 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// produceCall is one produce request from its first stage to its response. It belongs to the
-// connection's goroutine until it waits, and then to whoever ends the wait. Calls are pooled, so
-// that a request allocates nothing.
+// A produceCall holds the state of one produce request, from its first stage to its response. It is
+// owned by the connection's goroutine until it waits, and then by the goroutine that completes the
+// wait. Calls are pooled, so that a request allocates nothing.
 type produceCall struct {
 	h       *Handlers
 	x       *server.Exchange
@@ -30,13 +30,13 @@ type produceCall struct {
 	retry        metadataRetry
 	grants       *grants          // of the connection
 	rejected     *rejectedBatches // of the connection; nil if there are none
-	limits       record.Limits    // of the batch at hand
+	limits       record.Limits    // for the current batch
 	failed       error            // the first error, for acks=0, which can only close the connection
 	messageBytes int              // of the error messages so far
-	waited       bool             // the response comes after the handler has returned
+	waited       bool             // the response was deferred
 }
 
-// produceTopic is one topic of a request. A version has either name or id.
+// produceTopic is one topic of a request. It has a name or an id, depending on the version.
 type produceTopic struct {
 	name    []byte
 	id      ids.TopicID
@@ -56,10 +56,10 @@ type produceBatch struct {
 
 const notAwaited = -1
 
-// pooledBatchesMax is the size of request up to which a call is worth keeping.
+// pooledBatchesMax is the largest number of batches for which a call is returned to the pool.
 const pooledBatchesMax = 4096
 
-// produceCallPool keeps calls that nothing points to any more.
+// produceCallPool holds calls that are no longer referenced.
 type produceCallPool struct{ calls sync.Pool }
 
 func (p *produceCallPool) get(h *Handlers, x *server.Exchange) *produceCall {
@@ -101,8 +101,8 @@ func (c *produceCall) addBatch(topic int, p *wire.ProducePartitions) *produceBat
 	return &c.batches[len(c.batches)-1]
 }
 
-// finishWithoutResponse ends a request with acks=0. It has no response, so an error closes the
-// connection: the client would never learn of it otherwise.
+// finishWithoutResponse ends a request with acks=0. An error closes the connection, which is the
+// only way to signal it to the client.
 func (c *produceCall) finishWithoutResponse() {
 	x, failed := c.x, c.failed
 	c.recycle()
@@ -114,7 +114,8 @@ func (c *produceCall) finishWithoutResponse() {
 	x.NoReply()
 }
 
-// await responds as soon as every append with acks=all is committed, before it returns if they are.
+// await responds once every append with acks=all is committed. If they already are, it responds
+// before it returns. Otherwise it defers the response.
 func (c *produceCall) await(timeout time.Duration) {
 	if c.wait.Register() {
 		c.finish()
@@ -126,7 +127,7 @@ func (c *produceCall) await(timeout time.Duration) {
 	c.wait.Await(timeout)
 }
 
-// finish takes the outcomes of the wait and responds.
+// finish copies the outcomes of the wait to the response, and sends it.
 func (c *produceCall) finish() {
 	lost := false
 	for i := range c.batches {
@@ -142,7 +143,9 @@ func (c *produceCall) finish() {
 	switch {
 	case !lost || c.x.Version < wire.ProduceLeaderHints:
 		c.respond()
-	case c.waited: // whoever ended the wait may be applying the very metadata that names the leader
+	case c.waited:
+		// This goroutine may be the one that is applying the metadata with the new leader, so it
+		// must not wait for that metadata.
 		go c.respondWithNewLeaders()
 	default:
 		c.respondWithNewLeaders()

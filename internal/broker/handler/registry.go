@@ -16,19 +16,21 @@ type API struct {
 	Key         kmsg.Key
 	Min, Max    int16  // the advertised versions
 	ServedFirst int16  // versions below it are advertised but rejected; Min if unset
-	Remark      string // what a reader of docs/reference/compatibility.md has to know; "" for nothing
-	// Rights says, for docs/reference/security.md, what the handler checks with an access. Every API
-	// that clients may use has it, and has a case in test/compat/oracle's authorization matrix.
+	Remark      string // a note for docs/reference/compatibility.md, or ""
+	// Rights describes the ACLs that the handler checks, for docs/reference/security.md. Every
+	// API that clients may use sets it, and has a case in test/compat/oracle's authorization
+	// matrix.
 	Rights string
 
 	serve      func(*Handlers, *server.Exchange)
 	anyVersion bool      // serve also gets versions outside the advertised range (KIP-511)
 	listeners  listeners // brokerListeners if unset
-	nodesOnly  bool      // served only to nodes of the cluster, and advertised to nobody
-	// byController replaces serve for an API that the active controller answers. It implies waits
-	// and both kinds of listeners, and unless nodesOnly is set, that it may come in an Envelope.
+	nodesOnly  bool      // served only to nodes of the cluster, and never advertised
+	// byController replaces serve for an API that the active controller serves. It implies waits
+	// and both kinds of listeners. Unless nodesOnly is set, the request may also arrive in an
+	// Envelope.
 	byController controllerFunc
-	waits        bool // for the controller or for replicas, which may take long
+	waits        bool // the handler may wait long for the controller or for replicas
 
 	// See server.Policy.
 	overlap       server.Overlap
@@ -80,7 +82,7 @@ func (t *apiTable) add(a *API) {
 	t[a.Key] = a
 }
 
-// APIs returns what brokers advertise, in order of the keys.
+// APIs returns the APIs that brokers advertise, ordered by key.
 func APIs() []API {
 	var apis []API
 	for _, a := range brokerAPIs {
@@ -144,30 +146,34 @@ func (d *dispatcher) Serve(x *server.Exchange) {
 	a.serve(d.handlers, x)
 }
 
-// parkedBytesMax is up to which size a request that waits keeps none of the server's memory. For what a larger one is decoded to, which may be
-// many times as much, its own memory stands.
+// parkedBytesMax is the largest request that releases its share of the server's memory budget while
+// it waits. A larger one keeps its share, to account for its decoded form, which may be many times
+// its size.
 const parkedBytesMax = 4 << 10
 
-// park gives the memory of a request back and leaves it a copy: unknown tags, which are passed on, are decoded to a part of it.
+// park releases the request's chunk, and replaces Body with a copy. A copy is needed because
+// decoded unknown tags, which are forwarded, alias the body.
 func park(x *server.Exchange) {
 	body := bytes.Clone(x.Body)
 	x.Park()
-	x.Resume() // until the handler begins to wait
+	x.Resume() // keep metering until the handler waits
 	x.Body = body
 }
 
 const (
-	// largeBodyBytes is from which size on a request waits for its turn to be decoded: memory is made for as many elements as it claims
-	// to have, up to one a byte, which is some 64 times the request.
+	// largeBodyBytes is the size from which a request must wait to be decoded. The decoder
+	// allocates as many elements as the request claims, up to one for each byte, which can take
+	// about 64 times its size.
 	largeBodyBytes = 256 << 10
-	// largeBodiesMax is how many of those are decoded at once. Nodes do not wait for clients.
+	// largeBodiesMax is how many such requests are decoded concurrently. Requests from nodes are
+	// exempt.
 	largeBodiesMax = 2
 )
 
 var largeBodies = make(chan struct{}, largeBodiesMax)
 
-// decode reads the body of x into req. Where that fails it closes the connection, as a
-// peer that breaks the framing cannot be answered.
+// decode decodes the body of x into req, and reports whether that succeeded. If not, it closes the
+// connection, since there is no way to respond to a malformed request.
 func decode(x *server.Exchange, req kmsg.Request) bool {
 	req.SetVersion(x.Version)
 	if err := readBody(x, x.Body, req); err != nil {
@@ -187,14 +193,15 @@ func readBody(x *server.Exchange, body []byte, req kmsg.Request) error {
 	if err := req.ReadFrom(body); err != nil {
 		return err
 	}
-	// kmsg reads strings of any length in flexible versions, and writes none that Kafka would not read.
+	// In flexible versions kmsg decodes strings of any length, but it does not encode one that
+	// Kafka would reject.
 	if len(body) > math.MaxInt16 && req.AppendTo(make([]byte, 0, len(body))) == nil {
 		return fmt.Errorf("a string is longer than %d bytes", math.MaxInt16)
 	}
 	return nil
 }
 
-// reply answers x in the version of the request.
+// reply sends resp in the version of the request.
 func reply(x *server.Exchange, resp kmsg.Response) {
 	resp.SetVersion(x.Version)
 	x.Reply(resp)

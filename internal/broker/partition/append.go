@@ -9,13 +9,13 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// AcksAll is the acks of a produce request that waits for all in-sync replicas.
+// AcksAll is the acks value of a produce request that waits for all in-sync replicas.
 const AcksAll int16 = -1
 
-// AppendAsLeader appends a validated batch in this leader's epoch, stamping its
-// offset and epoch in place. Where acks is AcksAll it refuses while too few replicas
-// are in sync (19); the caller then waits with WhenCommitted for one past the
-// last offset of the answer, in its epoch.
+// AppendAsLeader appends a validated batch in the current leader epoch, stamping its offset and
+// epoch in place. With AcksAll it returns NOT_ENOUGH_REPLICAS if the ISR is too small. To wait for
+// the commit, pass the result to a CommitWait, or its last offset plus one and its epoch to
+// WhenCommitted.
 func (p *Partition) AppendAsLeader(b record.Batch, acks int16) (log.Appended, error) {
 	appended, unsynced, err := p.AppendUnsynced(b, acks, log.TxnGuard{})
 	if unsynced {
@@ -24,8 +24,8 @@ func (p *Partition) AppendAsLeader(b record.Batch, acks int16) (log.Appended, er
 	return appended, err
 }
 
-// AppendUnsynced is AppendAsLeader with the conditions of a transaction and without the sync: if
-// unsynced is true, the batch is not committed until the caller has asked the log for one.
+// AppendUnsynced is like AppendAsLeader, but also checks guard, and leaves the fsync to the caller.
+// If unsynced is true, the batch cannot be committed until the caller has asked the log to sync.
 func (p *Partition) AppendUnsynced(b record.Batch, acks int16, guard log.TxnGuard) (appended log.Appended, unsynced bool, err error) {
 	appended, err = p.append(b, acks, guard)
 	if err != nil {
@@ -60,12 +60,13 @@ func (p *Partition) append(b record.Batch, acks int16, guard log.TxnGuard) (log.
 	return p.Log().AppendGuarded(b, p.mu.core.state.LeaderEpoch, guard)
 }
 
-// WhenCommitted tells w once everything below end (exclusive) is committed, at once
-// where it is, or with an error where it cannot be any more: not either, where another
-// broker has led since epoch, in which it was appended.
+// WhenCommitted calls w.Done once all records below end are committed, immediately if they already
+// are. epoch is the leader epoch in which they were appended. w gets an error if this replica stops
+// leading first, or if another broker has led since that epoch.
 func (p *Partition) WhenCommitted(end ids.Offset, epoch ids.LeaderEpoch, w deferred.Waiter) {
 	p.commitWaiters.Add(end, epoch, w)
 }
 
-// Forget ends the waits that WhenCommitted began of all whom gone names. They may be on their way to be told.
+// Forget cancels the WhenCommitted calls of all waiters for which gone returns true. A waiter that
+// is already being notified still gets its call.
 func (p *Partition) Forget(gone func(deferred.Waiter) bool) { p.commitWaiters.RemoveAll(gone) }

@@ -11,13 +11,17 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// CommitWait waits for several appends, to any partitions, to be committed. It ends when each is
-// committed or lost, at a deadline, or when the broker has probably been replaced (see Lease).
-// It has no goroutine, and allocates nothing once it has been used and Reset.
+// A CommitWait waits for several appends, to any partitions, to be committed. It is what holds back
+// the response to a produce request with acks=all. The wait ends when every append is committed or
+// has failed, at a deadline, or when the broker has probably been replaced as the leader (see
+// Lease).
 //
-// The owner calls Add for each append, then Register. If that reports false, it calls Await, and
-// must not touch the wait until done is called. Then Err gives each outcome.
-// Java: DelayedProduce.
+// The owner calls Add for each append, then Register. If Register returns false, the owner calls
+// Await, and must not touch the wait until done is called. Err then returns each outcome.
+//
+// A CommitWait has no goroutine: it is completed by the goroutine that advances the last high
+// watermark, or by its timer. It allocates nothing once it has been used and Reset. Java:
+// DelayedProduce.
 type CommitWait struct {
 	lease Lease
 	done  func()
@@ -27,9 +31,9 @@ type CommitWait struct {
 	armed    bool            // the timer was started; set before the wait is shared
 	deadline time.Time
 
-	mu struct { // before the locks of partitions
+	mu struct { // taken before the locks of partitions
 		sync.Mutex
-		pending  int // appends without an outcome, plus one until Register or Await lets go
+		pending  int // appends without an outcome, plus one that Register or Await releases
 		finished bool
 		expired  bool // partitions may still hold pointers into appends
 	}
@@ -43,7 +47,7 @@ type awaitedAppend struct {
 	epoch     ids.LeaderEpoch
 
 	// Guarded by wait.mu until the wait has finished.
-	settled bool // by the partition
+	settled bool // the partition has reported an outcome
 	err     error
 }
 
@@ -59,8 +63,8 @@ func (w *CommitWait) Add(p *Partition, a log.Appended) int {
 	return len(w.appends) - 1
 }
 
-// Register hands the appends to their partitions and reports whether all have an outcome already.
-// In that case done is not called.
+// Register adds the appends to their partitions' queues, and reports whether all of them already
+// have an outcome. In that case done is not called.
 func (w *CommitWait) Register() (finished bool) {
 	w.mu.pending = len(w.appends) + 1
 	for i := range w.appends {
@@ -73,7 +77,8 @@ func (w *CommitWait) Register() (finished bool) {
 	return w.mu.finished
 }
 
-// Await has done called once, within timeout, possibly before it returns.
+// Await arranges for done to be called once, within timeout. The call may happen before Await
+// returns.
 func (w *CommitWait) Await(timeout time.Duration) {
 	w.mu.Lock()
 	if w.mu.pending > 1 {
@@ -109,12 +114,13 @@ func (w *CommitWait) releaseAndUnlock() {
 	}
 }
 
-// check runs on the timer. Appends that it gives up on stay in their logs and may yet be committed.
+// check runs on the timer. Appends that time out stay in their logs and may still be committed.
 func (w *CommitWait) check() {
 	if !w.expire() {
 		return
 	}
-	for i := range w.appends { // or partitions would keep the wait for as long as the outage lasts
+	// Remove the waiters, or the partitions would retain the wait for as long as the outage lasts.
+	for i := range w.appends {
 		if a := &w.appends[i]; !a.settled {
 			a.partition.commitWaiters.Remove(a.end, a)
 			a.partition.abandonedEnd.Store(int64(a.end))
@@ -123,7 +129,7 @@ func (w *CommitWait) check() {
 	w.done()
 }
 
-// expire finishes the wait if it must end now, and otherwise sets the timer again.
+// expire finishes the wait if it must end now, and otherwise restarts the timer.
 func (w *CommitWait) expire() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

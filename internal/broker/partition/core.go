@@ -16,22 +16,22 @@ type Durability int8
 
 // The values of ack.durability.
 const (
-	DurabilityAuto  Durability = iota // the OS has it; synced too while one replica alone is in sync
-	DurabilityFsync                   // synced on every in-sync replica
-	DurabilityOS                      // the OS has it, as in Apache Kafka
+	DurabilityAuto  Durability = iota // written to the OS, and fsynced while the ISR has one member
+	DurabilityFsync                   // fsynced on every in-sync replica
+	DurabilityOS                      // written to the OS, as in Apache Kafka
 )
 
-// State is what the cluster metadata says of a partition.
+// State is a partition's entry in the cluster metadata.
 type State struct {
 	Leader         ids.NodeID
 	LeaderEpoch    ids.LeaderEpoch
 	PartitionEpoch int32
 	Replicas, ISR  []ids.NodeID
-	ELR            []ids.NodeID   // eligible leader replicas (KIP-966): out of sync, with all that is committed
+	ELR            []ids.NodeID   // eligible leader replicas (KIP-966): not in the ISR, but have all committed records
 	Move           *metadata.Move // the reassignment, or nil
 }
 
-// ReplicationFactor is metadata.Partition.ReplicationFactor.
+// ReplicationFactor returns the number of replicas, not counting those that a reassignment adds.
 func (s State) ReplicationFactor() int {
 	if s.Move != nil {
 		return len(s.Move.Original)
@@ -39,43 +39,61 @@ func (s State) ReplicationFactor() int {
 	return len(s.Replicas)
 }
 
-// Rules are what configs ask of a partition's replication.
+// Rules are the configs that govern a partition's replication.
 type Rules struct {
 	Durability        Durability
 	MinInSyncReplicas int           // 0 if not set: see metadata.MinISR
 	LagMax            time.Duration // replica.lag.time.max.ms
 }
 
-// NoBrokerEpoch is the broker epoch of a broker that is not known.
+// NoBrokerEpoch stands for an unknown broker epoch.
 const NoBrokerEpoch int64 = -1
 
-// ActiveBrokerEpoch returns the broker epoch under which a broker may be in sync as of the metadata at hand: NoBrokerEpoch
-// where it is not registered, fenced or shutting down (KIP-841). It must not block.
+// ActiveBrokerEpoch returns a broker's epoch according to the current metadata, or NoBrokerEpoch if
+// the broker may not be in the ISR because it is unregistered, fenced or shutting down (KIP-841).
+// It must not block.
 type ActiveBrokerEpoch func(ids.NodeID) int64
 
-// Core is the pure part of a partition: events go in, the high watermark and changes of the ISR come
-// out. It holds no lock, reads no clock and touches no file. core_leader.go has what a leader knows of
-// its followers, core_follower.go what a follower makes of its leader's answers.
+// Core is the replication state machine of one replica. Its inputs are events: a metadata change,
+// an append, an fsync, a follower's fetch, a response from the leader or the controller. Its
+// outputs are the high watermark and proposed ISR changes. It takes no lock, reads no clock and
+// does no I/O, so the same code runs in the broker and in the simulator. It is not safe for
+// concurrent use; Partition serializes the calls.
+//
+// Core tracks three offsets, all exclusive: the log end offset, the end of the fsynced records, and
+// the high watermark. On a leader, the high watermark advances to the lowest log end offset among
+//
+//   - the members of the ISR in the metadata,
+//   - the members of a proposed ISR that the controller may already have accepted, and
+//   - caught-up followers that are about to be proposed.
+//
+// Whichever ISR the controller holds, each of its members therefore has every committed record, and
+// any of them can be elected without losing an acknowledged write. The high watermark does not
+// advance while the ISR is smaller than min.insync.replicas, which extends that guarantee to the
+// eligible leader replicas.
+//
+// core_leader.go tracks the followers, core_isr.go proposes ISR changes, and core_follower.go
+// interprets the leader's fetch responses.
 type Core struct {
 	node              ids.NodeID
-	activeBrokerEpoch ActiveBrokerEpoch // nil: no other broker is known
+	activeBrokerEpoch ActiveBrokerEpoch // nil if no other broker is known
 	state             State
 	rules             Rules
 
-	// end and durable are exclusive: this replica's OS has all below end, its disk all below durable.
-	// Invariant: durable <= end.
+	// end is the log end offset, and durable the end of the fsynced records. Invariant: durable <=
+	// end.
 	end, durable ids.Offset
 
-	// highWatermark is exclusive: all below it is what every acknowledgement of acks=all promises.
-	// Invariant: highWatermark <= end; never moves back but for a truncation, and never while this replica leads.
+	// highWatermark is the end of the committed records, which have the durability that acks=all
+	// promises. Invariant: highWatermark <= end. It only decreases when a follower truncates.
 	highWatermark ids.Offset
 
-	leader  leaderState // meaningful while this replica leads
-	catchUp catchUp     // meaningful while it follows
+	leader  leaderState // valid while this replica is the leader
+	catchUp catchUp     // valid while it is a follower
 }
 
-// NewCore returns the core of a replica on node whose log ends at end, is durable
-// below durable, and was committed up to hw when it was last open.
+// NewCore returns the core of the replica on node. Its log ends at end, is fsynced below durable,
+// and had the high watermark hw when it was last open.
 func NewCore(node ids.NodeID, end, durable, hw ids.Offset) Core {
 	return Core{
 		node:          node,
@@ -86,11 +104,13 @@ func NewCore(node ids.NodeID, end, durable, hw ids.Offset) Core {
 	}
 }
 
-// SetActiveBrokerEpoch has the core ask s who may join the ISR. To be set before the first state.
+// SetActiveBrokerEpoch sets the function that decides which brokers may join the ISR. It must be
+// called before the first SetState.
 func (c *Core) SetActiveBrokerEpoch(s ActiveBrokerEpoch) { c.activeBrokerEpoch = s }
 
-// SetState takes over what the metadata says at now; the core must have been told how far the log goes. A partition epoch
-// older than the one at hand is stale and changes nothing; the answer tells whether it was taken.
+// SetState applies the partition's metadata, and reports whether it was accepted. A state with an
+// older leader epoch or partition epoch is stale, and is ignored. The caller must first report the
+// log end offset with Appended.
 func (c *Core) SetState(s State, now time.Time) bool {
 	if s.LeaderEpoch < c.state.LeaderEpoch || s.LeaderEpoch == c.state.LeaderEpoch && s.PartitionEpoch < c.state.PartitionEpoch {
 		return false
@@ -110,22 +130,23 @@ func (c *Core) SetState(s State, now time.Time) bool {
 			c.keepHolds(followers)
 		}
 	case s.PartitionEpoch > before.PartitionEpoch:
-		c.leader.pendingISR, c.leader.respondedAt = nil, time.Time{} // it is part of s, or came too late for the controller
+		// The pending change is either part of s, or will be rejected for its old partition epoch.
+		c.leader.pendingISR, c.leader.respondedAt = nil, time.Time{}
 		c.leader.followers = c.rebuildFollowers(now)
 	}
 	return true
 }
 
-// SetRules changes what the configs ask.
+// SetRules replaces the replication configs.
 func (c *Core) SetRules(r Rules) { c.rules = r }
 
-// State returns what the metadata last said.
+// State returns the last accepted metadata.
 func (c *Core) State() State { return c.state }
 
-// IsLeader tells whether this replica leads.
+// IsLeader reports whether this replica is the leader.
 func (c *Core) IsLeader() bool { return c.state.Leader == c.node }
 
-// soleCandidate tells whether this replica leads and no other may take over.
+// soleCandidate reports whether this replica is the leader and no other replica could be elected.
 func (c *Core) soleCandidate() bool {
 	active := func(n ids.NodeID) bool {
 		return n != c.node && (c.activeBrokerEpoch == nil || c.activeBrokerEpoch(n) != NoBrokerEpoch)
@@ -133,14 +154,15 @@ func (c *Core) soleCandidate() bool {
 	return c.IsLeader() && !slices.ContainsFunc(c.state.ISR, active) && !slices.ContainsFunc(c.state.ELR, active)
 }
 
-// EndOffset returns where this replica's log ends.
+// EndOffset returns the log end offset.
 func (c *Core) EndOffset() ids.Offset { return c.end }
 
-// HighWatermark returns how far records are committed, as far as this replica knows.
+// HighWatermark returns the end of the records that this replica knows to be committed.
 func (c *Core) HighWatermark() ids.Offset { return c.highWatermark }
 
-// durability returns the rule in force. While a partition moves to a single replica, "auto" syncs
-// everywhere: that replica must have its records on disk by the time it is the only one.
+// durability returns the effective ack.durability. During a reassignment to a single replica,
+// "auto" fsyncs on all replicas: that one must have its records on disk by the time it is the only
+// one.
 func (c *Core) durability() Durability {
 	if m := c.state.Move; c.rules.Durability == DurabilityAuto && m != nil && m.Started && len(m.Target) == 1 {
 		return DurabilityFsync
@@ -148,8 +170,8 @@ func (c *Core) durability() Durability {
 	return c.rules.Durability
 }
 
-// CommitNeedsSync tells whether records become committed only once they are synced here. Where this replica
-// may be the only one in sync already, because it asked for that, it counts as such.
+// CommitNeedsSync reports whether the leader must fsync records before they are committed. A
+// proposed ISR of one counts like an actual one, since the controller may already have accepted it.
 func (c *Core) CommitNeedsSync() bool {
 	switch c.durability() {
 	case DurabilityFsync:
@@ -160,8 +182,8 @@ func (c *Core) CommitNeedsSync() bool {
 	return len(c.state.ISR) <= 1 || c.leader.pendingISR != nil && len(c.leader.pendingISR.ISR) <= 1
 }
 
-// NeedsSync tells whether records wait for a sync that nobody may have asked for yet: for their commit here, or
-// for the leader to hear of them.
+// NeedsSync reports whether progress depends on an fsync that may not have been requested yet. A
+// leader needs it to commit records, and a follower to acknowledge them with its next fetch.
 func (c *Core) NeedsSync() bool {
 	if c.IsLeader() {
 		return c.CommitNeedsSync() && c.durable < c.end
@@ -169,14 +191,15 @@ func (c *Core) NeedsSync() bool {
 	return !c.MayFetch()
 }
 
-// Appended tells that the log now ends at end.
+// Appended records that the log now ends at end.
 func (c *Core) Appended(end ids.Offset) { c.end = max(c.end, end) }
 
-// Durable tells that all below end is synced. It must hold at the time of the call: a truncation takes it back.
+// Durable records that all records below end are fsynced. This must be true at the time of the
+// call: a truncation invalidates an earlier value.
 func (c *Core) Durable(end ids.Offset) { c.durable = max(c.durable, min(end, c.end)) }
 
-// AdvanceHighWatermark moves the high watermark as far as the in-sync replicas allow and returns it. It stays where it is while
-// CheckMinISR says that they are too few.
+// AdvanceHighWatermark advances the high watermark as far as the in-sync replicas allow, and
+// returns it. It does not advance while CheckMinISR fails. An error is a violated invariant.
 func (c *Core) AdvanceHighWatermark() (ids.Offset, error) {
 	if !c.IsLeader() {
 		return c.highWatermark, nil
@@ -200,14 +223,15 @@ func (c *Core) AdvanceHighWatermark() (ids.Offset, error) {
 	return c.highWatermark, nil
 }
 
-// minISR is the effective min.insync.replicas, which never asks for more than there are replicas.
+// minISR returns the effective min.insync.replicas, which is at most the replication factor.
 func (c *Core) minISR() int {
 	return metadata.MinISR(c.rules.MinInSyncReplicas, c.state.ReplicationFactor())
 }
 
-// CheckLeader checks a client's or follower's leader epoch against this replica's and
-// that it leads: 74 for an older epoch, 75 for a newer one, 6 where another leads (KIP-320).
-// current is -1 where the request carries none.
+// CheckLeader checks that this replica is the leader in the epoch that a request names (KIP-320).
+// It returns FENCED_LEADER_EPOCH for an older epoch, UNKNOWN_LEADER_EPOCH for a newer one, and
+// NOT_LEADER_OR_FOLLOWER if this replica is not the leader. current is -1 if the request has no
+// epoch.
 func (c *Core) CheckLeader(current ids.LeaderEpoch) error {
 	if err := c.CheckLeaderEpoch(current); err != nil {
 		return err
@@ -218,7 +242,7 @@ func (c *Core) CheckLeader(current ids.LeaderEpoch) error {
 	return nil
 }
 
-// CheckLeaderEpoch is CheckLeader for who reads of any replica.
+// CheckLeaderEpoch is like CheckLeader, but also passes on a follower.
 func (c *Core) CheckLeaderEpoch(current ids.LeaderEpoch) error {
 	switch {
 	case current == ids.NoLeaderEpoch || current == c.state.LeaderEpoch:
@@ -230,14 +254,17 @@ func (c *Core) CheckLeaderEpoch(current ids.LeaderEpoch) error {
 	}
 }
 
-// hasMinISR tells whether more may be committed. Whoever leaves the ISR while it has fewer than min.insync.replicas has
-// everything that is committed, and may be elected (KIP-966): so nothing more is, until the controller says that nobody is
-// eligible any more. That the configs at hand ask for less is not enough, as the controller may not have decided by them.
+// hasMinISR reports whether the ISR is large enough to commit records.
+//
+// A replica that leaves an ISR smaller than min.insync.replicas stays eligible for election, on the
+// premise that it has all committed records (KIP-966). So nothing more may be committed until the
+// controller has cleared the ELR. A lower min.insync.replicas in this broker's configs is not
+// enough, because the controller may not have acted on it yet.
 func (c *Core) hasMinISR() bool {
 	return len(c.state.ISR) >= c.minISR() && len(c.state.ELR) == 0
 }
 
-// CheckMinISR checks min.insync.replicas (error 19).
+// CheckMinISR returns NOT_ENOUGH_REPLICAS if the ISR is too small to commit records.
 func (c *Core) CheckMinISR() error {
 	if c.hasMinISR() {
 		return nil

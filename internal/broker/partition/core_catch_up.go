@@ -24,7 +24,7 @@ type purgeHold struct {
 
 // HoldPurges starts, renews or ends the hold for a fetch that FollowerFetched has accepted. start
 // and purgedEnd are those of this replica's log. It reports whether the follower may be sent
-// records across a purge. PurgeLimit must reach the log before those records are read.
+// records across a purge. The caller must pass PurgeLimit to the log before it reads those records.
 func (c *Core) HoldPurges(r FollowerFetch, start, purgedEnd ids.Offset) (mayCrossPurges bool) {
 	f := c.follower(r.Node)
 	if r.From >= max(c.highWatermark, purgedEnd) { // the cleaner stays below the high watermark
@@ -58,7 +58,7 @@ func (c *Core) PurgeLimit() ids.Offset {
 	return limit
 }
 
-// keepHolds carries holds over from the followers of the epoch before, which this replica led too.
+// keepHolds carries holds over from the previous leader epoch, in which this replica also led.
 func (c *Core) keepHolds(before []follower) {
 	for _, old := range before {
 		if f := c.follower(old.node); f != nil {

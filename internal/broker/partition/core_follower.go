@@ -10,19 +10,22 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// ErrStaleResponse says that an answer is one to a fetch of another epoch, or from another offset, than this replica now has.
+// ErrStaleResponse means that the replica's leader epoch or log end offset has changed since the
+// fetch was sent.
 var ErrStaleResponse = errors.New("the leader's fetch response is stale")
 
-// DivergingEpoch tells a reader the end of the largest epoch that is not above the one
-// it fetched last (Fetch v12+).
+// DivergingEpoch is the leader's response to a fetcher whose log has diverged (Fetch v12+). It
+// holds the leader's largest epoch that is not above the last fetched one, and that epoch's end
+// offset.
 type DivergingEpoch struct {
 	Epoch ids.LeaderEpoch
 	End   ids.Offset
 }
 
-// FindDivergence compares the log of a reader, whose last record before from has epoch last, with this one, whose largest epoch that is not
-// above last is found and ends at end. It returns nil where the reader's log may be the beginning of this one, and an error
-// where this log cannot tell.
+// FindDivergence compares a fetcher's log with this one. The fetcher's last record before the
+// offset from has the epoch last. found is this log's largest epoch that is not above last, and end
+// is that epoch's end offset. FindDivergence returns nil if the fetcher's log may be a prefix of
+// this one, and OFFSET_OUT_OF_RANGE if this log has no such epoch.
 func FindDivergence(from ids.Offset, last, found ids.LeaderEpoch, end ids.Offset) (*DivergingEpoch, error) {
 	switch {
 	case last == ids.NoLeaderEpoch:
@@ -35,7 +38,8 @@ func FindDivergence(from ids.Offset, last, found ids.LeaderEpoch, end ids.Offset
 	return nil, nil
 }
 
-// CheckFetchOffset checks that a follower asks for what lies between the start and the end of this log (error 1).
+// CheckFetchOffset returns OFFSET_OUT_OF_RANGE unless from is between the log's start and end
+// offsets.
 func CheckFetchOffset(from, start, end ids.Offset) error {
 	if from < start || from > end {
 		return fmt.Errorf("offset %d is not between %d and %d: %w", from, start, end, kerr.OffsetOutOfRange)
@@ -43,8 +47,9 @@ func CheckFetchOffset(from, start, end ids.Offset) error {
 	return nil
 }
 
-// TruncationOffset returns where a follower cuts its log that differs from the leader's as d says: ownEnd is the end, by its own log, of its
-// largest epoch that is not above d.Epoch, NoOffset where it cannot tell. Its next fetch finds out whether that was enough.
+// TruncationOffset returns the offset to which a diverged follower truncates. ownEnd is the end
+// offset, in the follower's log, of its largest epoch that is not above d.Epoch, or NoOffset if
+// that is unknown. The next fetch shows whether it must truncate further.
 func (d DivergingEpoch) TruncationOffset(ownEnd, logEnd ids.Offset) ids.Offset {
 	to := min(d.End, logEnd)
 	if ownEnd != ids.NoOffset {
@@ -53,8 +58,9 @@ func (d DivergingEpoch) TruncationOffset(ownEnd, logEnd ids.Offset) ids.Offset {
 	return to
 }
 
-// TrimNewerEpochs returns the batches before the first that is of a later epoch than the leader was asked in: the leader's log may have been
-// cut and written anew between its answer and the sending of the bytes (KAFKA-18723).
+// TrimNewerEpochs returns the batches that precede the first one with a leader epoch above that of
+// the fetch. Such a batch can appear if the leader's log was truncated and rewritten between
+// building the response and sending its bytes (KAFKA-18723).
 func TrimNewerEpochs(batches []byte, epoch ids.LeaderEpoch) ([]byte, error) {
 	for rest := batches; len(rest) > 0; {
 		b, after, err := record.First(rest)
@@ -69,9 +75,10 @@ func TrimNewerEpochs(batches []byte, epoch ids.LeaderEpoch) ([]byte, error) {
 	return batches, nil
 }
 
-// OverlapsLogEnd tells that the first of the batches begins below this log's end, which is no lower than start, the higher one of the starts of both
-// logs: one of them starts within that batch. Nothing of this log is worth keeping then. It has to begin anew at base with the
-// batches (Core.Rebased), and starts where it did.
+// OverlapsLogEnd reports whether the first batch straddles the follower's log end offset while the
+// follower has no live records. start is the higher of the two replicas' log start offsets; the
+// case arises when it lies inside that batch. The follower must then recreate its log at base with
+// these batches (see Core.Rebased), and keep its log start offset.
 func OverlapsLogEnd(batches []byte, start, end ids.Offset) (base ids.Offset, overlaps bool) {
 	if len(batches) == 0 || start < end {
 		return ids.NoOffset, false
@@ -80,12 +87,13 @@ func OverlapsLogEnd(batches []byte, start, end ids.Offset) (base ids.Offset, ove
 	return b.BaseOffset(), b.BaseOffset() < end && b.LastOffset() >= end
 }
 
-// MayFetch tells whether a fetch from this replica's end says no more than the leader makes of it: where acks=all waits for syncs of every
-// replica in sync, that everything below is synced.
+// MayFetch reports whether this follower may fetch from its log end offset. The leader treats a
+// fetch as an acknowledgement of all records below it, so if acks=all requires an fsync on every
+// in-sync replica, the follower must complete that first.
 func (c *Core) MayFetch() bool {
 	if c.isAdding() && c.durability() != DurabilityOS {
 		if c.catchUp.lag == lagBehind {
-			return true // a fetch from below the high watermark cannot get it into the ISR
+			return true // a fetch from below the high watermark cannot add it to the ISR
 		}
 		if c.durable < min(c.catchUp.copyEnd, c.end) {
 			return false
@@ -94,12 +102,13 @@ func (c *Core) MayFetch() bool {
 	return c.durability() != DurabilityFsync || c.durable >= c.end
 }
 
-// Follows tells whether this replica follows a leader in that epoch.
+// Follows reports whether this replica is a follower in the given leader epoch.
 func (c *Core) Follows(epoch ids.LeaderEpoch) bool {
 	return !c.IsLeader() && c.state.Leader != ids.NoNode && c.state.LeaderEpoch == epoch
 }
 
-// CheckFollower checks that the answer to a fetch from an offset in an epoch still concerns this replica.
+// CheckFollower returns ErrStaleResponse unless this replica still follows in the epoch of a fetch,
+// and its log still ends at that fetch's offset.
 func (c *Core) CheckFollower(epoch ids.LeaderEpoch, from ids.Offset) error {
 	if !c.Follows(epoch) || from != c.end {
 		return fmt.Errorf("%w: it is for offset %d in epoch %d, but the replica is at offset %d in epoch %d", ErrStaleResponse, from, epoch, c.end, c.state.LeaderEpoch)
@@ -107,8 +116,8 @@ func (c *Core) CheckFollower(epoch ids.LeaderEpoch, from ids.Offset) error {
 	return nil
 }
 
-// Replicated tells that the log now ends at end, and how far the leader says records are committed. It returns
-// how far they are here.
+// Replicated records a follower's new log end offset and the leader's high watermark. It returns
+// the follower's high watermark.
 func (c *Core) Replicated(end, leaderHighWatermark ids.Offset) ids.Offset {
 	c.Appended(end)
 	c.catchUp.responded(c.end, leaderHighWatermark)
@@ -116,8 +125,9 @@ func (c *Core) Replicated(end, leaderHighWatermark ids.Offset) ids.Offset {
 	return c.highWatermark
 }
 
-// Truncated tells that the log was cut and has what lies between start and end, synced below durable. lost tells that some of
-// that was committed: without an election of a replica that was not in sync that is damage.
+// Truncated records that the log was truncated to the range from start to end, and is fsynced below
+// durable. lost reports whether committed records were removed, which only an unclean election or
+// damage can cause.
 func (c *Core) Truncated(start, end, durable ids.Offset) (lost bool) {
 	lost = end < c.highWatermark
 	c.end, c.durable = end, min(durable, end)
@@ -125,5 +135,6 @@ func (c *Core) Truncated(start, end, durable ids.Offset) (lost bool) {
 	return lost
 }
 
-// Rebased tells that the log was made anew with what lies between base and end, of which nothing is synced. It ends no lower than before.
+// Rebased records that the log was recreated with the records from base to end, none of them
+// fsynced. end is no lower than before.
 func (c *Core) Rebased(base, end ids.Offset) { c.durable, c.end = base, end }

@@ -11,43 +11,46 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// leaderState is what a leader knows beside its own log, in its present epoch.
+// leaderState is the state that a leader keeps for its current leader epoch.
 type leaderState struct {
-	// epochStart is where the log ended when the epoch began: a follower that has not got so far may lack what was
-	// committed before.
-	epochStart  ids.Offset
-	now         time.Time  // the latest that an event brought
-	followers   []follower // the replicas but this one
-	pendingISR  *ISRChange // asked for, and nobody knows yet whether it is in force
-	attempts    int        // how often change was sent, or may have been
-	sentAt      time.Time  // when change was first sent
-	respondedAt time.Time  // when the controller left it to the metadata to say what became of change; zero: it has not
+	// epochStart is the log end offset at the start of the epoch. A follower that has not reached
+	// it may lack records that an earlier leader committed.
+	epochStart ids.Offset
+	now        time.Time  // the latest time that an event has carried
+	followers  []follower // all replicas except this one
+	pendingISR *ISRChange // proposed; the controller may or may not have applied it
+	attempts   int        // how often pendingISR was sent, or may have been
+	sentAt     time.Time  // when pendingISR was first sent
+	// respondedAt is when a response left the outcome of pendingISR to the metadata, or zero.
+	respondedAt time.Time
 }
 
-// follower is another replica as its fetches tell of it. Java: Replica.
+// follower is the leader's view of another replica, built from its fetches. Java: Replica.
 type follower struct {
 	node        ids.NodeID
-	brokerEpoch int64      // its broker's; NoBrokerEpoch before its first fetch
-	end         ids.Offset // where its log ends, or what it has synced where that counts; NoOffset before its first fetch
+	brokerEpoch int64      // NoBrokerEpoch before its first fetch
+	end         ids.Offset // its last fetch offset; NoOffset before its first fetch
 
-	// lastCaughtUp is the last time at which it had everything that this replica had. It has had so as of its
-	// last fetch, at fetched, once it asks for lastFetchLeaderEnd or more.
+	// lastCaughtUp is the last time at which the follower had all of the leader's records. Under
+	// constant writes it never fetches at the log end. So a fetch at or beyond lastFetchLeaderEnd,
+	// the leader's log end offset at lastFetch, counts as having been caught up at lastFetch.
 	lastCaughtUp, lastFetch time.Time
 	lastFetchLeaderEnd      ids.Offset
 
-	start          ids.Offset // of its log, as it last said; NoOffset before its first fetch
-	lastSentOffset ids.Offset // where it was last sent records from; NoOffset for nowhere
+	start          ids.Offset // its log start offset; NoOffset before its first fetch
+	lastSentOffset ids.Offset // where the last records sent to it began, or NoOffset
 
 	hold *purgeHold // nil unless it is behind
 }
 
-// ISRMember is a member of an ISR that a leader asks for.
+// ISRMember is a member of a proposed ISR.
 type ISRMember struct {
 	Node        ids.NodeID
-	BrokerEpoch int64 // its broker's; NoBrokerEpoch where the leader has not heard from it
+	BrokerEpoch int64 // NoBrokerEpoch if the replica has not fetched yet
 }
 
-// ISRChange is an ISR that the leader wants in place of the one that the metadata had at PartitionEpoch (AlterPartition, KIP-497).
+// ISRChange is a leader's proposal to replace the ISR that the metadata has at PartitionEpoch
+// (AlterPartition, KIP-497).
 type ISRChange struct {
 	LeaderEpoch    ids.LeaderEpoch
 	PartitionEpoch int32
@@ -58,12 +61,12 @@ func (s *ISRChange) has(node ids.NodeID) bool {
 	return s != nil && slices.ContainsFunc(s.ISR, func(m ISRMember) bool { return m.Node == node })
 }
 
-// FollowerFetch is what a replica's fetch says of it.
+// FollowerFetch is what a fetch request reports about the follower that sent it.
 type FollowerFetch struct {
 	Node        ids.NodeID
 	BrokerEpoch int64
-	From        ids.Offset // it has everything below; where a sync is asked for, durably
-	Start       ids.Offset // of its log
+	From        ids.Offset // the follower has all records below it, fsynced if that is required
+	Start       ids.Offset // its log start offset
 }
 
 func (c *Core) becomeLeader(now time.Time) {
@@ -71,8 +74,9 @@ func (c *Core) becomeLeader(now time.Time) {
 	c.leader.followers = c.rebuildFollowers(now)
 }
 
-// rebuildFollowers returns what is known of the other replicas of the state at hand. Those in the ISR have replica.lag.time.max.ms
-// from the beginning of the epoch on to show that they belong there.
+// rebuildFollowers returns the followers of the current assignment, keeping the state of known
+// ones. A new follower that is in the ISR counts as caught up now, which gives it
+// replica.lag.time.max.ms to fetch.
 func (c *Core) rebuildFollowers(now time.Time) []follower {
 	c.leader.now = later(c.leader.now, now)
 	var out []follower
@@ -108,11 +112,12 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// FollowerFetched notes a fetch that fits this replica's leader epoch and log, which begins at start (see CheckLeader and Divergence). The high
-// watermark may advance now. joins tells that the follower may be in sync and is not, or that a move may complete, so that ProposeISR should be called.
+// FollowerFetched records a follower's fetch that has passed CheckLeader and FindDivergence. start
+// is the leader's log start offset. The high watermark may advance afterwards. If joins is true,
+// the caller should call ProposeISR: the follower can join the ISR, or a reassignment can complete.
 //
-// A follower that has nothing but records which lie below start, where they were deleted, does not count before it has deleted them too: whether
-// they are the same cannot be told any more, and it might come to lead with them.
+// If all of a follower's records are below start, its fetch is ignored until it has deleted them
+// too. They can no longer be compared with the leader's, and it could be elected with them.
 func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time) (joins bool, err error) {
 	f := c.follower(r.Node)
 	if !c.IsLeader() || f == nil {
@@ -137,8 +142,9 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 	return c.leader.pendingISR == nil && c.mayJoin(f) || c.MoveConfirmable(), nil
 }
 
-// LowWatermark returns the lowest start of the logs of the replicas at work, of which this one's is given: NoOffset where one
-// has not told yet. What lies below is deleted everywhere (KIP-107).
+// LowWatermark returns the lowest log start offset among the replicas on active brokers, or
+// NoOffset if one of them has not fetched yet. start is this replica's. Records below the low
+// watermark are deleted on all of them (KIP-107).
 func (c *Core) LowWatermark(start ids.Offset) ids.Offset {
 	low := start
 	for i := range c.leader.followers {
@@ -149,8 +155,9 @@ func (c *Core) LowWatermark(start ids.Offset) ids.Offset {
 	return low
 }
 
-// RecordSend notes that a follower is sent the records from an offset on, and tells whether it has been sent those the last time too: it
-// could not take them, perhaps because they are damaged here.
+// RecordSend records that a follower is being sent the records from an offset on, and reports
+// whether the previous send began there too. If so, the follower could not append them, perhaps
+// because they are corrupt in this log.
 func (c *Core) RecordSend(node ids.NodeID, from ids.Offset) (again bool) {
 	f := c.follower(node)
 	if f == nil {
@@ -161,7 +168,8 @@ func (c *Core) RecordSend(node ids.NodeID, from ids.Offset) (again bool) {
 	return again
 }
 
-// NoFetchSince tells that there are other replicas and none has fetched since a time.
+// NoFetchSince reports whether this replica is a leader with followers, none of which has fetched
+// since the given time.
 func (c *Core) NoFetchSince(since time.Time) bool {
 	for i := range c.leader.followers {
 		if !c.leader.followers[i].lastFetch.Before(since) {
@@ -171,20 +179,22 @@ func (c *Core) NoFetchSince(since time.Time) bool {
 	return c.IsLeader() && len(c.leader.followers) > 0
 }
 
-// BelowEpochStart tells that the high watermark has not come to where this replica began to lead, because it has not heard from its
-// followers yet. The leader before may have shown more.
+// BelowEpochStart reports whether this replica is a new leader whose high watermark has not yet
+// reached the start of its epoch. The previous leader may have exposed a higher one.
 func (c *Core) BelowEpochStart() bool {
 	return c.IsLeader() && len(c.leader.followers) > 0 && c.highWatermark < c.leader.epochStart
 }
 
-// holdsHighWatermark tells whether the high watermark waits for a follower: one that is in sync, or may be by now because
-// this replica asked for it, and one that is about to be. Without the last a follower would never reach a high watermark that
-// a single replica moves with each append.
+// holdsHighWatermark reports whether the high watermark waits for a follower. It waits for members
+// of the ISR and of the proposed ISR, and for a caught-up follower that is about to be proposed.
+// Without that last rule, a follower could never reach a high watermark that a sole in-sync replica
+// advances with every append.
 func (c *Core) holdsHighWatermark(f *follower) bool {
 	return slices.Contains(c.state.ISR, f.node) || c.leader.pendingISR.has(f.node) || c.eligible(f) && c.caughtUp(f)
 }
 
-// eligible tells whether the controller would have the follower in the ISR, in the life of its broker that fetched (KIP-841, KIP-903).
+// eligible reports whether the controller would accept the follower into the ISR: its broker is
+// active, in the same broker epoch in which it fetched (KIP-841, KIP-903).
 func (c *Core) eligible(f *follower) bool {
 	return f.brokerEpoch != NoBrokerEpoch && c.activeBrokerEpoch != nil && c.activeBrokerEpoch(f.node) == f.brokerEpoch
 }
@@ -193,15 +203,19 @@ func (c *Core) caughtUp(f *follower) bool {
 	return f.end == c.end || !f.lastCaughtUp.IsZero() && c.leader.now.Sub(f.lastCaughtUp) <= c.rules.LagMax
 }
 
-// mayJoin tells whether a follower has all that may be committed and is missing in the ISR.
+// mayJoin reports whether a follower is outside the ISR, is eligible, and has every record that may
+// be committed.
 func (c *Core) mayJoin(f *follower) bool {
 	return !slices.Contains(c.state.ISR, f.node) && f.end >= c.highWatermark && f.end >= c.leader.epochStart && c.eligible(f)
 }
 
-// ProposeISR returns the ISR to ask the controller for, which is none where the one at hand is right, or while the
-// answer to the last one is due only from the metadata. Until then the high watermark waits for all that are in either.
-// The same change is returned again until it is answered: the answer may have been lost; and when the metadata says
-// nothing for replica.lag.time.max.ms after that: a controller that answered by what it had not committed may have lost it.
+// ProposeISR returns the ISR change to send to the controller. It returns false if the ISR needs no
+// change, or while the outcome of the last change is expected from the metadata. Until that outcome
+// is known, the high watermark waits for the members of both the old and the proposed ISR.
+//
+// The same change is returned until a response arrives, since responses can be lost. It is also
+// returned again if the metadata does not change within replica.lag.time.max.ms of the response: a
+// controller that responded from uncommitted state may have lost that state.
 func (c *Core) ProposeISR(now time.Time) (ISRChange, bool) {
 	c.leader.now = later(c.leader.now, now)
 	c.refreshCaughtUp()
@@ -218,8 +232,9 @@ func (c *Core) ProposeISR(now time.Time) (ISRChange, bool) {
 	return *c.leader.pendingISR, true
 }
 
-// refreshCaughtUp notes who has everything as of now. Where nothing is appended a fetch session says nothing of a partition, and
-// the first append would make followers look as if they had lagged since the last one.
+// refreshCaughtUp marks the followers at the log end as caught up now. A fetch session omits idle
+// partitions, so otherwise the next append would make followers appear to have lagged since the
+// previous one.
 func (c *Core) refreshCaughtUp() {
 	for i := range c.leader.followers {
 		if f := &c.leader.followers[i]; f.end == c.end {
@@ -228,7 +243,7 @@ func (c *Core) refreshCaughtUp() {
 	}
 }
 
-// desiredISR returns the change that is due, nil for none.
+// desiredISR returns the ISR change that is due, or nil.
 func (c *Core) desiredISR() *ISRChange {
 	own := NoBrokerEpoch
 	if c.activeBrokerEpoch != nil {
@@ -251,14 +266,15 @@ func (c *Core) desiredISR() *ISRChange {
 	return &ISRChange{LeaderEpoch: c.state.LeaderEpoch, PartitionEpoch: c.state.PartitionEpoch, ISR: wanted}
 }
 
-// ErrNotSent takes the place of an answer where no controller has been asked.
+// ErrNotSent is the result of an ISR change that did not reach any controller.
 var ErrNotSent = errors.New("the request was not sent")
 
-// HandleISRResponse takes the controller's answer to a change: nil, ErrNotSent or one of AlterPartition's errors. again tells that the change is
-// to be sent once more.
+// HandleISRResponse processes the result of a proposed change: nil, ErrNotSent or an AlterPartition
+// error. It reports whether the change must be sent again.
 //
-// A change counts until the metadata has moved, whatever the answer, unless it is sure that it never comes into force: an
-// earlier copy whose answer was lost may have, or a late one still may. No copy is on its way for longer than
+// A change stays pending until the metadata changes, unless it is certain never to be applied. A
+// rejection alone does not prove that: an earlier attempt whose response was lost may have
+// succeeded, or a delayed one still may. No attempt is assumed to stay in flight for longer than
 // replica.lag.time.max.ms.
 func (c *Core) HandleISRResponse(change *ISRChange, err error, now time.Time) (again bool) {
 	l := &c.leader
@@ -269,7 +285,7 @@ func (c *Core) HandleISRResponse(change *ISRChange, err error, now time.Time) (a
 	switch {
 	case errors.Is(err, ErrNotSent):
 		if l.attempts--; l.attempts == 0 {
-			l.pendingISR = nil // what is wanted may be another by the time that there is a controller
+			l.pendingISR = nil // a different ISR may be needed by the time there is a controller
 		}
 	case err == nil, isAny(err, kerr.InvalidUpdateVersion, kerr.FencedLeaderEpoch, kerr.NewLeaderElected, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition):
 		l.respondedAt = l.now

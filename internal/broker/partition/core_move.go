@@ -7,16 +7,17 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// A move ends with the old replicas deleting logs that may have been on disk for months. Unless
-// ack.durability is "os", the new ones sync theirs first: an added replica syncs its copy before it
-// can join the ISR, and a replica that will be the only one syncs every record before it counts.
+// A reassignment ends with the old replicas deleting logs that may have been on disk for months.
+// Unless ack.durability is "os", the new replicas fsync theirs first: an added replica fsyncs its
+// copy before it can join the ISR, and a replica that will be the only one fsyncs every record
+// before it acknowledges it.
 
-// catchUp is how far a follower has come in the current leader epoch.
+// catchUp is a follower's progress in the current leader epoch.
 type catchUp struct {
 	// lag compares the log end with the high watermark in the leader's last response.
 	lag lag
-	// copyEnd is where the log ended when it first reached that high watermark, and until then
-	// where it ended when the epoch began.
+	// copyEnd is the log end offset at which the follower first reached that high watermark. Until
+	// then it is the log end offset at the start of the epoch.
 	copyEnd ids.Offset
 	reached bool
 }
@@ -40,17 +41,18 @@ func (c *catchUp) responded(end, leaderHighWatermark ids.Offset) {
 	}
 }
 
-// Metadata returns the replicas of s as the metadata has them.
+// Metadata returns the replica sets of s as a metadata.Partition.
 func (s State) Metadata() *metadata.Partition {
 	return &metadata.Partition{Replicas: s.Replicas, ISR: s.ISR, ELR: s.ELR, Placement: metadata.Placement{Move: s.Move}}
 }
 
-// isAdding reports whether a move has added this replica, and it is not in sync yet.
+// isAdding reports whether a reassignment is adding this replica, and it is not in sync yet.
 func (c *Core) isAdding() bool { return c.state.Move != nil && c.state.Metadata().Filling(c.node) }
 
-// MoveConfirmable reports whether this leader should tell the controller that a move to a single
-// replica may complete, which it does by proposing the ISR as it is. The move began a leader epoch,
-// so the survivor has synced whatever it has fetched past in this one.
+// MoveConfirmable reports whether this leader should confirm to the controller that a reassignment
+// to a single replica may complete. It does so by proposing the unchanged ISR. The reassignment
+// started a new leader epoch, so the remaining replica has fsynced everything that it has
+// acknowledged in this one.
 func (c *Core) MoveConfirmable() bool {
 	if c.state.Move == nil || !c.IsLeader() || c.leader.pendingISR != nil {
 		return false

@@ -1,23 +1,28 @@
-// Package partition is one partition as this broker has it: who leads it in
-// which epoch, how far it is committed, and who waits for more.
+// Package partition implements one replica of a partition on this broker: its leader and leader
+// epoch, its in-sync replicas (ISR), its high watermark, and the requests that wait for it.
 //
-// Core decides and is pure: leadership, what gates the high watermark, which ISR a leader asks the
-// controller for, what a follower makes of its leader's answers, fences.
-// Partition is the shell around it: it appends to and reads from the log, takes
-// the locks, and tells those who wait, producers through a deferred.Queue and
-// fetches through Watch.
+// [Core] is the replication state machine. It does no I/O, so sim/replication can run it
+// deterministically. [Partition] wraps a Core and a log: it takes the locks, appends and reads, and
+// wakes the requests that wait.
 //
-// A leader counts its followers by their fetches: one that asks from an offset, by a log that does not differ (Divergence), has all below it. The
-// high watermark is what every replica has that is in sync or may be by now, and stays while fewer than min.insync.replicas are, so that
-// whoever was in sync when an acknowledgement was given has what it promised. sim/replication tries that.
+// # The write path
 //
-// Goroutines: none; callers are connections, the syncer of the log and the
-// broker's metadata loop. Locks: Partition.mu (leadership, shared by appends and
-// reads) before following and progress, before the queue's and the watchers' own, which
-// are leaves. Kafka counterpart: kafka.cluster.Partition and the delayed
-// produce and fetch purgatories.
+// [Partition.AppendAsLeader] checks leadership and the size of the ISR, and appends a batch to the
+// log. Followers then fetch the batch through [Partition.ReadAsFollower]. A fetch from offset N by
+// a follower whose log has not diverged acknowledges every record below N. The high watermark is
+// the lowest such offset in the ISR. When it passes the batch, the batch is committed: consumers
+// can read it, and the [CommitWait] of an acks=all request completes.
 //
-// Visible and promised are one thing here. Where `ack.durability` makes an
-// acknowledgement wait for a sync, the high watermark waits for it too, so a
-// consumer never reads, and never commits past, what a power cut could take back.
+// # Durability
+//
+// A record becomes visible to consumers at the moment it can be acknowledged. If ack.durability
+// makes an acknowledgement wait for an fsync, the high watermark waits for it too, so a consumer
+// never reads, or commits an offset past, a record that a power failure could take back.
+//
+// # Concurrency
+//
+// The package starts no goroutines. It is called by connections, the replica fetchers, the log's
+// sync worker and the broker's metadata loop. [Partition] describes the locks.
+//
+// Kafka counterparts: kafka.cluster.Partition, and the purgatories for delayed produce and fetch.
 package partition

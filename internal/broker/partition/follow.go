@@ -12,20 +12,22 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// FollowerRead is what the fetch of another replica asks of one partition.
+// FollowerRead is one partition of a follower's fetch request.
 type FollowerRead struct {
 	Node             ids.NodeID
 	BrokerEpoch      int64
 	From             ids.Offset
-	Start            ids.Offset // of its log
+	Start            ids.Offset // the follower's log start offset
 	CurrentEpoch     ids.LeaderEpoch
 	LastFetchedEpoch ids.LeaderEpoch
 	MaxBytes         int32
 	AtLeastOne       bool
 }
 
-// ReadAsFollower answers a follower's fetch: whole batches up to the log's end, and notes what the fetch says of the
-// follower. Where the error wraps kerr.OffsetOutOfRange, LogStart tells where the follower can begin anew.
+// ReadAsFollower serves a follower's fetch on the leader. It records the follower's progress, which
+// may advance the high watermark, and returns whole batches up to the log end offset. If the error
+// wraps kerr.OffsetOutOfRange, the result's LogStart is the offset at which the follower can
+// restart.
 func (p *Partition) ReadAsFollower(req *FollowerRead) (FetchResult, error) {
 	res, err := p.readAsFollower(req)
 	if err != nil {
@@ -44,7 +46,7 @@ func (p *Partition) readAsFollower(req *FollowerRead) (FetchResult, error) {
 	return res, err
 }
 
-// fetchEffects are those of a follower's fetch, for when mu is free again.
+// fetchEffects are the effects of a follower's fetch that are applied after mu is released.
 type fetchEffects struct {
 	hw           ids.Offset
 	moved        bool
@@ -71,11 +73,12 @@ func (p *Partition) serveFollower(req *FollowerRead) (res FetchResult, c fetchEf
 	return res, c, err
 }
 
-// ErrMissedTombstones tells a follower to fetch the partition anew. It may have records that were
-// deleted or aborted, by tombstones or markers that compaction has removed from the leader since.
+// ErrMissedTombstones makes a follower refetch the whole partition. It may hold records that were
+// deleted or aborted by tombstones or markers which compaction has since removed from the leader.
 var ErrMissedTombstones = fmt.Errorf("compaction may have removed tombstones or markers that the follower has not fetched: %w", kerr.OffsetOutOfRange)
 
-// rejectIfPurged takes back records that were read for a follower if a purge may lie among them.
+// rejectIfPurged discards the records read for a follower if tombstones or markers may have been
+// purged from their range.
 func (p *Partition) rejectIfPurged(from ids.Offset, res *FetchResult) error {
 	lacks, err := p.Log().MayLackTombstones(res.Slice, from)
 	if lacks {
@@ -103,8 +106,9 @@ func (p *Partition) updateFollowerLocked(req *FollowerRead) (c fetchEffects, err
 	return c, err
 }
 
-// readForFollowerLocked reads what a follower asks for. What it has been sent before is checked once more before it is sent again: a follower
-// refuses batches that fail their checksums, and asks again.
+// readForFollowerLocked reads the records for a follower. Records that it was already sent are
+// verified before they are sent again, because a follower rejects batches with a bad checksum and
+// repeats its fetch.
 func (p *Partition) readForFollowerLocked(req *FollowerRead) (log.Slice, error) {
 	s, err := p.Log().Read(req.From, p.Log().EndOffset(), req.MaxBytes, req.AtLeastOne)
 	if err != nil || s.Len() == 0 {
@@ -122,14 +126,16 @@ func (p *Partition) readForFollowerLocked(req *FollowerRead) (log.Slice, error) 
 	return s, nil
 }
 
-// SoleCandidate tells whether this broker leads and no other may take over. Then a damaged log stays online, for everything else in it.
+// SoleCandidate reports whether this replica is the leader and no other could be elected. In that
+// case a damaged log stays online, so that its intact records are still served.
 func (p *Partition) SoleCandidate() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	return p.mu.core.soleCandidate()
 }
 
-// validateFollowerLocked checks that the follower's log is the beginning of this one, or tells how it is not.
+// validateFollowerLocked checks that the follower's log is a prefix of this one. If it is not, the
+// result has the diverging epoch, or the error is OFFSET_OUT_OF_RANGE.
 func (p *Partition) validateFollowerLocked(req *FollowerRead) (FetchResult, error) {
 	if err := p.checkLeaderLocked(req.CurrentEpoch); err != nil {
 		return FetchResult{HighWatermark: -1, LastStable: -1, LogStart: -1}, err
@@ -144,22 +150,23 @@ func (p *Partition) validateFollowerLocked(req *FollowerRead) (FetchResult, erro
 	return res, err
 }
 
-// Position is where a follower's next fetch goes on.
+// Position is the state of a follower from which its next fetch request is built.
 type Position struct {
 	End       ids.Offset
-	LastEpoch ids.LeaderEpoch // of the last record; NoLeaderEpoch where none is known
+	LastEpoch ids.LeaderEpoch // of the last record; NoLeaderEpoch if unknown
 	Start     ids.Offset
 	Ready     bool // see Core.MayFetch
-	DiskFull  bool // there is no room for what a fetch would bring
-	Adding    bool // a move has added this replica, and it is not in sync yet
+	DiskFull  bool // there is no disk space for fetched records
+	Adding    bool // a reassignment is adding this replica, and it is not in sync yet
 
-	// A throttle allows a fetch of BytesMax at most, or none for ThrottleDelay. Both are 0 without one.
+	// A replication throttle limits the fetch to BytesMax, or postpones it by ThrottleDelay. Both
+	// are 0 without a throttle.
 	BytesMax      int32
 	ThrottleDelay time.Duration
 }
 
-// Position returns where this replica's next fetch goes on, false where it does not follow a leader in that epoch. Where it
-// is not ready it has asked for the sync that it waits for.
+// Position returns the follower's position, or false if this replica is not a follower in the given
+// epoch. If the position is not Ready, the fsync that it waits for has been requested.
 func (p *Partition) Position(epoch ids.LeaderEpoch) (Position, bool) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -181,18 +188,19 @@ func (p *Partition) Position(epoch ids.LeaderEpoch) (Position, bool) {
 	return pos, true
 }
 
-// FetchedRecords is a leader's answer that brings records, or none.
+// FetchedRecords is one partition of a successful fetch response. It may have no batches.
 type FetchedRecords struct {
-	Epoch         ids.LeaderEpoch // that the leader was asked in
-	From          ids.Offset      // where it was asked
+	Epoch         ids.LeaderEpoch // the leader epoch in the request
+	From          ids.Offset      // the fetch offset in the request
 	Batches       []byte
 	HighWatermark ids.Offset
 	LogStart      ids.Offset
-	Sums          *checksum.Sums // of the bytes that the batches came in; nil for none
+	Sums          *checksum.Sums // checksums of the received bytes, or nil
 }
 
-// AppendAsFollower appends what the leader sent, and follows its high watermark and log start. An error that is ErrStaleResponse says
-// that the answer came too late. The batches are the caller's again when it returns.
+// AppendAsFollower appends the fetched batches, and adopts the leader's high watermark and log
+// start offset. It returns ErrStaleResponse if the response no longer applies. It does not retain
+// the batches.
 func (p *Partition) AppendAsFollower(r *FetchedRecords) error {
 	err := p.appendAsFollower(r)
 	if err != nil {
@@ -219,7 +227,8 @@ func (p *Partition) appendAsFollower(r *FetchedRecords) error {
 	return err
 }
 
-// replicateLocked holds mu shared for all of it, so that neither the leader nor the log changes meanwhile.
+// replicateLocked requires mu to be held shared, so that neither the leader nor the log changes
+// during the call.
 func (p *Partition) replicateLocked(r *FetchedRecords, batches []byte) (hw ids.Offset, moved bool, err error) {
 	p.following.Lock()
 	defer p.following.Unlock()
@@ -228,7 +237,7 @@ func (p *Partition) replicateLocked(r *FetchedRecords, batches []byte) (hw ids.O
 		return 0, false, err
 	}
 	if len(batches) > 0 {
-		_, err = l.AppendAsFollower(batches, r.Sums) // which may have appended some of them
+		_, err = l.AppendAsFollower(batches, r.Sums) // after an error, some may be appended
 		p.traffic.ReplicationBytesIn.Add(int64(len(batches)))
 	}
 	p.lag.Store(int64(max(0, r.HighWatermark-l.EndOffset())))
@@ -242,7 +251,8 @@ func (p *Partition) replicateLocked(r *FetchedRecords, batches []byte) (hw ids.O
 		l.SetHighWatermark(hw)
 	}
 	p.progress.Unlock()
-	if start := min(r.LogStart, hw); start > l.StartOffset() { // which makes room, where there was none to append
+	// Advance the start even if the append failed: that frees space on a full disk.
+	if start := min(r.LogStart, hw); start > l.StartOffset() {
 		err = errors.Join(err, l.AdvanceStart(start))
 	}
 	return hw, hw > before, err
@@ -258,10 +268,11 @@ func (p *Partition) checkFollowerLocked(epoch ids.LeaderEpoch, from ids.Offset) 
 	return p.mu.core.CheckFollower(epoch, from)
 }
 
-// TruncateAsFollower gives up the records that the leader, asked in an epoch at offset from, does not have. lost tells that
-// some of them were committed, as far as this replica knew.
+// TruncateAsFollower removes the records that the leader does not have. epoch and from are those of
+// the fetch that returned d. lost reports whether this replica had considered some of them
+// committed.
 //
-// A compacted log that loses committed records is emptied, to be fetched anew: compaction may have
+// A compacted log that loses committed records is emptied and refetched: compaction may have
 // removed older values in favor of the lost ones, and the leader still has those values.
 func (p *Partition) TruncateAsFollower(epoch ids.LeaderEpoch, from ids.Offset, d DivergingEpoch) (lost bool, err error) {
 	return p.truncate(epoch, from, func(l *log.Log) error {
@@ -277,8 +288,8 @@ func (p *Partition) TruncateAsFollower(epoch ids.LeaderEpoch, from ids.Offset, d
 	})
 }
 
-// RestartAsFollower gives up all records, because the leader's log, asked in an epoch at offset from, does not reach there, and goes on
-// at its start.
+// RestartAsFollower empties the log and restarts it at the leader's log start offset, after a fetch
+// was out of range. epoch and from are those of that fetch.
 func (p *Partition) RestartAsFollower(epoch ids.LeaderEpoch, from, leaderStart ids.Offset) (lost bool, err error) {
 	return p.truncate(epoch, from, func(l *log.Log) error {
 		if err := p.checkTruncationLocked(epoch, leaderStart); err != nil {
@@ -288,21 +299,24 @@ func (p *Partition) RestartAsFollower(epoch ids.LeaderEpoch, from, leaderStart i
 	})
 }
 
-// RefetchAsFollower gives up all records after ErrMissedTombstones, which a leader says only if it has them.
+// RefetchAsFollower empties the log after ErrMissedTombstones. No committed records are lost,
+// because a leader returns that error only if its log covers the fetch offset.
 func (p *Partition) RefetchAsFollower(epoch ids.LeaderEpoch, from, leaderStart ids.Offset) error {
 	_, err := p.truncate(epoch, from, func(l *log.Log) error { return l.TruncateFullyAndStartAt(leaderStart) })
 	return err
 }
 
-// ErrLeaderMissingRecords says that following the leader would erase committed records. The log is unchanged, and
-// the replica fetches no more in that epoch.
+// ErrLeaderMissingRecords means that following the leader would erase committed records. The log is
+// unchanged, and the replica stops fetching for the rest of that leader epoch.
 var ErrLeaderMissingRecords = errors.New("the leader lacks committed records")
 
-// checkTruncationLocked refuses to give up the records from an offset on if some of them are committed.
+// checkTruncationLocked rejects a truncation to from if it would remove committed records and the
+// policy forbids that.
 func (p *Partition) checkTruncationLocked(epoch ids.LeaderEpoch, from ids.Offset) error {
 	l := p.Log()
 	from = max(from, l.StartOffset())
-	committed := max(l.HighWatermark(), l.CleanedOffset()) // after a crash the first may be older
+	// After a crash, the checkpointed high watermark may be below the cleaned offset.
+	committed := max(l.HighWatermark(), l.CleanedOffset())
 	if from >= committed || !p.policy.Load().KeepCommitted {
 		return nil
 	}
@@ -310,7 +324,8 @@ func (p *Partition) checkTruncationLocked(epoch ids.LeaderEpoch, from ids.Offset
 	return fmt.Errorf("%w: offsets %d to %d", ErrLeaderMissingRecords, from, committed-1)
 }
 
-// TruncationRejected reports whether this replica has met ErrLeaderMissingRecords in the present leader epoch.
+// TruncationRejected reports whether this replica has returned ErrLeaderMissingRecords in the
+// current leader epoch.
 func (p *Partition) TruncationRejected() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -321,8 +336,8 @@ func (p *Partition) truncationRejectedLocked(epoch ids.LeaderEpoch) bool {
 	return p.mu.truncationRejected && p.mu.rejectedEpoch == epoch
 }
 
-// truncate makes the log shorter. It waits for the disk with mu held exclusively: nothing may be read or
-// appended, and nobody may lead, before the log is what it will be.
+// truncate runs shorten on the log. It holds mu exclusively while it waits for the disk: there must
+// be no read, append or change of leader until the truncation is complete.
 func (p *Partition) truncate(epoch ids.LeaderEpoch, from ids.Offset, shorten func(*log.Log) error) (lost bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -339,7 +354,8 @@ func (p *Partition) truncate(epoch ids.LeaderEpoch, from ids.Offset, shorten fun
 	return lost, nil
 }
 
-// rebase makes a log of which nothing is left anew with batches that begin at base, below its end.
+// rebase recreates a log that has no live records, with batches that begin at base, below its end.
+// See OverlapsLogEnd.
 func (p *Partition) rebase(r *FetchedRecords, base ids.Offset, batches []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -362,13 +378,14 @@ func (p *Partition) rebase(r *FetchedRecords, base ids.Offset, batches []byte) e
 	return l.AdvanceStart(min(start, hw))
 }
 
-// ProposeISR returns the ISR that this leader wants the controller to decide on now, false for none. It does not wait for
-// appends, and has nobody else wait for them: one may hang on a disk.
+// ProposeISR returns the ISR change that this leader needs the controller to apply, or false if
+// there is none. It takes mu only shared, so that it neither waits for an append that hangs on a
+// disk nor blocks others behind it.
 func (p *Partition) ProposeISR() (ISRChange, bool) {
 	change, ok := p.proposeISR()
-	p.advanceHighWatermark() // nobody waits for a replica whose broker is no longer at work
+	p.advanceHighWatermark() // stop waiting for replicas whose brokers are no longer active
 	if ok {
-		p.syncIfNeeded() // if it is about to be the only one in sync
+		p.syncIfNeeded() // this replica may be about to become the only one in sync
 	}
 	p.logStarts.notify()
 	return change, ok
@@ -387,13 +404,14 @@ func (p *Partition) proposeISR() (ISRChange, bool) {
 	return change, ok
 }
 
-// HandleISRResponse takes the controller's answer to a change, nil, ErrNotSent or one of AlterPartition's errors. again tells that it is to be sent again.
+// HandleISRResponse processes the result of a proposed change: nil, ErrNotSent or an AlterPartition
+// error. It reports whether the change must be sent again.
 func (p *Partition) HandleISRResponse(change *ISRChange, result error) (again bool) {
 	p.mu.RLock()
 	p.progress.Lock()
 	again = p.mu.core.HandleISRResponse(change, result, time.Now())
 	p.progress.Unlock()
 	p.mu.RUnlock()
-	p.advanceHighWatermark() // nobody waits for a replica that was refused
+	p.advanceHighWatermark() // stop waiting for a replica that the controller rejected
 	return again
 }

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// LeaseCheckInterval is how often a write that waits checks the broker's lease.
+	// LeaseCheckInterval is how often a waiting write checks the broker's lease.
 	LeaseCheckInterval = 500 * time.Millisecond
-	// followerSilenceMax is how long a leader goes without a fetch before its followers count as gone.
-	// A healthy follower fetches twice a second.
+	// followerSilenceMax is how long a leader goes without a fetch before its followers count as
+	// unreachable. A healthy follower fetches twice a second.
 	followerSilenceMax = 2 * time.Second
 )
 
@@ -37,9 +37,10 @@ func (valid Lease) Check() error {
 	return fmt.Errorf("this broker's session with the controller has expired, and another broker may be the leader: %w", kerr.NotLeaderForPartition)
 }
 
-// Writable returns why this replica would reject any batch now, for callers that have work to do
-// before the append: another broker leads, the partition or its log is gone, or a write with
-// acks=all would wait in vain behind one that already has.
+// Writable returns the error with which this replica would reject any batch now. It lets callers
+// skip the work that precedes an append. It fails if this replica is not the leader, if the
+// partition is closed or its log offline, or if an acks=all write would queue behind one that timed
+// out while the followers are unreachable and the lease has expired.
 func (p *Partition) Writable(acks int16, lease Lease) error {
 	p.mu.RLock()
 	err := p.checkLeaderLocked(ids.NoLeaderEpoch)
@@ -53,7 +54,8 @@ func (p *Partition) Writable(acks int16, lease Lease) error {
 	return nil
 }
 
-// followersUnreachable reports whether this replica leads and no follower has fetched of late.
+// followersUnreachable reports whether this replica is the leader and no follower has fetched
+// recently.
 func (p *Partition) followersUnreachable() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()

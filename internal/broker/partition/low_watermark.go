@@ -8,14 +8,15 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// logStartSignal is what those wait for who want records deleted on every replica.
+// logStartSignal wakes the DeleteRecords requests that wait for the low watermark to advance.
 type logStartSignal struct {
-	watched atomic.Bool // next is not nil: somebody waits
+	watched atomic.Bool // next is not nil
 	mu      sync.Mutex  // leaf
 	next    chan struct{}
 }
 
-// watch returns a channel that is closed when a replica's log start, or which replicas count, may have changed.
+// watch returns a channel that is closed when a replica's log start offset, or the set of active
+// replicas, may have changed.
 func (l *logStartSignal) watch() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -39,10 +40,10 @@ func (l *logStartSignal) notify() {
 	}
 }
 
-// LowWatermark returns the offset below which records are deleted on every replica at work, and a channel that is closed when
-// it may be another one.
+// LowWatermark returns the offset below which records are deleted on every active replica, and a
+// channel that is closed when it may have changed.
 func (p *Partition) LowWatermark() (low ids.Offset, changed <-chan struct{}, err error) {
-	changed = p.logStarts.watch() // before looking, so that no change is missed
+	changed = p.logStarts.watch() // before reading the offsets, so that no change is missed
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if err := p.checkLeaderLocked(ids.NoLeaderEpoch); err != nil {

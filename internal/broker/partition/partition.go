@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Policy is what the configs of a topic ask of each of its partitions.
+// Policy holds the topic configs that apply to appends and replication. It is immutable once a
+// Partition has it.
 type Policy struct {
 	Durability           Durability
 	MinInSyncReplicas    int // 0 if not set: see metadata.MinISR
@@ -24,19 +25,21 @@ type Policy struct {
 	TimestampBeforeMaxMs int64
 	TimestampAfterMaxMs  int64
 	LogAppendTime        bool // message.timestamp.type
-	Compact              bool // cleanup.policy holds compact: every record needs a key
+	Compact              bool // cleanup.policy includes compact, so every record needs a key
 	Contract             schema.Contract
 
-	// KeepCommitted forbids a follower to give up committed records that its leader lacks: see ErrLeaderMissingRecords.
+	// KeepCommitted forbids a follower to truncate committed records that its leader lacks. See
+	// ErrLeaderMissingRecords.
 	KeepCommitted bool
 
-	// Recompress has batches of another codec than Codec compressed with that, at Level (compression.type).
+	// Recompress is set if compression.type names a codec. Batches with a different codec are then
+	// recompressed with Codec at Level.
 	Recompress bool
 	Codec      record.Codec
 	Level      int
 
-	// These report whether the topic lists this broker's replica of a partition as throttled, when it
-	// leads and when it follows. nil lists none.
+	// These report whether the topic lists this broker's replica of a partition as throttled, as a
+	// leader and as a follower. A nil function lists none.
 	LeaderThrottled, FollowerThrottled func(partition int32) bool
 }
 
@@ -44,22 +47,42 @@ func (p *Policy) rules() Rules {
 	return Rules{Durability: p.Durability, MinInSyncReplicas: p.MinInSyncReplicas, LagMax: p.ReplicaLagMax}
 }
 
-// Peers is what a partition with other replicas needs of its broker. Neither function may block.
+// Peers connects a replicated partition to the rest of its broker. The functions must not block.
 type Peers struct {
 	ActiveBrokerEpoch ActiveBrokerEpoch
-	// ScheduleISRCheck is told that ProposeISR may have something for the controller. No lock of the partition is held.
+	// ScheduleISRCheck asks the broker to call ProposeISR soon. It is called without the
+	// partition's locks.
 	ScheduleISRCheck func(*Partition)
 
 	Send, Receive Limiters
-	// FollowersServe says that consumers read from followers, whose fetches are therefore woken for a
-	// new high watermark.
+	// FollowersServe is set if consumers may read from followers. A new high watermark then
+	// completes the followers' waiting fetches, so that they learn of it at once.
 	FollowersServe bool
 }
 
-// Partition is one replica of one partition on this broker.
+// A Partition is this broker's replica of one partition, as a leader or as a follower. It combines
+// the log, which stores the records, with a Core, which decides how many of them are committed. It
+// is safe for concurrent use.
+//
+// replica.Table owns the partitions. It creates one when the metadata assigns a replica to this
+// broker, calls SetState on every change of leader or ISR, and calls Close when the replica is
+// removed or goes offline. Request handlers may hold a Partition beyond that, and then get the
+// error that was passed to Close. The log belongs to log.Store, and outlives the Partition.
+//
+// Invariants:
+//
+//   - A batch is appended in the leader epoch in which leadership was checked, because mu is held
+//     from the check until the write is done.
+//   - The core's offsets may briefly lag behind the log's, since appends update the log first. Each
+//     decision therefore begins by copying the offsets from the log.
+//   - The log gets a new high watermark before any waiter is woken, and consumers are woken before
+//     producers. A producer that has its acknowledgement can read its own write.
+//
+// The lock order is mu, following, progress, and then the log's locks. Waiters and watchers are
+// notified after all of these are released.
 type Partition struct {
 	id  ids.TopicID
-	log atomic.Pointer[log.Log] // has locks of its own; mu -> log's, never the reverse. Written under mu.
+	log atomic.Pointer[log.Log] // replaced under mu when the log moves to another data directory
 
 	// mu guards leadership: the core's state and rules. Appends and reads hold it
 	// shared; a change of leader holds it exclusively, so that an append can never land
@@ -67,35 +90,36 @@ type Partition struct {
 	mu struct {
 		sync.RWMutex
 		core      Core
-		closedErr error // not nil once this broker has the partition no more
-		// truncationRejected says that the leader of rejectedEpoch lacks committed records: see ErrLeaderMissingRecords.
+		closedErr error // set by Close
+		// truncationRejected is set if the leader of rejectedEpoch lacks committed records. See
+		// ErrLeaderMissingRecords.
 		truncationRejected bool
 		rejectedEpoch      ids.LeaderEpoch
 
 		takeovers []Takeover
 	}
 
-	// progress guards the offsets in mu.core, end, durable and highWatermark, and what it knows of
-	// followers and of the ISR that it asks for, for those who hold mu shared. mu -> progress.
+	// progress guards the parts of mu.core that change while mu is held shared: the offsets, the
+	// followers' state and the pending ISR. It is not needed if mu is held exclusively.
 	progress sync.Mutex
 
-	// following lets one answer of the leader at a time into the log. mu -> following -> progress, and the log's.
+	// following serializes a follower's appends of fetch responses.
 	following sync.Mutex
 
-	peers   Peers        // set before the first state
-	traffic *Traffic     // likewise
-	lag     atomic.Int64 // see Behind
+	peers   Peers        // set before the first SetState
+	traffic *Traffic     // set before the partition is used
+	lag     atomic.Int64 // see Lag
 
 	policy           atomic.Pointer[Policy]
-	commitWaiters    deferred.Queue // waits for the high watermark
-	abandonedEnd     atomic.Int64   // the end of a write that a client waits for no more; 0: none since the last state
-	consumerWatchers watchers       // fetches of consumers: they wait for the high watermark
-	logStarts        logStartSignal // waits for the log starts of other replicas
-	followerWatchers watchers       // fetches of followers: they wait for the end of the log
+	commitWaiters    deferred.Queue // writes that wait for the high watermark
+	abandonedEnd     atomic.Int64   // end offset of a write that timed out; reset to 0 by SetState
+	consumerWatchers watchers       // consumers' fetches, which wait for the high watermark
+	logStarts        logStartSignal // DeleteRecords requests, which wait for the low watermark
+	followerWatchers watchers       // followers' fetches, which wait for appends
 }
 
-// New returns the partition of node that l holds, without a leader yet. Its high
-// watermark is the one that l had when it was last open.
+// New returns the replica on node that stores its records in l. It has no leader until SetState is
+// called. Its high watermark is the one that l had when it was last open.
 func New(id ids.TopicID, node ids.NodeID, l *log.Log, policy Policy) *Partition {
 	p := &Partition{id: id, traffic: new(Traffic)}
 	p.log.Store(l)
@@ -108,30 +132,31 @@ func New(id ids.TopicID, node ids.NodeID, l *log.Log, policy Policy) *Partition 
 	return p
 }
 
-// SetPeers has the partition replicate with other brokers. To be called before the first SetState.
+// SetPeers enables replication with other brokers. It must be called before the first SetState.
 func (p *Partition) SetPeers(peers Peers) {
 	p.peers = peers
 	p.mu.core.SetActiveBrokerEpoch(peers.ActiveBrokerEpoch)
 }
 
-// TopicPartition names the partition.
+// TopicPartition returns the topic name and partition number.
 func (p *Partition) TopicPartition() ids.TopicPartition { return p.Log().TopicPartition() }
 
-// TopicID is the id of the topic's present life.
+// TopicID returns the topic's id, which distinguishes it from deleted topics of the same name.
 func (p *Partition) TopicID() ids.TopicID { return p.id }
 
-// Log returns the partition's log, for what reads it without regard to leadership. It is another
-// one after the partition has moved to another data directory, and the former one is closed then.
+// Log returns the partition's log, for reads that do not depend on leadership. When the partition
+// moves to another data directory, the log is replaced and the old one is closed.
 func (p *Partition) Log() *log.Log { return p.log.Load() }
 
-// ReplaceLog has the partition go on in the log that replace returns, which holds the same, durably, and tells
-// the same of syncs. Nobody appends, deletes records or changes configs while replace runs.
+// ReplaceLog switches the partition to the log that replace returns. That log must hold the same
+// records, fsynced, and have the same sync callback. Appends, record deletions and config changes
+// are blocked while replace runs.
 func (p *Partition) ReplaceLog(replace func() (*log.Log, error)) error {
 	if err := p.replaceLog(replace); err != nil {
 		return err
 	}
 	p.advanceHighWatermark()
-	p.wakeFetches() // whoever waits for records finds them in the new log
+	p.wakeFetches() // waiting fetches must read from the new log
 	return nil
 }
 
@@ -151,10 +176,10 @@ func (p *Partition) replaceLog(replace func() (*log.Log, error)) error {
 	return nil
 }
 
-// Policy returns what the topic's configs ask now. The caller must not change it.
+// Policy returns the topic's current configs. The caller must not modify them.
 func (p *Partition) Policy() *Policy { return p.policy.Load() }
 
-// Configure takes over changed configs of the topic.
+// Configure applies changed topic configs.
 func (p *Partition) Configure(config log.Config, policy Policy) {
 	p.mu.Lock()
 	p.Log().SetConfig(config)
@@ -165,7 +190,9 @@ func (p *Partition) Configure(config log.Config, policy Policy) {
 	p.syncIfNeeded()
 }
 
-// SetState takes over what the metadata says of the partition; a stale state changes nothing.
+// SetState applies the partition's metadata, which may make this replica the leader or a follower.
+// A stale state is ignored. If the replica is not the leader, waiting writes fail with
+// NOT_LEADER_OR_FOLLOWER. Java: Partition.makeLeader and makeFollower.
 func (p *Partition) SetState(s State) {
 	accepted, leads := p.setState(s)
 	if !accepted {
@@ -181,11 +208,12 @@ func (p *Partition) SetState(s State) {
 	p.logStarts.notify()
 }
 
-// setState takes s over. The log and the queue know of a new epoch before its first append.
+// setState is the part of SetState that holds mu. The log and the queue of waiters learn of a new
+// epoch before its first append.
 func (p *Partition) setState(s State) (accepted, leads bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.core.Appended(p.Log().EndOffset()) // an append may be about to say so
+	p.mu.core.Appended(p.Log().EndOffset()) // the last append may not have reported it yet
 	if p.mu.closedErr != nil || !p.mu.core.SetState(s, time.Now()) {
 		return false, false
 	}
@@ -199,8 +227,8 @@ func (p *Partition) setState(s State) (accepted, leads bool) {
 	return true, leads
 }
 
-// syncIfNeeded asks for the sync that records wait for which were appended before they
-// had to: by another leader, in an earlier run, or under another ack.durability.
+// syncIfNeeded requests an fsync for records that did not need one when they were appended: under
+// another leader, before a restart, or with a different ack.durability.
 func (p *Partition) syncIfNeeded() {
 	p.mu.RLock()
 	p.progress.Lock()
@@ -212,7 +240,7 @@ func (p *Partition) syncIfNeeded() {
 	}
 }
 
-// State returns what the metadata last said.
+// State returns the last accepted metadata.
 func (p *Partition) State() State {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -226,8 +254,8 @@ func (p *Partition) Leader() (ids.NodeID, ids.LeaderEpoch) {
 	return p.mu.core.state.Leader, p.mu.core.state.LeaderEpoch
 }
 
-// Close ends the partition on this broker: everybody who waits is told err, and so is
-// everybody who comes later. The log is the caller's to close.
+// Close takes the partition out of service. Waiting requests and all later ones fail with err. It
+// does not close the log.
 func (p *Partition) Close(err error) {
 	p.mu.Lock()
 	p.mu.closedErr = err
@@ -237,13 +265,13 @@ func (p *Partition) Close(err error) {
 	p.logStarts.notify()
 }
 
-// onSync is the log's hook after each sync.
+// onSync is called by the log after each fsync.
 func (p *Partition) onSync(ids.Offset) {
 	p.advanceHighWatermark()
 	p.confirmMove()
 }
 
-// confirmMove has the controller told if a move was waiting for this leader's sync.
+// confirmMove schedules an ISR proposal if a reassignment was waiting for this leader's fsync.
 func (p *Partition) confirmMove() {
 	p.mu.RLock()
 	p.progress.Lock()
@@ -255,15 +283,16 @@ func (p *Partition) confirmMove() {
 	}
 }
 
-// advanceHighWatermark moves the high watermark as far as it goes, and tells those who waited for that. gated tells whether syncs hold it back.
+// advanceHighWatermark advances the high watermark as far as possible, and notifies the waiters. It
+// reports whether commits depend on an fsync of this log.
 func (p *Partition) advanceHighWatermark() (needsSync bool) {
 	hw, moved, needsSync, err := p.updateCore()
 	p.afterAdvance(hw, moved, err)
 	return needsSync
 }
 
-// updateCore tells the core where the log ends and how far it is synced, and moves the high watermark. Both are read with mu held: the log may
-// have been cut since who calls this has appended.
+// updateCore copies the log's end and durable offsets to the core, and advances the high watermark.
+// It reads the offsets under mu because the log may have been truncated since the caller's append.
 func (p *Partition) updateCore() (hw ids.Offset, moved, needsSync bool, err error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -275,7 +304,8 @@ func (p *Partition) updateCore() (hw ids.Offset, moved, needsSync bool, err erro
 	return hw, moved, p.mu.core.CommitNeedsSync(), err
 }
 
-// advanceLocked moves the high watermark; mu and progress are held. advanced is to follow without them.
+// advanceLocked advances the high watermark. The caller holds mu and progress, and must pass the
+// results to afterAdvance once it has released them.
 func (p *Partition) advanceLocked() (hw ids.Offset, moved bool, err error) {
 	before := p.mu.core.highWatermark
 	hw, err = p.mu.core.AdvanceHighWatermark()
@@ -295,14 +325,17 @@ func (p *Partition) afterAdvance(hw ids.Offset, moved bool, err error) {
 	}
 }
 
-// notifyHighWatermark tells everybody of a new high watermark: readers first, so that a producer that
-// was answered finds its records with its next fetch, though that reads only what has news.
+// notifyHighWatermark wakes the requests that wait for a new high watermark. Consumers go first: a
+// fetch session reads only the partitions marked as changed, and a producer that has been
+// acknowledged must find its records with its next fetch.
 func (p *Partition) notifyHighWatermark(hw ids.Offset) {
 	p.consumerWatchers.wakeIfAny()
 	if p.peers.FollowersServe {
 		p.followerWatchers.wakeIfAny()
 	} else {
-		p.followerWatchers.markChanged() // a follower's fetch waits for records, and brings the high watermark with them or when its time is over
+		// Do not wake the followers. They learn the high watermark with the next records, or when
+		// their fetch times out.
+		p.followerWatchers.markChanged()
 	}
 	p.commitWaiters.CompleteUpTo(hw)
 }
@@ -313,28 +346,28 @@ func (p *Partition) wakeFetches() {
 	p.followerWatchers.wakeIfAny()
 }
 
-// wakeAllFetches wakes them whoever they are.
+// wakeAllFetches is like wakeFetches, but always takes the watchers' locks.
 func (p *Partition) wakeAllFetches() {
 	p.consumerWatchers.wake()
 	p.followerWatchers.wake()
 }
 
-// Watch has w told under key about every later change that a consumer's fetch would answer
-// with. A change that raced with the registration is the caller's to find: register first, then read.
+// Watch registers a consumer's fetch: w is marked with key on every later change that a consumer
+// can see. To avoid missing a concurrent change, call Watch first and then read.
 func (p *Partition) Watch(w *Watch, key int32) { p.consumerWatchers.add(w, key) }
 
-// Unwatch ends what Watch began.
+// Unwatch undoes Watch.
 func (p *Partition) Unwatch(w *Watch, key int32) { p.consumerWatchers.remove(w, key) }
 
-// WatchAsFollower is Watch for a follower's fetch, which is told of appends too, and woken for a higher high watermark only
-// with Peers.FollowersServe.
+// WatchAsFollower is like Watch, for a follower's fetch. w is also woken by appends, but by a new
+// high watermark only with Peers.FollowersServe.
 func (p *Partition) WatchAsFollower(w *Watch, key int32) { p.followerWatchers.add(w, key) }
 
-// UnwatchAsFollower ends what WatchAsFollower began.
+// UnwatchAsFollower undoes WatchAsFollower.
 func (p *Partition) UnwatchAsFollower(w *Watch, key int32) { p.followerWatchers.remove(w, key) }
 
-// WatcherCount returns how many fetches of consumers watch the partition.
+// WatcherCount returns the number of consumer fetches that watch the partition.
 func (p *Partition) WatcherCount() int { return int(p.consumerWatchers.count.Load()) }
 
-// CommitWaiterCount returns how many wait for a commit.
+// CommitWaiterCount returns the number of writes that wait to be committed.
 func (p *Partition) CommitWaiterCount() int { return p.commitWaiters.Len() }

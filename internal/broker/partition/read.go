@@ -12,40 +12,40 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// FetchRequest is what a consumer asks of one partition.
+// FetchRequest is one partition of a consumer's fetch request.
 type FetchRequest struct {
 	From             ids.Offset
-	CurrentEpoch     ids.LeaderEpoch // the leader epoch the client knows; -1: none
-	LastFetchedEpoch ids.LeaderEpoch // epoch of the record before From; -1: none (v12+)
+	CurrentEpoch     ids.LeaderEpoch // the leader epoch that the client knows, or -1
+	LastFetchedEpoch ids.LeaderEpoch // the epoch of the record before From (v12+), or -1
 	MaxBytes         int32
-	AtLeastOne       bool // return the first batch whole even where it is over MaxBytes (KIP-74)
+	AtLeastOne       bool // return the first batch even if it exceeds MaxBytes (KIP-74)
 	ReadCommitted    bool
 	Until            ids.Offset // if not 0, only batches that end at or before it are read
-	AnyReplica       bool       // answer though another leads, with what this replica knows to be committed
+	AnyReplica       bool       // a follower may serve the read, up to its high watermark
 
-	// FollowerLease is set for a consumer in this broker's rack, which an in-sync follower serves too for as
-	// long as that lease is valid.
+	// FollowerLease is set for a consumer in this broker's rack. An in-sync follower serves such a
+	// consumer while the lease is valid.
 	FollowerLease Lease
 }
 
-// FetchResult is the answer for one partition. Its Slice holds a reference of a
-// segment until Release.
+// FetchResult is the result of reading one partition. Its Slice holds a reference to a segment
+// until it is released.
 type FetchResult struct {
 	Slice         log.Slice
 	HighWatermark ids.Offset
 	LastStable    ids.Offset
 	LogStart      ids.Offset
 	Aborted       []log.AbortedTxn
-	Diverging     *DivergingEpoch // set instead of data where the reader's log is another than ours
+	Diverging     *DivergingEpoch // set instead of records if the fetcher's log has diverged
 
-	// Throttled says that a throttle applied to a follower's read. ThrottleDelay is how long it withholds
-	// the records, 0 if it does not.
+	// Throttled is set if a replication throttle applied to a follower's read. ThrottleDelay is how
+	// long it withholds the records, or 0.
 	Throttled     bool
 	ThrottleDelay time.Duration
 }
 
-// Read returns what a fetch may see: whole batches below the high watermark, or below
-// the last stable offset where it reads committed data only.
+// Read serves a consumer's fetch. It returns whole batches below the high watermark, or below the
+// last stable offset with ReadCommitted.
 func (p *Partition) Read(req *FetchRequest) (FetchResult, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -82,13 +82,14 @@ func (p *Partition) readLocked(req *FetchRequest) (FetchResult, error) {
 		res.Slice, err = p.Log().ReadRecords(req.From, min(until, res.HighWatermark), req.MaxBytes, req.AtLeastOne)
 	}
 	if errors.Is(err, log.ErrCorrupt) && p.mu.core.soleCandidate() {
-		// Nobody else can answer: the application has to know, and may go on behind it.
+		// No other replica can serve these records. Report the corruption, so that the application
+		// can decide to skip them.
 		return res, fmt.Errorf("%w: %v", kerr.CorruptMessage, err)
 	}
 	return res, err
 }
 
-// divergenceLocked asks the log only where the reader knows of an epoch.
+// divergenceLocked checks for divergence if the fetcher has sent its last fetched epoch.
 func (p *Partition) divergenceLocked(from ids.Offset, last ids.LeaderEpoch) (*DivergingEpoch, error) {
 	if last == ids.NoLeaderEpoch {
 		return nil, nil
@@ -97,23 +98,24 @@ func (p *Partition) divergenceLocked(from ids.Offset, last ids.LeaderEpoch) (*Di
 	return FindDivergence(from, last, epoch, end)
 }
 
-// checkLeaderLocked tells whether this replica may answer a client that knows the leader epoch current.
+// checkLeaderLocked checks that this replica is online, and is the leader in the request's epoch.
 func (p *Partition) checkLeaderLocked(current ids.LeaderEpoch) error {
 	return p.checkOnlineLocked(p.mu.core.CheckLeader(current))
 }
 
-// checkOnlineLocked is what keeps this replica from answering: that it has gone, that it is fenced, or its log.
+// checkOnlineLocked returns an error if the partition is closed or its log is offline, and
+// leaderErr otherwise.
 func (p *Partition) checkOnlineLocked(leaderErr error) error {
 	if p.mu.closedErr != nil {
 		return p.mu.closedErr
 	}
 	if err := p.Log().Err(); err != nil {
-		return err // as in Kafka, whoever leads
+		return err // as in Kafka, this takes precedence over leadership errors
 	}
 	return leaderErr
 }
 
-// OffsetResult is the answer to an offset look-up. Offset and Timestamp are -1 where nothing fits.
+// OffsetResult is the result of an offset lookup. Offset and Timestamp are -1 if no record matches.
 type OffsetResult struct {
 	Offset    ids.Offset
 	Timestamp int64 // ms
@@ -122,7 +124,7 @@ type OffsetResult struct {
 
 var notFound = OffsetResult{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}
 
-// Offsets that ListOffsets asks for by a negative timestamp.
+// The special timestamps of ListOffsets.
 const (
 	TimestampLatest        int64 = -1
 	TimestampEarliest      int64 = -2
@@ -130,11 +132,13 @@ const (
 	TimestampEarliestLocal int64 = -4 // KIP-405
 )
 
-// FindOffset answers one partition of ListOffsets: timestamp is one of the constants
-// above, or the first record at or after that many ms is looked for. Where it does not lie below a high watermark that an
-// election has left behind, the error is 78, and the client asks again (KIP-207).
+// FindOffset serves one partition of a ListOffsets request. timestamp is one of the special
+// timestamps, or a time in milliseconds, for which it finds the first record at or after that time.
+// While a new leader's high watermark may be below its predecessor's, a result that is not below it
+// is OFFSET_NOT_AVAILABLE, and the client retries (KIP-207).
 //
-// No election waits for the search, which reads and decompresses: it begins anew after one.
+// The search reads and decompresses records, so it runs without mu, where it cannot delay a change
+// of leader. It is repeated if the leader epoch or the log changed meanwhile.
 func (p *Partition) FindOffset(timestamp int64, current ids.LeaderEpoch, readCommitted bool) (OffsetResult, error) {
 	for {
 		in, err := p.visibleRange(current, readCommitted)
@@ -147,12 +151,12 @@ func (p *Partition) FindOffset(timestamp int64, current ids.LeaderEpoch, readCom
 	}
 }
 
-// visibleRange is the part of a log that a client may know of, from one leader epoch.
+// visibleRange is a snapshot of the part of the log that a client may see in one leader epoch.
 type visibleRange struct {
 	log             *log.Log
 	bound           ids.Offset
 	epoch           ids.LeaderEpoch
-	belowEpochStart bool // the leader before may have shown more
+	belowEpochStart bool // see Core.BelowEpochStart
 }
 
 func (p *Partition) visibleRange(current ids.LeaderEpoch, readCommitted bool) (visibleRange, error) {
@@ -161,7 +165,8 @@ func (p *Partition) visibleRange(current ids.LeaderEpoch, readCommitted bool) (v
 	if err := p.checkLeaderLocked(current); err != nil {
 		return visibleRange{}, err
 	}
-	behind := p.belowEpochStartLocked() // asked first: the high watermark may move meanwhile
+	// Check this before reading the high watermark, which may advance in between.
+	behind := p.belowEpochStartLocked()
 	v := visibleRange{p.Log(), p.Log().HighWatermark(), p.mu.core.state.LeaderEpoch, behind}
 	if readCommitted {
 		v.bound = v.log.LastStableOffset()
@@ -169,7 +174,7 @@ func (p *Partition) visibleRange(current ids.LeaderEpoch, readCommitted bool) (v
 	return v, nil
 }
 
-// isCurrent tells whether v is of the log and the epoch of now.
+// isCurrent reports whether the partition still has the log and the leader epoch of v.
 func (p *Partition) isCurrent(v visibleRange) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -179,7 +184,8 @@ func (p *Partition) isCurrent(v visibleRange) bool {
 func (v visibleRange) find(timestamp int64) (OffsetResult, error) {
 	if timestamp == TimestampEarliest || timestamp == TimestampEarliestLocal {
 		start := v.log.StartOffset()
-		return OffsetResult{start, -1, v.log.EpochAt(start)}, nil // no epoch where the log is empty from its start
+		// There is no epoch if the log has no records.
+		return OffsetResult{start, -1, v.log.EpochAt(start)}, nil
 	}
 	found, err := v.search(timestamp)
 	if err == nil && v.belowEpochStart && (found.Offset == ids.NoOffset || found.Offset >= v.bound) {
@@ -195,7 +201,7 @@ func (v visibleRange) search(timestamp int64) (OffsetResult, error) {
 	case TimestampMax:
 		bound := v.bound
 		if v.belowEpochStart {
-			bound = v.log.EndOffset() // what the leader before may have found
+			bound = v.log.EndOffset() // the previous leader may have searched this far
 		}
 		offset, ts, epoch, err := v.log.MaxTimestamp(bound)
 		return OffsetResult{offset, ts, epoch}, err
@@ -207,8 +213,8 @@ func (v visibleRange) search(timestamp int64) (OffsetResult, error) {
 	return OffsetResult{offset, ts, epoch}, nil
 }
 
-// AwaitsReplicas reports whether this replica leads, and cannot show where the committed records end
-// before more replicas are in sync.
+// AwaitsReplicas reports whether this replica is a new leader that cannot establish its high
+// watermark until more replicas are in sync.
 func (p *Partition) AwaitsReplicas() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -223,8 +229,8 @@ func (p *Partition) belowEpochStartLocked() bool {
 	return p.mu.core.BelowEpochStart()
 }
 
-// EndOffsetForEpoch answers OffsetForLeaderEpoch: the largest epoch that is not above
-// asked, and where it ends; -1 and -1 where that is not known (KIP-320).
+// EndOffsetForEpoch serves OffsetForLeaderEpoch (KIP-320). It returns the largest epoch that is not
+// above the requested one, and its end offset, or -1 for both if that is unknown.
 func (p *Partition) EndOffsetForEpoch(requested, current ids.LeaderEpoch) (ids.LeaderEpoch, ids.Offset, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -235,11 +241,11 @@ func (p *Partition) EndOffsetForEpoch(requested, current ids.LeaderEpoch) (ids.L
 	return epoch, end, nil
 }
 
-// beforeHighWatermark asks DeleteRecords for all that is committed.
+// beforeHighWatermark is the offset with which DeleteRecords deletes all committed records.
 const beforeHighWatermark ids.Offset = -1
 
-// DeleteRecords removes the records below before (exclusive); -1 means all committed
-// ones. It returns the log start offset, which is durable by then.
+// DeleteRecords deletes the records below before, or all committed records if before is -1. It
+// returns the new log start offset, once that is durable.
 func (p *Partition) DeleteRecords(before ids.Offset) (ids.Offset, error) {
 	start, err := p.deleteRecords(before)
 	if err != nil {
@@ -249,7 +255,7 @@ func (p *Partition) DeleteRecords(before ids.Offset) (ids.Offset, error) {
 	return start, nil
 }
 
-// deleteRecords holds the lock until it is done, so that the log is not replaced meanwhile.
+// deleteRecords holds mu throughout, so that the log cannot be replaced meanwhile.
 func (p *Partition) deleteRecords(before ids.Offset) (ids.Offset, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()

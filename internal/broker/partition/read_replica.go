@@ -9,9 +9,9 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// ReadReplica returns the follower that a consumer at from should read from (KIP-392): of the
-// in-sync ones that have that offset and that near accepts, the most caught up. It returns
-// ids.NoNode if there is none, or if this replica does not lead. near must not block.
+// ReadReplica returns the preferred read replica for a consumer at the offset from (KIP-392). It is
+// the most caught-up of the in-sync followers that have that offset and that near accepts. The
+// result is ids.NoNode if there is none, or if this replica is not the leader. near must not block.
 func (p *Partition) ReadReplica(from ids.Offset, near func(ids.NodeID) bool) ids.NodeID {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -26,19 +26,19 @@ func (p *Partition) ReadReplica(from ids.Offset, near func(ids.NodeID) bool) ids
 	return best
 }
 
-// StaleFollowerError is why a follower that may be behind does not serve a consumer in its rack.
+// StaleFollowerError is returned to a consumer in its rack by a follower that may be behind.
 type StaleFollowerError struct {
 	Leader ids.NodeID // as far as the follower knows; ids.NoNode if there is none
 }
 
 func (e StaleFollowerError) Error() string { return "this follower is out of sync or cut off" }
 
-// Unwrap makes errors.Is find the Kafka error.
+// Unwrap returns the Kafka error.
 func (e StaleFollowerError) Unwrap() error { return kerr.NotLeaderForPartition }
 
-// checkFollowerReadLocked returns why this replica does not serve a consumer in its rack. A follower that
-// is out of sync, or whose broker is cut off, would fall behind unnoticed, so it sends the consumer
-// back to the leader. mu is held.
+// checkFollowerReadLocked checks that this replica may serve a consumer in its rack. A follower
+// that is out of sync, or whose broker is cut off, would fall behind unnoticed, so it sends the
+// consumer back to the leader. mu is held.
 func (p *Partition) checkFollowerReadLocked(req *FetchRequest) error {
 	c, l := &p.mu.core, p.Log()
 	if err := c.CheckLeaderEpoch(req.CurrentEpoch); err != nil || c.IsLeader() {

@@ -7,9 +7,9 @@ import (
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-// RecordTimes returns for each offset the timestamp of the first record from there on and below
-// bound, or wire.NoRecordTime. The result is shorter than offsets if a read fails, or if one would
-// have to begin after the deadline.
+// RecordTimes returns, for each offset, the timestamp of the first record at or after it and below
+// bound, or wire.NoRecordTime. The result is shorter than offsets if a read fails, or if the
+// deadline passes.
 func (p *Partition) RecordTimes(offsets []int64, bound ids.Offset, deadline time.Time) []int64 {
 	times := make([]int64, 0, len(offsets))
 	for _, offset := range offsets {

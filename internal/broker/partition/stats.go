@@ -6,8 +6,8 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// Traffic counts what the replicas of one topic on one broker have done. They share it, so that an
-// idle partition has no counters, and none goes down when a replica leaves the broker.
+// Traffic holds the counters of one topic on one broker. The topic's replicas share it, so that an
+// idle partition has no counters of its own, and no counter decreases when a replica is removed.
 type Traffic struct {
 	RecordsIn, BytesIn atomic.Int64 // appended as the leader, without duplicates
 	BytesOut           atomic.Int64 // in responses to consumers
@@ -22,12 +22,12 @@ func (t *Traffic) appended(b record.Batch) {
 	}
 }
 
-// ShareTraffic has the partition count into t. It must be called before the partition is in use.
+// ShareTraffic makes the partition count into t. It must be called before the partition is used.
 func (p *Partition) ShareTraffic(t *Traffic) { p.traffic = t }
 
 // Traffic returns the counters of the partition's topic.
 func (p *Partition) Traffic() *Traffic { return p.traffic }
 
-// Lag returns how many offsets below the leader's high watermark this replica lacked after the
-// latest response to its fetches. It has no meaning while the replica leads. It takes no lock.
+// Lag returns how many offsets this follower was behind the leader's high watermark after the last
+// fetch response. It is meaningless on a leader. It takes no lock.
 func (p *Partition) Lag() int64 { return p.lag.Load() }

@@ -14,7 +14,7 @@ const TakeoversMax = 4
 // before that time, unless the log has lost its end.
 type Takeover struct {
 	Epoch ids.LeaderEpoch
-	End   ids.Offset // of the log
+	End   ids.Offset // the log end offset at that time
 	Time  time.Time
 }
 
@@ -30,7 +30,7 @@ func (p *Partition) recordTakeoverLocked(epoch ids.LeaderEpoch) {
 	p.mu.takeovers = append(known, Takeover{Epoch: epoch, End: p.Log().EndOffset(), Time: time.Now()})
 }
 
-// Takeovers returns the last takeovers since the replica was opened, the oldest first.
+// Takeovers returns the most recent takeovers since the replica was opened, oldest first.
 func (p *Partition) Takeovers() []Takeover {
 	p.mu.RLock()
 	defer p.mu.RUnlock()

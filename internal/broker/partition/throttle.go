@@ -25,8 +25,8 @@ func (l Limiters) choose(s *State, node ids.NodeID, listed bool) *throttle.Limit
 	return nil
 }
 
-// sendLimiterLocked returns what limits the records sent to a follower, or nil. One that the high
-// watermark waits for is never limited. mu is held.
+// sendLimiterLocked returns the limiter for the records sent to a follower, or nil. A follower that
+// holds back the high watermark is never throttled. mu is held.
 func (p *Partition) sendLimiterLocked(node ids.NodeID) *throttle.Limiter {
 	c := &p.mu.core
 	if slices.Contains(c.state.ISR, node) {
@@ -41,8 +41,9 @@ func (p *Partition) sendLimiterLocked(node ids.NodeID) *throttle.Limiter {
 	return p.peers.Send.choose(&c.state, node, listed != nil && listed(p.TopicPartition().Partition))
 }
 
-// receiveLimiterLocked returns what limits this follower's fetches, or nil. It is not limited once
-// it has reached the high watermark, since the leader may be waiting for it. mu and progress are held.
+// receiveLimiterLocked returns the limiter for this follower's fetches, or nil. A follower that has
+// reached the high watermark is not throttled, since the leader may be waiting for it. mu and
+// progress are held.
 func (p *Partition) receiveLimiterLocked() *throttle.Limiter {
 	c := &p.mu.core
 	if c.catchUp.lag == lagNone || slices.Contains(c.state.ISR, c.node) {
@@ -52,7 +53,7 @@ func (p *Partition) receiveLimiterLocked() *throttle.Limiter {
 	return p.peers.Receive.choose(&c.state, c.node, listed != nil && listed(p.TopicPartition().Partition))
 }
 
-// throttledReadLocked reads for a follower as much as its throttle allows. mu is held.
+// throttledReadLocked reads as much for a follower as its throttle allows. mu is held.
 func (p *Partition) throttledReadLocked(req *FollowerRead, res *FetchResult) (err error) {
 	limiter := p.sendLimiterLocked(req.Node)
 	if limiter == nil || req.From == p.Log().EndOffset() {

@@ -5,30 +5,32 @@ import (
 	"sync/atomic"
 )
 
-// Watch gathers which of many partitions have news for a fetch: a higher high
-// watermark or log start, another leader, or an end as a partition of this broker.
-// It belongs to one fetch session, or to one fetch without a session.
+// A Watch collects which of a fetch's partitions have changed: the high watermark or log start
+// offset advanced, the leader changed, or the replica was closed. A fetch that waits for data
+// blocks on C, and then reads only the partitions that Take returns. Its cost therefore depends on
+// the number of active partitions, not on the number that it names.
 //
-// Each partition of it is known by the key that Partition.Watch was given.
+// A Watch belongs to one fetch session, or to one fetch without a session. It identifies each
+// partition by the key that was passed to Partition.Watch.
 type Watch struct {
-	// C gets one token when there is news that is worth waking for and nobody has taken the last one.
+	// C is signaled when a change should wake the fetch. It buffers one signal.
 	C chan struct{}
 
 	mu struct {
 		sync.Mutex
-		changed []int32 // keys with news, each once
+		changed []int32 // keys in the order of their first change
 		marked  map[int32]struct{}
 	}
 }
 
-// NewWatch returns a Watch of nothing.
+// NewWatch returns a Watch that is not registered with any partition.
 func NewWatch() *Watch {
 	w := &Watch{C: make(chan struct{}, 1)}
 	w.mu.marked = map[int32]struct{}{}
 	return w
 }
 
-// mark records news of key, and wakes the fetch where that is asked for.
+// mark records a change of key, and optionally wakes the fetch.
 func (w *Watch) mark(key int32, wake bool) {
 	w.mu.Lock()
 	if _, known := w.mu.marked[key]; !known {
@@ -45,10 +47,12 @@ func (w *Watch) mark(key int32, wake bool) {
 	}
 }
 
-// Take appends the keys with news since the last Take to dst, in order of their news.
+// Take appends the keys that have changed since the last call to dst, in the order of their
+// changes.
 func (w *Watch) Take(dst []int32) []int32 {
 	select {
-	case <-w.C: // before the keys are taken: whoever notes more gives another token
+	// Drain the signal before taking the keys, so that a later change signals again.
+	case <-w.C:
 	default:
 	}
 	w.mu.Lock()
@@ -65,9 +69,9 @@ type watcher struct {
 	key   int32
 }
 
-// watchers is the list of those who watch one partition.
+// watchers holds the registrations with one partition.
 type watchers struct {
-	count atomic.Int32 // length of the list, so that an append without readers takes no lock for them
+	count atomic.Int32 // the length of the list, so that appends can skip the lock if it is empty
 	mu    struct {
 		sync.Mutex
 		list []watcher
@@ -99,17 +103,17 @@ func (ws *watchers) remove(w *Watch, key int32) {
 	}
 }
 
-// wakeIfAny is tell where somebody watches.
+// wakeIfAny is like wake, but takes no lock if there are no watchers.
 func (ws *watchers) wakeIfAny() {
 	if ws.count.Load() > 0 {
 		ws.wake()
 	}
 }
 
-// wake wakes everybody who watches.
+// wake marks the partition as changed in every Watch, and wakes the fetches.
 func (ws *watchers) wake() { ws.mark(true) }
 
-// markChanged leaves news for everybody who watches, and wakes nobody for it.
+// markChanged marks the partition as changed in every Watch, without waking the fetches.
 func (ws *watchers) markChanged() {
 	if ws.count.Load() > 0 {
 		ws.mark(false)

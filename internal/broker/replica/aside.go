@@ -12,10 +12,12 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// errUnverified is why a replica is not served until its leader has answered.
+// errUnverified is the error of a replica that is not served until it has been compared with its
+// leader.
 var errUnverified = fmt.Errorf("its log is being compared with the leader's: %w", kerr.KafkaStorageError)
 
-// SetAssessment tells how far the metadata may be believed. It must be called before the first Apply.
+// SetAssessment sets the result of comparing the disks with the metadata at startup, which says how
+// far the metadata can be trusted. It must be called before the first Apply.
 func (t *Table) SetAssessment(a *custody.Assessment) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -52,9 +54,10 @@ func (t *Table) setUnverified(topic ids.TopicID, partition int32, unverified boo
 	}
 }
 
-// verify keeps a replica that may be newer than its leader from following, which would truncate it or,
-// under a reused epoch, continue it with other records. If the leader has its last batch it may follow.
-// Otherwise it is set aside whole, and fetched anew.
+// verify keeps a replica that may be newer than its leader from following. Following would truncate
+// it or, if a leader epoch was reused, extend it with unrelated records. If the leader has the
+// replica's last batch, the replica may follow. Otherwise its log is set aside, and it is
+// refetched.
 func (t *Table) verify(local *metadata.LocalPartition) error {
 	if local.Directory(t.cfg.Node) == metadata.SupersededDirectory {
 		t.setUnverified(local.TopicID, local.TP.Partition, true)
@@ -99,7 +102,8 @@ func (t *Table) compare(local *metadata.LocalPartition, r log.Replica) error {
 	return nil
 }
 
-// setAsideRejected sets aside the replicas that have committed records which their leaders lack, and fetches them anew.
+// setAsideRejected sets aside and refetches the replicas that have committed records which their
+// leaders lack.
 func (t *Table) setAsideRejected(img *metadata.Image) {
 	for _, p := range t.all() {
 		if !p.TruncationRejected() {
@@ -121,10 +125,10 @@ func (t *Table) setAsideRejected(img *metadata.Image) {
 	}
 }
 
-// suspend takes a partition out of service, if it is served, and leaves its log as it is.
+// suspend takes a partition out of service, if it is served, and leaves its log unchanged.
 func (t *Table) suspend(local *metadata.LocalPartition) {
 	if p, err := t.ByID(local.TopicID, local.TP.Partition); err == nil {
-		_ = t.closeReplica(p, local) // says that there is none any more
+		_ = t.closeReplica(p, local) // the error only says that the replica is now offline
 	}
 }
 
@@ -132,14 +136,14 @@ func (t *Table) setAside(r log.Replica, reason string) error {
 	return t.cfg.Logs.SetAside(r.TopicPartition, t.assessment().Partitions(r.TopicID), reason)
 }
 
-// Dispose carries out the fate of a log that was on disk at the start and that img does not give this
-// broker, and returns it. It must not run beside Apply.
+// Dispose keeps, sets aside or deletes a log that was on disk at startup and that img does not
+// assign to this broker. It returns what it did, and must not run concurrently with Apply.
 func (t *Table) Dispose(r log.Replica, img *metadata.Image) (custody.Fate, error) {
 	fate, reason := t.assessment().Fate(img, r)
 	return fate, t.applyFate(r, fate, reason)
 }
 
-// displace frees the name of a partition's directory from the log of another topic id.
+// displace removes a log with another topic id that occupies the partition's directory name.
 func (t *Table) displace(local *metadata.LocalPartition, img *metadata.Image) error {
 	r, ok := t.cfg.Logs.Replica(local.TP)
 	if !ok || t.cfg.Logs.Holds(local.TP, local.TopicID) {
@@ -147,7 +151,7 @@ func (t *Table) displace(local *metadata.LocalPartition, img *metadata.Image) er
 	}
 	fate, reason := t.assessment().Displaced(img, r)
 	if r.TopicID.IsZero() {
-		fate = custody.Delete // power was cut before anything of it was synced: see Logs.Holds
+		fate = custody.Delete // Power was lost before any of it was fsynced. See Logs.Holds.
 	}
 	if err := t.applyFate(r, fate, reason); err != nil {
 		return fmt.Errorf("remove the log of topic id %s, whose name now belongs to topic id %s: %w", r.TopicID, local.TopicID, err)
@@ -170,8 +174,8 @@ func (t *Table) applyFate(r log.Replica, fate custody.Fate, reason string) (err 
 	return err
 }
 
-// drop removes the log of a replica that a decision has taken from this broker. A move says nothing
-// of records that no leader has been seen to have.
+// drop removes the log of a replica that is no longer assigned to this broker. An unverified log
+// that was reassigned is set aside instead: it may have records that no leader has.
 func (t *Table) drop(gone *metadata.LocalPartition, img *metadata.Image) error {
 	_, moved := img.TopicByID(gone.TopicID)
 	if r, ok := t.cfg.Logs.Replica(gone.TP); ok && moved && !r.Empty && t.isUnverified(gone) {
@@ -181,8 +185,8 @@ func (t *Table) drop(gone *metadata.LocalPartition, img *metadata.Image) error {
 	return t.cfg.Logs.Delete(gone.TP)
 }
 
-// Swap replaces the log of a partition that has no leader by the one that bringBack puts in its
-// place. The former one is set aside, unless it is empty. It must not run beside Apply.
+// Swap replaces the log of a leaderless partition with the one that bringBack puts in its place.
+// The old log is set aside, unless it is empty. Swap must not run concurrently with Apply.
 func (t *Table) Swap(local *metadata.LocalPartition, img *metadata.Image, bringBack func() error) error {
 	t.suspend(local)
 	defer t.applyState(local, img)
@@ -195,6 +199,6 @@ func (t *Table) Swap(local *metadata.LocalPartition, img *metadata.Image, bringB
 			return err
 		}
 	}
-	t.setUnverified(local.TopicID, local.TP.Partition, true) // should another broker be elected
+	t.setUnverified(local.TopicID, local.TP.Partition, true) // in case another broker is elected
 	return bringBack()
 }

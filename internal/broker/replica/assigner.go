@@ -14,40 +14,40 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// AssignController notes in which directories brokers have replicas; who leads the quorum is its business to find.
+// AssignController sends AssignReplicasToDirs requests to the active controller, wherever it is.
 type AssignController interface {
 	AssignReplicasToDirs(ctx context.Context, req *kmsg.AssignReplicasToDirsRequest) (*kmsg.AssignReplicasToDirsResponse, error)
 }
 
-// AssignerConfig is what an Assigner needs.
+// AssignerConfig configures an Assigner.
 type AssignerConfig struct {
 	Node        ids.NodeID
 	BrokerEpoch func() int64
 	Controller  AssignController
-	Ready       func() bool // the cluster wants to know, and this broker is registered
+	Ready       func() bool // the cluster tracks directories, and this broker is registered
 	TopicName   func(ids.TopicID) string
 	Logger      *slog.Logger
 }
 
 const (
-	// assignTimeout is how long one request is waited for.
+	// assignTimeout is the timeout of one request.
 	assignTimeout = 5 * time.Second
-	// assignBackoff lies between a request that was not answered and the next, and between looks whether the cluster wants to know.
+	// assignBackoff is the delay after a failed request, and between checks of Ready.
 	assignBackoff = 500 * time.Millisecond
 	// assignBatchMax bounds the partitions of one request (Java: AssignReplicasToDirsRequestBuilder has 2250).
 	assignBatchMax = 2000
 )
 
-// Assigner tells the controller in which of its directories this broker has which replica, until the controller has it (KIP-858). Java:
-// AssignmentsManager.
-//
-// Goroutines: one, from Start to Stop.
+// An Assigner reports to the controller which data directory holds each of this broker's replicas
+// (KIP-858), and retries until the controller has responded. Only the latest assignment of a
+// replica is sent. It runs one goroutine from Start to Stop. Java: AssignmentsManager.
 type Assigner struct {
 	cfg    AssignerConfig
 	cancel context.CancelFunc
 	done   chan struct{}
-	wake   chan struct{} // gets one token when there is something to tell
-	// leaderless are those of wanted that the controller takes once their partitions have a leader. The goroutine's.
+	wake   chan struct{} // signaled when there are pending assignments
+	// leaderless holds the pending assignments that the controller will accept only once the
+	// partition has a leader. It is owned by the goroutine.
 	leaderless map[PartitionKey]bool
 
 	mu struct {
@@ -56,30 +56,30 @@ type Assigner struct {
 	}
 }
 
-// Ready implements Places.
+// Ready implements DirAssigner.
 func (a *Assigner) Ready() bool { return a.cfg.Ready() }
 
-// NewAssigner returns an assigner that has nothing to tell.
+// NewAssigner returns an Assigner with no pending assignments.
 func NewAssigner(cfg AssignerConfig) *Assigner {
 	a := &Assigner{cfg: cfg, done: make(chan struct{}), wake: make(chan struct{}, 1), leaderless: make(map[PartitionKey]bool)}
 	a.mu.pending = make(map[PartitionKey]ids.DirectoryID)
 	return a
 }
 
-// Start begins to tell.
+// Start starts the goroutine.
 func (a *Assigner) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	a.cancel = cancel
 	go a.run(ctx)
 }
 
-// Stop ends it; the next start of the broker tells what is not told by then.
+// Stop stops the goroutine. Pending assignments are reported after the broker's next start.
 func (a *Assigner) Stop() {
 	a.cancel()
 	<-a.done
 }
 
-// Assign has the controller told where a replica is. It does not block.
+// Assign queues a replica's directory for the controller. It does not block.
 func (a *Assigner) Assign(key PartitionKey, dir ids.DirectoryID) {
 	a.mu.Lock()
 	a.mu.pending[key] = dir
@@ -118,7 +118,7 @@ func (a *Assigner) hasPending() bool {
 	return len(a.mu.pending) > 0
 }
 
-// send tells what there is, and returns false where the controller is to be told again after a pause.
+// send sends one batch of assignments. It returns false if the caller should back off and retry.
 func (a *Assigner) send(ctx context.Context) bool {
 	batch := a.batch()
 	ctx, cancel := context.WithTimeout(ctx, assignTimeout)
@@ -147,9 +147,10 @@ func (a *Assigner) batch() map[PartitionKey]ids.DirectoryID {
 	return batch
 }
 
-// handleResponse forgets what the controller has judged, unless there is other news by now. What it refuses is of partitions that it does not
-// have, or has elsewhere: the metadata is about to say so. An empty replica it wants to know of once the partition has a leader: then answered
-// returns false.
+// handleResponse removes the assignments in batch from the pending ones, unless they have changed
+// since. Most rejections are final: the partition was deleted or reassigned, as the metadata will
+// soon show. But the controller accepts an empty replica only once its partition has a leader. Such
+// assignments stay pending, and handleResponse returns false.
 func (a *Assigner) handleResponse(batch map[PartitionKey]ids.DirectoryID, rejected map[PartitionKey]error) bool {
 	for key := range batch {
 		a.handleResult(key, rejected[key])
@@ -170,7 +171,8 @@ func (a *Assigner) handleResponse(batch map[PartitionKey]ids.DirectoryID, reject
 	return true
 }
 
-// handleResult notes what the controller says of one replica. That its partition has no leader may last until somebody does something about it, who is told once.
+// handleResult processes the controller's result for one replica. A partition may stay leaderless
+// until an operator acts, so that is logged only once.
 func (a *Assigner) handleResult(key PartitionKey, rejection error) {
 	switch {
 	case !errors.Is(rejection, kerr.LeaderNotAvailable):
@@ -186,7 +188,7 @@ func (a *Assigner) handleResult(key PartitionKey, rejection error) {
 	}
 }
 
-// AssignRequest says where replicas are, those of a directory and of a topic together.
+// AssignRequest builds the request for the given assignments, grouped by directory and topic.
 func AssignRequest(node ids.NodeID, brokerEpoch int64, places map[PartitionKey]ids.DirectoryID) *kmsg.AssignReplicasToDirsRequest {
 	req := kmsg.NewPtrAssignReplicasToDirsRequest()
 	req.BrokerID, req.BrokerEpoch = int32(node), brokerEpoch
@@ -217,7 +219,7 @@ func AssignRequest(node ids.NodeID, brokerEpoch int64, places map[PartitionKey]i
 	return req
 }
 
-// AssignErrors returns what the controller does not agree to.
+// AssignErrors returns the errors of the assignments that the controller rejected.
 func AssignErrors(resp *kmsg.AssignReplicasToDirsResponse) map[PartitionKey]error {
 	rejected := make(map[PartitionKey]error)
 	for i := range resp.Directories {

@@ -13,13 +13,20 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// A damaged replica goes in four steps, each of which another one may follow a restart later: its log is offline (log.ErrCorrupt); the controller
-// is told that it is lost, and has others lead and be in sync; what is left of the log is deleted, once another broker leads; and an
-// empty one is fetched full again, and is told of, so that it may be in sync. Until another broker leads, and has answered, the damaged log stays as
-// it is: the metadata has brokers lead for a while whose machines are off, and after a power cut of the whole site it may be the only log that is left.
-// The first step waits while nobody else could lead; Retry takes it then.
+// A damaged replica is replaced in four steps. The broker may restart between any two of them.
+//
+//  1. The log goes offline with log.ErrCorrupt. If no other replica could take over, this step is
+//     postponed, and Retry takes it later.
+//  2. The replica is reported as lost, so the controller removes it from the ISR and elects another
+//     leader.
+//  3. Once the new leader has responded to a request, the damaged log is deleted.
+//  4. An empty log is created and refetched. Its directory is reported, so that it can rejoin the
+//     ISR.
+//
+// Step 3 waits for a response because the metadata can name a leader whose machine is down. After a
+// site-wide power failure, the damaged log may be the only one left.
 
-// Damaged is told of a log that was found damaged while it is used.
+// Damaged handles a log that was found to be corrupt while in use.
 func (t *Table) Damaged(tp ids.TopicPartition, cause error) {
 	p, err := t.ByName([]byte(tp.Topic), tp.Partition)
 	if err != nil {
@@ -40,19 +47,19 @@ func (t *Table) Damaged(tp ids.TopicPartition, cause error) {
 	t.reportLost(keyOf(p), tp, cause)
 }
 
-// canFailOver tells whether another replica can take over, and the controller be told.
+// canFailOver reports whether another replica can take over, and the controller can be notified.
 func (t *Table) canFailOver(p *partition.Partition) bool {
 	return !p.SoleCandidate() && (t.cfg.Assigner == nil || t.cfg.Assigner.Ready())
 }
 
-// damagedLog is a log that stays online though it is damaged, because no other replica could take over.
+// damagedLog is a damaged log that stays online because no other replica could take over.
 type damagedLog struct {
 	log   *log.Log
 	tp    ids.TopicPartition
 	cause error
 }
 
-// rememberDamaged remembers a damaged log, and tells whether it was not known.
+// rememberDamaged records a damaged log, and reports whether it is new.
 func (t *Table) rememberDamaged(d damagedLog) (first bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -63,7 +70,7 @@ func (t *Table) rememberDamaged(d damagedLog) (first bool) {
 	return true
 }
 
-// failOverDamaged gives up the damaged logs that another replica can take over from by now.
+// failOverDamaged takes the damaged logs offline for which another replica can now take over.
 func (t *Table) failOverDamaged() {
 	t.mu.RLock()
 	kept := slices.Clone(t.mu.damaged)
@@ -88,12 +95,14 @@ func (t *Table) reportLost(key PartitionKey, tp ids.TopicPartition, cause error)
 	t.cfg.Assigner.Assign(key, metadata.LostDirectory)
 }
 
-// replaceable tells whether the replica here is known to be lost and another broker leads, from which it can be fetched once that answers.
+// replaceable reports whether the metadata marks the local replica as lost, and another broker is
+// the leader from which it can be refetched.
 func (t *Table) replaceable(local *metadata.LocalPartition) bool {
 	return local.Directory(t.cfg.Node) == metadata.LostDirectory && local.Leader != ids.NoNode && local.Leader != t.cfg.Node && t.cfg.Assigner != nil && t.cfg.Followers != nil
 }
 
-// abort ends a replica whose log is damaged. The error says that there is none any more.
+// closeReplica removes a replica from the table and closes it, leaving its log on disk. It always
+// returns KAFKA_STORAGE_ERROR.
 func (t *Table) closeReplica(p *partition.Partition, local *metadata.LocalPartition) error {
 	if t.cfg.Followers != nil {
 		t.cfg.Followers.Unfollow(p)
@@ -107,8 +116,10 @@ func (t *Table) closeReplica(p *partition.Partition, local *metadata.LocalPartit
 	return kerr.KafkaStorageError
 }
 
-// deleteLost deletes what is left of a lost replica's log, once it can be fetched from another broker. Before, the log stays, and may have been restored;
-// where there is none no other is made until the controller knows, which would take that for the restored one. A log in a directory that is offline is not gone.
+// deleteLost deletes the log of a lost replica once it can be refetched from another broker. Until
+// then the log is kept, since the operator may have restored it. If there is no log, it is reported
+// as gone, and no new one is created before the controller knows: the controller would mistake that
+// for the restored log. A log that may be in an offline directory is not reported as gone.
 func (t *Table) deleteLost(local *metadata.LocalPartition, img *metadata.Image) (deleted bool, err error) {
 	switch {
 	case !t.replaceable(local) && t.cfg.Logs.Holds(local.TP, local.TopicID):
@@ -127,8 +138,10 @@ func (t *Table) deleteLost(local *metadata.LocalPartition, img *metadata.Image) 
 	return true, nil
 }
 
-// checkLostLogUsable returns an error where the log of a lost replica is not to be used though nobody leads. That it opens does not say that it is whole, for a start does
-// not read what is below the recovery point. It has been restored where this broker was the last that led, and is all that is left where no other may have records.
+// checkLostLogUsable returns an error if the log of a lost replica must not be used although the
+// partition has no leader. A log that opens is not necessarily intact, because startup does not
+// read below the recovery point. It is used if this broker was the last leader, in which case it is
+// assumed to be restored, or if no other replica can have records.
 func (t *Table) checkLostLogUsable(local *metadata.LocalPartition, img *metadata.Image) error {
 	if local.Leader != ids.NoNode || slices.Contains(local.LastKnownELR, t.cfg.Node) || !img.Elsewhere(&local.Partition, t.cfg.Node) {
 		return nil
@@ -136,19 +149,20 @@ func (t *Table) checkLostLogUsable(local *metadata.LocalPartition, img *metadata
 	return fmt.Errorf("its log is damaged, and the partition has no leader; start another broker of %v, or unregister those that will not return: %w", local.Replicas, kerr.KafkaStorageError)
 }
 
-// mayBeOffline tells whether the log of a replica that is not here may be in a directory that is offline: another one must not
-// be made, or there would be two when the directory comes back.
+// mayBeOffline reports whether the log of a missing replica may be in an offline directory.
+// Creating another would then leave two logs when the directory comes back.
 func (t *Table) mayBeOffline(local *metadata.LocalPartition, img *metadata.Image) bool {
 	b, ok := img.Broker(t.cfg.Node)
 	if !ok || !img.KnowsDirectories() || local.Directory(t.cfg.Node) == metadata.LostDirectory {
 		return false
 	}
-	// A replica that a move adds may have been here before, and was not deleted from a failed disk.
+	// A replica that a reassignment adds may have been here before, and still be on a failed disk.
 	return t.cfg.Logs.AnyOffline() && (!b.Holds(&local.Partition) || local.Filling(t.cfg.Node))
 }
 
-// checkMovedDirectory returns an error where a log is in a directory that is not there, and another one must not be made. The controller may still have the replica where it was
-// before, and would take the next log for the whole one: it is told first.
+// checkMovedDirectory returns an error if the log has moved to a directory that is now missing, and
+// no new log may be created. If the controller still has the replica in its old directory, it would
+// take a new log there for the complete one, so the move is reported first.
 func (t *Table) checkMovedDirectory(local *metadata.LocalPartition, img *metadata.Image) error {
 	to, away := t.cfg.Logs.MovedTo(local.TP, local.TopicID)
 	if !away {
@@ -165,8 +179,10 @@ func (t *Table) checkMovedDirectory(local *metadata.LocalPartition, img *metadat
 	return nil
 }
 
-// reportDirectory tells the controller where a replica is, if it knows it otherwise. Where it could take one for new that is not, it is told first that the known one was
-// lost: what comes from there has been restored, and leads again if it was the last that led.
+// reportDirectory reports a replica's directory if the metadata has a different one. If the
+// controller could mistake a replica with records for a new one, the old one is first reported as
+// lost. The controller treats a replica that returns from that state as restored, and elects it if
+// it was the last leader.
 func (t *Table) reportDirectory(p *partition.Partition, local *metadata.LocalPartition, img *metadata.Image) {
 	if t.cfg.Assigner == nil || errors.Is(p.Log().Err(), log.ErrCorrupt) {
 		return
@@ -176,15 +192,18 @@ func (t *Table) reportDirectory(p *partition.Partition, local *metadata.LocalPar
 	case known == dir:
 		p.Log().CompleteDirAssignment()
 		return
-	case known == metadata.GoneDirectory && local.Leader == ids.NoNode && p.Log().EndOffset() > 0: // restored after all
+	case known == metadata.GoneDirectory && local.Leader == ids.NoNode && p.Log().EndOffset() > 0:
+		// it was restored after all
 		dir = metadata.LostDirectory
-	case p.Log().DirAssignmentPending() && slices.Contains(local.LastKnownELR, t.cfg.Node) && t.directoryMissing(known, img): // moved before that disk went
+	case p.Log().DirAssignmentPending() && slices.Contains(local.LastKnownELR, t.cfg.Node) && t.directoryMissing(known, img):
+		// It moved before the old disk failed.
 		dir = metadata.LostDirectory
 	}
 	t.cfg.Assigner.Assign(keyOf(p), dir)
 }
 
-// directoryMissing tells whether a directory of this broker has not come back.
+// directoryMissing reports whether this broker has registered without one of its former
+// directories.
 func (t *Table) directoryMissing(dir ids.DirectoryID, img *metadata.Image) bool {
 	b, ok := img.Broker(t.cfg.Node)
 	return ok && !dir.Reserved() && !slices.Contains(b.Dirs, dir)
@@ -201,13 +220,13 @@ func (t *Table) logDataLoss(local *metadata.LocalPartition, img *metadata.Image)
 	}
 }
 
-// Moved tells the controller of a replica that is in another directory now.
+// Moved reports the new directory of a replica that has moved.
 func (t *Table) Moved(p *partition.Partition) {
 	if t.cfg.Assigner == nil {
 		return
 	}
 	if !t.cfg.Assigner.Ready() {
-		p.Log().CompleteDirAssignment() // the cluster does not want to know
+		p.Log().CompleteDirAssignment() // the cluster does not track directories
 	}
 	t.cfg.Assigner.Assign(keyOf(p), t.cfg.Logs.Directory(p.Log()))
 }

@@ -1,22 +1,23 @@
-// Package replica is the table of the partitions that this broker has, and what keeps them equal to those of other brokers.
+// Package replica manages the replicas on this broker, and keeps them in sync with their leaders.
 //
-// Table finds a partition for a request and follows the metadata: for each Delta it
-// makes the partitions that this broker now leads or follows, gives the others their new state,
-// and deletes what it has no more. The metadata must hold the registration of this very process before it is applied: what an
-// earlier process led, it led with records that this one may not have.
+//   - [Table] maps topics and partitions to replicas. It applies metadata changes by opening,
+//     updating and deleting them. damage.go handles corrupt logs, aside.go logs that conflict with
+//     the metadata, and retry.go logs that could not be opened.
+//   - [Fetchers] replicates the partitions that this broker follows. It has one [Fetcher] for each
+//     leader, which builds the requests and interprets the responses without doing I/O.
+//   - [ISRSender] sends the ISR changes that leaders propose to the controller.
+//   - [Assigner] reports the data directory of each replica to the controller.
+//   - [Mover] moves replicas between this broker's data directories.
 //
-// Fetchers have the partitions that this broker follows be fetched from their leaders, as the pure Fetcher says for each of these: which
-// partitions to ask for, in a session, and what the answers mean. ISRSender carries the changes of in-sync replicas that leaders
-// want to the controller.
+// # Concurrency
 //
-// Assigner tells the controller in which directory this broker has which replica. What becomes of a damaged replica is in damage.go, and of
-// partitions that could not be opened in retry.go.
+// Table has no goroutine: the broker's metadata loop calls Apply, and Retry never runs concurrently
+// with it. Fetchers has one goroutine for each leader, Mover one for each destination directory,
+// and ISRSender and Assigner one each.
 //
-// Mover moves replicas between the data directories of this broker.
+// Table.mu, ISRSender.mu, Assigner.mu and Mover.mu are never held across disk I/O. Fetchers.mu is
+// taken before leaderFetcher.mu, and that before the locks of a partition.
 //
-// Goroutines: of the Table none, Apply belongs to the broker's metadata loop, and Retry never runs beside it; of Fetchers one for each leader that something is followed
-// from, which waits while what the leader answers is carried out on the one that takes answers off the connection; of the ISRSender and of
-// the Assigner one; of the Mover one for each directory that something is moved to. Locks: Table.mu, ISRSender.mu and Mover.mu, held over no
-// disk call; Fetchers.mu before leaderFetcher.mu before those of a partition. Kafka counterpart: kafka.server.ReplicaManager,
-// ReplicaFetcherManager and AlterPartitionManager, and BrokerMetadataPublisher as far as it concerns logs.
+// Kafka counterparts: ReplicaManager, ReplicaFetcherManager, AlterPartitionManager, and the part of
+// BrokerMetadataPublisher that concerns logs.
 package replica

@@ -14,7 +14,8 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Faults returns what keeps replicas from being served whole, by topic and partition. It does not touch the disks.
+// Faults returns the problems that keep replicas from being fully served, sorted by topic and
+// partition. It does no disk I/O.
 func (t *Table) Faults() []aside.Fault {
 	faults := t.recordedFaults()
 	for _, p := range t.all() {
@@ -28,7 +29,8 @@ func (t *Table) Faults() []aside.Fault {
 	return faults
 }
 
-// recordedFaults returns the replicas that could not be opened, and those that stay online though damaged.
+// recordedFaults returns the replicas that could not be opened, and the damaged ones that are still
+// online.
 func (t *Table) recordedFaults() (faults []aside.Fault) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -65,7 +67,8 @@ func newFault(tp ids.TopicPartition, kind, cause string) aside.Fault {
 	return aside.Fault{Topic: tp.Topic, Partition: tp.Partition, Kind: kind, Cause: cause}
 }
 
-// causeText leaves out the error code for clients, which every cause carries.
+// causeText returns the text of err without the Kafka error code, which is the same for every
+// cause.
 func causeText(err error) string {
 	code := kerr.KafkaStorageError.Error()
 	return strings.NewReplacer(code+"\n", "", code+": ", "", ": "+code, "").Replace(err.Error())

@@ -13,71 +13,83 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// fetchVersion is that of the fetches between replicas: topics by id, sessions, the broker epoch (KIP-516, KIP-227, KIP-903).
+// fetchVersion is the Fetch version that followers use. It has topic ids (KIP-516), sessions
+// (KIP-227) and the broker epoch (KIP-903).
 const fetchVersion = 17
 
-// What a session id and epoch say in a request (KIP-227).
+// Special session ids and epochs (KIP-227).
 const (
 	noSession           int32 = 0
-	initialSessionEpoch int32 = 0 // makes a session, and closes the one that is named
+	initialSessionEpoch int32 = 0 // creates a session, and closes the one that the request names
 	firstSessionEpoch   int32 = 1
 )
 
-// PartitionKey names a partition by the life of its topic.
+// PartitionKey identifies a partition by topic id.
 type PartitionKey struct {
 	Topic     ids.TopicID
 	Partition int32
 }
 
-// FetcherConfig says how a Fetcher asks.
+// FetcherConfig configures a Fetcher.
 type FetcherConfig struct {
-	Node           ids.NodeID    // that follows
+	Node           ids.NodeID    // this broker
 	MaxBytes       int32         // replica.fetch.response.max.bytes
 	PartitionBytes int32         // replica.fetch.max.bytes
 	MinBytes       int32         // replica.fetch.min.bytes
 	MaxWait        time.Duration // replica.fetch.wait.max.ms
-	Backoff        time.Duration // replica.fetch.backoff.ms: the longest between two tries of what fails
+	Backoff        time.Duration // replica.fetch.backoff.ms: the longest delay between retries
 }
 
-// backoffFirst is the pause after the first failure; each further one doubles it. Most failures are those of an election,
-// of which one node has heard before the other.
+// backoffFirst is the delay after the first failure. Each further failure doubles it. It is short
+// because most failures come from an election that one broker has seen before the other.
 const backoffFirst = 10 * time.Millisecond
 
-// Fetcher is the pure part of following one leader: which partitions to ask it for and from where, and what its answers
-// mean. One request is on its way at a time: Request, then Response or Failed; after Response, Backoff for each answer that
-// could not be followed. Java: AbstractFetcherThread and FetchSessionHandler.
+// A Fetcher is the state machine for replicating from one leader. It decides which partitions to
+// fetch from which offsets, maintains the incremental fetch session, and interprets the responses.
+// It does no I/O and reads no clock, so the simulator runs it too. It is not safe for concurrent
+// use; in the broker, a leaderFetcher owns it.
+//
+// One request is in flight at a time. The owner calls Request, and then Response or Failed. After
+// Response, it calls Backoff for each partition whose result it could not apply.
+//
+// An incremental request names only the partitions whose position differs from what the leader's
+// session has, and building it visits only the partitions in changed. Idle partitions therefore
+// cost nothing. After any failure of a whole request the leader's session is unknown, and the next
+// request is a full one.
+//
+// Java: AbstractFetcherThread and FetchSessionHandler.
 type Fetcher struct {
 	cfg FetcherConfig
 
 	partitions map[PartitionKey]*fetchState
-	order      []*fetchState // who has not been served for longest comes first, where each request names all
-	changed    []*fetchState // whose part of the session may have to be another than at the last request; each once
+	order      []*fetchState // for full requests, least recently served first
+	changed    []*fetchState // partitions whose session entry may need an update, each once
 
-	session      int32 // the last that the leader gave; noSession for none
+	session      int32 // the last session id from the leader, or noSession
 	sessionEpoch int32 // of the next request
-	sessionSize  int   // partitions
-	brokerEpoch  int64 // that the last request named
+	sessionSize  int   // partitions in the session
+	brokerEpoch  int64 // of the last request
 
-	failures int       // of whole requests, in a row
-	retryAt  time.Time // nothing is asked before
+	failures int       // consecutive failures of whole requests
+	retryAt  time.Time // no request is sent before this time
 }
 
-// fetchState is one partition.
+// fetchState is the fetch state of one partition.
 type fetchState struct {
 	key     PartitionKey
 	epoch   ids.LeaderEpoch
-	removed bool // not followed any more, and to be taken out of the session
+	removed bool // no longer followed, and to be removed from the session
 
-	inSession bool // the session, or the request that is on its way
+	inSession bool // in the leader's session, or in the request in flight
 	sent      sentFetch
-	marked    bool // in changed
+	marked    bool // in Fetcher.changed
 
-	failures    int       // in a row
-	applyFailed bool      // the last answer was fine and could not be followed
-	retryAt     time.Time // it is not asked for before
+	failures    int       // consecutive failures
+	applyFailed bool      // the last response had no error, but could not be applied
+	retryAt     time.Time // the partition is not fetched before this time
 }
 
-// sentFetch is what the leader knows of a partition from the last request that named it.
+// sentFetch is a partition's entry in the last request that named it.
 type sentFetch struct {
 	epoch     ids.LeaderEpoch
 	end       ids.Offset
@@ -86,22 +98,25 @@ type sentFetch struct {
 	maxBytes  int32
 }
 
-// PartitionResponse is what a leader's answer says of one partition: one of an error, another beginning, a divergence and records, or none.
+// PartitionResponse is one partition of a fetch response. It has at most one of an error, a
+// restart, a diverging epoch and records.
 type PartitionResponse struct {
 	Key PartitionKey
 	partition.FetchedRecords
 	Diverging *partition.DivergingEpoch
-	Restart   bool // the leader has nothing at From; its log begins at LogStart
-	Refetch   bool // with Restart: the leader has From, but the follower has missed tombstones or markers
-	Err       error
+	Restart   bool // From is out of range; the leader's log starts at LogStart
+	// Refetch is set with Restart if From is in range, but the follower has missed tombstones or
+	// markers.
+	Refetch bool
+	Err     error
 }
 
-// NewFetcher returns a fetcher of nothing.
+// NewFetcher returns a Fetcher with no partitions.
 func NewFetcher(cfg FetcherConfig) *Fetcher {
 	return &Fetcher{cfg: cfg, partitions: map[PartitionKey]*fetchState{}}
 }
 
-// Follow has a partition fetched from the leader in its epoch.
+// Follow adds a partition, or updates its leader epoch.
 func (f *Fetcher) Follow(key PartitionKey, epoch ids.LeaderEpoch) {
 	p := f.partitions[key]
 	if p == nil {
@@ -114,7 +129,7 @@ func (f *Fetcher) Follow(key PartitionKey, epoch ids.LeaderEpoch) {
 	f.markChanged(p)
 }
 
-// Unfollow has a partition not fetched any more.
+// Unfollow removes a partition.
 func (f *Fetcher) Unfollow(key PartitionKey) {
 	if p := f.partitions[key]; p != nil {
 		p.removed = true
@@ -129,15 +144,17 @@ func (f *Fetcher) markChanged(p *fetchState) {
 	}
 }
 
-// Request returns the next request. Where there is nothing to ask for it returns when there may be; the zero time stands for not before
-// something is followed. position says where a partition goes on, and false where it is not followed in that epoch any more.
+// Request returns the next request. If there is nothing to fetch, it returns nil and the time at
+// which to try again; the zero time means after the next Follow. position returns a partition's
+// position, or false if it is no longer a follower in that epoch.
 func (f *Fetcher) Request(now time.Time, brokerEpoch int64, position func(PartitionKey, ids.LeaderEpoch) (partition.Position, bool)) (req *kmsg.FetchRequest, wait time.Time) {
 	if now.Before(f.retryAt) {
 		return nil, f.retryAt
 	}
 	if brokerEpoch != f.brokerEpoch {
-		// A leader counts a follower under the broker epoch of its last read, and of a session it reads what has moved: partitions
-		// in which nothing happens would stay those of a broker that is no more.
+		// The leader records a follower's broker epoch when it reads a partition, and in a session
+		// it reads only the changed ones. Start a new session, or idle partitions would keep the
+		// old epoch.
 		f.brokerEpoch, f.sessionEpoch = brokerEpoch, initialSessionEpoch
 	}
 	candidates := f.changed
@@ -164,17 +181,17 @@ func (f *Fetcher) Request(now time.Time, brokerEpoch int64, position func(Partit
 		f.order = slices.DeleteFunc(f.order, func(p *fetchState) bool { return p.removed })
 	}
 	if f.sessionSize == 0 {
-		f.sessionEpoch = initialSessionEpoch // what it still has need not be taken out of it
+		f.sessionEpoch = initialSessionEpoch // start a new session later, instead of emptying this one
 		return nil, b.wait
 	}
 	return b.request(brokerEpoch), time.Time{}
 }
 
-// fetchBuilder makes one request.
+// fetchBuilder builds one request.
 type fetchBuilder struct {
 	*Fetcher
 	now       time.Time
-	wait      time.Time // when the first of those that are left out may be asked for; zero for none
+	wait      time.Time // the earliest time at which an excluded partition may be fetched, or zero
 	dropped   bool
 	topics    []kmsg.FetchRequestTopic
 	forgotten []kmsg.FetchRequestForgottenTopic
@@ -200,8 +217,8 @@ func (b *fetchBuilder) add(p *fetchState, pos partition.Position, ok bool) {
 	}
 }
 
-// maxBytes is how much of a partition is asked for. Without room for it a fetch tells the leader still that this replica is there,
-// and brings the high watermark and the log start.
+// maxBytes returns the fetch size for a partition. A follower with a full disk still fetches, with
+// the minimum size, to show that it is alive and to learn the high watermark and log start offset.
 func (b *fetchBuilder) maxBytes(pos partition.Position) int32 {
 	if pos.DiskFull {
 		return 1
@@ -243,7 +260,7 @@ func (b *fetchBuilder) include(p *fetchState, now sentFetch) {
 		b.sessionSize++
 	}
 	p.sent = now
-	// Partitions of a topic come together mostly.
+	// Partitions of the same topic are usually adjacent.
 	if n := len(b.topics); n == 0 || b.topics[n-1].TopicID != p.key.Topic {
 		t := kmsg.NewFetchRequestTopic()
 		t.TopicID = p.key.Topic
@@ -266,7 +283,8 @@ func (b *fetchBuilder) request(brokerEpoch int64) *kmsg.FetchRequest {
 	req.ReplicaState.ID, req.ReplicaState.Epoch = int32(b.cfg.Node), brokerEpoch
 	req.MinBytes, req.MaxBytes = b.cfg.MinBytes, b.cfg.MaxBytes
 	wait := b.cfg.MaxWait
-	if !b.wait.IsZero() { // somebody must not wait for the others' records
+	// Do not let an excluded partition wait for the other partitions' records.
+	if !b.wait.IsZero() {
 		wait = min(wait, b.wait.Sub(b.now))
 	}
 	req.MaxWaitMillis = int32(max(wait.Milliseconds(), 1))
@@ -275,10 +293,12 @@ func (b *fetchBuilder) request(brokerEpoch int64) *kmsg.FetchRequest {
 	return req
 }
 
-// Response returns what the leader answered to the last request. Its batches alias the response.
+// Response processes the response to the last request, and returns the result for each partition.
+// The batches alias resp.
 func (f *Fetcher) Response(now time.Time, resp *kmsg.FetchResponse) []PartitionResponse {
 	if resp.ErrorCode != 0 {
-		// Of the session mostly, which begins anew at once; if that does not help, with pauses.
+		// This is usually a session error, so retry at once with a new session. Back off if it
+		// repeats.
 		f.failed(now, f.failures)
 		return nil
 	}
@@ -311,7 +331,8 @@ func (f *Fetcher) Response(now time.Time, resp *kmsg.FetchResponse) []PartitionR
 	return out
 }
 
-// nextInSession prepares the next request in the session that the leader named, which may be none.
+// nextInSession advances to the next epoch of the session that the leader returned, which may be
+// noSession.
 func (f *Fetcher) nextInSession(id int32) {
 	f.session = id
 	switch {
@@ -324,7 +345,8 @@ func (f *Fetcher) nextInSession(id int32) {
 	}
 }
 
-// rotate puts those that were served behind the others: the next answer has room for these first.
+// rotate moves the partitions that returned records to the end, so that the others get the space in
+// the next response first.
 func (f *Fetcher) rotate(results []PartitionResponse) {
 	served := make(map[PartitionKey]bool, len(results))
 	for i := range results {
@@ -341,7 +363,7 @@ func (f *Fetcher) rotate(results []PartitionResponse) {
 	})
 }
 
-// parseResponse says what one partition of a response means.
+// parseResponse interprets one partition of a response.
 func (p *fetchState) parseResponse(in *kmsg.FetchResponseTopicPartition) PartitionResponse {
 	a := PartitionResponse{Key: p.key}
 	a.Epoch, a.From = p.sent.epoch, p.sent.end
@@ -360,7 +382,8 @@ func (p *fetchState) parseResponse(in *kmsg.FetchResponseTopicPartition) Partiti
 	return a
 }
 
-// Failed says that there is no answer to the last request. What the leader made of it is not known, so its session begins anew.
+// Failed records that the last request got no response. The leader may or may not have processed
+// it, so the next request starts a new session.
 func (f *Fetcher) Failed(now time.Time) { f.failed(now, f.failures+1) }
 
 func (f *Fetcher) failed(now time.Time, pauses int) {
@@ -371,10 +394,11 @@ func (f *Fetcher) failed(now time.Time, pauses int) {
 	}
 }
 
-// Backoff says that an answer of a partition could not be followed: it rests. first tells that the one before could.
+// Backoff delays the fetching of a partition whose response could not be applied. It reports
+// whether this is the first failure in a row.
 func (f *Fetcher) Backoff(key PartitionKey, now time.Time) (first bool) {
 	p := f.partitions[key]
-	if p == nil || p.removed { // deleted while the answer was carried out
+	if p == nil || p.removed { // removed while the response was applied
 		return false
 	}
 	p.applyFailed = true

@@ -18,12 +18,13 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Requester sends a request to another node; *peer.Client does. then releases the answer's memory, once.
+// Requester sends a request to another node, and is implemented by *peer.Client. The callback must
+// release the response's memory exactly once.
 type Requester interface {
 	Ask(to ids.NodeID, req kmsg.Request, then func(resp kmsg.Response, in *peer.Memory, err error))
 }
 
-// FetchersConfig is what Fetchers need.
+// FetchersConfig configures Fetchers.
 type FetchersConfig struct {
 	FetcherConfig
 	Requester   Requester
@@ -31,48 +32,58 @@ type FetchersConfig struct {
 	Logger      *slog.Logger
 }
 
-// Fetchers have the partitions that this broker follows be fetched from their leaders. Java: ReplicaFetcherManager.
+// Fetchers replicates the partitions that this broker follows. Table calls Follow and Unfollow as
+// leaders change. Each partition is assigned to at most one leaderFetcher, which exists for as long
+// as any partition is fetched from its leader.
 //
-// Goroutines: one for each leader, while something is followed from it. While answers follow each other it waits: each is carried out,
-// and the next request made, on the goroutine that has taken it off the connection, so that none is woken for it.
+// A response can still arrive for a partition that has since changed leaders. That is harmless: the
+// partition checks the epoch and offset of each response before it applies it.
+//
+// Java: ReplicaFetcherManager.
 type Fetchers struct {
 	cfg    FetchersConfig
 	ctx    context.Context
 	cancel context.CancelFunc
 
 	mu struct {
-		sync.Mutex // -> leaderFetcher.mu
+		sync.Mutex // taken before leaderFetcher.mu
 		leaders    map[ids.NodeID]*leaderFetcher
 		following  map[PartitionKey]*leaderFetcher
-		responded  map[PartitionKey]leaderAndEpoch // whose leader has answered; see Answers
+		responded  map[PartitionKey]leaderAndEpoch // see LeaderResponds
 		compared   map[PartitionKey]comparison     // see HasBatch
 		stopped    bool
 	}
-	workers sync.WaitGroup // and answers that are being carried out
+	workers sync.WaitGroup // the fetchers' goroutines, and responses that are being applied
 }
 
-// leaderAndEpoch is one leader's epoch of a partition.
+// leaderAndEpoch identifies one term of a partition's leader.
 type leaderAndEpoch struct {
 	leader ids.NodeID
 	epoch  ids.LeaderEpoch
 }
 
-// leaderFetcher is what is followed from one leader.
+// A leaderFetcher runs the Fetcher for one leader: it sends the requests, and applies the responses
+// to the partitions.
+//
+// Its goroutine sends only the first request of a run. Each response is applied, and the next
+// request sent, on the goroutine that read the response from the connection, so steady replication
+// needs no handoff between goroutines. The leaderFetcher's goroutine takes over again after a
+// failure, or when there is nothing to fetch.
 type leaderFetcher struct {
 	owner  *Fetchers
 	leader ids.NodeID
-	wake   chan struct{} // gets one token when something else is to be followed
-	idle   chan struct{} // gets one token when no request follows the one that run has made
+	wake   chan struct{} // signaled when the set of partitions changes
+	idle   chan struct{} // signaled when a response is not followed by another request
 
 	mu struct {
-		sync.Mutex // -> partition.Partition.mu
+		sync.Mutex // taken before partition.Partition.mu
 		fetcher    *Fetcher
 		partitions map[PartitionKey]*partition.Partition
 	}
-	failing bool // the last request; of run, or of the answer that it waits for
+	failing bool // the last request failed; owned by run, or by the response that run waits for
 }
 
-// NewFetchers returns fetchers of nothing.
+// NewFetchers returns a Fetchers with no partitions.
 func NewFetchers(cfg FetchersConfig) *Fetchers {
 	f := &Fetchers{cfg: cfg}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
@@ -87,7 +98,8 @@ func keyOf(p *partition.Partition) PartitionKey {
 	return PartitionKey{p.TopicID(), p.TopicPartition().Partition}
 }
 
-// Follow has a partition fetched from its leader in an epoch, and from nobody else.
+// Follow starts fetching a partition from the given leader and epoch, and stops fetching it from
+// any other leader.
 func (f *Fetchers) Follow(p *partition.Partition, leader ids.NodeID, epoch ids.LeaderEpoch) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -103,7 +115,7 @@ func (f *Fetchers) Follow(p *partition.Partition, leader ids.NodeID, epoch ids.L
 	now.follow(key, p, epoch)
 }
 
-// Unfollow has a partition not fetched any more. An answer that is being carried out is carried out.
+// Unfollow stops fetching a partition. A response that is already being applied is not interrupted.
 func (f *Fetchers) Unfollow(p *partition.Partition) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -114,7 +126,7 @@ func (f *Fetchers) Unfollow(p *partition.Partition) {
 	}
 }
 
-// LeaderResponds implements Followers. An answer counts once.
+// LeaderResponds implements Followers. Each response is reported only once.
 func (f *Fetchers) LeaderResponds(local *metadata.LocalPartition) bool {
 	key, now := PartitionKey{local.TopicID, local.TP.Partition}, leaderAndEpoch{local.Leader, local.LeaderEpoch}
 	f.mu.Lock()
@@ -135,7 +147,8 @@ func (f *Fetchers) LeaderResponds(local *metadata.LocalPartition) bool {
 	return false
 }
 
-// epochRequest asks where a leader's epoch ends, which it alone answers, and in that epoch.
+// epochRequest builds a request for the end offset of the current leader epoch. It succeeds only on
+// the leader, and only in that epoch.
 func epochRequest(node ids.NodeID, local *metadata.LocalPartition) *kmsg.OffsetForLeaderEpochRequest {
 	p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = local.TP.Partition, int32(local.LeaderEpoch), int32(local.LeaderEpoch)
@@ -145,12 +158,12 @@ func epochRequest(node ids.NodeID, local *metadata.LocalPartition) *kmsg.OffsetF
 	return req
 }
 
-// respondedAsLeader tells whether the leader of one partition has answered as such.
+// respondedAsLeader reports whether the response to an epochRequest is a success.
 func respondedAsLeader(result *kmsg.OffsetForLeaderEpochResponse) bool {
 	return len(result.Topics) == 1 && len(result.Topics[0].Partitions) == 1 && result.Topics[0].Partitions[0].ErrorCode == 0
 }
 
-// Stop ends all fetches and waits for what is being carried out.
+// Stop stops all fetching, and waits for the responses that are being applied.
 func (f *Fetchers) Stop() {
 	f.mu.Lock()
 	f.mu.stopped = true
@@ -159,7 +172,8 @@ func (f *Fetchers) Stop() {
 	f.workers.Wait()
 }
 
-// addWorker has Stop wait for workers.Done. It returns false after Stop.
+// addWorker registers work that Stop waits for, until workers.Done is called. It returns false
+// after Stop.
 func (f *Fetchers) addWorker() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -170,7 +184,7 @@ func (f *Fetchers) addWorker() bool {
 	return true
 }
 
-// leaderLocked returns what is followed from a leader, with its goroutine.
+// leaderLocked returns the fetcher for a leader, and starts it if there is none.
 func (f *Fetchers) leaderLocked(leader ids.NodeID) *leaderFetcher {
 	l := f.mu.leaders[leader]
 	if l == nil {
@@ -206,7 +220,7 @@ func (l *leaderFetcher) notify() {
 	}
 }
 
-// run fetches until nothing is followed any more, or the end.
+// run fetches until no partitions are left, or until Stop.
 func (l *leaderFetcher) run() {
 	f := l.owner
 	for f.ctx.Err() == nil && !l.retireIfEmpty() {
@@ -227,7 +241,7 @@ func (l *leaderFetcher) send(req *kmsg.FetchRequest) {
 	l.owner.cfg.Requester.Ask(l.leader, req, l.handleResponse)
 }
 
-// handleResponse does what the leader's answer says, and makes the next request if there is one to make at once.
+// handleResponse applies a response, and sends the next request if one is ready.
 func (l *leaderFetcher) handleResponse(resp kmsg.Response, in *peer.Memory, err error) {
 	defer in.Release()
 	if !l.owner.addWorker() {
@@ -252,7 +266,8 @@ func (l *leaderFetcher) handleResponse(resp kmsg.Response, in *peer.Memory, err 
 	l.idle <- struct{}{}
 }
 
-// retireIfEmpty ends the work of a leader from which nothing is followed.
+// retireIfEmpty removes the fetcher from its owner if it has no partitions, and reports whether it
+// did.
 func (l *leaderFetcher) retireIfEmpty() bool {
 	f := l.owner
 	f.mu.Lock()
@@ -276,13 +291,14 @@ func (l *leaderFetcher) request() (*kmsg.FetchRequest, time.Time) {
 		}
 		pos, ok := p.Position(epoch)
 		if !ok {
-			delete(l.mu.partitions, key) // until Follow says otherwise
+			delete(l.mu.partitions, key) // until the next Follow
 		}
 		return pos, ok
 	})
 }
 
-// sleep waits until a time, the zero time for none, or until something else is to be followed.
+// sleep waits until the given time, or until the set of partitions changes. The zero time means no
+// deadline.
 func (l *leaderFetcher) sleep(until time.Time) {
 	var due <-chan time.Time
 	if !until.IsZero() {
@@ -297,7 +313,7 @@ func (l *leaderFetcher) sleep(until time.Time) {
 	}
 }
 
-// logOutcome tells once of a leader that cannot be asked.
+// logOutcome logs when requests to the leader start and stop failing.
 func (l *leaderFetcher) logOutcome(err error) {
 	logger := l.owner.cfg.Logger
 	switch {
@@ -310,27 +326,29 @@ func (l *leaderFetcher) logOutcome(err error) {
 }
 
 const (
-	// truncationsMax is how many logs are cut at the same time.
+	// truncationsMax is the number of logs that are truncated concurrently.
 	truncationsMax = 16
-	// startRaisesMax is how many log starts are raised at the same time. Those of a directory share the writes that make them durable.
+	// startRaisesMax is the number of log start offsets that are raised concurrently. Logs in the
+	// same directory share the checkpoint writes.
 	startRaisesMax = 256
 )
 
-// partitionUpdate is an answer and the partition that it is for.
+// partitionUpdate is one partition of a response, with the replica that it applies to.
 type partitionUpdate struct {
 	PartitionResponse
 	p           *partition.Partition
-	raisesStart bool // the log start, which the next request promises to be durable
-	unsynced    bool // a sync has to end before the next request
+	raisesStart bool // the log start offset advances, and must be durable before the next request
+	unsynced    bool // an fsync must complete before the next request
 }
 
-// truncates tells whether the log gets shorter.
+// truncates reports whether the update truncates the log.
 func (t partitionUpdate) truncates() bool { return t.Err == nil && (t.Restart || t.Diverging != nil) }
 
-// onlyRaisesStart tells whether the log start is raised and nothing is cut.
+// onlyRaisesStart reports whether the update raises the log start offset without truncating.
 func (t partitionUpdate) onlyRaisesStart() bool { return t.raisesStart && !t.truncates() }
 
-// applyFate does what the leader's answer says. Before the next request it waits for the syncs that this is to promise.
+// applyResponse applies a response to its partitions. It then waits for the fsyncs that the next
+// request will acknowledge.
 func (l *leaderFetcher) applyResponse(resp *kmsg.FetchResponse, sums *checksum.Sums) {
 	var todo []partitionUpdate
 	l.mu.Lock()
@@ -359,8 +377,9 @@ func (l *leaderFetcher) applyResponse(resp *kmsg.FetchResponse, sums *checksum.S
 	}
 }
 
-// applyConcurrently follows the answers of a kind, so many at the same time. Each of them waits for the disk, and everything that is followed
-// from the leader waits for all. After a fail-over half of the partitions may be cut; many segments expire at the same time.
+// applyConcurrently applies the updates that match, up to limit at a time. Each waits for the disk,
+// and all partitions of this leader wait for the slowest. They come in bursts: half of the
+// partitions may be truncated after a failover, and many segments expire at the same time.
 func (l *leaderFetcher) applyConcurrently(todo []partitionUpdate, kind func(partitionUpdate) bool, most int) {
 	if !slices.ContainsFunc(todo, kind) {
 		return
@@ -381,15 +400,15 @@ func (l *leaderFetcher) applyConcurrently(todo []partitionUpdate, kind func(part
 	all.Wait()
 }
 
-// applyPartition does what one answer says.
+// applyPartition applies one update, and backs the partition off if that fails.
 func (l *leaderFetcher) applyPartition(t *partitionUpdate) {
 	if err := l.updateLog(t); err != nil {
 		l.backOff(t, err)
 		return
 	}
 	pos, ok := t.p.Position(t.Epoch)
-	// The sync has been asked for. That of a whole copy may take seconds, for which the other
-	// partitions of this leader must not wait.
+	// Position has requested the fsync. Do not wait for that of a newly copied replica: it may take
+	// seconds, and would delay the other partitions of this leader.
 	t.unsynced = ok && !pos.Ready && !pos.Adding
 }
 
@@ -409,7 +428,7 @@ func (l *leaderFetcher) updateLog(t *partitionUpdate) error {
 	return err
 }
 
-// truncate gives up what the leader's log does not have.
+// truncate removes the records that the leader's log does not have.
 func (l *leaderFetcher) truncate(t *partitionUpdate) (err error) {
 	logger, lost := l.logger(t), false
 	if t.Refetch {

@@ -11,14 +11,14 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// comparison is a leader's answer to HasBatch.
+// comparison is a leader's response for HasBatch.
 type comparison struct {
 	leaderAndEpoch
 	offset ids.Offset
-	header []byte // empty if it has no such batch, or is of a release that does not say
+	header []byte // empty if the leader has no such batch, or its release does not return headers
 }
 
-// HasBatch implements Followers. An answer counts once.
+// HasBatch implements Followers. Each response is reported only once.
 func (f *Fetchers) HasBatch(local *metadata.LocalPartition, offset ids.Offset, header []byte) (has, responded bool) {
 	key, now := PartitionKey{local.TopicID, local.TP.Partition}, leaderAndEpoch{local.Leader, local.LeaderEpoch}
 	f.mu.Lock()

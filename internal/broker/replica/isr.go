@@ -10,19 +10,19 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// alterPartitionVersion is that of ISRs whose members have broker epochs (KIP-903).
+// alterPartitionVersion is the version in which ISR members carry broker epochs (KIP-903).
 const alterPartitionVersion = 3
 
-// ISRProposal is the ISR that the leader of a partition asks for.
+// ISRProposal is an ISR change for one partition.
 type ISRProposal struct {
 	Key PartitionKey
 	partition.ISRChange
 }
 
-// errPartitionOmitted says that the controller's answer leaves a partition out.
+// errPartitionOmitted is the result of a change that the controller's response does not mention.
 var errPartitionOmitted = errors.New("the controller's response does not include the partition")
 
-// AlterPartitionRequest asks the controller for changes, those of a topic together.
+// AlterPartitionRequest builds the request for the given changes, grouped by topic.
 func AlterPartitionRequest(node ids.NodeID, brokerEpoch int64, changes []ISRProposal) *kmsg.AlterPartitionRequest {
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version, req.BrokerID, req.BrokerEpoch = alterPartitionVersion, int32(node), brokerEpoch
@@ -49,7 +49,8 @@ func AlterPartitionRequest(node ids.NodeID, brokerEpoch int64, changes []ISRProp
 	return req
 }
 
-// AlterPartitionErrors returns what the controller says to each change, nil where it agreed.
+// AlterPartitionErrors returns the result of each change, which is nil if the controller accepted
+// it.
 func AlterPartitionErrors(changes []ISRProposal, resp *kmsg.AlterPartitionResponse) []error {
 	topLevel := kerr.ErrorForCode(resp.ErrorCode)
 	byKey := make(map[PartitionKey]error)

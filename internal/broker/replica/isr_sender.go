@@ -15,42 +15,47 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// ISRController decides on in-sync replicas; who leads the quorum is its business to find. Where it finds nobody its error is partition.ErrNotSent.
+// ISRController sends AlterPartition requests to the active controller, wherever it is. It returns
+// partition.ErrNotSent if there is none.
 type ISRController interface {
 	AlterPartition(ctx context.Context, req *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error)
 }
 
-// ISRSenderConfig is what an ISRSender needs.
+// ISRSenderConfig configures an ISRSender.
 type ISRSenderConfig struct {
 	Node        ids.NodeID
 	BrokerEpoch func() int64
 	Controller  ISRController
-	LagMax      time.Duration // replica.lag.time.max.ms: who lags is looked for twice in that time
+	LagMax      time.Duration // replica.lag.time.max.ms; followers are checked twice in that time
 	Logger      *slog.Logger
 }
 
 const (
-	// isrTimeout is how long one AlterPartition is waited for.
+	// isrTimeout is the timeout of one AlterPartition request.
 	isrTimeout = 5 * time.Second
-	// isrBackoff lies between a request that was refused or not answered and the next.
+	// isrBackoff is the delay after a request that was rejected or got no response.
 	isrBackoff = 50 * time.Millisecond
 	// isrBatchMax bounds the partitions of one request.
 	isrBatchMax = 10_000
 )
 
-// ISRSender carries the changes of in-sync replicas that leaders want to the controller, many in a request, one request at a
-// time (KIP-497). Java: DefaultAlterPartitionManager.
+// An ISRSender sends the ISR changes of the partitions that this broker leads to the controller
+// (KIP-497). It batches many changes into a request, and has one request in flight.
 //
-// Goroutines: one, from Start to Stop.
+// It queues partitions, not changes: each partition computes its proposal just before the request
+// is sent. A partition is queued when a follower can join its ISR, and all are queued periodically
+// to find lagging followers. An accepted change takes effect when it arrives with the metadata.
+//
+// It runs one goroutine from Start to Stop. Java: DefaultAlterPartitionManager.
 type ISRSender struct {
 	cfg      ISRSenderConfig
 	batchMax int // isrBatchMax
 	table    *Table
 	cancel   context.CancelFunc
 	done     chan struct{}
-	wake     chan struct{} // has a token while something is wanted
+	wake     chan struct{} // signaled when a partition is scheduled
 
-	failing bool // the last request was not answered; run's
+	failing bool // the last request got no response; owned by run
 
 	mu struct {
 		sync.Mutex // leaf
@@ -65,20 +70,20 @@ func NewISRSender(cfg ISRSenderConfig) *ISRSender {
 	return s
 }
 
-// Start begins to look for followers of t's partitions that lag, and to send.
+// Start starts the goroutine, which checks the partitions of t.
 func (s *ISRSender) Start(t *Table) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.table, s.cancel = t, cancel
 	go s.run(ctx)
 }
 
-// Stop ends it; what is on its way is given up.
+// Stop stops the goroutine, and abandons a request in flight.
 func (s *ISRSender) Stop() {
 	s.cancel()
 	<-s.done
 }
 
-// Schedule has the sender ask a partition for a change. It does not block.
+// Schedule queues a partition to be checked for an ISR change. It does not block.
 func (s *ISRSender) Schedule(p *partition.Partition) {
 	s.mu.Lock()
 	s.mu.scheduled[p] = struct{}{}
@@ -93,7 +98,8 @@ func (s *ISRSender) notify() {
 	}
 }
 
-// ScheduleAll has the sender ask all partitions: who may be in sync depends on which brokers are at work.
+// ScheduleAll queues all partitions. Any ISR may need to change when a broker is fenced or
+// unfenced.
 func (s *ISRSender) ScheduleAll() {
 	for _, p := range s.table.all() {
 		s.Schedule(p)
@@ -122,7 +128,7 @@ func (s *ISRSender) run(ctx context.Context) {
 	}
 }
 
-// take returns partitions that may want a change, as many as one request may name; the others have it called again.
+// take dequeues as many partitions as fit in one request. If more remain, it signals wake.
 func (s *ISRSender) take() []*partition.Partition {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -138,7 +144,7 @@ func (s *ISRSender) take() []*partition.Partition {
 	return out
 }
 
-// send sends the changes that are wanted, and tells whether the controller agreed to all.
+// send sends one batch of changes, and reports whether the controller accepted all of them.
 func (s *ISRSender) send(ctx context.Context) (agreed bool) {
 	var changes []ISRProposal
 	var leaders []*partition.Partition
@@ -166,7 +172,7 @@ func (s *ISRSender) send(ctx context.Context) (agreed bool) {
 	return agreed
 }
 
-// logOutcome tells once of a controller that does not answer.
+// logOutcome logs when requests to the controller start and stop failing.
 func (s *ISRSender) logOutcome(err error) {
 	switch {
 	case err != nil && !s.failing:
@@ -177,7 +183,8 @@ func (s *ISRSender) logOutcome(err error) {
 	s.failing = err != nil
 }
 
-// alterPartition returns the controller's answer to each change, and why there is none.
+// alterPartition sends the changes, and returns the result of each. requestErr is set if there was
+// no response.
 func (s *ISRSender) alterPartition(ctx context.Context, changes []ISRProposal) (results []error, requestErr error) {
 	ctx, cancel := context.WithTimeout(ctx, isrTimeout)
 	defer cancel()
@@ -192,7 +199,8 @@ func (s *ISRSender) alterPartition(ctx context.Context, changes []ISRProposal) (
 	return slices.Repeat([]error{result}, len(changes)), err
 }
 
-// noResponseError is no answer at all, whatever Kafka error the cause wraps: what became of the request is not known.
+// noResponseError means that the outcome of a request is unknown. It deliberately does not unwrap:
+// a Kafka error in its cause must not be taken for the controller's response.
 type noResponseError struct{ cause error }
 
 func (u noResponseError) Error() string { return "no response from the controller: " + u.cause.Error() }

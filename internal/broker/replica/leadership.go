@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// leadership is when this broker last began to lead a partition.
+// leadership records when this broker last became the leader of a partition.
 type leadership struct {
 	mu    sync.Mutex // leaf
 	began time.Time
-	next  chan struct{} // closed when it begins to lead another; nil while nobody waits for that
+	next  chan struct{} // closed the next time that happens; nil if there are no waiters
 }
 
 func (l *leadership) begin() {
@@ -22,8 +22,8 @@ func (l *leadership) begin() {
 	}
 }
 
-// LastBecameLeader returns when this broker last began to lead a partition, the zero time for never, and a channel that is closed when
-// it begins to lead another one.
+// LastBecameLeader returns when this broker last became the leader of a partition, or the zero time
+// if it never has. next is closed the next time that happens.
 func (t *Table) LastBecameLeader() (began time.Time, next <-chan struct{}) {
 	l := &t.leadership
 	l.mu.Lock()

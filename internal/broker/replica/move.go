@@ -12,16 +12,17 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// Moves is where logs are moved between data directories; *log.Store is.
+// Moves moves logs between data directories. It is implemented by *log.Store.
 type Moves interface {
 	BeginMove(tp ids.TopicPartition, dir string) (*log.Move, error)
 	Interrupted() map[ids.TopicPartition]string
 }
 
-// Mover moves replicas between the data directories of this broker while they are used
-// (KIP-113). Java: ReplicaAlterLogDirsManager.
+// A Mover moves replicas between this broker's data directories while they stay online (KIP-113).
+// It copies the log in the background, and blocks the partition only for the final switch.
 //
-// Goroutines: one for each directory that something is moved to, while there is work.
+// Moves to the same directory run one at a time, on a goroutine that exits when none are left.
+// Java: ReplicaAlterLogDirsManager.
 type Mover struct {
 	table  *Table
 	moves  Moves
@@ -29,28 +30,31 @@ type Mover struct {
 
 	mu struct {
 		sync.Mutex                        // leaf
-		waiting    map[string][]*log.Move // by the directory they go to; an entry while its goroutine runs
+		waiting    map[string][]*log.Move // by destination; a key exists while its goroutine runs
 		stopped    bool
 	}
 	workers sync.WaitGroup
 }
 
-// NewMover returns a mover of the partitions of t.
+// NewMover returns a Mover for the partitions of t.
 func NewMover(t *Table, moves Moves, logger *slog.Logger) *Mover {
 	m := &Mover{table: t, moves: moves, logger: logger}
 	m.mu.waiting = make(map[string][]*log.Move)
 	return m
 }
 
-// Move begins to move a replica to a data directory; it goes on being used meanwhile. Where it is there already, a
-// move elsewhere is called off. Errors: 57 where dir is none of log.dirs, 56 where that or the replica
-// is offline, 3 where there is no such partition and 9 where it is not here.
+// Move starts moving a replica to a data directory. If the replica is already there, any move to
+// another directory is canceled. It returns LOG_DIR_NOT_FOUND if dir is not in log.dirs,
+// KAFKA_STORAGE_ERROR if dir or the replica is offline, UNKNOWN_TOPIC_OR_PARTITION if there is no
+// such partition, and REPLICA_NOT_AVAILABLE if this broker has no replica of it.
 func (m *Mover) Move(tp ids.TopicPartition, dir string) error {
 	move, err := m.moves.BeginMove(tp, dir)
 	if errors.Is(err, log.ErrUnknownPartition) {
 		_, known := m.table.ByName([]byte(tp.Topic), tp.Partition)
 		if errors.Is(known, kerr.NotLeaderForPartition) {
-			known = kerr.ReplicaNotAvailable // as kafka-reassign-partitions expects it (Java: ReplicaManager.alterReplicaLogDirs)
+			// kafka-reassign-partitions expects this error. Java:
+			// ReplicaManager.alterReplicaLogDirs.
+			known = kerr.ReplicaNotAvailable
 		}
 		return errors.Join(known, err)
 	}
@@ -71,7 +75,8 @@ func (m *Mover) Move(tp ids.TopicPartition, dir string) error {
 	return nil
 }
 
-// Resume begins again the moves that the last end of the process interrupted. To be called once, when the table has the partitions.
+// Resume restarts the moves that were interrupted when the process last exited. It must be called
+// once, after the table has opened its partitions.
 func (m *Mover) Resume() {
 	for tp, dir := range m.moves.Interrupted() {
 		if err := m.Move(tp, dir); err != nil {
@@ -80,7 +85,7 @@ func (m *Mover) Resume() {
 	}
 }
 
-// Stop ends the moves; the next start begins them again.
+// Stop interrupts all moves. They are resumed after the next start.
 func (m *Mover) Stop() {
 	m.mu.Lock()
 	m.mu.stopped = true
@@ -88,7 +93,7 @@ func (m *Mover) Stop() {
 	m.workers.Wait()
 }
 
-// work makes the moves to one directory, one after the other.
+// work runs the moves to one directory, one at a time.
 func (m *Mover) work(dir string) {
 	for {
 		move, ok := m.next(dir)
@@ -101,7 +106,8 @@ func (m *Mover) work(dir string) {
 	}
 }
 
-// abort tells of a move that failed, but not of one that was called off or whose partition was deleted.
+// abort cancels a failed move. It logs the failure, unless the move was canceled or the partition
+// deleted.
 func (m *Mover) abort(move *log.Move, dir string, cause error) {
 	move.Cancel()
 	tp := move.TopicPartition()
@@ -123,8 +129,8 @@ func (m *Mover) next(dir string) (move *log.Move, ok bool) {
 	return queue[0], true
 }
 
-// run copies until little is missing, and has the partition go on in the copy. It returns early when
-// the mover stops, or the move is called off.
+// run copies the log, and switches the partition to the copy. It returns early if the mover stops
+// or the move is canceled.
 func (m *Mover) run(move *log.Move) error {
 	p, err := m.copyAndSwitch(move)
 	for errors.Is(err, log.ErrCopyOutdated) {
@@ -138,12 +144,13 @@ func (m *Mover) run(move *log.Move) error {
 	return move.Finish()
 }
 
-// moveSyncsMax is how often a copy is synced before the partition goes on in it: where the disk cannot keep up with the producers, each sync
-// leaves as much to copy as the one before.
+// moveSyncsMax limits how often the copy is fsynced before the switch. If the disk cannot keep up
+// with the producers, each fsync leaves as much to copy as the previous one.
 const moveSyncsMax = 5
 
-// copyAndSwitch copies a log and returns its partition, which goes on in the copy; nil where the mover stops. A sync may take seconds, and the
-// partition waits for what is left to copy and to sync at the end: until that is little, both are done again.
+// copyAndSwitch copies a log, switches its partition to the copy, and returns the partition, or nil
+// if the mover stops. The switch blocks the partition while the remainder is copied and fsynced,
+// and an fsync can take seconds. So it first repeats both steps until the remainder is small.
 func (m *Mover) copyAndSwitch(move *log.Move) (*partition.Partition, error) {
 	for syncs := 0; ; syncs++ {
 		pieces, err := m.copyAll(move)
@@ -164,7 +171,8 @@ func (m *Mover) copyAndSwitch(move *log.Move) (*partition.Partition, error) {
 	return p, p.ReplaceLog(move.Switch)
 }
 
-// copyAll copies until nothing is missing and returns in how many pieces; 0 where the mover stops.
+// copyAll copies until the copy has caught up. It returns the number of pieces copied, or 0 if the
+// mover stops.
 func (m *Mover) copyAll(move *log.Move) (pieces int, err error) {
 	for caughtUp := false; !caughtUp; pieces++ {
 		if m.isStopped() {

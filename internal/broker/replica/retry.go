@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// recordFailure notes why a partition that this broker should have is not served.
+// recordFailure records why an assigned partition could not be opened.
 func (t *Table) recordFailure(local *metadata.LocalPartition, cause error) {
 	t.mu.Lock()
 	again := false
@@ -40,12 +40,17 @@ func (t *Table) recordFailure(local *metadata.LocalPartition, cause error) {
 	}
 }
 
-// retryMax bounds how long one Retry holds up the metadata; it begins with any partition.
+// retryMax bounds how long one Retry delays metadata updates. Each call starts at a random
+// partition, so none is starved.
 const retryMax = 100 * time.Millisecond
 
-// Retry opens what could not be opened before, for there may be room on the disk by now, or descriptors, or a leader that answers; a damaged log stays
-// damaged, and is given up once another replica can take over. Likewise it deletes the logs of deleted partitions that found no room to go. It returns the
-// partitions that this broker leads since. img is what Apply was given last; neither may run beside the other.
+// Retry tries again to open the partitions that failed, since disk space, file descriptors or a
+// responsive leader may now be available. Corrupt logs are not reopened, but damaged logs that
+// stayed online are taken offline once another replica can take over. Retry also repeats the
+// deletions that failed for lack of disk space.
+//
+// It returns the partitions of which this broker has become the leader. img must be the image last
+// passed to Apply, and the two must not run concurrently.
 func (t *Table) Retry(img *metadata.Image) (led []metadata.LocalPartition) {
 	t.failOverDamaged()
 	t.setAsideRejected(img)

@@ -14,57 +14,74 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Logs keeps the logs of this broker; *log.Store does.
+// Logs stores the logs of this broker. It is implemented by *log.Store.
 type Logs interface {
 	Log(ids.TopicPartition) *log.Log
-	Holds(ids.TopicPartition, ids.TopicID) bool // a log of that topic, be it damaged
+	Holds(ids.TopicPartition, ids.TopicID) bool // has a log with that topic id, even a damaged one
 	Create(ids.TopicPartition, ids.TopicID, log.Config) (*log.Log, error)
 	Delete(ids.TopicPartition) error
 	Replica(ids.TopicPartition) (log.Replica, bool)
 	SetAside(tp ids.TopicPartition, partitions int32, reason string) error
-	RetryDeletions()                    // that found no room
-	Replace(ids.TopicPartition) error   // Delete, but not where the log may come back with its directory
-	Directory(*log.Log) ids.DirectoryID // that a log is in
-	// MovedTo returns the directory that a log has moved to, where that has not come back.
+	RetryDeletions()                  // retries deletions that failed on a full disk
+	Replace(ids.TopicPartition) error // like Delete, but fails if the log may be in an offline directory
+	Directory(*log.Log) ids.DirectoryID
+	// MovedTo returns the directory that a log has moved to, if that directory is missing.
 	MovedTo(ids.TopicPartition, ids.TopicID) (to ids.DirectoryID, away bool)
 	AnyOffline() bool
 }
 
-// Settings says what the configs of a topic mean for its partitions, as of an image.
+// Settings returns the log config and the policy of a topic's partitions, according to img.
 type Settings func(img *metadata.Image, topic string) (log.Config, partition.Policy)
 
-// Followers have the partitions that this broker follows be fetched; *Fetchers do.
+// Followers replicates the partitions that this broker follows. It is implemented by *Fetchers.
 type Followers interface {
 	Follow(p *partition.Partition, leader ids.NodeID, epoch ids.LeaderEpoch)
 	Unfollow(p *partition.Partition)
-	// LeaderResponds tells whether the leader of a partition has answered as such in its present epoch. Where it has not it is asked, and a later call tells.
+	// LeaderResponds reports whether the partition's leader has responded as the leader of its
+	// current epoch. If not, it sends a request without waiting, and a later call reports the
+	// result.
 	LeaderResponds(*metadata.LocalPartition) bool
-	// HasBatch reports whether the leader has a batch with this header at an offset. Like Answers it asks, and a later call tells.
+	// HasBatch reports whether the leader has a batch with this header at an offset. Like
+	// LeaderResponds, it sends a request, and a later call reports the result.
 	HasBatch(local *metadata.LocalPartition, offset ids.Offset, header []byte) (has, responded bool)
 }
 
-// Config is what a Table needs.
+// Config configures a Table.
 type Config struct {
 	Node      ids.NodeID
 	Logs      Logs
 	Settings  Settings
-	Peers     partition.Peers // of every partition; zero where there is no other broker
-	Followers Followers       // nil where there is no other broker
-	// ActiveBrokerEpoch is partition.Standing for each partition, in place of that of Peers where it is set: directories differ.
+	Peers     partition.Peers // for every partition; zero in a single-node cluster
+	Followers Followers       // nil in a single-node cluster
+	// ActiveBrokerEpoch, if set, replaces the function in Peers. It takes the partition because a
+	// broker's replica is also ineligible if its directory is offline.
 	ActiveBrokerEpoch func(PartitionKey, ids.NodeID) int64
-	Assigner          DirAssigner // nil where the controller is not told where replicas are
+	Assigner          DirAssigner // nil if directories are not reported to the controller
 	Logger            *slog.Logger
 }
 
-// DirAssigner tells the controller in which directory this broker has a replica, metadata.LostDirectory for one that is damaged, metadata.GoneDirectory once nothing is
-// left of that; *Assigner does.
+// DirAssigner reports the directory of a replica to the controller. It is implemented by *Assigner.
+// The directory is metadata.LostDirectory for a damaged replica, and metadata.GoneDirectory once
+// its log no longer exists.
 type DirAssigner interface {
 	Assign(PartitionKey, ids.DirectoryID)
-	// Ready tells whether the controller can be told now.
+	// Ready reports whether assignments can be sent now.
 	Ready() bool
 }
 
-// Table is the partitions of this broker.
+// A Table holds this broker's replicas. Request handlers look partitions up in it, concurrently.
+// The broker's metadata loop keeps it in line with the cluster metadata, through Apply: it opens
+// the replicas assigned to this broker, makes them leaders or followers, and deletes those that are
+// no longer assigned.
+//
+// Each assigned replica is either open or has a recorded failure, which lookups return as
+// KAFKA_STORAGE_ERROR until Retry succeeds. A failure never affects other partitions.
+//
+// The metadata must include this process's own registration before it is applied. An earlier
+// process may have been the leader with records that this one has lost.
+//
+// Only one of Apply, Retry, Dispose and Swap may run at a time. mu is not held while logs are
+// opened or deleted, so a slow disk does not block lookups. Java: ReplicaManager.
 type Table struct {
 	cfg        Config
 	leadership leadership
@@ -73,23 +90,23 @@ type Table struct {
 		sync.RWMutex
 		byName  map[string]*topic
 		byID    map[ids.TopicID]*topic
-		damaged []damagedLog // that are online
+		damaged []damagedLog // damaged logs that are still online
 
 		assessment *custody.Assessment
 		unverified custody.Set // see verify
 	}
 }
 
-// topic is what the table has of one topic. All of it is guarded by Table.mu.
+// topic is the table's entry for one topic. It is guarded by Table.mu.
 type topic struct {
 	id         ids.TopicID
-	partitions []*partition.Partition // of all partitions by number; nil where this broker has no replica
-	localCount int                    // how many are not nil
-	failed     map[int32]error        // why those are nil that this broker should have; nil for none
+	partitions []*partition.Partition // by partition number; nil if no replica is open here
+	localCount int                    // the number of non-nil partitions
+	failed     map[int32]error        // the errors of assigned replicas that are not open; may be nil
 	traffic    partition.Traffic      // atomic
 }
 
-// NewTable returns a table of nothing.
+// NewTable returns an empty table.
 func NewTable(cfg Config) *Table {
 	t := &Table{cfg: cfg}
 	t.mu.byName = map[string]*topic{}
@@ -98,20 +115,22 @@ func NewTable(cfg Config) *Table {
 	return t
 }
 
-// ByName finds a partition. Its errors are 3 where there is no such partition and 6 where
-// it is not here.
+// ByName looks up a partition by topic name. It returns UNKNOWN_TOPIC_OR_PARTITION if the table
+// does not know it, and NOT_LEADER_OR_FOLLOWER if it knows the topic but has no replica of the
+// partition.
 func (t *Table) ByName(name []byte, number int32) (*partition.Partition, error) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	known := t.mu.byName[string(name)]
 	if known == nil {
-		// Without the name, which is as long as a client likes, and may be asked for with thousands of partitions.
+		// Omit the name: the client chooses its length, and may repeat it for thousands of
+		// partitions.
 		return nil, fmt.Errorf("partition %d of a topic that is not on this broker: %w", number, kerr.UnknownTopicOrPartition)
 	}
 	return known.partitionLocked(number)
 }
 
-// ByID finds a partition by the id of its topic: error 100 where no topic has it.
+// ByID is like ByName, but returns UNKNOWN_TOPIC_ID for an unknown topic.
 func (t *Table) ByID(id ids.TopicID, number int32) (*partition.Partition, error) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -144,8 +163,8 @@ func (k *topic) partitionLocked(number int32) (*partition.Partition, error) {
 	return k.partitions[number], nil
 }
 
-// Apply follows one change of the metadata. What fails for one partition is logged and
-// leaves the others alone: the metadata is decided, whatever this broker's disks say.
+// Apply applies one metadata change. A failure of one partition is logged, and does not affect the
+// others: the change is already committed, whatever the state of this broker's disks.
 func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
 	changes := delta.LocalChanges(t.cfg.Node)
 	for i := range changes.Deleted {
@@ -173,7 +192,7 @@ func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
 	}
 }
 
-// addTopics makes room for topics that are new here, or have more partitions now.
+// addTopics adds entries for new topics, and grows those that have gained partitions.
 func (t *Table) addTopics(changed []metadata.LocalPartition, img *metadata.Image) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -199,8 +218,8 @@ func (t *Table) addTopics(changed []metadata.LocalPartition, img *metadata.Image
 	}
 }
 
-// applyState makes the partition where it is new, gives it its state, and has it follow whoever leads. It tells whether this
-// broker leads it from now on.
+// applyState opens the partition if necessary, sets its state, and starts or stops fetching it. It
+// reports whether this broker has become its leader.
 func (t *Table) applyState(local *metadata.LocalPartition, img *metadata.Image) (led bool) {
 	if err := t.verify(local); err != nil {
 		t.recordFailure(local, err)
@@ -237,14 +256,14 @@ func (t *Table) applyState(local *metadata.LocalPartition, img *metadata.Image) 
 	return local.Leader == t.cfg.Node && local.LeaderEpoch > epoch
 }
 
-// open takes over the log that is on disk, or makes one. A log of an earlier life of the
-// topic makes way first.
+// open opens the partition's existing log, or creates one. A log of a deleted topic with the same
+// name is removed first.
 func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*partition.Partition, error) {
 	config, policy := t.cfg.Settings(img, local.TP.Topic)
 	l := t.cfg.Logs.Log(local.TP)
 	ours := l != nil && t.cfg.Logs.Holds(local.TP, local.TopicID)
 	if ours {
-		l.SetConfig(config) // by which its retention goes, be it used or kept as the last copy
+		l.SetConfig(config) // retention applies even if the log is only kept as the last copy
 	}
 	if err := t.checkMovedDirectory(local, img); err != nil {
 		return nil, err
@@ -267,7 +286,7 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 	if err := t.displace(local, img); err != nil {
 		return nil, err
 	}
-	if l == nil || l.TopicID() != local.TopicID { // not there, or to get its id
+	if l == nil || l.TopicID() != local.TopicID { // the log is missing, or has no topic id yet
 		var err error
 		if l, err = t.cfg.Logs.Create(local.TP, local.TopicID, config); err != nil {
 			return nil, err
@@ -296,7 +315,7 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 	return p, nil
 }
 
-// remove ends a partition that this broker has no more, and deletes its log.
+// remove closes a partition that is no longer assigned to this broker, and deletes its log.
 func (t *Table) remove(gone *metadata.LocalPartition, img *metadata.Image) {
 	if p := t.take(gone); p != nil {
 		if t.cfg.Followers != nil {
@@ -309,15 +328,15 @@ func (t *Table) remove(gone *metadata.LocalPartition, img *metadata.Image) {
 		p.Close(cause)
 	}
 	if _, away := t.cfg.Logs.MovedTo(gone.TP, gone.TopicID); !away && !t.cfg.Logs.Holds(gone.TP, gone.TopicID) {
-		return // never made, or of another topic
+		return // the log was never created, or belongs to another topic
 	}
 	if err := t.drop(gone, img); err != nil {
 		t.cfg.Logger.Error("failed to remove the log of a deleted partition", "partition", gone.TP.String(), "err", err)
 	}
 }
 
-// take takes a partition out of the table, and its topic with the last one. It returns nil
-// where the partition could not be opened.
+// take removes a partition from the table, and its topic too if it was the last one. It returns nil
+// if the partition was not open.
 func (t *Table) take(gone *metadata.LocalPartition) *partition.Partition {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -340,7 +359,7 @@ func (t *Table) take(gone *metadata.LocalPartition) *partition.Partition {
 	return p
 }
 
-// reconfigure gives the partitions of a topic its configs of now.
+// reconfigure applies a topic's current configs to its partitions.
 func (t *Table) reconfigure(name string, img *metadata.Image) {
 	t.mu.RLock()
 	var locals []*partition.Partition
@@ -366,7 +385,7 @@ func (k *topic) appendLocalLocked(dst []*partition.Partition) []*partition.Parti
 	return dst
 }
 
-// CloseAll ends every partition, so that nobody waits any more; the logs stay the store's.
+// CloseAll closes every partition, which fails all waiting requests. It does not close the logs.
 func (t *Table) CloseAll(err error) {
 	for _, p := range t.all() {
 		p.Close(err)

@@ -8,20 +8,21 @@ import (
 	"time"
 )
 
-// How long Serve waits after a failed accept, which is most often a lack of descriptors.
+// The backoff after a failed accept, which usually means that file descriptors have run out.
 const (
 	acceptBackoffMin = 5 * time.Millisecond
 	acceptBackoffMax = time.Second
 )
 
-// ErrStopped is returned by Serve once Stop was called.
+// ErrStopped is returned by Serve once Stop has been called.
 var ErrStopped = errors.New("the server is stopped")
 
-// Serve accepts connections of a listener of that name until Stop, for which it returns
-// ErrStopped, or until the listener is closed by somebody else. It closes l.
+// Serve accepts connections on l, the listener with the given name. It returns ErrStopped after
+// Stop, or another error if l is closed by someone else. It closes l before it returns.
 func (s *Server) Serve(l net.Listener, name string) error { return s.serve(l, name, false) }
 
-// ServeNodes is Serve for a listener that is for nodes alone: each connection begins with a hello.
+// ServeNodes is like Serve, for a listener that only nodes may use. Each connection must start with
+// a hello.
 func (s *Server) ServeNodes(l net.Listener, name string) error { return s.serve(l, name, true) }
 
 func (s *Server) serve(l net.Listener, name string, nodeListener bool) error {
@@ -59,7 +60,7 @@ func (s *Server) serve(l net.Listener, name string, nodeListener bool) error {
 	}
 }
 
-// pause waits, and returns false once the server stops.
+// pause sleeps for d. It returns false if the server stops first.
 func (s *Server) pause(d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -71,7 +72,7 @@ func (s *Server) pause(d time.Duration) bool {
 	}
 }
 
-// accepted starts a connection, or refuses it.
+// accepted starts serving a new connection, or rejects it.
 func (s *Server) accepted(nc net.Conn, name string, nodeListener bool) {
 	ip := peerIP(nc)
 	limits := s.limits(ip)
@@ -105,8 +106,9 @@ func (s *Server) accepted(nc net.Conn, name string, nodeListener bool) {
 	go c.run()
 }
 
-// dropUnauthenticatedLocked closes the connection to a listener for nodes that has waited longest for its hello, if one does: a node
-// says it at once, and strangers would keep others out.
+// dropUnauthenticatedLocked closes the node-listener connection that has waited longest for its
+// hello, if there is one. Real nodes send it immediately, and silent connections must not lock them
+// out.
 func (s *Server) dropUnauthenticatedLocked() {
 	var oldest *Conn
 	for c := range s.mu.nodeConns {
@@ -122,8 +124,8 @@ func (s *Server) dropUnauthenticatedLocked() {
 	oldest.closeLater(&closeError{causeNode, errors.New("no handshake received while other connections are waiting")})
 }
 
-// admitLocked says why there may not be one connection more. What clients may have is theirs: they cannot keep nodes out
-// of a listener that is for nodes.
+// admitLocked returns the reason to reject a new connection, or nil. Node listeners have a separate
+// limit, so clients cannot lock nodes out of them.
 func (s *Server) admitLocked(ip netip.Addr, limits ConnectionsMax, listener string, nodeListener bool) *closeError {
 	protected := listener == s.config.ProtectedListener
 	files, memory := s.config.ConnectionFilesMax, s.config.ConnectionMemoryMax
@@ -154,7 +156,7 @@ func (s *Server) admitLocked(ip netip.Addr, limits ConnectionsMax, listener stri
 	return nil
 }
 
-// peerIP returns the address of the peer; the zero Addr where it has none.
+// peerIP returns the IP address of the peer, or the zero Addr if it has none.
 func peerIP(nc net.Conn) netip.Addr {
 	if a, ok := nc.RemoteAddr().(*net.TCPAddr); ok {
 		return a.AddrPort().Addr().Unmap()

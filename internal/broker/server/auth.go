@@ -17,7 +17,7 @@ import (
 const (
 	// loginFrameBytesMax limits a frame while the client is not logged in.
 	loginFrameBytesMax = 64 << 10
-	// loginTimeout is how long a client has for its login, from when it connects or begins to
+	// loginTimeout is how long a client has to log in, from when it connects or begins to
 	// re-authenticate.
 	loginTimeout = 30 * time.Second
 )
@@ -56,10 +56,10 @@ type saslSession struct {
 	login     auth.Login // the exchange in progress
 	raw       bool       // SaslHandshake v0: the tokens of login come without Kafka's headers
 	user      string
-	expires   time.Time // zero if the session does not
+	expires   time.Time // zero if the session never expires
 
-	// failure is set once a login has failed and that was reported. The connection is closed when
-	// the client has been told, which may take one more request.
+	// failure is set once a login has failed and been reported. The connection is closed after the
+	// error has been sent to the client, which may take one more request.
 	failure     *auth.Failure
 	failureSent bool
 }
@@ -113,7 +113,7 @@ func frameTooLarge(n int) *auth.Failure {
 	return &auth.Failure{Cause: fmt.Sprintf("a frame of %d bytes before authentication, the limit is %d", n, loginFrameBytesMax)}
 }
 
-// afterLoginRequest follows each request on a SASL listener. An error ends the connection.
+// afterLoginRequest runs after each request on a SASL listener. An error closes the connection.
 func (c *Conn) afterLoginRequest() error {
 	switch s := c.sasl; {
 	case s.failureSent:
@@ -160,8 +160,8 @@ func (c *Conn) completeLogin(result auth.Result) {
 	c.reportLogin(outcome, s.user, "")
 }
 
-// failLogin reports the first failure of a connection, and then waits, which slows down a client
-// that tries again and again. The body of the current request is no longer valid afterwards.
+// failLogin reports the first failure of a connection, and then sleeps to slow down clients that
+// keep retrying. The body of the current request is no longer valid afterwards.
 func (c *Conn) failLogin(f *auth.Failure) {
 	s := c.sasl
 	if s.failure != nil {
@@ -179,7 +179,7 @@ func (c *Conn) failLogin(f *auth.Failure) {
 	}
 }
 
-// reportLogin tells Deps.Login, and writes the log line if there is a cause.
+// reportLogin calls Deps.Login, and logs the cause if there is one.
 func (c *Conn) reportLogin(outcome LoginOutcome, user, cause string) {
 	l := Login{Outcome: outcome, Listener: c.Listener(), Address: c.RemoteIP(), Mechanism: c.sasl.mechanism, User: clip(user), Cause: cause}
 	if cause != "" {

@@ -26,7 +26,7 @@ func (c *Conn) SASLHandshake(req *kmsg.SASLHandshakeRequest) *kmsg.SASLHandshake
 		c.failLogin(&auth.Failure{Cause: "a second SaslHandshake during a login"})
 		s.failureSent = true
 		return resp
-	case s.user != "" && s.expires.IsZero(): // only a session that ends can be renewed
+	case s.user != "" && s.expires.IsZero(): // only a session that expires can be renewed
 		return resp
 	}
 	resp.ErrorCode, resp.SupportedMechanisms = 0, s.listener.Mechanisms
@@ -65,7 +65,7 @@ func (c *Conn) SASLAuthenticate(req *kmsg.SASLAuthenticateRequest) *kmsg.SASLAut
 	}
 	resp := &kmsg.SASLAuthenticateResponse{SASLAuthBytes: token}
 	if s.login == nil && !s.expires.IsZero() {
-		resp.SessionLifetimeMillis = max(1, time.Until(s.expires).Milliseconds()) // 0 would mean for ever
+		resp.SessionLifetimeMillis = max(1, time.Until(s.expires).Milliseconds()) // 0 would mean no expiry
 	}
 	return resp
 }
@@ -85,8 +85,8 @@ func (s *saslSession) failureMessage() string {
 	return fmt.Sprintf("Authentication failed during %s due to invalid credentials with SASL mechanism %s", during, s.mechanism)
 }
 
-// exchangeRawTokens is the login after SaslHandshake v0: each token is a frame of its own, and a
-// client learns of a failure only by the end of the connection.
+// exchangeRawTokens runs the login that follows SaslHandshake v0. Each token is a frame of its own,
+// and a failure is signaled only by closing the connection.
 func (c *Conn) exchangeRawTokens() error {
 	for c.sasl.raw {
 		if err := c.fill(wire.LengthBytes); err != nil {
@@ -106,7 +106,7 @@ func (c *Conn) exchangeRawTokens() error {
 		}
 		x := Exchange{buf: c.memory.takeBuffer()}
 		x.buf.b = append(binary.BigEndian.AppendUint32(x.buf.b[:0], uint32(len(token))), token...)
-		if c.respondInline(&x); x.buf != nil { // it was copied behind the previous response
+		if c.respondInline(&x); x.buf != nil { // The bytes were appended to the previous response's buffer.
 			c.memory.freeBuffer(x.buf)
 		}
 	}

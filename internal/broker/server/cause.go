@@ -16,35 +16,35 @@ import (
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-// causeKind groups the causes for which a connection is closed or refused; each group
-// has its own bound on log lines.
+// causeKind classifies why a connection was closed or rejected. Each kind has its own log level and
+// rate limit.
 type causeKind uint8
 
 const (
-	causePeerClosed  causeKind = iota // the peer has ended the connection
-	causeStopped                      // the server stops, or turns everybody away
-	causeIdle                         // nothing came for connections.max.idle.ms
-	causeIO                           // the connection broke
-	causeProtocol                     // another protocol than Kafka's
+	causePeerClosed  causeKind = iota // the peer closed the connection
+	causeStopped                      // the server is stopping, or rejects all connections
+	causeIdle                         // no request for connections.max.idle.ms
+	causeIO                           // a read or write failed
+	causeProtocol                     // the peer does not speak the Kafka protocol
 	causeTLS                          // a TLS handshake failed, or a record was invalid
-	causeFrame                        // a frame of impossible length
+	causeFrame                        // an invalid frame length
 	causeTruncated                    // the peer closed in the middle of a frame
-	causeHeader                       // a header that cannot be read
+	causeHeader                       // an invalid request header
 	causeUnsupported                  // an API or version that is not served
-	causeHandler                      // Exchange.Close
-	causeReadStall                    // a begun frame makes no progress
-	causeWriteStall                   // a begun answer makes no progress
-	causeSource                       // the bytes of an answer could not be read
-	causeNode                         // no hello where one is due, or a node that is not admitted
+	causeHandler                      // the handler called Exchange.Close
+	causeReadStall                    // a partly read request made no progress
+	causeWriteStall                   // a partly written response made no progress
+	causeSource                       // a Source of a response could not be read
+	causeNode                         // a missing hello, or a failed node handshake
 	causeSASL                         // a SASL login failed
-	causeLoginClosed                  // the end of a connection after causeSASL was logged
+	causeLoginClosed                  // the close that follows a logged causeSASL
 	causeBug                          // a handler panicked or broke its contract
 	causeLimit                        // too many connections
 	causeAccept                       // accept failed
 	causeKinds
 )
 
-// level is how loud a cause is: what a peer or an operator may do any time is not a warning.
+// level returns the log level of a cause. Routine actions of peers and operators are not warnings.
 func (k causeKind) level() slog.Level {
 	switch k {
 	case causePeerClosed, causeStopped, causeIdle, causeIO, causeLoginClosed:
@@ -58,7 +58,7 @@ func (k causeKind) level() slog.Level {
 	}
 }
 
-// closeError is why a connection was closed.
+// closeError is the reason why a connection was closed.
 type closeError struct {
 	kind causeKind
 	err  error
@@ -67,7 +67,7 @@ type closeError struct {
 func (e *closeError) Error() string { return e.err.Error() }
 func (e *closeError) Unwrap() error { return e.err }
 
-// ioCause sorts an error of a read or write.
+// ioCause classifies an error from a read or write.
 func ioCause(err error) *closeError {
 	var c *closeError
 	switch {
@@ -80,7 +80,7 @@ func ioCause(err error) *closeError {
 	}
 }
 
-// frameCause sorts an error of wire.FrameLength.
+// frameCause classifies an error from wire.FrameLength.
 func frameCause(err error) *closeError {
 	kind := causeFrame
 	if errors.Is(err, wire.ErrTLS) || errors.Is(err, wire.ErrHTTP) {
@@ -103,27 +103,28 @@ func apiName(key int16) string {
 	return "API key " + strconv.Itoa(int(key))
 }
 
-// Log lines of one cause: so many in each window, then one that counts the rest.
+// Each kind of cause logs up to logLinesMax lines in a logWindow, and then one that counts the
+// rest.
 const (
 	logWindow   = 10 * time.Second
 	logLinesMax = 10
 )
 
-// boundedLog writes one line per event, but no more of one kind than a log can bear
-// when somebody attacks.
+// boundedLog logs one line for each event, with a rate limit for each kind of cause, so that a
+// misbehaving peer cannot flood the log.
 type boundedLog struct {
 	logger *slog.Logger
 
 	mu struct {
 		sync.Mutex
 		kinds [causeKinds]struct {
-			since time.Time // begin of the window
-			lines int       // in it, written or not
+			since time.Time // the start of the window
+			lines int       // events in the window, logged or not
 		}
 	}
 }
 
-// write logs an event of a kind, or counts it.
+// write logs an event, or only counts it if its kind is over the limit.
 func (l *boundedLog) write(kind causeKind, args ...any) {
 	ctx := context.Background()
 	if !l.logger.Enabled(ctx, kind.level()) {
@@ -136,7 +137,7 @@ func (l *boundedLog) write(kind causeKind, args ...any) {
 	}
 }
 
-// sweep tells of lines that were left out in windows that have ended.
+// sweep logs how many lines were suppressed in the windows that have ended.
 func (l *boundedLog) sweep(now time.Time) {
 	for kind := range causeKinds {
 		suppressed, _ := l.count(kind, now, 0)
@@ -144,8 +145,8 @@ func (l *boundedLog) sweep(now time.Time) {
 	}
 }
 
-// count adds lines of a kind. It tells how many were left out in a window that has
-// ended, and whether the new ones are to be written.
+// count adds lines to a kind's window. It returns how many were suppressed in a window that has
+// just ended, and whether the new ones may be written.
 func (l *boundedLog) count(kind causeKind, now time.Time, lines int) (suppressed int, write bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -164,7 +165,7 @@ func (l *boundedLog) logSuppressed(kind causeKind, n int) {
 	}
 }
 
-// What the log lines say happened.
+// The messages of the log lines.
 const (
 	eventClosed   = "connection closed"
 	eventSASL     = "authentication failed"

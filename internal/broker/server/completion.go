@@ -21,8 +21,8 @@ type Completion struct {
 	// connection was closed before the response was ready.
 	Closed bool
 
-	// Response is what was given to Exchange.Reply, and is valid only during the call. It is nil if
-	// the handler encoded the response itself; ErrorCode then has what it gave to RecordError.
+	// Response is what was passed to Exchange.Reply, and is valid only during the call. It is nil
+	// if the handler encoded the response itself; ErrorCode then has what it passed to RecordError.
 	Response  kmsg.Response
 	ErrorCode int16
 }
@@ -35,7 +35,7 @@ func (s *Server) uptime() time.Duration { return time.Since(s.created) }
 func (x *Exchange) complete(closed bool) {
 	c := x.Conn
 	response := x.response
-	x.response = nil // x may wait long for the responses before it
+	x.response = nil // x may wait a long time for earlier responses
 	if x.metering.meter != nil {
 		x.Pause()
 		x.DropMeter()

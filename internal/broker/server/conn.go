@@ -18,74 +18,91 @@ import (
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-// Conn is one connection.
+// A Conn is one connection from a client or another node.
+//
+// Its reader goroutine (run) reads one request at a time and calls the handler, so requests start
+// in the order in which they were sent. They may finish in any order, but responses must leave in
+// request order. A deferred request therefore takes a slot in mu.inFlight, as does any request that
+// finishes behind one. When the oldest slots have their responses, these move to mu.out, the queue
+// of bytes that are ready to be written.
+//
+// There is no dedicated writer goroutine. Whichever goroutine sets mu.writing is the writer until
+// mu.out is empty: the reader, the goroutine that completed a deferred response, or a short-lived
+// one started for it. This saves a goroutine switch for each response. The writer does its I/O
+// outside mu.
+//
+// The reader stops starting requests while waitingRequestsMax requests are in flight or
+// unsentBytesMax bytes are unsent, which applies backpressure to the client.
+//
+// The Server owns a Conn from accept until its reader exits. A handler may keep the pointer longer;
+// responses to a closed connection are discarded.
 type Conn struct {
-	// HandlerState belongs to the Handler, on the connection's goroutine.
+	// HandlerState is for use by the Handler, on the connection's goroutine.
 	HandlerState any
 
 	srv          *Server
 	nc           net.Conn
 	io           transport
-	memory       *memoryPool // the clients' or the nodes'
+	memory       *memoryPool // the clients' pool or the nodes'
 	id           uint64
-	nodeListener bool                          // the listener is for nodes alone
+	nodeListener bool                          // accepted by ServeNodes
 	node         atomic.Pointer[peer.Identity] // set once, by the reader
 	identity     atomic.Pointer[Identity]      // replaced by the reader
-	tlsTransport atomic.Pointer[tlsTransport]  // io, after a TLS handshake
+	tlsTransport atomic.Pointer[tlsTransport]  // the same as io, once a TLS handshake has succeeded
 
 	mutedUntil atomic.Int64 // Server.uptime before which no request starts; 0 if it never was muted
-	meter      Meter        // the reader's
+	meter      Meter        // owned by the reader
 
-	// Of the reader goroutine.
+	// Owned by the reader goroutine.
 	in          input
 	sasl        *saslSession // nil on a listener without SASL
-	spare       *Exchange    // of the last request, for the next one
-	clientID    string       // the last one seen: it hardly ever changes
-	begun       bool         // a request or a hello was taken
-	serving     bool         // a request, which is in the chunk
-	current     *Exchange    // in Handler.Serve
-	overlaps    bool         // an answer may be outstanding
-	unsent      int          // bytes answered inline and not yet sent, about
-	ahead       int          // bytes that have come since then
-	unpipelined int          // requests in a row with which nothing else had come and no answer was outstanding
+	spare       *Exchange    // the last request's Exchange, kept for reuse
+	clientID    string       // cached to avoid an allocation, since it rarely changes
+	begun       bool         // a request or a hello has been read
+	serving     bool         // a request is being served, and its bytes are in the chunk
+	current     *Exchange    // the request that is in Handler.Serve
+	overlaps    bool         // a response may be outstanding
+	unsent      int          // approximate bytes of responses that are not flushed yet
+	ahead       int          // bytes read since the first of those responses
+	unpipelined int          // consecutive requests with nothing else received or outstanding
 
 	// Written by the reader or the writer, read by the sweeper.
 	phase      atomic.Int32  // connPhase
-	reads      atomic.Uint64 // bytes that have come
-	writes     atomic.Uint64 // bytes that have left
-	readHeld   atomic.Uint64 // bytes of the chunk with a begun frame, as of when it last waited for more
-	writeHeld  atomic.Uint64 // bytes of memory that a begun answer keeps while it waits for the peer
-	sweepState sweepState    // the sweeper's
+	reads      atomic.Uint64 // total bytes read
+	writes     atomic.Uint64 // total bytes written
+	readHeld   atomic.Uint64 // size of the chunk with a partial frame, at the last wait for input
+	writeHeld  atomic.Uint64 // memory held while a write waits for the peer
+	sweepState sweepState    // owned by the sweeper
 
-	sending struct { // of whoever has the write turn
-		bytes  int  // of encoded answers
-		reader bool // it is the reader
+	sending struct { // owned by the current writer
+		bytes  int  // memory of the responses that are being written
+		reader bool // the writer is the reader goroutine
 	}
 
 	mu struct {
 		sync.Mutex
-		changed  sync.Cond   // with Mutex: anything below has changed that the reader may wait for
-		inFlight []*Exchange // Later was called, or answered behind such a one; in request order
-		out      []*buffer   // answers ready to be sent, in order
+		changed  sync.Cond   // signaled on any change that the reader may wait for
+		inFlight []*Exchange // requests whose responses are not in out yet, in request order
+		out      []*buffer   // responses that are ready to be written, in order
 		outSpare []*buffer   // backing array for the next out
-		outBytes int         // of answers given and not yet sent
-		writing  bool        // somebody has the write turn: nobody else sends
-		left     *chunk      // the reader left it to the exchanges that pin it, and may take it back
+		outBytes int         // bytes of completed responses that are not written yet
+		writing  bool        // some goroutine is the writer
+		left     *chunk      // a pinned chunk that the waiting reader may take back
 		closed   bool
 		stopping bool
-		lent     bool            // Peers has the connection
-		ctx      context.Context // made when it is first asked for
+		lent     bool            // Peers is using the connection
+		ctx      context.Context // created on first use
 		cancel   context.CancelFunc
 	}
 }
 
-// connPhase says what the reader does, for the sweeper.
+// connPhase tells the sweeper what the reader is doing.
 type connPhase = int32
 
 const (
-	phaseBusy  connPhase = iota // serves, sends, or waits for something else than the peer's bytes
-	phaseIdle                   // waits for a frame
-	phaseFrame                  // waits for the rest of a frame
+	phaseBusy  connPhase = iota // serving, writing, or waiting for anything but input
+	phaseIdle                   // waiting for a new frame
+	phaseFrame                  // waiting for the rest of a frame
 )
 
 // RemoteAddr returns the address of the peer.
@@ -128,7 +145,8 @@ func (c *Conn) run() {
 	c.close(c.serve())
 }
 
-// handlePanic keeps a bug that one request has met from ending all others. Test builds want to see it.
+// handlePanic closes the connection, so that a bug hit by one request does not crash the broker.
+// Test builds panic again.
 func (c *Conn) handlePanic(p any) {
 	if invariant.Enabled {
 		panic(p)
@@ -139,7 +157,7 @@ func (c *Conn) handlePanic(p any) {
 	c.close(&closeError{causeBug, fmt.Errorf("panic: %v\n%s", p, debug.Stack())})
 }
 
-// serve takes request after request. Its error is why the connection ends.
+// serve is the request loop. It returns the reason to close the connection.
 func (c *Conn) serve() error {
 	if err := c.startTLS(); err != nil {
 		return c.finish(err)
@@ -157,7 +175,7 @@ func (c *Conn) serve() error {
 			if !errors.Is(err, errHello) {
 				return c.finish(err)
 			}
-			c.stopLoginDeadline() // greet has its own, and admits only nodes
+			c.stopLoginDeadline() // the handshake has its own deadline, and admits only nodes
 			if err := c.nodeHandshake(); err != nil {
 				return c.finish(err)
 			}
@@ -181,8 +199,9 @@ func (c *Conn) serve() error {
 	}
 }
 
-// finish sends what is still owed where the peer has only stopped asking, or the server
-// is stopping, and otherwise what is ready.
+// finish writes the remaining responses before the connection is closed. If the peer has only
+// closed its sending side, or the server is stopping, it waits for all outstanding responses.
+// Otherwise it writes only those that are ready.
 func (c *Conn) finish(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && c.stopping(), errors.Is(err, errStopped):
@@ -196,7 +215,8 @@ func (c *Conn) finish(err error) error {
 	return ioCause(err)
 }
 
-// nextFrame returns the next request without its length, once it may start. It aliases the chunk.
+// nextFrame returns the next request, without its length prefix, once it may start. The bytes alias
+// the chunk.
 func (c *Conn) nextFrame() ([]byte, Policy, error) {
 	n, policy, err := c.peekUnmuted()
 	if err == nil {
@@ -208,13 +228,14 @@ func (c *Conn) nextFrame() ([]byte, Policy, error) {
 	return c.in.take(wire.LengthBytes + n)[wire.LengthBytes:], policy, nil
 }
 
-// peekFrame reads the beginning of the next frame and returns its length and the policy of its API.
+// peekFrame reads the start of the next frame, and returns its length and the policy of its API.
 func (c *Conn) peekFrame() (int, Policy, error) {
 	if c.stopping() {
 		return 0, Policy{}, errStopped
 	}
 	if c.memory.underPressure() {
-		c.shrink(chunkBytes[0]) // or a peer that never stops sending would keep its chunk for ever
+		// Otherwise a peer that never stops sending would keep a large chunk forever.
+		c.shrink(chunkBytes[0])
 	}
 	if err := c.fill(wire.LengthBytes); err != nil {
 		return 0, Policy{}, err
@@ -242,9 +263,10 @@ func (c *Conn) peekFrame() (int, Policy, error) {
 	return n, policy, nil
 }
 
-// readFrame returns when the next size bytes are buffered and their request may start.
+// readFrame returns once the next size bytes are buffered and their request may start.
 func (c *Conn) readFrame(size int, policy Policy) error {
-	if policy.Batches { // of others the rest is not read before their turn
+	// Only requests with batches are read in full before they are admitted.
+	if policy.Batches {
 		if size-wire.LengthBytes >= checksumBytesMin {
 			c.startChecksums(size)
 		}
@@ -257,14 +279,15 @@ func (c *Conn) readFrame(size int, policy Policy) error {
 			return err
 		}
 	}
-	if err := c.fill(size); err != nil { // also where memory was given back meanwhile
+	// This also gets a chunk again if admit released it.
+	if err := c.fill(size); err != nil {
 		return err
 	}
 	c.in.largestFrame = max(c.in.largestFrame, size)
 	return nil
 }
 
-// serveFrame serves one request.
+// serveFrame passes one request to the handler.
 func (c *Conn) serveFrame(frame []byte, policy Policy) error {
 	h, err := wire.ReadRequestHeader(frame)
 	if err != nil {
@@ -302,8 +325,9 @@ func (c *Conn) serveFrame(frame []byte, policy Policy) error {
 	return x.cause
 }
 
-// admit waits until the answers that are outstanding let a request of this API start. That may take as long as a group takes to gather, and
-// only a Produce, which waits for its like, keeps its memory meanwhile.
+// admit waits until the outstanding responses allow a request with this policy to start. That can
+// take as long as a group rebalance, so the connection releases its memory meanwhile. Only Produce
+// keeps it, since it waits only for earlier writes.
 func (c *Conn) admit(policy Policy) error {
 	for {
 		if admitted, err := c.tryAdmit(policy.Overlap); admitted || err != nil {
@@ -311,7 +335,9 @@ func (c *Conn) admit(policy Policy) error {
 		}
 		if !policy.Batches {
 			c.park()
-			if unread := c.in.w - c.in.r; c.in.chunk != nil && len(c.in.chunk.b) >= 2*unread && !c.isPinned() { // else each of many requests would copy the others
+			// Shrink only if that halves the chunk, or each of many pipelined requests would copy
+			// the rest.
+			if unread := c.in.w - c.in.r; c.in.chunk != nil && len(c.in.chunk.b) >= 2*unread && !c.isPinned() {
 				c.shrink(unread)
 			}
 		}
@@ -337,15 +363,15 @@ func (c *Conn) admitsLocked(overlap Overlap) bool {
 	return !full && c.mayOverlapLocked(overlap)
 }
 
-// drain waits until every answer has been given and sent, or the connection is closed.
+// drain waits until every outstanding response has been written, or the connection is closed.
 func (c *Conn) drain() {
 	c.await(func() bool {
 		return len(c.mu.inFlight) == 0 && len(c.mu.out) == 0 && !c.mu.writing
 	})
 }
 
-// await returns once done does, which it calls with Conn.mu held, or the connection is
-// closed. It sends what becomes ready meanwhile.
+// await waits until done returns true or the connection is closed, and writes the responses that
+// become ready meanwhile. done is called with Conn.mu held.
 func (c *Conn) await(done func() bool) {
 	for {
 		c.mu.Lock()
@@ -364,7 +390,8 @@ func (c *Conn) await(done func() bool) {
 	}
 }
 
-// context returns what ends with the connection or when the server begins to stop.
+// context returns a context that is canceled when the connection closes or the server begins to
+// stop.
 func (c *Conn) context() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -379,7 +406,7 @@ func (c *Conn) context() context.Context {
 
 func (c *Conn) stopping() bool { return c.srv.stopping.Load() }
 
-// stop has the reader end as soon as the request in progress is answered.
+// stop makes the reader exit once the requests in progress have been responded to.
 func (c *Conn) stop() {
 	c.mu.Lock()
 	c.mu.stopping = true
@@ -389,13 +416,13 @@ func (c *Conn) stop() {
 		cancel()
 	}
 	if lent {
-		c.nc.Close() // Peers gives it back
+		c.nc.Close() // makes Peers.Admit return
 		return
 	}
-	c.nc.SetReadDeadline(longAgo) // wakes the reader; an error means that it is awake
+	c.nc.SetReadDeadline(longAgo) // wakes the reader; it fails only if already closed
 }
 
-// close ends the connection, once, and logs the cause of it.
+// close closes the connection and logs the cause. Later calls do nothing.
 func (c *Conn) close(cause error) {
 	c.mu.Lock()
 	if c.mu.closed {
@@ -422,6 +449,6 @@ func (c *Conn) close(cause error) {
 	if s := c.tlsTransport.Load(); s != nil && quiet {
 		s.notifyClose()
 	}
-	c.nc.Close() // an error says that it is closed
+	c.nc.Close() // fails only if already closed
 	c.srv.logClosed(c, cause)
 }

@@ -1,44 +1,56 @@
-// Package server accepts connections, takes Kafka requests off them and sends the
-// answers back in the order of the requests.
+// Package server is the broker's network layer. It accepts connections, reads Kafka requests,
+// passes them to a [Handler], and writes the responses in request order.
 //
-// Each connection has one goroutine, its reader. It reads frames into pooled chunks,
-// serves each request itself through Handler, and sends the answers; no queue and no
-// other goroutine stands between a request and its handler. A handler that has to wait
-// for replicas or a disk calls Exchange.Later and gives its answer from any goroutine;
-// the Policy of an API says whether its requests overlap like that; any other request starts when
-// all earlier ones are answered. Answers that follow each other closely leave in one write: the
-// reader sends when nothing more has come, or much has been read since the first of them.
+// # The life of a request
 //
-// On a TLS listener the reader first runs the handshake (tls.go). crypto/tls then sits between the
-// connection and its transport, and never waits itself (transport_tls.go).
+// Each connection ([Conn]) has one goroutine, its reader. The reader reads a frame into a pooled
+// buffer, called a chunk (input.go), wraps it in an [Exchange], and calls the handler itself.
+// Unlike in Apache Kafka, there is no request queue and no pool of handler threads.
 //
-// Every connection has an Identity, and every request ends in one call of Deps.Completed.
+// A handler either responds before it returns, or calls [Exchange.Defer] and responds later from
+// any goroutine. Produce defers while it waits for replicas or an fsync. The [Policy] of an API
+// says whether its requests may start while earlier responses are outstanding; most may not.
 //
-// A connection of another node begins with a hello (package peer), which Peers decides on.
-// Its requests are then that node's for as long as it lasts; the handler sees whose. Listeners
-// of ServeNodes take nothing else. Nodes have memory and connections of their own, which
-// clients cannot use up, and are not closed for being idle; but on a clients' listener a
-// connection counts as a client's and takes its hello from the clients' memory.
+// Responses are queued in request order, and coalesced into few writes (output.go, send.go). The
+// reader flushes them when no more input is available, or when it has read or queued enough since
+// the first of them. On Linux, records go from the log's files to a plaintext socket without being
+// copied (ADR 0027). Every request ends in one call of Deps.Completed.
 //
-// Bounds: connections, which principals share once there are too many (guests.go), requests and bytes waiting per connection (limits.go), the size of a frame,
-// memory of all connections together (memory.go), idle time and time without progress
-// (sweep.go), and how fast the peer has to be while others wait for memory (ADR 0029), log lines
-// per cause (cause.go) and, for handlers and Peers too, of one refusal (refusals.go). A connection that waits
-// for a request holds no buffer, and one whose next request waits for the answer to another only what has come of it.
+// # Authentication
 //
-// Goroutines: one per listener in Serve, one reader per connection, one sweeper, and a
-// short-lived one that sends answers which were completed by somebody else, where these
-// are many or the peer does not take them at once, or that closes a connection on which nothing moves.
+// Every connection has an [Identity]. On a TLS listener the reader first runs the handshake
+// (tls.go). crypto/tls then sits between the connection and its transport, and never blocks
+// (transport_tls.go). On a SASL listener, only login requests are served until the client has
+// authenticated (auth.go).
 //
-// Locks: Server.mu (connections and listeners) and Conn.mu (order of answers) are never
-// held together; memory.mu, pipes.mu and Refusals.mu are leaves, and memory.mu may be taken under Conn.mu. No lock is held
-// across a read, a write, or a call of a handler.
+// A connection from another node starts with a hello frame (see package peer), which [Peers]
+// authenticates. Its requests then count as that node's. Listeners served by [Server.ServeNodes]
+// accept nothing else. Nodes have their own memory budget and connection limit, which clients
+// cannot exhaust, and are never closed as idle. On a client listener, however, a node's connection
+// counts toward the clients' limits, and its hello is read into the clients' memory.
 //
-// Files: none of its own. Slices of log files are sent as pages on Linux sockets (ADR 0027)
-// and copied elsewhere.
+// # Limits
 //
-// Kafka counterpart: SocketServer (Acceptor, Processor), Selector, KafkaChannel,
-// RequestChannel, MemoryPool.
+//   - The number of connections, shared fairly among principals at the limit (accept.go,
+//     guests.go).
+//   - The frame size, and the requests and response bytes outstanding on a connection (limits.go).
+//   - The memory of all connections together (memory.go). An idle connection holds no buffer, and
+//     one whose next request waits for an earlier response holds only what it has received.
+//   - Idle time, time without progress, and a minimum transfer rate while others wait for memory
+//     (sweep.go, ADR 0029).
+//   - Quotas on request time and on new connections (throttle.go, throttle_accept.go).
+//   - The rate of log lines (cause.go, log_limiter.go).
 //
-// Left out: SASL, quotas and throttling.
+// # Concurrency
+//
+// There is one goroutine for each listener, one reader for each connection, and one sweeper.
+// Short-lived goroutines write deferred responses that cannot be sent at once, and close stalled
+// connections.
+//
+// Server.mu and Conn.mu are never held together. memoryPool.mu, pipes.mu and LogLimiter.mu are
+// leaves, and memoryPool.mu may be taken under Conn.mu. No lock is held across a blocking read or
+// write, or a call of a handler.
+//
+// Kafka counterparts: SocketServer (Acceptor, Processor), Selector, KafkaChannel, RequestChannel
+// and MemoryPool.
 package server

@@ -19,74 +19,87 @@ type Handler interface {
 	// Policy reports whether this API key and version are served, to a node of the cluster or to
 	// a client, and how. A request that is not served closes its connection.
 	Policy(key, version int16, node bool) (policy Policy, served bool)
-	// Serve serves one request. It runs on the connection's goroutine and calls, once,
-	// one of Reply, ReplyBody, NoReply and Close before it returns, or Later, and one
-	// of these afterwards.
+	// Serve serves one request, on the connection's goroutine. It must call exactly one of Reply,
+	// ReplyBody, NoReply and Close, either before it returns or, after calling Defer, at any later
+	// time.
 	Serve(x *Exchange)
 }
 
-// Source is bytes that an answer contains; a pointer to a log.Slice is one. It is used by
-// one goroutine at a time and released once, after it was sent or when it never will be.
+// A Source is a range of bytes in a response that is not held in memory, such as a *log.Slice. It
+// is used by one goroutine at a time, and is released exactly once: after it has been sent, or when
+// the response is discarded.
 type Source interface {
 	// Len returns the number of bytes.
 	Len() int
-	// ReadAt reads len(p) bytes from off, which together are not beyond Len.
+	// ReadAt reads len(p) bytes at off. The range must lie within Len.
 	ReadAt(p []byte, off int64) (int, error)
-	// File returns the file that holds the bytes and the position of the first one; nil
-	// where there is none. Both are good until Release.
+	// File returns the file that holds the bytes, or nil, and their position in it. Both are valid
+	// until Release.
 	File() (vfs.File, int64)
-	// Suspect says, before Release, that the file did not give the bytes.
+	// Suspect reports, before Release, that the bytes could not be read from the file.
 	Suspect()
-	// Release gives the bytes back to their owner.
+	// Release returns the bytes to their owner.
 	Release()
 }
 
-// Part says that the bytes of Source follow the first At bytes of the body that it belongs to.
+// A Part inserts the bytes of Source into a response body, after its first At bytes.
 type Part struct {
 	At     int
 	Source Source
 }
 
-// Exchange is one request and its answer. It belongs to the handler until the answer is
-// given, and must not be touched after that.
+// An Exchange is one request and its response. Java: RequestChannel.Request.
+//
+// The handler owns it from the call of Handler.Serve until it ends the exchange with Reply,
+// ReplyBody, NoReply or Close. Exchanges are pooled, so the handler must not touch it after that.
+//
+// Body is not a copy: it points into the chunk that the request was read into, and that is where a
+// produced batch is validated and from where it is written to the log. The chunk counts against the
+// memory budget of all connections, so a handler that is about to wait should release it. There are
+// two ways to wait:
+//
+//   - Call Defer and FreeBody, return from Serve, and respond from another goroutine. The
+//     connection can start further requests meanwhile. Produce does this.
+//   - Call Park, and block on the connection's goroutine. Nothing is read from the connection
+//     meanwhile. Fetch does this.
 type Exchange struct {
 	Key, Version  int16
 	CorrelationID int32
-	ClientID      string // empty also where the client sent null
-	// Body is what follows the request header. It aliases a pooled chunk and is valid
-	// until the answer is given, or until Park or FreeBody.
+	ClientID      string // empty if the client sent null
+	// Body is the request after its header. It is valid until the exchange ends, or until Park or
+	// FreeBody.
 	Body []byte
 	Conn *Conn
 
 	overlap      Overlap
 	requestBytes int
 	started      time.Duration // Server.uptime; set only for Deps.Completed
-	response     kmsg.Response // of Reply, until complete
-	errorCode    int16         // of RecordError
+	response     kmsg.Response // set by Reply, cleared by complete
+	errorCode    int16         // set by RecordError
 	metering     metering
 	onReply      func(kmsg.Response)
 	onPark       func()
 
-	buf      *buffer // of Buffer; the handler's until the answer is given
-	deferred bool    // set on the connection's goroutine before anybody else knows x
+	buf      *buffer // backs Buffer; owned by the handler until it responds
+	deferred bool    // set on the connection's goroutine before x is shared
 
-	// The rest is guarded by Conn.mu where later is set, and otherwise the connection's
-	// goroutine's.
+	// The remaining fields are guarded by Conn.mu if deferred is set, and are otherwise owned by
+	// the connection's goroutine.
 	state   exchangeState
 	serving bool   // Serve has not returned
-	chunk   *chunk // holds Body and is pinned for it
-	cause   error  // of Close
+	chunk   *chunk // holds Body, and is pinned by this exchange
+	cause   error  // set by Close
 }
 
 type exchangeState uint8
 
 const (
 	statePending   exchangeState = iota
-	stateResponded               // and waiting for the answers before it
-	stateDone                    // its answer is the connection's
+	stateResponded               // waiting for earlier responses
+	stateDone                    // the connection has taken the response
 )
 
-// Reply answers with resp, which has the version that it is to be encoded in.
+// Reply encodes resp and sends it. The caller must have set its version.
 func (x *Exchange) Reply(resp kmsg.Response) {
 	if f := x.onReply; f != nil {
 		x.onReply = nil
@@ -99,22 +112,22 @@ func (x *Exchange) Reply(resp kmsg.Response) {
 	x.ReplyBody(resp.AppendTo(x.Buffer()), nil)
 }
 
-// OnReply has Reply call f before it sends the response. f must not block.
+// OnReply makes Reply call f before it sends the response. f must not block.
 func (x *Exchange) OnReply(f func(kmsg.Response)) { x.onReply = f }
 
-// OnPark has each Park call f. f must not block.
+// OnPark makes each Park call f. f must not block.
 func (x *Exchange) OnPark(f func()) { x.onPark = f }
 
-// RecordError records an error code of a response that is not given with Reply, for Deps.Completed.
-// The first one that is not 0 is kept.
+// RecordError records an error code for Deps.Completed, if the response is not sent with Reply. The
+// first nonzero code is kept.
 func (x *Exchange) RecordError(code int16) {
 	if x.errorCode == 0 {
 		x.errorCode = code
 	}
 }
 
-// Buffer returns a pooled slice to which the body of an answer is appended for
-// ReplyBody. What it holds already is the frame's beginning.
+// Buffer returns a pooled slice that holds the frame's length prefix and the response header. The
+// handler appends the response body to it, and passes the result to ReplyBody.
 func (x *Exchange) Buffer() []byte {
 	if x.buf == nil {
 		x.buf = x.Conn.memory.takeBuffer()
@@ -123,9 +136,9 @@ func (x *Exchange) Buffer() []byte {
 	return wire.AppendResponseHeader(b, x.Key, x.Version, x.CorrelationID)
 }
 
-// ReplyBody answers with a body that was appended to Buffer, with the bytes of parts put
-// in where they say. The slice of parts stays the caller's; their sources are released
-// by the connection, in any case. A body of nil is what kmsg makes of a string that is too long.
+// ReplyBody sends a response that was appended to Buffer, with parts inserted at their positions.
+// The caller keeps the parts slice, and the connection releases the sources. A nil body, which kmsg
+// returns for a string that is too long, closes the connection.
 func (x *Exchange) ReplyBody(body []byte, parts []Part) {
 	if body == nil {
 		x.Close(fmt.Errorf("the response to %s has a string that is longer than Kafka allows", apiName(x.Key)))
@@ -142,14 +155,14 @@ func (x *Exchange) ReplyBody(body []byte, parts []Part) {
 	x.Conn.respond(x)
 }
 
-// NoReply ends an exchange that has no answer (acks=0).
+// NoReply ends an exchange that has no response (acks=0).
 func (x *Exchange) NoReply() {
 	x.complete(false)
 	x.Conn.respond(x)
 }
 
-// Close closes the connection, without an answer and with one line in the log that names
-// the peer and the cause. Answers to earlier requests that are ready still leave.
+// Close closes the connection instead of responding, and logs the peer and the cause. Unless the
+// exchange is deferred, earlier responses that are ready are still sent.
 func (x *Exchange) Close(cause error) {
 	x.complete(true)
 	if x.deferred {
@@ -161,8 +174,8 @@ func (x *Exchange) Close(cause error) {
 	x.state = stateDone
 }
 
-// Defer says that the answer comes later, from any goroutine: Serve may return. The
-// connection then goes on with the next request if that may overlap (ADR 0014), and waits otherwise.
+// Defer allows Serve to return before the response, which may then be sent from any goroutine. The
+// connection starts the next request meanwhile if its Policy allows the overlap (ADR 0014).
 func (x *Exchange) Defer() {
 	if x.deferred {
 		return
@@ -172,23 +185,24 @@ func (x *Exchange) Defer() {
 	x.Conn.reserveSlot(x)
 }
 
-// Sums returns checksums of Body as it came, for Serve until it returns; nil for a small one and for those that hold no batches.
+// Sums returns the checksums that were computed while the request was read. They are valid until
+// Serve returns. The result is nil for small requests, and for those without batches.
 func (x *Exchange) Sums() *checksum.Sums { return x.Conn.in.sums }
 
 // Charge counts memory that the handler uses for this request against Config.MemoryBytes, until
-// Discharge. It does not wait: other requests do, if the budget is used up.
+// Discharge. It never blocks; if the budget is exhausted, other requests wait.
 func (x *Exchange) Charge(bytes int) { x.Conn.memory.charge(bytes) }
 
 // Discharge undoes Charge. The handler calls it before it responds.
 func (x *Exchange) Discharge(bytes int) { x.Conn.memory.discharge(bytes) }
 
-// Unpipelined tells, on the connection's goroutine, that the client waits for this answer before it
-// sends more, as far as its last requests show. A handler that has to wait for something may then
-// as well do it itself, on this goroutine.
+// Unpipelined reports whether the client appears to wait for each response before it sends the next
+// request. The connection's goroutine then has nothing else to do, so the handler may as well do
+// slow work on it, such as an fsync. It must be called on that goroutine.
 func (x *Exchange) Unpipelined() bool { return x.Conn.unpipelined >= unpipelinedMin }
 
-// FreeBody gives the bytes of the request back early. A handler that waits long for
-// its answer calls it once it needs them no more.
+// FreeBody releases the request's bytes early, and sets Body to nil. A deferred handler calls it
+// before a long wait.
 func (x *Exchange) FreeBody() {
 	x.Body = nil
 	if x.deferred {
@@ -198,19 +212,19 @@ func (x *Exchange) FreeBody() {
 	}
 }
 
-// Done returns a channel that is closed when the connection or the server is ending: a
-// handler that waits on the connection's goroutine gives up then. Who asks is about to
-// wait, so answers to earlier requests leave first. It does not tell that the peer has
-// gone: nobody reads from the connection meanwhile.
+// Done returns a channel that is closed when the connection is closed or the server begins to stop.
+// A handler that blocks on the connection's goroutine must return then. Done calls Flush, since its
+// caller is about to wait. It does not detect that the peer has disconnected, because nothing reads
+// from the connection meanwhile.
 func (x *Exchange) Done() <-chan struct{} { return x.Context().Done() }
 
-// Context returns a context that ends when Done does.
+// Context is like Done, but returns a context.
 func (x *Exchange) Context() context.Context {
 	x.Flush()
 	return x.Conn.context()
 }
 
-// Flush has the answers to earlier requests leave, for a handler that is about to wait whether or not anything ends.
+// Flush writes the responses to earlier requests. A handler calls it before it blocks.
 func (x *Exchange) Flush() {
 	if !x.deferred {
 		x.Pause()
@@ -218,21 +232,22 @@ func (x *Exchange) Flush() {
 	}
 }
 
-// Park is Done for a handler that may wait long on the connection's goroutine, such as
-// Fetch: it also gives the memory of the request back, after which Body is nil.
+// Park is like Done, for a handler that may block for a long time, such as Fetch. It also releases
+// the request's memory, and sets Body to nil.
 func (x *Exchange) Park() <-chan struct{} {
 	x.Body = nil
 	if x.onPark != nil {
 		x.onPark()
 	}
 	if !x.deferred {
-		x.Conn.park() // before the peer is waited for, which may not take earlier answers
+		// Release the memory first: Done flushes, which blocks if the peer is not reading.
+		x.Conn.park()
 		x.Conn.shrink(chunkBytes[0])
 	}
 	return x.Done()
 }
 
-// checkResponded reports a handler that returned without an answer.
+// checkResponded returns an error if the handler returned without responding or deferring.
 func (x *Exchange) checkResponded() error {
 	if x.state != statePending {
 		return nil

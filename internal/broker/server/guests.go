@@ -9,9 +9,10 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Nothing says whose a connection is until it has logged in. So a server that has all the connections it
-// may have lets in a few guests on listeners with a login. A guest whose principal has fewer connections
-// than another takes the place of that one's newest; any other is closed.
+// A connection's principal is unknown until it has logged in. So that one user cannot take all
+// connections, a server at its limit still admits a few extra ones, called guests, on listeners
+// that authenticate. If a guest's principal has fewer connections than another, the guest replaces
+// that principal's newest connection. Otherwise the guest is closed.
 const (
 	guestsMax    = 64
 	guestTimeout = 10 * time.Second
@@ -19,14 +20,16 @@ const (
 
 var errReplaced = &closeError{causeLimit, errors.New("the broker has all the connections that it may have, and another user has fewer")}
 
-// acceptsGuestLocked reports whether a connection that admitLocked has refused may try to log in.
+// acceptsGuestLocked reports whether a connection that admitLocked has rejected may try to log in
+// as a guest.
 func (s *Server) acceptsGuestLocked(ip netip.Addr, limits ConnectionsMax, listener string, rejection *closeError) bool {
 	secure := s.tls[listener]
 	hasLogin := s.sasl[listener] != nil || secure != nil && secure.Principal != nil
 	return hasLogin && rejection.kind == causeLimit && s.mu.perIP[ip] < limits.PerIP
 }
 
-// addGuestLocked notes why c is to be closed unless it earns a place. It replaces the oldest of too many.
+// addGuestLocked makes c a guest, to be closed with rejection unless it replaces another connection
+// in time. If there are too many guests, it closes the oldest.
 func (s *Server) addGuestLocked(c *Conn, rejection *closeError) {
 	var oldest *Conn
 	waiting := 0
@@ -57,7 +60,8 @@ func (s *Server) dismissLocked(c *Conn, cause *closeError) {
 	c.closeLater(cause)
 }
 
-// settleGuest is called when a connection has logged in.
+// settleGuest is called when a connection has logged in. If it is a guest, either it or another
+// connection is closed.
 func (s *Server) settleGuest(c *Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -81,7 +85,7 @@ func (s *Server) settleGuest(c *Conn) {
 	s.dismissLocked(newest[most], errReplaced)
 }
 
-// countByPrincipalLocked counts the connections of clients that are not guests. Those that have not
+// countByPrincipalLocked counts the client connections that are not guests. Those that have not
 // logged in count as one principal.
 func (s *Server) countByPrincipalLocked() (counts map[ids.Principal]int, newest map[ids.Principal]*Conn) {
 	counts, newest = map[ids.Principal]int{}, map[ids.Principal]*Conn{}

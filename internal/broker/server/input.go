@@ -9,29 +9,32 @@ import (
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-// input is what has been read and not yet served. It belongs to the reader goroutine.
+// input holds the bytes that have been read but not yet served. It is owned by the reader
+// goroutine.
 //
-// A connection that waits for a frame has no chunk: it is taken when bytes are there.
-// A chunk that answers to come still pin is left to them while the reader waits, and
-// taken back if they still have it then, so that many small requests which wait share one.
+// An idle connection has no chunk: the reader releases it before it waits (park), and gets one
+// again when bytes arrive (unpark). A deferred request pins the chunk that holds its body. The
+// waiting reader leaves a pinned chunk to those requests, and takes it back if it is still pinned
+// when bytes arrive, so that many small deferred requests share one chunk.
 type input struct {
 	chunk        *chunk
 	r, w         int    // chunk.b[r:w] is unread
-	stash        []byte // begin of a frame, while there is no chunk
+	stash        []byte // the start of a frame, held while there is no chunk
 	pinned       bool   // exchanges may pin the chunk
-	left         bool   // the chunk may be in Conn.mu.left; r is where it has room
-	wanted       int    // how many bytes have to be unread for fill to return
-	largestFrame int    // bytes of the largest frame that has come whole
-	ready        bool   // the last bytes were there when they were asked for: the peer has not waited for an answer
+	left         bool   // the chunk may be in Conn.mu.left; its free space starts at r
+	wanted       int    // the number of unread bytes that fill waits for
+	largestFrame int    // size of the largest complete frame so far
+	ready        bool   // the last read did not wait, so the peer is not waiting for a response
 
-	sums *checksum.Sums // of the frame that is being read or served; nil for none
+	sums *checksum.Sums // of the frame that is being read or served, or nil
 }
 
 func (in *input) buffered() int  { return in.w - in.r + len(in.stash) }
 func (in *input) unread() []byte { return in.chunk.b[in.r:in.w] }
 
-// freeSpace returns where to read to. What is summed up comes in pieces that the cache still has then. A larger chunk
-// than those of the first class is not filled beyond what fits into one of these, for Conn.shrink.
+// freeSpace returns the destination of the next read. A frame that is checksummed is read in pieces
+// that stay in the CPU cache. Read-ahead into a large chunk is limited to what fits in a small one,
+// so that Conn.shrink can release the large one.
 func (in *input) freeSpace() []byte {
 	p := in.chunk.b[in.w:]
 	if len(in.chunk.b) > chunkBytes[0] {
@@ -43,14 +46,15 @@ func (in *input) freeSpace() []byte {
 	return p
 }
 
-// take returns the next n bytes, of which there are so many.
+// take consumes the next n bytes, which must be buffered.
 func (in *input) take(n int) []byte {
 	p := in.chunk.b[in.r : in.r+n : in.r+n]
 	in.r += n
 	return p
 }
 
-// startChecksums has the frame of n bytes summed up that fill is about to be called for, unless it is there already.
+// startChecksums makes fill checksum the next frame, of n bytes, as it arrives. It does nothing if
+// the frame is already buffered.
 func (c *Conn) startChecksums(n int) {
 	if c.in.buffered() < n {
 		c.in.sums = c.memory.takeSums()
@@ -64,8 +68,9 @@ func (c *Conn) dropChecksums() {
 	}
 }
 
-// fill reads until n bytes are unread. What is ready to be sent leaves before the connection waits for anything, and
-// before it has read much else: answers to a peer that has many requests on their way share a write.
+// fill reads until n bytes are unread. It flushes ready responses before it waits for anything, or
+// once it has read aheadBytesMax since the first of them. Responses to pipelined requests thus
+// share a write.
 func (c *Conn) fill(n int) error {
 	if c.in.chunk == nil && len(c.in.stash) > 0 && !c.unpark() { // after Exchange.Park
 		if err := c.waitChunk(); err != nil {
@@ -103,8 +108,8 @@ func (c *Conn) fill(n int) error {
 	return nil
 }
 
-// ensureSpace provides for room behind what is unread, in a chunk that the frame of n bytes
-// fits into as soon as enough of it has come.
+// ensureSpace makes sure that there is free space after the unread bytes. It moves them to the
+// front, or to a larger chunk, as a frame of n bytes requires.
 func (c *Conn) ensureSpace(n int) error {
 	in := &c.in
 	pinned := c.isPinned()
@@ -113,7 +118,7 @@ func (c *Conn) ensureSpace(n int) error {
 	}
 	size := len(in.chunk.b)
 	switch {
-	case in.r+n <= size: // it fits where it is
+	case in.r+n <= size: // the frame fits in place
 		return nil
 	case !pinned && in.r > 0: // move it to the front
 		in.w = copy(in.chunk.b, in.unread())
@@ -122,7 +127,7 @@ func (c *Conn) ensureSpace(n int) error {
 			return nil
 		}
 		fallthrough
-	case n > size && in.r == 0 && in.w < size: // the whole chunk must be filled first
+	case n > size && in.r == 0 && in.w < size: // fill the chunk before growing it
 		return nil
 	}
 	have := in.w - in.r
@@ -130,7 +135,9 @@ func (c *Conn) ensureSpace(n int) error {
 	if n > in.largestFrame {
 		n = grownBytes(have, n)
 	}
-	if c.flushIfUnsent(); in.chunk == nil { // memory may have to be waited for; the peer was, and the chunk given back
+	// Flush, since growing may wait for memory. If the flush waited for the peer, it may have
+	// released the chunk.
+	if c.flushIfUnsent(); in.chunk == nil {
 		return nil
 	}
 	grown, err := c.memory.growChunk(old, chunkSize(n), c.context().Done())
@@ -143,9 +150,10 @@ func (c *Conn) ensureSpace(n int) error {
 	return nil
 }
 
-// grownBytes returns how large a chunk a frame of n bytes may have of which there are
-// have: lengths are claims, and only bytes that came earn memory. Growing step by step
-// copies a fraction of the frame, so that one who has sent as many before is believed.
+// grownBytes returns the next chunk size for a frame of n bytes, of which have bytes have arrived.
+// The length prefix is not trusted: memory grows only in proportion to the bytes received. Since
+// growing copies part of the frame, ensureSpace skips these steps if the peer has already sent a
+// frame as large.
 func grownBytes(have, n int) int {
 	if size := chunkSize(min(n, 2*have)); size <= chunkBytes[len(chunkBytes)-1] {
 		return size
@@ -153,7 +161,7 @@ func grownBytes(have, n int) int {
 	return min(n, 4*have)
 }
 
-// isPinned tells whether exchanges pin the chunk.
+// isPinned reports whether any exchange pins the chunk.
 func (c *Conn) isPinned() bool {
 	if c.in.pinned {
 		c.mu.Lock()
@@ -163,7 +171,7 @@ func (c *Conn) isPinned() bool {
 	return c.in.pinned
 }
 
-// dropChunk gives the chunk up; the exchanges that pin it keep it until they end.
+// dropChunk releases the reader's chunk. If exchanges pin it, the last of them frees it.
 func (c *Conn) dropChunk() {
 	k := c.in.chunk
 	c.in.chunk = nil
@@ -180,7 +188,7 @@ func (c *Conn) dropChunk() {
 	c.memory.freeChunk(k)
 }
 
-// park gives memory back before the reader waits for the peer.
+// park releases what memory it can before the reader waits for the peer.
 func (c *Conn) park() {
 	if c.spare != nil {
 		c.memory.freeExchange(c.spare)
@@ -195,7 +203,7 @@ func (c *Conn) park() {
 		c.leaveChunk()
 	case in.pinned && have == 0:
 		c.dropChunk()
-	case in.pinned: // the rest of the frame finds its way when it comes
+	case in.pinned: // keep the partial frame where it is
 	case have == 0:
 		c.dropChunk()
 		in.r, in.w = 0, 0
@@ -206,7 +214,8 @@ func (c *Conn) park() {
 	}
 }
 
-// shrink has what is unread in a chunk of size, if it fits, and gives a larger one up.
+// shrink moves the unread bytes to a chunk of the given size, if they fit and the current chunk is
+// larger.
 func (c *Conn) shrink(size int) {
 	in := &c.in
 	if in.chunk == nil || len(in.chunk.b) <= size || in.w-in.r > size {
@@ -218,12 +227,12 @@ func (c *Conn) shrink(size int) {
 	in.chunk, in.r, in.w = k, 0, w
 }
 
-// leaveChunk leaves the chunk to the exchanges that pin it, to be taken back.
+// leaveChunk leaves the chunk to the exchanges that pin it, so that unpark can take it back.
 func (c *Conn) leaveChunk() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	k := c.in.chunk
-	if k.pins == 0 { // the last one ended just now
+	if k.pins == 0 { // the last exchange has just ended
 		c.in.pinned = false
 		c.in.r, c.in.w = 0, 0
 		c.memory.freeChunk(k)
@@ -234,7 +243,7 @@ func (c *Conn) leaveChunk() {
 	c.in.chunk = nil
 }
 
-// unpark gets a chunk for bytes that have come. It returns false where the budget is used up.
+// unpark gets a chunk without waiting. It returns false if the budget is exhausted.
 func (c *Conn) unpark() bool {
 	if c.in.left {
 		c.in.left = false
@@ -258,7 +267,7 @@ func (c *Conn) unpark() bool {
 	return true
 }
 
-// waitChunk gets a chunk when it is this connection's turn.
+// waitChunk gets a chunk, waiting for the budget if necessary.
 func (c *Conn) waitChunk() error {
 	c.flushIfUnsent()
 	c.phase.Store(phaseBusy)
@@ -270,14 +279,14 @@ func (c *Conn) waitChunk() error {
 	return nil
 }
 
-// useChunk goes on in a fresh chunk.
+// useChunk continues reading in a new chunk, starting with the stash.
 func (c *Conn) useChunk(k *chunk) {
 	c.in.chunk, c.in.pinned, c.in.r = k, false, 0
 	c.in.w = copy(k.b, c.in.stash)
 	c.in.stash = nil
 }
 
-// dropInput gives back what the reader holds when it ends.
+// dropInput releases all of the reader's memory.
 func (c *Conn) dropInput() {
 	c.dropChecksums()
 	if c.in.chunk != nil {
@@ -285,7 +294,7 @@ func (c *Conn) dropInput() {
 	}
 }
 
-// beforeReadWait notes, before the reader waits for the peer, what it waits for.
+// beforeReadWait releases memory and sets the phase before the reader waits for input.
 func (c *Conn) beforeReadWait() {
 	c.park()
 	if c.in.buffered() > 0 {
@@ -300,7 +309,7 @@ func (c *Conn) beforeReadWait() {
 	}
 }
 
-// recordRead notes that n bytes have come.
+// recordRead accounts for n bytes that were read into the chunk.
 func (c *Conn) recordRead(n int) {
 	c.in.w += n
 	c.reads.Add(uint64(n))
@@ -312,5 +321,5 @@ func (c *Conn) recordRead(n int) {
 	}
 }
 
-// framePrefixBytes is how much of a frame is looked at before its memory is provided for.
+// framePrefixBytes is how much of a frame is inspected before memory is allocated for the rest.
 const framePrefixBytes = wire.LengthBytes + wire.FixedHeaderBytes

@@ -2,61 +2,68 @@ package server
 
 import "time"
 
-// What one connection may take. The bound over all of them is Config.MemoryBytes.
+// Limits on connections. Config.MemoryBytes bounds the memory of all clients together.
 const (
-	// unpipelinedMin is how many requests in a row have to be alone for the next to be taken for it: a client
-	// that keeps many in flight has one by itself now and then.
+	// unpipelinedMin is the number of consecutive unpipelined requests from which a client counts
+	// as unpipelined. One is not enough: that also happens now and then with pipelining.
 	unpipelinedMin = 2
 
-	// waitingRequestsMax and unsentBytesMax stop the reader: so many requests wait
-	// for their answers, so many bytes of answers wait for the peer.
+	// The reader stops starting requests while waitingRequestsMax requests wait for their
+	// responses, or unsentBytesMax bytes of responses wait for the peer.
 	waitingRequestsMax = 64
 	unsentBytesMax     = 8 << 20
-	// checksumBytesMin is from which size on a Produce request is summed up while it comes. A smaller one is in the
-	// processor's cache still when it is served.
+	// checksumBytesMin is the size from which a Produce request is checksummed incrementally, as it
+	// arrives. A smaller one is still in the CPU cache when it is served.
 	checksumBytesMin = 128 << 10
-	// flushBytes is how much is gathered before it is sent although further requests are buffered.
+	// flushBytes is the size at which queued responses are flushed even if more requests are
+	// buffered.
 	flushBytes = 64 << 10
-	// aheadBytesMax is how much is read at most before an answer is sent that is ready.
+	// aheadBytesMax is the most that is read before a ready response is flushed.
 	aheadBytesMax = 256 << 10
-	// readAheadBytesMax is how much is read beyond a frame that is in a larger chunk than those of the first class.
+	// readAheadBytesMax is the most that is read past the end of a frame in a large chunk.
 	readAheadBytesMax = 64 << 10
-	// mergeBytesMax is the largest answer that is copied behind the one before it;
-	// larger ones are sent from where they were encoded.
+	// mergeBytesMax is the largest response that is appended to the previous one's buffer. Larger
+	// ones are written from their own.
 	mergeBytesMax = 16 << 10
-	// pagesBytesMin is where sending pages of a file begins to be cheaper than reading a slice and
-	// sending it together with what surrounds it.
+	// pagesBytesMin is the size from which a zero-copy send of a file range is cheaper than reading
+	// it and writing it together with the surrounding bytes.
 	pagesBytesMin = 16 << 10
-	// stashBytesMax is the largest beginning of a frame that is moved out of a chunk
-	// while its rest is awaited.
+	// stashBytesMax is the largest partial frame that is copied out of its chunk, so that the chunk
+	// can be released while the rest is awaited.
 	stashBytesMax = 4 << 10
 
-	// nodeMemoryBytes is what MemoryBytes is to clients: they cannot keep nodes waiting, nor nodes them.
+	// nodeMemoryBytes is the memory budget for connections from nodes. It is separate from the
+	// clients' budget, so that neither can make the other wait.
 	nodeMemoryBytes = 64 << 20
-	// nodeConnectionsMax bounds the connections to listeners that are for nodes alone, those included on which no hello
-	// has come yet. handshakeTimeout is what the first frame and the rest of a handshake may take.
+	// nodeConnectionsMax bounds the connections to node listeners, including those that have not
+	// sent a hello yet. handshakeTimeout bounds the hello and the rest of the handshake.
 	nodeConnectionsMax = 1000
 	handshakeTimeout   = 5 * time.Second
 
-	// protectedShare is the part of ConnectionFilesMax, a quarter, that is left to Config.ProtectedListener and to nodes.
+	// One in protectedShare of the allowed connections is reserved for Config.ProtectedListener.
 	protectedShare = 4
 
-	// smallChunksShare is the part of MemoryBytes, a quarter, that larger chunks and answers leave to chunks of the first class.
+	// 1/smallChunksShare of the memory budget is reserved for small chunks. Large chunks and large
+	// responses cannot use it up.
 	smallChunksShare = 4
 
-	// smallResponsesShare is the part of MemoryBytes, a quarter, that answers may keep together which are each smaller than a
-	// chunk of the first class, whoever waits.
+	// Blocked responses that each hold less than a small chunk may together keep
+	// 1/smallResponsesShare of the memory budget, even while other connections wait for memory.
 	smallResponsesShare = 4
 
-	// stallTimeout closes a connection on which a begun frame makes no progress, or an answer; that of a client has Config.IdleMax for it, where that is
-	// longer. While others wait for memory, a frame has to fill pressureProgress, a sixteenth, of the chunk that it holds within pressureStallTimeout: 14 KB/s for a batch of 1 MiB. The peer has to take answers as fast that hold
-	// what a waiter needs, a chunk of the first class; beyond smallResponsesShare, those too that hold stashBytesMax.
+	// stallTimeout closes a connection on which a partial request or response makes no progress. A
+	// client may take Config.IdleMax to read a response, if that is longer.
+	//
+	// While other connections wait for memory, a request must fill 1/pressureProgress of its chunk
+	// in every pressureStallTimeout, which is 14 KB/s for a batch of 1 MiB. Responses must be read
+	// at the same rate if they hold at least a small chunk or, once smallResponsesShare is
+	// exceeded, at least stashBytesMax.
 	stallTimeout         = 30 * time.Second
 	pressureStallTimeout = 5 * time.Second
 	pressureProgress     = 16
 	sweepInterval        = time.Second
 
-	// drainTimeout is what requests and answers may take that are in progress when the server stops. Who stops a broker, as orchestrators do, has it
-	// killed after a while, and its logs are to be closed by then.
+	// drainTimeout is how long Stop waits for requests and responses in progress. Orchestrators
+	// kill a broker that takes too long to stop, and its logs must be closed before that.
 	drainTimeout = 5 * time.Second
 )

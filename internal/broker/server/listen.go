@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// keepAlive has the system find peers that have vanished, without a word to each idle
-// one every few seconds.
+// keepAlive detects peers that have vanished, without probing every idle one every few seconds.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 2 * time.Minute, Interval: 30 * time.Second, Count: 4}
 
 // Listen returns a TCP listener on an address of the form host:port.
@@ -26,7 +25,8 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	return l, nil
 }
 
-// MayListen returns the error that Listen would return now. Who looks at the port finds it closed all the while.
+// MayListen returns the error that Listen would return now. On Linux the port never accepts a
+// connection during the check.
 func MayListen(address string) error {
 	lc := net.ListenConfig{Control: bindOnly}
 	l, err := lc.Listen(context.Background(), "tcp", address)
@@ -39,7 +39,7 @@ func MayListen(address string) error {
 	return l.Close()
 }
 
-// errBound ends a Listen that was to go no further.
+// errBound aborts a Listen after a successful bind.
 var errBound = errors.New("the address is free")
 
 func listenError(address string, err error) error {

@@ -10,21 +10,22 @@ import (
 )
 
 // disablePacing gives the connections of a loopback listener a congestion control that does not
-// pace. BBR, the default of many systems, paces loopback with a timer for every 64 KiB,
-// which costs three times what sending the bytes does, and there is nothing to pace for: a
-// full receive window already stops the sender (ADR 0013). Reno is allowed to everybody. A
-// connection must be born with it: pacing that was once on stays on.
+// pace. BBR, the default on many systems, paces loopback traffic with a timer for every 64 KiB,
+// which costs three times as much as sending the bytes. It gains nothing, since a full receive
+// window already stops the sender (ADR 0013). Reno needs no privileges. It is set on the listener
+// because pacing stays on for a connection that ever had it.
 func disablePacing(l *net.TCPListener) {
 	raw, err := l.SyscallConn()
 	if err != nil {
 		return
 	}
 	_ = raw.Control(func(fd uintptr) {
-		_ = unix.SetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno") // slower without, no more
+		// A failure only costs speed.
+		_ = unix.SetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno")
 	})
 }
 
-// bindOnly binds the socket that is to listen at an address, and ends there with errBound.
+// bindOnly binds the socket to address, and returns errBound on success so that it never listens.
 func bindOnly(network, address string, c syscall.RawConn) error {
 	at, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
@@ -33,12 +34,12 @@ func bindOnly(network, address string, c syscall.RawConn) error {
 	var local unix.Sockaddr
 	switch ip4, wildcard := at.IP.To4(), at.IP == nil || at.IP.IsUnspecified(); {
 	case at.Zone != "":
-		return errBound // Listen will tell
+		return errBound // leave the check to Listen
 	case network == "tcp4" && wildcard:
 		local = &unix.SockaddrInet4{Port: at.Port}
 	case network == "tcp4":
 		local = &unix.SockaddrInet4{Port: at.Port, Addr: [4]byte(ip4)}
-	case wildcard: // of both families
+	case wildcard: // IPv4 and IPv6
 		local = &unix.SockaddrInet6{Port: at.Port}
 	default:
 		local = &unix.SockaddrInet6{Port: at.Port, Addr: [16]byte(at.IP.To16())}

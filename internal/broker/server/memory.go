@@ -9,24 +9,24 @@ import (
 	"github.com/moldau/moldau/internal/base/checksum"
 )
 
-// errStopped ends a wait for memory whose connection has ended.
+// errStopped ends a wait because the connection is closed or the server is stopping.
 var errStopped = errors.New("connection ended while it waited for memory")
 
-// chunkBytes are the sizes of pooled chunks. Each has room for a batch of a round size
-// (64 KiB, 1 MiB, 8 MiB) with what surrounds it.
+// chunkBytes lists the size classes of pooled chunks. Each fits a batch of a round size (64 KiB, 1
+// MiB, 8 MiB) with its request around it. The first class is called small, and the others large.
 var chunkBytes = [...]int{80 << 10, 1<<20 + 64<<10, 8<<20 + 64<<10}
 
-// chunk holds frames as they came from the peer. It has one connection at a time.
+// A chunk is a buffer that request frames are read into. It belongs to one connection at a time.
 type chunk struct {
 	b     []byte
-	class int // index in chunkBytes; -1 is a size of its own, not pooled
+	class int // index in chunkBytes, or -1 for a custom size that is not pooled
 
 	pins      int  // exchanges whose Body is in it; guarded by Conn.mu
-	detached  bool // the reader has given it up, the last unpin frees it; guarded by Conn.mu
-	overdrawn bool // it was granted beyond the budget; owner: whoever holds the chunk
+	detached  bool // released by the reader, so the last unpin frees it; guarded by Conn.mu
+	overdrawn bool // granted beyond the budget; owned by the chunk's holder
 }
 
-// buffer holds one encoded answer, or several that were merged.
+// A buffer holds one encoded response, or several that were merged.
 type buffer struct {
 	b     []byte
 	parts []Part // in ascending order of At
@@ -35,18 +35,24 @@ type buffer struct {
 // bufferBytesMax is the largest buffer that goes back to the pool.
 const bufferBytesMax = 128 << 10
 
-// memoryPool is the budget and the pools that connections share: those of clients one, those of nodes another.
+// A memoryPool is a memory budget, and the buffer pools, shared by many connections. A server has
+// one for clients and one for nodes. Java: MemoryPool, for queued.max.request.bytes.
 //
-// The budget counts chunks in use, answers that are being sent and what handlers charge. Chunks wait for it
-// in turn, but those of the first class not behind larger ones, which have to leave them
-// a part, as large answers have to: requests of ordinary size are served however many large ones are on their way
-// over slow links, or answers. A connection that is in the middle of a frame and needs a larger chunk could
-// wait for others that do the same, so one at a time may exceed the budget: it finishes
-// its frame, or is closed because it stalls. Whoever has a larger chunk gives it up behind the frame while others wait.
+// The budget counts chunks in use, responses that are being written, and what handlers charge. Only
+// chunks wait for it; the others already exist, and are counted without waiting.
+//
+// Small and large chunks wait in separate FIFO lanes, and a share of the budget is reserved for
+// small ones. Requests of ordinary size are therefore served however many large requests or
+// responses are in transit on slow links. While any connection waits, the others release their
+// large chunks at the end of each frame.
+//
+// Connections that hold part of a frame and need a larger chunk could deadlock, each waiting for
+// the others' memory. So one of them at a time may overdraw the budget. It either completes its
+// frame, or is closed because it stalls.
 type memoryPool struct {
 	limitBytes int64
 	usedBytes  atomic.Int64
-	largeBytes atomic.Int64        // those of usedBytes that are in pieces above the first class
+	largeBytes atomic.Int64        // the part of usedBytes in pieces larger than a small chunk
 	waiting    [lanes]atomic.Int32 // len(mu.queues) and those about to join them
 
 	chunks  [len(chunkBytes)]sync.Pool // *chunk
@@ -58,13 +64,13 @@ type memoryPool struct {
 	mu struct {
 		sync.Mutex
 		queues    [lanes][]*memoryWaiter
-		overdrawn bool // some chunk is
+		overdrawn bool // some chunk is overdrawn
 	}
 }
 
-// Who waits for memory waits in one of two lanes.
+// The lanes in which connections wait for memory.
 const (
-	smallLane = iota // for a chunk of the first class
+	smallLane = iota
 	largeLane
 	lanes
 )
@@ -78,18 +84,20 @@ func laneOf(n int64) int {
 
 type memoryWaiter struct {
 	bytes     int64
-	growth    bool          // in the middle of a frame
+	growth    bool          // it holds part of a frame
 	granted   chan struct{} // closed under memory.mu
 	overdrawn bool          // set before granted is closed
 }
 
-// reserve takes n bytes of the budget if they are there.
+// reserve takes n bytes of the budget, and reports whether they were available.
 func (m *memoryPool) reserve(n int64) bool {
 	limit, shared := m.limitBytes, m.limitBytes-m.limitBytes/smallChunksShare
 	if laneOf(n) == largeLane {
 		limit = shared
 	} else {
-		limit += max(0, m.largeBytes.Load()-shared) // answers do not wait until there is room
+		// Large responses can exceed their share, since they do not wait. Keep the small chunks'
+		// share.
+		limit += max(0, m.largeBytes.Load()-shared)
 	}
 	for {
 		used := m.usedBytes.Load()
@@ -103,7 +111,7 @@ func (m *memoryPool) reserve(n int64) bool {
 	}
 }
 
-// use counts a piece of n bytes, or one that is given back where n is negative.
+// use counts a piece of n bytes, or releases one if n is negative.
 func (m *memoryPool) use(n int64) {
 	m.usedBytes.Add(n)
 	m.countLarge(n)
@@ -115,10 +123,10 @@ func (m *memoryPool) countLarge(n int64) {
 	}
 }
 
-// charge counts a piece of n bytes that exists already.
+// charge counts a piece of n bytes that is already allocated.
 func (m *memoryPool) charge(n int) { m.use(int64(n)) }
 
-// discharge gives a piece of n bytes back and serves who waits.
+// discharge releases a piece of n bytes, and grants memory to waiters.
 func (m *memoryPool) discharge(n int) {
 	m.use(-int64(n))
 	if m.underPressure() {
@@ -128,17 +136,19 @@ func (m *memoryPool) discharge(n int) {
 	}
 }
 
-// underPressure tells whether somebody waits.
+// underPressure reports whether any connection is waiting for memory.
 func (m *memoryPool) underPressure() bool {
 	return m.waiting[smallLane].Load() > 0 || m.waiting[largeLane].Load() > 0
 }
 
-// halfUsed tells whether who is about to wait for its peer has to give its chunk back, which it then has to get again for its next request. Those
-// who keep theirs have at most half of the budget together, and nobody hurries them for it.
+// halfUsed reports whether more than half of the budget is in use. From then on, a reader releases
+// its chunk before it blocks in a write. Below that it keeps the chunk for its next request, and
+// the sweeper does not count that memory against it.
 func (m *memoryPool) halfUsed() bool { return m.usedBytes.Load() > m.limitBytes/2 }
 
-// needed returns from how many bytes on others need what a begun answer keeps; 0 while nobody waits. small is what those keep
-// together that are each less than a waiter needs.
+// needed returns the size from which a blocked response counts as holding memory that others need,
+// or 0 if none are waiting. small is the total held by blocked responses that each hold less than a
+// small chunk.
 func (m *memoryPool) needed(small uint64) uint64 {
 	switch {
 	case !m.underPressure():
@@ -149,7 +159,7 @@ func (m *memoryPool) needed(small uint64) uint64 {
 	return uint64(chunkBytes[0])
 }
 
-// tryChunk returns a chunk of the first class, or nil where the budget is used up.
+// tryChunk returns a small chunk, or nil if the budget is exhausted.
 func (m *memoryPool) tryChunk() *chunk {
 	if m.waiting[smallLane].Load() > 0 || !m.reserve(int64(chunkBytes[0])) {
 		return nil
@@ -157,7 +167,7 @@ func (m *memoryPool) tryChunk() *chunk {
 	return m.takeChunk(chunkBytes[0])
 }
 
-// waitChunk returns a chunk of the first class, or errStopped once stop is closed.
+// waitChunk waits for a small chunk. It returns errStopped if stop is closed first.
 func (m *memoryPool) waitChunk(stop <-chan struct{}) (*chunk, error) {
 	overdrawn, err := m.wait(chunkBytes[0], false, stop)
 	if err != nil {
@@ -168,13 +178,13 @@ func (m *memoryPool) waitChunk(stop <-chan struct{}) (*chunk, error) {
 	return k, nil
 }
 
-// swapChunk returns a chunk of n bytes to who is about to give a larger one up, and so need not wait for it.
+// swapChunk returns a chunk of n bytes without waiting. The caller must then release a larger one.
 func (m *memoryPool) swapChunk(n int) *chunk {
 	m.charge(n)
 	return m.takeChunk(n)
 }
 
-// growChunk returns a chunk of n bytes for a frame of which a part is in old.
+// growChunk returns a chunk of n bytes for the partial frame in old. It may wait.
 func (m *memoryPool) growChunk(old *chunk, n int, stop <-chan struct{}) (*chunk, error) {
 	overdrawn := old.overdrawn
 	if overdrawn {
@@ -191,7 +201,7 @@ func (m *memoryPool) growChunk(old *chunk, n int, stop <-chan struct{}) (*chunk,
 	return k, nil
 }
 
-// chunkSize rounds n up to a class, where one is large enough.
+// chunkSize rounds n up to a size class. It returns n if that exceeds the largest class.
 func chunkSize(n int) int {
 	for _, size := range chunkBytes {
 		if n <= size {
@@ -201,7 +211,7 @@ func chunkSize(n int) int {
 	return n
 }
 
-// takeChunk makes or reuses a chunk whose bytes are reserved already.
+// takeChunk allocates or reuses a chunk. Its bytes must already be counted.
 func (m *memoryPool) takeChunk(n int) *chunk {
 	for class, size := range chunkBytes {
 		if n == size {
@@ -214,7 +224,7 @@ func (m *memoryPool) takeChunk(n int) *chunk {
 	return &chunk{b: make([]byte, n), class: -1}
 }
 
-// freeChunk gives a chunk back. Nobody has a part of it any more.
+// freeChunk releases a chunk. There must be no remaining references to its bytes.
 func (m *memoryPool) freeChunk(k *chunk) {
 	n, overdrawn := len(k.b), k.overdrawn
 	k.overdrawn, k.detached = false, false
@@ -232,12 +242,13 @@ func (m *memoryPool) freeChunk(k *chunk) {
 	m.discharge(n)
 }
 
-// wait takes n bytes when it is their turn and tells whether they exceed the budget.
+// wait queues for n bytes, and reports whether they were granted beyond the budget.
 func (m *memoryPool) wait(n int, growth bool, stop <-chan struct{}) (overdrawn bool, err error) {
 	w := &memoryWaiter{bytes: int64(n), growth: growth, granted: make(chan struct{})}
 	lane := laneOf(w.bytes)
 	m.mu.Lock()
-	m.waiting[lane].Add(1) // before the budget is looked at again, so that no release is missed
+	// Register before checking the budget again, so that no release is missed.
+	m.waiting[lane].Add(1)
 	m.mu.queues[lane] = append(m.mu.queues[lane], w)
 	m.dispatchLocked()
 	m.mu.Unlock()
@@ -249,7 +260,7 @@ func (m *memoryPool) wait(n int, growth bool, stop <-chan struct{}) (overdrawn b
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	select {
-	case <-w.granted: // at the same time: give it back
+	case <-w.granted: // granted concurrently, so give it back
 		if w.overdrawn {
 			m.mu.overdrawn = false
 		}
@@ -261,7 +272,8 @@ func (m *memoryPool) wait(n int, growth bool, stop <-chan struct{}) (overdrawn b
 	return false, errStopped
 }
 
-// dispatchLocked grants in turn what fits, then the overdraft to the first in line who may have it.
+// dispatchLocked grants the requests that fit, in FIFO order. It then grants the overdraft, if that
+// is free, to the first waiter that holds part of a frame.
 func (m *memoryPool) dispatchLocked() {
 	for lane := range m.mu.queues {
 		for len(m.mu.queues[lane]) > 0 && m.reserve(m.mu.queues[lane][0].bytes) {
@@ -302,7 +314,7 @@ func (m *memoryPool) takeBuffer() *buffer {
 	return &buffer{b: make([]byte, 0, 1024)}
 }
 
-// freeBuffer releases the slices of an answer and gives its buffer back.
+// freeBuffer releases a response's sources, and returns its buffer to the pool.
 func (m *memoryPool) freeBuffer(b *buffer) {
 	for i := range b.parts {
 		b.parts[i].Source.Release()
@@ -314,7 +326,7 @@ func (m *memoryPool) freeBuffer(b *buffer) {
 	}
 }
 
-// stageBytes is the size of a stage, in which an answer of many pieces is put together.
+// stageBytes is the size of a staging buffer, in which the small pieces of responses are coalesced.
 const stageBytes = 64 << 10
 
 func (m *memoryPool) takeStage() *[]byte {

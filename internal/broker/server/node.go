@@ -16,20 +16,22 @@ import (
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-// Peers admits other nodes of the cluster.
+// Peers authenticates the other nodes of the cluster.
 type Peers interface {
-	// Admit has a connection whose first frame has hello as its body, which is Admit's. It carries the handshake out
-	// and returns who has proved to be at the other end: the requests that follow are that node's. Or it uses the
-	// connection for something else, and returns with served when that is over, with an error that says why, nil for no
-	// special reason. Any other error ends the connection. Admit runs on the connection's goroutine and begins under a
-	// deadline for the handshake, which it may change. Server.Stop closes the connection under it.
+	// Admit runs the handshake on a connection whose first frame was hello, which it may keep. It
+	// returns the authenticated node, whose requests follow on the connection. Alternatively it
+	// uses the connection for another protocol, and returns with served set when that ends, with
+	// the reason, if any, in err. Any error closes the connection.
+	//
+	// Admit runs on the connection's goroutine. It starts under the handshake's deadline, which it
+	// may change. Server.Stop closes the connection to make it return.
 	Admit(nc net.Conn, listener string, hello []byte) (from peer.Identity, served bool, err error)
 }
 
-// errHello says that a connection begins with a hello.
+// errHello means that the first frame is a node's hello, not a request.
 var errHello = errors.New("a hello")
 
-// Node returns who has proved to be at the other end; false for a client.
+// Node returns the authenticated node at the other end, or false for a client.
 func (c *Conn) Node() (peer.Identity, bool) {
 	if id := c.node.Load(); id != nil {
 		return *id, true
@@ -37,7 +39,8 @@ func (c *Conn) Node() (peer.Identity, bool) {
 	return peer.Identity{}, false
 }
 
-// unservedError says what is wrong with a request that is not served; errHello where it is none.
+// unservedError returns the error for a frame with an unsupported API key or version. That is
+// errHello if the frame is a valid start of a node handshake.
 func (c *Conn) unservedError(key, version int16) error {
 	switch {
 	case !c.atHello():
@@ -49,12 +52,12 @@ func (c *Conn) unservedError(key, version int16) error {
 	}
 }
 
-// atHello tells whether what is unread begins like a hello. framePrefixBytes of it are there.
+// atHello reports whether the unread bytes start like a hello. framePrefixBytes must be buffered.
 func (c *Conn) atHello() bool {
 	return string(c.in.unread()[wire.LengthBytes:framePrefixBytes]) == peer.Magic
 }
 
-// nodeHandshake takes the hello that the connection has to begin with and has Peers decide on it.
+// nodeHandshake reads the connection's hello, and passes it to Peers.
 func (c *Conn) nodeHandshake() error {
 	c.setDeadline(time.Now().Add(handshakeTimeout))
 	hello, err := c.takeHello()
@@ -66,7 +69,7 @@ func (c *Conn) nodeHandshake() error {
 	case c.in.buffered() > 0:
 		return &closeError{causeNode, errors.New("more than a hello before the handshake")}
 	}
-	// Nothing of the clients' memory is used by now, and never will be.
+	// From here on the connection uses only the nodes' memory.
 	c.dropInput()
 	c.in, c.memory, c.begun = input{}, &c.srv.nodeMemory, true
 	from, served, err := c.lend(hello)
@@ -112,8 +115,9 @@ func (c *Conn) takeHello() ([]byte, error) {
 	return bytes.Clone(c.in.take(wire.LengthBytes + n)[wire.LengthBytes:]), nil
 }
 
-// rejectClient tells a client that nothing is served here but this answer, and waits until it hangs up. Apache Kafka's, such as the tools with
-// --bootstrap-controller, give up then; a connection that ends they take for one that broke, and try again for a minute.
+// rejectClient responds to ApiVersions with a list of no other APIs, and waits for the client to
+// disconnect. That makes Apache Kafka's clients, such as the tools with --bootstrap-controller,
+// give up at once. If the connection were just closed, they would retry for a minute.
 func (c *Conn) rejectClient(version int16, correlationID int32) {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	if version < 0 || version > resp.MaxVersion() {
@@ -124,11 +128,11 @@ func (c *Conn) rejectClient(version int16, correlationID int32) {
 	encoded := resp.AppendTo(wire.AppendResponseHeader(make([]byte, wire.LengthBytes), wire.KeyApiVersions, version, correlationID))
 	binary.BigEndian.PutUint32(encoded, uint32(len(encoded)-wire.LengthBytes))
 	if c.writeDirect(encoded) == nil {
-		_ = c.fill(1) // whatever comes ends the connection
+		_ = c.fill(1) // any input or error ends the wait
 	}
 }
 
-// writeDirect writes outside the order of answers, before any request was served.
+// writeDirect writes p, bypassing the response queue. No request may have been served yet.
 func (c *Conn) writeDirect(p []byte) error {
 	if !c.setLent(true) {
 		return errStopped
@@ -140,7 +144,7 @@ func (c *Conn) writeDirect(p []byte) error {
 	return err
 }
 
-// lend lets Peers have the connection.
+// lend hands the connection to Peers.Admit.
 func (c *Conn) lend(hello []byte) (from peer.Identity, served bool, err error) {
 	if c.srv.peers == nil {
 		return from, false, errors.New("no other nodes are known here")
@@ -154,7 +158,8 @@ func (c *Conn) lend(hello []byte) (from peer.Identity, served bool, err error) {
 	return c.srv.peers.Admit(nc, c.Listener(), hello)
 }
 
-// setLent notes who has the connection, for stop. It returns false where that has come already.
+// setLent records whether the connection is used directly, so that stop knows how to interrupt it.
+// It returns false if the connection is already stopping or closed.
 func (c *Conn) setLent(lent bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -162,23 +167,25 @@ func (c *Conn) setLent(lent bool) bool {
 	return !c.mu.stopping && !c.mu.closed
 }
 
-// setDeadline bounds the handshake, or with the zero time nothing any more. A stop has set its own.
+// setDeadline sets the handshake's deadline, or clears it for the zero time. It does not override
+// the deadline that stop has set.
 func (c *Conn) setDeadline(t time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.mu.stopping {
-		c.nc.SetDeadline(t) // an error says that it is closed
+		c.nc.SetDeadline(t) // fails only if already closed
 	}
 }
 
-// reportNodeGone tells that a node's connection has ended by itself.
+// reportNodeGone calls Deps.NodeGone if this was a node's connection and the server is not
+// stopping.
 func (c *Conn) reportNodeGone() {
 	if from, ok := c.Node(); ok && c.srv.nodeGone != nil && !c.stopping() {
 		c.srv.nodeGone(from)
 	}
 }
 
-// nodeCause sorts an error of Peers: what is none of the network's is worth a line.
+// nodeCause classifies an error from Peers. Anything but a network error is logged as a warning.
 func nodeCause(err error) *closeError {
 	reason := ioCause(err)
 	var network net.Error

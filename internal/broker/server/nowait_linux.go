@@ -8,9 +8,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readNow and sendNow are read(2) and send(2) of a socket that does not block. The scheduler does not hear of them: told
-// of a call it has another thread look every 20 us whether it has ended, which takes longer than most of these do.
-// What sends a file may wait for the disk, and is no such call.
+// readNow and sendNow are read(2) and send(2) on a nonblocking socket. They are raw system calls,
+// which the scheduler does not see: for an ordinary one, another thread checks every 20 µs whether
+// it has returned, and that costs more than most of these calls. Sending a file can block on the
+// disk, so it must not be done this way.
 func readNow(fd int, p []byte) (int, error) {
 	n, _, errno := unix.RawSyscall(unix.SYS_READ, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)))
 	if errno != 0 {

@@ -8,7 +8,8 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// reserveSlot takes the place of x in the order of answers and pins the chunk that its body is in.
+// reserveSlot gives a deferred request its place in the response order, and pins the chunk that
+// holds its body.
 func (c *Conn) reserveSlot(x *Exchange) {
 	c.overlaps = true
 	c.mu.Lock()
@@ -21,7 +22,7 @@ func (c *Conn) reserveSlot(x *Exchange) {
 	c.mu.inFlight = append(c.mu.inFlight, x)
 }
 
-// unpinLocked lets go of the chunk that the body of x is in.
+// unpinLocked releases the reference of x to the chunk that holds its body.
 func (c *Conn) unpinLocked(x *Exchange) {
 	k := x.chunk
 	if k == nil {
@@ -38,7 +39,8 @@ func (c *Conn) unpinLocked(x *Exchange) {
 	c.memory.freeChunk(k)
 }
 
-// respond takes the answer of x, in x.buf where there is one. It does not wait; it writes what leaves without a wait.
+// respond takes the response in x.buf, if any, and queues it in request order. It never blocks: it
+// writes only what the socket accepts at once.
 func (c *Conn) respond(x *Exchange) {
 	if !x.deferred {
 		c.respondInline(x)
@@ -53,7 +55,7 @@ func (c *Conn) respond(x *Exchange) {
 	}
 	x.state = stateResponded
 	c.mu.outBytes += x.responseBytes()
-	serving := x.serving // then the reader sends, as soon as Serve returns
+	serving := x.serving // if so, the reader writes after Serve returns
 	c.advanceLocked()
 	var out []*buffer
 	if !serving {
@@ -62,7 +64,7 @@ func (c *Conn) respond(x *Exchange) {
 	if out != nil {
 		c.srv.running.Add(1)
 	}
-	last := len(c.mu.inFlight) == 0 // others would leave in the same write
+	last := len(c.mu.inFlight) == 0 // otherwise later responses may share the write
 	c.mu.changed.Broadcast()
 	c.mu.Unlock()
 	if out != nil && last {
@@ -75,8 +77,9 @@ func (c *Conn) respond(x *Exchange) {
 	}
 }
 
-// trySend sends a small answer if the peer takes it without a wait, and gives the write turn back: whoever completes an answer must not
-// be kept, and a goroutine for it costs more than the write. It returns what is left to send, with the turn.
+// trySend writes a single small response if the socket accepts it without blocking. The goroutine
+// that completed it must not block, and starting another costs more than the write. trySend returns
+// what remains to be written. The caller is still the writer unless that is nil.
 func (c *Conn) trySend(out []*buffer) []*buffer {
 	b := out[0]
 	if len(out) > 1 || len(b.parts) > 0 || len(b.b) > mergeBytesMax {
@@ -93,7 +96,7 @@ func (c *Conn) trySend(out []*buffer) []*buffer {
 	return c.finishSend(out, n)
 }
 
-// respondInline is answer on the reader goroutine, before Serve returns.
+// respondInline queues a response that was completed on the reader goroutine, without Defer.
 func (c *Conn) respondInline(x *Exchange) {
 	n := x.responseBytes()
 	c.mu.Lock()
@@ -106,7 +109,7 @@ func (c *Conn) respondInline(x *Exchange) {
 			x.buf = nil
 		}
 		x.state = stateDone
-	case len(c.mu.inFlight) > 0: // behind answers to come
+	case len(c.mu.inFlight) > 0: // it must wait for earlier responses
 		x.deferred, x.serving, x.state = true, true, stateResponded
 		c.mu.inFlight = append(c.mu.inFlight, x)
 	default:
@@ -118,7 +121,7 @@ func (c *Conn) respondInline(x *Exchange) {
 	}
 }
 
-// afterServe ends Serve for an exchange that took a place in the order of answers.
+// afterServe runs when Serve returns for an exchange that has a slot in the response order.
 func (c *Conn) afterServe(x *Exchange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -126,10 +129,10 @@ func (c *Conn) afterServe(x *Exchange) {
 	if x.state == stateDone {
 		c.retireLocked(x)
 	}
-	c.unsent += len(c.mu.out) // not bytes, but more than none
+	c.unsent += len(c.mu.out) // not a byte count, but nonzero if there is anything to flush
 }
 
-// advanceLocked queues the answers that nothing is awaited before.
+// advanceLocked moves the completed responses at the head of inFlight to the output queue.
 func (c *Conn) advanceLocked() {
 	n := 0
 	for n < len(c.mu.inFlight) && c.mu.inFlight[n].state == stateResponded {
@@ -147,8 +150,8 @@ func (c *Conn) advanceLocked() {
 	}
 }
 
-// retireLocked ends an exchange whose answer has been taken; the reader does it for one
-// that it still serves.
+// retireLocked frees an exchange whose response has been taken. If Serve has not returned yet,
+// afterServe frees it instead.
 func (c *Conn) retireLocked(x *Exchange) {
 	x.state = stateDone
 	if !x.serving {
@@ -156,8 +159,8 @@ func (c *Conn) retireLocked(x *Exchange) {
 	}
 }
 
-// enqueueLocked queues an encoded answer. It returns false where the bytes were copied
-// behind the one before and the buffer stays with the caller.
+// enqueueLocked adds an encoded response to the output queue. It returns false if it appended the
+// bytes to the previous buffer, in which case the caller keeps b.
 func (c *Conn) enqueueLocked(b *buffer) bool {
 	if last := len(c.mu.out) - 1; last >= 0 && len(b.parts) == 0 && len(b.b) <= mergeBytesMax {
 		before := c.mu.out[last]
@@ -171,7 +174,7 @@ func (c *Conn) enqueueLocked(b *buffer) bool {
 	return true
 }
 
-// responseBytes returns the size of the answer, slices included; 0 is none.
+// responseBytes returns the size of the response including its parts, or 0 if there is none.
 func (x *Exchange) responseBytes() int {
 	if x.buf == nil {
 		return 0
@@ -187,8 +190,8 @@ func (b *buffer) bytes() int {
 	return n
 }
 
-// acquireWriterLocked takes the write turn and what is ready; nil where nothing is, or
-// somebody else has the turn and will send it. Who gets something calls send.
+// acquireWriterLocked makes the caller the writer, and returns the queued responses, which the
+// caller must send. It returns nil if there are none, or if another writer will send them.
 func (c *Conn) acquireWriterLocked() []*buffer {
 	if c.mu.writing || len(c.mu.out) == 0 {
 		return nil
@@ -203,14 +206,14 @@ func (c *Conn) takeOutLocked() []*buffer {
 	return out
 }
 
-// flushIfUnsent is flush where there may be something.
+// flushIfUnsent calls flush if there may be responses to write.
 func (c *Conn) flushIfUnsent() {
 	if c.unsent > 0 {
 		c.flush()
 	}
 }
 
-// flush sends what is ready, on the reader goroutine.
+// flush writes the queued responses. It runs on the reader goroutine.
 func (c *Conn) flush() {
 	c.unsent, c.ahead = 0, 0
 	c.mu.Lock()
@@ -221,13 +224,14 @@ func (c *Conn) flush() {
 	}
 }
 
-// sendAsync is the short-lived goroutine that sends answers which were completed by others.
+// sendAsync is the short-lived goroutine that writes deferred responses.
 func (c *Conn) sendAsync(out []*buffer) {
 	defer c.srv.running.Done()
 	c.send(out, false)
 }
 
-// send sends out, and what becomes ready meanwhile, and gives the write turn back. reader tells whose goroutine it is on.
+// send writes out and any responses that are queued meanwhile, and then stops being the writer.
+// reader is set if it runs on the reader goroutine.
 func (c *Conn) send(out []*buffer, reader bool) {
 	for out != nil {
 		n, held := 0, 0
@@ -245,7 +249,8 @@ func (c *Conn) send(out []*buffer, reader bool) {
 	}
 }
 
-// beforeWriteWait gives memory back before a write waits for the peer, where there is not plenty, and notes what is kept.
+// beforeWriteWait runs before a write blocks on the peer. It releases the reader's chunk if memory
+// is scarce, and records how much memory stays held.
 func (c *Conn) beforeWriteWait() {
 	kept := c.sending.bytes
 	if c.sending.reader && (c.serving || c.memory.halfUsed()) {
@@ -259,14 +264,16 @@ func (c *Conn) beforeWriteWait() {
 	c.writeHeld.Store(uint64(kept))
 }
 
-// afterWriteWait notes that the peer is not waited for any more: what takes long now is somebody else's fault.
+// afterWriteWait records that the write no longer waits for the peer, which is then not to blame
+// for any delay.
 func (c *Conn) afterWriteWait() {
 	if c.writeHeld.Load() > 0 {
 		c.writeHeld.Store(0)
 	}
 }
 
-// finishSend ends the sending of out, of n bytes. It returns what has become ready meanwhile, or gives the write turn back.
+// finishSend frees out, which had n bytes. It returns the responses that were queued meanwhile. If
+// there are none, the caller is no longer the writer.
 func (c *Conn) finishSend(out []*buffer, n int) (next []*buffer) {
 	for i, b := range out {
 		c.memory.freeBuffer(b)
@@ -285,7 +292,7 @@ func (c *Conn) finishSend(out []*buffer, n int) (next []*buffer) {
 	return next
 }
 
-// writeResponses sends answers in order.
+// writeResponses writes responses to the transport, in order.
 func (c *Conn) writeResponses(out []*buffer) error {
 	if len(out) == 1 && len(out[0].parts) == 0 {
 		return c.io.write(out[0].b, false)
@@ -311,14 +318,14 @@ func (c *Conn) writeResponses(out []*buffer) error {
 	return a.flush(false)
 }
 
-// writeCoalescer puts pieces together, so that small ones share a write and large ones are
+// A writeCoalescer writes a sequence of pieces so that small ones share a write, and large ones are
 // not copied.
 type writeCoalescer struct {
 	io    transport
 	stage *[]byte
 }
 
-// flush writes what has been gathered; more says that something follows for certain.
+// flush writes the staged bytes. more promises that further bytes follow immediately.
 func (a *writeCoalescer) flush(more bool) error {
 	if len(*a.stage) == 0 {
 		return nil
@@ -328,8 +335,8 @@ func (a *writeCoalescer) flush(more bool) error {
 	return err
 }
 
-// bytes gathers or sends p. A write without more ends each direct one: what follows it
-// may be nothing, and the system would hold the bytes back.
+// bytes stages p, or writes it directly if it is large. A direct write never sets more: nothing may
+// follow, and the kernel would hold the bytes back.
 func (a *writeCoalescer) bytes(p []byte) error {
 	if direct := len(p) > mergeBytesMax; direct || len(p) > cap(*a.stage)-len(*a.stage) {
 		if err := a.flush(true); err != nil {
@@ -343,7 +350,8 @@ func (a *writeCoalescer) bytes(p []byte) error {
 	return nil
 }
 
-// source sends a slice: from its file where that pays, else through the stage.
+// source writes s, directly from its file if it is large enough, and through the staging buffer
+// otherwise.
 func (a *writeCoalescer) source(s Source) error {
 	n := s.Len()
 	if n >= pagesBytesMin && a.io.sendsFiles() {

@@ -7,15 +7,17 @@ import (
 )
 
 const (
-	// sendfileBytes is what sendfile(2) has in its pipe at once. For more bytes it takes a third more CPU than a larger pipe does.
+	// sendfileBytes is the size of the pipe that sendfile(2) uses internally. For larger sends it
+	// takes a third more CPU than splicing through a larger pipe.
 	sendfileBytes = 64 << 10
 	// pipeBytes is the largest pipe that Linux gives a process without privileges.
 	pipeBytes = 1 << 20
-	// sparePipesMax is how many unused pipes are kept. One is in use for as long as a thread is in a system call.
+	// sparePipesMax is the number of unused pipes that are kept. A pipe is in use only for the
+	// duration of one send.
 	sparePipesMax = 16
 )
 
-// pipes carry pages of files to sockets.
+// pipes is a pool of pipes for splicing file pages to sockets.
 type pipes struct {
 	mu struct {
 		sync.Mutex
@@ -23,7 +25,7 @@ type pipes struct {
 	}
 }
 
-// pipe is empty unless it is in use.
+// A pipe is always empty while it is in the pool.
 type pipe struct{ from, to int }
 
 func (p pipe) close() {
@@ -69,11 +71,12 @@ func (ps *pipes) close() {
 	ps.mu.spare = nil
 }
 
-// send sends up to n bytes of a file from off, as many as the socket takes at once, and returns how many that were: those before an
-// error too. 0 without an error is the end of the file.
+// send sends up to n bytes of a file from off, as many as the socket accepts without blocking. It
+// returns the number sent, even with an error. 0 and no error means the end of the file.
 func (ps *pipes) send(socket, file int, off int64, n int) (int, error) {
 	if n > sendfileBytes {
-		if p, err := ps.take(); err == nil { // else no descriptors are left
+		// If file descriptors have run out, fall back to sendfile.
+		if p, err := ps.take(); err == nil {
 			return ps.sendThrough(p, socket, file, off, n)
 		}
 	}
@@ -93,7 +96,7 @@ func (ps *pipes) sendThrough(p pipe, socket, file int, off int64, n int) (int, e
 		out, err = unix.Splice(p.from, nil, socket, nil, int(in)-sent, flags)
 		sent += max(int(out), 0)
 	}
-	if sent < int(in) { // what the socket did not take comes from the file again
+	if sent < int(in) { // Discard the rest. The next call reads it from the file again.
 		p.close()
 	} else {
 		ps.give(p)

@@ -27,7 +27,7 @@ const (
 	OverlapFromNodes
 )
 
-// mayOverlapLocked reports whether a request may start while the awaited responses are outstanding.
+// mayOverlapLocked reports whether a request may start, given the requests in flight.
 func (c *Conn) mayOverlapLocked(overlap Overlap) bool {
 	switch {
 	case overlap == OverlapAlways, overlap == OverlapFromNodes && c.node.Load() != nil:

@@ -7,19 +7,21 @@ import (
 )
 
 const (
-	// logRepeatInterval is how often the same refusal is logged.
+	// logRepeatInterval is how often the same event is logged.
 	logRepeatInterval = time.Minute
-	// logKeysMax bounds what is remembered of them, and so how many are logged in that time.
+	// logKeysMax bounds the events that are remembered, and so the lines logged in that interval.
 	logKeysMax = 100
 )
 
-// LogLimiter remembers what was refused, and why, for those who come back several times a second.
+// A LogLimiter keeps peers that retry several times a second from flooding the log with the same
+// rejection. The zero value is ready to use.
 type LogLimiter struct {
 	mu   sync.Mutex // leaf
 	last map[string]time.Time
 }
 
-// Suppress tells whether the same was logged a short time ago, or too much else; if not, it is about to be.
+// Suppress reports whether an event should not be logged, because it was logged recently or too
+// many others were. Otherwise it records the event, and the caller logs it.
 func (r *LogLimiter) Suppress(reason string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

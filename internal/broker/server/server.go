@@ -17,23 +17,23 @@ import (
 	"github.com/moldau/moldau/internal/security/auth"
 )
 
-// Config is what a server may be told. Names in comments are Kafka's.
+// Config configures a Server. The comments name the corresponding Kafka settings.
 type Config struct {
-	RequestBytesMax     int           // socket.request.max.bytes: the largest Produce
-	IdleMax             time.Duration // connections.max.idle.ms; 0 or less is no limit
-	ConnectionFilesMax  int           // how many connections the limit of open files leaves room for; 0 or less is no limit
-	ConnectionMemoryMax int           // likewise for Go's memory limit
-	ProtectedListener   string        // the one of several where brokers come too: max.connections does not keep them out
-	MemoryBytes         int64         // queued.max.request.bytes: chunks of requests and answers being sent, of all connections
+	RequestBytesMax     int           // socket.request.max.bytes
+	IdleMax             time.Duration // connections.max.idle.ms; 0 or less means no limit
+	ConnectionFilesMax  int           // connections that the open file limit allows; 0 or less means no limit
+	ConnectionMemoryMax int           // the same for Go's memory limit
+	ProtectedListener   string        // the inter-broker listener, if there are several; exempt from max.connections
+	MemoryBytes         int64         // queued.max.request.bytes, for all clients' requests and responses
 }
 
-// ConnectionsMax is how many connections clients may have at once.
+// ConnectionsMax limits the number of concurrent client connections.
 type ConnectionsMax struct {
 	All   int // max.connections
-	PerIP int // max.connections.per.ip, or what its overrides say of the address
+	PerIP int // max.connections.per.ip, or its override for the address
 }
 
-// DefaultConfig returns Kafka's defaults, but for MemoryBytes, which Kafka does not limit.
+// DefaultConfig returns Kafka's defaults, and limits on memory, which Kafka does not have.
 func DefaultConfig() Config {
 	return Config{
 		RequestBytesMax:     100 << 20,
@@ -53,12 +53,12 @@ func MemoryBudget(configured int64) int64 {
 }
 
 const (
-	connectionBytes    = 10 << 10 // what an idle connection takes
+	connectionBytes    = 10 << 10 // the memory of an idle connection
 	memoryBytesDefault = 256 << 20
-	memoryBytesMin     = 16 << 20 // lets some connections work at the same time
+	memoryBytesMin     = 16 << 20 // enough for several connections to make progress
 )
 
-// Validate says what cannot be.
+// Validate returns an error if a setting is out of range.
 func (c *Config) Validate() error {
 	if c.RequestBytesMax < 1024 || c.RequestBytesMax > 1<<31-1 {
 		return fmt.Errorf("socket.request.max.bytes is %d, must be 1024 to 2147483647", c.RequestBytesMax)
@@ -69,23 +69,25 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// Deps is what a server works with.
+// Deps holds the dependencies of a Server.
 type Deps struct {
 	Handler Handler
-	Peers   Peers           // nil where there are no other nodes
+	Peers   Peers           // nil if there are no other nodes
 	TLS     map[string]*TLS // by listener name; a listener without an entry is plaintext
 	// SASL has the listeners on which clients must log in, by name.
 	SASL map[string]*auth.Listener
-	// Login, which may be nil, is told how logins and sessions end, on the connection's goroutine.
+	// Login, which may be nil, is called on the connection's goroutine with the outcome of each
+	// login, and when a session expires.
 	Login func(Login)
-	// ConnectionsMax is asked before each connection of a client, with its address; nil is no limit.
+	// ConnectionsMax returns the limits for a new connection from an address. nil means no limits.
 	ConnectionsMax func(netip.Addr) ConnectionsMax
 	// ConnectionQuotas may be nil.
 	ConnectionQuotas ConnectionQuotas
-	// NodeGone, which may be nil, is told when a connection of a node has ended, but for those that Stop ends. It runs on
-	// the connection's goroutine.
+	// NodeGone, which may be nil, is called when a node's connection closes, unless the server is
+	// stopping. It runs on the connection's goroutine.
 	NodeGone func(peer.Identity)
-	// Connected, which may be nil, is told how many connections there are more (1) or fewer (-1). It must not block.
+	// Connected, which may be nil, is called with 1 when a connection opens, and with -1 when it
+	// closes. It must not block.
 	Connected func(change int)
 	// Completed, which may be nil, is called once for each request that reached Handler, before its
 	// response is written. It runs on any goroutine, under the handler's locks too, and must not block.
@@ -93,7 +95,13 @@ type Deps struct {
 	Logger    *slog.Logger
 }
 
-// Server accepts connections and serves them.
+// A Server accepts connections on any number of listeners, and serves their requests with one
+// Handler. It owns what connections share: the connection limits, the memory budgets, and the
+// sweeper that enforces timeouts. Everything else is in Conn, so mu is taken when connections open,
+// authenticate and close, but never to serve a request.
+//
+// The broker calls New, runs Serve or ServeNodes on a goroutine for each listener, and calls Stop
+// once. A Server cannot be restarted. Java: SocketServer.
 type Server struct {
 	config     Config
 	handler    Handler
@@ -108,31 +116,31 @@ type Server struct {
 	limits     func(netip.Addr) ConnectionsMax
 	quotas     ConnectionQuotas
 	held       atomic.Int32 // rejected connections that wait to be closed
-	memory     memoryPool   // of clients
+	memory     memoryPool   // for clients
 	nodeMemory memoryPool
 	log        boundedLog
 	pipes      pipes
 
-	running       sync.WaitGroup // goroutines
+	running       sync.WaitGroup // counts the server's goroutines
 	stopping      atomic.Bool    // Stop was called
 	stopped       chan struct{}  // closed by Stop
 	sentFileBytes atomic.Int64
 
 	mu struct {
 		sync.Mutex
-		conns       map[*Conn]netip.Addr  // with the address of a client
-		guests      map[*Conn]*closeError // those of conns beyond the limit, and why; nil for one that is being closed
+		conns       map[*Conn]netip.Addr  // all connections, with the address if it counts toward perIP
+		guests      map[*Conn]*closeError // guests, and why they were over the limit; nil if being closed
 		perIP       map[netip.Addr]int
 		perListener map[string]int
-		nodeConns   map[*Conn]struct{} // those of conns to listeners for nodes
+		nodeConns   map[*Conn]struct{} // the connections to node listeners
 		listeners   map[net.Listener]struct{}
 		nextID      uint64
 		stopping    bool
-		rejectErr   error // why every connection is refused; nil where none is
+		rejectErr   error // set by RejectAll
 	}
 }
 
-// New returns a server that has been started: its sweeper runs until Stop.
+// New returns a running server without listeners. The caller must call Stop.
 func New(config Config, deps Deps) (*Server, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -162,11 +170,11 @@ func New(config Config, deps Deps) (*Server, error) {
 // Stats are counters for tests and metrics.
 type Stats struct {
 	Connections   int
-	MemoryBytes   int64 // of Config.MemoryBytes and what nodes have, in use
-	SentFileBytes int64 // as pages, not copied
+	MemoryBytes   int64 // in use by clients and nodes
+	SentFileBytes int64 // sent from files without copying
 }
 
-// Stats returns the counters as they are.
+// Stats returns the current counters.
 func (s *Server) Stats() Stats {
 	s.mu.Lock()
 	n := len(s.mu.conns)
@@ -174,12 +182,13 @@ func (s *Server) Stats() Stats {
 	return Stats{Connections: n, MemoryBytes: s.memory.usedBytes.Load() + s.nodeMemory.usedBytes.Load(), SentFileBytes: s.sentFileBytes.Load()}
 }
 
-// longAgo is a deadline that has passed, whatever the clock says.
+// longAgo is a deadline that has always passed.
 var longAgo = time.Unix(1, 0)
 
-// Stop closes the listeners, lets each request in progress end and its answer leave,
-// and closes the connections, after drainTimeout those too whose peers do not take their answers. When ctx ends first, it closes them at once
-// and returns its error; a handler that does not heed Done may then still run.
+// Stop closes the listeners, lets the requests in progress finish and their responses be written,
+// and closes the connections. It closes those that are still open after drainTimeout. If ctx ends
+// first, Stop closes them at once and returns the context's error. A handler that ignores
+// Exchange.Done may then still be running.
 func (s *Server) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	if s.mu.stopping {
@@ -190,7 +199,7 @@ func (s *Server) Stop(ctx context.Context) error {
 	s.stopping.Store(true)
 	close(s.stopped)
 	for l := range s.mu.listeners {
-		l.Close() // Serve returns
+		l.Close() // makes Serve return
 	}
 	s.mu.Unlock()
 	for _, c := range s.appendConns(nil) {
@@ -219,8 +228,9 @@ func (s *Server) Stop(ctx context.Context) error {
 	return fmt.Errorf("stopping the server: %d connections were not done in time: %w", s.closeAll(ctx.Err()), ctx.Err())
 }
 
-// RejectAll closes every connection, whatever its handler waits for, and every new one until it is called with nil. Peers go elsewhere
-// then at once, and not when their requests time out.
+// RejectAll closes every connection, even if its handler is blocked, and rejects new ones until it
+// is called with nil. Peers then fail over at once, instead of waiting for their requests to time
+// out.
 func (s *Server) RejectAll(reason error) {
 	s.mu.Lock()
 	s.mu.rejectErr = reason
@@ -247,7 +257,7 @@ func (s *Server) appendConns(conns []*Conn) []*Conn {
 	return conns
 }
 
-// forget ends a connection's place in the server.
+// forget removes a closed connection from the server.
 func (s *Server) forget(c *Conn) {
 	s.mu.Lock()
 	if ip := s.mu.conns[c]; ip.IsValid() {
@@ -264,7 +274,7 @@ func (s *Server) forget(c *Conn) {
 	s.running.Done()
 }
 
-// logClosed writes the one line of a closed connection.
+// logClosed logs why a connection was closed.
 func (s *Server) logClosed(c *Conn, cause error) {
 	reason := ioCause(cause)
 	s.log.write(reason.kind, "peer", c.nc.RemoteAddr().String(), "listener", c.Listener(), "cause", reason.err.Error())

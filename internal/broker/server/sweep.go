@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// sweepState is what the sweeper remembers of a connection: the counters as it last saw them
-// change, and since when each wait lasts.
+// sweepState is the sweeper's record of a connection: its counters when they last showed progress,
+// and when each of its waits began.
 type sweepState struct {
 	reads       uint64
 	idleSince   time.Time
@@ -16,7 +16,7 @@ type sweepState struct {
 	frameReads  uint64 // reads at frameSince
 	writeSince  time.Time
 	sentWrites  uint64    // writes at writeSince
-	neededSince time.Time // since when others wait for what the answer holds; zero while they do not
+	neededSince time.Time // since when others have waited for the response's memory, or zero
 }
 
 var (
@@ -28,14 +28,14 @@ var (
 	errWriteSlow    = errors.New("the peer is reading its responses too slowly")
 )
 
-// sweep is the goroutine that closes connections on which nothing moves. It looks at
-// all of them now and then, which costs a request nothing: no deadline is set per read or write.
+// sweep is the goroutine that closes idle and stalled connections. It checks all of them
+// periodically, so that reads and writes need not set deadlines.
 func (s *Server) sweep() {
 	defer s.running.Done()
 	ticker := time.NewTicker(sweepInterval)
 	defer ticker.Stop()
 	var conns []*Conn
-	var small uint64 // bytes that clients' answers kept in the last pass which are each less than a waiter needs
+	var small uint64 // held by clients' small blocked responses in the last pass
 	for {
 		select {
 		case <-s.stopped:
@@ -46,7 +46,8 @@ func (s *Server) sweep() {
 			small = 0
 			for i, c := range conns {
 				if _, node := c.Node(); node {
-					c.sweep(now, 0, nodesNeed) // idle or not, it says that the node is there
+					// No idle timeout: an open connection shows that the node is alive.
+					c.sweep(now, 0, nodesNeed)
 				} else {
 					c.sweep(now, s.config.IdleMax, clientsNeed)
 					if kept := c.writeHeld.Load(); kept < uint64(chunkBytes[0]) {
@@ -60,7 +61,8 @@ func (s *Server) sweep() {
 	}
 }
 
-// sweep closes the connection if it has waited too long for its peer. needed is what memory.needed has returned.
+// sweep closes the connection if it has waited too long for its peer. needed is the result of
+// memoryPool.needed.
 func (c *Conn) sweep(now time.Time, idleMax time.Duration, needed uint64) {
 	c.mu.Lock()
 	writing := c.mu.writing
@@ -75,7 +77,7 @@ func (c *Conn) sweep(now time.Time, idleMax time.Duration, needed uint64) {
 	}
 	readStall, progress := stallTimeout, uint64(1)
 	writeStall, writeProgress := stallTimeout, uint64(1)
-	if _, node := c.Node(); !node { // some consumers take an answer as fast as they work on it
+	if _, node := c.Node(); !node { // Some consumers read a response only as fast as they process it.
 		writeStall = max(stallTimeout, cmp.Or(idleMax, DefaultConfig().IdleMax))
 	}
 	if needed > 0 {
@@ -88,7 +90,8 @@ func (c *Conn) sweep(now time.Time, idleMax time.Duration, needed uint64) {
 		if w.neededSince.IsZero() {
 			w.neededSince = now
 		}
-		if now.Sub(w.neededSince) >= pressureStallTimeout { // before that a pause did no harm
+		if now.Sub(w.neededSince) >= pressureStallTimeout {
+			// A pause before others needed the memory did no harm.
 			writeStall = pressureStallTimeout
 		}
 	}
@@ -110,11 +113,11 @@ func (c *Conn) sweep(now time.Time, idleMax time.Duration, needed uint64) {
 	}
 }
 
-// closeLater closes the connection from another goroutine: a close waits for a file that is being sent, and that for a disk that may not
-// answer.
+// closeLater closes the connection on a new goroutine. Closing waits for a file send in progress,
+// which may be stuck on a failing disk.
 func (c *Conn) closeLater(cause error) { go c.close(cause) }
 
-// stalled says how few bytes have moved since then.
+// stalled returns the error for a connection that has transferred too few bytes in the given time.
 func stalled(moved uint64, since time.Duration, slow, stall error) error {
 	if moved > 0 {
 		return fmt.Errorf("%w: %d bytes in %v, while others wait for the memory that it holds", slow, moved, since)

@@ -25,12 +25,12 @@ type metering struct {
 	since   time.Duration // Server.uptime
 }
 
-// Meter returns what was last given to StartMeter on this connection, so that the handler can use
-// it again. It is called on the connection's goroutine.
+// Meter returns the meter last passed to StartMeter on this connection, so that the handler can
+// reuse it. It is called on the connection's goroutine.
 func (c *Conn) Meter() Meter { return c.meter }
 
 // StartMeter reports to m the time from now until the response. Waiting does not count: the clock
-// stops at Later, and at Flush and everything else that announces a wait.
+// stops at Defer, and at Flush and the methods that call it.
 func (x *Exchange) StartMeter(m Meter) {
 	x.Conn.meter, x.metering.meter = m, m
 	x.Resume()
@@ -58,7 +58,7 @@ func (x *Exchange) Pause() {
 }
 
 // Throttle mutes the connection: no further request starts until d has passed (KIP-219). Responses
-// still leave at once.
+// are still sent at once.
 func (x *Exchange) Throttle(d time.Duration) {
 	if d <= 0 {
 		return
@@ -100,8 +100,8 @@ func (c *Conn) mutedFor() time.Duration {
 	return time.Duration(until) - c.srv.uptime()
 }
 
-// peekUnmuted is peekFrame once the connection is not muted. It looks again afterwards, because a
-// deferred response can mute the connection while the reader waits for the peer.
+// peekUnmuted calls peekFrame once the connection is not muted. It checks again afterwards, because
+// a deferred response can mute the connection while the reader waits for the peer.
 func (c *Conn) peekUnmuted() (int, Policy, error) {
 	for {
 		if d := c.mutedFor(); d > 0 {
@@ -116,9 +116,9 @@ func (c *Conn) peekUnmuted() (int, Policy, error) {
 	}
 }
 
-// waitMuted waits for d without any memory of the budget; what was read ahead, one small chunk at
-// most, moves to the stash. To the sweeper the connection is idle, which also ends one whose peer
-// has left during a very long delay.
+// waitMuted sleeps for d without holding any of the memory budget. The bytes that were read ahead,
+// one small chunk at most, move to the stash. The sweeper sees the connection as idle, so it is
+// eventually closed if the peer disconnects during a very long delay.
 func (c *Conn) waitMuted(d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

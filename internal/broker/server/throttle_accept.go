@@ -18,8 +18,8 @@ type ConnectionQuotas interface {
 // heldMax bounds the rejected connections that wait to be closed. Further ones are closed at once.
 const heldMax = 64
 
-// withinRate applies the connection rates on the accepting goroutine. It reports whether nc is to
-// be served, and otherwise sees to closing it.
+// withinRate applies the connection rate quotas, on the accepting goroutine. It reports whether nc
+// should be served, and otherwise arranges to close it.
 func (s *Server) withinRate(nc net.Conn, listener string) bool {
 	if s.quotas == nil {
 		return true

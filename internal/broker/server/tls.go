@@ -22,15 +22,15 @@ type TLS struct {
 	// Principal names the user of a verified client certificate. An error rejects the connection.
 	// If it is nil, certificates do not set the principal.
 	Principal func(*x509.Certificate) (string, error)
-	// AllowPlaintext also serves peers that do not begin with TLS, while a cluster changes over.
+	// AllowPlaintext also serves peers that do not start with TLS, while a cluster migrates to it.
 	AllowPlaintext bool
 	// Audit receives the failed checks of client certificates.
 	Audit *audit.Log
 }
 
 const (
-	// tlsHandshakeTimeout and tlsHandshakeBytesMax bound what a peer that has proved nothing yet
-	// may take. A hello and a chain of three large RSA certificates are under 10 KiB.
+	// tlsHandshakeTimeout and tlsHandshakeBytesMax bound what an unauthenticated peer can use. A
+	// ClientHello and a chain of three large RSA certificates are under 10 KiB.
 	tlsHandshakeTimeout  = 10 * time.Second
 	tlsHandshakeBytesMax = 64 << 10
 	// tlsLinger is how long a rejected peer has to read the alert and hang up.
@@ -71,7 +71,7 @@ func (c *Conn) handshake(listener *TLS) error {
 		c.in.stash = first
 		return nil
 	default:
-		_, _ = io.WriteString(c.nc, unexpectedMessage) // a courtesy
+		_, _ = io.WriteString(c.nc, unexpectedMessage) // best effort
 		return errPlaintext
 	}
 	s := newTLSTransport(c, listener.Config, first)

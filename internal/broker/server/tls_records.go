@@ -22,7 +22,7 @@ const (
 // cipherBuffer holds TLS records on their way in or out.
 type cipherBuffer struct {
 	b    []byte
-	sent int // b[:sent] has left
+	sent int // b[:sent] has been written
 }
 
 var cipherBuffers = sync.Pool{New: func() any { return &cipherBuffer{b: make([]byte, 0, cipherBytes)} }}
@@ -51,7 +51,7 @@ type records struct {
 	net.Conn
 	blocking atomic.Bool
 
-	// The reader's.
+	// Owned by the reader.
 	in             *cipherBuffer // nil while unread is empty
 	unread         []byte
 	header         [recordHeaderBytes]byte // of the record that is being read
@@ -59,13 +59,14 @@ type records struct {
 	bodyLeft       int
 	handshakeBytes int // how many more the handshake may read; negative after it
 
-	// mu guards out. The reader writes too: alerts and key updates, which leave with the next
-	// response. It is taken under the locks of crypto/tls and is held only over calls that do not wait.
+	// mu guards out. The reader writes too: alerts and key updates, which are sent with the next
+	// response. mu is taken under the locks of crypto/tls, and is never held across a blocking
+	// call.
 	mu  sync.Mutex
-	out *cipherBuffer // nil while nothing is gathered
+	out *cipherBuffer // nil while nothing is buffered
 }
 
-// established ends the handshake's mode.
+// established switches from the handshake's blocking mode to the buffered one.
 func (r *records) established() {
 	r.handshakeBytes = -1
 	r.blocking.Store(false)
@@ -163,14 +164,14 @@ func (r *records) writeThrough(p []byte) (int, error) {
 	return r.Conn.Write(p)
 }
 
-// fits reports whether the records of n more bytes can be gathered.
+// fits reports whether the records for n more bytes fit in the output buffer.
 func (r *records) fits(n int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.out == nil || len(r.out.b)+n+cipherSlackBytes <= cipherBytes
 }
 
-// takeOut returns what is gathered, or nil. The caller frees it.
+// takeOut returns the buffered output, or nil. The caller frees it.
 func (r *records) takeOut() *cipherBuffer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -179,7 +180,8 @@ func (r *records) takeOut() *cipherBuffer {
 	return out
 }
 
-// offerOut sends what is gathered as far as that needs no wait, and reports whether all has left.
+// offerOut writes as much of the buffered output as it can without blocking, and reports whether
+// that was all of it.
 func (r *records) offerOut(t transport) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -195,7 +197,7 @@ func (r *records) offerOut(t transport) bool {
 }
 
 // SetWriteDeadline ignores the deadlines that crypto/tls sets around its closing alert, which is
-// only gathered.
+// only buffered.
 func (r *records) SetWriteDeadline(t time.Time) error {
 	if !r.blocking.Load() {
 		return nil

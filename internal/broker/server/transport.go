@@ -6,34 +6,38 @@ import (
 )
 
 var (
-	// errNoMemory says that bytes have come for which the budget has no memory now.
+	// errNoMemory means that the reader needs a chunk, but the budget is exhausted.
 	errNoMemory = errors.New("no memory to read into")
-	// errUnsent says that nothing has come and answers are ready that have not been sent.
+	// errUnsent means that a read would block while there are responses to flush.
 	errUnsent = errors.New("answers are to be sent before a wait")
 )
 
-// transport moves bytes between a connection and its peer. read is the reader's; the
-// others are called by whoever has the write turn.
+// A transport moves bytes between a connection and its peer. Only the reader calls read, and only
+// the current writer calls the other methods.
 type transport interface {
-	// read waits for bytes and reads them into to, after it has taken a chunk for the connection
-	// if there is none. Before it waits it calls Conn.waits; while answers are unsent it does not wait.
+	// read waits for input and reads it into to, getting a chunk for the connection if it has none.
+	// It calls Conn.beforeReadWait before it blocks, and returns errUnsent instead of blocking if
+	// there are responses to flush.
 	read(to sink) error
-	// write sends all of p; more says that other bytes follow at once. It and sendFile call Conn.blocks before they wait, and
-	// Conn.unblocks behind that.
+	// write writes all of p. more promises that further bytes follow immediately. write and
+	// sendFile call Conn.beforeWriteWait before they block, and Conn.afterWriteWait afterwards.
 	write(p []byte, more bool) error
-	// offer sends as much of p as the peer takes without a wait, none where that fails: write finds out why.
+	// offer writes as much of p as it can without blocking. On an error it returns 0, and leaves it
+	// to write to report the error.
 	offer(p []byte) int
-	// sendsFiles tells whether sendFile works.
+	// sendsFiles reports whether sendFile is supported.
 	sendsFiles() bool
-	// sendFile sends n bytes of f from off, which must be there.
+	// sendFile writes n bytes of f from off. It fails if the file is shorter.
 	sendFile(f *os.File, off int64, n int) error
 }
 
-// sink is where a transport reads to: the connection's chunk, or the buffer under TLS.
+// A sink is the destination of a transport's reads: the connection's chunk, or the ciphertext
+// buffer of a TLS connection.
 type sink interface {
 	// freeSpace returns the space for one read.
 	freeSpace() []byte
-	// arrived follows each call of room, with the number of bytes that were read, which may be 0.
+	// arrived is called after each call of freeSpace, with the number of bytes read, which may be
+	// 0.
 	arrived(n int)
 }
 
@@ -45,16 +49,16 @@ func (c *Conn) arrived(n int) {
 	}
 }
 
-// stream is the transport of connections that are no socket of the system, or on
-// systems for which there is nothing better.
+// stream is the portable transport, for any net.Conn. It is used for in-process connections, and on
+// systems other than Linux.
 type stream struct {
 	c     *Conn
-	first []byte // what has come while there was no chunk; allocated with the first read
+	first []byte // receives input while there is no chunk; allocated on first use
 }
 
 const (
 	streamFirstBytes = 4 << 10
-	streamWriteBytes = 64 << 10 // so that progress is seen
+	streamWriteBytes = 64 << 10 // so that the sweeper sees progress
 )
 
 func newStream(c *Conn) *stream { return &stream{c: c} }
@@ -84,7 +88,8 @@ func (s *stream) read(to sink) error {
 	return s.arrived(to, n, err)
 }
 
-// arrived notes n bytes; an error that came with bytes comes again.
+// arrived records a read of n bytes. An error that came with bytes is dropped, since the next read
+// returns it again.
 func (s *stream) arrived(to sink, n int, err error) error {
 	if to.arrived(n); n > 0 {
 		return nil
@@ -94,7 +99,7 @@ func (s *stream) arrived(to sink, n int, err error) error {
 
 func (s *stream) write(p []byte, _ bool) error {
 	for len(p) > 0 {
-		s.c.beforeWriteWait() // for all that is known
+		s.c.beforeWriteWait() // any write may block
 		n, err := s.c.nc.Write(p[:min(len(p), streamWriteBytes)])
 		s.c.afterWriteWait()
 		if err != nil {

@@ -11,19 +11,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// socket is the transport of plain sockets. It makes the system calls itself, inside the
-// poller's, so that a connection that waits holds no buffer and pages of files are not copied.
+// socket is the transport for TCP and Unix sockets on Linux. It makes the system calls itself, in
+// the callbacks of Go's poller. That way a waiting connection holds no buffer, and file pages are
+// not copied.
 type socket struct {
 	c       *Conn
 	raw     syscall.RawConn
-	tryRead func(fd uintptr) bool // made once: a closure per call would be an allocation
+	tryRead func(fd uintptr) bool // created once, to avoid allocating a closure for each call
 	trySend func(fd uintptr) bool
 	offerIt func(fd uintptr) bool
 
-	to      sink  // of the read in progress; the reader's
-	readErr error // of the last tryRead; the reader's
+	to      sink  // of the read in progress; owned by the reader
+	readErr error // of the last tryRead; owned by the reader
 
-	// Of whoever has the write turn: what is being sent, p or else n bytes of file.
+	// The write in progress, owned by the current writer: either p, or n bytes of file.
 	p       []byte
 	flags   int
 	file    int
@@ -32,8 +33,8 @@ type socket struct {
 	sendErr error
 }
 
-// newTransport returns the transport of nc. Only bare sockets are taken at their
-// descriptor: a wrapper may transform what passes.
+// newTransport returns the transport for nc. It uses the file descriptor only of a bare socket,
+// since a wrapper may transform the bytes.
 func newTransport(c *Conn, nc net.Conn) transport {
 	var raw syscall.RawConn
 	var err error
@@ -59,7 +60,7 @@ func (s *socket) read(to sink) error {
 	return s.readErr
 }
 
-// readSome reads what is there; false has the poller wait for more.
+// readSome reads the available input. It returns false to make the poller wait for more.
 func (s *socket) readSome(fd uintptr) bool {
 	c := s.c
 	if c.in.chunk == nil && !c.unpark() {
@@ -102,14 +103,14 @@ func (s *socket) write(p []byte, more bool) error {
 func (s *socket) offer(p []byte) int {
 	s.p, s.flags = p, unix.MSG_NOSIGNAL
 	if s.raw.Write(s.offerIt) != nil {
-		s.p = p // write meets the error again
+		s.p = p // write will get the error again
 	}
 	n := len(p) - len(s.p)
 	s.p = nil
 	return n
 }
 
-// offerSome is sendSome without a wait.
+// offerSome is like sendSome, but never waits.
 func (s *socket) offerSome(fd uintptr) bool {
 	if n, err := s.sendOnce(int(fd)); err == nil {
 		s.c.writes.Add(uint64(n))
@@ -137,7 +138,8 @@ func (s *socket) send() error {
 	return s.sendErr
 }
 
-// sendSome sends as much as the socket takes; false has the poller wait until it takes more.
+// sendSome writes as much as the socket accepts. It returns false to make the poller wait for
+// space.
 func (s *socket) sendSome(fd uintptr) bool {
 	s.c.afterWriteWait()
 	for len(s.p) > 0 || s.n > 0 {
@@ -163,7 +165,8 @@ func (s *socket) sendSome(fd uintptr) bool {
 	return true
 }
 
-// sendOnce returns how much was sent, and what kept more from being sent, if anything did.
+// sendOnce makes one attempt to write. It returns the number of bytes written, and the error that
+// stopped it, if any.
 func (s *socket) sendOnce(fd int) (int, error) {
 	if len(s.p) > 0 {
 		n, err := sendNow(fd, s.p, s.flags)
@@ -178,7 +181,7 @@ func (s *socket) sendOnce(fd int) (int, error) {
 		return 0, &closeError{causeSource, fmt.Errorf("a log file ends %d bytes short of the size of the response", s.n)}
 	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.EINTR), err == nil:
 		return n, err
-	case errors.Is(err, unix.EIO): // which no socket says
+	case errors.Is(err, unix.EIO): // comes from the file, never from a socket
 		return n, &closeError{causeSource, fmt.Errorf("reading a log file to send it: %w", err)}
 	default:
 		return n, fmt.Errorf("sending a file: %w", err)

@@ -10,21 +10,22 @@ import (
 // encryptBytes is how much is encrypted in one call: four full records.
 const encryptBytes = 64 << 10
 
-// tlsTransport is the transport of a TLS connection. It leaves all waiting to the transport under it, and
-// uses crypto/tls only to turn buffered records into bytes and back. A TLS connection therefore
-// behaves like a plain one: it makes few large system calls, gathers responses, sends small ones
-// without a goroutine, and holds no pooled buffer while it is idle.
+// tlsTransport is the transport of a TLS connection. It leaves all waiting to the underlying
+// transport, and uses crypto/tls only to encrypt and decrypt buffered records. A TLS connection
+// therefore behaves like a plaintext one: it makes few large system calls, coalesces responses,
+// sends small ones without a goroutine, and holds no pooled buffer while it is idle.
 type tlsTransport struct {
 	c       *Conn
 	under   transport
 	conn    *tls.Conn
 	records records
 
-	drained bool // the reader's: decrypting yields nothing until more ciphertext arrives
-	offered int  // the writer's: bytes at the start of the next write that offer has encrypted
+	drained bool // no plaintext until more ciphertext arrives; owned by the reader
+	offered int  // bytes of the next write that offer has already encrypted; owned by the writer
 }
 
-// newTLSTransport returns a transport whose handshake is still to be done. first was read from the peer.
+// newTLSTransport returns a transport that is ready for its handshake. first holds the bytes
+// already read from the peer.
 func newTLSTransport(c *Conn, config *tls.Config, first []byte) *tlsTransport {
 	s := &tlsTransport{c: c, under: c.io}
 	s.records.Conn, s.records.unread, s.records.handshakeBytes = c.nc, first, tlsHandshakeBytesMax
@@ -45,7 +46,8 @@ func (s *tlsTransport) read(to sink) error {
 			return errNoMemory
 		}
 		n, err := s.decrypt(to.freeSpace())
-		if n > 0 { // an error that came with bytes comes again
+		// An error that came with bytes is returned again by the next read.
+		if n > 0 {
 			to.arrived(n)
 			return nil
 		}
@@ -92,7 +94,7 @@ func (s *tlsTransport) write(p []byte, more bool) error {
 	return s.flush(false)
 }
 
-// flush sends the gathered records. They count as memory of the response while the peer is slow.
+// flush writes the buffered records. They count as the response's memory while the peer is slow.
 func (s *tlsTransport) flush(more bool) error {
 	out := s.records.takeOut()
 	if out == nil {
@@ -108,11 +110,11 @@ func (s *tlsTransport) flush(more bool) error {
 	return err
 }
 
-// offer takes all of p or reports none of it. Encryption cannot be undone, so records that the
-// peer does not take stay gathered, and the write of p that follows only sends them.
+// offer returns either len(p) or 0. Encryption cannot be undone, so records that the socket does
+// not accept stay buffered, and the write of p that follows only sends them.
 func (s *tlsTransport) offer(p []byte) int {
 	if _, err := s.conn.Write(p); err != nil {
-		return 0 // write meets the error again
+		return 0 // write will get the error again
 	}
 	if s.records.offerOut(s.under) {
 		return len(p)
@@ -121,10 +123,10 @@ func (s *tlsTransport) offer(p []byte) int {
 	return 0
 }
 
-// notifyClose tells the peer that the connection ends on purpose, if that needs no wait. Nobody
-// may have or get the write turn.
+// notifyClose sends the close_notify alert, if that does not block. There must be no writer, now or
+// later.
 func (s *tlsTransport) notifyClose() {
-	_ = s.conn.CloseWrite() // fails after a fatal alert, which is then what is offered
+	_ = s.conn.CloseWrite() // fails after a fatal alert, which is then sent instead
 	s.records.offerOut(s.under)
 }
 

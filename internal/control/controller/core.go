@@ -227,13 +227,14 @@ func (r *Refusal) wire() (int16, *string) {
 	return r.Code.Code, &r.Message
 }
 
-// errorMessageBudget is how many bytes of refusals an answer has in words.
+// errorMessageBudget counts the bytes of error messages in one response.
 type errorMessageBudget int
 
-// errorMessagesBytesMax is from when on an answer has their codes alone: a request may name millions of things in a few bytes each.
+// errorMessagesBytesMax bounds those bytes. Beyond it, only error codes are sent: a request may
+// name millions of resources in a few bytes each.
 const errorMessagesBytesMax = 1 << 20
 
-// wire returns what a response says of one thing of many.
+// wire returns the error code and message for one of the many resources in a response.
 func (t *errorMessageBudget) wire(r *Refusal) (int16, *string) {
 	code, message := r.wire()
 	if message == nil || *t > errorMessagesBytesMax {
