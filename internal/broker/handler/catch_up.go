@@ -10,32 +10,36 @@ import (
 	"github.com/moldau/moldau/internal/broker/server"
 )
 
-// Brokers hear of a decision one after the other, within milliseconds. A client that one broker has sent on must not meet another that has
-// not heard yet: it takes the older answer for true, and asks again only when its metadata may be refreshed, seconds later. So a broker of
-// a cluster first catches up with what is decided where its answer would be older than that: before it tells of leaders and coordinators,
-// and before it refuses what it may lead by now. Apache Kafka does neither.
+// Brokers learn of a metadata change within milliseconds of each other. A client that one broker has
+// redirected must not get older metadata from the next: it would believe that, and retry only at its
+// next metadata refresh, seconds later. So a broker first catches up with the committed metadata
+// before it names leaders or coordinators, and before it rejects a request for a partition that it may
+// lead by now. Apache Kafka does neither.
 
-// catchUpMax bounds how long an answer waits for that: a broker that is cut off from the quorum says what it knows.
+// catchUpMax bounds that wait. A broker that is cut off from the quorum responds with what it knows.
 const catchUpMax = 100 * time.Millisecond
 
-// catchUp returns once this broker knows everything that was decided before it was called for x, or does not hear of it in time.
+// catchUp waits, for at most catchUpMax, until this broker has every metadata change that was
+// committed before the call.
 func (h *Handlers) catchUp(x *server.Exchange) {
 	if h.CaughtUp == nil {
 		return
 	}
 	x.Flush()
 	defer x.Resume()
-	ctx, cancel := context.WithTimeout(context.Background(), catchUpMax) // a broker that stops sends clients on, to whoever leads now
+	// Do not use the context of x: a broker that is stopping must still name the new leaders.
+	ctx, cancel := context.WithTimeout(context.Background(), catchUpMax)
 	defer cancel()
 	if err := h.CaughtUp(ctx); err != nil {
 		h.Logger.Debug("responded with metadata that may be stale", "err", err)
 	}
 }
 
-// metadataRetry is what one request has: a single time it looks again before it is refused.
+// metadataRetry lets a request catch up with the metadata and retry, once, before it is rejected.
 type metadataRetry struct{ taken bool }
 
-// shouldRetry tells whether to look again for x: err may have come of old metadata, and this broker has caught up since, for which it waits.
+// shouldRetry reports whether the operation that returned err should be retried with newer metadata.
+// If so, it has waited for that metadata.
 func (l *metadataRetry) shouldRetry(h *Handlers, x *server.Exchange, err error) bool {
 	if err == nil || l.taken || h.CaughtUp == nil || !ofOldMetadata(err) {
 		return false
@@ -45,7 +49,8 @@ func (l *metadataRetry) shouldRetry(h *Handlers, x *server.Exchange, err error) 
 	return true
 }
 
-// ofOldMetadata tells whether a broker with newer metadata might answer otherwise, or name another leader.
+// ofOldMetadata reports whether a broker with newer metadata might not return err, or might name
+// another leader.
 func ofOldMetadata(err error) bool {
 	for _, e := range [...]error{kerr.NotLeaderForPartition, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.UnknownTopicOrPartition, kerr.UnknownTopicID} {
 		if errors.Is(err, e) {

@@ -48,7 +48,7 @@ func fetch(h *Handlers, x *server.Exchange) {
 	if !decode(x, &req) {
 		return
 	}
-	follower, refused := followerOf(h, x, &req)
+	follower, followerErr := followerOf(h, x, &req)
 	allowed := beginFetch(x)
 	if allowed.throttleMillis > 0 {
 		throttleFetch(h, x, &req, allowed.throttleMillis)
@@ -62,8 +62,8 @@ func fetch(h *Handlers, x *server.Exchange) {
 	}
 	c := fetchCalls.Get().(*fetchCall)
 	c.begin(h, x, s, &req)
-	if refused != nil {
-		c.requestErr = refused
+	if followerErr != nil {
+		c.requestErr = followerErr
 	}
 	c.run()
 	c.reply(allowed)
@@ -121,9 +121,13 @@ type fetchResult struct {
 var fetchCalls = sync.Pool{New: func() any { return &fetchCall{} }}
 
 func (c *fetchCall) begin(h *Handlers, x *server.Exchange, s *fetchSession, req *kmsg.FetchRequest) {
-	c.h, c.x, c.s, c.version = h, x, s, x.Version
+	c.h = h
+	c.x = x
+	c.s = s
+	c.version = x.Version
 	c.grants = h.grants(x)
-	c.maxBytes, c.brokerEpoch = int(req.MaxBytes), req.ReplicaState.Epoch
+	c.maxBytes = int(req.MaxBytes)
+	c.brokerEpoch = req.ReplicaState.Epoch
 	if s.follower == ids.NoNode {
 		c.maxBytes = min(c.maxBytes, int(h.Config().FetchMaxBytes))
 	}
@@ -132,8 +136,11 @@ func (c *fetchCall) begin(h *Handlers, x *server.Exchange, s *fetchSession, req 
 	if idleMax := h.Config().ConnectionsMaxIdle; idleMax > 0 {
 		c.wait = min(c.wait, idleMax) // a disconnect goes unnoticed during the wait
 	}
-	c.readCommitted, c.anyReplica = req.IsolationLevel == readCommitted, replicaOf(req) == debugReplica
-	c.requestErr, c.topCode, c.rack = nil, 0, h.routeByRack(x, req.Rack)
+	c.readCommitted = req.IsolationLevel == readCommitted
+	c.anyReplica = replicaOf(req) == debugReplica
+	c.requestErr = nil
+	c.topCode = 0
+	c.rack = h.routeByRack(x, req.Rack)
 	if req.IsolationLevel != readUncommitted && req.IsolationLevel != readCommitted {
 		c.requestErr = fmt.Errorf("unknown isolation level %d: %w", req.IsolationLevel, kerr.UnknownServerError)
 		c.topCode = kerr.UnknownServerError.Code
@@ -155,12 +162,13 @@ func followerOf(h *Handlers, x *server.Exchange, req *kmsg.FetchRequest) (ids.No
 	if h.access(x).checkCluster(acl.ClusterAction) != nil {
 		return ids.NoNode, kerr.TopicAuthorizationFailed // as in Kafka
 	}
-	const refused = "replica fetch rejected"
+	const event = "replica fetch rejected"
 	// Use one key for all replica ids, since a client can make up any number of them.
-	if !h.logLimiter.Suppress(refused) {
-		h.Logger.Warn(refused, "peer", x.Conn.RemoteAddr(), "replica", replica)
+	if !h.logLimiter.Suppress(event) {
+		h.Logger.Warn(event, "peer", x.Conn.RemoteAddr(), "replica", replica)
 	}
-	return ids.NoNode, fmt.Errorf("replica fetch for node %d on a connection that is not authenticated as that node: %w", replica, kerr.ClusterAuthorizationFailed)
+	return ids.NoNode, fmt.Errorf("replica fetch for node %d on a connection that is not authenticated as that node: %w",
+		replica, kerr.ClusterAuthorizationFailed)
 }
 
 // replicaOf returns the replica id that the request claims.
@@ -192,7 +200,7 @@ func (c *fetchCall) run() {
 		}
 	}
 	stopping := c.x.Park()
-	wait, another := c.maxWait()
+	wait, newLeadership := c.maxWait()
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	deadline := time.Now().Add(wait)
@@ -207,7 +215,7 @@ func (c *fetchCall) run() {
 		case <-c.s.watch.C:
 		case <-timer.C:
 			over = true
-		case <-another:
+		case <-newLeadership:
 			over = true
 		case <-stopping:
 			over = true
@@ -228,15 +236,15 @@ const newLeaderWait = 20 * time.Millisecond
 // started to lead until it gets a response, and nothing is committed there until it does. A new
 // leadership therefore ends a follower's wait. Its next fetches wait only briefly, in case it has
 // not seen the metadata change yet.
-func (c *fetchCall) maxWait() (wait time.Duration, another <-chan struct{}) {
+func (c *fetchCall) maxWait() (wait time.Duration, newLeadership <-chan struct{}) {
 	if c.s.follower == ids.NoNode {
 		return c.wait, nil
 	}
-	began, another := c.h.Partitions.LastBecameLeader()
+	began, newLeadership := c.h.Partitions.LastBecameLeader()
 	if time.Since(began) < c.wait {
-		return min(c.wait, newLeaderWait), another
+		return min(c.wait, newLeaderWait), newLeadership
 	}
-	return c.wait, another
+	return c.wait, newLeadership
 }
 
 func (c *fetchCall) enough() bool { return c.urgent || c.ready >= c.minBytes }
@@ -247,28 +255,35 @@ func (c *fetchCall) enough() bool { return c.urgent || c.ready >= c.minBytes }
 // or the fetch has no other partitions. Apache Kafka does the same: Java consumers that use
 // assign() keep fetching a deleted topic.
 func (c *fetchCall) read() {
-	c.results, c.bytes, c.ready, c.urgent = c.results[:0], 0, 0, len(c.s.partitions) == 0
+	c.results = c.results[:0]
+	c.bytes = 0
+	c.ready = 0
+	c.urgent = len(c.s.partitions) == 0
 	c.throttleDelay = 0
 	c.recheckAccess()
 	absent := false
 	for _, p := range c.s.queue {
 		r := fetchResult{p: p}
 		known := p.part != nil
-		if r.err = c.requestErr; r.err == nil {
+		r.err = c.requestErr
+		if r.err == nil {
 			r.err = c.readOne(&r)
 		}
 		if c.s.follower == ids.NoNode && c.retry.shouldRetry(c.h, c.x, r.err) {
 			r.unknown = false
 			r.err = c.readOne(&r)
 		}
-		unknown := !known && c.s.follower == ids.NoNode && (errors.Is(r.err, kerr.UnknownTopicOrPartition) || errors.Is(r.err, kerr.UnknownTopicID))
+		unknown := !known && c.s.follower == ids.NoNode &&
+			(errors.Is(r.err, kerr.UnknownTopicOrPartition) || errors.Is(r.err, kerr.UnknownTopicID))
 		// Neither does a denied topic complete the fetch early: the client would retry in a busy
 		// loop.
 		unknown = unknown || c.requestErr == nil && errors.Is(r.err, kerr.TopicAuthorizationFailed)
 		absent = absent || unknown
 		// The same goes for corrupt records, which aiokafka refetches without a delay.
-		refused := r.err != nil && !unknown && !errors.Is(r.err, kerr.CorruptMessage)
-		if refused || r.res.Diverging != nil || r.redirected && c.rack.inRack != nil || c.s.follower != ids.NoNode && c.urgentForFollower(&r) {
+		failed := r.err != nil && !unknown && !errors.Is(r.err, kerr.CorruptMessage)
+		redirectedByLeader := r.redirected && c.rack.inRack != nil
+		if failed || r.res.Diverging != nil || redirectedByLeader ||
+			c.s.follower != ids.NoNode && c.urgentForFollower(&r) {
 			c.urgent = true
 		}
 		c.ready += c.readable(&r)
@@ -295,7 +310,9 @@ func (c *fetchCall) urgentForFollower(r *fetchResult) bool {
 // response. The first batch always fits, so finding none means that the remaining offsets have no
 // records.
 func (c *fetchCall) readable(r *fetchResult) int {
-	bytes, next, end := r.res.Slice.Len(), r.p.from, r.res.HighWatermark
+	bytes := r.res.Slice.Len()
+	next := r.p.from
+	end := r.res.HighWatermark
 	if bytes > 0 {
 		next = r.res.Slice.NextOffset()
 	}
@@ -336,8 +353,10 @@ func (c *fetchCall) readOne(r *fetchResult) error {
 	}
 	if c.rack.inRack != nil {
 		r.readReplica = p.part.ReadReplica(p.from, c.rack.inRack)
-		if r.redirected = r.readReplica != ids.NoNode; r.redirected {
-			req.MaxBytes, req.AtLeastOne = 0, false
+		r.redirected = r.readReplica != ids.NoNode
+		if r.redirected {
+			req.MaxBytes = 0
+			req.AtLeastOne = false
 		}
 	}
 	var err error
@@ -436,7 +455,9 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 	}
 	if r.err != nil {
 		c.x.RecordError(out.ErrorCode)
-		out.HighWatermark, out.LastStableOffset, out.LogStartOffset = -1, -1, -1
+		out.HighWatermark = -1
+		out.LastStableOffset = -1
+		out.LogStartOffset = -1
 		if c.s.follower != ids.NoNode && out.ErrorCode == kerr.OffsetOutOfRange.Code {
 			out.LogStartOffset = r.res.LogStart // where the follower restarts
 		} else if out.ErrorCode == kerr.OffsetOutOfRange.Code {
@@ -454,7 +475,10 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 	} else if c.readCommitted {
 		out.Aborted = make([]wire.AbortedTransaction, 0, len(r.res.Aborted))
 		for _, a := range r.res.Aborted {
-			out.Aborted = append(out.Aborted, wire.AbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset})
+			out.Aborted = append(out.Aborted, wire.AbortedTransaction{
+				ProducerID:  a.ProducerID,
+				FirstOffset: a.FirstOffset,
+			})
 		}
 	}
 	if r.p.from <= max(0, r.res.LogStart) && r.err == nil && c.s.follower == ids.NoNode && (out.RecordsBytes > 0 || r.redirected) {
@@ -500,6 +524,11 @@ func (c *fetchCall) errorCode(err error) int16 {
 func (c *fetchCall) recycle() {
 	clear(c.results)
 	clear(c.parts)
-	*c = fetchCall{results: c.results[:0], parts: c.parts[:0], changed: c.changed[:0], hints: leaderHints{c.hints.nodes[:0]}}
+	*c = fetchCall{
+		results: c.results[:0],
+		parts:   c.parts[:0],
+		changed: c.changed[:0],
+		hints:   leaderHints{nodes: c.hints.nodes[:0]},
+	}
 	fetchCalls.Put(c)
 }

@@ -17,7 +17,7 @@ func (c *fetchCall) recheckAccess() {
 		return
 	}
 	c.grants.refresh()
-	now := sessionAccess{c.grants.access.rules, c.grants.access.who}
+	now := sessionAccess{rules: c.grants.access.rules, who: c.grants.access.who}
 	if c.s.checked == now {
 		return
 	}

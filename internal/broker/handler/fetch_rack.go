@@ -62,7 +62,8 @@ func (c *fetchCall) recheckWithoutLease() {
 func (c *fetchCall) redirectToLeader(r *fetchResult, err error) bool {
 	stale, ok := errors.AsType[partition.StaleFollowerError](err)
 	if ok && stale.Leader != ids.NoNode {
-		r.redirected, r.readReplica = true, stale.Leader
+		r.redirected = true
+		r.readReplica = stale.Leader
 	}
 	return ok && r.redirected
 }

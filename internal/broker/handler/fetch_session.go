@@ -64,7 +64,10 @@ func (fs *fetchSessions) listLocked(s *fetchSession) *list.List {
 }
 
 func newFetchSessions(slots int) *fetchSessions {
-	fs := &fetchSessions{slots: slots, partitionsMax: int(min(sessionPartitionsMax, budget.Memory.Size()/2/sessionPartitionBytes))}
+	fs := &fetchSessions{
+		slots:         slots,
+		partitionsMax: int(min(sessionPartitionsMax, budget.Memory.Size()/2/sessionPartitionBytes)),
+	}
 	fs.mu.users = map[ids.Principal]sessionUse{}
 	fs.mu.byID = map[int32]*list.Element{}
 	fs.mu.Lock()
@@ -158,7 +161,8 @@ func (p *sessionPartition) startMoved(r *fetchResult) bool {
 
 // recordSent records the offsets that this response sends.
 func (p *sessionPartition) recordSent(r *fetchResult) {
-	p.sentHighWatermark, p.sentLogStart = r.res.HighWatermark, r.res.LogStart
+	p.sentHighWatermark = r.res.HighWatermark
+	p.sentLogStart = r.res.LogStart
 	if r.err != nil {
 		p.sentHighWatermark = ids.NoOffset // so that the recovery from the error is sent too
 	}
@@ -253,7 +257,8 @@ func (fs *fetchSessions) take(id, epoch int32, usesIDs bool, follower ids.NodeID
 	}
 	s := e.Value.(*fetchSession)
 	if s.busy || s.epoch != epoch {
-		return nil, fmt.Errorf("fetch session %d is at epoch %d, not %d: %w", id, s.epoch, epoch, kerr.InvalidFetchSessionEpoch)
+		return nil, fmt.Errorf("fetch session %d is at epoch %d, not %d: %w",
+			id, s.epoch, epoch, kerr.InvalidFetchSessionEpoch)
 	}
 	if s.usesIDs != usesIDs {
 		return nil, fmt.Errorf("fetch session %d: %w", id, kerr.FetchSessionTopicIDError)
@@ -276,14 +281,16 @@ func nextEpoch(epoch int32) int32 {
 // session keeps id 0, which means to the client that it has none.
 func (fs *fetchSessions) insert(s *fetchSession) {
 	fs.mu.Lock()
-	s.created, s.size = time.Now(), s.weight()
+	s.created = time.Now()
+	s.size = s.weight()
 	evicted := fs.evictLocked(s)
 	if fs.hasCapacityLocked(s) {
 		fs.countLocked(s, 1, s.size)
 		for s.id == noSession || fs.mu.byID[s.id] != nil {
 			s.id = rand.Int32()
 		}
-		s.epoch, s.busy = 1, true
+		s.epoch = 1
+		s.busy = true
 		s.watch = partition.NewWatch()
 		fs.mu.byID[s.id] = fs.listLocked(s).PushBack(s)
 	}
@@ -399,7 +406,8 @@ func (fs *fetchSessions) done(s *fetchSession) {
 		if grown := s.weight() - s.size; grown != 0 {
 			fs.countLocked(s, 0, grown)
 		}
-		s.used, s.size = time.Now(), s.weight()
+		s.used = time.Now()
+		s.size = s.weight()
 		if s.follower == ids.NoNode && fs.mu.size > fs.partitionsMax {
 			fs.removeLocked(fs.mu.byID[s.id]) // the client continues without a session
 		}
@@ -420,13 +428,17 @@ func (s *fetchSession) update(h *Handlers, req *kmsg.FetchRequest) {
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		for j := range t.Partitions {
-			s.set(h, partitionKey{t.Topic, t.TopicID, t.Partitions[j].Partition}, &t.Partitions[j])
+			s.set(h, partitionKey{
+				topic:     t.Topic,
+				topicID:   t.TopicID,
+				partition: t.Partitions[j].Partition,
+			}, &t.Partitions[j])
 		}
 	}
 	for i := range req.ForgottenTopics {
 		t := &req.ForgottenTopics[i]
 		for _, p := range t.Partitions {
-			s.forget(partitionKey{t.Topic, t.TopicID, p})
+			s.forget(partitionKey{topic: t.Topic, topicID: t.TopicID, partition: p})
 		}
 	}
 	if len(req.ForgottenTopics) > 0 {
@@ -437,8 +449,14 @@ func (s *fetchSession) update(h *Handlers, req *kmsg.FetchRequest) {
 func (s *fetchSession) set(h *Handlers, k partitionKey, asked *kmsg.FetchRequestTopicPartition) {
 	p := s.partitions[k]
 	if p == nil {
-		p = &sessionPartition{partitionKey: k, key: s.newKey(), sentHighWatermark: ids.NoOffset, sentLogStart: ids.NoOffset}
-		s.partitions[k], s.byKey[p.key] = p, p
+		p = &sessionPartition{
+			partitionKey:      k,
+			key:               s.newKey(),
+			sentHighWatermark: ids.NoOffset,
+			sentLogStart:      ids.NoOffset,
+		}
+		s.partitions[k] = p
+		s.byKey[p.key] = p
 		s.nameWeight += len(k.topic) / sessionPartitionBytes
 	}
 	p.from = ids.Offset(asked.FetchOffset)
@@ -511,7 +529,8 @@ func (s *fetchSession) forgetReplica(p *sessionPartition) {
 	} else if p.watched {
 		p.part.UnwatchAsFollower(s.watch, p.key)
 	}
-	p.part, p.watched = nil, false
+	p.part = nil
+	p.watched = false
 }
 
 // watchOne starts watching a partition: for appends if the fetcher is a follower, and for commits

@@ -34,9 +34,11 @@ func (fs *fetchSessions) countLocked(s *fetchSession, sessions, size int) {
 // is over twice what the principal of s would use.
 func (fs *fetchSessions) excessLocked(s *fetchSession) *list.Element {
 	own := fs.mu.users[s.user]
-	amount, most := func(u sessionUse) int { return u.sessions }, 2*(own.sessions+1)
+	amount := func(u sessionUse) int { return u.sessions }
+	most := 2 * (own.sessions + 1)
 	if !fs.fitsLocked(s) {
-		amount, most = func(u sessionUse) int { return u.size }, 2*(own.size+s.size)
+		amount = func(u sessionUse) int { return u.size }
+		most = 2 * (own.size + s.size)
 	}
 	largest := s.user
 	for user, use := range fs.mu.users {

@@ -133,7 +133,8 @@ func (h *Handlers) Stop() {
 func (h *Handlers) allocateProducerIDs(ctx context.Context) (ids.ProducerID, int32, error) {
 	b, ok := h.Image().Broker(h.Node)
 	if !ok {
-		return ids.NoProducerID, 0, fmt.Errorf("broker %d has not registered yet: %w", h.Node, kerr.CoordinatorNotAvailable)
+		return ids.NoProducerID, 0, fmt.Errorf("broker %d has not registered yet: %w",
+			h.Node, kerr.CoordinatorNotAvailable)
 	}
 	req := &kmsg.AllocateProducerIDsRequest{BrokerID: int32(h.Node), BrokerEpoch: b.Epoch}
 	resp := h.Controller.Do(ctx, controller.Caller{Broker: h.Node}, req).(*kmsg.AllocateProducerIDsResponse)

@@ -72,10 +72,11 @@ func produce(h *Handlers, x *server.Exchange) {
 // resolve lists the batches of the request and finds their partitions. It returns the producer of
 // the transactional batches, or NoProducer if there are none.
 func (c *produceCall) resolve(req *wire.ProduceRequest) txn.Producer {
-	producer, whole := checkProduce(req)
+	producer, requestErr := checkProduce(req)
 	c.grants = c.h.grants(c.x)
 	if producer != txn.NoProducer {
-		if whole = c.grants.checkBytes(acl.Write, acl.TransactionalID, req.TransactionalID); whole != nil {
+		requestErr = c.grants.checkBytes(acl.Write, acl.TransactionalID, req.TransactionalID)
+		if requestErr != nil {
 			producer = txn.NoProducer
 		}
 	}
@@ -83,7 +84,8 @@ func (c *produceCall) resolve(req *wire.ProduceRequest) txn.Producer {
 		t := c.addTopic(&topics)
 		for parts := topics.Partitions(); parts.Next(); {
 			b := c.addBatch(t, &parts)
-			if b.err = whole; whole != nil {
+			b.err = requestErr
+			if requestErr != nil {
 				continue
 			}
 			b.partition, b.err = c.findWritable(&topics, parts.Partition, req.Acks)
@@ -107,9 +109,11 @@ func checkProduce(req *wire.ProduceRequest) (txn.Producer, error) {
 			switch p, transactional := txnProducerOf(parts.Records); {
 			case !transactional:
 			case req.TransactionalID == nil:
-				return txn.NoProducer, fmt.Errorf("the request has a transactional batch but no transactional id: %w", kerr.TransactionalIDAuthorizationFailed)
+				return txn.NoProducer, fmt.Errorf("the request has a transactional batch but no transactional id: %w",
+					kerr.TransactionalIDAuthorizationFailed)
 			case p.ID < 0 || found != txn.NoProducer && p != found:
-				return txn.NoProducer, fmt.Errorf("the transactional batches of a request must have one producer id and epoch: %w", kerr.InvalidProducerIDMapping)
+				return txn.NoProducer, fmt.Errorf("the transactional batches of a request must have one producer id and epoch: %w",
+					kerr.InvalidProducerIDMapping)
 			default:
 				found = p
 			}
@@ -131,21 +135,30 @@ func txnProducerOf(records []byte) (p txn.Producer, transactional bool) {
 const adminClientID = "__admin_client"
 
 // findWritable finds a partition that this broker leads and the client may write to.
-func (c *produceCall) findWritable(t *wire.ProduceTopics, number int32, acks int16) (p *partition.Partition, err error) {
-	if t.Name != nil {
-		if err = c.grants.checkBytes(acl.Write, acl.Topic, t.Name); err == nil {
-			p, err = c.h.Partitions.ByName(t.Name, number)
-		}
-	} else if err = c.grants.checkTopicID(acl.Write, t.ID); err == nil {
-		p, err = c.h.Partitions.ByID(t.ID, number)
-	}
+func (c *produceCall) findWritable(t *wire.ProduceTopics, number int32, acks int16) (*partition.Partition, error) {
+	p, err := c.findAuthorized(t, number)
 	if err != nil {
 		return nil, err
 	}
 	if topic := p.TopicPartition().Topic; isInternal(topic) && c.x.ClientID != adminClientID {
-		return nil, fmt.Errorf("clients cannot produce to internal topic %s: %w", topic, kerr.InvalidTopicException)
+		return nil, fmt.Errorf("clients cannot produce to internal topic %s: %w",
+			topic, kerr.InvalidTopicException)
 	}
 	return p, p.Writable(acks, c.h.lease())
+}
+
+// findAuthorized checks the client's Write permission on the topic, and looks the partition up.
+func (c *produceCall) findAuthorized(t *wire.ProduceTopics, number int32) (*partition.Partition, error) {
+	if t.Name != nil {
+		if err := c.grants.checkBytes(acl.Write, acl.Topic, t.Name); err != nil {
+			return nil, err
+		}
+		return c.h.Partitions.ByName(t.Name, number)
+	}
+	if err := c.grants.checkTopicID(acl.Write, t.ID); err != nil {
+		return nil, err
+	}
+	return c.h.Partitions.ByID(t.ID, number)
 }
 
 // verify checks that each transactional batch belongs to the producer's open transaction.
@@ -155,7 +168,8 @@ func (c *produceCall) verify(transactionalID string, producer txn.Producer) {
 	for i := range c.batches {
 		b := &c.batches[i]
 		if _, transactional := txnProducerOf(b.records); transactional && b.err == nil {
-			writes, batches = append(writes, txnWrite{partition: b.partition}), append(batches, b)
+			writes = append(writes, txnWrite{partition: b.partition})
+			batches = append(batches, b)
 		}
 	}
 	c.h.verifyWrites(c.x, txnWriter{
@@ -163,7 +177,8 @@ func (c *produceCall) verify(transactionalID string, producer txn.Producer) {
 		epochPerTxn: c.x.Version >= produceEpochPerTxnSince, knowsAbortable: c.x.Version >= produceAbortableSince,
 	}, writes)
 	for i, b := range batches {
-		b.guard, b.err = writes[i].guard, c.verifyError(writes[i].err)
+		b.guard = writes[i].guard
+		b.err = c.verifyError(writes[i].err)
 	}
 }
 

@@ -57,7 +57,8 @@ func (c *produceCall) appendBatch(b *produceBatch, acks int16, now int64, syncHe
 	case unsynced:
 		p.Log().RequestSync()
 	}
-	b.out.BaseOffset, b.out.LogStartOffset = appended.BaseOffset, appended.LogStart
+	b.out.BaseOffset = appended.BaseOffset
+	b.out.LogStartOffset = appended.LogStart
 	if policy.LogAppendTime {
 		b.out.LogAppendTimeMs = appended.TimestampMs
 	}
@@ -70,7 +71,8 @@ func (c *produceCall) appendBatch(b *produceBatch, acks int16, now int64, syncHe
 // validate checks a batch against the topic's configs, and returns it as it will be stored.
 func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now int64) (record.Batch, error) {
 	c.limits = recordLimits(policy, now, c.x.Version)
-	c.limits.Sums, c.limits.Budget = c.x.Sums(), c.x
+	c.limits.Sums = c.x.Sums()
+	c.limits.Budget = c.x
 	batch, invalid := record.Validate(b.records, &c.limits)
 	if invalid == nil && batch.ProducerEpoch() == record.DeadLetterEpoch {
 		if _, node := c.x.Conn.Node(); !node {
@@ -82,8 +84,12 @@ func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now in
 	}
 	if invalid != nil {
 		for _, r := range invalid.Records {
-			if c.messageBytes += len(r.Message) + recordErrorBytes; c.messageBytes <= errorMessagesBytesMax {
-				b.out.RecordErrors = append(b.out.RecordErrors, wire.ProduceRecordError{Index: r.Index, Message: r.Message})
+			c.messageBytes += len(r.Message) + recordErrorBytes
+			if c.messageBytes <= errorMessagesBytesMax {
+				b.out.RecordErrors = append(b.out.RecordErrors, wire.ProduceRecordError{
+					Index:   r.Index,
+					Message: r.Message,
+				})
 			}
 		}
 		if !oneBatch(b.records) || c.x.Version < zstdSince && code(invalid) == kerr.UnsupportedCompressionType.Code {
@@ -92,7 +98,8 @@ func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now in
 		return nil, b.rejectedByLog(invalid)
 	}
 	if policy.Recompress {
-		if batch, invalid = batch.Recompress(policy.Codec, policy.Level, &c.limits); invalid != nil {
+		batch, invalid = batch.Recompress(policy.Codec, policy.Level, &c.limits)
+		if invalid != nil {
 			return nil, b.rejectedByLog(invalid)
 		}
 	}
@@ -165,7 +172,8 @@ func (c *produceCall) reject(b *produceBatch) {
 		c.failed = b.err
 	}
 	if b.out.ErrorCode == kerr.UnknownServerError.Code {
-		c.h.Logger.Error("produce failed", "peer", c.x.Conn.RemoteAddr(), "partition", b.out.Partition, "err", b.err)
+		c.h.Logger.Error("produce failed",
+			"peer", c.x.Conn.RemoteAddr(), "partition", b.out.Partition, "err", b.err)
 	}
 	b.err = nil // the response now has the code and the message
 }

@@ -79,7 +79,12 @@ func (c *produceCall) recycle() {
 	clear(c.topics)
 	clear(c.batches)
 	*c = produceCall{
-		h: c.h, wait: c.wait, topics: c.topics[:0], batches: c.batches[:0], names: c.names[:0], hints: leaderHints{c.hints.nodes[:0]},
+		h:       c.h,
+		wait:    c.wait,
+		topics:  c.topics[:0],
+		batches: c.batches[:0],
+		names:   c.names[:0],
+		hints:   leaderHints{nodes: c.hints.nodes[:0]},
 	}
 	c.h.produceCalls.calls.Put(c)
 }
@@ -96,7 +101,12 @@ func (c *produceCall) addTopic(t *wire.ProduceTopics) int {
 func (c *produceCall) addBatch(topic int, p *wire.ProducePartitions) *produceBatch {
 	c.batches = append(c.batches, produceBatch{
 		topic: topic, records: p.Records, awaited: notAwaited,
-		out: wire.ProducePartitionResponse{Partition: p.Partition, BaseOffset: -1, LogAppendTimeMs: -1, LogStartOffset: -1},
+		out: wire.ProducePartitionResponse{
+			Partition:       p.Partition,
+			BaseOffset:      -1,
+			LogAppendTimeMs: -1,
+			LogStartOffset:  -1,
+		},
 	})
 	return &c.batches[len(c.batches)-1]
 }
@@ -104,7 +114,8 @@ func (c *produceCall) addBatch(topic int, p *wire.ProducePartitions) *produceBat
 // finishWithoutResponse ends a request with acks=0. An error closes the connection, which is the
 // only way to signal it to the client.
 func (c *produceCall) finishWithoutResponse() {
-	x, failed := c.x, c.failed
+	x := c.x
+	failed := c.failed
 	c.recycle()
 	if failed != nil {
 		x.RecordError(code(failed))
@@ -136,7 +147,8 @@ func (c *produceCall) finish() {
 			continue
 		}
 		if err := c.wait.Err(b.awaited); err != nil {
-			b.out.ErrorCode, b.out.BaseOffset = code(err), ids.NoOffset
+			b.out.ErrorCode = code(err)
+			b.out.BaseOffset = ids.NoOffset
 			lost = lost || b.out.ErrorCode == kerr.NotLeaderForPartition.Code
 		}
 	}
@@ -159,7 +171,8 @@ func (c *produceCall) respondWithNewLeaders() {
 
 // respond encodes the response and sends it.
 func (c *produceCall) respond() {
-	x, batches := c.x, c.batches
+	x := c.x
+	batches := c.batches
 	body := wire.AppendProduceResponse(x.Buffer(), x.Version, len(c.topics))
 	for i := range c.topics {
 		t := &c.topics[i]

@@ -13,19 +13,23 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// A log takes any sequence number from a producer that it does not know. Of several batches that such a one has on their way, the first may
-// meet a broker that does not know yet that it leads, or too few replicas in sync, and the second be taken. The first can never be written then,
-// and librdkafka reports it as written, for a later one was. So a connection remembers what was refused for a reason that passes, and what was sent
-// behind it before the client heard of that is refused as it is for producers that the log knows. Apache Kafka does that from 4.5 on where a log is
-// empty (KAFKA-15591).
+// A log accepts any sequence number from a producer that it does not know. Suppose that such a
+// producer has several batches in flight. The first may be rejected, because the broker does not know
+// yet that it is the leader or because the ISR is too small, and the second accepted. The first can
+// then never be written, and librdkafka reports it as delivered because a later one was.
+//
+// So each connection remembers the batches that were rejected with a retriable error. A batch that was
+// sent after one of them, before the client saw the error, is rejected as out of order, as it is for a
+// producer that the log knows. Apache Kafka does this for empty logs from 4.5 on (KAFKA-15591).
 
 const (
-	// refusedInFlight is how many requests may have been sent behind a refused one: idempotent producers have five in flight at most.
-	refusedInFlight = 4
-	// refusedFor is for how long they may be on their way.
-	refusedFor = 30 * time.Second
-	// refusedMax bounds what a connection remembers, some 40 KB at most: no budget counts that.
-	refusedMax = 100
+	// rejectedInFlight is how many requests may have been sent after a rejected one. Idempotent
+	// producers have at most five in flight.
+	rejectedInFlight = 4
+	// rejectedFor is how long those requests may take to arrive.
+	rejectedFor = 30 * time.Second
+	// rejectedMax bounds the batches that a connection remembers, to about 40 KB that no budget counts.
+	rejectedMax = 100
 )
 
 // rejectedByConn holds the rejectedBatches of the few connections that have any.
@@ -37,31 +41,31 @@ type rejectedByConn struct {
 // connection's goroutine.
 type rejectedBatches struct {
 	stopCleanup func() bool // cancels the removal that follows the connection's close
-	requests    int         // of Produce since the first of them
-	batches     map[refusedKey]refusedBatch
+	requests    int         // Produce requests since the first rejection
+	batches     map[rejectedKey]rejectedBatch
 }
 
-type refusedKey struct {
+type rejectedKey struct {
 	topic     string
 	id        ids.TopicID // of a topic without a name
 	partition int32
 	producer  ids.ProducerID
 }
 
-type refusedBatch struct {
+type rejectedBatch struct {
 	epoch    ids.ProducerEpoch
 	sequence int32
 	request  int
 	at       time.Time
 }
 
-// behind tells whether b comes after the refused batch.
-func (r refusedBatch) behind(b record.Batch) bool {
+// behind reports whether b comes after the rejected batch.
+func (r rejectedBatch) behind(b record.Batch) bool {
 	return b.ProducerEpoch() == r.epoch && b.BaseSequence() > r.sequence
 }
 
 func (all *rejectedByConn) add(conn *server.Conn) *rejectedBatches {
-	r := &rejectedBatches{batches: make(map[refusedKey]refusedBatch)}
+	r := &rejectedBatches{batches: make(map[rejectedKey]rejectedBatch)}
 	all.conns.Store(conn, r)
 	r.stopCleanup = conn.AfterClose(func() { all.conns.Delete(conn) })
 	return r
@@ -77,8 +81,8 @@ func (all *rejectedByConn) begin(conn *server.Conn) *rejectedBatches {
 	r := found.(*rejectedBatches)
 	r.requests++
 	now := time.Now()
-	maps.DeleteFunc(r.batches, func(_ refusedKey, b refusedBatch) bool {
-		return r.requests-b.request > refusedInFlight || now.Sub(b.at) > refusedFor
+	maps.DeleteFunc(r.batches, func(_ rejectedKey, b rejectedBatch) bool {
+		return r.requests-b.request > rejectedInFlight || now.Sub(b.at) > rejectedFor
 	})
 	if len(r.batches) == 0 {
 		r.stopCleanup()
@@ -88,15 +92,20 @@ func (all *rejectedByConn) begin(conn *server.Conn) *rejectedBatches {
 	return r
 }
 
-func keyOfBatch(t *produceTopic, p *produceBatch) (refusedKey, record.Batch, bool) {
+func keyOfBatch(t *produceTopic, p *produceBatch) (rejectedKey, record.Batch, bool) {
 	b, _, err := record.First(p.records)
 	if err != nil || b.Magic() != 2 || b.ProducerID() == ids.NoProducerID || len(t.name) > topicNameMax {
-		return refusedKey{}, nil, false
+		return rejectedKey{}, nil, false
 	}
-	return refusedKey{string(t.name), t.id, p.out.Partition, b.ProducerID()}, b, true
+	return rejectedKey{
+		topic:     string(t.name),
+		id:        t.id,
+		partition: p.out.Partition,
+		producer:  b.ProducerID(),
+	}, b, true
 }
 
-// recordRejected remembers that the batch at hand got an error.
+// recordRejected remembers a batch that was rejected with a retriable error.
 func (c *produceCall) recordRejected(t *produceTopic, p *produceBatch) {
 	if !kerr.IsRetriable(kerr.ErrorForCode(p.out.ErrorCode)) {
 		return
@@ -109,13 +118,18 @@ func (c *produceCall) recordRejected(t *produceTopic, p *produceBatch) {
 		c.rejected = c.h.rejectedBatches.add(c.x.Conn)
 	}
 	r := c.rejected
-	if first, known := r.batches[key]; known && first.behind(b) || !known && len(r.batches) >= refusedMax {
+	if first, known := r.batches[key]; known && first.behind(b) || !known && len(r.batches) >= rejectedMax {
 		return
 	}
-	r.batches[key] = refusedBatch{b.ProducerEpoch(), b.BaseSequence(), r.requests, time.Now()}
+	r.batches[key] = rejectedBatch{
+		epoch:    b.ProducerEpoch(),
+		sequence: b.BaseSequence(),
+		request:  r.requests,
+		at:       time.Now(),
+	}
 }
 
-// checkOrder returns an error for a batch that comes behind a refused one, which has to come again first.
+// checkOrder returns an error for a batch that follows a rejected one, which must be retried first.
 func (c *produceCall) checkOrder(t *produceTopic, p *produceBatch) error {
 	r := c.rejected
 	if r == nil {
@@ -129,7 +143,8 @@ func (c *produceCall) checkOrder(t *produceTopic, p *produceBatch) error {
 	if !known || !first.behind(b) {
 		delete(r.batches, key)
 	} else if !p.partition.Log().KnowsProducer(b.ProducerID()) {
-		return fmt.Errorf("%w: producer %d sent sequence %d, expected %d, which was rejected earlier", kerr.OutOfOrderSequenceNumber, b.ProducerID(), b.BaseSequence(), first.sequence)
+		return fmt.Errorf("%w: producer %d sent sequence %d, expected %d, which was rejected earlier",
+			kerr.OutOfOrderSequenceNumber, b.ProducerID(), b.BaseSequence(), first.sequence)
 	}
 	return nil
 }
@@ -143,7 +158,8 @@ func (c *produceCall) keepTransaction(t *produceTopic, p *produceBatch) error {
 	}
 	key, b, ok := keyOfBatch(t, p)
 	if first, known := c.rejected.batches[key]; ok && known && first.behind(b) && b.Attributes().Transactional() {
-		return fmt.Errorf("sequence %d of producer %d must be retried before this batch: %w", first.sequence, b.ProducerID(), kerr.NotEnoughReplicas)
+		return fmt.Errorf("sequence %d of producer %d must be retried before this batch: %w",
+			first.sequence, b.ProducerID(), kerr.NotEnoughReplicas)
 	}
 	return p.err
 }

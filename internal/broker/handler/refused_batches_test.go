@@ -45,13 +45,13 @@ func TestBatchesBehindARefusedOne(t *testing.T) {
 		send(c, "over-another-connection", 0, 2, nil)
 
 		early("answered-before")
-		for range refusedInFlight {
+		for range rejectedInFlight {
 			c.produce("t", values("x"))
 		}
 		send(c, "answered-before", 0, 1, nil)
 
 		early("long-ago")
-		time.Sleep(refusedFor + time.Second)
+		time.Sleep(rejectedFor + time.Second)
 		send(c, "long-ago", 0, 1, nil)
 	})
 }
@@ -78,7 +78,7 @@ func TestTransactionalBatchesBehindARejectedOneAreRetriable(t *testing.T) {
 	damaged := at(1)
 	damaged[len(damaged)-1]++
 	send(damaged, kerr.CorruptMessage)
-	for i := range int32(refusedInFlight) {
+	for i := range int32(rejectedInFlight) {
 		send(at(2+i), kerr.NotEnoughReplicas)
 	}
 	send(at(2), kerr.OutOfOrderSequenceNumber) // the producer has not retried sequence 1
@@ -94,7 +94,7 @@ func TestRefusedBatchesAreBounded(t *testing.T) {
 	defer c.close()
 	req := produceRequest(9, 1, "t", nil)
 	req.Topics[0].Partitions = nil
-	for id := range ids.ProducerID(refusedMax + 1) {
+	for id := range ids.ProducerID(rejectedMax + 1) {
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Records: from(id, 0, 0, "x")})
 	}
 	ask[*kmsg.ProduceResponse](c, req)

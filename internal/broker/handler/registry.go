@@ -65,7 +65,9 @@ func register(a API) {
 	a.frameBytesMax = cmp.Or(a.frameBytesMax, defaultFrameBytesMax)
 	a.listeners = cmp.Or(a.listeners, brokerListeners)
 	if a.byController != nil {
-		a.serve, a.waits, a.listeners = a.serveBare, true, brokerListeners|controllerListeners
+		a.serve = a.serveBare
+		a.waits = true
+		a.listeners = brokerListeners | controllerListeners
 	}
 	if a.listeners&brokerListeners != 0 {
 		brokerAPIs.add(&a)
@@ -100,10 +102,14 @@ type dispatcher struct {
 }
 
 // BrokerListener returns the handler for a broker's listeners (Java: KafkaApis).
-func (h *Handlers) BrokerListener() server.Handler { return &dispatcher{h, &brokerAPIs} }
+func (h *Handlers) BrokerListener() server.Handler {
+	return &dispatcher{handlers: h, apis: &brokerAPIs}
+}
 
 // ControllerListener returns the handler for a controller's listeners (Java: ControllerApis).
-func (h *Handlers) ControllerListener() server.Handler { return &dispatcher{h, &controllerAPIs} }
+func (h *Handlers) ControllerListener() server.Handler {
+	return &dispatcher{handlers: h, apis: &controllerAPIs}
+}
 
 // Policy implements server.Handler.
 func (d *dispatcher) Policy(key, version int16, node bool) (server.Policy, bool) {

@@ -82,7 +82,8 @@ func (w *CommitWait) Register() (finished bool) {
 func (w *CommitWait) Await(timeout time.Duration) {
 	w.mu.Lock()
 	if w.mu.pending > 1 {
-		w.armed, w.deadline = true, time.Now().Add(timeout)
+		w.armed = true
+		w.deadline = time.Now().Add(timeout)
 		if first := min(timeout, LeaseCheckInterval); w.timer == nil {
 			w.timer = time.AfterFunc(first, w.check)
 		} else {
@@ -100,7 +101,8 @@ func (a *awaitedAppend) Done(err error) {
 		w.mu.Unlock()
 		return
 	}
-	a.settled, a.err = true, err
+	a.settled = true
+	a.err = err
 	w.releaseAndUnlock()
 }
 
@@ -137,14 +139,16 @@ func (w *CommitWait) expire() bool {
 		return false
 	}
 	stranded := func(a awaitedAppend) bool { return !a.settled && a.partition.followersUnreachable() }
-	err, left := kerr.RequestTimedOut, time.Until(w.deadline)
+	err := kerr.RequestTimedOut
+	left := time.Until(w.deadline)
 	if !w.lease() && slices.ContainsFunc(w.appends, stranded) {
 		err = kerr.NotLeaderForPartition
 	} else if left > 0 {
 		w.timer.Reset(min(left, LeaseCheckInterval))
 		return false
 	}
-	w.mu.finished, w.mu.expired = true, true
+	w.mu.finished = true
+	w.mu.expired = true
 	for i := range w.appends {
 		if a := &w.appends[i]; !a.settled {
 			a.err = err
@@ -163,6 +167,8 @@ func (w *CommitWait) Reset() bool {
 		return false
 	}
 	clear(w.appends)
-	w.appends, w.armed, w.mu.finished = w.appends[:0], false, false
+	w.appends = w.appends[:0]
+	w.armed = false
+	w.mu.finished = false
 	return true
 }

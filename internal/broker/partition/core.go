@@ -131,7 +131,8 @@ func (c *Core) SetState(s State, now time.Time) bool {
 		}
 	case s.PartitionEpoch > before.PartitionEpoch:
 		// The pending change is either part of s, or will be rejected for its old partition epoch.
-		c.leader.pendingISR, c.leader.respondedAt = nil, time.Time{}
+		c.leader.pendingISR = nil
+		c.leader.respondedAt = time.Time{}
 		c.leader.followers = c.rebuildFollowers(now)
 	}
 	return true
@@ -270,7 +271,9 @@ func (c *Core) CheckMinISR() error {
 		return nil
 	}
 	if need := c.minISR(); len(c.state.ISR) < need {
-		return fmt.Errorf("%d replicas are in sync, but min.insync.replicas requires %d: %w", len(c.state.ISR), need, kerr.NotEnoughReplicas)
+		return fmt.Errorf("%d replicas are in sync, but min.insync.replicas requires %d: %w",
+			len(c.state.ISR), need, kerr.NotEnoughReplicas)
 	}
-	return fmt.Errorf("in-sync replicas %v are below the controller's min.insync.replicas (eligible leader replicas: %v): %w", c.state.ISR, c.state.ELR, kerr.NotEnoughReplicas)
+	return fmt.Errorf("in-sync replicas %v are below the controller's min.insync.replicas (eligible leader replicas: %v): %w",
+		c.state.ISR, c.state.ELR, kerr.NotEnoughReplicas)
 }

@@ -33,7 +33,7 @@ func FindDivergence(from ids.Offset, last, found ids.LeaderEpoch, end ids.Offset
 	case end == ids.NoOffset || found == ids.NoLeaderEpoch:
 		return nil, kerr.OffsetOutOfRange
 	case found < last || end < from:
-		return &DivergingEpoch{found, end}, nil
+		return &DivergingEpoch{Epoch: found, End: end}, nil
 	}
 	return nil, nil
 }
@@ -111,7 +111,8 @@ func (c *Core) Follows(epoch ids.LeaderEpoch) bool {
 // and its log still ends at that fetch's offset.
 func (c *Core) CheckFollower(epoch ids.LeaderEpoch, from ids.Offset) error {
 	if !c.Follows(epoch) || from != c.end {
-		return fmt.Errorf("%w: it is for offset %d in epoch %d, but the replica is at offset %d in epoch %d", ErrStaleResponse, from, epoch, c.end, c.state.LeaderEpoch)
+		return fmt.Errorf("%w: it is for offset %d in epoch %d, but the replica is at offset %d in epoch %d",
+			ErrStaleResponse, from, epoch, c.end, c.state.LeaderEpoch)
 	}
 	return nil
 }
@@ -130,11 +131,15 @@ func (c *Core) Replicated(end, leaderHighWatermark ids.Offset) ids.Offset {
 // damage can cause.
 func (c *Core) Truncated(start, end, durable ids.Offset) (lost bool) {
 	lost = end < c.highWatermark
-	c.end, c.durable = end, min(durable, end)
+	c.end = end
+	c.durable = min(durable, end)
 	c.highWatermark = max(start, min(c.highWatermark, end))
 	return lost
 }
 
 // Rebased records that the log was recreated with the records from base to end, none of them
 // fsynced. end is no lower than before.
-func (c *Core) Rebased(base, end ids.Offset) { c.durable, c.end = base, end }
+func (c *Core) Rebased(base, end ids.Offset) {
+	c.durable = base
+	c.end = end
+}

@@ -86,7 +86,14 @@ func (c *Core) rebuildFollowers(now time.Time) []follower {
 		case known != nil:
 			out = append(out, *known)
 		default:
-			f := follower{node: node, brokerEpoch: NoBrokerEpoch, end: ids.NoOffset, lastFetchLeaderEnd: ids.NoOffset, start: ids.NoOffset, lastSentOffset: ids.NoOffset}
+			f := follower{
+				node:               node,
+				brokerEpoch:        NoBrokerEpoch,
+				end:                ids.NoOffset,
+				lastFetchLeaderEnd: ids.NoOffset,
+				start:              ids.NoOffset,
+				lastSentOffset:     ids.NoOffset,
+			}
 			if slices.Contains(c.state.ISR, node) {
 				f.lastCaughtUp = c.leader.now
 			}
@@ -121,10 +128,12 @@ func later(a, b time.Time) time.Time {
 func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time) (joins bool, err error) {
 	f := c.follower(r.Node)
 	if !c.IsLeader() || f == nil {
-		return false, fmt.Errorf("node %d is not a follower of this partition: %w", r.Node, kerr.NotLeaderForPartition)
+		return false, fmt.Errorf("node %d is not a follower of this partition: %w",
+			r.Node, kerr.NotLeaderForPartition)
 	}
 	if r.BrokerEpoch < f.brokerEpoch {
-		return false, fmt.Errorf("fetch from node %d has stale broker epoch %d; the latest is %d: %w", r.Node, r.BrokerEpoch, f.brokerEpoch, kerr.NotLeaderForPartition)
+		return false, fmt.Errorf("fetch from node %d has stale broker epoch %d; the latest is %d: %w",
+			r.Node, r.BrokerEpoch, f.brokerEpoch, kerr.NotLeaderForPartition)
 	}
 	c.leader.now = later(c.leader.now, now)
 	f.start = r.Start
@@ -137,8 +146,10 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 	case f.lastFetchLeaderEnd != ids.NoOffset && r.From >= f.lastFetchLeaderEnd:
 		f.lastCaughtUp = later(f.lastCaughtUp, f.lastFetch)
 	}
-	f.brokerEpoch, f.end = r.BrokerEpoch, r.From
-	f.lastFetch, f.lastFetchLeaderEnd = c.leader.now, c.end
+	f.brokerEpoch = r.BrokerEpoch
+	f.end = r.From
+	f.lastFetch = c.leader.now
+	f.lastFetchLeaderEnd = c.end
 	return c.leader.pendingISR == nil && c.mayJoin(f) || c.MoveConfirmable(), nil
 }
 
@@ -223,10 +234,13 @@ func (c *Core) ProposeISR(now time.Time) (ISRChange, bool) {
 		return ISRChange{}, false
 	}
 	if c.leader.pendingISR == nil {
-		if c.leader.pendingISR = c.desiredISR(); c.leader.pendingISR == nil {
+		c.leader.pendingISR = c.desiredISR()
+		if c.leader.pendingISR == nil {
 			return ISRChange{}, false
 		}
-		c.leader.attempts, c.leader.sentAt, c.leader.respondedAt = 0, c.leader.now, time.Time{}
+		c.leader.attempts = 0
+		c.leader.sentAt = c.leader.now
+		c.leader.respondedAt = time.Time{}
 	}
 	c.leader.attempts++
 	return *c.leader.pendingISR, true
@@ -249,14 +263,14 @@ func (c *Core) desiredISR() *ISRChange {
 	if c.activeBrokerEpoch != nil {
 		own = c.activeBrokerEpoch(c.node)
 	}
-	wanted := []ISRMember{{c.node, own}}
+	wanted := []ISRMember{{Node: c.node, BrokerEpoch: own}}
 	changed := false
 	for i := range c.leader.followers {
 		f := &c.leader.followers[i]
 		in := slices.Contains(c.state.ISR, f.node)
 		stays := in && c.caughtUp(f) || c.mayJoin(f)
 		if stays {
-			wanted = append(wanted, ISRMember{f.node, f.brokerEpoch})
+			wanted = append(wanted, ISRMember{Node: f.node, BrokerEpoch: f.brokerEpoch})
 		}
 		changed = changed || in != stays
 	}
@@ -284,14 +298,18 @@ func (c *Core) HandleISRResponse(change *ISRChange, err error, now time.Time) (a
 	l.now = later(l.now, now)
 	switch {
 	case errors.Is(err, ErrNotSent):
-		if l.attempts--; l.attempts == 0 {
+		l.attempts--
+		if l.attempts == 0 {
 			l.pendingISR = nil // a different ISR may be needed by the time there is a controller
 		}
-	case err == nil, isAny(err, kerr.InvalidUpdateVersion, kerr.FencedLeaderEpoch, kerr.NewLeaderElected, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition):
+	case err == nil, isAny(err, kerr.InvalidUpdateVersion, kerr.FencedLeaderEpoch, kerr.NewLeaderElected,
+		kerr.UnknownTopicID, kerr.UnknownTopicOrPartition):
 		l.respondedAt = l.now
 		return false
-	case isAny(err, kerr.IneligibleReplica, kerr.InvalidRequest, kerr.OperationNotAttempted) && (l.attempts == 1 || l.now.Sub(l.sentAt) > c.rules.LagMax):
-		l.pendingISR, l.respondedAt = nil, time.Time{}
+	case isAny(err, kerr.IneligibleReplica, kerr.InvalidRequest, kerr.OperationNotAttempted) &&
+		(l.attempts == 1 || l.now.Sub(l.sentAt) > c.rules.LagMax):
+		l.pendingISR = nil
+		l.respondedAt = time.Time{}
 		return false
 	}
 	return true

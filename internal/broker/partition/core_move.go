@@ -37,13 +37,19 @@ func (c *catchUp) responded(end, leaderHighWatermark ids.Offset) {
 	}
 	c.lag = lagNone
 	if !c.reached {
-		c.reached, c.copyEnd = true, end
+		c.reached = true
+		c.copyEnd = end
 	}
 }
 
 // Metadata returns the replica sets of s as a metadata.Partition.
 func (s State) Metadata() *metadata.Partition {
-	return &metadata.Partition{Replicas: s.Replicas, ISR: s.ISR, ELR: s.ELR, Placement: metadata.Placement{Move: s.Move}}
+	return &metadata.Partition{
+		Replicas:  s.Replicas,
+		ISR:       s.ISR,
+		ELR:       s.ELR,
+		Placement: metadata.Placement{Move: s.Move},
+	}
 }
 
 // isAdding reports whether a reassignment is adding this replica, and it is not in sync yet.

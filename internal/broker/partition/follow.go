@@ -63,8 +63,10 @@ func (p *Partition) serveFollower(req *FollowerRead) (res FetchResult, c fetchEf
 	if err != nil || res.Diverging != nil {
 		return res, c, err
 	}
-	if c, err = p.updateFollowerLocked(req); err == nil {
-		res.HighWatermark, res.LastStable = c.hw, p.Log().LastStableOffset()
+	c, err = p.updateFollowerLocked(req)
+	if err == nil {
+		res.HighWatermark = c.hw
+		res.LastStable = p.Log().LastStableOffset()
 		err = p.throttledReadLocked(req, &res)
 	}
 	if err == nil && !c.mayCrossPurges {
@@ -75,7 +77,8 @@ func (p *Partition) serveFollower(req *FollowerRead) (res FetchResult, c fetchEf
 
 // ErrMissedTombstones makes a follower refetch the whole partition. It may hold records that were
 // deleted or aborted by tombstones or markers which compaction has since removed from the leader.
-var ErrMissedTombstones = fmt.Errorf("compaction may have removed tombstones or markers that the follower has not fetched: %w", kerr.OffsetOutOfRange)
+var ErrMissedTombstones = fmt.Errorf("compaction may have removed tombstones or markers that the follower has not fetched: %w",
+	kerr.OffsetOutOfRange)
 
 // rejectIfPurged discards the records read for a follower if tombstones or markers may have been
 // purged from their range.
@@ -141,7 +144,11 @@ func (p *Partition) validateFollowerLocked(req *FollowerRead) (FetchResult, erro
 		return FetchResult{HighWatermark: -1, LastStable: -1, LogStart: -1}, err
 	}
 	l := p.Log()
-	res := FetchResult{HighWatermark: l.HighWatermark(), LastStable: l.LastStableOffset(), LogStart: l.StartOffset()}
+	res := FetchResult{
+		HighWatermark: l.HighWatermark(),
+		LastStable:    l.LastStableOffset(),
+		LogStart:      l.StartOffset(),
+	}
 	var err error
 	res.Diverging, err = p.divergenceLocked(req.From, req.LastFetchedEpoch)
 	if err == nil && res.Diverging == nil {
@@ -176,12 +183,20 @@ func (p *Partition) Position(epoch ids.LeaderEpoch) (Position, bool) {
 	l := p.Log()
 	p.progress.Lock()
 	p.mu.core.Durable(l.DurableEnd())
-	ready, limiter := p.mu.core.MayFetch(), p.receiveLimiterLocked()
+	ready := p.mu.core.MayFetch()
+	limiter := p.receiveLimiterLocked()
 	p.progress.Unlock()
 	if !ready {
 		l.RequestSync()
 	}
-	pos := Position{End: l.EndOffset(), LastEpoch: l.LatestEpoch(), Start: l.StartOffset(), Ready: ready, DiskFull: l.Full(), Adding: p.mu.core.isAdding()}
+	pos := Position{
+		End:       l.EndOffset(),
+		LastEpoch: l.LatestEpoch(),
+		Start:     l.StartOffset(),
+		Ready:     ready,
+		DiskFull:  l.Full(),
+		Adding:    p.mu.core.isAdding(),
+	}
 	if limiter != nil {
 		pos.BytesMax, pos.ThrottleDelay = limiter.Allow(time.Now())
 	}
@@ -320,7 +335,8 @@ func (p *Partition) checkTruncationLocked(epoch ids.LeaderEpoch, from ids.Offset
 	if from >= committed || !p.policy.Load().KeepCommitted {
 		return nil
 	}
-	p.mu.truncationRejected, p.mu.rejectedEpoch = true, epoch
+	p.mu.truncationRejected = true
+	p.mu.rejectedEpoch = epoch
 	return fmt.Errorf("%w: offsets %d to %d", ErrLeaderMissingRecords, from, committed-1)
 }
 

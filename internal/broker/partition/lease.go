@@ -34,7 +34,8 @@ func (valid Lease) Check() error {
 	if valid() {
 		return nil
 	}
-	return fmt.Errorf("this broker's session with the controller has expired, and another broker may be the leader: %w", kerr.NotLeaderForPartition)
+	return fmt.Errorf("this broker's session with the controller has expired, and another broker may be the leader: %w",
+		kerr.NotLeaderForPartition)
 }
 
 // Writable returns the error with which this replica would reject any batch now. It lets callers

@@ -218,7 +218,8 @@ func (p *Partition) setState(s State) (accepted, leads bool) {
 		return false, false
 	}
 	p.Log().SetPurgeLimit(p.mu.core.PurgeLimit())
-	if leads = p.mu.core.IsLeader(); leads {
+	leads = p.mu.core.IsLeader()
+	if leads {
 		p.Log().StartEpoch(s.LeaderEpoch)
 		p.recordTakeoverLocked(s.LeaderEpoch)
 		p.commitWaiters.Reset(p.mu.core.highWatermark, s.LeaderEpoch)

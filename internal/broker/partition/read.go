@@ -69,7 +69,11 @@ func (p *Partition) readLocked(req *FetchRequest) (FetchResult, error) {
 	if err := p.checkOnlineLocked(leaderErr); err != nil {
 		return FetchResult{HighWatermark: -1, LastStable: -1, LogStart: -1}, err
 	}
-	res := FetchResult{HighWatermark: p.Log().HighWatermark(), LastStable: p.Log().LastStableOffset(), LogStart: p.Log().StartOffset()}
+	res := FetchResult{
+		HighWatermark: p.Log().HighWatermark(),
+		LastStable:    p.Log().LastStableOffset(),
+		LogStart:      p.Log().StartOffset(),
+	}
 	diverging, err := p.divergenceLocked(req.From, req.LastFetchedEpoch)
 	if diverging != nil || err != nil {
 		res.Diverging = diverging
@@ -167,7 +171,12 @@ func (p *Partition) visibleRange(current ids.LeaderEpoch, readCommitted bool) (v
 	}
 	// Check this before reading the high watermark, which may advance in between.
 	behind := p.belowEpochStartLocked()
-	v := visibleRange{p.Log(), p.Log().HighWatermark(), p.mu.core.state.LeaderEpoch, behind}
+	v := visibleRange{
+		log:             p.Log(),
+		bound:           p.Log().HighWatermark(),
+		epoch:           p.mu.core.state.LeaderEpoch,
+		belowEpochStart: behind,
+	}
 	if readCommitted {
 		v.bound = v.log.LastStableOffset()
 	}
@@ -185,7 +194,7 @@ func (v visibleRange) find(timestamp int64) (OffsetResult, error) {
 	if timestamp == TimestampEarliest || timestamp == TimestampEarliestLocal {
 		start := v.log.StartOffset()
 		// There is no epoch if the log has no records.
-		return OffsetResult{start, -1, v.log.EpochAt(start)}, nil
+		return OffsetResult{Offset: start, Timestamp: -1, Epoch: v.log.EpochAt(start)}, nil
 	}
 	found, err := v.search(timestamp)
 	if err == nil && v.belowEpochStart && (found.Offset == ids.NoOffset || found.Offset >= v.bound) {
@@ -197,20 +206,20 @@ func (v visibleRange) find(timestamp int64) (OffsetResult, error) {
 func (v visibleRange) search(timestamp int64) (OffsetResult, error) {
 	switch timestamp {
 	case TimestampLatest:
-		return OffsetResult{v.bound, -1, v.epoch}, nil
+		return OffsetResult{Offset: v.bound, Timestamp: -1, Epoch: v.epoch}, nil
 	case TimestampMax:
 		bound := v.bound
 		if v.belowEpochStart {
 			bound = v.log.EndOffset() // the previous leader may have searched this far
 		}
 		offset, ts, epoch, err := v.log.MaxTimestamp(bound)
-		return OffsetResult{offset, ts, epoch}, err
+		return OffsetResult{Offset: offset, Timestamp: ts, Epoch: epoch}, err
 	}
 	offset, ts, epoch, found, err := v.log.OffsetForTimestamp(timestamp, v.bound)
 	if err != nil || !found {
 		return notFound, err
 	}
-	return OffsetResult{offset, ts, epoch}, nil
+	return OffsetResult{Offset: offset, Timestamp: ts, Epoch: epoch}, nil
 }
 
 // AwaitsReplicas reports whether this replica is a new leader that cannot establish its high
@@ -271,7 +280,8 @@ func (p *Partition) deleteRecords(before ids.Offset) (ids.Offset, error) {
 		before = hw
 	}
 	if before < 0 || before > hw {
-		return ids.NoOffset, fmt.Errorf("offset %d is not between 0 and the high watermark %d: %w", before, hw, kerr.OffsetOutOfRange)
+		return ids.NoOffset, fmt.Errorf("offset %d is not between 0 and the high watermark %d: %w",
+			before, hw, kerr.OffsetOutOfRange)
 	}
 	err := l.AdvanceStart(before)
 	return l.StartOffset(), err

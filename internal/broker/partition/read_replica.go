@@ -40,13 +40,14 @@ func (e StaleFollowerError) Unwrap() error { return kerr.NotLeaderForPartition }
 // that is out of sync, or whose broker is cut off, would fall behind unnoticed, so it sends the
 // consumer back to the leader. mu is held.
 func (p *Partition) checkFollowerReadLocked(req *FetchRequest) error {
-	c, l := &p.mu.core, p.Log()
+	c := &p.mu.core
+	l := p.Log()
 	if err := c.CheckLeaderEpoch(req.CurrentEpoch); err != nil || c.IsLeader() {
 		return err
 	}
 	switch {
 	case !slices.Contains(c.state.ISR, c.node) || !req.FollowerLease():
-		return StaleFollowerError{c.state.Leader}
+		return StaleFollowerError{Leader: c.state.Leader}
 	case req.From > l.EndOffset():
 		return fmt.Errorf("this follower's log ends at %d: %w", l.EndOffset(), kerr.OffsetOutOfRange)
 	case req.From > l.HighWatermark():

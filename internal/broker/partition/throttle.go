@@ -61,7 +61,9 @@ func (p *Partition) throttledReadLocked(req *FollowerRead, res *FetchResult) (er
 		return err
 	}
 	allowed, wait := limiter.Allow(time.Now())
-	if res.Throttled, res.ThrottleDelay = true, wait; wait > 0 {
+	res.Throttled = true
+	res.ThrottleDelay = wait
+	if wait > 0 {
 		return nil
 	}
 	limited := *req

@@ -81,7 +81,7 @@ type watchers struct {
 func (ws *watchers) add(w *Watch, key int32) {
 	ws.count.Add(1)
 	ws.mu.Lock()
-	ws.mu.list = append(ws.mu.list, watcher{w, key})
+	ws.mu.list = append(ws.mu.list, watcher{watch: w, key: key})
 	ws.mu.Unlock()
 }
 

@@ -74,7 +74,8 @@ func (t *Table) verify(local *metadata.LocalPartition) error {
 		}
 	case r.LeaderEpoch > local.LeaderEpoch:
 		t.suspend(local)
-		return fmt.Errorf("its log has leader epoch %d, but the metadata is at epoch %d; upgrade the controllers, and restart this broker", r.LeaderEpoch, local.LeaderEpoch)
+		return fmt.Errorf("its log has leader epoch %d, but the metadata is at epoch %d; upgrade the controllers, and restart this broker",
+			r.LeaderEpoch, local.LeaderEpoch)
 	}
 	t.setUnverified(local.TopicID, local.TP.Partition, false)
 	return nil
@@ -154,7 +155,8 @@ func (t *Table) displace(local *metadata.LocalPartition, img *metadata.Image) er
 		fate = custody.Delete // Power was lost before any of it was fsynced. See Logs.Holds.
 	}
 	if err := t.applyFate(r, fate, reason); err != nil {
-		return fmt.Errorf("remove the log of topic id %s, whose name now belongs to topic id %s: %w", r.TopicID, local.TopicID, err)
+		return fmt.Errorf("remove the log of topic id %s, whose name now belongs to topic id %s: %w",
+			r.TopicID, local.TopicID, err)
 	}
 	return nil
 }

@@ -61,7 +61,12 @@ func (a *Assigner) Ready() bool { return a.cfg.Ready() }
 
 // NewAssigner returns an Assigner with no pending assignments.
 func NewAssigner(cfg AssignerConfig) *Assigner {
-	a := &Assigner{cfg: cfg, done: make(chan struct{}), wake: make(chan struct{}, 1), leaderless: make(map[PartitionKey]bool)}
+	a := &Assigner{
+		cfg:        cfg,
+		done:       make(chan struct{}),
+		wake:       make(chan struct{}, 1),
+		leaderless: make(map[PartitionKey]bool),
+	}
 	a.mu.pending = make(map[PartitionKey]ids.DirectoryID)
 	return a
 }
@@ -178,7 +183,8 @@ func (a *Assigner) handleResult(key PartitionKey, rejection error) {
 	case !errors.Is(rejection, kerr.LeaderNotAvailable):
 		delete(a.leaderless, key)
 		if rejection != nil {
-			a.cfg.Logger.Debug("the controller rejected a directory assignment", "topic", key.Topic.String(), "partition", key.Partition, "cause", rejection)
+			a.cfg.Logger.Debug("the controller rejected a directory assignment",
+				"topic", key.Topic.String(), "partition", key.Partition, "cause", rejection)
 		}
 	case !a.leaderless[key]:
 		a.leaderless[key] = true
@@ -191,7 +197,8 @@ func (a *Assigner) handleResult(key PartitionKey, rejection error) {
 // AssignRequest builds the request for the given assignments, grouped by directory and topic.
 func AssignRequest(node ids.NodeID, brokerEpoch int64, places map[PartitionKey]ids.DirectoryID) *kmsg.AssignReplicasToDirsRequest {
 	req := kmsg.NewPtrAssignReplicasToDirsRequest()
-	req.BrokerID, req.BrokerEpoch = int32(node), brokerEpoch
+	req.BrokerID = int32(node)
+	req.BrokerEpoch = brokerEpoch
 	dirs := make(map[ids.DirectoryID]int)
 	topics := make(map[ids.DirectoryID]map[ids.TopicID]int)
 	for key, id := range places {
@@ -200,7 +207,8 @@ func AssignRequest(node ids.NodeID, brokerEpoch int64, places map[PartitionKey]i
 			dir := kmsg.NewAssignReplicasToDirsRequestDirectory()
 			dir.ID = id
 			at = len(req.Directories)
-			dirs[id], topics[id] = at, make(map[ids.TopicID]int)
+			dirs[id] = at
+			topics[id] = make(map[ids.TopicID]int)
 			req.Directories = append(req.Directories, dir)
 		}
 		dir := &req.Directories[at]
@@ -227,7 +235,7 @@ func AssignErrors(resp *kmsg.AssignReplicasToDirsResponse) map[PartitionKey]erro
 			t := &resp.Directories[i].Topics[j]
 			for _, p := range t.Partitions {
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					rejected[PartitionKey{t.TopicID, p.Partition}] = err
+					rejected[PartitionKey{Topic: t.TopicID, Partition: p.Partition}] = err
 				}
 			}
 		}

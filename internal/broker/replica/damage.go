@@ -33,14 +33,15 @@ func (t *Table) Damaged(tp ids.TopicPartition, cause error) {
 		return // deleted meanwhile
 	}
 	if p.Log().Err() == nil && !t.canFailOver(p) {
-		if t.rememberDamaged(damagedLog{p.Log(), tp, cause}) {
+		if t.rememberDamaged(damagedLog{log: p.Log(), tp: tp, cause: cause}) {
 			t.cfg.Logger.Error("records are damaged and no other replica can take over; earlier and later records are still served. Restore the directory from a backup, or move consumers past the damaged records",
 				"partition", tp.String(), "cause", cause)
 		}
 		return
 	}
 	if p.State().Metadata().OnlyCopy(t.cfg.Node) || t.cfg.Assigner == nil {
-		t.cfg.Logger.Error("partition is offline: its log is damaged and there is no other replica. Restore its directory from a backup, or delete the topic", "partition", tp.String(), "cause", cause)
+		t.cfg.Logger.Error("partition is offline: its log is damaged and there is no other replica. Restore its directory from a backup, or delete the topic",
+			"partition", tp.String(), "cause", cause)
 		return
 	}
 	p.Log().GiveUp(cause)
@@ -91,14 +92,17 @@ func (t *Table) failOverDamaged() {
 }
 
 func (t *Table) reportLost(key PartitionKey, tp ids.TopicPartition, cause error) {
-	t.cfg.Logger.Error("replica is offline: its log is damaged. It will be deleted and fetched again once another broker leads the partition and responds", "partition", tp.String(), "cause", cause)
+	t.cfg.Logger.Error("replica is offline: its log is damaged. It will be deleted and fetched again once another broker leads the partition and responds",
+		"partition", tp.String(), "cause", cause)
 	t.cfg.Assigner.Assign(key, metadata.LostDirectory)
 }
 
 // replaceable reports whether the metadata marks the local replica as lost, and another broker is
 // the leader from which it can be refetched.
 func (t *Table) replaceable(local *metadata.LocalPartition) bool {
-	return local.Directory(t.cfg.Node) == metadata.LostDirectory && local.Leader != ids.NoNode && local.Leader != t.cfg.Node && t.cfg.Assigner != nil && t.cfg.Followers != nil
+	return local.Directory(t.cfg.Node) == metadata.LostDirectory &&
+		local.Leader != ids.NoNode && local.Leader != t.cfg.Node &&
+		t.cfg.Assigner != nil && t.cfg.Followers != nil
 }
 
 // closeReplica removes a replica from the table and closes it, leaving its log on disk. It always
@@ -126,11 +130,16 @@ func (t *Table) deleteLost(local *metadata.LocalPartition, img *metadata.Image) 
 		return false, t.checkLostLogUsable(local, img)
 	case !t.replaceable(local):
 		if t.cfg.Assigner != nil && !t.cfg.Logs.AnyOffline() {
-			t.cfg.Assigner.Assign(PartitionKey{local.TopicID, local.TP.Partition}, metadata.GoneDirectory)
+			t.cfg.Assigner.Assign(PartitionKey{
+				Topic:     local.TopicID,
+				Partition: local.TP.Partition,
+			}, metadata.GoneDirectory)
 		}
-		return false, fmt.Errorf("its log was damaged and is gone, and no other broker is the leader: %w", kerr.KafkaStorageError)
+		return false, fmt.Errorf("its log was damaged and is gone, and no other broker is the leader: %w",
+			kerr.KafkaStorageError)
 	case !t.cfg.Followers.LeaderResponds(local):
-		return false, fmt.Errorf("its log is damaged, and is kept until the new leader, node %d, responds: %w", local.Leader, kerr.KafkaStorageError)
+		return false, fmt.Errorf("its log is damaged, and is kept until the new leader, node %d, responds: %w",
+			local.Leader, kerr.KafkaStorageError)
 	}
 	if err := t.cfg.Logs.Replace(local.TP); err != nil {
 		return false, fmt.Errorf("delete a damaged log: %w", err)
@@ -146,7 +155,8 @@ func (t *Table) checkLostLogUsable(local *metadata.LocalPartition, img *metadata
 	if local.Leader != ids.NoNode || slices.Contains(local.LastKnownELR, t.cfg.Node) || !img.Elsewhere(&local.Partition, t.cfg.Node) {
 		return nil
 	}
-	return fmt.Errorf("its log is damaged, and the partition has no leader; start another broker of %v, or unregister those that will not return: %w", local.Replicas, kerr.KafkaStorageError)
+	return fmt.Errorf("its log is damaged, and the partition has no leader; start another broker of %v, or unregister those that will not return: %w",
+		local.Replicas, kerr.KafkaStorageError)
 }
 
 // mayBeOffline reports whether the log of a missing replica may be in an offline directory.
@@ -169,12 +179,14 @@ func (t *Table) checkMovedDirectory(local *metadata.LocalPartition, img *metadat
 		return nil
 	}
 	known := local.Directory(t.cfg.Node)
-	report := t.cfg.Assigner != nil && img.KnowsDirectories() && known != to && known != metadata.LostDirectory && known != metadata.GoneDirectory
+	report := t.cfg.Assigner != nil && img.KnowsDirectories() &&
+		known != to && known != metadata.LostDirectory && known != metadata.GoneDirectory
 	if report {
-		t.cfg.Assigner.Assign(PartitionKey{local.TopicID, local.TP.Partition}, to)
+		t.cfg.Assigner.Assign(PartitionKey{Topic: local.TopicID, Partition: local.TP.Partition}, to)
 	}
 	if report || t.cfg.Logs.AnyOffline() {
-		return fmt.Errorf("its log has moved to data directory %s, which is missing: %w", to, kerr.KafkaStorageError)
+		return fmt.Errorf("its log has moved to data directory %s, which is missing: %w",
+			to, kerr.KafkaStorageError)
 	}
 	return nil
 }
@@ -187,7 +199,8 @@ func (t *Table) reportDirectory(p *partition.Partition, local *metadata.LocalPar
 	if t.cfg.Assigner == nil || errors.Is(p.Log().Err(), log.ErrCorrupt) {
 		return
 	}
-	known, dir := local.Directory(t.cfg.Node), t.cfg.Logs.Directory(p.Log())
+	known := local.Directory(t.cfg.Node)
+	dir := t.cfg.Logs.Directory(p.Log())
 	switch {
 	case known == dir:
 		p.Log().CompleteDirAssignment()

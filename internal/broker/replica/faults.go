@@ -37,7 +37,10 @@ func (t *Table) recordedFaults() (faults []aside.Fault) {
 	for name, known := range t.mu.byName {
 		for number, cause := range known.failed {
 			if !errors.Is(cause, errUnverified) {
-				faults = append(faults, newFault(ids.TopicPartition{Topic: name, Partition: number}, aside.Offline, causeText(cause)))
+				faults = append(faults, newFault(ids.TopicPartition{
+					Topic:     name,
+					Partition: number,
+				}, aside.Offline, causeText(cause)))
 			}
 		}
 	}

@@ -124,8 +124,11 @@ func (f *Fetcher) Follow(key PartitionKey, epoch ids.LeaderEpoch) {
 		f.partitions[key] = p
 		f.order = append(f.order, p)
 	}
-	p.epoch, p.removed = epoch, false
-	p.failures, p.applyFailed, p.retryAt = 0, false, time.Time{}
+	p.epoch = epoch
+	p.removed = false
+	p.failures = 0
+	p.applyFailed = false
+	p.retryAt = time.Time{}
 	f.markChanged(p)
 }
 
@@ -144,10 +147,12 @@ func (f *Fetcher) markChanged(p *fetchState) {
 	}
 }
 
+// A PositionFunc returns a partition's position, or false if it is no longer a follower in that epoch.
+type PositionFunc func(PartitionKey, ids.LeaderEpoch) (partition.Position, bool)
+
 // Request returns the next request. If there is nothing to fetch, it returns nil and the time at
-// which to try again; the zero time means after the next Follow. position returns a partition's
-// position, or false if it is no longer a follower in that epoch.
-func (f *Fetcher) Request(now time.Time, brokerEpoch int64, position func(PartitionKey, ids.LeaderEpoch) (partition.Position, bool)) (req *kmsg.FetchRequest, wait time.Time) {
+// which to try again; the zero time means after the next Follow.
+func (f *Fetcher) Request(now time.Time, brokerEpoch int64, position PositionFunc) (req *kmsg.FetchRequest, wait time.Time) {
 	if now.Before(f.retryAt) {
 		return nil, f.retryAt
 	}
@@ -155,7 +160,8 @@ func (f *Fetcher) Request(now time.Time, brokerEpoch int64, position func(Partit
 		// The leader records a follower's broker epoch when it reads a partition, and in a session
 		// it reads only the changed ones. Start a new session, or idle partitions would keep the
 		// old epoch.
-		f.brokerEpoch, f.sessionEpoch = brokerEpoch, initialSessionEpoch
+		f.brokerEpoch = brokerEpoch
+		f.sessionEpoch = initialSessionEpoch
 	}
 	candidates := f.changed
 	if f.sessionEpoch == initialSessionEpoch {
@@ -171,7 +177,8 @@ func (f *Fetcher) Request(now time.Time, brokerEpoch int64, position func(Partit
 	}
 	b := fetchBuilder{Fetcher: f, now: now}
 	for _, p := range candidates {
-		pos, ok := partition.Position{}, false
+		pos := partition.Position{}
+		ok := false
 		if !p.removed {
 			pos, ok = position(p.key, p.epoch)
 		}
@@ -201,7 +208,8 @@ func (b *fetchBuilder) add(p *fetchState, pos partition.Position, ok bool) {
 	switch {
 	case !ok:
 		b.exclude(p)
-		p.removed, b.dropped = true, true
+		p.removed = true
+		b.dropped = true
 		delete(b.partitions, p.key)
 	case b.now.Before(p.retryAt):
 		b.exclude(p)
@@ -213,7 +221,13 @@ func (b *fetchBuilder) add(p *fetchState, pos partition.Position, ok bool) {
 		b.exclude(p)
 		b.retryLater(p, b.now.Add(backoffFirst))
 	default:
-		b.include(p, sentFetch{p.epoch, pos.End, pos.LastEpoch, pos.Start, b.maxBytes(pos)})
+		b.include(p, sentFetch{
+			epoch:     p.epoch,
+			end:       pos.End,
+			lastEpoch: pos.LastEpoch,
+			start:     pos.Start,
+			maxBytes:  b.maxBytes(pos),
+		})
 	}
 }
 
@@ -246,7 +260,8 @@ func (b *fetchBuilder) exclude(p *fetchState) {
 	if i < 0 {
 		t := kmsg.NewFetchRequestForgottenTopic()
 		t.TopicID = p.key.Topic
-		b.forgotten, i = append(b.forgotten, t), len(b.forgotten)
+		i = len(b.forgotten)
+		b.forgotten = append(b.forgotten, t)
 	}
 	b.forgotten[i].Partitions = append(b.forgotten[i].Partitions, p.key.Partition)
 }
@@ -280,16 +295,20 @@ func (b *fetchBuilder) include(p *fetchState, now sentFetch) {
 func (b *fetchBuilder) request(brokerEpoch int64) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version = fetchVersion
-	req.ReplicaState.ID, req.ReplicaState.Epoch = int32(b.cfg.Node), brokerEpoch
-	req.MinBytes, req.MaxBytes = b.cfg.MinBytes, b.cfg.MaxBytes
+	req.ReplicaState.ID = int32(b.cfg.Node)
+	req.ReplicaState.Epoch = brokerEpoch
+	req.MinBytes = b.cfg.MinBytes
+	req.MaxBytes = b.cfg.MaxBytes
 	wait := b.cfg.MaxWait
 	// Do not let an excluded partition wait for the other partitions' records.
 	if !b.wait.IsZero() {
 		wait = min(wait, b.wait.Sub(b.now))
 	}
 	req.MaxWaitMillis = int32(max(wait.Milliseconds(), 1))
-	req.SessionID, req.SessionEpoch = b.session, b.sessionEpoch
-	req.Topics, req.ForgottenTopics = b.topics, b.forgotten
+	req.SessionID = b.session
+	req.SessionEpoch = b.sessionEpoch
+	req.Topics = b.topics
+	req.ForgottenTopics = b.forgotten
 	return req
 }
 
@@ -308,7 +327,7 @@ func (f *Fetcher) Response(now time.Time, resp *kmsg.FetchResponse) []PartitionR
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
-			p := f.partitions[PartitionKey{t.TopicID, t.Partitions[j].Partition}]
+			p := f.partitions[PartitionKey{Topic: t.TopicID, Partition: t.Partitions[j].Partition}]
 			if p == nil || p.removed || !p.inSession || p.sent.epoch != p.epoch {
 				continue
 			}
@@ -366,7 +385,8 @@ func (f *Fetcher) rotate(results []PartitionResponse) {
 // parseResponse interprets one partition of a response.
 func (p *fetchState) parseResponse(in *kmsg.FetchResponseTopicPartition) PartitionResponse {
 	a := PartitionResponse{Key: p.key}
-	a.Epoch, a.From = p.sent.epoch, p.sent.end
+	a.Epoch = p.sent.epoch
+	a.From = p.sent.end
 	a.LogStart = ids.Offset(in.LogStartOffset)
 	switch err := kerr.ErrorForCode(in.ErrorCode); {
 	case errors.Is(err, kerr.OffsetOutOfRange) && in.LogStartOffset >= 0:
@@ -375,9 +395,13 @@ func (p *fetchState) parseResponse(in *kmsg.FetchResponseTopicPartition) Partiti
 	case err != nil:
 		a.Err = err
 	case in.DivergingEpoch.EndOffset >= 0:
-		a.Diverging = &partition.DivergingEpoch{Epoch: ids.LeaderEpoch(in.DivergingEpoch.Epoch), End: ids.Offset(in.DivergingEpoch.EndOffset)}
+		a.Diverging = &partition.DivergingEpoch{
+			Epoch: ids.LeaderEpoch(in.DivergingEpoch.Epoch),
+			End:   ids.Offset(in.DivergingEpoch.EndOffset),
+		}
 	default:
-		a.Batches, a.HighWatermark = in.RecordBatches, ids.Offset(in.HighWatermark)
+		a.Batches = in.RecordBatches
+		a.HighWatermark = ids.Offset(in.HighWatermark)
 	}
 	return a
 }

@@ -95,7 +95,7 @@ func NewFetchers(cfg FetchersConfig) *Fetchers {
 }
 
 func keyOf(p *partition.Partition) PartitionKey {
-	return PartitionKey{p.TopicID(), p.TopicPartition().Partition}
+	return PartitionKey{Topic: p.TopicID(), Partition: p.TopicPartition().Partition}
 }
 
 // Follow starts fetching a partition from the given leader and epoch, and stops fetching it from
@@ -107,7 +107,8 @@ func (f *Fetchers) Follow(p *partition.Partition, leader ids.NodeID, epoch ids.L
 		return
 	}
 	key := keyOf(p)
-	before, now := f.mu.following[key], f.leaderLocked(leader)
+	before := f.mu.following[key]
+	now := f.leaderLocked(leader)
 	if before != nil && before != now {
 		before.unfollow(key)
 	}
@@ -128,7 +129,8 @@ func (f *Fetchers) Unfollow(p *partition.Partition) {
 
 // LeaderResponds implements Followers. Each response is reported only once.
 func (f *Fetchers) LeaderResponds(local *metadata.LocalPartition) bool {
-	key, now := PartitionKey{local.TopicID, local.TP.Partition}, leaderAndEpoch{local.Leader, local.LeaderEpoch}
+	key := PartitionKey{Topic: local.TopicID, Partition: local.TP.Partition}
+	now := leaderAndEpoch{leader: local.Leader, epoch: local.LeaderEpoch}
 	f.mu.Lock()
 	last, ok := f.mu.responded[key]
 	delete(f.mu.responded, key)
@@ -151,10 +153,16 @@ func (f *Fetchers) LeaderResponds(local *metadata.LocalPartition) bool {
 // the leader, and only in that epoch.
 func epochRequest(node ids.NodeID, local *metadata.LocalPartition) *kmsg.OffsetForLeaderEpochRequest {
 	p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
-	p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = local.TP.Partition, int32(local.LeaderEpoch), int32(local.LeaderEpoch)
+	p.Partition = local.TP.Partition
+	p.CurrentLeaderEpoch = int32(local.LeaderEpoch)
+	p.LeaderEpoch = int32(local.LeaderEpoch)
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
-	req.Version, req.ReplicaID = 4, int32(node)
-	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: local.TP.Topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}}}
+	req.Version = 4
+	req.ReplicaID = int32(node)
+	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{
+		Topic:      local.TP.Topic,
+		Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p},
+	}}
 	return req
 }
 
@@ -252,7 +260,8 @@ func (l *leaderFetcher) handleResponse(resp kmsg.Response, in *peer.Memory, err 
 	if err == nil && !ok {
 		err = fmt.Errorf("unexpected response of type %T to a fetch", resp)
 	}
-	if l.logOutcome(err); err != nil {
+	l.logOutcome(err)
+	if err != nil {
 		l.mu.Lock()
 		l.mu.fetcher.Failed(time.Now())
 		l.mu.Unlock()
@@ -355,7 +364,11 @@ func (l *leaderFetcher) applyResponse(resp *kmsg.FetchResponse, sums *checksum.S
 	for _, a := range l.mu.fetcher.Response(time.Now(), resp) {
 		if p := l.mu.partitions[a.Key]; p != nil {
 			a.Sums = sums
-			todo = append(todo, partitionUpdate{PartitionResponse: a, p: p, raisesStart: a.LogStart > p.Log().StartOffset()})
+			todo = append(todo, partitionUpdate{
+				PartitionResponse: a,
+				p:                 p,
+				raisesStart:       a.LogStart > p.Log().StartOffset(),
+			})
 		}
 	}
 	l.mu.Unlock()
@@ -380,21 +393,21 @@ func (l *leaderFetcher) applyResponse(resp *kmsg.FetchResponse, sums *checksum.S
 // applyConcurrently applies the updates that match, up to limit at a time. Each waits for the disk,
 // and all partitions of this leader wait for the slowest. They come in bursts: half of the
 // partitions may be truncated after a failover, and many segments expire at the same time.
-func (l *leaderFetcher) applyConcurrently(todo []partitionUpdate, kind func(partitionUpdate) bool, most int) {
-	if !slices.ContainsFunc(todo, kind) {
+func (l *leaderFetcher) applyConcurrently(todo []partitionUpdate, match func(partitionUpdate) bool, limit int) {
+	if !slices.ContainsFunc(todo, match) {
 		return
 	}
 	var all sync.WaitGroup
-	places := make(chan struct{}, most)
+	slots := make(chan struct{}, limit)
 	for i := range todo {
 		t := &todo[i]
-		if !kind(*t) {
+		if !match(*t) {
 			continue
 		}
-		places <- struct{}{}
+		slots <- struct{}{}
 		all.Go(func() {
 			l.applyPartition(t)
-			<-places
+			<-slots
 		})
 	}
 	all.Wait()
@@ -430,29 +443,39 @@ func (l *leaderFetcher) updateLog(t *partitionUpdate) error {
 
 // truncate removes the records that the leader's log does not have.
 func (l *leaderFetcher) truncate(t *partitionUpdate) (err error) {
-	logger, lost := l.logger(t), false
+	logger := l.logger(t)
+	lost := false
 	if t.Refetch {
-		logger.Warn("the leader has compacted away tombstones or transaction markers that this replica may have missed; fetching the partition anew", "offset", t.From, "logStart", t.LogStart)
+		logger.Warn("the leader has compacted away tombstones or transaction markers that this replica may have missed; fetching the partition anew",
+			"offset", t.From, "logStart", t.LogStart)
 		return t.p.RefetchAsFollower(t.Epoch, t.From, t.LogStart)
 	}
 	if t.Restart {
-		logger.Info("the fetch offset is outside the leader's log; restarting the replica from an empty log", "offset", t.From, "logStart", t.LogStart)
+		logger.Info("the fetch offset is outside the leader's log; restarting the replica from an empty log",
+			"offset", t.From, "logStart", t.LogStart)
 		lost, err = t.p.RestartAsFollower(t.Epoch, t.From, t.LogStart)
-	} else if lost, err = t.p.TruncateAsFollower(t.Epoch, t.From, *t.Diverging); err == nil {
-		logger.Info("the log diverged from the leader's and was truncated", "offset", t.From, "end", t.p.Log().EndOffset())
+	} else {
+		lost, err = t.p.TruncateAsFollower(t.Epoch, t.From, *t.Diverging)
+		if err == nil {
+			logger.Info("the log diverged from the leader's and was truncated",
+				"offset", t.From, "end", t.p.Log().EndOffset())
+		}
 	}
 	if errors.Is(err, partition.ErrLeaderMissingRecords) {
-		logger.Error("the replica does not follow its leader, and will be set aside and fetched anew", "cause", err)
+		logger.Error("the replica does not follow its leader, and will be set aside and fetched anew",
+			"cause", err)
 		return nil
 	}
 	if lost {
-		logger.Warn("committed records were truncated because the leader does not have them", "end", t.p.Log().EndOffset(), "previous_end", t.From)
+		logger.Warn("committed records were truncated because the leader does not have them",
+			"end", t.p.Log().EndOffset(), "previous_end", t.From)
 	}
 	return err
 }
 
 func (l *leaderFetcher) logger(t *partitionUpdate) *slog.Logger {
-	return l.owner.cfg.Logger.With("partition", t.p.TopicPartition().String(), "leader", l.leader, "epoch", t.Epoch)
+	return l.owner.cfg.Logger.With("partition",
+		t.p.TopicPartition().String(), "leader", l.leader, "epoch", t.Epoch)
 }
 
 func (l *leaderFetcher) backOff(t *partitionUpdate, err error) {
@@ -463,5 +486,6 @@ func (l *leaderFetcher) backOff(t *partitionUpdate, err error) {
 	if first {
 		level = slog.LevelError
 	}
-	l.owner.cfg.Logger.Log(context.Background(), level, "cannot apply the leader's fetch response; retrying", "partition", t.p.TopicPartition().String(), "leader", l.leader, "cause", err)
+	l.owner.cfg.Logger.Log(context.Background(), level, "cannot apply the leader's fetch response; retrying",
+		"partition", t.p.TopicPartition().String(), "leader", l.leader, "cause", err)
 }

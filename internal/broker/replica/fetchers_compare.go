@@ -20,7 +20,8 @@ type comparison struct {
 
 // HasBatch implements Followers. Each response is reported only once.
 func (f *Fetchers) HasBatch(local *metadata.LocalPartition, offset ids.Offset, header []byte) (has, responded bool) {
-	key, now := PartitionKey{local.TopicID, local.TP.Partition}, leaderAndEpoch{local.Leader, local.LeaderEpoch}
+	key := PartitionKey{Topic: local.TopicID, Partition: local.TP.Partition}
+	now := leaderAndEpoch{leader: local.Leader, epoch: local.LeaderEpoch}
 	f.mu.Lock()
 	last, ok := f.mu.compared[key]
 	delete(f.mu.compared, key)

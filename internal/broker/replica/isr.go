@@ -25,7 +25,9 @@ var errPartitionOmitted = errors.New("the controller's response does not include
 // AlterPartitionRequest builds the request for the given changes, grouped by topic.
 func AlterPartitionRequest(node ids.NodeID, brokerEpoch int64, changes []ISRProposal) *kmsg.AlterPartitionRequest {
 	req := kmsg.NewPtrAlterPartitionRequest()
-	req.Version, req.BrokerID, req.BrokerEpoch = alterPartitionVersion, int32(node), brokerEpoch
+	req.Version = alterPartitionVersion
+	req.BrokerID = int32(node)
+	req.BrokerEpoch = brokerEpoch
 	topics := make(map[ids.TopicID]int)
 	for i := range changes {
 		c := &changes[i]
@@ -38,10 +40,13 @@ func AlterPartitionRequest(node ids.NodeID, brokerEpoch int64, changes []ISRProp
 			req.Topics = append(req.Topics, t)
 		}
 		p := kmsg.NewAlterPartitionRequestTopicPartition()
-		p.Partition, p.LeaderEpoch, p.PartitionEpoch = c.Key.Partition, int32(c.LeaderEpoch), c.PartitionEpoch
+		p.Partition = c.Key.Partition
+		p.LeaderEpoch = int32(c.LeaderEpoch)
+		p.PartitionEpoch = c.PartitionEpoch
 		for _, m := range c.ISR {
 			in := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
-			in.BrokerID, in.BrokerEpoch = int32(m.Node), m.BrokerEpoch
+			in.BrokerID = int32(m.Node)
+			in.BrokerEpoch = m.BrokerEpoch
 			p.NewEpochISR = append(p.NewEpochISR, in)
 		}
 		req.Topics[at].Partitions = append(req.Topics[at].Partitions, p)
@@ -57,7 +62,10 @@ func AlterPartitionErrors(changes []ISRProposal, resp *kmsg.AlterPartitionRespon
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
-			byKey[PartitionKey{t.TopidID, t.Partitions[j].Partition}] = kerr.ErrorForCode(t.Partitions[j].ErrorCode)
+			byKey[PartitionKey{
+				Topic:     t.TopidID,
+				Partition: t.Partitions[j].Partition,
+			}] = kerr.ErrorForCode(t.Partitions[j].ErrorCode)
 		}
 	}
 	results := make([]error, len(changes))

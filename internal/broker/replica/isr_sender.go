@@ -73,7 +73,8 @@ func NewISRSender(cfg ISRSenderConfig) *ISRSender {
 // Start starts the goroutine, which checks the partitions of t.
 func (s *ISRSender) Start(t *Table) {
 	ctx, cancel := context.WithCancel(context.Background())
-	s.table, s.cancel = t, cancel
+	s.table = t
+	s.cancel = cancel
 	go s.run(ctx)
 }
 
@@ -150,7 +151,8 @@ func (s *ISRSender) send(ctx context.Context) (agreed bool) {
 	var leaders []*partition.Partition
 	for _, p := range s.take() {
 		if change, ok := p.ProposeISR(); ok {
-			changes, leaders = append(changes, ISRProposal{keyOf(p), change}), append(leaders, p)
+			changes = append(changes, ISRProposal{Key: keyOf(p), ISRChange: change})
+			leaders = append(leaders, p)
 		}
 	}
 	if len(changes) == 0 {
@@ -163,7 +165,8 @@ func (s *ISRSender) send(ctx context.Context) (agreed bool) {
 		err := results[i]
 		if err != nil && requestErr == nil {
 			agreed = false
-			s.cfg.Logger.Warn("the controller rejected an ISR change", "partition", p.TopicPartition().String(), "epoch", changes[i].LeaderEpoch, "partitionEpoch", changes[i].PartitionEpoch, "cause", err)
+			s.cfg.Logger.Warn("the controller rejected an ISR change",
+				"partition", p.TopicPartition().String(), "epoch", changes[i].LeaderEpoch, "partitionEpoch", changes[i].PartitionEpoch, "cause", err)
 		}
 		if p.HandleISRResponse(&changes[i].ISRChange, err) {
 			s.Schedule(p)
@@ -192,7 +195,7 @@ func (s *ISRSender) alterPartition(ctx context.Context, changes []ISRProposal) (
 	if err == nil {
 		return AlterPartitionErrors(changes, resp), nil
 	}
-	result := error(noResponseError{err})
+	result := error(noResponseError{cause: err})
 	if errors.Is(err, partition.ErrNotSent) || errors.Is(err, peer.ErrUnreachable) || errors.Is(err, peer.ErrBusy) {
 		result = partition.ErrNotSent
 	}

@@ -80,7 +80,8 @@ func (m *Mover) Move(tp ids.TopicPartition, dir string) error {
 func (m *Mover) Resume() {
 	for tp, dir := range m.moves.Interrupted() {
 		if err := m.Move(tp, dir); err != nil {
-			m.logger.Warn("abandoned an interrupted replica move", "partition", tp.String(), "dir", dir, "cause", err)
+			m.logger.Warn("abandoned an interrupted replica move",
+				"partition", tp.String(), "dir", dir, "cause", err)
 		}
 	}
 }
@@ -114,7 +115,8 @@ func (m *Mover) abort(move *log.Move, dir string, cause error) {
 	if _, err := m.table.ByName([]byte(tp.Topic), tp.Partition); err != nil || errors.Is(cause, log.ErrMoveEnded) {
 		return
 	}
-	m.logger.Error("failed to move a replica to another data directory; request the move again to retry", "partition", tp.String(), "dir", dir, "cause", cause)
+	m.logger.Error("failed to move a replica to another data directory; request the move again to retry",
+		"partition", tp.String(), "dir", dir, "cause", cause)
 }
 
 func (m *Mover) next(dir string) (move *log.Move, ok bool) {
@@ -140,7 +142,8 @@ func (m *Mover) run(move *log.Move) error {
 		return err
 	}
 	m.table.Moved(p)
-	m.logger.Info("moved a replica to another data directory", "partition", move.TopicPartition().String(), "dir", p.Log().DataDir())
+	m.logger.Info("moved a replica to another data directory",
+		"partition", move.TopicPartition().String(), "dir", p.Log().DataDir())
 	return move.Finish()
 }
 
@@ -178,7 +181,8 @@ func (m *Mover) copyAll(move *log.Move) (pieces int, err error) {
 		if m.isStopped() {
 			return 0, nil
 		}
-		if caughtUp, err = move.Copy(); err != nil {
+		caughtUp, err = move.Copy()
+		if err != nil {
 			return 0, err
 		}
 	}

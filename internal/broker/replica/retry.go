@@ -24,7 +24,7 @@ func (t *Table) recordFailure(local *metadata.LocalPartition, cause error) {
 		known.failed[local.TP.Partition] = errors.Join(kerr.KafkaStorageError, cause)
 	}
 	t.mu.Unlock()
-	key := PartitionKey{local.TopicID, local.TP.Partition}
+	key := PartitionKey{Topic: local.TopicID, Partition: local.TP.Partition}
 	if errors.Is(cause, log.ErrCorrupt) && !local.OnlyCopy(t.cfg.Node) && t.cfg.Assigner != nil {
 		if local.Directory(t.cfg.Node) != metadata.LostDirectory {
 			t.reportLost(key, local.TP, cause)
@@ -63,7 +63,8 @@ func (t *Table) Retry(img *metadata.Image) (led []metadata.LocalPartition) {
 			led = append(led, local)
 		}
 		if _, err := t.ByID(local.TopicID, local.TP.Partition); err == nil {
-			t.cfg.Logger.Info("partition opened after an earlier failure and is served again", "partition", local.TP.String())
+			t.cfg.Logger.Info("partition opened after an earlier failure and is served again",
+				"partition", local.TP.String())
 		}
 	}
 	t.cfg.Logs.RetryDeletions()
@@ -83,7 +84,10 @@ func (t *Table) unopened(img *metadata.Image) (out []metadata.LocalPartition) {
 				continue
 			}
 			out = append(out, metadata.LocalPartition{
-				TP: ids.TopicPartition{Topic: now.Name, Partition: number}, TopicID: id, Partition: now.Partitions[number],
+				TP: ids.TopicPartition{
+					Topic:     now.Name,
+					Partition: number,
+				}, TopicID: id, Partition: now.Partitions[number],
 			})
 		}
 	}

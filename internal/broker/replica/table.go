@@ -125,7 +125,8 @@ func (t *Table) ByName(name []byte, number int32) (*partition.Partition, error) 
 	if known == nil {
 		// Omit the name: the client chooses its length, and may repeat it for thousands of
 		// partitions.
-		return nil, fmt.Errorf("partition %d of a topic that is not on this broker: %w", number, kerr.UnknownTopicOrPartition)
+		return nil, fmt.Errorf("partition %d of a topic that is not on this broker: %w",
+			number, kerr.UnknownTopicOrPartition)
 	}
 	return known.partitionLocked(number)
 }
@@ -158,7 +159,8 @@ func (k *topic) partitionLocked(number int32) (*partition.Partition, error) {
 		return nil, fmt.Errorf("partition %d cannot be opened: %w", number, err)
 	}
 	if k.partitions[number] == nil {
-		return nil, fmt.Errorf("partition %d has no replica on this broker: %w", number, kerr.NotLeaderForPartition)
+		return nil, fmt.Errorf("partition %d has no replica on this broker: %w",
+			number, kerr.NotLeaderForPartition)
 	}
 	return k.partitions[number], nil
 }
@@ -210,7 +212,8 @@ func (t *Table) addTopics(changed []metadata.LocalPartition, img *metadata.Image
 		known := t.mu.byName[name]
 		if known == nil || known.id != now.ID {
 			known = &topic{id: now.ID}
-			t.mu.byName[name], t.mu.byID[now.ID] = known, known
+			t.mu.byName[name] = known
+			t.mu.byID[now.ID] = known
 		}
 		if more := len(now.Partitions) - len(known.partitions); more > 0 {
 			known.partitions = append(known.partitions, make([]*partition.Partition, more)...)
@@ -230,7 +233,8 @@ func (t *Table) applyState(local *metadata.LocalPartition, img *metadata.Image) 
 		err = t.closeReplica(p, local)
 	}
 	if err != nil {
-		if p, err = t.open(local, img); err != nil {
+		p, err = t.open(local, img)
+		if err != nil {
 			t.recordFailure(local, err)
 			return false
 		}
@@ -278,7 +282,8 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 			l = nil
 		}
 	case ours && l.TopicID().IsZero() && !local.OnlyCopy(t.cfg.Node):
-		return nil, fmt.Errorf("%w: partition.metadata is missing in %s, which may belong to a deleted topic", log.ErrCorrupt, l.Dir())
+		return nil, fmt.Errorf("%w: partition.metadata is missing in %s, which may belong to a deleted topic",
+			log.ErrCorrupt, l.Dir())
 	}
 	if l == nil && t.mayBeOffline(local, img) {
 		return nil, fmt.Errorf("its log is in a data directory that is offline: %w", kerr.KafkaStorageError)
@@ -288,7 +293,8 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 	}
 	if l == nil || l.TopicID() != local.TopicID { // the log is missing, or has no topic id yet
 		var err error
-		if l, err = t.cfg.Logs.Create(local.TP, local.TopicID, config); err != nil {
+		l, err = t.cfg.Logs.Create(local.TP, local.TopicID, config)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -296,7 +302,8 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 		t.logDataLoss(local, img)
 	}
 	if gap, found := l.UnexplainedGap(); found {
-		t.cfg.Logger.Warn("a segment may be missing; run moldau cluster health", "dir", l.Dir(), "from", gap.From, "to", gap.To-1)
+		t.cfg.Logger.Warn("a segment may be missing; run moldau cluster health",
+			"dir", l.Dir(), "from", gap.From, "to", gap.To-1)
 	}
 	p := partition.New(local.TopicID, t.cfg.Node, l, policy)
 	peers := t.cfg.Peers
@@ -331,7 +338,8 @@ func (t *Table) remove(gone *metadata.LocalPartition, img *metadata.Image) {
 		return // the log was never created, or belongs to another topic
 	}
 	if err := t.drop(gone, img); err != nil {
-		t.cfg.Logger.Error("failed to remove the log of a deleted partition", "partition", gone.TP.String(), "err", err)
+		t.cfg.Logger.Error("failed to remove the log of a deleted partition",
+			"partition", gone.TP.String(), "err", err)
 	}
 }
 

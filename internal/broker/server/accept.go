@@ -121,37 +121,56 @@ func (s *Server) dropUnauthenticatedLocked() {
 	}
 	delete(s.mu.conns, oldest)
 	delete(s.mu.nodeConns, oldest)
-	oldest.closeLater(&closeError{causeNode, errors.New("no handshake received while other connections are waiting")})
+	oldest.closeLater(&closeError{
+		kind: causeNode,
+		err:  errors.New("no handshake received while other connections are waiting"),
+	})
 }
 
 // admitLocked returns the reason to reject a new connection, or nil. Node listeners have a separate
 // limit, so clients cannot lock nodes out of them.
 func (s *Server) admitLocked(ip netip.Addr, limits ConnectionsMax, listener string, nodeListener bool) *closeError {
 	protected := listener == s.config.ProtectedListener
-	files, memory := s.config.ConnectionFilesMax, s.config.ConnectionMemoryMax
+	files := s.config.ConnectionFilesMax
+	memory := s.config.ConnectionMemoryMax
 	if !protected {
 		files -= files / protectedShare
 		memory -= memory / protectedShare
 	}
 	switch {
 	case s.mu.stopping:
-		return &closeError{causeStopped, ErrStopped}
+		return &closeError{kind: causeStopped, err: ErrStopped}
 	case s.mu.rejectErr != nil:
-		return &closeError{causeStopped, s.mu.rejectErr}
+		return &closeError{kind: causeStopped, err: s.mu.rejectErr}
 	case nodeListener && len(s.mu.nodeConns) >= nodeConnectionsMax:
-		return &closeError{causeLimit, fmt.Errorf("there are %d connections to listeners for nodes", len(s.mu.nodeConns))}
+		return &closeError{
+			kind: causeLimit,
+			err:  fmt.Errorf("there are %d connections to listeners for nodes", len(s.mu.nodeConns)),
+		}
 	case nodeListener:
 		return nil
 	case files > 0 && len(s.mu.conns)-len(s.mu.nodeConns) >= files:
-		return &closeError{causeLimit, fmt.Errorf("the open file limit allows only %d client connections: raise it (ulimit -n, LimitNOFILE= of a systemd unit)", files)}
+		return &closeError{
+			kind: causeLimit,
+			err:  fmt.Errorf("the open file limit allows only %d client connections: raise it (ulimit -n, LimitNOFILE= of a systemd unit)", files),
+		}
 	case memory > 0 && len(s.mu.conns)-len(s.mu.nodeConns) >= memory:
-		return &closeError{causeLimit, fmt.Errorf("the memory limit allows only %d client connections: raise it (GOMEMLIMIT, or that of the container)", memory)}
+		return &closeError{
+			kind: causeLimit,
+			err:  fmt.Errorf("the memory limit allows only %d client connections: raise it (GOMEMLIMIT, or that of the container)", memory),
+		}
 	case !protected && len(s.mu.conns)-len(s.mu.nodeConns) >= limits.All:
-		return &closeError{causeLimit, fmt.Errorf("max.connections is %d", limits.All)}
+		return &closeError{kind: causeLimit, err: fmt.Errorf("max.connections is %d", limits.All)}
 	case s.quotas != nil && s.mu.perListener[listener] >= s.quotas.ListenerMax(listener):
-		return &closeError{causeLimit, fmt.Errorf("max.connections is %d for this listener", s.quotas.ListenerMax(listener))}
+		return &closeError{
+			kind: causeLimit,
+			err:  fmt.Errorf("max.connections is %d for this listener", s.quotas.ListenerMax(listener)),
+		}
 	case s.mu.perIP[ip] >= limits.PerIP:
-		return &closeError{causeLimit, fmt.Errorf("max.connections.per.ip is %d for this address", limits.PerIP)}
+		return &closeError{
+			kind: causeLimit,
+			err:  fmt.Errorf("max.connections.per.ip is %d for this address", limits.PerIP),
+		}
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ type saslSession struct {
 	failureSent bool
 }
 
-var errLoginFailed = &closeError{causeLoginClosed, errors.New("authentication failed")}
+var errLoginFailed = &closeError{kind: causeLoginClosed, err: errors.New("authentication failed")}
 
 // requireLogin starts the session if the listener has SASL.
 func (c *Conn) requireLogin() {
@@ -73,7 +73,7 @@ func (c *Conn) requireLogin() {
 		return
 	}
 	c.sasl = &saslSession{listener: l, deadline: time.AfterFunc(loginTimeout, func() {
-		c.close(&closeError{causeSASL, fmt.Errorf("the client did not log in within %v", loginTimeout)})
+		c.close(&closeError{kind: causeSASL, err: fmt.Errorf("the client did not log in within %v", loginTimeout)})
 	})}
 }
 
@@ -134,7 +134,11 @@ func (c *Conn) stepLogin(token []byte) (reply []byte, ok bool) {
 	result, failure := s.login.Step(c.context(), token)
 	if failure == nil && result.User != "" && s.user != "" && result.User != s.user {
 		cause := fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", s.user, result.User)
-		failure = &auth.Failure{User: result.User, Cause: "the user changed during re-authentication", Message: cause}
+		failure = &auth.Failure{
+			User:    result.User,
+			Cause:   "the user changed during re-authentication",
+			Message: cause,
+		}
 	}
 	if failure != nil {
 		c.failLogin(failure)
@@ -147,12 +151,16 @@ func (c *Conn) stepLogin(token []byte) (reply []byte, ok bool) {
 }
 
 func (c *Conn) completeLogin(result auth.Result) {
-	s, outcome := c.sasl, LoginSucceeded
+	s := c.sasl
+	outcome := LoginSucceeded
 	if s.user != "" {
 		outcome = LoginRenewed
 	}
 	s.deadline.Stop()
-	s.login, s.raw, s.user, s.expires = nil, false, strings.Clone(result.User), result.Expires
+	s.login = nil
+	s.raw = false
+	s.user = strings.Clone(result.User)
+	s.expires = result.Expires
 	if limit := s.listener.SessionMax[s.mechanism]; limit > 0 && (s.expires.IsZero() || time.Until(s.expires) > limit) {
 		s.expires = time.Now().Add(limit)
 	}
@@ -181,9 +189,17 @@ func (c *Conn) failLogin(f *auth.Failure) {
 
 // reportLogin calls Deps.Login, and logs the cause if there is one.
 func (c *Conn) reportLogin(outcome LoginOutcome, user, cause string) {
-	l := Login{Outcome: outcome, Listener: c.Listener(), Address: c.RemoteIP(), Mechanism: c.sasl.mechanism, User: clip(user), Cause: cause}
+	l := Login{
+		Outcome:   outcome,
+		Listener:  c.Listener(),
+		Address:   c.RemoteIP(),
+		Mechanism: c.sasl.mechanism,
+		User:      clip(user),
+		Cause:     cause,
+	}
 	if cause != "" {
-		c.srv.log.write(causeSASL, "peer", c.RemoteAddr().String(), "listener", l.Listener, "mechanism", l.Mechanism, "user", l.User, "cause", cause)
+		c.srv.log.write(causeSASL, "peer", c.RemoteAddr().String(), "listener", l.Listener,
+			"mechanism", l.Mechanism, "user", l.User, "cause", cause)
 	}
 	if c.srv.login != nil {
 		c.srv.login(l)

@@ -29,20 +29,24 @@ func (c *Conn) SASLHandshake(req *kmsg.SASLHandshakeRequest) *kmsg.SASLHandshake
 	case s.user != "" && s.expires.IsZero(): // only a session that expires can be renewed
 		return resp
 	}
-	resp.ErrorCode, resp.SupportedMechanisms = 0, s.listener.Mechanisms
+	resp.ErrorCode = 0
+	resp.SupportedMechanisms = s.listener.Mechanisms
 	if s.user != "" {
 		s.deadline.Reset(loginTimeout)
 	}
 	switch {
 	case !slices.Contains(s.listener.Mechanisms, req.Mechanism):
 		c.failLogin(&auth.Failure{Cause: fmt.Sprintf("the mechanism %q is not one of %s", clip(req.Mechanism), strings.Join(s.listener.Mechanisms, ", "))})
-		resp.ErrorCode, s.failureSent = kerr.UnsupportedSaslMechanism.Code, true
+		resp.ErrorCode = kerr.UnsupportedSaslMechanism.Code
+		s.failureSent = true
 		return resp
 	case s.user != "" && req.Mechanism != s.mechanism: // as in Kafka, the next request gets the error
 		cause := fmt.Sprintf("SASL mechanism '%s' requested by client is not supported for re-authentication of mechanism '%s'", req.Mechanism, s.mechanism)
 		c.failLogin(&auth.Failure{Cause: cause, Message: cause})
 	}
-	s.mechanism, s.login, s.raw = req.Mechanism, s.listener.Start(req.Mechanism), req.Version == 0
+	s.mechanism = req.Mechanism
+	s.login = s.listener.Start(req.Mechanism)
+	s.raw = req.Version == 0
 	return resp
 }
 
@@ -106,7 +110,8 @@ func (c *Conn) exchangeRawTokens() error {
 		}
 		x := Exchange{buf: c.memory.takeBuffer()}
 		x.buf.b = append(binary.BigEndian.AppendUint32(x.buf.b[:0], uint32(len(token))), token...)
-		if c.respondInline(&x); x.buf != nil { // The bytes were appended to the previous response's buffer.
+		c.respondInline(&x)
+		if x.buf != nil { // the bytes were appended to the previous response's buffer
 			c.memory.freeBuffer(x.buf)
 		}
 	}

@@ -74,9 +74,9 @@ func ioCause(err error) *closeError {
 	case errors.As(err, &c):
 		return c
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return &closeError{causePeerClosed, err}
+		return &closeError{kind: causePeerClosed, err: err}
 	default:
-		return &closeError{causeIO, err}
+		return &closeError{kind: causeIO, err: err}
 	}
 }
 
@@ -86,14 +86,17 @@ func frameCause(err error) *closeError {
 	if errors.Is(err, wire.ErrTLS) || errors.Is(err, wire.ErrHTTP) {
 		kind = causeProtocol
 	}
-	return &closeError{kind, err}
+	return &closeError{kind: kind, err: err}
 }
 
 func unsupported(key, version int16) *closeError {
 	if kmsg.RequestForKey(key) == nil {
-		return &closeError{causeUnsupported, fmt.Errorf("unknown API key %d", key)}
+		return &closeError{kind: causeUnsupported, err: fmt.Errorf("unknown API key %d", key)}
 	}
-	return &closeError{causeUnsupported, fmt.Errorf("%s version %d is not served", apiName(key), version)}
+	return &closeError{
+		kind: causeUnsupported,
+		err:  fmt.Errorf("%s version %d is not served", apiName(key), version),
+	}
 }
 
 func apiName(key int16) string {
@@ -153,7 +156,8 @@ func (l *boundedLog) count(kind causeKind, now time.Time, lines int) (suppressed
 	k := &l.mu.kinds[kind]
 	if now.Sub(k.since) >= logWindow {
 		suppressed = max(0, k.lines-logLinesMax)
-		k.since, k.lines = now, 0
+		k.since = now
+		k.lines = 0
 	}
 	k.lines += lines
 	return suppressed, k.lines <= logLinesMax

@@ -154,7 +154,7 @@ func (c *Conn) handlePanic(p any) {
 	if x := c.current; x != nil && !x.deferred && x.state == statePending {
 		x.complete(true)
 	}
-	c.close(&closeError{causeBug, fmt.Errorf("panic: %v\n%s", p, debug.Stack())})
+	c.close(&closeError{kind: causeBug, err: fmt.Errorf("panic: %v\n%s", p, debug.Stack())})
 }
 
 // serve is the request loop. It returns the reason to close the connection.
@@ -206,7 +206,7 @@ func (c *Conn) finish(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && c.stopping(), errors.Is(err, errStopped):
 		c.drain()
-		return &closeError{causeStopped, errors.New("the server is shutting down")}
+		return &closeError{kind: causeStopped, err: errors.New("the server is shutting down")}
 	case errors.Is(err, io.EOF) && c.in.buffered() == 0:
 		c.drain()
 	default:
@@ -258,7 +258,10 @@ func (c *Conn) peekFrame() (int, Policy, error) {
 		}
 	}
 	if limit := policy.FrameBytesMax; n > limit {
-		return 0, Policy{}, &closeError{causeFrame, fmt.Errorf("%w: %s of %d bytes, the limit is %d", wire.ErrFrameSize, apiName(key), n, limit)}
+		return 0, Policy{}, &closeError{
+			kind: causeFrame,
+			err:  fmt.Errorf("%w: %s of %d bytes, the limit is %d", wire.ErrFrameSize, apiName(key), n, limit),
+		}
 	}
 	return n, policy, nil
 }
@@ -291,7 +294,7 @@ func (c *Conn) readFrame(size int, policy Policy) error {
 func (c *Conn) serveFrame(frame []byte, policy Policy) error {
 	h, err := wire.ReadRequestHeader(frame)
 	if err != nil {
-		return &closeError{causeHeader, err}
+		return &closeError{kind: causeHeader, err: err}
 	}
 	x := c.spare
 	if x == nil {
@@ -301,13 +304,22 @@ func (c *Conn) serveFrame(frame []byte, policy Policy) error {
 	if string(h.ClientID) != c.clientID {
 		c.clientID = string(h.ClientID)
 	}
-	x.Key, x.Version, x.CorrelationID, x.ClientID, x.Body, x.Conn = h.Key, h.Version, h.CorrelationID, c.clientID, h.Body, c
-	x.state, x.cause, x.overlap, x.requestBytes = statePending, nil, policy.Overlap, wire.LengthBytes+len(frame)
+	x.Key = h.Key
+	x.Version = h.Version
+	x.CorrelationID = h.CorrelationID
+	x.ClientID = c.clientID
+	x.Body = h.Body
+	x.Conn = c
+	x.state = statePending
+	x.cause = nil
+	x.overlap = policy.Overlap
+	x.requestBytes = wire.LengthBytes + len(frame)
 	if c.srv.completed != nil {
 		x.started = c.srv.uptime()
 	}
 	c.begun = true
-	if c.unpipelined++; c.overlaps || c.unsent > 0 || c.in.buffered() > 0 {
+	c.unpipelined++
+	if c.overlaps || c.unsent > 0 || c.in.buffered() > 0 {
 		c.unpipelined = 0
 	}
 	c.current = x
@@ -319,7 +331,7 @@ func (c *Conn) serveFrame(frame []byte, policy Policy) error {
 		return nil
 	}
 	if err := x.checkResponded(); err != nil {
-		return &closeError{causeBug, err}
+		return &closeError{kind: causeBug, err: err}
 	}
 	c.spare = x
 	return x.cause
@@ -377,7 +389,8 @@ func (c *Conn) await(done func() bool) {
 		c.mu.Lock()
 		var out []*buffer
 		for !c.mu.closed && !done() {
-			if out = c.acquireWriterLocked(); out != nil {
+			out = c.acquireWriterLocked()
+			if out != nil {
 				break
 			}
 			c.mu.changed.Wait()
@@ -410,7 +423,8 @@ func (c *Conn) stopping() bool { return c.srv.stopping.Load() }
 func (c *Conn) stop() {
 	c.mu.Lock()
 	c.mu.stopping = true
-	cancel, lent := c.mu.cancel, c.mu.lent
+	cancel := c.mu.cancel
+	lent := c.mu.lent
 	c.mu.Unlock()
 	if cancel != nil {
 		cancel()
@@ -431,8 +445,11 @@ func (c *Conn) close(cause error) {
 	}
 	c.mu.closed = true
 	quiet := !c.mu.writing && !c.mu.lent
-	out, inFlight, cancel := c.mu.out, c.mu.inFlight, c.mu.cancel
-	c.mu.out, c.mu.inFlight = nil, nil
+	out := c.mu.out
+	inFlight := c.mu.inFlight
+	cancel := c.mu.cancel
+	c.mu.out = nil
+	c.mu.inFlight = nil
 	c.mu.changed.Broadcast()
 	for _, x := range inFlight {
 		if x.state == stateResponded {

@@ -166,11 +166,11 @@ func (x *Exchange) NoReply() {
 func (x *Exchange) Close(cause error) {
 	x.complete(true)
 	if x.deferred {
-		x.Conn.close(&closeError{causeHandler, cause})
+		x.Conn.close(&closeError{kind: causeHandler, err: cause})
 		x.Conn.respond(x)
 		return
 	}
-	x.cause = &closeError{causeHandler, cause}
+	x.cause = &closeError{kind: causeHandler, err: cause}
 	x.state = stateDone
 }
 
@@ -181,7 +181,8 @@ func (x *Exchange) Defer() {
 		return
 	}
 	x.Pause()
-	x.deferred, x.serving = true, true
+	x.deferred = true
+	x.serving = true
 	x.Conn.reserveSlot(x)
 }
 

@@ -18,7 +18,10 @@ const (
 	guestTimeout = 10 * time.Second
 )
 
-var errReplaced = &closeError{causeLimit, errors.New("the broker has all the connections that it may have, and another user has fewer")}
+var errReplaced = &closeError{
+	kind: causeLimit,
+	err:  errors.New("the broker has all the connections that it may have, and another user has fewer"),
+}
 
 // acceptsGuestLocked reports whether a connection that admitLocked has rejected may try to log in
 // as a guest.
@@ -78,7 +81,10 @@ func (s *Server) settleGuest(c *Conn) {
 		}
 	}
 	if counts[most] <= counts[own]+1 {
-		s.dismissLocked(c, &closeError{causeLimit, fmt.Errorf("%w, and %s has its share", rejection.err, own)})
+		s.dismissLocked(c, &closeError{
+			kind: causeLimit,
+			err:  fmt.Errorf("%w, and %s has its share", rejection.err, own),
+		})
 		return
 	}
 	delete(s.mu.guests, c)
@@ -88,7 +94,8 @@ func (s *Server) settleGuest(c *Conn) {
 // countByPrincipalLocked counts the client connections that are not guests. Those that have not
 // logged in count as one principal.
 func (s *Server) countByPrincipalLocked() (counts map[ids.Principal]int, newest map[ids.Principal]*Conn) {
-	counts, newest = map[ids.Principal]int{}, map[ids.Principal]*Conn{}
+	counts = map[ids.Principal]int{}
+	newest = map[ids.Principal]*Conn{}
 	for c := range s.mu.conns {
 		_, guest := s.mu.guests[c]
 		if _, node := c.Node(); guest || node || c.nodeListener {

@@ -21,7 +21,8 @@ func (c *Conn) Listener() string { return c.Identity().Listener }
 // SetSoftware records the client's library. It is called on the connection's goroutine.
 func (c *Conn) SetSoftware(name, version string) {
 	identity := *c.Identity()
-	identity.SoftwareName, identity.SoftwareVersion = name, version
+	identity.SoftwareName = name
+	identity.SoftwareVersion = version
 	c.identity.Store(&identity)
 }
 

@@ -100,7 +100,10 @@ func (c *Conn) fill(n int) error {
 				return err
 			}
 		case errors.Is(err, io.EOF) && c.in.buffered() > 0:
-			return &closeError{causeTruncated, fmt.Errorf("the peer closed in the middle of a frame, after %d bytes of it", c.in.buffered())}
+			return &closeError{
+				kind: causeTruncated,
+				err:  fmt.Errorf("the peer closed in the middle of a frame, after %d bytes of it", c.in.buffered()),
+			}
 		default:
 			return err
 		}
@@ -137,7 +140,8 @@ func (c *Conn) ensureSpace(n int) error {
 	}
 	// Flush, since growing may wait for memory. If the flush waited for the peer, it may have
 	// released the chunk.
-	if c.flushIfUnsent(); in.chunk == nil {
+	c.flushIfUnsent()
+	if in.chunk == nil {
 		return nil
 	}
 	grown, err := c.memory.growChunk(old, chunkSize(n), c.context().Done())
@@ -146,7 +150,9 @@ func (c *Conn) ensureSpace(n int) error {
 	}
 	w := copy(grown.b, in.unread())
 	c.dropChunk()
-	in.chunk, in.r, in.w = grown, 0, w
+	in.chunk = grown
+	in.r = 0
+	in.w = w
 	return nil
 }
 
@@ -224,7 +230,9 @@ func (c *Conn) shrink(size int) {
 	k := c.memory.swapChunk(size)
 	w := copy(k.b, in.unread())
 	c.dropChunk()
-	in.chunk, in.r, in.w = k, 0, w
+	in.chunk = k
+	in.r = 0
+	in.w = w
 }
 
 // leaveChunk leaves the chunk to the exchanges that pin it, so that unpark can take it back.
@@ -238,7 +246,8 @@ func (c *Conn) leaveChunk() {
 		c.memory.freeChunk(k)
 	} else {
 		k.detached = true
-		c.mu.left, c.in.left = k, true
+		c.mu.left = k
+		c.in.left = true
 	}
 	c.in.chunk = nil
 }
@@ -255,7 +264,8 @@ func (c *Conn) unpark() bool {
 		}
 		c.mu.Unlock()
 		if k != nil {
-			c.in.chunk, c.in.pinned = k, true
+			c.in.chunk = k
+			c.in.pinned = true
 			return true
 		}
 	}
@@ -281,7 +291,9 @@ func (c *Conn) waitChunk() error {
 
 // useChunk continues reading in a new chunk, starting with the stash.
 func (c *Conn) useChunk(k *chunk) {
-	c.in.chunk, c.in.pinned, c.in.r = k, false, 0
+	c.in.chunk = k
+	c.in.pinned = false
+	c.in.r = 0
 	c.in.w = copy(k.b, c.in.stash)
 	c.in.stash = nil
 }
@@ -313,7 +325,8 @@ func (c *Conn) beforeReadWait() {
 func (c *Conn) recordRead(n int) {
 	c.in.w += n
 	c.reads.Add(uint64(n))
-	if c.in.ready = c.phase.Load() == phaseBusy; !c.in.ready {
+	c.in.ready = c.phase.Load() == phaseBusy
+	if !c.in.ready {
 		c.phase.Store(phaseBusy)
 	}
 	if c.unsent > 0 {

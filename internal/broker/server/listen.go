@@ -44,7 +44,8 @@ var errBound = errors.New("the address is free")
 
 func listenError(address string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("cannot listen on %s: another process has that port; stop it, or set another port in listeners: %w", address, err)
+		return fmt.Errorf("cannot listen on %s: another process has that port; stop it, or set another port in listeners: %w",
+			address, err)
 	}
 	return fmt.Errorf("cannot listen on %s: check the address in listeners: %w", address, err)
 }

@@ -91,7 +91,8 @@ type memoryWaiter struct {
 
 // reserve takes n bytes of the budget, and reports whether they were available.
 func (m *memoryPool) reserve(n int64) bool {
-	limit, shared := m.limitBytes, m.limitBytes-m.limitBytes/smallChunksShare
+	limit := m.limitBytes
+	shared := m.limitBytes - m.limitBytes/smallChunksShare
 	if laneOf(n) == largeLane {
 		limit = shared
 	} else {
@@ -192,7 +193,8 @@ func (m *memoryPool) growChunk(old *chunk, n int, stop <-chan struct{}) (*chunk,
 		old.overdrawn = false
 	} else if m.waiting[laneOf(int64(n))].Load() > 0 || !m.reserve(int64(n)) {
 		var err error
-		if overdrawn, err = m.wait(n, true, stop); err != nil {
+		overdrawn, err = m.wait(n, true, stop)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -226,8 +228,10 @@ func (m *memoryPool) takeChunk(n int) *chunk {
 
 // freeChunk releases a chunk. There must be no remaining references to its bytes.
 func (m *memoryPool) freeChunk(k *chunk) {
-	n, overdrawn := len(k.b), k.overdrawn
-	k.overdrawn, k.detached = false, false
+	n := len(k.b)
+	overdrawn := k.overdrawn
+	k.overdrawn = false
+	k.detached = false
 	if k.class >= 0 {
 		m.chunks[k.class].Put(k)
 	}
@@ -286,7 +290,8 @@ func (m *memoryPool) dispatchLocked() {
 	for _, queue := range m.mu.queues {
 		if i := slices.IndexFunc(queue, func(w *memoryWaiter) bool { return w.growth }); i >= 0 {
 			m.use(queue[i].bytes)
-			m.mu.overdrawn, queue[i].overdrawn = true, true
+			m.mu.overdrawn = true
+			queue[i].overdrawn = true
 			m.grantLocked(queue[i])
 			return
 		}
@@ -320,7 +325,8 @@ func (m *memoryPool) freeBuffer(b *buffer) {
 		b.parts[i].Source.Release()
 	}
 	clear(b.parts)
-	b.b, b.parts = b.b[:0], b.parts[:0]
+	b.b = b.b[:0]
+	b.parts = b.parts[:0]
 	if cap(b.b) <= bufferBytesMax {
 		m.buffers.Put(b)
 	}

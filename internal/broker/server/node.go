@@ -46,7 +46,7 @@ func (c *Conn) unservedError(key, version int16) error {
 	case !c.atHello():
 		return unsupported(key, version)
 	case c.begun:
-		return &closeError{causeNode, errors.New("a node's hello, which may only be the first frame")}
+		return &closeError{kind: causeNode, err: errors.New("a node's hello, which may only be the first frame")}
 	default:
 		return errHello
 	}
@@ -63,15 +63,17 @@ func (c *Conn) nodeHandshake() error {
 	hello, err := c.takeHello()
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && !c.stopping():
-		return &closeError{causeNode, fmt.Errorf("no handshake received within %v", handshakeTimeout)}
+		return &closeError{kind: causeNode, err: fmt.Errorf("no handshake received within %v", handshakeTimeout)}
 	case err != nil:
 		return err
 	case c.in.buffered() > 0:
-		return &closeError{causeNode, errors.New("more than a hello before the handshake")}
+		return &closeError{kind: causeNode, err: errors.New("more than a hello before the handshake")}
 	}
 	// From here on the connection uses only the nodes' memory.
 	c.dropInput()
-	c.in, c.memory, c.begun = input{}, &c.srv.nodeMemory, true
+	c.in = input{}
+	c.memory = &c.srv.nodeMemory
+	c.begun = true
 	from, served, err := c.lend(hello)
 	switch {
 	case err != nil && c.stopping():
@@ -104,10 +106,16 @@ func (c *Conn) takeHello() ([]byte, error) {
 			c.in.take(wire.LengthBytes + n)
 			c.rejectClient(version, correlationID)
 		}
-		return nil, &closeError{causeNode, fmt.Errorf("%s version %d on a controller listener; clients must use a broker listener", apiName(key), version)}
+		return nil, &closeError{
+			kind: causeNode,
+			err:  fmt.Errorf("%s version %d on a controller listener; clients must use a broker listener", apiName(key), version),
+		}
 	}
 	if n > peer.FrameBytesMax {
-		return nil, &closeError{causeNode, fmt.Errorf("%w: a hello of %d bytes, the limit is %d", wire.ErrFrameSize, n, peer.FrameBytesMax)}
+		return nil, &closeError{
+			kind: causeNode,
+			err:  fmt.Errorf("%w: a hello of %d bytes, the limit is %d", wire.ErrFrameSize, n, peer.FrameBytesMax),
+		}
 	}
 	if err := c.fill(wire.LengthBytes + n); err != nil {
 		return nil, err

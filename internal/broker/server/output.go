@@ -68,7 +68,8 @@ func (c *Conn) respond(x *Exchange) {
 	c.mu.changed.Broadcast()
 	c.mu.Unlock()
 	if out != nil && last {
-		if out = c.trySend(out); out == nil {
+		out = c.trySend(out)
+		if out == nil {
 			c.srv.running.Done()
 		}
 	}
@@ -110,7 +111,9 @@ func (c *Conn) respondInline(x *Exchange) {
 		}
 		x.state = stateDone
 	case len(c.mu.inFlight) > 0: // it must wait for earlier responses
-		x.deferred, x.serving, x.state = true, true, stateResponded
+		x.deferred = true
+		x.serving = true
+		x.state = stateResponded
 		c.mu.inFlight = append(c.mu.inFlight, x)
 	default:
 		if n > 0 && c.enqueueLocked(x.buf) {
@@ -202,7 +205,8 @@ func (c *Conn) acquireWriterLocked() []*buffer {
 
 func (c *Conn) takeOutLocked() []*buffer {
 	out := c.mu.out
-	c.mu.out, c.mu.outSpare = c.mu.outSpare, nil
+	c.mu.out = c.mu.outSpare
+	c.mu.outSpare = nil
 	return out
 }
 
@@ -215,7 +219,8 @@ func (c *Conn) flushIfUnsent() {
 
 // flush writes the queued responses. It runs on the reader goroutine.
 func (c *Conn) flush() {
-	c.unsent, c.ahead = 0, 0
+	c.unsent = 0
+	c.ahead = 0
 	c.mu.Lock()
 	out := c.acquireWriterLocked()
 	c.mu.Unlock()
@@ -234,13 +239,15 @@ func (c *Conn) sendAsync(out []*buffer) {
 // reader is set if it runs on the reader goroutine.
 func (c *Conn) send(out []*buffer, reader bool) {
 	for out != nil {
-		n, held := 0, 0
+		n := 0
+		held := 0
 		for _, b := range out {
 			n += b.bytes()
 			held += len(b.b)
 		}
 		c.memory.charge(held)
-		c.sending.bytes, c.sending.reader = held, reader
+		c.sending.bytes = held
+		c.sending.reader = reader
 		if err := c.writeResponses(out); err != nil {
 			c.close(ioCause(err))
 		}
@@ -382,7 +389,10 @@ func (a *writeCoalescer) source(s Source) error {
 				err = io.ErrUnexpectedEOF
 			}
 			s.Suspect()
-			return &closeError{causeSource, fmt.Errorf("reading bytes %d to %d of %d of a response: %w", off, off+len(p), n, err)}
+			return &closeError{
+				kind: causeSource,
+				err:  fmt.Errorf("reading bytes %d to %d of %d of a response: %w", off, off+len(p), n, err),
+			}
 		}
 		*a.stage = (*a.stage)[:end]
 		off += len(p)

@@ -47,7 +47,7 @@ func (ps *pipes) take() (pipe, error) {
 		return pipe{}, err
 	}
 	_, _ = unix.FcntlInt(uintptr(ends[0]), unix.F_SETPIPE_SZ, pipeBytes) // a smaller one works too
-	return pipe{ends[0], ends[1]}, nil
+	return pipe{from: ends[0], to: ends[1]}, nil
 }
 
 func (ps *pipes) give(p pipe) {

@@ -145,21 +145,34 @@ func New(config Config, deps Deps) (*Server, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{config: config, handler: deps.Handler, peers: deps.Peers, nodeGone: deps.NodeGone, connected: deps.Connected, limits: deps.ConnectionsMax, stopped: make(chan struct{})}
-	s.completed, s.created = deps.Completed, time.Now()
-	s.sasl, s.login = deps.SASL, deps.Login
-	s.quotas, s.mu.perListener = deps.ConnectionQuotas, make(map[string]int)
+	s := &Server{
+		config:    config,
+		handler:   deps.Handler,
+		peers:     deps.Peers,
+		tls:       deps.TLS,
+		sasl:      deps.SASL,
+		login:     deps.Login,
+		nodeGone:  deps.NodeGone,
+		connected: deps.Connected,
+		completed: deps.Completed,
+		created:   time.Now(),
+		limits:    deps.ConnectionsMax,
+		quotas:    deps.ConnectionQuotas,
+		stopped:   make(chan struct{}),
+	}
 	if s.connected == nil {
 		s.connected = func(int) {}
 	}
 	if s.limits == nil {
 		s.limits = func(netip.Addr) ConnectionsMax { return ConnectionsMax{All: math.MaxInt, PerIP: math.MaxInt} }
 	}
-	s.memory.limitBytes, s.nodeMemory.limitBytes = config.MemoryBytes, nodeMemoryBytes
-	s.log.logger, s.tls = deps.Logger, deps.TLS
+	s.memory.limitBytes = config.MemoryBytes
+	s.nodeMemory.limitBytes = nodeMemoryBytes
+	s.log.logger = deps.Logger
 	s.mu.conns = make(map[*Conn]netip.Addr)
 	s.mu.guests = make(map[*Conn]*closeError)
 	s.mu.perIP = make(map[netip.Addr]int)
+	s.mu.perListener = make(map[string]int)
 	s.mu.nodeConns = make(map[*Conn]struct{})
 	s.mu.listeners = make(map[net.Listener]struct{})
 	s.running.Add(1)
@@ -179,7 +192,11 @@ func (s *Server) Stats() Stats {
 	s.mu.Lock()
 	n := len(s.mu.conns)
 	s.mu.Unlock()
-	return Stats{Connections: n, MemoryBytes: s.memory.usedBytes.Load() + s.nodeMemory.usedBytes.Load(), SentFileBytes: s.sentFileBytes.Load()}
+	return Stats{
+		Connections:   n,
+		MemoryBytes:   s.memory.usedBytes.Load() + s.nodeMemory.usedBytes.Load(),
+		SentFileBytes: s.sentFileBytes.Load(),
+	}
 }
 
 // longAgo is a deadline that has always passed.
@@ -225,7 +242,8 @@ func (s *Server) Stop(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 	}
-	return fmt.Errorf("stopping the server: %d connections were not done in time: %w", s.closeAll(ctx.Err()), ctx.Err())
+	return fmt.Errorf("stopping the server: %d connections were not done in time: %w",
+		s.closeAll(ctx.Err()), ctx.Err())
 }
 
 // RejectAll closes every connection, even if its handler is blocked, and rejects new ones until it
@@ -243,7 +261,7 @@ func (s *Server) RejectAll(reason error) {
 func (s *Server) closeAll(cause error) (count int) {
 	conns := s.appendConns(nil)
 	for _, c := range conns {
-		c.closeLater(&closeError{causeStopped, cause})
+		c.closeLater(&closeError{kind: causeStopped, err: cause})
 	}
 	return len(conns)
 }
@@ -261,7 +279,8 @@ func (s *Server) appendConns(conns []*Conn) []*Conn {
 func (s *Server) forget(c *Conn) {
 	s.mu.Lock()
 	if ip := s.mu.conns[c]; ip.IsValid() {
-		if s.mu.perIP[ip]--; s.mu.perIP[ip] == 0 {
+		s.mu.perIP[ip]--
+		if s.mu.perIP[ip] == 0 {
 			delete(s.mu.perIP, ip)
 		}
 	}

@@ -42,7 +42,8 @@ func (s *Server) sweep() {
 			return
 		case now := <-ticker.C:
 			conns = s.appendConns(conns[:0])
-			clientsNeed, nodesNeed := s.memory.needed(small), s.nodeMemory.needed(0)
+			clientsNeed := s.memory.needed(small)
+			nodesNeed := s.nodeMemory.needed(0)
 			small = 0
 			for i, c := range conns {
 				if _, node := c.Node(); node {
@@ -68,20 +69,25 @@ func (c *Conn) sweep(now time.Time, idleMax time.Duration, needed uint64) {
 	writing := c.mu.writing
 	responsesPending := writing || len(c.mu.inFlight) > 0 || len(c.mu.out) > 0
 	c.mu.Unlock()
-	phase, reads, writes := c.phase.Load(), c.reads.Load(), c.writes.Load()
+	phase := c.phase.Load()
+	reads := c.reads.Load()
+	writes := c.writes.Load()
 	w := &c.sweepState
 	read := reads != w.reads
 	w.reads = reads
 	if read || responsesPending || phase != phaseIdle || w.idleSince.IsZero() {
 		w.idleSince = now
 	}
-	readStall, progress := stallTimeout, uint64(1)
-	writeStall, writeProgress := stallTimeout, uint64(1)
+	readStall := stallTimeout
+	progress := uint64(1)
+	writeStall := stallTimeout
+	writeProgress := uint64(1)
 	if _, node := c.Node(); !node { // Some consumers read a response only as fast as they process it.
 		writeStall = max(stallTimeout, cmp.Or(idleMax, DefaultConfig().IdleMax))
 	}
 	if needed > 0 {
-		readStall, progress = pressureStallTimeout, max(1, c.readHeld.Load()/pressureProgress)
+		readStall = pressureStallTimeout
+		progress = max(1, c.readHeld.Load()/pressureProgress)
 	}
 	if kept := c.writeHeld.Load(); needed == 0 || kept < needed {
 		w.neededSince = time.Time{}
@@ -97,19 +103,27 @@ func (c *Conn) sweep(now time.Time, idleMax time.Duration, needed uint64) {
 	}
 	received := reads - w.frameReads
 	if received >= progress || phase != phaseFrame || w.frameSince.IsZero() {
-		w.frameSince, w.frameReads = now, reads
+		w.frameSince = now
+		w.frameReads = reads
 	}
 	left := writes - w.sentWrites
 	if left >= writeProgress || !writing || w.writeSince.IsZero() {
-		w.writeSince, w.sentWrites = now, writes
+		w.writeSince = now
+		w.sentWrites = writes
 	}
 	switch {
 	case now.Sub(w.writeSince) >= writeStall:
-		c.closeLater(&closeError{causeWriteStall, stalled(left, now.Sub(w.writeSince), errWriteSlow, errWriteStall)})
+		c.closeLater(&closeError{
+			kind: causeWriteStall,
+			err:  stalled(left, now.Sub(w.writeSince), errWriteSlow, errWriteStall),
+		})
 	case now.Sub(w.frameSince) >= readStall:
-		c.closeLater(&closeError{causeReadStall, stalled(received, now.Sub(w.frameSince), errReadSlow, errReadStall)})
+		c.closeLater(&closeError{
+			kind: causeReadStall,
+			err:  stalled(received, now.Sub(w.frameSince), errReadSlow, errReadStall),
+		})
 	case idleMax > 0 && now.Sub(w.idleSince) >= idleMax:
-		c.closeLater(&closeError{causeIdle, errIdle})
+		c.closeLater(&closeError{kind: causeIdle, err: errIdle})
 	}
 }
 

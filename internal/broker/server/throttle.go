@@ -32,7 +32,8 @@ func (c *Conn) Meter() Meter { return c.meter }
 // StartMeter reports to m the time from now until the response. Waiting does not count: the clock
 // stops at Defer, and at Flush and the methods that call it.
 func (x *Exchange) StartMeter(m Meter) {
-	x.Conn.meter, x.metering.meter = m, m
+	x.Conn.meter = m
+	x.metering.meter = m
 	x.Resume()
 }
 
@@ -45,7 +46,8 @@ func (x *Exchange) DropMeter() { x.metering = metering{} }
 // Resume restarts the clock of a metered request after a wait.
 func (x *Exchange) Resume() {
 	if m := &x.metering; m.meter != nil && !m.running && !x.deferred {
-		m.running, m.since = true, x.Conn.srv.uptime()
+		m.running = true
+		m.since = x.Conn.srv.uptime()
 	}
 }
 

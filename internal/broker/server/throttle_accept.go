@@ -31,7 +31,8 @@ func (s *Server) withinRate(nc net.Conn, listener string) bool {
 		}
 		return true
 	}
-	s.log.write(causeLimit, "peer", nc.RemoteAddr().String(), "listener", listener, "cause", "this address exceeds its connection_creation_rate")
+	s.log.write(causeLimit, "peer", nc.RemoteAddr().String(), "listener", listener,
+		"cause", "this address exceeds its connection_creation_rate")
 	if s.held.Add(1) > heldMax {
 		delay = 0
 	}

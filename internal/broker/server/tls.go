@@ -134,17 +134,23 @@ func (c *Conn) handshakeCause(err error) error {
 	case c.stopping():
 		return errStopped
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return &closeError{causeTLS, fmt.Errorf("the TLS handshake did not complete within %v", tlsHandshakeTimeout)}
+		return &closeError{
+			kind: causeTLS,
+			err:  fmt.Errorf("the TLS handshake did not complete within %v", tlsHandshakeTimeout),
+		}
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return &closeError{causeTruncated, errors.New("the peer closed in the middle of the TLS handshake")}
+		return &closeError{
+			kind: causeTruncated,
+			err:  errors.New("the peer closed in the middle of the TLS handshake"),
+		}
 	case reason.kind == causePeerClosed, errors.Is(err, net.ErrClosed):
 		return reason
 	}
 	c.linger()
 	if errors.Is(err, errPlaintext) {
-		return &closeError{causeProtocol, err}
+		return &closeError{kind: causeProtocol, err: err}
 	}
-	return &closeError{causeTLS, errors.New("TLS handshake failed: " + clip(err.Error()))}
+	return &closeError{kind: causeTLS, err: errors.New("TLS handshake failed: " + clip(err.Error()))}
 }
 
 // linger waits briefly for a rejected peer to hang up. Closing with unread bytes would reset the

@@ -30,7 +30,8 @@ var cipherBuffers = sync.Pool{New: func() any { return &cipherBuffer{b: make([]b
 func takeCipherBuffer() *cipherBuffer { return cipherBuffers.Get().(*cipherBuffer) }
 
 func (b *cipherBuffer) free() {
-	b.b, b.sent = b.b[:0], 0
+	b.b = b.b[:0]
+	b.sent = 0
 	cipherBuffers.Put(b)
 }
 
@@ -92,7 +93,8 @@ func (r *records) arrived(n int) {
 func (r *records) release() {
 	if len(r.unread) == 0 && r.in != nil {
 		r.in.free()
-		r.in, r.unread = nil, nil
+		r.in = nil
+		r.unread = nil
 	}
 }
 
@@ -128,10 +130,12 @@ func (r *records) advance(p []byte) int {
 	n := 0
 	if r.bodyLeft == 0 {
 		n = copy(r.header[r.headerHas:], p)
-		if r.headerHas += n; r.headerHas < recordHeaderBytes {
+		r.headerHas += n
+		if r.headerHas < recordHeaderBytes {
 			return n
 		}
-		r.headerHas, r.bodyLeft = 0, int(binary.BigEndian.Uint16(r.header[3:]))
+		r.headerHas = 0
+		r.bodyLeft = int(binary.BigEndian.Uint16(r.header[3:]))
 	}
 	body := min(r.bodyLeft, len(p)-n)
 	r.bodyLeft -= body
@@ -188,7 +192,8 @@ func (r *records) offerOut(t transport) bool {
 	if r.out == nil {
 		return true
 	}
-	if r.out.sent += t.offer(r.out.b[r.out.sent:]); r.out.sent < len(r.out.b) {
+	r.out.sent += t.offer(r.out.b[r.out.sent:])
+	if r.out.sent < len(r.out.b) {
 		return false
 	}
 	r.out.free()

@@ -9,7 +9,7 @@ var (
 	// errNoMemory means that the reader needs a chunk, but the budget is exhausted.
 	errNoMemory = errors.New("no memory to read into")
 	// errUnsent means that a read would block while there are responses to flush.
-	errUnsent = errors.New("answers are to be sent before a wait")
+	errUnsent = errors.New("responses must be flushed before waiting")
 )
 
 // A transport moves bytes between a connection and its peer. Only the reader calls read, and only
@@ -91,7 +91,8 @@ func (s *stream) read(to sink) error {
 // arrived records a read of n bytes. An error that came with bytes is dropped, since the next read
 // returns it again.
 func (s *stream) arrived(to sink, n int, err error) error {
-	if to.arrived(n); n > 0 {
+	to.arrived(n)
+	if n > 0 {
 		return nil
 	}
 	return err

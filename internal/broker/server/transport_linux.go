@@ -48,7 +48,9 @@ func newTransport(c *Conn, nc net.Conn) transport {
 		return newStream(c)
 	}
 	s := &socket{c: c, raw: raw}
-	s.tryRead, s.trySend, s.offerIt = s.readSome, s.sendSome, s.offerSome
+	s.tryRead = s.readSome
+	s.trySend = s.sendSome
+	s.offerIt = s.offerSome
 	return s
 }
 
@@ -91,7 +93,8 @@ func (s *socket) readSome(fd uintptr) bool {
 }
 
 func (s *socket) write(p []byte, more bool) error {
-	s.p, s.flags = p, unix.MSG_NOSIGNAL
+	s.p = p
+	s.flags = unix.MSG_NOSIGNAL
 	if more {
 		s.flags |= unix.MSG_MORE
 	}
@@ -101,7 +104,8 @@ func (s *socket) write(p []byte, more bool) error {
 }
 
 func (s *socket) offer(p []byte) int {
-	s.p, s.flags = p, unix.MSG_NOSIGNAL
+	s.p = p
+	s.flags = unix.MSG_NOSIGNAL
 	if s.raw.Write(s.offerIt) != nil {
 		s.p = p // write will get the error again
 	}
@@ -122,7 +126,9 @@ func (s *socket) offerSome(fd uintptr) bool {
 func (s *socket) sendsFiles() bool { return true }
 
 func (s *socket) sendFile(f *os.File, off int64, n int) error {
-	s.file, s.off, s.n = int(f.Fd()), off, n
+	s.file = int(f.Fd())
+	s.off = off
+	s.n = n
 	err := s.send()
 	if err == nil {
 		s.c.srv.sentFileBytes.Add(int64(n))
@@ -147,7 +153,8 @@ func (s *socket) sendSome(fd uintptr) bool {
 		if len(s.p) > 0 {
 			s.p = s.p[sent:]
 		} else {
-			s.off, s.n = s.off+int64(sent), s.n-sent
+			s.off = s.off + int64(sent)
+			s.n = s.n - sent
 		}
 		if sent > 0 {
 			s.c.writes.Add(uint64(sent))
@@ -159,7 +166,8 @@ func (s *socket) sendSome(fd uintptr) bool {
 			return false
 		default:
 			s.sendErr = err
-			s.p, s.n = nil, 0
+			s.p = nil
+			s.n = 0
 		}
 	}
 	return true
@@ -178,11 +186,14 @@ func (s *socket) sendOnce(fd int) (int, error) {
 	n, err := s.c.srv.pipes.send(fd, s.file, s.off, s.n)
 	switch {
 	case n == 0 && err == nil:
-		return 0, &closeError{causeSource, fmt.Errorf("a log file ends %d bytes short of the size of the response", s.n)}
+		return 0, &closeError{
+			kind: causeSource,
+			err:  fmt.Errorf("a log file ends %d bytes short of the size of the response", s.n),
+		}
 	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.EINTR), err == nil:
 		return n, err
 	case errors.Is(err, unix.EIO): // comes from the file, never from a socket
-		return n, &closeError{causeSource, fmt.Errorf("reading a log file to send it: %w", err)}
+		return n, &closeError{kind: causeSource, err: fmt.Errorf("reading a log file to send it: %w", err)}
 	default:
 		return n, fmt.Errorf("sending a file: %w", err)
 	}

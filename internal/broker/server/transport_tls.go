@@ -28,7 +28,9 @@ type tlsTransport struct {
 // already read from the peer.
 func newTLSTransport(c *Conn, config *tls.Config, first []byte) *tlsTransport {
 	s := &tlsTransport{c: c, under: c.io}
-	s.records.Conn, s.records.unread, s.records.handshakeBytes = c.nc, first, tlsHandshakeBytesMax
+	s.records.Conn = c.nc
+	s.records.unread = first
+	s.records.handshakeBytes = tlsHandshakeBytesMax
 	s.records.blocking.Store(true)
 	s.conn = tls.Server(&s.records, config)
 	return s
@@ -71,11 +73,12 @@ func (s *tlsTransport) decrypt(p []byte) (n int, err error) {
 	case nil, io.EOF:
 		return n, err
 	}
-	return n, &closeError{causeTLS, err}
+	return n, &closeError{kind: causeTLS, err: err}
 }
 
 func (s *tlsTransport) write(p []byte, more bool) error {
-	p, s.offered = p[s.offered:], 0
+	p = p[s.offered:]
+	s.offered = 0
 	for len(p) > 0 {
 		n := min(len(p), encryptBytes)
 		if !s.records.fits(n) {
@@ -100,7 +103,8 @@ func (s *tlsTransport) flush(more bool) error {
 	if out == nil {
 		return nil
 	}
-	c, n := s.c, len(out.b)-out.sent
+	c := s.c
+	n := len(out.b) - out.sent
 	c.memory.charge(n)
 	c.sending.bytes += n
 	err := s.under.write(out.b[out.sent:], more)
