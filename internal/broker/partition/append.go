@@ -70,3 +70,6 @@ func (p *Partition) WhenCommitted(end ids.Offset, epoch ids.LeaderEpoch, w defer
 // Forget cancels the WhenCommitted calls of all waiters for which gone returns true. A waiter that
 // is already being notified still gets its call.
 func (p *Partition) Forget(gone func(deferred.Waiter) bool) { p.commitWaiters.RemoveAll(gone) }
+
+// CommitWaiterCount returns the number of writes that wait to be committed.
+func (p *Partition) CommitWaiterCount() int { return p.commitWaiters.Len() }

@@ -1,51 +1,16 @@
 package partition
 
 import (
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/moldau/moldau/internal/kafka/deferred"
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/kafka/record"
-	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/internal/storage/log"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
-
-// Policy holds the topic configs that apply to appends and replication. It is immutable once a
-// Partition has it.
-type Policy struct {
-	Durability           Durability
-	MinInSyncReplicas    int // 0 if not set: see metadata.MinISR
-	ReplicaLagMax        time.Duration
-	MaxMessageBytes      int32
-	SegmentBytes         int32
-	TimestampBeforeMaxMs int64
-	TimestampAfterMaxMs  int64
-	LogAppendTime        bool // message.timestamp.type
-	Compact              bool // cleanup.policy includes compact, so every record needs a key
-	Contract             schema.Contract
-
-	// KeepCommitted forbids a follower to truncate committed records that its leader lacks. See
-	// ErrLeaderMissingRecords.
-	KeepCommitted bool
-
-	// Recompress is set if compression.type names a codec. Batches with a different codec are then
-	// recompressed with Codec at Level.
-	Recompress bool
-	Codec      record.Codec
-	Level      int
-
-	// These report whether the topic lists this broker's replica of a partition as throttled, as a
-	// leader and as a follower. A nil function lists none.
-	LeaderThrottled, FollowerThrottled func(partition int32) bool
-}
-
-func (p *Policy) rules() Rules {
-	return Rules{Durability: p.Durability, MinInSyncReplicas: p.MinInSyncReplicas, LagMax: p.ReplicaLagMax}
-}
 
 // Peers connects a replicated partition to the rest of its broker. The functions must not block.
 type Peers struct {
@@ -228,19 +193,6 @@ func (p *Partition) setState(s State) (accepted, leads bool) {
 	return true, leads
 }
 
-// syncIfNeeded requests an fsync for records that did not need one when they were appended: under
-// another leader, before a restart, or with a different ack.durability.
-func (p *Partition) syncIfNeeded() {
-	p.mu.RLock()
-	p.progress.Lock()
-	need := p.mu.core.NeedsSync()
-	p.progress.Unlock()
-	p.mu.RUnlock()
-	if need {
-		p.Log().RequestSync()
-	}
-}
-
 // State returns the last accepted metadata.
 func (p *Partition) State() State {
 	p.mu.RLock()
@@ -266,109 +218,10 @@ func (p *Partition) Close(err error) {
 	p.logStarts.notify()
 }
 
-// onSync is called by the log after each fsync.
-func (p *Partition) onSync(ids.Offset) {
-	p.advanceHighWatermark()
-	p.confirmMove()
-}
-
-// confirmMove schedules an ISR proposal if a reassignment was waiting for this leader's fsync.
-func (p *Partition) confirmMove() {
-	p.mu.RLock()
-	p.progress.Lock()
-	due := p.mu.core.MoveConfirmable()
-	p.progress.Unlock()
-	p.mu.RUnlock()
-	if due && p.peers.ScheduleISRCheck != nil {
-		p.peers.ScheduleISRCheck(p)
-	}
-}
-
-// advanceHighWatermark advances the high watermark as far as possible, and notifies the waiters. It
-// reports whether commits depend on an fsync of this log.
-func (p *Partition) advanceHighWatermark() (needsSync bool) {
-	hw, moved, needsSync, err := p.updateCore()
-	p.afterAdvance(hw, moved, err)
-	return needsSync
-}
-
-// updateCore copies the log's end and durable offsets to the core, and advances the high watermark.
-// It reads the offsets under mu because the log may have been truncated since the caller's append.
-func (p *Partition) updateCore() (hw ids.Offset, moved, needsSync bool, err error) {
+// SoleCandidate reports whether this replica is the leader and no other could be elected. In that
+// case a damaged log stays online, so that its intact records are still served.
+func (p *Partition) SoleCandidate() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	p.progress.Lock()
-	defer p.progress.Unlock()
-	p.mu.core.Appended(p.Log().EndOffset())
-	p.mu.core.Durable(p.Log().DurableEnd())
-	hw, moved, err = p.advanceLocked()
-	return hw, moved, p.mu.core.CommitNeedsSync(), err
+	return p.mu.core.soleCandidate()
 }
-
-// advanceLocked advances the high watermark. The caller holds mu and progress, and must pass the
-// results to afterAdvance once it has released them.
-func (p *Partition) advanceLocked() (hw ids.Offset, moved bool, err error) {
-	before := p.mu.core.highWatermark
-	hw, err = p.mu.core.AdvanceHighWatermark()
-	if hw > before {
-		p.Log().SetHighWatermark(hw)
-	}
-	return hw, hw > before, err
-}
-
-func (p *Partition) afterAdvance(hw ids.Offset, moved bool, err error) {
-	if err != nil {
-		p.Close(fmt.Errorf("%s: %w", p.TopicPartition(), err))
-		return
-	}
-	if moved {
-		p.notifyHighWatermark(hw)
-	}
-}
-
-// notifyHighWatermark wakes the requests that wait for a new high watermark. Consumers go first: a
-// fetch session reads only the partitions marked as changed, and a producer that has been
-// acknowledged must find its records with its next fetch.
-func (p *Partition) notifyHighWatermark(hw ids.Offset) {
-	p.consumerWatchers.wakeIfAny()
-	if p.peers.FollowersServe {
-		p.followerWatchers.wakeIfAny()
-	} else {
-		// Do not wake the followers. They learn the high watermark with the next records, or when
-		// their fetch times out.
-		p.followerWatchers.markChanged()
-	}
-	p.commitWaiters.CompleteUpTo(hw)
-}
-
-// wakeFetches wakes the fetches that watch this partition.
-func (p *Partition) wakeFetches() {
-	p.consumerWatchers.wakeIfAny()
-	p.followerWatchers.wakeIfAny()
-}
-
-// wakeAllFetches is like wakeFetches, but always takes the watchers' locks.
-func (p *Partition) wakeAllFetches() {
-	p.consumerWatchers.wake()
-	p.followerWatchers.wake()
-}
-
-// Watch registers a consumer's fetch: w is marked with key on every later change that a consumer
-// can see. To avoid missing a concurrent change, call Watch first and then read.
-func (p *Partition) Watch(w *Watch, key int32) { p.consumerWatchers.add(w, key) }
-
-// Unwatch undoes Watch.
-func (p *Partition) Unwatch(w *Watch, key int32) { p.consumerWatchers.remove(w, key) }
-
-// WatchAsFollower is like Watch, for a follower's fetch. w is also woken by appends, but by a new
-// high watermark only with Peers.FollowersServe.
-func (p *Partition) WatchAsFollower(w *Watch, key int32) { p.followerWatchers.add(w, key) }
-
-// UnwatchAsFollower undoes WatchAsFollower.
-func (p *Partition) UnwatchAsFollower(w *Watch, key int32) { p.followerWatchers.remove(w, key) }
-
-// WatcherCount returns the number of consumer fetches that watch the partition.
-func (p *Partition) WatcherCount() int { return int(p.consumerWatchers.count.Load()) }
-
-// CommitWaiterCount returns the number of writes that wait to be committed.
-func (p *Partition) CommitWaiterCount() int { return p.commitWaiters.Len() }

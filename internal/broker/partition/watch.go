@@ -127,3 +127,32 @@ func (ws *watchers) mark(wake bool) {
 		w.watch.mark(w.key, wake)
 	}
 }
+
+// Watch registers a consumer's fetch: w is marked with key on every later change that a consumer
+// can see. To avoid missing a concurrent change, call Watch first and then read.
+func (p *Partition) Watch(w *Watch, key int32) { p.consumerWatchers.add(w, key) }
+
+// Unwatch undoes Watch.
+func (p *Partition) Unwatch(w *Watch, key int32) { p.consumerWatchers.remove(w, key) }
+
+// WatchAsFollower is like Watch, for a follower's fetch. w is also woken by appends, but by a new
+// high watermark only with Peers.FollowersServe.
+func (p *Partition) WatchAsFollower(w *Watch, key int32) { p.followerWatchers.add(w, key) }
+
+// UnwatchAsFollower undoes WatchAsFollower.
+func (p *Partition) UnwatchAsFollower(w *Watch, key int32) { p.followerWatchers.remove(w, key) }
+
+// WatcherCount returns the number of consumer fetches that watch the partition.
+func (p *Partition) WatcherCount() int { return int(p.consumerWatchers.count.Load()) }
+
+// wakeFetches wakes the fetches that watch this partition.
+func (p *Partition) wakeFetches() {
+	p.consumerWatchers.wakeIfAny()
+	p.followerWatchers.wakeIfAny()
+}
+
+// wakeAllFetches is like wakeFetches, but always takes the watchers' locks.
+func (p *Partition) wakeAllFetches() {
+	p.consumerWatchers.wake()
+	p.followerWatchers.wake()
+}

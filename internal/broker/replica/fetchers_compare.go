@@ -47,3 +47,53 @@ func (f *Fetchers) HasBatch(local *metadata.LocalPartition, offset ids.Offset, h
 	})
 	return false, false
 }
+
+// LeaderResponds implements Followers. Each response is reported only once.
+func (f *Fetchers) LeaderResponds(local *metadata.LocalPartition) bool {
+	key := PartitionKey{Topic: local.TopicID, Partition: local.TP.Partition}
+	now := leaderAndEpoch{leader: local.Leader, epoch: local.LeaderEpoch}
+	f.mu.Lock()
+	last, ok := f.mu.responded[key]
+	delete(f.mu.responded, key)
+	f.mu.Unlock()
+	if ok && last == now {
+		return true
+	}
+	f.cfg.Requester.Ask(now.leader, epochRequest(f.cfg.Node, local), func(resp kmsg.Response, in *peer.Memory, err error) {
+		defer in.Release()
+		if result, ok := resp.(*kmsg.OffsetForLeaderEpochResponse); err == nil && ok && respondedAsLeader(result) {
+			f.mu.Lock()
+			f.mu.responded[key] = now
+			f.mu.Unlock()
+		}
+	})
+	return false
+}
+
+// epochRequest builds a request for the end offset of the current leader epoch. It succeeds only on
+// the leader, and only in that epoch.
+func epochRequest(node ids.NodeID, local *metadata.LocalPartition) *kmsg.OffsetForLeaderEpochRequest {
+	p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
+	p.Partition = local.TP.Partition
+	p.CurrentLeaderEpoch = int32(local.LeaderEpoch)
+	p.LeaderEpoch = int32(local.LeaderEpoch)
+	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	req.Version = 4
+	req.ReplicaID = int32(node)
+	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{
+		Topic:      local.TP.Topic,
+		Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p},
+	}}
+	return req
+}
+
+// respondedAsLeader reports whether the response to an epochRequest is a success.
+func respondedAsLeader(result *kmsg.OffsetForLeaderEpochResponse) bool {
+	return len(result.Topics) == 1 && len(result.Topics[0].Partitions) == 1 && result.Topics[0].Partitions[0].ErrorCode == 0
+}
+
+// leaderAndEpoch identifies one term of a partition's leader.
+type leaderAndEpoch struct {
+	leader ids.NodeID
+	epoch  ids.LeaderEpoch
+}

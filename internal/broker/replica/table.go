@@ -1,17 +1,17 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/control/custody"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Logs stores the logs of this broker. It is implemented by *log.Store.
@@ -163,225 +163,6 @@ func (k *topic) partitionLocked(number int32) (*partition.Partition, error) {
 			number, kerr.NotLeaderForPartition)
 	}
 	return k.partitions[number], nil
-}
-
-// Apply applies one metadata change. A failure of one partition is logged, and does not affect the
-// others: the change is already committed, whatever the state of this broker's disks.
-func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
-	changes := delta.LocalChanges(t.cfg.Node)
-	for i := range changes.Deleted {
-		t.remove(&changes.Deleted[i], img)
-	}
-	for _, locals := range [][]metadata.LocalPartition{changes.Leaders, changes.Followers} {
-		t.addTopics(locals, img)
-		led := false
-		for i := range locals {
-			led = t.applyState(&locals[i], img) || led
-		}
-		if led {
-			t.leadership.begin()
-		}
-	}
-	for _, r := range delta.ChangedConfigs() {
-		switch {
-		case r.Type == metadata.ResourceTopic:
-			t.reconfigure(r.Name, img)
-		case r.Type == metadata.ResourceBroker:
-			for known := range img.Topics() {
-				t.reconfigure(known.Name, img)
-			}
-		}
-	}
-}
-
-// addTopics adds entries for new topics, and grows those that have gained partitions.
-func (t *Table) addTopics(changed []metadata.LocalPartition, img *metadata.Image) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	last := ""
-	for i := range changed {
-		name := changed[i].TP.Topic
-		if name == last {
-			continue
-		}
-		last = name
-		now, ok := img.Topic(name)
-		if !ok {
-			continue
-		}
-		known := t.mu.byName[name]
-		if known == nil || known.id != now.ID {
-			known = &topic{id: now.ID}
-			t.mu.byName[name] = known
-			t.mu.byID[now.ID] = known
-		}
-		if more := len(now.Partitions) - len(known.partitions); more > 0 {
-			known.partitions = append(known.partitions, make([]*partition.Partition, more)...)
-		}
-	}
-}
-
-// applyState opens the partition if necessary, sets its state, and starts or stops fetching it. It
-// reports whether this broker has become its leader.
-func (t *Table) applyState(local *metadata.LocalPartition, img *metadata.Image) (led bool) {
-	if err := t.verify(local); err != nil {
-		t.recordFailure(local, err)
-		return false
-	}
-	p, err := t.ByID(local.TopicID, local.TP.Partition)
-	if err == nil && t.replaceable(local) && errors.Is(p.Log().Err(), log.ErrCorrupt) {
-		err = t.closeReplica(p, local)
-	}
-	if err != nil {
-		p, err = t.open(local, img)
-		if err != nil {
-			t.recordFailure(local, err)
-			return false
-		}
-	}
-	t.reportDirectory(p, local, img)
-	_, epoch := p.Leader()
-	p.SetState(partition.State{
-		Leader:         local.Leader,
-		LeaderEpoch:    local.LeaderEpoch,
-		PartitionEpoch: local.PartitionEpoch,
-		Replicas:       local.Replicas,
-		ISR:            local.ISR,
-		Move:           local.Move,
-		ELR:            local.ELR,
-	})
-	switch {
-	case t.cfg.Followers == nil:
-	case local.Leader == t.cfg.Node || local.Leader == ids.NoNode:
-		t.cfg.Followers.Unfollow(p)
-	default:
-		t.cfg.Followers.Follow(p, local.Leader, local.LeaderEpoch)
-	}
-	return local.Leader == t.cfg.Node && local.LeaderEpoch > epoch
-}
-
-// open opens the partition's existing log, or creates one. A log of a deleted topic with the same
-// name is removed first.
-func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*partition.Partition, error) {
-	config, policy := t.cfg.Settings(img, local.TP.Topic)
-	l := t.cfg.Logs.Log(local.TP)
-	ours := l != nil && t.cfg.Logs.Holds(local.TP, local.TopicID)
-	if ours {
-		l.SetConfig(config) // retention applies even if the log is only kept as the last copy
-	}
-	if err := t.checkMovedDirectory(local, img); err != nil {
-		return nil, err
-	}
-	switch {
-	case local.Directory(t.cfg.Node) == metadata.LostDirectory:
-		deleted, err := t.deleteLost(local, img)
-		if err != nil {
-			return nil, err
-		}
-		if deleted {
-			l = nil
-		}
-	case ours && l.TopicID().IsZero() && !local.OnlyCopy(t.cfg.Node):
-		return nil, fmt.Errorf("%w: partition.metadata is missing in %s, which may belong to a deleted topic",
-			log.ErrCorrupt, l.Dir())
-	}
-	if l == nil && t.mayBeOffline(local, img) {
-		return nil, fmt.Errorf("its log is in a data directory that is offline: %w", kerr.KafkaStorageError)
-	}
-	if err := t.displace(local, img); err != nil {
-		return nil, err
-	}
-	if l == nil || l.TopicID() != local.TopicID { // the log is missing, or has no topic id yet
-		var err error
-		l, err = t.cfg.Logs.Create(local.TP, local.TopicID, config)
-		if err != nil {
-			return nil, err
-		}
-	}
-	if !ours {
-		t.logDataLoss(local, img)
-	}
-	if gap, found := l.UnexplainedGap(); found {
-		t.cfg.Logger.Warn("a segment may be missing; run moldau cluster health",
-			"dir", l.Dir(), "from", gap.From, "to", gap.To-1)
-	}
-	p := partition.New(local.TopicID, t.cfg.Node, l, policy)
-	peers := t.cfg.Peers
-	if t.cfg.ActiveBrokerEpoch != nil {
-		key := keyOf(p)
-		peers.ActiveBrokerEpoch = func(n ids.NodeID) int64 { return t.cfg.ActiveBrokerEpoch(key, n) }
-	}
-	p.SetPeers(peers)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	known := t.mu.byID[local.TopicID]
-	p.ShareTraffic(&known.traffic)
-	known.partitions[local.TP.Partition] = p
-	known.localCount++
-	delete(known.failed, local.TP.Partition)
-	return p, nil
-}
-
-// remove closes a partition that is no longer assigned to this broker, and deletes its log.
-func (t *Table) remove(gone *metadata.LocalPartition, img *metadata.Image) {
-	if p := t.take(gone); p != nil {
-		if t.cfg.Followers != nil {
-			t.cfg.Followers.Unfollow(p)
-		}
-		cause := kerr.UnknownTopicOrPartition
-		if _, moved := img.TopicByID(gone.TopicID); moved {
-			cause = kerr.NotLeaderForPartition
-		}
-		p.Close(cause)
-	}
-	if _, away := t.cfg.Logs.MovedTo(gone.TP, gone.TopicID); !away && !t.cfg.Logs.Holds(gone.TP, gone.TopicID) {
-		return // the log was never created, or belongs to another topic
-	}
-	if err := t.drop(gone, img); err != nil {
-		t.cfg.Logger.Error("failed to remove the log of a deleted partition",
-			"partition", gone.TP.String(), "err", err)
-	}
-}
-
-// take removes a partition from the table, and its topic too if it was the last one. It returns nil
-// if the partition was not open.
-func (t *Table) take(gone *metadata.LocalPartition) *partition.Partition {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	known := t.mu.byID[gone.TopicID]
-	if known == nil || int(gone.TP.Partition) >= len(known.partitions) {
-		return nil
-	}
-	p := known.partitions[gone.TP.Partition]
-	if p != nil {
-		known.partitions[gone.TP.Partition] = nil
-		known.localCount--
-	}
-	delete(known.failed, gone.TP.Partition)
-	if known.localCount == 0 && len(known.failed) == 0 {
-		delete(t.mu.byID, gone.TopicID)
-		if t.mu.byName[gone.TP.Topic] == known {
-			delete(t.mu.byName, gone.TP.Topic)
-		}
-	}
-	return p
-}
-
-// reconfigure applies a topic's current configs to its partitions.
-func (t *Table) reconfigure(name string, img *metadata.Image) {
-	t.mu.RLock()
-	var locals []*partition.Partition
-	if known := t.mu.byName[name]; known != nil {
-		locals = known.appendLocalLocked(nil)
-	}
-	t.mu.RUnlock()
-	if len(locals) == 0 {
-		return
-	}
-	config, policy := t.cfg.Settings(img, name)
-	for _, p := range locals {
-		p.Configure(config, policy)
-	}
 }
 
 func (k *topic) appendLocalLocked(dst []*partition.Partition) []*partition.Partition {
