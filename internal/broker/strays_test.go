@@ -27,7 +27,7 @@ func (silent) HasBatch(*metadata.LocalPartition, ids.Offset, []byte) (has, answe
 	return false, false
 }
 
-func (silent) Answers(*metadata.LocalPartition) bool { return false }
+func (silent) LeaderResponds(*metadata.LocalPartition) bool { return false }
 
 // TestStrays: a damaged log that is kept until the partition's leader answers is no stray, though the partition is not served, and though it may have lost
 // its partition.metadata. One whose partition is on other brokers is.

@@ -40,7 +40,8 @@ const (
 	testPort     = 9092
 )
 
-// broker is everything below the handlers, over files in memory as a rule, and a server above them.
+// broker runs the handlers between a real server and real partitions, usually on an in-memory file
+// system.
 type broker struct {
 	t        testing.TB
 	fs       *vfs.Fault // nil on the files of the operating system
@@ -53,10 +54,11 @@ type broker struct {
 	image    atomic.Pointer[metadata.Image]
 	config   *config.Broker
 	quorum   quorumAt
-	// controller answers what is passed on to the active controller; nil: nobody is known to be that.
+	// controller serves the requests that are forwarded to the active controller; nil if there is
+	// none.
 	controller func(kmsg.Request) kmsg.Response
 
-	// mu guards what changes the image.
+	// mu guards changes to the image.
 	mu struct {
 		sync.Mutex
 		offset    ids.Offset
@@ -66,7 +68,7 @@ type broker struct {
 	}
 }
 
-// quorumAt is a quorum as it is described.
+// quorumAt is a quorum with a fixed description.
 type quorumAt struct{ quorum.Description }
 
 func (q *quorumAt) Describe(context.Context) (quorum.Description, error) { return q.Description, nil }
@@ -84,7 +86,7 @@ func startBroker(t testing.TB, settings ...string) *broker {
 	return startBrokerOn(t, vfs.NewMem(), "/data", settings...)
 }
 
-// startBrokerOn starts a broker on a directory of a file system, or on several with colons between.
+// startBrokerOn starts a broker on the colon-separated directories of a file system.
 func startBrokerOn(t testing.TB, fs vfs.FS, dirs string, pairs ...string) *broker {
 	t.Helper()
 	entries := []settings.Entry{{Name: "node.id", Value: fmt.Sprint(testNode)}, {Name: "log.dirs", Value: strings.Join(filepath.SplitList(dirs), ",")}}
@@ -130,7 +132,7 @@ func startBrokerOn(t testing.TB, fs vfs.FS, dirs string, pairs ...string) *broke
 	return b
 }
 
-// stop ends everything and checks that nobody holds anything.
+// stop stops everything, and checks for leaks.
 func (b *broker) stop() {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -147,7 +149,7 @@ func (b *broker) stop() {
 	_ = b.store.Close() // a test may have made its disk fail
 }
 
-// settings is what the configs of a topic mean for its partitions.
+// settings implements replica.Settings.
 func (b *broker) settings(img *metadata.Image, topic string) (log.Config, partition.Policy) {
 	t := b.config.Topic(img.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}))
 	policy := partition.Policy{
@@ -182,7 +184,7 @@ func (b *broker) apply(records ...metadata.Record) {
 	b.image.Store(img)
 }
 
-// leads is a partition that this broker leads alone.
+// leads returns the record of a partition whose only replica is this broker.
 func leads(id ids.TopicID, number int32, epoch ids.LeaderEpoch) *metadata.PartitionRecord {
 	self := []ids.NodeID{testNode}
 	return &metadata.PartitionRecord{TopicID: id, PartitionID: number, Partition: metadata.Partition{
@@ -190,7 +192,7 @@ func leads(id ids.TopicID, number int32, epoch ids.LeaderEpoch) *metadata.Partit
 	}}
 }
 
-// create makes a topic. settings are NAME, VALUE pairs.
+// create creates a topic. settings are NAME, VALUE pairs.
 func (b *broker) create(name string, partitions int, settings ...string) ids.TopicID {
 	b.t.Helper()
 	id := ids.NewUUID()
@@ -209,7 +211,7 @@ func setting(topic, name, value string) *metadata.ConfigRecord {
 	return &metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}, Name: name, Value: &value}
 }
 
-// newEpoch has this broker elected once more.
+// newEpoch re-elects this broker in a new leader epoch.
 func (b *broker) newEpoch(id ids.TopicID, number int32) {
 	b.t.Helper()
 	b.apply(&metadata.PartitionChangeRecord{TopicID: id, PartitionID: number, Leader: testNode})
@@ -224,7 +226,7 @@ func (b *broker) partition(topic string, number int32) *partition.Partition {
 	return p
 }
 
-// Do has the methods below stand in for the controller.
+// Do is a fake controller, which dispatches to the methods below.
 func (b *broker) Do(ctx context.Context, caller controller.Caller, req kmsg.Request) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.CreateTopicsRequest:
@@ -261,7 +263,7 @@ func (b *broker) Do(ctx context.Context, caller controller.Caller, req kmsg.Requ
 	panic("the test's controller does not decide " + kmsg.NameForKey(req.Key()))
 }
 
-// CreateTopics makes the topics with one partition each: the broker is its own controller.
+// CreateTopics creates the topics with one partition each.
 func (b *broker) CreateTopics(_ context.Context, req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	b.mu.Lock()
 	b.mu.requested = append(b.mu.requested, req.Topics...)
@@ -287,7 +289,7 @@ func (b *broker) requested() []kmsg.CreateTopicsRequestTopic {
 	return b.mu.requested
 }
 
-// untilTopic waits for a topic that is created behind an answer, and until no other is on its way.
+// untilTopic waits until a topic has been created asynchronously, and no other creation is pending.
 func (b *broker) untilTopic(name string) {
 	b.t.Helper()
 	onTheWay := func() int {
@@ -326,12 +328,12 @@ func (b *broker) DeleteTopics(_ context.Context, req *kmsg.DeleteTopicsRequest) 
 	return resp
 }
 
-// CreatePartitions answers for no topic.
+// CreatePartitions responds with no topics.
 func (b *broker) CreatePartitions(context.Context, *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
 	return kmsg.NewPtrCreatePartitionsResponse()
 }
 
-// IncrementalAlterConfigs answers with the node that it was asked by as the resource's name.
+// IncrementalAlterConfigs responds with the requesting node as the resource's name.
 func (b *broker) IncrementalAlterConfigs(_ context.Context, node ids.NodeID, _ *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	out := kmsg.NewIncrementalAlterConfigsResponseResource()
@@ -340,7 +342,7 @@ func (b *broker) IncrementalAlterConfigs(_ context.Context, node ids.NodeID, _ *
 	return resp
 }
 
-// AlterConfigs answers with the node that it was asked by as the resource's name.
+// AlterConfigs responds with the requesting node as the resource's name.
 func (b *broker) AlterConfigs(_ context.Context, node ids.NodeID, _ *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
 	resp := kmsg.NewPtrAlterConfigsResponse()
 	out := kmsg.NewAlterConfigsResponseResource()
@@ -349,7 +351,7 @@ func (b *broker) AlterConfigs(_ context.Context, node ids.NodeID, _ *kmsg.AlterC
 	return resp
 }
 
-// ElectLeaders answers with a topic that is called like the election's type.
+// ElectLeaders responds with a topic that is named after the election type.
 func (b *broker) ElectLeaders(_ context.Context, req *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersResponse {
 	resp := kmsg.NewPtrElectLeadersResponse()
 	out := kmsg.NewElectLeadersResponseTopic()
@@ -358,14 +360,14 @@ func (b *broker) ElectLeaders(_ context.Context, req *kmsg.ElectLeadersRequest) 
 	return resp
 }
 
-// AlterPartitionReassignments tells whether the replication factor may change.
+// AlterPartitionReassignments echoes whether the replication factor may change.
 func (b *broker) AlterPartitionReassignments(_ context.Context, req *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
 	return resp
 }
 
-// UpdateFeatures answers for the features asked for, with what else the request says.
+// UpdateFeatures echoes the requested features and the request's other fields.
 func (b *broker) UpdateFeatures(_ context.Context, req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
 	text := fmt.Sprintf("validate only %v", req.ValidateOnly)
@@ -395,7 +397,7 @@ func (b *broker) AllocateProducerIDs(_ context.Context, req *kmsg.AllocateProduc
 	return &kmsg.AllocateProducerIDsResponse{ProducerIDStart: int64(first), ProducerIDLen: producerIDBlock}
 }
 
-// memListener is a listener within the process.
+// memListener is an in-process listener.
 type memListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -428,7 +430,7 @@ type client struct {
 	conn      net.Conn
 	id        string
 	next      int32 // correlation id of the next request
-	read      int32 // and of the next answer
+	read      int32 // and of the next response
 	sentBytes int   // of the last request, with its length
 }
 
@@ -451,7 +453,7 @@ func (c *client) send(req kmsg.Request) {
 	}
 }
 
-// receive reads the next answer, which is one to req.
+// receive reads the next response, which must be the one to req.
 func (c *client) receive(req kmsg.Request) (kmsg.Response, error) {
 	c.t.Helper()
 	var length [4]byte
@@ -477,14 +479,14 @@ func (c *client) receive(req kmsg.Request) (kmsg.Response, error) {
 	return resp, nil
 }
 
-// ask sends a request and returns its answer.
+// ask sends a request and returns its response.
 func ask[R kmsg.Response](c *client, req kmsg.Request) R {
 	c.t.Helper()
 	c.send(req)
 	return answer[R](c, req)
 }
 
-// answer reads the answer to a request that was sent.
+// answer reads the response to a request that was already sent.
 func answer[R kmsg.Response](c *client, req kmsg.Request) R {
 	c.t.Helper()
 	resp, err := c.receive(req)
@@ -494,7 +496,7 @@ func answer[R kmsg.Response](c *client, req kmsg.Request) R {
 	return resp.(R)
 }
 
-// wantClosed checks that the connection ends without another answer.
+// wantClosed checks that the connection is closed without another response.
 func (c *client) wantClosed() {
 	c.t.Helper()
 	if n, err := c.conn.Read(make([]byte, 1)); n != 0 || err == nil {
@@ -514,7 +516,7 @@ func wantCode(t testing.TB, what string, got int16, want *kerr.Error) {
 	}
 }
 
-// applyTopic makes a topic of the partitions given.
+// applyTopic creates a topic with the given partitions.
 func (b *broker) applyTopic(name string, id ids.TopicID, partitions ...*metadata.PartitionRecord) {
 	b.t.Helper()
 	records := []metadata.Record{&metadata.TopicRecord{Name: name, TopicID: id}}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// begin is when tests begin.
+// begin is the time at which tests start.
 var begin = time.Unix(1_000_000, 0)
 
 func leading(d Durability, isr ...ids.NodeID) Core {

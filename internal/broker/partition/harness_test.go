@@ -14,7 +14,7 @@ import (
 
 const self = ids.NodeID(1)
 
-// fixture is a partition over a log in memory, whose syncs can be held up.
+// fixture is a partition over an in-memory log whose fsyncs can be blocked.
 type fixture struct {
 	*Partition
 	fs *vfs.Fault
@@ -24,7 +24,7 @@ func policyOf(d Durability) Policy {
 	return Policy{Durability: d, MinInSyncReplicas: 1, MaxMessageBytes: 1 << 20, SegmentBytes: 1 << 30}
 }
 
-// newFixture returns a partition that self leads alone in epoch 0.
+// newFixture returns a partition that self leads in epoch 0, as its only replica.
 func newFixture(t testing.TB, d Durability) *fixture {
 	t.Helper()
 	return newFixtureOn(t, vfs.NewMem(), d)
@@ -50,7 +50,7 @@ func newFixtureOn(t testing.TB, disk vfs.FS, d Durability) *fixture {
 	return f
 }
 
-// slowDisk calls before ahead of every read of a file that was made on it.
+// slowDisk calls before ahead of every read of a file that it has created.
 type slowDisk struct {
 	vfs.FS
 	before func()
@@ -81,7 +81,7 @@ func following(epoch ids.LeaderEpoch) State {
 	return s
 }
 
-// stall holds up every sync until the function it returns is called.
+// stall blocks every fsync until release is called.
 func (f *fixture) stall() (release func()) {
 	gate := make(chan struct{})
 	f.fs.SetHook(func(e vfs.Event) {
@@ -95,7 +95,7 @@ func (f *fixture) stall() (release func()) {
 	})
 }
 
-// hang begins an append that the disk holds up until the function it returns is called.
+// hang starts an append that blocks on the disk until release is called.
 func (f *fixture) hang() (release func()) {
 	writes, gate, appended := make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
 	f.fs.SetHook(func(e vfs.Event) {
@@ -120,7 +120,7 @@ func oneRecord() record.Batch {
 	return record.NewBuilder().Append(time.Now().UnixMilli(), nil, []byte("x")).MustBuild()
 }
 
-// put appends one record and returns the end behind it.
+// put appends one record, and returns the offset after it.
 func (f *fixture) put(t testing.TB) ids.Offset {
 	t.Helper()
 	a, err := f.AppendAsLeader(oneRecord(), AcksAll)
@@ -130,26 +130,26 @@ func (f *fixture) put(t testing.TB) ids.Offset {
 	return a.LastOffset + 1
 }
 
-// told is how a wait ended.
-type told struct {
+// waitResult records how a wait ended.
+type waitResult struct {
 	done chan struct{}
 	err  error
 }
 
-func (w *told) Done(err error) {
+func (w *waitResult) Done(err error) {
 	w.err = err
 	close(w.done)
 }
 
-// wait waits for everything below end to be committed.
-func (f *fixture) wait(end ids.Offset) *told {
-	w := &told{done: make(chan struct{})}
+// wait registers a waiter for the commit of all records below end.
+func (f *fixture) wait(end ids.Offset) *waitResult {
+	w := &waitResult{done: make(chan struct{})}
 	_, epoch := f.Leader()
 	f.WhenCommitted(end, epoch, w)
 	return w
 }
 
-func (w *told) ended() bool {
+func (w *waitResult) ended() bool {
 	select {
 	case <-w.done:
 		return true
@@ -158,7 +158,7 @@ func (w *told) ended() bool {
 	}
 }
 
-// appendAndSync appends with acks=all as a caller who has nothing else to do until the commit.
+// appendAndSync appends with acks=all, and runs the fsync on the calling goroutine.
 func (f *fixture) appendAndSync(b record.Batch) (log.Appended, error) {
 	appended, unsynced, err := f.AppendUnsynced(b, AcksAll, log.TxnGuard{})
 	if unsynced {

@@ -25,7 +25,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// member is a broker of a cluster of tables that replicate to each other.
+// member is one broker of a cluster.
 type member struct {
 	*Table
 	cluster  *cluster
@@ -36,7 +36,7 @@ type member struct {
 	sender   *ISRSender
 }
 
-// cluster is tables that replicate to each other in memory, and what decides for them.
+// cluster is a set of tables that replicate to each other in memory, with a fake controller.
 type cluster struct {
 	t       *testing.T
 	id      ids.TopicID
@@ -48,7 +48,7 @@ type cluster struct {
 	mu struct {
 		sync.Mutex
 		image *metadata.Image
-		cut   map[ids.NodeID]bool // whom nobody reaches, and who hears nothing of the metadata
+		cut   map[ids.NodeID]bool // isolated nodes: unreachable, and without metadata updates
 		seen  map[ids.NodeID]*metadata.Image
 	}
 }
@@ -107,7 +107,7 @@ func (c *cluster) stop() {
 	}
 }
 
-// decide has everybody who can be reached follow new metadata.
+// decide commits records, and applies them on every reachable member.
 func (c *cluster) decide(records ...metadata.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -135,7 +135,7 @@ func (c *cluster) spreadLocked() {
 	}
 }
 
-// deltaTo has the one topic of these tests be as in now.
+// deltaTo returns the delta that brings the test topic from before to now.
 func deltaTo(t *testing.T, before, now *metadata.Image) *metadata.Delta {
 	d := metadata.NewDelta(before)
 	for topic := range now.Topics() {
@@ -154,7 +154,7 @@ func deltaTo(t *testing.T, before, now *metadata.Image) *metadata.Delta {
 	return d
 }
 
-// cut has a node reach nobody and hear nothing, or lets it again.
+// cut isolates a node, or reconnects it.
 func (c *cluster) cut(node ids.NodeID, cut bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -162,7 +162,8 @@ func (c *cluster) cut(node ids.NodeID, cut bool) {
 	c.spreadLocked()
 }
 
-// topic makes partitions that leaders lead, all nodes replicate and only the leader has in sync.
+// topic creates a partition for each leader. All nodes are replicas, and only the leader is in
+// sync.
 func (c *cluster) topic(leaders ...ids.NodeID) {
 	records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: c.id}}
 	for i, leader := range leaders {
@@ -176,7 +177,7 @@ func (c *cluster) topic(leaders ...ids.NodeID) {
 	c.decide(records...)
 }
 
-// elect has a node lead, with the others that are given in sync.
+// elect makes a node the leader, with others in the ISR.
 func (c *cluster) elect(number int32, leader ids.NodeID, others ...ids.NodeID) {
 	c.decide(&metadata.PartitionChangeRecord{TopicID: c.id, PartitionID: number, Leader: leader, ISR: append([]ids.NodeID{leader}, others...)})
 }
@@ -190,7 +191,7 @@ func (c *cluster) inSync(number int32) int {
 
 var errCut = errors.New("the network is cut")
 
-// AlterPartition implements ISRController: it agrees to what is not outdated.
+// AlterPartition implements ISRController. It accepts every change that is not stale.
 func (m *member) AlterPartition(_ context.Context, req *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error) {
 	c := m.cluster
 	c.mu.Lock()
@@ -235,7 +236,7 @@ func (m *member) Ask(to ids.NodeID, req kmsg.Request, then func(kmsg.Response, *
 	}()
 }
 
-// request has the other table answer, without sessions.
+// request serves a request from another member's table, without fetch sessions.
 func (m *member) request(ctx context.Context, to ids.NodeID, req kmsg.Request) (kmsg.Response, error) {
 	c := m.cluster
 	if c.isCut(m.node, to) {
@@ -337,7 +338,7 @@ func (c *cluster) partition(node ids.NodeID, number int32) *partition.Partition 
 	return p
 }
 
-// produce appends a batch of records at a leader and returns the wait for it.
+// produce appends a batch on a leader, and returns a channel for the outcome of its commit.
 func (c *cluster) produce(node ids.NodeID, number int32, acks int16, records int) (chan error, error) {
 	b := record.NewBuilder()
 	for n := range records {
@@ -353,7 +354,7 @@ func (c *cluster) produce(node ids.NodeID, number int32, acks int16, records int
 	return told, nil
 }
 
-// until waits, in the time of the bubble.
+// until waits for a condition, in the bubble's virtual time.
 func (c *cluster) until(what string, holds func() bool) {
 	c.t.Helper()
 	for range 100_000 {
@@ -365,7 +366,7 @@ func (c *cluster) until(what string, holds func() bool) {
 	c.t.Fatalf("in vain: %s", what)
 }
 
-// contents is a log from its start to its end.
+// contents returns the bytes of a log, from its start to its end.
 func contents(t *testing.T, l *log.Log) []byte {
 	t.Helper()
 	s, err := l.Read(l.StartOffset(), l.EndOffset(), 1<<30, true)
@@ -380,7 +381,7 @@ func contents(t *testing.T, l *log.Log) []byte {
 	return out
 }
 
-// whole waits until all replicas of a partition are in sync and have the same.
+// whole waits until all replicas of a partition are in sync and identical.
 func (c *cluster) whole(number int32) {
 	c.t.Helper()
 	c.until("all in sync with the same", func() bool {
@@ -445,7 +446,7 @@ func TestFetchersStop(t *testing.T) {
 	})
 }
 
-// produceSome appends a record at a leader, and has everybody do what follows from it.
+// produceSome appends a record on a leader, and lets the cluster process it.
 func (c *cluster) produceSome(leader ids.NodeID) {
 	c.t.Helper()
 	if _, err := c.produce(leader, 0, 1, 1); err != nil {
@@ -650,7 +651,7 @@ func TestFollowersWhileLeadersChange(t *testing.T) {
 	})
 }
 
-// electable returns a node in sync, the one that is asked for if it is.
+// electable returns an in-sync node, preferring wanted.
 func (c *cluster) electable(number int32, wanted ids.NodeID) ids.NodeID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -661,7 +662,8 @@ func (c *cluster) electable(number int32, wanted ids.NodeID) ids.NodeID {
 	return wanted
 }
 
-// produceAnywhere has so many records acknowledged, one by one, wherever the leader is, and returns how many there have to be at least.
+// produceAnywhere produces records one at a time to the current leader, until that many are
+// acknowledged. It returns the least log end offset that this implies.
 func (c *cluster) produceAnywhere(number int32, records int) (acked ids.Offset) {
 	for n := 0; int(acked) < records; n++ {
 		told, err := c.produce(ids.NodeID(1+n%3), number, partition.AcksAll, 1)

@@ -22,17 +22,17 @@ var (
 	b0     = PartitionKey{topicB, 0}
 )
 
-// script is a fetcher and the logs that it fetches for.
+// script is a Fetcher, and the positions of its partitions.
 type script struct {
 	*Fetcher
-	t    *testing.T
-	now  time.Time
-	life int64 // the broker epoch
-	logs map[PartitionKey]partition.Position
+	t           *testing.T
+	now         time.Time
+	brokerEpoch int64 // the broker epoch
+	logs        map[PartitionKey]partition.Position
 }
 
 func newScript(t *testing.T, keys ...PartitionKey) *script {
-	s := &script{t: t, now: time.Unix(1000, 0), life: 77, logs: map[PartitionKey]partition.Position{}}
+	s := &script{t: t, now: time.Unix(1000, 0), brokerEpoch: 77, logs: map[PartitionKey]partition.Position{}}
 	s.Fetcher = NewFetcher(FetcherConfig{Node: 3, MaxBytes: 1000, PartitionBytes: 100, MinBytes: 1, MaxWait: 500 * time.Millisecond, Backoff: time.Second})
 	for _, k := range keys {
 		s.logs[k] = partition.Position{End: 5, LastEpoch: 2, Start: 1, Ready: true}
@@ -46,17 +46,18 @@ func (s *script) position(k PartitionKey, _ ids.LeaderEpoch) (partition.Position
 	return p, ok
 }
 
-// moves sets where a log ends.
+// moves sets a partition's log end offset.
 func (s *script) moves(k PartitionKey, end ids.Offset) {
 	p := s.logs[k]
 	p.End = end
 	s.logs[k] = p
 }
 
-// wants checks the next request: SESSION/EPOCH, then PARTITION@OFFSET of those named, then -PARTITION of those forgotten.
+// wants checks the next request: SESSION/EPOCH, then PARTITION@OFFSET for each fetched partition,
+// then -PARTITION for each forgotten one.
 func (s *script) wants(want string) *kmsg.FetchRequest {
 	s.t.Helper()
-	req, wait := s.Request(s.now, s.life, s.position)
+	req, wait := s.Request(s.now, s.brokerEpoch, s.position)
 	if req == nil {
 		if got := fmt.Sprintf("nothing for %v", max(wait.Sub(s.now), -1)); got != want {
 			s.t.Fatalf("%s, want %s", got, want)
@@ -84,7 +85,7 @@ func requestText(req *kmsg.FetchRequest) string {
 	return strings.Join(text, " ")
 }
 
-// part is what a response has of a partition.
+// part is one partition of a response.
 type part struct {
 	key PartitionKey
 	kmsg.FetchResponseTopicPartition
@@ -102,7 +103,7 @@ func refusal(k PartitionKey, err *kerr.Error) part {
 	return p
 }
 
-// hears has the fetcher take a response.
+// hears passes a response to the Fetcher.
 func (s *script) hears(session int32, parts ...part) []PartitionResponse {
 	resp := kmsg.NewPtrFetchResponse()
 	resp.SessionID = session
@@ -193,12 +194,12 @@ func TestSessionLost(t *testing.T) {
 // A leader has to hear of all partitions that they are another broker epoch's now, of those too in which nothing happens.
 func TestSessionOfAnotherBrokerEpoch(t *testing.T) {
 	s := newScript(t, a0, a1)
-	s.life = partition.NoBrokerEpoch // fetched before the broker is registered
+	s.brokerEpoch = partition.NoBrokerEpoch // fetched before the broker is registered
 	s.wants("0/0 a0@5 a1@5")
 	s.hears(9)
 	s.wants("9/1")
 	s.hears(9)
-	s.life = 77
+	s.brokerEpoch = 77
 	if req := s.wants("9/0 a0@5 a1@5"); req.ReplicaState.Epoch != 77 {
 		t.Errorf("broker epoch %d", req.ReplicaState.Epoch)
 	}

@@ -253,7 +253,7 @@ func TestMoveToADiskThatGoes(t *testing.T) {
 		}
 		f.apply(&metadata.FeatureLevelRecord{Name: metadata.VersionFeature, FeatureLevel: metadata.LatestVersion},
 			&metadata.RegisterBrokerRecord{BrokerID: self, LogDirs: []ids.DirectoryID{from}}, in(from))
-		f.places = told
+		f.assigner = told
 		var fault *vfs.Injected
 		f.restartAfter(func() { fault = f.fs.Inject(vfs.Rule{Path: dir + "/*", Err: syscall.EIO}) })
 		for _, known := range []ids.DirectoryID{from, to} {

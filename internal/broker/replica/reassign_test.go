@@ -52,7 +52,7 @@ func TestDroppedReplicaStartsEmptyWhenAddedAgain(t *testing.T) {
 func TestDamagedSourceOfAMoveIsKept(t *testing.T) {
 	f := newFixture(t)
 	reported := places{}
-	f.places = reported
+	f.assigner = reported
 	id := ids.NewUUID()
 	f.apply(topicOf("t", id, self)...)
 	put(t, f.partition("t", 0))

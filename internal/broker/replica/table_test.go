@@ -21,16 +21,16 @@ import (
 
 const self = ids.NodeID(1)
 
-// fixture is a table over a store in memory, and the metadata that it follows.
+// fixture is a table over an in-memory store, and the metadata that it applies.
 type fixture struct {
 	*Table
-	t      *testing.T
-	fs     *vfs.Fault
-	store  *log.Store
-	places DirAssigner     // of the tables that open makes
-	logged strings.Builder // by the tables that open makes
-	image  *metadata.Image
-	offset ids.Offset
+	t        *testing.T
+	fs       *vfs.Fault
+	store    *log.Store
+	assigner DirAssigner     // for the tables that open creates
+	logged   strings.Builder // the log output of those tables
+	image    *metadata.Image
+	offset   ids.Offset
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -40,7 +40,7 @@ func newFixture(t *testing.T) *fixture {
 	return f
 }
 
-// open opens the store and makes an empty table.
+// open opens the store, and creates an empty table.
 func (f *fixture) open() {
 	f.t.Helper()
 	discard := slog.New(slog.DiscardHandler)
@@ -52,16 +52,16 @@ func (f *fixture) open() {
 		f.t.Fatal(err)
 	}
 	f.store, f.image = store, metadata.NewDelta(nil).Apply(0, 0)
-	f.Table = NewTable(Config{Node: self, Logs: store, Settings: settings, Assigner: f.places, Logger: slog.New(slog.NewTextHandler(&f.logged, nil))})
+	f.Table = NewTable(Config{Node: self, Logs: store, Settings: settings, Assigner: f.assigner, Logger: slog.New(slog.NewTextHandler(&f.logged, nil))})
 }
 
-// restart closes the store cleanly and follows the whole metadata again, as a broker does.
+// restart closes the store cleanly and applies all metadata again, as a restarted broker does.
 func (f *fixture) restart() {
 	f.t.Helper()
 	f.restartAfter(func() {})
 }
 
-// restartAfter does something while the store is closed.
+// restartAfter is like restart, and calls do while the store is closed.
 func (f *fixture) restartAfter(do func()) {
 	f.t.Helper()
 	before := f.image
@@ -78,7 +78,7 @@ func (f *fixture) restartAfter(do func()) {
 	f.apply(all...)
 }
 
-// settings have max.message.bytes alone.
+// settings implements Settings for max.message.bytes only.
 func settings(img *metadata.Image, topic string) (log.Config, partition.Policy) {
 	cfg := log.DefaultConfig()
 	for _, r := range []metadata.ConfigResource{{Type: metadata.ResourceBroker}, {Type: metadata.ResourceTopic, Name: topic}} {
@@ -102,7 +102,7 @@ func (f *fixture) apply(records ...metadata.Record) {
 	f.Apply(delta, f.image)
 }
 
-// topicOf are the records that make a topic of partitions which the leaders given lead alone.
+// topicOf returns the records that create a topic with a single-replica partition for each leader.
 func topicOf(name string, id ids.TopicID, leaders ...ids.NodeID) []metadata.Record {
 	records := []metadata.Record{&metadata.TopicRecord{Name: name, TopicID: id}}
 	for i, leader := range leaders {
@@ -136,7 +136,7 @@ func put(t *testing.T, p *partition.Partition) {
 	}
 }
 
-// want checks which error names a partition; nil is none.
+// want checks the errors of looking a partition up by name and by id. nil means success.
 func (f *fixture) want(name string, id ids.TopicID, number int32, byName, byID *kerr.Error) {
 	f.t.Helper()
 	_, err := f.ByName([]byte(name), number)
@@ -302,7 +302,7 @@ func (f *fixture) topicID(name string) ids.TopicID {
 	return topic.ID
 }
 
-// failingLogs cannot make logs while fail is set.
+// failingLogs fails to create logs while fail is set.
 type failingLogs struct {
 	Logs
 	fail bool

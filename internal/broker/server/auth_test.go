@@ -107,7 +107,7 @@ func (c *saslClient) send(frames ...[]byte) { go c.Write(slices.Concat(frames...
 func (c *saslClient) receive(resp kmsg.Response) {
 	c.t.Helper()
 	resp.SetVersion(1)
-	if _, body, err := readAnswer(c); err != nil || resp.ReadFrom(body) != nil {
+	if _, body, err := readResponse(c); err != nil || resp.ReadFrom(body) != nil {
 		c.t.Fatalf("no response to %s: %v", kmsg.NameForKey(resp.Key()), err)
 	}
 }
@@ -167,7 +167,7 @@ func TestSASLRejections(t *testing.T) {
 			began := time.Now()
 			client.send(append(c.frames, after)...)
 			for _, code := range c.codes {
-				if _, body, err := readAnswer(client); err != nil || int16(binary.BigEndian.Uint16(body)) != code {
+				if _, body, err := readResponse(client); err != nil || int16(binary.BigEndian.Uint16(body)) != code {
 					t.Fatalf("%s: response %q, %v; want code %d", cause, body, err, code)
 				}
 			}

@@ -320,7 +320,7 @@ func FuzzConnection(f *testing.F) {
 				nc.Close()
 			}()
 			for i := 0; ; i++ {
-				id, _, err := readAnswer(nc)
+				id, _, err := readResponse(nc)
 				if err != nil {
 					break
 				}

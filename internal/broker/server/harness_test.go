@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-// testHandler serves what its functions say.
+// testHandler is a Handler that delegates to its function fields.
 type testHandler struct {
 	serve func(x *Exchange)
 }
@@ -29,7 +29,7 @@ const (
 	keyMetadata     = 3
 	keySyncGroup    = 14
 	keyAlterConfigs = 33
-	keyInternal     = 4 // served to nodes alone
+	keyInternal     = 4 // served only to nodes
 )
 
 const (
@@ -59,10 +59,10 @@ func (h *testHandler) Policy(key, version int16, node bool) (Policy, bool) {
 
 func (h *testHandler) Serve(x *Exchange) { h.serve(x) }
 
-// echo answers with the body of the request.
+// echo responds with the body of the request.
 func echo(x *Exchange) { x.ReplyBody(append(x.Buffer(), x.Body...), nil) }
 
-// memListener is a listener within the process.
+// memListener is an in-process listener.
 type memListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -95,7 +95,7 @@ func (l *memListener) dial() net.Conn {
 	return client
 }
 
-// logBuffer keeps log lines.
+// logBuffer collects log lines.
 type logBuffer struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -136,7 +136,7 @@ func startWith(t testing.TB, config Config, deps Deps, level slog.Level) *harnes
 	return h
 }
 
-// startMem serves connections within the process, for bubbles.
+// startMem starts a server on an in-process listener, for use in synctest bubbles.
 func startMem(t testing.TB, config Config, serve func(x *Exchange)) *harness {
 	h := start(t, config, serve, slog.LevelInfo)
 	l := newMemListener()
@@ -166,7 +166,7 @@ func (h *harness) overTCP() *harness {
 	return h
 }
 
-// stop stops the server and checks that nothing is left.
+// stop stops the server, and checks that it leaks nothing.
 func (h *harness) stop() {
 	h.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -179,7 +179,7 @@ func (h *harness) stop() {
 	}
 }
 
-// request makes a frame.
+// request builds a request frame.
 func request(key, version int16, correlationID int32, body string) []byte {
 	id := "test"
 	p := wire.AppendRequestHeader(make([]byte, wire.LengthBytes), key, version, correlationID, &id)
@@ -195,8 +195,8 @@ func mustWrite(t testing.TB, nc net.Conn, p []byte) {
 	}
 }
 
-// readAnswer reads one answer with a version 0 header.
-func readAnswer(nc io.Reader) (correlationID int32, body []byte, err error) {
+// readResponse reads one response with a version 0 header.
+func readResponse(nc io.Reader) (correlationID int32, body []byte, err error) {
 	var head [8]byte
 	if _, err := io.ReadFull(nc, head[:]); err != nil {
 		return 0, nil, err
@@ -208,7 +208,7 @@ func readAnswer(nc io.Reader) (correlationID int32, body []byte, err error) {
 
 func wantAnswer(t testing.TB, nc io.Reader, correlationID int32, body string) {
 	t.Helper()
-	id, got, err := readAnswer(nc)
+	id, got, err := readResponse(nc)
 	if err != nil || id != correlationID || string(got) != body {
 		t.Fatalf("answer %d %.50q (%d bytes), %v; want %d %.50q (%d bytes)", id, got, len(got), err, correlationID, body, len(body))
 	}
@@ -224,5 +224,5 @@ var patternBytes = sync.OnceValue(func() string {
 	return string(p)
 })
 
-// pattern returns n bytes that tell their position.
+// pattern returns n bytes whose values depend on their position.
 func pattern(n int) string { return patternBytes()[:n] }

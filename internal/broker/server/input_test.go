@@ -421,7 +421,7 @@ func TestReadersThatKeepNobodyWaiting(t *testing.T) {
 				answer := make(chan error, 1)
 				go func() {
 					time.Sleep(tc.peer)
-					_, body, err := readAnswer(nc)
+					_, body, err := readResponse(nc)
 					if err == nil && string(body) != pattern(tc.encoded)+pattern(rest) {
 						err = io.ErrUnexpectedEOF
 					}

@@ -245,7 +245,7 @@ func TestListenerForNodesTurnsClientsAway(t *testing.T) {
 				k := startCluster(t, DefaultConfig(), "BROKER", func(*Exchange) { t.Error("a request is served") })
 				nc := k.nodes.dial()
 				mustWrite(t, nc, request(wire.KeyApiVersions, version, 7, "x"))
-				id, body, err := readAnswer(nc)
+				id, body, err := readResponse(nc)
 				resp.Version = version
 				if err = errors.Join(err, resp.ReadFrom(body)); err != nil || id != 7 || resp.ErrorCode != 0 || len(resp.ApiKeys) != 1 || resp.ApiKeys[0].ApiKey != wire.KeyApiVersions {
 					t.Errorf("v%d: answer %d %+v, %v", version, id, resp, err)
@@ -503,7 +503,7 @@ func TestClientsCannotKeepNodesOut(t *testing.T) {
 		wantClosed(t, over)
 		for _, nc := range []net.Conn{a, b} {
 			mustWrite(t, nc, request(keyInternal, 1, 1, pattern(chunkBytes[1])))
-			if _, _, err := readAnswer(nc); err != nil {
+			if _, _, err := readResponse(nc); err != nil {
 				t.Error(err)
 			}
 		}

@@ -379,7 +379,7 @@ func TestRequestsBehindAParkedOne(t *testing.T) {
 			wantAnswer(t, nc, 1, "first")
 			for id := int32(0); id != 3; {
 				var err error
-				if id, _, err = readAnswer(nc); err != nil {
+				if id, _, err = readResponse(nc); err != nil {
 					t.Fatal(err)
 				}
 			}

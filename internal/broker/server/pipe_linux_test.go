@@ -21,7 +21,7 @@ func TestSliceWithoutPipe(t *testing.T) {
 	})
 	nc := h.dial()
 	mustWrite(t, nc, request(keyProduce, 1, 1, "")) // the connection is accepted, and no pipe was needed yet
-	if _, _, err := readAnswer(nc); err != nil {
+	if _, _, err := readResponse(nc); err != nil {
 		t.Fatal(err)
 	}
 	var limit unix.Rlimit
@@ -43,7 +43,7 @@ func TestSliceWithoutPipe(t *testing.T) {
 	}
 	for i := range int32(3) {
 		mustWrite(t, nc, request(keyFetch, 1, i, ""))
-		if _, got, err := readAnswer(nc); err != nil || string(got) != pattern(n) {
+		if _, got, err := readResponse(nc); err != nil || string(got) != pattern(n) {
 			t.Errorf("answer %d: %d bytes of %d, %v", i, len(got), n, err)
 		}
 	}

@@ -121,7 +121,7 @@ func TestSlicesInAnswers(t *testing.T) {
 			var slices, fromFiles int64
 			for i := range 200 {
 				mustWrite(t, nc, request(keyFetch, 1, int32(i), ""))
-				id, got, err := readAnswer(nc)
+				id, got, err := readResponse(nc)
 				if err != nil || id != int32(i) {
 					t.Fatalf("answer %d: %v", id, err)
 				}
@@ -171,7 +171,7 @@ func TestSliceThatComesUpShort(t *testing.T) {
 			})
 			nc := h.dial()
 			mustWrite(t, nc, request(keyFetch, 1, 1, ""))
-			if _, _, err := readAnswer(nc); !errors.Is(err, io.ErrUnexpectedEOF) {
+			if _, _, err := readResponse(nc); !errors.Is(err, io.ErrUnexpectedEOF) {
 				t.Errorf("reading the answer: %v", err)
 			}
 			nc.Close()
@@ -240,7 +240,7 @@ func TestSliceToSlowReader(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustWrite(t, nc, request(keyFetch, 1, 1, ""))
-	_, got, err := readAnswer(slowConn{nc})
+	_, got, err := readResponse(slowConn{nc})
 	if err != nil {
 		t.Fatal(err)
 	}

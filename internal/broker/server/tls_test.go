@@ -220,7 +220,7 @@ func TestTLSClientCertificates(t *testing.T) {
 			}
 			nc := tls.Client(h.dial(), config)
 			mustWrite(t, nc, request(keyMetadata, 1, 7, "x"))
-			_, body, err := readAnswer(nc)
+			_, body, err := readResponse(nc)
 			nc.Close()
 			for h.srv.Stats().Connections > 0 {
 				time.Sleep(time.Millisecond)
@@ -325,7 +325,7 @@ func TestTLSRecordThatWasTamperedWith(t *testing.T) {
 	raw.on = true
 	mustWrite(t, nc, request(keyMetadata, 1, 8, "x"))
 	var alert *net.OpError
-	if _, _, err := readAnswer(nc); !errors.As(err, &alert) || alert.Op != "remote error" {
+	if _, _, err := readResponse(nc); !errors.As(err, &alert) || alert.Op != "remote error" {
 		t.Errorf("got %v, want an alert", err)
 	}
 	h.stop()
