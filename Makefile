@@ -145,7 +145,7 @@ connect-migration: ## Take over the file connectors of Apache Kafka's worker, an
 	test/connect/migration/run.sh
 
 streams-model: ## Apply random deployments and slips to a Streams application, with 300 seeds
-	CGO_ENABLED=0 $(GO_TEST) -timeout 2h ./streams/internal/runtime -run TestDeploymentModel -model-seeds 300
+	CGO_ENABLED=0 $(GO_TEST) -timeout 2h ./streams/internal/integration -run TestDeploymentModel -model-seeds 300
 
 streams-examples: ## Follow the README of each Streams example, on Moldau and on Apache Kafka
 	test/streams/examples.sh

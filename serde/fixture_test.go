@@ -64,12 +64,3 @@ func wantError(t *testing.T, err error, want string) {
 		t.Errorf("error is %v, want one with %q", err, want)
 	}
 }
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}

@@ -14,4 +14,6 @@
 // turns to the tasks that have input, while fetching, producing and restoring go on beside them.
 // Users' functions never run on the processor's goroutine, so one that is stuck cannot keep Run
 // from returning.
+//
+// The tests are in package integration.
 package runtime

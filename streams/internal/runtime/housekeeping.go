@@ -13,11 +13,12 @@ import (
 	"github.com/moldau/moldau/streams/internal/restore"
 )
 
-// Tests shorten these.
+// These are variables so that the tests of package integration can shorten them.
 var (
-	housekeepingInterval = 30 * time.Second
-	// keepUnused is how long the state of a task stays after the task has left, in case it returns.
-	keepUnused = 10 * time.Minute
+	// HousekeepingInterval is how often repartition topics are purged and unused state is dropped.
+	HousekeepingInterval = 30 * time.Second
+	// KeepUnused is how long the state of a task stays after the task has left, in case it returns.
+	KeepUnused = 10 * time.Minute
 )
 
 // purgeRepartitions deletes the committed records of repartition topics, which have no retention.
@@ -51,7 +52,7 @@ func (p *processor) purgeRepartitions() {
 	})
 }
 
-// dropUnused drops the local state that no task has used for keepUnused.
+// dropUnused drops the local state that no task has used for KeepUnused.
 func (p *processor) dropUnused(now time.Time) error {
 	if p.assignment == nil {
 		return nil
@@ -66,7 +67,7 @@ func (p *processor) dropUnused(now time.Time) error {
 		if store != nil && (store.Global || p.slots[group.TaskID{Subtopology: p.layout.homes[store], Partition: partition.Partition}] != nil) {
 			continue
 		}
-		if since := cmp.Or(p.unused[partition], now); now.Sub(since) < keepUnused {
+		if since := cmp.Or(p.unused[partition], now); now.Sub(since) < KeepUnused {
 			unused[partition] = since
 			if err := p.local.Unload(partition); err != nil {
 				return cluster.Fatal(err)

@@ -95,7 +95,7 @@ func (p *processor) openProducer() (err error) {
 }
 
 func (p *processor) run() error {
-	tick, housekeeping, commit := time.NewTicker(tickInterval), time.NewTicker(housekeepingInterval), time.NewTimer(p.cfg.CommitInterval)
+	tick, housekeeping, commit := time.NewTicker(tickInterval), time.NewTicker(HousekeepingInterval), time.NewTimer(p.cfg.CommitInterval)
 	err := p.reconcile()
 	for err == nil {
 		select {

@@ -1,4 +1,4 @@
-package serde_test
+package schemas
 
 import (
 	"context"
@@ -15,7 +15,19 @@ import (
 	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
+
+type order struct {
+	ID   int64  `avro:"id"`
+	Item string `avro:"item"`
+}
+
+// orderSchema is the schema of a table's rows as change capture writes it.
+const orderSchema = `{"type":"record","name":"Value","namespace":"db.orders","fields":[{"name":"id","type":"int"},
+	{"name":"item","type":["null","string"],"default":null}]}`
+
+type fields = map[string]any
 
 // A job copies a table of orders, and skips the records that fail.
 type job struct {
@@ -47,7 +59,7 @@ func TestStreamsNeverSkipsForTheRegistry(t *testing.T) {
 	defer cancel()
 	kafka := must(kgo.NewClient(kgo.SeedBrokers(f.cluster.Addrs()...), kgo.DefaultProduceTopic("in"), kgo.ConsumeTopics("out")))
 	defer kafka.Close()
-	value := must(serde.Avro[fields](f.registry(), "in-value", serde.WithSchema(row(""))).Encode(nil, fields{"id": 1, "item": "tea"}))
+	value := must(serde.Avro[fields](f.registry(), "in-value", serde.WithSchema(orderSchema)).Encode(nil, fields{"id": 1, "item": "tea"}))
 	headers := []kgo.RecordHeader{{Key: schema.ValueHeader, Value: value[:5]}, {Key: "trace"}}
 	must(kafka.ProduceSync(ctx,
 		&kgo.Record{Key: []byte("prefix"), Value: value},
@@ -58,7 +70,7 @@ func TestStreamsNeverSkipsForTheRegistry(t *testing.T) {
 
 	f.status.Store(http.StatusUnauthorized)
 	j := startJob(t, f)
-	await(t, "the job to stop", func() bool { return isClosed(j.done) })
+	wait.Until(t, "the job to stop", func() bool { return isClosed(j.done) })
 	if failed, ok := errors.AsType[*streams.RecordError](j.err); !ok || failed.Offset != 0 {
 		t.Fatalf("with a rejected login, Run returned %v", j.err)
 	}
@@ -66,7 +78,7 @@ func TestStreamsNeverSkipsForTheRegistry(t *testing.T) {
 	f.status.Store(http.StatusServiceUnavailable)
 	before := f.requests.Load()
 	j = startJob(t, f)
-	await(t, "a retry", func() bool { return f.requests.Load() >= before+2 })
+	wait.Until(t, "a retry", func() bool { return f.requests.Load() >= before+2 })
 	f.status.Store(0)
 	var out []*kgo.Record
 	for len(out) < 3 && ctx.Err() == nil {

@@ -1,4 +1,4 @@
-package runtime_test
+package integration
 
 import (
 	"errors"
@@ -75,9 +75,14 @@ func (e *env) expireOffsets() {
 // moldau runs a command against the cluster.
 func (e *env) moldau(args ...string) string {
 	e.Helper()
+	return e.moldauWithStatus(0, args...)
+}
+
+func (e *env) moldauWithStatus(want int, args ...string) string {
+	e.Helper()
 	var output strings.Builder
 	program := cli.Program{Stdout: &output, Stderr: &output}
-	if status := program.Main(e.Context(), append(args, "-b", e.cluster.Addrs()[0])); status != 0 {
+	if status := program.Main(e.Context(), append(args, "-b", e.cluster.Addrs()[0])); status != want {
 		e.Fatalf("moldau %q has status %d: %s", args, status, &output)
 	}
 	return output.String()

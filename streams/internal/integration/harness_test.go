@@ -1,4 +1,4 @@
-package runtime_test
+package integration
 
 import (
 	"context"
@@ -20,6 +20,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/internal/runtime"
 )
 
 func TestMain(m *testing.M) {
@@ -28,6 +29,8 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "8"); err != nil {
 		panic(err)
 	}
+	runtime.HousekeepingInterval = 100 * time.Millisecond
+	runtime.KeepUnused = 300 * time.Millisecond
 	m.Run()
 }
 
@@ -195,13 +198,18 @@ func (e *env) start(define func(*streams.Builder), opts ...streams.Option) *inst
 
 func (e *env) startIn(dir string, define func(*streams.Builder), opts ...streams.Option) *instance {
 	e.Helper()
+	return e.startApp("app", dir, define, opts...)
+}
+
+func (e *env) startApp(app, dir string, define func(*streams.Builder), opts ...streams.Option) *instance {
+	e.Helper()
 	i := &instance{env: e, dir: dir, done: make(chan struct{})}
 	opts = append([]streams.Option{
 		streams.Brokers(e.cluster.Addrs()...), streams.StateDir(dir), streams.CommitInterval(20 * time.Millisecond), streams.MemoryBudget(16 << 20),
 		streams.Logger(slog.New(slog.NewTextHandler(&i.log, nil))), streams.ClientOptions(kgo.Dialer(i.network.dial)),
 	}, opts...)
 	var err error
-	i.App, err = streams.New("app", define, opts...)
+	i.App, err = streams.New(app, define, opts...)
 	e.must(err)
 	ctx, cancel := context.WithCancel(context.Background())
 	i.cancel = cancel
