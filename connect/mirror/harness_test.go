@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const patience = 90 * time.Second
@@ -145,15 +146,12 @@ func (s *site) mirror(from *site, settings ...string) {
 // await waits until get returns want.
 func (s *site) await(what string, want any, get func() any) {
 	s.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(25 * time.Millisecond) {
-		got := fmt.Sprint(get())
-		if got == fmt.Sprint(want) {
-			return
+	wait.For(s.t, what, func() error {
+		if got := fmt.Sprint(get()); got != fmt.Sprint(want) {
+			return fmt.Errorf("got %.2000s\nwant %.2000s", got, fmt.Sprint(want))
 		}
-		if time.Now().After(deadline) {
-			s.t.Fatalf("%s:\n got %.2000s\nwant %.2000s", what, got, fmt.Sprint(want))
-		}
-	}
+		return nil
+	})
 }
 
 // awaitText waits until the response to a GET contains want.

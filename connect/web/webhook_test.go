@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func freeAddress(t *testing.T) string {
@@ -94,18 +94,9 @@ func (w *testWebhook) exchange(t *testing.T, body string, headers ...string) (st
 	return status, records
 }
 
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 func (w *testWebhook) poll(t *testing.T) (batch connect.Batch) {
 	t.Helper()
-	eventually(t, "there is a record", func() bool {
+	wait.Until(t, "there is a record", func() bool {
 		batch, _ = w.Poll(t.Context())
 		return len(batch.Records) > 0
 	})
@@ -127,7 +118,7 @@ func TestWebhookRespondsWithTheOutcome(t *testing.T) {
 		wantStatus(t, "after a receipt", <-status, want)
 	}
 	status := w.post(t.Context(), "a")
-	eventually(t, "the request waits", func() bool { return len(w.queue) == 1 })
+	wait.Until(t, "the request waits", func() bool { return len(w.queue) == 1 })
 	if err := w.close(); err != nil {
 		t.Error(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // create creates the connector of a page's first JSON block, with other addresses.
@@ -55,7 +56,7 @@ func startWorker(t *testing.T, broker *embedded.Cluster, exactlyOnce string) (ap
 			t.Error(err)
 		}
 	})
-	eventually(t, "the worker is ready", func() bool { return statusOf(http.Get(api+"/health")) == http.StatusOK })
+	wait.Until(t, "the worker is ready", func() bool { return statusOf(http.Get(api+"/health")) == http.StatusOK })
 	return api
 }
 
@@ -76,11 +77,11 @@ func TestPages(t *testing.T) {
 
 			w := sender(address + "/events")
 			const token = "Authorization: Bearer change-me"
-			eventually(t, "the webhook listens", func() bool { return <-w.post(t.Context(), "{}") == http.StatusUnauthorized })
+			wait.Until(t, "the webhook listens", func() bool { return <-w.post(t.Context(), "{}") == http.StatusUnauthorized })
 			for _, body := range []string{`{"bad":true}`, "not JSON", `{"n":1}`} {
-				eventually(t, "the webhook takes "+body, func() bool { return <-w.post(t.Context(), body, token) == http.StatusOK })
+				wait.Until(t, "the webhook takes "+body, func() bool { return <-w.post(t.Context(), body, token) == http.StatusOK })
 			}
-			eventually(t, "the good record arrives alone", func() bool {
+			wait.Until(t, "the good record arrives alone", func() bool {
 				got := server.got()
 				return len(got) > 0 && got[len(got)-1] == `POST /ingest/events [{"n":1}]`
 			})
@@ -95,7 +96,7 @@ func TestWebhookWithoutBrokers(t *testing.T) {
 	create(t, api, "webhook.md", "127.0.0.1:8090", address, `"topic"`, `"request.timeout.ms": "500", "topic"`)
 	w := sender(address + "/events")
 	post := func() int { return <-w.post(t.Context(), "a", "Authorization: Bearer change-me") }
-	eventually(t, "a record is stored", func() bool { return post() == http.StatusOK })
+	wait.Until(t, "a record is stored", func() bool { return post() == http.StatusOK })
 	if err := broker.Stop(1); err != nil {
 		t.Fatal(err)
 	}
@@ -105,5 +106,5 @@ func TestWebhookWithoutBrokers(t *testing.T) {
 	if err := broker.Restart(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "records are stored again", func() bool { return post() == http.StatusOK })
+	wait.Until(t, "records are stored again", func() bool { return post() == http.StatusOK })
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,7 +16,11 @@ import (
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
+
+// clusterPatience bounds a request that must succeed, so that a broken test ends.
+const clusterPatience = 30 * time.Second
 
 // cluster is three nodes that are brokers and controllers. Node i has the id i+1.
 type cluster struct {
@@ -78,7 +83,7 @@ func (c *cluster) client(i int, opts ...kgo.Opt) *kgo.Client {
 // leading waits until one of the nodes that run is the active controller, as each of them sees it.
 func (c *cluster) leading() (node int) {
 	c.t.Helper()
-	eventually(c.t, clusterPatience, func() error {
+	wait.NoError(c.t, func() error {
 		seen := map[ids.NodeID]bool{}
 		for _, b := range c.nodes {
 			if b != nil {
@@ -100,7 +105,7 @@ func (c *cluster) leading() (node int) {
 func (c *cluster) unfenced(i int, want ...int32) {
 	c.t.Helper()
 	cl := c.client(i)
-	eventually(c.t, clusterPatience, func() error {
+	wait.NoError(c.t, func() error {
 		var seen []int32
 		for _, b := range c.metadata(cl, "").Brokers {
 			seen = append(seen, b.NodeID)
@@ -308,7 +313,7 @@ func TestEmptiedNodeJoinsAgain(t *testing.T) {
 	c.disks[1] = vfs.NewMem()
 	c.start(1)
 	c.unfenced(1, 1, 2, 3)
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		if c.nodes[1].quorum.Status().Leader == ids.NoNode || !c.votes(1) {
 			return errors.New("the new directory has no vote")
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // commits is what a group has committed for a partition: the last offset that was acknowledged, and the last one
@@ -108,7 +109,7 @@ func moveOn(t *testing.T, groups map[string]*commits, by int64) map[string]int64
 	t.Helper()
 	for name, c := range groups {
 		from, _ := c.bounds()
-		waitUntil(t, "commits of "+name, func() bool {
+		wait.Until(t, "commits of "+name, func() bool {
 			acked, _ := c.bounds()
 			return acked >= from+by || t.Failed()
 		})

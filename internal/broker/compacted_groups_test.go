@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // hoard commits offsets of many groups over and over, and knows what they have to be.
@@ -130,7 +131,7 @@ func (h *hoard) described() string {
 func (h *hoard) compacted() {
 	h.t.Helper()
 	const most = 3 << 20 // the last values of all keys and the active segment; a round of a broker writes 5 MB
-	waitUntil(h.t, "the topic is compacted", func() bool {
+	wait.Until(h.t, "the topic is compacted", func() bool {
 		dirs, err := h.admin.DescribeAllLogDirs(h.t.Context(), nil)
 		if err != nil {
 			h.t.Fatal(err)
@@ -159,7 +160,7 @@ func (h *hoard) members() {
 	ctx, cancel := context.WithCancel(h.t.Context())
 	polled := make(chan struct{})
 	go func() { defer close(polled); cl.PollFetches(ctx) }()
-	waitUntil(h.t, "the classic member has its partitions", func() bool {
+	wait.Until(h.t, "the classic member has its partitions", func() bool {
 		return strings.Contains(h.described(), "classic classic consumer Stable")
 	})
 	cancel()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var withConsole = []string{"http.listener", "127.0.0.1:0", "console.enable", "true"}
@@ -89,11 +90,11 @@ func TestConsoleUsesOtherBrokersWhileItsOwnIsFenced(t *testing.T) {
 	s := newSplit(t, 1, withConsole...)
 	s.start(1, 11, 12)
 	own := s.nodes[11].Broker
-	waitUntil(t, "both brokers are seeds", func() bool {
+	wait.Until(t, "both brokers are seeds", func() bool {
 		return strings.Contains(consoleGet(t, own.HTTPURL()+"/api/v1/session", "", ""), `"brokers":"`+s.node(11).Addr+","+s.node(12).Addr+`"`)
 	})
 	own.brokerRole.lifecycle.stop()
-	waitUntil(t, "the console has dropped its own broker", func() bool {
+	wait.Until(t, "the console has dropped its own broker", func() bool {
 		return strings.Contains(consoleGet(t, own.HTTPURL()+"/api/v1/session", "", ""), `"brokers":"`+s.node(12).Addr+`"`)
 	})
 	if got := consoleGet(t, own.HTTPURL()+"/api/v1/cluster/health", "", ""); !strings.HasPrefix(got, "200 ") {

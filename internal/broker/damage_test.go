@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // The damaged log of the last replica that is left is removed: an unclean election has the partition go on without its records.
@@ -29,7 +31,7 @@ func TestDamagedLogIsRemoved(t *testing.T) {
 	c.flip(0, "t", 16) // the first batch is of another format
 	c.start(0)
 	c.until(0, "t", "without a leader", func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader == -1 })
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		remove := &kmsg.RemoveRaftVoterRequest{VoterID: 2, VoterDirectoryID: lostDirectory}
 		resp, err := remove.RequestWith(t.Context(), c.client(0).SeedBrokers()[0])
 		if err != nil || resp.ErrorCode == kerr.VoterNotFound.Code { // an earlier attempt has succeeded
@@ -37,7 +39,7 @@ func TestDamagedLogIsRemoved(t *testing.T) {
 		}
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		unregister := kmsg.NewPtrUnregisterBrokerRequest()
 		unregister.BrokerID = 2
 		resp, err := unregister.RequestWith(t.Context(), c.client(0))
@@ -51,7 +53,7 @@ func TestDamagedLogIsRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.start(0)
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		elect := kmsg.NewPtrElectLeadersRequest()
 		elect.ElectionType = 1
 		elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // seeds knows all nodes.
@@ -49,7 +50,7 @@ func (c *cluster) write(topic string, partitions, count int) {
 func (c *cluster) until(i int, topic, what string, holds func(kmsg.MetadataResponseTopicPartition) bool) {
 	c.t.Helper()
 	cl := c.client(i)
-	eventually(c.t, clusterPatience, func() error {
+	wait.NoError(c.t, func() error {
 		partitions := c.metadata(cl, topic).Topics[0].Partitions
 		if len(partitions) > 0 && !slices.ContainsFunc(partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return !holds(p) }) {
 			return nil
@@ -248,7 +249,7 @@ func testUntoldMove(t *testing.T, newGoes bool) {
 	b := c.nodes[0]
 	l := b.store.Log(tp)
 	knowsIn := func(dir ids.DirectoryID) {
-		waitUntil(t, "the controller to know where the replica is", func() bool {
+		wait.Until(t, "the controller to know where the replica is", func() bool {
 			topic, _ := c.nodes[0].metadata.Image().Topic("t")
 			return topic.Partitions[0].Directory(1) == dir
 		})
@@ -258,7 +259,7 @@ func testUntoldMove(t *testing.T, newGoes bool) {
 	if err := b.brokerRole.mover.Move(tp, map[string]string{"/data": "/more", "/more": "/data"}[l.DataDir()]); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "the move", func() bool { return b.store.Log(tp) != l })
+	wait.Until(t, "the move", func() bool { return b.store.Log(tp) != l })
 	gone, now := l.DataDir(), b.store.Log(tp)
 	if newGoes {
 		gone = now.DataDir()
@@ -293,7 +294,7 @@ func TestEveryDirectoryFails(t *testing.T) {
 		c.faults[2].Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpWrite, vfs.OpSync}, Path: dir + "/*/*", Err: syscall.EIO})
 	}
 	c.write("t", 4, 10)
-	waitUntil(t, "the broker to stop without a directory", func() bool {
+	wait.Until(t, "the broker to stop without a directory", func() bool {
 		_, running := c.Nodes[2].Broker()
 		return !running
 	})
@@ -513,7 +514,7 @@ func TestStartOnAFullDisk(t *testing.T) {
 		disk := vfs.NewMem()
 		b := started(t, disk)
 		produce(t, b, "t")
-		waitUntil(t, "the reserve", func() bool {
+		wait.Until(t, "the reserve", func() bool {
 			info, err := disk.Stat("/data/.moldau_reserve")
 			return err == nil && info.Size() == log.DefaultReservedBytes
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/control/quorum"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func refusesSecondCluster(t *testing.T, err error) {
@@ -31,7 +32,7 @@ func startUntilFailure(t *testing.T, n *testNode, meanwhile func()) error {
 		return err
 	}
 	meanwhile()
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		if _, running := n.Broker(); running {
 			return errors.New("the node still runs")
 		}
@@ -57,7 +58,7 @@ func TestSecondClusterStopsWhenTheFirstShowsItself(t *testing.T) {
 	g := newGrowth(t)
 	g.Nodes[1].Roles = config.Roles{Controller: true}
 	g.join(config.Roles{Controller: true}, 2)
-	eventually(t, clusterPatience, func() error { return g.change(1, quorum.Change{Voter: g.identity(2)}) })
+	wait.NoError(t, func() error { return g.change(1, quorum.Change{Voter: g.identity(2)}) })
 	g.awaitVoters(2, 1, 2)
 	first, second := g.Nodes[0], g.Nodes[1]
 	second.Crash()
@@ -113,7 +114,7 @@ func TestInSyncSurvivorLeadsAfterRecovery(t *testing.T) {
 			c.must(err)
 			c.must(RecoverQuorum(t.Context(), b.cfg, b.deps, func(Survivor) error { return nil }))
 			c.start(i)
-			eventually(t, clusterPatience, func() error {
+			wait.NoError(t, func() error {
 				for topic := range c.nodes[i].metadata.Image().Topics() {
 					for n, p := range topic.Partitions {
 						if p.Leader != ids.NodeID(i+1) {

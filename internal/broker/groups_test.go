@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // reads are the records that the members of a group have seen, with how often.
@@ -90,10 +91,10 @@ func TestGroupGoesOnAfterARestart(t *testing.T) {
 	members.Go(func() { member(ctx, t, b, "g", &r) })
 	first, leave := context.WithCancel(ctx)
 	members.Go(func() { member(first, t, b, "g", &r) })
-	waitUntil(t, "everything read", func() bool { return r.count() == 1000+1 }) // and hello
+	wait.Until(t, "everything read", func() bool { return r.count() == 1000+1 }) // and hello
 	leave()
 	writeValues(t, b, 1000, 2000)
-	waitUntil(t, "everything read by one", func() bool { return r.count() == 2000+1 })
+	wait.Until(t, "everything read by one", func() bool { return r.count() == 2000+1 })
 	cancel()
 	members.Wait()
 	stopped(t, b)
@@ -104,7 +105,7 @@ func TestGroupGoesOnAfterARestart(t *testing.T) {
 	var after reads
 	ctx, cancel = context.WithCancel(t.Context())
 	members.Go(func() { member(ctx, t, b, "g", &after) })
-	waitUntil(t, "the rest read", func() bool { return after.count() >= 100 })
+	wait.Until(t, "the rest read", func() bool { return after.count() >= 100 })
 	cancel()
 	members.Wait()
 	if n := after.count(); n != 100 {

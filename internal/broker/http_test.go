@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // anyHTTPPort is the setting for a node whose URL is known once it has started.
@@ -34,7 +35,7 @@ func httpGet(url string) (status int, body []byte, err error) {
 // awaitStatus waits until url has this status in its body, and returns the body and the HTTP status.
 func awaitStatus(t *testing.T, url, want string) (r readiness, code int) {
 	t.Helper()
-	waitUntil(t, url+" reports "+want, func() bool {
+	wait.Until(t, url+" reports "+want, func() bool {
 		var body []byte
 		code, body, _ = httpGet(url)
 		return json.Unmarshal(body, &r) == nil && r.Status == want
@@ -67,7 +68,7 @@ func TestReadinessReportsRecovery(t *testing.T) {
 	started := make(chan error, 1)
 	go func() { started <- n.Start(t.Context()) }()
 	want := readiness{"recovering", "opened 3 of 4 logs", 3, 4}
-	waitUntil(t, "three logs are open", func() bool {
+	wait.Until(t, "three logs are open", func() bool {
 		got, code := awaitStatus(t, url+"/readyz", "recovering")
 		return got == want && code == http.StatusServiceUnavailable
 	})
@@ -126,7 +127,7 @@ func TestNodesWithOneRoleServeHTTP(t *testing.T) {
 	}
 	awaitSum(t, series{"moldau_controller_active": 0, "moldau_quorum_leader_id": -1, "moldau_cluster_topics": absent}, controller)
 	s.start(2)
-	waitUntil(t, "an election is timed", func() bool { return scrape(t, controller)["moldau_quorum_last_election_duration_seconds"] > 0 })
+	wait.Until(t, "an election is timed", func() bool { return scrape(t, controller)["moldau_quorum_last_election_duration_seconds"] > 0 })
 }
 
 func TestHTTPPortInUse(t *testing.T) {

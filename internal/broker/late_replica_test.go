@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // leadWith makes the first of replicas the leader of partition 0 of topic t.
@@ -82,7 +84,7 @@ func TestReplicaThatMissedATombstoneAndAMarker(t *testing.T) {
 	must(app.EndTransaction(t.Context(), kgo.TryAbort), put(plain, &kgo.Record{Key: []byte("erased")}))
 
 	want := map[string]string{"balance": "committed"}
-	waitUntil(t, "the tombstone is purged", func() bool { return maps.Equal(c.committedTable(plain), want) })
+	wait.Until(t, "the tombstone is purged", func() bool { return maps.Equal(c.committedTable(plain), want) })
 	c.start(2)
 	c.until(0, "t", "in sync on node 3", func(p kmsg.MetadataResponseTopicPartition) bool { return slices.Contains(p.ISR, 3) })
 	c.leadWith(3, 1, 2)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/kafka/wire"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // Each node leads one partition, so the coordinator has to learn of rejected fetches from the others.
@@ -73,7 +74,7 @@ func TestCommitBeyondALostEndIsReportedAfterTheLogRegrows(t *testing.T) {
 	commitOffsets(t, cl, "ahead", "t", 20)
 	c.stop(0)
 	c.start(1)
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		results, err := kadm.NewClient(cl).ElectLeaders(t.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}})
 		if err != nil || errors.Is(results["t"][0].Err, kerr.ElectionNotNeeded) { // an earlier attempt has succeeded
 			return err
@@ -91,7 +92,7 @@ func TestCommitBeyondALostEndIsReportedAfterTheLogRegrows(t *testing.T) {
 	// A leader that has restarted has forgotten its takeover, but not the end of the epoch.
 	c.stop(1)
 	c.start(1)
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		asked := kmsg.NewListOffsetsRequestTopicPartition()
 		asked.Timestamp = partition.TimestampLatest
 		req := &kmsg.ListOffsetsRequest{Version: 7, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{asked}}}}

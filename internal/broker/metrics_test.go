@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var monitored = slices.Concat(anyHTTPPort, []string{"offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1"})
@@ -34,7 +35,7 @@ func commitOffsets(t *testing.T, cl *kgo.Client, group, topic string, at ...int6
 	for p, offset := range at {
 		offsets.AddOffset(topic, int32(p), offset, -1)
 	}
-	eventually(t, clusterPatience, func() error { return kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets) })
+	wait.NoError(t, func() error { return kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets) })
 }
 
 func (c *cluster) coordinator() int {
@@ -127,7 +128,7 @@ func TestLagOnACluster(t *testing.T) {
 	c.start(before)
 	check(0)
 
-	eventually(t, clusterPatience, func() error { _, err := adm.DeleteGroup(t.Context(), "g"); return err })
+	wait.NoError(t, func() error { _, err := adm.DeleteGroup(t.Context(), "g"); return err })
 	awaitSum(t, series{lag: absent, `moldau_group_members{group="g"}`: absent, done: 0}, c.nodes[:]...)
 	_, err = adm.DeleteTopic(t.Context(), "t")
 	c.must(err)
@@ -184,7 +185,7 @@ func TestRequestAndTransactionMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 		awaitSum(t, series{`moldau_transactions_open{state="ongoing"}`: 1, "moldau_transactional_ids": 1}, b)
-		waitUntil(t, "the stable offset stalls", func() bool { return scrape(t, b)[`moldau_topic_stable_offset_stall_seconds{topic="t"}`] > 0 })
+		wait.Until(t, "the stable offset stalls", func() bool { return scrape(t, b)[`moldau_topic_stable_offset_stall_seconds{topic="t"}`] > 0 })
 		if err := cl.EndTransaction(t.Context(), end); err != nil {
 			t.Fatal(err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func (c *cluster) must(err error) {
@@ -201,7 +202,7 @@ func TestMoveOfACompactedLog(t *testing.T) {
 	c.createOn("t", []int32{1}, "cleanup.policy", "compact", "segment.ms", "1", "min.cleanable.dirty.ratio", "0")
 	cl := c.producer("t")
 	last := ""
-	waitUntil(t, "compaction has left a gap at the start", func() bool {
+	wait.Until(t, "compaction has left a gap at the start", func() bool {
 		last = fmt.Sprint(c.logOf(0, "t").EndOffset())
 		c.must(cl.ProduceSync(t.Context(), kgo.KeyStringRecord("key", last)).FirstErr())
 		return c.logOf(0, "t").CleanedOffset() > 10

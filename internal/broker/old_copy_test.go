@@ -15,13 +15,14 @@ import (
 	"github.com/moldau/moldau/internal/kafka/aside"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // awaitProblemWith waits until health has a problem that contains all parts.
 func (r restorable) awaitProblemWith(parts ...string) {
 	r.t.Helper()
 	cl := r.client(11)
-	eventually(r.t, clusterPatience, func() error {
+	wait.NoError(r.t, func() error {
 		h, err := admin.CheckHealth(r.t.Context(), cl, cl.SeedBrokers()[0], admin.DefaultHealthOptions(time.Minute))
 		if err != nil {
 			return err
@@ -43,7 +44,7 @@ func (r restorable) awaitInSync(topic string, replicas int) {
 // awaitCommitted waits until a broker knows that partition 0 of a topic is committed up to end.
 func (r restorable) awaitCommitted(id int, topic string, end ids.Offset) {
 	r.t.Helper()
-	eventually(r.t, clusterPatience, func() error {
+	wait.NoError(r.t, func() error {
 		if l := r.nodes[id].store.Log(ids.TopicPartition{Topic: topic}); l == nil || l.HighWatermark() != end {
 			return fmt.Errorf("broker %d does not know that %s-0 is committed up to %d", id, topic, end)
 		}
@@ -58,7 +59,7 @@ func TestCopyOfARunningBrokerErasesNothing(t *testing.T) {
 	r.create(11, "t", 1, 2)
 	r.awaitInSync("t", 2)
 	r.put("t", 0, "old")
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		_, err := r.node(11).FS.Stat(r.nodes[11].store.Dirs()[0].Path + "/.moldau_ledger")
 		return err
 	})
@@ -84,7 +85,7 @@ func TestCopyOfARunningBrokerErasesNothing(t *testing.T) {
 func (r restorable) awaitStamp(id int, above int64) (stamp int64) {
 	r.t.Helper()
 	dir := r.nodes[id].store.Dirs()[0].ID
-	eventually(r.t, clusterPatience, func() error {
+	wait.NoError(r.t, func() error {
 		if stamp = r.nodes[11].metadata.Image().Disks(ids.NodeID(id)).Stamps[dir]; stamp <= above {
 			return fmt.Errorf("broker %d has stamp %d", id, stamp)
 		}

@@ -3,7 +3,6 @@ package broker
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/control/quota"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func setQuota(t *testing.T, cl *kgo.Client, entityType, name string, kind quota.Kind, value float64) {
@@ -23,15 +23,6 @@ func setQuota(t *testing.T, cl *kgo.Client, entityType, name string, kind quota.
 	}}}
 	if resp, err := req.RequestWith(t.Context(), cl); err != nil || resp.Entries[0].ErrorCode != 0 {
 		t.Fatalf("setting %s: %+v, %v", kind.Key(), resp, err)
-	}
-}
-
-func awaitQuota(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within a minute: %s", what)
-		}
 	}
 }
 
@@ -81,7 +72,7 @@ func TestMutationQuota(t *testing.T) {
 	if _, err := ask.RequestWith(t.Context(), cl); err != nil {
 		t.Fatal(err)
 	}
-	awaitQuota(t, "auto-creation is throttled", func() bool { now, _ := b.quotas.Throttled(quota.Mutation); return now > before })
+	wait.Until(t, "auto-creation is throttled", func() bool { now, _ := b.quotas.Throttled(quota.Mutation); return now > before })
 	if _, exists := b.metadata.Image().Topic("auto"); exists {
 		t.Error("the topic was created")
 	}
@@ -117,13 +108,13 @@ func TestConnectionQuotas(t *testing.T) {
 	}
 	const own = "listener.name.plaintext."
 	alterBrokers(t, cl, own+"max.connections", "1")
-	awaitQuota(t, "the listener is full", func() bool { return !servesOneMore(t, b) })
+	wait.Until(t, "the listener is full", func() bool { return !servesOneMore(t, b) })
 	alterBrokers(t, cl, own+"max.connections", "1000")
 	for _, name := range []string{own + "max.connection.creation.rate", "max.connection.creation.rate"} {
 		alterBrokers(t, cl, name, "1")
-		awaitQuota(t, name, throttles(quota.Connections))
+		wait.Until(t, name, throttles(quota.Connections))
 		alterBrokers(t, cl, name, "2147483647")
 	}
 	setQuota(t, cl, quota.TypeIP, "localhost", quota.IPConnections, 1)
-	awaitQuota(t, "the address is throttled", throttles(quota.IPConnections))
+	wait.Until(t, "the address is throttled", throttles(quota.IPConnections))
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // inSync waits until every partition of a topic has that many replicas in sync, as node i sees it.
@@ -125,7 +126,7 @@ func TestGroupsOutliveTheirCoordinator(t *testing.T) {
 		ended := int(coordinators["g"].NodeID) - 1
 		c.stop(ended)
 		var committed kadm.OffsetResponses
-		eventually(t, clusterPatience, func() (err error) { // a broker may not know yet that the coordinator has ended
+		wait.NoError(t, func() (err error) { // a broker may not know yet that the coordinator has ended
 			committed, err = c.committed("g", seeds)
 			return err
 		})
@@ -165,7 +166,7 @@ func TestOffsetsOfADeletedTopicAreForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	for node, group := range coordinators {
-		eventually(t, clusterPatience, func() error {
+		wait.NoError(t, func() error {
 			committed, err := admin.FetchOffsets(t.Context(), group)
 			if o, ok := committed.Lookup("t", 0); ok && err == nil {
 				err = fmt.Errorf("the coordinator on broker %d has offset %d of the deleted topic", node, o.At)

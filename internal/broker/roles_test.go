@@ -22,6 +22,7 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // split is a cluster of controllers and brokers that are nodes of their own: controllers have the ids 1 and up, brokers 11 and up.
@@ -86,7 +87,7 @@ func (s *split) client(id int, opts ...kgo.Opt) *kgo.Client {
 // sees waits until a broker tells clients of just these brokers.
 func (s *split) sees(id int, want ...int32) {
 	s.t.Helper()
-	eventually(s.t, clusterPatience, func() error {
+	wait.NoError(s.t, func() error {
 		var seen []int32
 		for b := range s.nodes[id].metadata.Image().Brokers() {
 			if !b.Fenced {
@@ -326,7 +327,7 @@ func TestControllersFailOver(t *testing.T) {
 	epoch := s.nodes[11].metadata.epoch.Load()
 	for n := range 3 {
 		var leader int
-		waitUntil(t, "a controller leads", func() bool {
+		wait.Until(t, "a controller leads", func() bool {
 			leader = int(s.nodes[11].quorum.Status().Leader)
 			return leader > 0
 		})
@@ -348,7 +349,7 @@ func TestLostBrokerIsFenced(t *testing.T) {
 	s.start(1, 11, 12)
 	s.sees(12, 11, 12)
 	controller := s.nodes[1].Broker
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		if known, _ := controller.metadata.Image().Broker(11); controller.nodes.addressOf(known) == "" {
 			return errors.New("the controller has not reached the broker")
 		}
@@ -373,7 +374,7 @@ func TestControllerMeetsBrokers(t *testing.T) {
 		broker, _ := controller.metadata.Image().Broker(id)
 		return controller.nodes.addressOf(broker)
 	}
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		if at := met(12); at != s.node(12).Addr {
 			return fmt.Errorf("broker 12 is reached at %q", at)
 		}
@@ -486,7 +487,7 @@ func TestFeaturesWaitForEveryController(t *testing.T) {
 		t.Errorf("while controller 3 does not run: %v", err)
 	}
 	s.start(3)
-	eventually(t, clusterPatience, func() error { return finalize(t, cl, 1) })
+	wait.NoError(t, func() error { return finalize(t, cl, 1) })
 	if level := s.nodes[11].metadata.Image().Features()[metadata.GroupFeature]; level != 1 {
 		t.Errorf("the level is %d", level)
 	}

@@ -21,13 +21,14 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // awaitProblem waits until health reports a problem with a text, or until it does not.
 func (r restorable) awaitProblem(text string, want bool) {
 	r.t.Helper()
 	cl := r.client(11)
-	eventually(r.t, clusterPatience, func() error {
+	wait.NoError(r.t, func() error {
 		h, err := admin.CheckHealth(r.t.Context(), cl, cl.SeedBrokers()[0], admin.DefaultHealthOptions(time.Minute))
 		if err == nil && slices.ContainsFunc(h.Problems, func(p admin.Problem) bool { return strings.Contains(p.What, text) }) != want {
 			err = fmt.Errorf("health has %q; want %q: %v", h.Problems, text, want)
@@ -78,7 +79,7 @@ func TestRevertedConfigsDeleteNothingUntilConfirmed(t *testing.T) {
 	r.must(err)
 	r.must(resp[0].Err)
 	r.awaitProblem("have reverted", false)
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		if b := r.nodes[11]; b.store.Log(tp).StartOffset() == 0 || !b.current.Load().Cleaner.Enable {
 			return errors.New("retention or compaction is still paused")
 		}
@@ -132,7 +133,7 @@ func TestSetAsideReplicasAreNotPassedOver(t *testing.T) {
 		t.Errorf("after a drain: %s", steps)
 	}
 
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		if r.nodes[11].metadata.Image().Disks(12).Aside != 1 {
 			return errors.New("the metadata lacks the set-aside replica")
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/aside"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // restorable is a sole controller, node 1, with the brokers 11 and 12.
@@ -69,7 +70,7 @@ func (r restorable) rollBack(backup *vfs.Mem) {
 // await waits until broker 11 has metadata in which partition 0 of a topic is as wanted.
 func (r restorable) await(topic, what string, holds func(*metadata.Partition) bool) {
 	r.t.Helper()
-	eventually(r.t, clusterPatience, func() error {
+	wait.NoError(r.t, func() error {
 		p, ok := r.nodes[11].metadata.Image().Partition(ids.TopicPartition{Topic: topic})
 		if !ok || !holds(p) {
 			return fmt.Errorf("%s-0 is not %s: %+v", topic, what, p)
@@ -268,7 +269,7 @@ func TestRunningBrokerStopsAtARestoredController(t *testing.T) {
 	r.stop(1)
 	r.node(1).FS = backup
 	r.start(1)
-	eventually(t, clusterPatience, func() error {
+	wait.NoError(t, func() error {
 		if _, running := r.node(11).Broker(); running {
 			return errors.New("broker 11 still runs")
 		}

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // saslSettings turn the harness's listener into one with SASL, on which admin has the password "first".
@@ -58,11 +60,8 @@ func (h *harness) logsIn(addr string, m sasl.Mechanism) bool {
 func (h *harness) awaitLogin(m sasl.Mechanism, want bool) {
 	h.t.Helper()
 	for _, n := range h.Nodes {
-		for deadline := time.Now().Add(time.Minute); h.logsIn(n.Addr, m) != want; time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				h.t.Fatalf("node %d: a login with %s does not become %v", n.ID, m.Name(), want)
-			}
-		}
+		what := fmt.Sprintf("a login with %s on node %d to become %v", m.Name(), n.ID, want)
+		wait.Until(h.t, what, func() bool { return h.logsIn(n.Addr, m) == want })
 	}
 }
 
@@ -151,11 +150,8 @@ func (l *saslLoad) run(h *harness, m sasl.Mechanism) (stop func()) {
 // advance waits for 100 more records.
 func (l *saslLoad) advance(t *testing.T) {
 	t.Helper()
-	for goal, deadline := l.produced.Load()+100, time.Now().Add(time.Minute); l.produced.Load() < goal; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the producers are stuck")
-		}
-	}
+	goal := l.produced.Load() + 100
+	wait.Until(t, "the producers to advance", func() bool { return l.produced.Load() >= goal })
 }
 
 // The steps are those of docs/operate/authentication.md.

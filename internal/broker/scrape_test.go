@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // series has values by name and labels, as the text format writes them.
@@ -74,5 +76,5 @@ func (s series) expect(t *testing.T, want series) {
 
 func awaitSum(t *testing.T, want series, nodes ...*Broker) {
 	t.Helper()
-	eventually(t, clusterPatience, func() error { return scrapeAll(t, nodes...).differences(want) })
+	wait.NoError(t, func() error { return scrapeAll(t, nodes...).differences(want) })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // hangs has writes to the segments of topic t wait from hang to release.
@@ -48,7 +49,7 @@ func TestOthersLeadWhileADiskHangs(t *testing.T) {
 	written := make(chan error, 1)
 	producer.Produce(t.Context(), &kgo.Record{Topic: "t", Value: []byte("late")}, func(_ *kgo.Record, err error) { written <- err })
 	c.until(other, "t", "led by another", func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader > 0 && p.Leader != leader })
-	waitUntil(t, "the producer has gone to the new leader", func() bool { return len(written) > 0 })
+	wait.Until(t, "the producer has gone to the new leader", func() bool { return len(written) > 0 })
 	if err := <-written; err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +74,7 @@ func TestALoneBrokerServesWhileADiskHangs(t *testing.T) {
 	defer release()
 	hang()
 	cl.Produce(t.Context(), &kgo.Record{Topic: "t"}, nil)
-	waitUntil(t, "the disk counts as stalled", b.stalled.Load)
+	wait.Until(t, "the disk counts as stalled", b.stalled.Load)
 	if b.silent() {
 		t.Error("a lone broker sends no heartbeats")
 	}
@@ -82,12 +83,12 @@ func TestALoneBrokerServesWhileADiskHangs(t *testing.T) {
 	}
 	stopped := make(chan error, 1)
 	go func() { stopped <- b.Stop(context.Background()) }()
-	waitUntil(t, "the stop has ended", func() bool { return len(stopped) > 0 })
+	wait.Until(t, "the stop has ended", func() bool { return len(stopped) > 0 })
 	if err := <-stopped; !errors.Is(err, errStalled) {
 		t.Errorf("the stop says %v", err)
 	}
 	release()
-	waitUntil(t, "the rest of the node has stopped", func() bool {
+	wait.Until(t, "the rest of the node has stopped", func() bool {
 		lock, err := disk.Lock("/data/.lock")
 		return err == nil && lock.Close() == nil
 	})

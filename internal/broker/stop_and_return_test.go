@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // logLines collects the log of a cluster.
@@ -42,11 +42,9 @@ func (l *logLines) matching(parts ...string) []string {
 
 func (l *logLines) await(t *testing.T, parts ...string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); len(l.matching(parts...)) == 0; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no line with %q in the log:\n%s", parts, strings.Join(l.matching(), ""))
-		}
-	}
+	wait.UntilState(t, fmt.Sprint("a log line with ", parts), func() (bool, any) {
+		return len(l.matching(parts...)) > 0, strings.Join(l.matching(), "")
+	})
 }
 
 func TestControlledShutdownCanBeDisabled(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // setRate sets a throttle for all brokers and waits until they have it.
@@ -19,7 +20,7 @@ func (c *cluster) setRate(name string, rate int64) {
 	_, err := kadm.NewClient(c.client(0)).AlterBrokerConfigs(c.t.Context(), []kadm.AlterConfig{{Name: name, Value: kmsg.StringPtr(fmt.Sprint(rate))}})
 	c.must(err)
 	for _, b := range c.nodes {
-		waitUntil(c.t, name, func() bool {
+		wait.Until(c.t, name, func() bool {
 			now := b.current.Load().Throttles
 			return now.Leader == rate || now.Follower == rate || now.Balancer == rate
 		})
@@ -52,7 +53,7 @@ func TestThrottles(t *testing.T) {
 		} else {
 			c.startMove(topic, 1, 2, 3)
 		}
-		waitUntil(t, "node 3 has a replica", func() bool { return c.logOf(2, topic) != nil })
+		wait.Until(t, "node 3 has a replica", func() bool { return c.logOf(2, topic) != nil })
 		for range 20 {
 			c.send(cl, strings.Repeat("x", 10_000))
 			c.send(other, "acks=all waits for node 3")

@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // stores is a directory with a key store and a trust store in PEM format.
@@ -136,7 +137,7 @@ func startSequence(t *testing.T, cl *kgo.Client, topic string) *sequence {
 func (s *sequence) awaitProgress() {
 	s.t.Helper()
 	before := s.written.Load()
-	waitUntil(s.t, "more acknowledged writes", func() bool { return s.written.Load() > before+5 })
+	wait.Until(s.t, "more acknowledged writes", func() bool { return s.written.Load() > before+5 })
 }
 
 // finish stops writing and checks that reader gets every acknowledged record once, in order.
@@ -182,7 +183,7 @@ func (f *failures) OnBrokerE2E(_ kgo.BrokerMetadata, _ int16, e2e kgo.BrokerE2E)
 // awaitISR waits until all three nodes are in the ISR of a topic's only partition, as each sees it.
 func awaitISR(c *cluster, topic string) {
 	c.t.Helper()
-	waitUntil(c.t, "a full ISR", func() bool {
+	wait.Until(c.t, "a full ISR", func() bool {
 		for _, b := range c.nodes {
 			if t, ok := b.metadata.Image().Topic(topic); !ok || len(t.Partitions[0].ISR) != 3 {
 				return false
@@ -253,7 +254,7 @@ func TestTLSCertificatesRotateUnderLoad(t *testing.T) {
 	expiry := time.Now().Add(48 * time.Hour)
 	nodes.issue(newCA, certs.Request{Subject: pkix.Name{CommonName: "second"}, Hosts: []string{"127.0.0.1"}, NotAfter: expiry})
 	for _, address := range c.clients { // nothing but new connections causes this reload
-		waitUntil(t, "the new certificate", func() bool { time.Sleep(50 * time.Millisecond); return servedName(t, source, address) == "second" })
+		wait.Until(t, "the new certificate", func() bool { time.Sleep(50 * time.Millisecond); return servedName(t, source, address) == "second" })
 	}
 	if err := scrape(t, c.nodes[0]).differences(series{
 		`moldau_tls_certificate_expiry_timestamp_seconds{listener="PLAINTEXT",store="keystore"}`: float64(expiry.Unix()),

@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/control/quorum"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // growth is a cluster that node 1 founds alone. Node i is Nodes[i-1].
@@ -108,7 +109,7 @@ func (g *growth) awaitVoters(id int, voters ...int) {
 		want[ids.NodeID(v)] = g.Nodes[v-1].ControllerAddr
 	}
 	book := g.broker(id).nodes.book
-	eventually(g.t, clusterPatience, func() error {
+	wait.NoError(g.t, func() error {
 		book.mu.Lock()
 		defer book.mu.Unlock()
 		if got := book.mu.learned.Voters; fmt.Sprint(got) != fmt.Sprint(want) {
@@ -123,7 +124,7 @@ func (g *growth) decide(via int) {
 	g.t.Helper()
 	g.topics++
 	admin := kadm.NewClient(g.clientAt(g.Nodes[via-1].Addr))
-	eventually(g.t, clusterPatience, func() error {
+	wait.NoError(g.t, func() error {
 		_, err := admin.CreateTopic(g.t.Context(), 1, 1, nil, "t"+strconv.Itoa(g.topics))
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return err
@@ -138,7 +139,7 @@ func (g *growth) decide(via int) {
 }
 
 func (g *growth) leader(via int) (id int) {
-	waitUntil(g.t, "a leader", func() bool {
+	wait.Until(g.t, "a leader", func() bool {
 		id = int(g.broker(via).quorum.Status().Leader)
 		return id > 0 && g.broker(id) != nil
 	})

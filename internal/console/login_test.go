@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/console"
 	"github.com/moldau/moldau/internal/console/api"
 	"github.com/moldau/moldau/internal/security/clientsec"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const (
@@ -133,15 +134,6 @@ func basic(user, password string) func(*http.Request) {
 	return func(r *http.Request) { r.SetBasicAuth(user, password) }
 }
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 func TestVisitorsHaveTheirOwnRights(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, settings.OIDC{})
@@ -196,7 +188,7 @@ func TestChangedCredentialsEndLogins(t *testing.T) {
 		ann.expect(running, "200 ")
 	}
 	ann.get(topics, "401 ")
-	await(t, "the end of bob's session", func() bool { return bob.open(http.MethodGet, topics, "").StatusCode == http.StatusUnauthorized })
+	wait.Until(t, "the end of bob's session", func() bool { return bob.open(http.MethodGet, topics, "").StatusCode == http.StatusUnauthorized })
 }
 
 func TestSessionOutlastsAnOutage(t *testing.T) {
@@ -218,7 +210,7 @@ func TestFormAndBasicShareTheLimitOnFailures(t *testing.T) {
 	before, guesser := s.browser().logIn("ann", "ann-secret", "200 "), s.browser()
 	guesses := 0
 	// The window of the limit may turn over at any moment, so this does not count on one guess.
-	await(t, "a guess to be refused on both ways", func() bool {
+	wait.Until(t, "a guess to be refused on both ways", func() bool {
 		guesses++
 		form := guesser.open(http.MethodPost, session, fmt.Sprintf(`{"user":"ann","password":"guess-%d"}`, guesses))
 		return form.StatusCode == http.StatusTooManyRequests && form.Header.Get("Retry-After") != "" &&

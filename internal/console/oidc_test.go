@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/test/harness/idp"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func startOIDCSite(t *testing.T) (*site, *idp.Provider) {
@@ -131,7 +132,7 @@ func TestOIDCSessionFollowsItsTokens(t *testing.T) {
 	ann := s.browser()
 	ann.arrive(ann.callback("/", "user=ann"), "/")
 	running := ann.open(http.MethodGet, stream, "")
-	await(t, "two refreshes", func() bool { return provider.Refreshes() >= 2 })
+	wait.Until(t, "two refreshes", func() bool { return provider.Refreshes() >= 2 })
 	ann.get(topics, "200 [anns]")
 
 	short.Revoked = true

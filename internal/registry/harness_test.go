@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/registry"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const patience = time.Minute
@@ -107,11 +108,10 @@ func (c client) expect(request string, wants ...string) {
 
 func (c client) await(request, want string) {
 	c.t.Helper()
-	for deadline := time.Now().Add(patience); !strings.Contains(c.do(request), want); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("%s never returned %s", request, want)
-		}
-	}
+	wait.UntilState(c.t, request+" to return "+want, func() (bool, any) {
+		got := c.do(request)
+		return strings.Contains(got, want), got
+	})
 }
 
 // body returns a request's JSON with a schema and further fields.

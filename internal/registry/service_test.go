@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/registry"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func kafkaClient(t *testing.T, opts []kgo.Opt) *kgo.Client {
@@ -30,14 +31,13 @@ func kafkaClient(t *testing.T, opts []kgo.Opt) *kgo.Client {
 func awaitMembers(t *testing.T, opts []kgo.Opt, group string, n int) {
 	t.Helper()
 	admin := kadm.NewClient(kafkaClient(t, opts))
-	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
+	wait.NoError(t, func() error {
 		groups, err := admin.DescribeGroups(t.Context(), group)
-		if g := groups[group]; g.State == "Stable" && len(g.Members) == n {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatalf("group %s: %+v, %v; want %d members", group, g, err, n)
+		if g := groups[group]; g.State != "Stable" || len(g.Members) != n {
+			return fmt.Errorf("group %s: %+v, %v; want %d members", group, g, err, n)
 		}
-	}
+		return nil
+	})
 }
 
 func TestFollowersForwardAndReadEachOthersWrites(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func TestCertificateReloads(t *testing.T) {
@@ -31,13 +31,11 @@ func TestCertificateReloads(t *testing.T) {
 	issue()
 	address := strings.TrimPrefix(start(t, hello, cfg).URL(), "https://")
 	second := issue()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+	wait.NoError(t, func() error {
 		conn, err := tls.Dial("tcp", address, second)
 		if err == nil {
 			conn.Close()
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
 		}
-	}
+		return err
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/connect/rest"
 	"github.com/moldau/moldau/internal/connect/store"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func (c *cluster) must(_ any, err error) {
@@ -180,7 +181,7 @@ func TestASinkAtTheEndMissesNoAddedPartitionAndNoExpiredOffset(t *testing.T) {
 
 	n.pause("s")
 	n.must(n.admin().CreatePartitions(t.Context(), 1, "in"))
-	n.eventually("a record in the new partition", func() (bool, any) {
+	wait.UntilState(n.t, "a record in the new partition", func() (bool, any) {
 		record := &kgo.Record{Topic: "in", Partition: 1, Value: []byte("c")}
 		err := n.client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(), record).FirstErr()
 		return err == nil, err
@@ -270,7 +271,7 @@ func TestAWorkerStopsWithoutItsTopicAndItsSourcesDoNotStartOver(t *testing.T) {
 	n.do(201, "PUT", "/connectors/n/config", source())
 	n.awaitBody("/connectors/n/offsets", `"next":3`)
 	c.must(c.admin().DeleteTopic(t.Context(), "offsets"))
-	c.eventually("the worker to stop", func() (bool, any) { return n.Err() != nil, nil })
+	wait.UntilState(c.t, "the worker to stop", func() (bool, any) { return n.Err() != nil, nil })
 	if !strings.Contains(n.Err().Error(), `offset topic "offsets" was deleted`) {
 		t.Errorf("got %v", n.Err())
 	}

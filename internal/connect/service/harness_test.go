@@ -25,6 +25,7 @@ import (
 	"github.com/moldau/moldau/internal/connect/rest"
 	"github.com/moldau/moldau/internal/connect/store"
 	"github.com/moldau/moldau/internal/connect/worker"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // patience is how long a test waits for what must happen.
@@ -278,23 +279,10 @@ func sink(more ...string) map[string]string {
 	return pairs(map[string]string{"connector.class": "MemorySink", "topics": "in", "errors.restart.delay.max.ms": "50", "errors.retry.delay.max.ms": "20"}, more)
 }
 
-func (c *cluster) eventually(what string, holds func() (bool, any)) {
-	c.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		ok, state := holds()
-		if ok {
-			return
-		}
-		if time.Now().After(deadline) {
-			c.t.Fatalf("%s: gave up at %+v", what, state)
-		}
-	}
-}
-
 // awaitTasks waits until a connector has tasks that all satisfy a condition, and returns them.
 func (n *node) awaitTasks(name string, holds func(rest.TaskStatus) bool) (tasks []rest.TaskStatus) {
 	n.t.Helper()
-	n.eventually("the status of "+name, func() (bool, any) {
+	wait.UntilState(n.t, "the status of "+name, func() (bool, any) {
 		var s rest.ConnectorStatus
 		json.Unmarshal([]byte(n.do(200, "GET", "/connectors/"+name+"/status", nil)), &s)
 		tasks = s.Tasks
@@ -309,7 +297,7 @@ func is(state store.State) func(rest.TaskStatus) bool {
 
 func (n *node) awaitBody(path, want string) {
 	n.t.Helper()
-	n.eventually("GET "+path+" with "+want, func() (bool, any) {
+	wait.UntilState(n.t, "GET "+path+" with "+want, func() (bool, any) {
 		got := n.do(200, "GET", path, nil)
 		return strings.Contains(got, want), got
 	})
@@ -317,7 +305,7 @@ func (n *node) awaitBody(path, want string) {
 
 func (c *cluster) awaitFlushed(want ...string) {
 	c.t.Helper()
-	c.eventually(fmt.Sprint("the sink to have ", want), func() (bool, any) {
+	wait.UntilState(c.t, fmt.Sprint("the sink to have ", want), func() (bool, any) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return slices.Equal(c.flushed, want), slices.Clone(c.flushed)

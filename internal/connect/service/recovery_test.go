@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/connect/rest"
 	"github.com/moldau/moldau/internal/connect/store"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // A dead worker's task has no successor if its connector does not run any more.
@@ -28,7 +29,7 @@ func TestOpenTransactionOfAnIdleSourceIsAborted(t *testing.T) {
 			n.do(201, "PUT", "/connectors/dead/config", source())
 			opened := false
 			c.with(func() { c.pollErr = func() error { opened = true; return nil } })
-			c.eventually("the first poll", func() (ok bool, _ any) { c.with(func() { ok = opened }); return ok, nil })
+			wait.UntilState(c.t, "the first poll", func() (ok bool, _ any) { c.with(func() { ok = opened }); return ok, nil })
 
 			dead := c.client(kgo.TransactionalID("workers-dead-0"), kgo.TransactionTimeout(10*time.Minute))
 			dead.BeginTransaction()
@@ -38,7 +39,7 @@ func TestOpenTransactionOfAnIdleSourceIsAborted(t *testing.T) {
 			n.try(method, path, nil)
 			n.do(201, "PUT", "/connectors/other/config", source("topic", "other"))
 			n.awaitTasks("other", is(store.StateRunning))
-			c.eventually("the transaction to be aborted", func() (bool, any) {
+			wait.UntilState(c.t, "the transaction to be aborted", func() (bool, any) {
 				described, err := kadm.NewClient(dead).DescribeTransactions(t.Context(), "workers-dead-0")
 				return err == nil && described["workers-dead-0"].State != "Ongoing", described
 			})
@@ -86,7 +87,7 @@ func TestRestOfATimedOutTransactionIsNotCommitted(t *testing.T) {
 	n.awaitBody("/connectors/n/topics", "numbers")
 	setVersion(2, upgrade)
 	var ends kadm.ListedOffsets
-	c.eventually("the transaction to time out", func() (bool, any) {
+	wait.UntilState(c.t, "the transaction to time out", func() (bool, any) {
 		ends, _ = admin.ListCommittedOffsets(t.Context(), "numbers")
 		return ends["numbers"][0].Offset > 3, ends
 	})

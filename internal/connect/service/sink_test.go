@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/connect/rest"
 	"github.com/moldau/moldau/internal/connect/store"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var in0 = connect.TopicPartition{Topic: "in"}
@@ -125,7 +126,7 @@ func TestSinkTasksSharePartitions(t *testing.T) {
 	n.do(201, "PUT", "/connectors/s/config", sink("topics", "", "topics.regex", "in-.", "tasks.max", "2"))
 	c.awaitFlushed("a")
 	want := []string{"a"}
-	c.eventually("a task with half of the partitions", func() (shared bool, _ any) {
+	wait.UntilState(c.t, "a task with half of the partitions", func() (shared bool, _ any) {
 		c.produce("in-2", "b")
 		want = append(want, "b")
 		c.awaitFlushed(want...)

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/connect/rest"
 	"github.com/moldau/moldau/internal/connect/store"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // inBothModes runs a test with and without transactions.
@@ -103,7 +104,7 @@ func TestExactlyOnceWhileTasksMoveAndChange(t *testing.T) {
 		return nil
 	}
 	owners := func(n *node, tasks, workers int) {
-		c.eventually("the tasks to spread", func() (bool, any) {
+		wait.UntilState(c.t, "the tasks to spread", func() (bool, any) {
 			ids := map[string]bool{}
 			all := n.awaitTasks("n", func(t rest.TaskStatus) bool { return t.Progress.Records > 0 })
 			for _, task := range all {
@@ -174,7 +175,7 @@ func TestSourceDeadLetters(t *testing.T) {
 			t.Errorf("the second dead letter has %v", h)
 		}
 		n.awaitBody("/connectors/n/offsets", `"next":5`)
-		c.eventually("a receipt", func() (ok bool, last any) {
+		wait.UntilState(c.t, "a receipt", func() (ok bool, last any) {
 			c.with(func() { last = c.receipts[len(c.receipts)-1].Offsets })
 			return fmt.Sprint(last) == "[0 -1 -1 -1 1]", last
 		})

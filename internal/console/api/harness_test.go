@@ -18,6 +18,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/console/api"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var externalBrokers = flag.String("brokers", "", "run the tests named TestAny* against this new cluster, such as Apache Kafka")
@@ -122,14 +123,16 @@ func (s *session) get(path string) reply {
 // until reads a path until the value at a place in its response is want.
 func (s *session) until(path, place, want string) reply {
 	s.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		status, got := s.send("GET "+path, "")
-		if status == http.StatusOK && got.at(place) == want {
-			return got
-		} else if time.Now().After(deadline) {
-			s.t.Fatalf("GET %s: %s did not become %s: %.1000s", path, place, want, got.text)
+	var got reply
+	wait.For(s.t, "GET "+path, func() error {
+		var status int
+		status, got = s.send("GET "+path, "")
+		if status != http.StatusOK || got.at(place) != want {
+			return fmt.Errorf("%s is not %s: %.1000s", place, want, got.text)
 		}
-	}
+		return nil
+	})
+	return got
 }
 
 // at returns the JSON at a place such as "topics/0/name". "name=x" selects an element by a field.

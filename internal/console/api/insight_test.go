@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/console/api"
 	"github.com/moldau/moldau/internal/kafka/wire"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // An insightFixture asks an API about a cluster, as one of its users.
@@ -61,15 +62,16 @@ func (f insightFixture) get(path string) *httptest.ResponseRecorder {
 // awaitBody repeats a GET until its response is as wanted.
 func awaitBody[T any](f insightFixture, path string, wanted func(*T) bool) *T {
 	f.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		w, body := f.get(path), new(T)
-		if w.Code == http.StatusOK && json.Unmarshal(w.Body.Bytes(), body) == nil && wanted(body) {
-			return body
+	var body *T
+	wait.For(f, "GET "+path, func() error {
+		w := f.get(path)
+		body = new(T)
+		if w.Code != http.StatusOK || json.Unmarshal(w.Body.Bytes(), body) != nil || !wanted(body) {
+			return fmt.Errorf("%d %s", w.Code, w.Body)
 		}
-		if time.Now().After(deadline) {
-			f.Fatalf("GET %s: %d %s", path, w.Code, w.Body)
-		}
-	}
+		return nil
+	})
+	return body
 }
 
 func (f insightFixture) client(opts ...kgo.Opt) *kgo.Client {

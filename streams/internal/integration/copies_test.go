@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func (i *instance) counts() *streams.TableQuery[string, int64] {
@@ -35,7 +36,7 @@ func TestStandbysAreReadOnlyByChoice(t *testing.T) {
 	e.produceKeys(keys)
 
 	var whole *streams.Scan[string, int64]
-	e.eventually(func() (err error) {
+	wait.NoError(e, func() (err error) {
 		if whole, err = a.counts().AllowLag(0).Prefix("key"); err != nil {
 			return err
 		}
@@ -75,7 +76,7 @@ func TestStandbyWithUnknownLagNeedsAnyLag(t *testing.T) {
 	a.awaitTasks(1, 1)
 	b.awaitTasks(1, 1)
 	a.network.cut()
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		scan, err := a.counts().AllowLag(1000).Prefix("")
 		return expect(err == nil && len(scan.Remote) == 1 && scan.Remote[0].Lag == -1, "with a limit, the scan is %+v, %v", scan, err)
 	})

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/cli"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const (
@@ -56,7 +57,7 @@ func (e *env) growTopic(topic string, partitions int) {
 
 func (e *env) awaitPartitions(topic string, want int) {
 	e.Helper()
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		e.fresh()
 		topics, err := e.admin.ListTopics(e.Context(), topic)
 		got := len(topics[topic].Partitions)
@@ -92,7 +93,7 @@ func (e *env) moldauWithStatus(want int, args ...string) string {
 func (i *instance) settle() error {
 	i.env.Helper()
 	ended := false
-	i.env.eventually(func() error {
+	wait.NoError(i.env, func() error {
 		select {
 		case <-i.done:
 			ended = true
@@ -382,7 +383,7 @@ func TestAddedTableIsFilledQuietly(t *testing.T) {
 func (e *env) compactAway(topic string) {
 	e.Helper()
 	e.produce(&kgo.Record{Topic: "in", Key: []byte("gone")})
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		e.produce(record("in", "filler", "x"))
 		consumer := e.newClient(kgo.ConsumeTopics(topic))
 		defer consumer.Close()

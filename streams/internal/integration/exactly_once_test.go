@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/streams/internal/cluster"
 	"github.com/moldau/moldau/streams/internal/produce"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const changelog = "app-counts-changelog"
@@ -136,7 +137,7 @@ func TestSuccessorWaitsForACommitUnderWay(t *testing.T) {
 			asked.Add(1)
 		}
 	})
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		s := successor.Status()
 		return expect(s.Phase == streams.Restoring && (asked.Load() > 1 || s.Tasks[0].Lag >= 0), "the status is %+v", s)
 	})
@@ -164,7 +165,7 @@ func TestRestoreReadsPastAnOpenTransaction(t *testing.T) {
 	a.stop()
 
 	b := e.start(count(), streams.ExactlyOnce())
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		s := b.Status()
 		return expect(b.metric("restored_records_total") >= keys && s.Tasks[0].Lag == 0, "the status is %+v", s)
 	})
@@ -265,7 +266,7 @@ func TestLagReachesZeroAndIdleCommitsNothing(t *testing.T) {
 	copies := e.output("out")
 	copies.awaitValues(1)
 	e.must(e.beginTransaction("upstream", record("in", "k", "aborted")).EndTransaction(t.Context(), kgo.TryAbort))
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		offsets, err := e.admin.FetchOffsets(t.Context(), "app")
 		committed, _ := offsets.Lookup("in", 0)
 		return expect(committed.At == 4, "the committed offset is %d (%v), want 4: two records and two markers", committed.At, err)
@@ -273,7 +274,7 @@ func TestLagReachesZeroAndIdleCommitsNothing(t *testing.T) {
 	a.awaitTasks(1, 0)
 
 	commits, idleFrom := a.metric("commit_duration_seconds"), ticks.Load()
-	e.eventually(func() error { return expect(ticks.Load() > idleFrom+4, "the punctuator does not run") })
+	wait.NoError(e, func() error { return expect(ticks.Load() > idleFrom+4, "the punctuator does not run") })
 	a.wantMetric("commit_duration_seconds", commits)
 	if got := copies.awaitValues(1); !slices.Equal(got, []string{"committed"}) {
 		t.Errorf("the output is %q", got)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -116,7 +117,7 @@ func TestStopWhileBrokersAreDown(t *testing.T) {
 	e := newEnv(t, 1)
 	a := e.start(count(), streams.CommitInterval(time.Hour))
 	e.produceKeys(keys)
-	e.eventually(func() error { return expect(a.Stats().Processed == keys, "the records are not processed") })
+	wait.NoError(e, func() error { return expect(a.Stats().Processed == keys, "the records are not processed") })
 	a.network.cut()
 	a.stop()
 	a.awaitLog("stopping without a last commit")

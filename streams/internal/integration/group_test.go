@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const keys = 40
@@ -63,7 +64,7 @@ func TestStandbyTakesOver(t *testing.T) {
 	b.awaitTasks(1, 1)
 	e.produceKeys(keys)
 	counts.awaitCounts(keys, 1)
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		n := a.metric("restored_records_total") + b.metric("restored_records_total")
 		return expect(n >= keys, "the standbys have %v records, want %d", n, keys)
 	})
@@ -92,7 +93,7 @@ func TestQueriesFindTheOwner(t *testing.T) {
 	for k := range keys {
 		key := fmt.Sprint("key", k)
 		for address, q := range queries {
-			e.eventually(func() error {
+			wait.NoError(e, func() error {
 				owner, err := q.Owner(key)
 				if err != nil {
 					return err

@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/streams/internal/runtime"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func TestMain(m *testing.M) {
@@ -34,7 +35,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// patience bounds every wait, so that a broken test ends.
+// patience bounds the wait for an event, so that a broken test ends.
 const patience = time.Minute
 
 var (
@@ -86,18 +87,6 @@ func (e *env) must(err error) {
 	}
 }
 
-// eventually waits until check returns nil.
-func (e *env) eventually(check func() error) {
-	e.Helper()
-	deadline := time.Now().Add(patience)
-	for err := check(); err != nil; err = check() {
-		if time.Now().After(deadline) {
-			e.Fatal(err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
 func record(topic, key, value string) *kgo.Record {
 	return &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte(value)}
 }
@@ -132,7 +121,7 @@ func (e *env) output(topic string) *output {
 
 func (o *output) until(check func() error) {
 	o.Helper()
-	o.eventually(func() error {
+	wait.NoError(o, func() error {
 		ctx, cancel := context.WithTimeout(o.Context(), 10*time.Millisecond)
 		defer cancel()
 		for _, r := range o.consumer.PollFetches(ctx).Records() {
@@ -252,14 +241,14 @@ func (i *instance) awaitError(parts ...string) {
 
 func (i *instance) awaitLog(part string) {
 	i.env.Helper()
-	i.env.eventually(func() error { return expect(strings.Contains(i.log.String(), part), "the log lacks %q", part) })
+	wait.NoError(i.env, func() error { return expect(strings.Contains(i.log.String(), part), "the log lacks %q", part) })
 }
 
 // awaitTasks waits until the instance runs that many tasks without lag, and returns the partitions
 // of the active ones.
 func (i *instance) awaitTasks(active, standby int) (partitions []int32) {
 	i.env.Helper()
-	i.env.eventually(func() error {
+	wait.NoError(i.env, func() error {
 		select {
 		case <-i.done:
 			i.env.Fatalf("Run returned %v", i.err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/streams/internal/disk"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func TestRepartitionTopicIsPurged(t *testing.T) {
@@ -18,7 +19,7 @@ func TestRepartitionTopicIsPurged(t *testing.T) {
 		e.must(err)
 		return offsets[topic][0].Offset
 	}
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		n := start("app-again-repartition")
 		return expect(n == keys, "the repartition topic starts at %d, want %d", n, keys)
 	})

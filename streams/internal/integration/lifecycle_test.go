@@ -11,11 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func (i *instance) awaitPhase(want streams.Phase) {
 	i.env.Helper()
-	i.env.eventually(func() error {
+	wait.NoError(i.env, func() error {
 		s := i.Status()
 		return expect(s.Phase == want, "the status is %+v, want %s", s, want)
 	})
@@ -26,7 +27,7 @@ func TestPauseCommitsAndKeepsTheTasks(t *testing.T) {
 		e := newEnv(t, 1)
 		a := e.start(count(), guarantee, noTimeout, streams.CommitInterval(time.Hour), streams.SessionTimeout(time.Minute))
 		e.produceKeys(keys)
-		e.eventually(func() error { return expect(a.Stats().Processed == keys, "the records are not processed") })
+		wait.NoError(e, func() error { return expect(a.Stats().Processed == keys, "the records are not processed") })
 		a.Pause()
 		a.awaitPhase(streams.Paused)
 		if got := e.committed(0); got != keys {
@@ -35,7 +36,7 @@ func TestPauseCommitsAndKeepsTheTasks(t *testing.T) {
 
 		// The records are fetched, and a rebalance passes, before they are processed.
 		e.produceKeys(keys)
-		e.eventually(func() error {
+		wait.NoError(e, func() error {
 			s := a.Status()
 			return expect(len(s.Tasks) == 1 && s.Tasks[0].Lag == keys, "the status is %+v", s)
 		})
@@ -48,7 +49,7 @@ func TestPauseCommitsAndKeepsTheTasks(t *testing.T) {
 
 		a.Resume()
 		a.awaitPhase(streams.Running)
-		e.eventually(func() error { return expect(a.Stats().Processed == 2*keys, "the stats are %+v", a.Stats()) })
+		wait.NoError(e, func() error { return expect(a.Stats().Processed == 2*keys, "the stats are %+v", a.Stats()) })
 		a.stop()
 		e.output("out").awaitCounts(keys, 2)
 	})
@@ -68,7 +69,7 @@ func (e *events[T]) add(event T) {
 
 func (e *events[T]) await(env *env, last func(T) bool) (list []T) {
 	env.Helper()
-	env.eventually(func() error {
+	wait.NoError(env, func() error {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		list = slices.Clone(e.list)
@@ -134,7 +135,7 @@ func TestLagGrowsWhileTheBuffersAreFull(t *testing.T) {
 	producer := e.newClient(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for n := range int64(3) {
 		e.must(producer.ProduceSync(t.Context(), record("in", "k", strings.Repeat("x", 500<<10))).FirstErr())
-		e.eventually(func() error {
+		wait.NoError(e, func() error {
 			s := a.Status()
 			return expect(len(s.Tasks) == 1 && s.Tasks[0].Lag == n+1, "the status is %+v, want a lag of %d", s, n+1)
 		})

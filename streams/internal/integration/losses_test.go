@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func TestMissedInputIsNamed(t *testing.T) {
@@ -36,7 +37,7 @@ func TestMissedInputIsNamed(t *testing.T) {
 		t.Errorf("the gaps are %+v, and the stats %+v", gaps, a.Stats())
 	}
 	// The coordinator has the gap too, and with it doctor and the console.
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		const line = "group=app topic_partition=in-0 reason=deleted first_offset=0 last_offset=2"
 		return expect(strings.Contains(brokerLog.String(), line), "the broker has not logged %q", line)
 	})
@@ -45,7 +46,7 @@ func TestMissedInputIsNamed(t *testing.T) {
 // moveOffset does what moldau group reset does.
 func (e *env) moveOffset(topic string, offset int64) {
 	e.Helper()
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		return e.admin.CommitAllOffsets(e.Context(), "app", kadm.OffsetsList{{Topic: topic, At: offset, LeaderEpoch: -1}}.Offsets())
 	})
 }
@@ -203,7 +204,7 @@ func (e *uncleanEnv) describe() kadm.PartitionDetail {
 
 func (e *uncleanEnv) awaitPartition(ok func(kadm.PartitionDetail) bool) {
 	e.Helper()
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		p := e.describe()
 		return expect(ok(p), "the partition is %+v", p)
 	})

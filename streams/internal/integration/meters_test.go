@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // histogram returns the only series of a histogram.
@@ -31,11 +33,11 @@ func TestLatencyAndStoreMetrics(t *testing.T) {
 	anHourAgo := time.Now().Add(-time.Hour).UnixMilli()
 	e.produce(timed("in", "key0", "x", anHourAgo), timed("in", "key0", "x", anHourAgo), timed("in", "key0", "x", anHourAgo))
 	a := e.startIn(dir, count())
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		writes, hits := a.metric("store_writes_total"), a.metric("store_cache_hits_total")
 		return expect(writes >= 3 && hits >= 2, "%v writes and %v hits", writes, hits)
 	})
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		return expect(a.histogram("commit_latency_seconds").GetSampleCount() > 0, "no commit is counted")
 	})
 	if misses, bytes := a.metric("store_cache_misses_total"), a.metric("store_disk_bytes"); misses < 1 || bytes == 0 {

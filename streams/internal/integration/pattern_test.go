@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // countMatching is count for the topics that a pattern matches.
@@ -54,7 +55,7 @@ func TestPatternFollowsTopicsThatComeAndGo(t *testing.T) {
 	_, err := e.admin.DeleteTopic(t.Context(), "a")
 	e.must(err)
 	// The instance that sees it second may restart for a commit that fails, before it has looked.
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		return expect(strings.Contains(a.log.String()+b.log.String(), `topic \"a\" was deleted`), "no instance has noticed the deletion")
 	})
 	e.produceKeys(keys)

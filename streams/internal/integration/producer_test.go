@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func (e *env) producer(topic streams.Topic[string, string], opts ...streams.Option) *streams.Producer[string, string] {
@@ -30,7 +31,7 @@ func (e *env) recreateCompacted(topic string, partitions int32) {
 	e.Helper()
 	_, err := e.admin.DeleteTopic(e.Context(), topic)
 	e.must(err)
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		_, err := e.admin.CreateTopic(e.Context(), partitions, 1, map[string]*string{"cleanup.policy": new("compact")}, topic)
 		return err
 	})
@@ -85,7 +86,7 @@ func TestProducerGoesOnInARecreatedTopic(t *testing.T) {
 	p := e.producer(in)
 	e.must(p.Send(t.Context(), "k", "old"))
 	e.recreateCompacted("in", 1)
-	e.eventually(func() error { return p.Send(t.Context(), "k", "new") })
+	wait.NoError(e, func() error { return p.Send(t.Context(), "k", "new") })
 	if got := e.output("in").awaitValues(1); got[0] != "new" {
 		t.Errorf("the topic has %q", got)
 	}

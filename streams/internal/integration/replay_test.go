@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func timedTombstone(topic, key string, ms int64) *kgo.Record {
@@ -62,7 +63,7 @@ func TestReplayDeletesWhatACrashedRunEmitted(t *testing.T) {
 			e := newEnv(t, 1, embedded.Topic("prices", 1))
 			e.produce(append(c.input, record("out", c.emitted, "stale"))...)
 			a := e.start(c.define, streams.CommitInterval(time.Hour), streams.SessionTimeout(10*time.Minute))
-			e.eventually(func() error {
+			wait.NoError(e, func() error {
 				return expect(a.Stats().Processed == int64(len(c.input)), "the instance has stalled at %+v", a.Stats())
 			})
 			a.stop()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // `moldau streams reset` has its own reader of the manifest. These tests check that it agrees with
@@ -23,7 +24,7 @@ func countThrough(repartition, store string) func(*streams.Builder) {
 func (e *env) deploy(app string, define func(*streams.Builder)) *instance {
 	e.Helper()
 	i := e.startApp(app, e.TempDir(), define)
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		select {
 		case <-i.done:
 			e.Fatalf("Run returned %v", i.err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // routeByKey writes each record to the topic that its key names.
@@ -70,7 +71,7 @@ func TestChosenTopicsAreWrittenExactlyOnce(t *testing.T) {
 	// The first instance is cut off with the record in its transaction.
 	a := e.start(routeByKey, streams.ExactlyOnce(), streams.SessionTimeout(time.Second), streams.CommitInterval(time.Hour),
 		streams.ClientOptions(kgo.TransactionTimeout(15*time.Minute)))
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		ends, err := e.admin.ListEndOffsets(t.Context(), "out")
 		return errors.Join(err, expect(ends["out"][0].Offset > 0, "nothing is written"))
 	})

@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/streams/internal/disk"
 	"github.com/moldau/moldau/streams/internal/restore"
 	"github.com/moldau/moldau/streams/internal/state"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // countOnce runs an instance in dir until the first n keys have the count want.
@@ -141,7 +142,7 @@ func TestFullCacheCommitsEarly(t *testing.T) {
 	e.produce(records...)
 	// A session that expired would make the instance process records again.
 	a := e.start(count(), streams.CommitInterval(time.Hour), streams.SessionTimeout(10*time.Minute))
-	e.eventually(func() error { return expect(a.Stats().Processed == many, "the instance has stalled at %+v", a.Stats()) })
+	wait.NoError(e, func() error { return expect(a.Stats().Processed == many, "the instance has stalled at %+v", a.Stats()) })
 	if commits, used := a.metric("commit_duration_seconds"), a.metric("cache_bytes"); commits == 0 || used > 6<<20 {
 		t.Errorf("the caches have %v bytes after %v commits", used, commits)
 	}
@@ -199,7 +200,7 @@ func TestGlobalTable(t *testing.T) {
 	joined.awaitCounts(keys, 1)
 
 	setPrices("2")
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		return expect(a.Stats().Processed == 3*keys, "the table is not followed: %+v", a.Stats())
 	})
 	a.stop()

@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var stuckSoon = streams.StuckAfter(300 * time.Millisecond)
@@ -74,7 +75,7 @@ func (e *env) committed(partition int32) int64 {
 
 func (e *env) awaitCommitted(partition int32, want int64) {
 	e.Helper()
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		got := e.committed(partition)
 		return expect(got == want, "partition %d is committed at %d, want %d", partition, got, want)
 	})
@@ -83,7 +84,7 @@ func (e *env) awaitCommitted(partition int32, want int64) {
 // awaitStuck waits until the task of a partition is stuck in the trap.
 func (i *instance) awaitStuck(partition int32) (stuck *streams.Stuck) {
 	i.env.Helper()
-	i.env.eventually(func() error {
+	wait.NoError(i.env, func() error {
 		s := i.Status()
 		for _, t := range s.Tasks {
 			if stuck = t.Stuck; t.Partition == partition && stuck != nil && strings.Contains(stuck.Stack, "(*trap).pass") {
@@ -97,7 +98,7 @@ func (i *instance) awaitStuck(partition int32) (stuck *streams.Stuck) {
 
 func (i *instance) awaitWait(what, cause string) {
 	i.env.Helper()
-	i.env.eventually(func() error {
+	wait.NoError(i.env, func() error {
 		waiting := i.Status().Waiting
 		found := slices.ContainsFunc(waiting, func(w streams.Wait) bool { return strings.Contains(w.What, what) && strings.Contains(w.Cause, cause) })
 		return expect(found, "the instance waits for %+v, want %q because of %q", waiting, what, cause)
@@ -106,7 +107,7 @@ func (i *instance) awaitWait(what, cause string) {
 
 func (i *instance) awaitNoWait() {
 	i.env.Helper()
-	i.env.eventually(func() error {
+	wait.NoError(i.env, func() error {
 		waiting := i.Status().Waiting
 		return expect(len(waiting) == 0, "the instance waits for %+v", waiting)
 	})
@@ -122,7 +123,7 @@ func TestStuckTasksAreNamedAndTheOthersCommit(t *testing.T) {
 		e.produceTo(partition, "fine", "stuck")
 	}
 	for partition := range int32(stuckTasks) {
-		e.eventually(func() error {
+		wait.NoError(e, func() error {
 			got := a.awaitStuck(partition)
 			return expect(got.Node == "trap" && got.Topic == "in" && got.Offset == 1, "the report is %+v, want offset 1 in the node trap", got)
 		})
@@ -236,7 +237,7 @@ func TestStuckConcurrentCallIsNamed(t *testing.T) {
 			return value, nil
 		}).To(out)
 	}, stuckSoon)
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		got := a.awaitStuck(0)
 		return expect(got.Node == "call" && got.Offset == 1, "the report is %+v, want offset 1 in the node call", got)
 	})
@@ -253,7 +254,7 @@ func TestHotKeyDoesNotOutlastTheTransaction(t *testing.T) {
 			return value, nil
 		}).To(out)
 	}, streams.ExactlyOnce())
-	e.eventually(func() error { return expect(e.committed(0) > 0, "nothing is committed after %d calls", calls.Load()) })
+	wait.NoError(e, func() error { return expect(e.committed(0) > 0, "nothing is committed after %d calls", calls.Load()) })
 }
 
 func TestStuckGlobalTableIsNamed(t *testing.T) {
@@ -286,7 +287,7 @@ func TestTaskThatIsStuckWhileItOpensHoldsUpNoCommit(t *testing.T) {
 	a.awaitWait("open task in/", "(*trap).pass")
 	e.produceTo(0, "x")
 	e.produceTo(1, "x")
-	e.eventually(func() error { return expect(e.committed(0)+e.committed(1) == 1, "the open task has not committed") })
+	wait.NoError(e, func() error { return expect(e.committed(0)+e.committed(1) == 1, "the open task has not committed") })
 	trap.open()
 	a.awaitTasks(2, 0)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const (
@@ -91,7 +92,7 @@ func TestReplayGivesTheWindowsOfTheLiveRun(t *testing.T) {
 			for range n {
 				instances = append(instances, e.start(salesByMinute, streams.ExactlyOnce(), idleAtOnce))
 			}
-			e.eventually(func() error {
+			wait.NoError(e, func() error {
 				idle := slices.ContainsFunc(instances, func(i *instance) bool { return len(i.Status().Tasks) == 0 })
 				return expect(!idle, "an instance has no task")
 			})
@@ -114,7 +115,7 @@ func TestWatermarkNamesThePartitionThatHoldsItBack(t *testing.T) {
 
 	i := e.start(salesByMinute, idleAtOnce)
 	holder := fmt.Sprintf(`topic "in", partition %d`, hidden.Partition)
-	e.eventually(func() error {
+	wait.NoError(e, func() error {
 		held := slices.ContainsFunc(i.Status().Tasks, func(s streams.TaskStatus) bool {
 			return s.WatermarkWaitsFor == holder && s.Watermark.After(records[backlogSize-60].Timestamp)
 		})
@@ -154,7 +155,7 @@ func TestAnAddedPartitionHoldsTheWatermark(t *testing.T) {
 	i := e.start(salesByMinute, idleAtOnce)
 	i.awaitTasks(4, 0)
 	i.Pause()
-	e.eventually(func() error { return expect(i.Status().Phase == streams.Paused, "the status is %+v", i.Status()) })
+	wait.NoError(e, func() error { return expect(i.Status().Phase == streams.Paused, "the status is %+v", i.Status()) })
 	records, want := sales()
 	_, err := e.admin.UpdatePartitions(t.Context(), 3, "in")
 	e.must(err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/cli"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // commands are arguments of moldau connect, with a regular expression for what they print. One that
@@ -62,7 +63,7 @@ func (w target) runCommands(t *testing.T) {
 			return nil
 		}
 		if repeated {
-			eventually(t, check)
+			wait.NoError(t, check)
 		} else if err := check(); err != nil {
 			t.Error(err)
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/internal/cli"
 	"github.com/moldau/moldau/internal/connect/service"
 	"github.com/moldau/moldau/internal/connect/worker"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -115,7 +116,7 @@ func startKafka(t *testing.T, settings map[string]string) string {
 func (w target) do(t *testing.T, c call) (facts []string) {
 	t.Helper()
 	until := regexp.MustCompile(c.until)
-	eventually(t, func() error {
+	wait.NoError(t, func() error {
 		resp, body, err := w.send(c)
 		switch {
 		case err != nil:
@@ -150,19 +151,4 @@ func (w target) send(c call) (*http.Response, string, error) {
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	return resp, strings.ReplaceAll(string(body), w.dir, "$DIR"), err
-}
-
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(pause)
-	}
 }

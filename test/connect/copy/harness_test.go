@@ -23,6 +23,7 @@ import (
 
 	"github.com/moldau/moldau/test/connect/servers"
 	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -46,20 +47,6 @@ func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// await repeats f until it returns nil.
-func await(t *testing.T, what string, f func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		err := f()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("gave up waiting for %s: %v", what, err)
-		}
 	}
 }
 
@@ -97,7 +84,7 @@ func startWorker(t *testing.T, group string, n int, more settings) *worker {
 
 func (w *worker) start() {
 	check(w.t, w.Start())
-	await(w.t, "the worker", func() error { return w.request(w.t.Context(), "GET", "/health", nil, nil) })
+	wait.For(w.t, "the worker", func() error { return w.request(w.t.Context(), "GET", "/health", nil, nil) })
 }
 
 // A refusal is a response that blames the request.

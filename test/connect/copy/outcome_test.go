@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // lastingFailure is how long a task must go on failing to count as stopped: the worker restarts it,
@@ -26,7 +28,7 @@ func (r *trial) awaitOutcome() (outcome, cause string) {
 	defer admin.Close()
 	end := r.source.run("SELECT pg_logical_emit_message(true, 'end', '')")[0]
 	var failingSince time.Time
-	await(r.t, "an equal copy", func() error {
+	wait.For(r.t, "an equal copy", func() error {
 		failure, states := r.failure()
 		if failure != "" && failingSince.IsZero() {
 			failingSince = time.Now()

@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/moldau/moldau/test/connect/servers"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // A trial is the run of one seed. The statements follow from the seed, but not the timing of processes.
@@ -60,7 +61,7 @@ func (r *trial) dropDatabases() {
 	check(r.t, err)
 	defer admin.Close(ctx)
 	for _, d := range []*database{r.source, r.target} {
-		await(r.t, "the end of the slot's reader", func() error { return admin.Exec(ctx, "DROP DATABASE "+d.name+" WITH (FORCE)").Close() })
+		wait.For(r.t, "the end of the slot's reader", func() error { return admin.Exec(ctx, "DROP DATABASE "+d.name+" WITH (FORCE)").Close() })
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/test/connect/servers"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 type tableReport struct {
@@ -103,7 +104,7 @@ func TestVerifyFindsThreeRowsUnderLoad(t *testing.T) {
 	w := startWorker(t, "load", 0, nil)
 	check(t, w.create("load", with(source.capture("load"), settings{"snapshot.mode": "no_data", "topic.creation.default.partitions": "3"})))
 	check(t, w.create("load-copy", target.sink("load")))
-	await(t, "the slot", func() error {
+	wait.For(t, "the slot", func() error {
 		return expectValue(source, "SELECT count(*) FROM pg_replication_slots WHERE active AND slot_name = 'load'", "1")
 	})
 	w.expect(0, "", "load", "load-copy")
@@ -211,12 +212,12 @@ func TestVerifyNamesWhatItCannotCompare(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	go w.request(ctx, "POST", "/connectors/limits/verify", settings{"sink": "limits-copy"}, nil)
-	await(t, "the verification", func() error { return expectValue(source, "SELECT count(*) FROM pg_locks WHERE NOT granted", "1") })
+	wait.For(t, "the verification", func() error { return expectValue(source, "SELECT count(*) FROM pg_locks WHERE NOT granted", "1") })
 	if status, _, stderr := w.command("verify", "limits", "limits-copy"); status != 1 || !strings.Contains(stderr, "verifications") {
 		t.Errorf("a second verification of one user: status %d: %s", status, stderr)
 	}
 	cancel()
-	await(t, "the end of its query", func() error { return expectValue(source, "SELECT count(*) FROM pg_locks WHERE NOT granted", "0") })
+	wait.For(t, "the end of its query", func() error { return expectValue(source, "SELECT count(*) FROM pg_locks WHERE NOT granted", "0") })
 	target.run("COMMIT")
 	w.expect(0, "", "limits", "limits-copy", "public.a")
 }

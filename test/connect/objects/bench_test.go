@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var benchPartitions = flag.Int("partitions", 1000, "the partitions of the benchmark, which has 1,000 records for each")
@@ -29,7 +31,7 @@ func TestBenchCatchUp(t *testing.T) {
 			start := time.Now()
 			r.create("sink", to.config("topics.dir="+t.Name(), "tasks.max=1", fmt.Sprint("flush.size=", flushSize),
 				"partitioner.class=DefaultPartitioner", "rotate.schedule.interval.ms=-1"))
-			eventually(t, "all records are written", func() bool {
+			wait.Until(t, "all records are written", func() bool {
 				time.Sleep(200 * time.Millisecond) // fetching many offsets takes CPU time from the sink
 				return r.committed("sink") == int64(records)
 			})

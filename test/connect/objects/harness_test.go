@@ -15,12 +15,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -88,7 +88,7 @@ func (r *rig) startWorker(address string) *worker {
 	}
 	w.cmd = exec.Command(*moldau, "connect", "worker", "-c", file)
 	start(r.T, w.cmd)
-	eventually(r.T, "the worker is ready", func() bool { status, _ := w.call("GET", "/health", nil); return status == http.StatusOK })
+	wait.Until(r.T, "the worker is ready", func() bool { status, _ := w.call("GET", "/health", nil); return status == http.StatusOK })
 	return w
 }
 
@@ -144,15 +144,6 @@ func configOf(page string, block int, entries ...string) map[string]string {
 		connector.Config[name] = value
 	}
 	return connector.Config
-}
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }
 
 // committed returns the sum of a sink's offsets.

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // The Parquet sink takes more data than its memory, as 1,000 open files and as one large file.
@@ -35,7 +37,7 @@ func TestMemory(t *testing.T) {
 			r.create("sink", to.config("topics.dir="+t.Name(), "tasks.max=1", fmt.Sprint("flush.size=", records), "rotate.size.bytes=1000000000",
 				"rotate.schedule.interval.ms=-1", "timestamp.extractor=Wallclock", "rotate.interval.ms=25000"))
 			var logged time.Time
-			eventually(t, "all records are written", func() bool {
+			wait.Until(t, "all records are written", func() bool {
 				time.Sleep(time.Second)
 				committed := r.committed("sink")
 				if time.Since(logged) > 10*time.Second {

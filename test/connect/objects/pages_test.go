@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/test/connect/servers"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // startForPage starts PostgreSQL and moldau dev, and sets the variables that pages expect. It returns
@@ -35,7 +36,7 @@ func startForPage(t *testing.T) (bin, broker string) {
 	}
 	port := func(address string) string { _, port, _ := net.SplitHostPort(address); return port }
 	start(t, exec.Command(*moldau, "dev", "--data", t.TempDir(), "--port", port(broker), "--connect-port", port(api.address), "--http-port", "0"))
-	eventually(t, "the worker is ready", func() bool { status, _ := api.call("GET", "/health", nil); return status == 200 })
+	wait.Until(t, "the worker is ready", func() bool { status, _ := api.call("GET", "/health", nil); return status == 200 })
 	return bin, broker
 }
 
@@ -53,7 +54,7 @@ func shell(t *testing.T, script string) (string, error) {
 func awaitOutput(t *testing.T, script, want string) {
 	t.Helper()
 	var last string
-	eventually(t, "the script prints "+want, func() bool {
+	wait.Until(t, "the script prints "+want, func() bool {
 		output, _ := shell(t, script)
 		if output != last {
 			t.Logf("the script prints:\n%s", output)

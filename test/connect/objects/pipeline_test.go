@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // The README's blocks are the set-up, the job, some changes, a query, and what that prints.
@@ -26,7 +28,7 @@ func TestPipeline(t *testing.T) {
 	run(page[2])
 	awaitOutput(t, page[3], page[4])
 	run("moldau connect rm shop")
-	eventually(t, "the slot is dropped", func() bool {
+	wait.Until(t, "the slot is dropped", func() bool {
 		_, err := shell(t, `psql -d shop -c "SELECT pg_drop_replication_slot('shop')"`)
 		return err == nil
 	})

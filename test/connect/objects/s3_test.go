@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/connecttest"
 	"github.com/moldau/moldau/connect/s3"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const bucket = "lake"
@@ -32,7 +33,7 @@ func s3Client(t *testing.T) *minio.Client {
 	}
 	keys := credentials.NewStaticV4(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), "")
 	client := must(minio.New(strings.TrimPrefix(*s3URL, "http://"), &minio.Options{Creds: keys, Region: "us-west-2"}))
-	eventually(t, "the bucket takes writes", func() bool {
+	wait.Until(t, "the bucket takes writes", func() bool {
 		_ = client.MakeBucket(t.Context(), bucket, minio.MakeBucketOptions{})
 		return putObject(t.Context(), client, "ready", "1") == nil
 	})
@@ -116,7 +117,7 @@ func (r *rig) consume(topic string, count int) (records []*kgo.Record) {
 		defer cancel()
 		records = append(records, client.PollFetches(ctx).Records()...)
 	}
-	eventually(r.T, fmt.Sprint(topic, " has ", count, " records"), func() bool { poll(); return len(records) >= count })
+	wait.Until(r.T, fmt.Sprint(topic, " has ", count, " records"), func() bool { poll(); return len(records) >= count })
 	poll()
 	return records
 }
@@ -132,7 +133,7 @@ func TestS3Restore(t *testing.T) {
 			"store.kafka.keys=true", "store.kafka.headers=true", "flush.size=100")...))
 	}
 	for _, f := range formats {
-		eventually(t, "the backup is written", func() bool { return r.committed(f) == count })
+		wait.Until(t, "the backup is written", func() bool { return r.committed(f) == count })
 	}
 	for _, f := range formats {
 		r.create("restore-"+f, sourceConfig("topics.dir=backup/"+f, "topic.regex.list="+f+":.*", "value.converter.decimal.format=NUMERIC", "record.batch.max.size=3"))
@@ -202,7 +203,7 @@ func TestS3DebeziumTypesAsOthersReadThem(t *testing.T) {
 	must(0, r.client.ProduceSync(t.Context(), &kgo.Record{Topic: "typed", Value: []byte(envelope)}).FirstErr())
 	for _, f := range []string{"Parquet", "Avro"} {
 		r.create(f, to.config(append(typed, "topics.dir=debezium/"+f, "format.class="+f+"Format", "flush.size=1")...))
-		eventually(t, "the record is written", func() bool { return r.committed(f) == 1 })
+		wait.Until(t, "the record is written", func() bool { return r.committed(f) == 1 })
 		if got := string(python(t, "show", bucket+"/debezium/"+f+"/typed")); got != want {
 			t.Errorf("%s: read %s, want %s", f, got, want)
 		}
@@ -214,13 +215,13 @@ func TestS3RecreatedTopic(t *testing.T) {
 	r.createTopics(partitions, "orders", "typed")
 	must(0, r.produce(0, 3))
 	r.create("sink", to.config("topics.dir=recreated", "partitioner.class=DefaultPartitioner", "flush.size=1"))
-	eventually(t, "the records are written", func() bool { return r.committed("sink") == 3 })
+	wait.Until(t, "the records are written", func() bool { return r.committed("sink") == 3 })
 	must(0, must(kadm.NewClient(r.client).DeleteTopics(t.Context(), "orders")).Error())
 	r.createTopics(partitions, "orders")
 	r.client.PurgeTopicsFromProducing("orders")
 	must(0, r.produce(0, 6))
 	call := func(method, path, want string) {
-		eventually(t, path+" responds with "+want, func() bool {
+		wait.Until(t, path+" responds with "+want, func() bool {
 			status, text := r.workers[0].call(method, "/connectors/sink"+path, nil)
 			return strings.Contains(fmt.Sprint(status, " ", text), want)
 		})
@@ -234,5 +235,5 @@ func TestS3RecreatedTopic(t *testing.T) {
 	}
 	call("DELETE", "/offsets", "200 ")
 	call("PUT", "/resume", "202")
-	eventually(t, "the new topic is written", func() bool { return len(to.walk("recreated/orders")) == 6 })
+	wait.Until(t, "the new topic is written", func() bool { return len(to.walk("recreated/orders")) == 6 })
 }

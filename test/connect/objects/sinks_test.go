@@ -19,6 +19,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/connecttest"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // A target is a server that a sink writes to.
@@ -103,7 +104,7 @@ func testKilledWorkers(t *testing.T, to target, sinks map[string][]string) {
 	})
 	count := stop()
 	for _, name := range names {
-		eventually(t, name+" has written all records", func() bool { return r.committed(name) == int64(count) })
+		wait.Until(t, name+" has written all records", func() bool { return r.committed(name) == int64(count) })
 	}
 	output := json.NewDecoder(bytes.NewReader(python(t, append([]string{to.reader}, dirs...)...)))
 	for _, name := range names {
@@ -120,12 +121,12 @@ func (r *rig) disturb(sinks []string, staged func() []string) {
 	awaitProgress := func() {
 		for _, name := range sinks {
 			before := r.committed(name)
-			eventually(r.T, name+" makes progress", func() bool { return r.committed(name) > before })
+			wait.Until(r.T, name+" makes progress", func() bool { return r.committed(name) > before })
 		}
 	}
 	awaitUpload := func() {
 		old := staged()
-		eventually(r.T, "an upload is in progress", func() bool {
+		wait.Until(r.T, "an upload is in progress", func() bool {
 			return slices.ContainsFunc(staged(), func(name string) bool { return !slices.Contains(old, name) })
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/connecttest"
 	"github.com/moldau/moldau/connect/postgres"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const fourRows = "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT i * 10, 0 FROM generate_series(1, 4) i;"
@@ -162,7 +163,7 @@ func TestSlotIsConfirmedOnlyAsFarAsIsStored(t *testing.T) {
 	k := newTask(t, fourRows)
 	k.catchUp()
 	k.exec("UPDATE t SET v = 1 WHERE id = 10")
-	eventually(t, "the update", func() bool {
+	wait.Until(t, "the update", func() bool {
 		batch, err := k.read()
 		if batch.Done != nil {
 			batch.Done(connect.Receipt{Err: errors.New("not stored")})
@@ -180,7 +181,7 @@ func TestIdleSlotAdvancesAndShowsItsLag(t *testing.T) {
 	k.catchUp()
 	other := newDatabase(t, shared, "CREATE TABLE busy AS SELECT generate_series(1, 40000)")
 	end := other.text("pg_current_wal_lsn()")
-	eventually(t, "the lag to show while nothing polls", func() bool {
+	wait.Until(t, "the lag to show while nothing polls", func() bool {
 		return k.gauge(lag) > size && k.gauge("moldau_connect_postgres_slot_retained_bytes") > size
 	})
 	k.pollUntil("the slot to advance", func() bool {
@@ -192,7 +193,7 @@ func TestLostChangesFailTheTask(t *testing.T) {
 	k := newTask(t, fourRows)
 	k.catchUp()
 	k.crash()
-	eventually(t, "the slot to be free", func() bool {
+	wait.Until(t, "the slot to be free", func() bool {
 		return k.text("SELECT active FROM pg_replication_slots WHERE slot_name = current_database()") == "false"
 	})
 	for _, step := range [][2]string{

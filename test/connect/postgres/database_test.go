@@ -8,15 +8,11 @@ import (
 	"os"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/moldau/moldau/test/connect/servers"
 )
-
-// patience is how long a test waits for what must happen.
-const patience = 3 * time.Minute
 
 var shared *servers.Postgres
 
@@ -87,15 +83,6 @@ func version(t *testing.T) (major int) {
 func needVersion(t *testing.T, major int, feature string) {
 	if version(t) < major {
 		t.Skipf("PostgreSQL has %s from version %d on", feature, major)
-	}
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("gave up waiting for %s", what)
-		}
 	}
 }
 

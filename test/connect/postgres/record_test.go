@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var debeziumPlugins = flag.String("record", "", "run Debezium from this plugin `directory` and rewrite the recording")
@@ -59,7 +60,7 @@ func scenario(t *testing.T, start func(*embedded.Cluster, map[string]map[string]
 	}
 	broker := embedded.Start(t)
 	start(broker, configs)
-	eventually(t, "all connectors to stream", func() bool {
+	wait.Until(t, "all connectors to stream", func() bool {
 		return d.text(`SELECT count(*) FROM pg_replication_slots JOIN pg_stat_activity ON pid = active_pid
 			WHERE database = current_database() AND query LIKE 'START_REPLICATION%'`) == fmt.Sprint(len(configs))
 	})
@@ -85,7 +86,7 @@ func consume(t *testing.T, broker *embedded.Cluster, topics string, edit func(*k
 		t.Fatal(err)
 	}
 	defer client.Close()
-	eventually(t, "all records", func() bool {
+	wait.Until(t, "all records", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
 		for _, r := range client.PollFetches(ctx).Records() {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func TestServerThatStopsAnsweringIsReported(t *testing.T) {
@@ -25,7 +26,7 @@ func TestServerThatStopsAnsweringIsReported(t *testing.T) {
 	}
 	signal(syscall.SIGSTOP)
 	k.exec("INSERT INTO t VALUES (1, 1)")
-	eventually(t, "an error", func() bool { _, err = k.source.Poll(t.Context()); return err != nil })
+	wait.Until(t, "an error", func() bool { _, err = k.source.Poll(t.Context()); return err != nil })
 	signal(syscall.SIGCONT)
 	if !connect.IsRetriable(err) || !strings.Contains(err.Error(), "does not answer") {
 		t.Errorf("got %v", err)

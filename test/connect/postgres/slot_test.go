@@ -9,13 +9,14 @@ import (
 
 	"github.com/moldau/moldau/connect/postgres"
 	"github.com/moldau/moldau/test/connect/servers"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // stop ends the task, waits until its slot is free, and forgets its events.
 func (k *task) stop() {
 	k.crash()
 	k.stored = nil
-	eventually(k.t, "the slot to be free", func() bool {
+	wait.Until(k.t, "the slot to be free", func() bool {
 		return k.text("SELECT active FROM pg_replication_slots WHERE slot_name = current_database()") == "false"
 	})
 }
@@ -67,7 +68,7 @@ func TestSlotThatTheServerHasInvalidated(t *testing.T) {
 	k := newDatabase(t, ownServer(t, "max_slot_wal_keep_size=16MB"), fourRows+"DELETE FROM t WHERE id > 10").task("skipped.operations", "none")
 	k.catchUp()
 	k.stop()
-	eventually(t, "the slot to be lost", func() bool {
+	wait.Until(t, "the slot to be lost", func() bool {
 		k.exec("UPDATE t SET v = 1; SELECT pg_switch_wal()")
 		k.exec("CHECKPOINT")
 		return k.text("SELECT wal_status FROM pg_replication_slots") == "lost"
@@ -106,9 +107,9 @@ func TestCaptureFollowsAFailover(t *testing.T) {
 	ahead := k.database.task("slot.failover", "true", "skipped.operations", "none", "slot.name", "ahead")
 	replicate := func() {
 		end := k.text("pg_current_wal_flush_lsn()")
-		eventually(t, "the standby", func() bool { return standby.text("pg_last_wal_replay_lsn() >= '"+end+"'") == "true" })
+		wait.Until(t, "the standby", func() bool { return standby.text("pg_last_wal_replay_lsn() >= '"+end+"'") == "true" })
 	}
-	eventually(t, "the slots to be copied", func() bool {
+	wait.Until(t, "the slots to be copied", func() bool {
 		k.exec("SELECT pg_current_xact_id(), pg_log_standby_snapshot()")
 		k.catchUp()
 		ahead.catchUp()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/postgres"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // A task runs the source as a worker with exactly-once does, one poll at a time.
@@ -70,7 +71,7 @@ func (k *task) read() (batch connect.Batch, err error) {
 			return batch, err
 		}
 	}
-	eventually(k.t, "a poll", func() bool {
+	wait.Until(k.t, "a poll", func() bool {
 		batch, err = k.source.Poll(k.t.Context())
 		return !connect.IsRetriable(err)
 	})
@@ -112,7 +113,7 @@ func (k *task) store(offsets []connect.SourceOffset) {
 
 func (k *task) pollUntil(what string, holds func() bool) {
 	k.t.Helper()
-	eventually(k.t, what, func() bool { k.poll(); return holds() })
+	wait.Until(k.t, what, func() bool { k.poll(); return holds() })
 }
 
 // catchUp polls until the stored offset is beyond all that has been committed.
@@ -126,7 +127,7 @@ func (k *task) catchUp() {
 
 // failure polls until there is an error.
 func (k *task) failure() (err error) {
-	eventually(k.t, "an error", func() bool { _, err = k.read(); return err != nil })
+	wait.Until(k.t, "an error", func() bool { _, err = k.read(); return err != nil })
 	k.crash()
 	return err
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/youmark/pkcs8"
 
 	"github.com/moldau/moldau/test/connect/servers"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // selfSigned returns a certificate in DER that is valid for the server, for its superuser, and as their authority.
@@ -81,7 +82,7 @@ func TestLoginWithACertificate(t *testing.T) {
 	}
 	settings := []string{"database.password", "", "database.sslmode", "verify-full", "database.sslrootcert", file(certificate),
 		"database.sslcert", file(certificate), "database.sslkey", file(encrypted), "database.sslpassword", "open"}
-	eventually(t, "the server to take the certificate", func() bool { return d.validate(d.config(settings...)) == nil })
+	wait.Until(t, "the server to take the certificate", func() bool { return d.validate(d.config(settings...)) == nil })
 	k := d.task(settings...)
 	k.expect("r[10 0]", "r[20 0]", "r[30 0]", "r[40 0]")
 	k.exec("DELETE FROM t WHERE id = 10")

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/test/connect/servers"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // largeValues has a value of each type that can be stored outside its row. Each is too large to stay
@@ -75,7 +76,7 @@ func TestCopyKeepsUnchangedValuesOfEveryType(t *testing.T) {
 		for name, d := range copies {
 			// The first column of a row changes with all others, so a wrong copy need not be waited for.
 			const keys = "SELECT string_agg(id || ':' || n, ' ' ORDER BY id) FROM large"
-			eventually(t, "copy "+name+" after "+change, func() bool { n.expectNoFailure(); return d.text(keys) == source.text(keys) })
+			wait.Until(t, "copy "+name+" after "+change, func() bool { n.expectNoFailure(); return d.text(keys) == source.text(keys) })
 			if got := d.text(rows); got != want {
 				at := 0
 				for at < min(len(got), len(want)) && got[at] == want[at] {
@@ -101,7 +102,7 @@ func (n *node) keepCopy(name string, from, to *database, settings []string) {
 	if placeholder, set := source["unavailable.value.placeholder"]; set {
 		sink["unavailable.value.placeholder"] = placeholder
 	}
-	eventually(n.t, "the snapshot of "+name, func() bool {
+	wait.Until(n.t, "the snapshot of "+name, func() bool {
 		n.expectNoFailure()
 		return strings.Contains(n.do("GET", "/connectors/"+name+"-source/offsets", nil), "lsn")
 	})
@@ -190,7 +191,7 @@ func TestUnchangedValueIsReadOnlyOnceItsTransactionIsVisible(t *testing.T) {
 		defer close(done)
 		_, _ = writer.Exec(t.Context(), "SET synchronous_commit = on; UPDATE t SET id = 2")
 	}()
-	eventually(t, "the poll to give up", func() bool {
+	wait.Until(t, "the poll to give up", func() bool {
 		batch, err := k.source.Poll(t.Context())
 		if len(batch.Records) > 0 {
 			t.Fatalf("got %.100q before the transaction is visible", events(batch.Records))

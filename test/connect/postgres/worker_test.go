@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/connect/sqlsink"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // A node is a worker with exactly-once.
@@ -50,7 +51,7 @@ func startWorker(t *testing.T, broker *embedded.Cluster) *node {
 		}
 	})
 	t.Cleanup(func() { cancel(); running.Wait() })
-	eventually(t, "the worker", func() bool { status, _ := n.try("GET", "/health", nil); return status == http.StatusOK })
+	wait.Until(t, "the worker", func() bool { status, _ := n.try("GET", "/health", nil); return status == http.StatusOK })
 	return n
 }
 

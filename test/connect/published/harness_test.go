@@ -32,6 +32,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/connect/converters"
 	"github.com/moldau/moldau/internal/connect/converters/confluent"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const (
@@ -41,8 +42,6 @@ const (
 
 	jsonClass = "org.apache.kafka.connect.json.JsonConverter"
 	avroClass = "io.confluent.connect.avro.AvroConverter"
-
-	patience = 3 * time.Minute
 )
 
 // A rig is a broker, a registry and a worker, for one config.
@@ -177,12 +176,16 @@ func (r *rig) refuses(config, cause string) {
 // await ends the test if a task fails first.
 func (r *rig) await(what string, done func() bool) {
 	r.t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(50 * time.Millisecond) {
+	wait.UntilState(r.t, what, func() (bool, any) {
+		if done() {
+			return true, nil
+		}
 		_, statuses := r.call("GET", "/connectors?expand=status", nil)
-		if bytes.Contains(statuses, []byte(`"FAILED"`)) || time.Now().After(deadline) {
+		if bytes.Contains(statuses, []byte(`"FAILED"`)) {
 			r.t.Fatalf("waiting for %s: %s", what, statuses)
 		}
-	}
+		return false, string(statuses)
+	})
 }
 
 func client(t *testing.T, broker *embedded.Cluster, options ...kgo.Opt) *kgo.Client {

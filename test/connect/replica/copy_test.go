@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/test/connect/servers"
 	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -49,7 +50,7 @@ func TestCopyEqualsSourceAfterKills(t *testing.T) {
 	for _, table := range append(keyed, history) {
 		digest := fmt.Sprintf("SELECT count(*) || ' rows with checksum ' || sum(hashtextextended(t::text, 0)) FROM %s t", table)
 		want := p.source.run(digest)
-		await(t, "the copy of "+table, func() error {
+		wait.For(t, "the copy of "+table, func() error {
 			if got := p.target.run(digest); got != want {
 				return fmt.Errorf("it has %s, and the source has %s%s", got, want, failures())
 			}
@@ -109,7 +110,7 @@ func (p *pipeline) stopLoad() {
 	if output := fmt.Sprint(p.load.Stderr); strings.Contains(output, "ERROR") {
 		p.t.Fatal(output)
 	}
-	await(p.t, "the end of the load", func() error {
+	wait.For(p.t, "the end of the load", func() error {
 		if p.source.run("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgbench'") != "0" {
 			return errors.New("it still has sessions")
 		}
@@ -160,7 +161,7 @@ func (p *pipeline) awaitRows(table, what string) {
 		return n
 	}
 	before := count()
-	await(p.t, what, func() error {
+	wait.For(p.t, what, func() error {
 		if count() > before {
 			return nil
 		}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -74,7 +76,7 @@ func measure(t *testing.T, d *database, name string, more settings, command ...s
 }
 
 func awaitRecords(t *testing.T, admin *kadm.Client, topic string, want int) {
-	await(t, "the records of "+topic, func() error {
+	wait.For(t, "the records of "+topic, func() error {
 		ends, err := admin.ListEndOffsets(t.Context(), topic)
 		got := 0
 		ends.Each(func(o kadm.ListedOffset) { got += int(max(o.Offset, 0)) })

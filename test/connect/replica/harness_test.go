@@ -20,6 +20,7 @@ import (
 
 	"github.com/moldau/moldau/test/connect/servers"
 	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -43,20 +44,6 @@ func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// await repeats f until it returns nil.
-func await(t *testing.T, what string, f func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
-		err := f()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("gave up waiting for %s: %v", what, err)
-		}
 	}
 }
 
@@ -88,7 +75,7 @@ func startWorker(t *testing.T, group string, more settings, command ...string) *
 	file := filepath.Join(*dir, group+".properties")
 	check(t, os.WriteFile(file, text, 0o600))
 	worker := start(t, group, append(command, file)...)
-	await(t, "the worker", func() error { _, err := request("GET", "/health", nil); return err })
+	wait.For(t, "the worker", func() error { _, err := request("GET", "/health", nil); return err })
 	return worker
 }
 

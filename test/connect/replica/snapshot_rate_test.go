@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // TestRateDuringSnapshot prints how fast changes reach their topic, while a writer makes them as fast
@@ -20,7 +22,7 @@ func TestRateDuringSnapshot(t *testing.T) {
 	d.run(createOrders + fmt.Sprintf(insert, "1", fmt.Sprint(10**rows)) + "; ALTER TABLE orders RENAME TO archive; CREATE TABLE orders (LIKE archive INCLUDING ALL)")
 	startWorker(t, "rate", nil, *moldau, "connect", "worker", "-c")
 	createConnector(t, "rate", with(d.capture("rate"), settings{"snapshot.mode": "no_data"}))
-	await(t, "the stream", func() error {
+	wait.For(t, "the stream", func() error {
 		if d.run("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") != "1" {
 			return fmt.Errorf("it has not started%s", failures())
 		}

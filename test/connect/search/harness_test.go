@@ -14,11 +14,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -81,7 +81,7 @@ func (r *rig) startWorker() *worker {
 			r.Logf("the log of %s:\n%s", w.api, log.Bytes())
 		}
 	})
-	r.eventually("the worker is ready", func() bool { status, _ := call("GET", w.api+"/health", ""); return status == http.StatusOK })
+	wait.Until(r, "the worker is ready", func() bool { status, _ := call("GET", w.api+"/health", ""); return status == http.StatusOK })
 	return w
 }
 
@@ -126,15 +126,6 @@ func (r *rig) must(method, url, body string) string {
 		r.Fatalf("%s %s: %d %s", method, url, status, text)
 	}
 	return text
-}
-
-func (r *rig) eventually(what string, done func() bool) {
-	r.Helper()
-	for deadline := time.Now().Add(90 * time.Second); !done(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }
 
 // produce writes a record; an empty value stands for a tombstone.

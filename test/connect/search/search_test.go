@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // load writes updates and tombstones until stop is closed, and returns each key's last value. The
@@ -91,7 +92,7 @@ func TestLastValuesWithWorkersKilled(t *testing.T) {
 	// The last round kills both, so that at least one kill hits a task that is writing.
 	for _, victims := range [][]int{{0}, {1}, {0, 1}} {
 		before := indexed()
-		r.eventually("the sink writes", func() bool { return indexed() > before+1000 })
+		wait.Until(r, "the sink writes", func() bool { return indexed() > before+1000 })
 		for _, i := range victims {
 			workers[i].kill()
 		}
@@ -101,7 +102,7 @@ func TestLastValuesWithWorkersKilled(t *testing.T) {
 	}
 	stop()
 	want := <-loaded
-	r.eventually("the sink has caught up", func() bool { return r.caughtUp("products-search", "products") })
+	wait.Until(r, "the sink has caught up", func() bool { return r.caughtUp("products-search", "products") })
 	got := documents("products")
 	if !maps.Equal(got, want) {
 		t.Errorf("the index has %d documents, want %d", len(got), len(want))
@@ -129,7 +130,7 @@ func checkItems(r *rig, w *worker) {
 	// The second connector writes the same records again, and meets version conflicts.
 	for _, name := range []string{"first", "again"} {
 		r.create(w, name, "topics=Mixed", "errors.deadletterqueue.topic.name=dead-"+name, "connector.class=io.aiven.kafka.connect.opensearch.OpensearchSinkConnector")
-		r.eventually("the sink has caught up", func() bool { return r.caughtUp(name, "Mixed") })
+		wait.Until(r, "the sink has caught up", func() bool { return r.caughtUp(name, "Mixed") })
 		if got, want := documents("mixed"), (map[string]string{"a": `{"n":5}`, odd: `{"n":2}`, longest: `{"n":3}`}); !maps.Equal(got, want) {
 			r.Errorf("%s: the index has %q, want %q", name, got, want)
 		}
@@ -173,7 +174,7 @@ func checkMapping(r *rig, w *worker) {
 		{"field":"words","type":"map","keys":{"type":"int32"},"values":{"type":"string"}}]},
 		"payload":{"day":365,"price":"BNI=","sizes":[1,2],"tags":{"new":true},"words":[[1,"one"]]}}`)
 	r.create(w, "typed", "topics=typed", "value.converter.schemas.enable=true", "errors.tolerance=none")
-	r.eventually("the sink has caught up", func() bool { return r.caughtUp("typed", "typed") })
+	wait.Until(r, "the sink has caught up", func() bool { return r.caughtUp("typed", "typed") })
 	if got, want := documents("typed")["a"], `{"day":31536000000,"price":12.34,"sizes":[1,2],"tags":{"new":true},"words":[{"key":1,"value":"one"}]}`; got != want {
 		r.Errorf("the document is %s, want %s", got, want)
 	}
@@ -195,12 +196,12 @@ func checkIndexFaults(r *rig, w *worker) {
 	} {
 		r.produce(topic, "a", `{"n":1}`)
 		r.create(w, topic, "topics="+topic, "tasks.max=1", "max.retries=0")
-		r.eventually("the status shows "+c.symptom, func() bool {
+		wait.Until(r, "the status shows "+c.symptom, func() bool {
 			_, status := call("GET", w.api+"/connectors/"+topic+"/status", "")
 			return strings.Contains(status, c.symptom)
 		})
 		r.must("PUT", *opensearch+c.path, c.fix)
-		r.eventually("the record is written", func() bool { return documents(topic)["a"] == `{"n":1}` })
+		wait.Until(r, "the record is written", func() bool { return documents(topic)["a"] == `{"n":1}` })
 	}
 }
 
@@ -208,13 +209,13 @@ func TestVersionsFromElsewhere(t *testing.T) {
 	r := newRig(t, embedded.Topic("moved", 1), embedded.Topic("anew", 1), embedded.Topic("limited", 1))
 	w := r.startWorker()
 	awaitStatus := func(name, symptom string) {
-		r.eventually("the status shows "+symptom, func() bool {
+		wait.Until(r, "the status shows "+symptom, func() bool {
 			_, status := call("GET", w.api+"/connectors/"+name+"/status", "")
 			return strings.Contains(status, symptom)
 		})
 	}
 	awaitDocument := func(index, want string) {
-		r.eventually(index+" has "+want, func() bool { return documents(index)["a"] == want })
+		wait.Until(r, index+" has "+want, func() bool { return documents(index)["a"] == want })
 	}
 
 	r.must("PUT", *opensearch+"/moved/_doc/a?version=500&version_type=external", `{"n":0}`)
@@ -226,7 +227,7 @@ func TestVersionsFromElsewhere(t *testing.T) {
 
 	r.produce("anew", "a", `{"n":1}`)
 	r.create(w, "anew", "topics=anew", "tasks.max=1")
-	r.eventually("the sink has caught up", func() bool { return r.caughtUp("anew", "anew") })
+	wait.Until(r, "the sink has caught up", func() bool { return r.caughtUp("anew", "anew") })
 	admin := kadm.NewClient(r.client)
 	_, deleteErr := admin.DeleteTopic(t.Context(), "anew")
 	if _, err := admin.CreateTopic(t.Context(), 1, 1, nil, "anew"); err != nil || deleteErr != nil {

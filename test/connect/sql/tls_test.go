@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/test/connect/servers"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // selfSigned returns a certificate for a host that no test uses, and its key.
@@ -55,11 +56,11 @@ func TestURLParameters(t *testing.T) {
 	d.run("ALTER SYSTEM SET ssl_ca_file = 'server.crt'")
 	d.run("ALTER SYSTEM SET ssl = on")
 	d.run("SELECT pg_reload_conf()")
-	await(t, "TLS", func() bool { return d.run("SHOW ssl")[0] == "on" })
+	wait.Until(t, "TLS", func() bool { return d.run("SHOW ssl")[0] == "on" })
 	defer func() {
 		d.run("ALTER SYSTEM RESET ALL")
 		d.run("SELECT pg_reload_conf()")
-		await(t, "the end of TLS", func() bool { return d.run("SHOW ssl")[0] == "off" })
+		wait.Until(t, "the end of TLS", func() bool { return d.run("SHOW ssl")[0] == "off" })
 	}()
 
 	d.run("CREATE SCHEMA other")

@@ -22,6 +22,7 @@ import (
 	"github.com/moldau/moldau/connect/sqlsink"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // startWorker returns the URL of a worker's REST API.
@@ -45,20 +46,11 @@ func startWorker(t *testing.T, broker *embedded.Cluster) string {
 			t.Error(err)
 		}
 	})
-	await(t, "the worker", func() bool {
+	wait.Until(t, "the worker", func() bool {
 		response, err := http.Get(url + "/connectors")
 		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 	})
 	return url
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }
 
 // createDocumented creates the connector of the manual's first JSON block, with the test's connection.
@@ -102,7 +94,7 @@ func TestDocumentedConfig(t *testing.T) {
 			t.Fatal(err)
 		}
 		createDocumented(t, startWorker(t, broker), d)
-		await(t, "the rows", func() bool {
+		wait.Until(t, "the rows", func() bool {
 			rows, _ := d.query(ctx, "SELECT * FROM orders")
 			return slices.Equal(rows, []string{"a|3|x"})
 		})

@@ -18,6 +18,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const (
@@ -101,14 +103,11 @@ func (s *site) serve(cmd *exec.Cmd) *os.Process {
 		_ = cmd.Process.Kill() // it may have exited
 		_ = cmd.Wait()
 	})
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	wait.UntilState(s, fmt.Sprint(cmd.Args, " to be ready"), func() (bool, any) {
 		text, _ := os.ReadFile(log.Name())
-		if strings.Contains(string(text), "msg=ready") {
-			return cmd.Process
-		} else if time.Now().After(deadline) {
-			s.Fatalf("%v is not ready: %s", cmd.Args, text)
-		}
-	}
+		return strings.Contains(string(text), "msg=ready"), string(text)
+	})
+	return cmd.Process
 }
 
 func (s *site) release() {

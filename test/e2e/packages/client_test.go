@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // A client is an application outside the containers.
@@ -42,7 +44,7 @@ func (c client) open(options ...kgo.Opt) *kgo.Client {
 // awaitBrokers waits until the cluster has n brokers, and returns its id.
 func (c client) awaitBrokers(n int) (clusterID string) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	wait.NoError(c.t, func() error {
 		kafka := c.open()
 		defer kafka.Close()
 		metadata, err := kadm.NewClient(kafka).BrokerMetadata(c.t.Context())

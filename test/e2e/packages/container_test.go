@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const repository = "../../.."
@@ -155,7 +157,7 @@ func (c *container) mustExec(args ...string) string {
 // await repeats a command until it succeeds.
 func (c *container) await(args ...string) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	wait.NoError(c.t, func() error {
 		select {
 		case <-c.exited:
 			c.t.Fatalf("%s has exited: %v", c.name, c.process.ProcessState)
@@ -209,17 +211,6 @@ func (c *container) kill() {
 func (c *container) log() string {
 	text, _ := os.ReadFile(c.root + ".log") // there is none before the first start
 	return string(text)
-}
-
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(200 * time.Millisecond)
-	}
 }
 
 func output(t *testing.T, name string, args ...string) string {

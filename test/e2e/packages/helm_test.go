@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const chart = repository + "/deploy/helm/moldau"
@@ -174,7 +176,7 @@ func TestChartScalesUpAndDown(t *testing.T) {
 	r.write()
 
 	r.start(3)
-	eventually(t, func() error {
+	wait.NoError(t, func() error {
 		_, err := r.pods[3].exec("sh", "-c", "ls -d /var/lib/kafka/data/"+topic+"-*")
 		return err
 	})

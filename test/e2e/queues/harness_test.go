@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const (
@@ -58,19 +59,6 @@ func (c *cluster) check(err error) {
 	c.t.Helper()
 	if err != nil {
 		c.t.Fatal(err)
-	}
-}
-
-// eventually waits until f returns "", which otherwise says what is still wrong.
-func (c *cluster) eventually(f func() string) {
-	c.t.Helper()
-	var before string
-	for problem := f(); problem != ""; before, problem = problem, f() {
-		select {
-		case <-c.ctx.Done():
-			c.t.Fatalf("%s; before that: %s", problem, before)
-		case <-time.After(20 * time.Millisecond):
-		}
 	}
 }
 
@@ -135,11 +123,11 @@ func (c *cluster) work(client *kgo.Client, n int, handle func(*kgo.Record) kgo.A
 // awaitLag waits until the group's lag over all partitions is want.
 func (c *cluster) awaitLag(want int64) {
 	c.t.Helper()
-	c.eventually(func() string {
+	wait.NoError(c.t, func() error {
 		if lag, err := c.lag(); err != nil || lag != want {
-			return fmt.Sprintf("the lag is %d, want %d: %v", lag, want, err)
+			return fmt.Errorf("the lag is %d, want %d: %v", lag, want, err)
 		}
-		return ""
+		return nil
 	})
 }
 

@@ -12,21 +12,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // awaitFinding waits until a problem or a warning of a queue contains a text.
 func (c *cluster) awaitFinding(queue, text string) {
 	c.t.Helper()
-	c.eventually(func() string {
+	wait.NoError(c.t, func() error {
 		queues, err := admin.DescribeQueues(c.ctx, c.client, queue)
 		if len(queues) != 1 {
-			return fmt.Sprint(err)
+			return fmt.Errorf("%d queues are described: %v", len(queues), err)
 		}
 		found := fmt.Sprint(queues[0].Problems, queues[0].Warnings)
 		if !strings.Contains(found, text) {
-			return fmt.Sprintf("%q is not in %s: %v", text, found, err)
+			return fmt.Errorf("%q is not in %s: %v", text, found, err)
 		}
-		return ""
+		return nil
 	})
 }
 

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func accept(*kgo.Record) kgo.AckStatus { return kgo.AckAccept }
@@ -219,11 +221,11 @@ func TestAcceptedRecordsSurviveEveryNodesCrash(t *testing.T) {
 // untilEmpty repeats a request while the group still has the member that has just left.
 func (c *cluster) untilEmpty(request func() int16) {
 	c.t.Helper()
-	c.eventually(func() string {
+	wait.NoError(c.t, func() error {
 		if code := request(); code != 0 {
-			return kerr.ErrorForCode(code).Error()
+			return kerr.ErrorForCode(code)
 		}
-		return ""
+		return nil
 	})
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/cli"
 	"github.com/moldau/moldau/internal/connect/service"
 	"github.com/moldau/moldau/internal/connect/worker"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var storage = []string{"GROUP", "workers", "CONFIGS", "configs", "OFFSETS", "offsets", "STATUSES", "statuses"}
@@ -109,7 +110,7 @@ func TestConnectWithTheDocumentedACLs(t *testing.T) {
 	})
 	// A new config makes the worker fence the source's task, which resumes from its offset.
 	api.do(200, "operator", "PATCH", "/connectors/in/config", map[string]string{"limit": "30"})
-	eventually(t, "30 lines", func() (bool, any) {
+	wait.UntilState(t, "30 lines", func() (bool, any) {
 		text, _ := os.ReadFile(file)
 		return strings.Count(string(text), "\n") == 30, api.do(200, "viewer", "GET", "/connectors?expand=status", nil)
 	})

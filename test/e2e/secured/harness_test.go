@@ -73,17 +73,6 @@ func consume(ctx context.Context, t *testing.T, c *embedded.Cluster, topic strin
 	return records
 }
 
-func eventually(t *testing.T, what string, holds func() (bool, any)) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
-		if ok, state := holds(); ok {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatalf("%s: gave up at %v", what, state)
-		}
-	}
-}
-
 func write(t *testing.T, name, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)

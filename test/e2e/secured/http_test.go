@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/security/clientsec"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // issuer returns the settings of a cluster that accepts the tokens that sign makes.
@@ -70,7 +71,7 @@ func TestCallers(t *testing.T) {
 	for _, login := range []string{"ann:wrong", "ann:", "nobody:sesame-ann", ":sesame-admin", "Bearer " + sign("robot", "other"), "Bearer sesame-ann"} {
 		api.do(401, login, "GET", "/", nil)
 	}
-	eventually(t, "the limit on failed logins", func() (bool, any) {
+	wait.UntilState(t, "the limit on failed logins", func() (bool, any) {
 		req := httptest.NewRequest("GET", "/", nil)
 		req.SetBasicAuth("ann", "wrong")
 		response := httptest.NewRecorder()

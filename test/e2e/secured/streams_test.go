@@ -14,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func wordCount(b *streams.Builder) {
@@ -67,7 +68,7 @@ func TestStreamsWithTheDocumentedACLs(t *testing.T) {
 	var seen logins
 	ctx, stop := runApp(t, append(c.ClientOptions("app"), kgo.WithHooks(&seen))...)
 	count(ctx)
-	eventually(t, "re-authentication", func() (bool, any) { return seen.renewed.Load() > 0, context.Cause(ctx) })
+	wait.UntilState(t, "re-authentication", func() (bool, any) { return seen.renewed.Load() > 0, context.Cause(ctx) })
 	count(ctx)
 	stop()
 

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // Coordinators omit the transactional ids that a user may not describe. That must not make a running
@@ -28,7 +29,7 @@ func TestTransactionsThatAUserCannotSee(t *testing.T) {
 		t.Fatal(err)
 	}
 	as := func(user string) string { return " --command-config " + propertiesFile(t, c.ClientProperties(user)) }
-	eventually(t, "every coordinator has loaded", func() (bool, any) {
+	wait.UntilState(t, "every coordinator has loaded", func() (bool, any) {
 		listed, err := kadm.NewClient(producer).ListTransactions(t.Context(), nil, nil)
 		return err == nil && len(listed) == 1, err
 	})
@@ -63,7 +64,7 @@ func TestDenyOnATransactionalID(t *testing.T) {
 	}
 	defer operator.Close()
 	for _, broker := range []int{1, 2, 3} {
-		eventually(t, "the broker has the rule, and its coordinators have loaded", func() (bool, any) {
+		wait.UntilState(t, "the broker has the rule, and its coordinators have loaded", func() (bool, any) {
 			described, err := (&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{"payments"}}).RequestWith(t.Context(), operator.Broker(broker))
 			if err != nil || described.TransactionStates[0].ErrorCode != kerr.TransactionalIDAuthorizationFailed.Code {
 				return false, err

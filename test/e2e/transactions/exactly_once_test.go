@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/test/harness/pipeline"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var crashes = flag.Int("crashes", 3, "how many times a node crashes in each test")
@@ -36,9 +37,9 @@ func TestReadProcessWrite(t *testing.T) {
 			defer stopProcessors()
 			for crash := range *crashes {
 				node := 1 + crash%3
-				await(t, p.Probe()) // so that the node crashes while transactions are under way
+				wait.NoError(t, p.Probe()) // so that the node crashes while transactions are under way
 				must(t, c.Crash(node))
-				await(t, p.Probe())
+				wait.NoError(t, p.Probe())
 				must(t, c.Restart(t.Context(), node))
 				awaitInSync(t, c)
 			}
@@ -84,22 +85,12 @@ func clientOpts(c *embedded.Cluster, opts ...kgo.Opt) []kgo.Opt {
 	}, opts...)
 }
 
-// await returns once done returns nil.
-func await(t *testing.T, done func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); done() != nil; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			must(t, done())
-		}
-	}
-}
-
 // awaitInSync returns once every partition can lose another replica.
 func awaitInSync(t *testing.T, c *embedded.Cluster) {
 	client, err := kgo.NewClient(clientOpts(c)...)
 	must(t, err)
 	defer client.Close()
-	await(t, func() error {
+	wait.NoError(t, func() error {
 		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client)
 		if err != nil {
 			return err

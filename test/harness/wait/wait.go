@@ -40,7 +40,7 @@ func For(t T, what string, check func() error) {
 			return
 		}
 		if began.After(deadline) {
-			t.Fatalf("timed out after %v waiting for %s: %v", timeout, what, err)
+			t.Fatalf("timed out after %v waiting for %q: %v", timeout, what, err)
 			return
 		}
 		time.Sleep(min(max(pauseFactor*time.Since(began), minPause), maxPause))

@@ -37,7 +37,7 @@ func TestTimeoutReportsTheLastState(t *testing.T) {
 			calls++
 			return false, calls
 		})
-		if want := fmt.Sprint("waiting for a leader: the last state is ", calls); !strings.HasSuffix(r.failure, want) {
+		if want := fmt.Sprint(`waiting for "a leader": the last state is `, calls); !strings.HasSuffix(r.failure, want) {
 			t.Errorf("the failure is %q, want it to end with %q", r.failure, want)
 		}
 	})

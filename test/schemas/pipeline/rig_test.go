@@ -14,11 +14,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -67,7 +67,7 @@ fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"], region=os.envi
 			t.Logf("the worker's log:\n%s", log.Bytes()[max(log.Len()-6000, 0):])
 		}
 	})
-	r.eventually("the worker is ready", func() error { return r.command(*binary, "connect", "ls").Run() })
+	wait.For(r, "the worker is ready", func() error { return r.command(*binary, "connect", "ls").Run() })
 	return r
 }
 
@@ -96,17 +96,6 @@ func (r *rig) connect(args ...string) string {
 	return r.run(*binary, append([]string{"connect"}, args...)...)
 }
 
-func (r *rig) eventually(what string, check func() error) {
-	r.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(500 * time.Millisecond) {
-		if err := check(); err == nil {
-			return
-		} else if r.Failed() || time.Now().After(deadline) {
-			r.Fatalf("gave up waiting until %s: %v", what, err)
-		}
-	}
-}
-
 // A row is a row of a Parquet file without its nulls.
 type row = map[string]any
 
@@ -122,7 +111,7 @@ func sortedJSON(rows []row) (lines []string) {
 func (r *rig) awaitRows(topic string, rows []row) {
 	r.Helper()
 	want := sortedJSON(rows)
-	r.eventually(fmt.Sprintf("the files of %s have the %d rows", topic, len(rows)), func() error {
+	wait.For(r, fmt.Sprintf("the files of %s have the %d rows", topic, len(rows)), func() error {
 		output, err := r.command("python3", "test/connect/objects/read.py", "pyarrow", "lake/topics/"+topic).Output()
 		if err != nil {
 			return err

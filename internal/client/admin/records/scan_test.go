@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/filter"
 	"github.com/moldau/moldau/internal/client/admin/records"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 type fixture struct {
@@ -49,15 +50,6 @@ func (f *fixture) check(err error) {
 	f.Helper()
 	if err != nil {
 		f.Fatal(err)
-	}
-}
-
-func (f *fixture) await(what string, done func() bool) {
-	f.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			f.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }
 
@@ -185,7 +177,7 @@ func TestPagingWithTransactions(t *testing.T) {
 			f.check(p.EndTransaction(t.Context(), kgo.TransactionEndTry(commits[i])))
 		}
 	}
-	f.await("the markers", func() bool {
+	wait.Until(f, "the markers", func() bool {
 		got, _ := f.pages(records.Query{Committed: true, Limit: 1000})
 		return len(got) == len(committed)
 	})
@@ -220,7 +212,7 @@ func TestPagingOfCompactedTopic(t *testing.T) {
 		f.check(f.client.ProduceSync(t.Context(), batch...).FirstErr())
 		s.made += 10 // so that the next batch starts a segment
 	}
-	f.await("compaction", func() bool {
+	wait.Until(f, "compaction", func() bool {
 		got, _ := f.pages(records.Query{Limit: 10_000})
 		return len(got) == len(kept)
 	})
