@@ -44,9 +44,13 @@ func TestConnectorPageQuotesTheExample(t *testing.T) {
 }
 
 // isExcerpt reports whether the lines of code are consecutive lines of source, either as they are or
-// indented by up to three levels.
+// indented by up to four levels.
 func isExcerpt(code, source string) bool {
-	for _, indent := range []string{"", "\t", "    ", "        ", "            "} {
+	var indents []string
+	for level := range 5 {
+		indents = append(indents, strings.Repeat("\t", level), strings.Repeat("    ", level))
+	}
+	for _, indent := range indents {
 		indented := "\n"
 		for line := range strings.Lines(code) {
 			if line != "\n" {
