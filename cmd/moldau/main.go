@@ -27,10 +27,6 @@ func main() {
 		Stderr:  os.Stderr,
 		Environ: os.Environ(),
 		Version: cli.BuildVersion(version),
-
-		StartBroker:   startBroker,
-		AdoptTopics:   adoptTopics,
-		RecoverQuorum: recoverQuorum,
 	}
 	os.Exit(program.Main(ctx, os.Args[1:]))
 }

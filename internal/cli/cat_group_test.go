@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/command"
 )
 
 type fullDisk struct{}
@@ -23,7 +24,7 @@ func TestCatGroupCommitsOnlyWhatItWrote(t *testing.T) {
 	b.ok("a\nb\nc\n", "put", "t")
 	b.ok("", "cat", "t", "-g", "g", "-n", "1")
 	p := &Program{Stdout: fullDisk{}, Stderr: io.Discard}
-	if status := p.Main(t.Context(), []string{"cat", "t", "-g", "g", "-e", "-b", b.brokers}); status != statusError {
+	if status := p.Main(t.Context(), []string{"cat", "t", "-g", "g", "-e", "-b", b.brokers}); status != command.StatusError {
 		t.Errorf("status %d on a full disk", status)
 	}
 	if got := b.ok("", "cat", "t", "-g", "g", "-e").stdout; got != "b\nc\n" {
@@ -52,7 +53,7 @@ func TestCatGroupSharesPartitions(t *testing.T) {
 	put("after")
 	rest := first.wait()
 	lines := slices.Sorted(slices.Values(strings.Fields(got.stdout + rest.stdout)))
-	if want := "after0 after1 alone0 alone1 shared0 shared1"; strings.Join(lines, " ") != want || got.status+rest.status != statusOK {
+	if want := "after0 after1 alone0 alone1 shared0 shared1"; strings.Join(lines, " ") != want || got.status+rest.status != command.StatusOK {
 		t.Errorf("%+v and %+v, want each of %s once", got, rest, want)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/command"
 )
 
 func TestCatUntilFindsOrNamesLateRecords(t *testing.T) {
@@ -19,7 +20,7 @@ func TestCatUntilFindsOrNamesLateRecords(t *testing.T) {
 	}
 	writeLate("far", 100_000)
 	const advice = "timestamp_ms < 1700000002000"
-	c.expect(statusOK, "cat t --until @1700000002000", "not searched for in t-0 from offset 2000", advice)
+	c.expect(command.StatusOK, "cat t --until @1700000002000", "not searched for in t-0 from offset 2000", advice)
 	if got := c.ok("", "cat", "t", "-e", "--where", advice).stdout; got != "near\nfar\n" {
 		t.Errorf("with the advised filter: %q", got)
 	}

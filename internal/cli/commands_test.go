@@ -4,13 +4,15 @@ import (
 	"context"
 	"io"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
 
 // commandTimeout turns a command that hangs into a failure.
@@ -42,7 +44,7 @@ type outcome struct {
 
 // runningCommand is a command whose output can be read while it runs.
 type runningCommand struct {
-	stdout, stderr lockedBuffer
+	stdout, stderr clitest.Buffer
 	status         chan int
 }
 
@@ -54,7 +56,7 @@ func (c *testCluster) startWith(stdin io.Reader, args []string) *runningCommand 
 
 func (c *testCluster) startWithin(limit time.Duration, stdin io.Reader, args []string) *runningCommand {
 	r := &runningCommand{status: make(chan int, 1)}
-	p := &Program{Stdin: stdin, Stdout: &r.stdout, Stderr: &r.stderr, Environ: []string{brokersEnv + "=" + c.brokers}}
+	p := &Program{Stdin: stdin, Stdout: &r.stdout, Stderr: &r.stderr, Environ: []string{remote.BrokersEnv + "=" + c.brokers}}
 	ctx, cancel := context.WithTimeout(c.t.Context(), limit)
 	go func() {
 		defer cancel()
@@ -76,7 +78,7 @@ func (c *testCluster) run(stdin string, args ...string) outcome {
 func (c *testCluster) ok(stdin string, args ...string) outcome {
 	c.t.Helper()
 	got := c.run(stdin, args...)
-	if got.status != statusOK {
+	if got.status != command.StatusOK {
 		c.t.Fatalf("moldau %s: status %d: %s", strings.Join(args, " "), got.status, got.stderr)
 	}
 	return got
@@ -90,21 +92,4 @@ func (c *testCluster) await(what string, done func() bool) {
 			c.t.Fatalf("timed out waiting for %s", what)
 		}
 	}
-}
-
-type lockedBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
 }

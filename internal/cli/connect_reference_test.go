@@ -12,6 +12,8 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/connectcmd"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/worker"
@@ -33,7 +35,8 @@ A plugin is named by its class, or by the part after the last dot, also without 
 
 func TestConnectReference(t *testing.T) {
 	const page = "../../docs/reference/connect.md"
-	env, err := worker.NewEnvironment(new(Program).workerOptions(devWorkerSettings([]string{defaultBrokers}), slog.Default()))
+	settings := connectcmd.DevWorkerSettings([]string{remote.DefaultBrokers})
+	env, err := worker.NewEnvironment(worker.Options{Settings: settings, Plugins: BuiltinConnectors(), Logger: slog.Default()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,8 +125,11 @@ func (r *reference) plugins(all []*connect.Plugin) {
 		if p.MaxTasks > 0 {
 			intro += fmt.Sprintf("\nIt runs as at most %s.", prose.Count(p.MaxTasks, "task"))
 		}
-		r.section("### "+shortClass(family), intro, p.Settings)
+		r.section("### "+className(family), intro, p.Settings)
 	}
 }
 
 func code(words ...string) string { return "`" + strings.Join(words, "`, `") + "`" }
+
+// className returns a class without its package.
+func className(class string) string { return class[strings.LastIndex(class, ".")+1:] }

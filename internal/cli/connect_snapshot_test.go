@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -51,8 +52,8 @@ func TestSnapshotWaitsForItsTable(t *testing.T) {
 	}
 	c.ok("", append(snapshot, "public.orders", "--cancel")...)
 	list := decodeJSON[[]store.TableSnapshot](t, c.ok("", append(snapshot, "-o", "json")...).stdout)
-	if notes := snapshotNotes(list); !slices.Equal(notes, []string{"has a snapshot of public.orders: running, 7 of about 9 rows; 1 more to come"}) {
-		t.Errorf("got %q", notes)
+	if want := decodeJSON[[]store.TableSnapshot](t, orders("running")); !reflect.DeepEqual(list, want) {
+		t.Errorf("got %+v, want %+v", list, want)
 	}
 	mu.Lock()
 	defer mu.Unlock()

@@ -14,6 +14,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/security/certs"
 )
 
@@ -46,7 +48,7 @@ func scriptGet(ts *testscript.TestScript, _ bool, args []string) {
 // startConsole runs moldau console until the test ends, and returns its URL.
 func startConsole(t *testing.T, args ...string) string {
 	t.Helper()
-	var stdout, stderr lockedBuffer
+	var stdout, stderr clitest.Buffer
 	p := &Program{Stdout: &stdout, Stderr: &stderr}
 	ctx, cancel := context.WithCancel(t.Context())
 	var status int
@@ -57,7 +59,7 @@ func startConsole(t *testing.T, args ...string) string {
 	}()
 	t.Cleanup(func() {
 		cancel()
-		if <-exited.Done(); status != statusOK {
+		if <-exited.Done(); status != command.StatusOK {
 			t.Errorf("status %d: %s", status, stderr.String())
 		}
 	})
@@ -105,7 +107,7 @@ func TestConsoleDoesNotShareAClientCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := startCluster(t).run("", "console", "--listen", "127.0.0.1:0", "--tls-cert", file, "--tls-key", file)
-	if got.status != statusUsage || !strings.Contains(got.stderr, "every visitor would act with the client certificate") {
+	if got.status != command.StatusUsage || !strings.Contains(got.stderr, "every visitor would act with the client certificate") {
 		t.Errorf("status %d: %s", got.status, got.stderr)
 	}
 }

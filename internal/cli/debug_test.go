@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/internal/cli/command"
 )
 
 func TestDumpLimits(t *testing.T) {
@@ -25,12 +27,12 @@ func TestDumpLimits(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"debug", "dump-log", sparse("leader-epoch-checkpoint", "", wholeFileBytesMax+1)}, "is larger than the limit of 256 MiB"},
-		{[]string{"debug", "dump-log", sparse("0.snapshot", "", wholeFileBytesMax+1)}, "is larger than the limit of 256 MiB"},
-		{[]string{"debug", "dump-log", sparse("0.log", hugeBatch, maxBatchBytes+12)}, "more than the limit of 1 GiB"},
+		{[]string{"debug", "dump-log", sparse("leader-epoch-checkpoint", "", 256<<20+1)}, "is larger than the limit of 256 MiB"},
+		{[]string{"debug", "dump-log", sparse("0.snapshot", "", 256<<20+1)}, "is larger than the limit of 256 MiB"},
+		{[]string{"debug", "dump-log", sparse("0.log", hugeBatch, 1<<30+12)}, "more than the limit of 1 GiB"},
 	} {
 		var out bytes.Buffer
-		if status := (&Program{Stdout: &out, Stderr: &out}).Main(t.Context(), c.args); status != statusError || !strings.Contains(out.String(), c.want) {
+		if status := (&Program{Stdout: &out, Stderr: &out}).Main(t.Context(), c.args); status != command.StatusError || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%v: status %d, %.200q; want %s", c.args, status, out.String(), c.want)
 		}
 	}

@@ -1,21 +1,25 @@
-// Package cli is the command moldau: one file per noun.
+// Package cli is the command moldau. It holds [Program], the root command and the list of built-in
+// connectors.
 //
-// The commands that look at topics and records are clients like any other: they speak
-// the Kafka protocol through kgo and kadm, to any broker that speaks it. dev, server and
-// topic adopt run a broker in this process; they get it as functions in Program, so
-// that this package knows no broker.
+// The subcommands are in the packages below it whose names end in cmd, one for each noun or for a
+// few related nouns. They build on five shared packages:
 //
-// Data goes to standard output and everything else to standard error. -o json prints
-// names that do not change from release to release. The exit status is 0, 1 for an
-// error, 2 for a command that was not typed right, and 141 if standard output was closed early.
+//   - command has the environment of a command, its errors and exit statuses, prompts and common
+//     flags.
+//   - display writes tables, JSON and progress bars, and keeps untrusted text from acting on a
+//     terminal.
+//   - remote connects to brokers, Connect workers and schema registries, and reads the user's
+//     contexts.
+//   - reassign starts and follows moves of replicas.
+//   - recordview selects, decodes and prints records.
 //
-// A progress bar draws from a timer, under its own mutex. With cat -g, the callbacks of kgo queue
-// changes of the assignment for the goroutine that prints.
+// Most commands are clients like any other: they speak the Kafka protocol through kgo and kadm, and
+// work with any broker. Only package nodecmd runs a broker in this process.
 //
-// Goroutines: put reports acknowledgements from those of kgo, under producer.mu, and has one
-// that reads its input and one that times records out; cat has one that watches the topics'
-// metadata; dev and server wait for signals on the caller's. dev --nodes has one goroutine for each process
-// that it starts, and one that waits until all are there; what they write shares a mutex,
-// a line at a time. Files: dev makes a temporary directory for its data and removes it at
-// the end; secret new makes the secret's file; ctx replaces the user's file of contexts.
+// Data goes to standard output, and everything else to standard error. The field names of -o json
+// do not change between releases.
+//
+// The tests in this package drive the whole program, with scripts and embedded clusters. They are
+// in one place so that only one test binary links the connectors and an embedded cluster. Unit
+// tests are beside their code.
 package cli

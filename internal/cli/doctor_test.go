@@ -12,14 +12,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/storage/vfs"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/wire"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -29,10 +30,10 @@ type dialFunc = func(ctx context.Context, network, address string) (net.Conn, er
 func (c *testCluster) diagnose(dial dialFunc, args ...string) map[string]admin.Check {
 	c.t.Helper()
 	var stdout, stderr strings.Builder
-	p := &Program{Stdout: &stdout, Stderr: &stderr, Dial: dial, Environ: []string{brokersEnv + "=" + c.brokers}}
+	p := &Program{Stdout: &stdout, Stderr: &stderr, Dial: dial, Environ: []string{remote.BrokersEnv + "=" + c.brokers}}
 	status := p.Main(c.t.Context(), append([]string{"doctor", "-o", "json", "--min-free", "0"}, args...))
 	d := decodeJSON[admin.Diagnosis](c.t, stdout.String()+stderr.String())
-	if d.Healthy != (status == statusOK) || d.Healthy == strings.Contains(stdout.String(), `"status": "problem"`) {
+	if d.Healthy != (status == command.StatusOK) || d.Healthy == strings.Contains(stdout.String(), `"status": "problem"`) {
 		c.t.Errorf("status %d with %s", status, stdout.String())
 	}
 	checks := make(map[string]admin.Check)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 )
@@ -77,7 +78,7 @@ func TestDumpIsInterrupted(t *testing.T) {
 	cancel()
 	var out, errOut bytes.Buffer
 	p := &Program{Stdout: &out, Stderr: &errOut}
-	if status := p.Main(ctx, []string{"debug", "dump-log", file, file}); status != statusError || strings.Contains(out.String(), "offsets") || strings.Count(errOut.String(), "interrupted") != 1 {
+	if status := p.Main(ctx, []string{"debug", "dump-log", file, file}); status != command.StatusError || strings.Contains(out.String(), "offsets") || strings.Count(errOut.String(), "interrupted") != 1 {
 		t.Errorf("status %d, %q, %q", status, out.String(), errOut.String())
 	}
 }

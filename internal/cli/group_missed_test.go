@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -19,8 +20,8 @@ func TestMissedRecordsAreReported(t *testing.T) {
 	c.ok(strings.Repeat("x\n", 13), "put", "t")
 	c.ok("", "group", "reset", "g", "t:0=1", "--create", "--yes")
 	c.ok("", "topic", "trim", "t", "--before", "8", "--yes")
-	c.expect(statusOK, "group describe g", "lag 5,", missed)
-	c.expect(statusOK, "cluster health", "Application problem: "+missed)
+	c.expect(command.StatusOK, "group describe g", "lag 5,", missed)
+	c.expect(command.StatusOK, "cluster health", "Application problem: "+missed)
 	finding(t, c.diagnose(nil)["groups"], admin.CheckProblem, missed, "moldau group reset g t:0 --yes --to 8")
 
 	consumer := c.newClient(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
@@ -46,7 +47,7 @@ func TestSkippedStartsAreReported(t *testing.T) {
 	c.ok("", "topic", "create", "again", "-p", "1")
 	c.ok("a\nb\nc\n", "put", "t", "-p", "1")
 	c.ok("a\nb\n", "put", "again")
-	c.expect(statusOK, "group lag skips", "skips t 1 - 3 3", "skips again 0 - 2 2")
+	c.expect(command.StatusOK, "group lag skips", "skips t 1 - 3 3", "skips again 0 - 2 2")
 
 	for _, group := range []string{"reads", "skips"} {
 		consumer := c.newClient(kgo.ClientID(group), kgo.ConsumerGroup(group), kgo.ConsumeTopics("t", "again"),
@@ -67,7 +68,7 @@ func TestSkippedStartsAreReported(t *testing.T) {
 	c.await("the coordinator to find the gaps", func() bool {
 		return strings.Count(c.ok("", "group", "describe", "skips").stdout, `group "skips" has skipped offsets 0 to`) == 2
 	})
-	c.expect(statusOK, "cluster health", `group "skips" has skipped offsets 0 to`)
+	c.expect(command.StatusOK, "cluster health", `group "skips" has skipped offsets 0 to`)
 	if got := c.ok("", "group", "describe", "reads").stdout; strings.Contains(got, "Warning") {
 		t.Errorf("a group that has read everything is reported:\n%s", got)
 	}

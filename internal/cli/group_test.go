@@ -13,13 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // member TYPE GROUP TOPIC joins a classic or consumer group for the rest of a script. It never commits.
 func init() {
 	scriptCommands["member"] = func(ts *testscript.TestScript, _ bool, args []string) {
-		opts := append(memberOptions(args[0], args[1], args[2]), kgo.SeedBrokers(strings.Split(ts.Getenv(brokersEnv), ",")...))
+		opts := append(memberOptions(args[0], args[1], args[2]), kgo.SeedBrokers(strings.Split(ts.Getenv(remote.BrokersEnv), ",")...))
 		client, err := kgo.NewClient(opts...)
 		ts.Check(err)
 		ts.Defer(client.Close)
@@ -87,9 +91,9 @@ func TestLagInSeconds(t *testing.T) {
 	}
 	var got []string
 	for _, g := range groups {
-		line := fmt.Sprintf("%s %s %s:", g.Name, numberText(g.Lag), secondsText(g.LagSeconds))
+		line := fmt.Sprintf("%s %s %s:", g.Name, display.NumberText(g.Lag), display.SecondsText(g.LagSeconds))
 		for _, p := range g.Partitions {
-			line += fmt.Sprintf(" %s/%s", numberText(p.Lag), secondsText(p.LagSeconds))
+			line += fmt.Sprintf(" %s/%s", display.NumberText(p.Lag), display.SecondsText(p.LagSeconds))
 		}
 		got = append(got, line)
 	}
@@ -115,7 +119,7 @@ func TestResetLosesToANewMember(t *testing.T) {
 		if err := plan.Apply(t.Context(), c.client); err == nil || !strings.Contains(err.Error(), "a consumer has joined the group meanwhile") {
 			t.Errorf("%s: %v", groupType, err)
 		}
-		c.expect(statusOK, "group lag "+groupType, groupType+" t 0 1 2 1")
+		c.expect(command.StatusOK, "group lag "+groupType, groupType+" t 0 1 2 1")
 	}
 }
 
@@ -151,24 +155,24 @@ func TestGroupsWithABrokerDown(t *testing.T) {
 	}
 	c.await("the lag of the other partitions", func() bool {
 		got := c.run("", "group", "lag", "--timeout", "1s")
-		return got.status == statusError && strings.Contains(got.stderr, "cannot read the offsets of t-0 (") && strings.Contains(squeeze(got.stdout), "g t 0 0 - - -\ng t 1 0 0 0 0s\n")
+		return got.status == command.StatusError && strings.Contains(got.stderr, "cannot read the offsets of t-0 (") && strings.Contains(clitest.Squeeze(got.stdout), "g t 0 0 - - -\ng t 1 0 0 0 0s\n")
 	})
-	c.expect(statusError, "group ls --timeout 1s", "g classic Empty 0 1 -\n")
-	c.expect(statusError, "group reset g --to end --yes --timeout 1s", "cannot read the offsets of t-0")
-	c.expect(statusError, "top -n 1 -i 100ms --timeout 1s", "! cannot read the offsets of t-0", "t 3 - - -")
-	c.expect(statusOK, "topic describe t", "0 none", " - - -\n")
+	c.expect(command.StatusError, "group ls --timeout 1s", "g classic Empty 0 1 -\n")
+	c.expect(command.StatusError, "group reset g --to end --yes --timeout 1s", "cannot read the offsets of t-0")
+	c.expect(command.StatusError, "top -n 1 -i 100ms --timeout 1s", "! cannot read the offsets of t-0", "t 3 - - -")
+	c.expect(command.StatusOK, "topic describe t", "0 none", " - - -\n")
 }
 
 func TestGroupsWithoutACoordinator(t *testing.T) {
 	t.Parallel()
 	c, nodes := startMovable(t, embedded.Nodes(3), embedded.Config("offsets.topic.replication.factor", "1"), embedded.Topic("t", 1))
 	c.ok("", "group", "reset", "g", "t:0=0", "--create", "--yes")
-	if err := nodes.Stop(int(decoded[[]listedGroup](c, "group", "ls")[0].Coordinator)); err != nil {
+	if err := nodes.Stop(int(decoded[[]struct{ Coordinator int32 }](c, "group", "ls")[0].Coordinator)); err != nil {
 		t.Fatal(err)
 	}
 	c.await("no leader", func() bool {
 		return strings.Contains(c.run("", "group", "ls", "--timeout", "1s").stderr, "has no leader, so its groups are unknown")
 	})
-	c.expect(statusError, "group describe g --timeout 5s", "cannot list all groups")
-	c.expect(statusError, "group reset g t:0=0 --create --timeout 5s", "cannot list all groups")
+	c.expect(command.StatusError, "group describe g --timeout 5s", "cannot list all groups")
+	c.expect(command.StatusError, "group reset g t:0=0 --create --timeout 5s", "cannot list all groups")
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,8 +20,25 @@ import (
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
+
+// partitionJSON is an element of the output of partition ls -o json.
+type partitionJSON struct {
+	Topic    string  `json:"topic"`
+	Leader   int32   `json:"leader"`
+	Replicas []int32 `json:"replicas"`
+	ISR      []int32 `json:"isr"`
+}
+
+// movesJSON is the -o json output of the commands that start moves.
+type movesJSON struct {
+	State string       `json:"state"`
+	Moves []admin.Move `json:"moves"`
+}
 
 // startMovable starts a cluster whose nodes the test can stop.
 func startMovable(t *testing.T, opts ...embedded.Option) (*testCluster, *embedded.Cluster) {
@@ -57,12 +73,12 @@ const longTimeout = 10 * commandTimeout
 func (c *testCluster) expectMoves(line string, want ...string) {
 	c.t.Helper()
 	line += " --timeout " + longTimeout.String()
-	c.check(c.startWithin(longTimeout, nil, strings.Fields(line)).wait(), statusOK, line, want)
+	c.check(c.startWithin(longTimeout, nil, strings.Fields(line)).wait(), command.StatusOK, line, want)
 }
 
 func (c *testCluster) check(got outcome, status int, line string, want []string) {
 	c.t.Helper()
-	text := squeeze(got.stdout) + got.stderr
+	text := clitest.Squeeze(got.stdout) + got.stderr
 	if got.status != status || slices.ContainsFunc(want, func(w string) bool { return !strings.Contains(text, w) }) {
 		c.t.Fatalf("moldau %s: status %d:\n%s\nwant status %d and %q", line, got.status, text, status, want)
 	}
@@ -120,7 +136,7 @@ func TestAddAndDrainBroker(t *testing.T) {
 	const total = 24 // replicas
 	c, fourth := startGrowable(t)
 	c.awaitReplicas(0, 0, 0)
-	c.await("a topic on three brokers", func() bool { return c.run("", "topic", "create", "t", "-p", "8", "-r", "3").status == statusOK })
+	c.await("a topic on three brokers", func() bool { return c.run("", "topic", "create", "t", "-p", "8", "-r", "3").status == command.StatusOK })
 	records := strings.Repeat("record\n", 100)
 	c.ok(records, "put", "t")
 
@@ -134,31 +150,31 @@ func TestAddAndDrainBroker(t *testing.T) {
 			return b.Replicas != total/4 || b.InSync != total/4 || b.Leads != 2
 		})
 	})
-	c.expect(statusOK, "partition moves --wait")
+	c.expect(command.StatusOK, "partition moves --wait")
 
-	c.expect(statusError, "cluster drain 9", "broker 9 is not registered")
-	c.expect(statusError, "cluster drain 3 4", "INVALID_REPLICATION_FACTOR")
-	c.expect(statusError, "cluster unregister 4", "run moldau cluster drain 4 first")
-	if plan := decoded[moveResult](c, "cluster", "drain", "4", "--dry-run"); plan.State != movesDryRun || len(plan.Moves) != total/4 {
+	c.expect(command.StatusError, "cluster drain 9", "broker 9 is not registered")
+	c.expect(command.StatusError, "cluster drain 3 4", "INVALID_REPLICATION_FACTOR")
+	c.expect(command.StatusError, "cluster unregister 4", "run moldau cluster drain 4 first")
+	if plan := decoded[movesJSON](c, "cluster", "drain", "4", "--dry-run"); plan.State != "dry_run" || len(plan.Moves) != total/4 {
 		t.Fatalf("the plan for %d replicas is %+v", total/4, plan)
 	}
-	c.expect(statusOK, "partition moves", "No moves are under way.")
+	c.expect(command.StatusOK, "partition moves", "No moves are under way.")
 
-	c.expect(statusOK, "cluster drain 4", fmt.Sprintf("Finished %d moves.", total/4), "Broker 4 has no replicas. Next: stop it, then run moldau cluster unregister 4.")
+	c.expect(command.StatusOK, "cluster drain 4", fmt.Sprintf("Finished %d moves.", total/4), "Broker 4 has no replicas. Next: stop it, then run moldau cluster unregister 4.")
 	c.awaitReplicas(total/3, total/3, total/3, 0)
-	c.expect(statusOK, "cluster balance")
+	c.expect(command.StatusOK, "cluster balance")
 	c.awaitReplicas(total/3, total/3, total/3, 0)
-	c.expect(statusError, "cluster unregister 4", "it is still up")
-	c.expect(statusOK, "cluster drain 4 --cancel", "Cancelled 0 moves.")
-	c.expect(statusOK, "cluster balance", "Finished ")
+	c.expect(command.StatusError, "cluster unregister 4", "it is still up")
+	c.expect(command.StatusOK, "cluster drain 4 --cancel", "Cancelled 0 moves.")
+	c.expect(command.StatusOK, "cluster balance", "Finished ")
 	c.awaitReplicas(total/4, total/4, total/4, total/4)
 
 	if err := fourth.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	c.expect(statusError, "cluster restart-check 1", "NOT safe to stop node 1 now", "would fall below min.insync.replicas")
-	c.expect(statusOK, "cluster drain 4", "run moldau cluster unregister 4")
-	c.expect(statusOK, "cluster unregister 4", "Unregistered broker 4.")
+	c.expect(command.StatusError, "cluster restart-check 1", "NOT safe to stop node 1 now", "would fall below min.insync.replicas")
+	c.expect(command.StatusOK, "cluster drain 4", "run moldau cluster unregister 4")
+	c.expect(command.StatusOK, "cluster unregister 4", "Unregistered broker 4.")
 	c.awaitReplicas(total/3, total/3, total/3)
 	if got := c.ok("", "cat", "t", "-e").stdout; got != records {
 		t.Errorf("read %d bytes after the moves, want %d", len(got), len(records))
@@ -172,22 +188,22 @@ func TestChangeReplicationFactor(t *testing.T) {
 	c.ok("one\ntwo\n", "put", "a")
 	factors := func(want map[string]int) func() bool {
 		return func() bool {
-			return !slices.ContainsFunc(decoded[[]listedPartition](c, "partition", "ls", "--internal"), func(p listedPartition) bool {
+			return !slices.ContainsFunc(decoded[[]partitionJSON](c, "partition", "ls", "--internal"), func(p partitionJSON) bool {
 				return want[p.Topic] != 0 && len(p.ISR) != want[p.Topic]
 			})
 		}
 	}
-	c.expect(statusError, "cluster restart-check 2", "would go offline", "moldau topic alter")
-	c.expect(statusError, "topic alter a -r 4", "INVALID_REPLICATION_FACTOR")
-	c.expect(statusError, "topic alter missing -r 2", `topic "missing" does not exist`)
-	c.expect(statusOK, "topic alter a -r 3", "Finished 3 moves.")
-	c.expect(statusOK, "cluster replicate -r 2", "Finished 6 moves.")
+	c.expect(command.StatusError, "cluster restart-check 2", "would go offline", "moldau topic alter")
+	c.expect(command.StatusError, "topic alter a -r 4", "INVALID_REPLICATION_FACTOR")
+	c.expect(command.StatusError, "topic alter missing -r 2", `topic "missing" does not exist`)
+	c.expect(command.StatusOK, "topic alter a -r 3", "Finished 3 moves.")
+	c.expect(command.StatusOK, "cluster replicate -r 2", "Finished 6 moves.")
 	c.await("the raised factors", factors(map[string]int{"a": 3, "b": 2, "__consumer_offsets": 2}))
-	c.expect(statusOK, "cluster replicate --no-wait", "Started 6 moves", "moldau partition moves --wait")
-	c.expect(statusOK, "partition moves --wait", "No moves are under way.")
+	c.expect(command.StatusOK, "cluster replicate --no-wait", "Started 6 moves", "moldau partition moves --wait")
+	c.expect(command.StatusOK, "partition moves --wait", "No moves are under way.")
 	c.await("three replicas", factors(map[string]int{"a": 3, "b": 3, "__consumer_offsets": 3}))
-	c.expect(statusOK, "cluster restart-check 2", "Safe to stop node 2 now")
-	c.expect(statusOK, "topic alter a -r 1", "Finished 3 moves.")
+	c.expect(command.StatusOK, "cluster restart-check 2", "Safe to stop node 2 now")
+	c.expect(command.StatusOK, "topic alter a -r 1", "Finished 3 moves.")
 	c.await("the lowered factor", factors(map[string]int{"a": 1, "b": 3}))
 }
 
@@ -195,11 +211,11 @@ func TestMovePartition(t *testing.T) {
 	t.Parallel()
 	c, nodes := startMovable(t, embedded.Nodes(3), embedded.Config("default.replication.factor", "1"), embedded.Topic("t", 1))
 	c.ok("one\ntwo\n", "put", "t")
-	c.expect(statusError, "partition move t:1 --to 1", "partition t:1 does not exist")
-	c.expect(statusError, "partition move t --to 1,9 --throttle 1MiB", "INVALID_REPLICA_ASSIGNMENT")
+	c.expect(command.StatusError, "partition move t:1 --to 1", "partition t:1 does not exist")
+	c.expect(command.StatusError, "partition move t --to 1,9 --throttle 1MiB", "INVALID_REPLICA_ASSIGNMENT")
 	c.await("no throttle after a rejected move", func() bool { return c.throttles("t") == nil })
-	c.expect(statusOK, "partition move t --to 3")
-	c.expect(statusOK, "partition move t:0 --to 1 --dry-run", "t 0 3 1 ", "Dry run: 1 move would copy")
+	c.expect(command.StatusOK, "partition move t --to 3")
+	c.expect(command.StatusOK, "partition move t:0 --to 1 --dry-run", "t 0 3 1 ", "Dry run: 1 move would copy")
 
 	// The move cannot finish while the only replica is down.
 	if err := nodes.Stop(3); err != nil {
@@ -213,16 +229,16 @@ func TestMovePartition(t *testing.T) {
 	}()
 	c.await("the blocked move", func() bool { return strings.Contains(r.stderr.String(), "because the partition has no leader: t-0") })
 	interrupt()
-	if got := r.wait(); got.status != statusError || !strings.Contains(got.stderr, "the moves go on") || !strings.Contains(got.stderr, "moldau partition move t --cancel") {
+	if got := r.wait(); got.status != command.StatusError || !strings.Contains(got.stderr, "the moves go on") || !strings.Contains(got.stderr, "moldau partition move t --cancel") {
 		t.Errorf("interrupted: %+v", got)
 	}
-	want := []string{"follower.replication.throttled.rate=1048576", followerThrottled + "=0:1", "leader.replication.throttled.rate=1048576", leaderThrottled + "=0:3"}
+	want := []string{"follower.replication.throttled.rate=1048576", "follower.replication.throttled.replicas=0:1", "leader.replication.throttled.rate=1048576", "leader.replication.throttled.replicas=0:3"}
 	c.await("the throttle", func() bool { return slices.Equal(c.throttles("t"), want) })
-	c.expect(statusOK, "partition moves", "t 0 3 1 operator", "blocked: the partition has no leader")
+	c.expect(command.StatusOK, "partition moves", "t 0 3 1 operator", "blocked: the partition has no leader")
 	c.expectMoves("partition ls t", "1,3 (adding 1)")
 	c.expectMoves("topic ls", "t 1 1\n")
 	c.expectMoves("topic describe t", "1,3 (adding 1)", "the only replica")
-	c.expect(statusOK, "partition move t --cancel", "Cancelled 1 move.")
+	c.expect(command.StatusOK, "partition move t --cancel", "Cancelled 1 move.")
 	c.await("no throttle after a cancellation", func() bool { return c.throttles("t") == nil })
 
 	// A command that waits outlasts the loss of the whole cluster.
@@ -235,7 +251,7 @@ func TestMovePartition(t *testing.T) {
 	if err := nodes.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := r.wait(); got.status != statusOK || got.stdout != "Finished 1 move.\n" {
+	if got := r.wait(); got.status != command.StatusOK || got.stdout != "Finished 1 move.\n" {
 		t.Fatalf("after the restart: %+v", got)
 	}
 	c.await("no throttle after the move", func() bool { return c.throttles("t") == nil })
@@ -248,21 +264,21 @@ func TestCancelPlannedMoves(t *testing.T) {
 	t.Parallel()
 	c, nodes := startMovable(t, embedded.Nodes(3), embedded.Config("default.replication.factor", "1"),
 		embedded.Config("offsets.topic.replication.factor", "1"), embedded.Topic("t", 1))
-	c.expect(statusOK, "partition move t --to 3")
+	c.expect(command.StatusOK, "partition move t --to 3")
 	if err := nodes.Stop(3); err != nil { // which blocks every move of t
 		t.Fatal(err)
 	}
-	c.await("no leader", func() bool { return decoded[[]listedPartition](c, "partition", "ls", "t")[0].Leader < 0 })
-	c.expect(statusOK, "topic alter t -r 2 --no-wait", "Started 1 move", "moldau topic alter t --cancel")
-	c.expect(statusOK, "partition moves t", "balancer", "blocked: the partition has no leader")
-	c.expect(statusOK, "topic alter t --cancel", "Cancelled 1 move.")
-	c.expect(statusOK, "partition moves", "No moves are under way.")
+	c.await("no leader", func() bool { return decoded[[]partitionJSON](c, "partition", "ls", "t")[0].Leader < 0 })
+	c.expect(command.StatusOK, "topic alter t -r 2 --no-wait", "Started 1 move", "moldau topic alter t --cancel")
+	c.expect(command.StatusOK, "partition moves t", "balancer", "blocked: the partition has no leader")
+	c.expect(command.StatusOK, "topic alter t --cancel", "Cancelled 1 move.")
+	c.expect(command.StatusOK, "partition moves", "No moves are under way.")
 
 	// A drain whose moves someone else cancels must not report success.
 	drain := c.start("cluster", "drain", "3", "--timeout", "3s")
 	c.await("the blocked drain", func() bool { return strings.Contains(drain.stderr.String(), "blocked") })
-	c.expect(statusOK, "cluster balance --cancel", "Cancelled ", "being drained: 3")
-	if got := drain.wait(); got.status != statusError || !strings.Contains(got.stderr, "t-0; run the command again") {
+	c.expect(command.StatusOK, "cluster balance --cancel", "Cancelled ", "being drained: 3")
+	if got := drain.wait(); got.status != command.StatusError || !strings.Contains(got.stderr, "t-0; run the command again") {
 		t.Errorf("the cancelled drain: %+v", got)
 	}
 }
@@ -275,45 +291,9 @@ func TestClusterWithoutBalancer(t *testing.T) {
 		"partition moves": "moving 0 2,1 3,2 operator",
 	} {
 		var out bytes.Buffer
-		p := &Program{Stdout: &out, Stderr: &out, Dial: func(context.Context, string, string) (net.Conn, error) { return dialFake(cfg, dir), nil }}
-		if p.Main(t.Context(), strings.Fields(line+" -b "+devAddress(1))); !strings.Contains(squeeze(out.String()), want) {
+		p := &Program{Stdout: &out, Stderr: &out, Dial: func(context.Context, string, string) (net.Conn, error) { return clitest.DialFake(cfg, dir), nil }}
+		if p.Main(t.Context(), strings.Fields(line+" -b "+remote.DevAddress(1))); !strings.Contains(clitest.Squeeze(out.String()), want) {
 			t.Errorf("moldau %s: %s\nwant %q", line, out.String(), want)
-		}
-	}
-}
-
-func TestProgress(t *testing.T) {
-	for terminal, want := range map[bool]string{
-		false: "0 of 2 moves done, 4.0 MiB left\nblocked, because broker 4 is down: t-1\n1 of 2 moves done, 1.0 MiB left, about 2s\n",
-		true: "\r\x1b[K[                ] 0 of 2 moves done, 4.0 MiB left\r\x1b[Kblocked, because broker 4 is down: t-1\n" +
-			"\r\x1b[K[========        ] 1 of 2 moves done, 2.0 MiB left, about 1s\r\x1b[K[============    ] 1 of 2 moves done, 1.0 MiB left, about 2s",
-	} {
-		var out bytes.Buffer
-		p, start := (&Program{Stderr: &out}).newMoveProgress(), time.Now()
-		if terminal {
-			p.columns, p.notBefore = 80, start.Add(time.Hour) // the test draws
-		}
-		first := admin.Move{Topic: "t", Bytes: 2 << 20, BytesLeft: 2 << 20}
-		second := admin.Move{Topic: "t", Partition: 1, Bytes: 2 << 20, BytesLeft: 2 << 20}
-		p.update(start, []admin.Move{first, second})
-		p.draw()
-		second.Blocked = "broker 4 is down"
-		p.update(start.Add(time.Second), []admin.Move{second})
-		p.draw()
-		second.BytesLeft = 1 << 20
-		p.update(start.Add(6*time.Second), []admin.Move{second})
-		p.draw()
-		if out.String() != want {
-			t.Errorf("terminal %v:\n%q\nwant\n%q", terminal, out.String(), want)
-		}
-	}
-}
-
-func TestByteRate(t *testing.T) {
-	for text, want := range map[string]byteRate{"500": 500, "50MiB": 50 << 20, "2kb/s": 2000, "1Mb": 1e6, "0": 0, "-1": 0, "5M": 0, "1.5GB": 1.5e9, "": 0, "9999999999999GiB": 0} {
-		var got byteRate
-		if err := got.Set(text); got != want || (err != nil) != (want == 0) {
-			t.Errorf("%q: %d, %v; want %d", text, got, err, want)
 		}
 	}
 }

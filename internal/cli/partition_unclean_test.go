@@ -2,12 +2,11 @@ package cli
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
-	"github.com/moldau/moldau/internal/kafka/aside"
 )
 
 func TestUncleanElectionPreviewsAndElectsTheBestReplica(t *testing.T) {
@@ -18,19 +17,19 @@ func TestUncleanElectionPreviewsAndElectsTheBestReplica(t *testing.T) {
 	c.ok("", "quorum", "remove", "4")
 	c.ok("", "topic", "create", "t", "-p", "1", "-r", "3", "-c", "min.insync.replicas=1")
 	c.ok("", "partition", "move", "t", "--to", "3,4,5")
-	c.expect(statusOK, "partition leader --unclean --all", "No election is needed")
+	c.expect(command.StatusOK, "partition leader --unclean --all", "No election is needed")
 	for _, id := range []int{3, 4, 5} { // they end with 2, 4 and 6 records
 		c.ok("a\nb\n", "put", "t")
 		if err := nodes.Stop(id); err != nil {
 			t.Fatal(err)
 		}
 		c.await("the broker to leave", func() bool {
-			p := decoded[[]listedPartition](c, "partition", "ls", "t")[0]
+			p := decoded[[]partitionJSON](c, "partition", "ls", "t")[0]
 			return p.Leader < 0 || !slices.Contains(p.ISR, int32(id))
 		})
 	}
-	c.await("the partition to be offline", func() bool { return decoded[[]listedPartition](c, "partition", "ls", "t")[0].Leader < 0 })
-	c.expect(statusError, "partition leader --unclean t --yes", "none of these replicas is up")
+	c.await("the partition to be offline", func() bool { return decoded[[]partitionJSON](c, "partition", "ls", "t")[0].Leader < 0 })
+	c.expect(command.StatusError, "partition leader --unclean t --yes", "none of these replicas is up")
 	if err := nodes.Restart(t.Context(), 3, 4); err != nil {
 		t.Fatal(err)
 	}
@@ -38,25 +37,10 @@ func TestUncleanElectionPreviewsAndElectsTheBestReplica(t *testing.T) {
 		brokers := decoded[[]admin.Broker](c, "cluster", "brokers")
 		return brokers[2].State == admin.BrokerUp && brokers[3].State == admin.BrokerUp
 	})
-	c.expect(statusError, "cluster health", "moldau partition leader --unclean --all")
-	c.expect(statusError, "partition leader --unclean --all", "t 0 3 up 2 ", "t 0 4 up, to elect 4 ", "t 0 5 down - -", "nothing was changed")
-	c.expect(statusOK, "partition leader --unclean t:0 --yes", "Broker 4 leads t-0; any records from offset 4 on are lost")
+	c.expect(command.StatusError, "cluster health", "moldau partition leader --unclean --all")
+	c.expect(command.StatusError, "partition leader --unclean --all", "t 0 3 up 2 ", "t 0 4 up, to elect 4 ", "t 0 5 down - -", "nothing was changed")
+	c.expect(command.StatusOK, "partition leader --unclean t:0 --yes", "Broker 4 leads t-0; any records from offset 4 on are lost")
 	c.await("the records", func() bool { return c.run("", "cat", "t", "-e").stdout == "a\nb\na\nb\n" })
-}
-
-func TestUncleanElectionIsRefusedOverALongerSetAsideReplica(t *testing.T) {
-	plan := []admin.UncleanElection{{
-		TopicPartition: admin.TopicPartition{Topic: "t"},
-		LostFrom:       new(int64(19)),
-		SetAside:       []admin.AsideReplica{{Broker: 3, Replica: aside.Replica{EndOffset: 20}}},
-	}}
-	if err := checkSetAside(plan); err == nil || !strings.Contains(err.Error(), "t-0 on broker 3") {
-		t.Errorf("a longer replica: %v", err)
-	}
-	*plan[0].LostFrom = 20
-	if err := checkSetAside(plan); err != nil {
-		t.Errorf("a replica of the same length: %v", err)
-	}
 }
 
 func TestMoveWarnsOfFewerReplicas(t *testing.T) {
@@ -66,5 +50,5 @@ func TestMoveWarnsOfFewerReplicas(t *testing.T) {
 	if got := c.ok("", "partition", "move", "t", "--to", "3,2,1", "--dry-run"); got.stderr != "" {
 		t.Errorf("as many replicas: %s", got.stderr)
 	}
-	c.expect(statusOK, "partition move t --to 3", "warning: --to names all replicas, so t-0 would go from 3 replicas to 1")
+	c.expect(command.StatusOK, "partition move t --to 3", "warning: --to names all replicas, so t-0 would go from 3 replicas to 1")
 }

@@ -9,12 +9,17 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
 
 // A ptyCommand is a command whose three streams are one terminal.
 type ptyCommand struct {
 	keyboard io.Writer
-	screen   lockedBuffer
+	screen   clitest.Buffer
 	status   chan int // gets the exit status once the screen is complete
 }
 
@@ -36,7 +41,7 @@ func (c *testCluster) startOnPTY(columns uint16, args ...string) *ptyCommand {
 	must(err)
 
 	r := &ptyCommand{keyboard: outer, status: make(chan int, 1)}
-	p := &Program{Stdin: inner, Stdout: inner, Stderr: inner, Environ: []string{brokersEnv + "=" + c.brokers, "TERM=xterm"}}
+	p := &Program{Stdin: inner, Stdout: inner, Stderr: inner, Environ: []string{remote.BrokersEnv + "=" + c.brokers, "TERM=xterm"}}
 	ctx, cancel := context.WithTimeout(c.t.Context(), commandTimeout)
 	status := make(chan int, 1)
 	go func() {
@@ -69,14 +74,14 @@ func TestRemoveAsksOnATerminal(t *testing.T) {
 	for _, tt := range []struct {
 		keys   string
 		status int
-	}{{"\n", statusError}, {"no\n", statusError}, {ctrlD, statusError}, {"y\n", statusOK}} { // y fails if an earlier one has deleted
+	}{{"\n", command.StatusError}, {"no\n", command.StatusError}, {ctrlD, command.StatusError}, {"y\n", command.StatusOK}} { // y fails if an earlier one has deleted
 		r := c.startOnPTY(80, "topic", "rm", "a")
 		c.typeAfter(r, "Delete topic a with all records? [y/N] ", tt.keys)
 		if status := <-r.status; status != tt.status {
 			t.Errorf("%q: status %d: %s", tt.keys, status, r.screen.String())
 		}
 	}
-	if r := c.startOnPTY(80, "topic", "rm", "b", "--yes"); <-r.status != statusOK {
+	if r := c.startOnPTY(80, "topic", "rm", "b", "--yes"); <-r.status != command.StatusOK {
 		t.Errorf("with --yes: %s", r.screen.String())
 	}
 	c.ok("", "topic", "rm", "c")
@@ -93,12 +98,12 @@ func TestOutputFitsTheTerminal(t *testing.T) {
 		"Default:": {"config", "explain", "ack.durability"},
 	} {
 		r := c.startOnPTY(80, args...)
-		if status := <-r.status; status != statusOK || !strings.Contains(r.screen.String(), want) {
+		if status := <-r.status; status != command.StatusOK || !strings.Contains(r.screen.String(), want) {
 			t.Errorf("%v: status %d: %s", args, status, r.screen.String())
 		}
 		for line := range strings.SplitSeq(r.screen.String(), "\r\n") {
-			if strings.Contains(line, "  ") && !strings.Contains(line, eraseLine) && textWidth(line) > 80 {
-				t.Errorf("%v: an aligned line has %d columns: %s", args, textWidth(line), line)
+			if strings.Contains(line, "  ") && !strings.Contains(line, clitest.EraseLine) && display.TextWidth(line) > 80 {
+				t.Errorf("%v: an aligned line has %d columns: %s", args, display.TextWidth(line), line)
 			}
 		}
 	}
@@ -108,7 +113,7 @@ func TestKeysEndTop(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	const ctrlC = "\x03"
-	for key, want := range map[string]int{"q": statusOK, ctrlC: statusError} {
+	for key, want := range map[string]int{"q": command.StatusOK, ctrlC: command.StatusError} {
 		r := c.startOnPTY(80, "top", "-i", "100ms", "-n", "100000")
 		c.typeAfter(r, "LAG TIME", key)
 		if status := <-r.status; status != want {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/command"
 )
 
 // catSorted returns the values that cat -e prints of t, sorted.
@@ -45,7 +46,7 @@ func TestCatIsolation(t *testing.T) {
 		t.Errorf("from an offset above the last stable one: %+v", got)
 	}
 	check("all ended", "a d e", "a b c d e")
-	c.fails(statusUsage, "it must be committed or uncommitted", "cat", "t", "--isolation", "serializable")
+	c.fails(command.StatusUsage, "it must be committed or uncommitted", "cat", "t", "--isolation", "serializable")
 }
 
 func TestCatMarksWhatIsNotCommitted(t *testing.T) {
@@ -65,11 +66,11 @@ func TestCatMarksWhatIsNotCommitted(t *testing.T) {
 			t.Errorf("%s is not in\n%s", want, lines)
 		}
 	}
-	if got := c.run(lines, "put", "copy", "-f", "json"); got.status != statusError || !strings.Contains(got.stderr, "was aborted") {
+	if got := c.run(lines, "put", "copy", "-f", "json"); got.status != command.StatusError || !strings.Contains(got.stderr, "was aborted") {
 		t.Errorf("put: %+v", got)
 	}
 	pending := c.ok("", "cat", "t", "-e", "--from", "6", "-o", "json").stdout
-	if got := c.run(pending, "put", "copy", "-f", "json"); got.status != statusError || !strings.Contains(got.stderr, "may have been aborted") {
+	if got := c.run(pending, "put", "copy", "-f", "json"); got.status != command.StatusError || !strings.Contains(got.stderr, "may have been aborted") {
 		t.Errorf("put of a pending record: %+v", got)
 	}
 	warnings := c.ok("", "cat", "t", "-e").stderr
@@ -90,7 +91,7 @@ func TestPutAtomic(t *testing.T) {
 		"moldau: ":          `{"value":"d","partition":0} {"value":`,
 	} {
 		got := c.run(input, "put", "t", "--atomic", "-f", "json", "-o", "json")
-		if got.status != statusError || got.stdout != "" || !strings.Contains(got.stderr, "0 records written") || !strings.Contains(got.stderr, want) {
+		if got.status != command.StatusError || got.stdout != "" || !strings.Contains(got.stderr, "0 records written") || !strings.Contains(got.stderr, want) {
 			t.Errorf("%+v, want %q", got, want)
 		}
 	}
@@ -100,9 +101,9 @@ func TestPutAtomic(t *testing.T) {
 		t.Errorf("committed: %q", got)
 	}
 	c.ok("", "put", "new", "--atomic", "f")
-	c.fails(statusUsage, "needs --acks all", "put", "t", "--atomic", "--acks", "1", "x")
-	c.fails(statusUsage, "needs --atomic", "put", "t", "--transaction-timeout", "5s", "x")
-	c.fails(statusError, "transaction.max.timeout.ms", "put", "t", "--atomic", "--transaction-timeout", "1h", "x")
+	c.fails(command.StatusUsage, "needs --acks all", "put", "t", "--atomic", "--acks", "1", "x")
+	c.fails(command.StatusUsage, "needs --atomic", "put", "t", "--transaction-timeout", "5s", "x")
+	c.fails(command.StatusError, "transaction.max.timeout.ms", "put", "t", "--atomic", "--transaction-timeout", "1h", "x")
 }
 
 // The rest of the input must not be committed in a second transaction.
@@ -119,7 +120,7 @@ func TestPutAtomicTimesOut(t *testing.T) {
 			_, _ = io.WriteString(input, rest)
 			input.Close()
 		}()
-		if got := put.wait(); got.status != statusError || !strings.Contains(got.stderr, "raise --transaction-timeout") {
+		if got := put.wait(); got.status != command.StatusError || !strings.Contains(got.stderr, "raise --transaction-timeout") {
 			t.Errorf("with %q after the timeout: %+v", rest, got)
 		}
 		stdin.Close()
@@ -143,7 +144,7 @@ func TestPutAtomicLosesItsBroker(t *testing.T) {
 	}
 	_, _ = io.WriteString(input, "b\n")
 	input.Close()
-	if got := put.wait(); got.status != statusError || !strings.Contains(got.stderr, "0 records written") || !strings.Contains(got.stderr, "could not be aborted") {
+	if got := put.wait(); got.status != command.StatusError || !strings.Contains(got.stderr, "0 records written") || !strings.Contains(got.stderr, "could not be aborted") {
 		t.Errorf("%+v", got)
 	}
 }

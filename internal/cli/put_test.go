@@ -10,12 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
@@ -51,7 +53,7 @@ func TestPutNamesRecordAndReason(t *testing.T) {
 		{"small -f json", "{}\n{\"partition\":7}", "everything before line 2 was written\nmoldau: line 2: topic \"small\" has no such partition"},
 		{"typo -p 7", "a\n", "topic \"typo\" did not exist and was created\n0 records written to typo\n"},
 	} {
-		if got := b.run(c.in, append([]string{"put"}, strings.Fields(c.args)...)...); got.status != statusError || !strings.Contains(got.stderr, c.want) {
+		if got := b.run(c.in, append([]string{"put"}, strings.Fields(c.args)...)...); got.status != command.StatusError || !strings.Contains(got.stderr, c.want) {
 			t.Errorf("put %s: status %d, %s\nwant %s", c.args, got.status, got.stderr, c.want)
 		}
 	}
@@ -60,18 +62,12 @@ func TestPutNamesRecordAndReason(t *testing.T) {
 	}
 }
 
-func TestDescribeGap(t *testing.T) {
-	result := &putResult{written: 6, failed: []*delivery{{index: 4, at: position{line: 5}}}}
-	if got, want := describeGap(result), "the first record that failed is line 5; everything before it was written, and 2 later records too"; got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-}
-
 // The record is above franz-go's default limits for requests and responses.
 func TestPutAndCatLargeRecord(t *testing.T) {
 	b := startCluster(t, embedded.Config("socket.request.max.bytes", "200000000"), embedded.Topic("t", 1, "max.message.bytes=200000000", "ack.durability=os"))
-	value := strings.Repeat("x", defaultRequestBytes+1000) + "\n"
-	b.ok(value, "put", "t", "--batch-bytes", fmt.Sprint(maxBatchBytes), "--timeout", "1m")
+	const defaultLimit = 100 << 20
+	value := strings.Repeat("x", defaultLimit+1000) + "\n"
+	b.ok(value, "put", "t", "--batch-bytes", fmt.Sprint(remote.MaxBatchBytes), "--timeout", "1m")
 	if got := b.ok("", "cat", "t", "-e", "--timeout", "1m").stdout; got != value {
 		t.Errorf("read %d bytes, wrote %d", len(got), len(value))
 	}
@@ -81,43 +77,32 @@ func TestPutAndCatLargeRecord(t *testing.T) {
 func silentProgram(stdin io.Reader, stderr io.Writer) *Program {
 	cfg := &config.Broker{NodeID: 1, Listeners: []config.Listener{{Port: 1}}, Voters: []config.Voter{{ID: 1}}, NumPartitions: 2}
 	return &Program{Stdin: stdin, Stdout: io.Discard, Stderr: stderr, Dial: func(context.Context, string, string) (net.Conn, error) {
-		return dialFake(cfg, ""), nil
+		return clitest.DialFake(cfg, ""), nil
 	}}
 }
 
 // put gives up after twice --timeout, whatever the timestamps, and reads only so much meanwhile.
 func TestPutGivesUp(t *testing.T) {
 	const want = "record 1 was not acknowledged within 20s"
+	const buffered = 32 << 20 // the most that put holds unacknowledged
 	for _, c := range []struct{ partition, timestamp string }{
 		{"1", "1"},
 		{"0", "9000000000000"}, // it has no leader
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var stderr bytes.Buffer
-			in := &repeated{text: c.timestamp + " " + strings.Repeat("x", 500_000) + "\n"}
+			in := &clitest.RepeatedInput{Text: c.timestamp + " " + strings.Repeat("x", 500_000) + "\n"}
 			begin := time.Now()
-			status := silentProgram(in, &stderr).Main(t.Context(), []string{"put", "t", "-b", devAddress(1), "-p", c.partition, "-f", `%d %v\n`})
+			status := silentProgram(in, &stderr).Main(t.Context(), []string{"put", "t", "-b", remote.DevAddress(1), "-p", c.partition, "-f", `%d %v\n`})
 			took := time.Since(begin)
 			time.Sleep(time.Minute) // until the reader and the fake have noticed that put is gone
-			if status != statusError || took < 20*time.Second || took > 22*time.Second || !strings.Contains(stderr.String(), want) {
+			if status != command.StatusError || took < 20*time.Second || took > 22*time.Second || !strings.Contains(stderr.String(), want) {
 				t.Errorf("status %d after %v: %s\nwant %s", status, took, stderr.String(), want)
 			}
-			if in.read > bufferBytes+2<<20 {
-				t.Errorf("read %d bytes that no broker took", in.read)
+			if in.BytesRead > buffered+2<<20 {
+				t.Errorf("read %d bytes that no broker took", in.BytesRead)
 			}
 		})
-	}
-}
-
-func TestRetriedErrorAfterGivingUpIsNoRejection(t *testing.T) {
-	writing, giveUp := context.WithCancel(t.Context())
-	before := deliveryError(writing, kerr.LeaderNotAvailable)
-	giveUp()
-	if after := deliveryError(writing, kerr.LeaderNotAvailable); before != kerr.LeaderNotAvailable || after != errNotAcknowledged {
-		t.Errorf("before giving up: %v; after: %v", before, after)
-	}
-	if err := deliveryError(writing, kerr.MessageTooLarge); err != kerr.MessageTooLarge {
-		t.Errorf("a rejection became %v", err)
 	}
 }
 
@@ -140,8 +125,8 @@ func TestPutIsInterruptedWithoutAnswer(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		begin := time.Now()
 		time.AfterFunc(time.Second, cancel)
-		status := p.Main(ctx, []string{"put", "-b", devAddress(1), "-p", "1", "t", "x"})
-		if took := time.Since(begin); status != statusError || took > time.Second+2*answerGrace || !strings.Contains(errOut.String(), "record 1 was not acknowledged before put was interrupted") {
+		status := p.Main(ctx, []string{"put", "-b", remote.DevAddress(1), "-p", "1", "t", "x"})
+		if took := time.Since(begin); status != command.StatusError || took > time.Second+2*remote.ResponseGrace || !strings.Contains(errOut.String(), "record 1 was not acknowledged before put was interrupted") {
 			t.Errorf("status %d after %v: %s", status, took, errOut.String())
 		}
 	})

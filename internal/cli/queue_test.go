@@ -19,6 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
 
 // startQueue starts a cluster with the topic jobs, and the queue q with some configs.
@@ -50,8 +53,8 @@ func TestQueueConsumeRenewsAndFinishesOnInterrupt(t *testing.T) {
 	c := startQueue(t)
 	c.ok("slow\nnext\n", "put", "jobs")
 	proceed := filepath.Join(t.TempDir(), "proceed")
-	var stdout, stderr lockedBuffer
-	p := &Program{Stdout: &stdout, Stderr: &stderr, Environ: append(os.Environ(), brokersEnv+"="+c.brokers, "PROCEED="+proceed)}
+	var stdout, stderr clitest.Buffer
+	p := &Program{Stdout: &stdout, Stderr: &stderr, Environ: append(os.Environ(), remote.BrokersEnv+"="+c.brokers, "PROCEED="+proceed)}
 	var renewed atomic.Bool // nothing else is acknowledged before the first command ends
 	p.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
@@ -72,7 +75,7 @@ func TestQueueConsumeRenewsAndFinishesOnInterrupt(t *testing.T) {
 	if err := os.WriteFile(proceed, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if got := <-status; got != statusOK || stdout.String() != "slow" {
+	if got := <-status; got != command.StatusOK || stdout.String() != "slow" {
 		t.Fatalf("status %d, output %q: %s", got, stdout.String(), stderr.String())
 	}
 	if rest := c.ok("", "queue", "consume", "q", "jobs", "-e").stdout; rest != "next\n" {
@@ -101,9 +104,9 @@ func TestRedriveInChunks(t *testing.T) {
 }
 
 // consumeInBackground runs queue consume until the test ends.
-func consumeInBackground(t *testing.T, c *testCluster, args ...string) (stdout, stderr *lockedBuffer) {
-	stdout, stderr = new(lockedBuffer), new(lockedBuffer)
-	p := &Program{Stdout: stdout, Stderr: stderr, Environ: append(os.Environ(), brokersEnv+"="+c.brokers)}
+func consumeInBackground(t *testing.T, c *testCluster, args ...string) (stdout, stderr *clitest.Buffer) {
+	stdout, stderr = new(clitest.Buffer), new(clitest.Buffer)
+	p := &Program{Stdout: stdout, Stderr: stderr, Environ: append(os.Environ(), remote.BrokersEnv+"="+c.brokers)}
 	var running sync.WaitGroup
 	running.Go(func() { p.Main(t.Context(), append([]string{"queue", "consume", "q"}, args...)) })
 	t.Cleanup(running.Wait)
@@ -176,7 +179,7 @@ func (c *testCluster) refusedRedrive(reasons ...string) {
 	c.t.Helper()
 	got := c.run("", "dlq", "redrive", "q", "--yes")
 	for _, reason := range reasons {
-		if got.status != statusError || !strings.Contains(got.stderr, reason) {
+		if got.status != command.StatusError || !strings.Contains(got.stderr, reason) {
 			c.t.Errorf("%+v, want %q", got, reason)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/internal/cli/remote"
 )
 
 // The dialer connects to nothing. It only notes where a command wanted to go.
@@ -25,19 +27,19 @@ func TestDefaultServiceIsOnlyForDev(t *testing.T) {
 	properties := write("client.properties", "bootstrap.servers=kafka.invalid:9092\n")
 
 	for _, service := range []struct{ command, flag, address string }{
-		{"schema", "--registry", devAddress(devRegistryPort)},
-		{"connect", "--url", devAddress(devConnectPort)},
+		{"schema", "--registry", remote.DevAddress(remote.DevRegistryPort)},
+		{"connect", "--url", remote.DevAddress(remote.DevConnectPort)},
 	} {
 		for _, c := range []struct{ env, flags, want string }{
 			{want: service.address},
-			{env: brokersEnv + "=localhost", want: service.address},
-			{env: brokersEnv + "=SASL_SSL://127.0.0.1:9092,127.0.0.1:9093", want: service.address},
-			{env: brokersEnv + "=kafka.invalid:9092", flags: "--context dev", want: service.address},
-			{env: brokersEnv + "=kafka.invalid:9092", flags: service.flag + " 127.0.0.2:1", want: "127.0.0.2:1"},
-			{env: brokersEnv + "=kafka.invalid:9092"},
-			{env: brokersEnv + "=127.0.0.1:19092"},
-			{env: contextEnv + "=prod"},
-			{env: brokersEnv + "=localhost", flags: "--context prod"},
+			{env: remote.BrokersEnv + "=localhost", want: service.address},
+			{env: remote.BrokersEnv + "=SASL_SSL://127.0.0.1:9092,127.0.0.1:9093", want: service.address},
+			{env: remote.BrokersEnv + "=kafka.invalid:9092", flags: "--context dev", want: service.address},
+			{env: remote.BrokersEnv + "=kafka.invalid:9092", flags: service.flag + " 127.0.0.2:1", want: "127.0.0.2:1"},
+			{env: remote.BrokersEnv + "=kafka.invalid:9092"},
+			{env: remote.BrokersEnv + "=127.0.0.1:19092"},
+			{env: remote.ContextEnv + "=prod"},
+			{env: remote.BrokersEnv + "=localhost", flags: "--context prod"},
 			{flags: "--command-config " + properties},
 		} {
 			var dialled string

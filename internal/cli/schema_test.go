@@ -11,48 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"golang.org/x/text/encoding/unicode"
-
-	"github.com/moldau/moldau/internal/schema"
-	"github.com/moldau/moldau/serde"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
-
-func TestParseSubjectVersion(t *testing.T) {
-	for arg, want := range map[string]subjectVersion{
-		"a": {"a", serde.Latest}, "a:3": {"a", 3}, "a:latest": {"a", serde.Latest}, "urn:a": {"urn:a", serde.Latest}, "7": {"7", serde.Latest},
-		"a:1:2": {"a:1", 2}, ":.staging:7": {":.staging:7", serde.Latest}, ":.staging:a:7": {":.staging:a", 7},
-	} {
-		if got, err := parseSubjectVersion(arg); err != nil || got != want {
-			t.Errorf("%s: %v, %v; want %v", arg, got, err, want)
-		}
-	}
-	for _, arg := range []string{"", ":1", "..:1", "a:0", "a:-1", "a:99999999999"} {
-		if got, err := parseSubjectVersion(arg); err == nil {
-			t.Errorf("%s is %v", arg, got)
-		}
-	}
-}
-
-func TestSchemaFilesAsPeopleSaveThem(t *testing.T) {
-	const clean = "// Čech\nsyntax = \"proto3\";\nmessage A {}\n"
-	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(clean)
-	for _, saved := range []string{clean, "\ufeff" + clean, strings.ReplaceAll(clean, "\n", "\r\n"), utf16} {
-		file, err := (&Program{Stdin: strings.NewReader(saved)}).readSchemaFile(t.Context(), "-", "")
-		if err != nil || file.text != clean || file.format != schema.Protobuf {
-			t.Errorf("%q: %+v, %v", saved, file, err)
-		}
-	}
-}
-
-func TestDefaultRegistryIsOnlyForDev(t *testing.T) {
-	for brokers, want := range map[string]bool{
-		"127.0.0.1:9092": true, "localhost:9093,localhost:9092": true, "localhost:19092": false, "kafka:9092": false, "localhost:9092,kafka:9092": false,
-	} {
-		if got := isDevCluster(strings.Split(brokers, ",")); got != want {
-			t.Errorf("%s: %v", brokers, got)
-		}
-	}
-}
 
 // Every address is dialled as the one mock registry, which wants a login.
 func TestRegistryGetsOnlyItsOwnCredentials(t *testing.T) {
@@ -67,7 +27,7 @@ func TestRegistryGetsOnlyItsOwnCredentials(t *testing.T) {
 	}))
 	defer server.Close()
 	var out bytes.Buffer
-	p := &Program{Stdout: &out, Stderr: &out, Environ: []string{"XDG_CONFIG_HOME=" + t.TempDir(), passwordEnv + "=secret"},
+	p := &Program{Stdout: &out, Stderr: &out, Environ: []string{"XDG_CONFIG_HOME=" + t.TempDir(), remote.PasswordEnv + "=secret"},
 		Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, server.Listener.Addr().String())
 		}}

@@ -18,6 +18,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
 
 // scriptState is what the commands of one script share. Its zero value is its key.
@@ -48,7 +50,7 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 	"registry": func(ts *testscript.TestScript, _ bool, _ []string) {
 		cluster, err := startScriptCluster(ts.Setenv, ts.Defer, embedded.SchemaRegistry())
 		ts.Check(err)
-		ts.Setenv(registryURLEnv, cluster.SchemaRegistryURL())
+		ts.Setenv(remote.RegistryURLEnv, cluster.SchemaRegistryURL())
 	},
 
 	"connectworker": startScriptWorker,
@@ -65,7 +67,7 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 
 	// hang leaves a transaction hanging in t-0, on a single broker that does not verify transactions.
 	"hang": func(ts *testscript.TestScript, _ bool, _ []string) {
-		ts.Check(writeHanging(context.Background(), ts.Getenv(brokersEnv), 1, 0, hangingProducerID))
+		ts.Check(writeHanging(context.Background(), ts.Getenv(remote.BrokersEnv), 1, 0, hangingProducerID))
 	},
 
 	// eventually REGEX PROGRAM ARGS... runs a program until it succeeds and its output matches.
@@ -90,8 +92,8 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 	// fits checks that no line of the last output is wider than a table may be.
 	"fits": func(ts *testscript.TestScript, _ bool, _ []string) {
 		for line := range strings.SplitSeq(ts.ReadFile("stdout"), "\n") {
-			if textWidth(line) > tableWidth {
-				ts.Fatalf("%d columns: %s", textWidth(line), line)
+			if display.TextWidth(line) > display.TableWidth {
+				ts.Fatalf("%d columns: %s", display.TextWidth(line), line)
 			}
 		}
 	},

@@ -20,7 +20,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/nodecmd"
+	"github.com/moldau/moldau/internal/cli/remote"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -58,7 +63,10 @@ func note(format string, args ...any) {
 	fmt.Fprintf(f, format+"\n", args...)
 }
 
-func startFake(ctx context.Context, cfg *config.Broker, logger *slog.Logger, _ *slog.LevelVar) (Broker, error) {
+// fakeRuntime stands in for real nodes in scripts.
+type fakeRuntime struct{}
+
+func (fakeRuntime) StartBroker(ctx context.Context, cfg *config.Broker, logger *slog.Logger, _ *slog.LevelVar) (nodecmd.Broker, error) {
 	switch os.Getenv("FAKE_FAULT") {
 	case "port":
 		return nil, fmt.Errorf("listening at %s: %w", cfg.Listeners[0].Address(), syscall.EADDRINUSE)
@@ -73,7 +81,12 @@ func startFake(ctx context.Context, cfg *config.Broker, logger *slog.Logger, _ *
 	}
 	_, err := os.Stat(cfg.LogDirs[0])
 	note("node %d, partitions %d, directory there %v", cfg.NodeID, cfg.NumPartitions, err == nil)
-	f := &fakeBroker{addr: cfg.Listeners[0].Address(), url: httpURL(cfg.HTTP), failed: make(chan error, 1)}
+	f := &fakeBroker{addr: cfg.Listeners[0].Address(), failed: make(chan error, 1)}
+	if cfg.HTTP.Address != "" && cfg.HTTP.CertFile != "" {
+		f.url = "https://" + cfg.HTTP.Address
+	} else if cfg.HTTP.Address != "" {
+		f.url = "http://" + cfg.HTTP.Address
+	}
 	if len(cfg.Voters) > 1 {
 		f.node = fmt.Sprintf(" node %d", cfg.NodeID)
 		note("replicas %d", cfg.DefaultReplicationFactor)
@@ -82,7 +95,7 @@ func startFake(ctx context.Context, cfg *config.Broker, logger *slog.Logger, _ *
 		return nil, errors.New("no room")
 	}
 	if dir := os.Getenv("FAKE_SOCKETS"); dir != "" {
-		if err := serveFake(cfg, dir); err != nil {
+		if err := clitest.ServeFake(cfg, dir); err != nil {
 			return nil, err
 		}
 		go f.failOn(filepath.Join(dir, fmt.Sprintf("fail%d", cfg.NodeID)))
@@ -93,19 +106,19 @@ func startFake(ctx context.Context, cfg *config.Broker, logger *slog.Logger, _ *
 	return f, nil
 }
 
-func adoptFake(_ context.Context, cfg *config.Broker, _ *slog.Logger, dir string) ([]Adopted, error) {
+func (fakeRuntime) AdoptTopics(_ context.Context, cfg *config.Broker, _ *slog.Logger, dir string) ([]broker.Adopted, error) {
 	if filepath.Base(dir) == "empty" {
 		return nil, errors.New("there is no partition directory")
 	}
 	if filepath.Base(dir) == "half" {
-		return []Adopted{{"orders", ids.UUID{1, 2, 3}, 4, nil}}, errors.New("adopt topic payments: partition 0 is missing")
+		return []broker.Adopted{{Topic: "orders", ID: ids.UUID{1, 2, 3}, Partitions: 4}}, errors.New("adopt topic payments: partition 0 is missing")
 	}
 	note("adopt %s of %s", filepath.Base(dir), filepath.Base(cfg.LogDirs[0]))
-	return []Adopted{{"orders", ids.UUID{1, 2, 3}, 4, map[string]string{"retention.ms": "-1", "cleanup.policy": "delete"}}}, nil
+	return []broker.Adopted{{Topic: "orders", ID: ids.UUID{1, 2, 3}, Partitions: 4, Configs: map[string]string{"retention.ms": "-1", "cleanup.policy": "delete"}}}, nil
 }
 
-func recoverFake(_ context.Context, _ *config.Broker, _ *slog.Logger, confirm func(Survivor) error) error {
-	err := confirm(Survivor{ClusterID: "fake", Voters: []ids.NodeID{1, 2, 3}, LogEnd: 70, Uncommitted: 2})
+func (fakeRuntime) RecoverQuorum(_ context.Context, _ *config.Broker, _ *slog.Logger, confirm func(broker.Survivor) error) error {
+	err := confirm(broker.Survivor{ClusterID: "fake", Voters: []ids.NodeID{1, 2, 3}, LogEnd: 70, Uncommitted: 2})
 	if err == nil {
 		note("recovered")
 	}
@@ -117,11 +130,10 @@ func TestMain(m *testing.M) {
 		"moldau": func() {
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 			defer stop()
-			p := &Program{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Environ: os.Environ(), Version: "1.2.3",
-				StartBroker: startFake, AdoptTopics: adoptFake, RecoverQuorum: recoverFake}
+			p := &Program{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Environ: os.Environ(), Version: "1.2.3", Nodes: fakeRuntime{}}
 			if dir := os.Getenv("FAKE_SOCKETS"); dir != "" {
 				p.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
-					return new(net.Dialer).DialContext(ctx, "unix", fakeSocket(dir, address))
+					return new(net.Dialer).DialContext(ctx, "unix", clitest.FakeSocket(dir, address))
 				}
 			}
 			os.Exit(p.Main(ctx, os.Args[1:]))
@@ -151,7 +163,7 @@ func TestKafkaScripts(t *testing.T) {
 		}
 		turn.Lock()
 		env.Defer(turn.Unlock)
-		env.Setenv(brokersEnv, brokers)
+		env.Setenv(remote.BrokersEnv, brokers)
 		return emptyCluster(t.Context(), brokers)
 	}))
 }
@@ -190,7 +202,7 @@ func startScriptCluster(setenv func(name, value string), atEnd func(func()), opt
 		return nil, err
 	}
 	atEnd(func() { cluster.Close() })
-	setenv(brokersEnv, strings.Join(cluster.Addrs(), ","))
+	setenv(remote.BrokersEnv, strings.Join(cluster.Addrs(), ","))
 	return cluster, nil
 }
 
@@ -212,8 +224,8 @@ func emptyCluster(ctx context.Context, brokers string) error {
 		}
 		_, _ = admin.DeleteGroups(ctx, groups.Groups()...) // the next round shows what is left
 		_, _ = admin.DeleteTopics(ctx, topics.Names()...)
-		if err := sleep(ctx, 100*time.Millisecond); err != nil {
-			return fmt.Errorf("topics %v and groups %v remain: %w", topics.Names(), groups.Groups(), errors.Join(topicsErr, groupsErr, err))
+		if !kclient.Sleep(ctx, 100*time.Millisecond) {
+			return fmt.Errorf("topics %v and groups %v remain: %w", topics.Names(), groups.Groups(), errors.Join(topicsErr, groupsErr, ctx.Err()))
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -9,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // startStreamsApp returns a cluster on which application "shop" has run. Its topic "shop-own-changelog"
@@ -40,16 +39,17 @@ var streamsAppTopics = []string{"orders", "shop-eu-sums-changelog", "shop-items-
 
 func (c *testCluster) putManifest(app, key, value string) {
 	c.t.Helper()
-	c.ok(value+"\n", "put", app+manifestSuffix, "--key", key)
+	c.ok(value+"\n", "put", app+admin.StreamsManifestSuffix, "--key", key)
 }
 
 func (c *testCluster) expectStreamsApp(hasOffsets bool, topics ...string) {
 	c.t.Helper()
-	var listed []listedTopic
+	type topicJSON struct{ Name string }
+	var listed []topicJSON
 	if err := json.Unmarshal([]byte(c.ok("", "topic", "ls", "-o", "json").stdout), &listed); err != nil {
 		c.t.Fatal(err)
 	}
-	if !slices.EqualFunc(listed, topics, func(t listedTopic, name string) bool { return t.Name == name }) {
+	if !slices.EqualFunc(listed, topics, func(t topicJSON, name string) bool { return t.Name == name }) {
 		c.t.Errorf("topics %v, want %q", listed, topics)
 	}
 	offsets, err := kadm.NewClient(c.client).FetchOffsets(c.t.Context(), "shop")
@@ -60,7 +60,7 @@ func (c *testCluster) expectStreamsApp(hasOffsets bool, topics ...string) {
 
 func (c *testCluster) expectResetFails(app, text string) {
 	c.t.Helper()
-	if got := c.run("", "streams", "reset", app); got.status != statusError || !strings.Contains(got.stderr, text) {
+	if got := c.run("", "streams", "reset", app); got.status != command.StatusError || !strings.Contains(got.stderr, text) {
 		c.t.Fatalf("got %+v, want an error with %q", got, text)
 	}
 }
@@ -101,7 +101,7 @@ func TestStreamsResetToAPosition(t *testing.T) {
 	c := startStreamsApp(t)
 	c.ok("", "put", "orders", "a", "b")
 	for _, to := range []string{"", "1", "-1", "tomorrow", "@1700000000"} {
-		if got := c.run("", "streams", "reset", "shop", "--to="+to); got.status != statusUsage {
+		if got := c.run("", "streams", "reset", "shop", "--to="+to); got.status != command.StatusUsage {
 			t.Errorf("--to %s: got %+v, want a usage error", to, got)
 		}
 	}
@@ -166,22 +166,4 @@ func TestStreamsResetFinishesWhatAnEarlierOneLeft(t *testing.T) {
 	c.ok("", "topic", "rm", "shop-eu-sums-changelog")
 	c.ok("", "streams", "reset", "shop")
 	c.expectStreamsApp(false, "orders", "shop-own-changelog")
-}
-
-// laggingBroker still knows a topic for a number of requests.
-type laggingBroker struct{ stale int }
-
-func (b *laggingBroker) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
-	var topic kmsg.MetadataResponseTopic
-	if b.stale--; b.stale < 0 {
-		topic.ErrorCode = kerr.UnknownTopicOrPartition.Code
-	}
-	return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}}, nil
-}
-
-func TestStreamsResetWaitsForABrokerThatLags(t *testing.T) {
-	b := &laggingBroker{stale: 2}
-	if awaitDeletion(t.Context(), b, "shop-streams-manifest"); b.stale != -1 {
-		t.Errorf("returned after %d requests, want 3", 2-b.stale)
-	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/cli/command"
 )
 
 // withoutData are the commands that print logs or a greeting, and so have no -o json.
@@ -18,7 +20,8 @@ var withoutLiveNames = []string{"moldau debug dump-log", "moldau topic adopt", "
 
 // TestEveryCommand holds each command, including future ones, to what docs/reference/cli.md says of all.
 func TestEveryCommand(t *testing.T) {
-	root := new(Program).root()
+	aliases := map[string]string{"bootstrap-server": "brokers", "bootstrap-servers": "brokers", "replication-factor": "replicas"}
+	root := newRootCommand(new(command.Env), nil)
 	scripted := scriptedCommands(t, root)
 	var visit func(cmd *cobra.Command)
 	visit = func(cmd *cobra.Command) {
@@ -41,7 +44,7 @@ func TestEveryCommand(t *testing.T) {
 		if cmd.Name() == "rm" && cmd.Flags().Lookup("yes") == nil {
 			t.Errorf("%s does not ask on a terminal; use askToDelete", path)
 		}
-		for alias, name := range kafkaFlagNames {
+		for alias, name := range aliases {
 			if cmd.Flags().Lookup(alias) != cmd.Flags().Lookup(name) {
 				t.Errorf("%s does not accept --%s for --%s", path, alias, name)
 			}

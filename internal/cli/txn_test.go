@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
@@ -58,9 +60,10 @@ func (c *testCluster) beginTxn(id, value string) (end func(kgo.TransactionEndTry
 // leader returns the leader of a partition of t.
 func (c *testCluster) leader(partition int32) int32 {
 	c.t.Helper()
-	leader, err := findLeader(c.t.Context(), c.newClient(), admin.TopicPartition{Topic: "t", Partition: partition})
-	if err != nil {
-		c.t.Fatal(err)
+	topics, err := admin.FetchTopics(c.t.Context(), c.newClient(), []string{"t"})
+	leader, ok := admin.PartitionLeaders(topics)[admin.TopicPartition{Topic: "t", Partition: partition}]
+	if err != nil || !ok {
+		c.t.Fatalf("the metadata has no partition t-%d: %v", partition, err)
 	}
 	return leader
 }
@@ -129,11 +132,11 @@ func TestTxnListAndDescribe(t *testing.T) {
 	began := time.Now().UnixMilli()
 	c.beginTxn("open", "b")
 	want := "TRANSACTIONAL ID STATE PRODUCER ID COORDINATOR\ndone CompleteCommit 0 1\nopen Ongoing 1 1\n"
-	if got := squeeze(c.ok("", "txn", "ls").stdout); got != want {
+	if got := clitest.Squeeze(c.ok("", "txn", "ls").stdout); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 	got := c.run("", "txn", "describe", "open", "nobody", "-o", "json")
-	if got.status != statusError || !strings.Contains(got.stderr, `transactional id "nobody" does not exist`) {
+	if got.status != command.StatusError || !strings.Contains(got.stderr, `transactional id "nobody" does not exist`) {
 		t.Errorf("%+v", got)
 	}
 	described := decodeJSON[[]admin.Txn](t, got.stdout)
@@ -141,10 +144,10 @@ func TestTxnListAndDescribe(t *testing.T) {
 		described[0].StartMs < began || !slices.Equal(described[0].Partitions, []admin.TopicPartition{{Topic: "t", Partition: 0}}) {
 		t.Errorf("%+v", described)
 	}
-	if got := squeeze(c.ok("", "txn", "describe", "open").stdout); !strings.HasSuffix(got, " 10m0s t-0\n") {
+	if got := clitest.Squeeze(c.ok("", "txn", "describe", "open").stdout); !strings.HasSuffix(got, " 10m0s t-0\n") {
 		t.Error(got)
 	}
-	c.fails(statusUsage, "cannot be empty", "txn", "describe", "")
+	c.fails(command.StatusUsage, "cannot be empty", "txn", "describe", "")
 }
 
 func TestTxnAbortEndsOnlyHangingTransactions(t *testing.T) {
@@ -160,11 +163,11 @@ func TestTxnAbortEndsOnlyHangingTransactions(t *testing.T) {
 		got[0].StartOffset != 0 || got[1].TopicPartition != (admin.TopicPartition{Topic: "t", Partition: 1}) || got[1].ProducerID != known {
 		t.Fatalf("hanging: %+v", got)
 	}
-	c.fails(statusError, `transactional id "open" has it open; wait until`, "txn", "abort", "t", "-p", "0", "--start-offset", "1")
-	c.fails(statusError, "no open transaction starts at offset 7 of t-0", "txn", "abort", "t", "-p", "0", "--start-offset", "7")
-	c.fails(statusError, "has no partition 2", "txn", "abort", "t", "-p", "2", "--start-offset", "0")
-	c.fails(statusError, `topic "u" does not exist`, "txn", "abort", "u", "-p", "0", "--start-offset", "0")
-	c.fails(statusUsage, "are required", "txn", "abort", "t", "-p", "0")
+	c.fails(command.StatusError, `transactional id "open" has it open; wait until`, "txn", "abort", "t", "-p", "0", "--start-offset", "1")
+	c.fails(command.StatusError, "no open transaction starts at offset 7 of t-0", "txn", "abort", "t", "-p", "0", "--start-offset", "7")
+	c.fails(command.StatusError, "has no partition 2", "txn", "abort", "t", "-p", "2", "--start-offset", "0")
+	c.fails(command.StatusError, `topic "u" does not exist`, "txn", "abort", "u", "-p", "0", "--start-offset", "0")
+	c.fails(command.StatusUsage, "are required", "txn", "abort", "t", "-p", "0")
 	end(kgo.TryCommit)
 	c.ok("", "txn", "abort", "t", "-p", "0", "--start-offset", "0")
 	c.ok("", "txn", "abort", "t", "-p", "1", "--start-offset", "0")
@@ -188,7 +191,7 @@ func TestTxnAbortRefusesWithoutTheCoordinator(t *testing.T) {
 	}
 	c.await("the coordinator to be missed", func() bool {
 		got := c.run("", "txn", "abort", "t", "-p", "0", "--start-offset", "0", "--timeout", "1s")
-		if got.status == statusOK {
+		if got.status == command.StatusOK {
 			t.Fatal(got.stdout)
 		}
 		return strings.Contains(got.stderr, "has no leader, so its transactions are unknown")
@@ -216,7 +219,7 @@ func TestTxnThatIsCommittingIsNotHanging(t *testing.T) {
 		owned, err = admin.FindOwners(t.Context(), client, open)
 		return err == nil
 	})
-	if len(owned) != 1 || owned[0].Owner == nil || !strings.Contains(explainOwner(owned[0].Owner), "is in state PrepareCommit") {
+	if len(owned) != 1 || owned[0].Owner == nil || owned[0].Owner.State != "PrepareCommit" {
 		t.Errorf("%+v", owned)
 	}
 }

@@ -9,30 +9,33 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 )
 
-func (p *Program) version() *cobra.Command {
-	var output outputFlag
+func newVersionCommand(env *command.Env) *cobra.Command {
+	var output command.OutputFlag
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of this program",
-		Args:  names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
+		Args:  command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			v := struct {
 				Version string `json:"version"`
 				Commit  string `json:"commit"`
 				Go      string `json:"go"`
 				OS      string `json:"os"`
 				Arch    string `json:"arch"`
-			}{p.Version, commit(buildInfo()), runtime.Version(), runtime.GOOS, runtime.GOARCH}
-			if output.json() {
-				return printJSON(p.Stdout, v)
+			}{env.Version, commit(buildInfo()), runtime.Version(), runtime.GOOS, runtime.GOARCH}
+			if output.JSON() {
+				return display.PrintJSON(env.Stdout, v)
 			}
-			_, err := fmt.Fprintf(p.Stdout, "moldau %s (commit %s, %s, %s/%s)\n", v.Version, v.Commit, v.Go, v.OS, v.Arch)
+			_, err := fmt.Fprintf(env.Stdout, "moldau %s (commit %s, %s, %s/%s)\n", v.Version, v.Commit, v.Go, v.OS, v.Arch)
 			return err
 		}),
 	}
-	output.add(cmd, "text", "json")
+	output.Add(cmd, "text", "json")
 	return cmd
 }
 
@@ -55,12 +58,11 @@ func buildInfo() *debug.BuildInfo {
 	return &debug.BuildInfo{}
 }
 
-// pseudoVersion matches the end of the version that Go gives a commit without a tag.
-var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
-
 // commit returns what a binary was built from. The go command records it for a build in a clone.
 // After go install MODULE@VERSION, it is known only if the version contains it.
 func commit(info *debug.BuildInfo) string {
+	// The end of the version that Go gives a commit without a tag.
+	pseudoVersion := regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
 	revision, dirty := "unknown", ""
 	if m := pseudoVersion.FindStringSubmatch(info.Main.Version); m != nil {
 		revision = m[1]

@@ -1,4 +1,4 @@
-package cli
+package clitest
 
 import (
 	"encoding/binary"
@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,14 +17,17 @@ import (
 	"github.com/moldau/moldau/internal/broker/config"
 )
 
-// fakeSocket is where the fake broker of an address listens.
-func fakeSocket(dir, address string) string {
+// host is the address that every fake broker advertises.
+const host = "127.0.0.1"
+
+// FakeSocket is where the fake broker of an address listens.
+func FakeSocket(dir, address string) string {
 	return filepath.Join(dir, strings.ReplaceAll(address, ":", "-"))
 }
 
-// serveFake answers clients as a node of a cluster whose voters are brokers, up once they listen.
-func serveFake(cfg *config.Broker, dir string) error {
-	l, err := net.Listen("unix", fakeSocket(dir, cfg.Listeners[0].Address()))
+// ServeFake answers clients as a node of a cluster whose voters are brokers, up once they listen.
+func ServeFake(cfg *config.Broker, dir string) error {
+	l, err := net.Listen("unix", FakeSocket(dir, cfg.Listeners[0].Address()))
 	if err != nil {
 		return err
 	}
@@ -43,8 +47,8 @@ func serveFake(cfg *config.Broker, dir string) error {
 	return nil
 }
 
-// dialFake connects to a fake broker of this process.
-func dialFake(cfg *config.Broker, dir string) net.Conn {
+// DialFake connects to a fake broker of this process.
+func DialFake(cfg *config.Broker, dir string) net.Conn {
 	ours, theirs := net.Pipe()
 	go func() {
 		defer theirs.Close()
@@ -54,10 +58,10 @@ func dialFake(cfg *config.Broker, dir string) net.Conn {
 	return ours
 }
 
-const emptyAt = 9
+const EmptyAt = 9
 
 // answerFake answers one request. The last voter leads the quorum, and nobody partition 0 of the topic t. The node leads the others, but
-// acknowledges nothing, and all that was written to them is deleted: they begin and end at emptyAt.
+// acknowledges nothing, and all that was written to them is deleted: they begin and end at EmptyAt.
 func answerFake(cfg *config.Broker, nc net.Conn, dir string) error {
 	var size [4]byte
 	if _, err := io.ReadFull(nc, size[:]); err != nil {
@@ -82,7 +86,7 @@ func answerFake(cfg *config.Broker, nc net.Conn, dir string) error {
 	case *kmsg.MetadataResponse:
 		resp.ControllerID = int32(cfg.NodeID)
 		for i, v := range cfg.Voters {
-			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(v.ID), Host: devHost, Port: first + int32(i)})
+			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(v.ID), Host: host, Port: first + int32(i)})
 		}
 		if cfg.NumPartitions > 0 {
 			partitions := []kmsg.MetadataResponseTopicPartition{{ErrorCode: kerr.LeaderNotAvailable.Code, Leader: -1, Replicas: []int32{9}}}
@@ -100,7 +104,7 @@ func answerFake(cfg *config.Broker, nc net.Conn, dir string) error {
 	case *kmsg.ListOffsetsResponse:
 		topic := kmsg.ListOffsetsResponseTopic{Topic: "t"}
 		for i := int32(1); i < cfg.NumPartitions; i++ {
-			topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: i, Offset: emptyAt})
+			topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: i, Offset: EmptyAt})
 		}
 		resp.Topics = append(resp.Topics, topic)
 	case *kmsg.FetchResponse:
@@ -111,8 +115,8 @@ func answerFake(cfg *config.Broker, nc net.Conn, dir string) error {
 	case *kmsg.DescribeClusterResponse:
 		for i, v := range cfg.Voters {
 			port := first + int32(i)
-			_, err := os.Stat(fakeSocket(dir, devAddress(int(port))))
-			resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: int32(v.ID), Host: devHost, Port: port, IsFenced: err != nil})
+			_, err := os.Stat(FakeSocket(dir, net.JoinHostPort(host, strconv.Itoa(int(port)))))
+			resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: int32(v.ID), Host: host, Port: port, IsFenced: err != nil})
 		}
 	}
 	out := append([]byte{0, 0, 0, 0}, frame[4:8]...)
@@ -123,15 +127,4 @@ func answerFake(cfg *config.Broker, nc net.Conn, dir string) error {
 	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
 	_, err := nc.Write(out)
 	return err
-}
-
-// failOn has the broker fail once a file is there.
-func (f *fakeBroker) failOn(file string) {
-	for {
-		if _, err := os.Stat(file); err == nil {
-			f.failed <- errors.New("every data directory is offline; repair one")
-			return
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
 }

@@ -1,4 +1,4 @@
-package cli
+package clustercmd
 
 import (
 	"context"
@@ -9,50 +9,53 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) cluster() *cobra.Command {
-	return group("cluster", "Check, balance, resize and upgrade a cluster", p.clusterHealth(), p.clusterBrokers(), p.clusterUpgrade(),
-		p.clusterBalance(), p.clusterDrain(), p.clusterUnregister(), p.clusterReplicate(), p.clusterRestartCheck())
+func NewClusterCommand(env *command.Env) *cobra.Command {
+	return command.Group("cluster", "Check, balance, resize and upgrade a cluster", clusterHealth(env), clusterBrokers(env), clusterUpgrade(env),
+		clusterBalance(env), clusterDrain(env), clusterUnregister(env), clusterReplicate(env), clusterRestartCheck(env))
 }
 
-func (p *Program) clusterBrokers() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func clusterBrokers(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:   "brokers",
 		Short: "List the brokers with their state and their leader and replica counts",
-		Args:  names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
+		Args:  command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			return client.WithSeed(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
 				v, _, err := admin.DescribeCluster(ctx, client, broker)
 				if err != nil {
 					return err
 				}
 				v.Probe(ctx, client)
 				if v.Denied() != nil {
-					fmt.Fprintf(p.Stderr, "the controller is not shown: %v\n", v.Denied())
+					fmt.Fprintf(env.Stderr, "the controller is not shown: %v\n", v.Denied())
 				} else if v.QuorumErr != nil {
-					fmt.Fprintf(p.Stderr, "no controller responded, so this list may be stale: %v\n", v.QuorumErr)
+					fmt.Fprintf(env.Stderr, "no controller responded, so this list may be stale: %v\n", v.QuorumErr)
 				}
 				if v.LeaderErr != nil {
-					fmt.Fprintf(p.Stderr, "the controller, broker %d, did not respond, so this list may be stale: %v\n", v.Quorum.Leader, v.LeaderErr)
+					fmt.Fprintf(env.Stderr, "the controller, broker %d, did not respond, so this list may be stale: %v\n", v.Quorum.Leader, v.LeaderErr)
 				}
-				return p.printBrokers(v, &output)
+				return printBrokers(env, v, &output)
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	return cmd
 }
 
-func (p *Program) printBrokers(v *admin.Cluster, output *outputFlag) error {
+func printBrokers(env *command.Env, v *admin.Cluster, output *command.OutputFlag) error {
 	brokers := v.Brokers()
-	if output.json() {
-		return printJSON(p.Stdout, brokers)
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, brokers)
 	}
-	tab := newTable(p.Stdout, "ID", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", "IN SYNC")
+	tab := display.NewTable(env.Stdout, "ID", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", "IN SYNC")
 	for _, b := range brokers {
 		state := b.State
 		if b.Draining && b.Replicas > 0 {
@@ -63,13 +66,13 @@ func (p *Program) printBrokers(v *admin.Cluster, output *outputFlag) error {
 		if b.Controller {
 			state += ", controller"
 		}
-		tab.row(b.ID, orDash(b.Address), orDash(b.Rack), state, b.Leads, b.Replicas, b.InSync)
+		tab.Row(b.ID, orDash(b.Address), orDash(b.Rack), state, b.Leads, b.Replicas, b.InSync)
 	}
-	if err := tab.flush(); err != nil {
+	if err := tab.Flush(); err != nil {
 		return err
 	}
 	if v.Quorum != nil && v.Quorum.Leader >= 0 && !slices.ContainsFunc(brokers, func(b *admin.Broker) bool { return b.Controller }) {
-		fmt.Fprintf(p.Stdout, "\nThe controller is node %d, a controller-only node; moldau quorum status lists the voters.\n", v.Quorum.Leader)
+		fmt.Fprintf(env.Stdout, "\nThe controller is node %d, a controller-only node; moldau quorum status lists the voters.\n", v.Quorum.Leader)
 	}
 	return nil
 }

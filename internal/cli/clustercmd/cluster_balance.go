@@ -1,4 +1,4 @@
-package cli
+package clustercmd
 
 import (
 	"context"
@@ -10,6 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/reassign"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/balance"
 )
@@ -21,8 +24,9 @@ const (
 
 func isPlanned(m admin.Move) bool { return m.Planned }
 
-func (p *Program) clusterBalance() *cobra.Command {
-	flags, command := moveFlags{client: clientFlags{p: p}}, balance.Command{Action: balance.Balance}
+func clusterBalance(env *command.Env) *cobra.Command {
+	flags := reassign.Flags{Client: remote.Brokers{Env: env}}
+	request := balance.Command{Action: balance.Balance}
 	cmd := &cobra.Command{
 		Use:   "balance",
 		Short: "Even out replicas, bytes and leaders across the brokers",
@@ -32,26 +36,26 @@ moves, and elect the preferred leaders. The controller also balances by itself w
 Partitions that you placed yourself are pinned, and stay where they are unless you give --unpin.
 The controller runs the moves, so they go on if this command is interrupted.`,
 		Example: "  moldau cluster balance --dry-run\n  moldau cluster balance",
-		Args:    names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			if flags.cancel {
-				return flags.plan(cmd.Context(), balance.Command{Action: balance.Cancel}, moveJob{inScope: isPlanned})
+		Args:    command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			if flags.Cancel {
+				return flags.Plan(cmd.Context(), balance.Command{Action: balance.Cancel}, reassign.Job{InScope: isPlanned})
 			}
-			return flags.plan(cmd.Context(), command, moveJob{inScope: isPlanned, finish: electPreferred, cancelWith: "moldau cluster balance --cancel"})
+			return flags.Plan(cmd.Context(), request, reassign.Job{InScope: isPlanned, Finish: electPreferred, CancelWith: "moldau cluster balance --cancel"})
 		}),
 	}
-	flags.add(cmd, cancelPlannedUsage)
-	cmd.Flags().BoolVar(&command.Unpin, "unpin", false, "hand the partitions that you placed yourself back to the balancer, for good")
-	cmd.Flags().BoolVar(&command.FewerRacks, "allow-fewer-racks", false, fewerRacksUsage)
+	flags.Add(cmd, cancelPlannedUsage)
+	cmd.Flags().BoolVar(&request.Unpin, "unpin", false, "hand the partitions that you placed yourself back to the balancer, for good")
+	cmd.Flags().BoolVar(&request.FewerRacks, "allow-fewer-racks", false, fewerRacksUsage)
 	cmd.MarkFlagsMutuallyExclusive("unpin", "cancel")
 	return cmd
 }
 
 // electPreferred elects the preferred leaders of all partitions. That one of them is down or out
 // of sync is no failure: the controller elects it later.
-func electPreferred(ctx context.Context, m *mover) (note string, err error) {
+func electPreferred(ctx context.Context, m *reassign.Client) (note string, err error) {
 	var results kadm.ElectLeadersResults
-	err = m.request(ctx, func(ctx context.Context, adm *kadm.Client) (err error) {
+	err = m.Request(ctx, func(ctx context.Context, adm *kadm.Client) (err error) {
 		results, err = adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil)
 		return err
 	})
@@ -59,7 +63,7 @@ func electPreferred(ctx context.Context, m *mover) (note string, err error) {
 		return "", fmt.Errorf("the moves have finished, but electing the preferred leaders failed: %w; run moldau partition leader --all", err)
 	}
 	elected, failed := 0, 0
-	for r := range elections(results) {
+	for r := range reassign.Elections(results) {
 		if r.Err == nil {
 			elected++
 		} else if !errors.Is(r.Err, kerr.ElectionNotNeeded) {
@@ -67,7 +71,7 @@ func electPreferred(ctx context.Context, m *mover) (note string, err error) {
 		}
 	}
 	if failed > 0 {
-		fmt.Fprintf(m.p.Stderr, "warning: %s could not be elected; moldau partition leader --all tries again, and says why\n", prose.Count(failed, "preferred leader"))
+		fmt.Fprintf(m.Env.Stderr, "warning: %s could not be elected; moldau partition leader --all tries again, and says why\n", prose.Count(failed, "preferred leader"))
 	}
 	if elected == 0 {
 		return "", nil

@@ -1,12 +1,9 @@
-package cli
+package clustercmd
 
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,14 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/reassign"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-func (p *Program) clusterDrain() *cobra.Command {
-	flags, fewerRacks := moveFlags{client: clientFlags{p: p}}, false
+func clusterDrain(env *command.Env) *cobra.Command {
+	flags, fewerRacks := reassign.Flags{Client: remote.Brokers{Env: env}}, false
 	cmd := &cobra.Command{
 		Use:   "drain ID...",
 		Short: "Move all replicas off brokers, so that they can be stopped for good",
@@ -31,39 +32,39 @@ drained too: its replicas are copied from the others.
 
 The controller runs the moves, so they go on if this command is interrupted. Run it again to wait for them.`,
 		Example: "  moldau cluster drain 4 --dry-run\n  moldau cluster drain 4",
-		Args:    names(1, -1, "at least one broker id"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
-			brokers, err := parseNodeIDs(args)
+		Args:    command.Args(1, -1, "at least one broker id"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			brokers, err := command.ParseNodeIDs(args)
 			if err != nil {
 				return err
 			}
 			command := balance.Command{Action: balance.Drain, Brokers: admin.ConvertIDs[ids.NodeID](brokers), FewerRacks: fewerRacks}
-			job := moveJob{
-				inScope:    func(m admin.Move) bool { return admin.Overlap(m.From, brokers) || admin.Overlap(m.To, brokers) },
-				reached:    func(_ string, _ int32, replicas []int32) bool { return !admin.Overlap(replicas, brokers) },
-				finish:     func(ctx context.Context, m *mover) (string, error) { return m.afterDrain(ctx, brokers) },
-				cancelWith: "moldau cluster drain " + strings.Join(args, " ") + " --cancel",
+			job := reassign.Job{
+				InScope:    func(m admin.Move) bool { return admin.Overlap(m.From, brokers) || admin.Overlap(m.To, brokers) },
+				Reached:    func(_ string, _ int32, replicas []int32) bool { return !admin.Overlap(replicas, brokers) },
+				Finish:     func(ctx context.Context, m *reassign.Client) (string, error) { return afterDrain(ctx, m, brokers) },
+				CancelWith: "moldau cluster drain " + strings.Join(args, " ") + " --cancel",
 			}
-			if flags.cancel {
-				command.Action, job.finish = balance.Undrain, nil
+			if flags.Cancel {
+				command.Action, job.Finish = balance.Undrain, nil
 			}
-			return flags.plan(cmd.Context(), command, job)
+			return flags.Plan(cmd.Context(), command, job)
 		}),
 	}
-	flags.add(cmd, "cancel the unfinished moves, and let the brokers have replicas again")
-	cmd.ValidArgsFunction = flags.client.completeBrokers
+	flags.Add(cmd, "cancel the unfinished moves, and let the brokers have replicas again")
+	cmd.ValidArgsFunction = flags.Client.CompleteBrokers
 	cmd.Flags().BoolVar(&fewerRacks, "allow-fewer-racks", false, fewerRacksUsage)
 	return cmd
 }
 
 // afterDrain says what is left to do in order to retire brokers that have no replicas.
-func (m *mover) afterDrain(ctx context.Context, brokers []int32) (string, error) {
+func afterDrain(ctx context.Context, m *reassign.Client, brokers []int32) (string, error) {
 	var v *admin.Cluster
-	err := m.request(ctx, func(ctx context.Context, _ *kadm.Client) (err error) {
-		if v, _, err = admin.DescribeCluster(ctx, m.client, m.client); err != nil {
+	err := m.Request(ctx, func(ctx context.Context, _ *kadm.Client) (err error) {
+		if v, _, err = admin.DescribeCluster(ctx, m.Kafka, m.Kafka); err != nil {
 			return err
 		}
-		return v.ReadAside(ctx, m.client, brokers)
+		return v.ReadAside(ctx, m.Kafka, brokers)
 	})
 	if err != nil {
 		return "", fmt.Errorf("the drain has finished, but the next steps are unknown: %w; run the command again", err)
@@ -87,35 +88,35 @@ type unregisteredBroker struct {
 	ID int32 `json:"id"`
 }
 
-func (p *Program) clusterUnregister() *cobra.Command {
-	client, output, force := clientFlags{p: p}, outputFlag{}, false
+func clusterUnregister(env *command.Env) *cobra.Command {
+	client, output, force := remote.Brokers{Env: env}, command.OutputFlag{}, false
 	cmd := &cobra.Command{
 		Use:   "unregister ID",
 		Short: "Remove a broker that is stopped for good from the cluster",
 		Long: `Remove a stopped broker from the cluster, so that it is no longer reported as missing. Drain it first.
 A voter of the controller quorum is refused until moldau quorum remove has removed it. If the broker is
 started again with its data directories, it registers as drained, and gets no replicas.`,
-		Args: names(1, 1, "one broker id"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
-			brokers, err := parseNodeIDs(args)
+		Args: command.Args(1, 1, "one broker id"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			brokers, err := command.ParseNodeIDs(args)
 			if err != nil {
 				return err
 			}
-			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
+			return client.WithSeed(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
 				if err := unregister(ctx, client, broker, brokers[0], force); err != nil {
 					return fmt.Errorf("cannot unregister broker %d: %w", brokers[0], err)
 				}
-				if output.json() {
-					return printJSON(p.Stdout, unregisteredBroker{brokers[0]})
+				if output.JSON() {
+					return display.PrintJSON(env.Stdout, unregisteredBroker{brokers[0]})
 				}
-				fmt.Fprintf(p.Stdout, "Unregistered broker %d.\n", brokers[0])
+				fmt.Fprintf(env.Stdout, "Unregistered broker %d.\n", brokers[0])
 				return nil
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeBrokers
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.CompleteBrokers
 	cmd.Flags().BoolVar(&force, "force", false, "unregister it even if it still has replicas, which stay assigned to it, or set-aside ones")
 	return cmd
 }
@@ -143,25 +144,4 @@ func unregister(ctx context.Context, client *kgo.Client, broker kmsg.Requestor, 
 		return err
 	}
 	return admin.ResponseError(resp.ErrorCode, resp.ErrorMessage)
-}
-
-// completeBrokers offers the ids of the registered brokers, within a second.
-func (f *clientFlags) completeBrokers(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	f.timeout = time.Second
-	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
-	defer cancel()
-	var offered []string
-	_ = f.answering(ctx, func(ctx context.Context, _ *kgo.Client, broker kmsg.Requestor) error {
-		members, err := admin.DescribeMembers(ctx, broker)
-		if err != nil {
-			return err
-		}
-		for _, b := range members.Brokers {
-			if id := strconv.Itoa(int(b.NodeID)); !slices.Contains(args, id) {
-				offered = append(offered, id)
-			}
-		}
-		return nil
-	})
-	return offered, cobra.ShellCompDirectiveNoFileComp
 }

@@ -1,4 +1,4 @@
-package cli
+package clustercmd
 
 import (
 	"context"
@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -21,8 +24,8 @@ type upgradeResult struct {
 	Features []admin.FeatureUpgrade `json:"features"`
 }
 
-func (p *Program) clusterUpgrade() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func clusterUpgrade(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "upgrade",
@@ -32,23 +35,23 @@ func (p *Program) clusterUpgrade() *cobra.Command {
 Until then the cluster writes only what the previous release can read, so that you can go back. Afterwards you cannot.
 Nothing is changed while a node is down or still runs an older release. Running it again is safe.`,
 		Example: "  moldau cluster upgrade --dry-run\n  moldau cluster upgrade",
-		Args:    names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
+		Args:    command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			return client.WithSeed(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
 				plan, err := upgradeCluster(ctx, client, broker, dryRun)
 				if err != nil {
 					return err
 				}
-				if output.json() {
-					return printJSON(p.Stdout, upgradeResult{dryRun, plan.Features})
+				if output.JSON() {
+					return display.PrintJSON(env.Stdout, upgradeResult{dryRun, plan.Features})
 				}
-				return p.printUpgrade(plan, dryRun)
+				return printUpgrade(env, plan, dryRun)
 			})
 		}),
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "check the upgrade and print what it would finalize, without changing anything")
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	return cmd
 }
 
@@ -116,12 +119,12 @@ func finalizeFeatures(ctx context.Context, broker kmsg.Requestor, features []adm
 	return fmt.Errorf("the controller did not confirm the upgrade: %w; check moldau cluster health, then run this command again", err)
 }
 
-func (p *Program) printUpgrade(plan admin.UpgradePlan, dryRun bool) error {
-	tab := newTable(p.Stdout, "FEATURE", "FROM", "TO")
+func printUpgrade(env *command.Env, plan admin.UpgradePlan, dryRun bool) error {
+	tab := display.NewTable(env.Stdout, "FEATURE", "FROM", "TO")
 	for _, f := range plan.Features {
-		tab.row(f.Name, f.From, f.To)
+		tab.Row(f.Name, f.From, f.To)
 	}
-	if err := tab.flush(); err != nil {
+	if err := tab.Flush(); err != nil {
 		return err
 	}
 	summary := "The upgrade is finalized."
@@ -131,6 +134,6 @@ func (p *Program) printUpgrade(plan admin.UpgradePlan, dryRun bool) error {
 	case dryRun:
 		summary = "Dry run: nothing was changed. The upgrade can be finalized, which cannot be undone."
 	}
-	_, err := fmt.Fprintf(p.Stdout, "\n%s\n", summary)
+	_, err := fmt.Fprintf(env.Stdout, "\n%s\n", summary)
 	return err
 }

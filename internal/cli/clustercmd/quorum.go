@@ -1,4 +1,4 @@
-package cli
+package clustercmd
 
 import (
 	"context"
@@ -11,21 +11,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) quorum() *cobra.Command {
-	return group("quorum", "Inspect and change the controller quorum", p.quorumStatus(), p.quorumAdd(), p.quorumRemove(), p.quorumRecover())
+func NewQuorumCommand(env *command.Env) *cobra.Command {
+	return command.Group("quorum", "Inspect and change the controller quorum", quorumStatus(env), quorumAdd(env), quorumRemove(env))
 }
 
-func (p *Program) quorumStatus() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func quorumStatus(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the leader, voters and observers of the quorum, and their lag",
-		Args:  names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
+		Args:  command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			return client.WithSeed(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
 				members, err := admin.DescribeMembers(ctx, broker)
 				if err != nil {
 					return err
@@ -34,25 +37,25 @@ func (p *Program) quorumStatus() *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("cannot describe the quorum: %w; run moldau cluster health to see which brokers are up", err)
 				}
-				return p.printQuorum(q, &output)
+				return printQuorum(env, q, &output)
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	return cmd
 }
 
-func (p *Program) printQuorum(q *admin.Quorum, output *outputFlag) error {
-	if output.json() {
-		return printJSON(p.Stdout, q)
+func printQuorum(env *command.Env, q *admin.Quorum, output *command.OutputFlag) error {
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, q)
 	}
 	leader := "No node leads"
 	if q.Leader >= 0 {
 		leader = fmt.Sprintf("Node %d leads", q.Leader)
 	}
-	fmt.Fprintf(p.Stdout, "%s, epoch %d, high watermark %d\n\n", leader, q.Epoch, q.HighWatermark)
-	tab := newTable(p.Stdout, "NODE", "ROLE", "ADDRESS", "LOG END", "BEHIND", "LAST CONTACT")
+	fmt.Fprintf(env.Stdout, "%s, epoch %d, high watermark %d\n\n", leader, q.Epoch, q.HighWatermark)
+	tab := display.NewTable(env.Stdout, "NODE", "ROLE", "ADDRESS", "LOG END", "BEHIND", "LAST CONTACT")
 	for _, n := range q.Voters {
 		role := "voter"
 		if n.ID == q.Leader {
@@ -63,10 +66,10 @@ func (p *Program) printQuorum(q *admin.Quorum, output *outputFlag) error {
 	for _, n := range q.Observers {
 		quorumRow(tab, q, n, "observer")
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
-func quorumRow(tab *table, q *admin.Quorum, n admin.QuorumNode, role string) {
+func quorumRow(tab *display.Table, q *admin.Quorum, n admin.QuorumNode, role string) {
 	address := n.Address
 	if address == "" {
 		address = "-"
@@ -85,5 +88,5 @@ func quorumRow(tab *table, q *admin.Quorum, n admin.QuorumNode, role string) {
 	case n.HeardMs >= 0:
 		heard = fmt.Sprintf("%v ago", time.Duration(q.Newest()-n.HeardMs)*time.Millisecond)
 	}
-	tab.row(n.ID, role, address, end, behind, heard)
+	tab.Row(n.ID, role, address, end, behind, heard)
 }

@@ -1,4 +1,4 @@
-package cli
+package clustercmd
 
 import (
 	"context"
@@ -15,12 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-func (p *Program) quorumAdd() *cobra.Command {
-	return p.quorumChange(addVoter, &cobra.Command{
+func quorumAdd(env *command.Env) *cobra.Command {
+	return quorumChange(env, addVoter, &cobra.Command{
 		Use:   "add ID...",
 		Short: "Make controllers that have joined the cluster voters",
 		Long: `Make controllers voters of the quorum, one after the other. Each must be running with --join, so that
@@ -31,8 +33,8 @@ Three voters tolerate one failure and five tolerate two. An even number tolerate
 	})
 }
 
-func (p *Program) quorumRemove() *cobra.Command {
-	return p.quorumChange(removeVoter, &cobra.Command{
+func quorumRemove(env *command.Env) *cobra.Command {
+	return quorumChange(env, removeVoter, &cobra.Command{
 		Use:   "remove ID...",
 		Short: "Remove voters from the quorum",
 		Long: `Remove voters from the quorum, one after the other; name those that are down first. The leader can be
@@ -54,25 +56,25 @@ type changedVoter struct {
 // voterChange changes one voter of the quorum q.
 type voterChange func(ctx context.Context, broker kmsg.Requestor, q *admin.Quorum, node int32) (*changedVoter, error)
 
-func (p *Program) quorumChange(change voterChange, cmd *cobra.Command) *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
-	cmd.Args = names(1, -1, "the node.id of one or more controllers")
-	cmd.RunE = run(func(cmd *cobra.Command, args []string) error {
-		nodes, err := parseNodeIDs(args)
+func quorumChange(env *command.Env, change voterChange, cmd *cobra.Command) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
+	cmd.Args = command.Args(1, -1, "the node.id of one or more controllers")
+	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
+		nodes, err := command.ParseNodeIDs(args)
 		if err != nil {
 			return err
 		}
 		for _, node := range nodes {
-			err := client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
+			err := client.WithSeed(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
 				q, err := awaitQuorum(ctx, broker)
 				if err != nil {
 					return err
 				}
 				outcome, err := change(ctx, broker, q, node)
-				if err == nil && output.json() {
-					err = json.NewEncoder(p.Stdout).Encode(outcome)
+				if err == nil && output.JSON() {
+					err = json.NewEncoder(env.Stdout).Encode(outcome)
 				} else if err == nil {
-					_, err = fmt.Fprintln(p.Stdout, outcome.text)
+					_, err = fmt.Fprintln(env.Stdout, outcome.text)
 				}
 				return err
 			})
@@ -82,15 +84,15 @@ func (p *Program) quorumChange(change voterChange, cmd *cobra.Command) *cobra.Co
 		}
 		return nil
 	})
-	client.add(cmd)
-	output.add(cmd, "text", "json")
-	cmd.ValidArgsFunction = client.completeControllers
+	client.Add(cmd)
+	output.Add(cmd, "text", "json")
+	cmd.ValidArgsFunction = completeControllers(&client)
 	return cmd
 }
 
 // completeControllers offers the voters and the observers that could become voters.
-func (f *clientFlags) completeControllers(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return f.completeWith(func(ctx context.Context, client *kgo.Client) (nodes []string, err error) {
+func completeControllers(f *remote.Brokers) cobra.CompletionFunc {
+	return f.CompleteWith(func(ctx context.Context, client *kgo.Client) (nodes []string, err error) {
 		q, err := awaitQuorum(ctx, client.SeedBrokers()[0])
 		if err != nil {
 			return nil, err
@@ -101,21 +103,7 @@ func (f *clientFlags) completeControllers(cmd *cobra.Command, args []string, typ
 			}
 		}
 		return nodes, nil
-	})(cmd, args, typed)
-}
-
-func parseNodeIDs(args []string) (nodes []int32, err error) {
-	for _, arg := range args {
-		id, err := strconv.ParseInt(arg, 10, 32)
-		if err != nil || id < 0 {
-			return nil, usagef("%q is not a node.id", arg)
-		}
-		if slices.Contains(nodes, int32(id)) {
-			return nil, usagef("node %d is named twice", id)
-		}
-		nodes = append(nodes, int32(id))
-	}
-	return nodes, nil
+	})
 }
 
 // electionPoll is how often a command looks whether the quorum has a leader again.

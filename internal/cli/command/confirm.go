@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bufio"
@@ -12,26 +12,27 @@ import (
 	"golang.org/x/term"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/display"
 )
 
 var errDeclined = errors.New("not confirmed, so nothing was changed; answer y, or give --yes")
 
-// interactive reports whether a person can be asked. A script that redirects any of the three
+// Interactive reports whether a person can be asked. A script that redirects any of the three
 // standard streams is never asked.
-func (p *Program) interactive() bool {
-	in, ok := p.Stdin.(*os.File)
-	return ok && term.IsTerminal(int(in.Fd())) && terminalWidth(p.Stdout) > 0 && terminalWidth(p.Stderr) > 0
+func (e *Env) Interactive() bool {
+	in, ok := e.Stdin.(*os.File)
+	return ok && term.IsTerminal(int(in.Fd())) && display.TerminalWidth(e.Stdout) > 0 && display.TerminalWidth(e.Stderr) > 0
 }
 
-// confirm asks a question if the program is interactive, and fails unless the answer is yes.
-func (p *Program) confirm(ctx context.Context, question string) error {
-	if !p.interactive() {
+// Confirm asks a question if the program is interactive, and fails unless the answer is yes.
+func (e *Env) Confirm(ctx context.Context, question string) error {
+	if !e.Interactive() {
 		return nil
 	}
-	fmt.Fprintf(p.Stderr, "%s [y/N] ", safeText(question))
+	fmt.Fprintf(e.Stderr, "%s [y/N] ", display.SafeText(question))
 	answers := make(chan string, 1)
 	go func() { // a read from a terminal cannot be cancelled
-		line, _ := bufio.NewReader(p.Stdin).ReadString('\n') // an error leaves no yes
+		line, _ := bufio.NewReader(e.Stdin).ReadString('\n') // an error leaves no yes
 		answers <- line
 	}()
 	var answer string
@@ -40,7 +41,7 @@ func (p *Program) confirm(ctx context.Context, question string) error {
 	case <-ctx.Done():
 	}
 	if !strings.HasSuffix(answer, "\n") {
-		fmt.Fprintln(p.Stderr)
+		fmt.Fprintln(e.Stderr)
 	}
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
 		return errDeclined
@@ -48,13 +49,13 @@ func (p *Program) confirm(ctx context.Context, question string) error {
 	return nil
 }
 
-// askFirst makes a finished command confirm a question before it runs, and adds --yes to skip that.
-func (p *Program) askFirst(cmd *cobra.Command, question func(args []string) string) *cobra.Command {
+// AskFirst makes a finished command confirm a question before it runs, and adds --yes to skip that.
+func (e *Env) AskFirst(cmd *cobra.Command, question func(args []string) string) *cobra.Command {
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation on a terminal")
 	act := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !*yes {
-			if err := p.confirm(cmd.Context(), question(args)); err != nil {
+			if err := e.Confirm(cmd.Context(), question(args)); err != nil {
 				return &runError{err}
 			}
 		}
@@ -63,9 +64,9 @@ func (p *Program) askFirst(cmd *cobra.Command, question func(args []string) stri
 	return cmd
 }
 
-// askToDelete is askFirst for a command whose arguments name what it deletes. loss ends the question.
-func (p *Program) askToDelete(cmd *cobra.Command, noun, loss string) *cobra.Command {
-	return p.askFirst(cmd, func(names []string) string {
+// AskToDelete is AskFirst for a command whose arguments name what it deletes. loss ends the question.
+func (e *Env) AskToDelete(cmd *cobra.Command, noun, loss string) *cobra.Command {
+	return e.AskFirst(cmd, func(names []string) string {
 		what := noun + " " + names[0]
 		if len(names) > 1 {
 			what = fmt.Sprintf("%s (%s)", prose.Count(len(names), noun), strings.Join(names, ", "))

@@ -1,9 +1,8 @@
-package cli
+package command
 
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -32,26 +31,26 @@ var kafkaFlagAdvice = map[string]string{
 	"moldau put --topic":          "the topic is an argument: moldau put TOPIC",
 }
 
-func normalizeFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+func NormalizeFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(cmp.Or(kafkaFlagNames[name], name))
 }
 
-// explainFlagError adds the next step to an error of parsing the flags of cmd.
-func explainFlagError(cmd *cobra.Command, err error) error {
+// ExplainFlagError adds the next step to an error of parsing the flags of cmd.
+func ExplainFlagError(cmd *cobra.Command, err error) error {
 	if cmd.HasSubCommands() { // the flag probably belongs to a subcommand that does not exist
-		if err := noSuchCommand(cmd, cmd.Flags().Args()); err != nil {
+		if err := NoSuchCommand(cmd, cmd.Flags().Args()); err != nil {
 			return err
 		}
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
 		if advice := kafkaFlagAdvice[cmd.CommandPath()+" --"+unknown.GetSpecifiedName()]; advice != "" {
-			return advisedf("%v; %s", err, advice)
+			return Advisedf("%v; %s", err, advice)
 		}
 		if near := nearFlag(cmd, unknown.GetSpecifiedName()); near != "" {
-			return advisedf("%v; did you mean --%s?", err, near)
+			return Advisedf("%v; did you mean --%s?", err, near)
 		}
 	}
-	return advisedf("%v; %s --help lists the flags", err, cmd.CommandPath())
+	return Advisedf("%v; %s --help lists the flags", err, cmd.CommandPath())
 }
 
 // nearFlag returns a flag of cmd whose name is close to name, or "". cobra has such a search only for
@@ -68,18 +67,13 @@ func nearFlag(cmd *cobra.Command, name string) string {
 	return ""
 }
 
-// advisedf returns a usage error that names the next step itself, so that it stays one line.
-func advisedf(format string, args ...any) error {
-	return &usageError{text: fmt.Sprintf(format, args...), advised: true}
-}
-
-// completeChoices offers fixed values for a flag.
-func completeChoices(cmd *cobra.Command, flag string, values ...string) {
+// CompleteChoices offers fixed values for a flag.
+func CompleteChoices(cmd *cobra.Command, flag string, values ...string) {
 	_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// firstArgument completes only the first argument of a command.
-func firstArgument(complete cobra.CompletionFunc) cobra.CompletionFunc {
+// FirstArgument completes only the first argument of a command.
+func FirstArgument(complete cobra.CompletionFunc) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"log/slog"
@@ -7,28 +7,28 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// logFlags say how a broker in this process logs, to standard error.
-type logFlags struct{ format, level string }
+// LogFlags say how a broker in this process logs, to standard error.
+type LogFlags struct{ Format, Level string }
 
-func (f *logFlags) add(cmd *cobra.Command, level string) {
-	cmd.Flags().StringVar(&f.format, "log-format", "text", "format of the log on standard error: text or json")
-	cmd.Flags().StringVar(&f.level, "log-level", level, "minimum log level: debug, info, warn or error")
+func (f *LogFlags) Add(cmd *cobra.Command, level string) {
+	cmd.Flags().StringVar(&f.Format, "log-format", "text", "format of the log on standard error: text or json")
+	cmd.Flags().StringVar(&f.Level, "log-level", level, "minimum log level: debug, info, warn or error")
 	_ = cmd.RegisterFlagCompletionFunc("log-format", cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("log-level", cobra.FixedCompletions([]string{"debug", "info", "warn", "error"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// logger returns a logger, and the level that it heeds from then on.
-func (f *logFlags) logger(p *Program) (*slog.Logger, *slog.LevelVar, error) {
+// Logger returns a logger, and the level that it heeds from then on.
+func (f *LogFlags) Logger(env *Env) (*slog.Logger, *slog.LevelVar, error) {
 	level := new(slog.LevelVar)
-	if strings.ContainsAny(f.level, "+-") || level.UnmarshalText([]byte(f.level)) != nil {
-		return nil, nil, usagef("--log-level %s: it must be debug, info, warn or error", f.level)
+	if strings.ContainsAny(f.Level, "+-") || level.UnmarshalText([]byte(f.Level)) != nil {
+		return nil, nil, Usagef("--log-level %s: it must be debug, info, warn or error", f.Level)
 	}
 	options := &slog.HandlerOptions{Level: level}
-	switch f.format {
+	switch f.Format {
 	case "text":
-		return slog.New(slog.NewTextHandler(p.Stderr, options)), level, nil
+		return slog.New(slog.NewTextHandler(env.Stderr, options)), level, nil
 	case "json":
-		return slog.New(slog.NewJSONHandler(p.Stderr, options)), level, nil
+		return slog.New(slog.NewJSONHandler(env.Stderr, options)), level, nil
 	}
-	return nil, nil, usagef("--log-format %s: it must be text or json", f.format)
+	return nil, nil, Usagef("--log-format %s: it must be text or json", f.Format)
 }

@@ -1,16 +1,22 @@
-package cli
+package command
 
 import (
+	"crypto/rand"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/term"
 )
 
-// promptSecret reads a line from a terminal without echoing it. Ctrl-C ends it with the terminal
+// PromptSecret reads a line from a terminal without echoing it. Ctrl-C ends it with the terminal
 // restored; the read then stays behind until the process exits.
-func (p *Program) promptSecret(terminal *os.File, prompt string) (string, error) {
+func (e *Env) PromptSecret(terminal *os.File, prompt string) (string, error) {
 	fd := int(terminal.Fd())
 	state, err := term.GetState(fd)
 	if err != nil {
@@ -19,8 +25,8 @@ func (p *Program) promptSecret(terminal *os.File, prompt string) (string, error)
 	interrupted := make(chan os.Signal, 1)
 	signal.Notify(interrupted, os.Interrupt)
 	defer signal.Stop(interrupted)
-	fmt.Fprint(p.Stderr, prompt)
-	defer fmt.Fprintln(p.Stderr)
+	fmt.Fprint(e.Stderr, prompt)
+	defer fmt.Fprintln(e.Stderr)
 
 	var line []byte
 	read := make(chan error, 1)
@@ -34,6 +40,58 @@ func (p *Program) promptSecret(terminal *os.File, prompt string) (string, error)
 		return string(line), err
 	case <-interrupted:
 		_ = term.Restore(fd, state) // nothing else can be done about a terminal that has gone
-		return "", errInterrupted
+		return "", ErrInterrupted
 	}
+}
+
+const passwordBytesMax = 4096
+
+// NewPassword generates a password, asks for one twice at a terminal, or reads standard input.
+func (e *Env) NewPassword(generate bool) (string, error) {
+	if generate {
+		return rand.Text(), nil
+	}
+	f, ok := e.Stdin.(*os.File)
+	if !ok || !term.IsTerminal(int(f.Fd())) {
+		return ReadNewPassword(e.Stdin)
+	}
+	password, err := e.PromptSecret(f, "New password: ")
+	if err != nil {
+		return "", err
+	}
+	if err := checkPassword(password); err != nil {
+		return "", err
+	}
+	again, err := e.PromptSecret(f, "Repeat it: ")
+	if err == nil && again != password {
+		err = errors.New("the passwords differ, so nothing was changed; try again")
+	}
+	return password, err
+}
+
+// ReadNewPassword reads one line, as an editor or a shell has saved it.
+func ReadNewPassword(in io.Reader) (string, error) {
+	text, err := io.ReadAll(io.LimitReader(in, 2*passwordBytesMax))
+	if err != nil {
+		return "", fmt.Errorf("cannot read the password from standard input: %w", err)
+	}
+	password := strings.TrimLeft(string(text), "\ufeff\r\n")
+	if line, rest, _ := strings.Cut(password, "\n"); strings.TrimSpace(rest) == "" {
+		password = strings.TrimSuffix(line, "\r")
+	}
+	return password, checkPassword(password)
+}
+
+func checkPassword(password string) error {
+	switch {
+	case password == "":
+		return errors.New("the password is empty; type one, pipe one to standard input, or use --generate")
+	case len(password) > passwordBytesMax:
+		return fmt.Errorf("the password is longer than %d bytes; give a shorter one", passwordBytesMax)
+	case !utf8.ValidString(password) || strings.ContainsFunc(password, unicode.IsControl):
+		return errors.New("the password must be one line of UTF-8 text without control characters")
+	case password != strings.TrimSpace(password):
+		return errors.New("the password begins or ends with a space, which many clients' settings would lose; remove it")
+	}
+	return nil
 }

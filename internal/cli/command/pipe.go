@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"errors"
@@ -12,9 +12,9 @@ import (
 // errPipeClosed is the cause with which a command is cancelled when nobody reads its output any more.
 var errPipeClosed = errors.New("the reader of standard output exited before the end; if that was not intended, check the next command of the pipe")
 
-// watchPipe returns a writer that calls closed when out is a pipe whose reader has exited. Without it
+// WatchPipe returns a writer that calls closed when out is a pipe whose reader has exited. Without it
 // SIGPIPE would end the process before the command has left its group or reported what it wrote.
-func watchPipe(out io.Writer, closed func(error)) io.Writer {
+func WatchPipe(out io.Writer, closed func(error)) io.Writer {
 	f, ok := out.(*os.File)
 	if !ok {
 		return out
@@ -40,3 +40,6 @@ func (w *pipeWriter) Write(p []byte) (int, error) {
 	}
 	return n, err
 }
+
+// IgnoreClosedPipes has the process go on when whoever reads its output has gone: Go ends one that writes to a broken pipe there.
+func IgnoreClosedPipes() { signal.Ignore(syscall.SIGPIPE) }

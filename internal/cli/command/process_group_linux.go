@@ -1,9 +1,9 @@
-package cli
+package command
 
 import "syscall"
 
-// ownGroup keeps the signals of the terminal from a node, so that the one which it is sent is its only one: a second ends it at
+// OwnProcessGroup keeps the signals of the terminal from a node, so that the one which it is sent is its only one: a second ends it at
 // once. It is sent one too when this process is killed.
-func ownGroup() *syscall.SysProcAttr {
+func OwnProcessGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGINT}
 }

@@ -1,14 +1,9 @@
 //go:build !unix
 
-package cli
+package command
 
-import (
-	"os"
-	"syscall"
-)
+import "syscall"
 
-// restartSignal is nil, because the system has no signal to spare.
-var restartSignal os.Signal
-
-// ownGroup leaves a node to the console's own Ctrl-C, which goes to all of its processes.
-func ownGroup() *syscall.SysProcAttr { return nil }
+// OwnProcessGroup returns no attributes. The console sends Ctrl-C to all of its processes, the child
+// included.
+func OwnProcessGroup() *syscall.SysProcAttr { return nil }

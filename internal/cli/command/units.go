@@ -1,6 +1,7 @@
-package cli
+package command
 
 import (
+	"errors"
 	"strconv"
 	"strings"
 
@@ -10,9 +11,9 @@ import (
 	"github.com/moldau/moldau/internal/base/units"
 )
 
-// acceptUnits makes package units the parser of the flags of cmd and its subcommands that are
+// AcceptUnits makes package units the parser of the flags of cmd and its subcommands that are
 // durations, or numbers named --size or --*-bytes.
-func acceptUnits(cmd *cobra.Command) {
+func AcceptUnits(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		switch kind := f.Value.Type(); {
 		case kind == "duration":
@@ -25,7 +26,7 @@ func acceptUnits(cmd *cobra.Command) {
 		}
 	})
 	for _, sub := range cmd.Commands() {
-		acceptUnits(sub)
+		AcceptUnits(sub)
 	}
 }
 
@@ -53,3 +54,21 @@ func (f sizeFlag) Set(text string) error {
 }
 
 func (sizeFlag) Type() string { return "size" }
+
+// ByteRate is a flag in bytes per second.
+type ByteRate int64
+
+func (r *ByteRate) Set(text string) error {
+	n, err := units.ParseByteRate(strings.ReplaceAll(text, "b", "B")) // releases have taken Mb for MB here
+	if err != nil {
+		return err
+	}
+	if n < 1 {
+		return errors.New("it must be a whole number above 0, optionally followed by a unit such as MB or MiB")
+	}
+	*r = ByteRate(n)
+	return nil
+}
+
+func (r *ByteRate) String() string { return strconv.FormatInt(int64(*r), 10) }
+func (r *ByteRate) Type() string   { return "rate" }

@@ -1,4 +1,4 @@
-package cli
+package configcmd
 
 import (
 	"context"
@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -20,9 +23,9 @@ const (
 	resourceForms = "topic NAME, broker ID, cluster, group NAME or loggers ID"
 )
 
-func (p *Program) config() *cobra.Command {
-	return group("config", "Read, change, explain and check configs",
-		p.configGet(), p.configSet(), p.configUnset(), p.configExplain(), p.configCheck())
+func NewCommand(env *command.Env) *cobra.Command {
+	return command.Group("config", "Read, change, explain and check configs",
+		configGet(env), configSet(env), configUnset(env), configExplain(env))
 }
 
 // parseResource reads the resource that args begin with, and returns the other arguments.
@@ -33,15 +36,15 @@ func parseResource(args []string) (admin.Resource, []string, error) {
 		return r, args[1:], nil
 	case admin.TopicResource, admin.BrokerResource, admin.GroupResource, admin.LoggersResource:
 	default:
-		return r, nil, usagef("%s: the arguments must begin with %s", args[0], resourceForms)
+		return r, nil, command.Usagef("%s: the arguments must begin with %s", args[0], resourceForms)
 	}
 	if len(args) < 2 || args[1] == "" {
-		return r, nil, usagef("missing argument after %s; the forms are %s", r.Kind, resourceForms)
+		return r, nil, command.Usagef("missing argument after %s; the forms are %s", r.Kind, resourceForms)
 	}
 	if r.Name = args[1]; r.OnBroker() {
 		id, err := strconv.ParseUint(r.Name, 10, 31)
 		if err != nil {
-			return r, nil, usagef("%s %s: give the node id of a broker; the resource for the defaults of all brokers is cluster", r.Kind, r.Name)
+			return r, nil, command.Usagef("%s %s: give the node id of a broker; the resource for the defaults of all brokers is cluster", r.Kind, r.Name)
 		}
 		r.Name = strconv.FormatUint(id, 10)
 	}
@@ -49,13 +52,13 @@ func parseResource(args []string) (admin.Resource, []string, error) {
 }
 
 // completeConfigArgs completes a resource, then the names of its configs followed by suffix.
-func (f *clientFlags) completeConfigArgs(suffix string) cobra.CompletionFunc {
+func completeConfigArgs(f *remote.Brokers, suffix string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		directive := cobra.ShellCompDirectiveNoFileComp
 		if len(args) == 0 {
 			return []string{"topic", "broker", "cluster", "group", "loggers"}, directive
 		}
-		live := map[string]cobra.CompletionFunc{"topic": f.completeTopics, "broker": f.completeBrokers, "loggers": f.completeBrokers, "group": f.completeGroups}
+		live := map[string]cobra.CompletionFunc{"topic": f.CompleteTopics, "broker": f.CompleteBrokers, "loggers": f.CompleteBrokers, "group": f.CompleteGroups}
 		if complete := live[args[0]]; complete != nil && len(args) == 1 {
 			return complete(cmd, nil, typed)
 		}
@@ -64,7 +67,7 @@ func (f *clientFlags) completeConfigArgs(suffix string) cobra.CompletionFunc {
 		}
 		var names []string
 		for _, name := range config.Names() {
-			if strings.HasPrefix(name, typed) && isConfigOf(admin.ResourceKind(args[0]), name) {
+			if strings.HasPrefix(name, typed) && IsConfigOf(admin.ResourceKind(args[0]), name) {
 				names = append(names, name+suffix)
 			}
 		}
@@ -72,8 +75,8 @@ func (f *clientFlags) completeConfigArgs(suffix string) cobra.CompletionFunc {
 	}
 }
 
-// isConfigOf reports whether this release knows a config of that name for a kind of resource.
-func isConfigOf(kind admin.ResourceKind, name string) bool {
+// IsConfigOf reports whether this release knows a config of that name for a kind of resource.
+func IsConfigOf(kind admin.ResourceKind, name string) bool {
 	if kind == admin.ClusterResource {
 		kind = admin.BrokerResource
 	}
@@ -87,7 +90,7 @@ func findConfig(r admin.Resource, configs []admin.Config, name string) (admin.Co
 	if i := slices.IndexFunc(configs, func(c admin.Config) bool { return c.Name == name }); i >= 0 {
 		return configs[i], nil
 	}
-	if isConfigOf(r.Kind, name) {
+	if IsConfigOf(r.Kind, name) {
 		return admin.Config{ConfigValue: admin.ConfigValue{Name: name, Source: kmsg.ConfigSourceUnknown.String()}, Synonyms: []admin.ConfigValue{}}, nil
 	}
 	if r.Kind == admin.LoggersResource {
@@ -100,27 +103,27 @@ func findConfig(r admin.Resource, configs []admin.Config, name string) (admin.Co
 	return admin.Config{}, fmt.Errorf("%s has no config %s, which is a %s config; see moldau config explain %[2]s", r, name, scopes[0].Scope)
 }
 
-// gottenConfigs is config get -o json.
-type gottenConfigs struct {
+// Listing is config get -o json.
+type Listing struct {
 	admin.Resource
 	Configs []admin.Config `json:"configs"`
 }
 
-func (p *Program) configGet() *cobra.Command {
-	client, output, all := clientFlags{p: p}, outputFlag{}, false
+func configGet(env *command.Env) *cobra.Command {
+	client, output, all := remote.Brokers{Env: env}, command.OutputFlag{}, false
 	cmd := &cobra.Command{
 		Use:   "get " + resourceUsage + " [CONFIG...]",
 		Short: "Show the configs of a topic, a broker, a group or the cluster",
 		Long: `Show the named configs, or all that do not have their default value, and where each is set.
 "cluster" stands for the dynamic defaults of all brokers.`,
 		Example: "  moldau config get topic orders\n  moldau config get broker 1 log.retention.ms",
-		Args:    names(1, -1, resourceForms),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(1, -1, resourceForms),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			r, wanted, err := parseResource(args)
 			if err != nil {
 				return err
 			}
-			return client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				configs, err := admin.DescribeConfigs(ctx, client, r)
 				if err == nil {
 					configs, err = chooseConfigs(r, configs, wanted, all)
@@ -128,13 +131,13 @@ func (p *Program) configGet() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return p.printConfigs(gottenConfigs{r, configs}, &output)
+				return Print(env, Listing{r, configs}, &output)
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeConfigArgs("")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = completeConfigArgs(&client, "")
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "include configs that have their default value")
 	return cmd
 }
@@ -152,23 +155,23 @@ func chooseConfigs(r admin.Resource, configs []admin.Config, wanted []string, al
 	return chosen, nil
 }
 
-func (p *Program) printConfigs(got gottenConfigs, output *outputFlag) error {
-	if output.json() {
-		return printJSON(p.Stdout, got)
+func Print(env *command.Env, got Listing, output *command.OutputFlag) error {
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, got)
 	}
 	if len(got.Configs) == 0 {
 		text := "All configs have their default values; -a shows them."
 		if got.Kind == admin.ClusterResource {
 			text = "No dynamic cluster default is set; moldau config get broker ID shows what a broker uses."
 		}
-		_, err := fmt.Fprintln(p.Stdout, text)
+		_, err := fmt.Fprintln(env.Stdout, text)
 		return err
 	}
-	tab := newTable(p.Stdout, "CONFIG", "VALUE", "SET BY")
+	tab := display.NewTable(env.Stdout, "CONFIG", "VALUE", "SET BY")
 	for _, c := range got.Configs {
-		tab.row(c.Name, valueText(c.Value, c.Sensitive), sourceText(c.Source))
+		tab.Row(c.Name, valueText(c.Value, c.Sensitive), SourceText(c.Source))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 func valueText(value *string, sensitive bool) string {

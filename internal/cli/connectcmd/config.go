@@ -1,15 +1,18 @@
-package cli
+package connectcmd
 
 import (
 	"net/http"
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/connect/rest"
 )
 
-func (p *Program) connectConfig() *cobra.Command {
-	client, output := restFlags{p: p}, outputFlag{}
+func connectConfig(env *command.Env) *cobra.Command {
+	client, output := remote.REST{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:     "config CONNECTOR",
 		Aliases: []string{"get", "describe", "show"},
@@ -20,17 +23,17 @@ A Moldau worker masks secrets, and keeps each secret whose mask comes back uncha
 address or a security setting changes too, it asks for the secrets again.`,
 		Example: `  moldau connect config orders > orders.json
   moldau connect config orders | moldau connect create - tasks.max=4 --replace`,
-		Args: names(1, 1, "one connector"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args: command.Args(1, 1, "one connector"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			var info rest.ConnectorInfo
-			if err := client.callConnector(cmd.Context(), http.MethodGet, args[0], "", nil, &info); err != nil {
+			if err := callConnector(cmd.Context(), &client, http.MethodGet, args[0], "", nil, &info); err != nil {
 				return err
 			}
-			return printJSON(p.Stdout, connectorSpec{Name: info.Name, Config: info.Config})
+			return display.PrintJSON(env.Stdout, connectorSpec{Name: info.Name, Config: info.Config})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "json")
-	cmd.ValidArgsFunction = firstArgument(client.complete(client.connectorNames))
+	client.AddForConnect(cmd)
+	output.Add(cmd, "json")
+	cmd.ValidArgsFunction = command.FirstArgument(completeConnectors(&client))
 	return cmd
 }

@@ -1,11 +1,15 @@
-package cli
+package connectcmd
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
 
-func (p *Program) connect() *cobra.Command {
-	cmd := group("connect", "Run a Connect worker, and manage the connectors that move data in and out of topics",
-		p.connectWorker(), p.connectList(), p.connectStatus(), p.connectConfig(), p.connectCreate(), p.connectPreview(), p.connectOffsets(), p.connectSnapshot(), p.connectPlugins(),
-		p.connectPause(), p.connectResume(), p.connectStop(), p.connectRestart(), p.connectRemove(), p.connectVerify())
+	"github.com/moldau/moldau/internal/cli/command"
+)
+
+func NewCommand(env *command.Env) *cobra.Command {
+	cmd := command.Group("connect", "Run a Connect worker, and manage the connectors that move data in and out of topics",
+		connectWorker(env), connectList(env), connectStatus(env), connectConfig(env), connectCreate(env), connectPreview(env), connectOffsets(env), connectSnapshot(env), connectPlugins(env),
+		connectPause(env), connectResume(env), connectStop(env), connectRestart(env), connectRemove(env), connectVerify(env))
 	cmd.Long = `Run a Connect worker, and manage the connectors that move data in and out of topics.
 Except for worker and test, these commands are clients of Kafka Connect's REST API, and work with a
 worker of Moldau or of Apache Kafka. moldau dev includes a worker.`

@@ -1,11 +1,10 @@
-package cli
+package connectcmd
 
 import (
 	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -15,11 +14,10 @@ import (
 	"golang.org/x/term"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/connect/rest"
 )
-
-// connectFileMax is the most that a worker accepts in a request.
-const connectFileMax = 8 << 20
 
 // A connectorSpec is a connector as a user has described it, and the body of POST /connectors.
 type connectorSpec struct {
@@ -29,10 +27,10 @@ type connectorSpec struct {
 }
 
 // readConnector reads the arguments [FILE] [NAME=VALUE...]. Without any, it reads standard input.
-func (p *Program) readConnector(ctx context.Context, args []string) (spec connectorSpec, err error) {
+func readConnector(ctx context.Context, env *command.Env, args []string) (spec connectorSpec, err error) {
 	if len(args) == 0 {
-		if f, ok := p.Stdin.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-			return spec, usagef("missing argument; give a connector's file, or its settings as NAME=VALUE")
+		if f, ok := env.Stdin.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+			return spec, command.Usagef("missing argument; give a connector's file, or its settings as NAME=VALUE")
 		}
 		args = []string{"-"}
 	}
@@ -44,12 +42,12 @@ func (p *Program) readConnector(ctx context.Context, args []string) (spec connec
 	for _, arg := range args {
 		name, value, ok := strings.Cut(arg, "=")
 		if name = strings.TrimSpace(name); !ok || name == "" {
-			return spec, usagef("unexpected argument %q; only the first can be a file, and settings are written as NAME=VALUE", arg)
+			return spec, command.Usagef("unexpected argument %q; only the first can be a file, and settings are written as NAME=VALUE", arg)
 		}
 		overrides[name] = value
 	}
 	if spec.Config = map[string]string{}; file != "" {
-		if spec, err = p.readConnectorFile(ctx, file); err != nil {
+		if spec, err = readConnectorFile(ctx, env, file); err != nil {
 			return spec, err
 		}
 	}
@@ -60,20 +58,20 @@ func (p *Program) readConnector(ctx context.Context, args []string) (spec connec
 	return spec, nil
 }
 
-func (p *Program) readConnectorFile(ctx context.Context, file string) (spec connectorSpec, err error) {
-	label, text, err := p.readText(ctx, file)
+func readConnectorFile(ctx context.Context, env *command.Env, file string) (spec connectorSpec, err error) {
+	label, text, err := env.ReadText(ctx, file)
 	if err != nil {
 		return spec, err
 	}
 	switch ext := strings.ToLower(filepath.Ext(file)); {
 	case ext == ".yaml" || ext == ".yml":
-		spec, err = p.specOfEntries(settings.ReadYAML(label, []byte(text)))
+		spec, err = parseConnectorSettings(env, settings.ReadYAML, label, text)
 	case ext == ".json" || strings.IndexAny(strings.TrimSpace(text), "{[") == 0:
 		if spec, err = parseConnectorJSON([]byte(text)); err != nil {
 			err = fmt.Errorf("%s is not a connector's JSON: %w", label, err)
 		}
 	default:
-		spec, err = p.specOfEntries(settings.ReadProperties(label, []byte(text)))
+		spec, err = parseConnectorSettings(env, settings.ReadProperties, label, text)
 	}
 	if err != nil {
 		return spec, err
@@ -87,50 +85,14 @@ func (p *Program) readConnectorFile(ctx context.Context, file string) (spec conn
 	return spec, nil
 }
 
-// readText returns the text of a file, or of standard input for "-", and its name for messages.
-func (p *Program) readText(ctx context.Context, file string) (label, text string, err error) {
-	label, in := "standard input", p.Stdin
-	if file != "-" {
-		f, err := os.Open(file)
-		if err != nil {
-			return "", "", fmt.Errorf("%w; check the path", err)
-		}
-		defer f.Close()
-		label, in = file, f
-	}
-	var content []byte
-	read := make(chan error, 1)
-	go func() { // a read from a pipe or terminal cannot be cancelled
-		var err error
-		content, err = io.ReadAll(io.LimitReader(in, connectFileMax+1))
-		read <- err
-	}()
-	select {
-	case err = <-read:
-	case <-ctx.Done():
-		return "", "", ctx.Err()
-	}
-	if err == nil {
-		text, err = settings.DecodeText(content)
-	}
-	switch {
-	case len(content) > connectFileMax:
-		return "", "", fmt.Errorf("%s is larger than the limit of %d MiB; check that it is the right file", label, connectFileMax>>20)
-	case err != nil:
-		return "", "", fmt.Errorf("cannot read %s: %w", label, err)
-	case strings.TrimSpace(text) == "":
-		return "", "", fmt.Errorf("%s is empty; --help shows what it should hold", label)
-	}
-	return label, text, nil
-}
-
-// specOfEntries makes a connector of the result of reading properties or YAML.
-func (p *Program) specOfEntries(entries []settings.Entry, err error) (connectorSpec, error) {
+// parseConnectorSettings parses a connector's properties or YAML with read.
+func parseConnectorSettings(env *command.Env, read func(name string, text []byte) ([]settings.Entry, error), label, text string) (connectorSpec, error) {
+	entries, err := read(label, []byte(text))
 	spec, places := connectorSpec{Config: map[string]string{}}, map[string]string{}
 	nested := slices.ContainsFunc(entries, func(e settings.Entry) bool { return e.Name == "config.connector.class" })
 	for _, e := range entries {
 		if earlier, repeated := places[e.Name]; repeated {
-			fmt.Fprintln(p.Stderr, safeText(fmt.Sprintf("warning: %s: %s was already set at %s; the later value takes precedence", e.Where, e.Name, earlier)))
+			fmt.Fprintln(env.Stderr, display.SafeText(fmt.Sprintf("warning: %s: %s was already set at %s; the later value takes precedence", e.Where, e.Name, earlier)))
 		}
 		places[e.Name] = e.Where
 		switch name, inside := strings.CutPrefix(e.Name, "config."); {

@@ -1,4 +1,4 @@
-package cli
+package connectcmd
 
 import (
 	"context"
@@ -9,10 +9,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/connect/rest"
 )
 
@@ -33,56 +37,56 @@ type offsetFlags struct {
 	reset bool
 }
 
-func (p *Program) connectOffsets() *cobra.Command {
-	client, output, flags := restFlags{p: p}, outputFlag{}, offsetFlags{}
+func connectOffsets(env *command.Env) *cobra.Command {
+	client, output, flags := remote.REST{Env: env}, command.OutputFlag{}, offsetFlags{}
 	cmd := &cobra.Command{
 		Use:   "offsets CONNECTOR",
 		Short: "Show, set or reset a connector's offsets",
 		Long:  connectOffsetsHelp,
-		Args:  names(1, 1, "one connector"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:  command.Args(1, 1, "one connector"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			var offsets rest.Offsets
 			err := flags.apply(cmd.Context(), &client, args[0])
 			if err == nil {
-				err = client.callConnector(cmd.Context(), http.MethodGet, args[0], "/offsets", nil, &offsets)
+				err = callConnector(cmd.Context(), &client, http.MethodGet, args[0], "/offsets", nil, &offsets)
 			}
 			if err != nil {
 				return err
 			}
-			return p.printOffsets(offsets, &output)
+			return printOffsets(env, offsets, &output)
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.AddForConnect(cmd)
+	output.Add(cmd, "table", "json")
 	cmd.Flags().StringArrayVar(&flags.set, "set", nil, "set the offset of one partition, PARTITION=OFFSET; may be repeated")
 	cmd.Flags().StringVar(&flags.file, "file", "", "set the offsets in this JSON file")
 	cmd.Flags().BoolVar(&flags.reset, "reset", false, "delete all offsets, so that the connector starts over")
 	cmd.MarkFlagsMutuallyExclusive("set", "file", "reset")
 	_ = cmd.MarkFlagFilename("file", "json")
-	cmd.ValidArgsFunction = firstArgument(client.complete(client.connectorNames))
+	cmd.ValidArgsFunction = command.FirstArgument(completeConnectors(&client))
 	return cmd
 }
 
-func (f *offsetFlags) apply(ctx context.Context, client *restFlags, name string) error {
-	body, err := f.changes(ctx, client.p)
+func (f *offsetFlags) apply(ctx context.Context, client *remote.REST, name string) error {
+	body, err := f.changes(ctx, client.Env)
 	switch {
 	case err != nil:
 		return err
 	case f.reset:
-		err = client.callConnector(ctx, http.MethodDelete, name, "/offsets", nil, nil)
+		err = callConnector(ctx, client, http.MethodDelete, name, "/offsets", nil, nil)
 	case body != nil:
-		err = client.callConnector(ctx, http.MethodPatch, name, "/offsets", body, nil)
+		err = callConnector(ctx, client, http.MethodPatch, name, "/offsets", body, nil)
 	}
-	if hasStatus(err, http.StatusBadRequest) && strings.Contains(strings.ToLower(err.Error()), "stopped") {
+	if remote.HasStatus(err, http.StatusBadRequest) && strings.Contains(strings.ToLower(err.Error()), "stopped") {
 		return fmt.Errorf("connector %q must be stopped before its offsets are changed; run moldau connect stop %s", name, prose.ShellWord(name))
 	}
 	return err
 }
 
 // changes returns the body of a PATCH, or nil if the flags ask for none.
-func (f *offsetFlags) changes(ctx context.Context, p *Program) (any, error) {
+func (f *offsetFlags) changes(ctx context.Context, env *command.Env) (any, error) {
 	if f.file != "" {
-		label, text, err := p.readText(ctx, f.file)
+		label, text, err := env.ReadText(ctx, f.file)
 		if err != nil {
 			return nil, err
 		}
@@ -99,18 +103,20 @@ func (f *offsetFlags) changes(ctx context.Context, p *Program) (any, error) {
 	for _, text := range f.set {
 		offset, ok := parseConnectorOffset(text)
 		if !ok {
-			return nil, usagef(`--set %s: write it as TOPIC:PARTITION=OFFSET for a sink, or as two JSON objects, {...}={...}, for a source`, text)
+			return nil, command.Usagef(`--set %s: write it as TOPIC:PARTITION=OFFSET for a sink, or as two JSON objects, {...}={...}, for a source`, text)
 		}
 		body.Offsets = append(body.Offsets, offset)
 	}
 	return body, nil
 }
 
-var sinkOffset = regexp.MustCompile(`^([^{:=]+):(\d+)=(\d+|null)$`)
+var sinkOffset = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^([^{:=]+):(\d+)=(\d+|null)$`)
+})
 
 // parseConnectorOffset reads PARTITION=OFFSET in the forms of offsetTexts.
 func parseConnectorOffset(text string) (o rest.Offset, ok bool) {
-	if m := sinkOffset.FindStringSubmatch(text); m != nil {
+	if m := sinkOffset().FindStringSubmatch(text); m != nil {
 		partition, err := strconv.ParseInt(m[2], 10, 32)
 		o.Partition = map[string]any{"kafka_topic": m[1], "kafka_partition": partition}
 		if m[3] == "null" {
@@ -136,16 +142,16 @@ func cutJSON(text string, into any) (rest string, ok bool) {
 	return strings.TrimSpace(text[decoder.InputOffset():]), err == nil
 }
 
-func (p *Program) printOffsets(offsets rest.Offsets, output *outputFlag) error {
+func printOffsets(env *command.Env, offsets rest.Offsets, output *command.OutputFlag) error {
 	slices.SortFunc(offsets.Offsets, func(a, b rest.Offset) int { return strings.Compare(offsetOrder(a), offsetOrder(b)) })
-	if output.json() {
-		return printJSON(p.Stdout, offsets)
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, offsets)
 	}
-	tab := newTable(p.Stdout, "PARTITION", "OFFSET")
+	tab := display.NewTable(env.Stdout, "PARTITION", "OFFSET")
 	for _, o := range offsets.Offsets {
-		tab.row(offsetTexts(o))
+		tab.Row(offsetTexts(o))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 func isSinkOffset(o rest.Offset) bool {

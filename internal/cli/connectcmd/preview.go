@@ -1,4 +1,4 @@
-package cli
+package connectcmd
 
 import (
 	"cmp"
@@ -15,6 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/task"
@@ -35,8 +38,8 @@ const previewCountMax = 100_000
 
 // A preview is one run of connect test.
 type preview struct {
-	p       *Program
-	brokers clientFlags
+	env     *command.Env
+	brokers remote.Brokers
 	worker  workerFlags
 	count   int
 	idle    time.Duration
@@ -50,33 +53,33 @@ type previewedRecord struct {
 	records.Line
 }
 
-func (p *Program) connectPreview() *cobra.Command {
-	v, output := &preview{p: p, brokers: clientFlags{p: p}}, outputFlag{}
+func connectPreview(env *command.Env) *cobra.Command {
+	v, output := &preview{env: env, brokers: remote.Brokers{Env: env}}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:     "test [FILE] [NAME=VALUE...]",
 		Short:   "Show what a connector's config would produce, and commit nothing",
 		Long:    previewHelp,
 		Example: "  moldau connect test orders.json -n 3\n  moldau connect test orders.json -c connect-distributed.properties",
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if v.count < 1 || v.count > previewCountMax {
-				return usagef("--count %d: it must be between 1 and %d", v.count, previewCountMax)
+				return command.Usagef("--count %d: it must be between 1 and %d", v.count, previewCountMax)
 			}
 			if v.idle <= 0 {
-				return usagef("--idle %v: it must be more than 0", v.idle)
+				return command.Usagef("--idle %v: it must be more than 0", v.idle)
 			}
 			return v.run(cmd.Context(), args, &output)
 		}),
 		ValidArgsFunction: completeConnectorFile,
 	}
-	v.brokers.add(cmd)
+	v.brokers.Add(cmd)
 	v.worker.add(cmd)
-	output.add(cmd, "table", "json")
+	output.Add(cmd, "table", "json")
 	cmd.Flags().IntVarP(&v.count, "count", "n", 10, "how many records to show")
 	cmd.Flags().DurationVar(&v.idle, "idle", 3*time.Second, "stop when no record has come for this long")
 	return cmd
 }
 
-func (v *preview) run(ctx context.Context, args []string, output *outputFlag) error {
+func (v *preview) run(ctx context.Context, args []string, output *command.OutputFlag) error {
 	env, err := v.environment()
 	if err != nil {
 		return err
@@ -94,10 +97,10 @@ func (v *preview) run(ctx context.Context, args []string, output *outputFlag) er
 	case len(records) == 0 && err != nil:
 		return err
 	case len(records) == 0:
-		fmt.Fprintf(v.p.Stderr, "the config is valid, but no record came within %v; --idle waits longer\n", v.idle)
+		fmt.Fprintf(v.env.Stderr, "the config is valid, but no record came within %v; --idle waits longer\n", v.idle)
 	}
-	if output.json() {
-		return errors.Join(printJSON(v.p.Stdout, records), err, failedRecords(records))
+	if output.JSON() {
+		return errors.Join(display.PrintJSON(v.env.Stdout, records), err, failedRecords(records))
 	}
 	return errors.Join(v.printTable(records), err, failedRecords(records))
 }
@@ -108,21 +111,21 @@ func (v *preview) environment() (*worker.Environment, error) {
 	if err != nil {
 		return nil, err
 	}
-	defaults := devWorkerSettings(nil)
+	defaults := DevWorkerSettings(nil)
 	for name, value := range defaults {
 		if _, set := settings[name]; !set && v.worker.file == "" {
 			settings[name] = value
 		}
 	}
-	if given := v.brokers.flags.Changed; settings["bootstrap.servers"] == "" || slices.ContainsFunc(append(securityFlagNames(), "brokers", "context"), given) {
+	if given := v.brokers.Flags.Changed; settings["bootstrap.servers"] == "" || slices.ContainsFunc(append(remote.SecurityFlagNames(), "brokers", "context"), given) {
 		if err := v.useFlags(settings); err != nil {
 			return nil, err
 		}
 	}
-	logger := slog.New(slog.NewTextHandler(v.p.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	env, err := worker.NewEnvironment(v.p.workerOptions(settings, logger))
+	logger := slog.New(slog.NewTextHandler(v.env.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	env, err := worker.NewEnvironment(WorkerOptions(v.env, settings, logger))
 	if err != nil {
-		return nil, wrongSettings(err)
+		return nil, command.SettingsError(err)
 	}
 	return env, nil
 }
@@ -130,10 +133,10 @@ func (v *preview) environment() (*worker.Environment, error) {
 // useFlags replaces the worker's connection with that of the flags. The worker's security settings
 // stay unless the flags bring others.
 func (v *preview) useFlags(settings map[string]string) error {
-	if brokers := settings["bootstrap.servers"]; brokers != "" && !v.brokers.flags.Changed("context") && !v.brokers.flags.Changed("brokers") {
-		_ = v.brokers.flags.Set("brokers", brokers) // any text is a valid string
+	if brokers := settings["bootstrap.servers"]; brokers != "" && !v.brokers.Flags.Changed("context") && !v.brokers.Flags.Changed("brokers") {
+		_ = v.brokers.Flags.Set("brokers", brokers) // any text is a valid string
 	}
-	seeds, security, err := v.brokers.connection()
+	seeds, security, err := v.brokers.Connection()
 	if err != nil {
 		return err
 	}
@@ -143,24 +146,24 @@ func (v *preview) useFlags(settings map[string]string) error {
 			_, ofClient, _ := strings.Cut(name, ".") // as in producer.sasl.jaas.config
 			return clientsec.IsSetting(name) || clientsec.IsSetting(ofClient)
 		})
-		maps.Copy(settings, v.brokers.settings)
+		maps.Copy(settings, v.brokers.Settings)
 	}
 	return nil
 }
 
 // connector returns the connector of the arguments if it is valid.
 func (v *preview) connector(ctx context.Context, env *worker.Environment, args []string) (*plugins.Connector, error) {
-	spec, err := v.p.readConnector(ctx, args)
+	spec, err := readConnector(ctx, v.env, args)
 	if err != nil {
 		return nil, err
 	}
 	spec.Config["name"] = cmp.Or(spec.Name, "test")
 	c := env.Validate(ctx, spec.Config)
 	for _, warning := range c.Warnings() {
-		v.p.warn(warning)
+		v.env.Warn(warning)
 	}
 	if err := cmp.Or(ctx.Err(), c.Err()); err != nil {
-		return nil, wrongSettings(err)
+		return nil, command.SettingsError(err)
 	}
 	if c.Kind() == plugins.Sink {
 		return c, v.checkTopics(ctx, env, c)
@@ -170,8 +173,8 @@ func (v *preview) connector(ctx context.Context, env *worker.Environment, args [
 
 // checkTopics tells a cluster that is down and a topic that is missing from one that is empty.
 func (v *preview) checkTopics(ctx context.Context, env *worker.Environment, c *plugins.Connector) error {
-	client := clientFlags{p: v.p, brokers: env.Worker["bootstrap.servers"], timeout: v.brokers.timeout, settings: clientsec.Select(env.Worker)}
-	return client.admin(ctx, func(ctx context.Context, admin *kadm.Client) error {
+	client := remote.Brokers{Env: v.env, Addrs: env.Worker["bootstrap.servers"], Timeout: v.brokers.Timeout, Settings: clientsec.Select(env.Worker)}
+	return client.WithAdmin(ctx, func(ctx context.Context, admin *kadm.Client) error {
 		topics, err := admin.ListTopics(ctx)
 		if err == nil && !slices.ContainsFunc(topics.Names(), c.Reads) {
 			err = errors.New("the config is valid, but none of the sink's topics exists; create one, or check topics and topics.regex")
@@ -202,15 +205,15 @@ func newPreviewedRecord(s task.Sample) previewedRecord {
 }
 
 func (v *preview) printTable(records []previewedRecord) error {
-	tab := newTable(v.p.Stdout, "RESULT", "TOPIC", "KEY", "VALUE", "HEADERS")
+	tab := display.NewTable(v.env.Stdout, "RESULT", "TOPIC", "KEY", "VALUE", "HEADERS")
 	for _, r := range records {
 		var headers []string
 		for _, h := range r.Headers {
 			headers = append(headers, h.Name+"="+dataText(h.Value, h.ValueBase64))
 		}
-		tab.row(r.Result, r.Topic, dataText(r.Key, r.KeyBase64), dataText(r.Value, r.ValueBase64), cmp.Or(strings.Join(headers, ", "), "-"))
+		tab.Row(r.Result, r.Topic, dataText(r.Key, r.KeyBase64), dataText(r.Value, r.ValueBase64), cmp.Or(strings.Join(headers, ", "), "-"))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 // dataText shows the results of records.TextOrBase64 to a person.

@@ -1,4 +1,4 @@
-package cli
+package connectcmd
 
 import (
 	"context"
@@ -10,6 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/rest"
 	"github.com/moldau/moldau/internal/connect/store"
 )
@@ -17,8 +21,8 @@ import (
 // snapshotPollInterval is how often --wait asks for progress.
 const snapshotPollInterval = 500 * time.Millisecond
 
-func (p *Program) connectSnapshot() *cobra.Command {
-	client, output := restFlags{p: p}, outputFlag{}
+func connectSnapshot(env *command.Env) *cobra.Command {
+	client, output := remote.REST{Env: env}, command.OutputFlag{}
 	var wait, cancel bool
 	cmd := &cobra.Command{
 		Use:   "snapshot CONNECTOR [TABLE...]",
@@ -29,24 +33,24 @@ that wait or run, and those that have ended since the task was started. It needs
 		Example: `  moldau connect snapshot shop public.orders --wait
   moldau connect snapshot shop
   moldau connect snapshot shop public.orders --cancel`,
-		Args: names(1, -1, "a connector, and its tables if they are to be read"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args: command.Args(1, -1, "a connector, and its tables if they are to be read"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			ctx, name, tables := cmd.Context(), args[0], args[1:]
 			if cancel && len(tables) == 0 {
-				return usagef("--cancel needs the tables whose snapshots are to end")
+				return command.Usagef("--cancel needs the tables whose snapshots are to end")
 			}
 			for _, table := range tables {
-				if err := client.callConnector(ctx, http.MethodPost, name, "/snapshots", rest.SnapshotRequest{Table: table, Cancel: cancel}, nil); err != nil {
+				if err := callConnector(ctx, &client, http.MethodPost, name, "/snapshots", rest.SnapshotRequest{Table: table, Cancel: cancel}, nil); err != nil {
 					return fmt.Errorf("%s: %w", table, err)
 				}
 			}
-			read := client.snapshots
+			read := readSnapshots
 			if wait {
-				read = client.awaitSnapshots
+				read = awaitSnapshots
 			}
-			list, err := read(ctx, name, tables)
+			list, err := read(ctx, &client, name, tables)
 			if err == nil {
-				err = p.printSnapshots(list, &output)
+				err = printSnapshots(env, list, &output)
 			}
 			if err == nil && wait {
 				err = cancelledSnapshot(list, tables)
@@ -54,19 +58,19 @@ that wait or run, and those that have ended since the task was started. It needs
 			return err
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.AddForConnect(cmd)
+	output.Add(cmd, "table", "json")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the rows are written; fails if the connector stops or a named snapshot is cancelled")
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the snapshots of the tables instead")
 	cmd.MarkFlagsMutuallyExclusive("wait", "cancel")
-	cmd.ValidArgsFunction = firstArgument(client.complete(client.connectorNames))
+	cmd.ValidArgsFunction = command.FirstArgument(completeConnectors(&client))
 	return cmd
 }
 
-// snapshots returns those of some tables. It returns all if no table is named, or if the source
+// readSnapshots returns those of some tables. It returns all if no table is named, or if the source
 // spells one of them differently.
-func (f *restFlags) snapshots(ctx context.Context, name string, tables []string) (list []store.TableSnapshot, err error) {
-	err = f.callConnector(ctx, http.MethodGet, name, "/snapshots", nil, &list)
+func readSnapshots(ctx context.Context, f *remote.REST, name string, tables []string) (list []store.TableSnapshot, err error) {
+	err = callConnector(ctx, f, http.MethodGet, name, "/snapshots", nil, &list)
 	unlisted := func(table string) bool {
 		return !slices.ContainsFunc(list, func(s store.TableSnapshot) bool { return s.Table == table })
 	}
@@ -77,23 +81,23 @@ func (f *restFlags) snapshots(ctx context.Context, name string, tables []string)
 }
 
 // awaitSnapshots returns the snapshots once all have ended. It outlasts a move of the task.
-func (f *restFlags) awaitSnapshots(ctx context.Context, name string, tables []string) ([]store.TableSnapshot, error) {
-	bar := f.p.newProgressBar()
-	defer bar.close()
+func awaitSnapshots(ctx context.Context, f *remote.REST, name string, tables []string) ([]store.TableSnapshot, error) {
+	bar := f.Env.NewProgressBar()
+	defer bar.Close()
 	for answered := time.Now(); ; {
-		list, err := f.snapshots(ctx, name, tables)
+		list, err := readSnapshots(ctx, f, name, tables)
 		if err == nil {
 			i := slices.IndexFunc(list, func(s store.TableSnapshot) bool { return !s.Ended() })
 			if i < 0 {
 				return list, nil
 			}
 			answered = time.Now()
-			bar.set(list[i].Rows, max(list[i].EstimatedRows, list[i].Rows), snapshotText(list[i]))
-		} else if !hasStatus(err, http.StatusServiceUnavailable) || time.Since(answered) > f.timeout {
+			bar.Set(list[i].Rows, max(list[i].EstimatedRows, list[i].Rows), snapshotText(list[i]))
+		} else if !remote.HasStatus(err, http.StatusServiceUnavailable) || time.Since(answered) > f.Timeout {
 			return nil, err
 		}
-		if err := sleep(ctx, snapshotPollInterval); err != nil {
-			return nil, err
+		if !kclient.Sleep(ctx, snapshotPollInterval) {
+			return nil, ctx.Err()
 		}
 	}
 }
@@ -112,19 +116,19 @@ func cancelledSnapshot(list []store.TableSnapshot, tables []string) error {
 	return nil
 }
 
-func (p *Program) printSnapshots(list []store.TableSnapshot, output *outputFlag) error {
-	if output.json() {
-		return printJSON(p.Stdout, list)
+func printSnapshots(env *command.Env, list []store.TableSnapshot, output *command.OutputFlag) error {
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, list)
 	}
-	tab := newTable(p.Stdout, "TABLE", "STATE", "ROWS", "ESTIMATED", "REASON")
+	tab := display.NewTable(env.Stdout, "TABLE", "STATE", "ROWS", "ESTIMATED", "REASON")
 	for _, s := range list {
 		estimate := "-"
 		if s.EstimatedRows >= 0 {
 			estimate = strconv.FormatInt(s.EstimatedRows, 10)
 		}
-		tab.row(s.Table, s.State, s.Rows, estimate, s.Reason)
+		tab.Row(s.Table, s.State, s.Rows, estimate, s.Reason)
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 func snapshotText(s store.TableSnapshot) string {

@@ -1,4 +1,4 @@
-package cli
+package connectcmd
 
 import (
 	"cmp"
@@ -15,6 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/connect/rest"
 	"github.com/moldau/moldau/internal/connect/store"
 )
@@ -43,39 +46,39 @@ type listedConnector struct {
 	Records *int64      `json:"records"` // nil if no task reports it
 }
 
-func (p *Program) connectList() *cobra.Command {
-	client, output := restFlags{p: p}, outputFlag{}
+func connectList(env *command.Env) *cobra.Command {
+	client, output := remote.REST{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List connectors with the state of their tasks",
-		Args:    names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			list, err := client.listConnectors(cmd.Context())
+		Args:    command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			list, err := listConnectors(cmd.Context(), &client)
 			if err != nil {
 				return err
 			}
-			if output.json() {
-				return printJSON(p.Stdout, list)
+			if output.JSON() {
+				return display.PrintJSON(env.Stdout, list)
 			}
-			tab := newTable(p.Stdout, "CONNECTOR", "TYPE", "CLASS", "STATE", "TASKS", "RECORDS")
+			tab := display.NewTable(env.Stdout, "CONNECTOR", "TYPE", "CLASS", "STATE", "TASKS", "RECORDS")
 			for _, c := range list {
-				tab.row(c.Name, c.Type, shortClass(c.Class), c.State, c.tasksText(), numberText(c.Records))
+				tab.Row(c.Name, c.Type, shortClass(c.Class), c.State, c.tasksText(), display.NumberText(c.Records))
 			}
-			return tab.flush()
+			return tab.Flush()
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.AddForConnect(cmd)
+	output.Add(cmd, "table", "json")
 	return cmd
 }
 
-func (f *restFlags) listConnectors(ctx context.Context) ([]listedConnector, error) {
+func listConnectors(ctx context.Context, f *remote.REST) ([]listedConnector, error) {
 	var all map[string]struct {
 		Info   rest.ConnectorInfo
 		Status connectorStatus
 	}
-	err := f.call(ctx, http.MethodGet, "/connectors?expand=info&expand=status", nil, &all)
+	err := f.Call(ctx, http.MethodGet, "/connectors?expand=info&expand=status", nil, &all)
 	list := []listedConnector{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		info, status := all[name].Info, all[name].Status
@@ -120,37 +123,37 @@ func (c *listedConnector) tasksText() string {
 // shortClass returns a class without its package, which names a plugin too.
 func shortClass(class string) string { return class[strings.LastIndex(class, ".")+1:] }
 
-func (p *Program) connectStatus() *cobra.Command {
-	client, output := restFlags{p: p}, outputFlag{}
+func connectStatus(env *command.Env) *cobra.Command {
+	client, output := remote.REST{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:   "status [CONNECTOR...]",
 		Short: "Show the tasks of connectors, with their progress, stalls and failures",
 		Long: `Show the tasks of the named connectors, or of all: their state, their worker, and why they have failed.
 A Moldau worker also reports progress, stalls, and the last failure of a task that runs again. Its
 counts begin when a task comes to a worker or gets a new config.`,
-		RunE: run(func(cmd *cobra.Command, names []string) error {
-			list, err := client.statuses(cmd.Context(), names)
+		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
+			list, err := connectorStatuses(cmd.Context(), &client, names)
 			switch {
 			case len(list) == 0 && err != nil:
 				return err
-			case output.json():
-				return errors.Join(err, printJSON(p.Stdout, list))
+			case output.JSON():
+				return errors.Join(err, display.PrintJSON(env.Stdout, list))
 			}
-			return errors.Join(err, printStatuses(p.Stdout, list, time.Now()))
+			return errors.Join(err, printStatuses(env.Stdout, list, time.Now()))
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.complete(client.connectorNames)
+	client.AddForConnect(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = completeConnectors(&client)
 	return cmd
 }
 
-// statuses returns the statuses that can be read, and the errors of the others.
-func (f *restFlags) statuses(ctx context.Context, names []string) ([]connectorStatus, error) {
+// connectorStatuses returns the statuses that can be read, and the errors of the others.
+func connectorStatuses(ctx context.Context, f *remote.REST, names []string) ([]connectorStatus, error) {
 	list := []connectorStatus{}
 	if len(names) == 0 {
 		var all map[string]struct{ Status connectorStatus }
-		err := f.call(ctx, http.MethodGet, "/connectors?expand=status", nil, &all)
+		err := f.Call(ctx, http.MethodGet, "/connectors?expand=status", nil, &all)
 		for _, name := range slices.Sorted(maps.Keys(all)) {
 			list = append(list, all[name].Status)
 		}
@@ -158,11 +161,11 @@ func (f *restFlags) statuses(ctx context.Context, names []string) ([]connectorSt
 	}
 	err := eachConnector(names, func(name string) error {
 		var status connectorStatus
-		err := f.callConnector(ctx, http.MethodGet, name, "/status", nil, &status)
-		if hasStatus(err, http.StatusNotFound) { // Kafka's worker has no status for a connector that it has not started yet
+		err := callConnector(ctx, f, http.MethodGet, name, "/status", nil, &status)
+		if remote.HasStatus(err, http.StatusNotFound) { // Kafka's worker has no status for a connector that it has not started yet
 			status = connectorStatus{rest.ConnectorStatus{Connector: rest.State{State: store.StateUnassigned}}, []taskStatus{}}
 			var info rest.ConnectorInfo
-			err = f.callConnector(ctx, http.MethodGet, name, "", nil, &info)
+			err = callConnector(ctx, f, http.MethodGet, name, "", nil, &info)
 			status.Name, status.Type = info.Name, info.Type
 		}
 		if err == nil {
@@ -179,7 +182,7 @@ func eachConnector(names []string, do func(name string) error) error {
 	for _, name := range names {
 		err := do(name)
 		errs = append(errs, err)
-		if _, responded := errors.AsType[*restError](err); err != nil && !responded {
+		if _, responded := errors.AsType[*remote.ResponseError](err); err != nil && !responded {
 			break
 		}
 	}
@@ -187,10 +190,10 @@ func eachConnector(names []string, do func(name string) error) error {
 }
 
 func printStatuses(w io.Writer, list []connectorStatus, now time.Time) error {
-	tab := newTable(w, "CONNECTOR", "TASK", "STATE", "WORKER", "RECORDS", "SKIPPED", "LAST PROGRESS", "FAILURES")
+	tab := display.NewTable(w, "CONNECTOR", "TASK", "STATE", "WORKER", "RECORDS", "SKIPPED", "LAST PROGRESS", "FAILURES")
 	var notes []string
 	for _, c := range list {
-		tab.row(c.Name, "-", c.Connector.State, cmp.Or(c.Connector.WorkerID, "-"), "-", "-", "-", "-")
+		tab.Row(c.Name, "-", c.Connector.State, cmp.Or(c.Connector.WorkerID, "-"), "-", "-", "-", "-")
 		if c.Connector.Trace != "" {
 			notes = append(notes, fmt.Sprintf("%s has failed: %s", c.Name, withoutFrames(c.Connector.Trace)))
 		}
@@ -198,15 +201,15 @@ func printStatuses(w io.Writer, list []connectorStatus, now time.Time) error {
 			notes = append(notes, fmt.Sprintf("%s: warning: %s", c.Name, warning))
 		}
 		for _, t := range c.Tasks {
-			tab.row(append([]any{c.Name, t.ID, t.stateText(), cmp.Or(t.WorkerID, "-")}, t.progressCells(now)...)...)
+			tab.Row(append([]any{c.Name, t.ID, t.stateText(), cmp.Or(t.WorkerID, "-")}, t.progressCells(now)...)...)
 			for _, note := range t.notes(now) {
 				notes = append(notes, fmt.Sprintf("%s task %d %s", c.Name, t.ID, note))
 			}
 		}
 	}
-	err := tab.flush()
+	err := tab.Flush()
 	if err == nil && len(notes) > 0 {
-		_, err = fmt.Fprintf(w, "\n%s\n", safeLines(strings.Join(notes, "\n")))
+		_, err = fmt.Fprintf(w, "\n%s\n", display.SafeLines(strings.Join(notes, "\n")))
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package cli
+package connectcmd
 
 import (
 	"cmp"
@@ -15,6 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/connect/rest"
 	"github.com/moldau/moldau/internal/connect/verify"
 )
@@ -34,8 +37,8 @@ const (
 	repairKeys = 100
 )
 
-func (p *Program) connectVerify() *cobra.Command {
-	client, output := restFlags{p: p}, outputFlag{}
+func connectVerify(env *command.Env) *cobra.Command {
+	client, output := remote.REST{Env: env}, command.OutputFlag{}
 	var repair bool
 	var wait time.Duration
 	cmd := &cobra.Command{
@@ -43,34 +46,34 @@ func (p *Program) connectVerify() *cobra.Command {
 		Short:   "Compare a database with its copy, and name the rows that differ",
 		Long:    connectVerifyHelp,
 		Example: "  moldau connect verify shop shop-copy\n  moldau connect verify shop shop-copy public.orders --repair",
-		Args:    names(2, -1, "a source, a sink and optionally tables"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(2, -1, "a source, a sink and optionally tables"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if wait < time.Millisecond {
-				return usagef("--wait must be at least 1ms")
+				return command.Usagef("--wait must be at least 1ms")
 			}
-			tables, err := client.verify(cmd.Context(), args[0], rest.VerifyRequest{Sink: args[1], Tables: args[2:], WaitMs: wait.Milliseconds()})
+			tables, err := verifyConnector(cmd.Context(), &client, args[0], rest.VerifyRequest{Sink: args[1], Tables: args[2:], WaitMs: wait.Milliseconds()})
 			if err != nil {
 				return err
 			}
-			if err := p.printVerification(tables, &output); err != nil {
+			if err := printVerification(env, tables, &output); err != nil {
 				return err
 			}
 			return concludeVerification(cmd.Context(), &client, args[0], tables, repair)
 		}),
 	}
-	client.add(cmd)
-	client.timeout = verifyTimeout
+	client.AddForConnect(cmd)
+	client.Timeout = verifyTimeout
 	cmd.Flags().Lookup("timeout").DefValue = verifyTimeout.String()
-	output.add(cmd, "table", "json")
+	output.Add(cmd, "table", "json")
 	cmd.Flags().BoolVar(&repair, "repair", false, "have the source send the rows that differ again")
 	cmd.Flags().DurationVar(&wait, "wait", rest.DefaultVerifyWait, "how long the copy may take to catch up with the source")
-	cmd.ValidArgsFunction = client.complete(client.connectorNames)
+	cmd.ValidArgsFunction = completeConnectors(&client)
 	return cmd
 }
 
-func (f *restFlags) verify(ctx context.Context, source string, request rest.VerifyRequest) ([]verify.TableReport, error) {
+func verifyConnector(ctx context.Context, f *remote.REST, source string, request rest.VerifyRequest) ([]verify.TableReport, error) {
 	var response rest.VerifyResponse
-	if err := f.call(ctx, http.MethodPost, "/connectors/"+url.PathEscape(source)+"/verify", request, &response); err != nil {
+	if err := f.Call(ctx, http.MethodPost, "/connectors/"+url.PathEscape(source)+"/verify", request, &response); err != nil {
 		return nil, err
 	}
 	if len(response.Tables) == 0 {
@@ -79,22 +82,22 @@ func (f *restFlags) verify(ctx context.Context, source string, request rest.Veri
 	return response.Tables, nil
 }
 
-func (p *Program) printVerification(tables []verify.TableReport, output *outputFlag) error {
-	if output.json() {
-		return printJSON(p.Stdout, rest.VerifyResponse{Tables: tables})
+func printVerification(env *command.Env, tables []verify.TableReport, output *command.OutputFlag) error {
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, rest.VerifyResponse{Tables: tables})
 	}
-	tab := newTable(p.Stdout, "TABLE", "COPY", "ROWS", "RESULT")
+	tab := display.NewTable(env.Stdout, "TABLE", "COPY", "ROWS", "RESULT")
 	var details []string
 	for _, t := range tables {
-		tab.row(t.Table, cmp.Or(t.Copy, "-"), strconv.FormatInt(t.SourceRows, 10), string(t.Result))
+		tab.Row(t.Table, cmp.Or(t.Copy, "-"), strconv.FormatInt(t.SourceRows, 10), string(t.Result))
 		for _, line := range verificationDetails(t) {
 			details = append(details, t.Table+": "+line+"\n")
 		}
 	}
-	if err := tab.flush(); err != nil || details == nil {
+	if err := tab.Flush(); err != nil || details == nil {
 		return err
 	}
-	_, err := fmt.Fprint(p.Stdout, "\n"+strings.Join(details, ""))
+	_, err := fmt.Fprint(env.Stdout, "\n"+strings.Join(details, ""))
 	return err
 }
 
@@ -129,7 +132,7 @@ func describeRow(keyColumns []string, row verify.Row) string {
 }
 
 // concludeVerification repairs the tables that differ if it is asked to, and returns the verdict.
-func concludeVerification(ctx context.Context, client *restFlags, source string, tables []verify.TableReport, repair bool) error {
+func concludeVerification(ctx context.Context, client *remote.REST, source string, tables []verify.TableReport, repair bool) error {
 	var different, incomplete int
 	var failures []error
 	for _, t := range tables {
@@ -138,7 +141,7 @@ func concludeVerification(ctx context.Context, client *restFlags, source string,
 		case verify.Different:
 			different++
 			if repair {
-				failures = append(failures, client.repair(ctx, source, t))
+				failures = append(failures, repairConnector(ctx, client, source, t))
 			}
 		default:
 			incomplete++
@@ -152,14 +155,14 @@ func concludeVerification(ctx context.Context, client *restFlags, source string,
 	case different > 0:
 		return fmt.Errorf("rows differ in %s; --repair has the source send them again", prose.Count(different, "table"))
 	case incomplete > 0:
-		return fmt.Errorf("%s %w", prose.Count(incomplete, "table"), errIncomplete)
+		return fmt.Errorf("%s %w", prose.Count(incomplete, "table"), command.ErrIncomplete)
 	}
 	return nil
 }
 
-// repair asks for a snapshot of the listed rows, and of the whole table if there are more. Only the
+// repairConnector asks for a snapshot of the listed rows, and of the whole table if there are more. Only the
 // former deletes extra rows.
-func (f *restFlags) repair(ctx context.Context, source string, t verify.TableReport) error {
+func repairConnector(ctx context.Context, f *remote.REST, source string, t verify.TableReport) error {
 	var requests []rest.SnapshotRequest
 	for rows := range slices.Chunk(t.Rows, repairKeys) {
 		request := rest.SnapshotRequest{Table: t.Table}
@@ -172,7 +175,7 @@ func (f *restFlags) repair(ctx context.Context, source string, t verify.TableRep
 		requests = append(requests, rest.SnapshotRequest{Table: t.Table})
 	}
 	for _, request := range requests {
-		if err := f.callConnector(ctx, http.MethodPost, source, "/snapshots", request, nil); err != nil {
+		if err := callConnector(ctx, f, http.MethodPost, source, "/snapshots", request, nil); err != nil {
 			return fmt.Errorf("cannot repair table %s: %w", t.Table, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package connectcmd
 
 import (
 	"errors"
@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/connect/service"
 	"github.com/moldau/moldau/internal/connect/worker"
 )
@@ -30,24 +31,25 @@ func (f *workerFlags) add(cmd *cobra.Command) {
 
 func (f *workerFlags) read() (map[string]string, error) {
 	if _, err := settings.ReadOverrides(f.overrides); err != nil {
-		return nil, usagef("%v", err)
+		return nil, command.Usagef("%v", err)
 	}
 	settings, err := service.ReadSettings(f.file, f.overrides)
 	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 		return nil, fmt.Errorf("cannot read the worker's configuration: %w; check the path given with --config", err)
 	} else if err != nil {
-		return nil, wrongSettings(err)
+		return nil, command.SettingsError(err)
 	}
 	return settings, nil
 }
 
-func (p *Program) workerOptions(settings map[string]string, logger *slog.Logger) worker.Options {
-	return worker.Options{Settings: settings, Plugins: BuiltinConnectors(), Version: p.Version, Logger: logger}
+// WorkerOptions returns the options of a worker that has the connectors of this binary.
+func WorkerOptions(env *command.Env, settings map[string]string, logger *slog.Logger) worker.Options {
+	return worker.Options{Settings: settings, Plugins: env.Connectors(), Version: env.Version, Logger: logger}
 }
 
-func (p *Program) connectWorker() *cobra.Command {
+func connectWorker(env *command.Env) *cobra.Command {
 	var source workerFlags
-	var logs logFlags
+	var logs command.LogFlags
 	cmd := &cobra.Command{
 		Use:   "worker",
 		Short: "Run a Connect worker",
@@ -56,13 +58,13 @@ by default on 127.0.0.1:8083. Workers with the same group.id share the connector
 The configuration file may be a connect-distributed.properties of Apache Kafka, or YAML.
 On SIGTERM, the worker commits what its tasks have done and hands them to the other workers.`,
 		Example: "  moldau connect worker -c connect-distributed.properties\n  moldau connect worker -c connect-distributed.properties --override listeners=http://127.0.0.1:8084",
-		Args:    names(0, 0, "no arguments; give the worker's file with -c, and create connectors with moldau connect create"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
+		Args:    command.Args(0, 0, "no arguments; give the worker's file with -c, and create connectors with moldau connect create"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			if source.file == "" && len(source.overrides) == 0 {
-				return usagef("missing -c FILE with the worker's settings; to try Connect without one, run moldau dev")
+				return command.Usagef("missing -c FILE with the worker's settings; to try Connect without one, run moldau dev")
 			}
-			outliveReaders()
-			logger, _, err := logs.logger(p)
+			command.IgnoreClosedPipes()
+			logger, _, err := logs.Logger(env)
 			if err != nil {
 				return err
 			}
@@ -71,7 +73,7 @@ On SIGTERM, the worker commits what its tasks have done and hands them to the ot
 				return err
 			}
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // service managers may send more than one
-			if err := service.Run(cmd.Context(), p.workerOptions(settings, logger)); err != nil {
+			if err := service.Run(cmd.Context(), WorkerOptions(env, settings, logger)); err != nil {
 				return err
 			}
 			logger.Info("stopped")
@@ -79,6 +81,6 @@ On SIGTERM, the worker commits what its tasks have done and hands them to the ot
 		}),
 	}
 	source.add(cmd)
-	logs.add(cmd, "info")
+	logs.Add(cmd, "info")
 	return cmd
 }

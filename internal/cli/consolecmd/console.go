@@ -1,4 +1,4 @@
-package cli
+package consolecmd
 
 import (
 	"cmp"
@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/console"
 	"github.com/moldau/moldau/internal/security/clientsec"
@@ -20,8 +22,8 @@ import (
 const oidcSecretEnv = "MOLDAU_CONSOLE_OIDC_CLIENT_SECRET"
 
 type consoleFlags struct {
-	client       clientFlags
-	logs         logFlags
+	client       remote.Brokers
+	logs         command.LogFlags
 	options      settings.ConsoleOptions
 	registryURLs []string
 	listen       string
@@ -29,8 +31,8 @@ type consoleFlags struct {
 	asMe         bool
 }
 
-func (p *Program) console() *cobra.Command {
-	f := &consoleFlags{client: clientFlags{p: p}}
+func NewCommand(env *command.Env) *cobra.Command {
+	f := &consoleFlags{client: remote.Brokers{Env: env}}
 	cmd := &cobra.Command{
 		Use:   "console",
 		Short: "Serve the web console and the HTTP API for any Kafka cluster",
@@ -43,8 +45,8 @@ console without a login, and only on loopback.`,
 		Example: `  moldau console -b kafka-1:9092
   moldau console -b SASL_SSL://kafka-1:9093 --tls-ca ca.pem --read-only
   moldau console --context prod --as-me`,
-		Args: names(0, 0, "no arguments; give the brokers with -b"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), p) }),
+		Args: command.Args(0, 0, "no arguments; give the brokers with -b"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), env) }),
 	}
 	f.add(cmd)
 	return cmd
@@ -69,8 +71,8 @@ func (f *consoleFlags) add(cmd *cobra.Command) {
 	}
 	flags.StringVar(&f.https.CertFile, "https-cert", "", "serve HTTPS with the certificate chain in this PEM `file`")
 	flags.StringVar(&f.https.KeyFile, "https-key", "", "PEM `file` with the key of --https-cert")
-	f.client.add(cmd)
-	f.logs.add(cmd, "info")
+	f.client.Add(cmd)
+	f.logs.Add(cmd, "info")
 }
 
 // consoleFlag returns the flag that stands for a broker's console.* setting.
@@ -78,13 +80,13 @@ func consoleFlag(setting string) string {
 	return "--" + strings.ReplaceAll(strings.TrimPrefix(setting, "console."), ".", "-")
 }
 
-func (f *consoleFlags) run(ctx context.Context, p *Program) error {
-	outliveReaders()
-	logger, _, err := f.logs.logger(p)
+func (f *consoleFlags) run(ctx context.Context, env *command.Env) error {
+	command.IgnoreClosedPipes()
+	logger, _, err := f.logs.Logger(env)
 	if err != nil {
 		return err
 	}
-	cfg, err := f.config(p, logger)
+	cfg, err := f.config(env, logger)
 	if err != nil {
 		return err
 	}
@@ -103,7 +105,7 @@ func (f *consoleFlags) run(ctx context.Context, p *Program) error {
 		return err
 	}
 	handler.WarnIfExposed(l.Addr(), f.https.CertFile != "")
-	fmt.Fprintln(p.Stdout, server.URL())
+	fmt.Fprintln(env.Stdout, server.URL())
 
 	ctx, cancel := context.WithCancel(ctx)
 	var probing sync.WaitGroup
@@ -119,32 +121,32 @@ func (f *consoleFlags) run(ctx context.Context, p *Program) error {
 	return cmp.Or(err, server.Stop(context.WithoutCancel(ctx)))
 }
 
-func (f *consoleFlags) config(p *Program, logger *slog.Logger) (cfg console.Config, err error) {
+func (f *consoleFlags) config(env *command.Env, logger *slog.Logger) (cfg console.Config, err error) {
 	if f.options.OIDC.IssuerURL != "" {
-		f.options.OIDC.ClientSecret, _ = p.getenv(oidcSecretEnv)
+		f.options.OIDC.ClientSecret, _ = env.Getenv(oidcSecretEnv)
 	}
 	if err := f.options.Check(func(setting, format string, args ...any) error {
-		return usagef("%s: %s", consoleFlag(setting), fmt.Sprintf(format, args...))
+		return command.Usagef("%s: %s", consoleFlag(setting), fmt.Sprintf(format, args...))
 	}); err != nil {
 		return cfg, err
 	}
 	for _, url := range f.registryURLs {
 		if _, err := settings.ParseServiceURL(url); err != nil {
-			return cfg, usagef("--schema-registry-url: %v", err)
+			return cfg, command.Usagef("--schema-registry-url: %v", err)
 		}
 	}
-	cfg = console.Config{ConsoleOptions: f.options, RegistryURLs: f.registryURLs, NameOf: consoleFlag, Version: p.Version, Logger: logger}
+	cfg = console.Config{ConsoleOptions: f.options, RegistryURLs: f.registryURLs, NameOf: consoleFlag, Version: env.Version, Logger: logger}
 	if host, _, err := net.SplitHostPort(f.listen); err != nil {
-		return cfg, usagef("--listen %s: write it as HOST:PORT, for example 127.0.0.1:8080", f.listen)
+		return cfg, command.Usagef("--listen %s: write it as HOST:PORT, for example 127.0.0.1:8080", f.listen)
 	} else if host != "" {
 		cfg.OwnHosts = []string{host}
 	}
-	if cfg.Cluster, err = f.cluster(p, logger); err != nil {
+	if cfg.Cluster, err = f.cluster(env, logger); err != nil {
 		return cfg, err
 	}
 	switch oidc := cfg.OIDC.IssuerURL != ""; {
 	case oidc && !cfg.Cluster.Login:
-		return cfg, advisedf("--oidc-issuer-url needs a console with a login; write the brokers as SASL_SSL://HOST:PORT, and leave out --as-me")
+		return cfg, command.Advisedf("--oidc-issuer-url needs a console with a login; write the brokers as SASL_SSL://HOST:PORT, and leave out --as-me")
 	case !oidc && cfg.Cluster.Login && len(cfg.Cluster.PasswordMechanisms) == 0:
 		logger.Warn("with OAUTHBEARER alone only the API can be used, with a token; for browsers add --oidc-issuer-url")
 	}
@@ -152,55 +154,42 @@ func (f *consoleFlags) config(p *Program, logger *slog.Logger) (cfg console.Conf
 }
 
 // cluster decides who visitors are to the brokers. It is the operator only with --as-me.
-func (f *consoleFlags) cluster(p *Program, logger *slog.Logger) (c console.Cluster, err error) {
-	seeds, err := f.client.seeds()
+func (f *consoleFlags) cluster(env *command.Env, logger *slog.Logger) (c console.Cluster, err error) {
+	seeds, err := f.client.Seeds()
 	if err != nil {
 		return c, err
 	}
-	settings := f.client.settings
+	settings := f.client.Settings
 	protocol := cmp.Or(settings[clientsec.Protocol], "PLAINTEXT")
-	c = console.Cluster{Brokers: func() []string { return seeds }, Dial: p.Dial, UseTLS: strings.HasSuffix(protocol, "SSL")}
+	c = console.Cluster{Brokers: func() []string { return seeds }, Dial: env.Dial, UseTLS: strings.HasSuffix(protocol, "SSL")}
 	var security *clientsec.Security
 	if c.Login = strings.HasPrefix(protocol, "SASL") && !f.asMe; c.Login {
-		if hasLogin(settings) {
+		if remote.HasLogin(settings) {
 			logger.Info("visitors log in with their own credentials; to act with this command's, add --as-me")
 		}
-		c.PasswordMechanisms = passwordMechanisms(settings[clientsec.Mechanism], c.UseTLS)
+		c.PasswordMechanisms = remote.PasswordMechanisms(settings[clientsec.Mechanism], c.UseTLS)
 		transport := settings.Without(clientsec.IsSASL)
 		transport[clientsec.Protocol] = clientsec.ProtocolOf(c.UseTLS, false)
 		security, err = clientsec.New(transport)
-	} else if _, security, err = f.client.connection(); err == nil {
+	} else if _, security, err = f.client.Connection(); err == nil {
 		c.Shared = security.WithoutTLS()
 	}
 	if err != nil || !c.UseTLS {
 		return c, err
 	}
 	if c.TLS = security.TLSConfig; !c.Login && !f.asMe && len(c.TLS("").Certificates) > 0 {
-		return c, advisedf("every visitor would act with the client certificate; add --as-me for a personal console, or use a SASL listener so that visitors log in")
+		return c, command.Advisedf("every visitor would act with the client certificate; add --as-me for a personal console, or use a SASL listener so that visitors log in")
 	}
 	return c, nil
-}
-
-// passwordMechanisms returns what a visitor's password is tried with. PLAIN shows it to the network,
-// so without TLS it has to be asked for.
-func passwordMechanisms(named string, useTLS bool) []string {
-	switch scram := []string{clientsec.Scram512, clientsec.Scram256}; {
-	case strings.EqualFold(named, clientsec.OAuthBearer):
-		return nil
-	case useTLS || strings.EqualFold(named, clientsec.Plain):
-		return append(scram, clientsec.Plain)
-	default:
-		return scram
-	}
 }
 
 func (f *consoleFlags) openListener() (net.Listener, error) {
 	address, err := net.ResolveTCPAddr("tcp", f.listen)
 	switch {
 	case err != nil:
-		return nil, usagef("--listen %s: %v", f.listen, err)
+		return nil, command.Usagef("--listen %s: %v", f.listen, err)
 	case f.asMe && !address.IP.IsLoopback():
-		return nil, advisedf("with --as-me, whoever reaches --listen %s would act as you; listen on 127.0.0.1, or leave out --as-me", f.listen)
+		return nil, command.Advisedf("with --as-me, whoever reaches --listen %s would act as you; listen on 127.0.0.1, or leave out --as-me", f.listen)
 	}
 	l, err := net.ListenTCP("tcp", address)
 	if err != nil {
@@ -211,8 +200,8 @@ func (f *consoleFlags) openListener() (net.Listener, error) {
 
 // probe explains brokers that cannot be used. That is no reason to exit: they may be starting.
 func (f *consoleFlags) probe(ctx context.Context, logger *slog.Logger) {
-	seeds, _ := f.client.seeds() // resolved before
-	client, err := f.client.dialAny(ctx, seeds, nil)
+	seeds, _ := f.client.Seeds() // resolved before
+	client, err := f.client.DialAny(ctx, seeds, nil)
 	if err == nil {
 		client.Close()
 	} else if ctx.Err() == nil {

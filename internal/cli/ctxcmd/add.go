@@ -1,4 +1,4 @@
-package cli
+package ctxcmd
 
 import (
 	"cmp"
@@ -8,42 +8,44 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const contextAddHelp = `Add a context. It keeps what the TLS and SASL flags, their variables and --command-config say.
-A password from $` + passwordEnv + ` or the prompt is stored in a file that only you can read. To store none,
+A password from $` + remote.PasswordEnv + ` or the prompt is stored in a file that only you can read. To store none,
 give --sasl-password-file, or leave the prompt empty; commands then ask for it.`
 
 type contextAddFlags struct {
 	brokers, connectURL, registryURL string
 	use, replace                     bool
-	security                         securityFlags
+	security                         remote.SecurityFlags
 }
 
-func (p *Program) contextAdd() *cobra.Command {
+func contextAdd(env *command.Env) *cobra.Command {
 	var flags contextAddFlags
-	cmd := p.contextCommand(&cobra.Command{
+	cmd := contextCommand(env, &cobra.Command{
 		Use:   "add NAME --brokers HOST:PORT",
 		Short: "Add a context",
 		Long:  contextAddHelp,
 		Example: "  moldau ctx add prod -b kafka1:9092,kafka2:9092\n  moldau ctx add safe -b kafka1:9093 --tls-ca ca.pem --sasl-user alice\n" +
 			"  moldau topic ls --context prod",
-		Args:              names(1, 1, "one name"),
+		Args:              command.Args(1, 1, "one name"),
 		ValidArgsFunction: cobra.NoFileCompletions,
-	}, func(file *contextsFile, args []string) error { return flags.addTo(file, args[0]) })
+	}, func(file *remote.ContextsFile, args []string) error { return flags.addTo(file, args[0]) })
 	cmd.Flags().StringVarP(&flags.brokers, "brokers", "b", "", "bootstrap brokers, HOST:PORT separated by commas")
 	cmd.Flags().StringVar(&flags.connectURL, "connect-url", "", "the REST API of the cluster's Connect workers")
 	cmd.Flags().StringVar(&flags.registryURL, "registry-url", "", "the cluster's schema registry")
 	cmd.Flags().BoolVar(&flags.use, "use", false, "also make it the current context")
 	cmd.Flags().BoolVar(&flags.replace, "replace", false, "replace a context of that name")
-	flags.security.add(p, cmd)
+	flags.security.Add(env, cmd)
 	return cmd
 }
 
-func (f *contextAddFlags) addTo(file *contextsFile, name string) error {
+func (f *contextAddFlags) addTo(file *remote.ContextsFile, name string) error {
 	if !contextName().MatchString(name) {
-		return usagef("%q is not a name for a context; use up to 100 letters, digits and ._@:/-, and begin with a letter or digit", name)
+		return command.Usagef("%q is not a name for a context; use up to 100 letters, digits and ._@:/-, and begin with a letter or digit", name)
 	}
 	c, err := f.context()
 	if err != nil {
@@ -56,7 +58,7 @@ func (f *contextAddFlags) addTo(file *contextsFile, name string) error {
 		return err
 	}
 	if file.Contexts == nil {
-		file.Contexts = make(map[string]clusterContext)
+		file.Contexts = make(map[string]remote.Context)
 	}
 	if file.Contexts[name] = c; f.use {
 		file.Current = name
@@ -64,33 +66,33 @@ func (f *contextAddFlags) addTo(file *contextsFile, name string) error {
 	return nil
 }
 
-func (f *contextAddFlags) context() (c clusterContext, err error) {
-	base, _, err := f.security.base("", false)
+func (f *contextAddFlags) context() (c remote.Context, err error) {
+	base, _, err := f.security.Base("", false)
 	if err != nil {
 		return c, err
 	}
 	var scheme string
-	if c.Brokers, scheme, err = parseSeeds(cmp.Or(f.brokers, strings.Join(base.Brokers, ","))); err != nil {
+	if c.Brokers, scheme, err = remote.ParseSeeds(cmp.Or(f.brokers, strings.Join(base.Brokers, ","))); err != nil {
 		return c, err
 	}
-	if c.ConnectURL, err = contextURL(connectService, f.connectURL); err != nil {
+	if c.ConnectURL, err = contextURL(remote.ConnectService, f.connectURL); err != nil {
 		return c, err
 	}
-	if c.RegistryURL, err = contextURL(registryService, f.registryURL); err != nil {
+	if c.RegistryURL, err = contextURL(remote.RegistryService, f.registryURL); err != nil {
 		return c, err
 	}
-	c.Settings, err = f.security.settings(base.Settings, scheme)
+	c.Settings, err = f.security.Settings(base.Settings, scheme)
 	return c, err
 }
 
 // contextURL returns the URL of a flag as a context stores it, or "" if there is none.
-func contextURL(s restService, text string) (string, error) {
+func contextURL(s remote.Service, text string) (string, error) {
 	if text == "" {
 		return "", nil
 	}
-	u, err := s.parseURL(text)
+	u, err := s.ParseURL(text)
 	if err != nil || u.User != nil {
-		return "", usagef("--%s is not a %s's URL; write it as https://HOST:PORT, and give credentials with --sasl-user", s.contextFlag, s.noun)
+		return "", command.Usagef("--%s is not a %s's URL; write it as https://HOST:PORT, and give credentials with --sasl-user", s.ContextFlag, s.Noun)
 	}
 	return u.String(), nil
 }
@@ -106,13 +108,13 @@ func (f *contextAddFlags) complete(s clientsec.Settings) error {
 			s.SetFile(name, absolute)
 		}
 	}
-	complete, err := f.security.addPassword(s)
+	complete, err := f.security.AddPassword(s)
 	if err != nil {
 		return err
 	}
 	if !complete {
 		s = s.Override(clientsec.Settings{clientsec.Username: s[clientsec.Username], clientsec.Password: "asked for later"})
 	}
-	_, err = f.security.security(s)
+	_, err = f.security.Security(s)
 	return err
 }

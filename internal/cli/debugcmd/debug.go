@@ -1,4 +1,4 @@
-package cli
+package debugcmd
 
 import (
 	"bufio"
@@ -14,17 +14,19 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/cli/command"
 )
 
 // wholeFileBytesMax bounds the files that dump-log reads into memory: snapshots and text.
 const wholeFileBytesMax = 256 << 20
 
-func (p *Program) debug() *cobra.Command {
-	return group("debug", "Inspect a broker's files offline", p.dumpLog())
+func NewCommand(env *command.Env) *cobra.Command {
+	return command.Group("debug", "Inspect a broker's files offline", dumpLog(env))
 }
 
-func (p *Program) dumpLog() *cobra.Command {
-	var output outputFlag
+func dumpLog(env *command.Env) *cobra.Command {
+	var output command.OutputFlag
 	var records bool
 	cmd := &cobra.Command{
 		Use:   "dump-log FILE...",
@@ -36,10 +38,10 @@ Checkpoint files and partition.metadata are printed as text.
 Files are never modified. The exit status is 1 if a file is corrupt. A batch may be up to 1 GiB, also when
 decompressed; a snapshot or a text file up to 256 MiB.`,
 		Example: "  moldau debug dump-log --records /data/orders-0/00000000000000000000.log",
-		Args:    names(1, -1, "at least one file"),
-		RunE: run(func(cmd *cobra.Command, files []string) error {
-			d := &dumper{ctx: cmd.Context(), out: bufio.NewWriterSize(p.Stdout, 64<<10), records: records}
-			if output.json() {
+		Args:    command.Args(1, -1, "at least one file"),
+		RunE: command.Run(func(cmd *cobra.Command, files []string) error {
+			d := &dumper{ctx: cmd.Context(), out: bufio.NewWriterSize(env.Stdout, 64<<10), records: records}
+			if output.JSON() {
 				d.json = json.NewEncoder(&d.line)
 				d.json.SetEscapeHTML(false)
 			}
@@ -56,7 +58,7 @@ decompressed; a snapshot or a text file up to 256 MiB.`,
 		}),
 	}
 	cmd.Flags().BoolVarP(&records, "records", "r", false, "also print the records of each batch")
-	output.add(cmd, "text", "json")
+	output.Add(cmd, "text", "json")
 	return cmd
 }
 
@@ -95,7 +97,7 @@ func (d *dumper) file(name string, several bool) error {
 // print writes one entry: v, a struct with fields, as a line of JSON that begins with its file, or the text.
 func (d *dumper) print(v any, format string, args ...any) error {
 	if d.ctx.Err() != nil {
-		return errInterrupted
+		return command.ErrInterrupted
 	}
 	if d.json != nil {
 		d.line.Reset()

@@ -1,4 +1,4 @@
-package cli
+package debugcmd
 
 import (
 	"encoding/binary"
@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/log"
@@ -138,7 +139,7 @@ func (d *dumper) timeIndex(name string) error {
 			TimestampMs int64      `json:"timestamp_ms"`
 			Offset      ids.Offset `json:"offset"`
 		}{timestamp, offset}
-		if err := d.print(v, "%s offset %d", timeText(timestamp), offset); err != nil {
+		if err := d.print(v, "%s offset %d", display.TimeText(timestamp), offset); err != nil {
 			return err
 		}
 		if timestamp <= lastTime || offset < lastOffset {
@@ -195,7 +196,7 @@ func (d *dumper) snapshot(name string) error {
 		}
 		if err := d.print(dumpedProducer{p.ProducerID, p.Epoch, p.LastSequence, p.LastOffset, p.OffsetDelta, p.TimestampMs, p.CoordinatorEpoch, p.TxnFirstOffset},
 			"producer %d epoch %d, last sequence %d at offset %d, %s%s", p.ProducerID, p.Epoch,
-			p.LastSequence, p.LastOffset, timeText(p.TimestampMs), txn); err != nil {
+			p.LastSequence, p.LastOffset, display.TimeText(p.TimestampMs), txn); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package debugcmd
 
 import (
 	"bytes"
@@ -7,14 +7,17 @@ import (
 	"io"
 	"os"
 	"slices"
-	"time"
 	"unicode/utf8"
 
+	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 )
+
+// batchBytesMax is the size of the largest batch that dump-log reads into memory.
+const batchBytesMax = 1 << 30
 
 // dumpedBatch is a batch of a segment as dump-log -o json prints it.
 type dumpedBatch struct {
@@ -91,7 +94,7 @@ func readBatch(f *os.File, pos int64) (record.Batch, error) {
 	if left := info.Size() - pos; int64(h.SizeBytes) > left {
 		return nil, fmt.Errorf("%w: the file has %d bytes of %d", record.ErrTruncated, left, h.SizeBytes)
 	}
-	if h.SizeBytes > maxBatchBytes {
+	if h.SizeBytes > batchBytesMax {
 		return nil, fmt.Errorf("the batch has %d bytes, more than the limit of 1 GiB", h.SizeBytes)
 	}
 	b := make([]byte, h.SizeBytes)
@@ -145,7 +148,7 @@ func (d *dumper) batch(pos int64, b record.Batch) error {
 
 func batchText(v *dumpedBatch) string {
 	text := fmt.Sprintf("offsets %d..%d, %d records, byte %d, %d bytes, %s, epoch %d, %s %s", v.BaseOffset, v.LastOffset, v.Count, v.Position,
-		v.SizeBytes, v.Codec, v.LeaderEpoch, v.TimestampType, timeText(v.MaxTimestampMs))
+		v.SizeBytes, v.Codec, v.LeaderEpoch, v.TimestampType, display.TimeText(v.MaxTimestampMs))
 	if v.ProducerID >= 0 {
 		text += fmt.Sprintf(", producer %d epoch %d", v.ProducerID, v.ProducerEpoch)
 		if v.BaseSequence >= 0 {
@@ -162,13 +165,6 @@ func batchText(v *dumpedBatch) string {
 		text += ", WRONG CRC"
 	}
 	return text
-}
-
-func timeText(ms int64) string {
-	if ms < 0 {
-		return "none"
-	}
-	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
 // dumpedFieldBytes is about the memory that a dumped record or header takes besides its content.
@@ -196,7 +192,7 @@ func dumpRecords(b record.Batch) ([]dumpedRecord, error) {
 			header.Value, header.ValueBase64 = records.TextOrBase64(h.Value)
 			v.Headers = append(v.Headers, header)
 		}
-		if size > maxBatchBytes {
+		if size > batchBytesMax {
 			return all, errors.New("the records of the batch take more than the limit of 1 GiB in memory; omit --records")
 		}
 		all = append(all, v)
@@ -220,10 +216,10 @@ func holdsCredentials(value []byte) bool {
 func recordText(r *dumpedRecord, control bool) string {
 	if control {
 		if kind, err := controlKind(r); err == nil {
-			return fmt.Sprintf("%d %s %s", r.Offset, timeText(*r.TimestampMs), kind)
+			return fmt.Sprintf("%d %s %s", r.Offset, display.TimeText(*r.TimestampMs), kind)
 		}
 	}
-	text := fmt.Sprintf("%d %s key=%s value=%s", r.Offset, timeText(*r.TimestampMs), quoted(r.Key, r.KeyBase64), quoted(r.Value, r.ValueBase64))
+	text := fmt.Sprintf("%d %s key=%s value=%s", r.Offset, display.TimeText(*r.TimestampMs), quoted(r.Key, r.KeyBase64), quoted(r.Value, r.ValueBase64))
 	for _, h := range r.Headers {
 		text += fmt.Sprintf(" %q=%s", h.Name, quoted(h.Value, h.ValueBase64))
 	}

@@ -1,4 +1,4 @@
-package cli
+package display
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/cli/clitest"
 )
 
 func TestSafeText(t *testing.T) {
@@ -16,7 +17,7 @@ func TestSafeText(t *testing.T) {
 		"\u009b\u202e\u2028": `\u009b\u202e\u2028`,
 		"\xff\ufffd":         `\xff` + "\ufffd",
 	} {
-		if got := safeText(text); got != want {
+		if got := SafeText(text); got != want {
 			t.Errorf("safeText(%q) = %q, want %q", text, got, want)
 		}
 	}
@@ -36,12 +37,12 @@ func TestTable(t *testing.T) {
 		"words stay whole":            {120, [][]any{{"a", words}}, "NAME  N\na     " + words[:114] + "\n      word word end\n"},
 	} {
 		var out strings.Builder
-		tab := newTable(&out, "NAME", "N")
-		tab.columns = tt.columns
+		tab := NewTable(&out, "NAME", "N")
+		tab.Columns = tt.columns
 		for _, row := range tt.rows {
-			tab.row(row...)
+			tab.Row(row...)
 		}
-		if err := tab.flush(); err != nil || out.String() != tt.want {
+		if err := tab.Flush(); err != nil || out.String() != tt.want {
 			t.Errorf("%s: %v\n%s\nwant\n%s", name, err, out.String(), tt.want)
 		}
 	}
@@ -53,18 +54,17 @@ func TestProgressBar(t *testing.T) {
 		30: eraseLine + "[========        ] half" + eraseLine + "kept\n" + eraseLine + `\x1b` + strings.Repeat("x", 25) + eraseLine,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var out lockedBuffer
-			bar := (&Program{Stderr: &out}).newProgressBar()
-			bar.columns = columns
-			bar.set(1, 4, "a quarter")
+			var out clitest.Buffer
+			bar := NewProgressBar(&out, columns)
+			bar.Set(1, 4, "a quarter")
 			time.Sleep(progressDelay - time.Millisecond)
-			bar.set(2, 4, "half")
+			bar.Set(2, 4, "half")
 			time.Sleep(2 * time.Millisecond)
-			bar.note("kept")
-			bar.set(3, 0, "\x1b"+strings.Repeat("x", 40))
-			time.Sleep(redrawInterval)
-			bar.set(4, 4, "cleared before it is drawn")
-			bar.clear()
+			bar.Note("kept")
+			bar.Set(3, 0, "\x1b"+strings.Repeat("x", 40))
+			time.Sleep(RedrawInterval)
+			bar.Set(4, 4, "cleared before it is drawn")
+			bar.Clear()
 			time.Sleep(time.Minute)
 			if out.String() != want {
 				t.Errorf("%d columns:\n%q\nwant\n%q", columns, out.String(), want)

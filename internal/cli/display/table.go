@@ -1,4 +1,4 @@
-package cli
+package display
 
 import (
 	"bufio"
@@ -13,38 +13,38 @@ import (
 )
 
 const (
-	tableWidth = 120 // of wrapped text that does not go to a terminal
+	TableWidth = 120 // of wrapped text that does not go to a terminal
 	columnGap  = 2
 )
 
-// A table aligns rows under the names of their columns. Cells pass through safeText.
+// A Table aligns rows under the names of their columns. Cells pass through SafeText.
 //
 // On a terminal, a table that is too wide continues its widest cells on further lines. In a
 // pipe or file each row stays one line, for grep and awk. No text is cut either way.
-type table struct {
+type Table struct {
 	w       io.Writer
-	columns int        // at which it wraps; 0 for never
+	Columns int        // at which it wraps; 0 for never
 	rows    [][]string // the header first
 }
 
-func newTable(w io.Writer, columns ...string) *table {
-	return &table{w: w, columns: terminalWidth(w), rows: [][]string{columns}}
+func NewTable(w io.Writer, columns ...string) *Table {
+	return &Table{w: w, Columns: TerminalWidth(w), rows: [][]string{columns}}
 }
 
-// wrapInPipes is for a table of sentences, which nobody greps.
-func (t *table) wrapInPipes() { t.columns = cmp.Or(t.columns, tableWidth) }
+// WrapInPipes is for a table of sentences, which nobody greps.
+func (t *Table) WrapInPipes() { t.Columns = cmp.Or(t.Columns, TableWidth) }
 
-// row adds a row with one cell for each column.
-func (t *table) row(cells ...any) {
+// Row adds a row with one cell for each column.
+func (t *Table) Row(cells ...any) {
 	texts := make([]string, len(t.rows[0]))
 	for i, c := range cells {
-		texts[i] = safeText(fmt.Sprint(c))
+		texts[i] = SafeText(fmt.Sprint(c))
 	}
 	t.rows = append(t.rows, texts)
 }
 
-// flush writes the table.
-func (t *table) flush() error {
+// Flush writes the table.
+func (t *Table) Flush() error {
 	widths := t.columnWidths()
 	out := bufio.NewWriter(t.w)
 	for _, row := range t.rows {
@@ -52,9 +52,9 @@ func (t *table) flush() error {
 			var line strings.Builder
 			more = false
 			for i, cell := range row {
-				cell, row[i] = cutToWidth(cell, widths[i])
+				cell, row[i] = CutToWidth(cell, widths[i])
 				more = more || row[i] != ""
-				line.WriteString(cell + strings.Repeat(" ", widths[i]-textWidth(cell)+columnGap))
+				line.WriteString(cell + strings.Repeat(" ", widths[i]-TextWidth(cell)+columnGap))
 			}
 			fmt.Fprintln(out, strings.TrimRight(line.String(), " "))
 		}
@@ -63,12 +63,12 @@ func (t *table) flush() error {
 }
 
 // columnWidths returns the width of each column. They exceed the terminal only if no column can shrink.
-func (t *table) columnWidths() []int {
+func (t *Table) columnWidths() []int {
 	widths := make([]int, len(t.rows[0]))
 	least := make([]int, len(widths))
 	for n, row := range t.rows {
 		for i, cell := range row {
-			widths[i] = max(widths[i], textWidth(cell))
+			widths[i] = max(widths[i], TextWidth(cell))
 			least[i] = max(least[i], leastWidth(cell, n == 0))
 		}
 	}
@@ -76,7 +76,7 @@ func (t *table) columnWidths() []int {
 	for _, w := range widths {
 		total += w
 	}
-	for ; t.columns > 0 && total > t.columns; total-- {
+	for ; t.Columns > 0 && total > t.Columns; total-- {
 		widest := -1
 		for i, w := range widths {
 			if w > least[i] && (widest < 0 || w > widths[widest]) {
@@ -97,14 +97,14 @@ func leastWidth(cell string, header bool) int {
 	least := 2
 	if _, err := strconv.ParseInt(cell, 10, 64); err == nil || header {
 		for word := range strings.FieldsSeq(cell) {
-			least = max(least, textWidth(word))
+			least = max(least, TextWidth(word))
 		}
 	}
 	return least
 }
 
-// cutToWidth splits text so that head fits in columns, after a space or comma if there is one.
-func cutToWidth(text string, columns int) (head, rest string) {
+// CutToWidth splits text so that head fits in columns, after a space or comma if there is one.
+func CutToWidth(text string, columns int) (head, rest string) {
 	used := 0
 	for i, r := range text {
 		if used += runeWidth(r); used > columns {
@@ -117,8 +117,8 @@ func cutToWidth(text string, columns int) (head, rest string) {
 	return text, ""
 }
 
-// textWidth returns how many terminal columns text takes.
-func textWidth(text string) (columns int) {
+// TextWidth returns how many terminal columns text takes.
+func TextWidth(text string) (columns int) {
 	for _, r := range text {
 		columns += runeWidth(r)
 	}

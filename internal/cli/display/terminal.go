@@ -1,4 +1,4 @@
-package cli
+package display
 
 import (
 	"fmt"
@@ -12,9 +12,9 @@ import (
 	"golang.org/x/term"
 )
 
-// terminalWidth returns the number of columns of w, or 0 if w is not a terminal.
-func terminalWidth(w io.Writer) int {
-	f, ok := unguarded(w).(*os.File)
+// TerminalWidth returns the number of columns of w, or 0 if w is not a terminal.
+func TerminalWidth(w io.Writer) int {
+	f, ok := Unguarded(w).(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
 		return 0
 	}
@@ -24,16 +24,10 @@ func terminalWidth(w io.Writer) int {
 	return 80
 }
 
-// isTerminal reports whether w is a terminal that understands escape sequences.
-func (p *Program) isTerminal(w io.Writer) bool {
-	name, _ := p.getenv("TERM")
-	return name != "" && name != "dumb" && terminalWidth(w) > 0
-}
-
-// safeText escapes what a terminal would act on or hide: control characters, line separators, format
+// SafeText escapes what a terminal would act on or hide: control characters, line separators, format
 // characters such as bidirectional overrides, and bytes that are not UTF-8. It is for a name within a
 // line or a table, where a line end would forge another; a terminalGuard covers all other output.
-func safeText(s string) string { return escapeRunes(s, isUnsafe) }
+func SafeText(s string) string { return escapeRunes(s, isUnsafe) }
 
 // escapeRunes writes the characters that match, and bytes that are not UTF-8, as Go's escape sequences.
 func escapeRunes(s string, match func(rune) bool) string {
@@ -60,11 +54,11 @@ func isUnsafe(r rune) bool {
 	return unicode.IsControl(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp)
 }
 
-// safeLines is safeText for a message of several lines.
-func safeLines(s string) string {
+// SafeLines is SafeText for a message of several lines.
+func SafeLines(s string) string {
 	lines := strings.Split(s, "\n")
 	for i, line := range lines {
-		lines[i] = safeText(line)
+		lines[i] = SafeText(line)
 	}
 	return strings.Join(lines, "\n")
 }

@@ -1,4 +1,4 @@
-package cli
+package display
 
 import (
 	"io"
@@ -19,8 +19,8 @@ type terminalGuard struct {
 	partial []byte // the start of a character that the next write may complete
 }
 
-// guardTerminal returns w with a guard if it is a terminal. flush must be called after the last write.
-func guardTerminal(w io.Writer) (_ io.Writer, flush func()) {
+// GuardTerminal returns w with a guard if it is a terminal. flush must be called after the last write.
+func GuardTerminal(w io.Writer) (_ io.Writer, flush func()) {
 	if f, ok := w.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
 		return w, func() {}
 	}
@@ -28,9 +28,9 @@ func guardTerminal(w io.Writer) (_ io.Writer, flush func()) {
 	return g, g.flush
 }
 
-// unguarded returns what is behind a guard, or else w. It is for the program's own escape sequences,
-// around text that has passed safeText, and for child processes.
-func unguarded(w io.Writer) io.Writer {
+// Unguarded returns what is behind a guard, or else w. It is for the program's own escape sequences,
+// around text that has passed SafeText, and for child processes.
+func Unguarded(w io.Writer) io.Writer {
 	if g, ok := w.(*terminalGuard); ok {
 		return g.terminal
 	}
@@ -52,7 +52,7 @@ func (g *terminalGuard) Write(p []byte) (int, error) {
 func (g *terminalGuard) flush() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_, _ = io.WriteString(g.terminal, safeText(string(g.partial))) // there is nowhere to report a failure
+	_, _ = io.WriteString(g.terminal, SafeText(string(g.partial))) // there is nowhere to report a failure
 	g.partial = nil
 }
 

@@ -1,4 +1,4 @@
-package cli
+package groupcmd
 
 import (
 	"cmp"
@@ -12,32 +12,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) consumerGroup() *cobra.Command {
-	return group("group", "Inspect, reset and remove consumer groups",
-		p.groupList(), p.groupDescribe(), p.groupLag(), p.groupReset(), p.groupRemove())
+func NewCommand(env *command.Env) *cobra.Command {
+	return command.Group("group", "Inspect, reset and remove consumer groups",
+		groupList(env), groupDescribe(env), groupLag(env), groupReset(env), groupRemove(env))
 }
 
 // showGroups reads the named groups, or all, with their lag, and calls show with what it could read.
 // The lag in seconds costs fetches, so it is read only if timed is set.
-func (f *clientFlags) showGroups(ctx context.Context, names []string, timed bool, show func([]*admin.Group) error) error {
-	return f.withClient(ctx, func(ctx context.Context, client *kgo.Client) error {
-		bar := f.p.newProgressBar()
-		defer bar.clear()
-		bar.set(0, 3, "describing groups")
+func showGroups(ctx context.Context, f *remote.Brokers, names []string, timed bool, show func([]*admin.Group) error) error {
+	return f.WithClient(ctx, func(ctx context.Context, client *kgo.Client) error {
+		bar := f.Env.NewProgressBar()
+		defer bar.Clear()
+		bar.Set(0, 3, "describing groups")
 		groups, err := admin.DescribeGroups(ctx, client, names...)
 		if len(groups) == 0 && err != nil {
 			return err
 		}
-		bar.set(1, 3, "reading the offsets of "+prose.Count(len(groups), "group"))
+		bar.Set(1, 3, "reading the offsets of "+prose.Count(len(groups), "group"))
 		err = errors.Join(err, admin.ReadLag(ctx, client, groups))
 		if timed {
-			bar.set(2, 3, "reading the timestamps of unread records")
+			bar.Set(2, 3, "reading the timestamps of unread records")
 			err = errors.Join(err, admin.ReadLagSeconds(ctx, client, groups, time.Now()))
 		}
-		bar.clear()
+		bar.Clear()
 		return errors.Join(show(groups), err)
 	})
 }
@@ -54,69 +57,53 @@ type listedGroup struct {
 	Lag          *int64   `json:"lag"`
 }
 
-func (p *Program) groupList() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func groupList(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List groups with their state and total lag",
-		Args:    names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			return client.showGroups(cmd.Context(), nil, false, func(groups []*admin.Group) error { return p.printGroups(groups, &output) })
+		Args:    command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			return showGroups(cmd.Context(), &client, nil, false, func(groups []*admin.Group) error { return printGroups(env, groups, &output) })
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	return cmd
 }
 
-func (p *Program) printGroups(groups []*admin.Group, output *outputFlag) error {
+func printGroups(env *command.Env, groups []*admin.Group, output *command.OutputFlag) error {
 	list := []listedGroup{}
 	for _, g := range groups {
 		list = append(list, listedGroup{g.Name, g.Type, g.ProtocolType, g.State, g.Coordinator, len(g.Members), g.Topics(), g.Lag})
 	}
-	if output.json() {
-		return printJSON(p.Stdout, list)
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, list)
 	}
-	tab := newTable(p.Stdout, "GROUP", "TYPE", "STATE", "MEMBERS", "TOPICS", "LAG")
+	tab := display.NewTable(env.Stdout, "GROUP", "TYPE", "STATE", "MEMBERS", "TOPICS", "LAG")
 	for _, g := range list {
-		tab.row(g.Name, g.Type, g.State, g.Members, len(g.Topics), numberText(g.Lag))
+		tab.Row(g.Name, g.Type, g.State, g.Members, len(g.Topics), display.NumberText(g.Lag))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
-// numberText prints a number that may be unknown.
-func numberText(n *int64) string {
-	if n == nil {
-		return "-"
-	}
-	return strconv.FormatInt(*n, 10)
-}
-
-// secondsText prints a length of time that may be unknown.
-func secondsText(seconds *float64) string {
-	if seconds == nil {
-		return "-"
-	}
-	return prose.Duration(time.Duration(*seconds * float64(time.Second)))
-}
-
-func (p *Program) groupDescribe() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func groupDescribe(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:   "describe GROUP...",
 		Short: "Show the members, offsets and lag of groups",
-		Args:  names(1, -1, "at least one group"),
-		RunE: run(func(cmd *cobra.Command, names []string) error {
-			return client.showGroups(cmd.Context(), names, true, func(groups []*admin.Group) error {
-				if output.json() {
-					return printJSON(p.Stdout, groups)
+		Args:  command.Args(1, -1, "at least one group"),
+		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
+			return showGroups(cmd.Context(), &client, names, true, func(groups []*admin.Group) error {
+				if output.JSON() {
+					return display.PrintJSON(env.Stdout, groups)
 				}
 				for i, g := range groups {
 					if i > 0 {
-						fmt.Fprintln(p.Stdout)
+						fmt.Fprintln(env.Stdout)
 					}
-					if err := p.printGroup(g); err != nil {
+					if err := printGroup(env, g); err != nil {
 						return err
 					}
 				}
@@ -124,57 +111,57 @@ func (p *Program) groupDescribe() *cobra.Command {
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeGroups
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.CompleteGroups
 	return cmd
 }
 
 // printGroup numbers the members, because their ids are too long to repeat for each partition.
-func (p *Program) printGroup(g *admin.Group) error {
-	fmt.Fprintf(p.Stdout, "Group %s\nType %s, state %s, assignor %s, coordinator %d, lag %s, lag time %s\n", safeText(g.Name),
-		g.Type, g.State, safeText(cmp.Or(g.Assignor, "none")), g.Coordinator, numberText(g.Lag), secondsText(g.LagSeconds))
+func printGroup(env *command.Env, g *admin.Group) error {
+	fmt.Fprintf(env.Stdout, "Group %s\nType %s, state %s, assignor %s, coordinator %d, lag %s, lag time %s\n", display.SafeText(g.Name),
+		g.Type, g.State, display.SafeText(cmp.Or(g.Assignor, "none")), g.Coordinator, display.NumberText(g.Lag), display.SecondsText(g.LagSeconds))
 	if r := g.LastRebalance; r != nil {
 		age := max(0, time.Since(time.UnixMilli(r.TimeMs)))
-		fmt.Fprintf(p.Stdout, "Last rebalance %s ago:\n%s", prose.Duration(age), p.wrapText("  ", "  ", r.Reason))
+		fmt.Fprintf(env.Stdout, "Last rebalance %s ago:\n%s", prose.Duration(age), env.WrapText("  ", "  ", r.Reason))
 	}
 	if g.IsQueue() {
-		fmt.Fprintf(p.Stdout, "This is a share group; see also moldau queue describe %s\n", prose.ShellWord(g.Name))
+		fmt.Fprintf(env.Stdout, "This is a share group; see also moldau queue describe %s\n", prose.ShellWord(g.Name))
 	}
 	numbers := map[string]string{"": "-"}
 	if len(g.Members) > 0 {
-		fmt.Fprintln(p.Stdout)
-		tab := newTable(p.Stdout, "MEMBER", "ID", "CLIENT", "HOST", "PARTITIONS")
+		fmt.Fprintln(env.Stdout)
+		tab := display.NewTable(env.Stdout, "MEMBER", "ID", "CLIENT", "HOST", "PARTITIONS")
 		for i, m := range g.Members {
 			numbers[m.ID] = strconv.Itoa(i + 1)
 			id := m.ID
 			if m.InstanceID != "" {
 				id = m.InstanceID + " (static)"
 			}
-			tab.row(i+1, id, m.ClientID, m.Host, len(m.Assigned))
+			tab.Row(i+1, id, m.ClientID, m.Host, len(m.Assigned))
 		}
-		if err := tab.flush(); err != nil {
+		if err := tab.Flush(); err != nil {
 			return err
 		}
 	}
 	if len(g.Partitions) == 0 {
 		return nil
 	}
-	fmt.Fprintln(p.Stdout)
-	tab := newTable(p.Stdout, "TOPIC", "PARTITION", "START", "COMMITTED", "END", "LAG", "LAG TIME", "MEMBER")
+	fmt.Fprintln(env.Stdout)
+	tab := display.NewTable(env.Stdout, "TOPIC", "PARTITION", "START", "COMMITTED", "END", "LAG", "LAG TIME", "MEMBER")
 	for _, l := range g.Partitions {
-		tab.row(l.Topic, l.Partition, numberText(l.Start), numberText(l.Committed), numberText(l.End), numberText(l.Lag), secondsText(l.LagSeconds), numbers[l.MemberID])
+		tab.Row(l.Topic, l.Partition, display.NumberText(l.Start), display.NumberText(l.Committed), display.NumberText(l.End), display.NumberText(l.Lag), display.SecondsText(l.LagSeconds), numbers[l.MemberID])
 	}
-	if err := tab.flush(); err != nil {
+	if err := tab.Flush(); err != nil {
 		return err
 	}
-	p.printMissed(g)
+	printMissed(env, g)
 	return nil
 }
 
-func (p *Program) printMissed(g *admin.Group) {
+func printMissed(env *command.Env, g *admin.Group) {
 	for _, m := range g.Missed {
-		p.printProblems("Warning: ", []admin.Problem{m.Problem})
+		display.PrintProblems(env.Stdout, "Warning: ", []admin.Problem{m.Problem})
 	}
 }
 
@@ -184,8 +171,8 @@ type laggingGroup struct {
 	admin.GroupLag
 }
 
-func (p *Program) groupLag() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func groupLag(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:   "lag [GROUP...]",
 		Short: "Show how far groups are behind, in records and in time",
@@ -193,72 +180,72 @@ func (p *Program) groupLag() *cobra.Command {
 
 LAG is the high watermark minus the committed offset, without records that were deleted. LAG TIME is the age of
 the first unread record by this machine's clock, and 0 if every record has been read.`,
-		RunE: run(func(cmd *cobra.Command, names []string) error {
-			return client.showGroups(cmd.Context(), names, true, func(groups []*admin.Group) error { return p.printLag(groups, &output) })
+		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
+			return showGroups(cmd.Context(), &client, names, true, func(groups []*admin.Group) error { return printLag(env, groups, &output) })
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeGroups
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.CompleteGroups
 	return cmd
 }
 
-func (p *Program) printLag(groups []*admin.Group, output *outputFlag) error {
-	if output.json() {
+func printLag(env *command.Env, groups []*admin.Group, output *command.OutputFlag) error {
+	if output.JSON() {
 		list := []laggingGroup{}
 		for _, g := range groups {
 			list = append(list, laggingGroup{g.Name, g.GroupLag})
 		}
-		return printJSON(p.Stdout, list)
+		return display.PrintJSON(env.Stdout, list)
 	}
-	tab := newTable(p.Stdout, "GROUP", "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "LAG TIME")
+	tab := display.NewTable(env.Stdout, "GROUP", "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "LAG TIME")
 	for _, g := range groups {
 		for _, l := range g.Partitions {
-			tab.row(g.Name, l.Topic, l.Partition, numberText(l.Committed), numberText(l.End), numberText(l.Lag), secondsText(l.LagSeconds))
+			tab.Row(g.Name, l.Topic, l.Partition, display.NumberText(l.Committed), display.NumberText(l.End), display.NumberText(l.Lag), display.SecondsText(l.LagSeconds))
 		}
 		if len(g.Missed) > 0 {
-			fmt.Fprintf(p.Stderr, "warning: group %q has missed records; moldau group describe %s says which\n", g.Name, prose.ShellWord(g.Name))
+			fmt.Fprintf(env.Stderr, "warning: group %q has missed records; moldau group describe %s says which\n", g.Name, prose.ShellWord(g.Name))
 		}
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
-func (p *Program) groupRemove() *cobra.Command {
-	client := &clientFlags{p: p}
-	return p.removeCommand(client, admin.DeleteGroups, &cobra.Command{
+func groupRemove(env *command.Env) *cobra.Command {
+	client := &remote.Brokers{Env: env}
+	return RemoveCommand(env, client, admin.DeleteGroups, &cobra.Command{
 		Use:               "rm GROUP...",
 		Aliases:           []string{"delete"},
 		Short:             "Delete groups that have no members, with their offsets",
-		Args:              names(1, -1, "at least one group"),
-		ValidArgsFunction: client.completeGroups,
+		Args:              command.Args(1, -1, "at least one group"),
+		ValidArgsFunction: client.CompleteGroups,
 	})
 }
 
-// removeCommand completes cmd as group rm or queue rm.
-func (p *Program) removeCommand(client *clientFlags, remove func(context.Context, *kgo.Client, []string, bool) ([]admin.DeletedGroup, error), cmd *cobra.Command) *cobra.Command {
-	output, ifExists := outputFlag{}, false
-	cmd.RunE = run(func(cmd *cobra.Command, names []string) error {
-		return client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+// RemoveCommand completes cmd as group rm or queue rm.
+func RemoveCommand(env *command.Env, client *remote.Brokers, remove func(context.Context, *kgo.Client, []string, bool) ([]admin.DeletedGroup, error), cmd *cobra.Command) *cobra.Command {
+	output, ifExists := command.OutputFlag{}, false
+	cmd.RunE = command.Run(func(cmd *cobra.Command, names []string) error {
+		return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 			list, err := remove(ctx, client, names, ifExists)
-			if output.json() {
-				return errors.Join(err, printJSON(p.Stdout, list))
+			if output.JSON() {
+				return errors.Join(err, display.PrintJSON(env.Stdout, list))
 			}
 			if len(list) == 0 {
 				return err
 			}
-			tab := newTable(p.Stdout, "GROUP", "RESULT")
+			tab := display.NewTable(env.Stdout, "GROUP", "RESULT")
 			for _, g := range list {
 				result := "deleted"
 				if !g.Existed {
 					result = "does not exist"
 				}
-				tab.row(g.Name, result)
+				tab.Row(g.Name, result)
 			}
-			return errors.Join(err, tab.flush())
+			return errors.Join(err, tab.Flush())
 		})
 	})
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a group does not exist")
-	return p.askToDelete(cmd, "group", "with all offsets")
+	return env.AskToDelete(cmd, "group", "with all offsets")
 }

@@ -1,4 +1,4 @@
-package cli
+package groupcmd
 
 import (
 	"context"
@@ -11,15 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-// resetFlags are those of group reset.
-type resetFlags struct {
+// ResetFlags are those of group reset.
+type ResetFlags struct {
 	to          string
 	shift       int64
 	yes, create bool
-	queue       bool // the command is queue reset
+	Queue       bool // the command is queue reset
 }
 
 // groupNoun returns the name of the command for a kind of group.
@@ -44,8 +47,8 @@ command that restores the previous offsets is printed.
 An offset before the start or past the end of a partition becomes the start or the end.
 TOPIC:PARTITION=OFFSET commits exactly that offset, and TOPIC:PARTITION=none deletes the offset.`
 
-func (p *Program) groupReset() *cobra.Command {
-	return p.resetCommand(resetFlags{}, &cobra.Command{
+func groupReset(env *command.Env) *cobra.Command {
+	return ResetCommand(env, ResetFlags{}, &cobra.Command{
 		Use:   "reset GROUP [TOPIC[:PARTITION[=OFFSET]]...]",
 		Short: "Move the offsets of a group to the start, the end, a time or an offset, or by a shift",
 		Long:  groupResetHelp,
@@ -56,40 +59,40 @@ func (p *Program) groupReset() *cobra.Command {
 	})
 }
 
-// resetCommand completes cmd as group reset or queue reset.
-func (p *Program) resetCommand(flags resetFlags, cmd *cobra.Command) *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
-	cmd.Args = names(1, -1, "a "+groupNoun(flags.queue)+", then topics or partitions")
-	cmd.RunE = run(func(cmd *cobra.Command, args []string) error {
+// ResetCommand completes cmd as group reset or queue reset.
+func ResetCommand(env *command.Env, flags ResetFlags, cmd *cobra.Command) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
+	cmd.Args = command.Args(1, -1, "a "+groupNoun(flags.Queue)+", then topics or partitions")
+	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
 		reset, err := flags.parse(cmd, args)
 		if err != nil {
 			return err
 		}
-		return client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-			return p.resetGroup(ctx, cmd, client, reset, flags.yes, &output)
+		return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return resetGroup(ctx, env, cmd, client, reset, flags.yes, &output)
 		})
 	})
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-		if len(args) == 0 && flags.queue {
-			return client.completeQueues(cmd, args, typed)
+		if len(args) == 0 && flags.Queue {
+			return client.CompleteQueues(cmd, args, typed)
 		} else if len(args) == 0 {
-			return client.completeGroups(cmd, args, typed)
+			return client.CompleteGroups(cmd, args, typed)
 		}
-		return client.completeTopics(cmd, args[1:], typed)
+		return client.CompleteTopics(cmd, args[1:], typed)
 	}
-	addPositionFlag(cmd, &flags.to, "to", "the new position")
+	command.AddPositionFlag(cmd, &flags.to, "to", "the new position")
 	cmd.Flags().Int64Var(&flags.shift, "shift", 0, "move each offset by this much; a negative number goes back")
 	cmd.Flags().BoolVarP(&flags.yes, "yes", "y", false, "change the offsets, instead of a dry run")
 	cmd.Flags().BoolVar(&flags.create, "create", false, "create the group if it does not exist")
 	return cmd
 }
 
-func (f *resetFlags) parse(cmd *cobra.Command, args []string) (admin.Reset, error) {
-	r := admin.Reset{Group: args[0], Create: f.create, Queue: f.queue, Exact: map[admin.TopicPartition]*int64{}}
+func (f *ResetFlags) parse(cmd *cobra.Command, args []string) (admin.Reset, error) {
+	r := admin.Reset{Group: args[0], Create: f.create, Queue: f.Queue, Exact: map[admin.TopicPartition]*int64{}}
 	if r.Group == "" {
-		return r, usagef("the name of a group cannot be empty")
+		return r, command.Usagef("the name of a group cannot be empty")
 	}
 	for _, arg := range args[1:] {
 		if err := addResetArgument(&r, arg); err != nil {
@@ -99,22 +102,22 @@ func (f *resetFlags) parse(cmd *cobra.Command, args []string) (admin.Reset, erro
 	to, shift, exact := cmd.Flags().Changed("to"), cmd.Flags().Changed("shift"), len(r.Exact) > 0
 	switch {
 	case exact && (to || shift || len(r.Select) > 0), to && shift:
-		return r, usagef("give only one of --to, --shift and offsets in the form TOPIC:PARTITION=OFFSET")
+		return r, command.Usagef("give only one of --to, --shift and offsets in the form TOPIC:PARTITION=OFFSET")
 	case to:
-		position, err := parsePosition("--to", f.to, time.Now())
+		position, err := command.ParsePosition("--to", f.to, time.Now())
 		r.To = &position
 		return r, err
 	case shift:
 		r.Shift = &f.shift
 	case !exact:
-		return r, usagef("no new position; give --to, --shift, or offsets in the form TOPIC:PARTITION=OFFSET")
+		return r, command.Usagef("no new position; give --to, --shift, or offsets in the form TOPIC:PARTITION=OFFSET")
 	}
 	return r, nil
 }
 
 func addResetArgument(r *admin.Reset, arg string) error {
 	name, text, exact := strings.Cut(arg, "=")
-	at, err := parseSelector(name)
+	at, err := command.ParseSelector(name)
 	if err != nil {
 		return err
 	}
@@ -123,12 +126,12 @@ func addResetArgument(r *admin.Reset, arg string) error {
 		return nil
 	}
 	if _, twice := r.Exact[at]; twice {
-		return usagef("%s is given twice", name)
+		return command.Usagef("%s is given twice", name)
 	}
 	offset, err := strconv.ParseInt(text, 10, 64)
 	switch {
 	case at.Partition == admin.AllPartitions || text != "none" && (err != nil || offset < 0):
-		return usagef("%s: write it as TOPIC:PARTITION=OFFSET or TOPIC:PARTITION=none", arg)
+		return command.Usagef("%s: write it as TOPIC:PARTITION=OFFSET or TOPIC:PARTITION=none", arg)
 	case text == "none":
 		r.Exact[at] = nil
 	default:
@@ -137,10 +140,10 @@ func addResetArgument(r *admin.Reset, arg string) error {
 	return nil
 }
 
-func (p *Program) resetGroup(ctx context.Context, cmd *cobra.Command, client *kgo.Client, reset admin.Reset, apply bool, output *outputFlag) error {
-	bar := p.newProgressBar()
-	defer bar.clear()
-	bar.set(0, 2, "reading offsets")
+func resetGroup(ctx context.Context, env *command.Env, cmd *cobra.Command, client *kgo.Client, reset admin.Reset, apply bool, output *command.OutputFlag) error {
+	bar := env.NewProgressBar()
+	defer bar.Clear()
+	bar.Set(0, 2, "reading offsets")
 	plan, err := admin.PlanReset(ctx, client, reset)
 	if admin.IsUnknownGroup(err) {
 		return fmt.Errorf("%w, or add --create", err)
@@ -149,24 +152,24 @@ func (p *Program) resetGroup(ctx context.Context, cmd *cobra.Command, client *kg
 	}
 	result := resetResult{plan, !apply, undoCommand(cmd, plan)}
 	if apply {
-		bar.set(1, 2, "committing offsets")
+		bar.Set(1, 2, "committing offsets")
 		if err := plan.Apply(ctx, client); err != nil {
-			bar.note("Some offsets may have changed. To restore them: %s", result.Undo)
+			bar.Note("Some offsets may have changed. To restore them: %s", result.Undo)
 			return err
 		}
 	}
-	bar.clear()
-	if output.json() {
-		return printJSON(p.Stdout, result)
+	bar.Clear()
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, result)
 	}
-	return p.printReset(result)
+	return printReset(env, result)
 }
 
 // undoCommand returns the command that restores the offsets from before a plan, on the same cluster.
 func undoCommand(cmd *cobra.Command, plan *admin.ResetPlan) string {
 	flags := []string{"--yes"}
-	for _, name := range append([]string{"brokers", "context"}, securityFlagNames()...) {
-		if f := cmd.Flags().Lookup(name); f != nil && f.Changed && name == tlsFlag {
+	for _, name := range append([]string{"brokers", "context"}, remote.SecurityFlagNames()...) {
+		if f := cmd.Flags().Lookup(name); f != nil && f.Changed && name == remote.TLSFlag {
 			flags = append(flags, "--"+name+"="+f.Value.String())
 		} else if f != nil && f.Changed {
 			flags = append(flags, "--"+name, prose.ShellWord(f.Value.String()))
@@ -195,8 +198,8 @@ func offsetText(offset *int64) string {
 	return strconv.FormatInt(*offset, 10)
 }
 
-func (p *Program) printReset(r resetResult) error {
-	tab := newTable(p.Stdout, "TOPIC", "PARTITION", "FROM", "TO", "NEW LAG", "NOTE")
+func printReset(env *command.Env, r resetResult) error {
+	tab := display.NewTable(env.Stdout, "TOPIC", "PARTITION", "FROM", "TO", "NEW LAG", "NOTE")
 	for _, c := range r.Changes {
 		lag, note := "-", ""
 		if c.To != nil {
@@ -208,9 +211,9 @@ func (p *Program) printReset(r resetResult) error {
 		case c.Clamped:
 			note = fmt.Sprintf("limited to the range %d to %d", c.Start, c.End)
 		}
-		tab.row(c.Topic, c.Partition, offsetText(c.From), offsetText(c.To), lag, note)
+		tab.Row(c.Topic, c.Partition, offsetText(c.From), offsetText(c.To), lag, note)
 	}
-	if err := tab.flush(); err != nil {
+	if err := tab.Flush(); err != nil {
 		return err
 	}
 	summary := "Dry run: nothing was changed. Add --yes to reset these offsets."
@@ -220,6 +223,6 @@ func (p *Program) printReset(r resetResult) error {
 	if r.Queue {
 		summary = "Every record from the new offsets on is delivered, also if it was finished before.\n" + summary
 	}
-	_, err := fmt.Fprintf(p.Stdout, "\n%s\n", summary)
+	_, err := fmt.Fprintf(env.Stdout, "\n%s\n", summary)
 	return err
 }

@@ -1,4 +1,4 @@
-package cli
+package monitorcmd
 
 import (
 	"bytes"
@@ -18,7 +18,11 @@ import (
 	"golang.org/x/term"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // topIntervalMin keeps top from loading the cluster that it watches.
@@ -26,8 +30,8 @@ const topIntervalMin = 100 * time.Millisecond
 
 // topFlags are those of top.
 type topFlags struct {
-	client       clientFlags
-	output       outputFlag
+	client       remote.Brokers
+	output       command.OutputFlag
 	interval     time.Duration
 	frames, rows int
 }
@@ -44,8 +48,8 @@ type topFrame struct {
 	Errors []string `json:"errors"` // why figures are missing
 }
 
-func (p *Program) top() *cobra.Command {
-	flags := topFlags{client: clientFlags{p: p}}
+func NewTopCommand(env *command.Env) *cobra.Command {
+	flags := topFlags{client: remote.Brokers{Env: env}}
 	cmd := &cobra.Command{
 		Use:   "top [TOPIC...]",
 		Short: "Watch the traffic of topics and the lag of groups",
@@ -54,14 +58,14 @@ and log sizes, so this works on any Kafka cluster. A group's rate follows its co
 
 On a terminal each frame replaces the last. Otherwise frames follow each other, with -o json one on a line.`,
 		Example: "  moldau top\n  moldau top orders -n 1 -o json",
-		RunE: run(func(cmd *cobra.Command, topics []string) error {
+		RunE: command.Run(func(cmd *cobra.Command, topics []string) error {
 			switch {
 			case flags.interval < topIntervalMin:
-				return usagef("--interval must be at least %v", topIntervalMin)
+				return command.Usagef("--interval must be at least %v", topIntervalMin)
 			case flags.frames < 0 || flags.rows < 1:
-				return usagef("--frames cannot be negative, and --rows must be 1 or more")
+				return command.Usagef("--frames cannot be negative, and --rows must be 1 or more")
 			}
-			client, err := flags.client.dial(cmd.Context())
+			client, err := flags.client.Dial(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -69,9 +73,9 @@ On a terminal each frame replaces the last. Otherwise frames follow each other, 
 			return flags.run(cmd.Context(), client, topics)
 		}),
 	}
-	flags.client.add(cmd)
-	flags.output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = flags.client.completeTopics
+	flags.client.Add(cmd)
+	flags.output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = flags.client.CompleteTopics
 	cmd.Flags().DurationVarP(&flags.interval, "interval", "i", 2*time.Second, "the time between frames")
 	cmd.Flags().IntVarP(&flags.frames, "frames", "n", 0, "exit after this many frames; 0 runs until q or Ctrl-C")
 	cmd.Flags().IntVar(&flags.rows, "rows", 20, "the most topics, and the most groups, in a frame")
@@ -81,8 +85,8 @@ On a terminal each frame replaces the last. Otherwise frames follow each other, 
 func (f *topFlags) run(ctx context.Context, client *kgo.Client, topics []string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	if f.redraws() && f.client.p.interactive() {
-		restore, err := f.client.p.cancelOnKey(cancel)
+	if f.redraws() && f.client.Env.Interactive() {
+		restore, err := cancelOnKey(f.client.Env, cancel)
 		if err != nil {
 			return fmt.Errorf("cannot read keys from the terminal: %w", err)
 		}
@@ -94,7 +98,7 @@ func (f *topFlags) run(ctx context.Context, client *kgo.Client, topics []string)
 	case f.frames == 0 || errors.Is(context.Cause(ctx), errQuit): // Ctrl-C is how an endless top ends
 		return nil
 	default:
-		return errInterrupted
+		return command.ErrInterrupted
 	}
 }
 
@@ -106,8 +110,8 @@ func (f *topFlags) watch(ctx context.Context, client *kgo.Client, topics []strin
 		return err
 	}
 	for n := 0; n < f.frames || f.frames == 0; n++ {
-		if err := sleep(ctx, f.interval); err != nil {
-			return err
+		if !kclient.Sleep(ctx, f.interval) {
+			return ctx.Err()
 		}
 		rows := f.visibleRows()
 		var s *admin.Sample
@@ -124,27 +128,27 @@ func (f *topFlags) watch(ctx context.Context, client *kgo.Client, topics []strin
 
 // sample reads the lag in seconds, which costs fetches, only for as many groups as are shown.
 func (f *topFlags) sample(ctx context.Context, client *kgo.Client, topics []string, rows int) (*admin.Sample, error) {
-	ctx, cancel := context.WithTimeout(ctx, f.client.timeout)
+	ctx, cancel := context.WithTimeout(ctx, f.client.Timeout)
 	defer cancel()
 	s, err := admin.TakeSample(ctx, client, topics)
 	if s != nil {
 		err = errors.Join(err, admin.ReadLagSeconds(ctx, client, s.Groups[:min(rows, len(s.Groups))], time.Now()))
 	}
 	if err != nil {
-		err = errors.Join(err, f.client.dials.unreachable())
+		err = errors.Join(err, f.client.DialErrors())
 	}
 	return s, err
 }
 
 // redraws reports whether each frame replaces the last.
 func (f *topFlags) redraws() bool {
-	return !f.output.json() && f.frames != 1 && f.client.p.isTerminal(f.client.p.Stdout)
+	return !f.output.JSON() && f.frames != 1 && f.client.Env.IsTerminal(f.client.Env.Stdout)
 }
 
 // visibleRows is --rows, or less if the terminal is too low for two tables of that length.
 func (f *topFlags) visibleRows() int {
 	const otherLines = 8 // the summary, the headings, an error and the cursor
-	if out, ok := unguarded(f.client.p.Stdout).(*os.File); ok && f.redraws() {
+	if out, ok := display.Unguarded(f.client.Env.Stdout).(*os.File); ok && f.redraws() {
 		if _, height, err := term.GetSize(int(out.Fd())); err == nil && height > 0 {
 			return max(1, min(f.rows, (height-otherLines)/2))
 		}
@@ -173,28 +177,28 @@ func newTopFrame(earlier, s *admin.Sample, err error, rows int) topFrame {
 
 // show writes a frame with one call, so that a terminal does not flicker.
 func (f *topFlags) show(frame topFrame, first bool) error {
-	if f.output.json() {
-		return json.NewEncoder(f.client.p.Stdout).Encode(frame)
+	if f.output.JSON() {
+		return json.NewEncoder(f.client.Env.Stdout).Encode(frame)
 	}
 	var out bytes.Buffer
 	if !first && !f.redraws() {
 		out.WriteByte('\n')
 	}
-	if err := frame.print(f.client.p, &out); err != nil {
+	if err := frame.print(f.client.Env, &out); err != nil {
 		return err
 	}
-	text := safeLines(out.String())
+	text := display.SafeLines(out.String())
 	if f.redraws() {
 		const home, eraseRight, eraseBelow, clearScreen = "\x1b[H", "\x1b[K", "\x1b[J", "\x1b[2J"
 		if text = home + strings.ReplaceAll(text, "\n", eraseRight+"\r\n") + eraseBelow; first {
 			text = clearScreen + text
 		}
 	}
-	_, err := io.WriteString(unguarded(f.client.p.Stdout), text)
+	_, err := io.WriteString(display.Unguarded(f.client.Env.Stdout), text)
 	return err
 }
 
-func (t topFrame) print(p *Program, w *bytes.Buffer) error {
+func (t topFrame) print(env *command.Env, w *bytes.Buffer) error {
 	fmt.Fprint(w, time.UnixMilli(t.TimeMs).Format(time.TimeOnly))
 	if t.Brokers > 0 {
 		fmt.Fprintf(w, "  %s, %s, %s  in: %s records/s, %s/s", prose.Count(t.Brokers, "broker"), prose.Count(t.TopicCount, "topic"),
@@ -202,27 +206,27 @@ func (t topFrame) print(p *Program, w *bytes.Buffer) error {
 	}
 	fmt.Fprintln(w)
 	for _, text := range t.Errors {
-		fmt.Fprint(w, p.wrapText("! ", "  ", text))
+		fmt.Fprint(w, env.WrapText("! ", "  ", text))
 	}
 	if t.Brokers == 0 {
 		return nil
 	}
 	fmt.Fprintln(w)
-	tab := newTable(w, "TOPIC", "PARTITIONS", "RECORDS/S", "BYTES/S", "SIZE")
-	tab.columns = terminalWidth(p.Stdout)
+	tab := display.NewTable(w, "TOPIC", "PARTITIONS", "RECORDS/S", "BYTES/S", "SIZE")
+	tab.Columns = display.TerminalWidth(env.Stdout)
 	for _, topic := range t.Topics {
-		tab.row(topic.Name, topic.Partitions, rateText(topic.RecordsPerSecond), bytesText(topic.BytesPerSecond), bytesText(topic.Bytes))
+		tab.Row(topic.Name, topic.Partitions, rateText(topic.RecordsPerSecond), display.BytesText(topic.BytesPerSecond), display.BytesText(topic.Bytes))
 	}
-	if err := tab.flush(); err != nil {
+	if err := tab.Flush(); err != nil {
 		return err
 	}
 	fmt.Fprintln(w)
-	tab = newTable(w, "GROUP", "STATE", "MEMBERS", "RECORDS/S", "LAG", "LAG TIME")
-	tab.columns = terminalWidth(p.Stdout)
+	tab = display.NewTable(w, "GROUP", "STATE", "MEMBERS", "RECORDS/S", "LAG", "LAG TIME")
+	tab.Columns = display.TerminalWidth(env.Stdout)
 	for _, g := range t.Groups {
-		tab.row(g.Name, g.State, g.Members, rateText(g.RecordsPerSecond), numberText(g.Lag), secondsText(g.LagSeconds))
+		tab.Row(g.Name, g.State, g.Members, rateText(g.RecordsPerSecond), display.NumberText(g.Lag), display.SecondsText(g.LagSeconds))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 func rateText(rate *float64) string {
@@ -233,12 +237,4 @@ func rateText(rate *float64) string {
 		return fmt.Sprintf("%.1f", *rate)
 	}
 	return fmt.Sprintf("%.0f", *rate)
-}
-
-// bytesText prints a size that may be unknown.
-func bytesText[N int64 | float64](n *N) string {
-	if n == nil {
-		return "-"
-	}
-	return prose.Bytes(int64(*n))
 }

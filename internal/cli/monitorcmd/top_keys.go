@@ -1,4 +1,4 @@
-package cli
+package monitorcmd
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"golang.org/x/term"
+
+	"github.com/moldau/moldau/internal/cli/command"
 )
 
 // errQuit is the cause with which the key q cancels top.
@@ -13,8 +15,8 @@ var errQuit = errors.New("quit")
 
 // cancelOnKey puts the terminal of an interactive program into raw mode until restore is called, and
 // cancels on q and on Ctrl-C, which raises no signal in that mode.
-func (p *Program) cancelOnKey(cancel context.CancelCauseFunc) (restore func(), err error) {
-	in := p.Stdin.(*os.File)
+func cancelOnKey(env *command.Env, cancel context.CancelCauseFunc) (restore func(), err error) {
+	in := env.Stdin.(*os.File)
 	state, err := term.MakeRaw(int(in.Fd()))
 	if err != nil {
 		return nil, err
@@ -30,7 +32,7 @@ func (p *Program) cancelOnKey(cancel context.CancelCauseFunc) (restore func(), e
 				cancel(errQuit)
 				return
 			case key[0] == ctrlC:
-				cancel(errInterrupted)
+				cancel(command.ErrInterrupted)
 				return
 			}
 		}

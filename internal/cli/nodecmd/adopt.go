@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"errors"
@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/broker"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 )
 
 // adoptedTopic is one element of topic adopt -o json.
@@ -21,10 +24,10 @@ type adoptedTopic struct {
 	Configs    map[string]string `json:"configs"`
 }
 
-func (p *Program) topicAdopt() *cobra.Command {
+func NewAdoptCommand(env *command.Env, rt Runtime) *cobra.Command {
 	var cfgFlags configFlags
-	var output outputFlag
-	var logs logFlags
+	var output command.OutputFlag
+	var logs command.LogFlags
 	cmd := &cobra.Command{
 		Use:   "adopt DIR",
 		Short: "Register partitions that were copied from a stopped Kafka broker",
@@ -38,9 +41,9 @@ all records, and __consumer_offsets and __transaction_state are compacted.
 If transactions were in progress, copy every partition of __transaction_state as well, so that each ends
 as Kafka decided. Without them, all open transactions are aborted, even those that Kafka was committing.`,
 		Example: `  cp -r /kafka-logs/orders-* /data && moldau topic adopt /data --config server.properties`,
-		Args:    names(1, 1, "one directory"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
-			logger, _, err := logs.logger(p)
+		Args:    command.Args(1, 1, "one directory"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			logger, _, err := logs.Logger(env)
 			if err != nil {
 				return err
 			}
@@ -48,50 +51,50 @@ as Kafka decided. Without them, all open transactions are aborted, even those th
 			if err != nil {
 				return err
 			}
-			node, given := p, []settings.Entry(nil)
+			node, given := env, []settings.Entry(nil)
 			if cfgFlags.file == "" && !cfgFlags.kafkaEnv {
-				node, given = p.apart(), new(devFlags).singleSettings(dir)
+				node, given = withoutPlacement(env), new(devFlags).singleSettings(dir)
 			}
 			cfg, err := cfgFlags.load(node, given)
 			if err != nil {
 				return err
 			}
-			adopted, err := p.AdoptTopics(cmd.Context(), cfg, logger, dir)
+			adopted, err := rt.AdoptTopics(cmd.Context(), cfg, logger, dir)
 			if err != nil {
 				err = fmt.Errorf("adopting the topics in %s: %w", dir, err)
 			}
 			if err == nil || len(adopted) > 0 { // those before the one that failed
-				err = errors.Join(err, p.printAdopted(adopted, &output))
+				err = errors.Join(err, printAdopted(env, adopted, &output))
 			}
 			return err
 		}),
 	}
 	cfgFlags.add(cmd)
-	output.add(cmd, "table", "json")
-	logs.add(cmd, "warn")
+	output.Add(cmd, "table", "json")
+	logs.Add(cmd, "warn")
 	return cmd
 }
 
-func (p *Program) printAdopted(adopted []Adopted, output *outputFlag) error {
+func printAdopted(env *command.Env, adopted []broker.Adopted, output *command.OutputFlag) error {
 	list := []adoptedTopic{}
 	for _, a := range adopted {
 		list = append(list, adoptedTopic{a.Topic, a.ID.String(), a.Partitions, a.Configs})
 	}
-	if output.json() {
-		return printJSON(p.Stdout, list)
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, list)
 	}
-	tab := newTable(p.Stdout, "NAME", "ID", "PARTITIONS", "CONFIGS")
+	tab := display.NewTable(env.Stdout, "NAME", "ID", "PARTITIONS", "CONFIGS")
 	for _, a := range list {
 		var configs []string
 		for _, name := range slices.Sorted(maps.Keys(a.Configs)) {
 			configs = append(configs, name+"="+a.Configs[name])
 		}
-		tab.row(a.Name, a.ID, a.Partitions, strings.Join(configs, ","))
+		tab.Row(a.Name, a.ID, a.Partitions, strings.Join(configs, ","))
 	}
-	if err := tab.flush(); err != nil {
+	if err := tab.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprint(p.Stdout, adoptedAdvice)
+	_, err := fmt.Fprint(env.Stdout, adoptedAdvice)
 	return err
 }
 

@@ -1,7 +1,6 @@
-package cli
+package nodecmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,88 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 )
-
-func (p *Program) configExplain() *cobra.Command {
-	output := outputFlag{}
-	cmd := &cobra.Command{
-		Use:   "explain CONFIG...",
-		Short: "Say what configs do, and show their defaults and valid values",
-		Long: `Say what configs do in this release of Moldau, and show their defaults and valid values. No broker is needed.
-moldau config get shows the values that a cluster uses.`,
-		Example:           "  moldau config explain retention.ms",
-		Args:              names(1, -1, "at least one config"),
-		ValidArgsFunction: cobra.FixedCompletions(config.Names(), cobra.ShellCompDirectiveNoFileComp),
-		RunE: run(func(_ *cobra.Command, names []string) error {
-			var all []config.Explanation
-			for _, name := range names {
-				scopes, err := config.Explain(name)
-				if err != nil {
-					return err
-				}
-				all = append(all, scopes...)
-			}
-			if output.json() {
-				return printJSON(p.Stdout, all)
-			}
-			var texts []string
-			for _, e := range all {
-				texts = append(texts, p.explanationText(e))
-			}
-			_, err := fmt.Fprint(p.Stdout, strings.Join(texts, "\n"))
-			return err
-		}),
-	}
-	output.add(cmd, "text", "json")
-	return cmd
-}
-
-// updateModes says how to change a broker setting, by config.Mode.
-var updateModes = map[string]string{
-	config.ReadOnly.String():    "in the configuration file, with a restart",
-	config.PerBroker.String():   "moldau config set broker ID %s=VALUE",
-	config.ClusterWide.String(): "moldau config set cluster %s=VALUE, or for one broker",
-}
-
-func (p *Program) explanationText(e config.Explanation) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s (%s config)\n", e.Name, e.Scope)
-	b.WriteString(p.wrapText("  ", "  ", e.Description) + "\n")
-	field := func(label, text string) {
-		if text != "" {
-			b.WriteString(p.wrapText(fmt.Sprintf("  %-14s", label+":"), strings.Repeat(" ", 16), text))
-		}
-	}
-	field("Type", strings.TrimSuffix(e.Type+", "+e.Unit, ", "))
-	field("Default", valueText(e.Default, false))
-	field("Valid", e.Valid)
-	if e.Scope == "broker" {
-		field("Synonyms", strings.Join(e.Synonyms, ", "))
-	} else {
-		field("Default from", strings.Join(e.Synonyms, ", "))
-	}
-	field("To change", strings.ReplaceAll(cmp.Or(updateModes[e.Mode], "moldau config set "+e.Scope+" NAME %s=VALUE"), "%s", e.Name))
-	if !e.HasEffect {
-		field("Note", "Moldau accepts it, but it has no effect yet")
-	}
-	if !e.InKafka {
-		field("Note", "Apache Kafka does not have it")
-	}
-	return b.String()
-}
-
-// wrapText breaks text into lines that fit standard output, the first after head and the others
-// after indent, which is as long.
-func (p *Program) wrapText(head, indent, text string) string {
-	columns := cmp.Or(terminalWidth(p.Stdout), tableWidth)
-	var b strings.Builder
-	for rest := safeText(text); rest != ""; head = indent {
-		var line string
-		line, rest = cutToWidth(rest, max(columns-len(head), 2))
-		b.WriteString(head + strings.TrimRight(line, " ") + "\n")
-	}
-	return b.String()
-}
 
 // checkedConfig is config check -o json.
 type checkedConfig struct {
@@ -111,38 +31,38 @@ type checkedNode struct {
 	LogDirs    []string `json:"log_dirs"`
 }
 
-func (p *Program) configCheck() *cobra.Command {
-	output, flags := outputFlag{}, configFlags{}
+func NewConfigCheckCommand(env *command.Env) *cobra.Command {
+	output, flags := command.OutputFlag{}, configFlags{}
 	cmd := &cobra.Command{
 		Use:   "check FILE",
 		Short: "Validate a configuration file without starting a node",
 		Long: `Validate a properties or YAML file as moldau server would, together with the environment and --override.
 It opens no port and no data directory. The exit status is 1 if the configuration is invalid.`,
 		Example:           "  moldau config check server.properties",
-		Args:              names(1, 1, "one file"),
+		Args:              command.Args(1, 1, "one file"),
 		ValidArgsFunction: cobra.FixedCompletions([]string{"properties", "yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt),
-		RunE: run(func(_ *cobra.Command, args []string) error {
+		RunE: command.Run(func(_ *cobra.Command, args []string) error {
 			if flags.file = args[0]; flags.file == "" {
-				return usagef("the name of the file is empty")
+				return command.Usagef("the name of the file is empty")
 			}
-			cfg, err := flags.load(p, nil)
-			if _, usage := errors.AsType[*usageError](err); usage {
+			cfg, err := flags.load(env, nil)
+			if _, usage := errors.AsType[*command.UsageError](err); usage {
 				return err
 			}
 			if unreadable, ok := errors.AsType[*fs.PathError](err); ok && unreadable.Path == flags.file {
 				err = fmt.Errorf("cannot read the configuration: %w; check the path", unreadable)
 			}
 			switch {
-			case output.json():
-				return errors.Join(printJSON(p.Stdout, newCheckedConfig(cfg, err)), err)
+			case output.JSON():
+				return errors.Join(display.PrintJSON(env.Stdout, newCheckedConfig(cfg, err)), err)
 			case err != nil:
 				return err
 			}
-			return p.printValidConfig(flags.file, newCheckedConfig(cfg, nil))
+			return printValidConfig(env, flags.file, newCheckedConfig(cfg, nil))
 		}),
 	}
 	flags.addOverrides(cmd)
-	output.add(cmd, "text", "json")
+	output.Add(cmd, "text", "json")
 	return cmd
 }
 
@@ -150,7 +70,7 @@ func newCheckedConfig(cfg *config.Broker, err error) checkedConfig {
 	c := checkedConfig{Valid: err == nil, Errors: []string{}, Warnings: []string{}, WithoutEffect: []string{}}
 	if err != nil {
 		if c.Errors = strings.Split(err.Error(), "\n  "); len(c.Errors) > 1 {
-			c.Errors = c.Errors[1:] // without the heading of wrongSettings
+			c.Errors = c.Errors[1:] // without the heading of command.SettingsError
 		}
 		return c
 	}
@@ -167,11 +87,11 @@ func listenerTexts(listeners []config.Listener) []string {
 	return texts
 }
 
-func (p *Program) printValidConfig(file string, c checkedConfig) error {
+func printValidConfig(env *command.Env, file string, c checkedConfig) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s is valid.\n", safeText(file))
+	fmt.Fprintf(&b, "%s is valid.\n", display.SafeText(file))
 	field := func(label string, values ...string) {
-		b.WriteString(p.wrapText(fmt.Sprintf("  %-22s", label+":"), strings.Repeat(" ", 24), strings.Join(values, ", ")))
+		b.WriteString(env.WrapText(fmt.Sprintf("  %-22s", label+":"), strings.Repeat(" ", 24), strings.Join(values, ", ")))
 	}
 	field("node.id", fmt.Sprint(c.Node.ID))
 	field("listeners", c.Node.Listeners...)
@@ -181,6 +101,6 @@ func (p *Program) printValidConfig(file string, c checkedConfig) error {
 	for _, w := range c.Warnings {
 		field("warning", w)
 	}
-	_, err := fmt.Fprint(p.Stdout, b.String())
+	_, err := fmt.Fprint(env.Stdout, b.String())
 	return err
 }

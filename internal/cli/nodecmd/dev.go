@@ -1,15 +1,13 @@
-package cli
+package nodecmd
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 
@@ -17,9 +15,9 @@ import (
 
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
-
-const devHost = "127.0.0.1"
 
 // devFlags are those of dev.
 type devFlags struct {
@@ -32,10 +30,10 @@ type devFlags struct {
 	connect, registry devServiceFlags
 	demo              bool
 	configFlags
-	logs logFlags
+	logs command.LogFlags
 }
 
-func (p *Program) dev() *cobra.Command {
+func NewDevCommand(env *command.Env, rt Runtime) *cobra.Command {
 	var flags devFlags
 	cmd := &cobra.Command{
 		Use:   "dev",
@@ -51,8 +49,10 @@ and bring it back: SIGUSR1 makes dev start the nodes that have exited.
 
 --secure generates a CA, a certificate and the user admin, turns on TLS, SCRAM and ACLs, and prints
 the settings for clients. With --data, the CA and the password stay the same from run to run.`,
-		Args: names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error { return p.apart().runDev(cmd.Context(), &flags) }),
+		Args: command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			return runDev(cmd.Context(), withoutPlacement(env), rt, &flags)
+		}),
 	}
 	cmd.Flags().IntVar(&flags.port, "port", 9092, "port to listen on; 0 picks a free one")
 	cmd.Flags().IntVar(&flags.httpPort, "http-port", httpPortAuto, "port for the console, metrics and health checks; 0 picks a free one, and -1 takes 8080 or the next free one")
@@ -61,16 +61,16 @@ the settings for clients. With --data, the CA and the password stay the same fro
 	_ = cmd.MarkFlagDirname("data")
 	cmd.Flags().BoolVar(&flags.secure, "secure", false, "require TLS, a login and ACLs, with generated credentials")
 	cmd.Flags().BoolVar(&flags.demo, "demo", false, "run a made-up shop, with topics, schemas, groups, a queue, connectors and a Streams job")
-	flags.connect.add(cmd, "connect", "Connect worker", devConnectPort)
-	flags.registry.add(cmd, "registry", "schema registry", devRegistryPort)
+	flags.connect.add(cmd, "connect", "Connect worker", remote.DevConnectPort)
+	flags.registry.add(cmd, "registry", "schema registry", remote.DevRegistryPort)
 	flags.addOverrides(cmd)
-	flags.logs.add(cmd, "warn")
+	flags.logs.Add(cmd, "warn")
 	return cmd
 }
 
-func (p *Program) runDev(ctx context.Context, flags *devFlags) error {
-	outliveReaders()
-	logger, level, err := flags.logs.logger(p)
+func runDev(ctx context.Context, env *command.Env, rt Runtime, flags *devFlags) error {
+	command.IgnoreClosedPipes()
+	logger, level, err := flags.logs.Logger(env)
 	if err != nil {
 		return err
 	}
@@ -87,29 +87,29 @@ func (p *Program) runDev(ctx context.Context, flags *devFlags) error {
 			return err
 		}
 	}
-	services, ctx := p.newDevServices(ctx, flags, logger)
+	services, ctx := newDevServices(ctx, env, flags, logger)
 	defer services.stop()
-	nodes := *p
+	nodes := *env
 	if !flags.overridden("schema.registry.url") { // the admin's password is only for dev's own registry
-		nodes.Environ = slices.Concat(flags.security.nodeEnviron(), p.Environ)
+		nodes.Environ = slices.Concat(flags.security.nodeEnviron(), env.Environ)
 	}
 	if flags.nodes > 1 {
-		return nodes.devCluster(ctx, flags, dir, services)
+		return devCluster(ctx, &nodes, flags, dir, services)
 	}
-	return nodes.devSingle(ctx, flags, dir, services, level)
+	return devSingle(ctx, &nodes, rt, flags, dir, services, level)
 }
 
 // devSingle runs one node, in this process, until ctx is done.
-func (p *Program) devSingle(ctx context.Context, flags *devFlags, dir string, services *devServices, level *slog.LevelVar) error {
+func devSingle(ctx context.Context, env *command.Env, rt Runtime, flags *devFlags, dir string, services *devServices, level *slog.LevelVar) error {
 	settings := flags.singleSettings(dir)
-	cfg, err := flags.loadSingle(p, slices.Concat(settings, services.nodeSettings(p, settings)))
+	cfg, err := flags.loadSingle(env, slices.Concat(settings, services.nodeSettings(env, settings)))
 	if err != nil {
 		return err
 	}
 	used := hasFiles(cfg.LogDirs[0])
-	err = p.serve(ctx, cfg, services.logger, level, func(b Broker) error {
+	err = serve(ctx, rt, cfg, services.logger, level, func(b Broker) error {
 		addrs := []string{b.Addr()}
-		return p.printWelcome(flags, devPlaces{
+		return printWelcome(env, flags, devPlaces{
 			brokers: addrs, http: []string{b.HTTPURL()}, console: cfg.Console.Listener != "", services: services.start(addrs, used),
 			dir: strings.Join(cfg.LogDirs, ", "), kept: cfg.LogDirs[0] != flags.logDir(dir) || flags.data != "",
 		})
@@ -122,10 +122,10 @@ func (p *Program) devSingle(ctx context.Context, flags *devFlags, dir string, se
 
 func (f *devFlags) check() error {
 	if f.port < 0 || f.port > 65535 {
-		return usagef("--port %d: it must be between 0 and 65535", f.port)
+		return command.Usagef("--port %d: it must be between 0 and 65535", f.port)
 	}
 	if strings.Contains(f.data, ",") {
-		return usagef("--data %s: the path must not contain a comma, which separates the directories of log.dirs", f.data)
+		return command.Usagef("--data %s: the path must not contain a comma, which separates the directories of log.dirs", f.data)
 	}
 	if err := f.checkNodes(); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (f *devFlags) check() error {
 		return err
 	}
 	if f.demo && f.registry.off {
-		return usagef("--demo needs the schema registry; leave out --no-registry")
+		return command.Usagef("--demo needs the schema registry; leave out --no-registry")
 	}
 	return errors.Join(f.connect.check(), f.registry.check())
 }
@@ -156,11 +156,11 @@ var placeSettings = []string{"advertised.listeners", "broker.id", "cluster.secre
 	"controller.quorum.bootstrap.servers", "controller.quorum.join", "controller.quorum.voters", httpListener, "inter.broker.listener.name", "listener.security.protocol.map", "listeners", "log.dir", "log.dirs", "metadata.log.dir",
 	"node.id", "process.roles", "security.inter.broker.protocol"}
 
-// apart returns the program without the variables that place a node. They are meant for a server, whose data and clients
+// withoutPlacement returns the program without the variables that place a node. They are meant for a server, whose data and clients
 // dev must not take over.
-func (p *Program) apart() *Program {
-	q := *p
-	q.Environ = slices.DeleteFunc(slices.Clone(p.Environ), func(variable string) bool {
+func withoutPlacement(env *command.Env) *command.Env {
+	q := *env
+	q.Environ = slices.DeleteFunc(slices.Clone(env.Environ), func(variable string) bool {
 		entries := config.ReadEnviron([]string{variable})
 		return len(entries) == 1 && slices.Contains(placeSettings, entries[0].Name)
 	})
@@ -179,7 +179,7 @@ func (f *devFlags) logDir(dir string) string {
 func (f *devFlags) singleSettings(dir string) []settings.Entry {
 	return slices.Concat(f.security.nodeSettings(false), []settings.Entry{
 		devSetting("node.id", "1"),
-		devSetting("listeners", f.security.protocol()+"://"+devAddress(f.port)),
+		devSetting("listeners", f.security.protocol()+"://"+remote.DevAddress(f.port)),
 		devSetting("log.dirs", f.logDir(dir)),
 	})
 }
@@ -187,5 +187,3 @@ func (f *devFlags) singleSettings(dir string) []settings.Entry {
 func devSetting(name, value string) settings.Entry {
 	return settings.Entry{Name: name, Value: value, Where: "moldau dev"}
 }
-
-func devAddress(port int) string { return net.JoinHostPort(devHost, strconv.Itoa(port)) }

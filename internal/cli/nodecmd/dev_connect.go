@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"context"
@@ -10,42 +10,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/connect/converters"
+	"github.com/moldau/moldau/internal/cli/connectcmd"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/connect/service"
 	"github.com/moldau/moldau/internal/connect/worker"
 )
 
-const (
-	devConnectPort = 8083
-	// devConnectGroup also starts the names of the worker's topics. They differ from those in Kafka's
-	// sample file, so that a worker of the user's can run on the same broker.
-	devConnectGroup = "moldau-dev-connect"
-	devConfigTopic  = devConnectGroup + "-configs"
-)
-
-// devWorkerSettings are those of a worker that nobody configured. With its converter, sinks can read
-// whatever moldau put writes, and moldau cat shows what sources write without an envelope.
-func devWorkerSettings(brokers []string) map[string]string {
-	return map[string]string{
-		"bootstrap.servers":           strings.Join(brokers, ","),
-		"group.id":                    devConnectGroup,
-		"config.storage.topic":        devConfigTopic,
-		"offset.storage.topic":        devConnectGroup + "-offsets",
-		"offset.storage.partitions":   "1",
-		"status.storage.topic":        devConnectGroup + "-status",
-		"status.storage.partitions":   "1",
-		"key.converter":               converters.TextClass,
-		"value.converter":             converters.TextClass,
-		"exactly.once.source.support": "enabled",
-	}
-}
-
 // startConnect serves the REST API of a Connect worker. If the brokers have data of an earlier run, its
 // connectors resume without waiting for a request.
 func (s *devServices) startConnect(brokers []string, used bool) (stop func(), err error) {
-	settings := devWorkerSettings(brokers)
+	settings := connectcmd.DevWorkerSettings(brokers)
 	maps.Copy(settings, s.flags.security.workerSettings())
-	env, err := worker.NewEnvironment(s.p.workerOptions(settings, s.logger))
+	env, err := worker.NewEnvironment(connectcmd.WorkerOptions(s.env, settings, s.logger))
 	if err != nil {
 		return nil, err
 	}
@@ -74,10 +50,10 @@ func (s *devServices) startConnect(brokers []string, used bool) (stop func(), er
 }
 
 func (s *devServices) hasConfigTopic(brokers []string) (exists bool) {
-	client := clientFlags{p: s.p, brokers: strings.Join(brokers, ","), timeout: stopTimeout, settings: s.flags.security.clientSettings()}
-	err := client.admin(s.running, func(ctx context.Context, admin *kadm.Client) error {
-		topics, err := admin.ListTopics(ctx, devConfigTopic)
-		exists = topics.Has(devConfigTopic)
+	client := remote.Brokers{Env: s.env, Addrs: strings.Join(brokers, ","), Timeout: stopTimeout, Settings: s.flags.security.clientSettings()}
+	err := client.WithAdmin(s.running, func(ctx context.Context, admin *kadm.Client) error {
+		topics, err := admin.ListTopics(ctx, connectcmd.DevConfigTopic)
+		exists = topics.Has(connectcmd.DevConfigTopic)
 		return err
 	})
 	if err != nil && s.running.Err() == nil {

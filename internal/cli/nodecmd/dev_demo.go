@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/internal/cli/demo"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
@@ -35,7 +36,7 @@ func (s *devServices) runDemo(brokers []string, urls devURLs) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	transport := &http.Transport{TLSClientConfig: security.TLSConfig(devHost)}
+	transport := &http.Transport{TLSClientConfig: security.TLSConfig(remote.DevHost)}
 	defer transport.CloseIdleConnections()
 	return demo.Run(s.running, demo.Config{
 		Brokers: brokers, Kafka: security.Options(), RegistryURL: urls.registry, ConnectURL: urls.connect,

@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
@@ -34,11 +36,11 @@ func firstHTTPPort(kafkaPorts []int) int {
 }
 
 // loadSingle returns the configuration of a single node.
-func (f *devFlags) loadSingle(p *Program, entries []settings.Entry) (*config.Broker, error) {
+func (f *devFlags) loadSingle(env *command.Env, entries []settings.Entry) (*config.Broker, error) {
 	if f.httpPort != httpPortAuto {
-		return f.load(p, append(entries, devSetting(httpListener, devAddress(f.httpPort))))
+		return f.load(env, append(entries, devSetting(httpListener, remote.DevAddress(f.httpPort))))
 	}
-	cfg, err := f.load(p, entries)
+	cfg, err := f.load(env, entries)
 	if err != nil || f.overridden(httpListener) {
 		return cfg, err
 	}
@@ -46,7 +48,7 @@ func (f *devFlags) loadSingle(p *Program, entries []settings.Entry) (*config.Bro
 	for _, l := range slices.Concat(cfg.Listeners, cfg.ControllerListeners) {
 		ports = append(ports, int(l.Port))
 	}
-	if cfg, err = f.load(p, append(entries, devSetting(httpListener, devAddress(firstHTTPPort(ports))))); err != nil {
+	if cfg, err = f.load(env, append(entries, devSetting(httpListener, remote.DevAddress(firstHTTPPort(ports))))); err != nil {
 		return nil, err
 	}
 	cfg.HTTP.NextFreePort = true
@@ -74,7 +76,7 @@ func (f *devFlags) httpPorts(controllerPorts []int) ([]int, error) {
 			ports = append(ports, next+i)
 			continue
 		}
-		l, err := httpserver.ListenNext(devHost, next)
+		l, err := httpserver.ListenNext(remote.DevHost, next)
 		if err != nil {
 			return nil, fmt.Errorf("cannot find a port for HTTP: %w; choose one with --http-port", err)
 		}
@@ -86,7 +88,7 @@ func (f *devFlags) httpPorts(controllerPorts []int) ([]int, error) {
 
 func (f *devFlags) checkHTTPPort() error {
 	if last := math.MaxUint16 - f.nodes + 1; f.httpPort < httpPortAuto || f.httpPort > last {
-		return usagef("--http-port %d: it must be between 0 and %d", f.httpPort, last)
+		return command.Usagef("--http-port %d: it must be between 0 and %d", f.httpPort, last)
 	}
 	return nil
 }

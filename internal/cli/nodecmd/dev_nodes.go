@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"bytes"
@@ -22,6 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -40,19 +42,19 @@ type devNode struct {
 func (f *devFlags) checkNodes() error {
 	switch {
 	case f.nodes != 1 && f.nodes != 3 && f.nodes != 5:
-		return usagef("--nodes %d: it must be 1, 3 or 5", f.nodes)
+		return command.Usagef("--nodes %d: it must be 1, 3 or 5", f.nodes)
 	case f.nodes > 1 && (f.port == 0 || f.port+2*f.nodes-1 > 65535):
-		return usagef("--port %d: %d nodes need %d ports starting at this one, so it must be between 1 and %d", f.port, f.nodes, 2*f.nodes, 65536-2*f.nodes)
+		return command.Usagef("--port %d: %d nodes need %d ports starting at this one, so it must be between 1 and %d", f.port, f.nodes, 2*f.nodes, 65536-2*f.nodes)
 	}
 	return nil
 }
 
 // listening reports whether a process accepts connections at a port of dev. Trying to bind it would
 // miss a listener on the wildcard address on some systems.
-func (p *Program) listening(ctx context.Context, port int) bool {
+func listening(ctx context.Context, env *command.Env, port int) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	conn, err := p.dialTCP(ctx, devAddress(port))
+	conn, err := env.DialTCP(ctx, remote.DevAddress(port))
 	if err != nil {
 		return false
 	}
@@ -62,13 +64,13 @@ func (p *Program) listening(ctx context.Context, port int) bool {
 
 // controllerPorts checks that the brokers' ports are free, and returns the next free ones after them.
 // Without the check, the readiness probe could take another cluster on those ports for this one.
-func (p *Program) controllerPorts(ctx context.Context, first, count int) ([]int, error) {
+func controllerPorts(ctx context.Context, env *command.Env, first, count int) ([]int, error) {
 	var free []int
 	for port := first; port <= math.MaxUint16 && len(free) < count; port++ {
-		switch taken, broker := p.listening(ctx, port), port < first+count; {
+		switch taken, broker := listening(ctx, env, port), port < first+count; {
 		case broker && taken:
 			return nil, fmt.Errorf("cannot start the cluster: %s is already in use, perhaps by another broker; stop that process, or choose %d free ports in a row with --port",
-				devAddress(port), count)
+				remote.DevAddress(port), count)
 		case !broker && !taken:
 			free = append(free, port)
 		}
@@ -82,14 +84,14 @@ func (p *Program) controllerPorts(ctx context.Context, first, count int) ([]int,
 // devNodes lays out a cluster with one node for each controller port, and brokers from port first on.
 func devNodes(first int, controllerPorts []int, dir string, security *devSecurity) []*devNode {
 	count := len(controllerPorts)
-	controller := func(id int) string { return devAddress(controllerPorts[id-1]) }
+	controller := func(id int) string { return remote.DevAddress(controllerPorts[id-1]) }
 	var voters []string
 	for id := 1; id <= count; id++ {
 		voters = append(voters, strconv.Itoa(id)+"@"+controller(id))
 	}
 	var nodes []*devNode
 	for id := 1; id <= count; id++ {
-		n := &devNode{id: id, addr: devAddress(first + id - 1)}
+		n := &devNode{id: id, addr: remote.DevAddress(first + id - 1)}
 		n.defaults = []settings.Entry{devSetting("default.replication.factor", "3")} // a process may be killed, and its records are there
 		n.defaults = append(n.defaults, security.nodeSettings(true)...)
 		n.settings = []settings.Entry{
@@ -105,12 +107,12 @@ func devNodes(first int, controllerPorts []int, dir string, security *devSecurit
 }
 
 // command is how node n is started. What the user overrides may not be what tells the nodes apart.
-func (n *devNode) command(ctx context.Context, p *Program, flags *devFlags) (*exec.Cmd, error) {
+func (n *devNode) command(ctx context.Context, env *command.Env, flags *devFlags) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("cannot find the moldau executable to start the nodes with: %w", err)
 	}
-	args := []string{"server", "--log-format", flags.logs.format, "--log-level", flags.logs.level}
+	args := []string{"server", "--log-format", flags.logs.Format, "--log-level", flags.logs.Level}
 	for _, e := range slices.Concat(n.defaults, n.settings) {
 		args = append(args, "--override", e.Name+"="+e.Value)
 	}
@@ -119,9 +121,9 @@ func (n *devNode) command(ctx context.Context, p *Program, flags *devFlags) (*ex
 	}
 	cmd := exec.CommandContext(ctx, self, args...)
 	cmd.Args[0] = os.Args[0] // the name that this program was called by
-	cmd.Env = p.Environ
+	cmd.Env = env.Environ
 	cmd.Stdout, cmd.Stderr = n.out, n.out
-	cmd.SysProcAttr = ownGroup()
+	cmd.SysProcAttr = command.OwnProcessGroup()
 	cmd.Cancel = func() error {
 		_ = cmd.Process.Signal(os.Interrupt) // fails where it has ended, and where the system has no such thing
 		return nil
@@ -134,12 +136,12 @@ func (n *devNode) command(ctx context.Context, p *Program, flags *devFlags) (*ex
 func (f *devFlags) checkOverrides(nodes []*devNode) error {
 	overrides, err := settings.ReadOverrides(f.overrides)
 	if err != nil {
-		return usagef("%v", err)
+		return command.Usagef("%v", err)
 	}
 	for _, o := range overrides {
 		for _, e := range nodes[0].settings {
 			if o.Name == e.Name {
-				return usagef("--override %s: it cannot be overridden with --nodes, which sets it for each node", o.Name)
+				return command.Usagef("--override %s: it cannot be overridden with --nodes, which sets it for each node", o.Name)
 			}
 		}
 	}
@@ -167,8 +169,8 @@ func (n *devNode) run(started chan<- error, ended chan<- endedNode) {
 }
 
 // planNodes lays out the cluster and checks the configuration of each node.
-func (p *Program) planNodes(ctx context.Context, flags *devFlags, dir string, services *devServices) ([]*devNode, error) {
-	ports, err := p.controllerPorts(ctx, flags.port, flags.nodes)
+func planNodes(ctx context.Context, env *command.Env, flags *devFlags, dir string, services *devServices) ([]*devNode, error) {
+	ports, err := controllerPorts(ctx, env, flags.port, flags.nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -181,14 +183,14 @@ func (p *Program) planNodes(ctx context.Context, flags *devFlags, dir string, se
 		return nil, err
 	}
 	for i, n := range nodes {
-		n.defaults = append(n.defaults, services.nodeSettings(p, slices.Concat(n.defaults, n.settings))...)
-		n.defaults = append(n.defaults, devSetting(httpListener, devAddress(httpPorts[i])))
-		cfg, err := flags.load(p, slices.Concat(n.defaults, n.settings))
+		n.defaults = append(n.defaults, services.nodeSettings(env, slices.Concat(n.defaults, n.settings))...)
+		n.defaults = append(n.defaults, devSetting(httpListener, remote.DevAddress(httpPorts[i])))
+		cfg, err := flags.load(env, slices.Concat(n.defaults, n.settings))
 		if err != nil {
 			return nil, err
 		}
 		if flags.overridden(httpListener) && cfg.HTTP.Address != "" {
-			return nil, usagef("--override %s: with --nodes it can only be empty, for no HTTP; choose the ports with --http-port", httpListener)
+			return nil, command.Usagef("--override %s: with --nodes it can only be empty, for no HTTP; choose the ports with --http-port", httpListener)
 		}
 		n.httpURL, n.console = httpURL(cfg.HTTP), cfg.Console.Listener != ""
 	}
@@ -197,18 +199,18 @@ func (p *Program) planNodes(ctx context.Context, flags *devFlags, dir string, se
 
 // devCluster runs the nodes until ctx is done or none is left. One that ends is reported and the others go on; before all
 // are there it ends them too.
-func (p *Program) devCluster(ctx context.Context, flags *devFlags, dir string, services *devServices) error {
+func devCluster(ctx context.Context, env *command.Env, flags *devFlags, dir string, services *devServices) error {
 	used := hasFiles(filepath.Join(dir, "node1"))
-	nodes, err := p.planNodes(ctx, flags, dir, services)
+	nodes, err := planNodes(ctx, env, flags, dir, services)
 	if err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var mu sync.Mutex
-	c := &devRun{p: p, flags: flags, out: &prefixed{mu: &mu, w: p.Stderr, prefix: "moldau: "}, stop: stop, ended: make(chan endedNode)}
+	c := &devRun{env: env, flags: flags, out: &prefixed{mu: &mu, w: env.Stderr, prefix: "moldau: "}, stop: stop, ended: make(chan endedNode)}
 	for _, n := range nodes {
-		n.out = &prefixed{mu: &mu, w: p.Stderr, prefix: fmt.Sprintf("node %d | ", n.id)}
+		n.out = &prefixed{mu: &mu, w: env.Stderr, prefix: fmt.Sprintf("node %d | ", n.id)}
 		if err := c.start(ctx, n); err != nil {
 			c.errs = append(c.errs, err)
 			stop()
@@ -218,16 +220,16 @@ func (p *Program) devCluster(ctx context.Context, flags *devFlags, dir string, s
 	}
 	return c.run(ctx, func() error {
 		at := devPlaces{brokers: c.addrs, http: c.httpURLs, console: nodes[0].console, services: services.start(c.addrs, used), dir: dir, kept: flags.data != ""}
-		if err := p.printWelcome(flags, at); err != nil {
+		if err := printWelcome(env, flags, at); err != nil {
 			return err
 		}
-		return printFailureHelp(p.Stdout, nodes)
+		return printFailureHelp(env.Stdout, nodes)
 	})
 }
 
 // devRun is a cluster of dev while it runs. It belongs to one goroutine.
 type devRun struct {
-	p        *Program
+	env      *command.Env
 	out      *prefixed
 	stop     context.CancelFunc
 	addrs    []string
@@ -243,7 +245,7 @@ type devRun struct {
 
 func (c *devRun) run(ctx context.Context, welcome func() error) error {
 	formed := make(chan bool, 1)
-	go func() { formed <- c.p.awaitNodes(ctx, c.addrs, c.flags.security) }()
+	go func() { formed <- awaitNodes(ctx, c.env, c.addrs, c.flags.security) }()
 	restart := make(chan os.Signal, 1)
 	if restartSignal != nil {
 		signal.Notify(restart, restartSignal)
@@ -304,13 +306,13 @@ const nodesPoll = 100 * time.Millisecond
 const nodesReportAfter = time.Minute
 
 // awaitNodes returns true once every node is a broker of the cluster, and false when ctx is done.
-func (p *Program) awaitNodes(ctx context.Context, addrs []string, security *devSecurity) bool {
-	client := clientFlags{p: p, brokers: strings.Join(addrs, ","), timeout: 2 * time.Second, settings: security.clientSettings()}
+func awaitNodes(ctx context.Context, env *command.Env, addrs []string, security *devSecurity) bool {
+	client := remote.Brokers{Env: env, Addrs: strings.Join(addrs, ","), Timeout: 2 * time.Second, Settings: security.clientSettings()}
 	tick := time.NewTicker(nodesPoll)
 	defer tick.Stop()
 	for reportAt := time.Now().Add(nodesReportAfter); ; {
 		up := 0
-		err := client.answering(ctx, func(ctx context.Context, _ *kgo.Client, broker kmsg.Requestor) error {
+		err := client.WithSeed(ctx, func(ctx context.Context, _ *kgo.Client, broker kmsg.Requestor) error {
 			members, err := admin.DescribeMembers(ctx, broker)
 			if err != nil {
 				return err
@@ -326,7 +328,7 @@ func (p *Program) awaitNodes(ctx context.Context, addrs []string, security *devS
 			return true
 		}
 		if security != nil && err != nil && time.Now().After(reportAt) {
-			fmt.Fprintf(p.Stderr, "moldau: still waiting for the nodes: %v\nmoldau: dev logs in with the password in %s\n", err, security.path(devPasswordFile))
+			fmt.Fprintf(env.Stderr, "moldau: still waiting for the nodes: %v\nmoldau: dev logs in with the password in %s\n", err, security.path(devPasswordFile))
 			reportAt = time.Now().Add(nodesReportAfter)
 		}
 		select {

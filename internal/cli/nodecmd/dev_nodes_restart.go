@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"context"
@@ -14,7 +14,7 @@ const restartGrace = 2 * time.Second
 
 // start starts the process of a node that is not running.
 func (c *devRun) start(ctx context.Context, n *devNode) (err error) {
-	if n.cmd, err = n.command(ctx, c.p, c.flags); err == nil {
+	if n.cmd, err = n.command(ctx, c.env, c.flags); err == nil {
 		started := make(chan error)
 		go n.run(started, c.ended)
 		err = <-started

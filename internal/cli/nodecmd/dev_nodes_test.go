@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"bytes"
@@ -10,6 +10,9 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
 
 // TestPrefixed: whole lines, whatever the writes, and none without end.
@@ -39,17 +42,17 @@ func TestPrefixed(t *testing.T) {
 }
 
 func TestControllersTakeFreePorts(t *testing.T) {
-	p := &Program{Dial: func(_ context.Context, _, address string) (net.Conn, error) {
-		if address != devAddress(9096) && address != devAddress(65535) {
+	env := &command.Env{Dial: func(_ context.Context, _, address string) (net.Conn, error) {
+		if address != remote.DevAddress(9096) && address != remote.DevAddress(65535) {
 			return nil, syscall.ECONNREFUSED
 		}
 		conn, _ := net.Pipe()
 		return conn, nil
 	}}
-	if got, err := p.controllerPorts(t.Context(), 9092, 3); err != nil || !slices.Equal(got, []int{9095, 9097, 9098}) {
+	if got, err := controllerPorts(t.Context(), env, 9092, 3); err != nil || !slices.Equal(got, []int{9095, 9097, 9098}) {
 		t.Errorf("%v, %v", got, err)
 	}
-	if got, err := p.controllerPorts(t.Context(), 65530, 3); err == nil {
+	if got, err := controllerPorts(t.Context(), env, 65530, 3); err == nil {
 		t.Errorf("controllers on %v, with only two free ports left", got)
 	}
 }

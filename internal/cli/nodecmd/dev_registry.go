@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"context"
@@ -18,7 +18,7 @@ func (s *devServices) startRegistry(brokers []string) (stop func(), err error) {
 		return nil, err
 	}
 	seeds := kgo.SeedBrokers(brokers...)
-	cfg := registry.Config{Client: append(security.Options(), seeds), OnDemand: true, Version: s.p.Version, Logger: s.logger}
+	cfg := registry.Config{Client: append(security.Options(), seeds), OnDemand: true, Version: s.env.Version, Logger: s.logger}
 	if s.flags.secure {
 		cfg.CertFile, cfg.KeyFile = s.flags.security.path(devNodeFile), s.flags.security.path(devNodeFile)
 		auth := httpserver.AuthConfig{Client: []kgo.Opt{seeds}, Security: security, Mechanisms: []string{devMechanism, clientsec.Scram256}, Logger: s.logger}

@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"crypto/rand"
@@ -17,6 +17,8 @@ import (
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/security/certs"
 	"github.com/moldau/moldau/internal/security/clientsec"
@@ -70,14 +72,14 @@ func (s *devSecurity) generate() error {
 	if err != nil {
 		return err
 	}
-	if s.password, err = readNewPassword(strings.NewReader(string(password))); err != nil {
+	if s.password, err = command.ReadNewPassword(strings.NewReader(string(password))); err != nil {
 		return fmt.Errorf("%s: %w", devPasswordFile, err)
 	}
 	ca, err := s.authority()
 	if err != nil {
 		return err
 	}
-	node, err := ca.Issue(certs.Request{Subject: pkix.Name{CommonName: "moldau dev"}, Hosts: []string{devHost, "localhost", "::1"}})
+	node, err := ca.Issue(certs.Request{Subject: pkix.Name{CommonName: "moldau dev"}, Hosts: []string{remote.DevHost, "localhost", "::1"}})
 	if err != nil {
 		return err
 	}
@@ -112,7 +114,7 @@ func (s *devSecurity) keep(name string, initial []byte) ([]byte, error) {
 }
 
 func (s *devSecurity) write(name string, content []byte) error {
-	return replacePrivateFile(s.path(name), content)
+	return remote.ReplacePrivateFile(s.path(name), content)
 }
 
 // protocol returns the name, which is also the protocol, of the listener for clients.

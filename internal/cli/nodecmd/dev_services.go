@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"context"
@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
@@ -34,7 +36,7 @@ func (f *devServiceFlags) add(cmd *cobra.Command, name, noun string, usualPort i
 
 func (f *devServiceFlags) check() error {
 	if f.port < httpPortAuto || f.port > math.MaxUint16 {
-		return usagef("--%s-port %d: it must be between 0 and %d", f.name, f.port, math.MaxUint16)
+		return command.Usagef("--%s-port %d: it must be between 0 and %d", f.name, f.port, math.MaxUint16)
 	}
 	return nil
 }
@@ -45,9 +47,9 @@ func (f *devServiceFlags) listen(reserved []int, logger *slog.Logger) (l net.Lis
 	switch {
 	case f.off:
 	case f.port == httpPortAuto:
-		l, err = httpserver.ListenNext(devHost, f.usualPort, reserved...)
+		l, err = httpserver.ListenNext(remote.DevHost, f.usualPort, reserved...)
 	default:
-		l, err = net.Listen("tcp", devAddress(f.port))
+		l, err = net.Listen("tcp", remote.DevAddress(f.port))
 	}
 	if err != nil {
 		logger.Warn("running without a "+f.noun, "err", fmt.Errorf("%w; choose another port with --%s-port", err, f.name))
@@ -74,7 +76,7 @@ func (f *devFlags) reservedPorts() []int {
 // worker and the demo. Their ports are opened before the brokers start, whose settings name them.
 // Their failures are logged, and never stop the brokers.
 type devServices struct {
-	p      *Program
+	env    *command.Env
 	flags  *devFlags
 	logger *slog.Logger
 
@@ -90,9 +92,9 @@ type devServices struct {
 
 // newDevServices also returns the context for the brokers. It ends after ctx, once the services have
 // stopped, so that they can commit.
-func (p *Program) newDevServices(ctx context.Context, flags *devFlags, logger *slog.Logger) (*devServices, context.Context) {
-	s := &devServices{p: p, flags: flags, logger: logger}
-	s.registryListener = flags.registry.listen(append(flags.reservedPorts(), devConnectPort), logger)
+func newDevServices(ctx context.Context, env *command.Env, flags *devFlags, logger *slog.Logger) (*devServices, context.Context) {
+	s := &devServices{env: env, flags: flags, logger: logger}
+	s.registryListener = flags.registry.listen(append(flags.reservedPorts(), remote.DevConnectPort), logger)
 	s.connectListener = flags.connect.listen(flags.reservedPorts(), logger)
 	s.running, s.cancel = context.WithCancel(ctx)
 	brokers, stopBrokers := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -117,13 +119,13 @@ func (s *devServices) url(l net.Listener) string {
 // nodeSettings returns what tells a node where the services are, and turns its console on. Overrides can
 // ask for security that the console would get around, which is no reason for the node not to start.
 // Opening the metrics to other machines does not open the records and Connect's files to them.
-func (s *devServices) nodeSettings(p *Program, node []settings.Entry) []settings.Entry {
+func (s *devServices) nodeSettings(env *command.Env, node []settings.Entry) []settings.Entry {
 	places, enable := s.places(), devSetting("console.enable", "true")
-	without := slices.Concat(node, places, []settings.Entry{devSetting(httpListener, devAddress(0))})
-	if cfg, err := s.flags.load(p, without); err != nil || cfg.HTTP.Address == "" {
+	without := slices.Concat(node, places, []settings.Entry{devSetting(httpListener, remote.DevAddress(0))})
+	if cfg, err := s.flags.load(env, without); err != nil || cfg.HTTP.Address == "" {
 		return places // the caller reports err
 	}
-	cfg, err := s.flags.load(p, append(without, enable))
+	cfg, err := s.flags.load(env, append(without, enable))
 	if err != nil {
 		s.logger.Warn("running without the console", "err", err)
 		return places

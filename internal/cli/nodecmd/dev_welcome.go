@@ -1,9 +1,12 @@
-package cli
+package nodecmd
 
 import (
 	"fmt"
 	"strings"
 	"text/template"
+
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
 
 // devPlaces say where the parts of a running dev are.
@@ -31,14 +34,14 @@ const welcome = `Moldau is ready at {{.Addr}}
 {{end}}`
 
 // printWelcome says where the brokers are and how to talk to them.
-func (p *Program) printWelcome(flags *devFlags, at devPlaces) error {
+func printWelcome(env *command.Env, flags *devFlags, at devPlaces) error {
 	addr := strings.Join(at.brokers, ",")
 	facts := map[string]any{
 		"Addr": addr, "Seeds": quotedList(at.brokers), "Dir": at.dir, "Kept": at.kept, "Secure": flags.secure, "Demo": flags.demo,
 		"Console": "", "Metrics": metricsURLs(at.http), "Registry": at.services.registry, "Connect": at.services.connect,
-		"Flag":         flagUnless(p.isDefaultTarget(addr), "-b", addr), // the current context may be a cluster in production
-		"RegistryFlag": flagUnless(p.isDefaultURL(registryService, at.services.registry, at.brokers), "--registry", at.services.registry),
-		"URLFlag":      flagUnless(p.isDefaultURL(connectService, at.services.connect, at.brokers), "--url", at.services.connect),
+		"Flag":         flagUnless(remote.IsDefaultTarget(env, addr), "-b", addr), // the current context may be a cluster in production
+		"RegistryFlag": flagUnless(remote.IsDefaultURL(env, remote.RegistryService, at.services.registry, at.brokers), "--registry", at.services.registry),
+		"URLFlag":      flagUnless(remote.IsDefaultURL(env, remote.ConnectService, at.services.connect, at.brokers), "--url", at.services.connect),
 	}
 	if at.console {
 		facts["Console"] = at.http[0]
@@ -48,10 +51,10 @@ func (p *Program) printWelcome(flags *devFlags, at devPlaces) error {
 			return fmt.Errorf("cannot write the settings for clients: %w", err)
 		}
 	}
-	if err := template.Must(template.New("welcome").Parse(welcome)).Execute(p.Stdout, facts); err != nil || !flags.secure {
+	if err := template.Must(template.New("welcome").Parse(welcome)).Execute(env.Stdout, facts); err != nil || !flags.secure {
 		return err
 	}
-	return flags.security.printClients(p.Stdout, at.brokers)
+	return flags.security.printClients(env.Stdout, at.brokers)
 }
 
 func flagUnless(isDefault bool, flag, value string) string {

@@ -1,4 +1,4 @@
-package main
+package nodecmd
 
 import (
 	"context"
@@ -12,21 +12,25 @@ import (
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/server"
-	"github.com/moldau/moldau/internal/cli"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-func deps(logger *slog.Logger) broker.Deps {
-	listen := func(_, address string) (net.Listener, error) { return server.Listen(context.Background(), address) }
-	return broker.Deps{FS: vfs.OS, Listen: listen, MayListen: server.MayListen, Dial: new(net.Dialer).DialContext, Logger: logger, LeaseClock: leaseClock}
+// Process is the [Runtime] of the moldau binary. It gives a broker the real file system, network and
+// clocks. Starting a broker also changes settings of the whole process: the timer slack and Go's
+// memory limit.
+type Process struct {
+	Version string // the release that brokers report
 }
 
-func startBroker(ctx context.Context, cfg *config.Broker, logger *slog.Logger, level *slog.LevelVar) (cli.Broker, error) {
+// StartBroker implements [Runtime].
+func (p Process) StartBroker(ctx context.Context, cfg *config.Broker, logger *slog.Logger, level *slog.LevelVar) (Broker, error) {
 	relaxTimers()
 	limitMemory(memlimit.FromCgroup, logger)
-	d := deps(logger)
-	d.LogLevel, d.Profiles, d.Version = level, profiles(), cli.BuildVersion(version)
-	b, err := broker.New(cfg, d)
+	deps := systemDeps(logger)
+	deps.LogLevel = level
+	deps.Profiles = profiles()
+	deps.Version = p.Version
+	b, err := broker.New(cfg, deps)
 	if err != nil {
 		return nil, err
 	}
@@ -36,23 +40,33 @@ func startBroker(ctx context.Context, cfg *config.Broker, logger *slog.Logger, l
 	return b, nil
 }
 
+// AdoptTopics implements [Runtime].
+func (Process) AdoptTopics(ctx context.Context, cfg *config.Broker, logger *slog.Logger, dir string) ([]broker.Adopted, error) {
+	return broker.Adopt(ctx, cfg, systemDeps(logger), dir)
+}
+
+// RecoverQuorum implements [Runtime].
+func (Process) RecoverQuorum(ctx context.Context, cfg *config.Broker, logger *slog.Logger, confirm func(broker.Survivor) error) error {
+	return broker.RecoverQuorum(ctx, cfg, systemDeps(logger), confirm)
+}
+
+func systemDeps(logger *slog.Logger) broker.Deps {
+	return broker.Deps{
+		FS: vfs.OS,
+		Listen: func(_, address string) (net.Listener, error) {
+			return server.Listen(context.Background(), address)
+		},
+		MayListen:  server.MayListen,
+		Dial:       new(net.Dialer).DialContext,
+		Logger:     logger,
+		LeaseClock: leaseClock,
+	}
+}
+
 func profiles() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	return mux
-}
-
-func recoverQuorum(ctx context.Context, cfg *config.Broker, logger *slog.Logger, confirm func(cli.Survivor) error) error {
-	return broker.RecoverQuorum(ctx, cfg, deps(logger), func(s broker.Survivor) error { return confirm(cli.Survivor(s)) })
-}
-
-func adoptTopics(ctx context.Context, cfg *config.Broker, logger *slog.Logger, dir string) ([]cli.Adopted, error) {
-	adopted, err := broker.Adopt(ctx, cfg, deps(logger), dir)
-	var out []cli.Adopted
-	for _, a := range adopted {
-		out = append(out, cli.Adopted(a))
-	}
-	return out, err
 }

@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"context"
@@ -9,27 +9,21 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Survivor describes the metadata from which RecoverQuorum would rebuild the quorum.
-type Survivor struct {
-	ClusterID   string
-	Voters      []ids.NodeID
-	LogEnd      ids.Offset
-	Uncommitted int
-	LastWrite   time.Time // zero if it is not known
-}
-
 var errNotConfirmed = errors.New("nothing was changed; to recover from this node, run the command again with --yes")
 
-func (p *Program) quorumRecover() *cobra.Command {
+func NewRecoverCommand(env *command.Env, rt Runtime) *cobra.Command {
 	var cfgFlags configFlags
-	var logs logFlags
+	var logs command.LogFlags
 	var join []string
 	var yes bool
-	var output outputFlag
+	var output command.OutputFlag
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Rebuild a quorum that is lost for good from a surviving controller",
@@ -39,24 +33,24 @@ Run it on that node, while it is stopped, with the flags of its moldau server co
 Without --yes, it shows how far this node's metadata goes and what may be lost, and changes nothing. If
 several controllers have survived, compare them and recover only the one whose metadata goes furthest.`,
 		Example: "  moldau quorum recover --config server.properties\n  moldau quorum recover --config server.properties --yes",
-		Args:    names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			logger, _, err := logs.logger(p)
+		Args:    command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			logger, _, err := logs.Logger(env)
 			if err != nil {
 				return err
 			}
-			cfg, err := cfgFlags.load(p, joinSettings(join))
+			cfg, err := cfgFlags.load(env, joinSettings(join))
 			if err != nil {
 				return err
 			}
-			return p.recoverQuorum(cmd.Context(), cfg, logger, yes, &output)
+			return recoverQuorum(cmd.Context(), env, rt, cfg, logger, yes, &output)
 		}),
 	}
 	cfgFlags.add(cmd)
 	addJoinFlag(cmd, &join)
 	cmd.Flags().BoolVar(&yes, "yes", false, "recover, and accept the possible loss")
-	output.add(cmd, "text", "json")
-	logs.add(cmd, "warn")
+	output.Add(cmd, "text", "json")
+	logs.Add(cmd, "warn")
 	return cmd
 }
 
@@ -70,22 +64,28 @@ type recovery struct {
 	Recovered   bool         `json:"recovered"`
 }
 
-func (p *Program) recoverQuorum(ctx context.Context, cfg *config.Broker, logger *slog.Logger, yes bool, output *outputFlag) error {
-	text := *p
-	if output.json() {
-		text.Stdout = p.Stderr // the warnings are still due
+func recoverQuorum(ctx context.Context, env *command.Env, rt Runtime, cfg *config.Broker, logger *slog.Logger, yes bool, output *command.OutputFlag) error {
+	text := *env
+	if output.JSON() {
+		text.Stdout = env.Stderr // the warnings are still due
 	}
 	var found *recovery
-	err := p.RecoverQuorum(ctx, cfg, logger, func(s Survivor) error {
-		found = &recovery{s.ClusterID, s.Voters, s.LogEnd, s.Uncommitted, s.LastWrite.UTC(), false}
-		if err := text.printSurvivor(cfg.NodeID, s); err != nil || yes {
+	err := rt.RecoverQuorum(ctx, cfg, logger, func(s broker.Survivor) error {
+		found = &recovery{
+			ClusterID:   s.ClusterID,
+			Voters:      s.Voters,
+			LogEnd:      s.LogEnd,
+			Uncommitted: s.Uncommitted,
+			LastWrite:   s.LastWrite.UTC(),
+		}
+		if err := printSurvivor(&text, cfg.NodeID, s); err != nil || yes {
 			return err
 		}
 		return errNotConfirmed
 	})
-	if output.json() && found != nil {
+	if output.JSON() && found != nil {
 		found.Recovered = err == nil
-		err = errors.Join(err, printJSON(p.Stdout, found))
+		err = errors.Join(err, display.PrintJSON(env.Stdout, found))
 	}
 	if err == nil {
 		_, err = fmt.Fprintf(text.Stdout, recoveredAdvice, cfg.NodeID)
@@ -93,12 +93,12 @@ func (p *Program) recoverQuorum(ctx context.Context, cfg *config.Broker, logger 
 	return err
 }
 
-func (p *Program) printSurvivor(node ids.NodeID, s Survivor) error {
+func printSurvivor(env *command.Env, node ids.NodeID, s broker.Survivor) error {
 	written := ""
 	if !s.LastWrite.IsZero() {
 		written = ", last written " + s.LastWrite.UTC().Format(time.RFC3339)
 	}
-	_, err := fmt.Fprintf(p.Stdout, "Cluster %s, voters %v\nThe metadata log of node %d ends at offset %d%s (%d entries are not known to be committed, and are kept).\n%s",
+	_, err := fmt.Fprintf(env.Stdout, "Cluster %s, voters %v\nThe metadata log of node %d ends at offset %d%s (%d entries are not known to be committed, and are kept).\n%s",
 		s.ClusterID, s.Voters, node, s.LogEnd, written, s.Uncommitted, recoveryWarning)
 	return err
 }

@@ -1,4 +1,4 @@
-package cli
+package nodecmd
 
 import (
 	"errors"
@@ -10,29 +10,31 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/control/peer"
 )
 
-func (p *Program) secret() *cobra.Command {
-	return group("secret", "Manage the secret that authenticates the nodes of a cluster to each other", p.secretNew())
+func NewSecretCommand(env *command.Env) *cobra.Command {
+	return command.Group("secret", "Manage the secret that authenticates the nodes of a cluster to each other", secretNew(env))
 }
 
-func (p *Program) secretNew() *cobra.Command {
+func secretNew(env *command.Env) *cobra.Command {
 	var out string
-	var output outputFlag
+	var output command.OutputFlag
 	cmd := &cobra.Command{
 		Use:   "new",
 		Short: "Generate a cluster secret",
 		Long: `Generate a cluster secret. Every node needs the same secret in a file that only its owner can read,
 named by cluster.secret.file. Anyone who knows the secret can join the cluster as a node.`,
 		Example: "  moldau secret new --out cluster.secret",
-		Args:    names(0, 0, "no arguments"),
-		RunE: run(func(*cobra.Command, []string) error {
+		Args:    command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(*cobra.Command, []string) error {
 			text := peer.NewSecret().Text() + "\n"
-			if out == "" && output.json() {
-				return printJSON(p.Stdout, map[string]string{"secret": strings.TrimSpace(text)})
+			if out == "" && output.JSON() {
+				return display.PrintJSON(env.Stdout, map[string]string{"secret": strings.TrimSpace(text)})
 			} else if out == "" {
-				_, err := fmt.Fprint(p.Stdout, text)
+				_, err := fmt.Fprint(env.Stdout, text)
 				return err
 			}
 			if err := writeSecret(out, text); err != nil {
@@ -41,15 +43,15 @@ named by cluster.secret.file. Anyone who knows the secret can join the cluster a
 			if abs, err := filepath.Abs(out); err == nil {
 				out = abs
 			}
-			if output.json() {
-				return printJSON(p.Stdout, map[string]string{"file": out})
+			if output.JSON() {
+				return display.PrintJSON(env.Stdout, map[string]string{"file": out})
 			}
-			_, err := fmt.Fprintf(p.Stderr, "The secret is in %s. Copy the file to every node and set:\n  cluster.secret.file=%s\n", out, out)
+			_, err := fmt.Fprintf(env.Stderr, "The secret is in %s. Copy the file to every node and set:\n  cluster.secret.file=%s\n", out, out)
 			return err
 		}),
 	}
 	cmd.Flags().StringVar(&out, "out", "", "file to create, readable only by its owner; standard output if not given")
-	output.add(cmd, "text", "json")
+	output.Add(cmd, "text", "json")
 	_ = cmd.MarkFlagFilename("out")
 	return cmd
 }

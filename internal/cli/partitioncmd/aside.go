@@ -1,4 +1,4 @@
-package cli
+package partitioncmd
 
 import (
 	"context"
@@ -11,16 +11,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/aside"
 )
 
-func (p *Program) partitionAside() *cobra.Command {
-	return group("aside", "List, restore and discard replicas that brokers have set aside", p.asideList(), p.asideRestore(), p.asideDiscard())
+func partitionAside(env *command.Env) *cobra.Command {
+	return command.Group("aside", "List, restore and discard replicas that brokers have set aside", asideList(env), asideRestore(env), asideDiscard(env))
 }
 
-func (p *Program) asideList() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func asideList(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
@@ -30,19 +33,19 @@ func (p *Program) asideList() *cobra.Command {
 A broker deletes a replica only on metadata that is provably newer than it. Otherwise, as after a controller
 was restored from a backup, it sets the replica aside: the records stay on its disk, and are not served.`,
 		Example: "  moldau partition aside ls",
-		Args:    names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
+		Args:    command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			return client.WithSeed(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
 				all, err := listAside(ctx, client, broker)
 				if len(all) > 0 || err == nil {
-					err = errors.Join(err, p.printAside(all, &output))
+					err = errors.Join(err, printAside(env, all, &output))
 				}
 				return err
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	return cmd
 }
 
@@ -54,27 +57,27 @@ func listAside(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) (
 	return admin.ListAside(ctx, client, members.Brokers)
 }
 
-func (p *Program) printAside(all []admin.AsideReplica, output *outputFlag) error {
-	if output.json() {
-		return printJSON(p.Stdout, all)
+func printAside(env *command.Env, all []admin.AsideReplica, output *command.OutputFlag) error {
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, all)
 	}
 	if len(all) == 0 {
-		_, err := fmt.Fprintln(p.Stdout, "No replica is set aside on the brokers that are up.")
+		_, err := fmt.Fprintln(env.Stdout, "No replica is set aside on the brokers that are up.")
 		return err
 	}
-	t := newTable(p.Stdout, "BROKER", "NAME", "OFFSETS", "SIZE", "REASON")
+	t := display.NewTable(env.Stdout, "BROKER", "NAME", "OFFSETS", "SIZE", "REASON")
 	for _, r := range all {
 		offsets := "-"
 		if r.EndOffset > r.StartOffset {
 			offsets = fmt.Sprintf("%d-%d", r.StartOffset, r.EndOffset-1)
 		}
-		t.row(r.Broker, r.Name, offsets, prose.Bytes(r.Bytes), r.Reason)
+		t.Row(r.Broker, r.Name, offsets, prose.Bytes(r.Bytes), r.Reason)
 	}
-	return t.flush()
+	return t.Flush()
 }
 
-func (p *Program) asideRestore() *cobra.Command {
-	return p.asideAction(aside.Restore, "Restored", "would replace the partition's records", &cobra.Command{
+func asideRestore(env *command.Env) *cobra.Command {
+	return asideAction(env, aside.Restore, "Restored", "would replace the partition's records", &cobra.Command{
 		Use:   "restore NAME...",
 		Short: "Make set-aside replicas the leaders of their partitions",
 		Long: `Make a set-aside replica the leader of its partition. NAME is from moldau partition aside ls. If several
@@ -90,8 +93,8 @@ Without --yes, it shows what it would restore, and changes nothing.`,
 	})
 }
 
-func (p *Program) asideDiscard() *cobra.Command {
-	return p.asideAction(aside.Discard, "Discarded", "would be deleted for good", &cobra.Command{
+func asideDiscard(env *command.Env) *cobra.Command {
+	return asideAction(env, aside.Discard, "Discarded", "would be deleted for good", &cobra.Command{
 		Use:   "discard NAME...",
 		Short: "Delete set-aside replicas for good",
 		Long: `Delete set-aside replicas for good. NAME is from moldau partition aside ls.
@@ -102,41 +105,41 @@ Without --yes, it shows what it would delete, and changes nothing.`,
 }
 
 // asideAction completes a command that carries out an action. done and effect are for its messages.
-func (p *Program) asideAction(action, done, effect string, cmd *cobra.Command) *cobra.Command {
-	client, output, yes := clientFlags{p: p}, outputFlag{}, false
-	cmd.Args = names(1, -1, "the names of set-aside replicas")
-	cmd.RunE = run(func(cmd *cobra.Command, args []string) error {
-		return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
+func asideAction(env *command.Env, action, done, effect string, cmd *cobra.Command) *cobra.Command {
+	client, output, yes := remote.Brokers{Env: env}, command.OutputFlag{}, false
+	cmd.Args = command.Args(1, -1, "the names of set-aside replicas")
+	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
+		return client.WithSeed(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error {
 			chosen, err := chooseAside(ctx, client, broker, args)
 			if err != nil {
 				return err
 			}
 			if !yes {
-				return errors.Join(p.printAside(chosen, &output), fmt.Errorf("nothing was changed; this %s, so run the command again with --yes", effect))
+				return errors.Join(printAside(env, chosen, &output), fmt.Errorf("nothing was changed; this %s, so run the command again with --yes", effect))
 			}
-			altered, err := p.alterAside(ctx, client, chosen, action, done, &output)
-			if output.json() {
-				err = errors.Join(err, printJSON(p.Stdout, altered))
+			altered, err := alterAside(ctx, env, client, chosen, action, done, &output)
+			if output.JSON() {
+				err = errors.Join(err, display.PrintJSON(env.Stdout, altered))
 			}
 			return err
 		})
 	})
-	client.add(cmd)
-	output.add(cmd, "text", "json")
-	cmd.ValidArgsFunction = client.completeAside
+	client.Add(cmd)
+	output.Add(cmd, "text", "json")
+	cmd.ValidArgsFunction = completeAside(&client)
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "carry it out")
 	return cmd
 }
 
 // completeAside offers the names of the set-aside replicas.
-func (f *clientFlags) completeAside(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return f.completeWith(func(ctx context.Context, client *kgo.Client) (names []string, err error) {
+func completeAside(f *remote.Brokers) cobra.CompletionFunc {
+	return f.CompleteWith(func(ctx context.Context, client *kgo.Client) (names []string, err error) {
 		all, err := listAside(ctx, client, client.SeedBrokers()[0])
 		for _, r := range all {
 			names = append(names, r.Name)
 		}
 		return names, err
-	})(cmd, args, typed)
+	})
 }
 
 // chooseAside finds set-aside replicas by their names.
@@ -153,19 +156,19 @@ func chooseAside(ctx context.Context, client *kgo.Client, broker kmsg.Requestor,
 }
 
 // alterAside stops at the first error, and returns the replicas that are done.
-func (p *Program) alterAside(ctx context.Context, client *kgo.Client, chosen []admin.AsideReplica, action, done string, output *outputFlag) ([]admin.AsideReplica, error) {
-	w := p.Stdout
-	if output.json() {
-		w = p.Stderr // the advice is still due
+func alterAside(ctx context.Context, env *command.Env, client *kgo.Client, chosen []admin.AsideReplica, action, done string, output *command.OutputFlag) ([]admin.AsideReplica, error) {
+	w := env.Stdout
+	if output.JSON() {
+		w = env.Stderr // the advice is still due
 	}
 	for i, r := range chosen {
 		advice, err := admin.AlterAside(ctx, client, r, action)
 		if err != nil {
 			return chosen[:i], fmt.Errorf("cannot %s %s on broker %d: %w", action, r.Name, r.Broker, err)
 		}
-		fmt.Fprintf(w, "%s %s on broker %d.\n", done, safeText(r.Name), r.Broker)
+		fmt.Fprintf(w, "%s %s on broker %d.\n", done, display.SafeText(r.Name), r.Broker)
 		if advice != "" {
-			fmt.Fprintln(w, safeText(advice))
+			fmt.Fprintln(w, display.SafeText(advice))
 		}
 	}
 	return chosen, nil

@@ -1,11 +1,10 @@
-package cli
+package partitioncmd
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,12 +16,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/reassign"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) partition() *cobra.Command {
-	return group("partition", "List and move partitions, and elect their leaders",
-		p.partitionList(), p.partitionLeader(), p.partitionMove(), p.partitionMoves(), p.partitionAside())
+func NewCommand(env *command.Env) *cobra.Command {
+	return command.Group("partition", "List and move partitions, and elect their leaders",
+		partitionList(env), partitionLeader(env), partitionMove(env), partitionMoves(env), partitionAside(env))
 }
 
 // listedPartition is one element of partition ls -o json.
@@ -84,8 +87,8 @@ func brokersInLeaderRacks(ctx context.Context, adm *kadm.Client) (in []int32, er
 	return in, nil
 }
 
-func (p *Program) partitionList() *cobra.Command {
-	client, output, filter, internal := clientFlags{p: p}, outputFlag{}, partitionFilter{}, false
+func partitionList(env *command.Env) *cobra.Command {
+	client, output, filter, internal := remote.Brokers{Env: env}, command.OutputFlag{}, partitionFilter{}, false
 	cmd := &cobra.Command{
 		Use:     "ls [TOPIC...]",
 		Aliases: []string{"list"},
@@ -95,9 +98,9 @@ func (p *Program) partitionList() *cobra.Command {
 ELR are the eligible leader replicas: they are out of sync but have all committed records, so one of
 them can become the leader if no replica is in sync.`,
 		Example: "  moldau partition ls --under-replicated --leaderless",
-		Args:    names(0, -1, ""),
-		RunE: run(func(cmd *cobra.Command, names []string) error {
-			return client.answering(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) (err error) {
+		Args:    command.Args(0, -1, ""),
+		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
+			return client.WithSeed(cmd.Context(), func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) (err error) {
 				if filter.notPreferred {
 					if filter.inLeaderRacks, err = brokersInLeaderRacks(ctx, kadm.NewClient(client)); err != nil {
 						return err
@@ -111,15 +114,15 @@ them can become the leader if no replica is in sync.`,
 					}
 				}
 				if len(all) > 0 || err == nil {
-					err = errors.Join(err, p.printPartitions(list, &output))
+					err = errors.Join(err, printPartitions(env, list, &output))
 				}
 				return err
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeTopics
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.CompleteTopics
 	cmd.Flags().BoolVar(&filter.underReplicated, "under-replicated", false, "list partitions with out-of-sync replicas")
 	cmd.Flags().BoolVar(&filter.leaderless, "leaderless", false, "list partitions without a leader")
 	cmd.Flags().BoolVar(&filter.notPreferred, "not-preferred", false, "list partitions that are not led by their preferred replica")
@@ -194,16 +197,16 @@ func describePartitions(ctx context.Context, broker kmsg.Requestor, names []stri
 	}
 }
 
-func (p *Program) printPartitions(list []listedPartition, output *outputFlag) error {
-	if output.json() {
-		return printJSON(p.Stdout, list)
+func printPartitions(env *command.Env, list []listedPartition, output *command.OutputFlag) error {
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, list)
 	}
-	tab := newTable(p.Stdout, "TOPIC", "PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "ELR")
+	tab := display.NewTable(env.Stdout, "TOPIC", "PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "ELR")
 	for i := range list {
 		l := &list[i]
-		tab.row(l.Topic, l.Partition, leaderWord(l.Leader), l.LeaderEpoch, replicaList(l.Replicas, l.Adding), prose.Nodes(l.ISR), prose.Nodes(l.ELR))
+		tab.Row(l.Topic, l.Partition, leaderWord(l.Leader), l.LeaderEpoch, display.ReplicaList(l.Replicas, l.Adding), prose.Nodes(l.ISR), prose.Nodes(l.ELR))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 func leaderWord(leader int32) string {
@@ -220,8 +223,8 @@ type electedPartition struct {
 	Elected   bool   `json:"elected"` // false where the preferred replica led already
 }
 
-func (p *Program) partitionLeader() *cobra.Command {
-	client, output, all := clientFlags{p: p}, outputFlag{}, false
+func partitionLeader(env *command.Env) *cobra.Command {
+	client, output, all := remote.Brokers{Env: env}, command.OutputFlag{}, false
 	unclean, yes := false, false
 	cmd := &cobra.Command{
 		Use:   "leader TOPIC[:PARTITION]...",
@@ -229,33 +232,33 @@ func (p *Program) partitionLeader() *cobra.Command {
 		Long: `Elect the preferred replica as the leader of each partition if it is in sync. That is the first in the replica
 list, or the first in preferred.leader.racks. The cluster also does this periodically (auto.leader.rebalance.enable).` + uncleanHelp,
 		Example: "  moldau partition leader orders payments:3\n  moldau partition leader --all\n  moldau partition leader --unclean --all",
-		Args:    names(0, -1, ""),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(0, -1, ""),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if all == (len(args) > 0) {
-				return usagef("give either at least one TOPIC[:PARTITION] or --all")
+				return command.Usagef("give either at least one TOPIC[:PARTITION] or --all")
 			}
 			if unclean {
-				return (&uncleanElections{Program: p, client: &client, output: &output, yes: yes}).run(cmd.Context(), args)
+				return (&uncleanElections{Env: env, client: &client, output: &output, yes: yes}).run(cmd.Context(), args)
 			}
-			return client.admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
+			return client.WithAdmin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
 				set, err := partitionsOf(ctx, adm, args)
 				if err != nil {
 					return err
 				}
 				if len(set) == 0 { // which would stand for all
-					return p.printElected(nil, &output)
+					return printElected(env, nil, &output)
 				}
 				elected, err := adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, set)
 				if err != nil {
 					return fmt.Errorf("electing leaders: %w", err)
 				}
-				return p.printElected(elected, &output)
+				return printElected(env, elected, &output)
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeTopics
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.CompleteTopics
 	cmd.Flags().BoolVar(&all, "all", false, "elect leaders for the partitions of all topics")
 	cmd.Flags().BoolVar(&unclean, "unclean", false, "elect a replica that is not in sync for partitions without a leader, which loses records")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "with --unclean, accept the loss without being asked")
@@ -267,7 +270,7 @@ func partitionsOf(ctx context.Context, adm *kadm.Client, args []string) (kadm.To
 	set := kadm.TopicsSet{}
 	var whole []string
 	for _, arg := range args {
-		at, err := parseSelector(arg)
+		at, err := command.ParseSelector(arg)
 		switch {
 		case err != nil:
 			return nil, err
@@ -295,27 +298,14 @@ func partitionsOf(ctx context.Context, adm *kadm.Client, args []string) (kadm.To
 	return set, nil
 }
 
-// elections lists the results in no order.
-func elections(results kadm.ElectLeadersResults) iter.Seq[kadm.ElectLeadersResult] {
-	return func(yield func(kadm.ElectLeadersResult) bool) {
-		for _, t := range results {
-			for _, r := range t {
-				if !yield(r) {
-					return
-				}
-			}
-		}
-	}
-}
-
 func byPartition(a, b kadm.ElectLeadersResult) int {
 	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-func (p *Program) printElected(results kadm.ElectLeadersResults, output *outputFlag) error {
+func printElected(env *command.Env, results kadm.ElectLeadersResults, output *command.OutputFlag) error {
 	list := []electedPartition{}
 	var errs []error
-	for _, t := range slices.SortedFunc(elections(results), byPartition) {
+	for _, t := range slices.SortedFunc(reassign.Elections(results), byPartition) {
 		switch {
 		case t.Err == nil:
 			list = append(list, electedPartition{t.Topic, t.Partition, true})
@@ -325,19 +315,19 @@ func (p *Program) printElected(results kadm.ElectLeadersResults, output *outputF
 			errs = append(errs, admin.TopicError(fmt.Sprintf("%s:%d", t.Topic, t.Partition), t.Err, t.ErrMessage))
 		}
 	}
-	if output.json() {
-		return errors.Join(append(errs, printJSON(p.Stdout, list))...)
+	if output.JSON() {
+		return errors.Join(append(errs, display.PrintJSON(env.Stdout, list))...)
 	}
 	if len(list) > 0 {
-		tab := newTable(p.Stdout, "TOPIC", "PARTITION", "RESULT")
+		tab := display.NewTable(env.Stdout, "TOPIC", "PARTITION", "RESULT")
 		for _, e := range list {
 			result := "preferred leader elected"
 			if !e.Elected {
 				result = "already led by the preferred replica"
 			}
-			tab.row(e.Topic, e.Partition, result)
+			tab.Row(e.Topic, e.Partition, result)
 		}
-		errs = append(errs, tab.flush())
+		errs = append(errs, tab.Flush())
 	}
 	return errors.Join(errs...)
 }

@@ -1,4 +1,4 @@
-package cli
+package partitioncmd
 
 import (
 	"bytes"
@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/cli/command"
 )
 
 func TestPartitionFilter(t *testing.T) {
@@ -46,10 +48,10 @@ func TestPartitionFilterKnowsMovesAndLeaderRacks(t *testing.T) {
 
 func TestPartitionsTable(t *testing.T) {
 	var out bytes.Buffer
-	err := (&Program{Stdout: &out}).printPartitions([]listedPartition{
+	err := printPartitions(&command.Env{Stdout: &out}, []listedPartition{
 		{Topic: "t", Partition: 0, Leader: 2, LeaderEpoch: 7, Replicas: []int32{1, 2, 3}, ISR: []int32{2, 3}},
 		{Topic: "t", Partition: 1, Leader: -1, LeaderEpoch: 8, Replicas: []int32{1, 2, 3}, ELR: []int32{1}},
-	}, &outputFlag{})
+	}, &command.OutputFlag{})
 	const want = `TOPIC  PARTITION  LEADER  EPOCH  REPLICAS  IN SYNC  ELR
 t      0          2       7      1,2,3     2,3      none
 t      1          none    8      1,2,3     none     1
@@ -62,10 +64,10 @@ t      1          none    8      1,2,3     none     1
 // TestElected: those that are elected, that need not be and that cannot be, in order.
 func TestElected(t *testing.T) {
 	var out bytes.Buffer
-	err := (&Program{Stdout: &out}).printElected(kadm.ElectLeadersResults{"b": {
+	err := printElected(&command.Env{Stdout: &out}, kadm.ElectLeadersResults{"b": {
 		1: {Topic: "b", Partition: 1, Err: kerr.PreferredLeaderNotAvailable, ErrMessage: "broker 3 is not in sync"},
 		0: {Topic: "b", Partition: 0, Err: kerr.ElectionNotNeeded},
-	}, "a": {10: {Topic: "a", Partition: 10}}}, &outputFlag{})
+	}, "a": {10: {Topic: "a", Partition: 10}}}, &command.OutputFlag{})
 	const want = `TOPIC  PARTITION  RESULT
 a      10         preferred leader elected
 b      0          already led by the preferred replica

@@ -1,8 +1,7 @@
-package cli
+package partitioncmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/base/units"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/reassign"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -23,24 +23,6 @@ const (
 )
 
 var throttleRates = []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate"}
-
-// byteRate is a flag in bytes per second.
-type byteRate int64
-
-func (r *byteRate) Set(text string) error {
-	n, err := units.ParseByteRate(strings.ReplaceAll(text, "b", "B")) // releases have taken Mb for MB here
-	if err != nil {
-		return err
-	}
-	if n < 1 {
-		return errors.New("it must be a whole number above 0, optionally followed by a unit such as MB or MiB")
-	}
-	*r = byteRate(n)
-	return nil
-}
-
-func (r *byteRate) String() string { return strconv.FormatInt(int64(*r), 10) }
-func (r *byteRate) Type() string   { return "rate" }
 
 // throttledReplicas holds the entries of the two lists, by topic and config name.
 type throttledReplicas map[string]map[string][]string
@@ -107,13 +89,13 @@ func changeRates(ctx context.Context, adm *kadm.Client, op kadm.IncrementalOp, v
 }
 
 // setThrottle limits what the old replicas of the moves send, and what the new ones fetch.
-func (m *mover) setThrottle(ctx context.Context, moves []admin.Move, rate byteRate) error {
+func setThrottle(ctx context.Context, m *reassign.Client, moves []admin.Move, rate command.ByteRate) error {
 	var set kadm.TopicsSet
 	involved := map[int32]bool{}
 	for _, mv := range moves {
 		set.Add(mv.Topic, mv.Partition)
 	}
-	err := m.request(ctx, func(ctx context.Context, adm *kadm.Client) error {
+	err := m.Request(ctx, func(ctx context.Context, adm *kadm.Client) error {
 		lists, err := describeThrottles(ctx, adm, set.Topics())
 		if err != nil {
 			return err
@@ -142,9 +124,9 @@ func (m *mover) setThrottle(ctx context.Context, moves []admin.Move, rate byteRa
 // unthrottle takes the partitions in set that are not moving out of the lists. If that leaves no
 // throttled replica in the cluster, it also removes the brokers' rates. justSet says that this
 // command wrote the lists, which a broker may not show yet.
-func (m *mover) unthrottle(ctx context.Context, set kadm.TopicsSet, justSet bool) error {
-	err := m.request(ctx, func(ctx context.Context, adm *kadm.Client) error {
-		moves, err := admin.ListReassignments(ctx, m.client, m.timeout)
+func unthrottle(ctx context.Context, m *reassign.Client, set kadm.TopicsSet, justSet bool) error {
+	err := m.Request(ctx, func(ctx context.Context, adm *kadm.Client) error {
+		moves, err := admin.ListReassignments(ctx, m.Kafka, m.Timeout)
 		if err != nil {
 			return err
 		}
@@ -169,7 +151,7 @@ func (m *mover) unthrottle(ctx context.Context, set kadm.TopicsSet, justSet bool
 		if !changed {
 			return nil
 		}
-		return m.removeUnusedRates(ctx, adm, lists)
+		return removeUnusedRates(ctx, m, adm, lists)
 	})
 	if err != nil {
 		return fmt.Errorf("removing the throttle: %w; run the command again", err)
@@ -192,8 +174,8 @@ func (t throttledReplicas) remove(topic string, set kadm.TopicsSet) (removed boo
 
 // removeUnusedRates removes the brokers' rates unless a topic still has throttled replicas.
 // written has the lists that were just stored.
-func (m *mover) removeUnusedRates(ctx context.Context, adm *kadm.Client, written throttledReplicas) error {
-	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, m.client)
+func removeUnusedRates(ctx context.Context, m *reassign.Client, adm *kadm.Client, written throttledReplicas) error {
+	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, m.Kafka)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package cli
+package partitioncmd
 
 import (
 	"context"
@@ -9,6 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -22,32 +25,32 @@ var errLossNotAccepted = errors.New("nothing was changed; to elect these leaders
 
 // uncleanElections is one run of partition leader --unclean.
 type uncleanElections struct {
-	*Program
-	client *clientFlags
-	output *outputFlag
+	*command.Env
+	client *remote.Brokers
+	output *command.OutputFlag
 	yes    bool
 }
 
 func (u *uncleanElections) run(ctx context.Context, args []string) (err error) {
 	selectors := make([]admin.TopicPartition, len(args))
 	for i, arg := range args {
-		if selectors[i], err = parseSelector(arg); err != nil {
+		if selectors[i], err = command.ParseSelector(arg); err != nil {
 			return err
 		}
 	}
-	client, err := u.client.dial(ctx)
+	client, err := u.client.Dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	planning, cancel := context.WithTimeout(ctx, u.client.timeout)
+	planning, cancel := context.WithTimeout(ctx, u.client.Timeout)
 	defer cancel()
 	plan, err := admin.PlanUncleanElections(planning, client, client.SeedBrokers()[0], selectors)
 	if err != nil {
 		return err
 	}
-	if err = u.elect(ctx, client, plan); u.output.json() {
-		return errors.Join(err, printJSON(u.Stdout, plan))
+	if err = u.elect(ctx, client, plan); u.output.JSON() {
+		return errors.Join(err, display.PrintJSON(u.Stdout, plan))
 	}
 	return err
 }
@@ -69,9 +72,9 @@ func (u *uncleanElections) elect(ctx context.Context, client *kgo.Client, plan [
 	if err := u.consent(ctx); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, u.client.timeout+answerGrace)
+	ctx, cancel := context.WithTimeout(ctx, u.client.Timeout+remote.ResponseGrace)
 	defer cancel()
-	err := admin.ElectUncleanly(ctx, client, plan, u.client.timeout)
+	err := admin.ElectUncleanly(ctx, client, plan, u.client.Timeout)
 	u.report(plan)
 	return err
 }
@@ -99,23 +102,23 @@ func (u *uncleanElections) consent(ctx context.Context) error {
 	switch {
 	case u.yes:
 		return nil
-	case !u.interactive():
+	case !u.Interactive():
 		return errLossNotAccepted
 	}
-	return u.confirm(ctx, "Elect these leaders and accept the loss?")
+	return u.Confirm(ctx, "Elect these leaders and accept the loss?")
 }
 
 // say prints for people, which with -o json is on standard error.
 func (u *uncleanElections) say(format string, args ...any) {
 	out := u.Stdout
-	if u.output.json() {
+	if u.output.JSON() {
 		out = u.Stderr
 	}
 	fmt.Fprintf(out, format, args...)
 }
 
 func (u *uncleanElections) preview(plan []admin.UncleanElection) error {
-	if !u.output.json() {
+	if !u.output.JSON() {
 		if err := u.printCandidates(plan); err != nil {
 			return err
 		}
@@ -133,7 +136,7 @@ func (u *uncleanElections) preview(plan []admin.UncleanElection) error {
 }
 
 func (u *uncleanElections) printCandidates(plan []admin.UncleanElection) error {
-	tab := newTable(u.Stdout, "TOPIC", "PARTITION", "REPLICA", "STATE", "LOG END", "LAST EPOCH")
+	tab := display.NewTable(u.Stdout, "TOPIC", "PARTITION", "REPLICA", "STATE", "LOG END", "LAST EPOCH")
 	for _, e := range plan {
 		for _, c := range e.Replicas {
 			state, epoch := c.State(), "-"
@@ -143,17 +146,17 @@ func (u *uncleanElections) printCandidates(plan []admin.UncleanElection) error {
 			if c.Epoch >= 0 {
 				epoch = fmt.Sprint(c.Epoch)
 			}
-			tab.row(e.Topic, e.Partition, c.Broker, state, numberText(c.End), epoch)
+			tab.Row(e.Topic, e.Partition, c.Broker, state, display.NumberText(c.End), epoch)
 		}
 		for _, r := range e.SetAside {
 			end := "-"
 			if r.EndOffset >= 0 {
 				end = fmt.Sprint(int64(r.EndOffset))
 			}
-			tab.row(e.Topic, e.Partition, r.Broker, "set aside", end, "-")
+			tab.Row(e.Topic, e.Partition, r.Broker, "set aside", end, "-")
 		}
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 func (u *uncleanElections) report(plan []admin.UncleanElection) {

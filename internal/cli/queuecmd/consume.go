@@ -1,4 +1,4 @@
-package cli
+package queuecmd
 
 import (
 	"cmp"
@@ -14,7 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/recordview"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 const queueConsumeHelp = `Join a queue and print the records that it delivers, as cat does. Each is accepted once it is written out.
@@ -46,33 +50,33 @@ type consumeFlags struct {
 	exitAtEnd    bool
 }
 
-func (p *Program) queueConsume() *cobra.Command {
-	client, output, flags := clientFlags{p: p}, outputFlag{}, consumeFlags{}
+func queueConsume(env *command.Env) *cobra.Command {
+	client, output, flags := remote.Brokers{Env: env}, command.OutputFlag{}, consumeFlags{}
 	cmd := &cobra.Command{
 		Use:   "consume QUEUE TOPIC...",
 		Short: "Print the records of a queue, or run a command for each",
 		Long:  queueConsumeHelp,
 		Example: `  moldau queue consume mailer emails
   moldau queue consume mailer emails --exec ./send-mail --concurrency 8`,
-		Args: names(2, -1, "a queue and at least one topic"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args: command.Args(2, -1, "a queue and at least one topic"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if err := flags.check(cmd, args[0]); err != nil {
 				return err
 			}
-			c := &queueConsumer{p: p, conn: &client, flags: &flags, queue: args[0], topics: args[1:]}
+			c := &queueConsumer{env: env, conn: &client, flags: &flags, queue: args[0], topics: args[1:]}
 			if err := c.chooseHandler(cmd.Context(), &output); err != nil {
 				return err
 			}
 			return c.run(cmd.Context())
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "text", "json")
+	client.Add(cmd)
+	output.Add(cmd, "text", "json")
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 {
-			return client.completeQueues(cmd, args, typed)
+			return client.CompleteQueues(cmd, args, typed)
 		}
-		return client.completeTopics(cmd, args[1:], typed)
+		return client.CompleteTopics(cmd, args[1:], typed)
 	}
 	fl := cmd.Flags()
 	fl.StringVar(&flags.exec, "exec", "", "run this shell command for each record, which it gets on standard input")
@@ -87,15 +91,15 @@ func (f *consumeFlags) check(cmd *cobra.Command, queue string) error {
 	given := cmd.Flags().Changed
 	switch {
 	case queue == "":
-		return usagef("the name of a queue cannot be empty")
+		return command.Usagef("the name of a queue cannot be empty")
 	case given("exec") && strings.TrimSpace(f.exec) == "":
-		return usagef("--exec cannot be empty") // sh would exit with 0, and accept every record
+		return command.Usagef("--exec cannot be empty") // sh would exit with 0, and accept every record
 	case given("count") && f.count < 1:
-		return usagef("--count %d: it must be 1 or more", f.count)
+		return command.Usagef("--count %d: it must be 1 or more", f.count)
 	case f.concurrency < 1 || f.concurrency > concurrencyMax:
-		return usagef("--concurrency %d: it must be between 1 and %d", f.concurrency, concurrencyMax)
+		return command.Usagef("--concurrency %d: it must be between 1 and %d", f.concurrency, concurrencyMax)
 	case f.concurrency > 1 && f.exec == "":
-		return usagef("--concurrency needs --exec")
+		return command.Usagef("--concurrency needs --exec")
 	}
 	return nil
 }
@@ -105,24 +109,24 @@ func (f *consumeFlags) check(cmd *cobra.Command, queue string) error {
 // Each of its workers has a client of its own. franz-go accepts whatever is unacknowledged at the next
 // poll, so workers that shared a client could take no record until the slowest of them is done.
 type queueConsumer struct {
-	p      *Program
-	conn   *clientFlags
+	env    *command.Env
+	conn   *remote.Brokers
 	flags  *consumeFlags
 	queue  string
 	topics []string
 
 	// handle reports whether records are done. After an error they are not, and the run ends.
 	handle  func([]*kgo.Record) (bool, error)
-	atOnce  int32          // how many records handle takes
-	printer *recordPrinter // of handle, or nil with --exec
+	atOnce  int32               // how many records handle takes
+	printer *recordview.Printer // of handle, or nil with --exec
 
 	watch topicWatch
 	stop  context.CancelFunc // ends the polling, and lets the workers finish what they have
 	taken atomic.Int64       // deliveries, towards --count
 }
 
-func (c *queueConsumer) chooseHandler(ctx context.Context, output *outputFlag) error {
-	printer, err := (&catFlags{format: c.flags.format}).printer(c.p.Stdout, output)
+func (c *queueConsumer) chooseHandler(ctx context.Context, output *command.OutputFlag) error {
+	printer, err := (&recordview.Flags{Format: c.flags.format}).NewPrinter(c.env.Stdout, output)
 	if err != nil {
 		return err
 	}
@@ -131,25 +135,25 @@ func (c *queueConsumer) chooseHandler(ctx context.Context, output *outputFlag) e
 		c.atOnce = printedAtOnce
 	}
 	if c.flags.exec != "" {
-		command := &jobCommand{p: c.p, queue: c.queue, text: c.flags.exec, format: c.flags.format, output: output}
+		command := &jobCommand{env: c.env, queue: c.queue, text: c.flags.exec, format: c.flags.format, output: output}
 		c.handle = command.runEach
 		return command.check(ctx)
 	}
 	c.printer = printer
 	c.handle = func(records []*kgo.Record) (bool, error) {
-		defer printer.marker.forget() // the topic may be created again
+		defer printer.Marker.Forget() // the topic may be created again
 		for _, r := range records {
-			if err := printer.print(r); err != nil {
+			if err := printer.Print(r); err != nil {
 				return false, err
 			}
 		}
-		return true, printer.out.Flush()
+		return true, printer.Out.Flush()
 	}
 	return nil
 }
 
 func (c *queueConsumer) run(ctx context.Context) error {
-	client, err := c.conn.dial(ctx)
+	client, err := c.conn.Dial(ctx)
 	if err != nil {
 		return err
 	}
@@ -158,16 +162,16 @@ func (c *queueConsumer) run(ctx context.Context) error {
 		return err
 	}
 	if c.printer != nil {
-		c.printer.marker = &transactionMarker{
-			ctx: context.WithoutCancel(ctx), client: client, timeout: deliveryTimeout(c.conn.timeout), warn: c.p.warn,
-			advice: "a queue with share.isolation.level=read_committed delivers only committed records",
+		c.printer.Marker = &recordview.TransactionMarker{
+			Ctx: context.WithoutCancel(ctx), Client: client, Timeout: remote.DeliveryTimeout(c.conn.Timeout), Warn: c.env.Warn,
+			Advice: "a queue with share.isolation.level=read_committed delivers only committed records",
 		}
 	}
 	polling, stop := context.WithCancel(ctx)
 	c.stop = stop
 	var watching sync.WaitGroup
 	var watchErr error
-	watching.Go(func() { c.watch.run(polling, client, c.conn.timeout) })
+	watching.Go(func() { c.watch.run(polling, client, c.conn.Timeout) })
 	if c.flags.exitAtEnd {
 		watching.Go(func() { watchErr = c.stopWhenFinished(polling, client) })
 	}
@@ -175,7 +179,7 @@ func (c *queueConsumer) run(ctx context.Context) error {
 	stop()
 	watching.Wait()
 	if err = cmp.Or(err, watchErr); err == nil && ctx.Err() != nil && (c.flags.exitAtEnd || c.flags.count > 0) {
-		return errInterrupted
+		return command.ErrInterrupted
 	}
 	return err
 }
@@ -190,12 +194,12 @@ func (c *queueConsumer) partitions(ctx context.Context, client *kgo.Client) ([]a
 
 // inspect notes the ids of the topics. It fails where the client would wait for ever.
 func (c *queueConsumer) inspect(ctx context.Context, client *kgo.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, c.conn.timeout)
+	ctx, cancel := context.WithTimeout(ctx, c.conn.Timeout)
 	defer cancel()
 	if _, err := c.partitions(ctx, client); err != nil {
 		return err
 	}
-	c.watch = topicWatch{p: c.p, topics: c.topics, ids: make(map[string][16]byte)}
+	c.watch = topicWatch{env: c.env, topics: c.topics, ids: make(map[string][16]byte)}
 	if err := c.watch.look(ctx, client); err != nil {
 		return err
 	}
@@ -208,11 +212,11 @@ func (c *queueConsumer) inspect(ctx context.Context, client *kgo.Client) error {
 		return nil
 	}
 	if admin.IsUnknownGroup(err) && q.Configs["share.auto.offset.reset"] == "latest" {
-		c.p.warn(fmt.Sprintf("queue %q is new and begins at the end; for earlier records, stop it and run moldau queue reset %s --to start",
+		c.env.Warn(fmt.Sprintf("queue %q is new and begins at the end; for earlier records, stop it and run moldau queue reset %s --to start",
 			c.queue, prose.ShellWord(c.queue)))
 	}
 	if c.flags.exec != "" {
-		c.p.warn(q.Warning())
+		c.env.Warn(q.Warning())
 	}
 	return nil
 }
@@ -246,8 +250,8 @@ func (c *queueConsumer) work(ctx context.Context) (err error) {
 // twice --timeout.
 func (c *queueConsumer) stopWhenFinished(ctx context.Context, client *kgo.Client) error {
 	defer c.stop()
-	for known := time.Now(); sleep(ctx, pingPause) == nil; {
-		asking, cancel := context.WithTimeout(ctx, c.conn.timeout)
+	for known := time.Now(); kclient.Sleep(ctx, remote.PingPause); {
+		asking, cancel := context.WithTimeout(ctx, c.conn.Timeout)
 		finished, err := c.finished(asking, client)
 		cancel()
 		switch {
@@ -255,7 +259,7 @@ func (c *queueConsumer) stopWhenFinished(ctx context.Context, client *kgo.Client
 			return nil
 		case err == nil:
 			known = time.Now()
-		case time.Since(known) > 2*c.conn.timeout:
+		case time.Since(known) > 2*c.conn.Timeout:
 			return err
 		}
 	}

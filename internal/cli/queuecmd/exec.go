@@ -1,4 +1,4 @@
-package cli
+package queuecmd
 
 import (
 	"bytes"
@@ -11,6 +11,10 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/recordview"
 )
 
 // The statuses with which a POSIX shell says that it could not start a program.
@@ -21,18 +25,18 @@ const (
 
 // A jobCommand is the command of --exec. Nothing of a record becomes part of its text.
 type jobCommand struct {
-	p      *Program
+	env    *command.Env
 	queue  string
 	text   string
 	format string
-	output *outputFlag
+	output *command.OutputFlag
 }
 
 // check finds a syntax error or a missing program before any record is taken.
 func (j *jobCommand) check(ctx context.Context) error {
 	shell := func(args ...string) ([]byte, error) {
 		cmd := exec.CommandContext(ctx, "sh", args...)
-		cmd.Env = j.p.Environ
+		cmd.Env = j.env.Environ
 		return cmd.CombinedOutput()
 	}
 	if said, err := shell("-n", "-c", "--", j.text); err != nil {
@@ -71,11 +75,11 @@ func (j *jobCommand) run(r *kgo.Record) (bool, error) {
 		return false, err
 	}
 	cmd := exec.Command("sh", "-c", "--", j.text)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), unguarded(j.p.Stdout), unguarded(j.p.Stderr)
-	cmd.Env = append(slices.Clone(j.p.Environ), "MOLDAU_QUEUE="+j.queue, "MOLDAU_TOPIC="+r.Topic, fmt.Sprint("MOLDAU_PARTITION=", r.Partition),
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), display.Unguarded(j.env.Stdout), display.Unguarded(j.env.Stderr)
+	cmd.Env = append(slices.Clone(j.env.Environ), "MOLDAU_QUEUE="+j.queue, "MOLDAU_TOPIC="+r.Topic, fmt.Sprint("MOLDAU_PARTITION=", r.Partition),
 		fmt.Sprint("MOLDAU_OFFSET=", r.Offset), fmt.Sprint("MOLDAU_DELIVERY_COUNT=", r.DeliveryCount()))
 	// A command that got the terminal's Ctrl-C might exit with 0 without having done its work.
-	cmd.SysProcAttr = ownGroup()
+	cmd.SysProcAttr = command.OwnProcessGroup()
 	if err = cmd.Run(); err == nil {
 		return true, nil
 	}
@@ -83,19 +87,19 @@ func (j *jobCommand) run(r *kgo.Record) (bool, error) {
 	if !ran || exit.ExitCode() == statusNotExecutable || exit.ExitCode() == statusNotFound {
 		return false, fmt.Errorf("--exec: the command could not be run (%w); offset %d of %s-%d is released, and no more records are taken", err, r.Offset, r.Topic, r.Partition)
 	}
-	j.p.warn(fmt.Sprintf("delivery %d of offset %d of %s-%d failed (%v); the record is released", r.DeliveryCount(), r.Offset, r.Topic, r.Partition, err))
+	j.env.Warn(fmt.Sprintf("delivery %d of offset %d of %s-%d failed (%v); the record is released", r.DeliveryCount(), r.Offset, r.Topic, r.Partition, err))
 	return false, nil
 }
 
 // input returns what the command reads.
 func (j *jobCommand) input(r *kgo.Record) ([]byte, error) {
-	if j.format == "" && !j.output.json() {
+	if j.format == "" && !j.output.JSON() {
 		return r.Value, nil
 	}
 	var text bytes.Buffer
-	printer, err := (&catFlags{format: j.format}).printer(&text, j.output)
+	printer, err := (&recordview.Flags{Format: j.format}).NewPrinter(&text, j.output)
 	if err == nil {
-		err = errors.Join(printer.print(r), printer.out.Flush())
+		err = errors.Join(printer.Print(r), printer.Out.Flush())
 	}
 	return text.Bytes(), err
 }

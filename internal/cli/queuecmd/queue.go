@@ -1,4 +1,4 @@
-package cli
+package queuecmd
 
 import (
 	"cmp"
@@ -9,70 +9,60 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/groupcmd"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) queue() *cobra.Command {
-	return group("queue", "Work off, inspect and configure queues (share groups)",
-		p.queueList(), p.queueDescribe(), p.queueConfig(), p.queueConsume(), p.queueReset(), p.queueRemove())
-}
-
-func (f *clientFlags) completeQueues(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return f.complete(func(ctx context.Context, adm *kadm.Client) ([]string, error) {
-		groups, err := adm.ListGroupsByType(ctx, []string{"share"})
-		return groups.Groups(), err
-	})(cmd, args, typed)
-}
-
-// warn prints a warning, unless text is empty.
-func (p *Program) warn(text string) {
-	if text != "" {
-		fmt.Fprintf(p.Stderr, "warning: %s\n", safeText(text))
-	}
+func NewCommand(env *command.Env) *cobra.Command {
+	return command.Group("queue", "Work off, inspect and configure queues (share groups)",
+		queueList(env), queueDescribe(env), queueConfig(env), queueConsume(env), queueReset(env), queueRemove(env))
 }
 
 // showQueuesCommand completes cmd as one that shows the queues that its arguments name, or all.
-func (p *Program) showQueuesCommand(show func([]*admin.Queue) error, cmd *cobra.Command) *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
-	cmd.RunE = run(func(cmd *cobra.Command, names []string) error {
-		return client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+func showQueuesCommand(env *command.Env, show func([]*admin.Queue) error, cmd *cobra.Command) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
+	cmd.RunE = command.Run(func(cmd *cobra.Command, names []string) error {
+		return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 			queues, err := admin.DescribeQueues(ctx, client, names...)
 			switch {
 			case len(queues) == 0 && err != nil:
 				return err
-			case output.json():
-				return errors.Join(printJSON(p.Stdout, queues), err)
+			case output.JSON():
+				return errors.Join(display.PrintJSON(env.Stdout, queues), err)
 			}
 			return errors.Join(show(queues), err)
 		})
 	})
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeQueues
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.CompleteQueues
 	return cmd
 }
 
-func (p *Program) queueList() *cobra.Command {
-	return p.showQueuesCommand(p.printQueues, &cobra.Command{
+func queueList(env *command.Env) *cobra.Command {
+	show := func(queues []*admin.Queue) error { return printQueues(env, queues) }
+	return showQueuesCommand(env, show, &cobra.Command{
 		Use:     "ls [QUEUE...]",
 		Aliases: []string{"list"},
 		Short:   "List queues with their members, lag and dead-letter topic",
 	})
 }
 
-func (p *Program) printQueues(queues []*admin.Queue) error {
-	tab := newTable(p.Stdout, "QUEUE", "STATE", "MEMBERS", "TOPICS", "LAG", "DEAD LETTERS")
+func printQueues(env *command.Env, queues []*admin.Queue) error {
+	tab := display.NewTable(env.Stdout, "QUEUE", "STATE", "MEMBERS", "TOPICS", "LAG", "DEAD LETTERS")
 	for _, q := range queues {
 		var topics []string
 		for _, part := range q.Partitions {
 			topics = append(topics, part.Topic)
 		}
-		tab.row(q.Name, q.State, len(q.Members), cmp.Or(strings.Join(slices.Compact(topics), ","), "-"), numberText(q.Lag), deadLetterText(q))
+		tab.Row(q.Name, q.State, len(q.Members), cmp.Or(strings.Join(slices.Compact(topics), ","), "-"), display.NumberText(q.Lag), deadLetterText(q))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 func deadLetterText(q *admin.Queue) string {
@@ -85,63 +75,63 @@ func deadLetterText(q *admin.Queue) string {
 	return cmp.Or(q.DeadLetterTopic, "none")
 }
 
-func (p *Program) queueDescribe() *cobra.Command {
+func queueDescribe(env *command.Env) *cobra.Command {
 	show := func(queues []*admin.Queue) error {
 		for i, q := range queues {
 			if i > 0 {
-				fmt.Fprintln(p.Stdout)
+				fmt.Fprintln(env.Stdout)
 			}
-			p.printQueueSettings(q)
-			if err := errors.Join(p.printQueueMembers(q), p.printQueuePartitions(q)); err != nil {
+			printQueueSettings(env, q)
+			if err := errors.Join(printQueueMembers(env, q), printQueuePartitions(env, q)); err != nil {
 				return err
 			}
 			if !q.DeadLetterTopicMissing { // that is among its problems
-				p.warn(q.Warning())
+				env.Warn(q.Warning())
 			}
 			for _, found := range slices.Concat(q.Problems, q.Warnings) {
-				p.warn(found.What + "; " + found.Do)
+				env.Warn(found.What + "; " + found.Do)
 			}
 		}
 		return nil
 	}
-	return p.showQueuesCommand(show, &cobra.Command{
+	return showQueuesCommand(env, show, &cobra.Command{
 		Use:   "describe QUEUE...",
 		Short: "Show the members, lag, and retry and dead-letter settings of queues",
 		Long: `Show the members of queues, their retry and dead-letter settings, and their lag in each partition.
 LAG is the number of offsets that are not finished, and FIRST UNFINISHED the lowest of them. Warnings say
 what a queue waits for, and which records it has missed in the last day.`,
-		Args: names(1, -1, "at least one queue"),
+		Args: command.Args(1, -1, "at least one queue"),
 	})
 }
 
-func (p *Program) printQueueSettings(q *admin.Queue) {
+func printQueueSettings(env *command.Env, q *admin.Queue) {
 	setting := func(name, unit, unset string) string {
 		if value := q.Configs[name]; value != "" {
-			return safeText(value) + unit
+			return display.SafeText(value) + unit
 		} else if q.Configs == nil {
 			return "-"
 		}
 		return unset
 	}
-	fmt.Fprintf(p.Stdout, "Queue %s\nState %s, coordinator %d, lag %s\n", safeText(q.Name), q.State, q.Coordinator, numberText(q.Lag))
-	fmt.Fprintf(p.Stdout, "Delivery limit %s, lock %s, retry backoff %s, dead-letter topic %s\n", setting("share.delivery.count.limit", "", "-"),
-		setting("share.record.lock.duration.ms", " ms", "-"), setting("share.retry.backoff", "", "none"), safeText(deadLetterText(q)))
-	fmt.Fprintf(p.Stdout, "Order by key %s, delayed delivery %s\n", setting("share.key.order.enable", "", "false"), setting("share.delay.enable", "", "false"))
+	fmt.Fprintf(env.Stdout, "Queue %s\nState %s, coordinator %d, lag %s\n", display.SafeText(q.Name), q.State, q.Coordinator, display.NumberText(q.Lag))
+	fmt.Fprintf(env.Stdout, "Delivery limit %s, lock %s, retry backoff %s, dead-letter topic %s\n", setting("share.delivery.count.limit", "", "-"),
+		setting("share.record.lock.duration.ms", " ms", "-"), setting("share.retry.backoff", "", "none"), display.SafeText(deadLetterText(q)))
+	fmt.Fprintf(env.Stdout, "Order by key %s, delayed delivery %s\n", setting("share.key.order.enable", "", "false"), setting("share.delay.enable", "", "false"))
 }
 
-func (p *Program) printQueueMembers(q *admin.Queue) error {
+func printQueueMembers(env *command.Env, q *admin.Queue) error {
 	if len(q.Members) == 0 {
 		return nil
 	}
-	fmt.Fprintln(p.Stdout)
-	tab := newTable(p.Stdout, "MEMBER", "CLIENT", "HOST", "PARTITIONS")
+	fmt.Fprintln(env.Stdout)
+	tab := display.NewTable(env.Stdout, "MEMBER", "CLIENT", "HOST", "PARTITIONS")
 	for _, m := range q.Members {
-		tab.row(m.ID, m.ClientID, m.Host, len(m.Assigned))
+		tab.Row(m.ID, m.ClientID, m.Host, len(m.Assigned))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
-func (p *Program) printQueuePartitions(q *admin.Queue) error {
+func printQueuePartitions(env *command.Env, q *admin.Queue) error {
 	if len(q.Partitions) == 0 {
 		return nil
 	}
@@ -151,12 +141,12 @@ func (p *Program) printQueuePartitions(q *admin.Queue) error {
 			members[at]++
 		}
 	}
-	fmt.Fprintln(p.Stdout)
-	tab := newTable(p.Stdout, "TOPIC", "PARTITION", "FIRST UNFINISHED", "END", "LAG", "MEMBERS")
+	fmt.Fprintln(env.Stdout)
+	tab := display.NewTable(env.Stdout, "TOPIC", "PARTITION", "FIRST UNFINISHED", "END", "LAG", "MEMBERS")
 	for _, l := range q.Partitions {
-		tab.row(l.Topic, l.Partition, numberText(l.Committed), numberText(l.End), numberText(l.Lag), members[l.TopicPartition])
+		tab.Row(l.Topic, l.Partition, display.NumberText(l.Committed), display.NumberText(l.End), display.NumberText(l.Lag), members[l.TopicPartition])
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 const queueResetHelp = `Change where a queue that has no members goes on. Every record from the new offset on is delivered, with a
@@ -167,8 +157,8 @@ the command that restores the previous offsets is printed; it cannot restore whi
 the start or past the end of a partition becomes the start or the end. TOPIC:PARTITION=none deletes an offset,
 and needs the other partitions of the topic to be named too.`
 
-func (p *Program) queueReset() *cobra.Command {
-	return p.resetCommand(resetFlags{queue: true}, &cobra.Command{
+func queueReset(env *command.Env) *cobra.Command {
+	return groupcmd.ResetCommand(env, groupcmd.ResetFlags{Queue: true}, &cobra.Command{
 		Use:   "reset QUEUE [TOPIC[:PARTITION[=OFFSET]]...]",
 		Short: "Move a queue to the start, the end, a time or an offset, or by a shift",
 		Long:  queueResetHelp,
@@ -177,14 +167,14 @@ func (p *Program) queueReset() *cobra.Command {
 	})
 }
 
-func (p *Program) queueRemove() *cobra.Command {
-	client := &clientFlags{p: p}
-	return p.removeCommand(client, deleteQueues, &cobra.Command{
+func queueRemove(env *command.Env) *cobra.Command {
+	client := &remote.Brokers{Env: env}
+	return groupcmd.RemoveCommand(env, client, deleteQueues, &cobra.Command{
 		Use:               "rm QUEUE...",
 		Aliases:           []string{"delete"},
 		Short:             "Delete queues that have no members; their topics and configs stay",
-		Args:              names(1, -1, "at least one queue"),
-		ValidArgsFunction: client.completeQueues,
+		Args:              command.Args(1, -1, "at least one queue"),
+		ValidArgsFunction: client.CompleteQueues,
 	})
 }
 

@@ -1,4 +1,4 @@
-package cli
+package queuecmd
 
 import (
 	"context"
@@ -9,7 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // topicWatchPause is the time between two looks at the ids of a queue's topics.
@@ -18,7 +20,7 @@ const topicWatchPause = 2 * time.Second
 // A topicWatch notices that a topic of queue consume has been deleted or created again. franz-go
 // never reads a topic under a new id, so the workers then need new clients.
 type topicWatch struct {
-	p      *Program
+	env    *command.Env
 	topics []string
 	ids    map[string][16]byte // zero while a topic does not exist; belongs to the caller of look
 
@@ -42,7 +44,7 @@ func (t *topicWatch) untilChange(ctx context.Context) context.Context {
 
 // run looks at the topics until ctx ends. Errors are left to the workers, which get them too.
 func (t *topicWatch) run(ctx context.Context, client *kgo.Client, timeout time.Duration) {
-	for sleep(ctx, topicWatchPause) == nil {
+	for kclient.Sleep(ctx, topicWatchPause) {
 		asking, cancel := context.WithTimeout(ctx, timeout)
 		_ = t.look(asking, client)
 		cancel()
@@ -68,9 +70,9 @@ func (t *topicWatch) look(ctx context.Context, client *kgo.Client) error {
 
 func (t *topicWatch) change(topic string, exists bool) {
 	if exists {
-		t.p.warn(fmt.Sprintf("topic %q was deleted and created again; going on with the new one", topic))
+		t.env.Warn(fmt.Sprintf("topic %q was deleted and created again; going on with the new one", topic))
 	} else {
-		t.p.warn(fmt.Sprintf("topic %q was deleted; waiting for it to be created again", topic))
+		t.env.Warn(fmt.Sprintf("topic %q was deleted; waiting for it to be created again", topic))
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,4 +1,4 @@
-package cli
+package queuecmd
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/kclient"
 )
@@ -77,10 +78,10 @@ func (w *queueWorker) run(ctx context.Context) error {
 func (w *queueWorker) consume(ctx context.Context) (err error) {
 	var lifetime context.Context
 	lifetime, w.abandon = context.WithCancel(context.WithoutCancel(ctx))
-	w.client, err = w.conn.dial(ctx, append(kclient.ShareConsumer(),
+	w.client, err = w.conn.Dial(ctx, append(kclient.ShareConsumer(),
 		kgo.WithContext(lifetime), kgo.WithHooks(w), kgo.ShareGroup(w.queue), kgo.ConsumeTopics(w.topics...),
 		kgo.ShareMaxRecords(w.atOnce), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(shareFetchWait), kgo.ShareAckCallback(w.acknowledged),
-		kgo.BrokerMaxReadBytes(maxBatchBytes))...)
+		kgo.BrokerMaxReadBytes(remote.MaxBatchBytes))...)
 	if err != nil && ctx.Err() != nil {
 		return nil
 	}
@@ -95,7 +96,7 @@ func (w *queueWorker) consume(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, w.fetchError(fetches))
 		if err == nil && fetches.NumRecords() == 0 && fetches.Err() != nil {
-			_ = sleep(ctx, fetchErrorPause) // the loop ends with ctx
+			kclient.Sleep(ctx, fetchErrorPause) // the loop ends with ctx
 		}
 	}
 	return err
@@ -153,18 +154,18 @@ func (w *queueWorker) renewUntil(handled <-chan struct{}) {
 
 // acknowledge waits for the broker's response, which goes to acknowledged.
 func (w *queueWorker) acknowledge(status kgo.AckStatus, records []*kgo.Record) {
-	ctx, cancel := context.WithTimeout(context.Background(), w.conn.timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), w.conn.Timeout)
 	defer cancel()
 	w.client.MarkAcks(status, records...)
 	if w.client.FlushAcks(ctx) != nil {
-		w.p.warn(fmt.Sprintf("an acknowledgement was not confirmed within %v, so its records may be delivered again", w.conn.timeout))
+		w.env.Warn(fmt.Sprintf("an acknowledgement was not confirmed within %v, so its records may be delivered again", w.conn.Timeout))
 	}
 }
 
 func (w *queueWorker) acknowledged(_ *kgo.Client, results kgo.ShareAckResults) {
 	for _, r := range results {
 		if r.Err != nil {
-			w.p.warn(fmt.Sprintf("acknowledging or renewing records of %s-%d failed (%s), so they may be delivered again", r.Topic, r.Partition, admin.ErrorName(r.Err)))
+			w.env.Warn(fmt.Sprintf("acknowledging or renewing records of %s-%d failed (%s), so they may be delivered again", r.Topic, r.Partition, admin.ErrorName(r.Err)))
 		}
 	}
 }
@@ -178,7 +179,7 @@ func (w *queueWorker) fetchError(fetches kgo.Fetches) error {
 		case kerr.IsRetriable(e.Err):
 			if time.Since(w.warnedAt) >= fetchWarningPause {
 				w.warnedAt = time.Now()
-				w.p.warn(fmt.Sprintf("reading queue %q: %s; retrying", w.queue, admin.ErrorName(e.Err)))
+				w.env.Warn(fmt.Sprintf("reading queue %q: %s; retrying", w.queue, admin.ErrorName(e.Err)))
 			}
 		case session != nil:
 			return fmt.Errorf("cannot join queue %q: %w", w.queue, session.Err)
@@ -193,7 +194,7 @@ func (w *queueWorker) fetchError(fetches kgo.Fetches) error {
 func (w *queueWorker) leave() {
 	defer w.abandon()
 	if w.client != nil {
-		defer time.AfterFunc(w.conn.timeout, w.abandon).Stop()
+		defer time.AfterFunc(w.conn.Timeout, w.abandon).Stop()
 		w.client.Close()
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package reassign
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -20,7 +21,7 @@ const (
 // moveProgress shows how far a set of moves has come: as a bar on a terminal, and as plain lines
 // otherwise.
 type moveProgress struct {
-	*progressBar
+	*display.ProgressBar
 
 	bytes   map[string]int64 // of every move that was seen, finished or not
 	samples []progressSample // within rateWindow, oldest first
@@ -33,8 +34,8 @@ type progressSample struct {
 	left int64
 }
 
-func (p *Program) newMoveProgress() *moveProgress {
-	return &moveProgress{progressBar: p.newProgressBar(), bytes: map[string]int64{}}
+func newMoveProgress(bar *display.ProgressBar) *moveProgress {
+	return &moveProgress{ProgressBar: bar, bytes: map[string]int64{}}
 }
 
 // update shows the state in which the given moves are unfinished.
@@ -51,12 +52,12 @@ func (p *moveProgress) update(now time.Time, moves []admin.Move) {
 	done := len(p.bytes) - len(moves)
 	line := fmt.Sprintf("%d of %s done, %s left%s", done, prose.Count(len(p.bytes), "move"), prose.Bytes(left), p.estimate(now, left))
 	switch {
-	case p.onTerminal() && total > 0:
-		p.set(total-left, total, line)
-	case p.onTerminal():
-		p.set(int64(done), int64(len(p.bytes)), line)
+	case p.OnTerminal() && total > 0:
+		p.Set(total-left, total, line)
+	case p.OnTerminal():
+		p.Set(int64(done), int64(len(p.bytes)), line)
 	case now.Sub(p.printed) >= progressLineEvery:
-		fmt.Fprintln(p.w, line)
+		p.Note("%s", line)
 		p.printed = now
 	}
 }
@@ -89,7 +90,7 @@ func (p *moveProgress) reportBlocked(moves []admin.Move) {
 	reported := map[string]bool{}
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
 		if reported[reason] = true; !p.blocked[reason] {
-			p.note("blocked, because %s: %s", reason, prose.FirstNames(byReason[reason]))
+			p.Note("blocked, because %s: %s", reason, prose.FirstNames(byReason[reason]))
 		}
 	}
 	p.blocked = reported

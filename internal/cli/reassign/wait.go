@@ -1,4 +1,4 @@
-package cli
+package reassign
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // The pause between two looks at the moves grows from the first to the second.
@@ -20,18 +21,18 @@ const (
 	movePollMax = time.Second
 )
 
-// wait shows the progress of the moves in scope until none is left. It outlasts the loss of the
+// Wait shows the progress of the moves in scope until none is left. It outlasts the loss of the
 // controller or of any broker, as the moves do. known are the moves that were there at first.
-func (m *mover) wait(ctx context.Context, known []admin.Move, inScope func(admin.Move) bool) error {
-	bar := m.p.newMoveProgress()
-	defer bar.clear()
+func (m *Client) Wait(ctx context.Context, known []admin.Move, inScope func(admin.Move) bool) error {
+	bar := newMoveProgress(m.Env.NewProgressBar())
+	defer bar.Clear()
 	for _, mv := range known {
 		bar.bytes[mv.String()] = mv.Bytes
 	}
 	failing := false
 	for pause := movePollMin; ; pause = min(2*pause, movePollMax) {
 		asked := time.Now()
-		moves, err := m.list(ctx, inScope)
+		moves, err := m.List(ctx, inScope)
 		// A long list is work for the controller, so it is asked less often.
 		rest := max(pause, min(4*time.Since(asked), progressLineEvery))
 		switch {
@@ -42,27 +43,18 @@ func (m *mover) wait(ctx context.Context, known []admin.Move, inScope func(admin
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
 			return err
 		case err == nil:
-			admin.MeasureMoves(ctx, m.client, moves)
+			admin.MeasureMoves(ctx, m.Kafka, moves)
 			bar.update(time.Now(), moves)
 		case !failing:
-			bar.note("the controller did not respond; retrying (%v)", err)
+			bar.Note("the controller did not respond; retrying (%v)", err)
 		}
 		if failing = err != nil; failing {
-			m.client.ForceMetadataRefresh()
+			m.Kafka.ForceMetadataRefresh()
 			rest = pause
 		}
-		if err := sleep(ctx, rest); err != nil {
-			return err
+		if !kclient.Sleep(ctx, rest) {
+			return ctx.Err()
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
 	}
 }
 
@@ -71,9 +63,9 @@ type placed func(topic string, partition int32, replicas []int32) bool
 
 // verify checks that the moves, which are gone, reached their goal: someone else may have cancelled
 // them. A broker's metadata lags behind the controller's, so it looks for up to --timeout.
-func (m *mover) verify(ctx context.Context, reached placed) error {
-	for deadline := time.Now().Add(m.timeout); ; {
-		topics, err := m.topics(ctx)
+func (m *Client) verify(ctx context.Context, reached placed) error {
+	for deadline := time.Now().Add(m.Timeout); ; {
+		topics, err := m.Topics(ctx)
 		var missed []admin.Move
 		for _, t := range topics {
 			for _, p := range t.Partitions {
@@ -88,16 +80,16 @@ func (m *mover) verify(ctx context.Context, reached placed) error {
 		if err == nil || time.Now().After(deadline) {
 			return err
 		}
-		if err := sleep(ctx, 2*movePollMin); err != nil {
-			return err
+		if !kclient.Sleep(ctx, 2*movePollMin) {
+			return ctx.Err()
 		}
 	}
 }
 
-// topics returns fresh metadata of all topics.
-func (m *mover) topics(ctx context.Context) (topics []kmsg.MetadataResponseTopic, err error) {
-	err = m.request(ctx, func(ctx context.Context, _ *kadm.Client) error {
-		topics, err = admin.FetchTopics(ctx, m.client, nil)
+// Topics returns fresh metadata of all topics.
+func (m *Client) Topics(ctx context.Context) (topics []kmsg.MetadataResponseTopic, err error) {
+	err = m.Request(ctx, func(ctx context.Context, _ *kadm.Client) error {
+		topics, err = admin.FetchTopics(ctx, m.Kafka, nil)
 		return err
 	})
 	if err != nil {

@@ -1,15 +1,15 @@
-package cli
+package recordcmd
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/recordview"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
 
 const catHelp = `Print the records of topics and wait for new ones until interrupted; -e exits at the current end.
@@ -51,26 +51,23 @@ Keys and values that are not UTF-8 are printed as key_base64 and value_base64.
 A record batch may be up to 1 GiB, compressed or not.
 
 Keys and values that carry a schema id are printed as JSON on a terminal, with --decode, and if a registry is
-named by --registry, $` + registryURLEnv + ` or the context; but a -f format in a pipe needs one of the flags.
+named by --registry, $` + remote.RegistryURLEnv + ` or the context; but a -f format in a pipe needs one of the flags.
 -o json keeps the bytes and adds key_decoded and value_decoded. --where sees their fields either way.
---decode=false asks no registry. The registry of moldau dev is the default only for brokers at ` + defaultBrokers + `.`
+--decode=false asks no registry. The registry of moldau dev is the default only for brokers at ` + remote.DefaultBrokers + `.`
 
 // catFlags are those of cat.
 type catFlags struct {
+	recordview.Flags
 	partitions []int32
 	from       string
 	count      int64
-	format     string
 	exitAtEnd  bool
 	isolation  string
 	until      string
 	regex      bool
 	group      string
-	where      string
-	strict     bool
-	decoding   decodeFlags
 
-	fromGiven, untilGiven, whereGiven bool
+	fromGiven, untilGiven bool
 }
 
 // bounded reports whether cat is to end by itself.
@@ -86,8 +83,8 @@ func (f *catFlags) isolationLevel() kgo.IsolationLevel {
 	return kgo.ReadUncommitted()
 }
 
-func (p *Program) cat() *cobra.Command {
-	client, output, flags := clientFlags{p: p}, outputFlag{}, catFlags{}
+func NewCatCommand(env *command.Env) *cobra.Command {
+	client, output, flags := remote.Brokers{Env: env}, command.OutputFlag{}, catFlags{}
 	cmd := &cobra.Command{
 		Use:   "cat TOPIC...",
 		Short: "Print records",
@@ -97,27 +94,27 @@ func (p *Program) cat() *cobra.Command {
   moldau cat orders -p 3 --from @-1h -f '%o %k %v\n'
   moldau cat orders --from @-2h --until @-1h --where 'value.amount > 100'
   moldau cat --regex 'orders-.*' -g audit`,
-		Args: names(1, -1, "at least one topic"),
-		RunE: run(func(cmd *cobra.Command, topics []string) error {
+		Args: command.Args(1, -1, "at least one topic"),
+		RunE: command.Run(func(cmd *cobra.Command, topics []string) error {
 			if err := flags.check(cmd); err != nil {
 				return err
 			}
-			printer, err := flags.printer(p.Stdout, &output)
+			printer, err := flags.NewPrinter(env.Stdout, &output)
 			if err != nil {
 				return err
 			}
-			c, err := p.newConsumer(cmd.Context(), &client, &flags, printer, topics)
+			c, err := newConsumer(cmd.Context(), env, &client, &flags, printer, topics)
 			if err != nil {
 				return err
 			}
 			return c.run(cmd.Context())
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "text", "json")
-	cmd.ValidArgsFunction = client.completeTopics
+	client.Add(cmd)
+	output.Add(cmd, "text", "json")
+	cmd.ValidArgsFunction = client.CompleteTopics
 	flags.add(cmd)
-	_ = cmd.RegisterFlagCompletionFunc("group", client.completeGroups)
+	_ = cmd.RegisterFlagCompletionFunc("group", client.CompleteGroups)
 	return cmd
 }
 
@@ -125,14 +122,14 @@ func (f *catFlags) add(cmd *cobra.Command) {
 	f.addRange(cmd)
 	fl := cmd.Flags()
 	fl.StringVar(&f.until, "until", "", "where to stop, exclusive: end, OFFSET, -N or @TIME")
-	fl.StringVarP(&f.format, "format", "f", "", `output format of a record (default "%v\n")`)
+	fl.StringVarP(&f.Format, "format", "f", "", `output format of a record (default "%v\n")`)
 	fl.BoolVarP(&f.exitAtEnd, "exit", "e", false, "exit at the current end of the topics")
 	fl.BoolVarP(&f.regex, "regex", "r", false, "take the arguments as regular expressions for whole topic names")
 	fl.StringVarP(&f.group, "group", "g", "", "read as a member of this consumer group, and commit what was printed")
-	fl.StringVarP(&f.where, "where", "w", "", "print only the records that contain this text, or for which this expression is true")
-	fl.BoolVar(&f.strict, "strict", false, "fail at a record that --where cannot evaluate, instead of skipping it")
-	completeChoices(cmd, "until", "end")
-	f.decoding.add(cmd)
+	fl.StringVarP(&f.Where, "where", "w", "", "print only the records that contain this text, or for which this expression is true")
+	fl.BoolVar(&f.Strict, "strict", false, "fail at a record that --where cannot evaluate, instead of skipping it")
+	command.CompleteChoices(cmd, "until", "end")
+	f.Decoding.Add(cmd)
 }
 
 // addRange adds the flags that perf consume has too.
@@ -142,55 +139,55 @@ func (f *catFlags) addRange(cmd *cobra.Command) {
 	fl.StringVar(&f.from, "from", "start", "where to start: start, end, OFFSET, -N or @TIME")
 	fl.Int64VarP(&f.count, "count", "n", 0, "exit after this many records")
 	fl.StringVar(&f.isolation, "isolation", "uncommitted", "which records of transactions to print: committed, or uncommitted for all")
-	completeChoices(cmd, "from", "start", "end")
-	completeChoices(cmd, "isolation", "committed", "uncommitted")
+	command.CompleteChoices(cmd, "from", "start", "end")
+	command.CompleteChoices(cmd, "isolation", "committed", "uncommitted")
 }
 
 func (f *catFlags) check(cmd *cobra.Command) error {
 	given := cmd.Flags().Changed
-	f.fromGiven, f.untilGiven, f.whereGiven = given("from"), given("until"), given("where")
+	f.fromGiven, f.untilGiven, f.WhereGiven = given("from"), given("until"), given("where")
 	f.exitAtEnd = f.exitAtEnd || f.untilGiven
 	switch {
 	case given("count") && f.count < 1:
-		return usagef("--count %d: it must be 1 or more", f.count)
+		return command.Usagef("--count %d: it must be 1 or more", f.count)
 	case !f.committed() && f.isolation != "uncommitted":
-		return usagef("--isolation %s: it must be committed or uncommitted", f.isolation)
+		return command.Usagef("--isolation %s: it must be committed or uncommitted", f.isolation)
 	case given("group") && f.group == "":
-		return usagef("--group cannot be empty")
+		return command.Usagef("--group cannot be empty")
 	case f.group != "" && len(f.partitions) > 0:
-		return usagef("--partition cannot be combined with --group, which assigns the partitions")
-	case f.strict && !f.whereGiven:
-		return usagef("--strict needs --where")
+		return command.Usagef("--partition cannot be combined with --group, which assigns the partitions")
+	case f.Strict && !f.WhereGiven:
+		return command.Usagef("--strict needs --where")
 	}
 	return nil
 }
 
 // newConsumer checks what the user typed, and then asks the brokers what there is to read.
-func (p *Program) newConsumer(ctx context.Context, conn *clientFlags, flags *catFlags, printer *recordPrinter, topics []string) (*consumer, error) {
-	c := &consumer{conn: conn, flags: flags, printer: printer, bar: p.newProgressBarBesideOutput()}
-	if printer.discards() {
-		c.bar = p.newProgressBar()
+func newConsumer(ctx context.Context, env *command.Env, conn *remote.Brokers, flags *catFlags, printer *recordview.Printer, topics []string) (*consumer, error) {
+	c := &consumer{conn: conn, flags: flags, printer: printer, bar: env.NewProgressBarBesideOutput()}
+	if printer.Discards() {
+		c.bar = env.NewProgressBar()
 	}
-	c.warn = func(text string) { c.bar.note("warning: %s", text) }
+	c.warn = func(text string) { c.bar.Note("warning: %s", text) }
 	from, until, err := flags.places(time.Now(), c.warn)
 	if err != nil {
 		return nil, err
 	}
-	if c.selector, err = flags.selector(c.warn); err != nil {
+	if c.selector, err = flags.NewSelector(c.warn); err != nil {
 		return nil, err
 	}
-	if err := flags.decodeWith(ctx, conn, printer, &c.selector, c.warn); err != nil {
+	if err := flags.AttachDecoder(ctx, conn, printer, &c.selector, c.warn); err != nil {
 		return nil, err
 	}
 	if flags.regex {
 		if c.pattern, err = topicPattern(topics); err != nil {
 			return nil, err
 		}
-		if topics, err = conn.matchingTopics(ctx, c.pattern, topics); err != nil {
+		if topics, err = matchingTopics(ctx, conn, c.pattern, topics); err != nil {
 			return nil, err
 		}
 	}
-	if c.ranges, c.ids, err = conn.ranges(ctx, topics, flags.partitions, from, flags.committed()); err != nil {
+	if c.ranges, c.ids, err = resolveRanges(ctx, conn, topics, flags.partitions, from, flags.committed()); err != nil {
 		return nil, err
 	}
 	c.warnFarPastEnd("--from", from)
@@ -204,63 +201,4 @@ func (p *Program) newConsumer(ctx context.Context, conn *clientFlags, flags *cat
 		c.group, c.ranges = newGroupMember(flags.group, c.ranges), make(readRanges)
 	}
 	return c, nil
-}
-
-// recordPrinter writes records to a buffer, or discards them if it has no format.
-type recordPrinter struct {
-	out        *bufio.Writer
-	json       *json.Encoder        // or nil
-	format     *kgo.RecordFormatter // or nil
-	text       []byte               // reused
-	decoder    *recordDecoder       // nil unless records are printed decoded
-	marker     *transactionMarker   // nil if all records are committed
-	timestamps bool                 // they are part of the output
-}
-
-func (f *catFlags) printer(w io.Writer, output *outputFlag) (*recordPrinter, error) {
-	p := &recordPrinter{out: bufio.NewWriterSize(w, 64<<10), timestamps: output.json() || strings.Contains(f.format, "%d")}
-	if output.json() {
-		if f.format != "" {
-			return nil, usagef("-f cannot be combined with -o json")
-		}
-		p.json = json.NewEncoder(p.out)
-		p.json.SetEscapeHTML(false)
-		return p, nil
-	}
-	layout := f.format
-	if layout == "" {
-		layout = `%v\n`
-	}
-	var err error
-	if p.format, err = kgo.NewRecordFormatter(layout); err != nil {
-		return nil, usagef("--format: %v", err)
-	}
-	return p, nil
-}
-
-func (p *recordPrinter) discards() bool { return p.json == nil && p.format == nil }
-
-func (p *recordPrinter) print(r *kgo.Record) error {
-	if p.discards() {
-		return nil
-	}
-	transaction, err := p.marker.mark(r)
-	if err != nil {
-		return err
-	}
-	if p.json != nil {
-		line, err := p.decoder.line(r)
-		if err != nil {
-			return err
-		}
-		line.Transaction = transaction
-		return p.json.Encode(line)
-	}
-	r, err = p.decoder.record(r)
-	if err != nil {
-		return err
-	}
-	p.text = p.format.AppendRecord(p.text[:0], r)
-	_, err = p.out.Write(p.text)
-	return err
 }

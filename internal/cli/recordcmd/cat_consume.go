@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -16,18 +16,18 @@ import (
 
 	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/recordview"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-const (
-	// pollInterval is the longest that cat waits for records before it looks at anything else.
-	pollInterval = 500 * time.Millisecond
-	// pingPause is between two looks for a broker that does not answer.
-	pingPause = 200 * time.Millisecond
-)
+// pollInterval is the longest that cat waits for records before it checks anything else.
+const pollInterval = 500 * time.Millisecond
 
 // A consumer prints the records of a set of ranges. It belongs to one goroutine.
 //
@@ -35,15 +35,15 @@ const (
 // broker or leader, skips empty batches without a trace, and ignores partitions that it was not given.
 // So the consumer polls in short steps and asks the brokers itself in between.
 type consumer struct {
-	conn    *clientFlags
+	conn    *remote.Brokers
 	flags   *catFlags
-	printer *recordPrinter
+	printer *recordview.Printer
 	warn    func(string)
 	ranges  readRanges
 	ids     map[string]kadm.TopicID // of the topics that the ranges belong to
 
-	bar      *progressBar
-	selector recordSelector
+	bar      *display.ProgressBar
+	selector recordview.Selector
 	pattern  *regexp.Regexp // of --regex, or nil
 	group    *groupMember   // nil without --group
 	untilMs  *int64         // the first timestamp that is left out, or nil
@@ -66,13 +66,13 @@ func (c *consumer) run(ctx context.Context) error {
 	if c.done() {
 		return nil
 	}
-	defer c.selector.summarize()
-	defer c.bar.clear()
+	defer c.selector.Summarize()
+	defer c.bar.Clear()
 	// Cancelling it fails the client's requests, so that Close does not wait for a lost coordinator.
 	lifetime, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
 	var err error
-	if c.client, err = c.conn.dial(ctx, append(c.options(), kgo.WithContext(lifetime))...); err != nil {
+	if c.client, err = c.conn.Dial(ctx, append(c.options(), kgo.WithContext(lifetime))...); err != nil {
 		return err
 	}
 	defer c.client.Close()
@@ -80,14 +80,14 @@ func (c *consumer) run(ctx context.Context) error {
 		defer abandon()
 		defer c.leave(ctx)
 	}
-	if c.prober, err = c.conn.dial(ctx, kgo.BrokerMaxReadBytes(maxBatchBytes)); err != nil {
+	if c.prober, err = c.conn.Dial(ctx, kgo.BrokerMaxReadBytes(remote.MaxBatchBytes)); err != nil {
 		return err
 	}
 	defer c.prober.Close()
 	if !c.flags.committed() {
-		c.printer.marker = &transactionMarker{
-			ctx: ctx, client: c.prober, timeout: deliveryTimeout(c.conn.timeout), ids: c.ids, warn: c.warn,
-			advice: "--isolation committed prints only committed records",
+		c.printer.Marker = &recordview.TransactionMarker{
+			Ctx: ctx, Client: c.prober, Timeout: remote.DeliveryTimeout(c.conn.Timeout), TopicIDs: c.ids, Warn: c.warn,
+			Advice: "--isolation committed prints only committed records",
 		}
 	}
 	return c.loop(ctx)
@@ -96,7 +96,7 @@ func (c *consumer) run(ctx context.Context) error {
 func (c *consumer) options() []kgo.Opt {
 	opts := []kgo.Opt{
 		kgo.KeepControlRecords(), kgo.FetchMaxWait(pollInterval), kgo.FetchIsolationLevel(c.flags.isolationLevel()),
-		kgo.BrokerMaxReadBytes(maxBatchBytes),
+		kgo.BrokerMaxReadBytes(remote.MaxBatchBytes),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), // the default resumes by timestamp, which can skip records
 	}
 	opts = append(opts, kclient.Consumer()...)
@@ -118,7 +118,7 @@ func (c *consumer) loop(ctx context.Context) (err error) {
 	if !c.followsPattern() {
 		watched = slices.Collect(maps.Keys(c.ids))
 	}
-	updates := watchTopics(watching, c.prober, watched, c.conn.timeout)
+	updates := watchTopics(watching, c.prober, watched, c.conn.Timeout)
 	c.quietSince, c.missingSince = time.Now(), make(map[string]time.Time)
 	for err == nil && !c.done() && ctx.Err() == nil {
 		select {
@@ -127,7 +127,7 @@ func (c *consumer) loop(ctx context.Context) (err error) {
 		default:
 			err = c.poll(ctx)
 		}
-		if flushErr := c.printer.out.Flush(); flushErr != nil {
+		if flushErr := c.printer.Out.Flush(); flushErr != nil {
 			return flushErr
 		}
 		if c.group != nil {
@@ -141,7 +141,7 @@ func (c *consumer) loop(ctx context.Context) (err error) {
 	case ctx.Err() == nil || c.done():
 		return err
 	case c.flags.bounded():
-		return errInterrupted
+		return command.ErrInterrupted
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ func (c *consumer) done() bool {
 }
 
 func (c *consumer) showProgress() {
-	if !c.bar.onTerminal() || !c.flags.bounded() {
+	if !c.bar.OnTerminal() || !c.flags.bounded() {
 		return
 	}
 	text := fmt.Sprintf("%d records, %s", c.printed, prose.Bytes(c.printedBytes))
@@ -160,12 +160,12 @@ func (c *consumer) showProgress() {
 		text = fmt.Sprintf("%d of %d records match", c.printed, c.scanned)
 	}
 	if c.flags.count > 0 {
-		c.bar.set(c.printed, c.flags.count, text)
+		c.bar.Set(c.printed, c.flags.count, text)
 		return
 	}
 	left := c.ranges.left()
 	c.mostLeft = max(c.mostLeft, left)
-	c.bar.set(c.mostLeft-left, c.mostLeft, text)
+	c.bar.Set(c.mostLeft-left, c.mostLeft, text)
 }
 
 func (c *consumer) countReached() bool { return c.flags.count > 0 && c.printed >= c.flags.count }
@@ -212,7 +212,7 @@ func (c *consumer) fetchError(fetches kgo.Fetches) error {
 		case topic == "" && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)): // the poll ended
 		case errors.Is(err, kerr.UnknownTopicID): // deleted or recreated: follow finds out which
 		case lost && !c.flags.exitAtEnd:
-			c.printer.marker.forget()
+			c.printer.Marker.Forget()
 			c.warn(fmt.Sprintf("the broker lost records of %s-%d below offset %d; continuing at offset %d", topic, partition, loss.ConsumedTo, loss.ResetTo))
 		case errors.Is(err, kgo.ErrMaxDecompress):
 			errs = append(errs, fmt.Errorf("reading %s-%d: %w with --partition and --from", topic, partition, kclient.Explain(err)))
@@ -273,8 +273,8 @@ func (c *consumer) printRecord(ctx context.Context, r *kgo.Record) error {
 	if r.Attrs.IsControl() {
 		return nil
 	}
-	if c.printer.timestamps || c.selector.timestamps || c.untilMs != nil {
-		if err := c.timestamps.fix(ctx, c.prober, c.conn.timeout, r); err != nil {
+	if c.printer.Timestamps || c.selector.Timestamps || c.untilMs != nil {
+		if err := c.timestamps.fix(ctx, c.prober, c.conn.Timeout, r); err != nil {
 			return err
 		}
 	}
@@ -282,12 +282,12 @@ func (c *consumer) printRecord(ctx context.Context, r *kgo.Record) error {
 	if c.untilMs != nil && r.Timestamp.UnixMilli() >= *c.untilMs {
 		return nil
 	}
-	if selected, err := c.selector.selects(r); !selected {
+	if selected, err := c.selector.Selects(r); !selected {
 		return err
 	}
 	c.printed++
 	c.printedBytes += int64(records.Size(r))
-	return c.printer.print(r)
+	return c.printer.Print(r)
 }
 
 // skipDeleted moves a range up to the partition's log start offset.
@@ -301,16 +301,16 @@ func (c *consumer) skipDeleted(topic string, partition int32, logStart int64) {
 // checkBrokers fails if, after --timeout without records, no broker responds for another --timeout.
 // That leaves a broker the time to restart.
 func (c *consumer) checkBrokers(ctx context.Context) error {
-	if time.Since(c.quietSince) < c.conn.timeout {
+	if time.Since(c.quietSince) < c.conn.Timeout {
 		return nil
 	}
-	err := c.conn.ping(ctx, c.client)
-	for until := time.Now().Add(c.conn.timeout); err != nil && ctx.Err() == nil && time.Now().Before(until); {
-		time.Sleep(pingPause)
-		err = c.conn.ping(ctx, c.client)
+	err := c.conn.Ping(ctx, c.client)
+	for until := time.Now().Add(c.conn.Timeout); err != nil && ctx.Err() == nil && time.Now().Before(until); {
+		time.Sleep(remote.PingPause)
+		err = c.conn.Ping(ctx, c.client)
 	}
 	if err != nil {
-		return c.conn.unreachable(c.conn.brokers, err)
+		return c.conn.Unreachable(c.conn.Addrs, err)
 	}
 	c.quietSince = time.Now()
 	return nil
@@ -320,7 +320,7 @@ func (c *consumer) checkBrokers(ctx context.Context) error {
 // partition has been unavailable for twice --timeout.
 func (c *consumer) checkUnread(ctx context.Context) error {
 	began := time.Now()
-	err := c.conn.administer(ctx, c.prober, func(ctx context.Context, adm *kadm.Client) error {
+	err := c.conn.Administer(ctx, c.prober, func(ctx context.Context, adm *kadm.Client) error {
 		for topic, partitions := range c.ranges.unread() {
 			starts, err := listOffsets(ctx, adm.ListStartOffsets, []string{topic}, partitions)
 			if err != nil {
@@ -340,7 +340,7 @@ func (c *consumer) checkUnread(ctx context.Context) error {
 		c.stalledSince = time.Time{}
 	case c.stalledSince.IsZero():
 		c.stalledSince = began
-	case time.Since(c.stalledSince) >= 2*c.conn.timeout:
+	case time.Since(c.stalledSince) >= 2*c.conn.Timeout:
 		return err
 	}
 	return nil

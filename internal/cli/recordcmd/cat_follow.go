@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -84,7 +84,7 @@ func (c *consumer) isGone(topic string) bool {
 	if !missing {
 		c.missingSince[topic] = time.Now()
 	}
-	return missing && time.Since(since) >= c.conn.timeout
+	return missing && time.Since(since) >= c.conn.Timeout
 }
 
 // addPartitions starts to read the selected partitions that are not read yet, from their start.

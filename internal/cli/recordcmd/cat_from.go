@@ -1,9 +1,10 @@
-package cli
+package recordcmd
 
 import (
 	"fmt"
 	"time"
 
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -14,10 +15,10 @@ func (f *catFlags) places(now time.Time, warn func(string)) (from, until admin.P
 		until, warnings[1], err = admin.ParsePosition("--until", f.until, now)
 	}
 	if err != nil {
-		return from, until, usagef("%v", err)
+		return from, until, command.Usagef("%v", err)
 	}
 	if from.Kind == until.Kind && from.Kind != admin.BeforeEnd && until.Value < from.Value {
-		return from, until, usagef("--until %s is before --from %s", f.until, f.from)
+		return from, until, command.Usagef("--until %s is before --from %s", f.until, f.from)
 	}
 	if until.Kind == admin.AtTime && until.Value > now.UnixMilli() {
 		warnings[1] = fmt.Sprintf("--until %s is in the future; cat stops at the current end and does not wait", f.until)

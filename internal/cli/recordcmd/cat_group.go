@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -129,7 +130,7 @@ func (c *consumer) commit(ctx context.Context) error {
 	if len(g.handled) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deliveryTimeout(c.conn.timeout))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), remote.DeliveryTimeout(c.conn.Timeout))
 	defer cancel()
 	err := c.client.CommitRecords(ctx, slices.Collect(maps.Values(g.handled))...)
 	clear(g.handled)
@@ -160,7 +161,7 @@ func (c *consumer) sessionError(lost *kgo.ErrGroupSession) error {
 	case g.lostAt.IsZero():
 		g.lostAt = time.Now()
 		c.warn(fmt.Sprintf("lost the session of group %q (%s); joining again", g.name, admin.ErrorName(lost.Err)))
-	case time.Since(g.lostAt) >= deliveryTimeout(c.conn.timeout):
+	case time.Since(g.lostAt) >= remote.DeliveryTimeout(c.conn.Timeout):
 		return fmt.Errorf("cannot join group %q (%s); run moldau cluster health to find the cause", g.name, admin.ErrorName(lost.Err))
 	}
 	return nil
@@ -168,7 +169,7 @@ func (c *consumer) sessionError(lost *kgo.ErrGroupSession) error {
 
 // leave leaves the group, so that the next member need not wait for the end of this one's session.
 func (c *consumer) leave(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), answerGrace)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), remote.ResponseGrace)
 	defer cancel()
 	c.client.AllowRebalance()
 	_ = c.client.LeaveGroupContext(ctx) // the session ends by itself otherwise

@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -101,12 +102,12 @@ func (r readRanges) unread() map[string][]int32 {
 	return left
 }
 
-// ranges finds out which offsets of which partitions there are to read, and the topic ids that those
+// resolveRanges finds out which offsets of which partitions there are to read, and the topic ids that those
 // offsets belong to.
-func (f *clientFlags) ranges(ctx context.Context, topics []string, partitions []int32, from admin.Position, committed bool) (readRanges, map[string]kadm.TopicID, error) {
+func resolveRanges(ctx context.Context, f *remote.Brokers, topics []string, partitions []int32, from admin.Position, committed bool) (readRanges, map[string]kadm.TopicID, error) {
 	var ranges readRanges
 	ids := make(map[string]kadm.TopicID)
-	err := f.admin(ctx, func(ctx context.Context, adm *kadm.Client) error {
+	err := f.WithAdmin(ctx, func(ctx context.Context, adm *kadm.Client) error {
 		details, err := adm.ListTopics(ctx, topics...)
 		if err != nil {
 			return fmt.Errorf("reading metadata: %w", err)

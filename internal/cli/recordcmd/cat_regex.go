@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -18,19 +20,19 @@ import (
 func topicPattern(args []string) (*regexp.Regexp, error) {
 	for _, arg := range args {
 		if _, err := regexp.Compile(arg); err != nil {
-			return nil, advisedf("--regex: %v; write a regular expression such as 'orders-.*'", err)
+			return nil, command.Advisedf("--regex: %v; write a regular expression such as 'orders-.*'", err)
 		}
 	}
 	pattern, err := regexp.Compile("^(?:(?:" + strings.Join(args, ")|(?:") + "))$")
 	if err != nil {
-		return nil, usagef("--regex: %v", err)
+		return nil, command.Usagef("--regex: %v", err)
 	}
 	return pattern, nil
 }
 
 // matchingTopics returns the topics that match, except internal ones. It fails if there is none.
-func (f *clientFlags) matchingTopics(ctx context.Context, pattern *regexp.Regexp, args []string) (topics []string, err error) {
-	err = f.admin(ctx, func(ctx context.Context, adm *kadm.Client) error {
+func matchingTopics(ctx context.Context, f *remote.Brokers, pattern *regexp.Regexp, args []string) (topics []string, err error) {
+	err = f.WithAdmin(ctx, func(ctx context.Context, adm *kadm.Client) error {
 		all, err := adm.ListTopics(ctx)
 		if err != nil {
 			return fmt.Errorf("listing topics: %w", err)

@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -10,14 +10,14 @@ import (
 
 // endRanges lowers the ends of the ranges to --until.
 func (c *consumer) endRanges(ctx context.Context, topics []string, until admin.Position) error {
-	stops, _, err := c.conn.ranges(ctx, topics, c.flags.partitions, until, c.flags.committed())
+	stops, _, err := resolveRanges(ctx, c.conn, topics, c.flags.partitions, until, c.flags.committed())
 	if err != nil {
 		return err
 	}
 	// A group would commit the later records that are left out, so it stops at the first of them.
 	if until.Kind == admin.AtTime && c.flags.group == "" {
 		c.untilMs = &until.Value
-		err = c.conn.withClient(ctx, func(ctx context.Context, client *kgo.Client) error {
+		err = c.conn.WithClient(ctx, func(ctx context.Context, client *kgo.Client) error {
 			return c.passDisorder(ctx, client, stops)
 		})
 	}
@@ -33,7 +33,7 @@ func (c *consumer) passDisorder(ctx context.Context, client *kgo.Client, stops r
 			rests[admin.TopicPartition{Topic: topic, Partition: partition}] = admin.Range{Start: stop.next, End: stop.end}
 		}
 	}
-	ends, err := admin.EndsOfTime(ctx, client, rests, *c.untilMs, c.conn.timeout)
+	ends, err := admin.EndsOfTime(ctx, client, rests, *c.untilMs, c.conn.Timeout)
 	for p, end := range ends.Offsets {
 		stops[p.Topic][p.Partition].next = end
 	}

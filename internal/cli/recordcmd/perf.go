@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -9,11 +9,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) perf() *cobra.Command {
-	return group("perf", "Measure throughput and latency", p.perfProduce(), p.perfConsume(), p.perfLatency())
+func NewPerfCommand(env *command.Env) *cobra.Command {
+	return command.Group("perf", "Measure throughput and latency", perfProduce(env), perfConsume(env), perfLatency(env))
 }
 
 // perfResult is what the perf commands print. Bytes are those of keys, values and headers, before
@@ -33,25 +36,25 @@ func newPerfResult(records, bytes int64, took time.Duration) *perfResult {
 	return &perfResult{Records: records, Bytes: bytes, Seconds: seconds, RecordsPerSecond: float64(records) / seconds, BytesPerSecond: float64(bytes) / seconds}
 }
 
-func (p *Program) printPerf(r *perfResult, output *outputFlag) error {
-	if output.json() {
-		return printJSON(p.Stdout, r)
+func printPerf(env *command.Env, r *perfResult, output *command.OutputFlag) error {
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, r)
 	}
-	tab := newTable(p.Stdout, "RECORDS", "MB", "SECONDS", "RECORDS/S", "MB/S")
-	tab.row(r.Records, fmt.Sprintf("%.1f", float64(r.Bytes)/1e6), fmt.Sprintf("%.2f", r.Seconds), fmt.Sprintf("%.0f", r.RecordsPerSecond), fmt.Sprintf("%.1f", r.BytesPerSecond/1e6))
-	if err := tab.flush(); err != nil || r.Ack == nil {
+	tab := display.NewTable(env.Stdout, "RECORDS", "MB", "SECONDS", "RECORDS/S", "MB/S")
+	tab.Row(r.Records, fmt.Sprintf("%.1f", float64(r.Bytes)/1e6), fmt.Sprintf("%.2f", r.Seconds), fmt.Sprintf("%.0f", r.RecordsPerSecond), fmt.Sprintf("%.1f", r.BytesPerSecond/1e6))
+	if err := tab.Flush(); err != nil || r.Ack == nil {
 		return err
 	}
-	fmt.Fprintln(p.Stdout)
-	tab = newTable(p.Stdout, "LATENCY (MS)", "MEAN", "P50", "P99", "P99.9", "MAX")
+	fmt.Fprintln(env.Stdout)
+	tab = display.NewTable(env.Stdout, "LATENCY (MS)", "MEAN", "P50", "P99", "P99.9", "MAX")
 	row := func(name string, s *latencySummary) {
 		ms := func(v float64) string { return fmt.Sprintf("%.2f", v) }
-		tab.row(name, ms(s.Mean), ms(s.P50), ms(s.P99), ms(s.P999), ms(s.Max))
+		tab.Row(name, ms(s.Mean), ms(s.P50), ms(s.P99), ms(s.P999), ms(s.Max))
 	}
 	if row("acknowledged", r.Ack); r.EndToEnd != nil {
 		row("end to end", r.EndToEnd)
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 // maxPerfRecordBytes keeps the values that perf generates, and a batch of one, within what a broker
@@ -77,13 +80,13 @@ func (f *loadFlags) add(cmd *cobra.Command, count int64, size int) {
 func (f *loadFlags) check(cmd *cobra.Command) error {
 	switch {
 	case f.count < 1:
-		return usagef("--count %d: it must be 1 or more", f.count)
+		return command.Usagef("--count %d: it must be 1 or more", f.count)
 	case f.duration <= 0 && cmd.Flags().Changed("duration"):
-		return usagef("--duration %v: it must be positive", f.duration)
+		return command.Usagef("--duration %v: it must be positive", f.duration)
 	case f.size < 0 || f.size > maxPerfRecordBytes:
-		return usagef("--size %d: it must be between 0 and %d", f.size, maxPerfRecordBytes)
+		return command.Usagef("--size %d: it must be between 0 and %d", f.size, maxPerfRecordBytes)
 	case f.size+recordOverhead > int(f.put.batchBytesMax):
-		return usagef("--size %d: %v", f.size, recordTooLarge(f.put.batchBytesMax))
+		return command.Usagef("--size %d: %v", f.size, recordTooLarge(f.put.batchBytesMax))
 	case f.duration > 0 && !cmd.Flags().Changed("count"):
 		f.count = 0
 	}
@@ -96,12 +99,12 @@ func (f *loadFlags) finished(records int64, elapsed time.Duration) bool {
 }
 
 // show updates the bar of a run.
-func (f *loadFlags) show(bar *progressBar, records int64, elapsed time.Duration) {
+func (f *loadFlags) show(bar *display.ProgressBar, records int64, elapsed time.Duration) {
 	text := fmt.Sprintf("%d records, %.0f a second", records, float64(records)/max(elapsed, time.Microsecond).Seconds())
 	if f.count > 0 {
-		bar.set(records, f.count, text)
+		bar.Set(records, f.count, text)
 	} else {
-		bar.set(int64(elapsed), int64(f.duration), text)
+		bar.Set(int64(elapsed), int64(f.duration), text)
 	}
 }
 
@@ -126,8 +129,8 @@ func (f *loadFlags) values() func() []byte {
 
 // requireTopic fails unless the topic exists. A test on a topic that a typing error created would
 // measure the broker's defaults.
-func (f *clientFlags) requireTopic(ctx context.Context, topic string) error {
-	return f.admin(ctx, func(ctx context.Context, adm *kadm.Client) error {
+func requireTopic(ctx context.Context, f *remote.Brokers, topic string) error {
+	return f.WithAdmin(ctx, func(ctx context.Context, adm *kadm.Client) error {
 		topics, err := adm.ListTopics(ctx, topic)
 		if err == nil {
 			err = topics.Error()

@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -9,12 +9,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/kclient"
 )
 
-func (p *Program) perfLatency() *cobra.Command {
-	client, output, flags := clientFlags{p: p}, outputFlag{}, loadFlags{}
+func perfLatency(env *command.Env) *cobra.Command {
+	client, output, flags := remote.Brokers{Env: env}, command.OutputFlag{}, loadFlags{}
 	cmd := &cobra.Command{
 		Use:   "latency TOPIC",
 		Short: "Measure the time from writing a record to reading it",
@@ -22,49 +24,49 @@ func (p *Program) perfLatency() *cobra.Command {
 The records stay there, so use a topic made for the test. One more record comes first and is not
 measured, because it opens the connections. An interrupted run reports what it has measured.`,
 		Example: "  moldau perf latency load\n  moldau perf latency load -d 1m --acks 1 -p 3",
-		Args:    names(1, 1, "one topic"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(1, 1, "one topic"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if err := flags.check(cmd); err != nil {
 				return err
 			}
 			if flags.put.acks == "0" {
-				return usagef("--acks 0: it must be all or 1, because a record is recognized by its acknowledged offset")
+				return command.Usagef("--acks 0: it must be all or 1, because a record is recognized by its acknowledged offset")
 			}
-			result, err := p.measureLatency(cmd.Context(), &client, &flags, args[0])
+			result, err := measureLatency(cmd.Context(), env, &client, &flags, args[0])
 			if result != nil {
-				err = errors.Join(err, p.printPerf(result, &output))
+				err = errors.Join(err, printPerf(env, result, &output))
 			}
 			return err
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = firstArgument(client.completeTopics)
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = command.FirstArgument(client.CompleteTopics)
 	flags.add(cmd, 1000, 100)
 	cmd.Flags().Int32VarP(&flags.put.partition, "partition", "p", 0, "partition to write to and read from")
 	return cmd
 }
 
 // measureLatency has a result if any record came back.
-func (p *Program) measureLatency(ctx context.Context, conn *clientFlags, flags *loadFlags, topic string) (*perfResult, error) {
+func measureLatency(ctx context.Context, env *command.Env, conn *remote.Brokers, flags *loadFlags, topic string) (*perfResult, error) {
 	opts, err := flags.put.options()
 	if err != nil {
 		return nil, err
 	}
-	ranges, _, err := conn.ranges(ctx, []string{topic}, []int32{flags.put.partition}, admin.Position{Kind: admin.BeforeEnd}, false)
+	ranges, _, err := resolveRanges(ctx, conn, []string{topic}, []int32{flags.put.partition}, admin.Position{Kind: admin.BeforeEnd}, false)
 	if err != nil {
 		return nil, err
 	}
 	opts = append(opts, kclient.Consumer()...)
-	client, err := conn.dial(ctx, append(opts, kgo.ProducerLinger(0), kgo.ConsumePartitions(ranges.offsets()), kgo.FetchMaxWait(pollInterval))...)
+	client, err := conn.Dial(ctx, append(opts, kgo.ProducerLinger(0), kgo.ConsumePartitions(ranges.offsets()), kgo.FetchMaxWait(pollInterval))...)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	bar, value := p.newProgressBar(), flags.values()
-	defer bar.clear()
+	bar, value := env.NewProgressBar(), flags.values()
+	defer bar.Clear()
 	trip := func() (time.Duration, time.Duration, error) {
-		return roundTrip(ctx, client, &kgo.Record{Topic: topic, Partition: flags.put.partition, Value: value()}, deliveryTimeout(conn.timeout))
+		return roundTrip(ctx, client, &kgo.Record{Topic: topic, Partition: flags.put.partition, Value: value()}, remote.DeliveryTimeout(conn.Timeout))
 	}
 	var acks, trips histogram
 	_, _, err = trip()
@@ -103,7 +105,7 @@ func roundTrip(ctx context.Context, client *kgo.Client, r *kgo.Record, timeout t
 	}
 	switch {
 	case ctx.Err() != nil:
-		err = errInterrupted
+		err = command.ErrInterrupted
 	case waiting.Err() != nil:
 		err = fmt.Errorf("a record did not come back from %s-%d within %v; run moldau cluster health to find the cause", r.Topic, r.Partition, timeout)
 	default:

@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -9,7 +9,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin/records"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // perfProduceFlags are those of perf produce.
@@ -19,8 +23,8 @@ type perfProduceFlags struct {
 	linger time.Duration
 }
 
-func (p *Program) perfProduce() *cobra.Command {
-	client, output, flags := clientFlags{p: p}, outputFlag{}, perfProduceFlags{}
+func perfProduce(env *command.Env) *cobra.Command {
+	client, output, flags := remote.Brokers{Env: env}, command.OutputFlag{}, perfProduceFlags{}
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC",
 		Short: "Write generated records, and report throughput and latency",
@@ -30,24 +34,24 @@ made for the test. An interrupted run reports what it has measured.
 Latency is the time until a record is acknowledged. Without --rate it is mostly the wait in the
 client's full buffer. With --rate it counts from when the record was due, so a stall is not hidden.`,
 		Example: "  moldau perf produce load -n 1000000 -s 1000\n  moldau perf produce load -d 30s --rate 5000",
-		Args:    names(1, 1, "one topic"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(1, 1, "one topic"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if err := flags.check(cmd); err != nil {
 				return err
 			}
 			if flags.rate < 0 || flags.linger < 0 || flags.linger > time.Second {
-				return usagef("--rate cannot be negative, and --linger must be between 0 and 1s")
+				return command.Usagef("--rate cannot be negative, and --linger must be between 0 and 1s")
 			}
-			result, err := p.measureProduce(cmd.Context(), &client, &flags, args[0])
+			result, err := measureProduce(cmd.Context(), env, &client, &flags, args[0])
 			if result != nil {
-				err = errors.Join(err, p.printPerf(result, &output))
+				err = errors.Join(err, printPerf(env, result, &output))
 			}
 			return err
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = firstArgument(client.completeTopics)
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = command.FirstArgument(client.CompleteTopics)
 	flags.add(cmd, 100_000, 1000)
 	cmd.Flags().Int64Var(&flags.rate, "rate", 0, "records a second; 0 writes as fast as possible")
 	cmd.Flags().DurationVar(&flags.linger, "linger", 5*time.Millisecond, "how long a batch waits for more records")
@@ -61,32 +65,32 @@ type dueContext struct {
 }
 
 // measureProduce writes with the producer of put. It has a result if any record was acknowledged.
-func (p *Program) measureProduce(ctx context.Context, conn *clientFlags, flags *perfProduceFlags, topic string) (*perfResult, error) {
+func measureProduce(ctx context.Context, env *command.Env, conn *remote.Brokers, flags *perfProduceFlags, topic string) (*perfResult, error) {
 	opts, err := flags.put.options()
 	if err != nil {
 		return nil, err
 	}
-	if err := conn.requireTopic(ctx, topic); err != nil {
+	if err := requireTopic(ctx, conn, topic); err != nil {
 		return nil, err
 	}
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()
 	var latencies histogram
-	producer := newProducer(topic, conn.timeout, func(r *kgo.Record) error {
+	producer := newProducer(topic, conn.Timeout, func(r *kgo.Record) error {
 		latencies.add(time.Since(r.Context.(*dueContext).due))
 		return nil
 	}, stopReading)
-	client, err := conn.dial(ctx, append(opts, kgo.WithHooks(producer), kgo.ProducerLinger(flags.linger))...)
+	client, err := conn.Dial(ctx, append(opts, kgo.WithHooks(producer), kgo.ProducerLinger(flags.linger))...)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	report := newPutReport(p, conn, &flags.put, &outputFlag{}, topic)
+	report := newPutReport(env, conn, &flags.put, &command.OutputFlag{}, topic)
 	values := flags.values()
 	began := time.Now()
 	outcome := producer.run(ctx, reading, client, flags.source(reading, values, began, report.bar))
 	result := newPerfResult(latencies.count, latencies.count*int64(flags.size), time.Since(began))
-	report.bar.close()
+	report.bar.Close()
 	if result.Ack = latencies.summary(); result.Ack == nil {
 		result = nil
 	}
@@ -97,7 +101,7 @@ func (p *Program) measureProduce(ctx context.Context, conn *clientFlags, flags *
 }
 
 // source generates the records, each when it is due.
-func (f *perfProduceFlags) source(ctx context.Context, value func() []byte, began time.Time, bar *progressBar) recordSource {
+func (f *perfProduceFlags) source(ctx context.Context, value func() []byte, began time.Time, bar *display.ProgressBar) recordSource {
 	var at position
 	var shown time.Time
 	return func() (*kgo.Record, position, error) {
@@ -109,14 +113,14 @@ func (f *perfProduceFlags) source(ctx context.Context, value func() []byte, bega
 		if f.finished(sent, max(now.Sub(began), due.Sub(began))) {
 			return nil, at, io.EOF
 		}
-		if now.Sub(shown) >= redrawInterval {
+		if now.Sub(shown) >= display.RedrawInterval {
 			shown = now
 			f.show(bar, sent, now.Sub(began))
 		}
 		at.record++
 		if due.After(now) {
-			if err := sleep(ctx, due.Sub(now)); err != nil {
-				return nil, at, err
+			if !kclient.Sleep(ctx, due.Sub(now)) {
+				return nil, at, ctx.Err()
 			}
 		}
 		return &kgo.Record{Partition: records.NoPartition, Value: value(), Context: &dueContext{context.Background(), due}}, at, nil

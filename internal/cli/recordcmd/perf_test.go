@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/cli/display"
 )
 
 func TestHistogram(t *testing.T) {
@@ -28,7 +29,7 @@ func TestHistogram(t *testing.T) {
 func TestPerfRateKeepsItsSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		flags, began := perfProduceFlags{loadFlags: loadFlags{duration: time.Second, size: 1}, rate: 10}, time.Now()
-		next := flags.source(context.Background(), flags.values(), began, new(progressBar))
+		next := flags.source(context.Background(), flags.values(), began, new(display.ProgressBar))
 		for i := range 10 {
 			r, _, err := next()
 			if want := time.Duration(i) * 100 * time.Millisecond; err != nil || r.Context.(*dueContext).due.Sub(began).Round(time.Microsecond) != want || time.Since(began) < want-time.Microsecond {

@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
@@ -38,9 +40,6 @@ or a file, which is registered under TOPIC-value first. --key-schema does the sa
 With --atomic the input is one transaction: consumers that read committed records (moldau cat --isolation
 committed) see all of it or none. It must be written within --transaction-timeout of its first record.`
 
-// maxBatchBytes is the largest request or response that franz-go handles.
-const maxBatchBytes = 1 << 30
-
 // putFlags are those of put.
 type putFlags struct {
 	key, separator string
@@ -59,8 +58,8 @@ type putFlags struct {
 	encoding       encodeFlags
 }
 
-func (p *Program) put() *cobra.Command {
-	client, output, flags := clientFlags{p: p}, outputFlag{}, putFlags{}
+func NewPutCommand(env *command.Env) *cobra.Command {
+	client, output, flags := remote.Brokers{Env: env}, command.OutputFlag{}, putFlags{}
 	cmd := &cobra.Command{
 		Use:   "put TOPIC [VALUE...]",
 		Short: "Write records",
@@ -71,19 +70,19 @@ func (p *Program) put() *cobra.Command {
   moldau put orders --file orders.tsv -K '\t'
   moldau put orders --schema orders-value '{"id":7,"amount":12.5}'
   moldau cat words -e -o json | moldau put copy -f json -p -1`,
-		Args: names(1, -1, "a topic"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args: command.Args(1, -1, "a topic"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			flags.keyGiven, flags.partitionGiven = cmd.Flags().Changed("key"), cmd.Flags().Changed("partition")
 			flags.fileGiven = cmd.Flags().Changed("file")
 			if cmd.Flags().Changed("transaction-timeout") && !flags.atomic {
-				return usagef("--transaction-timeout needs --atomic")
+				return command.Usagef("--transaction-timeout needs --atomic")
 			}
-			return p.runPut(cmd.Context(), &client, &flags, &output, args[0], args[1:])
+			return runPut(cmd.Context(), env, &client, &flags, &output, args[0], args[1:])
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "none", "json")
-	cmd.ValidArgsFunction = firstArgument(client.completeTopics)
+	client.Add(cmd)
+	output.Add(cmd, "none", "json")
+	cmd.ValidArgsFunction = command.FirstArgument(client.CompleteTopics)
 	flags.add(cmd)
 	flags.encoding.add(cmd, &client)
 	return cmd
@@ -91,20 +90,20 @@ func (p *Program) put() *cobra.Command {
 
 // runPut connects the three parts of put: a source decodes the input, a producer delivers the
 // records, and a report tells the user what happened.
-func (p *Program) runPut(ctx context.Context, conn *clientFlags, flags *putFlags, output *outputFlag, topic string, values []string) error {
+func runPut(ctx context.Context, env *command.Env, conn *remote.Brokers, flags *putFlags, output *command.OutputFlag, topic string, values []string) error {
 	opts, err := flags.options()
 	if err != nil {
 		return err
 	}
-	in, release, err := flags.openInput(p.Stdin, values)
+	in, release, err := flags.openInput(env.Stdin, values)
 	if err != nil {
 		return err
 	}
 	defer release()
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()
-	report := newPutReport(p, conn, flags, output, topic)
-	defer report.bar.close()
+	report := newPutReport(env, conn, flags, output, topic)
+	defer report.bar.Close()
 	source, err := flags.source(&interruptible{ctx: reading, in: withProgress(in, report.bar)}, values, report.warn)
 	if err != nil {
 		return err
@@ -118,8 +117,8 @@ func (p *Program) runPut(ctx context.Context, conn *clientFlags, flags *putFlags
 		txn = newAtomicPut(flags.txnTimeout, report)
 		acknowledged, opts = txn.acknowledged, append(opts, txn.options()...)
 	}
-	producer := newProducer(topic, conn.timeout, acknowledged, stopReading)
-	client, err := conn.dial(ctx, append(opts, kgo.WithHooks(producer))...)
+	producer := newProducer(topic, conn.Timeout, acknowledged, stopReading)
+	client, err := conn.Dial(ctx, append(opts, kgo.WithHooks(producer))...)
 	if err != nil {
 		return err
 	}
@@ -152,8 +151,8 @@ func (f *putFlags) addDelivery(cmd *cobra.Command) {
 	fl.StringVarP(&f.codec, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
 	fl.StringVar(&f.acks, "acks", "all", "acknowledgements to wait for: all (every in-sync replica), 1 (the leader) or 0 (none)")
 	fl.Int32Var(&f.batchBytesMax, "batch-bytes", 1_000_012, "maximum size of a batch, and so of a record; at most 1 GiB")
-	completeChoices(cmd, "compression", "none", "gzip", "snappy", "lz4", "zstd")
-	completeChoices(cmd, "acks", "all", "1", "0")
+	command.CompleteChoices(cmd, "compression", "none", "gzip", "snappy", "lz4", "zstd")
+	command.CompleteChoices(cmd, "acks", "all", "1", "0")
 }
 
 // options checks the flags and turns them into client options.
@@ -162,10 +161,10 @@ func (f *putFlags) options() ([]kgo.Opt, error) {
 		"snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
 	codec, ok := codecs[f.codec]
 	if !ok {
-		return nil, usagef("--compression %s: it must be none, gzip, snappy, lz4 or zstd", f.codec)
+		return nil, command.Usagef("--compression %s: it must be none, gzip, snappy, lz4 or zstd", f.codec)
 	}
-	if f.batchBytesMax < 1024 || f.batchBytesMax > maxBatchBytes {
-		return nil, usagef("--batch-bytes %d: it must be between 1024 and %d", f.batchBytesMax, maxBatchBytes)
+	if f.batchBytesMax < 1024 || f.batchBytesMax > remote.MaxBatchBytes {
+		return nil, command.Usagef("--batch-bytes %d: it must be between 1024 and %d", f.batchBytesMax, remote.MaxBatchBytes)
 	}
 	opts := append(producerOptions(f.batchBytesMax), kgo.ProducerBatchCompression(codec))
 	if f.atomic {
@@ -180,7 +179,7 @@ func (f *putFlags) options() ([]kgo.Opt, error) {
 	case "0":
 		opts = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
 	default:
-		return nil, usagef("--acks %s: it must be all, 1 or 0", f.acks)
+		return nil, command.Usagef("--acks %s: it must be all, 1 or 0", f.acks)
 	}
 	return opts, nil
 }
@@ -188,9 +187,9 @@ func (f *putFlags) options() ([]kgo.Opt, error) {
 func (f *putFlags) checkAtomic() error {
 	switch {
 	case f.acks != "all" && f.acks != "-1":
-		return usagef("--atomic needs --acks all")
+		return command.Usagef("--atomic needs --acks all")
 	case f.txnTimeout < time.Millisecond || f.txnTimeout > 24*time.Hour:
-		return usagef("--transaction-timeout %v: it must be between 1ms and 24h", f.txnTimeout)
+		return command.Usagef("--transaction-timeout %v: it must be between 1ms and 24h", f.txnTimeout)
 	}
 	return nil
 }
@@ -200,7 +199,7 @@ func (f *putFlags) parseHeaders() ([]kgo.RecordHeader, error) {
 	for _, h := range f.headers {
 		name, value, ok := strings.Cut(h, "=")
 		if !ok || name == "" {
-			return nil, usagef("--header %s: write it as NAME=VALUE", h)
+			return nil, command.Usagef("--header %s: write it as NAME=VALUE", h)
 		}
 		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
 	}

@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/kclient"
 )
@@ -51,7 +53,7 @@ func (a *atomicPut) acknowledged(r *kgo.Record) error {
 
 // step bounds a request to the coordinator, which may have to fail over first.
 func (a *atomicPut) step(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, deliveryTimeout(a.report.conn.timeout))
+	return context.WithTimeout(ctx, remote.DeliveryTimeout(a.report.conn.Timeout))
 }
 
 // run commits if produce delivers the whole input, and aborts otherwise.
@@ -61,7 +63,7 @@ func (a *atomicPut) run(ctx context.Context, client *kgo.Client, produce func() 
 	}
 	result := produce()
 	if result.cause == nil && result.inputErr == nil && ctx.Err() != nil {
-		result.inputErr = errInterrupted // the signal may be what ended the input
+		result.inputErr = command.ErrInterrupted // the signal may be what ended the input
 	}
 	ending, cancel := a.step(context.WithoutCancel(ctx))
 	defer cancel()
@@ -98,7 +100,7 @@ func (a *atomicPut) begin(ctx context.Context, client *kgo.Client) error {
 	case errors.Is(err, kerr.InvalidTransactionTimeout):
 		return fmt.Errorf("--transaction-timeout %v is above the broker's transaction.max.timeout.ms; lower it", a.timeout)
 	case errors.Is(err, kerr.UnsupportedVersion):
-		return explainTxnsOff(err)
+		return remote.ExplainTxnsOff(err)
 	}
 	return fmt.Errorf("cannot begin a transaction (%s); run moldau cluster health to find the cause", admin.ErrorName(err))
 }

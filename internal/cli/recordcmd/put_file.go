@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"fmt"
@@ -6,13 +6,15 @@ import (
 	"os"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 )
 
 // openInput returns the file that --file names, or standard input.
 func (f *putFlags) openInput(stdin io.Reader, values []string) (in io.Reader, release func(), err error) {
 	switch {
 	case f.fileGiven && (len(values) > 0 || f.null):
-		return nil, nil, usagef("--file cannot be combined with VALUE or --null")
+		return nil, nil, command.Usagef("--file cannot be combined with VALUE or --null")
 	case !f.fileGiven || f.file == "-":
 		return stdin, func() {}, nil
 	}
@@ -30,14 +32,14 @@ func (f *putFlags) openInput(stdin io.Reader, values []string) (in io.Reader, re
 // that is close to how much has been written.
 type progressReader struct {
 	file       *os.File
-	bar        *progressBar
+	bar        *display.ProgressBar
 	read, size int64 // size is 0 if it is unknown
 }
 
 // withProgress adds a progress bar to a file or a pipe, but not to a terminal, where someone types.
-func withProgress(in io.Reader, bar *progressBar) io.Reader {
+func withProgress(in io.Reader, bar *display.ProgressBar) io.Reader {
 	file, ok := in.(*os.File)
-	if !ok || terminalWidth(file) > 0 {
+	if !ok || display.TerminalWidth(file) > 0 {
 		return in
 	}
 	r := &progressReader{file: file, bar: bar}
@@ -54,6 +56,6 @@ func (r *progressReader) Read(p []byte) (int, error) {
 	if r.size > 0 {
 		text = prose.Bytes(r.read) + " of " + prose.Bytes(r.size)
 	}
-	r.bar.set(r.read, r.size, text)
+	r.bar.Set(r.read, r.size, text)
 	return n, err
 }

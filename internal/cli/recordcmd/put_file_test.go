@@ -1,11 +1,14 @@
-package cli
+package recordcmd
 
 import (
 	"io"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
+	"testing/synctest"
+
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/display"
 )
 
 func TestPutFileProgress(t *testing.T) {
@@ -18,18 +21,20 @@ func TestPutFileProgress(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	var out lockedBuffer
-	bar := &progressBar{w: &out, columns: 80, notBefore: time.Now().Add(time.Hour)} // the test draws
-	if _, err := io.ReadFull(withProgress(in, bar), make([]byte, 1024)); err != nil {
-		t.Fatal(err)
-	}
-	bar.draw()
-	bar.close()
-	bar.set(2, 4, "too late")
-	bar.draw()
-	if want := eraseLine + "[====            ] 1.0 KiB of 4.0 KiB" + eraseLine; out.String() != want {
-		t.Errorf("%q, want %q", out.String(), want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var out clitest.Buffer
+		bar := display.NewProgressBar(&out, 80)
+		if _, err := io.ReadFull(withProgress(in, bar), make([]byte, 1024)); err != nil {
+			t.Fatal(err)
+		}
+		clitest.AwaitDrawing()
+		bar.Close()
+		bar.Set(2, 4, "too late")
+		clitest.AwaitDrawing()
+		if want := clitest.EraseLine + "[====            ] 1.0 KiB of 4.0 KiB" + clitest.EraseLine; out.String() != want {
+			t.Errorf("%q, want %q", out.String(), want)
+		}
+	})
 }
 
 func TestPutPipeProgress(t *testing.T) {
@@ -42,14 +47,16 @@ func TestPutPipeProgress(t *testing.T) {
 	if _, err := writer.Write(make([]byte, 100)); err != nil {
 		t.Fatal(err)
 	}
-	var out lockedBuffer
-	bar := &progressBar{w: &out, columns: 80, notBefore: time.Now().Add(time.Hour)} // the test draws
-	defer bar.close()
-	if _, err := io.ReadFull(withProgress(in, bar), make([]byte, 100)); err != nil {
-		t.Fatal(err)
-	}
-	bar.draw()
-	if want := eraseLine + "100 B read"; out.String() != want {
-		t.Errorf("%q, want %q", out.String(), want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var out clitest.Buffer
+		bar := display.NewProgressBar(&out, 80)
+		defer bar.Close()
+		if _, err := io.ReadFull(withProgress(in, bar), make([]byte, 100)); err != nil {
+			t.Fatal(err)
+		}
+		clitest.AwaitDrawing()
+		if want := clitest.EraseLine + "100 B read"; out.String() != want {
+			t.Errorf("%q, want %q", out.String(), want)
+		}
+	})
 }

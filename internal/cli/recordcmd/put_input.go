@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
@@ -39,7 +40,7 @@ func (f *putFlags) source(in io.Reader, values []string, warn func(string)) (rec
 		return nil, err
 	}
 	if f.partition < records.NoPartition {
-		return nil, usagef("--partition %d: it must be 0 or more, or -1 to partition by key", f.partition)
+		return nil, command.Usagef("--partition %d: it must be 0 or more, or -1 to partition by key", f.partition)
 	}
 	next, err := f.decoder(in, values, warn)
 	if err != nil {
@@ -74,14 +75,14 @@ func (f *putFlags) source(in io.Reader, values []string, warn func(string)) (rec
 func (f *putFlags) decoder(in io.Reader, values []string, warn func(string)) (recordSource, error) {
 	separator, err := unescape(f.separator)
 	if err != nil {
-		return nil, usagef("--key-separator: %v", err)
+		return nil, command.Usagef("--key-separator: %v", err)
 	}
 	splitter := &keySplitter{separator: []byte(separator), warn: warn}
 	switch {
 	case f.format != "" && (len(values) > 0 || f.null || separator != ""):
-		return nil, usagef("--format reads standard input; it cannot be combined with VALUE, --null or --key-separator")
+		return nil, command.Usagef("--format reads standard input; it cannot be combined with VALUE, --null or --key-separator")
 	case f.null && len(values) > 0:
-		return nil, usagef("--null cannot be combined with VALUE")
+		return nil, command.Usagef("--null cannot be combined with VALUE")
 	case f.null:
 		return readValues([]string{""}, func([]byte, position) *kgo.Record { return &kgo.Record{Partition: records.NoPartition} }), nil
 	case len(values) > 0:
@@ -114,7 +115,7 @@ func readFormat(in io.Reader, format string, batchBytes int32) (recordSource, er
 	limited := &recordLimiter{in: in, batchBytes: batchBytes}
 	reader, err := kgo.NewRecordReader(limited, format)
 	if err != nil {
-		return nil, usagef("--format: %v", err)
+		return nil, command.Usagef("--format: %v", err)
 	}
 	_, headerFormat, _ := strings.Cut(format, "%h{")
 	headerValues := strings.Contains(headerFormat, "%v")
@@ -197,7 +198,7 @@ func (r *interruptible) Read(p []byte) (int, error) {
 	if r.ahead == nil {
 		out, in := io.Pipe()
 		r.ahead = out
-		context.AfterFunc(r.ctx, func() { in.CloseWithError(errInterrupted) })
+		context.AfterFunc(r.ctx, func() { in.CloseWithError(command.ErrInterrupted) })
 		go func() {
 			_, err := io.Copy(in, r.in)
 			in.CloseWithError(err)

@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/moldau/moldau/internal/cli/clitest"
 	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
@@ -165,23 +166,6 @@ func TestPutWarnsOfInput(t *testing.T) {
 	}
 }
 
-// repeated is an input that repeats a text, and fails once a test has read far too much of it.
-type repeated struct {
-	text string
-	read int
-}
-
-func (r *repeated) Read(p []byte) (int, error) {
-	if r.read > 128<<20 {
-		return 0, errors.New("read without a limit")
-	}
-	for i := range p {
-		p[i] = r.text[(r.read+i)%len(r.text)]
-	}
-	r.read += len(p)
-	return len(p), nil
-}
-
 func TestPutLimitsEndlessRecords(t *testing.T) {
 	const limit = "the record does not end within 8192 bytes of input"
 	for _, c := range []struct{ format, begin, fill, want string }{
@@ -192,10 +176,10 @@ func TestPutLimitsEndlessRecords(t *testing.T) {
 		{`%v`, "", "x", "record 1: " + limit},
 		{`%V{big32}%v`, "\x7f\xff\xff\xff", "x", "record 1: " + limit},
 	} {
-		rest := &repeated{text: c.fill}
+		rest := &clitest.RepeatedInput{Text: c.fill}
 		_, _, err := decodeAll(putFlags{format: c.format}, io.MultiReader(strings.NewReader(c.begin), rest))
-		if err == nil || !strings.HasPrefix(err.Error(), c.want) || rest.read > 128<<10 {
-			t.Errorf("format %q: %v after %d bytes; want %s", c.format, err, rest.read, c.want)
+		if err == nil || !strings.HasPrefix(err.Error(), c.want) || rest.BytesRead > 128<<10 {
+			t.Errorf("format %q: %v after %d bytes; want %s", c.format, err, rest.BytesRead, c.want)
 		}
 	}
 }

@@ -1,8 +1,9 @@
-package cli
+package recordcmd
 
 import (
 	"fmt"
 
+	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/records"
 )
@@ -22,7 +23,7 @@ func (c *orderCheck) see(in *records.Input, at position) {
 	if before := c.last[p]; in.Offset < before {
 		c.warned = true
 		c.warn(fmt.Sprintf("%v has offset %d of %s after offset %d, so older values of a key are written last; export with from=oldest to keep the order",
-			at, in.Offset, safeText(p.String()), before))
+			at, in.Offset, display.SafeText(p.String()), before))
 	}
 	if c.last == nil {
 		c.last = make(map[admin.TopicPartition]int64)

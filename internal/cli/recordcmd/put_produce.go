@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"container/list"
@@ -15,13 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
 const (
-	// deliveryTimeouts is how many times --timeout a record may wait for its acknowledgement: the
-	// partition may have to fail over first.
-	deliveryTimeouts = 2
 	// newTopicRetries is how often, 100 ms apart, the client looks for a topic whose automatic
 	// creation it has triggered. That takes seconds on a busy disk.
 	newTopicRetries = 40
@@ -41,7 +40,7 @@ func producerOptions(batchBytes int32) []kgo.Opt {
 		kgo.UnknownTopicRetries(newTopicRetries),
 		kgo.RecordPartitioner(records.Partitioner()),
 		kgo.ProducerBatchMaxBytes(batchBytes),
-		kgo.BrokerMaxWriteBytes(int32(min(max(defaultRequestBytes, 2*int64(batchBytes)), maxBatchBytes))),
+		kgo.BrokerMaxWriteBytes(int32(min(max(defaultRequestBytes, 2*int64(batchBytes)), remote.MaxBatchBytes))),
 		kgo.MaxBufferedBytes(max(bufferBytes, int(batchBytes))),
 	}
 }
@@ -89,11 +88,7 @@ type producer struct {
 }
 
 func newProducer(topic string, timeout time.Duration, acknowledged func(*kgo.Record) error, stopReading func()) *producer {
-	return &producer{topic: topic, timeout: deliveryTimeout(timeout), acknowledged: acknowledged, stopReading: stopReading}
-}
-
-func deliveryTimeout(timeout time.Duration) time.Duration {
-	return max(time.Second, deliveryTimeouts*timeout)
+	return &producer{topic: topic, timeout: remote.DeliveryTimeout(timeout), acknowledged: acknowledged, stopReading: stopReading}
 }
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
@@ -108,7 +103,7 @@ func (p *producer) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, written int, _
 func (p *producer) run(ctx, reading context.Context, client *kgo.Client, next recordSource) *putResult {
 	writing, giveUp := context.WithCancel(context.WithoutCancel(ctx))
 	defer giveUp()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(answerGrace, giveUp) })()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(remote.ResponseGrace, giveUp) })()
 	go func() {
 		if p.awaitTimeout(writing) {
 			p.stopReading()
@@ -118,7 +113,7 @@ func (p *producer) run(ctx, reading context.Context, client *kgo.Client, next re
 	inputErr := p.produceAll(reading, writing, client, next)
 	_ = client.Flush(writing) // if it fails, the records are still pending and are reported as such
 	result := p.finish()
-	if result.inputErr == nil && (result.cause == nil || !errors.Is(inputErr, errInterrupted)) {
+	if result.inputErr == nil && (result.cause == nil || !errors.Is(inputErr, command.ErrInterrupted)) {
 		result.inputErr = inputErr
 	}
 	return result
@@ -131,7 +126,7 @@ func (p *producer) produceAll(reading, writing context.Context, client *kgo.Clie
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil && reading.Err() != nil:
-			return errInterrupted
+			return command.ErrInterrupted
 		case err != nil:
 			return fmt.Errorf("%v: %w", at, err)
 		}
@@ -143,7 +138,7 @@ func (p *producer) produceAll(reading, writing context.Context, client *kgo.Clie
 		p.mu.Unlock()
 		client.Produce(writing, r, func(r *kgo.Record, err error) { p.done(e, r, deliveryError(writing, err)) })
 	}
-	return errInterrupted
+	return command.ErrInterrupted
 }
 
 // clockLocked is the clock that deliveries time out by. It stands still while an acknowledgement is

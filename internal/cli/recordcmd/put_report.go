@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"cmp"
@@ -15,13 +15,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/configcmd"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // putReport prints what put has to say: warnings, acknowledgements, the summary and the reason for a
 // failure.
 type putReport struct {
-	conn       *clientFlags
+	conn       *remote.Brokers
 	topic      string
 	batchBytes int32
 	json       *json.Encoder // nil if acknowledgements are not printed
@@ -30,18 +34,18 @@ type putReport struct {
 	// between begin and finish.
 	topicMissing bool
 
-	bar *progressBar // also orders the lines that the source and the producer's callback write
+	bar *display.ProgressBar // also orders the lines that the source and the producer's callback write
 }
 
-func newPutReport(p *Program, conn *clientFlags, flags *putFlags, output *outputFlag, topic string) *putReport {
-	r := &putReport{conn: conn, topic: topic, batchBytes: flags.batchBytesMax, noOffsets: flags.acks == "0", bar: p.newProgressBar()}
-	if output.json() {
-		r.json, r.bar = json.NewEncoder(p.Stdout), p.newProgressBarBesideOutput()
+func newPutReport(env *command.Env, conn *remote.Brokers, flags *putFlags, output *command.OutputFlag, topic string) *putReport {
+	r := &putReport{conn: conn, topic: topic, batchBytes: flags.batchBytesMax, noOffsets: flags.acks == "0", bar: env.NewProgressBar()}
+	if output.JSON() {
+		r.json, r.bar = json.NewEncoder(env.Stdout), env.NewProgressBarBesideOutput()
 	}
 	return r
 }
 
-func (r *putReport) warn(text string) { r.bar.note("warning: %s", text) }
+func (r *putReport) warn(text string) { r.bar.Note("warning: %s", text) }
 
 // begin notes whether the topic exists, before the first record can create it.
 func (r *putReport) begin(ctx context.Context, client *kgo.Client) {
@@ -50,7 +54,7 @@ func (r *putReport) begin(ctx context.Context, client *kgo.Client) {
 
 // lookUpTopic returns nil if the topic exists. It does not create it.
 func (r *putReport) lookUpTopic(ctx context.Context, client *kgo.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, r.conn.timeout)
+	ctx, cancel := context.WithTimeout(ctx, r.conn.Timeout)
 	defer cancel()
 	topics, err := admin.FetchTopics(ctx, client.SeedBrokers()[0], []string{r.topic})
 	if err != nil || len(topics) == 0 {
@@ -63,7 +67,7 @@ func (r *putReport) lookUpTopic(ctx context.Context, client *kgo.Client) error {
 func (r *putReport) topicExists() {
 	if r.topicMissing {
 		r.topicMissing = false
-		r.bar.note("topic %q did not exist and was created", r.topic)
+		r.bar.Note("topic %q did not exist and was created", r.topic)
 	}
 }
 
@@ -85,7 +89,7 @@ func (r *putReport) acknowledged(record *kgo.Record) error {
 
 // finish prints the summary and returns the command's error.
 func (r *putReport) finish(ctx context.Context, client *kgo.Client, result *putResult) error {
-	r.bar.close()
+	r.bar.Close()
 	if r.topicMissing && result.cause != nil {
 		if err := r.lookUpTopic(ctx, client); err == nil {
 			r.topicExists()
@@ -93,12 +97,12 @@ func (r *putReport) finish(ctx context.Context, client *kgo.Client, result *putR
 			result.cause = err
 		}
 	}
-	r.bar.note("%d record%s written to %s", result.written, plural(result.written), r.topic)
+	r.bar.Note("%d record%s written to %s", result.written, plural(result.written), r.topic)
 	if result.cause == nil {
 		return result.inputErr
 	}
 	if gap := describeGap(result); gap != "" {
-		r.bar.note("%s", gap)
+		r.bar.Note("%s", gap)
 	}
 	return errors.Join(r.explain(ctx, client, result), result.inputErr)
 }
@@ -148,7 +152,7 @@ func (r *putReport) explainNoResponse(ctx context.Context, result *putResult) er
 	case ctx.Err() != nil:
 		what += " before put was interrupted"
 	default:
-		what += fmt.Sprintf(" within %v", deliveryTimeout(r.conn.timeout))
+		what += fmt.Sprintf(" within %v", remote.DeliveryTimeout(r.conn.Timeout))
 	}
 	if result.sent {
 		what += " and may or may not have been written"
@@ -156,7 +160,7 @@ func (r *putReport) explainNoResponse(ctx context.Context, result *putResult) er
 		what += " and was not written"
 	}
 	advice := "run moldau cluster health to find the cause"
-	if err := r.conn.dials.unreachable(); err != nil {
+	if err := r.conn.DialErrors(); err != nil {
 		advice = err.Error()
 	} else if largest(result.failed).bytes > defaultRequestBytes {
 		advice = "a record this large needs a higher socket.request.max.bytes on the brokers; if that is set, " + advice
@@ -167,7 +171,7 @@ func (r *putReport) explainNoResponse(ctx context.Context, result *putResult) er
 // topicConfigs returns the topic's configs, or none if they cannot be read.
 func (r *putReport) topicConfigs(ctx context.Context, client *kgo.Client) map[string]string {
 	configs := make(map[string]string)
-	_ = r.conn.administer(ctx, client, func(ctx context.Context, adm *kadm.Client) error {
+	_ = r.conn.Administer(ctx, client, func(ctx context.Context, adm *kadm.Client) error {
 		described, err := adm.DescribeTopicConfigs(ctx, r.topic)
 		for _, d := range described {
 			for _, c := range d.Configs {
@@ -192,7 +196,7 @@ func explainRejection(topic string, cause error, suspects []*delivery, configs m
 		}
 		if limit := exceededTimestampLimit(d, configs); limit != "" {
 			return fmt.Errorf("%v: timestamp %d (%s) is further from the broker's clock than topic %q allows with %s=%s (%s); correct the timestamp or raise that config",
-				d.at, d.timestamp.UnixMilli(), timeText(d.timestamp.UnixMilli()), topic, limit, configs[limit], admin.ErrorName(cause))
+				d.at, d.timestamp.UnixMilli(), display.TimeText(d.timestamp.UnixMilli()), topic, limit, configs[limit], admin.ErrorName(cause))
 		}
 	}
 	if contract := contractOf(configs); contract != "" && errors.Is(cause, kerr.InvalidRecord) {
@@ -238,7 +242,7 @@ func exceededTimestampLimit(d *delivery, configs map[string]string) string {
 	if distance < 0 {
 		name, distance = "message.timestamp.before.max.ms", time.Since(d.timestamp)
 	}
-	if value, ok := configs[name]; ok && distance > millis(value) {
+	if value, ok := configs[name]; ok && distance > configcmd.Millis(value) {
 		return name
 	}
 	return ""

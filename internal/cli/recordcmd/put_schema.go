@@ -1,4 +1,4 @@
-package cli
+package recordcmd
 
 import (
 	"bytes"
@@ -12,6 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
+	"github.com/moldau/moldau/internal/cli/schemacmd"
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/serde"
 )
@@ -28,20 +32,20 @@ type partEncoding struct {
 	encoder         *records.Encoder // set by prepare, if there is a schema
 }
 
-func (f *encodeFlags) add(cmd *cobra.Command, conn *clientFlags) {
+func (f *encodeFlags) add(cmd *cobra.Command, conn *remote.Brokers) {
 	fl := cmd.Flags()
 	fl.StringVar(&f.value.schema, "schema", "", "encode values from JSON with this schema: SUBJECT[:VERSION] or FILE")
 	fl.StringVar(&f.key.schema, "key-schema", "", "encode keys from JSON with this schema: SUBJECT[:VERSION] or FILE")
 	fl.StringVar(&f.value.message, "message", "", "the Protobuf message of --schema; the first if not given")
 	fl.StringVar(&f.key.message, "key-message", "", "the Protobuf message of --key-schema")
-	addRegistryFlag(cmd, &f.registry)
+	remote.AddRegistryFlag(cmd, &f.registry)
 	for _, flag := range []string{"schema", "key-schema"} {
 		_ = cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, _ string) (subjects []string, _ cobra.ShellCompDirective) {
-			conn.timeout, conn.secFlags.noPrompt = completionTimeout, true
-			if client, _, _ := conn.registry(f.registry); client != nil {
+			conn.Timeout, conn.SecurityFlags.NoPrompt = remote.CompletionTimeout, true
+			if client, _, _ := conn.Registry(f.registry); client != nil {
 				subjects, _ = client.Subjects(cmd.Context())
 			}
-			return slices.DeleteFunc(subjects, func(s string) bool { return safeText(s) != s }), cobra.ShellCompDirectiveDefault
+			return slices.DeleteFunc(subjects, func(s string) bool { return display.SafeText(s) != s }), cobra.ShellCompDirectiveDefault
 		})
 	}
 }
@@ -54,59 +58,59 @@ func (f *encodeFlags) check(changed func(string) bool) error {
 		}
 		switch {
 		case changed(prefix+"schema") && (e.schema == "" || e.schema == "-"): // as from an unset shell variable
-			return usagef("--%sschema must name a subject or a file", prefix)
+			return command.Usagef("--%sschema must name a subject or a file", prefix)
 		case e.message != "" && e.schema == "":
-			return usagef("--%smessage needs --%[1]sschema", prefix)
+			return command.Usagef("--%smessage needs --%[1]sschema", prefix)
 		}
 	}
 	if f.registry != "" && f.key.schema == "" && f.value.schema == "" {
-		return usagef("--registry needs --schema or --key-schema")
+		return command.Usagef("--registry needs --schema or --key-schema")
 	}
 	return nil
 }
 
 // prepare fetches the schemas, and registers those that are files.
-func (f *encodeFlags) prepare(ctx context.Context, conn *clientFlags, topic string) error {
-	if err := f.check(conn.flags.Changed); err != nil || f.key.schema == "" && f.value.schema == "" {
+func (f *encodeFlags) prepare(ctx context.Context, conn *remote.Brokers, topic string) error {
+	if err := f.check(conn.Flags.Changed); err != nil || f.key.schema == "" && f.value.schema == "" {
 		return err
 	}
-	client, _, err := conn.registry(f.registry)
+	client, _, err := conn.Registry(f.registry)
 	if err != nil {
 		return err
 	} else if client == nil {
-		return errNoRegistryNamed("a schema")
+		return remote.NoRegistryError("a schema")
 	}
-	if err := f.value.prepare(ctx, conn.p, client, topic+"-value"); err != nil {
-		return plainRegistryError(err)
+	if err := f.value.prepare(ctx, conn.Env, client, topic+"-value"); err != nil {
+		return remote.PlainRegistryError(err)
 	}
-	return plainRegistryError(f.key.prepare(ctx, conn.p, client, topic+"-key"))
+	return remote.PlainRegistryError(f.key.prepare(ctx, conn.Env, client, topic+"-key"))
 }
 
-func (e *partEncoding) prepare(ctx context.Context, p *Program, client *sr.Client, subject string) error {
+func (e *partEncoding) prepare(ctx context.Context, env *command.Env, client *sr.Client, subject string) error {
 	if e.schema == "" {
 		return nil
 	}
-	at, err := parseSubjectVersion(e.schema)
-	if isSchemaFile(e.schema) {
-		var file schemaFile
-		if file, err = p.readSchemaFile(ctx, e.schema, ""); err != nil {
+	at, err := schemacmd.ParseSubjectVersion(e.schema)
+	if schemacmd.IsFile(e.schema) {
+		var file schemacmd.File
+		if file, err = schemacmd.ReadFile(ctx, env, e.schema, ""); err != nil {
 			return err
 		}
-		var stored storedSchema
-		stored, err = registerSchema(ctx, client, subject, file, nil)
-		at = subjectVersion{subject, stored.Version}
+		var stored schemacmd.StoredSchema
+		stored, err = schemacmd.Register(ctx, client, subject, file, nil)
+		at = schemacmd.SubjectVersion{Subject: subject, Version: stored.Version}
 	}
 	if err != nil {
 		return err
 	}
-	found, err := at.fetch(ctx, client)
+	found, err := at.Fetch(ctx, client)
 	if err != nil {
 		return err
 	}
-	s, err := serde.NewRegistry(client).Version(ctx, at.subject, found.Version)
+	s, err := serde.NewRegistry(client).Version(ctx, at.Subject, found.Version)
 	switch {
 	case err != nil:
-		return at.explain(err)
+		return at.Explain(err)
 	case e.message != "" && s.Type() != sr.TypeProtobuf:
 		return fmt.Errorf("%s is %v, and only Protobuf has messages; leave out the message", e.schema, s.Type())
 	}

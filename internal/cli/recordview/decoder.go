@@ -1,4 +1,4 @@
-package cli
+package recordview
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin/filter"
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/serde"
@@ -17,8 +19,8 @@ import (
 // decodeWarnings is how many records that cannot be decoded are reported.
 const decodeWarnings = 3
 
-// decodeFlags say whether keys and values with a schema id are decoded, and with which registry.
-type decodeFlags struct {
+// DecodeFlags say whether keys and values with a schema id are decoded, and with which registry.
+type DecodeFlags struct {
 	cmd      *cobra.Command // nil for a command without these flags
 	registry string
 	decode   bool
@@ -26,9 +28,9 @@ type decodeFlags struct {
 	keyFormat, valueFormat records.Format
 }
 
-func (f *decodeFlags) add(cmd *cobra.Command) {
+func (f *DecodeFlags) Add(cmd *cobra.Command) {
 	f.cmd = cmd
-	addRegistryFlag(cmd, &f.registry)
+	remote.AddRegistryFlag(cmd, &f.registry)
 	cmd.Flags().BoolVar(&f.decode, "decode", false, "decode data that has a schema id, also in a pipe; --decode=false never does")
 	cmd.Flags().Var((*formatFlag)(&f.keyFormat), "key-format", "read keys as "+formatNames)
 	cmd.Flags().Var((*formatFlag)(&f.valueFormat), "value-format", "read values as "+formatNames)
@@ -36,45 +38,45 @@ func (f *decodeFlags) add(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("decode", "value-format")
 }
 
-// decodeWith gives the printer, which may be nil, and the selector a decoder if the flags call for one.
+// AttachDecoder gives the printer, which may be nil, and the selector a decoder if the flags call for one.
 //
 // Scripts rely on getting the stored bytes. So output that does not go to a terminal is decoded only
 // if the user has asked for it or has named a registry.
-func (f *catFlags) decodeWith(ctx context.Context, conn *clientFlags, printer *recordPrinter, selector *recordSelector, warn func(string)) error {
-	flags := &f.decoding
+func (f *Flags) AttachDecoder(ctx context.Context, conn *remote.Brokers, printer *Printer, selector *Selector, warn func(string)) error {
+	flags := &f.Decoding
 	if flags.cmd == nil || flags.cmd.Flags().Changed("decode") && !flags.decode {
 		return nil
 	}
-	client, named, err := conn.registry(flags.registry)
+	client, named, err := conn.Registry(flags.registry)
 	if err != nil {
 		return err
 	}
-	d := &recordDecoder{ctx: ctx, warn: warn, onTerminal: terminalWidth(conn.p.Stdout) > 0, parts: f.printedParts()}
+	d := &Decoder{ctx: ctx, warn: warn, onTerminal: display.TerminalWidth(conn.Env.Stdout) > 0, parts: f.printedParts()}
 	d.decoder.KeyFormat, d.decoder.ValueFormat = flags.keyFormat, flags.valueFormat
 	if client != nil {
 		d.decoder.Registry = serde.NewRegistry(client)
 	} else if flags.decode {
-		return errNoRegistryNamed("--decode")
+		return remote.NoRegistryError("--decode")
 	}
 	selector.decoder = d
 	// A format can carry binary data from one command to another, so a setting made elsewhere leaves it alone.
-	d.prints = d.onTerminal || flags.decode || flags.registry != "" || named && f.format == "" || flags.keyFormat.IsNumber() || flags.valueFormat.IsNumber()
+	d.prints = d.onTerminal || flags.decode || flags.registry != "" || named && f.Format == "" || flags.keyFormat.IsNumber() || flags.valueFormat.IsNumber()
 	if d.prints && printer != nil {
-		printer.decoder = d
+		printer.Decoder = d
 	}
 	return nil
 }
 
 // printedParts returns the parts of a record that the format may print.
-func (f *catFlags) printedParts() []records.Part {
-	if f.format == "" && f.decoding.cmd.Name() == "cat" {
+func (f *Flags) printedParts() []records.Part {
+	if f.Format == "" && f.Decoding.cmd.Name() == "cat" {
 		return []records.Part{records.Value}
 	}
 	return []records.Part{records.Value, records.Key}
 }
 
-// A recordDecoder decodes for the output and for --where. A nil one leaves records as they are.
-type recordDecoder struct {
+// A Decoder decodes for the output and for --where. A nil one leaves records as they are.
+type Decoder struct {
 	ctx        context.Context // of the command
 	decoder    records.Decoder
 	parts      []records.Part
@@ -84,7 +86,7 @@ type recordDecoder struct {
 	failed     int
 }
 
-func (d *recordDecoder) record(r *kgo.Record) (*kgo.Record, error) {
+func (d *Decoder) Record(r *kgo.Record) (*kgo.Record, error) {
 	if d == nil {
 		return r, nil
 	}
@@ -92,7 +94,7 @@ func (d *recordDecoder) record(r *kgo.Record) (*kgo.Record, error) {
 	return shown, d.report(r, err)
 }
 
-func (d *recordDecoder) line(r *kgo.Record) (records.Line, error) {
+func (d *Decoder) line(r *kgo.Record) (records.Line, error) {
 	if d == nil {
 		return records.NewLine(r), nil
 	}
@@ -102,16 +104,16 @@ func (d *recordDecoder) line(r *kgo.Record) (records.Line, error) {
 
 // registryFailed reports whether the registry, and not the record, is why that cannot be decoded.
 func registryFailed(err error) bool {
-	return errors.Is(err, serde.ErrUnavailable) || hasRegistryStatus(err, http.StatusForbidden)
+	return errors.Is(err, serde.ErrUnavailable) || remote.HasRegistryStatus(err, http.StatusForbidden)
 }
 
 // report warns of a record that is printed undecoded. A program that reads the output would not see
 // the warning, so for it a registry that fails is an error.
-func (d *recordDecoder) report(r *kgo.Record, err error) error {
+func (d *Decoder) report(r *kgo.Record, err error) error {
 	if err == nil {
 		return nil
 	}
-	problem := fmt.Sprintf("cannot decode offset %d of %s-%d: %v", r.Offset, r.Topic, r.Partition, plainRegistryError(err))
+	problem := fmt.Sprintf("cannot decode offset %d of %s-%d: %v", r.Offset, r.Topic, r.Partition, remote.PlainRegistryError(err))
 	switch {
 	case d.ctx.Err() != nil:
 		return d.ctx.Err()
@@ -131,7 +133,7 @@ func (d *recordDecoder) report(r *kgo.Record, err error) error {
 // match shows the filter what is printed. If that is the stored bytes, the record is decoded only for an
 // expression that fails on them, as one with a field does, so that no other changes its meaning. A search
 // always sees the decoded record.
-func (d *recordDecoder) match(f *filter.Filter, r *kgo.Record) (bool, error) {
+func (d *Decoder) match(f *filter.Filter, r *kgo.Record) (bool, error) {
 	if d == nil || !d.prints && f.SearchText() == "" {
 		matches, err := f.Match(r)
 		if _, key := records.Key.Tag(r); err == nil || d == nil {

@@ -1,4 +1,4 @@
-package cli
+package recordview
 
 import (
 	"errors"
@@ -8,37 +8,39 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin/filter"
 )
 
 // whereWarnings is how many records that --where cannot evaluate are reported one by one.
 const whereWarnings = 3
 
-// A recordSelector applies --where. Its zero value selects every record.
-type recordSelector struct {
+// A Selector applies --where. Its zero value selects every record.
+type Selector struct {
 	filter  *filter.Filter
 	strict  bool
-	decoder *recordDecoder // or nil
+	decoder *Decoder // or nil
 	warn    func(string)
 	failed  int // records that could not be evaluated
 
-	timestamps bool // the expression may read them
+	Timestamps bool // the expression may read them
 }
 
-func (f *catFlags) selector(warn func(string)) (recordSelector, error) {
-	if !f.whereGiven {
-		return recordSelector{}, nil
+func (f *Flags) NewSelector(warn func(string)) (Selector, error) {
+	if !f.WhereGiven {
+		return Selector{}, nil
 	}
-	compiled, err := filter.CompileSearch(f.where, filter.Compile)
+	compiled, err := filter.CompileSearch(f.Where, filter.Compile)
 	if err != nil {
-		return recordSelector{}, advisedf("--where: %v; moldau cat --help has examples", err)
+		return Selector{}, command.Advisedf("--where: %v; moldau cat --help has examples", err)
 	}
-	return recordSelector{filter: compiled, strict: f.strict, warn: warn, timestamps: strings.Contains(f.where, "timestamp")}, nil
+	return Selector{filter: compiled, strict: f.Strict, warn: warn, Timestamps: strings.Contains(f.Where, "timestamp")}, nil
 }
 
-// selects reports whether r is to be printed. It fails with --strict, and if the registry does: the
+// Selects reports whether r is to be printed. It fails with --strict, and if the registry does: the
 // record may well match, and a group would commit it.
-func (s *recordSelector) selects(r *kgo.Record) (bool, error) {
+func (s *Selector) Selects(r *kgo.Record) (bool, error) {
 	if s.filter == nil {
 		return true, nil
 	}
@@ -46,7 +48,7 @@ func (s *recordSelector) selects(r *kgo.Record) (bool, error) {
 	if err == nil {
 		return match, nil
 	}
-	problem := fmt.Sprintf("--where cannot evaluate offset %d of %s-%d: %v", r.Offset, r.Topic, r.Partition, plainRegistryError(err))
+	problem := fmt.Sprintf("--where cannot evaluate offset %d of %s-%d: %v", r.Offset, r.Topic, r.Partition, remote.PlainRegistryError(err))
 	if registryFailed(err) {
 		return false, errors.New(problem)
 	}
@@ -61,8 +63,8 @@ func (s *recordSelector) selects(r *kgo.Record) (bool, error) {
 	return false, nil
 }
 
-// summarize reports how many records were skipped, unless each was reported.
-func (s *recordSelector) summarize() {
+// Summarize reports how many records were skipped, unless each was reported.
+func (s *Selector) Summarize() {
 	if s.failed > whereWarnings {
 		s.warn(fmt.Sprintf("--where skipped %s that it could not evaluate; --strict stops at the first", prose.Count(s.failed, "record")))
 	}

@@ -1,4 +1,4 @@
-package cli
+package recordview
 
 import (
 	"context"
@@ -8,33 +8,34 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/internal/client/kclient"
 )
 
-// A transactionMarker finds the printed records that are not committed, which franz-go does not tell
+// A TransactionMarker finds the printed records that are not committed, which franz-go does not tell
 // apart, and warns of the first of each kind. A nil one marks nothing.
-type transactionMarker struct {
-	ctx     context.Context // of the command
-	client  *kgo.Client
-	timeout time.Duration
-	ids     map[string]kadm.TopicID // of the topics that are being read, if they are known
-	warn    func(string)
-	advice  string // how to read only committed records
+type TransactionMarker struct {
+	Ctx      context.Context // of the command
+	Client   *kgo.Client
+	Timeout  time.Duration
+	TopicIDs map[string]kadm.TopicID // of the topics that are being read, if they are known
+	Warn     func(string)
+	Advice   string // how to read only committed records
 
-	outcomes map[topicPartition]*kclient.Outcomes
+	outcomes map[admin.TopicPartition]*kclient.Outcomes
 	warned   map[records.Transaction]bool
 }
 
 // mark returns Aborted, Pending if the outcome is not known, or else NoTransaction.
-func (m *transactionMarker) mark(r *kgo.Record) (records.Transaction, error) {
+func (m *TransactionMarker) mark(r *kgo.Record) (records.Transaction, error) {
 	if m == nil || !r.Attrs.IsTransactional() {
 		return records.NoTransaction, nil
 	}
-	span, err := m.outcomesOf(r).At(m.ctx, r.Offset)
+	span, err := m.outcomesOf(r).At(m.Ctx, r.Offset)
 	switch {
 	case err != nil:
-		return records.NoTransaction, fmt.Errorf("finding out whether a transaction was aborted: %w; %s", err, m.advice)
+		return records.NoTransaction, fmt.Errorf("finding out whether a transaction was aborted: %w; %s", err, m.Advice)
 	case span.Outcome == kclient.Committed:
 		return records.NoTransaction, nil
 	case span.Outcome == kclient.Aborted:
@@ -45,27 +46,27 @@ func (m *transactionMarker) mark(r *kgo.Record) (records.Transaction, error) {
 	return records.Pending, nil
 }
 
-// forget is for when offsets may have been given to other records.
-func (m *transactionMarker) forget() {
+// Forget is for when offsets may have been given to other records.
+func (m *TransactionMarker) Forget() {
 	if m != nil {
 		clear(m.outcomes)
 	}
 }
 
-func (m *transactionMarker) outcomesOf(r *kgo.Record) *kclient.Outcomes {
+func (m *TransactionMarker) outcomesOf(r *kgo.Record) *kclient.Outcomes {
 	if m.outcomes == nil {
-		m.outcomes = make(map[topicPartition]*kclient.Outcomes)
+		m.outcomes = make(map[admin.TopicPartition]*kclient.Outcomes)
 	}
-	p := topicPartition{topic: r.Topic, partition: r.Partition}
-	id := m.ids[r.Topic]
+	p := admin.TopicPartition{Topic: r.Topic, Partition: r.Partition}
+	id := m.TopicIDs[r.Topic]
 	if o := m.outcomes[p]; o == nil || id != (kadm.TopicID{}) && o.Reader.TopicID != id {
-		reader := kclient.Reader{Client: m.client, Topic: r.Topic, Partition: r.Partition, TopicID: id, Timeout: m.timeout}
+		reader := kclient.Reader{Client: m.Client, Topic: r.Topic, Partition: r.Partition, TopicID: id, Timeout: m.Timeout}
 		m.outcomes[p] = &kclient.Outcomes{Reader: reader}
 	}
 	return m.outcomes[p]
 }
 
-func (m *transactionMarker) warnOnce(kind records.Transaction, r *kgo.Record, what string) {
+func (m *TransactionMarker) warnOnce(kind records.Transaction, r *kgo.Record, what string) {
 	if m.warned[kind] {
 		return
 	}
@@ -73,5 +74,5 @@ func (m *transactionMarker) warnOnce(kind records.Transaction, r *kgo.Record, wh
 		m.warned = make(map[records.Transaction]bool)
 	}
 	m.warned[kind] = true
-	m.warn(fmt.Sprintf("the output has %s, first at offset %d of %s-%d; %s", what, r.Offset, r.Topic, r.Partition, m.advice))
+	m.Warn(fmt.Sprintf("the output has %s, first at offset %d of %s-%d; %s", what, r.Offset, r.Topic, r.Partition, m.Advice))
 }

@@ -1,4 +1,4 @@
-package cli
+package remote
 
 import (
 	"context"
@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 const loginAdvice = "give --sasl-user, --sasl-token-file or --command-config"
@@ -44,7 +46,7 @@ func explainTLS(where string, err error) error {
 }
 
 // explainLogin returns the cause of a failed login with its next step, or nil if err is none.
-func (f *clientFlags) explainLogin(ctx context.Context, seed string, err error) error {
+func (f *Brokers) explainLogin(ctx context.Context, seed string, err error) error {
 	mechanisms, user := strings.Join(f.security.Mechanisms(), " or "), f.security.User()
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed) && user == "":
@@ -65,10 +67,10 @@ func (f *clientFlags) explainLogin(ctx context.Context, seed string, err error) 
 
 // offeredMechanisms asks for a mechanism that does not exist, to which a SASL listener responds with
 // those that it has. It returns nil for any other listener.
-func (f *clientFlags) offeredMechanisms(ctx context.Context, seed string) []string {
-	ctx, cancel := context.WithTimeout(ctx, min(f.timeout, probeTimeout))
+func (f *Brokers) offeredMechanisms(ctx context.Context, seed string) []string {
+	ctx, cancel := context.WithTimeout(ctx, min(f.Timeout, probeTimeout))
 	defer cancel()
-	client, err := kgo.NewClient(append(f.security.WithoutLogin().OptionsWith(f.p.Dial, f.timeout), kgo.SeedBrokers(seed), kgo.DisableClientMetrics())...)
+	client, err := kgo.NewClient(append(f.security.WithoutLogin().OptionsWith(f.Env.Dial, f.Timeout), kgo.SeedBrokers(seed), kgo.DisableClientMetrics())...)
 	if err != nil {
 		return nil
 	}
@@ -82,20 +84,10 @@ func (f *clientFlags) offeredMechanisms(ctx context.Context, seed string) []stri
 	return slices.Sorted(slices.Values(resp.SupportedMechanisms))
 }
 
-// adviseOnRights adds the next step to the message of a command that was denied something. Many
-// commands keep only the text of a broker's error, so that is searched too.
-func adviseOnRights(err error) string {
-	message := err.Error()
-	for _, denial := range []struct {
-		code     *kerr.Error
-		resource string
-	}{
-		{kerr.TopicAuthorizationFailed, "topic"}, {kerr.GroupAuthorizationFailed, "group"},
-		{kerr.TransactionalIDAuthorizationFailed, "transactional ID"}, {kerr.ClusterAuthorizationFailed, "cluster"},
-	} {
-		if errors.Is(err, denial.code) || strings.Contains(message, denial.code.Message) {
-			return fmt.Sprintf("%s\nThis user lacks a right on the %s. An administrator can check with moldau acl why, and add it with moldau acl grant.", message, denial.resource)
-		}
+// ExplainTxnsOff adds the next step to the error of a cluster that has no transactions.
+func ExplainTxnsOff(err error) error {
+	if errors.Is(err, kerr.UnsupportedVersion) {
+		return fmt.Errorf("transactions are not enabled on this cluster (%s); run moldau cluster upgrade", admin.ErrorName(err))
 	}
-	return message
+	return err
 }

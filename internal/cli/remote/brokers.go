@@ -1,4 +1,4 @@
-package cli
+package remote
 
 import (
 	"context"
@@ -20,24 +20,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 const (
-	defaultBrokers = "127.0.0.1:9092"
+	DefaultBrokers = "127.0.0.1:9092"
 	defaultPort    = "9092"
-	brokersEnv     = "MOLDAU_BROKERS"
+	BrokersEnv     = "MOLDAU_BROKERS"
 )
 
-// clientFlags are the flags of every command that is a client.
-type clientFlags struct {
-	p       *Program
-	brokers string
-	timeout time.Duration
+// Brokers are the flags of every command that is a client.
+type Brokers struct {
+	Env     *command.Env
+	Addrs   string
+	Timeout time.Duration
 	dials   dialLog // of all clients that dial returns
 
-	flags       *pflag.FlagSet // nil if the brokers do not come from a command line
+	Flags       *pflag.FlagSet // nil if the brokers do not come from a command line
 	context     string
 	brokersFrom string // the context that brokers came from, if any
 	registryURL string // of that context
@@ -46,44 +47,44 @@ type clientFlags struct {
 	resolveErr  error
 
 	// Without flags, the caller sets settings or security, or neither for PLAINTEXT.
-	secFlags  securityFlags
-	settings  clientsec.Settings
-	security  *clientsec.Security
-	secure    sync.Once
-	secureErr error
+	SecurityFlags SecurityFlags
+	Settings      clientsec.Settings
+	security      *clientsec.Security
+	secure        sync.Once
+	secureErr     error
 }
 
-func (f *clientFlags) add(cmd *cobra.Command) {
-	brokers := defaultBrokers
-	if v, set := f.p.getenv(brokersEnv); set && v != "" {
+func (f *Brokers) Add(cmd *cobra.Command) {
+	brokers := DefaultBrokers
+	if v, set := f.Env.Getenv(BrokersEnv); set && v != "" {
 		brokers = v
 	}
-	cmd.Flags().StringVarP(&f.brokers, "brokers", "b", brokers, "bootstrap brokers, HOST:PORT separated by commas; also --bootstrap-server ($"+brokersEnv+")")
-	cmd.Flags().StringVar(&f.context, "context", "", "connect to this context of moldau ctx ($"+contextEnv+")")
-	cmd.Flags().DurationVar(&f.timeout, "timeout", 10*time.Second, "how long to wait for a broker's response")
+	cmd.Flags().StringVarP(&f.Addrs, "brokers", "b", brokers, "bootstrap brokers, HOST:PORT separated by commas; also --bootstrap-server ($"+BrokersEnv+")")
+	cmd.Flags().StringVar(&f.context, "context", "", "connect to this context of moldau ctx ($"+ContextEnv+")")
+	cmd.Flags().DurationVar(&f.Timeout, "timeout", 10*time.Second, "how long to wait for a broker's response")
 	_ = cmd.RegisterFlagCompletionFunc("brokers", cobra.NoFileCompletions)
-	_ = cmd.RegisterFlagCompletionFunc("context", f.p.completeContexts)
-	f.secFlags.add(f.p, cmd)
-	f.flags = cmd.Flags()
+	_ = cmd.RegisterFlagCompletionFunc("context", CompleteContexts(f.Env))
+	f.SecurityFlags.Add(f.Env, cmd)
+	f.Flags = cmd.Flags()
 }
 
-// parseSeeds also returns the security protocol that the addresses have as their scheme, or "".
-func parseSeeds(brokers string) (seeds []string, protocol string, err error) {
+// ParseSeeds also returns the security protocol that the addresses have as their scheme, or "".
+func ParseSeeds(brokers string) (seeds []string, protocol string, err error) {
 	for _, text := range strings.FieldsFunc(brokers, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
 		seed, err := parseSeed(text)
 		if err != nil {
-			return nil, "", usagef("--brokers %s: %v", text, err)
+			return nil, "", command.Usagef("--brokers %s: %v", text, err)
 		}
 		if scheme, _, ok := strings.Cut(strings.ToUpper(text), "://"); ok && slices.Contains(clientsec.Protocols, scheme) {
 			if protocol != "" && protocol != scheme {
-				return nil, "", usagef("--brokers has both %s and %s; name listeners of one protocol", protocol, scheme)
+				return nil, "", command.Usagef("--brokers has both %s and %s; name listeners of one protocol", protocol, scheme)
 			}
 			protocol = scheme
 		}
 		seeds = append(seeds, seed)
 	}
 	if len(seeds) == 0 {
-		return nil, "", usagef("--brokers %q names no broker", brokers)
+		return nil, "", command.Usagef("--brokers %q names no broker", brokers)
 	}
 	return seeds, protocol, nil
 }
@@ -106,19 +107,19 @@ func parseSeed(text string) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-// dial connects to the first of --brokers that answers, and learns there of the others: a client that is given all asks one after
+// Dial connects to the first of --brokers that answers, and learns there of the others: a client that is given all asks one after
 // the other, and one that takes connections and stands still would keep it until the time is up.
-func (f *clientFlags) dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
-	seeds, _, err := f.connection()
+func (f *Brokers) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
+	seeds, _, err := f.Connection()
 	if err != nil {
 		return nil, err
 	}
-	if f.flags != nil {
-		bar := f.p.newProgressBar()
-		defer bar.clear()
-		bar.set(0, 0, "connecting to "+strings.Join(seeds, ","))
+	if f.Flags != nil {
+		bar := f.Env.NewProgressBar()
+		defer bar.Clear()
+		bar.Set(0, 0, "connecting to "+strings.Join(seeds, ","))
 	}
-	client, err := f.dialAny(ctx, seeds, opts)
+	client, err := f.DialAny(ctx, seeds, opts)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		err = ctx.Err()
@@ -128,7 +129,7 @@ func (f *clientFlags) dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, e
 	return client, err
 }
 
-func (f *clientFlags) dialAny(ctx context.Context, seeds []string, opts []kgo.Opt) (*kgo.Client, error) {
+func (f *Brokers) DialAny(ctx context.Context, seeds []string, opts []kgo.Opt) (*kgo.Client, error) {
 	if len(seeds) == 1 {
 		return f.dialOne(ctx, seeds[0], opts...)
 	}
@@ -149,12 +150,12 @@ func (f *clientFlags) dialAny(ctx context.Context, seeds []string, opts []kgo.Op
 
 // dialOne connects to a broker and hears it answer, so that what is wrong with an address
 // is said once and clearly, and not met as a time-out later.
-func (f *clientFlags) dialOne(ctx context.Context, seed string, opts ...kgo.Opt) (*kgo.Client, error) {
+func (f *Brokers) dialOne(ctx context.Context, seed string, opts ...kgo.Opt) (*kgo.Client, error) {
 	opts = append([]kgo.Opt{
-		kgo.SeedBrokers(seed), kgo.ClientID("moldau"), kgo.SoftwareNameAndVersion("moldau", softwareVersion(f.p.Version)),
-		kgo.DialTimeout(f.timeout), kgo.RetryTimeout(f.timeout), kgo.MetadataMinAge(100 * time.Millisecond), kgo.WithHooks(&f.dials),
+		kgo.SeedBrokers(seed), kgo.ClientID("moldau"), kgo.SoftwareNameAndVersion("moldau", softwareVersion(f.Env.Version)),
+		kgo.DialTimeout(f.Timeout), kgo.RetryTimeout(f.Timeout), kgo.MetadataMinAge(100 * time.Millisecond), kgo.WithHooks(&f.dials),
 	}, opts...)
-	client, err := kgo.NewClient(append(opts, f.security.OptionsWith(f.p.Dial, f.timeout)...)...)
+	client, err := kgo.NewClient(append(opts, f.security.OptionsWith(f.Env.Dial, f.Timeout)...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -166,14 +167,14 @@ func (f *clientFlags) dialOne(ctx context.Context, seed string, opts ...kgo.Opt)
 		if explained := f.explainLogin(ctx, seed, err); explained != nil {
 			return nil, explained
 		}
-		return nil, f.unreachable(seed, err)
+		return nil, f.Unreachable(seed, err)
 	}
 	return client, nil
 }
 
-// ping hears any broker answer that the client knows.
-func (f *clientFlags) ping(ctx context.Context, client *kgo.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+// Ping hears any broker answer that the client knows.
+func (f *Brokers) Ping(ctx context.Context, client *kgo.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
 	_, err := admin.First(ctx, append(client.SeedBrokers(), client.DiscoveredBrokers()...), func(ctx context.Context, b *kgo.Broker) (kmsg.Response, error) {
 		aboutNoTopic := kmsg.NewPtrMetadataRequest()
@@ -197,7 +198,7 @@ func softwareVersion(v string) string {
 	return v
 }
 
-func (f *clientFlags) unreachable(where string, err error) error {
+func (f *Brokers) Unreachable(where string, err error) error {
 	_, wrongPort := errors.AsType[*wrongPortError](err)
 	listener, handshake := "without TLS", explainTLS(where, err)
 	if f.security != nil && f.security.TLS() {
@@ -211,50 +212,72 @@ func (f *clientFlags) unreachable(where string, err error) error {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("nothing listens at %s; start a broker there (moldau dev), or name another with --brokers", where)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%s did not respond within %v; check that it is a Kafka listener %s, name another with --brokers, or wait longer with --timeout", where, f.timeout, listener)
+		return fmt.Errorf("%s did not respond within %v; check that it is a Kafka listener %s, name another with --brokers, or wait longer with --timeout", where, f.Timeout, listener)
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return fmt.Errorf("%s closed the connection (%w); check that it is a Kafka listener %s, or name another with --brokers", where, err, listener)
 	}
 	return fmt.Errorf("cannot reach a broker at %s: %w; name another with --brokers", where, err)
 }
 
-// answering runs do with a client. broker asks the one that has answered, and the client's Broker the others.
-func (f *clientFlags) answering(ctx context.Context, do func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error) error {
-	client, err := f.dial(ctx)
+// WithSeed runs do with a client. broker asks the one that has answered, and the client's Broker the others.
+func (f *Brokers) WithSeed(ctx context.Context, do func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error) error {
+	client, err := f.Dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
 	return do(ctx, client, client.SeedBrokers()[0])
 }
 
-// answerGrace is how much longer than a broker may take over a request its answer is waited for: where it gives up it says why.
-const answerGrace = 2 * time.Second
+// ResponseGrace is how much longer than a broker may take over a request its answer is waited for: where it gives up it says why.
+const ResponseGrace = 2 * time.Second
 
-// admin runs do with a client for administration.
-func (f *clientFlags) admin(ctx context.Context, do func(ctx context.Context, adm *kadm.Client) error) error {
-	client, err := f.dial(ctx)
+// WithAdmin runs do with a client for administration.
+func (f *Brokers) WithAdmin(ctx context.Context, do func(ctx context.Context, adm *kadm.Client) error) error {
+	client, err := f.Dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	return f.administer(ctx, client, do)
+	return f.Administer(ctx, client, do)
 }
 
-// administer is admin with a client that is there.
-func (f *clientFlags) administer(ctx context.Context, client *kgo.Client, do func(ctx context.Context, adm *kadm.Client) error) error {
-	asking, cancel := context.WithTimeout(ctx, f.timeout+answerGrace)
+// Administer is admin with a client that is there.
+func (f *Brokers) Administer(ctx context.Context, client *kgo.Client, do func(ctx context.Context, adm *kadm.Client) error) error {
+	asking, cancel := context.WithTimeout(ctx, f.Timeout+ResponseGrace)
 	defer cancel()
 	adm := kadm.NewClient(client)
-	adm.SetTimeoutMillis(int32(f.timeout.Milliseconds()))
+	adm.SetTimeoutMillis(int32(f.Timeout.Milliseconds()))
 	err := do(asking, adm)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		err = fmt.Errorf("no response within %v, so the outcome is unknown; check it, or wait longer with --timeout", f.timeout+answerGrace)
+		err = fmt.Errorf("no response within %v, so the outcome is unknown; check it, or wait longer with --timeout", f.Timeout+ResponseGrace)
 	}
 	if err != nil && ctx.Err() == nil {
-		return errors.Join(err, f.dials.unreachable())
+		return errors.Join(err, f.DialErrors())
 	}
 	return err
+}
+
+// WithClient runs do with a client, for up to --timeout.
+func (f *Brokers) WithClient(ctx context.Context, do func(context.Context, *kgo.Client) error) error {
+	client, err := f.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	return f.Administer(ctx, client, func(ctx context.Context, _ *kadm.Client) error { return do(ctx, client) })
+}
+
+// MaxBatchBytes is the largest request or response that franz-go handles.
+const MaxBatchBytes = 1 << 30
+
+// PingPause is the pause between two attempts to reach a broker that does not respond.
+const PingPause = 200 * time.Millisecond
+
+// DeliveryTimeout returns how long a record may wait for its acknowledgement: twice --timeout,
+// because the partition may have to fail over first.
+func DeliveryTimeout(timeout time.Duration) time.Duration {
+	return max(time.Second, 2*timeout)
 }

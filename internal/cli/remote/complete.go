@@ -1,53 +1,85 @@
-package cli
+package remote
 
 import (
 	"context"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
-// completionTimeout bounds the wait for a broker while a shell waits for completions.
-const completionTimeout = time.Second
+// CompletionTimeout bounds the wait for a broker while a shell waits for completions.
+const CompletionTimeout = time.Second
 
-// completeWith offers the names that list returns, except those that are typed already. A name that a
+// CompleteWith offers the names that list returns, except those that are typed already. A name that a
 // terminal would act on is left out, because the shell inserts it as it is.
-func (f *clientFlags) completeWith(list func(context.Context, *kgo.Client) ([]string, error)) cobra.CompletionFunc {
+func (f *Brokers) CompleteWith(list func(context.Context, *kgo.Client) ([]string, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-		f.timeout, f.secFlags.noPrompt = completionTimeout, true
-		ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
+		f.Timeout, f.SecurityFlags.NoPrompt = CompletionTimeout, true
+		ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
 		defer cancel()
 		var names []string
-		_ = f.answering(ctx, func(ctx context.Context, client *kgo.Client, _ kmsg.Requestor) (err error) {
+		_ = f.WithSeed(ctx, func(ctx context.Context, client *kgo.Client, _ kmsg.Requestor) (err error) {
 			names, err = list(ctx, client)
 			return err
 		})
-		names = slices.DeleteFunc(names, func(n string) bool { return slices.Contains(args, n) || safeText(n) != n })
+		names = slices.DeleteFunc(names, func(n string) bool { return slices.Contains(args, n) || display.SafeText(n) != n })
 		return names, cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-// complete is completeWith for a list that kadm can make.
-func (f *clientFlags) complete(list func(context.Context, *kadm.Client) ([]string, error)) cobra.CompletionFunc {
-	return f.completeWith(func(ctx context.Context, client *kgo.Client) ([]string, error) {
+// Complete is CompleteWith for a list that kadm can make.
+func (f *Brokers) Complete(list func(context.Context, *kadm.Client) ([]string, error)) cobra.CompletionFunc {
+	return f.CompleteWith(func(ctx context.Context, client *kgo.Client) ([]string, error) {
 		return list(ctx, kadm.NewClient(client))
 	})
 }
 
-func (f *clientFlags) completeTopics(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return f.complete(func(ctx context.Context, admin *kadm.Client) ([]string, error) {
+func (f *Brokers) CompleteTopics(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	return f.Complete(func(ctx context.Context, admin *kadm.Client) ([]string, error) {
 		topics, err := admin.ListTopics(ctx)
 		return topics.Names(), err
 	})(cmd, args, typed)
 }
 
-func (f *clientFlags) completeGroups(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return f.complete(func(ctx context.Context, admin *kadm.Client) ([]string, error) {
+func (f *Brokers) CompleteGroups(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	return f.Complete(func(ctx context.Context, admin *kadm.Client) ([]string, error) {
 		groups, err := admin.ListGroups(ctx)
 		return groups.Groups(), err
 	})(cmd, args, typed)
+}
+
+func (f *Brokers) CompleteQueues(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	return f.Complete(func(ctx context.Context, adm *kadm.Client) ([]string, error) {
+		groups, err := adm.ListGroupsByType(ctx, []string{"share"})
+		return groups.Groups(), err
+	})(cmd, args, typed)
+}
+
+// CompleteBrokers offers the ids of the registered brokers, within a second.
+func (f *Brokers) CompleteBrokers(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	f.Timeout = time.Second
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
+	defer cancel()
+	var offered []string
+	_ = f.WithSeed(ctx, func(ctx context.Context, _ *kgo.Client, broker kmsg.Requestor) error {
+		members, err := admin.DescribeMembers(ctx, broker)
+		if err != nil {
+			return err
+		}
+		for _, b := range members.Brokers {
+			if id := strconv.Itoa(int(b.NodeID)); !slices.Contains(args, id) {
+				offered = append(offered, id)
+			}
+		}
+		return nil
+	})
+	return offered, cobra.ShellCompDirectiveNoFileComp
 }

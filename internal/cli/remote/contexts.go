@@ -1,4 +1,4 @@
-package cli
+package remote
 
 import (
 	"bytes"
@@ -12,6 +12,10 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
@@ -21,18 +25,18 @@ import (
 // lowest version that holds it.
 const contextsVersion = 3
 
-// contextsFile is the user's file of named contexts.
-type contextsFile struct {
-	Version  int                       `json:"version"`
-	Current  string                    `json:"current,omitempty"`
-	Contexts map[string]clusterContext `json:"contexts"`
+// ContextsFile is the user's file of named contexts.
+type ContextsFile struct {
+	Version  int                `json:"version"`
+	Current  string             `json:"current,omitempty"`
+	Contexts map[string]Context `json:"contexts"`
 
 	path    string // "" if the environment names no directory for it
 	exposed bool   // others than its owner can read it
 }
 
-// A clusterContext says how to connect to one cluster.
-type clusterContext struct {
+// A Context says how to connect to one cluster.
+type Context struct {
 	Brokers     []string           `json:"brokers"`
 	Settings    clientsec.Settings `json:"settings,omitempty"`
 	ConnectURL  string             `json:"connect_url,omitempty"`
@@ -41,9 +45,9 @@ type clusterContext struct {
 
 // contextsPath follows os.UserConfigDir, but reads the program's environment and not the process's, and
 // honours XDG_CONFIG_HOME on every system.
-func (p *Program) contextsPath() string {
+func contextsPath(env *command.Env) string {
 	base, below := "HOME", ".config"
-	switch dir, _ := p.getenv("XDG_CONFIG_HOME"); {
+	switch dir, _ := env.Getenv("XDG_CONFIG_HOME"); {
 	case filepath.IsAbs(dir):
 		base, below = "XDG_CONFIG_HOME", ""
 	case runtime.GOOS == "windows":
@@ -51,16 +55,16 @@ func (p *Program) contextsPath() string {
 	case runtime.GOOS == "darwin":
 		below = "Library/Application Support"
 	}
-	dir, _ := p.getenv(base)
+	dir, _ := env.Getenv(base)
 	if dir == "" {
 		return ""
 	}
 	return filepath.Join(dir, below, "moldau", "contexts.json")
 }
 
-// loadContexts reads the file. A user without one has no contexts.
-func (p *Program) loadContexts() (*contextsFile, error) {
-	file := &contextsFile{Version: contextsVersion, path: p.contextsPath()}
+// LoadContexts reads the file. A user without one has no contexts.
+func LoadContexts(env *command.Env) (*ContextsFile, error) {
+	file := &ContextsFile{Version: contextsVersion, path: contextsPath(env)}
 	// Stat fails too for a home directory that is no directory or is closed to this user, as for a service.
 	info, err := os.Stat(file.path)
 	if err != nil {
@@ -83,9 +87,9 @@ func (p *Program) loadContexts() (*contextsFile, error) {
 	return file, nil
 }
 
-func (f *contextsFile) names() []string { return slices.Sorted(maps.Keys(f.Contexts)) }
+func (f *ContextsFile) Names() []string { return slices.Sorted(maps.Keys(f.Contexts)) }
 
-func (f *contextsFile) find(name string) (clusterContext, error) {
+func (f *ContextsFile) Find(name string) (Context, error) {
 	c, ok := f.Contexts[name]
 	if !ok {
 		return c, fmt.Errorf("context %q does not exist; list contexts with moldau ctx ls, or create it with moldau ctx add", name)
@@ -93,9 +97,9 @@ func (f *contextsFile) find(name string) (clusterContext, error) {
 	return c, nil
 }
 
-// save replaces the file atomically with one that only its owner can read. If the file is a symbolic
+// Save replaces the file atomically with one that only its owner can read. If the file is a symbolic
 // link, its target is replaced.
-func (f *contextsFile) save() error {
+func (f *ContextsFile) Save() error {
 	if f.path == "" {
 		return errors.New("there is no directory for the contexts; set HOME or XDG_CONFIG_HOME")
 	}
@@ -121,16 +125,16 @@ func (f *contextsFile) save() error {
 	return nil
 }
 
-func (f *contextsFile) replace(path string) error {
+func (f *ContextsFile) replace(path string) error {
 	var text bytes.Buffer
-	if err := printJSON(&text, f); err != nil {
+	if err := display.PrintJSON(&text, f); err != nil {
 		return err
 	}
-	return replacePrivateFile(path, text.Bytes())
+	return ReplacePrivateFile(path, text.Bytes())
 }
 
-// replacePrivateFile atomically writes a file that only its owner can read.
-func replacePrivateFile(path string, content []byte) error {
+// ReplacePrivateFile atomically writes a file that only its owner can read.
+func ReplacePrivateFile(path string, content []byte) error {
 	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // has mode 0600
 	if err != nil {
 		return err
@@ -141,4 +145,16 @@ func replacePrivateFile(path string, content []byte) error {
 		return err
 	}
 	return os.Rename(temp.Name(), path)
+}
+
+const ContextEnv = "MOLDAU_CONTEXT"
+
+func CompleteContexts(env *command.Env) cobra.CompletionFunc {
+	return func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		var offered []string
+		if file, err := LoadContexts(env); err == nil {
+			offered = slices.DeleteFunc(file.Names(), func(name string) bool { return slices.Contains(args, name) })
+		}
+		return offered, cobra.ShellCompDirectiveNoFileComp
+	}
 }

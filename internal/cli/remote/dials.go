@@ -1,4 +1,4 @@
-package cli
+package remote
 
 import (
 	"context"
@@ -54,3 +54,7 @@ func (l *dialLog) unreachable() error {
 	}
 	return errors.Join(errs...)
 }
+
+// DialErrors describes the advertised addresses that no client of this command has been able to
+// connect to. It returns nil if there are none.
+func (f *Brokers) DialErrors() error { return f.dials.unreachable() }

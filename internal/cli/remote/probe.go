@@ -1,4 +1,4 @@
-package cli
+package remote
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/cli/command"
 )
 
 const (
@@ -33,9 +35,9 @@ func (e *wrongPortError) Error() string {
 
 // greet is ping for a new client. If seed fails or stays silent, it finds out whether that is because
 // it is an HTTP or TLS port. A broker that responds in time is never probed.
-func (f *clientFlags) greet(ctx context.Context, client *kgo.Client, seed string) error {
+func (f *Brokers) greet(ctx context.Context, client *kgo.Client, seed string) error {
 	if f.security.TLS() {
-		err := f.ping(ctx, client)
+		err := f.Ping(ctx, client)
 		if header, ok := errors.AsType[tls.RecordHeaderError](err); ok && string(header.RecordHeader[:]) == "HTTP/" {
 			return &wrongPortError{seed, "HTTP"}
 		}
@@ -44,17 +46,17 @@ func (f *clientFlags) greet(ctx context.Context, client *kgo.Client, seed string
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(probeAfter, func() {
-		if wrong := f.p.probe(ctx, seed); wrong != nil {
+		if wrong := probe(ctx, f.Env, seed); wrong != nil {
 			cancel(wrong)
 		}
 	})
 	defer silence.Stop()
-	err := f.ping(ctx, client)
+	err := f.Ping(ctx, client)
 	_, responded := errors.AsType[*kerr.Error](err)
 	if err == nil || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, context.DeadlineExceeded) || responded {
 		return err
 	}
-	if wrong := f.p.probe(ctx, seed); wrong != nil {
+	if wrong := probe(ctx, f.Env, seed); wrong != nil {
 		cancel(wrong)
 	}
 	if wrong, ok := errors.AsType[*wrongPortError](context.Cause(ctx)); ok {
@@ -65,10 +67,10 @@ func (f *clientFlags) greet(ctx context.Context, client *kgo.Client, seed string
 
 // probe begins a TLS handshake, which tells both protocols apart: a TLS server takes part, and an HTTP
 // server responds with "400 Bad Request". It returns nil for any other outcome.
-func (p *Program) probe(ctx context.Context, address string) *wrongPortError {
+func probe(ctx context.Context, env *command.Env, address string) *wrongPortError {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	conn, err := p.dialTCP(ctx, address)
+	conn, err := env.DialTCP(ctx, address)
 	if err != nil {
 		return nil
 	}
@@ -85,11 +87,4 @@ func (p *Program) probe(ctx context.Context, address string) *wrongPortError {
 		return &wrongPortError{address, "HTTP"}
 	}
 	return nil
-}
-
-func (p *Program) dialTCP(ctx context.Context, address string) (net.Conn, error) {
-	if p.Dial != nil {
-		return p.Dial(ctx, "tcp", address)
-	}
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }

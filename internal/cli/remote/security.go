@@ -1,4 +1,4 @@
-package cli
+package remote
 
 import (
 	"cmp"
@@ -14,16 +14,18 @@ import (
 	"golang.org/x/term"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // Secrets have no flags, because other users of a machine can read a command line.
 const (
-	passwordEnv = "MOLDAU_SASL_PASSWORD"
-	tokenEnv    = "MOLDAU_SASL_TOKEN"
+	PasswordEnv = "MOLDAU_SASL_PASSWORD"
+	TokenEnv    = "MOLDAU_SASL_TOKEN"
 
-	commandConfigFlag = "command-config"
-	tlsFlag           = "tls"
+	CommandConfigFlag = "command-config"
+	TLSFlag           = "tls"
 )
 
 // settingFlags are the flags that each stand for one client setting.
@@ -34,90 +36,90 @@ var settingFlags = []struct {
 	{"tls-ca", clientsec.CAFile, "use TLS, and trust the CAs in this PEM `file` instead of the system's", true},
 	{"tls-cert", clientsec.CertificateFile, "use TLS, and present the certificate in this PEM `file`", true},
 	{"tls-key", clientsec.KeyFile, "PEM `file` with the key of --tls-cert", true},
-	{"sasl-user", clientsec.Username, "log in as this `user`, with the password from $" + passwordEnv + ", a file or a prompt", false},
+	{"sasl-user", clientsec.Username, "log in as this `user`, with the password from $" + PasswordEnv + ", a file or a prompt", false},
 	{"sasl-password-file", clientsec.PasswordFile, "`file` with the password of --sasl-user", true},
-	{"sasl-token-file", clientsec.TokenURL, "log in with the OAuth token in this `file`, or in $" + tokenEnv, true},
+	{"sasl-token-file", clientsec.TokenURL, "log in with the OAuth token in this `file`, or in $" + TokenEnv, true},
 	{"sasl-mechanism", clientsec.Mechanism, "SASL `mechanism`: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER; by default SCRAM, or OAUTHBEARER for a token", false},
 }
 
-// flagEnv returns the variable that stands in for a security flag.
-func flagEnv(flag string) string {
+// FlagEnv returns the variable that stands in for a security flag.
+func FlagEnv(flag string) string {
 	return "MOLDAU_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// securityFlagNames lists the flags that securityFlags adds.
-func securityFlagNames() []string {
-	names := []string{commandConfigFlag, tlsFlag}
+// SecurityFlagNames lists the flags that SecurityFlags adds.
+func SecurityFlagNames() []string {
+	names := []string{CommandConfigFlag, TLSFlag}
 	for _, f := range settingFlags {
 		names = append(names, f.name)
 	}
 	return names
 }
 
-// securityFlags say how a command protects its connections and who it logs in as.
-type securityFlags struct {
-	p     *Program
+// SecurityFlags say how a command protects its connections and who it logs in as.
+type SecurityFlags struct {
+	env   *command.Env
 	flags *pflag.FlagSet
 	// noEnv is set if a flag names a context or a file: the variables may be meant for another cluster.
 	noEnv    bool
-	noPrompt bool
+	NoPrompt bool
 }
 
-func (f *securityFlags) add(p *Program, cmd *cobra.Command) {
-	f.p, f.flags = p, cmd.Flags()
-	f.flags.String(commandConfigFlag, "", "Kafka client.properties `file` with security settings and, optionally, the brokers ($"+flagEnv(commandConfigFlag)+")")
-	f.flags.Bool(tlsFlag, false, "use TLS ($"+flagEnv(tlsFlag)+")")
+func (f *SecurityFlags) Add(env *command.Env, cmd *cobra.Command) {
+	f.env, f.flags = env, cmd.Flags()
+	f.flags.String(CommandConfigFlag, "", "Kafka client.properties `file` with security settings and, optionally, the brokers ($"+FlagEnv(CommandConfigFlag)+")")
+	f.flags.Bool(TLSFlag, false, "use TLS ($"+FlagEnv(TLSFlag)+")")
 	for _, s := range settingFlags {
-		f.flags.String(s.name, "", s.usage+" ($"+flagEnv(s.name)+")")
+		f.flags.String(s.name, "", s.usage+" ($"+FlagEnv(s.name)+")")
 	}
 	_ = cmd.RegisterFlagCompletionFunc("sasl-user", cobra.NoFileCompletions)
-	completeChoices(cmd, "sasl-mechanism", clientsec.AllMechanisms...)
+	command.CompleteChoices(cmd, "sasl-mechanism", clientsec.AllMechanisms...)
 }
 
-func (f *securityFlags) env(name string) string {
+func (f *SecurityFlags) getenv(name string) string {
 	if f.noEnv {
 		return ""
 	}
-	value, _ := f.p.getenv(name)
+	value, _ := f.env.Getenv(name)
 	return value
 }
 
 // value returns what a flag or else its variable says.
-func (f *securityFlags) value(flag string) string {
+func (f *SecurityFlags) value(flag string) string {
 	if f.flags.Changed(flag) {
 		return f.flags.Lookup(flag).Value.String()
 	}
-	return f.env(flagEnv(flag))
+	return f.getenv(FlagEnv(flag))
 }
 
 // check rejects a flag that is empty, as from an unset shell variable, and would so turn something off.
-func (f *securityFlags) check() error {
-	for _, name := range securityFlagNames() {
+func (f *SecurityFlags) check() error {
+	for _, name := range SecurityFlagNames() {
 		if f.flags.Changed(name) && f.value(name) == "" {
-			return usagef("--%s is empty; give a value, or leave the flag out", name)
+			return command.Usagef("--%s is empty; give a value, or leave the flag out", name)
 		}
 	}
-	if _, err := strconv.ParseBool(cmp.Or(f.value(tlsFlag), "false")); err != nil {
-		return usagef("$%s is %q; set it to true or false", flagEnv(tlsFlag), f.value(tlsFlag))
+	if _, err := strconv.ParseBool(cmp.Or(f.value(TLSFlag), "false")); err != nil {
+		return command.Usagef("$%s is %q; set it to true or false", FlagEnv(TLSFlag), f.value(TLSFlag))
 	}
 	return nil
 }
 
 // commandConfig reads the file of --command-config. It returns nil if there is none.
-func (f *securityFlags) commandConfig() (*clusterContext, error) {
-	path := f.value(commandConfigFlag)
+func (f *SecurityFlags) commandConfig() (*Context, error) {
+	path := f.value(CommandConfigFlag)
 	if path == "" {
 		return nil, nil
 	}
 	all, err := settings.ReadClientProperties(path)
 	if unreadable, ok := errors.AsType[*fs.PathError](err); ok && unreadable.Path == path {
-		return nil, fmt.Errorf("cannot read the client's settings: %w; check --%s and $%s", err, commandConfigFlag, flagEnv(commandConfigFlag))
+		return nil, fmt.Errorf("cannot read the client's settings: %w; check --%s and $%s", err, CommandConfigFlag, FlagEnv(CommandConfigFlag))
 	} else if err != nil {
 		return nil, err
 	}
-	c := &clusterContext{Settings: clientsec.Select(all)}
+	c := &Context{Settings: clientsec.Select(all)}
 	if len(c.Settings) == 0 && all["bootstrap.servers"] == "" {
-		fmt.Fprintf(f.p.Stderr, "warning: %s has neither security.protocol nor bootstrap.servers; nothing else in it is used\n", safeText(path))
+		fmt.Fprintf(f.env.Stderr, "warning: %s has neither security.protocol nor bootstrap.servers; nothing else in it is used\n", display.SafeText(path))
 	}
 	if brokers := all["bootstrap.servers"]; strings.TrimSpace(brokers) != "" {
 		c.Brokers = []string{brokers}
@@ -129,14 +131,14 @@ func (f *securityFlags) commandConfig() (*clusterContext, error) {
 	return c, nil
 }
 
-// settings returns base with the flags and the environment laid over it. scheme is the protocol in
+// Settings returns base with the flags and the environment laid over it. scheme is the protocol in
 // the brokers' addresses, if any. Each of the three can turn TLS or SASL on, and none turns it off.
-func (f *securityFlags) settings(base clientsec.Settings, scheme string) (clientsec.Settings, error) {
+func (f *SecurityFlags) Settings(base clientsec.Settings, scheme string) (clientsec.Settings, error) {
 	own := f.ownSettings()
 	if own[clientsec.Username] == "" && own[clientsec.PasswordFile] != "" {
 		own[clientsec.Username] = base[clientsec.Username]
 	}
-	if hasLogin(own) && (own[clientsec.Token]+own[clientsec.TokenURL] != "") != strings.EqualFold(base[clientsec.Mechanism], clientsec.OAuthBearer) {
+	if HasLogin(own) && (own[clientsec.Token]+own[clientsec.TokenURL] != "") != strings.EqualFold(base[clientsec.Mechanism], clientsec.OAuthBearer) {
 		base = base.Without(clientsec.IsSASL) // its mechanism is for the other kind of credentials
 	}
 	s := base.Override(own)
@@ -144,7 +146,7 @@ func (f *securityFlags) settings(base clientsec.Settings, scheme string) (client
 	if err != nil {
 		return nil, err
 	}
-	useTLS, _ := strconv.ParseBool(f.value(tlsFlag))
+	useTLS, _ := strconv.ParseBool(f.value(TLSFlag))
 	useTLS = useTLS || own.Has(clientsec.IsTLS) || strings.HasSuffix(stated, "SSL") || strings.HasSuffix(scheme, "SSL")
 	saslStated := strings.HasPrefix(stated, "SASL") || strings.HasPrefix(scheme, "SASL")
 	useSASL := saslStated || own.Has(clientsec.IsSASL)
@@ -153,12 +155,12 @@ func (f *securityFlags) settings(base clientsec.Settings, scheme string) (client
 	}
 	s[clientsec.Protocol] = clientsec.ProtocolOf(useTLS, useSASL)
 	if !useTLS && !saslStated && (strings.EqualFold(s[clientsec.Mechanism], clientsec.Plain) || s[clientsec.Token]+s[clientsec.TokenURL] != "") {
-		return nil, advisedf("the password or token would be sent unencrypted; add --tls, or confirm by writing the brokers as SASL_PLAINTEXT://HOST:PORT")
+		return nil, command.Advisedf("the password or token would be sent unencrypted; add --tls, or confirm by writing the brokers as SASL_PLAINTEXT://HOST:PORT")
 	}
 	return s, nil
 }
 
-func (f *securityFlags) ownSettings() clientsec.Settings {
+func (f *SecurityFlags) ownSettings() clientsec.Settings {
 	own := clientsec.Settings{}
 	for _, s := range settingFlags {
 		if value := f.value(s.name); value != "" && s.isFile {
@@ -167,7 +169,7 @@ func (f *securityFlags) ownSettings() clientsec.Settings {
 			own[s.setting] = value
 		}
 	}
-	if token := f.env(tokenEnv); token != "" && own[clientsec.TokenURL] == "" {
+	if token := f.getenv(TokenEnv); token != "" && own[clientsec.TokenURL] == "" {
 		own[clientsec.Token] = token
 	}
 	// A token takes precedence over a user, unless only the user is on the command line.
@@ -178,17 +180,17 @@ func (f *securityFlags) ownSettings() clientsec.Settings {
 	return own
 }
 
-// addPassword completes settings that have a user and no password, from the environment or a prompt.
+// AddPassword completes settings that have a user and no password, from the environment or a prompt.
 // It reports whether they lack nothing then.
-func (f *securityFlags) addPassword(s clientsec.Settings) (complete bool, err error) {
+func (f *SecurityFlags) AddPassword(s clientsec.Settings) (complete bool, err error) {
 	user := s[clientsec.Username]
 	if user == "" || !strings.HasPrefix(s[clientsec.Protocol], "SASL") ||
 		s[clientsec.Password]+s[clientsec.PasswordFile]+s[clientsec.JAASConfig]+s[clientsec.Token]+s[clientsec.TokenURL] != "" {
 		return true, nil
 	}
-	password, _ := f.p.getenv(passwordEnv)
-	if in, ok := f.p.Stdin.(*os.File); password == "" && !f.noPrompt && ok && term.IsTerminal(int(in.Fd())) {
-		password, err = f.p.promptSecret(in, "Password of "+safeText(user)+": ")
+	password, _ := f.env.Getenv(PasswordEnv)
+	if in, ok := f.env.Stdin.(*os.File); password == "" && !f.NoPrompt && ok && term.IsTerminal(int(in.Fd())) {
+		password, err = f.env.PromptSecret(in, "Password of "+display.SafeText(user)+": ")
 	}
 	if password != "" {
 		s[clientsec.Password] = password
@@ -196,26 +198,39 @@ func (f *securityFlags) addPassword(s clientsec.Settings) (complete bool, err er
 	return password != "", err
 }
 
-// security returns what the settings describe, after completing them with the password.
-func (f *securityFlags) security(s clientsec.Settings) (*clientsec.Security, error) {
-	if strings.HasPrefix(s[clientsec.Protocol], "SASL") && !hasLogin(s) {
-		return nil, advisedf("%s needs credentials; %s", s[clientsec.Protocol], loginAdvice)
+// Security returns what the settings describe, after completing them with the password.
+func (f *SecurityFlags) Security(s clientsec.Settings) (*clientsec.Security, error) {
+	if strings.HasPrefix(s[clientsec.Protocol], "SASL") && !HasLogin(s) {
+		return nil, command.Advisedf("%s needs credentials; %s", s[clientsec.Protocol], loginAdvice)
 	}
-	if complete, err := f.addPassword(s); err != nil {
+	if complete, err := f.AddPassword(s); err != nil {
 		return nil, err
 	} else if !complete {
-		return nil, advisedf("there is no password for user %q; set $%s, give --sasl-password-file, or run the command on a terminal", s[clientsec.Username], passwordEnv)
+		return nil, command.Advisedf("there is no password for user %q; set $%s, give --sasl-password-file, or run the command on a terminal", s[clientsec.Username], PasswordEnv)
 	}
 	security, err := clientsec.New(s)
 	if err != nil {
 		return nil, err
 	}
 	for _, warning := range security.Warnings() {
-		fmt.Fprintf(f.p.Stderr, "warning: %s\n", warning)
+		fmt.Fprintf(f.env.Stderr, "warning: %s\n", warning)
 	}
 	return security, nil
 }
 
-func hasLogin(s clientsec.Settings) bool {
+func HasLogin(s clientsec.Settings) bool {
 	return s[clientsec.Username]+s[clientsec.JAASConfig]+s[clientsec.Token]+s[clientsec.TokenURL] != ""
+}
+
+// PasswordMechanisms returns what a visitor's password is tried with. PLAIN shows it to the network,
+// so without TLS it has to be asked for.
+func PasswordMechanisms(named string, useTLS bool) []string {
+	switch scram := []string{clientsec.Scram512, clientsec.Scram256}; {
+	case strings.EqualFold(named, clientsec.OAuthBearer):
+		return nil
+	case useTLS || strings.EqualFold(named, clientsec.Plain):
+		return append(scram, clientsec.Plain)
+	default:
+		return scram
+	}
 }

@@ -1,72 +1,73 @@
-package cli
+package remote
 
 import (
 	"cmp"
 	"fmt"
 	"strings"
 
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
-// connection returns the brokers and the security that the flags, the environment, a file or a
+// Connection returns the brokers and the security that the flags, the environment, a file or a
 // context name. It asks for a password at most once.
-func (f *clientFlags) connection() ([]string, *clientsec.Security, error) {
-	seeds, err := f.seeds()
+func (f *Brokers) Connection() ([]string, *clientsec.Security, error) {
+	seeds, err := f.Seeds()
 	if err != nil {
 		return nil, nil, err
 	}
 	f.secure.Do(func() {
 		switch {
 		case f.security != nil:
-		case f.flags == nil:
-			f.security, f.secureErr = clientsec.New(f.settings)
+		case f.Flags == nil:
+			f.security, f.secureErr = clientsec.New(f.Settings)
 		default:
-			f.security, f.secureErr = f.secFlags.security(f.settings)
+			f.security, f.secureErr = f.SecurityFlags.Security(f.Settings)
 		}
 	})
 	return seeds, f.security, f.secureErr
 }
 
-// seeds returns the addresses of the brokers.
-func (f *clientFlags) seeds() ([]string, error) {
+// Seeds returns the addresses of the brokers.
+func (f *Brokers) Seeds() ([]string, error) {
 	if f.resolve.Do(func() { f.resolveErr = f.applyTarget() }); f.resolveErr != nil {
 		return nil, f.resolveErr
 	}
-	seeds, _, err := parseSeeds(f.brokers)
+	seeds, _, err := ParseSeeds(f.Addrs)
 	return seeds, err
 }
 
 // applyTarget sets brokers and settings. A file of --command-config takes the place of a context.
 // Brokers from a flag or the environment get the credentials of a context only if a flag names it.
-func (f *clientFlags) applyTarget() error {
-	if f.flags == nil {
+func (f *Brokers) applyTarget() error {
+	if f.Flags == nil {
 		return nil
 	}
-	fromEnv, _ := f.p.getenv(brokersEnv)
-	named := f.flags.Changed("brokers") || fromEnv != ""
-	base, name, err := f.secFlags.base(f.context, !named)
+	fromEnv, _ := f.Env.Getenv(BrokersEnv)
+	named := f.Flags.Changed("brokers") || fromEnv != ""
+	base, name, err := f.SecurityFlags.Base(f.context, !named)
 	if err != nil {
 		return err
 	}
-	if len(base.Brokers) > 0 && !f.flags.Changed("brokers") && (fromEnv == "" || f.secFlags.noEnv) {
-		f.brokers, f.brokersFrom = strings.Join(base.Brokers, ","), name
+	if len(base.Brokers) > 0 && !f.Flags.Changed("brokers") && (fromEnv == "" || f.SecurityFlags.noEnv) {
+		f.Addrs, f.brokersFrom = strings.Join(base.Brokers, ","), name
 	}
 	f.registryURL, f.connectURL = base.RegistryURL, base.ConnectURL
-	_, scheme, err := parseSeeds(f.brokers)
+	_, scheme, err := ParseSeeds(f.Addrs)
 	if err == nil {
-		f.settings, err = f.secFlags.settings(base.Settings, scheme)
+		f.Settings, err = f.SecurityFlags.Settings(base.Settings, scheme)
 	}
 	return err
 }
 
-// base returns the file of --command-config or else the context that applies, with the name of the
+// Base returns the file of --command-config or else the context that applies, with the name of the
 // latter. The contexts are read only if a flag names one, or if orDefault allows the default.
-func (f *securityFlags) base(context string, orDefault bool) (c clusterContext, name string, err error) {
-	switch f.noEnv = f.flags.Changed("context") || f.flags.Changed(commandConfigFlag); {
+func (f *SecurityFlags) Base(context string, orDefault bool) (c Context, name string, err error) {
+	switch f.noEnv = f.flags.Changed("context") || f.flags.Changed(CommandConfigFlag); {
 	case context == "" && f.flags.Changed("context"): // as from an unset shell variable
-		return c, "", usagef("--context is empty; moldau ctx ls lists the contexts")
-	case context != "" && f.flags.Changed(commandConfigFlag):
-		return c, "", usagef("--context and --%s both say how to connect; give one of them", commandConfigFlag)
+		return c, "", command.Usagef("--context is empty; moldau ctx ls lists the contexts")
+	case context != "" && f.flags.Changed(CommandConfigFlag):
+		return c, "", command.Usagef("--context and --%s both say how to connect; give one of them", CommandConfigFlag)
 	}
 	if err := f.check(); err != nil {
 		return c, "", err
@@ -79,16 +80,16 @@ func (f *securityFlags) base(context string, orDefault bool) (c clusterContext, 
 	if context == "" && !orDefault {
 		return c, "", nil
 	}
-	file, err := f.p.loadContexts()
+	file, err := LoadContexts(f.env)
 	if err != nil {
 		return c, "", err
 	}
-	fromEnv, _ := f.p.getenv(contextEnv)
+	fromEnv, _ := f.env.Getenv(ContextEnv)
 	if name = cmp.Or(context, fromEnv, file.Current); name == "" {
 		return c, "", nil
 	}
-	if c, err = file.find(name); file.exposed && c.Settings.Has(clientsec.IsSecret) {
-		fmt.Fprintf(f.p.Stderr, "warning: other users can read the secrets in %s; run chmod 600 on it\n", file.path)
+	if c, err = file.Find(name); file.exposed && c.Settings.Has(clientsec.IsSecret) {
+		fmt.Fprintf(f.env.Stderr, "warning: other users can read the secrets in %s; run chmod 600 on it\n", file.path)
 	}
 	return c, name, err
 }

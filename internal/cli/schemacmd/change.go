@@ -1,4 +1,4 @@
-package cli
+package schemacmd
 
 import (
 	"cmp"
@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
 )
 
 const schemaRemoveHelp = `Delete subjects, or single versions. Without --yes this is a dry run.
@@ -28,15 +30,15 @@ type removedSchemas struct {
 	whole bool // the subject, and not one version
 }
 
-func (p *Program) schemaRemove() *cobra.Command {
+func schemaRemove(env *command.Env) *cobra.Command {
 	var yes, permanent bool
-	cmd := p.schemaCommand(&cobra.Command{
+	cmd := schemaCommand(env, &cobra.Command{
 		Use:     "rm SUBJECT[:VERSION]...",
 		Aliases: []string{"delete"},
 		Short:   "Delete subjects or versions",
 		Long:    schemaRemoveHelp,
 		Example: "  moldau schema rm orders-value:1\n  moldau schema rm orders-value --yes",
-		Args:    names(1, -1, "at least one subject"),
+		Args:    command.Args(1, -1, "at least one subject"),
 	}, "table", func(ctx context.Context, r *schemaRun, args []string) error {
 		plan := make([]removedSchemas, len(args))
 		for i, arg := range args {
@@ -45,8 +47,8 @@ func (p *Program) schemaRemove() *cobra.Command {
 				return err
 			}
 		}
-		if !yes && p.interactive() {
-			if err := p.confirm(ctx, removalQuestion(plan)); err != nil {
+		if !yes && env.Interactive() {
+			if err := env.Confirm(ctx, removalQuestion(plan)); err != nil {
 				return err
 			}
 			yes = true
@@ -77,18 +79,18 @@ func removalQuestion(plan []removedSchemas) string {
 
 // find sets the subject and the versions that an argument names.
 func (s *removedSchemas) find(ctx context.Context, client *sr.Client, arg string) error {
-	at, err := parseSubjectVersion(arg)
+	at, err := ParseSubjectVersion(arg)
 	if err != nil {
 		return err
 	}
 	if s.Permanent {
 		ctx = sr.WithParams(ctx, sr.ShowDeleted)
 	}
-	if s.Subject, s.whole = at.subject, at.subject == arg; s.whole {
-		s.Versions, err = client.SubjectVersions(ctx, at.subject)
-		return at.explain(err)
+	if s.Subject, s.whole = at.Subject, at.Subject == arg; s.whole {
+		s.Versions, err = client.SubjectVersions(ctx, at.Subject)
+		return at.Explain(err)
 	}
-	found, err := at.fetch(ctx, client)
+	found, err := at.Fetch(ctx, client)
 	s.Versions = []int{found.Version}
 	return err
 }
@@ -109,17 +111,17 @@ func (s *removedSchemas) remove(ctx context.Context, client *sr.Client) error {
 }
 
 func (r *schemaRun) printRemoved(all []removedSchemas) error {
-	if r.output.json() {
-		return printJSON(r.p.Stdout, all)
+	if r.output.JSON() {
+		return display.PrintJSON(r.env.Stdout, all)
 	} else if len(all) == 0 {
 		return nil
 	}
-	tab, total := newTable(r.p.Stdout, "SUBJECT", "VERSIONS"), 0
+	tab, total := display.NewTable(r.env.Stdout, "SUBJECT", "VERSIONS"), 0
 	for _, s := range all {
-		tab.row(s.Subject, strings.ReplaceAll(strings.Trim(fmt.Sprint(s.Versions), "[]"), " ", ","))
+		tab.Row(s.Subject, strings.ReplaceAll(strings.Trim(fmt.Sprint(s.Versions), "[]"), " ", ","))
 		total += len(s.Versions)
 	}
-	if err := tab.flush(); err != nil {
+	if err := tab.Flush(); err != nil {
 		return err
 	}
 	summary := "Deleted %s"
@@ -129,7 +131,7 @@ func (r *schemaRun) printRemoved(all []removedSchemas) error {
 	if all[0].Permanent {
 		summary += " permanently.\nRecords with their ids can no longer be decoded, unless another subject has the same schema"
 	}
-	_, err := fmt.Fprintf(r.p.Stdout, "\n"+summary+".\n", prose.Count(total, "version"))
+	_, err := fmt.Fprintf(r.env.Stdout, "\n"+summary+".\n", prose.Count(total, "version"))
 	return err
 }
 
@@ -138,7 +140,7 @@ var levelNames = []string{"backward", "backward-transitive", "forward", "forward
 // parseLevel also takes the registry's spelling, such as FULL_TRANSITIVE.
 func parseLevel(flag, text string) (level sr.CompatibilityLevel, err error) {
 	if level.UnmarshalText([]byte(strings.ToUpper(strings.ReplaceAll(text, "-", "_")))) != nil {
-		return 0, usagef("%s %s: it must be one of %s", flag, text, strings.Join(levelNames, ", "))
+		return 0, command.Usagef("%s %s: it must be one of %s", flag, text, strings.Join(levelNames, ", "))
 	}
 	return level, nil
 }
@@ -154,15 +156,15 @@ type shownLevel struct {
 	Source  string `json:"source"` // subject or default
 }
 
-func (p *Program) schemaCompat() *cobra.Command {
+func schemaCompat(env *command.Env) *cobra.Command {
 	var set string
 	var reset bool
 	var cmd *cobra.Command
-	cmd = p.schemaCommand(&cobra.Command{
+	cmd = schemaCommand(env, &cobra.Command{
 		Use:     "compat [SUBJECT]",
 		Short:   "Show or set the compatibility level of a subject, or the registry's default",
 		Example: "  moldau schema compat\n  moldau schema compat orders-value --set full-transitive\n  moldau schema compat orders-value --reset",
-		Args:    names(0, 1, "at most one subject, and a level with --set"),
+		Args:    command.Args(0, 1, "at most one subject, and a level with --set"),
 	}, "table", func(ctx context.Context, r *schemaRun, args []string) (err error) {
 		subject := sr.GlobalSubject
 		if len(args) == 1 {
@@ -182,9 +184,9 @@ func (p *Program) schemaCompat() *cobra.Command {
 	})
 	cmd.Flags().StringVar(&set, "set", "", "set the `level`: "+strings.Join(levelNames, ", "))
 	cmd.Flags().BoolVar(&reset, "reset", false, "remove the level, so that the default applies")
-	completeChoices(cmd, "set", levelNames...)
+	command.CompleteChoices(cmd, "set", levelNames...)
 	cmd.MarkFlagsMutuallyExclusive("set", "reset")
-	cmd.ValidArgsFunction = firstArgument(cmd.ValidArgsFunction)
+	cmd.ValidArgsFunction = command.FirstArgument(cmd.ValidArgsFunction)
 	return cmd
 }
 
@@ -208,13 +210,13 @@ func (r *schemaRun) showLevel(ctx context.Context, subject string) error {
 	}
 	if subject != sr.GlobalSubject {
 		if _, err := r.client.SubjectVersions(ctx, subject); hasRegistryCode(err, codeNoSubject) {
-			r.p.warn(fmt.Sprintf("subject %q has no schemas yet; check its name, and give a level with --set", subject))
+			r.env.Warn(fmt.Sprintf("subject %q has no schemas yet; check its name, and give a level with --set", subject))
 		}
 	}
-	if shown.Level = levelName(result.Level); r.output.json() {
-		return printJSON(r.p.Stdout, shown)
+	if shown.Level = levelName(result.Level); r.output.JSON() {
+		return display.PrintJSON(r.env.Stdout, shown)
 	}
-	tab := newTable(r.p.Stdout, "SUBJECT", "LEVEL", "SOURCE")
-	tab.row(cmp.Or(subject, "*"), shown.Level, shown.Source)
-	return tab.flush()
+	tab := display.NewTable(r.env.Stdout, "SUBJECT", "LEVEL", "SOURCE")
+	tab.Row(cmp.Or(subject, "*"), shown.Level, shown.Source)
+	return tab.Flush()
 }

@@ -1,4 +1,4 @@
-package cli
+package schemacmd
 
 import (
 	"cmp"
@@ -15,6 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/internal/schema/formats"
 )
@@ -54,23 +57,23 @@ type schemaCheckFlags struct {
 }
 
 // A schemaCheck returns the result for a file and its reasons. An error means that there is no result.
-type schemaCheck func(subject string, file schemaFile) (result string, messages []string, err error)
+type schemaCheck func(subject string, file File) (result string, messages []string, err error)
 
-func (p *Program) schemaCheck() *cobra.Command {
+func schemaCheckCommand(env *command.Env) *cobra.Command {
 	var flags schemaCheckFlags
-	cmd := p.schemaCommand(&cobra.Command{
+	cmd := schemaCommand(env, &cobra.Command{
 		Use:   "check [SUBJECT=]FILE...",
 		Short: "Check that schema files are valid and compatible",
 		Long:  schemaCheckHelp,
 		Example: "  moldau schema check orders-value order.avsc\n  moldau schema check schemas/*.avsc payments-value=payment.proto\n" +
 			"  git show main:order.avsc | moldau schema check order.avsc --against - --level full",
-		Args: names(1, -1, "at least one file"),
+		Args: command.Args(1, -1, "at least one file"),
 	}, "text", flags.run)
 	flags.files.add(cmd)
 	cmd.Flags().StringArrayVar(&flags.against, "against", nil, "check against this `file` instead of the registry; may be repeated, oldest first")
 	cmd.Flags().StringArrayVar(&flags.imports, "import", nil, "with --against, a schema that the files refer to, NAME=FILE; repeat it with dependencies first")
 	cmd.Flags().StringVar(&flags.level, "level", "", "with --against, the compatibility level (default backward)")
-	completeChoices(cmd, "level", levelNames...)
+	command.CompleteChoices(cmd, "level", levelNames...)
 	cmd.MarkFlagsMutuallyExclusive("against", "ref")
 	return orFiles(cmd)
 }
@@ -80,7 +83,7 @@ func (f *schemaCheckFlags) run(ctx context.Context, r *schemaRun, args []string)
 	if len(f.against) > 0 {
 		prepare = f.offline
 	} else if f.level != "" || len(f.imports) > 0 {
-		return usagef("--level and --import need --against; a registry uses the subject's level, and --ref")
+		return command.Usagef("--level and --import need --against; a registry uses the subject's level, and --ref")
 	}
 	check, err := prepare(ctx, r)
 	if err != nil {
@@ -92,10 +95,10 @@ func (f *schemaCheckFlags) run(ctx context.Context, r *schemaRun, args []string)
 		if len(f.against) > 0 {
 			v.Subject = ""
 		} else if err := checkSubject(v.Subject); err != nil {
-			return usagef("%s has no subject; write it as SUBJECT=%[1]s", v.File)
+			return command.Usagef("%s has no subject; write it as SUBJECT=%[1]s", v.File)
 		}
-		file, err := r.p.readSchemaFile(ctx, v.File, f.files.format)
-		if _, usage := errors.AsType[*usageError](err); usage {
+		file, err := ReadFile(ctx, r.env, v.File, f.files.format)
+		if _, usage := errors.AsType[*command.UsageError](err); usage {
 			return err
 		} else if err != nil {
 			v.Result, v.Messages = resultInvalid, []string{strings.TrimPrefix(err.Error(), file.name+": ")}
@@ -109,7 +112,7 @@ func (f *schemaCheckFlags) run(ctx context.Context, r *schemaRun, args []string)
 
 // checkTargets reads [SUBJECT=]FILE..., or SUBJECT FILE as schema put takes them.
 func checkTargets(args []string) (targets []schemaVerdict) {
-	if len(args) == 2 && !isSchemaFile(args[0]) && !hasSchemaExtension(args[0]) && !strings.Contains(args[0], "=") {
+	if len(args) == 2 && !IsFile(args[0]) && !hasSchemaExtension(args[0]) && !strings.Contains(args[0], "=") {
 		return []schemaVerdict{{Subject: args[0], File: args[1]}}
 	}
 	for _, arg := range args {
@@ -117,7 +120,7 @@ func checkTargets(args []string) (targets []schemaVerdict) {
 		switch {
 		case arg == "-":
 			subject, file = "", arg
-		case !named || isSchemaFile(arg):
+		case !named || IsFile(arg):
 			subject, file = strings.TrimSuffix(filepath.Base(arg), filepath.Ext(arg)), arg
 		}
 		targets = append(targets, schemaVerdict{Subject: subject, File: file})
@@ -141,10 +144,10 @@ func (r *schemaRun) printVerdicts(verdicts []schemaVerdict) (err error) {
 			fmt.Fprintf(&text, "      %s\n", message)
 		}
 	}
-	if r.output.json() {
-		err = printJSON(r.p.Stdout, verdicts)
+	if r.output.JSON() {
+		err = display.PrintJSON(r.env.Stdout, verdicts)
 	} else {
-		_, err = io.WriteString(r.p.Stdout, safeLines(text.String()))
+		_, err = io.WriteString(r.env.Stdout, display.SafeLines(text.String()))
 	}
 	if err == nil && failed > 0 {
 		err = fmt.Errorf("%d of %s failed the check", failed, prose.Count(len(verdicts), "schema"))
@@ -154,7 +157,7 @@ func (r *schemaRun) printVerdicts(verdicts []schemaVerdict) (err error) {
 
 func (f *schemaCheckFlags) online(ctx context.Context, r *schemaRun) (schemaCheck, error) {
 	references, err := f.files.resolveReferences(ctx, r.client)
-	return func(subject string, file schemaFile) (result string, messages []string, err error) {
+	return func(subject string, file File) (result string, messages []string, err error) {
 		request := file.request(references)
 		switch _, err = lookUpSchema(ctx, r.client, subject, request); {
 		case err == nil:
@@ -162,7 +165,7 @@ func (f *schemaCheckFlags) online(ctx context.Context, r *schemaRun) (schemaChec
 		case hasRegistryCode(err, codeNoSubject): // a registry does not parse a schema for it
 			if _, err = file.parse(ctx, r.client, subject, references); err == nil {
 				return resultNewSubject, nil, nil
-			} else if _, unreachable := errors.AsType[transportError](err); !unreachable {
+			} else if _, unreachable := errors.AsType[remote.TransportError](err); !unreachable {
 				return resultInvalid, []string{err.Error()}, nil
 			}
 		case hasRegistryCode(err, codeNoSchema):
@@ -170,7 +173,7 @@ func (f *schemaCheckFlags) online(ctx context.Context, r *schemaRun) (schemaChec
 				return verdictOf(messages), messages, nil
 			}
 		}
-		if hasRegistryStatus(err, http.StatusUnprocessableEntity) {
+		if remote.HasRegistryStatus(err, http.StatusUnprocessableEntity) {
 			return resultInvalid, []string{err.Error()}, nil
 		}
 		return "", nil, err
@@ -214,7 +217,7 @@ func findingText(description, kind string) string { return description + " (" + 
 
 // A parsedFile is an earlier version in a check without a registry.
 type parsedFile struct {
-	schemaFile
+	File
 	parsed schema.Schema
 }
 
@@ -223,13 +226,13 @@ func (f *schemaCheckFlags) offline(ctx context.Context, r *schemaRun) (schemaChe
 	if err != nil {
 		return nil, err
 	}
-	imports, err := f.readImports(ctx, r.p)
+	imports, err := f.readImports(ctx, r.env)
 	if err != nil {
 		return nil, err
 	}
 	var earlier []parsedFile
 	for _, path := range f.against {
-		file, err := r.p.readSchemaFile(ctx, path, f.files.format)
+		file, err := ReadFile(ctx, r.env, path, f.files.format)
 		if err != nil {
 			return nil, err
 		}
@@ -242,7 +245,7 @@ func (f *schemaCheckFlags) offline(ctx context.Context, r *schemaRun) (schemaChe
 	if !strings.HasSuffix(levelName(level), "transitive") {
 		earlier = earlier[len(earlier)-1:]
 	}
-	return func(_ string, file schemaFile) (result string, messages []string, err error) {
+	return func(_ string, file File) (result string, messages []string, err error) {
 		parsed, err := formats.Parse(schema.Source{Format: file.format, Text: file.text, Imports: imports})
 		if err != nil {
 			return resultInvalid, []string{err.Error()}, nil
@@ -256,13 +259,13 @@ func (f *schemaCheckFlags) offline(ctx context.Context, r *schemaRun) (schemaChe
 	}, nil
 }
 
-func (f *schemaCheckFlags) readImports(ctx context.Context, p *Program) (imports []schema.Import, err error) {
+func (f *schemaCheckFlags) readImports(ctx context.Context, env *command.Env) (imports []schema.Import, err error) {
 	for _, arg := range f.imports {
 		name, path, ok := strings.Cut(arg, "=")
 		if !ok || name == "" {
-			return nil, usagef("--import %s: write it as NAME=FILE, where NAME is the Avro type, the Protobuf import or the $ref", arg)
+			return nil, command.Usagef("--import %s: write it as NAME=FILE, where NAME is the Avro type, the Protobuf import or the $ref", arg)
 		}
-		_, text, err := p.readText(ctx, path)
+		_, text, err := env.ReadText(ctx, path)
 		if err != nil {
 			return nil, err
 		}

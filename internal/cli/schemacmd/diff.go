@@ -1,4 +1,4 @@
-package cli
+package schemacmd
 
 import (
 	"context"
@@ -10,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/schema"
 )
 
@@ -26,31 +29,31 @@ type schemaDifference struct {
 
 // A diffSide is one of the two schemas.
 type diffSide struct {
-	schemaFile
+	File
 	subject    string // "" for a file
 	references []sr.SchemaReference
 }
 
-func (p *Program) schemaDiff() *cobra.Command {
+func schemaDiff(env *command.Env) *cobra.Command {
 	var files schemaFileFlags
 	var exitCode bool
-	cmd := p.schemaCommand(&cobra.Command{
+	cmd := schemaCommand(env, &cobra.Command{
 		Use:     "diff OLD [NEW]",
 		Short:   "Compare two versions, or a version and a file",
 		Long:    schemaDiffHelp,
 		Example: "  moldau schema diff orders-value\n  moldau schema diff orders-value:1 orders-value:3\n  moldau schema diff orders-value order.avsc",
-		Args:    names(1, 2, "one subject, or two subjects or files"),
+		Args:    command.Args(1, 2, "one subject, or two subjects or files"),
 	}, "text", func(ctx context.Context, r *schemaRun, args []string) error {
 		d, err := r.compare(ctx, &files, args)
 		if err != nil {
 			return err
-		} else if r.output.json() {
-			err = printJSON(p.Stdout, d)
+		} else if r.output.JSON() {
+			err = display.PrintJSON(env.Stdout, d)
 		} else {
-			_, err = fmt.Fprint(r.p.Stdout, d.Diff)
+			_, err = fmt.Fprint(r.env.Stdout, d.Diff)
 		}
 		if err == nil && exitCode && !d.Equal {
-			return errSilent
+			return command.ErrSilent
 		}
 		return err
 	})
@@ -86,41 +89,41 @@ func (r *schemaRun) compare(ctx context.Context, files *schemaFileFlags, args []
 
 // withPrevious returns the arguments that compare a version with the one before it.
 func withPrevious(ctx context.Context, client *sr.Client, arg string) ([]string, error) {
-	if isSchemaFile(arg) {
-		return nil, usagef("%s is a file; name a subject or another file to compare it with", arg)
+	if IsFile(arg) {
+		return nil, command.Usagef("%s is a file; name a subject or another file to compare it with", arg)
 	}
-	at, err := parseSubjectVersion(arg)
+	at, err := ParseSubjectVersion(arg)
 	if err != nil {
 		return nil, err
 	}
-	found, err := at.fetch(ctx, client)
+	found, err := at.Fetch(ctx, client)
 	if err != nil {
 		return nil, err
 	}
-	versions, err := client.SubjectVersions(ctx, at.subject)
+	versions, err := client.SubjectVersions(ctx, at.Subject)
 	if err != nil {
 		return nil, err
 	}
 	if versions = slices.DeleteFunc(versions, func(v int) bool { return v >= found.Version }); len(versions) == 0 {
-		return nil, fmt.Errorf("subject %q has no version before %d; name a file or another subject to compare it with", at.subject, found.Version)
+		return nil, fmt.Errorf("subject %q has no version before %d; name a file or another subject to compare it with", at.Subject, found.Version)
 	}
-	return []string{fmt.Sprintf("%s:%d", at.subject, slices.Max(versions)), fmt.Sprintf("%s:%d", at.subject, found.Version)}, nil
+	return []string{fmt.Sprintf("%s:%d", at.Subject, slices.Max(versions)), fmt.Sprintf("%s:%d", at.Subject, found.Version)}, nil
 }
 
 func (r *schemaRun) readSide(ctx context.Context, files *schemaFileFlags, arg string) (side diffSide, err error) {
-	if isSchemaFile(arg) {
-		if side.schemaFile, err = r.p.readSchemaFile(ctx, arg, files.format); err == nil {
+	if IsFile(arg) {
+		if side.File, err = ReadFile(ctx, r.env, arg, files.format); err == nil {
 			side.references, err = files.resolveReferences(ctx, r.client)
 		}
 		return side, err
 	}
-	at, err := parseSubjectVersion(arg)
+	at, err := ParseSubjectVersion(arg)
 	if err != nil {
 		return side, err
 	}
-	found, err := at.fetch(ctx, r.client)
-	file := schemaFile{fmt.Sprintf("%s:%d", at.subject, found.Version), schema.Format(found.Type.String()), found.Schema.Schema}
-	return diffSide{file, at.subject, found.References}, err
+	found, err := at.Fetch(ctx, r.client)
+	file := File{fmt.Sprintf("%s:%d", at.Subject, found.Version), schema.Format(found.Type.String()), found.Schema.Schema}
+	return diffSide{file, at.Subject, found.References}, err
 }
 
 // diffText ends with the references, because a version can differ in nothing else.
@@ -129,7 +132,7 @@ func (r *schemaRun) diffText(ctx context.Context, side diffSide) string {
 	if parsed, err := side.parse(ctx, r.client, side.subject, side.references); err == nil {
 		text = parsed.Canonical()
 	} else {
-		r.p.warn(fmt.Sprintf("%s cannot be parsed, so its text is compared as it is: %v", side.name, plainRegistryError(err)))
+		r.env.Warn(fmt.Sprintf("%s cannot be parsed, so its text is compared as it is: %v", side.name, remote.PlainRegistryError(err)))
 	}
 	text = prettySchema(text)
 	for _, ref := range side.references {

@@ -1,4 +1,4 @@
-package cli
+package schemacmd
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/internal/schema/formats"
 )
@@ -23,8 +24,8 @@ import (
 // schemaExtensions are the extensions of schema files, with their format if they have only one.
 var schemaExtensions = map[string]schema.Format{".avsc": schema.Avro, ".avro": schema.Avro, ".proto": schema.Protobuf, ".json": "", ".jsonschema": schema.JSON}
 
-// A schemaFile is a schema as a user has saved it.
-type schemaFile struct {
+// A File is a schema as a user has saved it.
+type File struct {
 	name   string
 	format schema.Format
 	text   string // in UTF-8 with LF, so that the same schema is sent from every system
@@ -35,9 +36,9 @@ func hasSchemaExtension(name string) bool {
 	return ok
 }
 
-// isSchemaFile reports whether an argument that can be a subject or a file is the latter. Subjects
+// IsFile reports whether an argument that can be a subject or a file is the latter. Subjects
 // are often named like files, so only one that exists counts.
-func isSchemaFile(arg string) bool {
+func IsFile(arg string) bool {
 	info, err := os.Stat(arg)
 	return arg == "-" || err == nil && !info.IsDir()
 }
@@ -51,7 +52,7 @@ type schemaFileFlags struct {
 func (f *schemaFileFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&f.format, "format", "f", "", "avro, protobuf or json; by the file's extension or content if not given")
 	cmd.Flags().StringArrayVar(&f.references, "ref", nil, "a schema that the file refers to, NAME=SUBJECT[:VERSION]; may be repeated")
-	completeChoices(cmd, "format", "avro", "protobuf", "json")
+	command.CompleteChoices(cmd, "format", "avro", "protobuf", "json")
 	_ = cmd.RegisterFlagCompletionFunc("ref", cobra.NoFileCompletions)
 }
 
@@ -60,28 +61,28 @@ func (f *schemaFileFlags) resolveReferences(ctx context.Context, client *sr.Clie
 	for _, arg := range f.references {
 		name, target, ok := strings.Cut(arg, "=")
 		if !ok || name == "" {
-			return nil, usagef("--ref %s: write it as NAME=SUBJECT[:VERSION], where NAME is the Avro type, the Protobuf import or the $ref", arg)
+			return nil, command.Usagef("--ref %s: write it as NAME=SUBJECT[:VERSION], where NAME is the Avro type, the Protobuf import or the $ref", arg)
 		}
-		at, err := parseSubjectVersion(target)
+		at, err := ParseSubjectVersion(target)
 		if err != nil {
 			return nil, err
 		}
-		found, err := at.fetch(ctx, client)
+		found, err := at.Fetch(ctx, client)
 		if err != nil {
 			return nil, fmt.Errorf("--ref %s: %w", arg, err)
 		}
-		all = append(all, sr.SchemaReference{Name: name, Subject: at.subject, Version: found.Version})
+		all = append(all, sr.SchemaReference{Name: name, Subject: at.Subject, Version: found.Version})
 	}
 	return all, nil
 }
 
-// readSchemaFile reads a file, or standard input for "-". format is the value of --format.
-func (p *Program) readSchemaFile(ctx context.Context, path, format string) (file schemaFile, err error) {
+// ReadFile reads a file, or standard input for "-". format is the value of --format.
+func ReadFile(ctx context.Context, env *command.Env, path, format string) (file File, err error) {
 	file.format = schema.Format(strings.ToUpper(format))
 	if !slices.Contains([]schema.Format{"", schema.Avro, schema.Protobuf, schema.JSON}, file.format) {
-		return file, usagef("--format %s: it must be avro, protobuf or json", format)
+		return file, command.Usagef("--format %s: it must be avro, protobuf or json", format)
 	}
-	if file.name, file.text, err = p.readText(ctx, path); err != nil {
+	if file.name, file.text, err = env.ReadText(ctx, path); err != nil {
 		return file, err
 	}
 	file.text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(file.text)
@@ -123,14 +124,14 @@ func detectFormat(text string) (schema.Format, error) {
 	return "", errUnknownFormat
 }
 
-func (f schemaFile) request(references []sr.SchemaReference) sr.Schema {
+func (f File) request(references []sr.SchemaReference) sr.Schema {
 	s := sr.Schema{Schema: f.text, References: references}
 	_ = s.Type.UnmarshalText([]byte(f.format)) // the formats have the registry's names
 	return s
 }
 
 // parse parses the file here, with the references from the registry.
-func (f schemaFile) parse(ctx context.Context, client *sr.Client, subject string, references []sr.SchemaReference) (schema.Schema, error) {
+func (f File) parse(ctx context.Context, client *sr.Client, subject string, references []sr.SchemaReference) (schema.Schema, error) {
 	qualify := func(subject string, references []sr.SchemaReference) (all []schema.Reference) {
 		in, _ := schema.SplitSubject(subject)
 		for _, r := range references {

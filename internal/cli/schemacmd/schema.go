@@ -1,4 +1,4 @@
-package cli
+package schemacmd
 
 import (
 	"cmp"
@@ -12,12 +12,15 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/serde"
 )
 
-func (p *Program) schemas() *cobra.Command {
-	cmd := group("schema", "List, register, check and compare the schemas of a registry",
-		p.schemaList(), p.schemaGet(), p.schemaPut(), p.schemaCheck(), p.schemaDiff(), p.schemaRemove(), p.schemaCompat())
+func NewCommand(env *command.Env) *cobra.Command {
+	cmd := command.Group("schema", "List, register, check and compare the schemas of a registry",
+		schemaList(env), schemaGet(env), schemaPut(env), schemaCheckCommand(env), schemaDiff(env), schemaRemove(env), schemaCompat(env))
 	cmd.Long = `List, register, check and compare the schemas of a registry.
 These commands work with Moldau's registry and with any other that has Confluent's REST API. moldau dev includes one.`
 	return cmd
@@ -25,25 +28,25 @@ These commands work with Moldau's registry and with any other that has Confluent
 
 // A schemaRun is what a schema command works with.
 type schemaRun struct {
-	p      *Program
-	flags  restFlags
-	output outputFlag
+	env    *command.Env
+	flags  remote.REST
+	output command.OutputFlag
 	client *sr.Client
 }
 
 // schemaCommand completes cmd as a client of a registry, whose arguments are subjects.
-func (p *Program) schemaCommand(cmd *cobra.Command, format string, do func(context.Context, *schemaRun, []string) error) *cobra.Command {
-	r := &schemaRun{p: p, flags: restFlags{p: p}}
-	cmd.RunE = run(func(cmd *cobra.Command, args []string) (err error) {
-		if r.client, err = r.flags.registry(); err != nil {
+func schemaCommand(env *command.Env, cmd *cobra.Command, format string, do func(context.Context, *schemaRun, []string) error) *cobra.Command {
+	r := &schemaRun{env: env, flags: remote.REST{Env: env}}
+	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
+		if r.client, err = r.flags.Registry(); err != nil {
 			return err
 		}
-		return plainRegistryError(do(cmd.Context(), r, args))
+		return remote.PlainRegistryError(do(cmd.Context(), r, args))
 	})
-	r.flags.addFor(cmd, registryService)
-	r.output.add(cmd, format, "json")
-	cmd.ValidArgsFunction = r.flags.complete(func(ctx context.Context) ([]string, error) {
-		client, err := r.flags.registry()
+	r.flags.Add(cmd, remote.RegistryService)
+	r.output.Add(cmd, format, "json")
+	cmd.ValidArgsFunction = r.flags.Complete(func(ctx context.Context) ([]string, error) {
+		client, err := r.flags.Registry()
 		if err != nil {
 			return nil, err
 		}
@@ -65,8 +68,8 @@ func orFiles(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// storedSchema is a version of a subject, as the schema commands print it with -o json.
-type storedSchema struct {
+// StoredSchema is a version of a subject, as the schema commands print it with -o json.
+type StoredSchema struct {
 	Subject    string               `json:"subject,omitempty"`
 	Version    int                  `json:"version,omitempty"`
 	ID         int                  `json:"id"`
@@ -76,25 +79,25 @@ type storedSchema struct {
 	Result     string               `json:"result,omitempty"` // only of put
 }
 
-func newStoredSchema(s sr.SubjectSchema) storedSchema {
-	return storedSchema{
+func newStoredSchema(s sr.SubjectSchema) StoredSchema {
+	return StoredSchema{
 		Subject: s.Subject, Version: s.Version, ID: s.ID, Format: strings.ToLower(s.Type.String()),
 		References: append([]sr.SchemaReference{}, s.References...),
 	}
 }
 
-func (p *Program) schemaList() *cobra.Command {
-	cmd := p.schemaCommand(&cobra.Command{
+func schemaList(env *command.Env) *cobra.Command {
+	cmd := schemaCommand(env, &cobra.Command{
 		Use:     "ls [SUBJECT]",
 		Aliases: []string{"list"},
 		Short:   "List the subjects with their latest versions, or the versions of one",
-		Args:    names(0, 1, "at most one subject"),
+		Args:    command.Args(0, 1, "at most one subject"),
 	}, "table", func(ctx context.Context, r *schemaRun, args []string) error {
 		found, err := listSchemas(ctx, r.client, args)
 		if err != nil {
 			return err
 		}
-		list, tab := []storedSchema{}, newTable(p.Stdout, "SUBJECT", "VERSION", "ID", "FORMAT", "REFERENCES")
+		list, tab := []StoredSchema{}, display.NewTable(env.Stdout, "SUBJECT", "VERSION", "ID", "FORMAT", "REFERENCES")
 		for _, s := range found {
 			var references []string
 			for _, ref := range s.References {
@@ -102,14 +105,14 @@ func (p *Program) schemaList() *cobra.Command {
 			}
 			stored := newStoredSchema(s)
 			list = append(list, stored)
-			tab.row(s.Subject, s.Version, s.ID, stored.Format, cmp.Or(strings.Join(references, ","), "-"))
+			tab.Row(s.Subject, s.Version, s.ID, stored.Format, cmp.Or(strings.Join(references, ","), "-"))
 		}
-		if r.output.json() {
-			return printJSON(p.Stdout, list)
+		if r.output.JSON() {
+			return display.PrintJSON(env.Stdout, list)
 		}
-		return tab.flush()
+		return tab.Flush()
 	})
-	cmd.ValidArgsFunction = firstArgument(cmd.ValidArgsFunction)
+	cmd.ValidArgsFunction = command.FirstArgument(cmd.ValidArgsFunction)
 	return cmd
 }
 
@@ -120,7 +123,7 @@ func listSchemas(ctx context.Context, client *sr.Client, subject []string) ([]sr
 			return nil, err
 		}
 		versions, err := client.Schemas(ctx, subject[0])
-		return versions, subjectVersion{subject: subject[0]}.explain(err)
+		return versions, SubjectVersion{Subject: subject[0]}.Explain(err)
 	}
 	subjects, err := client.Subjects(ctx)
 	if err != nil {
@@ -149,34 +152,34 @@ func listSchemas(ctx context.Context, client *sr.Client, subject []string) ([]sr
 	return list, nil
 }
 
-func (p *Program) schemaGet() *cobra.Command {
+func schemaGet(env *command.Env) *cobra.Command {
 	var id uint32
-	cmd := p.schemaCommand(&cobra.Command{
+	cmd := schemaCommand(env, &cobra.Command{
 		Use:     "get SUBJECT[:VERSION]",
 		Short:   "Print a schema",
 		Example: "  moldau schema get orders-value\n  moldau schema get orders-value:1 > order.avsc\n  moldau schema get --id 7",
-		Args:    names(0, 1, "one subject"),
+		Args:    command.Args(0, 1, "one subject"),
 	}, "text", func(ctx context.Context, r *schemaRun, args []string) error {
 		found, err := getSchema(ctx, r.client, args, int(id))
 		if err != nil {
 			return err
 		}
-		if r.output.json() {
+		if r.output.JSON() {
 			stored := newStoredSchema(found)
 			stored.Schema = found.Schema.Schema
-			return printJSON(p.Stdout, stored)
+			return display.PrintJSON(env.Stdout, stored)
 		}
-		_, err = io.WriteString(r.p.Stdout, prettySchema(found.Schema.Schema))
+		_, err = io.WriteString(r.env.Stdout, prettySchema(found.Schema.Schema))
 		return err
 	})
 	cmd.Flags().Uint32Var(&id, "id", 0, "print the schema with this id, as records name it")
-	cmd.ValidArgsFunction = firstArgument(cmd.ValidArgsFunction)
+	cmd.ValidArgsFunction = command.FirstArgument(cmd.ValidArgsFunction)
 	return cmd
 }
 
 func getSchema(ctx context.Context, client *sr.Client, args []string, id int) (found sr.SubjectSchema, err error) {
 	if (id == 0) == (len(args) == 0) {
-		return found, usagef("give either a subject or --id")
+		return found, command.Usagef("give either a subject or --id")
 	}
 	if found.ID = id; id != 0 {
 		if found.Schema, err = client.SchemaByID(ctx, id); hasRegistryCode(err, codeNoSchema) {
@@ -184,24 +187,24 @@ func getSchema(ctx context.Context, client *sr.Client, args []string, id int) (f
 		}
 		return found, err
 	}
-	at, err := parseSubjectVersion(args[0])
+	at, err := ParseSubjectVersion(args[0])
 	if err != nil {
 		return found, err
 	}
-	return at.fetch(ctx, client)
+	return at.Fetch(ctx, client)
 }
 
-func (p *Program) schemaPut() *cobra.Command {
+func schemaPut(env *command.Env) *cobra.Command {
 	var files schemaFileFlags
 	var normalize bool
-	cmd := p.schemaCommand(&cobra.Command{
+	cmd := schemaCommand(env, &cobra.Command{
 		Use:   "put SUBJECT FILE",
 		Short: "Register a schema as the next version of a subject, unless it is one already",
 		Example: "  moldau schema put orders-value order.avsc\n" +
 			"  moldau schema put payments-value payment.proto --ref money.proto=money",
-		Args: names(2, 2, "a subject and a file"),
+		Args: command.Args(2, 2, "a subject and a file"),
 	}, "table", func(ctx context.Context, r *schemaRun, args []string) error {
-		file, err := p.readSchemaFile(ctx, args[1], files.format)
+		file, err := ReadFile(ctx, env, args[1], files.format)
 		if err != nil {
 			return err
 		}
@@ -212,25 +215,25 @@ func (p *Program) schemaPut() *cobra.Command {
 		if normalize {
 			ctx = sr.WithParams(ctx, sr.Normalize)
 		}
-		stored, err := registerSchema(ctx, r.client, args[0], file, references)
+		stored, err := Register(ctx, r.client, args[0], file, references)
 		if err != nil {
 			return err
-		} else if r.output.json() {
-			return printJSON(p.Stdout, stored)
+		} else if r.output.JSON() {
+			return display.PrintJSON(env.Stdout, stored)
 		}
-		tab := newTable(p.Stdout, "SUBJECT", "VERSION", "ID", "RESULT")
-		tab.row(stored.Subject, stored.Version, stored.ID, stored.Result)
-		return tab.flush()
+		tab := display.NewTable(env.Stdout, "SUBJECT", "VERSION", "ID", "RESULT")
+		tab.Row(stored.Subject, stored.Version, stored.ID, stored.Result)
+		return tab.Flush()
 	})
 	files.add(cmd)
 	cmd.Flags().BoolVar(&normalize, "normalize", false, "ignore differences without meaning, such as the order of properties")
 	return orFiles(cmd)
 }
 
-// registerSchema looks first, so that a schema that is there needs no right to write.
-func registerSchema(ctx context.Context, client *sr.Client, subject string, file schemaFile, references []sr.SchemaReference) (storedSchema, error) {
+// Register looks first, so that a schema that is there needs no right to write.
+func Register(ctx context.Context, client *sr.Client, subject string, file File, references []sr.SchemaReference) (StoredSchema, error) {
 	if err := checkSubject(subject); err != nil {
-		return storedSchema{}, err
+		return StoredSchema{}, err
 	}
 	request, result := file.request(references), "unchanged"
 	found, err := lookUpSchema(ctx, client, subject, request)
@@ -240,14 +243,14 @@ func registerSchema(ctx context.Context, client *sr.Client, subject string, file
 		}
 		result = "registered"
 	}
-	if hasRegistryStatus(err, http.StatusConflict) {
+	if remote.HasRegistryStatus(err, http.StatusConflict) {
 		if reasons, checkErr := incompatibilities(ctx, client, subject, request); checkErr == nil && len(reasons) > 0 {
-			return storedSchema{}, fmt.Errorf("%s is incompatible with subject %q; change the schema, or the level with moldau schema compat:\n  %s",
+			return StoredSchema{}, fmt.Errorf("%s is incompatible with subject %q; change the schema, or the level with moldau schema compat:\n  %s",
 				file.name, subject, strings.Join(reasons, "\n  "))
 		}
 	}
 	if err != nil {
-		return storedSchema{}, fmt.Errorf("%s: %w", file.name, err)
+		return StoredSchema{}, fmt.Errorf("%s: %w", file.name, err)
 	}
 	stored := newStoredSchema(found)
 	stored.Result = result

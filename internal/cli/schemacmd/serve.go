@@ -1,4 +1,4 @@
-package cli
+package schemacmd
 
 import (
 	"cmp"
@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/registry"
 	"github.com/moldau/moldau/internal/security/clientsec"
@@ -26,19 +28,19 @@ import (
 const registryGCPercent = 30
 
 type registryServeFlags struct {
-	client clientFlags
-	logs   logFlags
+	client remote.Brokers
+	logs   command.LogFlags
 	config registry.Config
 	listen string
 	login  bool
 }
 
-func (p *Program) registry() *cobra.Command {
-	return group("registry", "Run a schema registry", p.registryServe())
+func NewRegistryCommand(env *command.Env) *cobra.Command {
+	return command.Group("registry", "Run a schema registry", registryServe(env))
 }
 
-func (p *Program) registryServe() *cobra.Command {
-	f := &registryServeFlags{client: clientFlags{p: p}}
+func registryServe(env *command.Env) *cobra.Command {
+	f := &registryServeFlags{client: remote.Brokers{Env: env}}
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run an instance of the schema registry",
@@ -49,8 +51,8 @@ moldau dev includes a registry, and moldau schema is its client.`,
 		Example: `  moldau registry serve -b kafka-1:9092
   moldau registry serve -b kafka-1:9093 --tls --sasl-user registry --listen :8081 \
     --login --https-cert registry.pem --https-key registry.key`,
-		Args: names(0, 0, "no arguments; give the brokers with -b"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), p) }),
+		Args: command.Args(0, 0, "no arguments; give the brokers with -b"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), env) }),
 	}
 	f.add(cmd)
 	return cmd
@@ -72,17 +74,17 @@ func (f *registryServeFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&c.CertFile, "https-cert", "", "serve HTTPS with the certificate chain in this PEM `file`")
 	flags.StringVar(&c.KeyFile, "https-key", "", "PEM `file` with the key of --https-cert")
 	flags.StringVar(&c.PeerCAFile, "https-ca", "", "PEM `file` with the CAs of other instances, besides the system's and --https-cert")
-	f.client.add(cmd)
-	f.logs.add(cmd, "info")
+	f.client.Add(cmd)
+	f.logs.Add(cmd, "info")
 }
 
-func (f *registryServeFlags) run(ctx context.Context, p *Program) error {
-	outliveReaders()
-	logger, _, err := f.logs.logger(p)
+func (f *registryServeFlags) run(ctx context.Context, env *command.Env) error {
+	command.IgnoreClosedPipes()
+	logger, _, err := f.logs.Logger(env)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(f.check(), f.connect(p, logger)); err != nil {
+	if err := cmp.Or(f.check(), f.connect(env, logger)); err != nil {
 		return err
 	}
 	l, err := net.Listen("tcp", f.listen)
@@ -93,12 +95,12 @@ func (f *registryServeFlags) run(ctx context.Context, p *Program) error {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(registryGCPercent)
 	}
-	f.config.Version, f.config.Logger = p.Version, logger
+	f.config.Version, f.config.Logger = env.Version, logger
 	service, err := registry.Start(l, f.config)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(p.Stdout, service.URL())
+	fmt.Fprintln(env.Stdout, service.URL())
 	select {
 	case <-ctx.Done():
 	case err = <-service.Failed():
@@ -112,31 +114,31 @@ func (f *registryServeFlags) run(ctx context.Context, p *Program) error {
 func (f *registryServeFlags) check() error {
 	switch _, _, err := net.SplitHostPort(f.listen); {
 	case err != nil:
-		return usagef("--listen %s: write it as HOST:PORT, for example 127.0.0.1:8081", f.listen)
+		return command.Usagef("--listen %s: write it as HOST:PORT, for example 127.0.0.1:8081", f.listen)
 	case f.config.Topic == "" || f.config.Group == "":
-		return usagef("--topic and --group cannot be empty; give a name, or leave the flag out")
+		return command.Usagef("--topic and --group cannot be empty; give a name, or leave the flag out")
 	case f.config.SessionTimeout <= 0:
-		return usagef("--session-timeout must be positive, for example 10s")
+		return command.Usagef("--session-timeout must be positive, for example 10s")
 	}
 	return nil
 }
 
 // connect sets how the registry and its callers reach the brokers.
-func (f *registryServeFlags) connect(p *Program, logger *slog.Logger) error {
-	seeds, security, err := f.client.connection()
+func (f *registryServeFlags) connect(env *command.Env, logger *slog.Logger) error {
+	seeds, security, err := f.client.Connection()
 	if err != nil {
 		return err
 	}
 	brokers := []kgo.Opt{kgo.SeedBrokers(seeds...)}
-	f.config.Client = slices.Concat(brokers, security.OptionsWith(p.Dial, f.client.timeout))
+	f.config.Client = slices.Concat(brokers, security.OptionsWith(env.Dial, f.client.Timeout))
 	if !f.login {
 		return nil
 	} else if !security.SASL() {
-		return advisedf("--login checks callers by logging in to the brokers, which needs a SASL listener; give the registry its own user with --sasl-user")
+		return command.Advisedf("--login checks callers by logging in to the brokers, which needs a SASL listener; give the registry its own user with --sasl-user")
 	}
 	auth := httpserver.AuthConfig{Client: brokers, Security: security, Logger: logger}
-	if named := f.client.settings[clientsec.Mechanism]; !strings.EqualFold(named, clientsec.OAuthBearer) {
-		auth.Mechanisms = passwordMechanisms(named, security.TLS())
+	if named := f.client.Settings[clientsec.Mechanism]; !strings.EqualFold(named, clientsec.OAuthBearer) {
+		auth.Mechanisms = remote.PasswordMechanisms(named, security.TLS())
 	}
 	f.config.Authenticator, err = httpserver.NewAuthenticator(auth)
 	return err

@@ -1,4 +1,4 @@
-package cli
+package securitycmd
 
 import (
 	"context"
@@ -10,12 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/acl"
 )
 
-func (p *Program) acls() *cobra.Command {
-	return group("acl", "Manage who may do what", p.aclList(), p.aclGrant(), p.aclRevoke(), p.aclWhy())
+func NewACLCommand(env *command.Env) *cobra.Command {
+	return command.Group("acl", "Manage who may do what", aclList(env), aclGrant(env), aclRevoke(env), aclWhy(env))
 }
 
 // parsePrincipal takes a user's name, or TYPE:NAME.
@@ -25,9 +28,9 @@ func parsePrincipal(text string) (string, error) {
 	case !typed && text != "":
 		return "User:" + text, nil
 	case kind == "" || name == "":
-		return "", usagef("%q is not a principal; give a user's name, or TYPE:NAME such as User:alice", text)
+		return "", command.Usagef("%q is not a principal; give a user's name, or TYPE:NAME such as User:alice", text)
 	case kind != "User" && strings.EqualFold(kind, "User"):
-		return "", usagef("principal %q would match nobody; write User:%s", text, name)
+		return "", command.Usagef("principal %q would match nobody; write User:%s", text, name)
 	case strings.Contains(kind, "="): // a certificate's subject with a colon in it
 		return "User:" + text, nil
 	}
@@ -54,7 +57,7 @@ func allOperationWords() []string {
 func parseOperation(text string) (acl.Operation, error) {
 	op, err := kmsg.ParseACLOperation(text)
 	if err != nil || op == kmsg.ACLOperationAny {
-		return 0, usagef("unknown operation %q; the operations are %s", text, strings.Join(allOperationWords(), ", "))
+		return 0, command.Usagef("unknown operation %q; the operations are %s", text, strings.Join(allOperationWords(), ", "))
 	}
 	return op, nil
 }
@@ -62,7 +65,7 @@ func parseOperation(text string) (acl.Operation, error) {
 // checkOperation rejects an operation that no request needs on that type of resource.
 func checkOperation(op acl.Operation, resource acl.ResourceType) error {
 	if known := admin.Operations(resource); !slices.Contains(known, op) {
-		return usagef("a %s has no operation %s; it has %s", enumWord(resource), enumWord(op), strings.Join(operationWords(known), ", "))
+		return command.Usagef("a %s has no operation %s; it has %s", enumWord(resource), enumWord(op), strings.Join(operationWords(known), ", "))
 	}
 	return nil
 }
@@ -76,7 +79,7 @@ func parseACLResource(text string) (acl.ResourceType, string, error) {
 	case name != "" && (resource == acl.Topic || resource == acl.Group || resource == acl.TransactionalID):
 		return resource, name, nil
 	}
-	return 0, "", usagef("%q is not a resource; write topic:NAME, group:NAME, transactional-id:NAME or cluster", text)
+	return 0, "", command.Usagef("%q is not a resource; write topic:NAME, group:NAME, transactional-id:NAME or cluster", text)
 }
 
 // patternText returns a rule's resources as the flags take them: a prefix ends in *.
@@ -93,7 +96,7 @@ func patternText(r admin.ACL) string {
 }
 
 // printACLs puts the operations of rules that are otherwise equal on one row.
-func (p *Program) printACLs(rules []admin.ACL) error {
+func printACLs(env *command.Env, rules []admin.ACL) error {
 	var rows []admin.ACL
 	operations := make(map[admin.ACL][]acl.Operation)
 	for _, r := range rules {
@@ -103,16 +106,16 @@ func (p *Program) printACLs(rules []admin.ACL) error {
 		}
 		operations[r] = append(operations[r], op)
 	}
-	tab := newTable(p.Stdout, "PRINCIPAL", "PERMISSION", "OPERATIONS", "RESOURCE", "HOST")
+	tab := display.NewTable(env.Stdout, "PRINCIPAL", "PERMISSION", "OPERATIONS", "RESOURCE", "HOST")
 	for _, r := range rows {
-		tab.row(r.Principal, enumWord(r.Permission), strings.Join(operationWords(operations[r]), ","), patternText(r), r.Host)
+		tab.Row(r.Principal, enumWord(r.Permission), strings.Join(operationWords(operations[r]), ","), patternText(r), r.Host)
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 // completePrincipals offers the users, and the principals that have rules.
-func (f *clientFlags) completePrincipals(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return f.completeWith(func(ctx context.Context, client *kgo.Client) (names []string, err error) {
+func completePrincipals(f *remote.Brokers) cobra.CompletionFunc {
+	return f.CompleteWith(func(ctx context.Context, client *kgo.Client) (names []string, err error) {
 		users, _ := admin.ListUsers(ctx, client)
 		for _, u := range users {
 			names = append(names, u.Name)
@@ -122,52 +125,54 @@ func (f *clientFlags) completePrincipals(cmd *cobra.Command, args []string, type
 			names = append(names, strings.TrimPrefix(r.Principal, "User:"))
 		}
 		return slices.Compact(slices.Sorted(slices.Values(names))), err
-	})(cmd, args, typed)
+	})
 }
 
-func (f *clientFlags) completeACLResources(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-	kind, _, _ := strings.Cut(typed, ":")
-	complete := map[string]cobra.CompletionFunc{"topic": f.completeTopics, "group": f.completeGroups}[kind]
-	if complete == nil {
-		return []string{"cluster", "group:", "topic:", "transactional-id:"}, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+func completeACLResources(f *remote.Brokers) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		kind, _, _ := strings.Cut(typed, ":")
+		complete := map[string]cobra.CompletionFunc{"topic": f.CompleteTopics, "group": f.CompleteGroups}[kind]
+		if complete == nil {
+			return []string{"cluster", "group:", "topic:", "transactional-id:"}, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+		}
+		names, directive := complete(cmd, nil, "")
+		for i := range names {
+			names[i] = kind + ":" + names[i]
+		}
+		return names, directive
 	}
-	names, directive := complete(cmd, nil, "")
-	for i := range names {
-		names[i] = kind + ":" + names[i]
-	}
-	return names, directive
 }
 
-func (p *Program) aclList() *cobra.Command {
-	client, output, resource := clientFlags{p: p}, outputFlag{}, ""
+func aclList(env *command.Env) *cobra.Command {
+	client, output, resource := remote.Brokers{Env: env}, command.OutputFlag{}, ""
 	cmd := &cobra.Command{
 		Use:     "ls [PRINCIPAL]",
 		Aliases: []string{"list"},
 		Short:   "List all rules, or those that apply to a principal or a resource",
 		Example: "  moldau acl ls alice\n  moldau acl ls --resource topic:orders",
-		Args:    names(0, 1, "at most one principal"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(0, 1, "at most one principal"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			applies, err := aclFilter(args, resource)
 			if err != nil {
 				return err
 			}
-			return client.withClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+			return client.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				rules, err := admin.ListACLs(ctx, cl)
 				if err != nil {
 					return err
 				}
-				if rules = slices.DeleteFunc(rules, func(r admin.ACL) bool { return !applies(r) }); output.json() {
-					return printJSON(p.Stdout, rules)
+				if rules = slices.DeleteFunc(rules, func(r admin.ACL) bool { return !applies(r) }); output.JSON() {
+					return display.PrintJSON(env.Stdout, rules)
 				}
-				return p.printACLs(rules)
+				return printACLs(env, rules)
 			})
 		}),
-		ValidArgsFunction: firstArgument(client.completePrincipals),
+		ValidArgsFunction: command.FirstArgument(completePrincipals(&client)),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	cmd.Flags().StringVar(&resource, "resource", "", "topic:NAME, group:NAME, transactional-id:NAME or cluster")
-	_ = cmd.RegisterFlagCompletionFunc("resource", client.completeACLResources)
+	_ = cmd.RegisterFlagCompletionFunc("resource", completeACLResources(&client))
 	return cmd
 }
 

@@ -1,4 +1,4 @@
-package cli
+package securitycmd
 
 import (
 	"errors"
@@ -9,14 +9,16 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/acl"
 )
 
 // grantFlags are those that acl grant and acl revoke share.
 type grantFlags struct {
-	client clientFlags
-	output outputFlag
+	client remote.Brokers
+	output command.OutputFlag
 
 	grant                            admin.Grant // the fields that need no parsing
 	topics, groups, transactionalIDs []string
@@ -25,8 +27,8 @@ type grantFlags struct {
 }
 
 func (f *grantFlags) add(cmd *cobra.Command) {
-	f.client.add(cmd)
-	f.output.add(cmd, "table", "json")
+	f.client.Add(cmd)
+	f.output.Add(cmd, "table", "json")
 	flags := cmd.Flags()
 	flags.StringSliceVar(&f.topics, "topic", nil, "topics; NAME* is a prefix, and * is all")
 	flags.StringArrayVar(&f.groups, "group", nil, "a group, prefix* or *; may be repeated")
@@ -42,12 +44,12 @@ func (f *grantFlags) add(cmd *cobra.Command) {
 	flags.BoolVar(&f.grant.Deny, "deny", false, "rules that deny, which take precedence over those that allow")
 	flags.StringSliceVar(&f.grant.Hosts, "host", nil, "IP addresses of the clients; all if not given")
 	for _, name := range []string{"topic", "source-topic", "sink-topic"} {
-		_ = cmd.RegisterFlagCompletionFunc(name, f.client.completeTopics)
+		_ = cmd.RegisterFlagCompletionFunc(name, f.client.CompleteTopics)
 	}
-	_ = cmd.RegisterFlagCompletionFunc("group", f.client.completeGroups)
-	_ = cmd.RegisterFlagCompletionFunc("streams", f.client.completeGroups)
-	completeChoices(cmd, "operation", append(allOperationWords(), "all")...)
-	cmd.ValidArgsFunction = firstArgument(f.client.completePrincipals)
+	_ = cmd.RegisterFlagCompletionFunc("group", f.client.CompleteGroups)
+	_ = cmd.RegisterFlagCompletionFunc("streams", f.client.CompleteGroups)
+	command.CompleteChoices(cmd, "operation", append(allOperationWords(), "all")...)
+	cmd.ValidArgsFunction = command.FirstArgument(completePrincipals(&f.client))
 }
 
 // parse returns what the flags say. It may lack resources or operations.
@@ -78,11 +80,11 @@ func (f *grantFlags) parse(principal string) (*admin.Grant, error) {
 func parsePattern(resource acl.ResourceType, text string, literal bool) (admin.Pattern, error) {
 	p := admin.Pattern{Resource: resource, Name: text}
 	if text == "" {
-		return p, usagef("the name of a %s is empty; write '*' for all", enumWord(resource))
+		return p, command.Usagef("the name of a %s is empty; write '*' for all", enumWord(resource))
 	}
 	if !literal && text != acl.Wildcard {
 		if p.Name, p.Prefix = strings.CutSuffix(text, "*"); strings.Contains(p.Name, "*") {
-			return p, usagef("%s %q: * can only end a name; add --literal if it is part of the name", enumWord(resource), text)
+			return p, command.Usagef("%s %q: * can only end a name; add --literal if it is part of the name", enumWord(resource), text)
 		}
 	}
 	return p, nil
@@ -91,13 +93,13 @@ func parsePattern(resource acl.ResourceType, text string, literal bool) (admin.P
 func (f *grantFlags) checkRoles() error {
 	switch g := &f.grant; {
 	case g.Deny && (g.Producer || g.Consumer || g.Streams != ""):
-		return usagef("--deny takes --operation, not --producer, --consumer or --streams")
+		return command.Usagef("--deny takes --operation, not --producer, --consumer or --streams")
 	case (g.Producer || g.Consumer) && len(f.topics) == 0:
-		return usagef("--producer and --consumer need --topic")
+		return command.Usagef("--producer and --consumer need --topic")
 	case g.Streams == "" && len(f.sources)+len(f.sinks) > 0:
-		return usagef("--source-topic and --sink-topic need --streams")
+		return command.Usagef("--source-topic and --sink-topic need --streams")
 	case strings.Contains(g.Streams, "*"):
-		return usagef("--streams %s: give the id of one application", g.Streams)
+		return command.Usagef("--streams %s: give the id of one application", g.Streams)
 	}
 	return nil
 }
@@ -106,11 +108,11 @@ func (f *grantFlags) checkRoles() error {
 func checkGrant(g *admin.Grant) error {
 	rules := g.Rules()
 	if len(g.Patterns) == 0 && (g.Streams == "" || len(g.Operations) > 0) {
-		return usagef("no resource; give --topic, --group, --transactional-id, --cluster or --streams")
+		return command.Usagef("no resource; give --topic, --group, --transactional-id, --cluster or --streams")
 	}
 	for _, p := range g.Patterns {
 		if !slices.ContainsFunc(rules, func(r admin.ACL) bool { return r.Resource == p.Resource && r.Name == p.Name }) {
-			return usagef("no operation on %s %q; give --operation, or --producer or --consumer if they apply to it", enumWord(p.Resource), p.Name)
+			return command.Usagef("no operation on %s %q; give --operation, or --producer or --consumer if they apply to it", enumWord(p.Resource), p.Name)
 		}
 		for _, op := range g.Operations {
 			if err := checkOperation(op, p.Resource); err != nil && op != kmsg.ACLOperationAll {
@@ -119,11 +121,11 @@ func checkGrant(g *admin.Grant) error {
 		}
 	}
 	if g.Consumer && !slices.ContainsFunc(g.Patterns, func(p admin.Pattern) bool { return p.Resource == acl.Group }) {
-		return usagef("--consumer needs --group; for a consumer without a group, use --operation read")
+		return command.Usagef("--consumer needs --group; for a consumer without a group, use --operation read")
 	}
 	for _, host := range g.Hosts {
 		if _, err := netip.ParseAddr(host); err != nil && host != acl.Wildcard {
-			return usagef("--host %s: it must be one IP address; rules match neither host names nor ranges", host)
+			return command.Usagef("--host %s: it must be one IP address; rules match neither host names nor ranges", host)
 		}
 	}
 	return nil

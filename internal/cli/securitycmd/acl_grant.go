@@ -1,4 +1,4 @@
-package cli
+package securitycmd
 
 import (
 	"context"
@@ -9,6 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -20,20 +23,20 @@ type changedACLs struct {
 
 // print shows rules and then summary, which has a %s for their number. It shows nothing for none.
 func (f *grantFlags) print(changed changedACLs, summary string) error {
-	p := f.client.p
+	env := f.client.Env
 	if len(changed.Rules) == 0 {
 		return nil
-	} else if f.output.json() {
-		return printJSON(p.Stdout, changed)
-	} else if err := p.printACLs(changed.Rules); err != nil {
+	} else if f.output.JSON() {
+		return display.PrintJSON(env.Stdout, changed)
+	} else if err := printACLs(env, changed.Rules); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(p.Stdout, "\n"+summary+"\n", prose.Count(len(changed.Rules), "rule"))
+	_, err := fmt.Fprintf(env.Stdout, "\n"+summary+"\n", prose.Count(len(changed.Rules), "rule"))
 	return err
 }
 
-func (p *Program) aclGrant() *cobra.Command {
-	flags, dryRun := grantFlags{client: clientFlags{p: p}}, false
+func aclGrant(env *command.Env) *cobra.Command {
+	flags, dryRun := grantFlags{client: remote.Brokers{Env: env}}, false
 	cmd := &cobra.Command{
 		Use:   "grant PRINCIPAL",
 		Short: "Allow or deny operations",
@@ -43,8 +46,8 @@ A name that ends in * is a prefix. Quote it, so that the shell does not expand i
   moldau acl grant billing --consumer --topic 'orders-*' --group billing
   moldau acl grant stats --streams wordcount --source-topic words --sink-topic counts
   moldau acl grant '*' --deny --operation delete --topic payments`,
-		Args: names(1, 1, "one principal"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args: command.Args(1, 1, "one principal"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			grant, err := flags.parse(args[0])
 			if err != nil {
 				return err
@@ -53,7 +56,7 @@ A name that ends in * is a prefix. Quote it, so that the shell does not expand i
 			} else if dryRun {
 				return flags.print(changedACLs{true, grant.Rules()}, "Dry run: nothing was changed. This would add %s.")
 			}
-			return flags.client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return flags.client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				created, err := admin.CreateACLs(ctx, client, grant.Rules())
 				return errors.Join(flags.print(changedACLs{false, created}, "Added %s."), err)
 			})
@@ -64,8 +67,8 @@ A name that ends in * is a prefix. Quote it, so that the shell does not expand i
 	return cmd
 }
 
-func (p *Program) aclRevoke() *cobra.Command {
-	flags, all, yes := grantFlags{client: clientFlags{p: p}}, false, false
+func aclRevoke(env *command.Env) *cobra.Command {
+	flags, all, yes := grantFlags{client: remote.Brokers{Env: env}}, false, false
 	cmd := &cobra.Command{
 		Use:   "revoke PRINCIPAL",
 		Short: "Delete rules",
@@ -73,15 +76,15 @@ func (p *Program) aclRevoke() *cobra.Command {
 Without --operation it deletes the rules of every operation, and without --host those of every host. Rules
 that deny are deleted only with --deny. Wider rules are not narrowed: moldau acl why shows what still applies.`,
 		Example: "  moldau acl revoke shop --producer --topic orders\n  moldau acl revoke billing --all --yes",
-		Args:    names(1, 1, "one principal"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(1, 1, "one principal"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			grant, err := flags.parse(args[0])
 			if err != nil {
 				return err
 			} else if named := len(grant.Patterns) > 0 || grant.Streams != ""; named == all {
-				return usagef("give either --all, or resources with --topic, --group, --transactional-id, --cluster or --streams")
+				return command.Usagef("give either --all, or resources with --topic, --group, --transactional-id, --cluster or --streams")
 			}
-			return flags.client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return flags.client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				return flags.revoke(ctx, client, grant, yes)
 			})
 		}),

@@ -1,4 +1,4 @@
-package cli
+package securitycmd
 
 import (
 	"context"
@@ -12,52 +12,57 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) aclWhy() *cobra.Command {
-	client, output, host := clientFlags{p: p}, outputFlag{}, ""
+func aclWhy(env *command.Env) *cobra.Command {
+	client, output, host := remote.Brokers{Env: env}, command.OutputFlag{}, ""
 	cmd := &cobra.Command{
 		Use:   "why PRINCIPAL OPERATION RESOURCE",
 		Short: "Show whether an operation is allowed, and which rule decides",
 		Long: `Show whether a principal may do an operation, and which rule or setting decides. RESOURCE is topic:NAME,
 group:NAME, transactional-id:NAME or cluster. The exit status is 1 if the operation is denied.`,
 		Example: "  moldau acl why billing read topic:orders\n  moldau acl why shop write topic:orders --host 10.0.0.7",
-		Args:    names(3, 3, "a principal, an operation and a resource"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(3, 3, "a principal, an operation and a resource"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			access, err := parseAccess(args, host)
 			if err != nil {
 				return err
 			}
-			verdict, err := client.explainAccess(cmd.Context(), access)
-			if err == nil && output.json() {
-				err = printJSON(p.Stdout, verdict)
+			verdict, err := explainAccess(cmd.Context(), &client, access)
+			if err == nil && output.JSON() {
+				err = display.PrintJSON(env.Stdout, verdict)
 			} else if err == nil {
-				err = p.printVerdict(verdict, access, args[2])
+				err = printVerdict(env, verdict, access, args[2])
 			}
 			if err == nil && !verdict.Allowed {
-				return errSilent
+				return command.ErrSilent
 			}
 			return err
 		}),
-		ValidArgsFunction: client.completeAccess,
+		ValidArgsFunction: completeAccess(&client),
 	}
-	client.add(cmd)
-	output.add(cmd, "text", "json")
+	client.Add(cmd)
+	output.Add(cmd, "text", "json")
 	cmd.Flags().StringVar(&host, "host", "", "IP address of the client, for rules that name one")
 	return cmd
 }
 
-func (f *clientFlags) completeAccess(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	switch len(args) {
-	case 0:
-		return f.completePrincipals(cmd, args, typed)
-	case 1:
-		return allOperationWords(), cobra.ShellCompDirectiveNoFileComp
-	case 2:
-		return f.completeACLResources(cmd, args, typed)
+func completeAccess(f *remote.Brokers) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		switch len(args) {
+		case 0:
+			return completePrincipals(f)(cmd, args, typed)
+		case 1:
+			return allOperationWords(), cobra.ShellCompDirectiveNoFileComp
+		case 2:
+			return completeACLResources(f)(cmd, args, typed)
+		}
+		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return nil, cobra.ShellCompDirectiveNoFileComp
 }
 
 func parseAccess(args []string, host string) (a admin.Access, err error) {
@@ -71,13 +76,13 @@ func parseAccess(args []string, host string) (a admin.Access, err error) {
 		return a, err
 	}
 	if a.Address, err = netip.ParseAddr(host); err != nil && host != "" {
-		return a, usagef("--host %s: it must be an IP address", host)
+		return a, command.Usagef("--host %s: it must be an IP address", host)
 	}
 	return a, checkOperation(a.Operation, a.Resource)
 }
 
-func (f *clientFlags) explainAccess(ctx context.Context, access admin.Access) (verdict admin.Verdict, err error) {
-	err = f.withClient(ctx, func(ctx context.Context, client *kgo.Client) error {
+func explainAccess(ctx context.Context, f *remote.Brokers, access admin.Access) (verdict admin.Verdict, err error) {
+	err = f.WithClient(ctx, func(ctx context.Context, client *kgo.Client) error {
 		brokers, err := kadm.NewClient(client).ListBrokers(ctx)
 		if err != nil {
 			return err
@@ -90,23 +95,23 @@ func (f *clientFlags) explainAccess(ctx context.Context, access admin.Access) (v
 	return verdict, err
 }
 
-func (p *Program) printVerdict(v admin.Verdict, a admin.Access, resource string) error {
+func printVerdict(env *command.Env, v admin.Verdict, a admin.Access, resource string) error {
 	word, may := "Denied", "may not"
 	if v.Allowed {
 		word, may = "Allowed", "may"
 	}
-	fmt.Fprintln(p.Stdout, safeText(fmt.Sprintf("%s: %s %s %s %s, because %s", word, a.Principal, may, enumWord(a.Operation), resource, reasonText(v))))
+	fmt.Fprintln(env.Stdout, display.SafeText(fmt.Sprintf("%s: %s %s %s %s, because %s", word, a.Principal, may, enumWord(a.Operation), resource, reasonText(v))))
 	if v.Rule != nil {
-		fmt.Fprintln(p.Stdout)
-		if err := p.printACLs([]admin.ACL{*v.Rule}); err != nil {
+		fmt.Fprintln(env.Stdout)
+		if err := printACLs(env, []admin.ACL{*v.Rule}); err != nil {
 			return err
 		}
 	}
 	if v.HostRules > 0 {
-		fmt.Fprintf(p.Stderr, "Ignored %s for single hosts; give the client's address with --host.\n", prose.Count(v.HostRules, "rule"))
+		fmt.Fprintf(env.Stderr, "Ignored %s for single hosts; give the client's address with --host.\n", prose.Count(v.HostRules, "rule"))
 	}
 	if len(v.Hidden) > 0 {
-		fmt.Fprintf(p.Stderr, "The broker does not reveal %s, which may allow it anyway; check its configuration file.\n", strings.Join(v.Hidden, " and "))
+		fmt.Fprintf(env.Stderr, "The broker does not reveal %s, which may allow it anyway; check its configuration file.\n", strings.Join(v.Hidden, " and "))
 	}
 	return nil
 }

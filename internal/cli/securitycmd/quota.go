@@ -1,4 +1,4 @@
-package cli
+package securitycmd
 
 import (
 	"cmp"
@@ -12,11 +12,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) quotas() *cobra.Command {
-	return group("quota", "Limit the traffic of users, clients and addresses", p.quotaList(), p.quotaSet(), p.quotaRemove())
+func NewQuotaCommand(env *command.Env) *cobra.Command {
+	return command.Group("quota", "Limit the traffic of users, clients and addresses", quotaList(env), quotaSet(env), quotaRemove(env))
 }
 
 // entityKinds are the parts of a quota's entity, with the flags that kafka-configs has for them.
@@ -24,21 +27,21 @@ var entityKinds = [...]struct{ flag, kind, noun string }{{"user", "user", "user"
 
 // quotaFlags are those of all quota commands.
 type quotaFlags struct {
-	client   clientFlags
-	output   outputFlag
+	client   remote.Brokers
+	output   command.OutputFlag
 	names    [len(entityKinds)]string
 	defaults [len(entityKinds)]bool
 }
 
 func (f *quotaFlags) add(cmd *cobra.Command) {
-	f.client.add(cmd)
-	f.output.add(cmd, "table", "json")
+	f.client.Add(cmd)
+	f.output.Add(cmd, "table", "json")
 	for i, k := range entityKinds {
 		cmd.Flags().StringVar(&f.names[i], k.flag, "", "the quota of this "+k.noun)
 		cmd.Flags().BoolVar(&f.defaults[i], k.flag+"-defaults", false, "the quota of each "+k.noun+" that has none of its own")
 		cmd.MarkFlagsMutuallyExclusive(k.flag, k.flag+"-defaults")
 	}
-	_ = cmd.RegisterFlagCompletionFunc("user", f.client.completeUsers)
+	_ = cmd.RegisterFlagCompletionFunc("user", completeUsers(&f.client))
 }
 
 func (f *quotaFlags) entity(cmd *cobra.Command, required bool) (admin.QuotaEntity, error) {
@@ -50,51 +53,51 @@ func (f *quotaFlags) entity(cmd *cobra.Command, required bool) (admin.QuotaEntit
 		case f.names[i] != "":
 			entity[k.kind] = &f.names[i]
 		case cmd.Flags().Changed(k.flag):
-			return nil, usagef("--%s is empty; give a name, or --%[1]s-defaults", k.flag)
+			return nil, command.Usagef("--%s is empty; give a name, or --%[1]s-defaults", k.flag)
 		}
 	}
 	ip, byIP := entity["ip"]
 	if ip != nil && cmd.Name() == "set" {
 		if _, err := netip.ParseAddr(*ip); err != nil {
-			return nil, usagef("--ip %s: it must be one IP address", *ip)
+			return nil, command.Usagef("--ip %s: it must be one IP address", *ip)
 		}
 	}
 	if byIP && len(entity) > 1 {
-		return nil, usagef("the quota of an address cannot also name a user or a client")
+		return nil, command.Usagef("the quota of an address cannot also name a user or a client")
 	} else if required && len(entity) == 0 {
-		return nil, usagef("whose quota? Give --user, --client or --ip, or --user-defaults, --client-defaults or --ip-defaults")
+		return nil, command.Usagef("whose quota? Give --user, --client or --ip, or --user-defaults, --client-defaults or --ip-defaults")
 	}
 	return entity, nil
 }
 
 // show runs do with a client, and prints the quotas that it returns under a header for their values.
 func (f *quotaFlags) show(ctx context.Context, header string, do func(context.Context, *kgo.Client) ([]admin.Quota, error)) error {
-	return f.client.withClient(ctx, func(ctx context.Context, client *kgo.Client) error {
+	return f.client.WithClient(ctx, func(ctx context.Context, client *kgo.Client) error {
 		quotas, err := do(ctx, client)
 		if err != nil {
 			return err
-		} else if f.output.json() {
-			return printJSON(f.client.p.Stdout, quotas)
+		} else if f.output.JSON() {
+			return display.PrintJSON(f.client.Env.Stdout, quotas)
 		}
-		tab := newTable(f.client.p.Stdout, "ENTITY", "QUOTA", header)
+		tab := display.NewTable(f.client.Env.Stdout, "ENTITY", "QUOTA", header)
 		for _, q := range quotas {
 			for _, key := range slices.Sorted(maps.Keys(q.Limits)) {
 				name, value := limitText(key, q.Limits[key])
-				tab.row(q.Entity, name, value)
+				tab.Row(q.Entity, name, value)
 			}
 		}
-		return tab.flush()
+		return tab.Flush()
 	})
 }
 
-func (p *Program) quotaList() *cobra.Command {
-	flags := quotaFlags{client: clientFlags{p: p}}
+func quotaList(env *command.Env) *cobra.Command {
+	flags := quotaFlags{client: remote.Brokers{Env: env}}
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List all quotas, or those that name a user, client or address",
-		Args:    names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
+		Args:    command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			entity, err := flags.entity(cmd, false)
 			if err != nil {
 				return err
@@ -108,8 +111,8 @@ func (p *Program) quotaList() *cobra.Command {
 	return cmd
 }
 
-func (p *Program) quotaSet() *cobra.Command {
-	flags := quotaFlags{client: clientFlags{p: p}}
+func quotaSet(env *command.Env) *cobra.Command {
+	flags := quotaFlags{client: remote.Brokers{Env: env}}
 	cmd := &cobra.Command{
 		Use:   "set QUOTA=LIMIT...",
 		Short: "Set quotas",
@@ -121,8 +124,8 @@ func (p *Program) quotaSet() *cobra.Command {
   mutations=10      partitions created or deleted per second
   connections=100   new connections per second, only with --ip or --ip-defaults`,
 		Example: "  moldau quota set --user shop produce=10MB fetch=50MB\n  moldau quota set --ip-defaults connections=100",
-		Args:    names(1, -1, "at least one QUOTA=LIMIT"),
-		RunE: run(func(cmd *cobra.Command, args []string) (err error) {
+		Args:    command.Args(1, -1, "at least one QUOTA=LIMIT"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) (err error) {
 			var q admin.Quota
 			if q.Entity, err = flags.entity(cmd, true); err != nil {
 				return err
@@ -140,14 +143,14 @@ func (p *Program) quotaSet() *cobra.Command {
 	return cmd
 }
 
-func (p *Program) quotaRemove() *cobra.Command {
-	flags := quotaFlags{client: clientFlags{p: p}}
+func quotaRemove(env *command.Env) *cobra.Command {
+	flags := quotaFlags{client: remote.Brokers{Env: env}}
 	cmd := &cobra.Command{
 		Use:     "rm [QUOTA...]",
 		Aliases: []string{"delete"},
 		Short:   "Remove some or all quotas of a user, client or address",
 		Example: "  moldau quota rm --user shop produce\n  moldau quota rm --ip-defaults",
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			entity, err := flags.entity(cmd, true)
 			if err != nil {
 				return err
@@ -172,7 +175,7 @@ func (p *Program) quotaRemove() *cobra.Command {
 		_, err := flags.entity(cmd, true)
 		return err
 	}
-	return p.askFirst(cmd, func(quotas []string) string {
+	return env.AskFirst(cmd, func(quotas []string) string {
 		entity, _ := flags.entity(cmd, true) // Args has checked it
 		return fmt.Sprintf("Remove the quotas of %v (%s)?", entity, cmp.Or(strings.Join(quotas, ", "), "all"))
 	})

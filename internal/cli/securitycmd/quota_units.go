@@ -1,4 +1,4 @@
-package cli
+package securitycmd
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/base/units"
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -40,7 +41,7 @@ func findQuotaKind(name string) (quotaKind, error) {
 			return k, nil
 		}
 	}
-	return quotaKind{}, usagef("unknown quota %q; the quotas are %s", name, strings.Join(quotaNames(""), ", "))
+	return quotaKind{}, command.Usagef("unknown quota %q; the quotas are %s", name, strings.Join(quotaNames(""), ", "))
 }
 
 // parseLimits returns the values of QUOTA=LIMIT arguments by Kafka's names.
@@ -54,12 +55,12 @@ func parseLimits(args []string, entity admin.QuotaEntity) (map[string]float64, e
 			return nil, err
 		}
 		if _, twice := limits[kind.key]; twice {
-			return nil, usagef("%s is given twice", kind.name)
+			return nil, command.Usagef("%s is given twice", kind.name)
 		} else if kind.ofAddress != byIP {
-			return nil, usagef("%s: connections are limited by address (--ip), and everything else by --user or --client", arg)
+			return nil, command.Usagef("%s: connections are limited by address (--ip), and everything else by --user or --client", arg)
 		}
 		if limits[kind.key], err = kind.parse(text); err != nil {
-			return nil, usagef("%s: %v", arg, err)
+			return nil, command.Usagef("%s: %v", arg, err)
 		}
 	}
 	return limits, nil
@@ -67,7 +68,7 @@ func parseLimits(args []string, entity admin.QuotaEntity) (map[string]float64, e
 
 func (k quotaKind) parse(text string) (float64, error) {
 	if k.unit == bytesPerSecond {
-		var rate byteRate
+		var rate command.ByteRate
 		err := rate.Set(text)
 		return float64(rate), err
 	}

@@ -1,4 +1,4 @@
-package cli
+package securitycmd
 
 import (
 	"context"
@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -21,45 +24,35 @@ const scramIterationsMin, scramIterationsMax = 4096, 16384
 const passwordHelp = `The password is asked for at a terminal, or else read from standard input. With --generate, a random
 one is printed to standard output. Only a salted hash is sent to the broker.`
 
-func (p *Program) user() *cobra.Command {
-	return group("user", "Manage the users that log in with SCRAM", p.userList(), p.userAdd(), p.userPasswd(), p.userRemove())
+func NewUserCommand(env *command.Env) *cobra.Command {
+	return command.Group("user", "Manage the users that log in with SCRAM", userList(env), userAdd(env), userPasswd(env), userRemove(env))
 }
 
-func (f *clientFlags) completeUsers(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return f.completeWith(func(ctx context.Context, client *kgo.Client) (names []string, err error) {
-		users, err := admin.ListUsers(ctx, client)
-		for _, u := range users {
-			names = append(names, u.Name)
-		}
-		return names, err
-	})(cmd, args, typed)
-}
-
-func (p *Program) userList() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func userList(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List users with their mechanisms",
-		Args:    names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			return client.withClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+		Args:    command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			return client.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				users, err := admin.ListUsers(ctx, cl)
 				if err != nil {
 					return err
-				} else if output.json() {
-					return printJSON(p.Stdout, users)
+				} else if output.JSON() {
+					return display.PrintJSON(env.Stdout, users)
 				}
-				tab := newTable(p.Stdout, "USER", "MECHANISMS")
+				tab := display.NewTable(env.Stdout, "USER", "MECHANISMS")
 				for _, u := range users {
-					tab.row(u.Name, mechanismsText(u))
+					tab.Row(u.Name, mechanismsText(u))
 				}
-				return tab.flush()
+				return tab.Flush()
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	return cmd
 }
 
@@ -73,14 +66,14 @@ func mechanismsText(u admin.User) string {
 
 // passwordFlags are those of the commands that set a password.
 type passwordFlags struct {
-	client   clientFlags
-	output   outputFlag
+	client   remote.Brokers
+	output   command.OutputFlag
 	generate bool
 }
 
 func (f *passwordFlags) add(cmd *cobra.Command) {
-	f.client.add(cmd)
-	f.output.add(cmd, "text", "json")
+	f.client.Add(cmd)
+	f.output.Add(cmd, "text", "json")
 	cmd.Flags().BoolVar(&f.generate, "generate", false, "generate a random password and print it")
 }
 
@@ -93,24 +86,24 @@ type userWithPassword struct {
 // set gives a password to the user that find returns. That runs first, so that nobody types a
 // password in vain, and the time spent typing does not count against --timeout.
 func (f *passwordFlags) set(ctx context.Context, done string, find func(context.Context, *kgo.Client) (admin.User, error)) error {
-	p, result := f.client.p, userWithPassword{}
-	client, err := f.client.dial(ctx)
+	env, result := f.client.Env, userWithPassword{}
+	client, err := f.client.Dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	err = f.client.administer(ctx, client, func(ctx context.Context, _ *kadm.Client) (err error) {
+	err = f.client.Administer(ctx, client, func(ctx context.Context, _ *kadm.Client) (err error) {
 		result.User, err = find(ctx, client)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	password, err := p.newPassword(f.generate)
+	password, err := env.NewPassword(f.generate)
 	if err != nil {
 		return err
 	}
-	err = f.client.administer(ctx, client, func(ctx context.Context, _ *kadm.Client) error {
+	err = f.client.Administer(ctx, client, func(ctx context.Context, _ *kadm.Client) error {
 		return admin.SetPassword(ctx, client, result.User, password)
 	})
 	if err != nil {
@@ -123,13 +116,13 @@ func (f *passwordFlags) set(ctx context.Context, done string, find func(context.
 }
 
 func (f *passwordFlags) print(done string, result userWithPassword) (err error) {
-	p := f.client.p
-	if f.output.json() {
-		return printJSON(p.Stdout, result)
+	env := f.client.Env
+	if f.output.JSON() {
+		return display.PrintJSON(env.Stdout, result)
 	}
-	fmt.Fprintf(p.Stderr, "%s user %s for %s.\n", done, safeText(result.Name), mechanismsText(result.User))
+	fmt.Fprintf(env.Stderr, "%s user %s for %s.\n", done, display.SafeText(result.Name), mechanismsText(result.User))
 	if f.generate {
-		_, err = fmt.Fprintln(p.Stdout, result.Password)
+		_, err = fmt.Fprintln(env.Stdout, result.Password)
 	}
 	return err
 }
@@ -138,17 +131,17 @@ func (f *passwordFlags) print(done string, result userWithPassword) (err error) 
 func oneUser(cmd *cobra.Command, args []string) error {
 	switch {
 	case len(args) > 1:
-		return usagef("%s takes one user name; the password is never an argument, because other users of this machine can read those", cmd.CommandPath())
+		return command.Usagef("%s takes one user name; the password is never an argument, because other users of this machine can read those", cmd.CommandPath())
 	case len(args) == 0 || args[0] == "":
-		return usagef("missing argument; %s takes a user name", cmd.CommandPath())
+		return command.Usagef("missing argument; %s takes a user name", cmd.CommandPath())
 	case strings.HasPrefix(args[0], "User:") && cmd.Name() == "add":
-		return usagef("%q is a principal; give the name without User:", args[0])
+		return command.Usagef("%q is a principal; give the name without User:", args[0])
 	}
 	return nil
 }
 
-func (p *Program) userAdd() *cobra.Command {
-	flags, mechanism, iterations := passwordFlags{client: clientFlags{p: p}}, "", int32(0)
+func userAdd(env *command.Env) *cobra.Command {
+	flags, mechanism, iterations := passwordFlags{client: remote.Brokers{Env: env}}, "", int32(0)
 	cmd := &cobra.Command{
 		Use:     "add NAME",
 		Aliases: []string{"create"},
@@ -156,7 +149,7 @@ func (p *Program) userAdd() *cobra.Command {
 		Long:    "Create a user that can log in with SCRAM-SHA-256 and SCRAM-SHA-512.\n\n" + passwordHelp,
 		Example: "  moldau user add alice\n  moldau user add billing --generate > billing.password",
 		Args:    oneUser,
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			user, err := newUser(args[0], mechanism, iterations)
 			if err != nil {
 				return err
@@ -174,14 +167,14 @@ func (p *Program) userAdd() *cobra.Command {
 	flags.add(cmd)
 	cmd.Flags().StringVar(&mechanism, "mechanism", "", "store the password only for SCRAM-SHA-256 or SCRAM-SHA-512")
 	cmd.Flags().Int32Var(&iterations, "iterations", admin.ScramIterations, "iterations of the password hash, from 4096 to 16384")
-	completeChoices(cmd, "mechanism", kadm.ScramSha256.String(), kadm.ScramSha512.String())
+	command.CompleteChoices(cmd, "mechanism", kadm.ScramSha256.String(), kadm.ScramSha512.String())
 	return cmd
 }
 
 func newUser(name, mechanism string, iterations int32) (admin.User, error) {
 	user := admin.User{Name: name}
 	if iterations < scramIterationsMin || iterations > scramIterationsMax {
-		return user, usagef("--iterations %d: it must be between %d and %d", iterations, scramIterationsMin, scramIterationsMax)
+		return user, command.Usagef("--iterations %d: it must be between %d and %d", iterations, scramIterationsMin, scramIterationsMax)
 	}
 	for _, m := range admin.ScramMechanisms {
 		if mechanism == "" || strings.EqualFold(mechanism, m.String()) {
@@ -189,24 +182,24 @@ func newUser(name, mechanism string, iterations int32) (admin.User, error) {
 		}
 	}
 	if len(user.Credentials) == 0 {
-		return user, usagef("--mechanism %s: it must be SCRAM-SHA-256 or SCRAM-SHA-512", mechanism)
+		return user, command.Usagef("--mechanism %s: it must be SCRAM-SHA-256 or SCRAM-SHA-512", mechanism)
 	}
 	return user, nil
 }
 
-func (p *Program) userPasswd() *cobra.Command {
-	flags := passwordFlags{client: clientFlags{p: p}}
+func userPasswd(env *command.Env) *cobra.Command {
+	flags := passwordFlags{client: remote.Brokers{Env: env}}
 	cmd := &cobra.Command{
 		Use:   "passwd NAME",
 		Short: "Change the password of a user",
 		Long:  "Change the password of a user, for each mechanism that it has. Open connections stay open.\n\n" + passwordHelp,
 		Args:  oneUser,
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return flags.set(cmd.Context(), "Changed the password of", func(ctx context.Context, client *kgo.Client) (admin.User, error) {
 				return admin.FindUser(ctx, client, args[0])
 			})
 		}),
-		ValidArgsFunction: firstArgument(flags.client.completeUsers),
+		ValidArgsFunction: command.FirstArgument(completeUsers(&flags.client)),
 	}
 	flags.add(cmd)
 	return cmd
@@ -218,35 +211,35 @@ type deletedUser struct {
 	Existed bool   `json:"existed"`
 }
 
-func (p *Program) userRemove() *cobra.Command {
-	client, output, ifExists := clientFlags{p: p}, outputFlag{}, false
+func userRemove(env *command.Env) *cobra.Command {
+	client, output, ifExists := remote.Brokers{Env: env}, command.OutputFlag{}, false
 	cmd := &cobra.Command{
 		Use:     "rm NAME...",
 		Aliases: []string{"delete"},
 		Short:   "Delete users",
 		Long: `Delete the passwords of users. Their ACLs and quotas remain, and their open connections stay open:
 to stop those at once, run moldau acl revoke NAME --all --yes.`,
-		Args: names(1, -1, "at least one user name"),
-		RunE: run(func(cmd *cobra.Command, names []string) error {
-			return client.withClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+		Args: command.Args(1, -1, "at least one user name"),
+		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
+			return client.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
 				list, err := deleteUsers(ctx, cl, names, ifExists)
-				if output.json() {
-					return errors.Join(err, printJSON(p.Stdout, list))
+				if output.JSON() {
+					return errors.Join(err, display.PrintJSON(env.Stdout, list))
 				}
 				for _, u := range list {
 					if u.Existed {
-						fmt.Fprintf(p.Stdout, "Deleted user %s. Its ACLs remain; see moldau acl ls %s\n", safeText(u.Name), prose.ShellWord("User:"+u.Name))
+						fmt.Fprintf(env.Stdout, "Deleted user %s. Its ACLs remain; see moldau acl ls %s\n", display.SafeText(u.Name), prose.ShellWord("User:"+u.Name))
 					}
 				}
 				return err
 			})
 		}),
-		ValidArgsFunction: client.completeUsers,
+		ValidArgsFunction: completeUsers(&client),
 	}
-	client.add(cmd)
-	output.add(cmd, "text", "json")
+	client.Add(cmd)
+	output.Add(cmd, "text", "json")
 	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a user does not exist")
-	return p.askToDelete(cmd, "user", "")
+	return env.AskToDelete(cmd, "user", "")
 }
 
 // deleteUsers returns the users that are gone, and the errors of the others.
@@ -264,4 +257,14 @@ func deleteUsers(ctx context.Context, client *kgo.Client, names []string, ifExis
 		}
 	}
 	return list, errors.Join(errs...)
+}
+
+func completeUsers(f *remote.Brokers) cobra.CompletionFunc {
+	return f.CompleteWith(func(ctx context.Context, client *kgo.Client) (names []string, err error) {
+		users, err := admin.ListUsers(ctx, client)
+		for _, u := range users {
+			names = append(names, u.Name)
+		}
+		return names, err
+	})
 }

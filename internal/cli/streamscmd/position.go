@@ -1,4 +1,4 @@
-package cli
+package streamscmd
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -21,10 +22,10 @@ func parseResetPosition(text string, set bool, now time.Time) (*admin.Position, 
 	}
 	at, warning, err := admin.ParsePosition("--to", text, now)
 	if warning != "" {
-		return nil, usagef("%s", warning)
+		return nil, command.Usagef("%s", warning)
 	}
 	if err != nil || at.Kind == admin.AtOffset || at.Kind == admin.BeforeEnd && at.Value != 0 {
-		return nil, usagef("--to %s: it must be a time, such as 2026-01-31T12:00 or -15m, latest or start", text)
+		return nil, command.Usagef("--to %s: it must be a time, such as 2026-01-31T12:00 or -15m, latest or start", text)
 	}
 	return &at, nil
 }

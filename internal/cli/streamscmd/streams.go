@@ -1,4 +1,4 @@
-package cli
+package streamscmd
 
 import (
 	"context"
@@ -14,11 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) streams() *cobra.Command {
-	return group("streams", "Manage applications of the Streams library", p.streamsReset())
+func NewCommand(env *command.Env) *cobra.Command {
+	return command.Group("streams", "Manage applications of the Streams library", resetCommand(env))
 }
 
 // streamsReset is what streams reset does, and its output with -o json.
@@ -39,8 +42,8 @@ type resetTopic struct {
 	KeptFor string `json:"kept_for,omitempty"`
 }
 
-func (p *Program) streamsReset() *cobra.Command {
-	client, output, dryRun := clientFlags{p: p}, outputFlag{}, false
+func resetCommand(env *command.Env) *cobra.Command {
+	client, output, dryRun := remote.Brokers{Env: env}, command.OutputFlag{}, false
 	var to string
 	cmd := &cobra.Command{
 		Use:   "reset APP",
@@ -56,19 +59,19 @@ Stop all instances first. Input and output topics are left as they are, so the r
 output topics once more. If the command fails, run it again: the application does not start until it
 has finished.`,
 		Example: "  moldau streams reset wordcount --dry-run\n  moldau streams reset wordcount\n  moldau streams reset wordcount --to 2026-01-31T12:00",
-		Args:    names(1, 1, "one application"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(1, 1, "one application"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			position, err := parseResetPosition(to, cmd.Flags().Changed("to"), time.Now())
 			if err != nil {
 				return err
 			}
 			// An idempotent write would ignore the timeout once it is sent.
-			cl, err := client.dial(cmd.Context(), kgo.DisableIdempotentWrite())
+			cl, err := client.Dial(cmd.Context(), kgo.DisableIdempotentWrite())
 			if err != nil {
 				return err
 			}
 			defer cl.Close()
-			return client.administer(cmd.Context(), cl, func(ctx context.Context, adm *kadm.Client) error {
+			return client.Administer(cmd.Context(), cl, func(ctx context.Context, adm *kadm.Client) error {
 				reset, err := planStreamsReset(ctx, cl, args[0], position)
 				if err != nil {
 					return err
@@ -78,18 +81,18 @@ has finished.`,
 						return fmt.Errorf("the reset did not finish: %w; fix that and run the command again", err)
 					}
 				}
-				if output.json() {
-					return printJSON(p.Stdout, reset)
+				if output.JSON() {
+					return display.PrintJSON(env.Stdout, reset)
 				}
-				return p.printStreamsReset(reset)
+				return printStreamsReset(env, reset)
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeStreamsApps
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = completeStreamsApps(&client)
 	cmd.Flags().StringVar(&to, "to", "", "where to read the input from: a time (2026-01-31T12:00, -15m), latest or start")
-	completeChoices(cmd, "to", "latest", "start")
+	command.CompleteChoices(cmd, "to", "latest", "start")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted, without deleting anything")
 	return cmd
 }
@@ -218,39 +221,41 @@ func deleteTopicsIfExist(ctx context.Context, adm *kadm.Client, names []string) 
 	return nil
 }
 
-func (p *Program) printStreamsReset(r *streamsReset) error {
+func printStreamsReset(env *command.Env, r *streamsReset) error {
 	deleted, read := "deleted", "read"
 	if r.DryRun {
 		deleted, read = "would be deleted", "would be read"
 	}
-	tab := newTable(p.Stdout, "NAME", "KIND", "RESULT")
-	tab.row(r.App, "group offsets", deleted)
+	tab := display.NewTable(env.Stdout, "NAME", "KIND", "RESULT")
+	tab.Row(r.App, "group offsets", deleted)
 	for _, t := range r.Topics {
 		switch {
 		case !t.Existed:
-			tab.row(t.Name, t.Kind, "does not exist")
+			tab.Row(t.Name, t.Kind, "does not exist")
 		case t.KeptFor != "":
-			tab.row(t.Name, t.Kind, "kept for application "+t.KeptFor)
+			tab.Row(t.Name, t.Kind, "kept for application "+t.KeptFor)
 		default:
-			tab.row(t.Name, t.Kind, deleted)
+			tab.Row(t.Name, t.Kind, deleted)
 		}
 	}
 	for _, o := range r.Offsets {
-		tab.row(fmt.Sprintf("%s:%d", o.Topic, o.Partition), "input", fmt.Sprintf("%s from offset %d", read, *o.To))
+		tab.Row(fmt.Sprintf("%s:%d", o.Topic, o.Partition), "input", fmt.Sprintf("%s from offset %d", read, *o.To))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
-func (f *clientFlags) completeStreamsApps(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	topics, directive := f.completeTopics(cmd, nil, prefix)
-	var apps []string
-	for _, topic := range topics {
-		if app, ok := strings.CutSuffix(topic, manifestSuffix); ok {
-			apps = append(apps, app)
+func completeStreamsApps(f *remote.Brokers) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
+		topics, directive := f.CompleteTopics(cmd, nil, prefix)
+		var apps []string
+		for _, topic := range topics {
+			if app, ok := strings.CutSuffix(topic, manifestSuffix); ok {
+				apps = append(apps, app)
+			}
+		}
+		return apps, directive
 	}
-	return apps, directive
 }

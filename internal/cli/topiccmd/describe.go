@@ -1,7 +1,6 @@
-package cli
+package topiccmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/configcmd"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -48,26 +51,26 @@ type describedConfig struct {
 	Source string  `json:"source"`
 }
 
-func (p *Program) topicDescribe() *cobra.Command {
-	client, output, all := clientFlags{p: p}, outputFlag{}, false
+func topicDescribe(env *command.Env) *cobra.Command {
+	client, output, all := remote.Brokers{Env: env}, command.OutputFlag{}, false
 	cmd := &cobra.Command{
 		Use:   "describe NAME...",
 		Short: "Show the partitions, offsets, sizes, configs, durability guarantees and compaction of topics",
-		Args:  names(1, -1, "at least one topic"),
-		RunE: run(func(cmd *cobra.Command, names []string) error {
-			return client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+		Args:  command.Args(1, -1, "at least one topic"),
+		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
+			return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				topics, err := describeTopics(ctx, kadm.NewClient(client), names, all)
 				if len(topics) > 0 {
-					p.measureTopics(ctx, client, topics)
-					err = errors.Join(err, p.printDescribed(topics, &output))
+					measureTopics(ctx, env, client, topics)
+					err = errors.Join(err, printDescribed(env, topics, &output))
 				}
 				return err
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeTopics
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.CompleteTopics
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "include configs that have their default value")
 	return cmd
 }
@@ -112,7 +115,7 @@ func describeTopics(ctx context.Context, adm *kadm.Client, names []string, all b
 
 // measureTopics fills in offsets and sizes. A topic is described also
 // when its leaders cannot be reached, so that is only a warning.
-func (p *Program) measureTopics(ctx context.Context, client *kgo.Client, topics []describedTopic) {
+func measureTopics(ctx context.Context, env *command.Env, client *kgo.Client, topics []describedTopic) {
 	leaders := make(map[admin.TopicPartition]int32)
 	for _, t := range topics {
 		for _, part := range t.Partitions {
@@ -121,7 +124,7 @@ func (p *Program) measureTopics(ctx context.Context, client *kgo.Client, topics 
 	}
 	ranges, sizes, err := admin.MeasurePartitions(ctx, client, leaders)
 	if err != nil {
-		fmt.Fprintf(p.Stderr, "warning: %s\n", safeText(err.Error()))
+		fmt.Fprintf(env.Stderr, "warning: %s\n", display.SafeText(err.Error()))
 	}
 	for _, t := range topics {
 		for i := range t.Partitions {
@@ -183,76 +186,62 @@ func describeTopic(d kadm.TopicDetail, configs []kadm.Config, moving map[int32]k
 	return t
 }
 
-// sourceWords says where a config comes from, for people.
-var sourceWords = map[string]string{
-	"DYNAMIC_TOPIC_CONFIG":          "topic",
-	"DYNAMIC_BROKER_CONFIG":         "dynamic broker config",
-	"DYNAMIC_DEFAULT_BROKER_CONFIG": "dynamic cluster default",
-	"STATIC_BROKER_CONFIG":          "static broker config",
-	"DEFAULT_CONFIG":                "default",
-	"GROUP_CONFIG":                  "group",
-	"DYNAMIC_BROKER_LOGGER_CONFIG":  "logger",
-	"UNKNOWN":                       "-",
-}
-
-func sourceText(source string) string { return cmp.Or(sourceWords[source], source) }
-
-func (p *Program) printDescribed(topics []describedTopic, output *outputFlag) error {
-	if output.json() {
-		return printJSON(p.Stdout, topics)
+func printDescribed(env *command.Env, topics []describedTopic, output *command.OutputFlag) error {
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, topics)
 	}
 	for i := range topics {
 		if i > 0 {
-			fmt.Fprintln(p.Stdout)
+			fmt.Fprintln(env.Stdout)
 		}
-		if err := p.printDescribedTopic(&topics[i]); err != nil {
+		if err := printDescribedTopic(env, &topics[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *Program) printDescribedTopic(t *describedTopic) error {
-	fmt.Fprintf(p.Stdout, "Topic %s, id %s\n\n", t.Name, t.ID)
-	tab := newTable(p.Stdout, "PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE")
+func printDescribedTopic(env *command.Env, t *describedTopic) error {
+	fmt.Fprintf(env.Stdout, "Topic %s, id %s\n\n", t.Name, t.ID)
+	tab := display.NewTable(env.Stdout, "PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE")
 	for _, part := range t.Partitions {
 		leader := "none"
 		if part.Leader >= 0 {
 			leader = fmt.Sprint(part.Leader)
 		}
-		tab.row(part.Partition, leader, replicaList(part.Replicas, part.Adding), prose.Nodes(part.ISR), numberText(part.StartOffset), numberText(part.EndOffset), bytesText(part.SizeBytes))
+		tab.Row(part.Partition, leader, display.ReplicaList(part.Replicas, part.Adding), prose.Nodes(part.ISR), display.NumberText(part.StartOffset), display.NumberText(part.EndOffset), display.BytesText(part.SizeBytes))
 	}
-	if err := tab.flush(); err != nil {
+	if err := tab.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintln(p.Stdout)
+	fmt.Fprintln(env.Stdout)
 	if len(t.Configs) == 0 {
-		fmt.Fprintln(p.Stdout, "All configs have their default values; -a shows them.")
+		fmt.Fprintln(env.Stdout, "All configs have their default values; -a shows them.")
 	} else {
-		tab = newTable(p.Stdout, "CONFIG", "VALUE", "SET BY")
+		tab = display.NewTable(env.Stdout, "CONFIG", "VALUE", "SET BY")
 		for _, c := range t.Configs {
 			value := "(hidden)"
 			if c.Value != nil {
 				value = *c.Value
 			}
-			tab.row(c.Name, value, sourceText(c.Source))
+			tab.Row(c.Name, value, configcmd.SourceText(c.Source))
 		}
-		if err := tab.flush(); err != nil {
+		if err := tab.Flush(); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintf(p.Stdout, "\nDurability guarantees (ack.durability %s):\n", t.Durability)
-	tab = newTable(p.Stdout, "ACKS", "ACKNOWLEDGED WHEN", "SURVIVES")
-	tab.wrapInPipes()
+	fmt.Fprintf(env.Stdout, "\nDurability guarantees (ack.durability %s):\n", t.Durability)
+	tab = display.NewTable(env.Stdout, "ACKS", "ACKNOWLEDGED WHEN", "SURVIVES")
+	tab.WrapInPipes()
 	for _, row := range t.Promises {
-		tab.row(row.Acks, row.Answered, row.Survives)
+		tab.Row(row.Acks, row.Answered, row.Survives)
 	}
-	if err := tab.flush(); err != nil || t.Compaction == nil {
+	if err := tab.Flush(); err != nil || t.Compaction == nil {
 		return err
 	}
-	fmt.Fprintln(p.Stdout, "\nCompaction:")
-	tab = newTable(p.Stdout, "KEEPS", "CLEANED WHEN", "TOMBSTONES")
-	tab.wrapInPipes()
-	tab.row(t.Compaction.Keeps, t.Compaction.Cleaned, t.Compaction.Tombstones)
-	return tab.flush()
+	fmt.Fprintln(env.Stdout, "\nCompaction:")
+	tab = display.NewTable(env.Stdout, "KEEPS", "CLEANED WHEN", "TOMBSTONES")
+	tab.WrapInPipes()
+	tab.Row(t.Compaction.Keeps, t.Compaction.Cleaned, t.Compaction.Tombstones)
+	return tab.Flush()
 }

@@ -1,4 +1,4 @@
-package cli
+package topiccmd
 
 import (
 	"context"
@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
@@ -27,12 +30,12 @@ type listedTopic struct {
 
 // listFlags are those of topic ls.
 type listFlags struct {
-	output         outputFlag
+	output         command.OutputFlag
 	internal, size bool
 }
 
-func (p *Program) topicList() *cobra.Command {
-	client, flags := clientFlags{p: p}, listFlags{}
+func topicList(env *command.Env) *cobra.Command {
+	client, flags := remote.Brokers{Env: env}, listFlags{}
 	cmd := &cobra.Command{
 		Use:     "ls [PATTERN...]",
 		Aliases: []string{"list"},
@@ -40,25 +43,25 @@ func (p *Program) topicList() *cobra.Command {
 		Long: `List all topics, or those that match any PATTERN. A pattern with *, ? or [...] must match the whole name, as in
 a shell. Any other matches the names that contain it, in any letter case.`,
 		Example: "  moldau topic ls order\n  moldau topic ls 'shop.*' --size -o json",
-		RunE: run(func(cmd *cobra.Command, patterns []string) error {
+		RunE: command.Run(func(cmd *cobra.Command, patterns []string) error {
 			if err := checkTopicPatterns(patterns); err != nil {
 				return err
 			}
 			if !cmd.Flags().Changed("size") {
-				flags.size = terminalWidth(p.Stdout) > 0 && !flags.output.json()
+				flags.size = display.TerminalWidth(env.Stdout) > 0 && !flags.output.JSON()
 			}
-			return client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				list, err := flags.list(ctx, client, patterns)
 				if err != nil {
 					return err
 				}
-				return p.printTopics(list, &flags)
+				return printTopics(env, list, &flags)
 			})
 		}),
 	}
-	client.add(cmd)
-	flags.output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeTopics
+	client.Add(cmd)
+	flags.output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.CompleteTopics
 	cmd.Flags().BoolVar(&flags.internal, "internal", false, "include internal topics")
 	cmd.Flags().BoolVarP(&flags.size, "size", "s", false, "show the size of one replica of each topic; the default on a terminal")
 	return cmd
@@ -68,7 +71,7 @@ a shell. Any other matches the names that contain it, in any letter case.`,
 func checkTopicPatterns(patterns []string) error {
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil || strings.ContainsAny(pattern, "$|()+") || strings.HasPrefix(pattern, "^") {
-			return usagef("%s: a pattern is a part of a name, or a whole name with *, ? and [...]", pattern)
+			return command.Usagef("%s: a pattern is a part of a name, or a whole name with *, ? and [...]", pattern)
 		}
 	}
 	return nil
@@ -135,18 +138,18 @@ func topicSizes(ctx context.Context, client *kgo.Client, topics kadm.TopicDetail
 	return sizes
 }
 
-func (p *Program) printTopics(list []listedTopic, flags *listFlags) error {
-	if flags.output.json() {
-		return printJSON(p.Stdout, list)
+func printTopics(env *command.Env, list []listedTopic, flags *listFlags) error {
+	if flags.output.JSON() {
+		return display.PrintJSON(env.Stdout, list)
 	}
 	columns := []string{"NAME", "PARTITIONS", "REPLICAS"}
 	if flags.size {
 		columns = append(columns, "SIZE")
 	}
-	tab := newTable(p.Stdout, columns...)
+	tab := display.NewTable(env.Stdout, columns...)
 	for _, t := range list {
-		cells := []any{t.Name, t.Partitions, t.Replicas, bytesText(t.SizeBytes)}
-		tab.row(cells[:len(columns)]...)
+		cells := []any{t.Name, t.Partitions, t.Replicas, display.BytesText(t.SizeBytes)}
+		tab.Row(cells[:len(columns)]...)
 	}
-	return tab.flush()
+	return tab.Flush()
 }

@@ -1,4 +1,4 @@
-package cli
+package topiccmd
 
 import (
 	"context"
@@ -6,19 +6,21 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/configcmd"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) topic() *cobra.Command {
-	return group("topic", "List, create, describe, alter, trim, remove and adopt topics",
-		p.topicList(), p.topicCreate(), p.topicDescribe(), p.topicAlter(), p.topicTrim(), p.topicRemove(), p.topicAdopt())
+func NewCommand(env *command.Env) *cobra.Command {
+	return command.Group("topic", "List, create, describe, alter, trim, remove and adopt topics",
+		topicList(env), topicCreate(env), topicDescribe(env), topicAlter(env), topicTrim(env), topicRemove(env))
 }
 
 // createFlags are those of topic create.
@@ -30,8 +32,8 @@ type createFlags struct {
 	dryRun      bool
 }
 
-func (p *Program) topicCreate() *cobra.Command {
-	client, output, flags := clientFlags{p: p}, outputFlag{}, createFlags{}
+func topicCreate(env *command.Env) *cobra.Command {
+	client, output, flags := remote.Brokers{Env: env}, command.OutputFlag{}, createFlags{}
 	cmd := &cobra.Command{
 		Use:   "create NAME...",
 		Short: "Create topics",
@@ -39,16 +41,16 @@ func (p *Program) topicCreate() *cobra.Command {
 records acknowledged with acks=all survive the loss of any one broker. moldau topic describe shows
 a topic's durability guarantees.`,
 		Example: "  moldau topic create orders -p 8 -c retention.ms=7d\n  moldau topic create payments -p 8 -r 3",
-		Args:    names(1, -1, "at least one topic"),
-		RunE: run(func(cmd *cobra.Command, names []string) error {
-			configs, err := keyValues("--config", flags.configs)
+		Args:    command.Args(1, -1, "at least one topic"),
+		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
+			configs, err := configcmd.ParseValues("--config", flags.configs)
 			if err != nil {
 				return err
 			}
 			if flags.partitions < 1 && flags.partitions != -1 || flags.replicas < 1 && flags.replicas != -1 {
-				return usagef("--partitions and --replicas must be 1 or more, or -1 for the broker's default")
+				return command.Usagef("--partitions and --replicas must be 1 or more, or -1 for the broker's default")
 			}
-			return client.admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
+			return client.WithAdmin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
 				create := adm.CreateTopics
 				if flags.dryRun {
 					create = adm.ValidateCreateTopics
@@ -57,13 +59,13 @@ a topic's durability guarantees.`,
 				if err != nil {
 					return fmt.Errorf("creating topics: %w", err)
 				}
-				defer p.warnOfOneReplica(ctx, adm, created.Sorted())
-				return p.printCreated(created.Sorted(), &flags, &output)
+				defer warnOfOneReplica(ctx, env, adm, created.Sorted())
+				return printCreated(env, created.Sorted(), &flags, &output)
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	cmd.Flags().Int32VarP(&flags.partitions, "partitions", "p", -1, "number of partitions; -1 uses the broker's num.partitions")
 	cmd.Flags().Int16VarP(&flags.replicas, "replicas", "r", -1, "replication factor; -1 uses the broker's default.replication.factor")
 	cmd.Flags().StringArrayVarP(&flags.configs, "config", "c", nil, "topic config, NAME=VALUE; may be repeated")
@@ -73,7 +75,7 @@ a topic's durability guarantees.`,
 }
 
 // warnOfOneReplica warns of new topics that are not replicated although the cluster has the brokers.
-func (p *Program) warnOfOneReplica(ctx context.Context, adm *kadm.Client, topics []kadm.CreateTopicResponse) {
+func warnOfOneReplica(ctx context.Context, env *command.Env, adm *kadm.Client, topics []kadm.CreateTopicResponse) {
 	topics = slices.DeleteFunc(topics, func(t kadm.CreateTopicResponse) bool { return t.Err != nil || t.ReplicationFactor != 1 })
 	if len(topics) == 0 {
 		return
@@ -83,28 +85,9 @@ func (p *Program) warnOfOneReplica(ctx context.Context, adm *kadm.Client, topics
 		return // the topics exist either way, and cluster health warns too
 	}
 	for _, t := range topics {
-		fmt.Fprintf(p.Stderr, "warning: topic %q has one replica on a cluster of %d brokers: a partition is unavailable while its broker is down, "+
+		fmt.Fprintf(env.Stderr, "warning: topic %q has one replica on a cluster of %d brokers: a partition is unavailable while its broker is down, "+
 			"and is lost with that broker's disk; run moldau topic alter %s -r %d\n", t.Topic, len(brokers), t.Topic, min(len(brokers), 3))
 	}
-}
-
-// keyValues reads configs that are given as NAME=VALUE, and converts their units.
-func keyValues(flag string, args []string) (map[string]*string, error) {
-	m := make(map[string]*string)
-	for _, arg := range args {
-		name, value, ok := strings.Cut(arg, "=")
-		if !ok || name == "" {
-			return nil, usagef("%s %s: write it as NAME=VALUE", flag, arg)
-		}
-		if _, twice := m[name]; twice {
-			return nil, usagef("%s %s: %s is given twice", flag, arg, name)
-		}
-		m[name] = &value
-	}
-	if err := settings.ConvertUnits(m); err != nil {
-		return nil, err // not one of usage, like a value that the broker rejects
-	}
-	return m, nil
 }
 
 // createdTopic is one element of topic create -o json.
@@ -116,7 +99,7 @@ type createdTopic struct {
 	Existed    bool   `json:"existed"`
 }
 
-func (p *Program) printCreated(topics []kadm.CreateTopicResponse, flags *createFlags, output *outputFlag) error {
+func printCreated(env *command.Env, topics []kadm.CreateTopicResponse, flags *createFlags, output *command.OutputFlag) error {
 	var errs []error
 	list := []createdTopic{}
 	for _, t := range topics {
@@ -131,48 +114,48 @@ func (p *Program) printCreated(topics []kadm.CreateTopicResponse, flags *createF
 		}
 		list = append(list, c)
 	}
-	if output.json() {
-		errs = append(errs, printJSON(p.Stdout, list))
+	if output.JSON() {
+		errs = append(errs, display.PrintJSON(env.Stdout, list))
 	} else if len(list) > 0 {
-		tab := newTable(p.Stdout, "NAME", "PARTITIONS", "REPLICAS", "RESULT")
+		tab := display.NewTable(env.Stdout, "NAME", "PARTITIONS", "REPLICAS", "RESULT")
 		for _, t := range list {
 			result := "created"
 			switch {
 			case t.Existed:
-				tab.row(t.Name, "-", "-", "already exists")
+				tab.Row(t.Name, "-", "-", "already exists")
 				continue
 			case flags.dryRun:
 				result = "would be created"
 			}
-			tab.row(t.Name, t.Partitions, t.Replicas, result)
+			tab.Row(t.Name, t.Partitions, t.Replicas, result)
 		}
-		errs = append(errs, tab.flush())
+		errs = append(errs, tab.Flush())
 	}
 	return errors.Join(errs...)
 }
 
-func (p *Program) topicRemove() *cobra.Command {
-	client, output, ifExists := clientFlags{p: p}, outputFlag{}, false
+func topicRemove(env *command.Env) *cobra.Command {
+	client, output, ifExists := remote.Brokers{Env: env}, command.OutputFlag{}, false
 	cmd := &cobra.Command{
 		Use:     "rm NAME...",
 		Aliases: []string{"delete"},
 		Short:   "Delete topics and all their records",
-		Args:    names(1, -1, "at least one topic"),
-		RunE: run(func(cmd *cobra.Command, names []string) error {
-			return client.admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
+		Args:    command.Args(1, -1, "at least one topic"),
+		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
+			return client.WithAdmin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
 				deleted, err := adm.DeleteTopics(ctx, names...)
 				if err != nil {
 					return fmt.Errorf("deleting topics: %w", err)
 				}
-				return p.printDeleted(deleted, ifExists, &output)
+				return printDeleted(env, deleted, ifExists, &output)
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.completeTopics
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.CompleteTopics
 	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a topic does not exist")
-	return p.askToDelete(cmd, "topic", "with all records")
+	return env.AskToDelete(cmd, "topic", "with all records")
 }
 
 // deletedTopic is one element of topic rm -o json.
@@ -181,7 +164,7 @@ type deletedTopic struct {
 	Existed bool   `json:"existed"`
 }
 
-func (p *Program) printDeleted(topics kadm.DeleteTopicResponses, ifExists bool, output *outputFlag) error {
+func printDeleted(env *command.Env, topics kadm.DeleteTopicResponses, ifExists bool, output *command.OutputFlag) error {
 	var errs []error
 	list := []deletedTopic{}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
@@ -193,18 +176,18 @@ func (p *Program) printDeleted(topics kadm.DeleteTopicResponses, ifExists bool, 
 		}
 		list = append(list, deletedTopic{name, !missing})
 	}
-	if output.json() {
-		errs = append(errs, printJSON(p.Stdout, list))
+	if output.JSON() {
+		errs = append(errs, display.PrintJSON(env.Stdout, list))
 	} else if len(list) > 0 {
-		tab := newTable(p.Stdout, "NAME", "RESULT")
+		tab := display.NewTable(env.Stdout, "NAME", "RESULT")
 		for _, t := range list {
 			result := "deleted"
 			if !t.Existed {
 				result = "does not exist"
 			}
-			tab.row(t.Name, result)
+			tab.Row(t.Name, result)
 		}
-		errs = append(errs, tab.flush())
+		errs = append(errs, tab.Flush())
 	}
 	return errors.Join(errs...)
 }

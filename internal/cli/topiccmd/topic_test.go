@@ -1,4 +1,4 @@
-package cli
+package topiccmd
 
 import (
 	"bytes"
@@ -10,10 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/cli/clitest"
+	"github.com/moldau/moldau/internal/cli/command"
 )
-
-func ptr(s string) *string { return &s }
 
 func sampleTopic(replicas ...int32) kadm.TopicDetail {
 	return kadm.TopicDetail{Topic: "orders", ID: kadm.TopicID{1}, Partitions: kadm.PartitionDetails{
@@ -26,15 +25,15 @@ func sampleTopic(replicas ...int32) kadm.TopicDetail {
 // row of promises that applies.
 func TestDescribeTable(t *testing.T) {
 	configs := []kadm.Config{
-		{Key: "ack.durability", Value: ptr("auto"), Source: kmsg.ConfigSourceDefaultConfig},
-		{Key: "retention.ms", Value: ptr("5"), Source: kmsg.ConfigSourceDynamicTopicConfig},
-		{Key: "segment.ms", Value: ptr("6"), Source: kmsg.ConfigSourceStaticBrokerConfig},
+		{Key: "ack.durability", Value: new("auto"), Source: kmsg.ConfigSourceDefaultConfig},
+		{Key: "retention.ms", Value: new("5"), Source: kmsg.ConfigSourceDynamicTopicConfig},
+		{Key: "segment.ms", Value: new("6"), Source: kmsg.ConfigSourceStaticBrokerConfig},
 		{Key: "secret", Sensitive: true, Source: kmsg.ConfigSourceDynamicBrokerConfig},
-		{Key: "min.insync.replicas", Value: ptr("2"), Source: kmsg.ConfigSourceDefaultConfig},
+		{Key: "min.insync.replicas", Value: new("2"), Source: kmsg.ConfigSourceDefaultConfig},
 	}
 	var out bytes.Buffer
-	p := &Program{Stdout: &out}
-	if err := p.printDescribed([]describedTopic{describeTopic(sampleTopic(1, 2, 3), configs, nil, false)}, &outputFlag{}); err != nil {
+	env := &command.Env{Stdout: &out}
+	if err := printDescribed(env, []describedTopic{describeTopic(sampleTopic(1, 2, 3), configs, nil, false)}, &command.OutputFlag{}); err != nil {
 		t.Fatal(err)
 	}
 	want := `Topic orders, id AQAAAAAAAAAAAAAAAAAAAA
@@ -57,14 +56,14 @@ rejected if fewer than 2 are in sync
 fetched it, as after a crash
 0  never  nothing is guaranteed
 `
-	if got := squeeze(out.String()); got != squeeze(want) {
+	if got := clitest.Squeeze(out.String()); got != clitest.Squeeze(want) {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}
 	if all := describeTopic(sampleTopic(1), configs, nil, true); len(all.Configs) != len(configs) {
 		t.Errorf("%d configs with --all, want %d", len(all.Configs), len(configs))
 	}
 	out.Reset() // log.retention.hours in the broker's file makes a retention.ms whose source is a default, as in Apache Kafka
-	if err := p.printDescribedTopic(&describedTopic{}); err != nil || !strings.Contains(out.String(), "\nAll configs have their default values; -a shows them.\n") {
+	if err := printDescribedTopic(env, &describedTopic{}); err != nil || !strings.Contains(out.String(), "\nAll configs have their default values; -a shows them.\n") {
 		t.Errorf("%s%v", out.String(), err)
 	}
 }
@@ -91,12 +90,12 @@ func TestDescribeCompaction(t *testing.T) {
 			t.Errorf("%v: %+v", values, got)
 		}
 		var out bytes.Buffer
-		if err := (&Program{Stdout: &out}).printDescribedTopic(&describedTopic{Compaction: got}); err != nil {
+		if err := printDescribedTopic(&command.Env{Stdout: &out}, &describedTopic{Compaction: got}); err != nil {
 			t.Fatal(err)
 		}
 		// The cells wrap, which interleaves their words.
 		words := func(text string) []string { return slices.Sorted(strings.FieldsSeq(text)) }
-		_, printed, _ := strings.Cut(squeeze(out.String()), "\nCompaction:\nKEEPS CLEANED WHEN TOMBSTONES\n")
+		_, printed, _ := strings.Cut(clitest.Squeeze(out.String()), "\nCompaction:\nKEEPS CLEANED WHEN TOMBSTONES\n")
 		if want := c.want.Keeps + " " + c.want.Cleaned + " " + c.want.Tombstones; !slices.Equal(words(printed), words(want)) {
 			t.Errorf("%s\nwant at the end\n%s", out.String(), want)
 		}
@@ -104,15 +103,6 @@ func TestDescribeCompaction(t *testing.T) {
 	if got := compactionOf(map[string]string{"cleanup.policy": "delete"}); got != nil {
 		t.Errorf("of a topic that is not compacted: %+v", got)
 	}
-}
-
-// squeeze makes every run of blanks one, so that a test is no matter of columns.
-func squeeze(s string) string {
-	lines := strings.Split(s, "\n")
-	for i, l := range lines {
-		lines[i] = strings.Join(strings.Fields(l), " ")
-	}
-	return strings.Join(lines, "\n")
 }
 
 // TestPromises: each row of the design's table of acknowledgements.
@@ -145,13 +135,13 @@ func TestPromises(t *testing.T) {
 
 func TestListTables(t *testing.T) {
 	var out bytes.Buffer
-	p := &Program{Stdout: &out}
+	env := &command.Env{Stdout: &out}
 	topics := []kadm.TopicDetail{sampleTopic(1, 2, 3)}
-	if err := p.printTopics(listedTopics(topics, nil, nil), &listFlags{}); err != nil || out.String() != "NAME    PARTITIONS  REPLICAS\norders  2           3\n" {
+	if err := printTopics(env, listedTopics(topics, nil, nil), &listFlags{}); err != nil || out.String() != "NAME    PARTITIONS  REPLICAS\norders  2           3\n" {
 		t.Errorf("%q, %v", out.String(), err)
 	}
 	out.Reset()
-	if err := p.printTopics(listedTopics(nil, nil, nil), &listFlags{output: outputFlag{"json"}}); err != nil || out.String() != "[]\n" {
+	if err := printTopics(env, listedTopics(nil, nil, nil), &listFlags{output: command.OutputFlag{Format: "json"}}); err != nil || out.String() != "[]\n" {
 		t.Errorf("no topics: %q, %v", out.String(), err)
 	}
 }
@@ -159,37 +149,25 @@ func TestListTables(t *testing.T) {
 // TestResultsOfTopics: what could be done is printed, what could not is an error.
 func TestResultsOfTopics(t *testing.T) {
 	var out bytes.Buffer
-	p := &Program{Stdout: &out}
+	env := &command.Env{Stdout: &out}
 	created := []kadm.CreateTopicResponse{{Topic: "a", NumPartitions: 3, ReplicationFactor: 1}, {Topic: "b", Err: kerr.TopicAlreadyExists},
 		{Topic: "c", Err: kerr.InvalidConfig, ErrMessage: "no such thing"}}
-	err := p.printCreated(created, &createFlags{ifNotExists: true}, &outputFlag{})
-	if want := "NAME PARTITIONS REPLICAS RESULT\na 3 1 created\nb - - already exists\n"; squeeze(out.String()) != want {
+	err := printCreated(env, created, &createFlags{ifNotExists: true}, &command.OutputFlag{})
+	if want := "NAME PARTITIONS REPLICAS RESULT\na 3 1 created\nb - - already exists\n"; clitest.Squeeze(out.String()) != want {
 		t.Errorf("%s", out.String())
 	}
 	if err == nil || err.Error() != `topic "c": no such thing (INVALID_CONFIG)` {
 		t.Errorf("%v", err)
 	}
-	if err := p.printCreated(created[1:2], &createFlags{}, &outputFlag{}); err == nil {
+	if err := printCreated(env, created[1:2], &createFlags{}, &command.OutputFlag{}); err == nil {
 		t.Error("a topic that is there already is no error")
 	}
 	out.Reset()
 	deleted := kadm.DeleteTopicResponses{"a": {Topic: "a"}, "b": {Topic: "b", Err: kerr.UnknownTopicOrPartition}}
-	if err := p.printDeleted(deleted, true, &outputFlag{}); err != nil || squeeze(out.String()) != "NAME RESULT\na deleted\nb does not exist\n" {
+	if err := printDeleted(env, deleted, true, &command.OutputFlag{}); err != nil || clitest.Squeeze(out.String()) != "NAME RESULT\na deleted\nb does not exist\n" {
 		t.Errorf("%s %v", out.String(), err)
 	}
-	if err := p.printDeleted(deleted, false, &outputFlag{}); err == nil || !strings.HasPrefix(err.Error(), `topic "b" does not exist; list topics`) {
+	if err := printDeleted(env, deleted, false, &command.OutputFlag{}); err == nil || !strings.HasPrefix(err.Error(), `topic "b" does not exist; list topics`) {
 		t.Errorf("%v", err)
-	}
-}
-
-func TestCreateWarnsOfOneReplica(t *testing.T) {
-	t.Parallel()
-	single, three := startCluster(t), startCluster(t, embedded.Nodes(3))
-	const want = `warning: topic "one" has one replica on a cluster of 3 brokers`
-	if got := three.ok("", "topic", "create", "one", "-r", "1").stderr; !strings.HasPrefix(got, want) {
-		t.Errorf("%q, want %s", got, want)
-	}
-	if got := three.ok("", "topic", "create", "two", "-r", "2").stderr + single.ok("", "topic", "create", "one").stderr; got != "" {
-		t.Errorf("needless warning: %s", got)
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package txncmd
 
 import (
 	"context"
@@ -10,11 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) txnAbort() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func txnAbort(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	var partition int32
 	var startOffset int64
 	cmd := &cobra.Command{
@@ -26,12 +29,12 @@ shown to read_committed consumers, and those after them become readable.
 A transaction that its coordinator is going to end is not aborted, because it could then be committed in
 some partitions and aborted in others. For the same reason, every coordinator must be available.`,
 		Example: `  moldau txn abort orders --partition 3 --start-offset 1042`,
-		Args:    names(1, 1, "one topic"),
-		RunE: run(func(cmd *cobra.Command, args []string) error {
+		Args:    command.Args(1, 1, "one topic"),
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if partition < 0 || startOffset < 0 {
-				return usagef("--partition and --start-offset are required, and cannot be negative; moldau txn ls --hanging lists them")
+				return command.Usagef("--partition and --start-offset are required, and cannot be negative; moldau txn ls --hanging lists them")
 			}
-			return client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				t, err := findHangingTxn(ctx, client, admin.TopicPartition{Topic: args[0], Partition: partition}, startOffset)
 				if err != nil {
 					return err
@@ -39,17 +42,17 @@ some partitions and aborted in others. For the same reason, every coordinator mu
 				if err := writeAbortMarker(ctx, client, t); err != nil {
 					return fmt.Errorf("aborting the transaction at offset %d of %s: %w; check moldau txn ls --hanging, and try again", startOffset, t.TopicPartition, err)
 				}
-				if output.json() {
-					return printJSON(p.Stdout, t)
+				if output.JSON() {
+					return display.PrintJSON(env.Stdout, t)
 				}
-				_, err = fmt.Fprintf(p.Stdout, "Aborted the transaction of producer %d at offset %d of %s\n", t.ProducerID, startOffset, t.TopicPartition)
+				_, err = fmt.Fprintf(env.Stdout, "Aborted the transaction of producer %d at offset %d of %s\n", t.ProducerID, startOffset, t.TopicPartition)
 				return err
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "text", "json")
-	cmd.ValidArgsFunction = client.completeTopics
+	client.Add(cmd)
+	output.Add(cmd, "text", "json")
+	cmd.ValidArgsFunction = client.CompleteTopics
 	cmd.Flags().Int32VarP(&partition, "partition", "p", -1, "partition that the transaction hangs in")
 	cmd.Flags().Int64Var(&startOffset, "start-offset", -1, "first offset of the transaction in that partition")
 	return cmd
@@ -98,7 +101,7 @@ func findLeader(ctx context.Context, client *kgo.Client, at admin.TopicPartition
 func explainOwner(t *kadm.DescribedTransaction) string {
 	if t.State == "Ongoing" {
 		return fmt.Sprintf("transactional id %q has it open; wait until it ends or times out at %s, or start a producer with that transactional id, which aborts it",
-			t.TxnID, timeText(admin.TxnDeadline(t).UnixMilli()))
+			t.TxnID, display.TimeText(admin.TxnDeadline(t).UnixMilli()))
 	}
 	return fmt.Sprintf("transactional id %q is in state %s, and broker %d is writing its markers; if that does not finish, run moldau cluster health and check the log of that broker",
 		t.TxnID, t.State, t.Coordinator)
@@ -117,5 +120,5 @@ func writeAbortMarker(ctx context.Context, client *kgo.Client, t *admin.OpenTxn)
 	if !ok {
 		return fmt.Errorf("broker %d did not respond for the partition", t.Leader)
 	}
-	return explainTxnsOff(result.Err)
+	return remote.ExplainTxnsOff(result.Err)
 }

@@ -1,4 +1,4 @@
-package cli
+package txncmd
 
 import (
 	"context"
@@ -13,25 +13,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-func (p *Program) txn() *cobra.Command {
-	return group("txn", "List, describe and abort transactions", p.txnList(), p.txnDescribe(), p.txnAbort())
+func NewCommand(env *command.Env) *cobra.Command {
+	return command.Group("txn", "List, describe and abort transactions", txnList(env), txnDescribe(env), txnAbort(env))
 }
 
-// withClient runs do with a client, for up to --timeout.
-func (f *clientFlags) withClient(ctx context.Context, do func(context.Context, *kgo.Client) error) error {
-	client, err := f.dial(ctx)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	return f.administer(ctx, client, func(ctx context.Context, _ *kadm.Client) error { return do(ctx, client) })
-}
-
-func (p *Program) txnList() *cobra.Command {
-	client, output, hanging := clientFlags{p: p}, outputFlag{}, false
+func txnList(env *command.Env) *cobra.Command {
+	client, output, hanging := remote.Brokers{Env: env}, command.OutputFlag{}, false
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
@@ -40,23 +33,23 @@ func (p *Program) txnList() *cobra.Command {
 
 With --hanging, list the transactions that are open in a partition although no coordinator is going to
 end them. Such a transaction blocks read_committed consumers and compaction until moldau txn abort ends it.`,
-		Args: names(0, 0, "no arguments"),
-		RunE: run(func(cmd *cobra.Command, _ []string) error {
-			return client.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+		Args: command.Args(0, 0, "no arguments"),
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				if hanging {
-					return p.listHanging(ctx, client, &output)
+					return listHanging(ctx, env, client, &output)
 				}
-				return p.listTxns(ctx, client, &output)
+				return listTxns(ctx, env, client, &output)
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
 	cmd.Flags().BoolVar(&hanging, "hanging", false, "list the open transactions that no coordinator is going to end")
 	return cmd
 }
 
-func (p *Program) listTxns(ctx context.Context, client *kgo.Client, output *outputFlag) error {
+func listTxns(ctx context.Context, env *command.Env, client *kgo.Client, output *command.OutputFlag) error {
 	listed, err := admin.ListTxns(ctx, client)
 	if err != nil {
 		return fmt.Errorf("%w; run moldau cluster health to find the cause", err)
@@ -65,18 +58,18 @@ func (p *Program) listTxns(ctx context.Context, client *kgo.Client, output *outp
 	for _, t := range listed.Sorted() {
 		list = append(list, admin.ListedTxn{TransactionalID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator})
 	}
-	if output.json() {
-		return printJSON(p.Stdout, list)
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, list)
 	}
-	tab := newTable(p.Stdout, "TRANSACTIONAL ID", "STATE", "PRODUCER ID", "COORDINATOR")
+	tab := display.NewTable(env.Stdout, "TRANSACTIONAL ID", "STATE", "PRODUCER ID", "COORDINATOR")
 	for _, t := range list {
-		tab.row(t.TransactionalID, t.State, t.ProducerID, t.Coordinator)
+		tab.Row(t.TransactionalID, t.State, t.ProducerID, t.Coordinator)
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
 // listHanging prints what it finds even if some partitions cannot be checked, and fails then.
-func (p *Program) listHanging(ctx context.Context, client *kgo.Client, output *outputFlag) error {
+func listHanging(ctx context.Context, env *command.Env, client *kgo.Client, output *command.OutputFlag) error {
 	topics, err := admin.FetchTopics(ctx, client, nil)
 	if err != nil {
 		return fmt.Errorf("reading metadata: %w", err)
@@ -86,57 +79,49 @@ func (p *Program) listHanging(ctx context.Context, client *kgo.Client, output *o
 		return fmt.Errorf("%w; run moldau cluster health to find the cause", err)
 	}
 	open = slices.DeleteFunc(open, func(t admin.OpenTxn) bool { return t.Owner != nil })
-	return errors.Join(p.printOpenTxns(open, output), unchecked)
+	return errors.Join(printOpenTxns(env, open, output), unchecked)
 }
 
-func (p *Program) printOpenTxns(open []admin.OpenTxn, output *outputFlag) error {
-	if output.json() {
-		return printJSON(p.Stdout, append([]admin.OpenTxn{}, open...))
+func printOpenTxns(env *command.Env, open []admin.OpenTxn, output *command.OutputFlag) error {
+	if output.JSON() {
+		return display.PrintJSON(env.Stdout, append([]admin.OpenTxn{}, open...))
 	}
-	tab := newTable(p.Stdout, "TOPIC", "PARTITION", "START OFFSET", "PRODUCER ID", "EPOCH", "LAST TIMESTAMP")
+	tab := display.NewTable(env.Stdout, "TOPIC", "PARTITION", "START OFFSET", "PRODUCER ID", "EPOCH", "LAST TIMESTAMP")
 	for _, t := range open {
-		tab.row(t.Topic, t.Partition, t.StartOffset, t.ProducerID, t.ProducerEpoch, timeText(t.LastTimestampMs))
+		tab.Row(t.Topic, t.Partition, t.StartOffset, t.ProducerID, t.ProducerEpoch, display.TimeText(t.LastTimestampMs))
 	}
-	return tab.flush()
+	return tab.Flush()
 }
 
-func (p *Program) txnDescribe() *cobra.Command {
-	client, output := clientFlags{p: p}, outputFlag{}
+func txnDescribe(env *command.Env) *cobra.Command {
+	client, output := remote.Brokers{Env: env}, command.OutputFlag{}
 	cmd := &cobra.Command{
 		Use:   "describe TRANSACTIONAL_ID...",
 		Short: "Show the producer, state and partitions of transactional ids",
-		Args:  names(1, -1, "at least one transactional id"),
-		RunE: run(func(cmd *cobra.Command, txnIDs []string) error {
+		Args:  command.Args(1, -1, "at least one transactional id"),
+		RunE: command.Run(func(cmd *cobra.Command, txnIDs []string) error {
 			if slices.Contains(txnIDs, "") {
-				return usagef("a transactional id cannot be empty")
+				return command.Usagef("a transactional id cannot be empty")
 			}
-			return client.admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
+			return client.WithAdmin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
 				described, err := adm.DescribeTransactions(ctx, txnIDs...)
 				if err != nil {
-					return fmt.Errorf("describing transactions: %w", explainTxnsOff(err))
+					return fmt.Errorf("describing transactions: %w", remote.ExplainTxnsOff(err))
 				}
-				return p.printDescribedTxns(described, &output)
+				return printDescribedTxns(env, described, &output)
 			})
 		}),
 	}
-	client.add(cmd)
-	output.add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.complete(func(ctx context.Context, adm *kadm.Client) ([]string, error) {
+	client.Add(cmd)
+	output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = client.Complete(func(ctx context.Context, adm *kadm.Client) ([]string, error) {
 		listed, err := adm.ListTransactions(ctx, nil, nil)
 		return listed.TransactionalIDs(), err
 	})
 	return cmd
 }
 
-// explainTxnsOff adds the next step to the error of a cluster that has no transactions.
-func explainTxnsOff(err error) error {
-	if errors.Is(err, kerr.UnsupportedVersion) {
-		return fmt.Errorf("transactions are not enabled on this cluster (%s); run moldau cluster upgrade", admin.ErrorName(err))
-	}
-	return err
-}
-
-func (p *Program) printDescribedTxns(described kadm.DescribedTransactions, output *outputFlag) error {
+func printDescribedTxns(env *command.Env, described kadm.DescribedTransactions, output *command.OutputFlag) error {
 	list := []admin.Txn{}
 	var errs []error
 	for _, t := range described.Sorted() {
@@ -144,24 +129,24 @@ func (p *Program) printDescribedTxns(described kadm.DescribedTransactions, outpu
 		case errors.Is(t.Err, kerr.TransactionalIDNotFound):
 			errs = append(errs, fmt.Errorf("transactional id %q does not exist; list them with moldau txn ls", t.TxnID))
 		case t.Err != nil:
-			errs = append(errs, fmt.Errorf("transactional id %q: %w", t.TxnID, explainTxnsOff(t.Err)))
+			errs = append(errs, fmt.Errorf("transactional id %q: %w", t.TxnID, remote.ExplainTxnsOff(t.Err)))
 		default:
 			list = append(list, admin.NewTxn(t))
 		}
 	}
-	if output.json() {
-		return errors.Join(append(errs, printJSON(p.Stdout, list))...)
+	if output.JSON() {
+		return errors.Join(append(errs, display.PrintJSON(env.Stdout, list))...)
 	}
 	if len(list) == 0 {
 		return errors.Join(errs...)
 	}
-	tab := newTable(p.Stdout, "TRANSACTIONAL ID", "STATE", "PRODUCER ID", "EPOCH", "COORDINATOR", "STARTED", "TIMEOUT", "PARTITIONS")
+	tab := display.NewTable(env.Stdout, "TRANSACTIONAL ID", "STATE", "PRODUCER ID", "EPOCH", "COORDINATOR", "STARTED", "TIMEOUT", "PARTITIONS")
 	for _, t := range list {
 		partitions := "none"
 		if len(t.Partitions) > 0 {
 			partitions = prose.FirstNames(t.Partitions)
 		}
-		tab.row(t.TransactionalID, t.State, t.ProducerID, t.ProducerEpoch, t.Coordinator, timeText(t.StartMs), time.Duration(t.TimeoutMs)*time.Millisecond, partitions)
+		tab.Row(t.TransactionalID, t.State, t.ProducerID, t.ProducerEpoch, t.Coordinator, display.TimeText(t.StartMs), time.Duration(t.TimeoutMs)*time.Millisecond, partitions)
 	}
-	return errors.Join(append(errs, tab.flush())...)
+	return errors.Join(append(errs, tab.Flush())...)
 }

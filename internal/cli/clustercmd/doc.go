@@ -1,0 +1,3 @@
+// Package clustercmd implements moldau cluster and moldau quorum, except for quorum recover, which
+// is in package nodecmd.
+package clustercmd

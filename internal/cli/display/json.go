@@ -1,0 +1,14 @@
+package display
+
+import (
+	"encoding/json"
+	"io"
+)
+
+// PrintJSON writes one indented value.
+func PrintJSON(w io.Writer, v any) error {
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", "  ")
+	return e.Encode(v)
+}

@@ -1,0 +1,2 @@
+// Package securitycmd implements moldau acl, moldau user and moldau quota.
+package securitycmd

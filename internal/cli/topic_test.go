@@ -1,0 +1,20 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/moldau/moldau/embedded"
+)
+
+func TestCreateWarnsOfOneReplica(t *testing.T) {
+	t.Parallel()
+	single, three := startCluster(t), startCluster(t, embedded.Nodes(3))
+	const want = `warning: topic "one" has one replica on a cluster of 3 brokers`
+	if got := three.ok("", "topic", "create", "one", "-r", "1").stderr; !strings.HasPrefix(got, want) {
+		t.Errorf("%q, want %s", got, want)
+	}
+	if got := three.ok("", "topic", "create", "two", "-r", "2").stderr + single.ok("", "topic", "create", "one").stderr; got != "" {
+		t.Errorf("needless warning: %s", got)
+	}
+}

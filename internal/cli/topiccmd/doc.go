@@ -1,0 +1,2 @@
+// Package topiccmd implements moldau topic, except for topic adopt, which is in package nodecmd.
+package topiccmd
