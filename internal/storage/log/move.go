@@ -39,8 +39,8 @@ var ErrCopyOutdated = errors.New("the log was truncated after it was copied")
 // These four methods must be called from one goroutine. Cancel may be called from any.
 //
 // The rename in Switch is the commit point. After a crash before it, Open discards the future
-// replica, and Store.Interrupted reports the move so that it can be restarted. After a crash behind
-// it, marker files show which of the two directories to keep; see move_markers.go.
+// replica, and Store.Interrupted reports the move so that it can be restarted. After a later crash,
+// marker files show which of the two directories to keep; see move_markers.go.
 type Move struct {
 	store *Store
 	from  *Log

@@ -56,7 +56,7 @@ func (s *Store) existingLog(tp ids.TopicPartition, id ids.TopicID) (*Log, error)
 		return l, nil
 	}
 	if !l.TopicID().IsZero() {
-		return nil, fmt.Errorf("creating log %s of topic id %s: %s holds a log of topic id %s; delete that log first",
+		return nil, fmt.Errorf("creating log %s of topic id %s: %s holds a log of topic id %s; delete that first",
 			tp, id, l.Dir(), l.TopicID())
 	}
 	if err := l.setTopicID(id); err != nil {
