@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
-	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // shareFetchReply builds a ShareFetch response, whose records are sent as file slices.
@@ -46,7 +46,7 @@ func (r *shareFetchReply) send(acks []acknowledgement, deliveries []queue.Delive
 			p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage = r.messages.outcome(k.err)
 		}
 	}
-	records := make(map[[2]int][]log.Slice, len(deliveries))
+	records := make(map[[2]int][]segment.Slice, len(deliveries))
 	for i := range deliveries {
 		d := &deliveries[i]
 		p := r.partition(d.ID)

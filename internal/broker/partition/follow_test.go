@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 const other = self + 1
@@ -369,10 +370,10 @@ func TestLeaderChecksWhatIsAskedForAgain(t *testing.T) {
 	if _, n := f.mustFetch(t, 1, 1, 1); n == 0 {
 		t.Fatal("nothing behind the first batch")
 	}
-	if _, err := f.fetch(1, 1, 1); !errors.Is(err, log.ErrCorrupt) || !errors.Is(err, kerr.KafkaStorageError) {
+	if _, err := f.fetch(1, 1, 1); !errors.Is(err, segment.ErrCorrupt) || !errors.Is(err, kerr.KafkaStorageError) {
 		t.Fatalf("the damaged batch is sent again: %v", err)
 	}
-	if _, err := f.fetch(end, 1, 1); !errors.Is(err, log.ErrCorrupt) {
+	if _, err := f.fetch(end, 1, 1); !errors.Is(err, segment.ErrCorrupt) {
 		t.Fatalf("the damaged replica goes on: %v", err)
 	}
 }

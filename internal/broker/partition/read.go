@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // FetchRequest is one partition of a consumer's fetch request.
@@ -32,7 +33,7 @@ type FetchRequest struct {
 // FetchResult is the result of reading one partition. Its Slice holds a reference to a segment
 // until it is released.
 type FetchResult struct {
-	Slice         log.Slice
+	Slice         segment.Slice
 	HighWatermark ids.Offset
 	LastStable    ids.Offset
 	LogStart      ids.Offset
@@ -86,7 +87,7 @@ func (p *Partition) readLocked(req *FetchRequest) (FetchResult, error) {
 	} else {
 		res.Slice, err = p.Log().ReadRecords(req.From, min(until, res.HighWatermark), req.MaxBytes, req.AtLeastOne)
 	}
-	if errors.Is(err, log.ErrCorrupt) && p.mu.core.soleCandidate() {
+	if errors.Is(err, segment.ErrCorrupt) && p.mu.core.soleCandidate() {
 		// No other replica can serve these records. Report the corruption, so that the application
 		// can decide to skip them.
 		return res, fmt.Errorf("%w: %v", kerr.CorruptMessage, err)

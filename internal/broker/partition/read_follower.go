@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // FollowerRead is one partition of a follower's fetch request.
@@ -87,7 +87,7 @@ func (p *Partition) rejectIfPurged(from ids.Offset, res *FetchResult) error {
 	}
 	if err != nil {
 		res.Slice.Release()
-		res.Slice = log.Slice{}
+		res.Slice = segment.Slice{}
 	}
 	return err
 }
@@ -110,7 +110,7 @@ func (p *Partition) updateFollowerLocked(req *FollowerRead) (c fetchEffects, err
 // readForFollowerLocked reads the records for a follower. Records that it was already sent are
 // verified before they are sent again, because a follower rejects batches with a bad checksum and
 // repeats its fetch.
-func (p *Partition) readForFollowerLocked(req *FollowerRead) (log.Slice, error) {
+func (p *Partition) readForFollowerLocked(req *FollowerRead) (segment.Slice, error) {
 	s, err := p.Log().Read(req.From, p.Log().EndOffset(), req.MaxBytes, req.AtLeastOne)
 	if err != nil || s.Len() == 0 {
 		return s, err
@@ -121,7 +121,7 @@ func (p *Partition) readForFollowerLocked(req *FollowerRead) (log.Slice, error) 
 	if again {
 		if err := p.Log().Verify(s); err != nil {
 			s.Release()
-			return log.Slice{}, err
+			return segment.Slice{}, err
 		}
 	}
 	return s, nil

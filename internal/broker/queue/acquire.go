@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // Delivery is what a fetch got of one partition. The slices hold the acquired records, and may hold
@@ -20,7 +21,7 @@ type Delivery struct {
 	ID     PartitionID
 	Err    error
 	Ranges []Range
-	Slices []log.Slice
+	Slices []segment.Slice
 }
 
 // Bytes returns the length of the slices.
@@ -38,7 +39,7 @@ func (d *Delivery) records() (n int) {
 	return n
 }
 
-func releaseAll(held []log.Slice) {
+func releaseAll(held []segment.Slice) {
 	for _, s := range held {
 		s.Release()
 	}
@@ -125,7 +126,7 @@ func (p *sharePartition) enlist(waiter chan struct{}) bool {
 }
 
 // readExtents returns the batches of extents. Compaction may have removed some.
-func (p *sharePartition) readExtents(extents []Extent) (held []log.Slice, err error) {
+func (p *sharePartition) readExtents(extents []Extent) (held []segment.Slice, err error) {
 	for _, e := range extents {
 		for e.From < e.Next {
 			res, err := p.read(e.From, partition.FetchRequest{Until: e.Next, MaxBytes: math.MaxInt32})

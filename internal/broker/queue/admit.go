@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 const (
@@ -83,7 +84,7 @@ func (a *admission) run() error {
 }
 
 // admitBatch reports whether the core wants the next batch too.
-func (a *admission) admitBatch(s log.Slice, position int64, h *record.Header) (more bool, err error) {
+func (a *admission) admitBatch(s segment.Slice, position int64, h *record.Header) (more bool, err error) {
 	batch := &Batch{Base: h.BaseOffset, Next: h.NextOffset(), Bytes: h.SizeBytes, Marker: h.Attributes.Control(), Producer: h.ProducerID}
 	batch.Unchecked = h.Attributes.Transactional() && !batch.Marker && !a.policy.ReadCommitted
 	a.entries = a.entries[:0]
@@ -112,7 +113,7 @@ func (a *admission) admitBatch(s log.Slice, position int64, h *record.Header) (m
 
 // decode turns the records of a batch into entries. It admits those of a large batch in portions,
 // and reports false if the core has stopped taking them.
-func (a *admission) decode(s log.Slice, position int64, batch *Batch) (more bool, err error) {
+func (a *admission) decode(s segment.Slice, position int64, batch *Batch) (more bool, err error) {
 	a.buffer = slices.Grow(a.buffer[:0], batch.Bytes)[:batch.Bytes]
 	if _, err := s.ReadAt(a.buffer, position); err != nil {
 		return false, err

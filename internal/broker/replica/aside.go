@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // errUnverified is the error of a replica that is not served until it has been compared with its
@@ -88,7 +89,7 @@ func (t *Table) compare(local *metadata.LocalPartition, r log.Replica) error {
 	}
 	last := l.EndOffset() - 1
 	header, err := l.BatchHeader(last)
-	if errors.Is(err, log.ErrCorrupt) {
+	if errors.Is(err, segment.ErrCorrupt) {
 		return t.setAside(r, "its log is damaged, and may be newer than the leader's")
 	}
 	if err != nil {

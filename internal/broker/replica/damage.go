@@ -14,7 +14,7 @@ import (
 
 // A damaged replica is replaced in four steps. The broker may restart between any two of them.
 //
-//  1. The log goes offline with log.ErrCorrupt. If no other replica could take over, this step is
+//  1. The log goes offline with segment.ErrCorrupt. If no other replica could take over, this step is
 //     postponed, and Retry takes it later.
 //  2. The replica is reported as lost, so the controller removes it from the ISR and elects another
 //     leader.

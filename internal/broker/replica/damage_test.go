@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -73,12 +73,12 @@ func TestDamagedReplica(t *testing.T) {
 	damaged := f.partition("pair", 0)
 	put(t, damaged)
 
-	f.Damaged(ids.TopicPartition{Topic: "alone"}, log.ErrCorrupt)
+	f.Damaged(ids.TopicPartition{Topic: "alone"}, segment.ErrCorrupt)
 	if err := f.partition("alone", 0).Log().Err(); len(told) != 0 || err != nil {
 		t.Fatalf("the only replica: the controller was told %v, the log says %v", told, err)
 	}
 	f.apply(&metadata.PartitionChangeRecord{TopicID: pair, Leader: metadata.NoLeaderChange, ISR: []ids.NodeID{self}})
-	f.Damaged(ids.TopicPartition{Topic: "pair"}, log.ErrCorrupt)
+	f.Damaged(ids.TopicPartition{Topic: "pair"}, segment.ErrCorrupt)
 	if err := damaged.Log().Err(); len(told) != 0 || err != nil {
 		t.Fatalf("the only one in sync: the controller was told %v, the log says %v", told, err)
 	}
@@ -110,7 +110,7 @@ func TestDamagedReplica(t *testing.T) {
 	if f.partition("pair", 0) != fresh {
 		t.Fatal("what has taken its place is given up too")
 	}
-	f.Damaged(ids.TopicPartition{Topic: "pair"}, log.ErrCorrupt)
+	f.Damaged(ids.TopicPartition{Topic: "pair"}, segment.ErrCorrupt)
 	if told[key] != metadata.LostDirectory {
 		t.Fatalf("what has taken its place is damaged, and the controller was told %v", told)
 	}
@@ -151,7 +151,7 @@ func TestDamagedLogWaitsForItsLeader(t *testing.T) {
 		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: places{}, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
 		f.Apply(metadata.Between(nil, f.image), f.image)
 		if found == "while used" {
-			f.partition("t", 0).Log().GiveUp(log.ErrCorrupt)
+			f.partition("t", 0).Log().GiveUp(segment.ErrCorrupt)
 		}
 		for _, leader := range []ids.NodeID{other, ids.NoNode, other} {
 			follow(leader)
@@ -280,7 +280,7 @@ func TestDiskOfADamagedLogGoes(t *testing.T) {
 	}
 	follow()
 	damaged.SetHighWatermark(damaged.EndOffset())
-	damaged.GiveUp(log.ErrCorrupt)
+	damaged.GiveUp(segment.ErrCorrupt)
 	dead := f.fs.Inject(vfs.Rule{Path: damaged.DataDir() + "/*", Err: syscall.EIO})
 	if err := f.store.CheckpointHighWatermarks(); err == nil || !f.store.AnyOffline() {
 		t.Fatalf("the disk is dead, and a checkpoint says %v", err)

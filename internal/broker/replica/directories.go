@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // mayBeOffline reports whether the log of a missing replica may be in an offline directory.
@@ -50,7 +50,7 @@ func (t *Table) checkMovedDirectory(local *metadata.LocalPartition, img *metadat
 // lost. The controller treats a replica that returns from that state as restored, and elects it if
 // it was the last leader.
 func (t *Table) reportDirectory(p *partition.Partition, local *metadata.LocalPartition, img *metadata.Image) {
-	if t.cfg.Assigner == nil || errors.Is(p.Log().Err(), log.ErrCorrupt) {
+	if t.cfg.Assigner == nil || errors.Is(p.Log().Err(), segment.ErrCorrupt) {
 		return
 	}
 	known := local.Directory(t.cfg.Node)

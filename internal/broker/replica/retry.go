@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // recordFailure records why an assigned partition could not be opened.
@@ -25,14 +25,14 @@ func (t *Table) recordFailure(local *metadata.LocalPartition, cause error) {
 	}
 	t.mu.Unlock()
 	key := PartitionKey{Topic: local.TopicID, Partition: local.TP.Partition}
-	if errors.Is(cause, log.ErrCorrupt) && !local.OnlyCopy(t.cfg.Node) && t.cfg.Assigner != nil {
+	if errors.Is(cause, segment.ErrCorrupt) && !local.OnlyCopy(t.cfg.Node) && t.cfg.Assigner != nil {
 		if local.Directory(t.cfg.Node) != metadata.LostDirectory {
 			t.reportLost(key, local.TP, cause)
 		}
 		return
 	}
 	next := "retrying every few seconds"
-	if errors.Is(cause, log.ErrCorrupt) {
+	if errors.Is(cause, segment.ErrCorrupt) {
 		next = "restore its directory from a backup and restart the broker, or delete the topic"
 	}
 	if !again && !errors.Is(cause, errUnverified) {
@@ -80,7 +80,7 @@ func (t *Table) unopened(img *metadata.Image) (out []metadata.LocalPartition) {
 	for id, known := range t.mu.byID {
 		for number, cause := range known.failed {
 			now, ok := img.TopicByID(id)
-			if !ok || errors.Is(cause, log.ErrCorrupt) || !slices.Contains(now.Partitions[number].Replicas, t.cfg.Node) {
+			if !ok || errors.Is(cause, segment.ErrCorrupt) || !slices.Contains(now.Partitions[number].Replicas, t.cfg.Node) {
 				continue
 			}
 			out = append(out, metadata.LocalPartition{

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -40,7 +41,7 @@ func TestRetry(t *testing.T) {
 	if led := f.Retry(f.image); len(led) != 0 {
 		t.Errorf("once it is open it is tried again: %v", led)
 	}
-	f.recordFailure(&metadata.LocalPartition{TP: tp, TopicID: id}, log.ErrCorrupt)
+	f.recordFailure(&metadata.LocalPartition{TP: tp, TopicID: id}, segment.ErrCorrupt)
 	if led := f.Retry(f.image); len(led) != 0 {
 		t.Errorf("a damaged log was tried again: %v", led)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // Apply applies one metadata change. A failure of one partition is logged, and does not affect the
@@ -76,7 +76,7 @@ func (t *Table) applyState(local *metadata.LocalPartition, img *metadata.Image) 
 		return false
 	}
 	p, err := t.ByID(local.TopicID, local.TP.Partition)
-	if err == nil && t.replaceable(local) && errors.Is(p.Log().Err(), log.ErrCorrupt) {
+	if err == nil && t.replaceable(local) && errors.Is(p.Log().Err(), segment.ErrCorrupt) {
 		err = t.closeReplica(p, local)
 	}
 	if err != nil {
@@ -130,7 +130,7 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 		}
 	case ours && l.TopicID().IsZero() && !local.OnlyCopy(t.cfg.Node):
 		return nil, fmt.Errorf("%w: partition.metadata is missing in %s, which may belong to a deleted topic",
-			log.ErrCorrupt, l.Dir())
+			segment.ErrCorrupt, l.Dir())
 	}
 	if l == nil && t.mayBeOffline(local, img) {
 		return nil, fmt.Errorf("its log is in a data directory that is offline: %w", kerr.KafkaStorageError)

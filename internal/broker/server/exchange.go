@@ -25,7 +25,7 @@ type Handler interface {
 	Serve(x *Exchange)
 }
 
-// A Source is a range of bytes in a response that is not held in memory, such as a *log.Slice. It
+// A Source is a range of bytes in a response that is not held in memory, such as a *segment.Slice. It
 // is used by one goroutine at a time, and is released exactly once: after it has been sent, or when
 // the response is discarded.
 type Source interface {

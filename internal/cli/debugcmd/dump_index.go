@@ -13,7 +13,8 @@ import (
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
-	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 const (
@@ -77,9 +78,9 @@ func (d *dumper) offsetIndex(name string) error {
 	if err != nil {
 		return err
 	}
-	segment, err := os.Open(strings.TrimSuffix(name, ".index") + ".log")
+	file, err := os.Open(strings.TrimSuffix(name, ".index") + ".log")
 	if err == nil {
-		defer segment.Close()
+		defer file.Close()
 	} else if !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
@@ -98,16 +99,16 @@ func (d *dumper) offsetIndex(name string) error {
 			return fmt.Errorf("offset %d at byte %d follows offset %d at byte %d", offset, position, lastOffset, lastPosition)
 		}
 		lastOffset, lastPosition = offset, position
-		return checkIndexed(segment, offset, position)
+		return checkIndexed(file, offset, position)
 	})
 }
 
 // checkIndexed looks whether the batch at position holds offset, or one behind it: Kafka before 4.1 wrote one entry for all batches of an
-// append. segment may be nil.
-func checkIndexed(segment *os.File, offset ids.Offset, position int64) error {
-	for segment != nil {
+// append. file may be nil.
+func checkIndexed(file *os.File, offset ids.Offset, position int64) error {
+	for file != nil {
 		var head [record.HeaderBytes]byte
-		if err := readFullAt(segment, head[:], position); err != nil {
+		if err := readFullAt(file, head[:], position); err != nil {
 			return fmt.Errorf("the segment has no batch at byte %d: %w", position, err)
 		}
 		h, err := record.ReadHeader(head[:])
@@ -152,8 +153,8 @@ func (d *dumper) timeIndex(name string) error {
 
 // txnIndex prints a .txnindex file.
 func (d *dumper) txnIndex(name string) error {
-	return entries(name, log.AbortedEntryBytes, func(_ int, e []byte) error {
-		a, err := log.InspectAborted(e)
+	return entries(name, segment.AbortedTxnBytes, func(_ int, e []byte) error {
+		a, err := segment.DecodeAbortedTxn(e)
 		if err != nil {
 			return err
 		}
@@ -162,8 +163,8 @@ func (d *dumper) txnIndex(name string) error {
 			FirstOffset      ids.Offset     `json:"first_offset"`
 			LastOffset       ids.Offset     `json:"last_offset"`
 			LastStableOffset ids.Offset     `json:"last_stable_offset"`
-		}{a.ProducerID, a.FirstOffset, a.LastOffset, a.LastStable}
-		return d.print(v, "producer %d aborted offsets %d..%d, last stable offset %d", a.ProducerID, a.FirstOffset, a.LastOffset, a.LastStable)
+		}{a.ProducerID, a.FirstOffset, a.LastOffset, a.LastStableOffset}
+		return d.print(v, "producer %d aborted offsets %d..%d, last stable offset %d", a.ProducerID, a.FirstOffset, a.LastOffset, a.LastStableOffset)
 	})
 }
 
@@ -185,18 +186,18 @@ func (d *dumper) snapshot(name string) error {
 	if err != nil {
 		return err
 	}
-	producers, err := log.InspectProducerSnapshot(content)
+	producers, err := producer.InspectSnapshot(content)
 	if err != nil {
 		return err
 	}
 	for _, p := range producers {
 		txn := ""
-		if p.TxnFirstOffset >= 0 {
-			txn = fmt.Sprintf(", transaction from offset %d", p.TxnFirstOffset)
+		if p.CurrentTxnFirstOffset >= 0 {
+			txn = fmt.Sprintf(", transaction from offset %d", p.CurrentTxnFirstOffset)
 		}
-		if err := d.print(dumpedProducer{p.ProducerID, p.Epoch, p.LastSequence, p.LastOffset, p.OffsetDelta, p.TimestampMs, p.CoordinatorEpoch, p.TxnFirstOffset},
-			"producer %d epoch %d, last sequence %d at offset %d, %s%s", p.ProducerID, p.Epoch,
-			p.LastSequence, p.LastOffset, display.TimeText(p.TimestampMs), txn); err != nil {
+		if err := d.print(dumpedProducer{p.ID, p.Epoch, p.LastSequence, p.LastOffset, p.OffsetDelta, p.LastTimestamp, p.CoordinatorEpoch, p.CurrentTxnFirstOffset},
+			"producer %d epoch %d, last sequence %d at offset %d, %s%s", p.ID, p.Epoch,
+			p.LastSequence, p.LastOffset, display.TimeText(p.LastTimestamp), txn); err != nil {
 			return err
 		}
 	}

@@ -150,7 +150,9 @@ func TestPowerCuts(t *testing.T) {
 // ours tells whether a sync is the quorum's concern: those of its own files, and that of the
 // entries. What else the log syncs (indexes, names) is the log's to test.
 func ours(s vfs.Site) bool {
-	return !strings.HasPrefix(s.File, "log/") || strings.HasSuffix(s.Func, ".syncSegment")
+	dir, _, _ := strings.Cut(s.File, "/")
+	ofTheLog := dir == "log" || dir == "segment" || dir == "fileio"
+	return !ofTheLog || strings.HasSuffix(s.Func, ".syncSegment")
 }
 
 // Every sync is needed: with one left out, a power cut somewhere in the workload breaks a promise.

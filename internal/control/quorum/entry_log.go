@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // metadataLog is the partition that the quorum decides in, and its directory's name.
@@ -58,7 +59,7 @@ func openEntryLog(c *Config, snapshotIndex, commit uint64) (*entryLog, error) {
 		FS: c.FS, Dir: c.Dir, TopicPartition: metadataLog, TopicID: metadataTopicID, Config: cfg, Logger: c.Logger,
 		LogStart: ids.Offset(start), SyncedTo: ids.Offset(commit + 1),
 	})
-	if errors.Is(err, log.ErrCorrupt) {
+	if errors.Is(err, segment.ErrCorrupt) {
 		return nil, fmt.Errorf("%w %s: %w; %s", ErrDamaged, filepath.Join(c.Dir, metadataLog.String()), err, c.remedy())
 	}
 	if err != nil {

@@ -1,4 +1,4 @@
-package log
+package compact
 
 import (
 	"crypto/rand"
@@ -9,50 +9,58 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// keyEntryBytes is what a key costs in an offsetMap, whatever its length, as in Apache Kafka.
-const keyEntryBytes = 24
+// KeyEntryBytes is the memory that a key of any length takes in an OffsetMap, as in Apache Kafka.
+const KeyEntryBytes = 24
 
-// offsetMap knows the last offset of each key of the part of a log that a cleaning looks at. It
-// is filled in the order of offsets. Java: SkimpyOffsetMap.
+// OffsetMap maps each key in the dirty range of a log to its latest offset. It must be filled in
+// offset order. Java: SkimpyOffsetMap.
 //
-// A key is known by 128 bits of a hash alone, and two keys of one hash would be one key: the
-// older record of them would be lost. So the hash is a cryptographic one, with a secret of this
-// map in front. By chance two of the five million keys that 128 MiB hold meet once in 10^25
-// cleanings, and nobody can make two keys that do, which seeded hashes for tables do not promise.
-// It takes a tenth of a microsecond, less than what it costs to read the record.
-type offsetMap struct {
-	slots  []keyEntry // open addressing; an entry of offset 0 is free
-	keys   int
-	most   int // keys that it takes
-	hash   hash.Hash
-	secret [16]byte
-	sum    [sha256.Size]byte // scratch
+// The map stores only 128 bits of each key's hash, so a collision would lose the older of two
+// unrelated records. The hash is therefore cryptographic, and keyed with a secret of this map. With
+// the five million keys that fit in 128 MiB, a collision occurs by chance once in 10^25 cleanings,
+// and a client cannot construct one. Seeded hashes for hash tables do not guarantee that. Hashing
+// takes about 100 ns, which is less than reading the record.
+type OffsetMap struct {
+	slots   []keyEntry // open addressing with linear probing
+	keys    int
+	keysMax int
+	hash    hash.Hash
+	secret  [16]byte
+	sum     [sha256.Size]byte // scratch
 }
 
-// keyEntry has its offset plus one, so that the zero value is a free slot.
+// keyEntry stores its offset plus one, so that the zero value is a free slot.
 type keyEntry struct {
 	high, low  uint64
 	offsetPlus int64
 }
 
-// offsetMapSlots returns how many slots a map of at most bytesMax has that is to hold keys keys with a load of at most load.
+// offsetMapSlots returns the number of slots that hold the given number of keys at the load factor,
+// limited to bytesMax of memory.
 func offsetMapSlots(bytesMax int64, keys int64, load float64) int {
-	return int(max(2, min(bytesMax/keyEntryBytes, int64(float64(keys)/load)+2)))
+	return int(max(2, min(bytesMax/KeyEntryBytes, int64(float64(keys)/load)+2)))
 }
 
-// newOffsetMap returns an empty map of so many slots, of which at most the part load, and never all, get used.
-func newOffsetMap(slots int, load float64) *offsetMap {
-	m := &offsetMap{slots: make([]keyEntry, slots), hash: sha256.New()}
-	m.most = max(1, min(slots-1, int(float64(slots)*load)))
-	rand.Read(m.secret[:]) // never fails: crypto/rand ends the process instead
+// NewOffsetMap returns an empty map for the given number of keys. It holds fewer if they need more
+// than bytesMax of memory at the load factor.
+func NewOffsetMap(bytesMax, keys int64, load float64) *OffsetMap {
+	return newOffsetMap(offsetMapSlots(bytesMax, keys, load), load)
+}
+
+// newOffsetMap returns an empty map that fills at most the given share of its slots, and never all.
+func newOffsetMap(slots int, load float64) *OffsetMap {
+	m := &OffsetMap{slots: make([]keyEntry, slots), hash: sha256.New()}
+	m.keysMax = max(1, min(slots-1, int(float64(slots)*load)))
+	rand.Read(m.secret[:]) // never fails: crypto/rand crashes the process instead
 	return m
 }
 
-// put notes that key has a record at o, and returns false where there is no room for a key that is new.
-func (m *offsetMap) put(key []byte, o ids.Offset) bool {
+// Put records that key has a record at offset o. It returns false if the key is new and the map is
+// full.
+func (m *OffsetMap) Put(key []byte, o ids.Offset) bool {
 	e := m.find(key)
 	if e.offsetPlus == 0 {
-		if m.keys >= m.most {
+		if m.keys >= m.keysMax {
 			return false
 		}
 		m.keys++
@@ -62,11 +70,11 @@ func (m *offsetMap) put(key []byte, o ids.Offset) bool {
 	return true
 }
 
-// last returns the offset of the last record of key; NoOffset where it has none.
-func (m *offsetMap) last(key []byte) ids.Offset { return ids.Offset(m.find(key).offsetPlus - 1) }
+// Last returns the latest offset of key, or NoOffset if the key is not in the map.
+func (m *OffsetMap) Last(key []byte) ids.Offset { return ids.Offset(m.find(key).offsetPlus - 1) }
 
-// find returns the slot of key, or the free one where it belongs, and leaves its hash in m.sum.
-func (m *offsetMap) find(key []byte) *keyEntry {
+// find returns the slot of key, or the free slot where it belongs. It leaves the hash in m.sum.
+func (m *OffsetMap) find(key []byte) *keyEntry {
 	m.hash.Reset()
 	m.hash.Write(m.secret[:])
 	m.hash.Write(key)
@@ -79,6 +87,9 @@ func (m *offsetMap) find(key []byte) *keyEntry {
 	}
 }
 
-func (m *offsetMap) halves() (high, low uint64) {
+func (m *OffsetMap) halves() (high, low uint64) {
 	return binary.BigEndian.Uint64(m.sum[:]), binary.BigEndian.Uint64(m.sum[8:])
 }
+
+// Len returns the number of keys.
+func (m *OffsetMap) Len() int { return m.keys }

@@ -1,4 +1,4 @@
-package log
+package compact
 
 import (
 	"fmt"
@@ -7,128 +7,112 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// cleaningState is what decides whether a log is to be cleaned.
-type cleaningState struct {
-	segments []segmentState // oldest first; the last is active
-
-	start   ids.Offset
-	end     ids.Offset
-	cleaned ids.Offset // what the last cleaning came up to
-	// Nothing from here on is touched: what a transaction or the high watermark holds back, and
-	// what a power cut could take, because an older record of its key must not go before it.
-	stable  ids.Offset
-	durable ids.Offset
-
-	nowMs int64
+// Config holds the topic configs that compaction depends on.
+type Config struct {
+	CompactPolicy      bool    // cleanup.policy includes compact
+	SegmentBytes       int32   // segment.bytes
+	IndexBytes         int32   // segment.index.bytes
+	MinCleanableRatio  float64 // min.cleanable.dirty.ratio
+	MinCompactionLagMs int64   // min.compaction.lag.ms
+	MaxCompactionLagMs int64   // max.compaction.lag.ms
 }
 
-type segmentState struct {
-	base      ids.Offset
-	sizeBytes int64
-	newestMs  int64 // largest timestamp; asked for only with min.compaction.lag.ms
-	firstMs   int64 // see Log.dirtySinceMs; asked for only with max.compaction.lag.ms
+// LogState is the part of a log's state that a Plan is computed from.
+type LogState struct {
+	Segments []SegmentState // oldest first; the last is the active segment
+
+	Start   ids.Offset // the first offset that the segments hold
+	End     ids.Offset
+	Cleaned ids.Offset // where the last cleaning ended
+
+	// Cleaning stops at the lower of these two. A record above them can still be aborted, truncated
+	// or lost in a power failure, so it must not replace an older record of its key.
+	LastStable ids.Offset
+	Durable    ids.Offset
+
+	NowMs int64
 }
 
-// cleaningPlan is what a cleaning of a log would do: the keys of [dirty, end) take away older
-// records below end. Java: LogToClean.
-type cleaningPlan struct {
-	dirty, end   ids.Offset // end is the beginning of a segment
-	cleanedBytes int64      // of the segments below dirty
-	dirtyBytes   int64      // of those with dirty records that may be cleaned
-	lateMs       int64      // by how much max.compaction.lag.ms is exceeded; 0 where it is not
+// SegmentState describes one segment of a LogState.
+type SegmentState struct {
+	Base      ids.Offset
+	SizeBytes int64
+	NewestMs  int64 // largest timestamp; needed only with min.compaction.lag.ms
+	FirstMs   int64 // time from which max.compaction.lag.ms counts; needed only with that config
 }
 
-// planCleaning finds out what can be cleaned. Java: LogCleanerManager.cleanableOffsets, maxCompactionDelay.
-func planCleaning(st *cleaningState, cfg *Config) cleaningPlan {
-	p := cleaningPlan{dirty: max(st.cleaned, st.start)}
-	if st.cleaned > st.end {
-		p.dirty = st.start // the log was cut since, by a crash
+// Plan describes one cleaning of a log: the keys in [Dirty, End) remove older records below End.
+// Java: LogToClean.
+type Plan struct {
+	Dirty      ids.Offset // the first dirty offset
+	End        ids.Offset // always the base offset of a segment
+	CleanBytes int64      // size of the segments that start below Dirty
+	DirtyBytes int64      // size of the dirty segments that can be cleaned
+	OverdueMs  int64      // by how much max.compaction.lag.ms is exceeded, or 0
+}
+
+// NewPlan computes the cleanable range of a log. Java: LogCleanerManager.cleanableOffsets and
+// maxCompactionDelay.
+func NewPlan(st *LogState, cfg *Config) Plan {
+	p := Plan{Dirty: max(st.Cleaned, st.Start)}
+	if st.Cleaned > st.End {
+		p.Dirty = st.Start // a crash has shortened the log since the last cleaning
 	}
-	active := len(st.segments) - 1
-	p.end = min(st.stable, st.durable, st.segments[active].base)
-	first := max(0, floorState(st.segments, p.dirty))
+	active := len(st.Segments) - 1
+	p.End = min(st.LastStable, st.Durable, st.Segments[active].Base)
+	first := max(0, floorSegment(st.Segments, p.Dirty))
 	firstMs := int64(math.MaxInt64)
 	for i := first; i < active; i++ {
-		s := &st.segments[i]
-		if cfg.MinCompactionLagMs > 0 && s.newestMs > st.nowMs-cfg.MinCompactionLagMs {
-			p.end = min(p.end, max(p.dirty, s.base))
+		s := &st.Segments[i]
+		if cfg.MinCompactionLagMs > 0 && s.NewestMs > st.NowMs-cfg.MinCompactionLagMs {
+			p.End = min(p.End, max(p.Dirty, s.Base))
 		}
-		if s.firstMs > 0 {
-			firstMs = min(firstMs, s.firstMs)
+		if s.FirstMs > 0 {
+			firstMs = min(firstMs, s.FirstMs)
 		}
 	}
-	if until := st.nowMs - cfg.MaxCompactionLagMs; firstMs < until {
-		p.lateMs = until - firstMs
+	if until := st.NowMs - cfg.MaxCompactionLagMs; firstMs < until {
+		p.OverdueMs = until - firstMs
 	}
-	// Whole segments are cleaned, so that of one that may be cleaned in part nothing is.
-	p.end = st.segments[max(0, floorState(st.segments, max(p.end, p.dirty)))].base
-	for i, s := range st.segments[:active] {
-		if s.base < p.dirty {
-			p.cleanedBytes += s.sizeBytes
+	// Only whole segments are cleaned, so the end is rounded down to a base offset.
+	p.End = st.Segments[max(0, floorSegment(st.Segments, max(p.End, p.Dirty)))].Base
+	for i, s := range st.Segments[:active] {
+		if s.Base < p.Dirty {
+			p.CleanBytes += s.SizeBytes
 		}
-		if i >= first && s.base < p.end {
-			p.dirtyBytes += s.sizeBytes
+		if i >= first && s.Base < p.End {
+			p.DirtyBytes += s.SizeBytes
 		}
 	}
 	return p
 }
 
-// floorState returns the index of the last segment whose base offset is at most o, -1 for none.
-func floorState(segments []segmentState, o ids.Offset) int {
+// floorSegment returns the index of the last segment whose base offset is at most o, or -1.
+func floorSegment(segments []SegmentState, o ids.Offset) int {
 	n := len(segments)
-	for n > 0 && segments[n-1].base > o {
+	for n > 0 && segments[n-1].Base > o {
 		n--
 	}
 	return n - 1
 }
 
-// ratio is how much of the log is dirty, of what can be cleaned.
-func (p *cleaningPlan) ratio() float64 {
-	if p.dirtyBytes == 0 {
+// Ratio returns the dirty ratio: the dirty share of the bytes that a cleaning would read.
+func (p *Plan) Ratio() float64 {
+	if p.DirtyBytes == 0 {
 		return 0
 	}
-	return float64(p.dirtyBytes) / float64(p.dirtyBytes+p.cleanedBytes)
+	return float64(p.DirtyBytes) / float64(p.DirtyBytes+p.CleanBytes)
 }
 
-// due tells whether the log is to be cleaned, and why.
-func (p *cleaningPlan) due(cfg *Config) (why string, due bool) {
+// Due reports whether the log should be cleaned, and why.
+func (p *Plan) Due(cfg *Config) (why string, due bool) {
 	switch {
-	case p.dirtyBytes == 0 || !cfg.CompactPolicy:
+	case p.DirtyBytes == 0 || !cfg.CompactPolicy:
 		return "", false
-	case p.ratio() > cfg.MinCleanableRatio:
-		return fmt.Sprintf("%.0f %% of it is dirty, more than min.cleanable.dirty.ratio", 100*p.ratio()), true
-	case p.lateMs > 0:
-		return fmt.Sprintf("max.compaction.lag.ms is exceeded by %d ms", p.lateMs), true
+	case p.Ratio() > cfg.MinCleanableRatio:
+		return fmt.Sprintf("%.0f %% of it is dirty, more than min.cleanable.dirty.ratio", 100*p.Ratio()), true
+	case p.OverdueMs > 0:
+		return fmt.Sprintf("max.compaction.lag.ms is exceeded by %d ms", p.OverdueMs), true
 	}
 	return "", false
-}
-
-// segmentSize is what decides which segments become one.
-type segmentSize struct {
-	base                                       ids.Offset
-	logBytes, offsetIndexBytes, timeIndexBytes int64
-}
-
-// groupSegments splits segments that end at end into runs that fit one segment each, whatever
-// stays of them, and returns how many are in each. Java: Cleaner.groupSegmentsBySize.
-func groupSegments(segments []segmentSize, end ids.Offset, cfg *Config) (counts []int) {
-	for len(segments) > 0 {
-		sum, n := segments[0], 1
-		for ; n < len(segments); n++ {
-			s, next := &segments[n], end
-			if n+1 < len(segments) {
-				next = segments[n+1].base
-			}
-			sum.logBytes += s.logBytes
-			sum.offsetIndexBytes += s.offsetIndexBytes
-			sum.timeIndexBytes += s.timeIndexBytes
-			if sum.logBytes > int64(cfg.SegmentBytes) || sum.offsetIndexBytes > int64(cfg.IndexBytes) ||
-				sum.timeIndexBytes > int64(cfg.IndexBytes) || next-1-sum.base > math.MaxInt32 {
-				break
-			}
-		}
-		counts = append(counts, n)
-		segments = segments[n:]
-	}
-	return counts
 }

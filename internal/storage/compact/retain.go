@@ -1,178 +1,105 @@
-package log
+package compact
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// sieve decides what a cleaning keeps. It sees every batch from the log's first to the last that
-// is cleaned, in order. Java: Cleaner.cleanInto.
-type sieve struct {
-	nowMs     int64
-	offsets   *offsetMap
-	until     ids.Offset // exclusive: from here on the map knows no keys, and everything stays
-	producers map[ids.ProducerID]lastWrite
-	txns      cleanedTxns
+// Retainer decides which batches and records a cleaning keeps. Java: Cleaner.cleanInto.
+//
+// A record is removed if a later record has the same key, if its transaction was aborted, or if it
+// has no key. Tombstones and transaction markers are removed in two passes (KIP-534): one cleaning
+// gives their batch a delete horizon, and a cleaning after that time purges them. This gives a
+// consumer delete.retention.ms to see them.
+//
+// A Retainer must see every batch in order, from the first one of the log. If older records were
+// hidden from it, purging a tombstone or an abort marker would bring those records back.
+type Retainer struct {
+	NowMs   int64
+	Offsets *OffsetMap
+	// MapEnd is the end of the range that Offsets covers. Records from here on are kept.
+	MapEnd ids.Offset
+	// Producers holds the last write of each active producer.
+	Producers map[ids.ProducerID]LastWrite
+	Txns      Txns
 
-	// Of the group of segments being cleaned; see purgeState.
-	purgeLimit ids.Offset
-	purgedEnd  ids.Offset
+	// PurgeLimit is the offset from which tombstones and markers must be kept for other replicas.
+	PurgeLimit ids.Offset
+	// PurgedEnd is set to the offset after each purged tombstone or marker.
+	PurgedEnd ids.Offset
 
-	keyless int64 // records without a key, which had no place in the log
+	// Keyless counts the records that were removed because they have no key.
+	Keyless int64
 }
 
-// lastWrite is where a producer that is remembered wrote last.
-type lastWrite struct {
-	offset ids.Offset // last offset of its last batch, NoOffset where it is not remembered
-	epoch  ids.ProducerEpoch
+// LastWrite is the last write of an active producer. Java: LastRecord.
+type LastWrite struct {
+	Offset ids.Offset // last offset of its last data batch, or NoOffset if its epoch has none
+	Epoch  ids.ProducerEpoch
 }
 
-// verdict is what becomes of a batch.
-type verdict struct {
-	drop  bool // all its records
-	stay  bool // if only as an empty batch
-	stamp bool // it holds a marker whose transaction has nothing left: it gets a delete horizon
+// Decision is what a cleaning does with one batch.
+type Decision struct {
+	DropRecords      bool // remove all records; otherwise KeepRecord decides for each
+	KeepBatch        bool // keep the batch even if it becomes empty
+	SetDeleteHorizon bool // the batch is a marker whose transaction has no records left
 }
 
-// judge looks at a batch. last says that no other of its segment follows.
-func (v *sieve) judge(b record.Batch, last bool) (verdict, error) {
-	var out verdict
+// Decide returns the decision for the next batch. last is set for the last batch of the segment
+// that is being written.
+func (r *Retainer) Decide(b record.Batch, last bool) (Decision, error) {
+	var out Decision
 	var err error
 	if b.Attributes().Control() {
-		if out.stamp, err = v.txns.seeMarker(b); err != nil {
+		out.SetDeleteHorizon, err = r.Txns.ObserveMarker(b)
+		if err != nil {
 			return out, err
 		}
-		out.drop = out.stamp && b.Count() > 0 && v.purges(b, b.LastOffset())
+		out.DropRecords = out.SetDeleteHorizon && b.Count() > 0 && r.purges(b, b.LastOffset())
 	} else {
-		out.drop = v.txns.seeData(b)
+		out.DropRecords = r.Txns.ObserveData(b)
 	}
-	// The last batch tells where the log's offsets go on should the segment become its last. The last
-	// of each of its segments stays, unlike in Java: a segment that lost its end can so be told from
-	// one that was cleaned.
-	out.stay = last || v.isLastOfProducer(b)
+	// The last batch determines the log end offset if its segment becomes the last one. Unlike in
+	// Java it is kept for every segment, so that recovery can distinguish a segment that lost its
+	// end from one that was cleaned.
+	out.KeepBatch = last || r.isLastOfProducer(b)
 	return out, nil
 }
 
-// isLastOfProducer tells whether the batch alone says what the sequence or epoch of an active producer is.
-func (v *sieve) isLastOfProducer(b record.Batch) bool {
-	w, active := v.producers[b.ProducerID()]
+// isLastOfProducer reports whether b is the only record of an active producer's sequence number or
+// epoch.
+func (r *Retainer) isLastOfProducer(b record.Batch) bool {
+	w, active := r.Producers[b.ProducerID()]
 	switch {
 	case b.ProducerID() < 0 || !active:
 		return false
-	case w.offset >= 0:
-		return b.LastOffset() == w.offset
+	case w.Offset >= 0:
+		return b.LastOffset() == w.Offset
 	}
-	return b.Attributes().Control() && b.ProducerEpoch() == w.epoch
+	return b.Attributes().Control() && b.ProducerEpoch() == w.Epoch
 }
 
-// keeps tells whether a record of a batch whose records are not all dropped stays.
-func (v *sieve) keeps(b record.Batch, r *record.Record) bool {
+// KeepRecord reports whether to keep a record of a batch for which DropRecords was false.
+func (r *Retainer) KeepRecord(b record.Batch, rec *record.Record) bool {
 	switch {
-	case b.Attributes().Control() || r.Offset >= v.until:
+	case b.Attributes().Control() || rec.Offset >= r.MapEnd:
 		return true
-	case r.Key == nil:
-		v.keyless++
+	case rec.Key == nil:
+		r.Keyless++
 		return false
-	case r.Offset < v.offsets.last(r.Key):
+	case rec.Offset < r.Offsets.Last(rec.Key):
 		return false
 	}
-	return r.Value != nil || !v.purges(b, r.Offset)
+	return rec.Value != nil || !r.purges(b, rec.Offset)
 }
 
-// purges reports whether the tombstone or marker at an offset of b is removed, and notes it if so.
-func (v *sieve) purges(b record.Batch, offset ids.Offset) bool {
+// purges reports whether the tombstone or marker at an offset of b is removed, and if so updates
+// PurgedEnd.
+func (r *Retainer) purges(b record.Batch, offset ids.Offset) bool {
 	horizon, set := b.DeleteHorizon()
-	if !set || v.nowMs < horizon || offset >= v.purgeLimit {
+	if !set || r.NowMs < horizon || offset >= r.PurgeLimit {
 		return false
 	}
-	v.purgedEnd = offset + 1
+	r.PurgedEnd = offset + 1
 	return true
-}
-
-// cleanedTxns follows the transactions of batches that are seen in order. A marker has to stay
-// while anything of its transaction does. Java: CleanedTransactionMetadata.
-type cleanedTxns struct {
-	coming    []abortedTxn // aborted transactions not met yet, by first offset
-	aborted   map[ids.ProducerID]*metTxn
-	committed map[ids.ProducerID]struct{} // with batches that were met, of transactions that no entry says to be aborted
-	kept      []abortedTxn                // those of coming whose marker has to stay, by marker
-}
-
-type metTxn struct {
-	abortedTxn
-	met bool // a batch of it
-}
-
-// expect adds aborted transactions that may come.
-func (t *cleanedTxns) expect(txns []abortedTxn) {
-	t.coming = append(t.coming, txns...)
-	slices.SortStableFunc(t.coming, func(a, b abortedTxn) int { return int(min(1, max(-1, a.firstOffset-b.firstOffset))) })
-}
-
-// reach opens the aborted transactions that begin at o or below.
-func (t *cleanedTxns) reach(o ids.Offset) {
-	for len(t.coming) > 0 && t.coming[0].firstOffset <= o {
-		txn := t.coming[0]
-		t.coming = t.coming[1:]
-		if t.aborted == nil {
-			t.aborted = make(map[ids.ProducerID]*metTxn)
-		}
-		if t.aborted[txn.producerID] == nil {
-			t.aborted[txn.producerID] = &metTxn{abortedTxn: txn}
-		}
-	}
-}
-
-// seeData notes a batch of records and tells whether it belongs to an aborted transaction.
-func (t *cleanedTxns) seeData(b record.Batch) (aborted bool) {
-	t.reach(b.LastOffset())
-	if !b.Attributes().Transactional() {
-		return false
-	}
-	if txn := t.aborted[b.ProducerID()]; txn != nil {
-		txn.met = true
-		return true
-	}
-	if t.committed == nil {
-		t.committed = make(map[ids.ProducerID]struct{})
-	}
-	t.committed[b.ProducerID()] = struct{}{}
-	return false
-}
-
-// seeMarker notes a control batch and tells whether nothing of its transaction is left.
-func (t *cleanedTxns) seeMarker(b record.Batch) (done bool, err error) {
-	t.reach(b.LastOffset())
-	if b.Count() == 0 {
-		return true, nil // emptied before
-	}
-	m, err := b.EndTxnMarker()
-	switch {
-	case err == record.ErrNoMarker:
-		return false, nil
-	case err != nil:
-		return false, fmt.Errorf("the marker at offset %d: %w", b.BaseOffset(), err)
-	}
-	_, met := t.committed[m.ProducerID]
-	delete(t.committed, m.ProducerID)
-	txn := t.aborted[m.ProducerID]
-	if m.Commit || txn == nil { // a crash at the end of a cleaning takes the entry of an abort: what that left of it counts as committed
-		return !met, nil
-	}
-	delete(t.aborted, m.ProducerID)
-	if !txn.met {
-		return true, nil
-	}
-	t.kept = append(t.kept, txn.abortedTxn)
-	return false, nil
-}
-
-// takeKept returns the entries of the transaction index for the markers that had to stay since the last call.
-func (t *cleanedTxns) takeKept() []abortedTxn {
-	kept := t.kept
-	t.kept = nil
-	return kept
 }

@@ -1,38 +1,36 @@
-package log
+package epoch
 
 import (
-	"bytes"
-	"fmt"
 	"sort"
-	"strconv"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 const (
-	epochCheckpoint         = "leader-epoch-checkpoint"
-	epochCheckpointBytesMax = 16 << 20
-	epochCheckpointAdvice   = "restore it from a backup, or remove it and start again"
+	// CheckpointFile is the name of the cache's file in a partition's directory.
+	CheckpointFile = "leader-epoch-checkpoint"
+
+	checkpointBytesMax = 16 << 20
+	checkpointAdvice   = "restore it from a backup, or remove it and start again"
 )
 
-// epochCache knows where each leader epoch of a log starts. It is what the batches
-// say, kept in a checkpoint so that opening need not read them.
+// Cache maps each leader epoch of a log to its start offset. It can be rebuilt from the batch
+// headers, and is checkpointed so that opening a log need not read them.
 //
-// Not safe for concurrent use: Log.mu guards it. Java: LeaderEpochFileCache (KIP-101, KIP-279).
-type epochCache struct {
-	// Invariant: epochs and start offsets both rise strictly from entry to entry.
-	entries []epochEntry
+// A Cache is not safe for concurrent use; the lock of its log guards it. The zero value is empty.
+type Cache struct {
+	// Invariant: both epochs and start offsets strictly increase.
+	entries []entry
 }
 
-type epochEntry struct {
+type entry struct {
 	epoch ids.LeaderEpoch
 	start ids.Offset
 }
 
-// assign notes that a batch of epoch e begins at start and tells whether that was news.
-// Entries that contradict it, later ones left by an unclean leader say, give way.
-func (c *epochCache) assign(e ids.LeaderEpoch, start ids.Offset) bool {
+// Assign records that a batch of epoch e begins at start, and reports whether the cache changed. It
+// removes entries that conflict with that, such as later ones left by an unclean leader.
+func (c *Cache) Assign(e ids.LeaderEpoch, start ids.Offset) bool {
 	if e < 0 {
 		return false // a batch from before leader epochs were recorded
 	}
@@ -43,37 +41,41 @@ func (c *epochCache) assign(e ids.LeaderEpoch, start ids.Offset) bool {
 	for n > 0 && (c.entries[n-1].epoch >= e || c.entries[n-1].start >= start) {
 		n--
 	}
-	c.entries = append(c.entries[:n], epochEntry{e, start})
+	c.entries = append(c.entries[:n], entry{epoch: e, start: start})
 	return true
 }
 
-// latest returns the newest epoch that has a batch, NoLeaderEpoch where there is none.
-func (c *epochCache) latest() ids.LeaderEpoch {
+// Len returns the number of epochs.
+func (c *Cache) Len() int { return len(c.entries) }
+
+// Latest returns the newest epoch, or NoLeaderEpoch if the cache is empty.
+func (c *Cache) Latest() ids.LeaderEpoch {
 	if len(c.entries) == 0 {
 		return ids.NoLeaderEpoch
 	}
 	return c.entries[len(c.entries)-1].epoch
 }
 
-// endOffsetFor returns the largest epoch that is no larger than e, and its end: where the
-// next one starts, or logEnd for the latest. (-1, -1) says that the log cannot tell.
-func (c *epochCache) endOffsetFor(e ids.LeaderEpoch, logEnd ids.Offset) (ids.LeaderEpoch, ids.Offset) {
-	if e < 0 || e > c.latest() {
+// EndOffsetFor returns the largest epoch that is at most e, and its end offset: the start of the
+// next epoch, or logEnd for the latest one. It returns (-1, -1) if e is negative or newer than the
+// latest epoch.
+func (c *Cache) EndOffsetFor(e ids.LeaderEpoch, logEnd ids.Offset) (ids.LeaderEpoch, ids.Offset) {
+	if e < 0 || e > c.Latest() {
 		return ids.NoLeaderEpoch, ids.NoOffset
 	}
-	if e == c.latest() {
+	if e == c.Latest() {
 		return e, logEnd
 	}
 	// e is below the latest, so there is a next one.
 	next := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].epoch > e })
 	if next == 0 {
-		return e, c.entries[0].start // older than everything that is left
+		return e, c.entries[0].start // e is older than every entry
 	}
 	return c.entries[next-1].epoch, c.entries[next].start
 }
 
-// epochAt returns the epoch that wrote offset o, NoLeaderEpoch where no entry reaches down to it.
-func (c *epochCache) epochAt(o ids.Offset) ids.LeaderEpoch {
+// EpochAt returns the epoch of offset o, or NoLeaderEpoch if o is below the first entry.
+func (c *Cache) EpochAt(o ids.Offset) ids.LeaderEpoch {
 	next := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].start > o })
 	if next == 0 {
 		return ids.NoLeaderEpoch
@@ -81,17 +83,18 @@ func (c *epochCache) epochAt(o ids.Offset) ids.LeaderEpoch {
 	return c.entries[next-1].epoch
 }
 
-// truncateFromEnd forgets epochs that start at end or later and tells whether there were any.
-func (c *epochCache) truncateFromEnd(end ids.Offset) bool {
+// TruncateFromEnd removes the epochs that start at or above end, and reports whether there were
+// any.
+func (c *Cache) TruncateFromEnd(end ids.Offset) bool {
 	n := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].start >= end })
 	changed := n < len(c.entries)
 	c.entries = c.entries[:n]
 	return changed
 }
 
-// truncateFromStart forgets epochs that lie whole below start; the one that start is in
-// now begins there. It tells whether anything changed.
-func (c *epochCache) truncateFromStart(start ids.Offset) bool {
+// TruncateFromStart removes the epochs that lie entirely below start, and makes the epoch that
+// contains start begin there. It reports whether the cache changed.
+func (c *Cache) TruncateFromStart(start ids.Offset) bool {
 	next := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].start > start })
 	if next == 0 || next == 1 && c.entries[0].start == start {
 		return false
@@ -100,63 +103,4 @@ func (c *epochCache) truncateFromStart(start ids.Offset) bool {
 	c.entries = c.entries[:kept]
 	c.entries[0].start = start
 	return true
-}
-
-// write replaces the checkpoint in the partition's directory and makes it durable.
-func (c *epochCache) write(fsys vfs.FS, dir string) error {
-	return writeFileAtomic(fsys, dir, epochCheckpoint, c.encode())
-}
-
-// readEpochCache reads the checkpoint of a partition; a missing one is an empty cache, and not found.
-// So is one of 0 bytes, which Kafka leaves for a replica that has had no epoch.
-func readEpochCache(fsys vfs.FS, dir string) (c epochCache, found bool, err error) {
-	content, err := readLogFile(fsys, dir, epochCheckpoint, epochCheckpointBytesMax)
-	if err != nil || len(content) == 0 {
-		return epochCache{}, false, err
-	}
-	if c, err = decodeEpochCache(content); err != nil {
-		return epochCache{}, true, damagedFileError(dir, epochCheckpoint, epochCheckpointAdvice, err)
-	}
-	return c, true, nil
-}
-
-func (c *epochCache) encode() []byte {
-	b := appendCheckpointHeader(nil, len(c.entries))
-	for _, e := range c.entries {
-		b = strconv.AppendInt(b, int64(e.epoch), 10)
-		b = append(b, ' ')
-		b = strconv.AppendInt(b, int64(e.start), 10)
-		b = append(b, '\n')
-	}
-	return b
-}
-
-func decodeEpochCache(content []byte) (epochCache, error) {
-	rest, count, err := cutCheckpointHeader(content)
-	if err != nil {
-		return epochCache{}, err
-	}
-	c := epochCache{entries: make([]epochEntry, 0, min(count, len(rest)/checkpointEntryBytesMin+1))}
-	for n := 3; len(rest) > 0; n++ {
-		var line []byte
-		line, rest = cutLine(rest)
-		f := bytes.Fields(line)
-		if len(f) != 2 {
-			return epochCache{}, fmt.Errorf("line %d is not an epoch and an offset", n)
-		}
-		epoch, err1 := strconv.ParseInt(string(f[0]), 10, 32)
-		start, err2 := strconv.ParseInt(string(f[1]), 10, 64)
-		if err1 != nil || err2 != nil || epoch < 0 || start < 0 {
-			return epochCache{}, fmt.Errorf("line %d has an epoch or an offset that is not a non-negative number", n)
-		}
-		e := epochEntry{ids.LeaderEpoch(epoch), ids.Offset(start)}
-		if k := len(c.entries); k > 0 && (c.entries[k-1].epoch >= e.epoch || c.entries[k-1].start >= e.start) {
-			return epochCache{}, fmt.Errorf("line %d is not greater than the previous line", n)
-		}
-		c.entries = append(c.entries, e)
-	}
-	if len(c.entries) != count {
-		return epochCache{}, fmt.Errorf("it says %d entries and has %d", count, len(c.entries))
-	}
-	return c, nil
 }

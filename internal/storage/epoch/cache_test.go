@@ -1,4 +1,4 @@
-package log
+package epoch
 
 import (
 	"errors"
@@ -7,33 +7,34 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-func epochs(pairs ...int64) epochCache {
-	var c epochCache
+func epochs(pairs ...int64) Cache {
+	var c Cache
 	for i := 0; i < len(pairs); i += 2 {
-		c.entries = append(c.entries, epochEntry{ids.LeaderEpoch(pairs[i]), ids.Offset(pairs[i+1])})
+		c.entries = append(c.entries, entry{ids.LeaderEpoch(pairs[i]), ids.Offset(pairs[i+1])})
 	}
 	return c
 }
 
 func TestEpochChanges(t *testing.T) {
-	assign := func(e ids.LeaderEpoch, o ids.Offset) func(*epochCache) bool {
-		return func(c *epochCache) bool { return c.assign(e, o) }
+	assign := func(e ids.LeaderEpoch, o ids.Offset) func(*Cache) bool {
+		return func(c *Cache) bool { return c.Assign(e, o) }
 	}
-	fromEnd := func(o ids.Offset) func(*epochCache) bool {
-		return func(c *epochCache) bool { return c.truncateFromEnd(o) }
+	fromEnd := func(o ids.Offset) func(*Cache) bool {
+		return func(c *Cache) bool { return c.TruncateFromEnd(o) }
 	}
-	fromStart := func(o ids.Offset) func(*epochCache) bool {
-		return func(c *epochCache) bool { return c.truncateFromStart(o) }
+	fromStart := func(o ids.Offset) func(*Cache) bool {
+		return func(c *Cache) bool { return c.TruncateFromStart(o) }
 	}
 	for _, c := range []struct {
 		rule    string
-		before  epochCache
-		do      func(*epochCache) bool
+		before  Cache
+		do      func(*Cache) bool
 		changed bool
-		after   epochCache
+		after   Cache
 	}{
 		{"the first epoch", epochs(), assign(0, 0), true, epochs(0, 0)},
 		{"no epoch is not noted", epochs(), assign(-1, 0), false, epochs()},
@@ -54,7 +55,7 @@ func TestEpochChanges(t *testing.T) {
 		{"start where it was", epochs(1, 10, 2, 50), fromStart(10), false, epochs(1, 10, 2, 50)},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
-			got := epochCache{slices.Clone(c.before.entries)}
+			got := Cache{slices.Clone(c.before.entries)}
 			if changed := c.do(&got); changed != c.changed || !slices.Equal(got.entries, c.after.entries) {
 				t.Fatalf("changed %v to %v, want %v to %v", changed, got, c.changed, c.after)
 			}
@@ -78,16 +79,16 @@ func TestEndOffsetForEpoch(t *testing.T) {
 		{"a larger one is unknown", 8, -1, -1},
 		{"no epoch is unknown", -1, -1, -1},
 	} {
-		if e, o := c.endOffsetFor(q.asked, 100); e != q.epoch || o != q.end {
+		if e, o := c.EndOffsetFor(q.asked, 100); e != q.epoch || o != q.end {
 			t.Errorf("%s: epoch %d gives (%d, %d), want (%d, %d)", q.rule, q.asked, e, o, q.epoch, q.end)
 		}
 	}
 	empty := epochs()
-	if e, o := empty.endOffsetFor(0, 100); e != -1 || o != -1 {
+	if e, o := empty.EndOffsetFor(0, 100); e != -1 || o != -1 {
 		t.Errorf("an empty cache answers (%d, %d)", e, o)
 	}
 	for o, want := range map[ids.Offset]ids.LeaderEpoch{9: -1, 10: 2, 49: 2, 50: 4, 60: 7, 1000: 7} {
-		if got := c.epochAt(o); got != want {
+		if got := c.EpochAt(o); got != want {
 			t.Errorf("offset %d is of epoch %d, want %d", o, got, want)
 		}
 	}
@@ -96,17 +97,17 @@ func TestEndOffsetForEpoch(t *testing.T) {
 func TestEpochCheckpoint(t *testing.T) {
 	fsys := vfs.NewMem()
 	mustMkdir(t, fsys, "p")
-	if c, found, err := readEpochCache(fsys, "p"); err != nil || found || c.latest() != ids.NoLeaderEpoch {
+	if c, found, err := Read(fsys, "p"); err != nil || found || c.Latest() != ids.NoLeaderEpoch {
 		t.Fatal("a missing file is an empty cache:", c, err)
 	}
 	c := epochs(0, 0, 3, 12)
-	if err := c.write(fsys, "p"); err != nil {
+	if err := c.Write(fsys, "p"); err != nil {
 		t.Fatal(err)
 	}
-	if b, _ := readSmallFile(fsys, "p", epochCheckpoint, 1000); string(b) != "0\n2\n0 0\n3 12\n" {
+	if b, _ := fileio.ReadSmallFile(fsys, "p", CheckpointFile, 1000); string(b) != "0\n2\n0 0\n3 12\n" {
 		t.Fatalf("wrote %q", b)
 	}
-	back, found, err := readEpochCache(fsys, "p")
+	back, found, err := Read(fsys, "p")
 	if err != nil || !found || !slices.Equal(back.entries, c.entries) {
 		t.Fatal(back, err)
 	}
@@ -124,9 +125,11 @@ func TestDamagedEpochCheckpoints(t *testing.T) {
 	} {
 		fsys := vfs.NewMem()
 		mustMkdir(t, fsys, "p")
-		putFile(t, fsys, "p/"+epochCheckpoint, content)
-		_, _, err := readEpochCache(fsys, "p")
-		if !errors.Is(err, errDamagedFile) || !strings.Contains(err.Error(), complaint) || !strings.Contains(err.Error(), epochCheckpointAdvice) {
+		if err := vfs.ReplaceFile(fsys, "p", CheckpointFile, []byte(content)); err != nil {
+			t.Fatal(err)
+		}
+		_, _, err := Read(fsys, "p")
+		if !errors.Is(err, fileio.ErrDamaged) || !strings.Contains(err.Error(), complaint) || !strings.Contains(err.Error(), checkpointAdvice) {
 			t.Errorf("%q: %v, want %q and what to do", content, err, complaint)
 		}
 	}
@@ -136,17 +139,17 @@ func FuzzEpochCheckpoint(f *testing.F) {
 	f.Add([]byte("0\n2\n0 0\n3 12\n"))
 	f.Add([]byte("0\n1\n0 0"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		c, err := decodeEpochCache(b)
+		c, err := decode(b)
 		if err != nil {
 			return
 		}
-		back, err := decodeEpochCache(c.encode())
+		back, err := decode(c.Encode())
 		if err != nil || !slices.Equal(back.entries, c.entries) {
 			t.Fatalf("%q: %v, %v", b, c, err)
 		}
-		var again epochCache
+		var again Cache
 		for _, e := range c.entries {
-			if !again.assign(e.epoch, e.start) {
+			if !again.Assign(e.epoch, e.start) {
 				t.Fatalf("%q: entry %v is no news", b, e)
 			}
 		}
@@ -154,4 +157,11 @@ func FuzzEpochCheckpoint(f *testing.F) {
 			t.Fatalf("%q: assigned one by one it is %v", b, again)
 		}
 	})
+}
+
+func mustMkdir(t testing.TB, fsys vfs.FS, dir string) {
+	t.Helper()
+	if err := fsys.MkdirAll(dir); err != nil {
+		t.Fatal(err)
+	}
 }

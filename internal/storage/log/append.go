@@ -34,7 +34,7 @@ func (l *Log) AppendGuarded(b record.Batch, epoch ids.LeaderEpoch, guard TxnGuar
 		return Appended{}, err
 	}
 	if b.ProducerID() != ids.NoProducerID {
-		dup, isDup, err := l.mu.producers.check(b, nowMs, true)
+		dup, isDup, err := l.mu.producers.Check(b, nowMs, true)
 		if err == nil && !isDup {
 			err = l.checkGuardLocked(b, guard)
 		}
@@ -42,8 +42,14 @@ func (l *Log) AppendGuarded(b record.Batch, epoch ids.LeaderEpoch, guard TxnGuar
 			return Appended{}, fmt.Errorf("appending to %s: %w", l.tp, err)
 		}
 		if isDup {
-			dup.LogStart, dup.Epoch, dup.Duplicate = l.StartOffset(), epoch, true
-			return dup, nil
+			return Appended{
+				BaseOffset:  dup.BaseOffset,
+				LastOffset:  dup.LastOffset,
+				LogStart:    l.StartOffset(),
+				Epoch:       epoch,
+				Duplicate:   true,
+				TimestampMs: dup.TimestampMs,
+			}, nil
 		}
 	}
 	if l.Full() {
@@ -141,8 +147,8 @@ func (l *Log) cutRunLocked(p []byte) run {
 	var used int64
 	base := record.Batch(p).BaseOffset()
 	segmentBytes := int64(l.config.Load().SegmentBytes)
-	if a := l.active(); a != nil && a.sizeBytes.Load()+int64(record.Batch(p).SizeBytes()) <= segmentBytes {
-		used, base = a.sizeBytes.Load(), a.base
+	if a := l.active(); a != nil && a.Size()+int64(record.Batch(p).SizeBytes()) <= segmentBytes {
+		used, base = a.Size(), a.Base()
 	}
 	var r run
 	n := 0
@@ -165,21 +171,21 @@ func (l *Log) appendRunLocked(r *run, nowMs int64) error {
 	if err != nil {
 		return err
 	}
-	err = seg.makeIndexRoom(l.env.files, r.batches)
+	err = seg.ReserveIndexEntries(r.batches)
 	if err == nil {
 		err = l.flushAbortedLocked()
 	}
 	if err != nil {
 		return l.ioError("appending", err)
 	}
-	pos := seg.sizeBytes.Load()
+	pos := seg.Size()
 	if err := l.writeLocked(seg, r.bytes, pos); err != nil {
 		return err
 	}
-	l.mu.producers.nowMs = nowMs // a follower does not check
+	l.mu.producers.SetTime(nowMs) // a follower does not check
 	for p := r.bytes; len(p) > 0; {
 		b := record.Batch(p[:record.Batch(p).SizeBytes()])
-		seg.indexBatch(b, pos, l.config.Load().IndexIntervalBytes)
+		seg.IndexBatch(b, pos, l.config.Load().IndexIntervalBytes)
 		l.noteBatchLocked(seg, b)
 		p = p[len(b):]
 		pos += int64(len(b))
@@ -194,20 +200,19 @@ func (l *Log) appendRunLocked(r *run, nowMs int64) error {
 		l.mu.unflushedSince = nowMs
 	}
 	// In this order: who sees the end finds its place and its bytes.
-	seg.sizeBytes.Store(pos)
-	seg.placeTable().appendedTo(r.last+1, pos)
+	seg.PublishAppend(r.last+1, pos)
 	l.end.Store(int64(r.last + 1))
 	return nil
 }
 
 // writeLocked writes p at the end of the active segment. A write that fails half way is cut back.
-func (l *Log) writeLocked(seg *segment, p []byte, pos int64) error {
-	h, err := seg.open(l.env.files)
+func (l *Log) writeLocked(seg *logSegment, p []byte, pos int64) error {
+	h, err := seg.Open()
 	if err != nil {
 		return l.ioError("appending", err)
 	}
-	defer h.release()
-	seg.file.unsynced.Store(true)
+	defer h.Release()
+	seg.SetUnsynced(true)
 	_, err = h.WriteAt(p, pos)
 	if err == nil {
 		return nil
@@ -219,16 +224,16 @@ func (l *Log) writeLocked(seg *segment, p []byte, pos int64) error {
 }
 
 // noteBatchLocked brings what the log knows beside the bytes up to date with a batch that has been written.
-func (l *Log) noteBatchLocked(seg *segment, b record.Batch) {
-	if l.mu.epochs.assign(b.LeaderEpoch(), b.BaseOffset()) {
+func (l *Log) noteBatchLocked(seg *logSegment, b record.Batch) {
+	if l.mu.epochs.Assign(b.LeaderEpoch(), b.BaseOffset()) {
 		l.mu.epochsChanged = true
-		l.latestEpoch.Store(int32(l.mu.epochs.latest()))
+		l.latestEpoch.Store(int32(l.mu.epochs.Latest()))
 	}
 	l.noteProducerLocked(seg, b)
 }
 
 // segmentForLocked returns the segment that the run goes to, rolling to a new one where it must.
-func (l *Log) segmentForLocked(r *run, nowMs int64) (*segment, error) {
+func (l *Log) segmentForLocked(r *run, nowMs int64) (*logSegment, error) {
 	cfg := l.config.Load()
 	seg := l.active()
 	if seg != nil && !seg.mustRoll(cfg, r, nowMs) {
@@ -277,7 +282,7 @@ func (l *Log) bornLocked() error {
 		l.mu.metadataDirty = true
 	}
 	l.mu.born = true
-	l.mu.epochsChanged = l.mu.epochs.latest() != ids.NoLeaderEpoch // of StartEpoch, which the first batch does not change
+	l.mu.epochsChanged = l.mu.epochs.Latest() != ids.NoLeaderEpoch // of StartEpoch, which the first batch does not change
 	return nil
 }
 

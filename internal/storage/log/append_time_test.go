@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/producer"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -34,11 +35,11 @@ func TestAppendTimesNeverFall(t *testing.T) {
 func TestRetriesAreToldTheirAppendTime(t *testing.T) {
 	e := newTestEnv(t, vfs.NewMem())
 	l := e.create(crashLogConfig())
-	for i := range int32(producerBatchesKept) {
+	for i := range int32(producer.BatchesKept) {
 		mustAppend(t, l, stamped(t, idempotent(9, i, 1), 1000+int64(i)))
 	}
 	lives(t, e, l, func(t *testing.T, l *Log) {
-		for i := range int32(producerBatchesKept) {
+		for i := range int32(producer.BatchesKept) {
 			if a := mustAppend(t, l, stamped(t, idempotent(9, i, 1), 2000)); !a.Duplicate || a.TimestampMs != 1000+int64(i) {
 				t.Errorf("batch %d once more: %+v", i, a)
 			}

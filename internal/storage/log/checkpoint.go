@@ -2,15 +2,13 @@ package log
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -23,61 +21,26 @@ const (
 )
 
 const (
-	tmpSuffix               = vfs.TmpSuffix // such files are ignored after a crash
-	checkpointVersion       = 0
-	checkpointEntryBytesMin = 4 // two digits, a space and a newline
+	tmpSuffix = vfs.TmpSuffix // such files are ignored after a crash
 	// A topic name has at most 249 bytes, so this is enough for 200,000 partitions.
 	checkpointBytesMax = 64 << 20
 )
 
-// errDamagedFile marks a small file whose content is invalid.
-var errDamagedFile = errors.New("damaged file")
-
-// damagedFileError returns an error that names the file, the problem and the remedy.
-func damagedFileError(dir, name, advice string, why error) error {
-	return fmt.Errorf("%w %s: %w; %s", errDamagedFile, filepath.Join(dir, name), why, advice)
-}
-
-// writeFileAtomic replaces a file so that a crash leaves either the old or the new content. The new
-// content is durable when it returns.
-func writeFileAtomic(fsys vfs.FS, dir, name string, content []byte) error {
-	return vfs.ReplaceFile(fsys, dir, name, content)
-}
-
-// readSmallFile reads a whole file. It returns nil if the file does not exist, and errDamagedFile
-// if it is larger than bytesMax.
-func readSmallFile(fsys vfs.FS, dir, name string, bytesMax int64) ([]byte, error) {
-	content, err := vfs.ReadFile(fsys, filepath.Join(dir, name), bytesMax)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil, nil
-	case errors.Is(err, vfs.ErrTooLarge):
-		return nil, damagedFileError(dir, name, "restore it from a backup", err)
-	}
-	return content, err
-}
-
-// readLogFile is readSmallFile for a file in a partition's directory.
-func readLogFile(fsys vfs.FS, dir, name string, bytesMax int64) ([]byte, error) {
-	content, err := readSmallFile(fsys, dir, name, bytesMax)
-	return content, asUnreadable(err)
-}
-
 // writeOffsetCheckpoint writes one offset for each partition of a data directory.
 func writeOffsetCheckpoint(fsys vfs.FS, dir, name string, m map[ids.TopicPartition]ids.Offset) error {
-	return writeFileAtomic(fsys, dir, name, encodeOffsetCheckpoint(m))
+	return vfs.ReplaceFile(fsys, dir, name, encodeOffsetCheckpoint(m))
 }
 
 // readOffsetCheckpoint reads a checkpoint written by writeOffsetCheckpoint or by Kafka. A missing
 // or empty file has no entries; Kafka creates its checkpoints empty.
 func readOffsetCheckpoint(fsys vfs.FS, dir, name string) (map[ids.TopicPartition]ids.Offset, error) {
-	content, err := readSmallFile(fsys, dir, name, checkpointBytesMax)
+	content, err := fileio.ReadSmallFile(fsys, dir, name, checkpointBytesMax)
 	if err != nil || len(content) == 0 {
 		return nil, err
 	}
 	m, err := decodeOffsetCheckpoint(content)
 	if err != nil {
-		return nil, damagedFileError(dir, name, checkpointAdvice(name), err)
+		return nil, fileio.Damaged(dir, name, checkpointAdvice(name), err)
 	}
 	return m, nil
 }
@@ -109,7 +72,7 @@ func encodeOffsetCheckpoint(m map[ids.TopicPartition]ids.Offset) []byte {
 		}
 		return int(a.Partition) - int(b.Partition)
 	})
-	b := appendCheckpointHeader(nil, len(m))
+	b := fileio.AppendCheckpointHeader(nil, len(m))
 	for _, tp := range tps {
 		b = append(b, tp.Topic...)
 		b = append(b, ' ')
@@ -122,14 +85,14 @@ func encodeOffsetCheckpoint(m map[ids.TopicPartition]ids.Offset) []byte {
 }
 
 func decodeOffsetCheckpoint(content []byte) (map[ids.TopicPartition]ids.Offset, error) {
-	rest, count, err := cutCheckpointHeader(content)
+	rest, count, err := fileio.CutCheckpointHeader(content)
 	if err != nil {
 		return nil, err
 	}
-	m := make(map[ids.TopicPartition]ids.Offset, min(count, len(rest)/checkpointEntryBytesMin+1))
+	m := make(map[ids.TopicPartition]ids.Offset, min(count, len(rest)/fileio.CheckpointEntryBytesMin+1))
 	for n := 3; len(rest) > 0; n++ {
 		var line []byte
-		line, rest = cutLine(rest)
+		line, rest = fileio.CutLine(rest)
 		f := bytes.Fields(line)
 		if len(f) != 3 {
 			return nil, fmt.Errorf("line %d is not a topic, a partition and an offset", n)
@@ -149,37 +112,4 @@ func decodeOffsetCheckpoint(content []byte) (map[ids.TopicPartition]ids.Offset, 
 		return nil, fmt.Errorf("it says %d entries and has %d", count, len(m))
 	}
 	return m, nil
-}
-
-// appendCheckpointHeader appends the two lines that begin every Kafka checkpoint: the version and
-// the number of entries.
-func appendCheckpointHeader(b []byte, count int) []byte {
-	b = strconv.AppendInt(b, checkpointVersion, 10)
-	b = append(b, '\n')
-	b = strconv.AppendInt(b, int64(count), 10)
-	return append(b, '\n')
-}
-
-// cutCheckpointHeader parses the header of a checkpoint. The caller must verify that rest holds
-// count entries.
-func cutCheckpointHeader(content []byte) (rest []byte, count int, err error) {
-	line, rest := cutLine(content)
-	version, err := strconv.Atoi(string(bytes.TrimSpace(line)))
-	if err != nil {
-		return nil, 0, errors.New("its first line is not a version number")
-	}
-	if version != checkpointVersion {
-		return nil, 0, fmt.Errorf("its version is %d and this release supports only version %d", version, checkpointVersion)
-	}
-	line, rest = cutLine(rest)
-	count, err = strconv.Atoi(string(bytes.TrimSpace(line)))
-	if err != nil || count < 0 {
-		return nil, 0, errors.New("its second line is not a number of entries")
-	}
-	return rest, count, nil
-}
-
-func cutLine(b []byte) (line, rest []byte) {
-	line, rest, _ = bytes.Cut(b, []byte{'\n'})
-	return line, rest
 }

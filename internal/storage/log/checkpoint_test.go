@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -32,7 +33,7 @@ func TestOffsetCheckpoint(t *testing.T) {
 	if err := writeOffsetCheckpoint(fsys, "d", recoveryPointCheckpoint, m); err != nil {
 		t.Fatal(err)
 	}
-	if b, _ := readSmallFile(fsys, "d", recoveryPointCheckpoint, 1000); string(b) != kafkaCheckpoint {
+	if b, _ := fileio.ReadSmallFile(fsys, "d", recoveryPointCheckpoint, 1000); string(b) != kafkaCheckpoint {
 		t.Fatalf("wrote %q, want %q", b, kafkaCheckpoint)
 	}
 	got, err := readOffsetCheckpoint(fsys, "d", recoveryPointCheckpoint)
@@ -74,7 +75,7 @@ func TestDamagedOffsetCheckpoints(t *testing.T) {
 		mustMkdir(t, fsys, "d")
 		putFile(t, fsys, "d/"+recoveryPointCheckpoint, content)
 		_, err := readOffsetCheckpoint(fsys, "d", recoveryPointCheckpoint)
-		if !errors.Is(err, errDamagedFile) || !strings.Contains(err.Error(), complaint) || !strings.Contains(err.Error(), "remove it and start again: every log") {
+		if !errors.Is(err, fileio.ErrDamaged) || !strings.Contains(err.Error(), complaint) || !strings.Contains(err.Error(), "remove it and start again: every log") {
 			t.Errorf("%q: %v, want %q and what to do", content, err, complaint)
 		}
 	}
@@ -84,7 +85,7 @@ func TestTooLargeAFileIsNotRead(t *testing.T) {
 	fsys := vfs.NewMem()
 	mustMkdir(t, fsys, "d")
 	putFile(t, fsys, "d/"+metaPropertiesFile, strings.Repeat("#", metaPropertiesBytesMax+1))
-	if _, _, err := readMetaProperties(fsys, "d"); !errors.Is(err, errDamagedFile) {
+	if _, _, err := readMetaProperties(fsys, "d"); !errors.Is(err, fileio.ErrDamaged) {
 		t.Fatal(err)
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/storage/compact"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // CleanerConfig is what the broker says of compaction; the names are Kafka's.
@@ -164,7 +166,7 @@ type cleaningWorker struct {
 type chosenLog struct {
 	log  *Log
 	ctx  context.Context
-	plan cleaningPlan
+	plan compact.Plan
 	why  string
 	end  func()
 }
@@ -193,8 +195,8 @@ func (w *cleaningWorker) choose(now time.Time) (*chosenLog, func()) {
 		if empty {
 			continue
 		}
-		if _, ok := p.due(l.config.Load()); ok {
-			due = append(due, candidate{l, p.ratio()})
+		if _, ok := p.Due(l.config.Load().compaction()); ok {
+			due = append(due, candidate{l, p.Ratio()})
 		}
 	}
 	slices.SortFunc(due, func(a, b candidate) int { return cmp.Compare(b.ratio, a.ratio) })
@@ -213,7 +215,7 @@ func (w *cleaningWorker) begin(l *Log, now time.Time) *chosenLog {
 		return nil
 	}
 	if p, empty, err := l.planCleaning(now); err == nil && !empty {
-		if why, due := p.due(l.config.Load()); due {
+		if why, due := p.Due(l.config.Load().compaction()); due {
 			return &chosenLog{l, ctx, p, why, end}
 		}
 	}
@@ -270,7 +272,7 @@ func (w *cleaningWorker) giveUp(l *Log, stats cleaningStats, err error) {
 	logger := w.cleaner.store.cfg.Logger
 	switch {
 	case l.Err() != nil: // told when it failed, or it was deleted
-	case errors.Is(err, errCleaningStopped), errors.Is(err, errSegmentGone):
+	case errors.Is(err, errCleaningStopped), errors.Is(err, segment.ErrRemoved):
 		logger.Debug("compaction stopped; retrying", "partition", l.tp.String(), "cause", err)
 	case exhausted(err):
 		logger.Warn("compaction ran out of disk space or file descriptors; retrying", "partition", l.tp.String(), "cause", err)
@@ -284,7 +286,7 @@ func (w *cleaningWorker) giveUp(l *Log, stats cleaningStats, err error) {
 		}
 		logger.Error("partition cannot be compacted and is skipped until this broker restarts; other partitions are not affected. "+advice,
 			"partition", l.tp.String(), "dir", l.dir, "dirty_from", stats.from, "cause", err)
-		if l.env.damaged != nil && errors.Is(err, ErrCorrupt) {
+		if l.env.damaged != nil && errors.Is(err, segment.ErrCorrupt) {
 			l.env.damaged(l, err)
 		}
 	}
@@ -293,7 +295,7 @@ func (w *cleaningWorker) giveUp(l *Log, stats cleaningStats, err error) {
 // isDiskFault tells an error of the file system from one about what files hold.
 func isDiskFault(err error) bool {
 	var broken *invariant.Violation
-	if errors.As(err, &broken) || errors.Is(err, ErrCorrupt) {
+	if errors.As(err, &broken) || errors.Is(err, segment.ErrCorrupt) {
 		return false
 	}
 	var path *fs.PathError

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -138,7 +139,7 @@ func TestUncleanableLog(t *testing.T) {
 		c := newCleanedStore(t, nil)
 		defer closedStore(t, c.Store)
 		bad, good := c.dirtyLog(t, "bad", compactConfig(), 100), c.dirtyLog(t, "good", compactConfig(), 30)
-		f, err := c.mem.OpenExisting((*bad.segments.Load())[1].path(logSuffix))
+		f, err := c.mem.OpenExisting((*bad.segments.Load())[1].Path(segment.LogSuffix))
 		if err == nil {
 			_, err = f.WriteAt([]byte{0xff}, record.HeaderBytes+3)
 		}
@@ -154,7 +155,7 @@ func TestUncleanableLog(t *testing.T) {
 			t.Errorf("said %d times:\n%s", n, c.said)
 		}
 		mustAppend(t, bad, kv("still=there"))
-		if names, err := c.mem.List(bad.Dir()); err != nil || strings.Contains(fmt.Sprint(names), cleanedSuffix) {
+		if names, err := c.mem.List(bad.Dir()); err != nil || strings.Contains(fmt.Sprint(names), segment.CleanedSuffix) {
 			t.Errorf("%v, %v", names, err)
 		}
 	})
@@ -166,8 +167,8 @@ func TestSegmentThatWouldOutgrowItself(t *testing.T) {
 		c := newCleanedStore(t, func(c *CleanerConfig) { c.Enable = false })
 		defer closedStore(t, c.Store)
 		l := c.dirtyLog(t, "t", compactConfig(), 30)
-		made := newSegment(l.dir, 0)
-		made.sizeBytes.Store(math.MaxInt32)
+		made := l.newSegment(0)
+		made.SetSize(math.MaxInt32)
 		err := (&cleaner{log: l}).emit(made, nil, kv("k=v"))
 		(&cleaningWorker{cleaner: c.cleaner}).giveUp(l, cleaningStats{}, err)
 		if said := c.said.String(); !strings.Contains(said, "smaller segment.bytes") || strings.Contains(said, "backup") || !l.uncleanable.Load() || l.Err() != nil {
@@ -181,14 +182,14 @@ func TestCleanerOnBadDisks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCleanedStore(t, nil)
 		l := c.dirtyLog(t, "t", compactConfig(), 30)
-		full := c.fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpWrite}, Path: "*" + cleanedSuffix, Err: syscall.ENOSPC})
+		full := c.fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpWrite}, Path: "*" + segment.CleanedSuffix, Err: syscall.ENOSPC})
 		aWhile()
 		if full.Hits() == 0 || l.CleanedOffset() != 0 || c.Dirs()[0].Full || c.Dirs()[0].Err != nil || !strings.Contains(c.said.String(), "ran out of disk space") {
 			t.Errorf("%d hits, cleaned up to %d, %+v\n%s", full.Hits(), l.CleanedOffset(), c.Dirs()[0], c.said)
 		}
 		mustAppend(t, l, kv("k=more"))
 		full.Remove()
-		failing := c.fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpSync}, Path: "*" + cleanedSuffix, Err: syscall.EIO})
+		failing := c.fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpSync}, Path: "*" + segment.CleanedSuffix, Err: syscall.EIO})
 		aWhile()
 		if failing.Hits() == 0 || c.Dirs()[0].Err == nil || !errors.Is(l.Err(), kerr.KafkaStorageError) {
 			t.Errorf("%d hits: %v, %v", failing.Hits(), c.Dirs()[0].Err, l.Err())
@@ -241,7 +242,7 @@ func TestNoLongerCompacted(t *testing.T) {
 				}
 			}
 			fault.SetHook(func(e vfs.Event) {
-				if e.Op == during && strings.HasSuffix(e.Name, logSuffix+cleanedSuffix) {
+				if e.Op == during && strings.HasSuffix(e.Name, segment.LogSuffix+segment.CleanedSuffix) {
 					cfg := l.Config()
 					cfg.CompactPolicy = false
 					l.SetConfig(cfg)
@@ -299,7 +300,7 @@ func TestCleaningBesideEverythingElse(t *testing.T) {
 	cfg := compactConfig()
 	cfg.SegmentBytes, cfg.DeleteRetentionMs = 4000, 0
 	e := newTestEnv(t, vfs.OS)
-	e.files.openMax = 4
+	e.files = segment.NewFileCache(e.fs, 4)
 	var requested atomic.Int64
 	e.sync = countingSync{&requested}
 	e.checkpointStart, e.checkpointRecovery = nil, nil
@@ -339,7 +340,7 @@ func TestCleaningBesideEverythingElse(t *testing.T) {
 	})
 	loop(func() error {
 		_, _, err := cleanOnce(l, plenty())
-		if errors.Is(err, errCleaningStopped) || errors.Is(err, errSegmentGone) {
+		if errors.Is(err, errCleaningStopped) || errors.Is(err, segment.ErrRemoved) {
 			err = nil
 		}
 		return err
@@ -465,7 +466,7 @@ func TestOldTimestampsRollOncePerMaxLag(t *testing.T) {
 			l.SetHighWatermark(l.EndOffset())
 			aWhile()
 		}
-		if base := l.active().base; base != 1 {
+		if base := l.active().Base(); base != 1 {
 			t.Errorf("the active segment begins at %d, want 1", base)
 		}
 		time.Sleep(time.Hour)

@@ -4,6 +4,11 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/epoch"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // snapshotEveryBytes is how much of a segment a crash may have recovery read again, by header, to
@@ -43,7 +48,7 @@ type checkpoint struct {
 	to         ids.Offset
 	generation uint64
 	epochs     []byte // nil if unchanged
-	active     *segment
+	active     *logSegment
 }
 
 func (l *Log) beginCheckpoint() (c checkpoint, due bool) {
@@ -56,20 +61,20 @@ func (l *Log) beginCheckpoint() (c checkpoint, due bool) {
 	// A segment may have been sealed, its batches synced before, and its indexes not yet.
 	segs := *l.segments.Load()
 	for i := len(segs) - 2; i >= 0 && !segs[i].indexSynced; i-- {
-		c.to = min(c.to, segs[i].base)
+		c.to = min(c.to, segs[i].Base())
 	}
 	if c.to <= l.mu.recovery {
 		return c, false
 	}
-	if err := c.active.flushIndexes(l.env.files); err != nil {
+	if err := c.active.FlushIndexes(); err != nil {
 		return c, false // the next checkpoint will do it
 	}
 	if l.mu.epochsChanged {
-		c.epochs, l.mu.epochsChanged, l.mu.epochsSaved = l.mu.epochs.encode(), false, true
+		c.epochs, l.mu.epochsChanged, l.mu.epochsSaved = l.mu.epochs.Encode(), false, true
 	}
 	// The next sync writes the snapshot, once all below it is durable: see mayBeginAt and wasLonger.
-	if size := c.active.sizeBytes.Load(); size-c.active.snapshotAt >= snapshotEveryBytes {
-		l.mu.snapshots = append(l.mu.snapshots, l.mu.producers.snapshot(l.EndOffset()))
+	if size := c.active.Size(); size-c.active.snapshotAt >= snapshotEveryBytes {
+		l.mu.snapshots = append(l.mu.snapshots, l.mu.producers.Snapshot(l.EndOffset()))
 		c.active.snapshotAt = size
 	}
 	return c, true
@@ -77,15 +82,15 @@ func (l *Log) beginCheckpoint() (c checkpoint, due bool) {
 
 func (l *Log) writeCheckpoint(c *checkpoint) error {
 	if c.epochs != nil {
-		if err := writeFileAtomic(l.env.fs, l.dir, epochCheckpoint, c.epochs); err != nil {
+		if err := vfs.ReplaceFile(l.env.fs, l.dir, epoch.CheckpointFile, c.epochs); err != nil {
 			l.mu.Lock()
 			l.mu.epochsChanged = true
 			l.mu.Unlock()
 			return err
 		}
 	}
-	for _, suffix := range []string{indexSuffix, timeIndexSuffix} {
-		if err := l.syncNamed(c.active.path(suffix)); err != nil && !c.active.gone.Load() {
+	for _, suffix := range []string{segment.IndexSuffix, segment.TimeIndexSuffix} {
+		if err := fileio.SyncFile(l.env.fs, c.active.Path(suffix)); err != nil && !c.active.Removed() {
 			return err
 		}
 	}
@@ -141,8 +146,8 @@ func (l *Log) sealForClose() error {
 		return err
 	}
 	active.dirty, active.indexDirty = true, true
-	if len(segs) > 1 || len(l.mu.producers.producers) > 0 {
-		l.mu.snapshots = []producerSnapshot{l.mu.producers.snapshot(l.EndOffset())} // the only one that an open will read
+	if len(segs) > 1 || l.mu.producers.Len() > 0 {
+		l.mu.snapshots = []producer.Snapshot{l.mu.producers.Snapshot(l.EndOffset())} // the only one that an open will read
 	}
 	return nil
 }
@@ -157,7 +162,7 @@ func (l *Log) finishClose() error {
 	}
 	if l.mu.epochsChanged {
 		l.mu.epochsChanged = false
-		if err := l.mu.epochs.write(l.env.fs, l.dir); err != nil {
+		if err := l.mu.epochs.Write(l.env.fs, l.dir); err != nil {
 			return err
 		}
 	}
@@ -176,9 +181,9 @@ func (l *Log) dropFiles() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range *l.segments.Load() {
-		s.closeFiles(l.env.files)
+		s.CloseFiles()
 	}
 	for _, d := range l.mu.dropped {
-		d.closeFiles(l.env.files)
+		d.CloseFiles()
 	}
 }

@@ -13,6 +13,9 @@ import (
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/compact"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // errCleaningStopped says that somebody wanted the log more than the cleaner did.
@@ -101,41 +104,50 @@ func (l *Log) endPause() {
 }
 
 // planCleaning looks at the log; empty tells that there is nothing that could be cleaned, ever so far.
-func (l *Log) planCleaning(now time.Time) (p cleaningPlan, empty bool, err error) {
-	segs, cfg := *l.segments.Load(), l.config.Load()
+func (l *Log) planCleaning(now time.Time) (p compact.Plan, empty bool, err error) {
+	segs := *l.segments.Load()
+	cfg := l.config.Load()
 	if len(segs) < 2 {
 		return p, true, nil
 	}
-	st := cleaningState{
-		segments: make([]segmentState, len(segs)),
-		start:    l.StartOffset(), end: l.EndOffset(), cleaned: l.CleanedOffset(),
-		stable: l.LastStableOffset(), durable: l.DurableEnd(),
-		nowMs: now.UnixMilli(),
+	st := compact.LogState{
+		Segments:   make([]compact.SegmentState, len(segs)),
+		Start:      l.StartOffset(),
+		End:        l.EndOffset(),
+		Cleaned:    l.CleanedOffset(),
+		LastStable: l.LastStableOffset(),
+		Durable:    l.DurableEnd(),
+		NowMs:      now.UnixMilli(),
 	}
-	dirty := max(0, segs.floor(max(st.cleaned, st.start)))
+	dirty := max(0, segs.floor(max(st.Cleaned, st.Start)))
 	for i, s := range segs {
-		st.segments[i] = segmentState{base: s.base, sizeBytes: s.sizeBytes.Load()}
+		state := &st.Segments[i]
+		state.Base = s.Base()
+		state.SizeBytes = s.Size()
 		if i < dirty || i == len(segs)-1 {
 			continue
 		}
 		if cfg.MinCompactionLagMs > 0 {
-			if st.segments[i].newestMs, _, err = l.segmentTimes(s); err != nil {
+			newest, err := l.segmentTimes(s)
+			if err != nil {
 				return p, false, err
 			}
+			state.NewestMs = newest.Timestamp
 		}
 		if cfg.MaxCompactionLagMs < math.MaxInt64 {
-			if st.segments[i].firstMs, err = l.dirtySinceMs(s, st.nowMs); err != nil {
+			state.FirstMs, err = l.dirtySinceMs(s, st.NowMs)
+			if err != nil {
 				return p, false, err
 			}
 		}
 	}
-	return planCleaning(&st, cfg), false, nil
+	return compact.NewPlan(&st, cfg.compaction()), false, nil
 }
 
 // dirtySinceMs returns the time from which max.compaction.lag.ms counts for a segment: the
 // timestamp of its first batch, or the age of the segment if that is missing or in the future.
-func (l *Log) dirtySinceMs(s *segment, nowMs int64) (int64, error) {
-	if s.sizeBytes.Load() == 0 {
+func (l *Log) dirtySinceMs(s *logSegment, nowMs int64) (int64, error) {
+	if s.Size() == 0 {
 		return nowMs, nil
 	}
 	if ms, err := l.firstBatchMs(s); err != nil || ms > 0 && ms <= nowMs {
@@ -147,7 +159,7 @@ func (l *Log) dirtySinceMs(s *segment, nowMs int64) (int64, error) {
 	if createdMs > 0 {
 		return createdMs, nil
 	}
-	info, err := l.env.fs.Stat(s.path(logSuffix))
+	info, err := l.env.fs.Stat(s.Path(segment.LogSuffix))
 	if errors.Is(err, fs.ErrNotExist) { // retention or a cleaning is renaming it
 		return nowMs, nil
 	} else if err != nil {
@@ -157,58 +169,62 @@ func (l *Log) dirtySinceMs(s *segment, nowMs int64) (int64, error) {
 }
 
 // firstBatchMs returns the timestamp by which segment.ms counts, of any segment.
-func (l *Log) firstBatchMs(s *segment) (int64, error) {
+func (l *Log) firstBatchMs(s *logSegment) (int64, error) {
 	l.mu.Lock()
-	ms := s.firstTimestamp
+	ms := s.FirstTimestamp()
 	l.mu.Unlock()
-	if size := s.sizeBytes.Load(); ms != noTimestamp || size == 0 {
+	size := s.Size()
+	if ms != record.NoTimestamp || size == 0 {
 		return ms, nil
-	} else if h, err := s.open(l.env.files); err != nil {
-		return 0, err
-	} else {
-		defer h.release()
-		sc := newHeaderScan(h, size)
-		defer sc.free()
-		head, err := sc.header(0)
-		if err != nil {
-			return 0, err
-		}
-		l.mu.Lock()
-		s.firstTimestamp = head.MaxTimestamp
-		l.mu.Unlock()
-		return head.MaxTimestamp, nil
 	}
+	h, err := s.Open()
+	if err != nil {
+		return 0, err
+	}
+	defer h.Release()
+	sc := segment.NewScanner(h, size)
+	defer sc.Close()
+	head, err := sc.Header(0)
+	if err != nil {
+		return 0, err
+	}
+	l.mu.Lock()
+	s.SetFirstTimestamp(head.MaxTimestamp)
+	l.mu.Unlock()
+	return head.MaxTimestamp, nil
 }
 
 // cleaner is one cleaning of one log. It belongs to one goroutine, which holds Log.cleaning.
 type cleaner struct {
-	log     *Log
-	ctx     context.Context // ends when the cleaning is to be given up
-	limits  *cleaningLimits
-	cfg     *Config
-	nowMs   int64
-	reader  batchReader
-	sieve   sieve
-	filter  record.Filter
-	batch   record.Batch // that the filter has in hand
-	emitted ids.Offset   // exclusive end of what has been written
-	asked   ids.Offset   // aborted transactions that begin below are known to the sieve
-	out     []byte       // to be written
-	stats   cleaningStats
+	log      *Log
+	ctx      context.Context // ends when the cleaning is to be given up
+	limits   *cleaningLimits
+	cfg      *Config
+	nowMs    int64
+	reader   segment.BatchReader
+	retainer compact.Retainer
+	filter   record.Filter
+	batch    record.Batch // that the filter has in hand
+	emitted  ids.Offset   // exclusive end of what has been written
+	asked    ids.Offset   // aborted transactions that begin below are known to the sieve
+	out      []byte       // to be written
+	stats    cleaningStats
 }
 
 // clean carries out a plan. Segments that have been replaced before an error stay so: what is
 // left of the log is whole at any time.
-func (l *Log) clean(ctx context.Context, p cleaningPlan, limits *cleaningLimits) (cleaningStats, error) {
+func (l *Log) clean(ctx context.Context, p compact.Plan, limits *cleaningLimits) (cleaningStats, error) {
 	began := time.Now()
 	c := &cleaner{log: l, ctx: ctx, limits: limits, cfg: l.config.Load(), nowMs: began.UnixMilli()}
-	c.stats.from, c.stats.to = p.dirty, p.dirty
+	c.reader.ChunkBytes = int64(limits.ioBytes)
+	c.stats.from = p.Dirty
+	c.stats.to = p.Dirty
 	err := c.run(p)
-	c.stats.keyless, c.stats.took = c.sieve.keyless, time.Since(began)
+	c.stats.keyless, c.stats.took = c.retainer.Keyless, time.Since(began)
 	return c.stats, err
 }
 
-func (c *cleaner) run(p cleaningPlan) error {
+func (c *cleaner) run(p compact.Plan) error {
 	l := c.log
 	l.mu.Lock()
 	err := l.flushAbortedLocked()
@@ -227,19 +243,19 @@ func (c *cleaner) run(p cleaningPlan) error {
 	if err := c.fillMap(p); err != nil {
 		return err
 	}
-	if c.sieve.until <= l.StartOffset() {
+	if c.retainer.MapEnd <= l.StartOffset() {
 		return errOvertaken // there is nothing left to clean
 	}
-	if err := invariant.Check(c.sieve.until > p.dirty && c.sieve.until <= p.end, "a cleaning of %s came from offset %d to %d, and may not go beyond %d",
-		l.tp, p.dirty, c.sieve.until, p.end); err != nil {
+	if err := invariant.Check(c.retainer.MapEnd > p.Dirty && c.retainer.MapEnd <= p.End, "a cleaning of %s came from offset %d to %d, and may not go beyond %d",
+		l.tp, p.Dirty, c.retainer.MapEnd, p.End); err != nil {
 		return err
 	}
 	segs := *l.segments.Load()
-	behind := segs.floor(c.sieve.until-1) + 1
-	end := segs[behind].base // below p.end where the map was full
+	behind := segs.floor(c.retainer.MapEnd-1) + 1
+	end := segs[behind].Base() // below p.end where the map was full
 	segs = segs[:behind]
 	c.filter = record.Filter{DeleteHorizonMs: addMs(c.nowMs, c.cfg.DeleteRetentionMs)}
-	c.filter.Keep = func(r *record.Record) bool { return c.sieve.keeps(c.batch, r) }
+	c.filter.Keep = func(r *record.Record) bool { return c.retainer.KeepRecord(c.batch, r) }
 	counts, err := l.groupsToClean(segs, end, c.cfg)
 	if err != nil {
 		return err
@@ -250,8 +266,8 @@ func (c *cleaner) run(p cleaningPlan) error {
 		}
 		segs = segs[n:]
 	}
-	c.stats.to = c.sieve.until
-	l.cleaned.Store(int64(c.sieve.until))
+	c.stats.to = c.retainer.MapEnd
+	l.cleaned.Store(int64(c.retainer.MapEnd))
 	return nil
 }
 
@@ -265,31 +281,27 @@ func addMs(a, b int64) int64 {
 
 // groupsToClean returns how many of the segments become one, one number for each that is made.
 func (l *Log) groupsToClean(segs segmentList, end ids.Offset, cfg *Config) ([]int, error) {
-	sizes := make([]segmentSize, len(segs))
+	sizes := make([]compact.SegmentSize, len(segs))
 	for i, s := range segs {
-		sizes[i] = segmentSize{base: s.base, logBytes: s.sizeBytes.Load()}
-		for _, x := range []struct {
-			index *index
-			bytes *int64
-		}{{&s.offsets, &sizes[i].offsetIndexBytes}, {&s.times, &sizes[i].timeIndexBytes}} {
-			h, err := x.index.openToRead(l.env.files, s)
-			if err != nil {
-				return nil, err
-			}
-			if h != nil {
-				h.release()
-			}
-			*x.bytes = int64(x.index.count() * x.index.entryBytes)
+		offsetIndexBytes, timeIndexBytes, err := s.IndexSizes()
+		if err != nil {
+			return nil, err
+		}
+		sizes[i] = compact.SegmentSize{
+			Base:             s.Base(),
+			LogBytes:         s.Size(),
+			OffsetIndexBytes: offsetIndexBytes,
+			TimeIndexBytes:   timeIndexBytes,
 		}
 	}
-	return groupSegments(sizes, end, cfg), nil
+	return compact.GroupSegments(sizes, end, cfg.compaction()), nil
 }
 
 // checkRoom is makeRoom for the first group, before all keys are read for nothing. The segments up to the first dirty one are cleaned in any case.
-func (c *cleaner) checkRoom(p cleaningPlan) error {
+func (c *cleaner) checkRoom(p compact.Plan) error {
 	segs := *c.log.segments.Load()
-	segs = segs[:max(0, segs.floor(p.dirty))+1]
-	counts, err := c.log.groupsToClean(segs, p.end, c.cfg)
+	segs = segs[:max(0, segs.floor(p.Dirty))+1]
+	counts, err := c.log.groupsToClean(segs, p.End, c.cfg)
 	if err != nil {
 		return err
 	}
@@ -312,39 +324,43 @@ func (c *cleaner) makeRoom(bytes int64) error {
 }
 
 // fillMap reads the keys of the dirty range, as many as the map takes.
-func (c *cleaner) fillMap(p cleaningPlan) error {
+func (c *cleaner) fillMap(p compact.Plan) error {
 	l := c.log
-	c.sieve = sieve{nowMs: c.nowMs, offsets: newOffsetMap(offsetMapSlots(c.limits.mapBytes, int64(p.end-p.dirty), c.limits.mapLoad), c.limits.mapLoad), until: p.dirty}
-	var txns cleanedTxns
+	c.retainer = compact.Retainer{
+		NowMs:   c.nowMs,
+		Offsets: compact.NewOffsetMap(c.limits.mapBytes, int64(p.End-p.Dirty), c.limits.mapLoad),
+		MapEnd:  p.Dirty,
+	}
+	var txns compact.Txns
 	segs := *l.segments.Load()
-	aborted, err := l.abortedIn(segs, p.dirty, p.end)
+	aborted, err := l.abortedIn(segs, p.Dirty, p.End)
 	if err != nil {
 		return err
 	}
-	txns.expect(aborted)
-	for i := max(0, segs.floor(p.dirty)); i < len(segs)-1 && segs[i].base < p.end; i++ {
-		full, err := c.mapSegment(segs[i], p.dirty, &txns)
+	txns.Expect(aborted)
+	for i := max(0, segs.floor(p.Dirty)); i < len(segs)-1 && segs[i].Base() < p.End; i++ {
+		full, err := c.mapSegment(segs[i], p.Dirty, &txns)
 		if err != nil || full {
-			c.stats.keys = c.sieve.offsets.keys
+			c.stats.keys = c.retainer.Offsets.Len()
 			return err
 		}
-		c.sieve.until = max(c.sieve.until, segs[i+1].base)
+		c.retainer.MapEnd = max(c.retainer.MapEnd, segs[i+1].Base())
 	}
-	c.stats.keys = c.sieve.offsets.keys
+	c.stats.keys = c.retainer.Offsets.Len()
 	return nil
 }
 
 // mapSegment adds the keys of a segment to the map, but for those of aborted transactions.
-func (c *cleaner) mapSegment(s *segment, from ids.Offset, txns *cleanedTxns) (full bool, err error) {
-	h, err := s.open(c.log.env.files)
+func (c *cleaner) mapSegment(s *logSegment, from ids.Offset, txns *compact.Txns) (full bool, err error) {
+	h, err := s.Open()
 	if err != nil {
 		return false, err
 	}
-	defer h.release()
-	size := s.sizeBytes.Load()
-	sc := newHeaderScan(h, size)
-	defer sc.free()
-	pos, err := s.seek(sc, c.log.env.files, s.placeTable(), from)
+	defer h.Release()
+	size := s.Size()
+	sc := segment.NewScanner(h, size)
+	defer sc.Close()
+	pos, err := s.PositionOf(sc, from)
 	if err != nil {
 		return false, err
 	}
@@ -358,17 +374,17 @@ func (c *cleaner) mapSegment(s *segment, from ids.Offset, txns *cleanedTxns) (fu
 		if full, err := c.mapBatch(b, from, txns); err != nil || full {
 			return full, err
 		}
-		c.sieve.until = max(c.sieve.until, b.NextOffset())
+		c.retainer.MapEnd = max(c.retainer.MapEnd, b.NextOffset())
 	}
 	return false, nil
 }
 
-func (c *cleaner) mapBatch(b record.Batch, from ids.Offset, txns *cleanedTxns) (full bool, err error) {
+func (c *cleaner) mapBatch(b record.Batch, from ids.Offset, txns *compact.Txns) (full bool, err error) {
 	if b.Attributes().Control() {
-		_, err := txns.seeMarker(b)
+		_, err := txns.ObserveMarker(b)
 		return false, err
 	}
-	if txns.seeData(b) {
+	if txns.ObserveData(b) {
 		return false, nil
 	}
 	for r, err := range b.Records() {
@@ -378,8 +394,8 @@ func (c *cleaner) mapBatch(b record.Batch, from ids.Offset, txns *cleanedTxns) (
 		if r.Key == nil || r.Offset < from {
 			continue
 		}
-		if !c.sieve.offsets.put(r.Key, r.Offset) {
-			c.sieve.until = max(c.sieve.until, r.Offset)
+		if !c.retainer.Offsets.Put(r.Key, r.Offset) {
+			c.retainer.MapEnd = max(c.retainer.MapEnd, r.Offset)
 			return true, nil
 		}
 	}
@@ -387,30 +403,24 @@ func (c *cleaner) mapBatch(b record.Batch, from ids.Offset, txns *cleanedTxns) (
 }
 
 // next reads the batch at pos, whole and undamaged. It is valid until the next call.
-func (c *cleaner) next(h *fileHandle, pos, size int64) (record.Batch, error) {
+func (c *cleaner) next(h *segment.Handle, pos, size int64) (record.Batch, error) {
 	if c.ctx.Err() != nil || c.log.Err() != nil {
 		return nil, errCleaningStopped
 	}
-	if c.reader.file != h {
-		buf := c.reader.buf[:0]
-		if cap(buf) > c.limits.ioBytes { // of a large batch
-			buf = nil
-		}
-		c.reader = batchReader{file: h, limit: size, chunk: int64(c.limits.ioBytes), buf: buf}
-	}
-	had := c.reader.read
-	b, err := c.reader.at(pos)
+	c.reader.SetFile(h, size)
+	before := c.reader.BytesRead()
+	b, err := c.reader.At(pos)
 	if errors.Is(err, syscall.EIO) {
-		err = fmt.Errorf("%w: %w", ErrCorrupt, err) // a bad sector, and no failed disk
+		err = fmt.Errorf("%w: %w", segment.ErrCorrupt, err) // a bad sector, and no failed disk
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := c.limits.throttle(c.ctx, c.reader.read-had); err != nil {
+	if err := c.limits.throttle(c.ctx, c.reader.BytesRead()-before); err != nil {
 		return nil, errCleaningStopped
 	}
 	if !b.CheckCRC() || b.LastOffsetDelta() < 0 {
-		return nil, fmt.Errorf("%w: the batch at offset %d fails its checksum", ErrCorrupt, b.BaseOffset())
+		return nil, fmt.Errorf("%w: the batch at offset %d fails its checksum", segment.ErrCorrupt, b.BaseOffset())
 	}
 	return b, nil
 }
@@ -418,7 +428,7 @@ func (c *cleaner) next(h *fileHandle, pos, size int64) (record.Batch, error) {
 // expectAborted has the sieve told of the aborted transactions that reach into [from, to), which follows what it was told of before.
 func (c *cleaner) expectAborted(from, to ids.Offset) error {
 	aborted, err := c.log.abortedIn(*c.log.segments.Load(), from, to)
-	c.sieve.txns.expect(slices.DeleteFunc(aborted, func(t abortedTxn) bool { return t.firstOffset < c.asked }))
+	c.retainer.Txns.Expect(slices.DeleteFunc(aborted, func(t segment.AbortedTxn) bool { return t.FirstOffset < c.asked }))
 	c.asked = to
 	return err
 }
@@ -427,30 +437,30 @@ func (c *cleaner) expectAborted(from, to ids.Offset) error {
 func (c *cleaner) cleanGroup(group, rest segmentList, end ids.Offset) error {
 	l := c.log
 	if len(rest) > 0 {
-		end = rest[0].base
+		end = rest[0].Base()
 	}
 	if err := c.makeRoom(group.sizeBytes()); err != nil {
 		return err
 	}
-	made := newSegment(l.dir, group[0].base)
-	made.stage.Store(int32(stageCleaned))
-	if err := l.removeStage(made.base, stageCleaned); err != nil {
+	made := l.newSegment(group[0].Base())
+	made.SetStage(segment.StageCleaned)
+	if err := l.removeStage(made.Base(), segment.StageCleaned); err != nil {
 		return err
 	}
-	c.sieve.producers = l.lastWrites()
-	c.sieve.purgeLimit, c.sieve.purgedEnd = l.purgeLimit(), 0
+	c.retainer.Producers = l.lastWrites()
+	c.retainer.PurgeLimit, c.retainer.PurgedEnd = l.purgeLimit(), 0
 	written := l.EndOffset()
 	err := c.write(made, group, end)
-	made.closeFiles(l.env.files)
-	if err == nil && len(c.sieve.producers) > 0 && written > l.DurableEnd() {
+	made.CloseFiles()
+	if err == nil && len(c.retainer.Producers) > 0 && written > l.DurableEnd() {
 		err = c.sync() // a power cut must not take a producer's last batch when the one before has gone for it
 	}
 	if err == nil {
-		err = l.swapIn(made, group, end, c.sieve.purgedEnd)
+		err = l.swapIn(made, group, end, c.retainer.PurgedEnd)
 	}
-	if err != nil && made.stage.Load() == int32(stageCleaned) {
+	if err != nil && made.Stage() == segment.StageCleaned {
 		// They stay no longer than until the next cleaning, or the next start.
-		_ = l.removeStage(made.base, stageCleaned)
+		_ = l.removeStage(made.Base(), segment.StageCleaned)
 	}
 	if err != nil {
 		return err
@@ -470,10 +480,10 @@ func (c *cleaner) sync() error {
 }
 
 // removeStage removes the files of a segment that a cleaning was to make.
-func (l *Log) removeStage(base ids.Offset, stage segmentStage) error {
-	s := newSegment(l.dir, base)
-	for _, suffix := range segmentSuffixes {
-		if err := l.removeIfThere(s.pathAt(stage, suffix)); err != nil {
+func (l *Log) removeStage(base ids.Offset, stage segment.Stage) error {
+	s := l.newSegment(base)
+	for _, suffix := range segment.Suffixes {
+		if err := l.removeIfThere(s.PathAt(stage, suffix)); err != nil {
 			return err
 		}
 	}
@@ -481,36 +491,32 @@ func (l *Log) removeStage(base ids.Offset, stage segmentStage) error {
 }
 
 // lastWrites returns where each producer that is remembered wrote last.
-func (l *Log) lastWrites() map[ids.ProducerID]lastWrite {
+func (l *Log) lastWrites() map[ids.ProducerID]compact.LastWrite {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	writes := make(map[ids.ProducerID]lastWrite, len(l.mu.producers.producers))
-	for id, e := range l.mu.producers.producers {
-		w := lastWrite{offset: ids.NoOffset, epoch: e.epoch}
-		if e.kept > 0 {
-			w.offset = e.batches[e.newest].lastOffset
-		}
-		writes[id] = w
+	writes := make(map[ids.ProducerID]compact.LastWrite, l.mu.producers.Len())
+	for p := range l.mu.producers.All() {
+		writes[p.ID] = compact.LastWrite{Offset: p.LastOffset, Epoch: p.Epoch}
 	}
 	return writes
 }
 
 // write makes the files of a segment, durable but for their names, of what stays of a group.
-func (c *cleaner) write(made *segment, group segmentList, end ids.Offset) error {
+func (c *cleaner) write(made *logSegment, group segmentList, end ids.Offset) error {
 	l := c.log
 	made.resetActive(c.cfg, c.nowMs)
-	f, err := l.env.fs.Create(made.path(logSuffix))
+	h, err := made.Create(0)
 	if err != nil {
 		return fmt.Errorf("making a cleaned segment: %w", err)
 	}
-	h := l.env.files.put(&made.file, f, 0)
-	defer h.release()
+
+	defer h.Release()
 	for i, s := range group {
 		next := end
 		if i+1 < len(group) {
-			next = group[i+1].base
+			next = group[i+1].Base()
 		}
-		if err := c.expectAborted(s.base, next); err != nil {
+		if err := c.expectAborted(s.Base(), next); err != nil {
 			return err
 		}
 		if err := c.sift(made, h, s, i == len(group)-1); err != nil {
@@ -520,19 +526,19 @@ func (c *cleaner) write(made *segment, group segmentList, end ids.Offset) error 
 	if err := c.flush(made, h); err != nil {
 		return err
 	}
-	if err := made.sealIndexes(l.env.files); err != nil {
+	if err := made.SealIndexes(); err != nil {
 		return err
 	}
-	if kept := c.sieve.txns.takeKept(); len(kept) > 0 {
-		if err := writeAborted(l.env.fs, made.path(txnIndexSuffix), kept); err != nil {
+	if kept := c.retainer.Txns.TakeKept(); len(kept) > 0 {
+		if err := made.WriteAborted(kept); err != nil {
 			return err
 		}
 	}
 	if err := h.Sync(); err != nil {
 		return err
 	}
-	for _, suffix := range []string{indexSuffix, timeIndexSuffix} {
-		if err := l.syncNamed(made.path(suffix)); err != nil {
+	for _, suffix := range []string{segment.IndexSuffix, segment.TimeIndexSuffix} {
+		if err := fileio.SyncFile(l.env.fs, made.Path(suffix)); err != nil {
 			return err
 		}
 	}
@@ -541,13 +547,13 @@ func (c *cleaner) write(made *segment, group segmentList, end ids.Offset) error 
 }
 
 // sift writes what stays of one segment. last says that it is the last of its group.
-func (c *cleaner) sift(made *segment, to *fileHandle, s *segment, last bool) error {
-	h, err := s.open(c.log.env.files)
+func (c *cleaner) sift(made *logSegment, to *segment.Handle, s *logSegment, last bool) error {
+	h, err := s.Open()
 	if err != nil {
 		return err
 	}
-	defer h.release()
-	size := s.sizeBytes.Load()
+	defer h.Release()
+	size := s.Size()
 	for pos := int64(0); pos < size; {
 		b, err := c.next(h, pos, size)
 		if err != nil {
@@ -555,7 +561,7 @@ func (c *cleaner) sift(made *segment, to *fileHandle, s *segment, last bool) err
 		}
 		pos += int64(len(b))
 		c.stats.bytesRead += int64(len(b))
-		v, err := c.sieve.judge(b, last && pos == size)
+		v, err := c.retainer.Decide(b, last && pos == size)
 		if err != nil {
 			return err
 		}
@@ -571,36 +577,36 @@ func (c *cleaner) sift(made *segment, to *fileHandle, s *segment, last bool) err
 }
 
 // left returns what stays of a batch, nil for nothing.
-func (c *cleaner) left(b record.Batch, v verdict) (record.Batch, error) {
+func (c *cleaner) left(b record.Batch, v compact.Decision) (record.Batch, error) {
 	c.stats.records += int64(b.Count())
-	if !v.drop {
+	if !v.DropRecords {
 		c.batch = b
-		f, err := c.filter.Apply(b, v.stamp)
+		f, err := c.filter.Apply(b, v.SetDeleteHorizon)
 		if err != nil || f.Batch != nil {
 			c.stats.kept += int64(f.Kept)
 			return f.Batch, err
 		}
 	}
-	if v.stay {
+	if v.KeepBatch {
 		return b.Emptied(), nil
 	}
 	return nil, nil
 }
 
 // emit adds a batch to the segment that is being made.
-func (c *cleaner) emit(made *segment, to *fileHandle, b record.Batch) error {
-	pos := made.sizeBytes.Load() + int64(len(c.out))
-	if err := invariant.Check(made.fits(b.LastOffset()) && b.BaseOffset() >= c.emitted, "cleaning %s writes offsets %d to %d after %d into segment %d",
-		c.log.tp, b.BaseOffset(), b.LastOffset(), c.emitted-1, made.base); err != nil {
+func (c *cleaner) emit(made *logSegment, to *segment.Handle, b record.Batch) error {
+	pos := made.Size() + int64(len(c.out))
+	if err := invariant.Check(made.Fits(b.LastOffset()) && b.BaseOffset() >= c.emitted, "cleaning %s writes offsets %d to %d after %d into segment %d",
+		c.log.tp, b.BaseOffset(), b.LastOffset(), c.emitted-1, made.Base()); err != nil {
 		return err
 	}
 	if pos+int64(len(b)) > math.MaxInt32 {
-		return fmt.Errorf("writing the retained records of segment %d: %w", made.base, errOutgrown)
+		return fmt.Errorf("writing the retained records of segment %d: %w", made.Base(), errOutgrown)
 	}
-	if err := made.makeIndexRoom(c.log.env.files, 1); err != nil {
+	if err := made.ReserveIndexEntries(1); err != nil {
 		return err
 	}
-	made.indexBatch(b, pos, c.cfg.IndexIntervalBytes)
+	made.IndexBatch(b, pos, c.cfg.IndexIntervalBytes)
 	c.emitted = b.NextOffset()
 	c.out = append(c.out, b...)
 	if len(c.out) < c.limits.ioBytes {
@@ -609,15 +615,15 @@ func (c *cleaner) emit(made *segment, to *fileHandle, b record.Batch) error {
 	return c.flush(made, to)
 }
 
-func (c *cleaner) flush(made *segment, to *fileHandle) error {
+func (c *cleaner) flush(made *logSegment, to *segment.Handle) error {
 	n := int64(len(c.out))
 	if err := c.limits.throttle(c.ctx, n); err != nil {
 		return errCleaningStopped
 	}
-	if _, err := to.WriteAt(c.out, made.sizeBytes.Load()); err != nil {
+	if _, err := to.WriteAt(c.out, made.Size()); err != nil {
 		return fmt.Errorf("writing a cleaned segment: %w", err)
 	}
-	made.sizeBytes.Add(n)
+	made.SetSize(made.Size() + n)
 	c.stats.bytesWritten += n
 	if c.out = c.out[:0]; cap(c.out) > 2*c.limits.ioBytes {
 		c.out = nil

@@ -13,6 +13,9 @@ import (
 
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/compact"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -28,7 +31,7 @@ type compactionCuts struct {
 func (c *compactionCuts) limits() *cleaningLimits {
 	limits := plenty()
 	if c.passes {
-		limits.mapBytes = 10 * keyEntryBytes
+		limits.mapBytes = 10 * compact.KeyEntryBytes
 	}
 	return limits
 }
@@ -182,7 +185,7 @@ func (c *compactionCuts) judge(cut cutAt, before, after []string) error {
 	fault := c.faulty(cut.disk)
 	c.faults = append(c.faults, fault)
 	var seconds []*vfs.Mem
-	if names, _ := cut.disk.List("/a/t-0"); c.twice && cut.seed%4 == 1 && slices.ContainsFunc(names, func(n string) bool { return strings.HasSuffix(n, swapSuffix) }) {
+	if names, _ := cut.disk.List("/a/t-0"); c.twice && cut.seed%4 == 1 && slices.ContainsFunc(names, func(n string) bool { return strings.HasSuffix(n, segment.SwapSuffix) }) {
 		fault.SetHook(func(e vfs.Event) {
 			seconds = append(seconds, cut.disk.CrashClone(vfs.SomeUnsynced, cut.seed<<8+uint64(e.N)))
 		})
@@ -306,7 +309,7 @@ func noLeftovers(s *Store, l *Log) error {
 		return err
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, cleanedSuffix) || strings.HasSuffix(name, swapSuffix) || strings.HasSuffix(name, deletedSuffix) {
+		if strings.HasSuffix(name, segment.CleanedSuffix) || strings.HasSuffix(name, segment.SwapSuffix) || strings.HasSuffix(name, segment.DeletedSuffix) {
 			return fmt.Errorf("%s is left", name)
 		}
 	}
@@ -340,9 +343,9 @@ func TestSwapThatComesBack(t *testing.T) {
 	before := seen(t, l)
 	var cut *vfs.Mem // in the middle of the last swap: what is left of the segments before has newer values
 	fault.SetHook(func(e vfs.Event) {
-		if e.Op == vfs.OpRename && strings.HasSuffix(e.Name, logSuffix+swapSuffix) {
+		if e.Op == vfs.OpRename && strings.HasSuffix(e.Name, segment.LogSuffix+segment.SwapSuffix) {
 			cut = mem.CrashClone(vfs.AllUnsynced, 0)
-			if err := errors.Join(cut.Remove(strings.TrimSuffix(e.Name, logSuffix+swapSuffix)+indexSuffix+swapSuffix), cut.SyncDir("/a/t-0")); err != nil {
+			if err := errors.Join(cut.Remove(strings.TrimSuffix(e.Name, segment.LogSuffix+segment.SwapSuffix)+segment.IndexSuffix+segment.SwapSuffix), cut.SyncDir("/a/t-0")); err != nil {
 				t.Error(err)
 			}
 		}
@@ -353,7 +356,7 @@ func TestSwapThatComesBack(t *testing.T) {
 	var seconds []*vfs.Mem
 	fault = vfs.NewFault(cut)
 	fault.SetHook(func(e vfs.Event) {
-		if strings.HasSuffix(e.Name, cleanedSuffix) {
+		if strings.HasSuffix(e.Name, segment.CleanedSuffix) {
 			for seed := range uint64(20) {
 				seconds = append(seconds, cut.CrashClone(vfs.SomeUnsynced, seed))
 			}
@@ -382,7 +385,7 @@ func TestMarkerOutlivesItsTransactionIndex(t *testing.T) {
 		seal(t, l)
 		var cut *vfs.Mem
 		fault.SetHook(func(e vfs.Event) {
-			if e.Op == vfs.OpRename && strings.HasSuffix(e.Name, txnIndexSuffix+swapSuffix) {
+			if e.Op == vfs.OpRename && strings.HasSuffix(e.Name, segment.TxnIndexSuffix+segment.SwapSuffix) {
 				cut = mem.CrashClone(vfs.AllUnsynced, 0)
 			}
 		})
@@ -397,12 +400,12 @@ func TestMarkerOutlivesItsTransactionIndex(t *testing.T) {
 			mustAppend(t, l, kv("a=1"))
 			seal(t, l)
 			mustClean(t, l)
-			var read producerState
+			var read producer.State
 			for _, b := range readBatches(l) {
-				read.update(b, b.BaseOffset())
+				read.Update(b, b.BaseOffset())
 			}
-			read.completeBelow(l.EndOffset())
-			if first, open := read.firstOpenTxn(); open {
+			read.CompleteBelow(l.EndOffset())
+			if first, open := read.FirstUnstableOffset(); open {
 				t.Fatalf("the transaction that begins at %d has no end in %s", first, offsetsOf(readBatches(l)))
 			}
 			time.Sleep(2 * time.Duration(l.Config().DeleteRetentionMs) * time.Millisecond)
@@ -465,11 +468,11 @@ func TestPowerCutsAfterAnOvertakenCleaning(t *testing.T) {
 	defer killed(s)
 	c := compactionCuts{}
 	fault.SetHook(func(e vfs.Event) {
-		if e.Op != vfs.OpRename || !strings.HasSuffix(e.Name, logSuffix+cleanedSuffix) {
+		if e.Op != vfs.OpRename || !strings.HasSuffix(e.Name, segment.LogSuffix+segment.CleanedSuffix) {
 			return
 		}
 		fault.SetHook(nil)
-		if err := l.AdvanceStart((*l.segments.Load())[1].base); err != nil {
+		if err := l.AdvanceStart((*l.segments.Load())[1].Base()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -522,7 +525,7 @@ func TestCompactionWithoutRoom(t *testing.T) {
 	defer killed(s)
 	before := seen(t, l)
 	for skip := 0; ; skip++ {
-		rule := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpCreate, vfs.OpOpenReadWrite, vfs.OpWrite, vfs.OpSync}, Path: "*" + cleanedSuffix, Skip: skip, Times: 1, Err: errFull, Partial: true})
+		rule := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpCreate, vfs.OpOpenReadWrite, vfs.OpWrite, vfs.OpSync}, Path: "*" + segment.CleanedSuffix, Skip: skip, Times: 1, Err: errFull, Partial: true})
 		_, cleaned, err := cleanOnce(l, plenty())
 		hits := rule.Hits()
 		rule.Remove()
@@ -543,7 +546,7 @@ func TestCompactionWithoutRoom(t *testing.T) {
 		}
 		names, _ := mem.List(l.Dir())
 		for _, name := range names {
-			if strings.HasSuffix(name, cleanedSuffix) || strings.HasSuffix(name, swapSuffix) {
+			if strings.HasSuffix(name, segment.CleanedSuffix) || strings.HasSuffix(name, segment.SwapSuffix) {
 				t.Fatalf("operation %d: %s is left", skip, name)
 			}
 		}
@@ -564,7 +567,7 @@ func TestCompactionOfALogLargerThanTheRoom(t *testing.T) {
 	want := lastOfKeys(seen(t, l))
 	limits := plenty()
 	limits.freeBytes = func() int64 { // room for one segment
-		if strings.Contains(tree(t, mem, l.Dir()), logSuffix+deletedSuffix) {
+		if strings.Contains(tree(t, mem, l.Dir()), segment.LogSuffix+segment.DeletedSuffix) {
 			return 0
 		}
 		return int64(l.Config().SegmentBytes)
@@ -584,7 +587,7 @@ func TestCompactionWithoutRoomForNames(t *testing.T) {
 	s, l := dirtyStore(t, fault)
 	defer killed(s)
 	want := lastOfKeys(seen(t, l))
-	full := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRename}, Path: "*" + logSuffix, Err: errFull})
+	full := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRename}, Path: "*" + segment.LogSuffix, Err: errFull})
 	mustClean(t, l)
 	if full.Hits() == 0 || s.dirs[0].err() != nil {
 		t.Fatalf("%d segments were cleaned, and the directory says %v", full.Hits(), s.dirs[0].err())
@@ -620,16 +623,16 @@ func TestGivenUpWhileCleaned(t *testing.T) {
 	s, l := dirtyStore(t, fault)
 	defer killed(s)
 	fault.SetHook(func(e vfs.Event) {
-		if e.Op == vfs.OpSync && strings.HasSuffix(e.Name, logSuffix+cleanedSuffix) {
-			l.GiveUp(ErrCorrupt)
+		if e.Op == vfs.OpSync && strings.HasSuffix(e.Name, segment.LogSuffix+segment.CleanedSuffix) {
+			l.GiveUp(segment.ErrCorrupt)
 		}
 	})
 	_, cleaned, err := cleanOnce(l, plenty())
-	if cleaned || !errors.Is(l.Err(), ErrCorrupt) || s.dirs[0].err() != nil {
+	if cleaned || !errors.Is(l.Err(), segment.ErrCorrupt) || s.dirs[0].err() != nil {
 		t.Errorf("cleaned %v, %v; the log: %v; the directory: %v", cleaned, err, l.Err(), s.dirs[0].err())
 	}
 	names, err := fault.List(l.Dir())
-	if err != nil || strings.Contains(fmt.Sprint(names), cleanedSuffix) || strings.Contains(fmt.Sprint(names), swapSuffix) {
+	if err != nil || strings.Contains(fmt.Sprint(names), segment.CleanedSuffix) || strings.Contains(fmt.Sprint(names), segment.SwapSuffix) {
 		t.Errorf("left of the cleaning: %v, %v", names, err)
 	}
 }

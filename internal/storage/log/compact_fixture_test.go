@@ -36,7 +36,7 @@ func cleanOnce(l *Log, limits *cleaningLimits) (stats cleaningStats, cleaned boo
 	}
 	defer end()
 	p, empty, err := l.planCleaning(time.Now())
-	if err != nil || empty || p.dirtyBytes == 0 {
+	if err != nil || empty || p.DirtyBytes == 0 {
 		return stats, false, err
 	}
 	stats, err = l.clean(ctx, p, limits)
@@ -71,7 +71,7 @@ func kvOf(b *record.Builder, pairs ...string) record.Batch {
 func seal(t testing.TB, l *Log) {
 	t.Helper()
 	l.mu.Lock()
-	if a := l.active(); a != nil && a.sizeBytes.Load() > 0 {
+	if a := l.active(); a != nil && a.Size() > 0 {
 		cfg := l.Config()
 		if _, err := l.rollLocked(l.EndOffset(), &cfg, time.Now().UnixMilli()); err != nil {
 			l.mu.Unlock()

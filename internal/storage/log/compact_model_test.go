@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/compact"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -189,7 +190,7 @@ func (m *compactModel) end() {
 func (m *compactModel) clean() {
 	limits := plenty()
 	if m.rng.IntN(2) == 0 {
-		limits.mapBytes = int64(2+m.rng.IntN(12)) * keyEntryBytes
+		limits.mapBytes = int64(2+m.rng.IntN(12)) * compact.KeyEntryBytes
 	}
 	if m.rng.IntN(3) == 0 {
 		_, err := m.log.syncFiles()
@@ -224,8 +225,8 @@ func (m *compactModel) apply(from, to ids.Offset) {
 	stamped := make(map[*modelBatch]bool)
 	cleanedTo := ids.Offset(0) // whole segments are read: of those, what is kept is stamped
 	for _, s := range segs {
-		if s.base >= to {
-			cleanedTo = s.base
+		if s.Base() >= to {
+			cleanedTo = s.Base()
 			break
 		}
 	}
@@ -341,7 +342,7 @@ func (m *compactModel) openAgain(clean bool) {
 	if l.EndOffset() == end {
 		for id, w := range writes {
 			// One whose records have been deleted may be forgotten, as in Kafka.
-			if got := l.lastWrites()[id]; w.offset >= (*l.segments.Load())[0].base && got != w {
+			if got := l.lastWrites()[id]; w.Offset >= (*l.segments.Load())[0].Base() && got != w {
 				m.fatalf("producer %d wrote last at %+v, and is remembered at %+v", id, w, got)
 			}
 		}

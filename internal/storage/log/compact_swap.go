@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // A cleaned segment takes the place of others in steps, so that a crash leaves the old ones or
@@ -33,7 +35,7 @@ const swapWaitMax = time.Minute
 
 // swapIn puts a cleaned segment, which is durable but for its names, in the place of those it was
 // made of, which end at end. Tombstones and markers were purged below purgedEnd. The caller holds cleaning.
-func (l *Log) swapIn(made *segment, old segmentList, end, purgedEnd ids.Offset) error {
+func (l *Log) swapIn(made *logSegment, old segmentList, end, purgedEnd ids.Offset) error {
 	if !l.config.Load().CompactPolicy { // changed during the last sync: from the next step on a crash would end in the new segment
 		return errCleaningStopped
 	}
@@ -42,7 +44,7 @@ func (l *Log) swapIn(made *segment, old segmentList, end, purgedEnd ids.Offset) 
 	} else if err != nil {
 		return err
 	}
-	err := l.restage(made, stageSwap)
+	err := l.restage(made, segment.StageSwap)
 	if err == nil {
 		if err = l.env.fs.SyncDir(l.dir); err != nil {
 			err = fmt.Errorf("syncing directory %s: %w", l.dir, err)
@@ -65,7 +67,7 @@ func (l *Log) swapIn(made *segment, old segmentList, end, purgedEnd ids.Offset) 
 		return l.swapFailed(err)
 	}
 	// A snapshot at the beginning of a segment that is no more helps nobody: there is a newer one.
-	if err := l.removeSnapshotsWithin(made.base, end); err != nil {
+	if err := l.removeSnapshotsWithin(made.Base(), end); err != nil {
 		return l.swapFailed(err)
 	}
 	return nil
@@ -73,7 +75,7 @@ func (l *Log) swapIn(made *segment, old segmentList, end, purgedEnd ids.Offset) 
 
 // removeSnapshotsWithin removes the producer snapshots of a segment but that at its beginning.
 func (l *Log) removeSnapshotsWithin(base, end ids.Offset) error {
-	err := removeProducerSnapshots(l.env.fs, l.dir, base+1, end)
+	err := producer.RemoveSnapshots(l.env.fs, l.dir, base+1, end)
 	if exhausted(err) {
 		l.env.logger.Warn("failed to remove obsolete producer snapshots", "dir", l.dir, "cause", err)
 		return nil
@@ -94,21 +96,21 @@ func (l *Log) swapFailed(err error) error {
 }
 
 // restage renames the files of a segment that nobody else knows of.
-func (l *Log) restage(s *segment, to segmentStage) error {
-	for _, suffix := range segmentSuffixes {
-		err := l.env.fs.Rename(s.path(suffix), s.pathAt(to, suffix))
-		if err != nil && !(suffix == txnIndexSuffix && errors.Is(err, fs.ErrNotExist)) {
+func (l *Log) restage(s *logSegment, to segment.Stage) error {
+	for _, suffix := range segment.Suffixes {
+		err := l.env.fs.Rename(s.Path(suffix), s.PathAt(to, suffix))
+		if err != nil && !(suffix == segment.TxnIndexSuffix && errors.Is(err, fs.ErrNotExist)) {
 			return fmt.Errorf("renaming a cleaned segment: %w", err)
 		}
 	}
-	s.stage.Store(int32(to))
+	s.SetStage(to)
 	return nil
 }
 
 // takeBack removes a segment that is not to be swapped in after all, durably: the next start would swap in what a crash brings back, though the log
 // may not be compacted any more.
-func (l *Log) takeBack(made *segment) error {
-	if err := errors.Join(l.removeStage(made.base, stageSwap), l.removeStage(made.base, stageCleaned)); err != nil {
+func (l *Log) takeBack(made *logSegment) error {
+	if err := errors.Join(l.removeStage(made.Base(), segment.StageSwap), l.removeStage(made.Base(), segment.StageCleaned)); err != nil {
 		return l.swapFailed(fmt.Errorf("removing a cleaned segment: %w", err))
 	}
 	l.mu.Lock()
@@ -121,7 +123,7 @@ func (l *Log) takeBack(made *segment) error {
 }
 
 // replace puts the segment into the list and the files of the old ones aside. With errCleaningStopped it has changed nothing.
-func (l *Log) replace(made *segment, old segmentList, purgedEnd ids.Offset) error {
+func (l *Log) replace(made *logSegment, old segmentList, purgedEnd ids.Offset) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.gone() {
@@ -144,14 +146,14 @@ func (l *Log) replace(made *segment, old segmentList, purgedEnd ids.Offset) erro
 }
 
 // settle gives the segment its own names, unless it has left the log since.
-func (l *Log) settle(made *segment) error {
+func (l *Log) settle(made *logSegment) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if made.gone.Load() {
+	if made.Removed() {
 		return nil
 	}
-	made.closeFiles(l.env.files)
-	return l.restage(made, stageNone)
+	made.CloseFiles()
+	return l.restage(made, segment.StageLive)
 }
 
 // finishSwaps takes up what a crash has left of a cleaning, ours or Apache Kafka's, and returns
@@ -160,15 +162,15 @@ func (l *Log) finishSwaps(names []string) ([]string, error) {
 	minCleaned, found := ids.Offset(-1), false
 	var swaps []string
 	for _, name := range names {
-		base, _, ok := parseSegmentFileName(name)
+		base, _, ok := segment.ParseFileName(name)
 		switch {
 		case !ok:
-		case strings.HasSuffix(name, cleanedSuffix):
+		case strings.HasSuffix(name, segment.CleanedSuffix):
 			if !found || base < minCleaned {
 				minCleaned = base
 			}
 			found = true
-		case strings.HasSuffix(name, swapSuffix):
+		case strings.HasSuffix(name, segment.SwapSuffix):
 			swaps = append(swaps, name)
 		}
 	}
@@ -178,8 +180,8 @@ func (l *Log) finishSwaps(names []string) ([]string, error) {
 	// A cleaning that was still being renamed has not taken the place of anything. Kafka may have made
 	// several segments of one; those are renamed from the last to the first.
 	unfinished := func(name string) bool {
-		base, _, ok := parseSegmentFileName(name)
-		return ok && (strings.HasSuffix(name, cleanedSuffix) || found && base >= minCleaned && strings.HasSuffix(name, swapSuffix))
+		base, _, ok := segment.ParseFileName(name)
+		return ok && (strings.HasSuffix(name, segment.CleanedSuffix) || found && base >= minCleaned && strings.HasSuffix(name, segment.SwapSuffix))
 	}
 	if err := l.removeNames(names, unfinished); err != nil {
 		return nil, err
@@ -218,8 +220,8 @@ func (l *Log) completeSwaps(names, swaps []string) error {
 	}
 	from, to := ids.Offset(-1), ids.Offset(-1)
 	for _, name := range swaps {
-		base, suffix, _ := parseSegmentFileName(name)
-		if suffix != logSuffix+swapSuffix {
+		base, suffix, _ := segment.ParseFileName(name)
+		if suffix != segment.LogSuffix+segment.SwapSuffix {
 			continue
 		}
 		l.env.logger.Info("finishing a compaction that a crash interrupted", "segment", filepath.Join(l.dir, name))
@@ -234,15 +236,15 @@ func (l *Log) completeSwaps(names, swaps []string) error {
 	}
 	// Where the log file has its own name already, so may the others: then the old ones are gone.
 	if err := l.removeNames(names, func(name string) bool {
-		base, suffix, ok := parseSegmentFileName(name)
-		return ok && slices.Contains(segmentSuffixes, suffix) && base >= from && base < to &&
-			(slices.Contains(names, segmentFileName(base, logSuffix)) || !slices.Contains(names, segmentFileName(base, logSuffix+swapSuffix)))
+		base, suffix, ok := segment.ParseFileName(name)
+		return ok && slices.Contains(segment.Suffixes, suffix) && base >= from && base < to &&
+			(slices.Contains(names, segment.FileName(base, segment.LogSuffix)) || !slices.Contains(names, segment.FileName(base, segment.LogSuffix+segment.SwapSuffix)))
 	}); err != nil {
 		return err
 	}
 	for _, name := range swaps {
-		path, base := filepath.Join(l.dir, name), strings.TrimSuffix(name, swapSuffix)
-		if begun, _, _ := parseSegmentFileName(name); !slices.Contains(names, segmentFileName(begun, logSuffix+swapSuffix)) {
+		path, base := filepath.Join(l.dir, name), strings.TrimSuffix(name, segment.SwapSuffix)
+		if begun, _, _ := segment.ParseFileName(name); !slices.Contains(names, segment.FileName(begun, segment.LogSuffix+segment.SwapSuffix)) {
 			// Its log file has another name: that of the new segment, or still that of the old one.
 			if err := l.removeIfThere(path); err != nil {
 				return err
@@ -260,25 +262,25 @@ func (l *Log) completeSwaps(names, swaps []string) error {
 
 // endOfSwap returns the offset after the last batch of a segment that is about to be swapped in.
 func (l *Log) endOfSwap(base ids.Offset) (ids.Offset, error) {
-	s := newSegment(l.dir, base)
-	s.stage.Store(int32(stageSwap))
-	h, err := s.open(l.env.files)
+	s := l.newSegment(base)
+	s.SetStage(segment.StageSwap)
+	h, err := s.Open()
 	if err != nil {
 		return 0, err
 	}
-	defer s.closeFiles(l.env.files)
-	defer h.release()
+	defer s.CloseFiles()
+	defer h.Release()
 	size, err := h.Size()
 	if err != nil {
 		return 0, err
 	}
-	sc := newHeaderScan(h, size)
-	defer sc.free()
+	sc := segment.NewScanner(h, size)
+	defer sc.Close()
 	end := base
 	for pos := int64(0); pos < size; {
-		head, err := sc.header(pos)
+		head, err := sc.Header(pos)
 		if err != nil {
-			return 0, fmt.Errorf("segment %s: %w", s.path(logSuffix), err)
+			return 0, fmt.Errorf("segment %s: %w", s.Path(segment.LogSuffix), err)
 		}
 		end = head.NextOffset()
 		pos += int64(head.SizeBytes)

@@ -13,6 +13,9 @@ import (
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/compact"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -133,7 +136,7 @@ func TestTransactionsAreCleaned(t *testing.T) {
 			t.Errorf("aborted: %v, %v", txns, err)
 		}
 		l.mu.Lock()
-		l.mu.producers.expire(time.Now().UnixMilli()+l.Config().ProducerExpirationMs+1, l.Config().ProducerExpirationMs)
+		l.mu.producers.Expire(time.Now().UnixMilli()+l.Config().ProducerExpirationMs+1, l.Config().ProducerExpirationMs)
 		l.mu.Unlock()
 		more(t, l)
 		mustClean(t, l)
@@ -208,7 +211,7 @@ func TestCompactionInPasses(t *testing.T) {
 	}
 	seal(t, l)
 	limits := plenty()
-	limits.mapBytes = 10 * keyEntryBytes
+	limits.mapBytes = 10 * compact.KeyEntryBytes
 	passes := 0
 	for from := ids.Offset(0); ; passes++ {
 		stats, cleaned, err := cleanOnce(l, limits)
@@ -241,7 +244,7 @@ func TestTombstoneBeyondThePass(t *testing.T) {
 		seal(t, l)
 		left := "0 gone=value\n1 a=0\n2 b=0\n3 c=0\n4 d=0\n5 gone=-"
 		limits := plenty()
-		limits.mapBytes, limits.mapLoad = 3*keyEntryBytes, 1 // two keys
+		limits.mapBytes, limits.mapLoad = 3*compact.KeyEntryBytes, 1 // two keys
 		for _, to := range []ids.Offset{2, 4} {
 			wantVisible(t, l, strings.Split(left, "\n")...)
 			stats, _, err := cleanOnce(l, limits)
@@ -276,15 +279,15 @@ func TestCleanedSegmentsAreMerged(t *testing.T) {
 		t.Errorf("%d segments, before %d", len(segs), before)
 	}
 	for i, s := range segs[:len(segs)-1] {
-		if s.sizeBytes.Load() > int64(l.Config().SegmentBytes) {
-			t.Errorf("segment %d has %d bytes", s.base, s.sizeBytes.Load())
+		if s.Size() > int64(l.Config().SegmentBytes) {
+			t.Errorf("segment %d has %d bytes", s.Base(), s.Size())
 		}
-		sl, err := l.Read(s.base, segs[i+1].base, 1<<20, true)
+		sl, err := l.Read(s.Base(), segs[i+1].Base(), 1<<20, true)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if bs := sliceBatches(t, sl); bs[len(bs)-1].NextOffset() != segs[i+1].base {
-			t.Errorf("segment %d ends at offset %d, the next begins at %d", s.base, bs[len(bs)-1].NextOffset(), segs[i+1].base)
+		if bs := sliceBatches(t, sl); bs[len(bs)-1].NextOffset() != segs[i+1].Base() {
+			t.Errorf("segment %d ends at offset %d, the next begins at %d", s.Base(), bs[len(bs)-1].NextOffset(), segs[i+1].Base())
 		}
 	}
 	if err := l.removeDropped(noDelay()); err != nil {
@@ -311,7 +314,7 @@ func TestProducersOutliveTheirRecords(t *testing.T) {
 	mustClean(t, l)
 	wantVisible(t, l, "3 a=4")
 	l.closeAbrupt()
-	if err := removeProducerSnapshots(e.fs, l.Dir(), 0, 1<<60); err != nil {
+	if err := producer.RemoveSnapshots(e.fs, l.Dir(), 0, 1<<60); err != nil {
 		t.Fatal(err)
 	}
 	l = e.mustOpen(compactConfig(), false)
@@ -346,7 +349,7 @@ func TestProducersOutliveTheirLastBatch(t *testing.T) {
 	mustClean(t, l)
 
 	cut := mem.CrashClone(vfs.NoUnsynced, 0)
-	if err := removeProducerSnapshots(cut, l.Dir(), 0, 1<<60); err != nil {
+	if err := producer.RemoveSnapshots(cut, l.Dir(), 0, 1<<60); err != nil {
 		t.Fatal(err)
 	}
 	s = openedStore(t, compactStoreConfig(cut))
@@ -464,12 +467,12 @@ func TestReadsOverBatchesWithoutRecords(t *testing.T) {
 	without := map[string]int{}
 	for o := range 2 * l.EndOffset() {
 		o, maxBytes := o/2, int32(1+o%2<<20)
-		for name, read := range map[string]func(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (Slice, error){"follower": l.Read, "consumer": l.ReadRecords} {
+		for name, read := range map[string]func(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (segment.Slice, error){"follower": l.Read, "consumer": l.ReadRecords} {
 			s, err := read(o, l.EndOffset(), maxBytes, true)
 			if err != nil || s.Len() == 0 {
 				t.Fatalf("%s at %d: %d bytes, %v", name, o, s.Len(), err)
 			}
-			if s.hasNoRecords() {
+			if !s.HasRecords() {
 				without[name]++
 			}
 			s.Release()
@@ -545,8 +548,8 @@ func TestTruncationIntoCleanedSegments(t *testing.T) {
 	if err := l.TruncateTo(55); err != nil {
 		t.Fatal(err)
 	}
-	if l.CleanedOffset() > l.active().base {
-		t.Errorf("cleaned up to %d, the active segment begins at %d", l.CleanedOffset(), l.active().base)
+	if l.CleanedOffset() > l.active().Base() {
+		t.Errorf("cleaned up to %d, the active segment begins at %d", l.CleanedOffset(), l.active().Base())
 	}
 	end := l.EndOffset()
 	mustAppend(t, l, kv("z=z"))
@@ -664,19 +667,19 @@ func TestMoveOfACompactedLog(t *testing.T) {
 
 // A reader that still has an old segment does not take the new one's files, which have its names, for it.
 func TestReplacedSegmentIsNotOpenedByItsName(t *testing.T) {
-	e, l := compactLog(t)
+	_, l := compactLog(t)
 	mustAppend(t, l, kv("a=1", "a=2"))
 	seal(t, l)
 	old := (*l.segments.Load())[0]
 	mustClean(t, l)
-	old.closeFiles(e.files)
-	if _, err := old.open(e.files); !errors.Is(err, errSegmentGone) {
+	old.CloseFiles()
+	if _, err := old.Open(); !errors.Is(err, segment.ErrRemoved) {
 		t.Errorf("the log file: %v", err)
 	}
-	if _, err := old.offsets.open(e.files, old, false); !errors.Is(err, errSegmentGone) {
+	if _, _, err := old.ReadMaxTimestamp(); !errors.Is(err, segment.ErrRemoved) {
 		t.Errorf("the index: %v", err)
 	}
-	if err := old.aborted(e.fs, 0, func(abortedTxn) bool { return true }); !errors.Is(err, errSegmentGone) {
+	if _, _, err := old.CollectAborted(nil, 0, 2); !errors.Is(err, segment.ErrRemoved) {
 		t.Errorf("the transaction index: %v", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -22,7 +23,7 @@ func TestConcurrentUse(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.SegmentBytes, cfg.IndexIntervalBytes, cfg.FileDeleteDelayMs = 3000, 100, 0
 	e := newTestEnv(t, vfs.OS)
-	e.files.openMax = 2
+	e.files = segment.NewFileCache(e.fs, 2)
 	var requested atomic.Int64
 	e.sync = countingSync{&requested}
 	e.checkpointStart = nil
@@ -86,7 +87,7 @@ func (c countingSync) here(*Log) bool { return false }
 
 // readUntil reads from the start to the end, over and over, holding some slices back.
 func readUntil(t *testing.T, l *Log, done *atomic.Bool) {
-	var held []Slice
+	var held []segment.Slice
 	from := l.StartOffset()
 	for !done.Load() {
 		s, err := l.Read(from, l.EndOffset(), 900, true)
@@ -114,7 +115,7 @@ func readUntil(t *testing.T, l *Log, done *atomic.Bool) {
 	}
 }
 
-func checkHeld(t *testing.T, s Slice, from ids.Offset) {
+func checkHeld(t *testing.T, s segment.Slice, from ids.Offset) {
 	bs := sliceBatches(t, s)
 	for _, b := range bs {
 		if from >= 0 && b.BaseOffset() != from {
@@ -186,7 +187,7 @@ func TestReadOvertakenByTruncation(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		l.active().places.Store(nil) // or the read would know where to look
+		l.active().ForgetPositions() // or the read would know where to look
 		if err := read(); err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
 			t.Error(err)
 		}

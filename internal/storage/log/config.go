@@ -1,6 +1,10 @@
 package log
 
-import "math"
+import (
+	"math"
+
+	"github.com/moldau/moldau/internal/storage/compact"
+)
 
 // Config is what one log is told, resolved from its topic's and its broker's configs and
 // validated before. The names are those of Kafka's topic configs.
@@ -57,5 +61,17 @@ func DefaultConfig() Config {
 		DeleteRetentionMs:    24 * hourMs,
 		MaxCompactionLagMs:   math.MaxInt64,
 		ProducerExpirationMs: 24 * hourMs,
+	}
+}
+
+// compaction returns the configs that package compact needs.
+func (c *Config) compaction() *compact.Config {
+	return &compact.Config{
+		CompactPolicy:      c.CompactPolicy,
+		SegmentBytes:       c.SegmentBytes,
+		IndexBytes:         c.IndexBytes,
+		MinCleanableRatio:  c.MinCleanableRatio,
+		MinCompactionLagMs: c.MinCompactionLagMs,
+		MaxCompactionLagMs: c.MaxCompactionLagMs,
 	}
 }

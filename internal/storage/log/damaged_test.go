@@ -11,6 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/storage/epoch"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -89,10 +92,10 @@ func TestBadSectorsAtAStart(t *testing.T) {
 		s = openedStore(t, storeConfig(fault, "/a", "/b"))
 		damaged, offline := s.Damaged(), s.Dirs()[0].Err
 		if bad > unreadableMax {
-			if len(damaged) != 0 || !errors.Is(offline, syscall.EIO) || errors.Is(offline, ErrCorrupt) {
+			if len(damaged) != 0 || !errors.Is(offline, syscall.EIO) || errors.Is(offline, segment.ErrCorrupt) {
 				t.Errorf("%d logs cannot be read: damaged are %v, and the directory says %v", bad, damaged, offline)
 			}
-		} else if err := damaged[partition("t", 0)]; len(damaged) != bad || !errors.Is(err, ErrCorrupt) || !errors.Is(err, syscall.EIO) || offline != nil {
+		} else if err := damaged[partition("t", 0)]; len(damaged) != bad || !errors.Is(err, segment.ErrCorrupt) || !errors.Is(err, syscall.EIO) || offline != nil {
 			t.Errorf("%d logs cannot be read: damaged are %v, and the directory says %v", bad, damaged, offline)
 		} else {
 			wantValues(t, s.Log(partition("t", int32(2*bad))), "x")
@@ -104,7 +107,7 @@ func TestBadSectorsAtAStart(t *testing.T) {
 // TestBadSectorInASmallFile of a log costs that log at most, and no more than time where the file can be made again.
 func TestBadSectorInASmallFile(t *testing.T) {
 	for name, offline := range map[string]bool{
-		partitionMetadataFile: true, moveTargetFile: true, epochCheckpoint: true, "*" + txnIndexSuffix: true, "*" + producerSnapshotSuffix: false,
+		partitionMetadataFile: true, moveTargetFile: true, epoch.CheckpointFile: true, "*" + segment.TxnIndexSuffix: true, "*" + segment.SnapshotSuffix: false,
 	} {
 		fault, bad := vfs.NewFault(vfs.NewMem()), partition("t", 0)
 		s := openedStore(t, storeConfig(fault, "/a"))
@@ -126,7 +129,7 @@ func TestBadSectorInASmallFile(t *testing.T) {
 		sector := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRead}, Path: "/a/t-0/" + name, Err: syscall.EIO})
 		s = openedStore(t, storeConfig(fault, "/a"))
 		wantValues(t, s.Log(partition("t", 1)), "x")
-		if err := s.Damaged()[bad]; sector.Hits() == 0 || errors.Is(err, ErrCorrupt) != offline || (s.Log(bad) == nil) != offline {
+		if err := s.Damaged()[bad]; sector.Hits() == 0 || errors.Is(err, segment.ErrCorrupt) != offline || (s.Log(bad) == nil) != offline {
 			t.Errorf("%s, read %d times: damage is %v", name, sector.Hits(), err)
 		}
 		killed(s)
@@ -153,13 +156,13 @@ func TestAdviceOnADamagedTransactionIndex(t *testing.T) {
 	if err != nil || len(want) < 4 {
 		t.Fatal(want, err)
 	}
-	index := (*l.segments.Load())[0].path(txnIndexSuffix)
+	index := (*l.segments.Load())[0].Path(segment.TxnIndexSuffix)
 	closedStore(t, s) // an open log has the entries in memory, and would not read them again
-	writeTestFile(t, mem, index, strings.Repeat("x", abortedTxnBytes))
+	writeTestFile(t, mem, index, strings.Repeat("x", segment.AbortedTxnBytes))
 	s = openedStore(t, crashConfig(mem))
 	l = s.Log(partition("t", 0))
 	_, damage := l.AbortedTxns(0, l.EndOffset())
-	if !errors.Is(damage, errDamagedFile) {
+	if !errors.Is(damage, fileio.ErrDamaged) {
 		t.Fatal(damage)
 	}
 	closedStore(t, s)
@@ -253,7 +256,7 @@ func TestDamagedTopicIDWithoutARecoveryPoint(t *testing.T) {
 	}
 	writeTestFile(t, mem, "/a/t-0/"+partitionMetadataFile, "rot")
 	s = openedStore(t, storeConfig(mem, "/a"))
-	if err := s.Damaged()[tp]; !errors.Is(err, errDamagedFile) {
+	if err := s.Damaged()[tp]; !errors.Is(err, fileio.ErrDamaged) {
 		t.Fatalf("damage is %v", err)
 	}
 	closedStore(t, s)
@@ -302,8 +305,8 @@ func TestACleanCloseMendsNoDamage(t *testing.T) {
 		}
 	}
 	killed(s)
-	for _, segment := range []string{"00000000000000000000.log", "00000000000000000001.log"} {
-		if err := mem.Remove("/a/t-0/" + segment); err != nil {
+	for _, name := range []string{"00000000000000000000.log", "00000000000000000001.log"} {
+		if err := mem.Remove("/a/t-0/" + name); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -204,7 +205,7 @@ func (d *dataDir) acquire() (rejected bool, err error) {
 	}
 	d.classify(entries)
 	d.meta, d.metaFound, err = readMetaProperties(fsys, d.path)
-	return errors.Is(err, errDamagedFile), err
+	return errors.Is(err, fileio.ErrDamaged), err
 }
 
 // makeDir durably creates a directory and any missing parents.

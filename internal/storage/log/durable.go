@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // syncRound is what one sync has to make durable. What a round that did not finish has left is
@@ -21,7 +24,7 @@ type syncRound struct {
 	end        ids.Offset
 	generation uint64
 	segments   []syncSegment // oldest first
-	snapshots  []producerSnapshot
+	snapshots  []producer.Snapshot
 	listable   segmentList // for the manifest; nil unless names
 	err        error       // of what had to be written first
 	metadata   bool
@@ -32,20 +35,20 @@ type syncRound struct {
 }
 
 type syncSegment struct {
-	*segment
+	*logSegment
 	log, indexes, txn bool
 }
 
 // take makes what is dirty of a segment part of the round. Log.mu is held.
-func (r *syncRound) take(s *segment) {
+func (r *syncRound) take(s *logSegment) {
 	if s.needsSync() {
-		r.segments = append(r.segments, syncSegment{s, s.dirty, s.indexDirty, s.txnDirty})
+		r.segments = append(r.segments, syncSegment{logSegment: s, log: s.dirty, indexes: s.indexDirty, txn: s.txnDirty})
 		s.dirty, s.indexDirty, s.txnDirty = false, false, false
-		s.syncedBytes = s.sizeBytes.Load()
+		s.syncedBytes = s.Size()
 	}
 }
 
-func (s *segment) needsSync() bool { return s.dirty || s.indexDirty || s.txnDirty }
+func (s *logSegment) needsSync() bool { return s.dirty || s.indexDirty || s.txnDirty }
 
 const (
 	// syncRetry is how long a sync waits that could not begin for want of descriptors or room.
@@ -186,7 +189,7 @@ func (l *Log) endSync(end ids.Offset) {
 	defer l.mu.Unlock()
 	for _, s := range r.segments {
 		s.indexSynced = s.indexSynced || s.indexes
-		s.file.unsynced.Store(s.dirty) // appended to while the sync ran
+		s.SetUnsynced(s.dirty) // appended to while the sync ran
 	}
 	clear(r.segments)
 	r.segments, r.snapshots, r.listable = r.segments[:0], nil, nil
@@ -214,7 +217,7 @@ func (l *Log) syncRoundFiles() error {
 		return r.err
 	}
 	if r.metadata && !l.env.rescanned {
-		if err := l.syncNamed(filepath.Join(l.dir, partitionMetadataFile)); err != nil {
+		if err := fileio.SyncFile(l.env.fs, filepath.Join(l.dir, partitionMetadataFile)); err != nil {
 			return err
 		}
 	}
@@ -244,12 +247,12 @@ func (l *Log) syncRoundFiles() error {
 func (l *Log) writeSnapshots() error {
 	for i := range l.syncing.snapshots {
 		p := &l.syncing.snapshots[i]
-		if err := p.write(l.env.fs, l.dir); err != nil {
+		if err := p.Write(l.env.fs, l.dir); err != nil {
 			return beforeSync(err) // the next try writes a new file
 		}
 		segs := *l.segments.Load()
-		if last := segs.floor(p.at - 1); last > 0 {
-			if err := l.removeSnapshotsWithin(segs[last-1].base, segs[last].base); err != nil {
+		if last := segs.floor(p.Offset - 1); last > 0 {
+			if err := l.removeSnapshotsWithin(segs[last-1].Base(), segs[last].Base()); err != nil {
 				return err
 			}
 		}
@@ -263,36 +266,27 @@ func (l *Log) writeSnapshots() error {
 func (l *Log) syncSegment(s syncSegment) error {
 	var err error
 	if s.log {
-		var h *fileHandle
-		if h, err = s.open(l.env.files); err == nil {
+		var h *segment.Handle
+		if h, err = s.Open(); err == nil {
 			err = h.Sync()
-			h.release()
+			h.Release()
 		}
 	}
-	for _, suffix := range []string{indexSuffix, timeIndexSuffix} {
+	for _, suffix := range []string{segment.IndexSuffix, segment.TimeIndexSuffix} {
 		if err == nil && s.indexes && !l.env.rescanned {
-			err = l.syncNamed(s.path(suffix))
+			err = fileio.SyncFile(l.env.fs, s.Path(suffix))
 		}
 	}
 	if err == nil && s.txn {
-		err = l.syncNamed(s.path(txnIndexSuffix))
+		err = fileio.SyncFile(l.env.fs, s.Path(segment.TxnIndexSuffix))
 	}
-	if err != nil && s.gone.Load() && errors.Is(err, fs.ErrNotExist) {
+	if err != nil && s.Removed() && errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("syncing segment %s: %w", s.path(logSuffix), err)
+		return fmt.Errorf("syncing segment %s: %w", s.Path(segment.LogSuffix), err)
 	}
 	return nil
-}
-
-// syncNamed syncs a file of the log that is not kept open.
-func (l *Log) syncNamed(name string) error {
-	f, err := l.env.fs.OpenExisting(name)
-	if err != nil {
-		return fmt.Errorf("opening: %w", err)
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // OnDurable has f called with the new durable end after each successful sync, by the
@@ -399,7 +393,7 @@ func (l *Log) unsyncedBytes() int64 {
 	if a == nil || !a.dirty {
 		return 0
 	}
-	return a.sizeBytes.Load() - a.syncedBytes
+	return a.Size() - a.syncedBytes
 }
 
 // flushDue tells whether flush.ms wants a sync now.

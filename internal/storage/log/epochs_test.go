@@ -2,10 +2,10 @@ package log
 
 import (
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/epoch"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -58,8 +58,8 @@ func TestFirstEpochSurvivesACrash(t *testing.T) {
 		t.Fatalf("the recovery point is %d, %v", env.recovery, err)
 	}
 	l.closeAbrupt()
-	if c, _, err := readEpochCache(env.fs, l.dir); err != nil || c.latest() != 0 {
-		t.Fatalf("the checkpoint says %v, %v", c.entries, err)
+	if c, _, err := epoch.Read(env.fs, l.dir); err != nil || c.Latest() != 0 {
+		t.Fatalf("the checkpoint says %v, %v", c, err)
 	}
 	l = env.mustOpen(DefaultConfig(), false)
 	if e, end := l.EndOffsetForEpoch(0); l.LatestEpoch() != 0 || e != 0 || end != 3 {
@@ -95,17 +95,17 @@ func TestLostEpochsAreLearnt(t *testing.T) {
 			}
 			l.closeAbrupt()
 		}
-		want := l.mu.epochs.entries
-		if err := env.fs.Remove(filepath.Join(l.dir, epochCheckpoint)); err != nil {
+		want := string(l.mu.epochs.Encode())
+		if err := env.fs.Remove(filepath.Join(l.dir, epoch.CheckpointFile)); err != nil {
 			t.Fatal(err)
 		}
 		l = env.mustOpen(cfg, clean)
-		if got := l.mu.epochs.entries; !slices.Equal(got, want) {
+		if got := string(l.mu.epochs.Encode()); got != want {
 			t.Errorf("clean %v: epochs %v, want %v", clean, got, want)
 		}
 		env.closeClean(l)
-		if c, found, err := readEpochCache(env.fs, l.dir); err != nil || !found || !slices.Equal(c.entries, want) {
-			t.Errorf("clean %v: the checkpoint says %v, %v", clean, c.entries, err)
+		if c, found, err := epoch.Read(env.fs, l.dir); err != nil || !found || string(c.Encode()) != want {
+			t.Errorf("clean %v: the checkpoint says %v, %v", clean, c, err)
 		}
 	}
 }

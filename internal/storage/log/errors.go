@@ -7,37 +7,23 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 var (
-	// ErrCorrupt says that bytes of a log that was whole are not any more.
-	ErrCorrupt = errors.New("damaged log")
 
 	// ErrCorruptBelowRecovery says that the damage lies below the recovery point, where every
 	// byte has been synced. It is never cut off: a restore or another replica must heal it.
-	ErrCorruptBelowRecovery = fmt.Errorf("%w below the recovery point", ErrCorrupt)
+	ErrCorruptBelowRecovery = fmt.Errorf("%w below the recovery point", segment.ErrCorrupt)
 
 	// ErrOutOfOrder refuses batches of a leader that would not continue the log.
 	ErrOutOfOrder = errors.New("batches do not continue the log")
-
-	// errUnreadable says that the disk did not give what it has of a log. An error of opening a segment's file, or of changing one, is not that.
-	errUnreadable = errors.New("unreadable")
 
 	errDiskFull = fmt.Errorf("the disk is full: %w: %w", kerr.KafkaStorageError, syscall.ENOSPC)
 
 	errLogGone = fmt.Errorf("the log is closed or deleted: %w", kerr.KafkaStorageError)
 )
-
-// asUnreadable marks an error of reading a log's file where that is what a bad sector gives.
-func asUnreadable(err error) error {
-	if errors.Is(err, syscall.EIO) {
-		return fmt.Errorf("%w: %w", errUnreadable, err)
-	}
-	return err
-}
-
-// isRotten tells whether a small file of a log does not say what was written to it.
-func isRotten(err error) bool { return errors.Is(err, errDamagedFile) || errors.Is(err, errUnreadable) }
 
 // offline is why a log answers nothing any more.
 type offline struct{ err error }
@@ -73,7 +59,7 @@ func (l *Log) ioError(doing string, err error) error {
 	if l.gone() {
 		return l.Err()
 	}
-	if errors.Is(err, ErrCorrupt) {
+	if errors.Is(err, segment.ErrCorrupt) {
 		return l.damaged(err)
 	}
 	err = l.fail(fmt.Errorf("%s: %w", doing, err))

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -161,7 +162,7 @@ func TestSyncThatCannotBeginIsMadeLater(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fault := vfs.NewFault(vfs.NewMem())
 			s, l, release := rolledUnsynced(t, fault)
-			(*l.segments.Load())[0].closeFiles(s.files)
+			(*l.segments.Load())[0].CloseFiles()
 			rule.Times = 2
 			injected := fault.Inject(rule)
 			release()
@@ -201,15 +202,15 @@ func TestSyncWaitsNotForEver(t *testing.T) {
 func TestShortFileIsDamage(t *testing.T) {
 	e, _, l := faultLog(t)
 	mustAppend(t, l, batch(1000, 2, 50))
-	(*l.segments.Load())[0].closeFiles(e.files)
-	h, err := e.fs.OpenReadWrite((*l.segments.Load())[0].path(logSuffix))
+	(*l.segments.Load())[0].CloseFiles()
+	h, err := e.fs.OpenReadWrite((*l.segments.Load())[0].Path(segment.LogSuffix))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(h.Truncate(10), h.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Read(0, 2, 1000, true); !errors.Is(err, ErrCorrupt) || !errors.Is(err, kerr.KafkaStorageError) {
+	if _, err := l.Read(0, 2, 1000, true); !errors.Is(err, segment.ErrCorrupt) || !errors.Is(err, kerr.KafkaStorageError) {
 		t.Fatal(err)
 	}
 	if e.dirErr != nil {
@@ -250,7 +251,7 @@ func droppedFilesLeft(t *testing.T, l *Log) (n int) {
 		t.Fatal(err)
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, deletedSuffix) {
+		if strings.HasSuffix(name, segment.DeletedSuffix) {
 			n++
 		}
 	}
@@ -348,7 +349,7 @@ func TestTruncationEndsHalfWay(t *testing.T) {
 		if end := l.EndOffset(); l.Err() == nil && (err != nil && end != 40 || err == nil && end != 10) {
 			t.Errorf("operation %d: %v, and the log is online and ends at %d", skip, err, end)
 		}
-		if err := l.Err(); err != nil && e.dirErr == nil && (!errors.Is(err, ErrCorrupt) || exhausted(err)) {
+		if err := l.Err(); err != nil && e.dirErr == nil && (!errors.Is(err, segment.ErrCorrupt) || exhausted(err)) {
 			t.Errorf("operation %d: %v, which is nothing to fetch the log again for", skip, err)
 		}
 		cut := err == nil
@@ -371,7 +372,7 @@ func TestTruncationThatRemovesNothing(t *testing.T) {
 			mustAppend(t, l, batch(1000, 2, 50))
 		}
 		f.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRename, vfs.OpRemove}, Path: "*.log", Err: syscall.EDQUOT})
-		if err := l.TruncateTo(o); !errors.Is(err, ErrCorrupt) || l.Err() == nil {
+		if err := l.TruncateTo(o); !errors.Is(err, segment.ErrCorrupt) || l.Err() == nil {
 			t.Errorf("truncation to offset %d: %v, and the log says %v", o, err, l.Err())
 		}
 	}

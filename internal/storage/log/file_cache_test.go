@@ -21,13 +21,13 @@ func TestFilesAreLent(t *testing.T) {
 		for _, l := range logs {
 			appendValues(t, l, "x")
 		}
-		if got := s.files.open(); got != open {
+		if got := s.files.Len(); got != open {
 			t.Errorf("%d files are open with %d lent, not %d", got, lent, open)
 		}
 	}
 	write(0, 8)
 	s.LendFiles(5)
-	if got := s.files.open(); got != 3 {
+	if got := s.files.Len(); got != 3 {
 		t.Errorf("%d files are open after 5 of 8 were lent", got)
 	}
 	write(5, 3)

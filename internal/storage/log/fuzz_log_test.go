@@ -5,10 +5,12 @@ import (
 	"errors"
 	"math"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -70,14 +72,14 @@ func FuzzRecovery(f *testing.F) {
 		want := validPrefix(p, 0)
 		fs := vfs.NewMem()
 		e := newTestEnv(t, fs)
-		putLogFile(t, fs, segmentFileName(0, logSuffix), p)
+		putLogFile(t, fs, segment.FileName(0, segment.LogSuffix), p)
 		if l, err := openLog(&e.logEnv, "/data", testTP, e.id, DefaultConfig(), openOptions{clean: true}); err == nil {
 			_, _ = l.Read(0, l.EndOffset(), 1<<20, true)
 			l.closeAbrupt()
 			return // it may have changed the files
 		}
 		e = newTestEnv(t, fs)
-		putLogFile(t, fs, segmentFileName(0, logSuffix), p)
+		putLogFile(t, fs, segment.FileName(0, segment.LogSuffix), p)
 		l := e.mustOpen(DefaultConfig(), false)
 		if got := readAll(t, l, 1000); offsetsOf(got) != offsetsOf(want) {
 			t.Fatalf("recovered %s, want %s", offsetsOf(got), offsetsOf(want))
@@ -100,23 +102,23 @@ func FuzzRecovery(f *testing.F) {
 //   - a timestamp that an earlier record than the index says has is still found at or after that record;
 //   - nothing panics, and the log is never called damaged.
 func FuzzIndexFiles(f *testing.F) {
-	e1, e2 := offsetEntry{3, 150}.encode(), offsetEntry{9, 400}.encode()
-	t1 := timeEntry{1020, 3}.encode()
-	f.Add(append(e1[:], e2[:]...), t1[:], true)
+	e1, e2 := offsetEntry(3, 150), offsetEntry(9, 400)
+	t1 := timeEntry(1020, 3)
+	f.Add(slices.Concat(e1, e2), t1, true)
 	f.Add(make([]byte, 80), make([]byte, 60), false)
-	f.Add(e2[:], append(t1[:], t1[:]...), false)
+	f.Add(e2, slices.Concat(t1, t1), false)
 	f.Fuzz(func(t *testing.T, offsets, times []byte, clean bool) {
 		fs := vfs.NewMem()
 		e := newTestEnv(t, fs)
 		p := segmentOf(0, 12)
 		second := validPrefix(p, 0)
 		end := second[len(second)-1].NextOffset()
-		putLogFile(t, fs, segmentFileName(0, logSuffix), p)
-		putLogFile(t, fs, segmentFileName(0, indexSuffix), offsets)
-		putLogFile(t, fs, segmentFileName(0, timeIndexSuffix), times)
-		putLogFile(t, fs, segmentFileName(end, logSuffix), segmentOf(end, 12))
-		putLogFile(t, fs, segmentFileName(end, indexSuffix), offsets)
-		putLogFile(t, fs, segmentFileName(end, timeIndexSuffix), times)
+		putLogFile(t, fs, segment.FileName(0, segment.LogSuffix), p)
+		putLogFile(t, fs, segment.FileName(0, segment.IndexSuffix), offsets)
+		putLogFile(t, fs, segment.FileName(0, segment.TimeIndexSuffix), times)
+		putLogFile(t, fs, segment.FileName(end, segment.LogSuffix), segmentOf(end, 12))
+		putLogFile(t, fs, segment.FileName(end, segment.IndexSuffix), offsets)
+		putLogFile(t, fs, segment.FileName(end, segment.TimeIndexSuffix), times)
 		want := append(second, validPrefix(segmentOf(end, 12), end)...)
 		e.recovery = want[len(want)-1].NextOffset()
 		l := e.mustOpen(DefaultConfig(), clean)

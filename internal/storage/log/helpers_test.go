@@ -2,6 +2,7 @@ package log
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -27,7 +29,7 @@ type testEnv struct {
 
 func newTestEnv(tb testing.TB, fs vfs.FS) *testEnv {
 	e := &testEnv{tb: tb, id: ids.UUID{1, 2, 3}}
-	e.fs, e.files, e.logger, e.sync = fs, newFileCache(fs, 16), slog.New(slog.DiscardHandler), e
+	e.fs, e.files, e.logger, e.sync = fs, segment.NewFileCache(fs, 16), slog.New(slog.DiscardHandler), e
 	e.failDir = func(_ string, err error) { e.dirErr = err }
 	e.checkpointStart = func(l *Log) error { e.start = l.StartOffset(); return nil }
 	e.checkpointRecovery = func(l *Log) error { e.recovery = l.recoveryPoint(); return nil }
@@ -113,7 +115,7 @@ func readAll(tb testing.TB, l *Log, maxBytes int32) []record.Batch {
 }
 
 // sliceBatches reads and releases a slice and splits it into batches.
-func sliceBatches(tb testing.TB, s Slice) []record.Batch {
+func sliceBatches(tb testing.TB, s segment.Slice) []record.Batch {
 	tb.Helper()
 	defer s.Release()
 	p := make([]byte, s.Len())
@@ -147,3 +149,26 @@ func offsetsOf(bs []record.Batch) string {
 
 // noDelay is a time at which everything that was dropped may be removed.
 func noDelay() time.Time { return time.Now().Add(24 * time.Hour) }
+
+func mustMkdir(t testing.TB, fsys vfs.FS, dir string) {
+	t.Helper()
+	if err := fsys.MkdirAll(dir); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The sizes of index entries in Kafka's file formats.
+const (
+	offsetEntryBytes = 8
+	timeEntryBytes   = 12
+)
+
+// offsetEntry returns an encoded entry of an offset index.
+func offsetEntry(relOffset, position uint32) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, relOffset), position)
+}
+
+// timeEntry returns an encoded entry of a time index.
+func timeEntry(timestamp uint64, relOffset uint32) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, timestamp), relOffset)
+}

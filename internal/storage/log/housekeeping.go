@@ -108,7 +108,7 @@ func (s *Store) Start() {
 	})
 	add(droppedSegmentsInterval, droppedSegmentsInterval, s.removeDropped)
 	add(spaceCheckInterval, 0, s.checkDiskSpace)
-	add(idleFilesInterval, idleFilesInterval, func(time.Time) { s.files.closeIdle() })
+	add(idleFilesInterval, idleFilesInterval, func(time.Time) { s.files.CloseIdle() })
 	cleaning := &periodicTask{due: now}
 	cleaning.run = func(now time.Time) { cleaning.interval = s.cleaner.look(now) }
 	tasks = append(tasks, cleaning)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -35,7 +36,7 @@ func TestLongTailsAreSynced(t *testing.T) {
 	fill(long, unsyncedMax)
 	fill(longer, unsyncedMax+valueBytes)
 	fill(offline, unsyncedMax+2*valueBytes)
-	offline.GiveUp(ErrCorrupt)
+	offline.GiveUp(segment.ErrCorrupt)
 	durable(longer)
 	durable(longer, long)
 	durable(longer, long)

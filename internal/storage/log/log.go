@@ -9,13 +9,16 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/epoch"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // logEnv is what the logs of a store share.
 type logEnv struct {
 	fs     vfs.FS
-	files  *fileCache
+	files  *segment.FileCache
 	logger *slog.Logger
 	sync   syncRequester
 
@@ -108,8 +111,8 @@ type Log struct {
 
 	mu struct {
 		sync.Mutex
-		producers producerState
-		epochs    epochCache
+		producers producer.State
+		epochs    epoch.Cache
 
 		epochsChanged bool            // epochs differs from its checkpoint
 		epochsSaved   bool            // their checkpoint may have some
@@ -122,17 +125,17 @@ type Log struct {
 		stopCleaning func() // ends the cleaning that is under way; nil while there is none
 		cleanPauses  int    // of those who hold cleaning, or wait for it, and are no cleaning
 
-		asClosed        bool               // the files are as closeClean leaves them
-		born            bool               // the directory exists
-		nameTakenLogged bool               // a foreign entry is in the way of the directory, and that was logged
-		metadataDirty   bool               // partition.metadata not synced
-		namesDirty      bool               // names in dir not synced
-		rootDirty       bool               // the name of dir not synced
-		snapshots       []producerSnapshot // of rolls and checkpoints, to be written by the next sync
-		unflushedSince  int64              // wall clock ms of the first append after the last sync began; 0 for none
-		lagRolledMs     int64              // wall clock ms of the last roll by rollIfOverdue
-		appendedMs      int64              // the append time of the last batch that says one
-		syncedEnd       ids.Offset         // where the last sync began
+		asClosed        bool                // the files are as closeClean leaves them
+		born            bool                // the directory exists
+		nameTakenLogged bool                // a foreign entry is in the way of the directory, and that was logged
+		metadataDirty   bool                // partition.metadata not synced
+		namesDirty      bool                // names in dir not synced
+		rootDirty       bool                // the name of dir not synced
+		snapshots       []producer.Snapshot // of rolls and checkpoints, to be written by the next sync
+		unflushedSince  int64               // wall clock ms of the first append after the last sync began; 0 for none
+		lagRolledMs     int64               // wall clock ms of the last roll by rollIfOverdue
+		appendedMs      int64               // the append time of the last batch that says one
+		syncedEnd       ids.Offset          // where the last sync began
 	}
 
 	// waiting is those who wait for the durable end to move.
@@ -236,7 +239,7 @@ func (l *Log) EndOffsetForEpoch(e ids.LeaderEpoch) (ids.LeaderEpoch, ids.Offset)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.epochs.endOffsetFor(e, l.EndOffset())
+	return l.mu.epochs.EndOffsetFor(e, l.EndOffset())
 }
 
 // CleanedOffset returns the offset up to which the log has been compacted, 0 where it never was.
@@ -246,7 +249,7 @@ func (l *Log) CleanedOffset() ids.Offset { return ids.Offset(l.cleaned.Load()) }
 func (l *Log) SizeBytes() int64 { return l.segments.Load().sizeBytes() }
 
 // active returns the segment that is appended to, nil where there is none yet.
-func (l *Log) active() *segment {
+func (l *Log) active() *logSegment {
 	segs := *l.segments.Load()
 	if len(segs) == 0 {
 		return nil

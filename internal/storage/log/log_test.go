@@ -2,10 +2,12 @@ package log
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -51,5 +53,14 @@ func TestAppendReadReopen(t *testing.T) {
 	}
 	if _, err := l.Read(l.EndOffset()+1, l.EndOffset(), 1, true); !errors.Is(err, kerr.OffsetOutOfRange) {
 		t.Fatal(err)
+	}
+}
+
+// Package segment cannot import the names of the store's files, so its advice spells them out.
+func TestRecoverAllAdviceNamesTheStoresFiles(t *testing.T) {
+	for _, name := range []string{recoveryPointCheckpoint, cleanShutdownFile} {
+		if !strings.Contains(segment.RecoverAllAdvice, name) {
+			t.Errorf("the advice does not name %s", name)
+		}
 	}
 }

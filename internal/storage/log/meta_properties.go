@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -38,18 +39,18 @@ type property struct{ key, value string }
 
 // writeMetaProperties atomically and durably replaces meta.properties.
 func writeMetaProperties(fsys vfs.FS, dir string, m metaProperties) error {
-	return writeFileAtomic(fsys, dir, metaPropertiesFile, m.encode())
+	return vfs.ReplaceFile(fsys, dir, metaPropertiesFile, m.encode())
 }
 
 // readMetaProperties reads meta.properties. found is false if the file does not exist.
 func readMetaProperties(fsys vfs.FS, dir string) (m metaProperties, found bool, err error) {
-	content, err := readSmallFile(fsys, dir, metaPropertiesFile, metaPropertiesBytesMax)
+	content, err := fileio.ReadSmallFile(fsys, dir, metaPropertiesFile, metaPropertiesBytesMax)
 	if err != nil || content == nil {
 		return metaProperties{}, false, err
 	}
 	m, err = decodeMetaProperties(content)
 	if err != nil {
-		return metaProperties{}, true, damagedFileError(dir, metaPropertiesFile, metaPropertiesAdvice, err)
+		return metaProperties{}, true, fileio.Damaged(dir, metaPropertiesFile, metaPropertiesAdvice, err)
 	}
 	return m, true, nil
 }

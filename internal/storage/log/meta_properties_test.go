@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -45,7 +46,7 @@ func TestMetaProperties(t *testing.T) {
 	if err := writeMetaProperties(fsys, "d", m); err != nil {
 		t.Fatal(err)
 	}
-	if b, _ := readSmallFile(fsys, "d", metaPropertiesFile, 1000); string(b) != "cluster.id=4L6g3nShT-eMCtK--X86sw\ndirectory.id=o9XUztIFi9fAggnU3z6Uwg\nmoldau.format=1\nnode.id=1\nversion=1\n" {
+	if b, _ := fileio.ReadSmallFile(fsys, "d", metaPropertiesFile, 1000); string(b) != "cluster.id=4L6g3nShT-eMCtK--X86sw\ndirectory.id=o9XUztIFi9fAggnU3z6Uwg\nmoldau.format=1\nnode.id=1\nversion=1\n" {
 		t.Fatalf("wrote %q", b)
 	}
 	if back, _, err := readMetaProperties(fsys, "d"); err != nil || !reflect.DeepEqual(back, m) {
@@ -91,7 +92,7 @@ func TestDamagedMetaProperties(t *testing.T) {
 		mustMkdir(t, fsys, "d")
 		putFile(t, fsys, "d/"+metaPropertiesFile, text)
 		_, _, err := readMetaProperties(fsys, "d")
-		if !errors.Is(err, errDamagedFile) || !strings.Contains(err.Error(), complaint) || !strings.Contains(err.Error(), metaPropertiesAdvice) {
+		if !errors.Is(err, fileio.ErrDamaged) || !strings.Contains(err.Error(), complaint) || !strings.Contains(err.Error(), metaPropertiesAdvice) {
 			t.Errorf("%q: %v, want %q and what to do", text, err, complaint)
 		}
 	}
@@ -126,7 +127,7 @@ func TestPartitionMetadata(t *testing.T) {
 	if err := writePartitionMetadata(fsys, "p", id); err != nil {
 		t.Fatal(err)
 	}
-	if b, _ := readSmallFile(fsys, "p", partitionMetadataFile, 100); string(b) != kafkas {
+	if b, _ := fileio.ReadSmallFile(fsys, "p", partitionMetadataFile, 100); string(b) != kafkas {
 		t.Fatalf("wrote %q, Kafka writes %q", b, kafkas)
 	}
 	if got, found, err := readPartitionMetadata(fsys, "p"); got != id || !found || err != nil {
@@ -144,7 +145,7 @@ func TestPartitionMetadata(t *testing.T) {
 		"version: 0\ntopic_id: " + zeroIDText: "zero",
 	} {
 		putFile(t, fsys, "p/"+partitionMetadataFile, text)
-		if _, _, err := readPartitionMetadata(fsys, "p"); !errors.Is(err, errDamagedFile) || !strings.Contains(err.Error(), complaint) {
+		if _, _, err := readPartitionMetadata(fsys, "p"); !errors.Is(err, fileio.ErrDamaged) || !strings.Contains(err.Error(), complaint) {
 			t.Errorf("%q: %v, want %q", text, err, complaint)
 		}
 	}

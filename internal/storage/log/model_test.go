@@ -284,7 +284,7 @@ func (m *model) reopen(clean bool) {
 		m.log.closeAbrupt()
 	}
 	m.open(clean)
-	if n := m.env.files.open(); n != 0 {
+	if n := m.env.files.Len(); n != 0 {
 		m.fatalf("%d files open after opening", n)
 	}
 }
@@ -408,7 +408,7 @@ func (m *model) newest() {
 	if n := len(m.batches); n > 0 {
 		bound = m.batches[m.rng.IntN(n)].NextOffset()
 	}
-	want, wantTs := ids.NoOffset, int64(noTimestamp)
+	want, wantTs := ids.NoOffset, int64(record.NoTimestamp)
 	for _, b := range m.batches {
 		if b.NextOffset() <= bound && b.MaxTimestamp() > wantTs {
 			want, wantTs = b.BaseOffset(), b.MaxTimestamp()

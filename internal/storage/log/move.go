@@ -322,7 +322,7 @@ func (m *Move) completeLocked() error {
 		}
 	}
 	m.from.mu.Lock()
-	producers := m.from.mu.producers.clone()
+	producers := m.from.mu.producers.Clone()
 	m.from.mu.Unlock()
 	future.mu.Lock()
 	future.mu.namesDirty = true

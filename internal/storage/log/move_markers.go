@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -45,7 +46,7 @@ func (m *Move) recordTargetLocked() error {
 		err = writePartitionMetadata(l.env.fs, l.dir, l.id)
 	}
 	if err == nil {
-		err = writeFileAtomic(l.env.fs, l.dir, moveTargetFile, []byte(m.to.id.String()))
+		err = vfs.ReplaceFile(l.env.fs, l.dir, moveTargetFile, []byte(m.to.id.String()))
 	}
 	if err == nil {
 		err = l.env.fs.SyncDir(l.root)
@@ -60,13 +61,13 @@ func (m *Move) recordTargetLocked() error {
 // readMoveTarget returns the id in a partition directory's moveTargetFile, or zero if there is no
 // such file.
 func readMoveTarget(fsys vfs.FS, dir string) (to ids.DirectoryID, err error) {
-	content, err := readLogFile(fsys, dir, moveTargetFile, moveTargetBytesMax)
+	content, err := fileio.ReadPartitionFile(fsys, dir, moveTargetFile, moveTargetBytesMax)
 	if err != nil || content == nil {
 		return to, err
 	}
 	to, err = ids.ParseUUID(string(content))
 	if err != nil {
-		return to, damagedFileError(dir, moveTargetFile, "remove it if no other data directory has the partition", err)
+		return to, fileio.Damaged(dir, moveTargetFile, "remove it if no other data directory has the partition", err)
 	}
 	return to, nil
 }

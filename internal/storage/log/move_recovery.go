@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 )
 
 // resolveMovedAway handles the logs that have a moveTargetFile, once all other logs are open. If
@@ -39,7 +40,7 @@ func (s *Store) resolveMovedAway() {
 			if d.err() != nil || !strings.HasSuffix(name, deleteSuffix) {
 				continue
 			}
-			if err := d.registerIfMovedAway(name); isRotten(err) {
+			if err := d.registerIfMovedAway(name); fileio.IsContentLost(err) {
 				s.cfg.Logger.Warn("cannot read the move destination of a log that is pending deletion", "dir", d.path, "name", name, "cause", err)
 			} else if err != nil {
 				d.failAtOpen(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -252,7 +253,7 @@ func TestFormerLogStaysUntilTold(t *testing.T) {
 	fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRemoveAll}, Err: syscall.EIO}) // it has come as far as the last segment
 	s.removeDue(testLongAfter)
 	dir := whereIs(t, s, tp)[0]
-	if err := mem.Remove(filepath.Join(dir, segmentFileName((*l.segments.Load())[2].base, logSuffix))); err != nil {
+	if err := mem.Remove(filepath.Join(dir, segment.FileName((*l.segments.Load())[2].Base(), segment.LogSuffix))); err != nil {
 		t.Fatal(err)
 	}
 	for seed := range uint64(20) {

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -387,9 +388,9 @@ func TestMoveOfALogThatEndsInAGap(t *testing.T) {
 		appendValues(t, createdLog(t, s, tp), left...)
 		closedStore(t, s)
 		if left == nil {
-			writeTestFile(t, mem, "/a/t-0/"+segmentFileName(0, logSuffix), "")
+			writeTestFile(t, mem, "/a/t-0/"+segment.FileName(0, segment.LogSuffix), "")
 		}
-		writeTestFile(t, mem, "/a/t-0/"+segmentFileName(9, logSuffix), "")
+		writeTestFile(t, mem, "/a/t-0/"+segment.FileName(9, segment.LogSuffix), "")
 		s = openedStore(t, cfg)
 		if end := s.Log(tp).EndOffset(); end != 9 {
 			t.Fatalf("the log ends at %d", end)

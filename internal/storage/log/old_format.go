@@ -6,6 +6,9 @@ import (
 	"hash/crc32"
 	"io"
 	"math"
+
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // An entry of Kafka's message formats v0 and v1 is offset (8 bytes), size (4), and that many bytes: their CRC-32 (4),
@@ -23,7 +26,7 @@ func (ld *loader) refuseOldFormat() error {
 		return nil
 	}
 	for _, s := range ld.segments {
-		if s.sizeBytes.Load() > 0 {
+		if s.Size() > 0 {
 			return ld.refuseOldEntry(s, 0)
 		}
 	}
@@ -32,18 +35,18 @@ func (ld *loader) refuseOldFormat() error {
 
 // refuseOldEntry refuses a log with a whole entry of message format v0 or v1 at a position. What a crash has left there
 // fails the checksum.
-func (ld *loader) refuseOldEntry(s *segment, pos int64) error {
-	size := s.sizeBytes.Load()
+func (ld *loader) refuseOldEntry(s *logSegment, pos int64) error {
+	size := s.Size()
 	if size-pos < oldEntryBytesMin {
 		return nil
 	}
-	h, err := s.open(ld.log.env.files)
+	h, err := s.Open()
 	if err != nil {
 		return err
 	}
-	defer h.release()
+	defer h.Release()
 	var head [oldEntryMagicAt + 1]byte
-	if err := readFull(h, head[:], pos); err != nil {
+	if err := fileio.ReadFull(h, head[:], pos); err != nil {
 		return err
 	}
 	end := pos + oldEntryCRCAt + int64(binary.BigEndian.Uint32(head[oldEntryCRCAt-4:]))
@@ -59,5 +62,5 @@ func (ld *loader) refuseOldEntry(s *segment, pos int64) error {
 	}
 	return fmt.Errorf("%w: segment %s has records of message format v%d at position %d, and only v2 is read: "+
 		"copy the topic to a new one while Apache Kafka serves it, with MirrorMaker for example, and take that one over",
-		ErrCorrupt, s.path(logSuffix), head[oldEntryMagicAt], pos)
+		segment.ErrCorrupt, s.Path(segment.LogSuffix), head[oldEntryMagicAt], pos)
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // openOptions is what the checkpoints of a data directory say about one log.
@@ -95,7 +97,7 @@ func (l *Log) load(opts openOptions) error {
 	}
 	for _, s := range ld.segments {
 		s.indexSynced = true
-		s.closeFiles(l.env.files)
+		s.CloseFiles()
 	}
 	return nil
 }
@@ -112,7 +114,7 @@ func (l *Log) restoreMetadata() error {
 	}
 	l.mu.metadataDirty = true
 	_, found, err := readPartitionMetadata(l.env.fs, l.dir)
-	if err == nil && !found || errors.Is(err, errDamagedFile) {
+	if err == nil && !found || errors.Is(err, fileio.ErrDamaged) {
 		return l.writeMetadata()
 	}
 	return err
@@ -125,8 +127,8 @@ func (l *Log) loadSegments(names []string, opts openOptions) (segmentList, error
 	present := make(map[string]bool, len(names))
 	for _, name := range names {
 		present[name] = true
-		if base, suffix, ok := parseSegmentFileName(name); ok && suffix == logSuffix {
-			segs = append(segs, newSegment(l.dir, base))
+		if base, suffix, ok := segment.ParseFileName(name); ok && suffix == segment.LogSuffix {
+			segs = append(segs, l.newSegment(base))
 		}
 	}
 	first := max(segs.floor(opts.logStart), 0) // those before lie whole below the log start
@@ -134,15 +136,15 @@ func (l *Log) loadSegments(names []string, opts openOptions) (segmentList, error
 		return nil, err
 	}
 	for _, name := range names {
-		base, suffix, ok := parseSegmentFileName(name)
+		base, suffix, ok := segment.ParseFileName(name)
 		switch {
 		case isForeignFile(name):
 			continue
-		case strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tmpSuffix):
-		case !ok || suffix == snapshotSuffix:
+		case strings.HasSuffix(name, segment.DeletedSuffix), strings.HasSuffix(name, tmpSuffix):
+		case !ok || suffix == segment.SnapshotSuffix:
 			continue
-		case len(segs) > 0 && base < segs[first].base:
-		case !present[segmentFileName(base, logSuffix)]:
+		case len(segs) > 0 && base < segs[first].Base():
+		case !present[segment.FileName(base, segment.LogSuffix)]:
 		default:
 			continue
 		}
@@ -152,12 +154,12 @@ func (l *Log) loadSegments(names []string, opts openOptions) (segmentList, error
 	}
 	segs = slices.Clone(segs[min(first, len(segs)):])
 	for _, s := range segs {
-		info, err := l.env.fs.Stat(s.path(logSuffix))
+		info, err := l.env.fs.Stat(s.Path(segment.LogSuffix))
 		if err != nil {
 			return nil, err
 		}
-		s.sizeBytes.Store(info.Size())
-		s.indexMissing = !present[segmentFileName(s.base, indexSuffix)] || !present[segmentFileName(s.base, timeIndexSuffix)]
+		s.SetSize(info.Size())
+		s.indexMissing = !present[segment.FileName(s.Base(), segment.IndexSuffix)] || !present[segment.FileName(s.Base(), segment.TimeIndexSuffix)]
 	}
 	return segs, nil
 }
@@ -183,12 +185,8 @@ type loader struct {
 	abortedBelow ids.Offset
 }
 
-const (
-	checkAllAdvice = "stop the broker, remove " + recoveryPointCheckpoint + " and " + cleanShutdownFile +
-		" from the data directory and start again: every log there is then recovered from its start"
-	// A backup ends where the log ended then.
-	olderCopyAdvice = "if it was restored from an older copy, " + checkAllAdvice
-)
+// olderCopyAdvice covers a log restored from a backup, which ends below its recovery point.
+const olderCopyAdvice = "if it was restored from an older copy, " + segment.RecoverAllAdvice
 
 func (ld *loader) run() error {
 	l := ld.log
@@ -207,7 +205,7 @@ func (ld *loader) run() error {
 		l.mu.recovery = ld.end
 		return nil
 	}
-	ld.end = ld.segments[0].base
+	ld.end = ld.segments[0].Base()
 	ld.noteGap(0, ld.end)
 	if err := ld.loadAll(); err != nil {
 		return err
@@ -244,12 +242,12 @@ func (ld *loader) run() error {
 // that follows it. A log start that was raised is durable before any segment goes.
 func (ld *loader) dropBehindLostStart() error {
 	if ld.opts.clean || ld.opts.foreign || ld.log.env.checkpointStart == nil || len(ld.segments) == 0 ||
-		ld.segments[0].base <= max(ld.opts.logStart, ld.opts.recoveryPoint) {
+		ld.segments[0].Base() <= max(ld.opts.logStart, ld.opts.recoveryPoint) {
 		return nil
 	}
 	if ld.opts.syncedWanted() {
 		return fmt.Errorf("%w: the first segment begins at offset %d, and the log at %d",
-			ErrCorruptBelowRecovery, ld.segments[0].base, max(ld.opts.logStart, 0))
+			ErrCorruptBelowRecovery, ld.segments[0].Base(), max(ld.opts.logStart, 0))
 	}
 	if ld.isUnknown() {
 		return nil
@@ -266,14 +264,14 @@ func (ld *loader) isUnknown() bool {
 // mayBeginAt tells whether a segment past the recovery point may begin above the end of the one before it. What lies
 // below a producer snapshot was synced before that was written: there it was compaction that left the gap.
 func (ld *loader) mayBeginAt(base ids.Offset) bool {
-	return ld.opts.foreign || ld.isUnknown() && slices.Contains(ld.names, snapshotName(base))
+	return ld.opts.foreign || ld.isUnknown() && slices.Contains(ld.names, segment.FileName(base, segment.SnapshotSuffix))
 }
 
 // wasLonger tells whether a producer snapshot of a log that the data directory does not know says that more was synced than was loaded so far.
 func (ld *loader) wasLonger() bool {
 	return ld.isUnknown() && slices.ContainsFunc(ld.names, func(name string) bool {
-		at, suffix, ok := parseSegmentFileName(name)
-		return ok && suffix == snapshotSuffix && at > ld.end
+		at, suffix, ok := segment.ParseFileName(name)
+		return ok && suffix == segment.SnapshotSuffix && at > ld.end
 	})
 }
 
@@ -282,7 +280,7 @@ func (ld *loader) publish() {
 	l := ld.log
 	start := max(ld.opts.logStart, 0)
 	if len(ld.segments) > 0 {
-		start = max(start, ld.segments[0].base)
+		start = max(start, ld.segments[0].Base())
 	}
 	l.segments.Store(&ld.segments)
 	l.start.Store(int64(start))
@@ -295,13 +293,13 @@ func (ld *loader) publish() {
 		l.cleaned.Store(int64(ld.opts.cleaned))
 	}
 	l.highWatermark.Store(int64(max(start, min(ld.opts.highWatermark, ld.end))))
-	if l.mu.epochs.truncateFromEnd(ld.end) {
+	if l.mu.epochs.TruncateFromEnd(ld.end) {
 		l.mu.epochsChanged = true
 	}
-	if l.mu.epochs.truncateFromStart(start) {
+	if l.mu.epochs.TruncateFromStart(start) {
 		l.mu.epochsChanged = true
 	}
-	l.latestEpoch.Store(int32(l.mu.epochs.latest()))
+	l.latestEpoch.Store(int32(l.mu.epochs.Latest()))
 }
 
 // loadAll loads the segments in order. Where the log is to be cut, what follows goes first. A
@@ -311,15 +309,15 @@ func (ld *loader) loadAll() error {
 	for i, s := range ld.segments {
 		last := i == len(ld.segments)-1
 		end, err := int64(0), error(nil)
-		if ld.opts.clean || !last && ld.segments[i+1].base < ld.opts.recoveryPoint {
-			end, err = s.sizeBytes.Load(), ld.loadSynced(s, last)
+		if ld.opts.clean || !last && ld.segments[i+1].Base() < ld.opts.recoveryPoint {
+			end, err = s.Size(), ld.loadSynced(s, last)
 		} else {
 			end, err = ld.recoverSegment(s, last)
 		}
 		if err != nil {
 			return err
 		}
-		if end < s.sizeBytes.Load() {
+		if end < s.Size() {
 			if err := ld.checkTorn(i, end); err != nil {
 				return err
 			}
@@ -332,17 +330,17 @@ func (ld *loader) loadAll() error {
 			break
 		}
 		next := ld.segments[i+1]
-		synced := ld.opts.clean || next.base <= ld.opts.recoveryPoint
-		if next.base < ld.end && synced {
-			return fmt.Errorf("%w: segment %s overlaps the next segment", ErrCorruptBelowRecovery, s.path(logSuffix))
+		synced := ld.opts.clean || next.Base() <= ld.opts.recoveryPoint
+		if next.Base() < ld.end && synced {
+			return fmt.Errorf("%w: segment %s overlaps the next segment", ErrCorruptBelowRecovery, s.Path(segment.LogSuffix))
 		}
-		if next.base < ld.end || next.base > ld.end && !synced && !ld.mayBeginAt(next.base) {
+		if next.Base() < ld.end || next.Base() > ld.end && !synced && !ld.mayBeginAt(next.Base()) {
 			if err := ld.checkTorn(i, end); err != nil {
 				return err
 			}
 			return ld.dropFrom(i + 1)
 		}
-		ld.noteGap(ld.end, next.base)
+		ld.noteGap(ld.end, next.Base())
 	}
 	return nil
 }
@@ -358,10 +356,10 @@ func (ld *loader) dropFrom(i int) error {
 		return err
 	}
 	for _, s := range ld.segments[i:] {
-		l.env.logger.Warn("removing a segment beyond the end of the log", "segment", s.path(logSuffix), "bytes", s.sizeBytes.Load())
-		s.closeFiles(l.env.files)
-		for _, suffix := range segmentSuffixes {
-			if err := l.removeIfThere(s.path(suffix)); err != nil {
+		l.env.logger.Warn("removing a segment beyond the end of the log", "segment", s.Path(segment.LogSuffix), "bytes", s.Size())
+		s.CloseFiles()
+		for _, suffix := range segment.Suffixes {
+			if err := l.removeIfThere(s.Path(suffix)); err != nil {
 				return err
 			}
 		}
@@ -403,7 +401,7 @@ func (ld *loader) makeDurable() error {
 	r.segments, r.names, r.root, r.metadata = nil, false, false, false
 	l.mu.namesDirty, l.mu.rootDirty, l.mu.metadataDirty = false, false, false
 	if l.mu.epochsChanged && !l.isNobodysLocked() {
-		if err := l.mu.epochs.write(l.env.fs, l.dir); err != nil {
+		if err := l.mu.epochs.Write(l.env.fs, l.dir); err != nil {
 			return err
 		}
 		l.mu.epochsChanged, l.mu.epochsSaved = false, true
@@ -414,14 +412,14 @@ func (ld *loader) makeDurable() error {
 
 // loadSynced loads a segment of which every byte is to be believed. Of a sealed one after a
 // clean stop not even the end is looked for.
-func (ld *loader) loadSynced(s *segment, last bool) error {
+func (ld *loader) loadSynced(s *logSegment, last bool) error {
 	switch {
 	case s.indexMissing:
 		return ld.rebuild(s)
 	case last:
 		return ld.walk(s)
 	case ld.opts.clean:
-		ld.end = max(ld.end, s.base)
+		ld.end = max(ld.end, s.Base())
 		return nil
 	default:
 		return ld.checkTail(s)
@@ -430,39 +428,24 @@ func (ld *loader) loadSynced(s *segment, last bool) error {
 
 // rebuild makes the indexes of a synced segment again from all its batch headers. They get their names once they are durable: the next
 // start believes whatever has these.
-func (ld *loader) rebuild(s *segment) error {
+func (ld *loader) rebuild(s *logSegment) error {
 	l := ld.log
-	l.env.logger.Warn("rebuilding the missing index of a segment", "segment", s.path(logSuffix))
-	s.closeFiles(l.env.files)
-	s.resetActive(l.config.Load(), ld.nowMs)
-	s.offsets.suffix, s.times.suffix = indexSuffix+cleanedSuffix, timeIndexSuffix+cleanedSuffix
+	l.env.logger.Warn("rebuilding the missing index of a segment", "segment", s.Path(segment.LogSuffix))
+	s.BeginIndexRebuild()
+	s.setCreated(l.config.Load(), ld.nowMs)
 	pos, err := ld.scanHeaders(s, 0, math.MaxInt64)
-	if err != nil || pos != s.sizeBytes.Load() {
+	if err != nil || pos != s.Size() {
 		return ld.damaged(s, pos, err)
 	}
-	if err := s.sealIndexes(l.env.files); err != nil {
-		return err
-	}
-	s.closeFiles(l.env.files)
-	ld.changed = true // and so the names are made durable
-	return errors.Join(l.nameIndex(s, &s.offsets, indexSuffix), l.nameIndex(s, &s.times, timeIndexSuffix))
-}
-
-// nameIndex makes an index durable and gives it its name.
-func (l *Log) nameIndex(s *segment, x *index, suffix string) error {
-	made := s.path(x.suffix)
-	if err := l.syncNamed(made); err != nil {
-		return err
-	}
-	x.suffix = suffix
-	return l.env.fs.Rename(made, s.path(suffix))
+	ld.changed = true // so that the new names are synced
+	return s.FinishIndexRebuild()
 }
 
 // damaged is the error for bytes at pos that cannot be what was synced there.
-func (ld *loader) damaged(s *segment, pos int64, err error) error {
-	if err != nil && !errors.Is(err, ErrCorrupt) {
+func (ld *loader) damaged(s *logSegment, pos int64, err error) error {
+	if err != nil && !errors.Is(err, segment.ErrCorrupt) {
 		return err
 	}
 	return fmt.Errorf("%w: segment %s at position %d: %w; restore the file from a copy, or remove the partition's directory to discard its records (an only replica then needs moldau partition leader --unclean)",
-		ErrCorruptBelowRecovery, s.path(logSuffix), pos, err)
+		ErrCorruptBelowRecovery, s.Path(segment.LogSuffix), pos, err)
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/epoch"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -61,14 +63,14 @@ func isDataDirFile(name string) bool {
 // IsSegmentFile reports whether name is that of a segment, an index or a producer snapshot, at any
 // stage of being written, compacted or deleted.
 func IsSegmentFile(name string) bool {
-	_, _, ok := parseSegmentFileName(name)
+	_, _, ok := segment.ParseFileName(name)
 	return ok
 }
 
 // provesLog reports whether a file of this name shows that its directory holds a log.
 func provesLog(name string) bool {
 	base := strings.TrimSuffix(name, tmpSuffix)
-	return base == partitionMetadataFile || base == epochCheckpoint || IsSegmentFile(name)
+	return base == partitionMetadataFile || base == epoch.CheckpointFile || IsSegmentFile(name)
 }
 
 // isForeignFile reports whether no broker keeps a file of this name in a partition's directory.

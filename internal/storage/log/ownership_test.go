@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/storage/epoch"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -179,7 +180,7 @@ func TestEmptyCheckpointsHaveNoEntries(t *testing.T) {
 	closedStore(t, s)
 	for _, name := range []string{
 		recoveryPointCheckpoint, logStartCheckpoint, highWatermarkCheckpoint, cleanedCheckpoint,
-		"t-0/" + epochCheckpoint, "idle-0/" + epochCheckpoint, "idle-0/00000000000000000000.log",
+		"t-0/" + epoch.CheckpointFile, "idle-0/" + epoch.CheckpointFile, "idle-0/00000000000000000000.log",
 	} {
 		writeTestFile(t, mem, "/a/"+name, "")
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -18,7 +19,7 @@ const (
 // writePartitionMetadata notes in a partition's directory which life of the topic it
 // belongs to. Java: PartitionMetadataFile, which ends without a newline.
 func writePartitionMetadata(fsys vfs.FS, dir string, id ids.TopicID) error {
-	return writeFileAtomic(fsys, dir, partitionMetadataFile, encodePartitionMetadata(id))
+	return vfs.ReplaceFile(fsys, dir, partitionMetadataFile, encodePartitionMetadata(id))
 }
 
 func encodePartitionMetadata(id ids.TopicID) []byte {
@@ -27,19 +28,19 @@ func encodePartitionMetadata(id ids.TopicID) []byte {
 
 // readPartitionMetadata returns the topic id of a partition's directory; found is false where there is no such file.
 func readPartitionMetadata(fsys vfs.FS, dir string) (id ids.TopicID, found bool, err error) {
-	content, err := readLogFile(fsys, dir, partitionMetadataFile, partitionMetadataBytesMax)
+	content, err := fileio.ReadPartitionFile(fsys, dir, partitionMetadataFile, partitionMetadataBytesMax)
 	if err != nil || content == nil {
 		return ids.ZeroUUID, false, err
 	}
 	id, err = decodePartitionMetadata(content)
 	if err != nil {
-		return ids.ZeroUUID, true, damagedFileError(dir, partitionMetadataFile, partitionMetadataAdvice, err)
+		return ids.ZeroUUID, true, fileio.Damaged(dir, partitionMetadataFile, partitionMetadataAdvice, err)
 	}
 	return id, true, nil
 }
 
 func decodePartitionMetadata(content []byte) (ids.TopicID, error) {
-	first, rest := cutLine(content)
+	first, rest := fileio.CutLine(content)
 	version, ok := bytes.CutPrefix(first, []byte("version:"))
 	if !ok {
 		return ids.ZeroUUID, errors.New(`its first line does not begin with "version:"`)
@@ -47,7 +48,7 @@ func decodePartitionMetadata(content []byte) (ids.TopicID, error) {
 	if v := string(bytes.TrimSpace(version)); v != "0" {
 		return ids.ZeroUUID, fmt.Errorf("its version is %q and this release supports only version 0", v)
 	}
-	second, rest := cutLine(rest)
+	second, rest := fileio.CutLine(rest)
 	text, ok := bytes.CutPrefix(second, []byte("topic_id:"))
 	if !ok || len(bytes.TrimSpace(rest)) > 0 {
 		return ids.ZeroUUID, errors.New(`it is not two lines, "version:" and "topic_id:"`)

@@ -14,6 +14,8 @@ import (
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -44,7 +46,7 @@ func lives(t *testing.T, e *testEnv, l *Log, check func(t *testing.T, l *Log)) *
 			}
 			l.closeAbrupt()
 			mem := e.fs.(*vfs.Mem).CrashClone(vfs.NoUnsynced, 0)
-			e.fs, e.files = mem, newFileCache(mem, 16)
+			e.fs, e.files = mem, segment.NewFileCache(mem, 16)
 		}
 		l = e.mustOpen(l.Config(), how == "closed")
 		t.Run(how, func(t *testing.T) { check(t, l) })
@@ -256,7 +258,7 @@ func TestSnapshotOfLostBatchesStaysGone(t *testing.T) {
 	}
 	recovery := l.recoveryPoint()
 	mustAppend(t, l, idempotent(7, 4, 2))
-	if err := l.mu.producers.snapshot(l.EndOffset()).write(mem, l.dir); err != nil || recovery != 4 {
+	if err := l.mu.producers.Snapshot(l.EndOffset()).Write(mem, l.dir); err != nil || recovery != 4 {
 		t.Fatalf("recovery point %d, %v", recovery, err)
 	}
 	mem = mem.CrashClone(vfs.NoUnsynced, 0)
@@ -296,7 +298,7 @@ func TestSnapshotsWithinSegmentsGo(t *testing.T) {
 		mustAppend(t, l, batch(1000, 1, 10))
 		seal(t, l)
 	}
-	left, err := listProducerSnapshots(e.fs, l.dir)
+	left, err := producer.ListSnapshots(e.fs, l.dir)
 	if want := []ids.Offset{4, 8, 12, 13, 14, 15, 16}; err != nil || !slices.Equal(left, want) {
 		t.Errorf("snapshots at %v, want %v; %v", left, want, err)
 	}
@@ -317,7 +319,7 @@ func TestAbortedTransactionsBelowASnapshotAreKnownAfterRecovery(t *testing.T) {
 	if _, err := l.syncFiles(); err != nil {
 		t.Fatal(err)
 	}
-	if all, err := listProducerSnapshots(e.fs, l.Dir()); err != nil || len(all) == 0 {
+	if all, err := producer.ListSnapshots(e.fs, l.Dir()); err != nil || len(all) == 0 {
 		t.Fatalf("snapshots %v, %v", all, err)
 	}
 	l.closeAbrupt()
@@ -341,7 +343,7 @@ func TestLostMarkerAbortsNothing(t *testing.T) {
 	mustAppend(t, l, txnBatch(1, 0))
 	mustAppend(t, l, endTxn(1, false))
 	l.closeAbrupt()
-	f, err := e.fs.OpenReadWrite(l.active().path(logSuffix))
+	f, err := e.fs.OpenReadWrite(l.active().Path(segment.LogSuffix))
 	if err == nil {
 		err = errors.Join(f.Truncate(kept), f.Close())
 	}
@@ -365,11 +367,11 @@ func TestDamagedTransactionIndexIsRebuilt(t *testing.T) {
 		by       byte
 		synced   ids.Offset // below the recovery point
 	}{
-		{"zeros for the last entry", 2 * abortedTxnBytes, 3 * abortedTxnBytes, 0, 6},
-		{"zeros for the only entries past the recovery point", abortedTxnBytes, 3 * abortedTxnBytes, 0, 3},
-		{"zeros alone", 0, 3 * abortedTxnBytes, 0, 1},
-		{"another version", abortedTxnBytes, abortedTxnBytes + 2, 1, 6},
-		{"the same in an index that was synced whole", abortedTxnBytes, abortedTxnBytes + 2, 1, 9},
+		{"zeros for the last entry", 2 * segment.AbortedTxnBytes, 3 * segment.AbortedTxnBytes, 0, 6},
+		{"zeros for the only entries past the recovery point", segment.AbortedTxnBytes, 3 * segment.AbortedTxnBytes, 0, 3},
+		{"zeros alone", 0, 3 * segment.AbortedTxnBytes, 0, 1},
+		{"another version", segment.AbortedTxnBytes, segment.AbortedTxnBytes + 2, 1, 6},
+		{"the same in an index that was synced whole", segment.AbortedTxnBytes, segment.AbortedTxnBytes + 2, 1, 9},
 	} {
 		t.Run(c.damage, func(t *testing.T) {
 			e := newTestEnv(t, vfs.NewMem())
@@ -383,7 +385,7 @@ func TestDamagedTransactionIndexIsRebuilt(t *testing.T) {
 			}
 			e.recovery = c.synced
 			l.closeAbrupt()
-			f, err := e.fs.OpenReadWrite(l.active().path(txnIndexSuffix))
+			f, err := e.fs.OpenReadWrite(l.active().Path(segment.TxnIndexSuffix))
 			if err == nil {
 				_, err = f.WriteAt(bytes.Repeat([]byte{c.by}, int(c.to-c.from)), c.from)
 				err = errors.Join(err, f.Close())
@@ -419,7 +421,7 @@ func TestTruncatedMarkerAbortsNothing(t *testing.T) {
 	e.recovery = l.recoveryPoint()
 	l.closeAbrupt()
 	mem := e.fs.(*vfs.Mem).CrashClone(vfs.NoUnsynced, 0)
-	e.fs, e.files = mem, newFileCache(mem, 16)
+	e.fs, e.files = mem, segment.NewFileCache(mem, 16)
 	l = e.mustOpen(l.Config(), false)
 	if got, err := l.AbortedTxns(0, l.EndOffset()); err != nil || len(got) != 0 || l.EndOffset() != 3 {
 		t.Errorf("aborted up to %d: %v, %v", l.EndOffset(), got, err)
@@ -448,9 +450,9 @@ func TestReadCommittedLooksNoFurther(t *testing.T) {
 	}
 	read(0, "[{1 0}]")
 	second := (*l.segments.Load())[1]
-	read(second.base, "[]")
-	looks := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpOpen}, Path: second.path(txnIndexSuffix), Err: fs.ErrNotExist})
-	read(second.base, "[]")
+	read(second.Base(), "[]")
+	looks := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpOpen}, Path: second.Path(segment.TxnIndexSuffix), Err: fs.ErrNotExist})
+	read(second.Base(), "[]")
 	if looks.Hits() > 0 {
 		t.Error("a transaction index that there is not was looked for again")
 	}

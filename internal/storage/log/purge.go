@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // NoPurgeLimit is the purge limit of a log that no replica is copying.
@@ -69,7 +70,7 @@ func (l *Log) publishCleanedLocked(segs segmentList, purgedEnd ids.Offset) error
 
 // MayLackTombstones reports whether a tombstone or marker may have been purged from a slice that
 // was read at offset from. It reads batch headers only if from is below PurgedEnd.
-func (l *Log) MayLackTombstones(s Slice, from ids.Offset) (bool, error) {
+func (l *Log) MayLackTombstones(s segment.Slice, from ids.Offset) (bool, error) {
 	purgedEnd := l.PurgedEnd()
 	if from >= purgedEnd || s.Len() == 0 {
 		return false, nil

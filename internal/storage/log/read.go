@@ -12,6 +12,8 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // Read returns whole batches from the one that holds offset from, below bound, of at most
@@ -23,29 +25,35 @@ import (
 // Read takes no lock of the log and decodes nothing but batch headers, and of these only as
 // many as it needs to find the two ends. Batches that come from a file which has been opened since they were written are
 // checked by their checksums, once (unchecked.go).
-func (l *Log) Read(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (Slice, error) {
-	return l.read(readRequest{from, bound, maxBytes, minOneBatch, false})
+func (l *Log) Read(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (segment.Slice, error) {
+	return l.read(segment.ReadRequest{From: from, Bound: bound, MaxBytes: maxBytes, MinOneBatch: minOneBatch})
 }
 
 // ReadRecords is Read for a consumer. It begins with a batch that has records, as long as there is one: compaction leaves others, and some clients (kafkajs,
 // segmentio/kafka-go, old sarama) never get past an answer without records.
-func (l *Log) ReadRecords(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (Slice, error) {
-	return l.read(readRequest{from, bound, maxBytes, minOneBatch, true})
+func (l *Log) ReadRecords(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (segment.Slice, error) {
+	return l.read(segment.ReadRequest{
+		From:             from,
+		Bound:            bound,
+		MaxBytes:         maxBytes,
+		MinOneBatch:      minOneBatch,
+		SkipEmptyBatches: true,
+	})
 }
 
-func (l *Log) read(req readRequest) (Slice, error) {
+func (l *Log) read(req segment.ReadRequest) (segment.Slice, error) {
 	for {
 		if err := l.Err(); err != nil {
-			return Slice{}, err
+			return segment.Slice{}, err
 		}
 		before := l.view()
 		end := l.EndOffset()
-		if start := l.StartOffset(); req.from < start || req.from > end {
-			return Slice{}, fmt.Errorf("reading offset %d of %s, which has %d to %d: %w", req.from, l.tp, start, end, kerr.OffsetOutOfRange)
+		if start := l.StartOffset(); req.From < start || req.From > end {
+			return segment.Slice{}, fmt.Errorf("reading offset %d of %s, which has %d to %d: %w", req.From, l.tp, start, end, kerr.OffsetOutOfRange)
 		}
-		now := req
-		now.bound = min(req.bound, end)
-		s, places, err := l.readSegments(*before.segments, now)
+		bounded := req
+		bounded.Bound = min(req.Bound, end)
+		s, err := l.readSegments(*before.segments, bounded)
 		if before.truncations != l.truncations.Load() {
 			s.Release()
 			continue
@@ -54,10 +62,10 @@ func (l *Log) read(req readRequest) (Slice, error) {
 			continue
 		}
 		if err != nil {
-			return Slice{}, l.readError(err)
+			return segment.Slice{}, l.readError(err)
 		}
 		if s.Len() > 0 {
-			places.readTo(s.next, s.span().to)
+			s.RememberEnd()
 		}
 		return s, nil
 	}
@@ -65,7 +73,7 @@ func (l *Log) read(req readRequest) (Slice, error) {
 
 // ReadCommitted is ReadRecords with the aborted transactions that a consumer of the slice has to know. Both
 // are of one state of the log: a cleaning takes aborted records away together with what is known of them.
-func (l *Log) ReadCommitted(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (Slice, []AbortedTxn, error) {
+func (l *Log) ReadCommitted(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (segment.Slice, []AbortedTxn, error) {
 	for {
 		before := l.segments.Load()
 		s, err := l.ReadRecords(from, bound, maxBytes, minOneBatch)
@@ -78,7 +86,7 @@ func (l *Log) ReadCommitted(from, bound ids.Offset, maxBytes int32, minOneBatch 
 		}
 		s.Release()
 		if err != nil {
-			return Slice{}, nil, err
+			return segment.Slice{}, nil, err
 		}
 	}
 }
@@ -91,7 +99,7 @@ type logView struct {
 
 func (l *Log) view() logView {
 	n := l.truncations.Load()
-	return logView{l.segments.Load(), n}
+	return logView{segments: l.segments.Load(), truncations: n}
 }
 
 // outdated tells whether an error of a read is no more than a sign that retention, a cleaning or a truncation was faster.
@@ -108,10 +116,10 @@ func (l *Log) readError(err error) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
-	if errors.Is(err, errDamagedFile) || errors.Is(err, record.ErrCorrupt) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.EIO) {
-		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
+	if errors.Is(err, fileio.ErrDamaged) || errors.Is(err, record.ErrCorrupt) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.EIO) {
+		err = fmt.Errorf("%w: %w", segment.ErrCorrupt, err)
 	}
-	if !errors.Is(err, ErrCorrupt) || l.env.damaged == nil {
+	if !errors.Is(err, segment.ErrCorrupt) || l.env.damaged == nil {
 		return l.ioError("reading", err)
 	}
 	err = fmt.Errorf("reading %s: %w: %w", l.tp, kerr.KafkaStorageError, err)
@@ -124,114 +132,40 @@ func (l *Log) readError(err error) error {
 
 // Verify checks every batch of a slice of this log by its checksum, whether or not that has been done. What is damaged is not
 // read again.
-func (l *Log) Verify(s Slice) error {
-	s.file.unchecked.add(s.span())
-	if _, _, err := s.check(ids.NoOffset, s.bytes); err != nil {
+func (l *Log) Verify(s segment.Slice) error {
+	if err := s.Verify(); err != nil {
 		return l.readError(err)
 	}
 	return nil
 }
 
-type readRequest struct {
-	from, bound ids.Offset // bound is at most the log's end
-	maxBytes    int32
-	minOneBatch bool
-	records     bool // batches without any at the beginning are left out: see ReadRecords
-}
-
-// readSegments reads from the first segment that has a batch at or after req.from. places is where to remember the end of what was read,
-// once it is known that no truncation has overtaken the read.
-func (l *Log) readSegments(segs segmentList, req readRequest) (out Slice, places *placeTable, err error) {
-	if req.from >= req.bound {
-		return Slice{}, nil, nil
+// readSegments reads from the first segment that has a batch at or after req.From. req.Bound must
+// not exceed the log end offset. If empty batches are to be skipped and no segment has any others,
+// it returns the last empty batches, so that the consumer still advances.
+func (l *Log) readSegments(segs segmentList, req segment.ReadRequest) (segment.Slice, error) {
+	if req.From >= req.Bound {
+		return segment.Slice{}, nil
 	}
-	var empty Slice // what was read and has no records
-	// At the end of a log that was not compacted there are none without, and no look at a header for each read.
-	wanted, compacted := req.records, l.config.Load().CompactPolicy || l.CleanedOffset() > 0
-	for i := max(segs.floor(req.from), 0); i < len(segs) && segs[i].base < req.bound; i++ {
-		upTo := req.bound
-		whole := i+1 < len(segs) && segs[i+1].base <= req.bound
-		if whole {
-			upTo = segs[i+1].base
+	compacted := l.config.Load().CompactPolicy || l.CleanedOffset() > 0
+	var empty segment.Slice // the last slice that had only empty batches
+	for i := max(segs.floor(req.From), 0); i < len(segs) && segs[i].Base() < req.Bound; i++ {
+		part := req
+		if i+1 < len(segs) && segs[i+1].Base() <= req.Bound {
+			part.Bound = segs[i+1].Base()
+			part.BoundIsEnd = true
 		}
-		req.records = wanted && (whole || compacted)
-		at := segs[i].placeTable() // before anything is learnt that a cut could make wrong
-		s, found, err := segs[i].slice(l.env.files, at, req, upTo, whole)
+		// The tail of a log that was never compacted has no empty batches, so the common read
+		// does not need to look at a header.
+		part.SkipEmptyBatches = req.SkipEmptyBatches && (part.BoundIsEnd || compacted)
+		s, found, err := segs[i].Read(part)
 		if !found && err == nil {
 			continue
 		}
 		empty.Release()
-		if err != nil || !req.records || s.bytes == 0 || !s.hasNoRecords() {
-			return s, at, err
+		if err != nil || !part.SkipEmptyBatches || s.Len() == 0 || s.HasRecords() {
+			return s, err
 		}
-		empty, places = s, at
+		empty = s
 	}
-	return empty, places, nil
-}
-
-// hasNoRecords tells whether all batches of a slice are empty, as far as they can be read.
-func (s Slice) hasNoRecords() bool {
-	sc := newHeaderScan(s.file, s.position+int64(s.bytes))
-	defer sc.free()
-	return sc.skipEmpty(s.position, sc.limit) == sc.limit
-}
-
-// skipEmpty returns the position of the first batch from pos on that has records, or cannot be read; end where there is none before.
-func (sc *headerScan) skipEmpty(pos, end int64) int64 {
-	for pos < end {
-		h, err := sc.header(pos)
-		if err != nil || h.Count > 0 || h.SizeBytes > record.HeaderBytes { // no checksum has covered the count yet
-			break
-		}
-		pos += int64(h.SizeBytes)
-	}
-	return pos
-}
-
-// slice returns the batches of the segment from the one that holds req.from to the last that ends
-// at or below upTo; whole tells that this is the segment's end. found is false where there is no such batch.
-func (s *segment) slice(files *fileCache, places *placeTable, req readRequest, upTo ids.Offset, whole bool) (out Slice, found bool, err error) {
-	size := s.sizeBytes.Load()
-	if size == 0 {
-		return Slice{}, false, nil
-	}
-	h, err := s.open(files)
-	if err != nil {
-		return Slice{}, false, err
-	}
-	defer func() {
-		if out.file == nil {
-			h.release()
-		}
-	}()
-	sc := newHeaderScan(h, size)
-	defer sc.free()
-	pos, err := s.seek(sc, files, places, req.from)
-	if err != nil || pos >= size {
-		return Slice{}, false, err
-	}
-	end, next := size, upTo
-	if !whole {
-		if end, next, err = s.seekEnd(sc, files, places, upTo, pos); err != nil || end <= pos {
-			return Slice{}, false, err
-		}
-	}
-	if req.records {
-		if records := sc.skipEmpty(pos, end); records < end {
-			pos = records
-		}
-	}
-	if end-pos > int64(req.maxBytes) {
-		if end, next, err = s.seekLimit(sc, files, pos, end, req); err != nil {
-			return Slice{}, false, err
-		}
-		if end == pos {
-			return Slice{}, true, nil // not even the first batch may go
-		}
-	}
-	undamaged, err := Slice{file: h, position: pos, bytes: int(end - pos), next: next}.checked(req.from)
-	if err != nil {
-		return Slice{}, false, err
-	}
-	return undamaged, true, nil
+	return empty, nil
 }

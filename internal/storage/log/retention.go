@@ -11,12 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // droppedFiles is a segment that has left the log: its files are renamed, and removed once the
 // delay is over and nobody reads them.
 type droppedFiles struct {
-	*segment
+	*logSegment
 	sinceMs int64
 }
 
@@ -75,9 +77,9 @@ func (l *Log) outlived(cfg *Config, nowMs int64) (expiredSegments, error) {
 	old := expiredSegments{start: l.StartOffset()}
 	excess := l.SizeBytes() - cfg.RetentionBytes
 	for i, s := range segs {
-		next, last, size := end, i == len(segs)-1, s.sizeBytes.Load()
+		next, last, size := end, i == len(segs)-1, s.Size()
 		if !last {
-			next = segs[i+1].base
+			next = segs[i+1].Base()
 		}
 		if next > l.HighWatermark() || last && size == 0 {
 			break
@@ -90,7 +92,7 @@ func (l *Log) outlived(cfg *Config, nowMs int64) (expiredSegments, error) {
 		case cfg.RetentionBytes >= 0 && excess-old.bytes-size >= 0:
 			reason = fmt.Sprintf("retention.bytes=%d", cfg.RetentionBytes)
 		case cfg.RetentionMs >= 0:
-			if expired, err := l.isExpired(s, cfg, nowMs); err != nil && !s.gone.Load() {
+			if expired, err := l.isExpired(s, cfg, nowMs); err != nil && !s.Removed() {
 				return expiredSegments{}, err
 			} else if expired {
 				reason = fmt.Sprintf("retention.ms=%d", cfg.RetentionMs)
@@ -109,7 +111,7 @@ func (l *Log) outlived(cfg *Config, nowMs int64) (expiredSegments, error) {
 
 // isExpired reports whether all records of a segment are older than retention.ms. It warns, once
 // for each segment, of a timestamp in the future: that also keeps all later segments.
-func (l *Log) isExpired(s *segment, cfg *Config, nowMs int64) (bool, error) {
+func (l *Log) isExpired(s *logSegment, cfg *Config, nowMs int64) (bool, error) {
 	newest, err := l.newest(s)
 	if err != nil {
 		return false, err
@@ -117,17 +119,17 @@ func (l *Log) isExpired(s *segment, cfg *Config, nowMs int64) (bool, error) {
 	if newest-nowMs > futureSlackMs && !s.futureLogged.Swap(true) {
 		l.env.logger.Warn("a record timestamp in the future blocks time-based retention of this and all later segments; "+
 			"check the producers' clocks and message.timestamp.after.max.ms, and free the space with retention.bytes or by deleting records",
-			"log", l.tp, "segment", s.path(logSuffix), "timestamp", time.UnixMilli(newest).UTC().Format(time.RFC3339))
+			"log", l.tp, "segment", s.Path(segment.LogSuffix), "timestamp", time.UnixMilli(newest).UTC().Format(time.RFC3339))
 	}
 	return nowMs-newest > cfg.RetentionMs, nil
 }
 
 // newest returns the largest timestamp of a segment, or where it has none when its file was last written.
-func (l *Log) newest(s *segment) (int64, error) {
-	if timestamp, _, err := l.segmentTimes(s); err != nil || timestamp >= 0 {
-		return timestamp, err
+func (l *Log) newest(s *logSegment) (int64, error) {
+	if newest, err := l.segmentTimes(s); err != nil || newest.Timestamp >= 0 {
+		return newest.Timestamp, err
 	}
-	info, err := l.env.fs.Stat(s.path(logSuffix))
+	info, err := l.env.fs.Stat(s.Path(segment.LogSuffix))
 	if err != nil {
 		return 0, fmt.Errorf("reading the age of a segment: %w", err)
 	}
@@ -155,16 +157,16 @@ func (l *Log) raiseStartLocked(o ids.Offset, cfg *Config, nowMs int64) error {
 	if hw := l.HighWatermark(); o > hw { // a truncation may have lowered it since the caller looked
 		return fmt.Errorf("deleting records of %s below offset %d, its high watermark is %d: %w", l.tp, o, hw, kerr.OffsetOutOfRange)
 	}
-	if a := l.active(); a != nil && o >= l.EndOffset() && a.sizeBytes.Load() > 0 {
+	if a := l.active(); a != nil && o >= l.EndOffset() && a.Size() > 0 {
 		if _, err := l.rollLocked(l.EndOffset(), cfg, nowMs); err != nil {
 			return err
 		}
 	}
 	l.start.Store(int64(o))
-	if l.mu.epochs.truncateFromStart(o) {
+	if l.mu.epochs.TruncateFromStart(o) {
 		l.mu.epochsChanged = true
 	}
-	l.mu.producers.advanceStart(o)
+	l.mu.producers.AdvanceStart(o)
 	return nil
 }
 
@@ -224,13 +226,11 @@ func (l *Log) durableStart() ids.Offset { return min(l.StartOffset(), ids.Offset
 func (l *Log) dropLocked(segs segmentList, nowMs int64) error {
 	var err error
 	for _, s := range segs {
-		s.gone.Store(true)
-		l.env.files.drop(&s.offsets.file)
-		l.env.files.drop(&s.times.file)
-		for _, suffix := range segmentSuffixes {
-			err = errors.Join(err, l.putAside(s.path(suffix)))
+		s.MarkRemoved()
+		for _, suffix := range segment.Suffixes {
+			err = errors.Join(err, l.putAside(s.Path(suffix)))
 		}
-		l.mu.dropped = append(l.mu.dropped, &droppedFiles{s, nowMs})
+		l.mu.dropped = append(l.mu.dropped, &droppedFiles{logSegment: s, sinceMs: nowMs})
 	}
 	l.mu.namesDirty = l.mu.namesDirty || len(segs) > 0
 	return err
@@ -238,7 +238,7 @@ func (l *Log) dropLocked(segs segmentList, nowMs int64) error {
 
 // putAside renames a file, if it is there, for removeDropped to remove. Where the directory has no room for the longer name the file goes at once.
 func (l *Log) putAside(name string) error {
-	if err := l.env.fs.Rename(name, name+deletedSuffix); err == nil || errors.Is(err, fs.ErrNotExist) {
+	if err := l.env.fs.Rename(name, name+segment.DeletedSuffix); err == nil || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return l.removeIfThere(name)
@@ -269,7 +269,7 @@ func (l *Log) removeDroppedFor(delayMs int64, now time.Time) error {
 		}
 	}
 	if segs := *l.segments.Load(); len(segs) > 0 {
-		if err := removeProducerSnapshots(l.env.fs, l.dir, 0, segs[0].base); err != nil {
+		if err := producer.RemoveSnapshots(l.env.fs, l.dir, 0, segs[0].Base()); err != nil {
 			return l.ioError("removing old segments", err)
 		}
 	}
@@ -277,9 +277,9 @@ func (l *Log) removeDroppedFor(delayMs int64, now time.Time) error {
 }
 
 func (l *Log) removeFiles(d *droppedFiles) error {
-	l.env.files.drop(&d.file)
-	for _, suffix := range segmentSuffixes {
-		if err := l.removeIfThere(d.path(suffix) + deletedSuffix); err != nil {
+	d.CloseFiles()
+	for _, suffix := range segment.Suffixes {
+		if err := l.removeIfThere(d.Path(suffix) + segment.DeletedSuffix); err != nil {
 			return err
 		}
 	}
@@ -293,7 +293,7 @@ func (l *Log) takeDropped(nowMs, delayMs int64) (due []*droppedFiles) {
 	var wait []*droppedFiles
 	for _, d := range l.mu.dropped {
 		d.sinceMs = min(d.sinceMs, nowMs) // the clock may have been set back
-		if nowMs-d.sinceMs >= delayMs && !d.inUse() {
+		if nowMs-d.sinceMs >= delayMs && !d.InUse() {
 			due = append(due, d)
 		} else {
 			wait = append(wait, d)

@@ -7,29 +7,29 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // mustRoll tells whether the run has to go to a new segment: size, time between batch
 // timestamps, full index or an offset too far from the base. Java: LogSegment.shouldRoll.
-func (s *segment) mustRoll(cfg *Config, r *run, nowMs int64) bool {
-	if !s.fits(r.last) {
+func (s *logSegment) mustRoll(cfg *Config, r *run, nowMs int64) bool {
+	if !s.Fits(r.last) {
 		return true
 	}
-	size := s.sizeBytes.Load()
+	size := s.Size()
 	if size == 0 {
 		return false
 	}
 	return size > int64(cfg.SegmentBytes)-int64(len(r.bytes)) ||
 		s.waitedMs(r.maxTimestamp, nowMs) > cfg.rollMs()-s.jitterMs ||
-		s.offsets.count() >= offsetEntriesMax(cfg.IndexBytes) ||
-		s.times.count() >= timeEntriesMax(cfg.IndexBytes)
+		s.IndexesFull(cfg.IndexBytes)
 }
 
 // waitedMs is the time between the segment's first batch and one with the given timestamp,
 // or since the segment was made where batches have no timestamps.
-func (s *segment) waitedMs(timestamp, nowMs int64) int64 {
-	if s.firstTimestamp >= 0 {
-		return timestamp - s.firstTimestamp
+func (s *logSegment) waitedMs(timestamp, nowMs int64) int64 {
+	if first := s.FirstTimestamp(); first >= 0 {
+		return timestamp - first
 	}
 	return nowMs - s.createdMs
 }
@@ -51,7 +51,7 @@ func (l *Log) rollIfOverdue(nowMs int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.Err() != nil || l.active() != seg || seg.sizeBytes.Load() == 0 || l.mu.cleanPauses > 0 ||
+	if l.Err() != nil || l.active() != seg || seg.Size() == 0 || l.mu.cleanPauses > 0 ||
 		nowMs >= l.mu.lagRolledMs && nowMs-l.mu.lagRolledMs <= cfg.MaxCompactionLagMs {
 		return nil
 	}
@@ -64,14 +64,14 @@ func (l *Log) rollIfOverdue(nowMs int64) error {
 
 // rollLocked seals the active segment and makes a new one that begins at base. After an error the log
 // is as it was: the sealed segment may be appended to again.
-func (l *Log) rollLocked(base ids.Offset, cfg *Config, nowMs int64) (*segment, error) {
+func (l *Log) rollLocked(base ids.Offset, cfg *Config, nowMs int64) (*logSegment, error) {
 	if err := l.bornLocked(); err != nil {
 		return nil, err
 	}
 	l.mu.asClosed = false
 	old := l.active()
-	if old != nil && old.base == base {
-		return nil, l.fail(fmt.Errorf("%w: segment %d would be made a second time", ErrCorrupt, base))
+	if old != nil && old.Base() == base {
+		return nil, l.fail(fmt.Errorf("%w: segment %d would be made a second time", segment.ErrCorrupt, base))
 	}
 	if old != nil {
 		if err := l.sealLocked(old); err != nil {
@@ -83,7 +83,7 @@ func (l *Log) rollLocked(base ids.Offset, cfg *Config, nowMs int64) (*segment, e
 		return nil, err
 	}
 	segs := *l.segments.Load()
-	if old != nil && old.sizeBytes.Load() == 0 {
+	if old != nil && old.Size() == 0 {
 		// An empty segment whose base is too far below the first offset to hold it.
 		if err := l.dropLocked(segs[len(segs)-1:], nowMs); err != nil {
 			return nil, l.fail(fmt.Errorf("rolling: %w", err))
@@ -91,7 +91,7 @@ func (l *Log) rollLocked(base ids.Offset, cfg *Config, nowMs int64) (*segment, e
 		segs = segs[:len(segs)-1]
 	} else if old != nil {
 		old.indexDirty, old.indexSynced = true, false
-		l.mu.snapshots = append(l.mu.snapshots, l.mu.producers.snapshot(base))
+		l.mu.snapshots = append(l.mu.snapshots, l.mu.producers.Snapshot(base))
 	}
 	segs = append(slices.Clip(segs), seg)
 	l.segments.Store(&segs)
@@ -116,8 +116,8 @@ func (l *Log) skipTo(end ids.Offset) error {
 }
 
 // sealLocked writes what the segment still has in memory and trims its files.
-func (l *Log) sealLocked(seg *segment) error {
-	if err := seg.sealIndexes(l.env.files); err != nil {
+func (l *Log) sealLocked(seg *logSegment) error {
+	if err := seg.SealIndexes(); err != nil {
 		return l.ioError("rolling", err)
 	}
 	l.mu.namesDirty = true // the indexes may just have been made
@@ -128,36 +128,33 @@ func (l *Log) sealLocked(seg *segment) error {
 }
 
 // trimLocked cuts off what was preallocated of a segment, whatever its topic's config says by now.
-func (l *Log) trimLocked(seg *segment) error {
-	h, err := seg.open(l.env.files)
+func (l *Log) trimLocked(seg *logSegment) error {
+	h, err := seg.Open()
 	if err != nil {
 		return err
 	}
-	defer h.release()
+	defer h.Release()
 	size, err := h.Size()
-	if err != nil || size <= seg.sizeBytes.Load() {
+	if err != nil || size <= seg.Size() {
 		return err
 	}
 	seg.dirty = true // its size
-	return h.Truncate(seg.sizeBytes.Load())
+	return h.Truncate(seg.Size())
 }
 
 // createSegmentLocked makes the log file of a new segment. It is not in the list yet.
-func (l *Log) createSegmentLocked(base ids.Offset, cfg *Config, nowMs int64) (*segment, error) {
-	seg := newSegment(l.dir, base)
+func (l *Log) createSegmentLocked(base ids.Offset, cfg *Config, nowMs int64) (*logSegment, error) {
+	seg := l.newSegment(base)
 	seg.resetActive(cfg, nowMs)
-	f, err := l.env.fs.Create(seg.path(logSuffix))
+	var preallocateBytes int64
+	if cfg.Preallocate {
+		preallocateBytes = int64(cfg.SegmentBytes)
+	}
+	h, err := seg.Create(preallocateBytes)
 	if err != nil {
 		return nil, l.ioError("rolling", err)
 	}
-	if cfg.Preallocate {
-		if err := f.Truncate(int64(cfg.SegmentBytes)); err != nil {
-			_ = f.Close()
-			_ = l.env.fs.Remove(seg.path(logSuffix)) // the next try may begin elsewhere
-			return nil, l.ioError("rolling", err)
-		}
-	}
-	l.env.files.put(&seg.file, f, 0).release()
+	h.Release()
 	l.mu.namesDirty = true
 	return seg, nil
 }

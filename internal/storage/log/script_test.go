@@ -11,6 +11,8 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -30,7 +32,7 @@ type script struct {
 	env    *testEnv
 	cfg    Config
 	log    *Log
-	slice  Slice
+	slice  segment.Slice
 	events strings.Builder
 }
 
@@ -240,7 +242,7 @@ func flip(fs vfs.FS, name string, at int64) error {
 	}
 	defer f.Close()
 	var b [1]byte
-	if err := readFull(f, b[:], at); err != nil {
+	if err := fileio.ReadFull(f, b[:], at); err != nil {
 		return err
 	}
 	b[0] = ^b[0]

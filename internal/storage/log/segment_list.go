@@ -9,6 +9,9 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/segment"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // Compaction leaves gaps between segments, so a gap does not prove that a file is lost. A clean stop
@@ -51,14 +54,14 @@ func (d *dataDir) writeSegmentLists(logs []*Log) error {
 		if segs := *l.segments.Load(); len(segs) > 1 {
 			name := l.tp.String()
 			for _, s := range segs {
-				lists.Logs[name] = append(lists.Logs[name], s.base)
+				lists.Logs[name] = append(lists.Logs[name], s.Base())
 			}
 		}
 	}
 	if len(lists.Logs) == 0 {
 		return nil
 	}
-	if err := writeFileAtomic(d.env.fs, d.path, segmentListFile, lists.encode()); !exhausted(err) {
+	if err := vfs.ReplaceFile(d.env.fs, d.path, segmentListFile, lists.encode()); !exhausted(err) {
 		return err
 	}
 	return nil // a full disk still stops cleanly
@@ -69,8 +72,8 @@ func (d *dataDir) readSegmentLists() (map[string][]ids.Offset, error) {
 	if d.shutdownEpoch == nil || !d.has(segmentListFile) {
 		return nil, nil
 	}
-	content, err := readSmallFile(d.env.fs, d.path, segmentListFile, checkpointBytesMax)
-	if err != nil && !isRotten(err) {
+	content, err := fileio.ReadSmallFile(d.env.fs, d.path, segmentListFile, checkpointBytesMax)
+	if err != nil && !fileio.IsContentLost(err) {
 		return nil, err
 	}
 	if lists := decodeSegmentLists(content); lists.BrokerEpoch == *d.shutdownEpoch {
@@ -95,7 +98,7 @@ func (l *Log) checkSegmentList(names []string, opts openOptions) error {
 	var listed []ids.Offset
 	noted := slices.Contains(names, missingFile)
 	if noted {
-		content, err := readLogFile(l.env.fs, l.dir, missingFile, checkpointBytesMax)
+		content, err := fileio.ReadPartitionFile(l.env.fs, l.dir, missingFile, checkpointBytesMax)
 		if err != nil {
 			return err
 		}
@@ -111,12 +114,12 @@ func (l *Log) checkSegmentList(names []string, opts openOptions) error {
 		return nil
 	case !noted:
 		note := segmentLists{Logs: map[string][]ids.Offset{l.tp.String(): listed}}
-		if err := writeFileAtomic(l.env.fs, l.dir, missingFile, note.encode()); err != nil {
+		if err := vfs.ReplaceFile(l.env.fs, l.dir, missingFile, note.encode()); err != nil {
 			l.env.logger.Warn("cannot record that a segment is missing; the next start will not refuse the log", "dir", l.dir, "err", err)
 		}
 	}
 	return fmt.Errorf("%w: segment %s, with offsets %d to %d, is missing; restore it, or accept the loss by removing the file %s beside it",
-		ErrCorruptBelowRecovery, segmentFileName(listed[i], logSuffix), listed[i], listed[i+1]-1, missingFile)
+		ErrCorruptBelowRecovery, segment.FileName(listed[i], segment.LogSuffix), listed[i], listed[i+1]-1, missingFile)
 }
 
 // firstMissing returns the index of the first listed segment that reaches above start and has no file. It leaves
@@ -127,8 +130,8 @@ func firstMissing(listed []ids.Offset, names []string, start ids.Offset) (i int,
 	}
 	present := make([]bool, len(listed))
 	for _, name := range names {
-		base, suffix, ok := parseSegmentFileName(name)
-		if !ok || suffix != logSuffix || base < listed[0] {
+		base, suffix, ok := segment.ParseFileName(name)
+		if !ok || suffix != segment.LogSuffix || base < listed[0] {
 			continue
 		}
 		at, found := slices.BinarySearch(listed, base)

@@ -7,6 +7,9 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/segment"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // A log's manifest lists segments that a crash cannot take away, so a listed segment without a file is lost.
@@ -33,7 +36,7 @@ func decodeManifest(content []byte) []ids.Offset {
 
 func (l *Log) writeManifest(bases []ids.Offset) error {
 	content, _ := json.Marshal(manifest{Version: manifestVersion, Segments: bases}) // no field can fail
-	return writeFileAtomic(l.env.fs, l.dir, manifestFile, content)
+	return vfs.ReplaceFile(l.env.fs, l.dir, manifestFile, content)
 }
 
 // checkManifest reads the manifest, and refuses a log that lacks a segment of it. names are those in its directory.
@@ -44,8 +47,8 @@ func (l *Log) checkManifest(names []string, opts openOptions) error {
 	if opts.foreign { // Apache Kafka has not kept it up to date
 		return l.removeManifest()
 	}
-	content, err := readLogFile(l.env.fs, l.dir, manifestFile, checkpointBytesMax)
-	if err != nil && !isRotten(err) {
+	content, err := fileio.ReadPartitionFile(l.env.fs, l.dir, manifestFile, checkpointBytesMax)
+	if err != nil && !fileio.IsContentLost(err) {
 		return err
 	}
 	listed := decodeManifest(content)
@@ -55,7 +58,7 @@ func (l *Log) checkManifest(names []string, opts openOptions) error {
 	}
 	for i, base := range listed {
 		switch {
-		case present[segmentFileName(base, logSuffix)]:
+		case present[segment.FileName(base, segment.LogSuffix)]:
 			l.listed = append(l.listed, base)
 		case i+1 == len(listed) || listed[i+1] > opts.logStart: // otherwise its records are deleted
 			return missingSegment(base, opts)
@@ -70,7 +73,7 @@ func missingSegment(base ids.Offset, opts openOptions) error {
 		loss = "its records and all later ones"
 	}
 	return fmt.Errorf("%w: segment %s is missing; restore it, or accept the loss of %s by removing the file %s beside it",
-		ErrCorruptBelowRecovery, segmentFileName(base, logSuffix), loss, manifestFile)
+		ErrCorruptBelowRecovery, segment.FileName(base, segment.LogSuffix), loss, manifestFile)
 }
 
 // listable returns the segments to list once they are synced. An empty active segment is not one of
@@ -80,7 +83,7 @@ func (l *Log) listable() segmentList {
 	if len(segs) < 2 || l.env.keepManifests == nil || !l.env.keepManifests() {
 		return nil
 	}
-	if segs[len(segs)-1].sizeBytes.Load() == 0 {
+	if segs[len(segs)-1].Size() == 0 {
 		return segs[:len(segs)-1]
 	}
 	return segs
@@ -90,7 +93,7 @@ func (l *Log) listable() segmentList {
 func basesToList(segs segmentList) (bases []ids.Offset) {
 	for _, s := range segs {
 		if !s.unlisted {
-			bases = append(bases, s.base)
+			bases = append(bases, s.Base())
 		}
 	}
 	return bases
@@ -153,8 +156,8 @@ func (l *Log) unlistLocked(segs segmentList) error {
 	for _, s := range segs {
 		s.unlisted = true
 	}
-	from, to := segs[0].base, segs[len(segs)-1].base
-	if all := *l.segments.Load(); len(all) > 0 && from <= all[0].base {
+	from, to := segs[0].Base(), segs[len(segs)-1].Base()
+	if all := *l.segments.Load(); len(all) > 0 && from <= all[0].Base() {
 		from = 0 // a sync may have listed a cleaned segment just before retention dropped it
 	}
 	kept := slices.DeleteFunc(slices.Clone(l.listed), func(base ids.Offset) bool { return from <= base && base <= to })
@@ -180,7 +183,7 @@ func (l *Log) unlistFailed(doing string, err error) error {
 }
 
 // relist lets the next sync list a segment that was unlisted and has stayed.
-func (l *Log) relist(s *segment) {
+func (l *Log) relist(s *logSegment) {
 	l.checkpointing.Lock()
 	defer l.checkpointing.Unlock()
 	s.unlisted = false

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -32,10 +33,10 @@ func rolledLog(t *testing.T, s *Store) *Log {
 }
 
 // damageWithout cuts the power, removes a segment, and returns what the next start says of the log.
-func damageWithout(t *testing.T, mem *vfs.Mem, lost *segment) error {
+func damageWithout(t *testing.T, mem *vfs.Mem, lost *logSegment) error {
 	t.Helper()
 	disk := mem.CrashClone(vfs.NoUnsynced, 0)
-	if err := disk.Remove(lost.path(logSuffix)); err != nil {
+	if err := disk.Remove(lost.Path(segment.LogSuffix)); err != nil {
 		t.Fatal(err)
 	}
 	s := openedStore(t, crashConfig(disk))
@@ -47,10 +48,10 @@ func damageWithout(t *testing.T, mem *vfs.Mem, lost *segment) error {
 func wantEachMissed(t *testing.T, mem *vfs.Mem, l *Log) {
 	t.Helper()
 	for _, lost := range *l.segments.Load() {
-		if lost.sizeBytes.Load() == 0 {
+		if lost.Size() == 0 {
 			continue
 		}
-		name := segmentFileName(lost.base, logSuffix)
+		name := segment.FileName(lost.Base(), segment.LogSuffix)
 		if err := damageWithout(t, mem, lost); !errors.Is(err, ErrCorruptBelowRecovery) || !strings.Contains(err.Error(), name+" is missing") {
 			t.Errorf("without %s the damage is %v", name, err)
 		}
@@ -60,8 +61,8 @@ func wantEachMissed(t *testing.T, mem *vfs.Mem, l *Log) {
 func TestSegmentMissingAfterACrashIsDamage(t *testing.T) {
 	for name, change := range map[string]func(*Log, segmentList) error{
 		"rolled":    func(*Log, segmentList) error { return nil },
-		"retained":  func(l *Log, segs segmentList) error { return l.AdvanceStart(segs[2].base) },
-		"truncated": func(l *Log, segs segmentList) error { return l.TruncateTo(segs[2].base + 1) },
+		"retained":  func(l *Log, segs segmentList) error { return l.AdvanceStart(segs[2].Base()) },
+		"truncated": func(l *Log, segs segmentList) error { return l.TruncateTo(segs[2].Base() + 1) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			mem := vfs.NewMem()
@@ -89,9 +90,9 @@ func TestSegmentMissingAfterACrashIsDamage(t *testing.T) {
 
 func TestNoCrashMakesASegmentLookMissing(t *testing.T) {
 	for name, change := range map[string]func(*Log, segmentList) error{
-		"retention":       func(l *Log, segs segmentList) error { return l.AdvanceStart(segs[2].base) },
+		"retention":       func(l *Log, segs segmentList) error { return l.AdvanceStart(segs[2].Base()) },
 		"all deleted":     func(l *Log, _ segmentList) error { return l.AdvanceStart(l.EndOffset()) },
-		"truncation":      func(l *Log, segs segmentList) error { return l.TruncateTo(segs[1].base) },
+		"truncation":      func(l *Log, segs segmentList) error { return l.TruncateTo(segs[1].Base()) },
 		"starting higher": func(l *Log, _ segmentList) error { return l.TruncateFullyAndStartAt(1000) },
 		"starting at 0":   func(l *Log, _ segmentList) error { return l.TruncateFullyAndStartAt(0) },
 		"compaction": func(l *Log, segs segmentList) error {
@@ -145,7 +146,7 @@ func TestLossOfAListedSegmentCanBeUndoneOrAccepted(t *testing.T) {
 		s := openedStore(t, withManifests(crashConfig(mem)))
 		l := rolledLog(t, s)
 		s.checkpointRecoveryPoints()
-		want, end, path := contentOf(l), l.EndOffset(), (*l.segments.Load())[1].path(logSuffix)
+		want, end, path := contentOf(l), l.EndOffset(), (*l.segments.Load())[1].Path(segment.LogSuffix)
 		killed(s)
 		err := mem.Rename(path, "/backup")
 		s = openedStore(t, crashConfig(mem))

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -57,18 +58,18 @@ func TestOpenWhileTheSegmentChanges(t *testing.T) {
 			l := e.create(crashLogConfig())
 			appendValues(t, l, "a", "b", "c", "d")
 			l.SetHighWatermark(2)
-			l.env.files.drop(&l.active().file)
+			l.active().CloseFiles()
 			change := func() { c.change(t, l) }
 			if c.after {
 				fs.after = change
 			} else {
 				fs.before = change
 			}
-			h, err := l.active().open(l.env.files)
+			h, err := l.active().Open()
 			if err != nil {
 				t.Fatal(err)
 			}
-			h.release()
+			h.Release()
 			if fs.before != nil || fs.after != nil {
 				t.Error("nothing was opened")
 			}
@@ -127,8 +128,9 @@ func TestTimeIndexOvertakenByTruncation(t *testing.T) {
 		fs.before = nil
 		truncateToTwo(t, l)
 	}
-	if ts, last, err := l.segmentTimes((*l.segments.Load())[0]); err != nil || ts != 1001 || last != 1 || l.EndOffset() != 2 {
-		t.Errorf("%d at offset %d, %v; the log ends at %d", ts, last, err, l.EndOffset())
+	newest, err := l.segmentTimes((*l.segments.Load())[0])
+	if err != nil || newest.Timestamp != 1001 || newest.Offset != 1 || l.EndOffset() != 2 {
+		t.Errorf("%d at offset %d, %v; the log ends at %d", newest.Timestamp, newest.Offset, err, l.EndOffset())
 	}
 }
 
@@ -138,15 +140,15 @@ func TestOpenAShorterSegment(t *testing.T) {
 	l := e.create(crashLogConfig())
 	appendValues(t, l, "a", "b")
 	l.SetHighWatermark(2)
-	l.env.files.drop(&l.active().file)
-	f, err := e.fs.OpenExisting(l.active().path(logSuffix))
+	l.active().CloseFiles()
+	f, err := e.fs.OpenExisting(l.active().Path(segment.LogSuffix))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(f.Truncate(10), f.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Read(0, 2, 1<<20, true); !errors.Is(err, ErrCorrupt) {
+	if _, err := l.Read(0, 2, 1<<20, true); !errors.Is(err, segment.ErrCorrupt) {
 		t.Errorf("%v", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -48,7 +49,7 @@ func OpenOne(cfg OneConfig) (*Log, io.Closer, error) {
 	o.commit = newGroupCommit(cfg.FS, cfg.Dir, o.fail)
 	env := &logEnv{
 		fs:        cfg.FS,
-		files:     newFileCache(cfg.FS, standaloneFilesMax),
+		files:     segment.NewFileCache(cfg.FS, standaloneFilesMax),
 		logger:    cfg.Logger,
 		sync:      logCommit{groupCommit: o.commit},
 		rescanned: true,

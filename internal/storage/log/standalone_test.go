@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -75,7 +76,7 @@ func TestOpenOneIsStrict(t *testing.T) {
 		before := readTestFile(t, mem, name)
 		cfg := oneConfig(mem, "/")
 		cfg.SyncedTo = 3
-		if _, _, err := OpenOne(cfg); !errors.Is(err, ErrCorrupt) {
+		if _, _, err := OpenOne(cfg); !errors.Is(err, segment.ErrCorrupt) {
 			t.Fatal(err)
 		}
 		if readTestFile(t, mem, name) != before {
@@ -115,7 +116,7 @@ func TestOpenOneIsStrict(t *testing.T) {
 		mem, batch := build(t)
 		flip(t, mem, 2*batch-1)
 		before := readTestFile(t, mem, name)
-		if _, _, err := OpenOne(oneConfig(mem, "/")); !errors.Is(err, ErrCorrupt) {
+		if _, _, err := OpenOne(oneConfig(mem, "/")); !errors.Is(err, segment.ErrCorrupt) {
 			t.Fatal(err)
 		}
 		if readTestFile(t, mem, name) != before { // its indexes may have been made again

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // Store manages the data directories of one broker (Kafka's log directories: the entries of
@@ -52,7 +53,7 @@ import (
 // directory's group commit and stale cleanup, run only while they have work.
 type Store struct {
 	cfg   StoreConfig
-	files *fileCache
+	files *segment.FileCache
 	dirs  []*dataDir // cfg.Dirs in order, then the metadata directory if it is separate
 
 	found  []*Log // the logs that Open found; cleared by Start
@@ -213,7 +214,7 @@ func (s *Store) metadataDir() *dataDir {
 
 // LendFiles lends n more of the OpenFilesMax file descriptors to the caller, and closes idle files
 // to make up for them. A negative n returns descriptors.
-func (s *Store) LendFiles(n int) { s.files.lend(n) }
+func (s *Store) LendFiles(n int) { s.files.Lend(n) }
 
 // DirInfo describes a data directory.
 type DirInfo struct {

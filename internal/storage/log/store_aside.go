@@ -13,6 +13,8 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/aside"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 const (
@@ -98,7 +100,7 @@ func (d *dataDir) setAside(tp ids.TopicPartition) error {
 func (d *dataDir) writeAsideInfo(tp ids.TopicPartition, note asideInfo) {
 	content, err := json.Marshal(note)
 	if err == nil {
-		err = writeFileAtomic(d.env.fs, filepath.Join(d.path, tp.String()), asideFile, content)
+		err = vfs.ReplaceFile(d.env.fs, filepath.Join(d.path, tp.String()), asideFile, content)
 	}
 	if err != nil {
 		d.store.cfg.Logger.Warn("cannot record why a replica is set aside", "partition", tp.String(), "err", err)
@@ -115,7 +117,7 @@ func (d *dataDir) registerAside(name string) {
 		EndOffset:   ids.NoOffset,
 		Reason:      "another topic needed the name of its directory",
 	}
-	if content, err := readSmallFile(d.env.fs, path, asideFile, asideFileBytesMax); err == nil {
+	if content, err := fileio.ReadSmallFile(d.env.fs, path, asideFile, asideFileBytesMax); err == nil {
 		var read asideInfo
 		if json.Unmarshal(content, &read) == nil && read.Version == asideFileVersion {
 			note = read

@@ -12,6 +12,8 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/compact"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -39,13 +41,13 @@ func compactedLog(t *testing.T, mem *vfs.Mem) (s *Store, content string) {
 	for n := range 60 {
 		appendValues(t, l, fmt.Sprint(n, strings.Repeat(".", 100)))
 	}
-	if err := l.AdvanceStart((*l.segments.Load())[2].base); err != nil {
+	if err := l.AdvanceStart((*l.segments.Load())[2].Base()); err != nil {
 		t.Fatal(err)
 	}
-	emptied := (*l.segments.Load())[2].base
+	emptied := (*l.segments.Load())[2].Base()
 	closedStore(t, s)
-	for _, suffix := range segmentSuffixes {
-		_ = mem.Remove("/a/t-0/" + segmentFileName(emptied, suffix)) // not each is there
+	for _, suffix := range segment.Suffixes {
+		_ = mem.Remove("/a/t-0/" + segment.FileName(emptied, suffix)) // not each is there
 	}
 	forgetSegmentLists(t, mem)
 	s = openedStore(t, crashConfig(mem))
@@ -109,21 +111,21 @@ func TestDamageInACopiedLogIsNoTornTail(t *testing.T) {
 			segs := *s.Log(tp).segments.Load()
 			closedStore(t, s)
 			copyTestDir(t, mem, "/a/t-0", "/new/t-0")
-			file := "/new/t-0/" + segmentFileName(segs[len(segs)-1-behind].base, logSuffix)
+			file := "/new/t-0/" + segment.FileName(segs[len(segs)-1-behind].Base(), segment.LogSuffix)
 			content := []byte(readTestFile(t, mem, file))
 			content[record.HeaderBytes]++
 			writeTestFile(t, mem, file, string(content))
 			for range 2 {
 				s := openedStore(t, storeConfig(mem, "/new"))
-				if err := s.Damaged()[tp]; !errors.Is(err, ErrCorrupt) {
+				if err := s.Damaged()[tp]; !errors.Is(err, segment.ErrCorrupt) {
 					t.Errorf("damage is %v", err)
 				}
 				closedStore(t, s)
 			}
 			for _, s := range segs {
-				name := segmentFileName(s.base, logSuffix)
-				if size := len(readTestFile(t, mem, "/new/t-0/"+name)); int64(size) != s.sizeBytes.Load() {
-					t.Errorf("%s has %d bytes left of %d", name, size, s.sizeBytes.Load())
+				name := segment.FileName(s.Base(), segment.LogSuffix)
+				if size := len(readTestFile(t, mem, "/new/t-0/"+name)); int64(size) != s.Size() {
+					t.Errorf("%s has %d bytes left of %d", name, size, s.Size())
 				}
 			}
 		})
@@ -148,7 +150,7 @@ func TestTornTailOfACopiedLog(t *testing.T) {
 	s.checkpointRecoveryPoints()
 	killed(s)
 	copyTestDir(t, mem, "/a/t-0", "/new/t-0")
-	if err := flip(mem, "/new/t-0/"+segmentFileName(0, logSuffix), torn+record.HeaderBytes); err != nil {
+	if err := flip(mem, "/new/t-0/"+segment.FileName(0, segment.LogSuffix), torn+record.HeaderBytes); err != nil {
 		t.Fatal(err)
 	}
 	s = openedStore(t, storeConfig(mem, "/new"))
@@ -205,8 +207,8 @@ func TestPartialCleaningKeepsLateGaps(t *testing.T) {
 	segs := *l.segments.Load()
 	emptied := segs[len(segs)-3]
 	closedStore(t, s)
-	for _, suffix := range segmentSuffixes {
-		_ = mem.Remove(emptied.path(suffix)) // not each is there
+	for _, suffix := range segment.Suffixes {
+		_ = mem.Remove(emptied.Path(suffix)) // not each is there
 	}
 	forgetSegmentLists(t, mem)
 	s = openedStore(t, compactStoreConfig(mem))
@@ -214,8 +216,8 @@ func TestPartialCleaningKeepsLateGaps(t *testing.T) {
 	want := contentOf(l)
 	l.SetHighWatermark(l.EndOffset())
 	limits := plenty()
-	limits.mapBytes = 10 * keyEntryBytes
-	if stats, cleaned, err := cleanOnce(l, limits); err != nil || !cleaned || stats.to >= emptied.base {
+	limits.mapBytes = 10 * compact.KeyEntryBytes
+	if stats, cleaned, err := cleanOnce(l, limits); err != nil || !cleaned || stats.to >= emptied.Base() {
 		t.Fatalf("cleaned %v up to %d: %v", cleaned, stats.to, err)
 	}
 	killed(s)
@@ -263,7 +265,7 @@ func TestOldMessageFormatIsRefused(t *testing.T) {
 		"a tail that ends early":    {0, string(batch) + oldEntry(1, 1, "x")[:30], false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			mem, file := vfs.NewMem(), "/a/t-0/"+segmentFileName(test.base, logSuffix)
+			mem, file := vfs.NewMem(), "/a/t-0/"+segment.FileName(test.base, segment.LogSuffix)
 			closedStore(t, openedStore(t, storeConfig(mem, "/a")))
 			writeTestFile(t, mem, file, test.content)
 			if !test.clean {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -543,10 +544,10 @@ func TestLostFirstSegmentStaysGone(t *testing.T) {
 	for n := 0; len(*l.segments.Load()) < 2; n++ {
 		appendValues(t, l, fmt.Sprint("old ", n, strings.Repeat(".", 400)))
 	}
-	base := int((*l.segments.Load())[1].base)
+	base := int((*l.segments.Load())[1].Base())
 	killed(s)
-	for _, suffix := range []string{logSuffix, indexSuffix, timeIndexSuffix} {
-		if err := mem.Remove("/a/t-0/" + segmentFileName(0, suffix)); err != nil {
+	for _, suffix := range []string{segment.LogSuffix, segment.IndexSuffix, segment.TimeIndexSuffix} {
+		if err := mem.Remove("/a/t-0/" + segment.FileName(0, suffix)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -645,7 +646,7 @@ func cutDuringTruncation(t *testing.T, mem *vfs.Mem, fault *vfs.Fault, s *Store)
 	s.dirs[0].commit.wait() // the syncs that rolls have asked for
 	before := contentOf(l)
 	disks := cutDuring(mem, fault, func() {
-		if err := l.TruncateTo((*l.segments.Load())[3].base + 1); err != nil {
+		if err := l.TruncateTo((*l.segments.Load())[3].Base() + 1); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -715,7 +716,7 @@ func TestDamageInDeletedRecords(t *testing.T) {
 	if _, err := l.syncFiles(); err != nil || l.AdvanceStart(14) != nil || e.recovery != 10 {
 		t.Fatalf("recovery point %d, %v", e.recovery, err)
 	}
-	size, segment := l.SizeBytes(), l.active().path(logSuffix)
+	size, path := l.SizeBytes(), l.active().Path(segment.LogSuffix)
 	l.closeAbrupt()
 	for at := range synced {
 		if at >= last && at < last+offsetAndSizeBytes {
@@ -723,12 +724,12 @@ func TestDamageInDeletedRecords(t *testing.T) {
 		}
 		after := newTestEnv(t, mem.CrashClone(vfs.NoUnsynced, 0))
 		after.start, after.recovery = e.start, e.recovery
-		if err := flip(after.fs, segment, at); err != nil {
+		if err := flip(after.fs, path, at); err != nil {
 			t.Fatal(err)
 		}
 		l, err := after.open(cfg, false)
 		if errors.Is(err, ErrCorruptBelowRecovery) && at >= last {
-			if info, err := after.fs.Stat(segment); err != nil || info.Size() != size {
+			if info, err := after.fs.Stat(path); err != nil || info.Size() != size {
 				t.Errorf("byte %d: the refused log was changed: %v", at, err)
 			}
 			continue

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -164,7 +165,7 @@ func TestDroppedSegmentsGoAfterTheirDelay(t *testing.T) {
 		if err := l.AdvanceStart(2); err != nil {
 			t.Fatal(err)
 		}
-		left := func() int { return strings.Count(tree(t, mem, "/a/t-0"), deletedSuffix) }
+		left := func() int { return strings.Count(tree(t, mem, "/a/t-0"), segment.DeletedSuffix) }
 		if time.Sleep(50 * time.Second); left() == 0 {
 			t.Error("the files went before their delay was over")
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -180,7 +181,7 @@ func writeTestFile(t testing.TB, fsys vfs.FS, name, content string) {
 
 func readTestFile(t testing.TB, fsys vfs.FS, name string) string {
 	t.Helper()
-	b, err := readSmallFile(fsys, filepath.Dir(name), filepath.Base(name), 1<<30)
+	b, err := fileio.ReadSmallFile(fsys, filepath.Dir(name), filepath.Base(name), 1<<30)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,9 +1,12 @@
 package log
 
 import (
+	"encoding/binary"
+	"slices"
 	"testing"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -32,8 +35,8 @@ func TestRecoveryPointHasItsIndexesNamed(t *testing.T) {
 		t.Fatal("the recovery point is not 2:", m, err)
 	}
 	for _, base := range []ids.Offset{0, 1} {
-		for _, suffix := range []string{logSuffix, indexSuffix, timeIndexSuffix} {
-			if _, err := cut.Stat("/d/t-0/" + segmentFileName(base, suffix)); err != nil {
+		for _, suffix := range []string{segment.LogSuffix, segment.IndexSuffix, segment.TimeIndexSuffix} {
+			if _, err := cut.Stat("/d/t-0/" + segment.FileName(base, suffix)); err != nil {
 				t.Error(err)
 			}
 		}
@@ -60,7 +63,7 @@ func TestTimeIndexThatEndsBeforeTheOffsetIndex(t *testing.T) {
 		if _, err := l.syncFiles(); err != nil {
 			t.Fatal(err)
 		}
-		times, err := mem.OpenExisting(l.dir + "/" + segmentFileName(0, timeIndexSuffix))
+		times, err := mem.OpenExisting(l.dir + "/" + segment.FileName(0, segment.TimeIndexSuffix))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -97,49 +100,38 @@ func TestIndexOfAppendsOfSeveralBatches(t *testing.T) {
 			positions = append(positions, l.SizeBytes())
 			last := int(mustAppend(t, l, batch(int64(1000+i), records, 10)).LastOffset)
 			if i%together == together-1 {
-				e := offsetEntry{uint32(last - c.gone), uint32(positions[i+1-together])}.encode()
-				kafkas = append(kafkas, e[:]...)
+				kafkas = append(kafkas, offsetEntry(uint32(last-c.gone), uint32(positions[i+1-together]))...)
 			}
 		}
 		if c.sealed {
 			seal(t, l)
 		}
 		env.closeClean(l)
-		if err := mem.Remove(l.dir + "/" + segmentFileName(0, indexSuffix)); err != nil {
+		if err := mem.Remove(l.dir + "/" + segment.FileName(0, segment.IndexSuffix)); err != nil {
 			t.Fatal(err)
 		}
-		writeTestFile(t, mem, l.dir+"/"+segmentFileName(0, indexSuffix), string(kafkas))
+		writeTestFile(t, mem, l.dir+"/"+segment.FileName(0, segment.IndexSuffix), string(kafkas))
 		l = env.mustOpen(cfg, true)
 		mustAppend(t, l, batch(2000, 1, 10))
 		seg := (*l.segments.Load())[0]
-		if err := seg.flushIndexes(env.files); err != nil {
+		if err := seg.FlushIndexes(); err != nil {
 			t.Fatal(err)
 		}
-		if n, err := seg.leadingOffsets(env.files, int64(l.EndOffset())); err != nil || n != seg.offsets.count() {
-			t.Errorf("%+v: %d of %d entries rise: %v", c, n, seg.offsets.count(), err)
-		}
-		h, err := seg.open(env.files)
+		wantRisingOffsetIndex(t, l, seg)
+		h, err := seg.Open()
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer h.release()
-		sc := newHeaderScan(h, seg.sizeBytes.Load())
-		defer sc.free()
+		defer h.Release()
+		sc := segment.NewScanner(h, seg.Size())
+		defer sc.Close()
 		for o := range batches * records {
-			want := int64(0)
-			if entries := (o + 1 + c.gone) / (together * records); entries > 0 {
-				want = positions[entries*together-1]
-			}
-			if from, err := seg.indexFloor(sc, env.files, ids.Offset(o)); err != nil || from != want {
-				t.Errorf("%+v: offset %d is looked for from byte %d on, want %d: %v", c, o, from, want, err)
-			}
-			if at, err := seg.seek(sc, env.files, new(placeTable), ids.Offset(o)); err != nil || at != positions[o/records] {
+			seg.ForgetPositions()
+			if at, err := seg.PositionOf(sc, ids.Offset(o)); err != nil || at != positions[o/records] {
 				t.Errorf("%+v: offset %d is found at byte %d, not %d: %v", c, o, at, positions[o/records], err)
 			}
 		}
-		if at, ok := seg.indexFloorPosition(sc, env.files, positions[together]); !ok || at != positions[together] {
-			t.Errorf("%+v: an entry is at byte %d, not %d: %v", c, at, positions[together], ok)
-		}
+
 		within := ids.Offset(2*together*records - 1) // where a batch has its last record
 		if err := l.TruncateTo(within); err != nil || l.EndOffset() != within-1 {
 			t.Errorf("%+v: cut at offset %d the log ends at %d: %v", c, within, l.EndOffset(), err)
@@ -159,12 +151,35 @@ func TestZerosAreNoIndexEntry(t *testing.T) {
 	l = env.mustOpen(DefaultConfig(), false)
 	env.recovery = l.recoveryPoint()
 	l.closeAbrupt()
-	writeTestFile(t, mem, l.dir+"/"+segmentFileName(0, indexSuffix), string(make([]byte, offsetEntryBytes)))
+	writeTestFile(t, mem, l.dir+"/"+segment.FileName(0, segment.IndexSuffix), string(make([]byte, offsetEntryBytes)))
 	l = env.mustOpen(DefaultConfig(), false)
 	if err := l.TruncateTo(1); err != nil {
 		t.Fatal(err)
 	}
 	if o, _, _, found, err := l.OffsetForTimestamp(1000, 1); o != 0 || !found || err != nil {
 		t.Errorf("the record at 0 is found at %d, %v", o, err)
+	}
+}
+
+// wantRisingOffsetIndex checks that the entries of a segment's flushed offset index strictly
+// increase and point into the log.
+func wantRisingOffsetIndex(t *testing.T, l *Log, seg *logSegment) {
+	t.Helper()
+	indexBytes, _, err := seg.IndexSizes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	content, err := vfs.ReadFile(l.env.fs, seg.Path(segment.IndexSuffix), 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lastOffset, lastPosition := int64(-1), int64(-1)
+	for e := range slices.Chunk(content[:indexBytes], offsetEntryBytes) {
+		offset, position := int64(binary.BigEndian.Uint32(e)), int64(binary.BigEndian.Uint32(e[4:]))
+		if offset <= lastOffset || position <= lastPosition || offset+position == 0 ||
+			offset >= int64(l.EndOffset()) || position >= seg.Size() {
+			t.Errorf("entry (%d, %d) follows (%d, %d)", offset, position, lastOffset, lastPosition)
+		}
+		lastOffset, lastPosition = offset, position
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // ledgerFile holds the custody.Ledger of a data directory.
@@ -24,7 +26,7 @@ func (d *dataDir) readLedger() ([]byte, error) {
 	if !d.has(ledgerFile) {
 		return nil, nil
 	}
-	return readSmallFile(d.env.fs, d.path, ledgerFile, checkpointBytesMax)
+	return fileio.ReadSmallFile(d.env.fs, d.path, ledgerFile, checkpointBytesMax)
 }
 
 // WriteLedger replaces the ledger of a data directory, if it is online. This syncs the directory,
@@ -34,7 +36,7 @@ func (s *Store) WriteLedger(id ids.DirectoryID, content []byte) error {
 	if d == nil {
 		return nil
 	}
-	if err := writeFileAtomic(d.env.fs, d.path, ledgerFile, content); err != nil {
+	if err := vfs.ReplaceFile(d.env.fs, d.path, ledgerFile, content); err != nil {
 		return d.handleWriteError(fmt.Errorf("writing %s: %w", ledgerFile, err))
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -39,14 +40,14 @@ func TestMissingSegmentIsDamage(t *testing.T) {
 	for lost := range 2 {
 		for _, restored := range []bool{true, false} {
 			mem, s, segs := segmented(t)
-			want, path := contentOf(s.Log(tp)), segs[lost].path(logSuffix)
+			want, path := contentOf(s.Log(tp)), segs[lost].Path(segment.LogSuffix)
 			closedStore(t, s)
 			if err := mem.Rename(path, "/backup"); err != nil {
 				t.Fatal(err)
 			}
 			for range 2 { // the second start has no list
 				s = openedStore(t, crashConfig(mem))
-				if err := s.Damaged()[tp]; !errors.Is(err, ErrCorruptBelowRecovery) || !strings.Contains(err.Error(), segmentFileName(segs[lost].base, logSuffix)) {
+				if err := s.Damaged()[tp]; !errors.Is(err, ErrCorruptBelowRecovery) || !strings.Contains(err.Error(), segment.FileName(segs[lost].Base(), segment.LogSuffix)) {
 					t.Fatalf("without segment %d the damage is %v", lost, err)
 				}
 				closedStore(t, s)
@@ -73,12 +74,12 @@ func TestGapAfterACrashIsReported(t *testing.T) {
 	for lost := range 2 {
 		mem, s, segs := segmented(t)
 		killed(s)
-		if err := mem.Remove(segs[lost].path(logSuffix)); err != nil {
+		if err := mem.Remove(segs[lost].Path(segment.LogSuffix)); err != nil {
 			t.Fatal(err)
 		}
 		s = openedStore(t, crashConfig(mem))
 		l := s.Log(partition("t", 0))
-		if gap, found := l.UnexplainedGap(); !found || gap != (Gap{From: segs[lost].base, To: segs[lost+1].base}) {
+		if gap, found := l.UnexplainedGap(); !found || gap != (Gap{From: segs[lost].Base(), To: segs[lost+1].Base()}) {
 			t.Errorf("without segment %d: %+v, %v", lost, gap, found)
 		}
 		compacted := crashLogConfig()

@@ -12,6 +12,9 @@ import (
 	"syscall"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/epoch"
+	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // unreadableMax is how many logs in a data directory may hit I/O errors at startup before the whole
@@ -39,7 +42,7 @@ func NewStore(cfg StoreConfig) (*Store, error) {
 	if len(cfg.Dirs) == 0 {
 		return nil, errors.New("log.dirs is empty")
 	}
-	s := &Store{cfg: cfg, files: newFileCache(cfg.FS, cfg.OpenFilesMax)}
+	s := &Store{cfg: cfg, files: segment.NewFileCache(cfg.FS, cfg.OpenFilesMax)}
 	s.housekeeping.wake = make(chan struct{}, 1)
 	s.cleaner = newLogCleaner(s)
 	s.mu.logs = make(map[ids.TopicPartition]*Log)
@@ -220,7 +223,7 @@ func (d *dataDir) open(ctx context.Context) (rejected bool, err error) {
 	for i, c := range d.checkpoints() {
 		offsets[i], err = c.read()
 		if err != nil {
-			return errors.Is(err, errDamagedFile), err
+			return errors.Is(err, fileio.ErrDamaged), err
 		}
 	}
 	d.shutdownEpoch, err = d.readCleanShutdown()
@@ -339,7 +342,7 @@ func (d *dataDir) checkReadable() error {
 		return nil
 	}
 	for _, l := range others {
-		if errors.Is(l.err, errUnreadable) {
+		if errors.Is(l.err, fileio.ErrUnreadable) {
 			// l.err is not wrapped, so that the result is not mistaken for log damage.
 			return fmt.Errorf("no log can be read: %w: %v", syscall.EIO, l.err)
 		}
@@ -388,9 +391,9 @@ func (d *dataDir) openPartition(tp ids.TopicPartition, opts openOptions) {
 		s.mu.logs[tp] = l
 		s.mu.Unlock()
 		d.failIfOffline(l)
-	case errors.Is(err, ErrCorrupt) || errors.Is(err, errDamagedFile) || errors.Is(err, errUnreadable) && d.unreadable.Add(1) <= unreadableMax:
-		if !errors.Is(err, ErrCorrupt) {
-			err = fmt.Errorf("%w: %w", ErrCorrupt, err)
+	case errors.Is(err, segment.ErrCorrupt) || errors.Is(err, fileio.ErrDamaged) || errors.Is(err, fileio.ErrUnreadable) && d.unreadable.Add(1) <= unreadableMax:
+		if !errors.Is(err, segment.ErrCorrupt) {
+			err = fmt.Errorf("%w: %w", segment.ErrCorrupt, err)
 		}
 		s.cfg.Logger.Error("partition is offline: its log is damaged. Restore its directory from a backup or another replica, or delete the topic",
 			"dir", dir, "cause", err)
@@ -405,10 +408,10 @@ func (d *dataDir) openPartition(tp ids.TopicPartition, opts openOptions) {
 // topicIDOf reads the topic id of a partition directory. It returns zero if the id is unknown.
 func (d *dataDir) topicIDOf(dir string, opts openOptions) (ids.TopicID, error) {
 	id, _, err := readPartitionMetadata(d.env.fs, dir)
-	if !errors.Is(err, errDamagedFile) || d.clean || opts.isListed() {
+	if !errors.Is(err, fileio.ErrDamaged) || d.clean || opts.isListed() {
 		return id, err
 	}
-	if c, _, unread := readEpochCache(d.env.fs, dir); unread != nil || len(c.entries) > 0 {
+	if c, _, unread := epoch.Read(d.env.fs, dir); unread != nil || c.Len() > 0 {
 		return id, err // the log has been checkpointed before, so the damage is real
 	}
 	// The first sync of a log covers partition.metadata, so no record was ever acknowledged as

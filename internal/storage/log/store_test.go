@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -18,6 +20,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -656,7 +659,7 @@ func TestIdlePartitionsAreLight(t *testing.T) {
 		if got := runtime.NumGoroutine(); got > goroutines {
 			t.Errorf("%s: %d goroutines more", what, got-goroutines)
 		}
-		if got := s.files.open(); got > files {
+		if got := s.files.Len(); got > files {
 			t.Errorf("%s: %d open files", what, got)
 		}
 	}
@@ -703,7 +706,13 @@ func TestIdleFilesAreClosed(t *testing.T) {
 	})
 }
 
-func isOpen(l *Log) bool { return (*l.segments.Load())[0].file.handle.Load() != nil }
+// isOpen reports whether the file cache holds the log file of the first segment. It looks at the
+// field directly, because any call that could find out would count as a use of the file.
+func isOpen(l *Log) bool {
+	first := reflect.ValueOf((*l.segments.Load())[0].Segment).Elem()
+	handle := first.FieldByName("file").FieldByName("handle").Addr().UnsafePointer()
+	return (*atomic.Pointer[segment.Handle])(handle).Load() != nil
+}
 
 func heapBytes() uint64 {
 	runtime.GC()
@@ -786,7 +795,7 @@ func TestWhatACleanCloseVouchesFor(t *testing.T) {
 // TestIndexMadeAgainIsCut: an index that a crash had taken the name of is made again by the next start, and one power cut more leaves none
 // that is believed and not whole.
 func TestIndexMadeAgainIsCut(t *testing.T) {
-	for _, gone := range []string{indexSuffix, timeIndexSuffix} {
+	for _, gone := range []string{segment.IndexSuffix, segment.TimeIndexSuffix} {
 		mem := vfs.NewMem()
 		s := openedStore(t, storeConfig(mem, "/a"))
 		cfg := DefaultConfig()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -76,7 +77,7 @@ func (f *kindsFile) Sync() error {
 }
 
 func (f *kindsFile) ReadAt(p []byte, off int64) (int, error) {
-	if filepath.Ext(f.name) == logSuffix {
+	if filepath.Ext(f.name) == segment.LogSuffix {
 		f.fs.logRead.Add(int64(len(p)))
 	}
 	return f.File.ReadAt(p, off)
@@ -91,13 +92,13 @@ func TestEveryKindOfSyncIsNeeded(t *testing.T) {
 		write  func(t *testing.T, s *Store)
 		judge  func(s *Store, fsys *kindsFS) error
 	}{
-		{indexSuffix, false, writeManyBatches, findNear},
-		{producerSnapshotSuffix, false, writeThenDelete, knowDeleted},
-		{indexSuffix + cleanedSuffix, false, writeThenCompact, findNear},
-		{timeIndexSuffix + cleanedSuffix, false, writeThenCompact, findTimes},
-		{indexSuffix, true, writeThenMove, findNear},
-		{timeIndexSuffix, true, writeThenMove, findTimes},
-		{producerSnapshotSuffix, true, moveThenDelete, knowDeleted},
+		{segment.IndexSuffix, false, writeManyBatches, findNear},
+		{segment.SnapshotSuffix, false, writeThenDelete, knowDeleted},
+		{segment.IndexSuffix + segment.CleanedSuffix, false, writeThenCompact, findNear},
+		{segment.TimeIndexSuffix + segment.CleanedSuffix, false, writeThenCompact, findTimes},
+		{segment.IndexSuffix, true, writeThenMove, findNear},
+		{segment.TimeIndexSuffix, true, writeThenMove, findTimes},
+		{segment.SnapshotSuffix, true, moveThenDelete, knowDeleted},
 	} {
 		name := kind.suffix[1:]
 		if kind.future {
@@ -161,7 +162,7 @@ func writeManyBatches(t *testing.T, s *Store) {
 
 // findNear: neither the next start nor a lookup walks through a segment that is closed and synced.
 func findNear(s *Store, fsys *kindsFS) error {
-	const nearBytes = 4 * windowBytes
+	const nearBytes = 4 * 4096 // four reads of a header scan
 	if n := fsys.logRead.Load(); n > nearBytes {
 		return fmt.Errorf("the start read %d bytes of segments", n)
 	}
@@ -190,7 +191,7 @@ func writeThenDelete(t *testing.T, s *Store) {
 	if err := l.AdvanceStart(10); err != nil {
 		t.Fatal(err)
 	}
-	if (*l.segments.Load())[0].base == 0 {
+	if (*l.segments.Load())[0].Base() == 0 {
 		t.Fatal("the first segment is still there")
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/epoch"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // TruncateTo removes the records from offset o on, and with them the whole batch that o may
@@ -42,9 +45,9 @@ func (l *Log) TruncateTo(o ids.Offset) error {
 func (l *Log) dropUnwrittenEpochs() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mu.epochs.truncateFromEnd(l.EndOffset()) {
+	if l.mu.epochs.TruncateFromEnd(l.EndOffset()) {
 		l.mu.epochsChanged = l.mu.born
-		l.latestEpoch.Store(int32(l.mu.epochs.latest()))
+		l.latestEpoch.Store(int32(l.mu.epochs.Latest()))
 	}
 }
 
@@ -107,7 +110,7 @@ func (l *Log) halfWay(err error) error {
 	if err == nil || l.Err() != nil {
 		return err
 	}
-	return l.damaged(fmt.Errorf("%w: a truncation failed partway: %v", ErrCorrupt, err)) // not to be taken for one that passes
+	return l.damaged(fmt.Errorf("%w: a truncation failed partway: %v", segment.ErrCorrupt, err)) // not to be taken for one that passes
 }
 
 // forgetCleaned lets what follows o count as dirty, in the checkpoint too before the log gets shorter: what is appended then would
@@ -167,7 +170,7 @@ func (l *Log) clearLoneEpochs() error {
 	if !lone {
 		return nil
 	}
-	if err := new(epochCache).write(l.env.fs, l.dir); err != nil {
+	if err := new(epoch.Cache).Write(l.env.fs, l.dir); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -207,10 +210,10 @@ func (l *Log) truncate(o ids.Offset) (nothingLeft bool, err error) {
 	if n < 0 { // retention has been faster
 		return true, nil
 	}
-	if err := l.forgetCleaned(segs[n].base); err != nil {
+	if err := l.forgetCleaned(segs[n].Base()); err != nil {
 		return false, err
 	}
-	if err := l.lowerRecovery(segs[n].base); err != nil {
+	if err := l.lowerRecovery(segs[n].Base()); err != nil {
 		return false, err
 	}
 	if err := l.unlist(segs[n:]); err != nil { // segs[n] too, which may become empty
@@ -251,11 +254,11 @@ func (l *Log) cut(o ids.Offset) (nothingLeft bool, err error) {
 
 // findCutLocked returns where in a segment the log is to be cut, and where it then ends. What the
 // segment knows of itself is that of this place when it returns.
-func (l *Log) findCutLocked(s *segment, o ids.Offset) (end ids.Offset, position int64, err error) {
-	if err := s.flushIndexes(l.env.files); err != nil {
+func (l *Log) findCutLocked(s *logSegment, o ids.Offset) (end ids.Offset, position int64, err error) {
+	if err := s.FlushIndexes(); err != nil {
 		return 0, 0, err
 	}
-	ld := loader{log: l, end: s.base, nowMs: time.Now().UnixMilli()}
+	ld := loader{log: l, end: s.Base(), nowMs: time.Now().UnixMilli()}
 	if position, err = ld.trustIndexes(s, o); err == nil {
 		position, err = ld.scanHeaders(s, position, o)
 	}
@@ -275,8 +278,7 @@ func (l *Log) cutAtLocked(kept, newest segmentList, end ids.Offset, position int
 	if err := l.cutSegmentLocked(last, position); err != nil {
 		return err
 	}
-	cut, err := truncateAborted(l.env.fs, last.path(txnIndexSuffix), end)
-	last.forgetTxnSummary()
+	cut, err := last.TruncateAborted(end)
 	if err != nil {
 		return err
 	}
@@ -287,20 +289,20 @@ func (l *Log) cutAtLocked(kept, newest segmentList, end ids.Offset, position int
 }
 
 // cutSegmentLocked cuts the file of the active segment, whose state is already that at pos.
-func (l *Log) cutSegmentLocked(seg *segment, pos int64) error {
-	h, err := seg.open(l.env.files)
+func (l *Log) cutSegmentLocked(seg *logSegment, pos int64) error {
+	h, err := seg.Open()
 	if err != nil {
 		return err
 	}
-	defer h.release()
-	seg.sizeBytes.Store(pos)
+	defer h.Release()
+	seg.SetSize(pos)
 	l.truncations.Add(1)  // who begins to read from here on knows the new size
-	seg.places.Store(nil) // after both: who has the new table looks no further, and began since or finds that it was overtaken
+	seg.ForgetPositions() // after both: who has the new table looks no further, and began since or finds that it was overtaken
 	seg.dirty, seg.indexDirty, seg.indexSynced = true, true, false
 	if err := h.Truncate(pos); err != nil {
 		return err
 	}
-	return seg.trimIndexes(l.env.files)
+	return seg.TrimIndexes()
 }
 
 // lowerEndsLocked keeps everything that cannot be above the log's end below it.
@@ -308,11 +310,11 @@ func (l *Log) lowerEndsLocked(end ids.Offset) {
 	l.durable.Store(min(l.durable.Load(), int64(end)))
 	l.highWatermark.Store(min(l.highWatermark.Load(), int64(end)))
 	l.mu.syncedEnd = min(l.mu.syncedEnd, end)
-	if l.mu.epochs.truncateFromEnd(end) {
+	if l.mu.epochs.TruncateFromEnd(end) {
 		l.mu.epochsChanged = true
-		l.latestEpoch.Store(int32(l.mu.epochs.latest()))
+		l.latestEpoch.Store(int32(l.mu.epochs.Latest()))
 	}
-	above := func(p producerSnapshot) bool { return p.at > end }
+	above := func(p producer.Snapshot) bool { return p.Offset > end }
 	l.mu.snapshots = slices.DeleteFunc(l.mu.snapshots, above)
 	l.syncing.snapshots = slices.DeleteFunc(l.syncing.snapshots, above)
 	l.forgetAbortedLocked(end)
@@ -331,7 +333,7 @@ func (l *Log) emptied(o ids.Offset) segmentList {
 	l.durable.Store(int64(o))
 	l.highWatermark.Store(int64(o))
 	l.mu.syncedEnd = o
-	l.mu.producers.reset(o)
+	l.mu.producers.Reset(o)
 	l.updateUnstableLocked()
 	return segs
 }
@@ -347,5 +349,5 @@ func (l *Log) startAnew(o ids.Offset) error {
 	if _, err := l.rollLocked(o, l.config.Load(), time.Now().UnixMilli()); err != nil {
 		return err
 	}
-	return removeProducerSnapshots(l.env.fs, l.dir, 0, math.MaxInt64)
+	return producer.RemoveSnapshots(l.env.fs, l.dir, 0, math.MaxInt64)
 }

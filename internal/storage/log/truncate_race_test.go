@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/producer"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -209,7 +210,7 @@ func TestCheckpointMeetsTruncation(t *testing.T) {
 	if _, err := l.syncFiles(); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := listProducerSnapshots(e.fs, l.dir); err != nil || len(left) > 0 {
+	if left, err := producer.ListSnapshots(e.fs, l.dir); err != nil || len(left) > 0 {
 		t.Errorf("snapshots at %d of a log that ends at %d; %v", left, l.EndOffset(), err)
 	}
 }

@@ -9,6 +9,12 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
+// The geometry of package segment's cache of transaction index blocks.
+const (
+	txnBlockEntries = 128
+	txnBlocksCached = 4
+)
+
 // abortEach appends an aborted transaction for each producer id in [first, end), which takes three
 // offsets.
 func abortEach(t *testing.T, l *Log, first, end ids.ProducerID) {

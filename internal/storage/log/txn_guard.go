@@ -31,9 +31,9 @@ type TxnGuard struct {
 func (l *Log) GuardTxn(id ids.ProducerID, epoch ids.ProducerEpoch) (guard TxnGuard, open bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e := l.mu.producers.producers[id]
+	p, known := l.mu.producers.Lookup(id)
 	guard = TxnGuard{taken: true, end: l.EndOffset(), leaderEpoch: l.LatestEpoch()}
-	return guard, e != nil && e.txnFirst >= 0 && e.epoch == epoch
+	return guard, known && p.InTxn() && p.Epoch == epoch
 }
 
 // checkGuardLocked returns why b, which is no duplicate, must not be appended under g.
@@ -42,11 +42,11 @@ func (l *Log) checkGuardLocked(b record.Batch, g TxnGuard) error {
 		return nil
 	}
 	id := b.ProducerID()
-	e := l.mu.producers.producers[id]
+	p, known := l.mu.producers.Lookup(id)
 	switch {
 	case b.Attributes().Control():
 		// KIP-1228: a marker in the epoch of the open transaction is a late copy of the previous one.
-		if g.EpochPerTxn && e != nil && e.txnFirst >= 0 && b.ProducerEpoch() <= e.epoch {
+		if g.EpochPerTxn && known && p.InTxn() && b.ProducerEpoch() <= p.Epoch {
 			return fmt.Errorf("%w: the marker of producer %d has epoch %d and belongs to an earlier transaction",
 				kerr.InvalidProducerEpoch, id, b.ProducerEpoch())
 		}
@@ -54,11 +54,11 @@ func (l *Log) checkGuardLocked(b record.Batch, g TxnGuard) error {
 		// Producers retry this code. NOT_LEADER_OR_FOLLOWER would tell a coordinator, which may well
 		// be of the new epoch, that it has lost its partition.
 		return fmt.Errorf("%w: the leader epoch changed while the transaction was verified", kerr.NotEnoughReplicas)
-	case g.taken && e != nil && e.lastMarker >= g.end && g.EpochPerTxn:
+	case g.taken && known && p.LastMarker >= g.end && g.EpochPerTxn:
 		return fmt.Errorf("%w: a transaction of producer %d ended while this batch was verified", kerr.ConcurrentTransactions, id)
-	case g.taken && e != nil && e.lastMarker >= g.end:
+	case g.taken && known && p.LastMarker >= g.end:
 		return fmt.Errorf("%w: the transaction of producer %d ended before this batch arrived", kerr.InvalidTxnState, id)
-	case g.EpochPerTxn && e == nil && b.BaseSequence() > 0:
+	case g.EpochPerTxn && !known && b.BaseSequence() > 0:
 		return fmt.Errorf("%w: producer %d began a transaction with sequence %d, expected 0",
 			kerr.OutOfOrderSequenceNumber, id, b.BaseSequence())
 	}
@@ -70,7 +70,5 @@ func (l *Log) tripGuardsLocked(b record.Batch, g TxnGuard) {
 	if !b.Attributes().Control() || g.EpochPerTxn {
 		return
 	}
-	if e := l.mu.producers.producers[b.ProducerID()]; e != nil {
-		e.lastMarker = b.BaseOffset()
-	}
+	l.mu.producers.SetLastMarker(b.ProducerID(), b.BaseOffset())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -171,7 +172,7 @@ func (m *txnModel) restart() {
 		m.sync()
 		l.closeAbrupt()
 		mem := m.env.fs.(*vfs.Mem).CrashClone(vfs.NoUnsynced, 0)
-		m.env.fs, m.env.files = mem, newFileCache(mem, 16)
+		m.env.fs, m.env.files = mem, segment.NewFileCache(mem, 16)
 	}
 	m.log = m.env.mustOpen(l.Config(), how == "closed")
 	m.log.SetHighWatermark(l.HighWatermark())

@@ -3,56 +3,15 @@ package log
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
-
-// TestUncheckedRanges compares them with a flag for each byte.
-func TestUncheckedRanges(t *testing.T) {
-	const size = 400
-	rng := rand.New(rand.NewPCG(1, 2))
-	for range 200 {
-		var u unchecked
-		var want [size]bool
-		for range 200 {
-			from, to := rng.Int64N(size), rng.Int64N(size)
-			from, to = min(from, to), max(from, to)+1
-			r := byteRange{from, min(to, from+1+rng.Int64N(60))}
-			add := rng.IntN(4) == 0
-			if add {
-				u.add(r)
-			} else {
-				u.remove(r)
-			}
-			for i := r.from; i < r.to; i++ {
-				want[i] = add
-			}
-			for i := range want {
-				if got := u.overlaps(byteRange{int64(i), int64(i) + 1}); got != want[i] {
-					t.Fatalf("byte %d after %v of %v: %v in %v", i, add, r, got, u.mu.ranges)
-				}
-			}
-		}
-	}
-}
-
-// TestUncheckedRangesAreBounded: with too many gaps something is checked twice, and nothing is left out.
-func TestUncheckedRangesAreBounded(t *testing.T) {
-	var u unchecked
-	u.add(byteRange{0, 10_000})
-	for i := range int64(1000) {
-		u.remove(byteRange{10 * i, 10*i + 5})
-		if len(u.mu.ranges) > uncheckedMax || !u.overlaps(byteRange{10*i + 5, 10*i + 6}) || !u.overlaps(byteRange{9_999, 10_000}) {
-			t.Fatalf("after %d: %v", i, u.mu.ranges)
-		}
-	}
-}
 
 // TestReadRefusesWhatHasRotted: what the disk has lost since it was written is not served, is told of, and everything else can be read.
 func TestReadRefusesWhatHasRotted(t *testing.T) {
@@ -111,10 +70,10 @@ func readRotten(t *testing.T, at int64, bit byte) {
 			n++
 		})
 		// Where an offset has fallen it could be that of the batch before which is wrong.
-		if !errors.Is(err, ErrCorrupt) || n != 3 && n != 2 {
+		if !errors.Is(err, segment.ErrCorrupt) || n != 3 && n != 2 {
 			t.Fatalf("%d records, and then %v", n, err)
 		}
-		if _, err := l.Read(3, l.EndOffset(), 1<<20, true); !errors.Is(err, ErrCorrupt) {
+		if _, err := l.Read(3, l.EndOffset(), 1<<20, true); !errors.Is(err, segment.ErrCorrupt) {
 			t.Fatalf("it is served: %v", err)
 		}
 		behind, err := l.Read(5, l.EndOffset(), 1<<20, true)
@@ -127,7 +86,7 @@ func readRotten(t *testing.T, at int64, bit byte) {
 	}
 	select {
 	case err := <-told:
-		if !errors.Is(err, ErrCorrupt) {
+		if !errors.Is(err, segment.ErrCorrupt) {
 			t.Fatal(err)
 		}
 	case <-time.After(time.Minute):
@@ -142,18 +101,28 @@ func readRotten(t *testing.T, at int64, bit byte) {
 // TestReadChecksAFileOnce: what has been read since the file was opened is sent as it is, until somebody asks for another look.
 func TestReadChecksAFileOnce(t *testing.T) {
 	e := newTestEnv(t, vfs.NewMem())
+	e.damaged = func(*Log, error) {} // so that the log stays online
 	l := e.create(crashLogConfig())
 	appendValues(t, l, "a", "b")
-	l.env.files.drop(&l.active().file)
-	read := func() (Slice, error) { return l.Read(1, 2, 1<<20, true) }
+	l.active().CloseFiles()
+	read := func() (segment.Slice, error) { return l.Read(1, 2, 1<<20, true) }
 	s, err := read()
 	if err != nil {
 		t.Fatal(err)
 	}
 	appendValues(t, l, "c")
-	if s.file.unchecked.overlaps(s.span()) || !s.file.unchecked.overlaps(byteRange{0, 1}) || s.file.unchecked.end.Load() > s.position {
-		t.Fatalf("to be checked: %v", s.file.unchecked.mu.ranges)
+	// The batch before the slice has not been verified yet, and the one appended since needs no check.
+	open, first := s.File()
+	rot(t, open, first-3, 0x40)
+	if _, err := l.Read(0, 1, 1<<20, true); !errors.Is(err, segment.ErrCorrupt) {
+		t.Fatalf("the first batch was not verified: %v", err)
 	}
+	rot(t, open, l.SizeBytes()-3, 0x40)
+	appended, err := l.Read(2, 3, 1<<20, true)
+	if err != nil {
+		t.Fatalf("the appended batch was verified: %v", err)
+	}
+	appended.Release()
 	file, at := s.File()
 	rot(t, file, at+int64(s.Len())-3, 0x40)
 	again, err := read()
@@ -161,11 +130,11 @@ func TestReadChecksAFileOnce(t *testing.T) {
 		t.Fatalf("checked again: %v", err)
 	}
 	again.Release()
-	if err := l.Verify(s); !errors.Is(err, ErrCorrupt) {
+	if err := l.Verify(s); !errors.Is(err, segment.ErrCorrupt) {
 		t.Fatalf("with another look: %v", err)
 	}
 	s.Release()
-	if _, err := read(); !errors.Is(err, ErrCorrupt) {
+	if _, err := read(); !errors.Is(err, segment.ErrCorrupt) {
 		t.Fatalf("and then: %v", err)
 	}
 }
@@ -188,7 +157,7 @@ func TestSuspectIsChecked(t *testing.T) {
 	} else {
 		s.Release()
 	}
-	if _, err := l.Read(1, 2, 1<<20, true); !errors.Is(err, ErrCorrupt) {
+	if _, err := l.Read(1, 2, 1<<20, true); !errors.Is(err, segment.ErrCorrupt) {
 		t.Errorf("%v", err)
 	}
 }
@@ -211,9 +180,9 @@ func TestBadSectorIsNoFailedDisk(t *testing.T) {
 	_, at := last.File()
 	last.Release()
 	for _, from := range []int64{at + record.HeaderBytes, at} {
-		s.files.drop(&l.active().file)
-		l.active().places.Store(nil) // or a read would know where the log ends
-		failing := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRead}, Path: "*" + logSuffix, Err: syscall.EIO, From: from})
+		l.active().CloseFiles()
+		l.active().ForgetPositions() // or a read would know where the log ends
+		failing := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRead}, Path: "*" + segment.LogSuffix, Err: syscall.EIO, From: from})
 		for _, maxBytes := range []int32{1 << 20, int32(at) + 1} {
 			if before, err := l.Read(0, 5, maxBytes, true); err != nil || before.NextOffset() == 0 || before.NextOffset() > 4 {
 				t.Errorf("before it: up to %d, %v", before.NextOffset(), err)
@@ -221,7 +190,7 @@ func TestBadSectorIsNoFailedDisk(t *testing.T) {
 				before.Release()
 			}
 		}
-		if _, err := l.Read(4, 5, 1<<20, true); !errors.Is(err, ErrCorrupt) || !errors.Is(err, syscall.EIO) {
+		if _, err := l.Read(4, 5, 1<<20, true); !errors.Is(err, segment.ErrCorrupt) || !errors.Is(err, syscall.EIO) {
 			t.Errorf("%v", err)
 		}
 		failing.Remove()

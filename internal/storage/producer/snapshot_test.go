@@ -1,4 +1,4 @@
-package log
+package producer
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/checksum"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -29,19 +30,19 @@ const kafkaSnapshot = `0001 5bd72656 00000001
 
 func TestSnapshotOfKafka(t *testing.T) {
 	golden := unhex(t, kafkaSnapshot)
-	producers, err := decodeProducerSnapshot(golden)
+	producers, err := decodeSnapshot(golden)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := newProducerEntry()
+	want := newEntry()
 	want.epoch, want.timestamp = 0, 0x1a1fc8ded5b
-	want.add(batchSpan{lastOffset: 6, timestamp: want.timestamp, lastSeq: 6, offsetDelta: 6})
+	want.add(batchInfo{lastOffset: 6, timestamp: want.timestamp, lastSeq: 6, offsetDelta: 6})
 	if len(producers) != 1 || !reflect.DeepEqual(producers[0], want) {
 		t.Fatalf("got %+v, want %+v", producers[0], want)
 	}
-	again := (&producerState{producers: producers}).snapshot(7)
-	if !bytes.Equal(again.content, golden) {
-		t.Fatalf("written again:\n%x, want\n%x", again.content, golden)
+	again := (&State{producers: producers}).Snapshot(7)
+	if !bytes.Equal(again.Content, golden) {
+		t.Fatalf("written again:\n%x, want\n%x", again.Content, golden)
 	}
 }
 
@@ -55,39 +56,39 @@ const snapshotOfThree = `0001 d097d573 00000003
 	0000000000000002 0000 00000000 000000000000000f 00000000 00000000000003e8 ffffffff 000000000000000f
 	0000000000000009 0003 ffffffff ffffffffffffffff 00000000 00000000000007d0 00000006 ffffffffffffffff`
 
-func threeProducers() *producerState {
-	var s producerState
-	s.update(marker(9, 3, 6, true), 9)
-	s.update(sent{pid: 1, epoch: 2, count: 5}.batch(), 10)
-	s.update(sent{pid: 2, txn: true}.batch(), 15)
+func threeProducers() *State {
+	var s State
+	s.Update(marker(9, 3, 6, true), 9)
+	s.Update(sent{pid: 1, epoch: 2, count: 5}.batch(), 10)
+	s.Update(sent{pid: 2, txn: true}.batch(), 15)
 	return &s
 }
 
 func TestSnapshotRoundTrip(t *testing.T) {
 	s := threeProducers()
 	golden := unhex(t, snapshotOfThree)
-	if got := s.snapshot(16).content; !bytes.Equal(got, golden) {
+	if got := s.Snapshot(16).Content; !bytes.Equal(got, golden) {
 		t.Fatalf("wrote\n%x, want\n%x", got, golden)
 	}
 	fsys := vfs.NewMem()
 	mustMkdir(t, fsys, "p")
-	if err := s.snapshot(16).write(fsys, "p"); err != nil {
+	if err := s.Snapshot(16).Write(fsys, "p"); err != nil {
 		t.Fatal(err)
 	}
-	var back producerState
-	if damagedFiles, _, err := back.load(fsys, "p", 0, 100, 5, 100); err != nil || damagedFiles != nil {
+	var back State
+	if damagedFiles, _, err := back.Load(fsys, "p", 0, 100, 5, 100); err != nil || damagedFiles != nil {
 		t.Fatal(damagedFiles, err)
 	}
 	if back.mapEnd != 16 || len(back.producers) != 3 {
 		t.Fatalf("loaded %+v", back)
 	}
-	if first, _ := back.firstOpenTxn(); first != 15 {
+	if first, _ := back.FirstUnstableOffset(); first != 15 {
 		t.Fatalf("first open transaction at %d, want 15", first)
 	}
-	if dup, isDup, err := back.check(sent{pid: 1, epoch: 2, count: 5}.batch(), 6, true); !isDup || err != nil || dup.BaseOffset != 10 {
+	if dup, isDup, err := back.Check(sent{pid: 1, epoch: 2, count: 5}.batch(), 6, true); !isDup || err != nil || dup.BaseOffset != 10 {
 		t.Fatal("the last batch is not known any more:", dup, err)
 	}
-	if !bytes.Equal(back.snapshot(16).content, golden) {
+	if !bytes.Equal(back.Snapshot(16).Content, golden) {
 		t.Fatal("the loaded state does not write the same snapshot")
 	}
 }
@@ -97,7 +98,7 @@ func TestLoadedProducersExpire(t *testing.T) {
 	const expirationMs = 100
 	fsys := vfs.NewMem()
 	mustMkdir(t, fsys, "p")
-	if err := threeProducers().snapshot(16).write(fsys, "p"); err != nil { // 1 wrote at 1000, 9 at 2000; 2 has a transaction open
+	if err := threeProducers().Snapshot(16).Write(fsys, "p"); err != nil { // 1 wrote at 1000, 9 at 2000; 2 has a transaction open
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ loaded, forgets1, forgets9 int64 }{
@@ -107,13 +108,13 @@ func TestLoadedProducersExpire(t *testing.T) {
 		{5000, 5050, 5050},
 	} {
 		for id, at := range map[ids.ProducerID]int64{1: c.forgets1, 9: c.forgets9} {
-			var s producerState
-			if _, _, err := s.load(fsys, "p", 0, 100, c.loaded, expirationMs); err != nil {
+			var s State
+			if _, _, err := s.Load(fsys, "p", 0, 100, c.loaded, expirationMs); err != nil {
 				t.Fatal(err)
 			}
-			s.expire(at-1, expirationMs)
+			s.Expire(at-1, expirationMs)
 			before := s.producers[id] != nil
-			if s.expire(at, expirationMs); !before || s.producers[id] != nil || s.producers[2] == nil {
+			if s.Expire(at, expirationMs); !before || s.producers[id] != nil || s.producers[2] == nil {
 				t.Errorf("loaded at %d: producer %d is there at %d: %v, at %d: %v", c.loaded, id, at-1, before, at, s.producers[id] != nil)
 			}
 		}
@@ -122,42 +123,35 @@ func TestLoadedProducersExpire(t *testing.T) {
 
 // Five batches may be on their way when the broker ends: each is recognised after a restart.
 func TestSnapshotKeepsTheLastFiveBatches(t *testing.T) {
-	var s, back producerState
+	var s, back State
 	batch := func(i int) sent { return sent{pid: 7, epoch: 1, seq: int32(2 * i), count: 2} }
 	for i := range 7 {
-		s.update(batch(i).batch(), ids.Offset(2*i))
+		s.Update(batch(i).batch(), ids.Offset(2*i))
 	}
 	fsys := vfs.NewMem()
 	mustMkdir(t, fsys, "p")
-	if err := s.snapshot(14).write(fsys, "p"); err != nil {
+	if err := s.Snapshot(14).Write(fsys, "p"); err != nil {
 		t.Fatal(err)
 	}
-	if damagedFiles, _, err := back.load(fsys, "p", 0, 14, 5, 100); err != nil || damagedFiles != nil {
+	if damagedFiles, _, err := back.Load(fsys, "p", 0, 14, 5, 100); err != nil || damagedFiles != nil {
 		t.Fatal(damagedFiles, err)
 	}
 	for i := range 7 {
-		dup, isDup, _ := back.check(batch(i).batch(), 6, true)
+		dup, isDup, _ := back.Check(batch(i).batch(), 6, true)
 		if isDup != (i >= 2) || isDup && dup.BaseOffset != ids.Offset(2*i) {
 			t.Errorf("batch %d sent again: recognised %v, at %d", i, isDup, dup.BaseOffset)
 		}
 	}
-	if _, isDup, err := back.check(batch(7).batch(), 6, true); isDup || err != nil {
+	if _, isDup, err := back.Check(batch(7).batch(), 6, true); isDup || err != nil {
 		t.Error("the next batch:", isDup, err)
 	}
 }
 
-func mustMkdir(t testing.TB, fsys vfs.FS, dir string) {
-	t.Helper()
-	if err := fsys.MkdirAll(dir); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestSnapshotChoice(t *testing.T) {
-	states := map[ids.Offset]*producerState{}
+	states := map[ids.Offset]*State{}
 	for _, at := range []ids.Offset{5, 10, 20, 30} {
-		states[at] = &producerState{}
-		states[at].update(sent{pid: ids.ProducerID(at)}.batch(), at-1)
+		states[at] = &State{}
+		states[at].Update(sent{pid: ids.ProducerID(at)}.batch(), at-1)
 	}
 	for _, c := range []struct {
 		rule       string
@@ -179,25 +173,25 @@ func TestSnapshotChoice(t *testing.T) {
 			fsys := vfs.NewMem()
 			mustMkdir(t, fsys, "p")
 			for at, s := range states {
-				p := s.snapshot(at)
+				p := s.Snapshot(at)
 				if slices.Contains(c.damage, at) {
-					p.content[len(p.content)-1] ^= 1
+					p.Content[len(p.Content)-1] ^= 1
 				}
-				if err := p.write(fsys, "p"); err != nil {
+				if err := p.Write(fsys, "p"); err != nil {
 					t.Fatal(err)
 				}
 			}
 			s := threeProducers() // whatever was there before is gone after
-			complaints, above, err := s.load(fsys, "p", c.start, c.end, 0, 100)
+			complaints, above, err := s.Load(fsys, "p", c.start, c.end, 0, 100)
 			if err != nil || len(complaints) != c.complaints || above != (c.end < 30) {
 				t.Fatal(complaints, above, err)
 			}
 			for _, e := range complaints {
-				if !errors.Is(e, errDamagedFile) {
+				if !errors.Is(e, fileio.ErrDamaged) {
 					t.Fatal(e)
 				}
 			}
-			if left, _ := listProducerSnapshots(fsys, "p"); !slices.Equal(left, c.left) {
+			if left, _ := ListSnapshots(fsys, "p"); !slices.Equal(left, c.left) {
 				t.Fatalf("left %v, want %v", left, c.left)
 			}
 			wantEnd, wantIDs := c.start, []ids.ProducerID(nil)
@@ -232,7 +226,7 @@ func TestDamagedSnapshots(t *testing.T) {
 		"a negative delta":  edit(func(b []byte) []byte { b[32] = 0x80; return restamp(b) }),
 		"a first offset <0": edit(func(b []byte) []byte { b[34] = 1; return restamp(b) }),
 	} {
-		if _, err := decodeProducerSnapshot(b); err == nil {
+		if _, err := decodeSnapshot(b); err == nil {
 			t.Errorf("%s: no error", name)
 		}
 	}
@@ -242,17 +236,17 @@ func TestRemoveSnapshots(t *testing.T) {
 	fsys := vfs.NewMem()
 	mustMkdir(t, fsys, "p")
 	for _, at := range []ids.Offset{1, 2, 3, 4} {
-		if err := (&producerState{}).snapshot(at).write(fsys, "p"); err != nil {
+		if err := (&State{}).Snapshot(at).Write(fsys, "p"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := removeProducerSnapshots(fsys, "p", 2, 4); err != nil {
+	if err := RemoveSnapshots(fsys, "p", 2, 4); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := listProducerSnapshots(fsys, "p"); err != nil || !slices.Equal(left, []ids.Offset{1, 4}) {
+	if left, err := ListSnapshots(fsys, "p"); err != nil || !slices.Equal(left, []ids.Offset{1, 4}) {
 		t.Fatal(left, err)
 	}
-	if left, err := listProducerSnapshots(fsys, "missing"); err != nil || left != nil {
+	if left, err := ListSnapshots(fsys, "missing"); err != nil || left != nil {
 		t.Fatal(left, err)
 	}
 }
@@ -262,19 +256,26 @@ func FuzzProducerSnapshot(f *testing.F) {
 	f.Add(unhex(f, snapshotOfThree))
 	f.Add([]byte{0, 1, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) >= snapshotHeadBytes { // let the fuzzer past the CRC
+		if len(b) >= snapshotHeaderBytes { // let the fuzzer past the CRC
 			c := checksum.Of(b[snapshotCRCFrom:])
 			b[2], b[3], b[4], b[5] = byte(c>>24), byte(c>>16), byte(c>>8), byte(c)
 		}
-		producers, err := decodeProducerSnapshot(b)
+		producers, err := decodeSnapshot(b)
 		if err != nil {
 			return
 		}
 		// What can be read is written again and read as the same.
-		again := (&producerState{producers: producers}).snapshot(0).content
-		back, err := decodeProducerSnapshot(again)
+		again := (&State{producers: producers}).Snapshot(0).Content
+		back, err := decodeSnapshot(again)
 		if err != nil || !reflect.DeepEqual(back, producers) {
 			t.Fatalf("%x: %v", again, err)
 		}
 	})
+}
+
+func mustMkdir(t testing.TB, fsys vfs.FS, dir string) {
+	t.Helper()
+	if err := fsys.MkdirAll(dir); err != nil {
+		t.Fatal(err)
+	}
 }

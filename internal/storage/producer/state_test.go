@@ -1,4 +1,4 @@
-package log
+package producer
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 // sent describes a batch as a producer sends it.
@@ -33,21 +34,27 @@ func marker(pid ids.ProducerID, epoch ids.ProducerEpoch, coordinatorEpoch int32,
 	return record.EndTxnMarker{ProducerID: pid, ProducerEpoch: epoch, Commit: commit, CoordinatorEpoch: coordinatorEpoch}.Build(2000)
 }
 
-// appender is the part of a log that producerState needs: the next offset.
+// appender is the part of a log that State needs: the next offset.
 type appender struct {
-	producerState
+	State
 	next ids.Offset
 }
 
-func (a *appender) append(b record.Batch, nowMs int64) (Appended, error) {
-	dup, isDup, err := a.check(b, nowMs, true)
+// appended is the result of an append.
+type appended struct {
+	BaseOffset, LastOffset ids.Offset
+	Duplicate              bool
+}
+
+func (a *appender) append(b record.Batch, nowMs int64) (appended, error) {
+	dup, isDup, err := a.Check(b, nowMs, true)
 	if err != nil || isDup {
-		return dup, err
+		return appended{BaseOffset: dup.BaseOffset, LastOffset: dup.LastOffset, Duplicate: isDup}, err
 	}
 	base := a.next
-	a.update(b, base)
+	a.Update(b, base)
 	a.next = base + ids.Offset(b.LastOffsetDelta()) + 1
-	return Appended{BaseOffset: base, LastOffset: a.next - 1}, nil
+	return appended{BaseOffset: base, LastOffset: a.next - 1}, nil
 }
 
 func TestProducerRules(t *testing.T) {
@@ -109,9 +116,9 @@ func TestProducerRules(t *testing.T) {
 }
 
 func TestFollowersRefuseNothing(t *testing.T) {
-	var s producerState
-	s.update(sent{pid: 7, epoch: 3, seq: 0}.batch(), 0)
-	if _, dup, err := s.check(sent{pid: 7, epoch: 1, seq: 50}.batch(), 0, false); dup || err != nil {
+	var s State
+	s.Update(sent{pid: 7, epoch: 3, seq: 0}.batch(), 0)
+	if _, dup, err := s.Check(sent{pid: 7, epoch: 1, seq: 50}.batch(), 0, false); dup || err != nil {
 		t.Fatal(dup, err)
 	}
 }
@@ -128,7 +135,7 @@ func TestExpiry(t *testing.T) {
 	mustAppend(sent{pid: 1}, 1000)
 	mustAppend(sent{pid: 2, txn: true}, 1000)
 	mustAppend(sent{pid: 3}, 1001)
-	a.expire(1100, expirationMs)
+	a.Expire(1100, expirationMs)
 	if a.producers[1] != nil || a.producers[2] == nil || a.producers[3] == nil {
 		t.Fatalf("the silent one goes, the one in a transaction and the younger one stay: %v", a.producers)
 	}
@@ -145,47 +152,47 @@ func TestExpiryGoesByTheTimeOfTheAppend(t *testing.T) {
 	if _, err := a.append(sent{pid: 1}.batch(), now); err != nil {
 		t.Fatal(err)
 	}
-	a.expire(now+99, 100)
+	a.Expire(now+99, 100)
 	if a.producers[1] == nil {
 		t.Fatal("forgotten 99 ms after it wrote, with an expiration of 100")
 	}
-	if a.expire(now+100, 100); a.producers != nil {
+	if a.Expire(now+100, 100); a.producers != nil {
 		t.Fatal("an empty map stays")
 	}
 }
 
 func TestTransactionsHoldBackTheLastStableOffset(t *testing.T) {
-	var s producerState
+	var s State
 	open := func(want ids.Offset) {
 		t.Helper()
-		if got, ok := s.firstOpenTxn(); got != want || ok != (want >= 0) {
+		if got, ok := s.FirstUnstableOffset(); got != want || ok != (want >= 0) {
 			t.Fatalf("first open transaction at %d %v, want %d", got, ok, want)
 		}
 	}
 	open(-1)
-	s.update(sent{pid: 1, txn: true}.batch(), 10)
-	s.update(sent{pid: 2, txn: true}.batch(), 11)
-	s.update(sent{pid: 1, seq: 1, txn: true}.batch(), 12)
+	s.Update(sent{pid: 1, txn: true}.batch(), 10)
+	s.Update(sent{pid: 2, txn: true}.batch(), 11)
+	s.Update(sent{pid: 1, seq: 1, txn: true}.batch(), 12)
 	open(10)
 
-	c := s.update(marker(1, 0, 0, false), 13)
-	want := completedTxn{abortedTxn{producerID: 1, firstOffset: 10, lastOffset: 13, lastStable: 11}, true}
+	c := s.Update(marker(1, 0, 0, false), 13)
+	want := CompletedTxn{segment.AbortedTxn{ProducerID: 1, FirstOffset: 10, LastOffset: 13, LastStableOffset: 11}, true}
 	if c == nil || *c != want {
 		t.Fatalf("completed %+v, want %+v", c, want)
 	}
-	s.completeBelow(13)
+	s.CompleteBelow(13)
 	open(10) // the marker itself is not below the high watermark
-	s.completeBelow(14)
+	s.CompleteBelow(14)
 	open(11)
 
-	c = s.update(marker(2, 0, 0, true), 14)
-	want = completedTxn{abortedTxn{producerID: 2, firstOffset: 11, lastOffset: 14, lastStable: 15}, false}
+	c = s.Update(marker(2, 0, 0, true), 14)
+	want = CompletedTxn{segment.AbortedTxn{ProducerID: 2, FirstOffset: 11, LastOffset: 14, LastStableOffset: 15}, false}
 	if c == nil || *c != want {
 		t.Fatalf("completed %+v, want %+v", c, want)
 	}
-	s.completeBelow(100)
+	s.CompleteBelow(100)
 	open(-1)
-	if c := s.update(marker(2, 0, 0, false), 15); c != nil {
+	if c := s.Update(marker(2, 0, 0, false), 15); c != nil {
 		t.Fatalf("a marker without a transaction completed %+v", c)
 	}
 	if s.mapEnd != 16 {
@@ -194,44 +201,44 @@ func TestTransactionsHoldBackTheLastStableOffset(t *testing.T) {
 }
 
 func TestOtherControlBatchesSayNothingOfAProducer(t *testing.T) {
-	var s producerState
-	s.update(sent{pid: 1, txn: true}.batch(), 10)
+	var s State
+	s.Update(sent{pid: 1, txn: true}.batch(), 10)
 	empty := marker(1, 0, 0, true)[:record.HeaderBytes] // compaction dropped the marker's transaction whole
 	copy(empty[8:], []byte{0, 0, 0, record.HeaderBytes - 12})
 	copy(empty[57:], []byte{0, 0, 0, 0})
-	if c := s.update(empty, 11); c != nil {
+	if c := s.Update(empty, 11); c != nil {
 		t.Fatalf("completed %+v", c)
 	}
-	if first, ok := s.firstOpenTxn(); !ok || first != 10 {
+	if first, ok := s.FirstUnstableOffset(); !ok || first != 10 {
 		t.Fatal("the transaction is not open any more")
 	}
 }
 
 func TestAdvanceStartAndReset(t *testing.T) {
-	var s producerState
-	s.update(sent{pid: 1}.batch(), 3)
-	s.advanceStart(50)
+	var s State
+	s.Update(sent{pid: 1}.batch(), 3)
+	s.AdvanceStart(50)
 	if s.mapEnd != 50 || s.producers[1] == nil {
 		t.Fatalf("end %d, producers %v", s.mapEnd, s.producers)
 	}
-	s.reset(20)
+	s.Reset(20)
 	if s.mapEnd != 20 || s.producers != nil {
 		t.Fatalf("end %d, producers %v", s.mapEnd, s.producers)
 	}
 }
 
 func TestKnownProducersAllocateNothing(t *testing.T) {
-	var s producerState
+	var s State
 	b := sent{pid: 1}.batch()
-	s.update(b, 0)
+	s.Update(b, 0)
 	seq := int32(1)
 	if n := testing.AllocsPerRun(100, func() {
 		b[53], b[54], b[55], b[56] = byte(seq>>24), byte(seq>>16), byte(seq>>8), byte(seq)
-		if _, dup, err := s.check(b, 0, true); dup || err != nil {
+		if _, dup, err := s.Check(b, 0, true); dup || err != nil {
 			t.Fatal(dup, err)
 		}
-		s.update(b, ids.Offset(seq))
-		if _, dup, _ := s.check(b, 0, true); !dup {
+		s.Update(b, ids.Offset(seq))
+		if _, dup, _ := s.Check(b, 0, true); !dup {
 			t.Fatal("no duplicate")
 		}
 		seq++
@@ -241,13 +248,13 @@ func TestKnownProducersAllocateNothing(t *testing.T) {
 }
 
 func BenchmarkProducerCheckUpdate(b *testing.B) {
-	var s producerState
+	var s State
 	batch := sent{pid: 1}.batch()
 	for seq := int32(0); b.Loop(); seq++ {
 		batch[53], batch[54], batch[55], batch[56] = byte(seq>>24), byte(seq>>16), byte(seq>>8), byte(seq)
-		if _, _, err := s.check(batch, 0, true); err != nil {
+		if _, _, err := s.Check(batch, 0, true); err != nil {
 			b.Fatal(err)
 		}
-		s.update(batch, ids.Offset(seq))
+		s.Update(batch, ids.Offset(seq))
 	}
 }

@@ -1,4 +1,4 @@
-package log
+package segment
 
 import (
 	"container/list"
@@ -8,34 +8,38 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// fileCache bounds how many segment and index files are open at once. A file is opened by
-// whoever needs it first and closed when it has not been used lately: soon where the cache is over
-// its bound, else after a minute or two. A file in use is never closed under its user: users hold references.
-// One with unsynced bytes stays open within the bound: Linux need not report a failed write-back to a handle
-// that is opened later, and a sync through it would vouch for what is lost.
+// FileCache limits the number of open segment and index files. All logs of a store share one.
 //
-// Using an open file takes no lock that is shared between files. The order of closing is that
-// of a clock: a file used since the hand last passed gets another round.
-type fileCache struct {
+// A file is opened on first use, and closed when it has not been used recently: at once if the
+// cache is over its limit, and otherwise by CloseIdle. Users hold references, so a file is never
+// closed while it is in use. A file with unsynced writes stays open unless the cache is over its
+// limit. Linux need not report a failed write-back to a descriptor that is opened later, so a sync
+// through that descriptor could succeed although data was lost.
+//
+// Eviction uses the clock algorithm: a file that was used since the hand last passed it gets
+// another round. Using an open file therefore takes no lock that is shared between files.
+type FileCache struct {
 	fs      vfs.FS
-	openMax int          // with those lent; more only while every open file is in use
-	lent    atomic.Int64 // descriptors that others have of openMax
+	openMax int          // includes lent; exceeded only while every open file is in use
+	lent    atomic.Int64 // descriptors that are lent to other users
 
 	mu struct {
-		sync.Mutex           // leaf; never held across a call of fs
-		ring       list.List // of *cachedFile, those that have a handle; the hand is at the front
+		sync.Mutex           // leaf; never held during I/O
+		ring       list.List // the open *cachedFile values; the hand is at the front
 	}
 }
 
-func newFileCache(fs vfs.FS, openMax int) *fileCache {
-	return &fileCache{fs: fs, openMax: max(openMax, 1)}
+// NewFileCache returns a cache that keeps at most openMax files open.
+func NewFileCache(fs vfs.FS, openMax int) *FileCache {
+	return &FileCache{fs: fs, openMax: max(openMax, 1)}
 }
 
-// keepMax is how many files may stay open.
-func (c *fileCache) keepMax() int { return max(c.openMax-int(c.lent.Load()), 1) }
+// keepMax returns the number of files that may stay open.
+func (c *FileCache) keepMax() int { return max(c.openMax-int(c.lent.Load()), 1) }
 
-// lend leaves n descriptors more to others; below 0 it takes them back.
-func (c *fileCache) lend(n int) {
+// Lend lowers the limit by n descriptors, for use by others such as connections. A negative n takes
+// them back.
+func (c *FileCache) Lend(n int) {
 	c.lent.Add(int64(n))
 	if n <= 0 {
 		return
@@ -48,21 +52,21 @@ func (c *fileCache) lend(n int) {
 
 // cachedFile is one file that may be open. The zero value is a closed file.
 type cachedFile struct {
-	handle atomic.Pointer[fileHandle] // nil while closed
-	used   atomic.Bool                // since the hand of the cache last passed
-	elem   *list.Element              // guarded by fileCache.mu; nil while not in the ring
+	handle atomic.Pointer[Handle] // nil while closed
+	used   atomic.Bool            // since the clock hand last passed
+	elem   *list.Element          // guarded by FileCache.mu; nil while not in the ring
 
-	unsynced atomic.Bool // bytes were written that no sync has made durable; set with Log.mu held
+	unsynced atomic.Bool // has writes that no sync has covered; set by the segment's writer
 }
 
-// fileHandle is an open file and those who use it.
-type fileHandle struct {
+// Handle is a reference-counted open file. Users call Release, never Close.
+type Handle struct {
 	vfs.File
-	refs      atomic.Int32 // users, and one for the cache while it keeps the file; closed at 0
-	unchecked unchecked
+	refs atomic.Int32 // one for each user, plus one while the cache holds it; closed at 0
+	log  logFile      // reads File; used only for log files
 }
 
-func (h *fileHandle) acquire() bool {
+func (h *Handle) acquire() bool {
 	for {
 		n := h.refs.Load()
 		if n == 0 {
@@ -74,16 +78,16 @@ func (h *fileHandle) acquire() bool {
 	}
 }
 
-// release gives a reference back. Nothing can be done about a failed close: what must be
+// Release drops a reference. An error from closing is ignored, because everything that must be
 // durable has been synced before.
-func (h *fileHandle) release() {
+func (h *Handle) Release() {
 	if h.refs.Add(-1) == 0 {
 		_ = h.Close()
 	}
 }
 
-// cached returns the open file with a reference for the caller, or nil where it is closed.
-func (f *cachedFile) cached() *fileHandle {
+// cached returns a new reference to the open file, or nil if it is closed.
+func (f *cachedFile) cached() *Handle {
 	h := f.handle.Load()
 	if h == nil || !h.acquire() {
 		return nil
@@ -94,18 +98,20 @@ func (f *cachedFile) cached() *fileHandle {
 	return h
 }
 
-// inUse tells whether somebody other than the cache holds the file.
+// inUse reports whether anyone other than the cache holds the file.
 func (f *cachedFile) inUse() bool {
 	h := f.handle.Load()
 	return h != nil && h.refs.Load() > 1
 }
 
-// put makes file the open file of f, for which it must have none, and returns a reference. The first bytes of it are to be checked
-// when they are read, as many as unchecked says. Where another caller was faster its file stays and this one is closed.
-func (c *fileCache) put(f *cachedFile, file vfs.File, unchecked int64) *fileHandle {
-	h := &fileHandle{File: file}
+// put caches a newly opened file and returns a reference to it. Its first unverifiedBytes bytes are
+// verified when they are read. If another goroutine has opened f in the meantime, put closes file
+// and returns the other handle.
+func (c *FileCache) put(f *cachedFile, file vfs.File, unverifiedBytes int64) *Handle {
+	h := &Handle{File: file}
 	h.refs.Store(2)
-	h.unchecked.add(byteRange{0, unchecked})
+	h.log.ReaderAt = file
+	h.log.unverified.add(byteRange{from: 0, to: unverifiedBytes})
 	c.mu.Lock()
 	if other := f.cached(); other != nil {
 		c.mu.Unlock()
@@ -123,26 +129,27 @@ func (c *fileCache) put(f *cachedFile, file vfs.File, unchecked int64) *fileHand
 	return h
 }
 
-// closeIdle closes the synced files that nobody has used since the hand last passed them.
-func (c *fileCache) closeIdle() {
+// CloseIdle closes the synced files that have not been used since the clock hand last passed them.
+func (c *FileCache) CloseIdle() {
 	c.mu.Lock()
 	unused := c.takeUnusedLocked(0, c.mu.ring.Len())
 	c.mu.Unlock()
 	releaseAll(unused)
 }
 
-func releaseAll(handles []*fileHandle) {
+func releaseAll(handles []*Handle) {
 	for _, h := range handles {
-		h.release()
+		h.Release()
 	}
 }
 
-// takeUnusedLocked takes files that nobody uses out of the ring until keep are left or the hand has
-// passed so many, and returns their handles for release.
-func (c *fileCache) takeUnusedLocked(keep, passed int) []*fileHandle {
-	var out []*fileHandle
-	ring, keepMax := &c.mu.ring, c.keepMax()
-	for ; ring.Len() > keep && passed > 0; passed-- {
+// takeUnusedLocked evicts unused files until keep files remain or the hand has moved the given
+// number of steps. The caller releases the returned handles after unlocking.
+func (c *FileCache) takeUnusedLocked(keep, steps int) []*Handle {
+	var out []*Handle
+	ring := &c.mu.ring
+	keepMax := c.keepMax()
+	for ; ring.Len() > keep && steps > 0; steps-- {
 		e := ring.Front()
 		f := e.Value.(*cachedFile)
 		if f.used.Swap(false) || f.inUse() || f.unsynced.Load() && ring.Len() <= keepMax {
@@ -154,27 +161,27 @@ func (c *fileCache) takeUnusedLocked(keep, passed int) []*fileHandle {
 	return out
 }
 
-func (c *fileCache) takeLocked(f *cachedFile) *fileHandle {
+func (c *FileCache) takeLocked(f *cachedFile) *Handle {
 	c.mu.ring.Remove(f.elem)
 	f.elem = nil
 	return f.handle.Swap(nil)
 }
 
-// drop closes the file as soon as nobody uses it. The next use opens it by name again.
-func (c *fileCache) drop(f *cachedFile) {
+// drop closes the file as soon as no one uses it. The next use reopens it by name.
+func (c *FileCache) drop(f *cachedFile) {
 	c.mu.Lock()
-	var h *fileHandle
+	var h *Handle
 	if f.elem != nil {
 		h = c.takeLocked(f)
 	}
 	c.mu.Unlock()
 	if h != nil {
-		h.release()
+		h.Release()
 	}
 }
 
-// open returns how many files the cache keeps open.
-func (c *fileCache) open() int {
+// Len returns the number of files that the cache keeps open.
+func (c *FileCache) Len() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.ring.Len()

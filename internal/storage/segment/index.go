@@ -1,4 +1,4 @@
-package log
+package segment
 
 import (
 	"errors"
@@ -7,46 +7,55 @@ import (
 	"io/fs"
 	"sync"
 
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-const (
-	// indexPendingBytesMax is how much of an active segment's index waits in memory: a write
-	// to the index file every some hundred entries instead of one beside each batch.
-	indexPendingBytesMax = 2048
+// indexPendingBytesMax is the size of the buffer for new index entries. It lets the index file be
+// written once every few hundred entries instead of with every batch.
+const indexPendingBytesMax = 2048
 
-	// windowBytes is what a look into an index or over batch headers reads at once.
-	windowBytes = 4096
-)
-
-// windows are read buffers. They are pooled because what goes through vfs.File escapes.
-var windows = sync.Pool{New: func() any { return new([windowBytes]byte) }}
-
-// index is a file of fixed-size entries beside a segment, in the order of the log, so that
-// every field of an entry that counts something rises with its number.
+// index is the offset index or time index of a local segment: a file of fixed-size entries in log
+// order, followed by a buffer of entries that have not been written yet.
 //
-// Nothing in it is needed for safety: an index only says where to begin to look, what it points
-// to is checked against the log, and recovery makes it again. So it is never synced while it
-// grows, only when its segment is sealed. It has no unused room at its end, unlike an active
-// index of Apache Kafka, which is preallocated.
+// An index is derived data. It only says where to start looking, and recovery rebuilds it. It is
+// therefore not synced with each append, only when the segment is sealed or the recovery point
+// advances. Unlike the active index of Apache Kafka it is not preallocated.
 //
-// Appending and cutting need Log.mu; looking up needs no lock of the caller.
+// Only the segment's writer modifies an index. Lookups may run concurrently with that.
 type index struct {
+	segment    *Segment
 	file       cachedFile
 	entryBytes int
-	suffix     string // of the file's name
+	suffix     string // of the file name
 
+	// mu is a leaf lock. The writer holds it to modify the fields, but may read them without it.
 	mu struct {
-		sync.Mutex        // leaf; guards the two against readers; writers hold Log.mu too
-		loaded     bool   // flushed has been taken from the file's size
-		flushed    int    // entries in the file
-		pending    []byte // the entries after those
-		stale      bool   // the file goes on behind its last entry
+		sync.Mutex
+		loaded  bool   // flushed has been initialized
+		flushed int    // number of entries in the file
+		pending []byte // the entries that follow those
+		stale   bool   // the file may have bytes after its last entry
 	}
 }
 
-// indexKey reads the field of an entry by which a lookup goes.
-type indexKey func(entry []byte) int64
+func (x *index) init(s *Segment, suffix string, entryBytes int) {
+	x.segment = s
+	x.suffix = suffix
+	x.entryBytes = entryBytes
+}
+
+// sizeBytes loads the index if necessary and returns its size. A missing index has size 0.
+func (x *index) sizeBytes() (int64, error) {
+	h, err := x.openToRead()
+	if err != nil {
+		return 0, err
+	}
+	if h != nil {
+		h.Release()
+	}
+	return int64(x.count() * x.entryBytes), nil
+}
 
 // count returns the number of entries. The index must be loaded.
 func (x *index) count() int {
@@ -55,46 +64,48 @@ func (x *index) count() int {
 	return x.mu.flushed + len(x.mu.pending)/x.entryBytes
 }
 
-// open returns the file and learns the number of entries the first time; with create it is made
-// where it is missing. Bytes after the last whole entry are not looked at.
-func (x *index) open(files *fileCache, s *segment, create bool) (*fileHandle, error) {
+// open returns a handle of the index file, and loads the number of entries on first use. If create
+// is set, a missing file is created. A partial entry at the end is ignored.
+func (x *index) open(create bool) (*Handle, error) {
 	h := x.file.cached()
 	if h == nil {
-		open := files.fs.OpenExisting
+		open := x.segment.files.fs.OpenExisting
 		if create {
-			open = files.fs.OpenReadWrite
+			open = x.segment.files.fs.OpenReadWrite
 		}
-		f, err := s.openFile(open, x.suffix)
+		f, err := x.segment.openFile(open, x.suffix)
 		if err != nil {
 			return nil, fmt.Errorf("opening index: %w", err)
 		}
-		h = files.put(&x.file, f, 0)
+		h = x.segment.files.put(&x.file, f, 0)
 	}
 	if x.isLoaded() {
 		return h, nil
 	}
 	size, err := h.Size()
 	if err != nil {
-		h.release()
-		return nil, fmt.Errorf("reading index %s: %w", s.path(x.suffix), err)
+		h.Release()
+		return nil, fmt.Errorf("reading index %s: %w", x.segment.Path(x.suffix), err)
 	}
 	x.mu.Lock()
 	if !x.mu.loaded {
-		x.mu.flushed, x.mu.loaded = int(size)/x.entryBytes, true
+		x.mu.flushed = int(size) / x.entryBytes
+		x.mu.loaded = true
 	}
 	x.mu.Unlock()
 	return h, nil
 }
 
-// openToRead is open for a lookup: nil where there is nothing in the file, or no file.
-func (x *index) openToRead(files *fileCache, s *segment) (*fileHandle, error) {
+// openToRead opens the index for a lookup. It returns nil if the file is missing or known to be
+// empty.
+func (x *index) openToRead() (*Handle, error) {
 	x.mu.Lock()
 	inFile := !x.mu.loaded || x.mu.flushed > 0
 	x.mu.Unlock()
 	if !inFile {
 		return nil, nil
 	}
-	h, err := x.open(files, s, false)
+	h, err := x.open(false)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -107,38 +118,42 @@ func (x *index) isLoaded() bool {
 	return x.mu.loaded
 }
 
-// reset makes the index empty. It has no file before its first flush; where there is one, none of it counts.
+// reset empties the index. Any content of an existing file is ignored, and a missing file is
+// created by the first flush.
 func (x *index) reset() {
 	x.mu.Lock()
-	x.mu.loaded, x.mu.flushed, x.mu.pending, x.mu.stale = true, 0, nil, true
+	x.mu.loaded = true
+	x.mu.flushed = 0
+	x.mu.pending = nil
+	x.mu.stale = true
 	x.mu.Unlock()
 }
 
-// append adds an entry. The caller has made room.
+// append buffers an entry. The caller has checked full.
 func (x *index) append(entry []byte) {
 	x.mu.Lock()
 	x.mu.pending = append(x.mu.pending, entry...)
 	x.mu.Unlock()
 }
 
-// full tells whether the pending entries must be flushed before n more.
+// full reports whether the buffer must be flushed before n more entries are added.
 func (x *index) full(n int) bool {
-	return len(x.mu.pending)+n*x.entryBytes > indexPendingBytesMax // mu not needed: Log.mu is held
+	return len(x.mu.pending)+n*x.entryBytes > indexPendingBytesMax
 }
 
-// flush writes the pending entries and makes the file where it is missing. After an error
-// the entries are still pending.
-func (x *index) flush(files *fileCache, s *segment) error {
-	h, err := x.open(files, s, true)
+// flush writes the buffered entries, and creates the file if it is missing. After an error the
+// entries remain buffered.
+func (x *index) flush() error {
+	h, err := x.open(true)
 	if err != nil {
 		return err
 	}
-	defer h.release()
+	defer h.Release()
 	if len(x.mu.pending) == 0 {
 		return nil
 	}
 	if _, err := h.WriteAt(x.mu.pending, int64(x.mu.flushed*x.entryBytes)); err != nil {
-		return fmt.Errorf("writing index %s: %w", s.path(x.suffix), err)
+		return fmt.Errorf("writing index %s: %w", x.segment.Path(x.suffix), err)
 	}
 	x.mu.Lock()
 	x.mu.flushed += len(x.mu.pending) / x.entryBytes
@@ -147,32 +162,33 @@ func (x *index) flush(files *fileCache, s *segment) error {
 	return nil
 }
 
-// seal flushes, cuts what is no entry off the end of the file and frees the buffer.
-func (x *index) seal(files *fileCache, s *segment) error {
-	if err := x.flush(files, s); err != nil {
+// trim flushes the index, truncates the file after the last entry and frees the buffer.
+func (x *index) trim() error {
+	if err := x.flush(); err != nil {
 		return err
 	}
-	h, err := x.open(files, s, true)
+	h, err := x.open(true)
 	if err != nil {
 		return err
 	}
-	defer h.release()
+	defer h.Release()
 	x.mu.Lock()
-	x.mu.pending, x.mu.stale = nil, false
+	x.mu.pending = nil
+	x.mu.stale = false
 	want := int64(x.mu.flushed * x.entryBytes)
 	x.mu.Unlock()
-	if size, err := h.Size(); err != nil || size != want {
-		if err == nil {
-			err = h.Truncate(want)
-		}
-		if err != nil {
-			return fmt.Errorf("trimming index %s: %w", s.path(x.suffix), err)
-		}
+	size, err := h.Size()
+	if err == nil && size != want {
+		err = h.Truncate(want)
+	}
+	if err != nil {
+		return fmt.Errorf("trimming index %s: %w", x.segment.Path(x.suffix), err)
 	}
 	return nil
 }
 
-// cut keeps the first n entries. The file is cut at the next flush, by being overwritten, or when it is sealed.
+// cut keeps the first n entries. Later entries stay in the file until flush overwrites them or trim
+// removes them.
 func (x *index) cut(n int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -181,10 +197,11 @@ func (x *index) cut(n int) {
 		x.mu.pending = x.mu.pending[:min(len(x.mu.pending), (n-x.mu.flushed)*x.entryBytes)]
 		return
 	}
-	x.mu.flushed, x.mu.pending = n, nil
+	x.mu.flushed = n
+	x.mu.pending = nil
 }
 
-// entry copies entry i to dst, of entryBytes.
+// entry copies entry i to dst, which must have the size of an entry.
 func (x *index) entry(f vfs.File, i int, dst []byte) error {
 	x.mu.Lock()
 	if at := (i - x.mu.flushed) * x.entryBytes; at >= 0 {
@@ -198,117 +215,64 @@ func (x *index) entry(f vfs.File, i int, dst []byte) error {
 	x.mu.Unlock()
 	w := windows.Get().(*[windowBytes]byte)
 	defer windows.Put(w)
-	if err := readFull(f, w[:x.entryBytes], int64(i*x.entryBytes)); err != nil {
+	if err := fileio.ReadFull(f, w[:x.entryBytes], int64(i*x.entryBytes)); err != nil {
 		return err
 	}
 	copy(dst, w[:x.entryBytes])
 	return nil
 }
 
-// floor finds the last entry whose key is at most target, copies it to dst and returns its
-// number, or -1 where there is none. f is what openToRead returned. guess is where the caller expects it.
-//
-// The entries of a damaged file need not rise: floor then returns some entry whose key is at most
-// target, or -1, which is all that a caller may build on.
-func (x *index) floor(f *fileHandle, target int64, key indexKey, guess int, dst []byte) (int, error) {
+// floor implements indexSource. It searches the buffer and then the file. A missing or short file
+// is not an error, because a truncation may have cut it during the search.
+func (x *index) floor(q indexQuery) (e rawEntry, found bool, err error) {
+	h, err := x.openToRead()
+	if err != nil {
+		return e, false, err
+	}
+	if h != nil {
+		defer h.Release()
+	}
 	x.mu.Lock()
 	flushed := x.mu.flushed
-	if i := floorIn(x.mu.pending, x.entryBytes, target, key); i >= 0 {
-		copy(dst, x.mu.pending[i*x.entryBytes:(i+1)*x.entryBytes])
+	if i := floorIn(x.mu.pending, x.entryBytes, q); i >= 0 {
+		copy(e[:], x.mu.pending[i*x.entryBytes:(i+1)*x.entryBytes])
 		x.mu.Unlock()
-		return flushed + i, nil
+		return e, true, nil
 	}
 	x.mu.Unlock()
-	if flushed == 0 || f == nil {
-		return -1, nil
+	if flushed == 0 || h == nil {
+		return e, false, nil
 	}
-	i, err := x.floorInFile(f, flushed, target, key, guess, dst)
+	file := indexFile{file: h, entries: flushed, entryBytes: x.entryBytes}
+	e, found, err = file.floor(q)
 	if err == io.ErrUnexpectedEOF {
-		return -1, nil // the file has been cut meanwhile
+		return e, false, nil
 	}
-	return i, err
+	return e, found, err
 }
 
-// floorInFile looks at one window of the file at a time: around the guess first, then by halves.
-func (x *index) floorInFile(f *fileHandle, flushed int, target int64, key indexKey, guess int, dst []byte) (int, error) {
-	w := windows.Get().(*[windowBytes]byte)
-	defer windows.Put(w)
-	perWindow := windowBytes / x.entryBytes
-	lo, hi, best := 0, flushed, -1 // the floor is best or in [lo, hi)
-	for lo < hi {
-		from := max(lo, min(guess-perWindow/2, hi-perWindow))
-		n := min(perWindow, hi-from)
-		win := w[:n*x.entryBytes]
-		if err := readFull(f, win, int64(from*x.entryBytes)); err != nil {
-			return -1, err
-		}
-		i := floorIn(win, x.entryBytes, target, key)
-		if i < 0 {
-			hi = from
-		} else {
-			copy(dst, win[i*x.entryBytes:(i+1)*x.entryBytes])
-			best, lo = from+i, from+n
-			if i < n-1 {
-				break
-			}
-		}
-		guess = lo + (hi-lo)/2
-	}
-	return best, nil
-}
-
-// floorIn returns the number of the last entry in p whose key is at most target, or -1.
-func floorIn(p []byte, entryBytes int, target int64, key indexKey) int {
-	lo, hi := 0, len(p)/entryBytes
-	for lo < hi {
-		mid := int(uint(lo+hi) / 2)
-		if key(p[mid*entryBytes:]) <= target {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
-	}
-	return lo - 1
-}
-
-// readFull reads len(p) bytes at off; fewer are io.ErrUnexpectedEOF.
-func readFull(f vfs.File, p []byte, off int64) error {
-	_, err := readAtLeast(f, p, off, len(p))
-	return err
-}
-
-// readAtLeast is readFull that is content with least bytes, and returns how many there are.
-func readAtLeast(f vfs.File, p []byte, off int64, least int) (int, error) {
-	n, err := f.ReadAt(p, off)
-	if n >= least {
-		return n, nil
-	}
-	if err == nil || err == io.EOF {
-		err = io.ErrUnexpectedEOF
-	}
-	return n, asUnreadable(err)
-}
-
-// isStale tells whether the file has bytes behind the last entry, which a later load would believe.
+// isStale reports whether the file may have bytes after its last entry.
 func (x *index) isStale() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.mu.stale
 }
 
-// leading returns how many entries from the first on are valid, each one beside the one before it (nil for the first).
-func (x *index) leading(files *fileCache, s *segment, valid func(previous, entry []byte) bool) (int, error) {
-	h, err := x.open(files, s, true)
+// countValid returns the length of the longest prefix of valid entries in the file. previous is nil
+// for the first entry.
+func (x *index) countValid(valid func(previous, entry []byte) bool) (int, error) {
+	h, err := x.open(true)
 	if err != nil {
 		return 0, err
 	}
-	defer h.release()
-	count, perRead := x.count(), (64<<10)/x.entryBytes
+	defer h.Release()
+	count := x.count()
+	perRead := (64 << 10) / x.entryBytes
 	buf := make([]byte, min(count, perRead)*x.entryBytes)
 	var previous []byte
 	for i := 0; i < count; i += perRead {
 		p := buf[:min(perRead, count-i)*x.entryBytes]
-		if err := readFull(h, p, int64(i*x.entryBytes)); err != nil {
+		if err := fileio.ReadFull(h, p, int64(i*x.entryBytes)); err != nil {
 			return 0, err
 		}
 		for j := 0; j < len(p); j += x.entryBytes {
@@ -319,4 +283,15 @@ func (x *index) leading(files *fileCache, s *segment, valid func(previous, entry
 		}
 	}
 	return count, nil
+}
+
+// syncAndRename syncs the closed index file and renames it to have the given suffix.
+func (x *index) syncAndRename(suffix string) error {
+	fsys := x.segment.files.fs
+	current := x.segment.Path(x.suffix)
+	if err := fileio.SyncFile(fsys, current); err != nil {
+		return err
+	}
+	x.suffix = suffix
+	return fsys.Rename(current, x.segment.Path(suffix))
 }

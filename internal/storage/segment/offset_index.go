@@ -1,9 +1,10 @@
-package log
+package segment
 
 import "encoding/binary"
 
-// An entry of an offset index is two big-endian uint32: the last offset of a batch, less the
-// segment's base offset, and the position at which that batch begins. Java: OffsetIndex.
+// offsetEntryBytes is the size of an offset index entry. It consists of two big-endian uint32
+// values: the last offset of a batch relative to the base offset, and the position of that batch.
+// Java: OffsetIndex.
 const offsetEntryBytes = 8
 
 type offsetEntry struct {
@@ -18,32 +19,34 @@ func (e offsetEntry) encode() (b [offsetEntryBytes]byte) {
 }
 
 func decodeOffsetEntry(b []byte) offsetEntry {
-	return offsetEntry{binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:])}
+	return offsetEntry{relOffset: binary.BigEndian.Uint32(b), position: binary.BigEndian.Uint32(b[4:])}
 }
 
 func offsetEntryOffset(b []byte) int64   { return int64(binary.BigEndian.Uint32(b)) }
 func offsetEntryPosition(b []byte) int64 { return int64(binary.BigEndian.Uint32(b[4:])) }
 
-// offsetEntriesMax is how many entries Kafka puts in an index of that many bytes.
-func offsetEntriesMax(indexBytes int32) int { return int(indexBytes) / offsetEntryBytes }
-
 // offsetEntryAt returns entry i of the segment's offset index.
-func (s *segment) offsetEntryAt(files *fileCache, i int) (offsetEntry, error) {
-	h, err := s.offsets.open(files, s, false)
+func (s *Segment) offsetEntryAt(i int) (offsetEntry, error) {
+	h, err := s.offsets.open(false)
 	if err != nil {
 		return offsetEntry{}, err
 	}
-	defer h.release()
+	defer h.Release()
 	var b [offsetEntryBytes]byte
 	err = s.offsets.entry(h, i, b[:])
 	return decodeOffsetEntry(b[:]), err
 }
 
-// leadingOffsets returns how many entries of the offset index rise as they should and lie below an offset. Zeros are none: a power cut
-// has left them, and they would fit a first batch of one record, which never has an entry.
-func (s *segment) leadingOffsets(files *fileCache, below int64) (int, error) {
-	return s.offsets.leading(files, s, func(previous, entry []byte) bool {
-		return offsetEntryOffset(entry) < below && offsetEntryOffset(entry)+offsetEntryPosition(entry) > 0 && offsetEntryPosition(entry) < s.sizeBytes.Load() &&
-			(previous == nil || offsetEntryOffset(entry) > offsetEntryOffset(previous) && offsetEntryPosition(entry) > offsetEntryPosition(previous))
+// validOffsetEntries returns how many leading entries of the offset index are in order and below a
+// relative offset. An all-zero entry is invalid, because a power failure leaves those. It would
+// match a first batch of one record, but the first batch never gets an entry.
+func (s *Segment) validOffsetEntries(below int64) (int, error) {
+	return s.offsets.countValid(func(previous, entry []byte) bool {
+		offset := offsetEntryOffset(entry)
+		position := offsetEntryPosition(entry)
+		if offset >= below || offset+position == 0 || position >= s.Size() {
+			return false
+		}
+		return previous == nil || offset > offsetEntryOffset(previous) && position > offsetEntryPosition(previous)
 	})
 }

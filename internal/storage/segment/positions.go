@@ -1,4 +1,4 @@
-package log
+package segment
 
 import (
 	"sync"
@@ -6,55 +6,56 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// placesKept is how many places of each kind a segment remembers.
-const placesKept = 8
+// positionsKept is the number of append ends, and of read ends, that a segment remembers.
+const positionsKept = 8
 
-// place says that the batch with, or next after, offset begins at position, which is also
-// where the batch before it ends.
-type place struct {
+// boundary is a point between two batches. The batch that contains offset, or else the next batch,
+// starts at position.
+type boundary struct {
 	offset   ids.Offset
 	position int64
 }
 
-// placeTable remembers where recent appends and recent reads ended. A consumer that keeps up
-// asks for what lies between the end of its last answer and the end of an append, and one that
-// catches up goes on where it stopped: neither then needs the index or a scan.
-type placeTable struct {
+// positionCache remembers where recent appends and reads ended. A consumer at the end of the log
+// asks for the range between the end of its last fetch and the end of an append, and a lagging
+// consumer continues where it stopped. Neither needs the index or a scan.
+type positionCache struct {
 	mu struct {
 		sync.Mutex // leaf
-		appended   [placesKept]place
-		read       [placesKept]place
-		// Each ring's next victim.
+		appended   [positionsKept]boundary
+		read       [positionsKept]boundary
+		// The slot of each ring that is overwritten next.
 		nextAppended, nextRead uint8
 	}
 }
 
-func (t *placeTable) appendedTo(o ids.Offset, position int64) {
+func (t *positionCache) addAppendEnd(o ids.Offset, position int64) {
 	t.mu.Lock()
-	t.mu.appended[t.mu.nextAppended%placesKept] = place{o, position}
+	t.mu.appended[t.mu.nextAppended%positionsKept] = boundary{offset: o, position: position}
 	t.mu.nextAppended++
 	t.mu.Unlock()
 }
 
-func (t *placeTable) readTo(o ids.Offset, position int64) {
+func (t *positionCache) addReadEnd(o ids.Offset, position int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if _, known := t.findLocked(o); known {
 		return
 	}
-	t.mu.read[t.mu.nextRead%placesKept] = place{o, position}
+	t.mu.read[t.mu.nextRead%positionsKept] = boundary{offset: o, position: position}
 	t.mu.nextRead++
 }
 
-func (t *placeTable) find(o ids.Offset) (int64, bool) {
+func (t *positionCache) find(o ids.Offset) (int64, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.findLocked(o)
 }
 
-// findLocked tells the position of o. Position 0 is that of the segment's base, which needs no memory: it marks an unused place.
-func (t *placeTable) findLocked(o ids.Offset) (int64, bool) {
-	for i := range placesKept {
+// findLocked returns the cached position of offset o. Position 0 marks an unused slot: it belongs
+// to the base offset, which needs no cache.
+func (t *positionCache) findLocked(o ids.Offset) (int64, bool) {
+	for i := range positionsKept {
 		if p := &t.mu.appended[i]; p.offset == o && p.position > 0 {
 			return p.position, true
 		}
@@ -65,11 +66,14 @@ func (t *placeTable) findLocked(o ids.Offset) (int64, bool) {
 	return 0, false
 }
 
-// placeTable returns the segment's table and makes it the first time.
-func (s *segment) placeTable() *placeTable {
-	if t := s.places.Load(); t != nil {
+// positionCache returns the segment's cache, and creates it on first use.
+func (s *Segment) positionCache() *positionCache {
+	if t := s.positions.Load(); t != nil {
 		return t
 	}
-	s.places.CompareAndSwap(nil, new(placeTable))
-	return s.places.Load()
+	s.positions.CompareAndSwap(nil, new(positionCache))
+	return s.positions.Load()
 }
+
+// ForgetPositions discards the cached positions. A truncation calls it after SetSize. Writer only.
+func (s *Segment) ForgetPositions() { s.positions.Store(nil) }

@@ -1,16 +1,10 @@
-package log
+package segment
 
 import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
-	"math/rand/v2"
 	"path/filepath"
-	"slices"
-	"sort"
-	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -18,306 +12,187 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// Suffixes of a segment's files, Kafka's.
-const (
-	logSuffix       = ".log"
-	indexSuffix     = ".index"
-	timeIndexSuffix = ".timeindex"
-	txnIndexSuffix  = ".txnindex"
-	snapshotSuffix  = ".snapshot"
+// Segment is one file of record batches in a partition's directory, together with its indexes.
+// It covers the offsets from its base offset up to the base offset of the next segment. The last
+// segment of a log is the active segment, and only that one is appended to. The others are sealed.
+//
+// A segment has one writer and any number of readers. The writer is whoever holds the lock of the
+// owning log (Log.mu), or the goroutine that created the segment if it is not in a log yet. Methods
+// marked "Writer only" need that lock. All others are safe for concurrent use and never wait for
+// the writer, so a slow append does not delay a fetch. Three rules make that safe:
+//
+//   - Bytes below Size are complete and do not change. An append writes its bytes before it raises
+//     the size, and a truncation lowers the size before it cuts the file. A read that overlaps a
+//     truncation can still see anything, so the log detects that case and retries.
+//   - The offset index is only a hint. A lookup checks each entry against the batch that it points
+//     to, and scans from the start of the file if they disagree.
+//   - Files are reference counted. A Handle or Slice stays readable after retention or the cleaner
+//     has renamed or deleted the file.
+//
+// A segment holds no file descriptor of its own. Files are opened on demand through a FileCache,
+// so a broker can have far more segments than descriptors.
+//
+// Java: LogSegment.
+type Segment struct {
+	base  ids.Offset
+	dir   string // the partition's directory
+	files *FileCache
 
-	// After the others: the file goes once nobody reads it, is being written by a cleaning, or is
-	// written and about to take the place of those it was made of.
-	deletedSuffix = ".deleted"
-	cleanedSuffix = ".cleaned"
-	swapSuffix    = ".swap"
-)
+	file    cachedFile
+	offsets index
+	times   index
+	txns    txnCache
 
-// segmentSuffixes are those of the files that make up a segment.
-var segmentSuffixes = []string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix}
+	size  atomic.Int64 // of the log file in bytes, without preallocated space
+	stage atomic.Int32 // a Stage
 
-// errSegmentGone says that a file was not opened because its segment has left the log: another
-// one's may have its name by now.
-var errSegmentGone = fmt.Errorf("the segment has left the log: %w", fs.ErrNotExist)
+	// removed is set when the segment leaves the log, before its files are renamed. Code that
+	// opens a file by name checks it after the open.
+	removed atomic.Bool
 
-// segmentStage is how far a segment is that a cleaning makes; the names of its files tell.
-type segmentStage int32
+	// positions is nil until it is needed. A truncation replaces it, so that a position found
+	// before the truncation is never used after it.
+	positions atomic.Pointer[positionCache]
 
-const (
-	stageNone    segmentStage = iota
-	stageCleaned              // no part of the log yet
-	stageSwap                 // part of the log, and durable, under names that end in .swap or, in this moment, do not any more
-)
+	// The remaining fields belong to the writer.
 
-var stageSuffix = [...]string{stageNone: "", stageCleaned: cleanedSuffix, stageSwap: swapSuffix}
-
-// noTimestamp is the largest timestamp of a segment that has none.
-const noTimestamp = -1
-
-// segment is one file of batches with its indexes. The last segment of a log is active: it
-// alone is appended to. Java: LogSegment.
-type segment struct {
-	base ids.Offset
-	dir  string // the partition's directory
-
-	file      cachedFile
-	offsets   index
-	times     index
-	sizeBytes atomic.Int64 // written under Log.mu; what is below it is written and does not change
-
-	// gone is set when the segment has left the log; its files are then named otherwise. Whoever
-	// opens one of them by name asks after it did.
-	gone atomic.Bool
-
-	unlisted bool // it is kept out of the manifest; guarded by Log.checkpointing
-
-	stage atomic.Int32 // a segmentStage. Written by the cleaning, and with Log.mu held once the segment is part of the log
-
-	// places remembers positions in the file. Cutting the segment replaces the table, so
-	// that what a reader learnt before the cut is never believed after it. nil until needed.
-	places atomic.Pointer[placeTable]
-
-	// txnIndex summarizes the transaction index; nil until needed. Readers load it, and whoever
-	// changes the file replaces it under Log.mu.
-	txnIndex atomic.Pointer[txnSummary]
-
-	futureLogged atomic.Bool // retention has warned of a timestamp in the future
-
-	// The rest is guarded by Log.mu.
-
-	maxTimestamp     int64      // of its batches; noTimestamp while there is none
-	maxTimestampLast ids.Offset // last offset of the first batch that has it
-	timesLoaded      bool       // the two above are known; a sealed segment learns them when asked
-	lastIndexed      int64      // timestamp of the last time index entry
-	firstTimestamp   int64      // largest timestamp of the first batch, by which segment.ms counts
-	createdMs        int64      // wall clock, for segment.ms where batches have no timestamps
-	jitterMs         int64      // this segment's part of segment.jitter.ms
-	snapshotAt       int64      // size at the last producer snapshot within the segment
-	unindexedBytes   int64      // since the last entry of the offset index
-	indexMissing     bool       // as found on opening
-	dirty            bool       // bytes or size not synced
-	syncedBytes      int64      // size when the last sync of the file began
-	indexDirty       bool       // sealed since, and its indexes not synced
-	indexSynced      bool       // sealed, and its indexes synced since
-	txnDirty         bool       // its transaction index has entries that are not synced
+	maxTimestamp      TimestampOffset
+	maxTimestampKnown bool  // false for a sealed segment until its time index has been read
+	indexedTimestamp  int64 // of the last time index entry
+	firstTimestamp    int64 // largest timestamp of the first batch
+	unindexedBytes    int64 // appended since the last offset index entry
 }
 
-func newSegment(dir string, base ids.Offset) *segment {
-	s := &segment{base: base, dir: dir, maxTimestamp: noTimestamp, lastIndexed: noTimestamp, firstTimestamp: noTimestamp}
-	s.offsets.entryBytes, s.offsets.suffix = offsetEntryBytes, indexSuffix
-	s.times.entryBytes, s.times.suffix = timeEntryBytes, timeIndexSuffix
+// New returns the segment with the given base offset in dir. It does no I/O. Call Create for a new
+// segment, or SetSize for one that exists.
+func New(files *FileCache, dir string, base ids.Offset) *Segment {
+	s := &Segment{
+		base:             base,
+		dir:              dir,
+		files:            files,
+		maxTimestamp:     TimestampOffset{Timestamp: record.NoTimestamp},
+		indexedTimestamp: record.NoTimestamp,
+		firstTimestamp:   record.NoTimestamp,
+	}
+	s.offsets.init(s, IndexSuffix, offsetEntryBytes)
+	s.times.init(s, TimeIndexSuffix, timeEntryBytes)
 	return s
 }
 
-// segmentFileName returns the name of a segment's file: 20 digits and the suffix.
-func segmentFileName(base ids.Offset, suffix string) string {
-	var b [20 + 32]byte
-	digits := strconv.AppendInt(b[32:32], int64(base), 10)
-	name := b[:0]
-	for range 20 - len(digits) {
-		name = append(name, '0')
-	}
-	name = append(name, digits...)
-	return string(append(name, suffix...))
+// Base returns the segment's base offset. No batch in it has a lower offset.
+func (s *Segment) Base() ids.Offset { return s.base }
+
+// Size returns the number of bytes of the log file that readers may use.
+func (s *Segment) Size() int64 { return s.size.Load() }
+
+// SetSize sets what Size returns, and does not change the file. Writer only.
+func (s *Segment) SetSize(size int64) { s.size.Store(size) }
+
+// Stage returns the stage that determines the segment's file names.
+func (s *Segment) Stage() Stage { return Stage(s.stage.Load()) }
+
+// SetStage records that the files have the names of the given stage. Writer only.
+func (s *Segment) SetStage(stage Stage) { s.stage.Store(int32(stage)) }
+
+// Path returns the current path of one of the segment's files. Readers must not open it directly,
+// because the cleaner may rename the file at any time.
+func (s *Segment) Path(suffix string) string { return s.PathAt(s.Stage(), suffix) }
+
+// PathAt returns the path that one of the segment's files has in the given stage.
+func (s *Segment) PathAt(stage Stage, suffix string) string {
+	return filepath.Join(s.dir, FileName(s.base, suffix+stageSuffix[stage]))
 }
 
-// parseSegmentFileName returns the base offset that name starts with and what follows the digits.
-// It accepts only the suffixes that a broker uses.
-func parseSegmentFileName(name string) (base ids.Offset, suffix string, ok bool) {
-	if len(name) < 20 || strings.ContainsAny(name[:20], "+-") {
-		return 0, "", false
-	}
-	kind := name[20:]
-	for _, stage := range [...]string{tmpSuffix, deletedSuffix, swapSuffix, cleanedSuffix} {
-		kind = strings.TrimSuffix(kind, stage)
-	}
-	if kind != snapshotSuffix && !slices.Contains(segmentSuffixes, kind) {
-		return 0, "", false
-	}
-	n, err := strconv.ParseInt(name[:20], 10, 64)
+// Create creates the log file, extends it to preallocateBytes if that is positive, and returns a
+// handle that the caller must release. Writer only.
+func (s *Segment) Create(preallocateBytes int64) (*Handle, error) {
+	f, err := s.files.fs.Create(s.Path(LogSuffix))
 	if err != nil {
-		return 0, "", false
+		return nil, err
 	}
-	return ids.Offset(n), name[20:], true
-}
-
-// path is where a file of the segment is. Readers use openFile.
-func (s *segment) path(suffix string) string {
-	return s.pathAt(segmentStage(s.stage.Load()), suffix)
-}
-
-func (s *segment) pathAt(stage segmentStage, suffix string) string {
-	return filepath.Join(s.dir, segmentFileName(s.base, suffix+stageSuffix[stage]))
-}
-
-// openFile opens a file of the segment, under whichever name it has while a cleaning ends.
-func (s *segment) openFile(open func(string) (vfs.File, error), suffix string) (vfs.File, error) {
-	stage := segmentStage(s.stage.Load())
-	f, err := open(s.pathAt(stage, suffix))
-	if stage == stageSwap && errors.Is(err, fs.ErrNotExist) {
-		f, err = open(s.pathAt(stageNone, suffix))
-	}
-	if s.gone.Load() {
-		if err == nil {
-			_ = f.Close() // nothing was done with it
+	if preallocateBytes > 0 {
+		if err := f.Truncate(preallocateBytes); err != nil {
+			_ = f.Close()
+			_ = s.files.fs.Remove(s.Path(LogSuffix)) // the next attempt may use another base offset
+			return nil, err
 		}
-		return nil, errSegmentGone
 	}
-	return f, err
+	return s.files.put(&s.file, f, 0), nil
 }
 
-// resetActive makes the segment a new, empty one in memory.
-func (s *segment) resetActive(cfg *Config, nowMs int64) {
-	s.offsets.reset()
-	s.times.reset()
-	s.resetState(cfg, nowMs)
-}
-
-// resetState forgets what is known of the batches.
-func (s *segment) resetState(cfg *Config, nowMs int64) {
-	s.maxTimestamp, s.maxTimestampLast, s.timesLoaded = noTimestamp, s.base, true
-	s.lastIndexed, s.firstTimestamp, s.unindexedBytes = noTimestamp, noTimestamp, 0
-	s.setCreated(cfg, nowMs)
-}
-
-func (s *segment) setCreated(cfg *Config, nowMs int64) {
-	s.createdMs, s.jitterMs = nowMs, 0
-	if jitter := min(cfg.SegmentJitterMs, cfg.rollMs()); jitter > 0 {
-		s.jitterMs = rand.Int64N(jitter)
-	}
-}
-
-// open returns the log file with a reference.
-func (s *segment) open(files *fileCache) (*fileHandle, error) {
+// Open returns a handle of the log file, which the caller must release.
+func (s *Segment) Open() (*Handle, error) {
 	if h := s.file.cached(); h != nil {
 		return h, nil
 	}
-	f, err := s.openFile(files.fs.OpenExisting, logSuffix)
+	f, err := s.openFile(s.files.fs.OpenExisting, LogSuffix)
 	if err != nil {
 		return nil, fmt.Errorf("opening segment: %w", err)
 	}
 	size, err := s.checkSize(f)
 	if err != nil {
-		return nil, fmt.Errorf("opening segment %s: %w", s.path(logSuffix), errors.Join(err, f.Close()))
+		return nil, fmt.Errorf("opening segment %s: %w", s.Path(LogSuffix), errors.Join(err, f.Close()))
 	}
-	return files.put(&s.file, f, size), nil
+	return s.files.put(&s.file, f, size), nil
 }
 
-// checkSize returns the size of the file, and refuses a file that got shorter since it was last open: it would be read, or continued, past a hole.
-// Others may append to it or truncate it meanwhile. An append adds bytes before it adds to sizeBytes, a
-// truncation takes from sizeBytes first: so a size that is compared must be known before the file's is, and still hold.
-func (s *segment) checkSize(f vfs.File) (int64, error) {
+// openFile opens one of the segment's files, even if it is just losing its .swap suffix.
+func (s *Segment) openFile(open func(string) (vfs.File, error), suffix string) (vfs.File, error) {
+	stage := s.Stage()
+	f, err := open(s.PathAt(stage, suffix))
+	if stage == StageSwap && errors.Is(err, fs.ErrNotExist) {
+		f, err = open(s.PathAt(StageLive, suffix))
+	}
+	if s.Removed() {
+		if err == nil {
+			_ = f.Close() // nothing was written
+		}
+		return nil, ErrRemoved
+	}
+	return f, err
+}
+
+// checkSize returns the size of the file. It rejects a file that has shrunk since it was last
+// open, because reads and appends would continue beyond a hole.
+//
+// The writer may append or truncate concurrently. An append grows the file before the recorded
+// size, and a truncation lowers the recorded size first. A short file therefore proves damage only
+// if the recorded size was the same before and after the file's size was read.
+func (s *Segment) checkSize(f vfs.File) (int64, error) {
 	for {
-		written := s.sizeBytes.Load()
+		written := s.Size()
 		size, err := f.Size()
 		if err != nil || size >= written {
 			return size, err
 		}
-		if s.sizeBytes.Load() == written {
+		if s.Size() == written {
 			return size, fmt.Errorf("%w: it has %d bytes and %d were written", ErrCorrupt, size, written)
 		}
 	}
 }
 
-// fits tells whether an offset can be written relative to the segment's base.
-func (s *segment) fits(last ids.Offset) bool {
-	return last >= s.base && last-s.base <= math.MaxInt32
+// SetUnsynced records whether the log file has writes that no sync has covered. The file cache
+// avoids closing such a file. Writer only.
+func (s *Segment) SetUnsynced(unsynced bool) { s.file.unsynced.Store(unsynced) }
+
+// CloseFiles drops the cache's references to the segment's files. Readers keep theirs, and the
+// next use opens the files again.
+func (s *Segment) CloseFiles() {
+	s.files.drop(&s.file)
+	s.files.drop(&s.offsets.file)
+	s.files.drop(&s.times.file)
 }
 
-// indexBatch notes a batch that has been written at pos. Room in the indexes has been made.
-func (s *segment) indexBatch(b record.Batch, pos int64, intervalBytes int32) {
-	s.indexSpan(b.LastOffset(), b.MaxTimestamp(), pos, int64(len(b)), intervalBytes)
+// InUse reports whether a reader holds the log file.
+func (s *Segment) InUse() bool { return s.file.inUse() }
+
+// MarkRemoved records that the segment has left the log, and closes its indexes. From then on,
+// opening one of its files fails with ErrRemoved. Call it before renaming them. Writer only.
+func (s *Segment) MarkRemoved() {
+	s.removed.Store(true)
+	s.files.drop(&s.offsets.file)
+	s.files.drop(&s.times.file)
 }
 
-// indexHeader is indexBatch for a batch of which only the header was read.
-func (s *segment) indexHeader(h *record.Header, pos int64, intervalBytes int32) {
-	s.indexSpan(h.LastOffset(), h.MaxTimestamp, pos, int64(h.SizeBytes), intervalBytes)
-}
-
-// indexSpan applies Kafka's rule, that of LogSegment.append, so that its tools find what they expect.
-func (s *segment) indexSpan(last ids.Offset, maxTimestamp, pos, sizeBytes int64, intervalBytes int32) {
-	if maxTimestamp > s.maxTimestamp {
-		s.maxTimestamp, s.maxTimestampLast = maxTimestamp, last
-	}
-	if pos == 0 {
-		s.firstTimestamp = maxTimestamp
-	}
-	if s.unindexedBytes > int64(intervalBytes) {
-		e := offsetEntry{uint32(last - s.base), uint32(pos)}.encode()
-		s.offsets.append(e[:])
-		s.indexTime()
-		s.unindexedBytes = 0
-	}
-	s.unindexedBytes += sizeBytes
-}
-
-// indexTime adds the largest timestamp to the time index unless it is there.
-func (s *segment) indexTime() {
-	if s.maxTimestamp > s.lastIndexed {
-		e := timeEntry{s.maxTimestamp, uint32(s.maxTimestampLast - s.base)}.encode()
-		s.times.append(e[:])
-		s.lastIndexed = s.maxTimestamp
-	}
-}
-
-// makeIndexRoom flushes the indexes if they cannot take another n entries in memory.
-func (s *segment) makeIndexRoom(files *fileCache, n int) error {
-	if s.offsets.full(n) {
-		if err := s.offsets.flush(files, s); err != nil {
-			return err
-		}
-	}
-	if s.times.full(n + 1) {
-		return s.times.flush(files, s)
-	}
-	return nil
-}
-
-// sealIndexes writes what the indexes still have in memory, with a last entry of the time
-// index so that its end tells the segment's largest timestamp.
-func (s *segment) sealIndexes(files *fileCache) error {
-	s.indexTime()
-	return s.trimIndexes(files)
-}
-
-// trimIndexes writes what the indexes still have in memory and cuts their files behind the last entry.
-func (s *segment) trimIndexes(files *fileCache) error {
-	if err := s.offsets.seal(files, s); err != nil {
-		return err
-	}
-	return s.times.seal(files, s)
-}
-
-// flushIndexes writes what the indexes still have in memory.
-func (s *segment) flushIndexes(files *fileCache) error {
-	if err := s.offsets.flush(files, s); err != nil {
-		return err
-	}
-	return s.times.flush(files, s)
-}
-
-// closeFiles gives up the cache's references; readers keep theirs.
-func (s *segment) closeFiles(files *fileCache) {
-	files.drop(&s.file)
-	files.drop(&s.offsets.file)
-	files.drop(&s.times.file)
-}
-
-// inUse tells whether a reader holds one of the segment's files.
-func (s *segment) inUse() bool { return s.file.inUse() }
-
-// segmentList is in the order of base offsets. A list that has been published is never changed.
-type segmentList []*segment
-
-// floor returns the index of the last segment whose base offset is at most o, -1 for none.
-func (l segmentList) floor(o ids.Offset) int {
-	return sort.Search(len(l), func(i int) bool { return l[i].base > o }) - 1
-}
-
-func (l segmentList) sizeBytes() int64 {
-	var n int64
-	for _, s := range l {
-		n += s.sizeBytes.Load()
-	}
-	return n
-}
+// Removed reports whether the segment has left the log.
+func (s *Segment) Removed() bool { return s.removed.Load() }

@@ -1,14 +1,14 @@
-package log
+package segment
 
 import (
 	"encoding/binary"
-	"errors"
-	"io/fs"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// An entry of a time index is a big-endian int64, the largest timestamp so far in
-// milliseconds, and a uint32, the last offset of the batch that has it, less the segment's base
-// offset. Timestamps rise strictly, offsets do not fall. Java: TimeIndex.
+// timeEntryBytes is the size of a time index entry. It consists of the largest timestamp so far (a
+// big-endian int64, in ms) and the last offset of the batch that has it, relative to the base
+// offset (a uint32). Timestamps strictly increase and offsets never decrease. Java: TimeIndex.
 const timeEntryBytes = 12
 
 type timeEntry struct {
@@ -22,50 +22,30 @@ func (e timeEntry) encode() (b [timeEntryBytes]byte) {
 	return b
 }
 
-func decodeTimeEntry(b []byte) timeEntry {
-	return timeEntry{int64(binary.BigEndian.Uint64(b)), binary.BigEndian.Uint32(b[8:])}
-}
-
 func timeEntryTimestamp(b []byte) int64 { return int64(binary.BigEndian.Uint64(b)) }
 func timeEntryOffset(b []byte) int64    { return int64(binary.BigEndian.Uint32(b[8:])) }
 
-// timeEntriesMax is how many entries may come while the segment is active: Kafka keeps room
-// for the one that sealing adds.
-func timeEntriesMax(indexBytes int32) int { return int(indexBytes)/timeEntryBytes - 1 }
-
 // timeEntryAt returns entry i of the segment's time index.
-func (s *segment) timeEntryAt(files *fileCache, i int) (timeEntry, error) {
-	h, err := s.times.open(files, s, false)
+func (s *Segment) timeEntryAt(i int) (TimestampOffset, error) {
+	h, err := s.times.open(false)
 	if err != nil {
-		return timeEntry{}, err
+		return TimestampOffset{Offset: s.base}, err
 	}
-	defer h.release()
+	defer h.Release()
 	var b [timeEntryBytes]byte
 	err = s.times.entry(h, i, b[:])
-	return decodeTimeEntry(b[:]), err
+	return TimestampOffset{Timestamp: timeEntryTimestamp(b[:]), Offset: s.base + ids.Offset(timeEntryOffset(b[:]))}, err
 }
 
-// leadingTimes returns how many entries of the time index rise as they should and lie below an offset.
-func (s *segment) leadingTimes(files *fileCache, below int64) (int, error) {
-	return s.times.leading(files, s, func(previous, entry []byte) bool {
-		return timeEntryOffset(entry) < below && timeEntryTimestamp(entry) >= 0 &&
-			(previous == nil || timeEntryTimestamp(entry) > timeEntryTimestamp(previous) && timeEntryOffset(entry) >= timeEntryOffset(previous))
+// validTimeEntries returns how many leading entries of the time index are in order and below a
+// relative offset.
+func (s *Segment) validTimeEntries(below int64) (int, error) {
+	return s.times.countValid(func(previous, entry []byte) bool {
+		offset := timeEntryOffset(entry)
+		timestamp := timeEntryTimestamp(entry)
+		if offset >= below || timestamp < 0 {
+			return false
+		}
+		return previous == nil || timestamp > timeEntryTimestamp(previous) && offset >= timeEntryOffset(previous)
 	})
-}
-
-// readTimes reads the last entry of a sealed segment's time index, which has its largest timestamp. found is false where the index is missing.
-func (s *segment) readTimes(files *fileCache) (newest timeEntry, found bool, err error) {
-	newest.timestamp = noTimestamp
-	h, err := s.times.open(files, s, false)
-	if errors.Is(err, fs.ErrNotExist) && !s.gone.Load() {
-		return newest, false, nil
-	}
-	if err != nil {
-		return newest, false, err
-	}
-	h.release()
-	if n := s.times.count(); n > 0 {
-		newest, err = s.timeEntryAt(files, n-1)
-	}
-	return newest, err == nil, err
 }

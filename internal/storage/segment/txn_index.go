@@ -1,4 +1,4 @@
-package log
+package segment
 
 import (
 	"encoding/binary"
@@ -8,39 +8,51 @@ import (
 	"io/fs"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// abortedTxn is one entry of a segment's transaction index: a transaction whose ABORT
-// marker lies in that segment. Java: AbortedTxn, version 0.
-type abortedTxn struct {
-	producerID  ids.ProducerID
-	firstOffset ids.Offset
-	lastOffset  ids.Offset // of the marker, inclusive as in Kafka's file
-	// lastStable is the last stable offset once this transaction was over: a reader who
-	// reads below it needs no entry that follows this one.
-	lastStable ids.Offset
+// AbortedTxn is an entry of a segment's transaction index: a transaction whose abort marker is in
+// that segment. Entries are ordered by marker. Java: AbortedTxn, version 0.
+type AbortedTxn struct {
+	ProducerID  ids.ProducerID
+	FirstOffset ids.Offset
+	LastOffset  ids.Offset // of the marker
+
+	// LastStableOffset is the last stable offset just after the abort. A read below it needs none
+	// of the entries that follow this one.
+	LastStableOffset ids.Offset
+}
+
+// Overlaps reports whether the transaction's offset range intersects [from, to).
+func (t AbortedTxn) Overlaps(from, to ids.Offset) bool {
+	return t.LastOffset >= from && t.FirstOffset < to
 }
 
 const (
 	abortedTxnVersion = 0
-	abortedTxnBytes   = 34
 
-	// Below its recovery point a log's transaction indexes are believed, and a missing one says that nothing was aborted.
-	txnIndexAdvice = "to have it rebuilt, " + checkAllAdvice
+	// AbortedTxnBytes is the size of an entry of a transaction index.
+	AbortedTxnBytes = 34
+
+	// RecoverAllAdvice tells an operator how to force the recovery of whole logs. Nothing else
+	// rebuilds a transaction index below the recovery point, where a missing index means that no
+	// transaction was aborted.
+	RecoverAllAdvice = "stop the broker, remove recovery-point-offset-checkpoint and .kafka_cleanshutdown" +
+		" from the data directory and start again: every log there is then recovered from its start"
 )
 
-// appendAborted adds an entry to the index at path, which is made where it is missing.
-// A torn entry at its end is written over. The entry is durable after the next sync of the segment.
-func appendAborted(fsys vfs.FS, path string, t abortedTxn) error {
+// appendAborted adds an entry to the index at path, and creates the file if it is missing. It
+// overwrites a torn last entry. It does not sync.
+func appendAborted(fsys vfs.FS, path string, t AbortedTxn) error {
 	f, err := fsys.OpenReadWrite(path)
 	if err != nil {
 		return fmt.Errorf("opening transaction index %s: %w", path, err)
 	}
 	size, err := f.Size()
 	if err == nil {
-		var b [abortedTxnBytes]byte
-		_, err = f.WriteAt(t.encode(b[:0]), size-size%abortedTxnBytes)
+		var b [AbortedTxnBytes]byte
+		_, err = f.WriteAt(t.encode(b[:0]), size-size%AbortedTxnBytes)
 	}
 	if cerr := f.Close(); err == nil {
 		err = cerr
@@ -51,15 +63,10 @@ func appendAborted(fsys vfs.FS, path string, t abortedTxn) error {
 	return nil
 }
 
-// readAborted passes the entries of the index at path to each, oldest first, until each
-// returns false. A missing index has none: most segments see no aborted transaction.
-func readAborted(fsys vfs.FS, path string, each func(abortedTxn) bool) error {
+// readAborted calls each with the entries of the index at path, oldest first, until each returns
+// false. A missing index has no entries, which is the case for most segments.
+func readAborted(fsys vfs.FS, path string, each func(AbortedTxn) bool) error {
 	f, err := fsys.Open(path)
-	return scanAborted(f, err, path, 0, each)
-}
-
-// scanAborted reads entries from byte pos on. f and err are the results of opening path.
-func scanAborted(f vfs.File, err error, path string, pos int64, each func(abortedTxn) bool) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -67,26 +74,33 @@ func scanAborted(f vfs.File, err error, path string, pos int64, each func(aborte
 		return fmt.Errorf("opening transaction index %s: %w", path, err)
 	}
 	defer f.Close()
-	var b [txnBlockEntries * abortedTxnBytes]byte
+	return scanAborted(f, path, 0, each)
+}
+
+// scanAborted validates the entries from byte pos on and calls each with them, until each returns
+// false. path is used in errors.
+func scanAborted(f io.ReaderAt, path string, pos int64, each func(AbortedTxn) bool) error {
+	var b [txnBlockEntries * AbortedTxnBytes]byte
 	previous := ids.NoOffset
 	for {
 		n, err := f.ReadAt(b[:], pos)
 		if err != nil && !errors.Is(err, io.EOF) {
-			return fmt.Errorf("reading transaction index %s: %w", path, asUnreadable(err))
+			return fmt.Errorf("reading transaction index %s: %w", path, fileio.MarkUnreadable(err))
 		}
-		whole := b[:n-n%abortedTxnBytes] // a torn last entry was never promised to anybody
-		for ; len(whole) > 0; whole = whole[abortedTxnBytes:] {
-			t, err := decodeAborted(whole)
-			if err == nil && t.lastOffset <= previous {
-				err = fmt.Errorf("its marker at offset %d does not follow the one at %d", t.lastOffset, previous)
+		whole := b[:n-n%AbortedTxnBytes] // a torn last entry was never synced
+		for ; len(whole) > 0; whole = whole[AbortedTxnBytes:] {
+			t, err := DecodeAbortedTxn(whole)
+			if err == nil && t.LastOffset <= previous {
+				err = fmt.Errorf("its marker at offset %d does not follow the one at %d", t.LastOffset, previous)
 			}
 			if err != nil {
-				return fmt.Errorf("%w %s: entry at byte %d: %w; %s", errDamagedFile, path, pos, err, txnIndexAdvice)
+				return fmt.Errorf("%w %s: entry at byte %d: %w; to have it rebuilt, %s", fileio.ErrDamaged, path, pos, err, RecoverAllAdvice)
 			}
-			if previous = t.lastOffset; !each(t) {
+			previous = t.LastOffset
+			if !each(t) {
 				return nil
 			}
-			pos += abortedTxnBytes
+			pos += AbortedTxnBytes
 		}
 		if n < len(b) {
 			return nil
@@ -94,15 +108,17 @@ func scanAborted(f vfs.File, err error, path string, pos int64, each func(aborte
 	}
 }
 
-// writeAborted makes a new index of entries, durably but for its name.
-func writeAborted(fsys vfs.FS, path string, entries []abortedTxn) error {
-	b := make([]byte, 0, len(entries)*abortedTxnBytes)
+// WriteAborted creates the transaction index of a segment that has no readers yet, and syncs it.
+// The caller syncs the directory.
+func (s *Segment) WriteAborted(entries []AbortedTxn) error {
+	path := s.Path(TxnIndexSuffix)
+	b := make([]byte, 0, len(entries)*AbortedTxnBytes)
 	for _, t := range entries {
 		b = t.encode(b)
 	}
-	f, err := fsys.Create(path)
+	f, err := s.files.fs.Create(path)
 	if err != nil {
-		return fmt.Errorf("making transaction index %s: %w", path, err)
+		return fmt.Errorf("creating transaction index %s: %w", path, err)
 	}
 	_, err = f.WriteAt(b, 0)
 	if err == nil {
@@ -114,14 +130,15 @@ func writeAborted(fsys vfs.FS, path string, entries []abortedTxn) error {
 	return nil
 }
 
-// truncateAborted cuts entries off the end of an index whose markers lie at end or later, and tells whether there was anything to cut.
+// truncateAborted removes the entries whose marker is at or above end, and reports whether the file
+// changed.
 func truncateAborted(fsys vfs.FS, path string, end ids.Offset) (cut bool, err error) {
 	kept := int64(0)
-	err = readAborted(fsys, path, func(t abortedTxn) bool {
-		if t.lastOffset >= end {
+	err = readAborted(fsys, path, func(t AbortedTxn) bool {
+		if t.LastOffset >= end {
 			return false
 		}
-		kept += abortedTxnBytes
+		kept += AbortedTxnBytes
 		return true
 	})
 	if err != nil {
@@ -130,30 +147,37 @@ func truncateAborted(fsys vfs.FS, path string, end ids.Offset) (cut bool, err er
 	return cutAborted(fsys, path, kept)
 }
 
-// recoverAborted is truncateAborted for the segment at base after a crash, which leaves anything in the place of entries that were not synced.
-// It also cuts off the first entry that cannot be one and what follows it. The index has every marker below known that it had.
-func recoverAborted(fsys vfs.FS, path string, base, end ids.Offset) (known ids.Offset, cut bool, err error) {
-	known, kept, whole := base, int64(0), true
-	err = readAborted(fsys, path, func(t abortedTxn) bool {
-		if t.lastOffset >= end {
+// RecoverAborted is TruncateAborted after a crash, which can leave garbage in place of unsynced
+// entries. It also cuts the index at the first invalid entry. The index is still complete for the
+// markers below intactBelow. The segment must have no readers yet.
+func (s *Segment) RecoverAborted(end ids.Offset) (intactBelow ids.Offset, cut bool, err error) {
+	path := s.Path(TxnIndexSuffix)
+	intactBelow = s.base
+	kept := int64(0)
+	valid := true
+	err = readAborted(s.files.fs, path, func(t AbortedTxn) bool {
+		if t.LastOffset >= end {
 			return false
 		}
-		if whole = t.lastOffset >= base; whole {
-			known, kept = t.lastOffset+1, kept+abortedTxnBytes
+		valid = t.LastOffset >= s.base
+		if valid {
+			intactBelow = t.LastOffset + 1
+			kept += AbortedTxnBytes
 		}
-		return whole
+		return valid
 	})
-	if err != nil && !errors.Is(err, errDamagedFile) {
+	if err != nil && !errors.Is(err, fileio.ErrDamaged) {
 		return 0, false, err
 	}
-	if err == nil && whole {
-		known = end
+	if err == nil && valid {
+		intactBelow = end
 	}
-	cut, err = cutAborted(fsys, path, kept)
-	return known, cut, err
+	cut, err = cutAborted(s.files.fs, path, kept)
+	return intactBelow, cut, err
 }
 
-// cutAborted makes an index, if there is one, size bytes long, and tells whether it was not.
+// cutAborted truncates the index at path to size bytes if it exists, and reports whether the file
+// changed.
 func cutAborted(fsys vfs.FS, path string, size int64) (cut bool, err error) {
 	info, err := fsys.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == size {
@@ -173,30 +197,66 @@ func cutAborted(fsys vfs.FS, path string, size int64) (cut bool, err error) {
 	return true, nil
 }
 
-func (t abortedTxn) encode(b []byte) []byte {
+func (t AbortedTxn) encode(b []byte) []byte {
 	b = binary.BigEndian.AppendUint16(b, abortedTxnVersion)
-	b = binary.BigEndian.AppendUint64(b, uint64(t.producerID))
-	b = binary.BigEndian.AppendUint64(b, uint64(t.firstOffset))
-	b = binary.BigEndian.AppendUint64(b, uint64(t.lastOffset))
-	return binary.BigEndian.AppendUint64(b, uint64(t.lastStable))
+	b = binary.BigEndian.AppendUint64(b, uint64(t.ProducerID))
+	b = binary.BigEndian.AppendUint64(b, uint64(t.FirstOffset))
+	b = binary.BigEndian.AppendUint64(b, uint64(t.LastOffset))
+	return binary.BigEndian.AppendUint64(b, uint64(t.LastStableOffset))
 }
 
-// decodeAborted reads the first entry of b, which has one whole entry at least.
-func decodeAborted(b []byte) (abortedTxn, error) {
+// DecodeAbortedTxn decodes and validates the entry at the start of b, which must have at least
+// AbortedTxnBytes bytes.
+func DecodeAbortedTxn(b []byte) (AbortedTxn, error) {
 	if v := int16(binary.BigEndian.Uint16(b)); v != abortedTxnVersion {
-		return abortedTxn{}, fmt.Errorf("its version is %d and this release supports only version %d", v, abortedTxnVersion)
+		return AbortedTxn{}, fmt.Errorf("its version is %d and this release supports only version %d", v, abortedTxnVersion)
 	}
-	t := abortedTxn{
-		producerID:  ids.ProducerID(binary.BigEndian.Uint64(b[2:])),
-		firstOffset: ids.Offset(binary.BigEndian.Uint64(b[10:])),
-		lastOffset:  ids.Offset(binary.BigEndian.Uint64(b[18:])),
-		lastStable:  ids.Offset(binary.BigEndian.Uint64(b[26:])),
+	t := AbortedTxn{
+		ProducerID:       ids.ProducerID(binary.BigEndian.Uint64(b[2:])),
+		FirstOffset:      ids.Offset(binary.BigEndian.Uint64(b[10:])),
+		LastOffset:       ids.Offset(binary.BigEndian.Uint64(b[18:])),
+		LastStableOffset: ids.Offset(binary.BigEndian.Uint64(b[26:])),
 	}
-	if t == (abortedTxn{}) {
+	if t == (AbortedTxn{}) {
 		return t, errors.New("it is all zeros, as after a power failure")
 	}
-	if t.producerID < 0 || t.firstOffset < 0 || t.lastOffset < t.firstOffset || t.lastStable < 0 {
-		return abortedTxn{}, fmt.Errorf("producer %d, offsets %d to %d and last stable offset %d are inconsistent", t.producerID, t.firstOffset, t.lastOffset, t.lastStable)
+	if t.ProducerID < 0 || t.FirstOffset < 0 || t.LastOffset < t.FirstOffset || t.LastStableOffset < 0 {
+		return AbortedTxn{}, fmt.Errorf("producer %d, offsets %d to %d and last stable offset %d are inconsistent",
+			t.ProducerID, t.FirstOffset, t.LastOffset, t.LastStableOffset)
 	}
 	return t, nil
+}
+
+// AppendAborted adds an entry to the segment's transaction index. The caller syncs the file and its
+// directory. Writer only.
+func (s *Segment) AppendAborted(t AbortedTxn) error {
+	if err := appendAborted(s.files.fs, s.Path(TxnIndexSuffix), t); err != nil {
+		s.txns.invalidate()
+		return err
+	}
+	s.txns.add(t)
+	return nil
+}
+
+// TruncateAborted removes the entries whose marker is at or above end from the segment's
+// transaction index, and reports whether the file changed. Writer only.
+func (s *Segment) TruncateAborted(end ids.Offset) (cut bool, err error) {
+	cut, err = truncateAborted(s.files.fs, s.Path(TxnIndexSuffix), end)
+	s.txns.invalidate()
+	return cut, err
+}
+
+// scanTxns implements txnSource. A missing index has no entries.
+func (s *Segment) scanTxns(pos int64, each func(AbortedTxn) bool) error {
+	f, err := s.openFile(s.files.fs.Open, TxnIndexSuffix)
+	switch {
+	case errors.Is(err, ErrRemoved):
+		return err
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return fmt.Errorf("opening transaction index %s: %w", s.Path(TxnIndexSuffix), err)
+	}
+	defer f.Close()
+	return scanAborted(f, s.Path(TxnIndexSuffix), pos, each)
 }

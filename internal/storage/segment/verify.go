@@ -1,115 +1,36 @@
-package log
+package segment
 
 import (
 	"fmt"
-	"slices"
+	"io"
 	"sync"
-	"sync/atomic"
 
 	"github.com/moldau/moldau/internal/base/checksum"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/fileio"
 )
 
-// unchecked is the parts of a segment's file that nobody has read since it was opened. What is appended later has been in
-// memory, and is checked before. A file that is not used is closed soon, so that what comes from the disk, and may have rotted
-// there, is checked by the first who reads it; whoever comes after is sent the file as it is.
-type unchecked struct {
-	end atomic.Int64 // of the last range; 0 for none. Reads from there on take no lock
+// verifyBytesMax limits how much one read verifies, apart from a single larger batch. The
+// partition's leader cannot change during a read, so a read must be short.
+const verifyBytesMax = 1 << 20
 
-	mu struct {
-		sync.Mutex             // leaf
-		ranges     []byteRange // in order, with room between them
-	}
+// Verify checks the checksum of every batch of a non-empty slice, even if it was verified before.
+// If it finds damage, later reads do not return the damaged batch.
+func (s Slice) Verify() error {
+	s.log.unverified.add(s.span())
+	_, _, err := s.verify(ids.NoOffset, s.bytes)
+	return err
 }
 
-// byteRange is the bytes of a file in [from, to).
-type byteRange struct{ from, to int64 }
-
-// uncheckedMax bounds the ranges of a file: where readers at more places than that leave gaps, something is checked twice.
-const uncheckedMax = 64
-
-// overlaps tells whether something in r has not been checked.
-func (u *unchecked) overlaps(r byteRange) bool {
-	if r.from >= u.end.Load() {
-		return false
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	i := u.after(r.from)
-	return i < len(u.mu.ranges) && u.mu.ranges[i].from < r.to
-}
-
-// after returns the index of the first range that ends above a position. mu is held.
-func (u *unchecked) after(pos int64) int {
-	i, _ := slices.BinarySearchFunc(u.mu.ranges, pos, func(r byteRange, pos int64) int {
-		if r.to <= pos {
-			return -1
-		}
-		return 1
-	})
-	return i
-}
-
-// add has r checked by whoever reads it next.
-func (u *unchecked) add(r byteRange) {
-	if r.from >= r.to {
-		return
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	first := u.after(r.from - 1) // one that ends where r begins becomes part of it
-	last := first
-	for ; last < len(u.mu.ranges) && u.mu.ranges[last].from <= r.to; last++ {
-		r = byteRange{min(r.from, u.mu.ranges[last].from), max(r.to, u.mu.ranges[last].to)}
-	}
-	u.replaceLocked(first, last, r)
-}
-
-// remove notes that r has been checked.
-func (u *unchecked) remove(r byteRange) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	first := u.after(r.from)
-	last := first
-	var left []byteRange
-	for ; last < len(u.mu.ranges) && u.mu.ranges[last].from < r.to; last++ {
-		if was := u.mu.ranges[last]; was.from < r.from {
-			left = append(left, byteRange{was.from, r.from})
-		}
-		if was := u.mu.ranges[last]; was.to > r.to {
-			left = append(left, byteRange{r.to, was.to})
-		}
-	}
-	u.replaceLocked(first, last, left...)
-}
-
-func (u *unchecked) replaceLocked(first, last int, by ...byteRange) {
-	ranges := slices.Replace(u.mu.ranges, first, last, by...)
-	if n := len(ranges); n > uncheckedMax {
-		ranges = append(ranges[:0], byteRange{ranges[0].from, ranges[n-1].to})
-	}
-	u.mu.ranges = ranges
-	var end int64
-	if n := len(ranges); n > 0 {
-		end = ranges[n-1].to
-	}
-	u.end.Store(end)
-}
-
-// span is where the slice is in its file.
-func (s Slice) span() byteRange { return byteRange{s.position, s.position + int64(s.bytes)} }
-
-// checkedMax is how much a read checks before it answers, but for a larger batch: nothing of a partition changes hands meanwhile.
-const checkedMax = 1 << 20
-
-// checked returns the slice, which a read from an offset begins with, up to the first batch that is damaged. It looks only at what
-// nobody has checked before. Where that is the first batch of all, it returns an error.
-func (s Slice) checked(from ids.Offset) (Slice, error) {
-	if !s.file.unchecked.overlaps(s.span()) {
+// verifiedPrefix shortens a slice that was read from the given offset to the batches that are known
+// to be intact. It does no I/O if all of them were verified before. It returns an error only if the
+// first batch fails.
+func (s Slice) verifiedPrefix(from ids.Offset) (Slice, error) {
+	if !s.log.unverified.overlaps(s.span()) {
 		return s, nil
 	}
-	good, next, err := s.check(from, checkedMax)
+	good, next, err := s.verify(from, verifyBytesMax)
 	if err != nil && good == 0 {
 		return s, err
 	}
@@ -119,53 +40,62 @@ func (s Slice) checked(from ids.Offset) (Slice, error) {
 	return s, nil
 }
 
-// check returns how many bytes at the slice's beginning are whole batches as they were written, the offset after these, and what
-// is wrong with the next one; it ends behind the batch that reaches most bytes. They need no other check.
-func (s Slice) check(from ids.Offset, most int) (good int, next ids.Offset, err error) {
-	c := checkers.Get().(*checker)
-	c.file, c.limit, c.window = s.file, s.span().to, nil
-	at, after := 0, ids.Offset(0) // behind the last batch that has passed its checksum
-	for good < most && err == nil {
+// verify checks the batches at the start of the slice, up to the one that reaches bytesMax, and
+// marks the intact ones as verified. It returns their size, the offset after them, and the error of
+// the next batch.
+func (s Slice) verify(from ids.Offset, bytesMax int) (good int, next ids.Offset, err error) {
+	c := verifiers.Get().(*verifier)
+	c.file = s.log
+	c.limit = s.span().to
+	c.window = nil
+	at, after := 0, ids.Offset(0) // the end of the last batch that passed its checksum
+	for good < bytesMax && err == nil {
 		var head record.Header
 		if at < s.bytes {
 			head, err = c.header(s.position + int64(at))
 		}
 		if err == nil && at < s.bytes && (head.BaseOffset < after || head.NextOffset() <= from) {
-			// No checksum covers the offset: it may be that of the batch before which is wrong.
+			// The checksum does not cover the base offset, so the previous batch may be the damaged
+			// one. It does not count as intact either.
 			err = fmt.Errorf("%w: offset %d follows %d at position %d", ErrCorrupt, head.BaseOffset, max(after-1, from), s.position+int64(at))
 			break
 		}
-		if good, next = at, after; err != nil || at == s.bytes || at >= most {
+		good, next = at, after
+		if err != nil || at == s.bytes || at >= bytesMax {
 			break
 		}
 		if head.NextOffset() > s.next {
 			err = fmt.Errorf("%w: the batch at position %d has offset %d, and %d follows", ErrCorrupt, s.position+int64(at), head.BaseOffset, s.next)
-		} else if err = c.sum(&head, s.position+int64(at)); err == nil {
-			at, after = at+head.SizeBytes, head.NextOffset()
+			break
+		}
+		err = c.checksum(&head, s.position+int64(at))
+		if err == nil {
+			at = at + head.SizeBytes
+			after = head.NextOffset()
 		}
 	}
 	c.file = nil
-	checkers.Put(c)
-	s.file.unchecked.remove(byteRange{s.position, s.position + int64(good)})
+	verifiers.Put(c)
+	s.log.unverified.remove(byteRange{from: s.position, to: s.position + int64(good)})
 	return good, next, err
 }
 
-var checkers = sync.Pool{New: func() any { return new(checker) }}
+var verifiers = sync.Pool{New: func() any { return new(verifier) }}
 
-// checkedAtOnce is how many bytes of a file are read to be checked.
-const checkedAtOnce = 64 << 10
+// verifyWindowBytes is the size of one read during verification.
+const verifyWindowBytes = 64 << 10
 
-// checker goes through the batches of a file.
-type checker struct {
-	file   *fileHandle
+// verifier computes the checksums of the batches of a file through a fixed buffer.
+type verifier struct {
+	file   io.ReaderAt
 	limit  int64 // nothing at or after this position is read
 	at     int64 // of the window
 	window []byte
-	buf    [checkedAtOnce]byte
+	buf    [verifyWindowBytes]byte
 }
 
-// header returns the header of the batch at pos. The error is ErrCorrupt where no whole one begins there.
-func (c *checker) header(pos int64) (record.Header, error) {
+// header returns the header of the batch at pos, or ErrCorrupt if no whole batch starts there.
+func (c *verifier) header(pos int64) (record.Header, error) {
 	p, err := c.read(pos, record.HeaderBytes)
 	if err != nil {
 		return record.Header{}, err
@@ -175,13 +105,13 @@ func (c *checker) header(pos int64) (record.Header, error) {
 		return h, fmt.Errorf("%w: at position %d: %w", ErrCorrupt, pos, err)
 	}
 	if int64(h.SizeBytes) > c.limit-pos || h.LastOffsetDelta < 0 {
-		return h, fmt.Errorf("%w: the batch at position %d says %d bytes and an offset delta of %d", ErrCorrupt, pos, h.SizeBytes, h.LastOffsetDelta)
+		return h, errInvalidHeader(pos, h)
 	}
 	return h, nil
 }
 
-// sum compares the checksum of the batch at pos with its bytes.
-func (c *checker) sum(h *record.Header, pos int64) error {
+// checksum returns ErrCorrupt if the batch at pos does not match its CRC.
+func (c *verifier) checksum(h *record.Header, pos int64) error {
 	var sum uint32
 	for at, end := pos+record.SummedFrom, pos+int64(h.SizeBytes); at < end; {
 		p, err := c.read(at, 1)
@@ -189,7 +119,8 @@ func (c *checker) sum(h *record.Header, pos int64) error {
 			return err
 		}
 		p = p[:min(int64(len(p)), end-at)]
-		sum, at = checksum.Add(sum, p), at+int64(len(p))
+		sum = checksum.Add(sum, p)
+		at = at + int64(len(p))
 	}
 	if sum != h.CRC {
 		return fmt.Errorf("%w: the batch at offset %d, %d bytes at position %d of its segment, fails its checksum", ErrCorrupt, h.BaseOffset, h.SizeBytes, pos)
@@ -197,16 +128,18 @@ func (c *checker) sum(h *record.Header, pos int64) error {
 	return nil
 }
 
-// read returns what begins at pos, at least n bytes, valid until the next call.
-func (c *checker) read(pos int64, n int) ([]byte, error) {
+// read returns at least n bytes from pos on. They are valid until the next call.
+func (c *verifier) read(pos int64, n int) ([]byte, error) {
 	if c.limit-pos < int64(n) {
-		return nil, fmt.Errorf("%w: %d bytes at position %d are less than a batch", ErrCorrupt, c.limit-pos, pos)
+		return nil, errShortBatch(pos, c.limit)
 	}
 	if pos < c.at || pos+int64(n) > c.at+int64(len(c.window)) {
-		got, err := readAtLeast(c.file, c.buf[:min(checkedAtOnce, c.limit-pos)], pos, n) // a bad sector ends it
-		c.at, c.window = pos, c.buf[:got]
+		// The read may stop early at a bad sector, which fails only the batch that needs it.
+		got, err := fileio.ReadAtLeast(c.file, c.buf[:min(verifyWindowBytes, c.limit-pos)], pos, n)
+		c.at = pos
+		c.window = c.buf[:got]
 		if err != nil {
-			return nil, fmt.Errorf("checking what is at position %d: %w", pos, err)
+			return nil, fmt.Errorf("verifying the batch at position %d: %w", pos, err)
 		}
 	}
 	return c.window[pos-c.at:], nil

@@ -57,7 +57,7 @@ by_the_log_alone() { # SYNC
   log/*dropFrom*) name='^TestLostFirstSegmentStaysGone$' ;;
   log/*writeCheckpoint:SyncDir) name='^TestRecoveryPointHasItsIndexesNamed$' ;;
   log/compact*) name="^TestEverySyncOfACompactionIsNeeded$/^$(sed 's/^[^:]*:\([0-9]*\):\(.*\):[A-Za-z]*$/\2:\1/; s/[][().*\]/\\&/g' <<<"$1")\$" ;;
-  log/*) name="^TestEverySyncIsNeeded$/$(sed 's/:\([A-Za-z]*\)$/_\1/; s/:log/_log/; s/[][().*\]/\\&/g' <<<"$1")\$" ;;
+  log/* | segment/* | fileio/*) name="^TestEverySyncIsNeeded$/$(sed 's/:\([A-Za-z]*\)$/_\1/; s/:\(log\|segment\|fileio\)/_\1/; s/[][().*\]/\\&/g' <<<"$1")\$" ;;
   *) return 1 ;;
   esac
   local passed='^--- PASS'

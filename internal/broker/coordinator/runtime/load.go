@@ -8,10 +8,12 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/log"
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/moldau/moldau/internal/storage/segment"
 )
 
 const (
@@ -147,10 +149,10 @@ func (ld *loader) run() error {
 		if err != nil && ld.life.partition.Log() != l {
 			continue // moved to another data directory
 		}
-		if errors.Is(err, log.ErrCorrupt) && !ld.maySkip() {
+		if errors.Is(err, segment.ErrCorrupt) && !ld.maySkip() {
 			return fmt.Errorf("%w: %w", errNoSkipping, err)
 		}
-		if errors.Is(err, log.ErrCorrupt) && ld.life.leavesOut(err) {
+		if errors.Is(err, segment.ErrCorrupt) && ld.life.leavesOut(err) {
 			err = ld.leaveOut(l, err)
 		}
 		if err != nil {
@@ -171,7 +173,7 @@ func (ld *loader) leaveOut(l *log.Log, damage error) error {
 		switch err := readable(l, o); {
 		case err == nil:
 			behind = o
-		case !errors.Is(err, log.ErrCorrupt) || l.Err() != nil:
+		case !errors.Is(err, segment.ErrCorrupt) || l.Err() != nil:
 			return err
 		default:
 			last, step = o, min(2*step, behind-o)
@@ -221,7 +223,7 @@ func (ld *loader) read(l *log.Log) error {
 	return nil
 }
 
-func (ld *loader) replayAll(s log.Slice) error {
+func (ld *loader) replayAll(s segment.Slice) error {
 	ld.buf = slices.Grow(ld.buf[:0], s.Len())[:s.Len()]
 	if _, err := s.ReadInto(ld.buf); err != nil && err != io.EOF {
 		return fmt.Errorf("reading %s at offset %d: %w", ld.life.name, ld.next, err)

@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -436,7 +437,7 @@ func TestDamagedBatchHasAnotherLead(t *testing.T) {
 		f.Elected(0, 1)
 		synctest.Wait()
 		wantError(t, f.send(0, get{"a"}), kerr.NotCoordinator)
-		if err := f.partitions[0].Log().Err(); !errors.Is(err, log.ErrCorrupt) {
+		if err := f.partitions[0].Log().Err(); !errors.Is(err, segment.ErrCorrupt) {
 			t.Errorf("the log says %v", err)
 		}
 	})
