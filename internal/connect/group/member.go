@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/client/kclient"
+	"github.com/moldau/moldau/internal/client/member"
 	"github.com/moldau/moldau/internal/connect/store"
 )
 
@@ -60,16 +61,23 @@ type Member struct {
 	rejoin chan struct{}
 
 	// These belong to Run.
-	id         string
-	generation int32
-	assigned   int32       // the generation of the last assignment
-	contact    time.Time   // when the last request was sent that has renewed the session
-	lease      *time.Timer // fires when the session may have expired
+	group    *member.Member
+	assigned int32       // the generation of the last assignment
+	contact  time.Time   // when the last request was sent that has renewed the session
+	lease    *time.Timer // fires when the session may have expired
 }
 
 // NewMember returns a member that has not joined yet.
 func NewMember(cfg Config) *Member {
-	m := &Member{cfg: cfg, rejoin: make(chan struct{}, 1), generation: -1, assigned: -1}
+	m := &Member{cfg: cfg, rejoin: make(chan struct{}, 1), assigned: -1}
+	m.group = member.New(member.Config{
+		Client:            cfg.Client,
+		Group:             cfg.Group,
+		ProtocolType:      protocolType,
+		ProtocolName:      protocolName,
+		SessionTimeout:    cfg.SessionTimeout,
+		HeartbeatInterval: min(heartbeatInterval, cfg.SessionTimeout/5),
+	})
 	m.lease = time.AfterFunc(time.Hour, func() {
 		cfg.Logger.Warn("lost contact with the group's coordinator; stopping this worker's tasks, which others may take over")
 		cfg.Assigned(Assignment{})
@@ -93,7 +101,7 @@ func (m *Member) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		err := m.join(ctx)
 		if err == nil {
-			err = m.stay(ctx)
+			err = m.group.Heartbeat(ctx, m.rejoin, m.renew)
 		}
 		if err := m.handle(ctx, err); err != nil {
 			return fmt.Errorf("group %q: %w", m.cfg.Group, err)
@@ -102,7 +110,7 @@ func (m *Member) Run(ctx context.Context) error {
 	return nil
 }
 
-// handle acts on why a generation has ended for the member, and returns an error if that is for good.
+// handle acts on the error that has ended a generation. It returns an error if that is fatal.
 func (m *Member) handle(ctx context.Context, err error) error {
 	switch {
 	case err == nil || ctx.Err() != nil || errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.MemberIDRequired):
@@ -113,7 +121,6 @@ func (m *Member) handle(ctx context.Context, err error) error {
 	case errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.InvalidGroupID), errors.Is(err, errLaterVersion):
 		return err
 	case errors.Is(err, kerr.UnknownMemberID):
-		m.id = ""
 		m.lease.Stop()
 		m.cfg.Assigned(Assignment{})
 	default:
@@ -131,120 +138,56 @@ func (m *Member) join(ctx context.Context) error {
 	default:
 	}
 	metadata, _ := json.Marshal(claim{Version: version, Generation: m.assigned, Tasks: m.cfg.Held()})
-	req := kmsg.NewPtrJoinGroupRequest()
-	req.Group, req.MemberID, req.ProtocolType = m.cfg.Group, m.id, protocolType
-	// Members rejoin at once, so a rebalance need not wait longer for one than its session lasts.
-	req.SessionTimeoutMillis = int32(m.cfg.SessionTimeout.Milliseconds())
-	req.RebalanceTimeoutMillis = req.SessionTimeoutMillis
-	req.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: protocolName, Metadata: metadata}}
 
 	// A rebalance that waits for a dead member lasts a session, during which the others' do not expire.
 	if m.lease.Stop() {
 		m.lease.Reset(2*m.cfg.SessionTimeout - time.Since(m.contact))
 	}
-	resp, err := req.RequestWith(ctx, m.cfg.Client)
+	var all []store.ID
+	joined, err := m.group.Join(ctx, metadata, func(members []kmsg.JoinGroupResponseMember) map[string][]byte {
+		all = m.cfg.Tasks(ctx)
+		return lead(all, members)
+	})
 	if err != nil {
 		return err
 	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		if errors.Is(err, kerr.MemberIDRequired) {
-			m.id = resp.MemberID
-		}
-		return err
-	}
-	m.id, m.generation = resp.MemberID, resp.Generation
-	return m.sync(ctx, resp)
-}
-
-func (m *Member) sync(ctx context.Context, joined *kmsg.JoinGroupResponse) error {
-	a := Assignment{Generation: m.generation, Leader: joined.LeaderID == m.id}
-	req := kmsg.NewPtrSyncGroupRequest()
-	req.Group, req.Generation, req.MemberID = m.cfg.Group, m.generation, m.id
-	req.ProtocolType, req.Protocol = new(protocolType), new(protocolName)
-	if a.Leader {
-		a.All = m.cfg.Tasks(ctx)
-		req.GroupAssignment = lead(a.All, joined.Members)
-	}
-	sent := time.Now()
-	resp, err := req.RequestWith(ctx, m.cfg.Client)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	if err == nil {
-		err = json.Unmarshal(resp.MemberAssignment, &a)
-	}
-	if err != nil {
+	a := Assignment{Generation: joined.Generation, All: all, Leader: joined.Leader}
+	if err := json.Unmarshal(joined.Data, &a); err != nil {
 		return err
 	}
 	if a.Version > version {
 		return errLaterVersion
 	}
-	m.assigned = m.generation
+	m.assigned = joined.Generation
 	m.cfg.Assigned(a)
-	m.renew(sent) // a lease that has run out already takes the assignment back
+	m.renew(joined.RenewedAt) // a lease that has run out already takes the assignment back
 	return nil
 }
 
+// renew extends the lease to one session after the time at which an accepted request was sent.
 func (m *Member) renew(sent time.Time) {
 	m.contact = sent
 	m.lease.Reset(m.cfg.SessionTimeout - time.Since(sent))
 }
 
-func lead(tasks []store.ID, members []kmsg.JoinGroupResponseMember) (plan []kmsg.SyncGroupRequestGroupAssignment) {
+// lead returns the encoded assignment of each member, by member ID.
+func lead(tasks []store.ID, members []kmsg.JoinGroupResponseMember) map[string][]byte {
 	claims := map[string]claim{}
-	for _, member := range members {
+	for _, m := range members {
 		var c claim
-		_ = json.Unmarshal(member.ProtocolMetadata, &c) // what cannot be read claims nothing
-		claims[member.MemberID] = c
+		_ = json.Unmarshal(m.ProtocolMetadata, &c) // unreadable metadata claims nothing
+		claims[m.MemberID] = c
 	}
 	assigned := assign(tasks, claims)
-	for member := range claims {
-		text, _ := json.Marshal(Assignment{Version: version, Tasks: assigned[member]})
-		plan = append(plan, kmsg.SyncGroupRequestGroupAssignment{MemberID: member, MemberAssignment: text})
+	plan := make(map[string][]byte, len(claims))
+	for id := range claims {
+		plan[id], _ = json.Marshal(Assignment{Version: version, Tasks: assigned[id]})
 	}
 	return plan
-}
-
-// stay sends heartbeats until the member must rejoin.
-func (m *Member) stay(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-m.rejoin:
-			return nil
-		case <-time.After(min(heartbeatInterval, m.cfg.SessionTimeout/5)):
-		}
-		req := kmsg.NewPtrHeartbeatRequest()
-		req.Group, req.Generation, req.MemberID = m.cfg.Group, m.generation, m.id
-		sent := time.Now()
-		attempt, cancel := context.WithTimeout(ctx, m.cfg.SessionTimeout/2)
-		resp, err := req.RequestWith(attempt, m.cfg.Client)
-		cancel()
-		if err != nil {
-			continue
-		}
-		err = kerr.ErrorForCode(resp.ErrorCode)
-		if err == nil || errors.Is(err, kerr.RebalanceInProgress) {
-			m.renew(sent)
-		}
-		if err != nil && !kerr.IsRetriable(err) {
-			return err
-		}
-	}
 }
 
 // Leave takes the worker out of the group, so that the others need not wait for its session to end.
 // It is called after Run has returned.
 func (m *Member) Leave(ctx context.Context) error {
-	if m.id == "" {
-		return nil
-	}
-	req := kmsg.NewPtrLeaveGroupRequest()
-	req.Group, req.MemberID, req.Members = m.cfg.Group, m.id, []kmsg.LeaveGroupRequestMember{{MemberID: m.id}}
-	resp, err := req.RequestWith(ctx, m.cfg.Client)
-	if err != nil {
-		return err
-	}
-	return kerr.ErrorForCode(resp.ErrorCode)
+	return m.group.Remove(ctx, m.group.ID())
 }

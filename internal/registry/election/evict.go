@@ -110,9 +110,7 @@ func (m *Member) Evict(ctx context.Context, w Writer, cause error) {
 
 // remove takes a member out of the group. If that fails, the member's session expires instead.
 func (m *Member) remove(ctx context.Context, id string) {
-	req := kmsg.NewPtrLeaveGroupRequest()
-	req.Group, req.MemberID, req.Members = m.cfg.Group, id, []kmsg.LeaveGroupRequestMember{{MemberID: id}}
-	if _, err := req.RequestWith(ctx, m.client); err != nil {
+	if err := m.group.Remove(ctx, id); err != nil {
 		m.cfg.Logger.Debug("cannot remove a member from the registry's group", "member", id, "err", err)
 	}
 }

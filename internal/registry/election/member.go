@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/client/kclient"
+	"github.com/moldau/moldau/internal/client/member"
 )
 
 const (
@@ -53,10 +54,9 @@ type Member struct {
 	cfg    Config
 	client *kgo.Client
 
-	// These belong to Run.
-	id         string
-	generation int32
-	wrote      int32
+	// These belong to Run, but any goroutine may remove a member from the group.
+	group *member.Member
+	wrote int32 // see claim.Wrote
 
 	mu      sync.Mutex
 	writer  Writer
@@ -72,6 +72,14 @@ func NewMember(cfg Config) (*Member, error) {
 		return nil, err
 	}
 	m := &Member{cfg: cfg, client: client, wrote: -1}
+	m.group = member.New(member.Config{
+		Client:            client,
+		Group:             cfg.Group,
+		ProtocolType:      protocolType,
+		ProtocolName:      protocolName,
+		SessionTimeout:    cfg.SessionTimeout,
+		HeartbeatInterval: HeartbeatInterval,
+	})
 	m.term, m.endTerm = context.WithCancel(context.Background())
 	return m, nil
 }
@@ -106,23 +114,22 @@ func (m *Member) Run(ctx context.Context) error {
 	defer m.setWriter(Writer{})
 	err := m.handle(ctx, m.survey(ctx))
 	for err == nil && ctx.Err() == nil {
-		if err = m.join(ctx); err == nil {
-			err = m.stay(ctx)
+		err = m.join(ctx)
+		if err == nil {
+			err = m.group.Heartbeat(ctx, nil, nil)
 		}
 		err = m.handle(ctx, err)
 	}
-	if m.id != "" {
-		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
-		defer cancel()
-		m.remove(ctx, m.id)
-	}
+	leaving, cancel := context.WithTimeout(context.Background(), leaveTimeout)
+	defer cancel()
+	m.remove(leaving, m.group.ID())
 	if err != nil {
 		return fmt.Errorf("group %q: %w", m.cfg.Group, err)
 	}
 	return nil
 }
 
-// handle acts on why a generation has ended for the member, and returns an error if that is for good.
+// handle acts on the error that has ended a generation. It returns an error if that is fatal.
 func (m *Member) handle(ctx context.Context, err error) error {
 	switch {
 	case err == nil || ctx.Err() != nil || errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.MemberIDRequired):
@@ -135,7 +142,7 @@ func (m *Member) handle(ctx context.Context, err error) error {
 	case errors.Is(err, kerr.InvalidGroupID):
 		return err
 	case errors.Is(err, kerr.UnknownMemberID):
-		m.id, m.wrote = "", -1
+		m.wrote = -1
 		m.setWriter(Writer{})
 	default:
 		m.cfg.Logger.Warn("cannot join the registry's group; retrying", "group", m.cfg.Group, "err", err)
@@ -144,81 +151,46 @@ func (m *Member) handle(ctx context.Context, err error) error {
 	return nil
 }
 
+// join takes part in one rebalance, and learns the writer from it.
 func (m *Member) join(ctx context.Context) error {
 	defer m.keepSweeping(ctx)()
-	metadata, _ := json.Marshal(claim{m.cfg.URL, m.wrote})
-	req := kmsg.NewPtrJoinGroupRequest()
-	req.Group, req.MemberID, req.ProtocolType = m.cfg.Group, m.id, protocolType
-	// Members rejoin at once, so a rebalance need not wait longer for one than its session lasts.
-	req.SessionTimeoutMillis = int32(m.cfg.SessionTimeout.Milliseconds())
-	req.RebalanceTimeoutMillis = req.SessionTimeoutMillis
-	req.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: protocolName, Metadata: metadata}}
-	resp, err := req.RequestWith(ctx, m.client)
+	metadata, _ := json.Marshal(claim{URL: m.cfg.URL, Wrote: m.wrote})
+	joined, err := m.group.Join(ctx, metadata, m.lead)
 	if err != nil {
-		return err
-	}
-	if err = kerr.ErrorForCode(resp.ErrorCode); err == nil || errors.Is(err, kerr.MemberIDRequired) {
-		m.id, m.generation = resp.MemberID, resp.Generation
-	}
-	if err != nil {
-		return err
-	}
-	return m.sync(ctx, resp.Members)
-}
-
-// sync learns the writer. Only the group's leader is given the members.
-func (m *Member) sync(ctx context.Context, members []kmsg.JoinGroupResponseMember) error {
-	req := kmsg.NewPtrSyncGroupRequest()
-	req.Group, req.Generation, req.MemberID = m.cfg.Group, m.generation, m.id
-	req.ProtocolType, req.Protocol = new(protocolType), new(protocolName)
-	assignment, _ := json.Marshal(m.choose(members))
-	for _, member := range members {
-		req.GroupAssignment = append(req.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: member.MemberID, MemberAssignment: assignment})
-	}
-	resp, err := req.RequestWith(ctx, m.client)
-	if err != nil {
-		return err
-	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return err
 	}
 	var w Writer
-	if err := json.Unmarshal(resp.MemberAssignment, &w); err != nil {
+	if err := json.Unmarshal(joined.Data, &w); err != nil {
 		return err
 	}
-	if m.wrote = -1; w.MemberID == m.id {
-		m.wrote = m.generation
+	m.wrote = -1
+	if w.MemberID == m.group.ID() {
+		m.wrote = joined.Generation
 	}
 	m.setWriter(w)
 	return nil
 }
 
-// choose keeps the latest writer if it is still a member, and else picks this member.
+// lead assigns the same writer to all members.
+func (m *Member) lead(members []kmsg.JoinGroupResponseMember) map[string][]byte {
+	writer, _ := json.Marshal(m.choose(members))
+	plan := make(map[string][]byte, len(members))
+	for _, other := range members {
+		plan[other.MemberID] = writer
+	}
+	return plan
+}
+
+// choose keeps the latest writer if it is still a member, and otherwise picks this member.
 func (m *Member) choose(members []kmsg.JoinGroupResponseMember) Writer {
-	chosen, wrote := Writer{m.cfg.URL, m.id}, m.wrote
-	for _, member := range members {
+	chosen := Writer{URL: m.cfg.URL, MemberID: m.group.ID()}
+	latest := m.wrote
+	for _, other := range members {
 		var c claim
-		if json.Unmarshal(member.ProtocolMetadata, &c) == nil && c.Wrote > wrote {
-			chosen, wrote = Writer{c.URL, member.MemberID}, c.Wrote
+		if json.Unmarshal(other.ProtocolMetadata, &c) == nil && c.Wrote > latest {
+			chosen = Writer{URL: c.URL, MemberID: other.MemberID}
+			latest = c.Wrote
 		}
 	}
 	return chosen
-}
-
-// stay sends heartbeats until the member must rejoin.
-func (m *Member) stay(ctx context.Context) error {
-	for kclient.Sleep(ctx, HeartbeatInterval) {
-		req := kmsg.NewPtrHeartbeatRequest()
-		req.Group, req.Generation, req.MemberID = m.cfg.Group, m.generation, m.id
-		attempt, cancel := context.WithTimeout(ctx, m.cfg.SessionTimeout/2)
-		resp, err := req.RequestWith(attempt, m.client)
-		cancel()
-		if err != nil {
-			continue
-		}
-		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil && !kerr.IsRetriable(err) {
-			return err
-		}
-	}
-	return nil
 }
