@@ -12,13 +12,13 @@ import (
 
 // readable returns an error if the pattern places a date by its week, which parse cannot do.
 func (p datePattern) readable() error {
-	hasDay := slices.ContainsFunc(p, func(f dateField) bool { return f.letter == 'd' || f.letter == 'D' })
+	hasDay := slices.ContainsFunc(p, func(f dateField) bool { return f.Letter == 'd' || f.Letter == 'D' })
 	for _, f := range p {
 		switch {
-		case f.letter == 'Y':
+		case f.Letter == 'Y':
 			return errors.New("dates cannot be read with Y, the year of the week; the calendar year is y")
-		case strings.IndexByte("wWF", f.letter) >= 0, (f.letter == 'E' || f.letter == 'u') && !hasDay:
-			return fmt.Errorf("dates cannot be read with %c, which depends on weeks; the day of the month is d", f.letter)
+		case strings.IndexByte("wWF", f.Letter) >= 0, (f.Letter == 'E' || f.Letter == 'u') && !hasDay:
+			return fmt.Errorf("dates cannot be read with %c, which depends on weeks; the day of the month is d", f.Letter)
 		}
 	}
 	return nil
@@ -42,8 +42,8 @@ func (p datePattern) parse(text string, now func() time.Time) (time.Time, error)
 	for i, f := range p {
 		at, ok := len(text)-len(rest), false
 		switch {
-		case f.letter == 0:
-			rest, ok = strings.CutPrefix(rest, f.text)
+		case f.Letter == 0:
+			rest, ok = strings.CutPrefix(rest, f.Text)
 		case f.numeric():
 			rest, ok = parts.readNumber(f, rest, i+1 < len(p) && p[i+1].numeric())
 		default:
@@ -97,7 +97,7 @@ func (d dateParts) time() time.Time {
 func (d *dateParts) readNumber(f dateField, text string, fixedWidth bool) (rest string, ok bool) {
 	limit := len(text)
 	if fixedWidth {
-		limit = min(limit, f.count)
+		limit = min(limit, f.Count)
 	}
 	start := len(text) - len(strings.TrimLeft(text, " \t"))
 	end := start
@@ -105,16 +105,16 @@ func (d *dateParts) readNumber(f dateField, text string, fixedWidth bool) (rest 
 		end++
 	}
 	digits := text[start:end]
-	if f.letter == 'S' && digits != "" {
-		if f.count < 3 {
+	if f.Letter == 'S' && digits != "" {
+		if f.Count < 3 {
 			digits = zeros(3-len(digits)) + digits // as S writes 5 milliseconds
 		}
 		digits = (digits + zeros(9))[:9]
 	}
 	n, err := strconv.ParseInt(digits, 10, 32)
-	d.set(f.letter, int(n))
-	if f.letter == 'y' {
-		d.shortYear = f.count <= 2 && len(digits) == 2
+	d.set(f.Letter, int(n))
+	if f.Letter == 'y' {
+		d.shortYear = f.Count <= 2 && len(digits) == 2
 	}
 	return text[end:], err == nil
 }
@@ -152,7 +152,7 @@ var (
 
 func (d *dateParts) readName(f dateField, text string) (rest string, ok bool) {
 	var i int
-	switch f.letter {
+	switch f.Letter {
 	case 'G':
 		d.era, rest, ok = cutName(text, []string{"AD", "BC"})
 	case 'a':
@@ -164,7 +164,7 @@ func (d *dateParts) readName(f dateField, text string) (rest string, ok bool) {
 		d.month = i + 1
 	case 'X':
 		if rest, ok = strings.CutPrefix(text, "Z"); !ok {
-			d.offset, rest, ok = cutOffset(text, isoOffsets[f.count-1])
+			d.offset, rest, ok = cutOffset(text, isoOffsets[f.Count-1])
 		}
 	default:
 		d.offset, rest, ok = cutZone(text)

@@ -6,57 +6,46 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/connect/datepattern"
 )
 
 // A datePattern is a pattern of Java's SimpleDateFormat, for UTC and the locale en_US.
 type datePattern []dateField
 
-// A dateField is a run of one pattern letter, or literal text.
-type dateField struct {
-	letter byte // 0 for text
-	count  int
-	text   string
-}
+// A dateField is a field with the meaning that SimpleDateFormat gives its letter.
+type dateField datepattern.Field
 
 const dateLetters = "GyYMLwWDdFEuaHkKhmsSzZX"
 
-func parseDatePattern(pattern string) (p datePattern, err error) {
-	quoted := false
-	for rest := pattern; rest != ""; {
-		c, size := rest[0], 1
-		switch isLetter := c|0x20 >= 'a' && c|0x20 <= 'z'; {
-		case strings.HasPrefix(rest, "''"):
-			p, size = append(p, dateField{text: "'"}), 2
-		case c == '\'':
-			quoted = !quoted
-		case quoted || !isLetter:
-			p = append(p, dateField{text: rest[:1]})
-		case strings.IndexByte(dateLetters, c) < 0:
-			return nil, fmt.Errorf("%c is not a letter of SimpleDateFormat; to write it as text, put it in single quotes: '%[1]c'", c)
-		default:
-			size = len(rest) - len(strings.TrimLeft(rest, rest[:1]))
-			if c == 'X' && size > 3 {
-				return nil, errors.New("a time zone is written as X, XX or XXX")
-			}
-			p = append(p, dateField{letter: c, count: size})
-		}
-		rest = rest[size:]
+func parseDatePattern(pattern string) (datePattern, error) {
+	fields, err := datepattern.Split(pattern, checkDateField)
+	var p datePattern
+	for _, f := range fields {
+		p = append(p, dateField(f))
 	}
-	if quoted {
-		return nil, errors.New("a single quote is not closed")
+	return p, err
+}
+
+func checkDateField(f datepattern.Field) error {
+	if strings.IndexByte(dateLetters, f.Letter) < 0 {
+		return fmt.Errorf("%c is not a letter of SimpleDateFormat; to write it as text, put it in single quotes: '%[1]c'", f.Letter)
 	}
-	return p, nil
+	if f.Letter == 'X' && f.Count > 3 {
+		return errors.New("a time zone is written as X, XX or XXX")
+	}
+	return nil
 }
 
 func (f dateField) numeric() bool {
-	if f.letter == 'M' || f.letter == 'L' {
-		return f.count <= 2
+	if f.Letter == 'M' || f.Letter == 'L' {
+		return f.Count <= 2
 	}
-	return f.letter != 0 && strings.IndexByte("GEazZX", f.letter) < 0
+	return f.Letter != 0 && strings.IndexByte("GEazZX", f.Letter) < 0
 }
 
 // fine reports whether the field is a fraction of a second with more digits than milliseconds have.
-func (f dateField) fine() bool { return f.letter == 'S' && f.count > 3 }
+func (f dateField) fine() bool { return f.Letter == 'S' && f.Count > 3 }
 
 func (p datePattern) format(t time.Time) string {
 	t = t.UTC()
@@ -67,15 +56,15 @@ func (p datePattern) format(t time.Time) string {
 			continue
 		}
 		if f.fine() {
-			b = append(b, fmt.Sprintf("%09d%s", t.Nanosecond(), zeros(f.count-9))[:f.count]...)
+			b = append(b, fmt.Sprintf("%09d%s", t.Nanosecond(), zeros(f.Count-9))[:f.Count]...)
 			continue
 		}
 		n := f.number(t)
-		if f.count == 2 && (f.letter == 'y' || f.letter == 'Y') {
+		if f.Count == 2 && (f.Letter == 'y' || f.Letter == 'Y') {
 			n %= 100
 		}
 		digits := strconv.Itoa(n)
-		b = append(append(b, zeros(f.count-len(digits))...), digits...)
+		b = append(append(b, zeros(f.Count-len(digits))...), digits...)
 	}
 	return string(b)
 }
@@ -89,7 +78,7 @@ func (f dateField) name(t time.Time) string {
 		}
 		return b
 	}
-	switch long := f.count >= 4; f.letter {
+	switch long := f.Count >= 4; f.Letter {
 	case 'G':
 		return choose(t.Year() > 0, "AD", "BC")
 	case 'M', 'L':
@@ -105,11 +94,11 @@ func (f dateField) name(t time.Time) string {
 	case 'X':
 		return "Z"
 	}
-	return f.text
+	return f.Text
 }
 
 func (f dateField) number(t time.Time) int {
-	switch f.letter {
+	switch f.Letter {
 	case 'y':
 		return max(t.Year(), 1-t.Year())
 	case 'M', 'L':
@@ -139,7 +128,7 @@ func (f dateField) number(t time.Time) int {
 // weekNumber counts as in the US: a week starts on Sunday, and belongs to the year of its Saturday.
 func (f dateField) weekNumber(t time.Time) int {
 	untilSaturday := int(time.Saturday - t.Weekday())
-	switch saturday := t.AddDate(0, 0, untilSaturday); f.letter {
+	switch saturday := t.AddDate(0, 0, untilSaturday); f.Letter {
 	case 'Y':
 		return max(saturday.Year(), 1-saturday.Year())
 	case 'w':

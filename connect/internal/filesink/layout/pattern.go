@@ -5,62 +5,49 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/connect/datepattern"
 )
 
 // A pattern is a Joda-Time pattern of numbers and text. Unlike in SimpleDateFormat, Y is the calendar year.
-type pattern []patternPart
-
-type patternPart struct {
-	letter byte // 0 for text
-	width  int
-	text   string
-}
+type pattern []datepattern.Field
 
 const patternLetters = "YyxMwDdHms"
 
-func parsePattern(text string) (p pattern, _ error) {
-	quoted := false
-	for rest := strings.Trim(text, "/"); rest != ""; {
-		c, size := rest[0], 1
-		switch isLetter := c|0x20 >= 'a' && c|0x20 <= 'z'; {
-		case strings.HasPrefix(rest, "''"):
-			p, size = append(p, patternPart{text: "'"}), 2
-		case c == '\'':
-			quoted = !quoted
-		case quoted || !isLetter:
-			p = append(p, patternPart{text: rest[:1]})
-		default:
-			size = len(rest) - len(strings.TrimLeft(rest, rest[:1]))
-			if strings.IndexByte(patternLetters, c) < 0 || c == 'M' && size > 2 {
-				return nil, fmt.Errorf("%s is not supported; use the numbers of %s, and put text in single quotes", rest[:size], patternLetters)
-			}
-			p = append(p, patternPart{letter: c, width: size})
-		}
-		rest = rest[size:]
+func parsePattern(text string) (pattern, error) {
+	fields, err := datepattern.Split(strings.Trim(text, "/"), checkField)
+	if err != nil {
+		return nil, err
 	}
-	switch {
-	case quoted:
-		return nil, errors.New("a single quote is not closed")
-	case len(p) == 0:
+	if len(fields) == 0 {
 		return nil, errors.New("TimeBasedPartitioner requires it, for example 'dt'=YYYY-MM-dd")
 	}
+	p := pattern(fields)
 	return p, CheckDir(string(p.append(nil, time.Unix(0, 0))))
 }
 
+func checkField(f datepattern.Field) error {
+	if strings.IndexByte(patternLetters, f.Letter) < 0 || f.Letter == 'M' && f.Count > 2 {
+		run := strings.Repeat(string(f.Letter), f.Count)
+		return fmt.Errorf("%s is not supported; use the numbers of %s, and put text in single quotes", run, patternLetters)
+	}
+	return nil
+}
+
 func (p pattern) append(b []byte, t time.Time) []byte {
-	for _, part := range p {
-		if part.letter == 0 {
-			b = append(b, part.text...)
+	for _, f := range p {
+		if f.Letter == 0 {
+			b = append(b, f.Text...)
 		} else {
-			b = fmt.Appendf(b, "%0*d", part.width, part.number(t))
+			b = fmt.Appendf(b, "%0*d", f.Count, fieldNumber(f, t))
 		}
 	}
 	return b
 }
 
-func (part patternPart) number(t time.Time) int {
+func fieldNumber(f datepattern.Field, t time.Time) int {
 	year := t.Year()
-	switch part.letter {
+	switch f.Letter {
 	case 'M':
 		return int(t.Month())
 	case 'w':
@@ -79,7 +66,7 @@ func (part patternPart) number(t time.Time) int {
 	case 'x':
 		year, _ = t.ISOWeek()
 	}
-	if part.width == 2 {
+	if f.Count == 2 {
 		return year % 100
 	}
 	return year
