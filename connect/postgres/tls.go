@@ -7,18 +7,13 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/youmark/pkcs8"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/connect/internal/httpsink"
+	"github.com/moldau/moldau/connect/internal/tlsconfig"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 )
-
-// pemBytesMax bounds a file of certificates or keys.
-const pemBytesMax = 4 << 20
 
 // The values of database.sslfactory, which are classes of the JDBC driver.
 const (
@@ -37,7 +32,7 @@ func loadTLS(c *connect.Connector) ([]*tls.Config, error) {
 	var roots *x509.CertPool
 	if authorities != nil {
 		var err error
-		if roots, err = httpsink.Roots(c, "database.sslrootcert", authorities); err != nil {
+		if roots, err = tlsconfig.RootsOfSetting(c, "database.sslrootcert", authorities); err != nil {
 			return nil, err
 		}
 	}
@@ -81,17 +76,13 @@ func decrypted(key []byte, password string) (plain []byte) {
 
 // readPEM returns the file that a setting names, or nil if it is not set. A file in DER, which the
 // JDBC driver asks for, becomes a block with the given label.
-func readPEM(c *connect.Connector, setting, label string) (content []byte, _ error) {
+func readPEM(c *connect.Connector, setting, label string) ([]byte, error) {
 	if c.Config[setting] == "" {
 		return nil, nil
 	}
-	f, err := c.OpenFile(c.Config[setting], os.O_RDONLY, 0)
-	if err == nil {
-		defer f.Close()
-		content, err = io.ReadAll(io.LimitReader(f, pemBytesMax))
-	}
+	content, err := tlsconfig.ReadSetting(c, setting)
 	if err != nil {
-		return nil, &connect.SettingError{Name: setting, Err: err}
+		return nil, err
 	}
 	const sequence = 0x30 // the first byte of DER
 	if len(content) > 0 && content[0] == sequence && !bytes.Contains(content, []byte("-----BEGIN ")) {

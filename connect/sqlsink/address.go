@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/tlsconfig"
 )
 
 // An address is what a JDBC URL and the connection.* settings say.
@@ -21,7 +22,7 @@ type address struct {
 	port                             uint16
 	database, user, password         string
 	searchPath, application, options string // of PostgreSQL
-	security                         security
+	security                         tlsconfig.Mode
 	connectTimeout                   time.Duration
 	// callTimeout is how long the database may take for a call of the task, at the first attempt.
 	callTimeout time.Duration

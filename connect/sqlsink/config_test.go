@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/tlsconfig"
 )
 
 func parse(more connect.Config) (*config, error) {
@@ -108,14 +109,14 @@ func TestDebeziumSettings(t *testing.T) {
 }
 
 func TestSecurity(t *testing.T) {
-	for query, want := range map[string]security{
-		"": tlsPreferred, "ssl": tlsVerified, "useSSL=false": tlsDisabled, "sslMode=REQUIRED": tlsRequired,
-		"useSSL=true&verifyServerCertificate=false": tlsRequired, "requireSSL=true&useSSL=false": tlsVerified,
-		"sslMode=VERIFY_CA&serverTimezone=Asia/Shanghai": tlsSigned, "ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory": tlsRequired,
-		"useSSL=false&sslMode=VERIFY_IDENTITY": tlsVerified,
+	for query, want := range map[string]tlsconfig.Mode{
+		"": tlsconfig.Prefer, "ssl": tlsconfig.VerifyFull, "useSSL=false": tlsconfig.Disable, "sslMode=REQUIRED": tlsconfig.Require,
+		"useSSL=true&verifyServerCertificate=false": tlsconfig.Require, "requireSSL=true&useSSL=false": tlsconfig.VerifyFull,
+		"sslMode=VERIFY_CA&serverTimezone=Asia/Shanghai": tlsconfig.VerifyCA, "ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory": tlsconfig.Require,
+		"useSSL=false&sslMode=VERIFY_IDENTITY": tlsconfig.VerifyFull,
 	} {
 		c, err := parse(connect.Config{urlSetting: "jdbc:mysql://db.invalid/shop?" + query})
-		if err != nil || c.security != want || want == tlsVerified && c.tlsConfig().InsecureSkipVerify {
+		if err != nil || c.security != want || want == tlsconfig.VerifyFull && c.tlsConfig().InsecureSkipVerify {
 			t.Errorf("%q: got %+v, %v; want %v", query, c, err, want)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/unchanged"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // changeEvent returns the operation and the new row, if a value is Debezium's envelope.
@@ -54,12 +55,12 @@ func (r *row) readSource(envelope any) {
 // positionOf returns the zero position for a value that is no envelope.
 func positionOf(envelope any) (p position) {
 	source := fieldOf(envelope, "source").value
-	p.LSN, _ = integer(fieldOf(source, "lsn").value)
-	p.Millis, _ = integer(fieldOf(source, "ts_ms").value)
+	p.LSN, _ = values.Int(fieldOf(source, "lsn").value)
+	p.Millis, _ = values.Int(fieldOf(source, "ts_ms").value)
 	marker := fieldOf(source, "snapshot").value
 	p.Incremental = marker == "incremental" || marker == "true" && fieldOf(envelope, "op").value == "t"
 	if source != nil {
-		p.MadeNanos, _ = integer(fieldOf(envelope, "ts_ns").value)
+		p.MadeNanos, _ = values.Int(fieldOf(envelope, "ts_ns").value)
 	}
 	return p
 }
@@ -124,7 +125,7 @@ func (p *placeholder) matches(v any) bool {
 		return len(v) == 1 && v[p.text] == p.text
 	case []any:
 		return len(v) == 1 && (v[0] == p.uuid || p.matches(v[0])) ||
-			slices.EqualFunc(v, []byte(p.text), func(element any, b byte) bool { n, ok := integer(element); return ok && n == int64(int8(b)) })
+			slices.EqualFunc(v, []byte(p.text), func(element any, b byte) bool { n, ok := values.Int(element); return ok && n == int64(int8(b)) })
 	}
 	return false
 }

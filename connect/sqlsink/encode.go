@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // An encoder appends values in the form that their columns take. It fails on any value that the
@@ -40,7 +41,7 @@ func (e encoder) append(b []byte, c *column, s *connect.Schema, v any) ([]byte, 
 	case kindInteger, kindDecimal, kindFloat32, kindFloat64:
 		return appendNumber(b, c, v)
 	case kindYear:
-		if n, ok := integer(v); ok && (n == 0 || n > 1900) { // the server expands years of two digits
+		if n, ok := values.Int(v); ok && (n == 0 || n > 1900) { // the server expands years of two digits
 			return fmt.Appendf(b, "%04d", n), nil
 		}
 		return nil, errors.New("the value is not a number from 1901 to 2155")
@@ -70,7 +71,7 @@ func (e encoder) append(b []byte, c *column, s *connect.Schema, v any) ([]byte, 
 }
 
 func appendBool(b []byte, v any) ([]byte, error) {
-	if n, ok := integer(v); ok && (n == 0 || n == 1) {
+	if n, ok := values.Int(v); ok && (n == 0 || n == 1) {
 		v = n == 1
 	}
 	switch v := v.(type) {

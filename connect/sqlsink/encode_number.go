@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 var numberSyntax = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d{1,4})?$`)
@@ -36,7 +37,7 @@ func appendNumber(b []byte, c *column, v any) ([]byte, error) {
 
 func appendDigits(b []byte, c *column, v any) ([]byte, error) {
 	exact := c.kind == kindInteger || c.kind == kindDecimal
-	if n, ok := integer(v); ok && exact && c.scale >= 0 {
+	if n, ok := values.Int(v); ok && exact && c.scale >= 0 {
 		return strconv.AppendInt(b, n, 10), nil
 	}
 	if f, ok := v.(float64); ok && exact && !math.IsNaN(f) && !math.IsInf(f, 0) { // the usual fraction, without a string
@@ -67,7 +68,7 @@ func appendDigits(b []byte, c *column, v any) ([]byte, error) {
 // numberText returns the decimal digits of a value. Those of a float are the fewest that identify
 // it, which are the ones that a JSON document had.
 func numberText(v any) (string, error) {
-	if n, ok := integer(v); ok {
+	if n, ok := values.Int(v); ok {
 		return strconv.FormatInt(n, 10), nil
 	}
 	switch v := v.(type) {

@@ -16,6 +16,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/tlsconfig"
 )
 
 var mysqlDialect = &dialect{
@@ -52,7 +53,7 @@ func openMySQL(ctx context.Context, a *address) (database, error) {
 	cfg := driver.NewConfig()
 	cfg.Net, cfg.Addr = "tcp", net.JoinHostPort(a.host, strconv.Itoa(int(a.port)))
 	cfg.DBName, cfg.User, cfg.Passwd = a.database, a.user, a.password
-	cfg.TLS, cfg.AllowFallbackToPlaintext = a.tlsConfig(), a.security == tlsPreferred
+	cfg.TLS, cfg.AllowFallbackToPlaintext = a.tlsConfig(), a.security == tlsconfig.Prefer
 	cfg.ClientFoundRows, cfg.MaxAllowedPacket, cfg.Logger = true, 0, &driver.NopLogger{}
 	cfg.Params = map[string]string{
 		"sql_mode": "'" + mysqlMode + "'", "time_zone": "'+00:00'", "autocommit": "1",

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/tlsconfig"
 )
 
 var postgresDialect = &dialect{
@@ -47,7 +48,7 @@ func openPostgres(ctx context.Context, a *address) (database, error) {
 		return nil, err
 	}
 	cfg.Host, cfg.Port, cfg.Database, cfg.User, cfg.Password = a.host, a.port, a.database, a.user, a.password
-	if cfg.TLSConfig = a.tlsConfig(); a.security == tlsPreferred {
+	if cfg.TLSConfig = a.tlsConfig(); a.security == tlsconfig.Prefer {
 		cfg.Fallbacks = []*pgconn.FallbackConfig{{Host: a.host, Port: a.port}}
 	}
 	cfg.RuntimeParams = map[string]string{"application_name": a.application, "client_encoding": "UTF8"}

@@ -7,36 +7,24 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strconv"
 	"strings"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/security/certs"
-)
-
-type security int
-
-const (
-	tlsPreferred security = iota
-	tlsDisabled
-	tlsRequired
-	tlsSigned   // by a trusted authority, for any host
-	tlsVerified // also the host's name
+	"github.com/moldau/moldau/connect/internal/tlsconfig"
 )
 
 // securityModes has the values of the parameter sslmode of the three JDBC drivers.
-var securityModes = map[string]security{
-	"disable": tlsDisabled, "disabled": tlsDisabled, "allow": tlsPreferred, "prefer": tlsPreferred, "preferred": tlsPreferred,
-	"require": tlsRequired, "required": tlsRequired, "trust": tlsRequired,
-	"verify-ca": tlsSigned, "verify_ca": tlsSigned, "verify-full": tlsVerified, "verify_identity": tlsVerified,
+var securityModes = map[string]tlsconfig.Mode{
+	"disable": tlsconfig.Disable, "disabled": tlsconfig.Disable, "allow": tlsconfig.Prefer, "prefer": tlsconfig.Prefer, "preferred": tlsconfig.Prefer,
+	"require": tlsconfig.Require, "required": tlsconfig.Require, "trust": tlsconfig.Require,
+	"verify-ca": tlsconfig.VerifyCA, "verify_ca": tlsconfig.VerifyCA, "verify-full": tlsconfig.VerifyFull, "verify_identity": tlsconfig.VerifyFull,
 }
 
 // tlsParameters collects the parameters on TLS. As in the JDBC drivers, sslmode takes precedence
 // over the older flags.
 type tlsParameters struct {
-	mode                     *security
+	mode                     *tlsconfig.Mode
 	on, off                  bool
 	verified, waivesVerified bool
 }
@@ -65,18 +53,18 @@ func (p *tlsParameters) set(name, value string) error {
 	return nil
 }
 
-func (p *tlsParameters) security() security {
+func (p *tlsParameters) security() tlsconfig.Mode {
 	switch {
 	case p.mode != nil:
 		return *p.mode
 	case p.on && p.waivesVerified:
-		return tlsRequired
+		return tlsconfig.Require
 	case p.on, p.verified:
-		return tlsVerified
+		return tlsconfig.VerifyFull
 	case p.off:
-		return tlsDisabled
+		return tlsconfig.Disable
 	}
-	return tlsPreferred
+	return tlsconfig.Prefer
 }
 
 // tlsFiles are the paths that a config names, and what loadFiles has read from them.
@@ -84,17 +72,6 @@ type tlsFiles struct {
 	rootsFile, certificateFile, keyFile string
 	roots                               *x509.CertPool // nil for the system's
 	client                              []tls.Certificate
-}
-
-const tlsFileBytesMax = 4 << 20
-
-func readTLSFile(c *connect.Connector, path string) ([]byte, error) {
-	f, err := c.OpenFile(path, os.O_RDONLY, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, tlsFileBytesMax))
 }
 
 func (f *tlsFiles) loadFiles(c *connect.Connector) error {
@@ -111,19 +88,12 @@ func (f *tlsFiles) loadRoots(c *connect.Connector) error {
 	if f.rootsFile == "" || f.rootsFile == "system" {
 		return nil
 	}
-	content, err := readTLSFile(c, f.rootsFile)
+	content, err := tlsconfig.ReadFile(c, f.rootsFile)
 	if err != nil {
 		return err
 	}
-	trust, err := certs.ReadTrust(content, "")
-	if err != nil {
-		return err
-	}
-	for _, skipped := range trust.Skipped {
-		c.Logger.Warn(skipped, "parameter", "sslrootcert")
-	}
-	f.roots = trust.AddTo(x509.NewCertPool())
-	return nil
+	f.roots, err = tlsconfig.Roots(content, c.Logger, "parameter", "sslrootcert")
+	return err
 }
 
 func (f *tlsFiles) loadClient(c *connect.Connector) error {
@@ -133,11 +103,11 @@ func (f *tlsFiles) loadClient(c *connect.Connector) error {
 	if f.certificateFile == "" || f.keyFile == "" {
 		return errors.New("one is missing; set both or neither")
 	}
-	certificate, err := readTLSFile(c, f.certificateFile)
+	certificate, err := tlsconfig.ReadFile(c, f.certificateFile)
 	if err != nil {
 		return err
 	}
-	key, err := readTLSFile(c, f.keyFile)
+	key, err := tlsconfig.ReadFile(c, f.keyFile)
 	if err != nil {
 		return err
 	}
@@ -152,23 +122,7 @@ func (f *tlsFiles) loadClient(c *connect.Connector) error {
 	return nil
 }
 
-// tlsConfig returns nil if TLS is disabled. As in libpq, require checks the authority if one is named.
+// tlsConfig returns nil if TLS is disabled.
 func (a *address) tlsConfig() *tls.Config {
-	if a.security == tlsDisabled {
-		return nil
-	}
-	cfg := &tls.Config{ServerName: a.host, RootCAs: a.roots, Certificates: a.client, InsecureSkipVerify: a.security != tlsVerified}
-	if a.security == tlsSigned || a.security == tlsRequired && a.roots != nil {
-		cfg.VerifyConnection = a.verifyAuthority
-	}
-	return cfg
-}
-
-func (f *tlsFiles) verifyAuthority(state tls.ConnectionState) error {
-	options := x509.VerifyOptions{Roots: f.roots, Intermediates: x509.NewCertPool()}
-	for _, certificate := range state.PeerCertificates[1:] {
-		options.Intermediates.AddCert(certificate)
-	}
-	_, err := state.PeerCertificates[0].Verify(options)
-	return err
+	return tlsconfig.Client(a.security, a.host, a.roots, a.client)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // A kind is a family of types, of values or of columns.
@@ -146,7 +147,7 @@ func interpret(s *connect.Schema, v any) (any, error) {
 		return v, nil
 	}
 	logical := logicalTypes[s.Name]
-	if n, ok := integer(v); ok && logical.unit != 0 {
+	if n, ok := values.Int(v); ok && logical.unit != 0 {
 		return fromCount(logical.kind, logical.unit, n)
 	}
 	switch v := v.(type) {
@@ -197,30 +198,12 @@ func fromBits(b []byte, length string) bitString {
 }
 
 func fromVariableDecimal(s *connect.Struct) (any, error) {
-	scale, hasScale := integer(s.Get("scale"))
+	scale, hasScale := values.Int(s.Get("scale"))
 	b, hasValue := s.Get("value").([]byte)
 	if !hasScale || !hasValue {
 		return nil, errors.New("the decimal lacks its scale or its value")
 	}
-	n := new(big.Int).SetBytes(b)
-	if len(b) > 0 && b[0] >= 0x80 { // two's complement
-		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
-	}
-	return connect.Decimal{Unscaled: n, Scale: int(scale)}, nil
-}
-
-func integer(v any) (int64, bool) {
-	switch v := v.(type) {
-	case int64:
-		return v, true
-	case int32:
-		return int64(v), true
-	case int16:
-		return int64(v), true
-	case int8:
-		return int64(v), true
-	}
-	return 0, false
+	return connect.Decimal{Unscaled: values.FromTwosComplement(b), Scale: int(scale)}, nil
 }
 
 func describeValue(v any) string {

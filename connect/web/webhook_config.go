@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/httpsink"
+	"github.com/moldau/moldau/connect/internal/tlsconfig"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/connect/plugins"
 )
@@ -131,8 +132,8 @@ func checkWebhook(cfg connect.Config) error {
 func listen(c *connect.Connector) (net.Listener, error) {
 	var secure *tls.Config
 	if c.Config[certificateSetting] != "" {
-		chain, chainErr := httpsink.ReadPEM(c, certificateSetting)
-		key, keyErr := httpsink.ReadPEM(c, keySetting)
+		chain, chainErr := tlsconfig.ReadSetting(c, certificateSetting)
+		key, keyErr := tlsconfig.ReadSetting(c, keySetting)
 		if err := errors.Join(chainErr, keyErr); err != nil {
 			return nil, err
 		}

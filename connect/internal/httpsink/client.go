@@ -11,15 +11,14 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/tlsconfig"
 )
 
 const (
-	pemBytesMax = 4 << 20
 	// quotedBytesMax is how much of a response an error message quotes.
 	quotedBytesMax = 500
 	// secretBytesMin is the length below which a header's value would match in a response by chance.
@@ -54,30 +53,16 @@ func NewClient(c *connect.Connector, opts Options) (*Client, error) {
 		MaxResponseHeaderBytes: 256 << 10,
 	}
 	if c.Config[opts.TrustSetting] != "" {
-		pem, err := ReadPEM(c, opts.TrustSetting)
+		pem, err := tlsconfig.ReadSetting(c, opts.TrustSetting)
 		if err != nil {
 			return nil, err
 		}
-		if transport.TLSClientConfig.RootCAs, err = Roots(c, opts.TrustSetting, pem); err != nil {
+		if transport.TLSClientConfig.RootCAs, err = tlsconfig.RootsOfSetting(c, opts.TrustSetting, pem); err != nil {
 			return nil, err
 		}
 	}
 	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return &Client{opts, &http.Client{Transport: transport, CheckRedirect: noRedirects, Timeout: opts.RequestTimeout}}, nil
-}
-
-// ReadPEM reads the file that a setting names, within the directories that the worker allows.
-func ReadPEM(c *connect.Connector, setting string) ([]byte, error) {
-	f, err := c.OpenFile(c.Config[setting], os.O_RDONLY, 0)
-	if err != nil {
-		return nil, Invalid(setting, "%w", err)
-	}
-	defer f.Close()
-	pem, err := io.ReadAll(io.LimitReader(f, pemBytesMax))
-	if err != nil {
-		return nil, Invalid(setting, "%w", err)
-	}
-	return pem, nil
 }
 
 // Close closes the client's connections.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 	pformat "github.com/parquet-go/parquet-go/format"
+
+	"github.com/moldau/moldau/internal/connect/values"
 )
 
 // The greatest precisions of decimals that are stored as integers.
@@ -48,12 +50,7 @@ func signedNumber(v parquet.Value) *big.Int {
 	case parquet.Int64:
 		return big.NewInt(v.Int64())
 	}
-	b := v.ByteArray()
-	n := new(big.Int).SetBytes(b)
-	if len(b) > 0 && b[0] >= 0x80 {
-		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
-	}
-	return n
+	return values.FromTwosComplement(v.ByteArray())
 }
 
 // A signedType is bytes of one length that are ordered as numbers. The library orders them without
