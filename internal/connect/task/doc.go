@@ -1,5 +1,6 @@
-// Package task runs one task of a connector: it opens the plugin's source or sink, passes records
-// through transforms and converters, handles those that fail, and commits offsets.
+// Package task runs one task of a connector for a Connect worker. It opens the plugin's source or
+// sink, passes records through transforms and converters, handles the records that fail, and commits
+// offsets.
 //
 // [Run] makes one attempt, on its caller's goroutine, with Kafka clients of its own. Nothing is
 // recovered within an attempt: after an error its caller makes another, which resumes at the stored

@@ -1,2 +1,2 @@
-// Package tasklog carries a task's logger to its transforms, which get nothing but a context.
+// Package tasklog passes the logger of a Connect task to its transforms, which receive only a context.
 package tasklog

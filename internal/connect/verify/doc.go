@@ -1,8 +1,8 @@
-// Package verify compares the tables that a source captures with the copies that a sink keeps,
-// while both run. ADR 0060 has the reasoning.
+// Package verify compares the tables that a source connector captures with the copies that a sink
+// connector keeps, while both run. ADR 0060 has the reasoning.
 //
 // Both tables are read as text, and each value is brought to a canonical form that does not depend
-// on the connectors' own conversions. Rows are summed up in chunks by the hash of their key, so
+// on the connectors' own conversions. Rows are checksummed in chunks by the hash of their key, so
 // neither order nor collation matters. A second pass over the chunks that differ yields candidates.
 // A candidate is a difference only if the sink has applied all that the source had, and the topic
 // got no record for its key meanwhile.

@@ -5,9 +5,14 @@
 // worker can change a connector, in a transaction on the config topic. Tasks follow from connector
 // configs alone; the leader of the workers' group (package group) assigns them.
 //
-// A Worker has four goroutines beside those of its stores: the group's member; the supervisor,
-// which compares the assignment and the configs with what runs, and starts and stops units; the
-// reporter, which makes the status topic agree with the units; and one that fences the producers of
-// sources that no longer run. Each unit has one more, on which it runs attempts of its task (package
-// task). Worker.mu guards what they share, and is never held across a wait.
+// A Worker has four goroutines in addition to those of its stores:
+//
+//   - The member takes part in the workers' group.
+//   - The supervisor compares the assignment and the configs with the running units, and starts and
+//     stops units. A unit is one assigned task.
+//   - The reporter writes the state of the units to the status topic.
+//   - The fourth fences the producers of sources that no longer run.
+//
+// Each unit has one more goroutine, on which it runs attempts of its task (package task). Worker.mu
+// guards the state that they share, and is never held across a wait.
 package worker
