@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 // watchInterval is the time between two looks at the groups that may be stuck.
@@ -132,10 +133,8 @@ func (e *examiner) watch(ctx context.Context, suspects []*suspect) ([]*suspect, 
 	active := func(s *suspect) bool { return s.Active() }
 	for end := time.Now().Add(e.Watch); slices.ContainsFunc(suspects, active); {
 		left := time.Until(end)
-		select {
-		case <-ctx.Done():
+		if !kclient.Sleep(ctx, min(left, watchInterval)) {
 			return nil, ctx.Err()
-		case <-time.After(min(left, watchInterval)):
 		}
 		if err := e.lookAgain(ctx, suspects, left); err != nil {
 			return slices.DeleteFunc(suspects, active), err

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
@@ -259,9 +260,6 @@ func confirmLeaders(ctx context.Context, client *kgo.Client, plan []UncleanElect
 		if !waiting {
 			return nil
 		}
-		select {
-		case <-ctx.Done(): // the next request fails
-		case <-time.After(leaderPoll):
-		}
+		kclient.Sleep(ctx, leaderPoll) // if ctx ends, the next request fails
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -70,10 +69,8 @@ func (o *Outcomes) At(ctx context.Context, offset int64) (Span, error) {
 		if !mayPass(err) {
 			return Span{}, o.Reader.errorAt(offset, err)
 		}
-		select {
-		case <-fetching.Done():
+		if !Sleep(fetching, retryPause) {
 			return Span{}, o.Reader.errorAt(offset, cmp.Or(ctx.Err(), err))
-		case <-time.After(retryPause):
 		}
 	}
 }

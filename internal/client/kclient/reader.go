@@ -155,10 +155,8 @@ func (r *Reader) fetch(ctx context.Context, offset int64, memory *budget.Hold) (
 		if !kerr.IsRetriable(err) {
 			return f, err
 		}
-		select {
-		case <-fetching.Done():
+		if !Sleep(fetching, retryPause) {
 			return nil, cmp.Or(ctx.Err(), err)
-		case <-time.After(retryPause):
 		}
 	}
 }

@@ -125,8 +125,8 @@ func (a *attempt) view() connect.Task {
 
 // retry calls a plugin until its error is not retriable, or patience ends. It returns the last error.
 func (a *attempt) retry(patience context.Context, what string, call func() error) error {
-	longest := a.Connector.Config.Millis("errors.retry.delay.max.ms")
-	for pause := min(100*time.Millisecond, longest); ; pause = min(2*pause, longest) {
+	backoff := kclient.Backoff{First: 100 * time.Millisecond, Max: a.Connector.Config.Millis("errors.retry.delay.max.ms")}
+	for {
 		leave := a.Monitor.enter(what)
 		err := plugins.Guard(call)
 		leave()
@@ -137,6 +137,7 @@ func (a *attempt) retry(patience context.Context, what string, call func() error
 		if !connect.IsRetriable(err) || patience.Err() != nil {
 			return err
 		}
+		pause := backoff.Next()
 		a.Logger.Warn("retrying", "err", err, "in", pause)
 		a.Monitor.wait("retrying: " + a.Connector.Redact(err.Error()))
 		if !kclient.Sleep(patience, pause-rand.N(pause/4)) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 const pollInterval = 100 * time.Millisecond
@@ -56,10 +58,8 @@ func (r *run) await(ctx context.Context, poll func() (pending string, err error)
 		if r.stalled != nil {
 			return r.stalled
 		}
-		select {
-		case <-ctx.Done():
+		if !kclient.Sleep(ctx, pollInterval) {
 			return ctx.Err()
-		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -88,7 +88,8 @@ func (u *unit) run(ctx context.Context) {
 		u.monitor.SetState(state)
 		return
 	}
-	var delay, pause time.Duration
+	var delay time.Duration
+	outdated := kclient.Backoff{First: firstOutdatedPause, Max: outdatedPauseMax}
 	for ctx.Err() == nil {
 		began, c := time.Now(), u.w.Load(u.stored.Config)
 		err := u.attempt(ctx, c)
@@ -96,14 +97,16 @@ func (u *unit) run(ctx context.Context) {
 			return
 		}
 		if errors.Is(err, task.ErrOutdated) {
-			if pause = min(2*pause, outdatedPauseMax); pause == 0 || time.Since(began) > 2*outdatedPauseMax {
-				pause = firstOutdatedPause
+			if time.Since(began) > 2*outdatedPauseMax {
+				outdated.Reset()
 			}
-			kclient.Sleep(ctx, pause)
+			kclient.Sleep(ctx, outdated.Next())
 			continue
 		}
-		if delay = min(2*delay, c.Config.Millis("errors.restart.delay.max.ms")); delay == 0 || time.Since(began) > stableAfter+delay {
-			delay = min(firstRestartDelay, c.Config.Millis("errors.restart.delay.max.ms"))
+		delayMax := c.Config.Millis("errors.restart.delay.max.ms") // each attempt loads the config again
+		delay = min(2*delay, delayMax)
+		if delay == 0 || time.Since(began) > stableAfter+delay {
+			delay = min(firstRestartDelay, delayMax)
 		}
 		if c.Err() != nil {
 			delay = invalidRetryInterval

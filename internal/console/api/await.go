@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/client/kclient"
 )
 
 const (
@@ -25,10 +27,8 @@ func (c *call) await(ctx context.Context, shows func(context.Context, kmsg.Reque
 				if shown, err := shows(ctx, c.broker(id)); shown || err != nil {
 					return
 				}
-				select {
-				case <-ctx.Done():
+				if !kclient.Sleep(ctx, pause) {
 					return
-				case <-time.After(pause):
 				}
 			}
 		})

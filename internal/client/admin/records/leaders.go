@@ -88,10 +88,8 @@ func (r *route) noSuchPartition(partition int32) error {
 
 // refresh pauses before a retry, and then learns the current leaders of the known partitions.
 func (r *route) refresh(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
+	if !kclient.Sleep(ctx, retryPause) {
 		return ctx.Err()
-	case <-time.After(retryPause):
 	}
 	asking, cancel := context.WithTimeout(ctx, offsetsTimeout)
 	defer cancel()
