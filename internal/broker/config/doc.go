@@ -1,27 +1,25 @@
-// Package config is the one table of settings and everything that follows from it.
+// Package config defines the settings of brokers, topics and groups, and resolves their values.
 //
-// A setting is one row: its name (Kafka's where Kafka has it), type, unit, default,
-// range, whether it can change while the broker runs, and one line that says what it
-// does. Reading files, the environment and flags, validation, the answers of
-// DescribeConfigs, the rules for altering configs and docs/reference/configuration.md all come
-// from these rows.
+// Each setting is one row of a table: its name (Kafka's, if Kafka has it), type, unit, default, range,
+// update mode and description. Validation, the responses to DescribeConfigs, the rules for altering
+// configs and docs/reference/configuration.md are all derived from these rows.
 //
-// Broker is the result of reading: an immutable, typed view of what one broker was
-// told. With lays dynamic configs over it and returns another; Topic resolves what one
-// topic's partitions are told. Precedence is Kafka's: topic, then dynamic of this
-// broker, then dynamic of all brokers, then static, then default; inside static flags
-// win over the environment, which wins over the file.
+// A Broker is the immutable, typed configuration of one node. With applies dynamic configs to it and
+// returns a new Broker, and Topic resolves the configuration of one topic's partitions. The precedence
+// is Kafka's: topic config, dynamic config of this broker, dynamic config of all brokers, static
+// config, default. Among static configs, flags take precedence over the environment, and the
+// environment over the file.
 //
 // NewInContainer adds the variables and defaults of the apache/kafka container image.
 //
-// Names of Apache Kafka 4.3 that do nothing here yet are accepted and listed in
-// Broker.WithoutEffect. Where doing nothing would be a lie about safety or about where
-// data is (a policy, tiered storage) the setting is
-// refused instead.
+// Settings of Apache Kafka 4.3 that have no effect here are accepted and listed in
+// Broker.WithoutEffect. If ignoring one would mislead about safety or about where data is stored, as
+// with a policy or tiered storage, it is rejected instead.
 //
-// Goroutines, locks: none. Package settings parses the files and resolves the variables. New reads
-// cluster.secret.file, and the files and environment variables that config providers are asked for.
+// The package has no goroutines and no locks. Package settings parses the files and resolves the
+// variables. New reads cluster.secret.file, and the files and environment variables that config
+// providers refer to.
 //
-// Kafka counterpart: AbstractKafkaConfig, ServerLogConfigs, LogConfig, ConfigDef,
-// ServerTopicConfigSynonyms, DynamicBrokerConfig, ConfigHelper, KafkaConfigSchema.
+// Java: AbstractKafkaConfig, ServerLogConfigs, LogConfig, ConfigDef, ServerTopicConfigSynonyms,
+// DynamicBrokerConfig, ConfigHelper, KafkaConfigSchema.
 package config

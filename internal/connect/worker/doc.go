@@ -9,7 +9,7 @@
 //
 //   - The member takes part in the workers' group.
 //   - The supervisor compares the assignment and the configs with the running units, and starts and
-//     stops units. A unit is one assigned task.
+//     stops units. A unit is an assigned task or connector.
 //   - The reporter writes the state of the units to the status topic.
 //   - The fourth fences the producers of sources that no longer run.
 //
