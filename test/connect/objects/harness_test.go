@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -135,10 +136,11 @@ func blocks(page string) (texts []string) {
 	return texts
 }
 
-// configOf returns the connector in a block of a page, with some settings changed.
+// configOf returns the connector in a JSON block of a page, with some settings changed.
 func configOf(page string, block int, entries ...string) map[string]string {
 	var connector struct{ Config map[string]string }
-	must(0, json.Unmarshal([]byte(blocks("docs/use/connect/" + page)[block]), &connector))
+	configs := slices.DeleteFunc(blocks("docs/use/connect/"+page), func(text string) bool { return !strings.HasPrefix(text, "{") })
+	must(0, json.Unmarshal([]byte(configs[block]), &connector))
 	for _, entry := range entries {
 		name, value, _ := strings.Cut(entry, "=")
 		connector.Config[name] = value
