@@ -12,7 +12,7 @@ const (
 	JSON     Format = "JSON"
 )
 
-// Limits of every format. docs/use/schemas/README.md lists them.
+// Limits of every format. docs/reference/registry.md lists them.
 const (
 	// TextBytesMax bounds the text of one schema.
 	TextBytesMax = 4 << 20
