@@ -11,7 +11,7 @@ import (
 
 // streamJoin is a case that joins the streams "a" and "b". Times are in milliseconds.
 //
-// Ours differs from Kafka Streams' in three ways, which docs/reference/streams-differences.md explains. The
+// Ours differs from Kafka Streams' in three ways, which docs/reference/streams-differences.md lists. The
 // model states them exactly: with java set it must give the recording, and without, our output.
 type streamJoin struct {
 	kind                 string
