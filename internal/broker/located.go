@@ -13,7 +13,8 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// located is the table for requests: of what is not in it, it knows whether another broker has it (error 6).
+// located implements handler.Partitions with the table of replicas. For a partition that exists, but
+// has no replica here, it returns NOT_LEADER_OR_FOLLOWER instead of an unknown-topic error.
 type located struct {
 	table *replica.Table
 	image func() *metadata.Image
@@ -46,7 +47,8 @@ func (l located) LastBecameLeader() (began time.Time, next <-chan struct{}) {
 	return l.table.LastBecameLeader()
 }
 
-// elsewhere is why a partition that the cluster may have is not here: unknown where it has it not.
+// elsewhere returns the error for a partition of t that is not on this broker. It returns unknown if t
+// has no such partition.
 func elsewhere(t *metadata.Topic, number int32, unknown error) error {
 	if number < 0 || int(number) >= len(t.Partitions) {
 		return unknown

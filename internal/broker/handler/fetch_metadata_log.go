@@ -37,7 +37,8 @@ func fetchMetadataLog(h *Handlers, x *server.Exchange) {
 		return
 	}
 	from, _ := x.Conn.Node()
-	seen, _ := custody.PositionField.Get(&req.UnknownTags) // before Park, since tags point into the connection's buffer
+	// Read this before Park, since tags point into the connection's buffer.
+	seen, _ := custody.PositionField.Get(&req.UnknownTags)
 	x.Park()
 	if err := h.checkHistory(x.Context(), seen); err != nil {
 		resp := kmsg.NewPtrFetchResponse()

@@ -64,7 +64,7 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 		if c.s.follower != ids.NoNode && out.ErrorCode == kerr.OffsetOutOfRange.Code {
 			out.LogStartOffset = r.res.LogStart // where the follower restarts
 		} else if out.ErrorCode == kerr.OffsetOutOfRange.Code {
-			c.noteRejection(r)
+			c.recordRejection(r)
 		}
 		if errors.Is(r.err, partition.ErrMissedTombstones) {
 			out.HighWatermark = r.res.HighWatermark // signals a refetch: the leader has these offsets
@@ -85,7 +85,7 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 		}
 	}
 	if r.p.from <= max(0, r.res.LogStart) && r.err == nil && c.s.follower == ids.NoNode && (out.RecordsBytes > 0 || r.redirected) {
-		c.noteFirstRecords(r)
+		c.recordFetchAtStart(r)
 	}
 	if r.redirected && r.err == nil {
 		out.PreferredReadReplica = r.readReplica

@@ -154,7 +154,7 @@ func (s *fetchSession) update(h *Handlers, req *kmsg.FetchRequest) {
 	}
 }
 
-func (s *fetchSession) set(h *Handlers, k partitionKey, asked *kmsg.FetchRequestTopicPartition) {
+func (s *fetchSession) set(h *Handlers, k partitionKey, requested *kmsg.FetchRequestTopicPartition) {
 	p := s.partitions[k]
 	if p == nil {
 		p = &sessionPartition{
@@ -167,11 +167,11 @@ func (s *fetchSession) set(h *Handlers, k partitionKey, asked *kmsg.FetchRequest
 		s.byKey[p.key] = p
 		s.nameWeight += len(k.topic) / sessionPartitionBytes
 	}
-	p.from = ids.Offset(asked.FetchOffset)
-	p.start = ids.Offset(asked.LogStartOffset)
-	p.maxBytes = asked.PartitionMaxBytes
-	p.currentEpoch = max(ids.LeaderEpoch(asked.CurrentLeaderEpoch), ids.NoLeaderEpoch)
-	p.lastFetchedEpoch = max(ids.LeaderEpoch(asked.LastFetchedEpoch), ids.NoLeaderEpoch)
+	p.from = ids.Offset(requested.FetchOffset)
+	p.start = ids.Offset(requested.LogStartOffset)
+	p.maxBytes = requested.PartitionMaxBytes
+	p.currentEpoch = max(ids.LeaderEpoch(requested.CurrentLeaderEpoch), ids.NoLeaderEpoch)
+	p.lastFetchedEpoch = max(ids.LeaderEpoch(requested.LastFetchedEpoch), ids.NoLeaderEpoch)
 	s.enqueue(p)
 }
 

@@ -31,8 +31,8 @@ func readerOf(x *server.Exchange) uint64 {
 	return wire.ReaderID(x.ClientID, javaHost(x.Conn.RemoteAddr()))
 }
 
-// noteFirstRecords remembers a consumer's fetch at the log start, served here or sent on to a follower.
-func (c *fetchCall) noteFirstRecords(r *fetchResult) {
+// recordFetchAtStart remembers a consumer's fetch at the log start, served here or sent on to a follower.
+func (c *fetchCall) recordFetchAtStart(r *fetchResult) {
 	start := wire.ReaderStart{Reader: readerOf(c.x), Offset: int64(r.p.from), LogStart: int64(r.p.from)}
 	c.h.starts.add(c.partitionOf(r), start, time.Now())
 }

@@ -43,8 +43,8 @@ func (c *fetchCall) partitionOf(r *fetchResult) partitionID {
 	return id
 }
 
-// noteRejection remembers a consumer's fetch that was out of range.
-func (c *fetchCall) noteRejection(r *fetchResult) {
+// recordRejection remembers a consumer's fetch that was out of range.
+func (c *fetchCall) recordRejection(r *fetchResult) {
 	fetch := wire.RejectedFetch{Offset: int64(r.p.from), Start: int64(r.res.LogStart), End: int64(r.res.HighWatermark)}
 	c.h.rejected.add(c.partitionOf(r), fetch, time.Now())
 }

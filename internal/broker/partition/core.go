@@ -27,7 +27,7 @@ type State struct {
 	LeaderEpoch    ids.LeaderEpoch
 	PartitionEpoch int32
 	Replicas, ISR  []ids.NodeID
-	ELR            []ids.NodeID   // eligible leader replicas (KIP-966): not in the ISR, but have all committed records
+	ELR            []ids.NodeID   // eligible leader replicas, which have all committed records (KIP-966)
 	Move           *metadata.Move // the reassignment, or nil
 }
 

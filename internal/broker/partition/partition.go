@@ -38,8 +38,8 @@ type Peers struct {
 //
 //   - A batch is appended in the leader epoch in which leadership was checked, because mu is held
 //     from the check until the write is done.
-//   - The core's offsets may briefly lag behind the log's, since appends update the log first. Each
-//     decision therefore begins by copying the offsets from the log.
+//   - The core's offsets may briefly lag behind the log's, since appends update the log first. They
+//     are copied from the log before the high watermark advances or the leader changes.
 //   - The log gets a new high watermark before any waiter is woken, and consumers are woken before
 //     producers. A producer that has its acknowledgement can read its own write.
 //

@@ -11,10 +11,12 @@
 // any goroutine. Produce defers while it waits for replicas or an fsync. The [Policy] of an API
 // says whether its requests may start while earlier responses are outstanding; most may not.
 //
-// Responses are queued in request order, and coalesced into few writes (output.go, send.go). The
-// reader flushes them when no more input is available, or when it has read or queued enough since
-// the first of them. On Linux, records go from the log's files to a plaintext socket without being
-// copied (ADR 0027). Every request ends in one call of Deps.Completed.
+// Responses are queued in request order, and coalesced into few writes (output.go, send.go and
+// write.go). The reader flushes them when no more input is available, or when it has read or queued
+// enough since the first of them.
+//
+// On Linux, records go from the log's files to a plaintext socket without being copied (ADR 0027).
+// Every request ends in one call of Deps.Completed.
 //
 // # Authentication
 //
@@ -39,7 +41,7 @@
 //   - Idle time, time without progress, and a minimum transfer rate while others wait for memory
 //     (sweep.go, ADR 0029).
 //   - Quotas on request time and on new connections (throttle.go, throttle_accept.go).
-//   - The rate of log lines (cause.go, log_limiter.go).
+//   - The rate of log lines (bounded_log.go, log_limiter.go).
 //
 // # Concurrency
 //

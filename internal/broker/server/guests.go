@@ -20,7 +20,7 @@ const (
 
 var errReplaced = &closeError{
 	kind: causeLimit,
-	err:  errors.New("the broker has all the connections that it may have, and another user has fewer"),
+	err:  errors.New("the broker is at its connection limit, and a user with fewer connections has connected"),
 }
 
 // acceptsGuestLocked reports whether a connection that admitLocked has rejected may try to log in

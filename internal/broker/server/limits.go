@@ -40,7 +40,8 @@ const (
 	nodeConnectionsMax = 1000
 	handshakeTimeout   = 5 * time.Second
 
-	// One in protectedShare of the allowed connections is reserved for Config.ProtectedListener.
+	// One in protectedShare of the allowed connections is reserved for Config.ProtectedListener
+	// and for nodes.
 	protectedShare = 4
 
 	// 1/smallChunksShare of the memory budget is reserved for small chunks. Large chunks and large

@@ -29,7 +29,7 @@ type Peers interface {
 }
 
 // errHello means that the first frame is a node's hello, not a request.
-var errHello = errors.New("a hello")
+var errHello = errors.New("the first frame is a node's hello")
 
 // Node returns the authenticated node at the other end, or false for a client.
 func (c *Conn) Node() (peer.Identity, bool) {
