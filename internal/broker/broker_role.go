@@ -86,7 +86,7 @@ func (b *brokerRole) startPartitions() {
 	table := replica.Config{Node: b.cfg.NodeID, Logs: b.store, Settings: b.settings, Logger: b.deps.Logger}
 	if r := b.replication; r != nil {
 		table.Peers = b.peers()
-		table.ActiveBrokerEpoch = b.metadata.standing
+		table.ActiveBrokerEpoch = b.metadata.activeBrokerEpoch
 		table.Followers = r.fetchers
 	}
 	b.startAssigner(&table)

@@ -66,8 +66,9 @@ func newMetadataLog(node ids.NodeID, logger *slog.Logger) *metadataLog {
 	return m
 }
 
-// standing is the epoch under which a broker may be in sync with a partition, NoBrokerEpoch where it may not.
-func (m *metadataLog) standing(key replica.PartitionKey, node ids.NodeID) int64 {
+// activeBrokerEpoch returns the epoch of a broker that may be in a partition's ISR, and NoBrokerEpoch
+// for one that may not.
+func (m *metadataLog) activeBrokerEpoch(key replica.PartitionKey, node ids.NodeID) int64 {
 	img := m.pendingImage.Load()
 	b, ok := img.Broker(node)
 	if !ok || !b.Active() {

@@ -31,7 +31,7 @@ func (shown) LeaderChanged(bool, ids.LeaderEpoch)             {}
 func TestPartitionsSeeTheBrokersOfTheirEntry(t *testing.T) {
 	m := newMetadataLog(1, slog.New(slog.DiscardHandler))
 	var seen []int64
-	m.followers = followers{configs: shown{}, partitions: shown{func() { seen = append(seen, m.standing(replica.PartitionKey{}, 2)) }}, coordinators: shown{func() {}},
+	m.followers = followers{configs: shown{}, partitions: shown{func() { seen = append(seen, m.activeBrokerEpoch(replica.PartitionKey{}, 2)) }}, coordinators: shown{func() {}},
 		controller: shown{}, elected: func(*metadata.Image) {}, brokers: func() {}}
 	apply := func(offset ids.Offset, recs ...metadata.Record) {
 		t.Helper()

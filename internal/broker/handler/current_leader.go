@@ -10,12 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// leaderHints are the brokers that an answer sends a client to, each once (KIP-951).
+// leaderHints lists the brokers that a response redirects the client to, each once (KIP-951).
 type leaderHints struct{ nodes []wire.NodeEndpoint }
 
-// leaderOf returns who leads a partition as far as this broker knows, and notes where the client of x finds that one.
-// A topic that has no name has an id. code is that of the answer. NOT_LEADER_OR_FOLLOWER from a broker that is cut off does not name that
-// broker, though its metadata do: some clients believe it and come back at once instead of asking around.
+// leaderOf returns the leader of a partition according to this broker's metadata, and records that
+// leader's address for the client of x. A topic is given by name or by id. code is the partition's
+// error code. A broker that is cut off never names itself with NOT_LEADER_OR_FOLLOWER, although its
+// metadata does: some clients would believe it, and retry at once instead of asking other brokers.
 func (n *leaderHints) leaderOf(h *Handlers, x *server.Exchange, code int16, name string, id ids.TopicID, number int32) wire.LeaderIDAndEpoch {
 	img := h.Image()
 	t, known := img.TopicByID(id)

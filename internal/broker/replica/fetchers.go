@@ -75,12 +75,12 @@ func (f *Fetchers) Follow(p *partition.Partition, leader ids.NodeID, epoch ids.L
 	}
 	key := keyOf(p)
 	before := f.mu.following[key]
-	now := f.leaderLocked(leader)
-	if before != nil && before != now {
+	next := f.leaderLocked(leader)
+	if before != nil && before != next {
 		before.unfollow(key)
 	}
-	f.mu.following[key] = now
-	now.follow(key, p, epoch)
+	f.mu.following[key] = next
+	next.follow(key, p, epoch)
 }
 
 // Unfollow stops fetching a partition. A response that is already being applied is not interrupted.

@@ -21,23 +21,23 @@ type comparison struct {
 // HasBatch implements Followers. Each response is reported only once.
 func (f *Fetchers) HasBatch(local *metadata.LocalPartition, offset ids.Offset, header []byte) (has, responded bool) {
 	key := PartitionKey{Topic: local.TopicID, Partition: local.TP.Partition}
-	now := leaderAndEpoch{leader: local.Leader, epoch: local.LeaderEpoch}
+	current := leaderAndEpoch{leader: local.Leader, epoch: local.LeaderEpoch}
 	f.mu.Lock()
 	last, ok := f.mu.compared[key]
 	delete(f.mu.compared, key)
 	f.mu.Unlock()
-	if ok && last.leaderAndEpoch == now && last.offset == offset {
+	if ok && last.leaderAndEpoch == current && last.offset == offset {
 		return len(header) > 0 && bytes.Equal(last.header, header), true
 	}
 	req := epochRequest(f.cfg.Node, local)
 	custody.OffsetField.Set(&req.Topics[0].Partitions[0].UnknownTags, offset)
-	f.cfg.Requester.Ask(now.leader, req, func(resp kmsg.Response, in *peer.Memory, err error) {
+	f.cfg.Requester.Ask(current.leader, req, func(resp kmsg.Response, in *peer.Memory, err error) {
 		defer in.Release()
 		epochResp, ok := resp.(*kmsg.OffsetForLeaderEpochResponse)
 		if err != nil || !ok || !respondedAsLeader(epochResp) {
 			return
 		}
-		result := comparison{leaderAndEpoch: now, offset: offset}
+		result := comparison{leaderAndEpoch: current, offset: offset}
 		if theirs, _ := custody.HeaderField.Get(&epochResp.Topics[0].Partitions[0].UnknownTags); theirs != nil {
 			result.header = *theirs
 		}
@@ -51,19 +51,19 @@ func (f *Fetchers) HasBatch(local *metadata.LocalPartition, offset ids.Offset, h
 // LeaderResponds implements Followers. Each response is reported only once.
 func (f *Fetchers) LeaderResponds(local *metadata.LocalPartition) bool {
 	key := PartitionKey{Topic: local.TopicID, Partition: local.TP.Partition}
-	now := leaderAndEpoch{leader: local.Leader, epoch: local.LeaderEpoch}
+	current := leaderAndEpoch{leader: local.Leader, epoch: local.LeaderEpoch}
 	f.mu.Lock()
 	last, ok := f.mu.responded[key]
 	delete(f.mu.responded, key)
 	f.mu.Unlock()
-	if ok && last == now {
+	if ok && last == current {
 		return true
 	}
-	f.cfg.Requester.Ask(now.leader, epochRequest(f.cfg.Node, local), func(resp kmsg.Response, in *peer.Memory, err error) {
+	f.cfg.Requester.Ask(current.leader, epochRequest(f.cfg.Node, local), func(resp kmsg.Response, in *peer.Memory, err error) {
 		defer in.Release()
 		if result, ok := resp.(*kmsg.OffsetForLeaderEpochResponse); err == nil && ok && respondedAsLeader(result) {
 			f.mu.Lock()
-			f.mu.responded[key] = now
+			f.mu.responded[key] = current
 			f.mu.Unlock()
 		}
 	})

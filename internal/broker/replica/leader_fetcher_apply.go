@@ -154,8 +154,8 @@ func (l *leaderFetcher) truncate(t *partitionUpdate) (err error) {
 }
 
 func (l *leaderFetcher) logger(t *partitionUpdate) *slog.Logger {
-	return l.owner.cfg.Logger.With("partition",
-		t.p.TopicPartition().String(), "leader", l.leader, "epoch", t.Epoch)
+	return l.owner.cfg.Logger.With(
+		"partition", t.p.TopicPartition().String(), "leader", l.leader, "epoch", t.Epoch)
 }
 
 func (l *leaderFetcher) backOff(t *partitionUpdate, err error) {
