@@ -54,7 +54,7 @@ type Config struct {
 	Peers     partition.Peers // for every partition; zero in a single-node cluster
 	Followers Followers       // nil in a single-node cluster
 	// ActiveBrokerEpoch, if set, replaces the function in Peers. It takes the partition because a
-	// broker's replica is also ineligible if its directory is offline.
+	// broker's replica is also ineligible if its directory is offline or full.
 	ActiveBrokerEpoch func(PartitionKey, ids.NodeID) int64
 	Assigner          DirAssigner // nil if directories are not reported to the controller
 	Logger            *slog.Logger
