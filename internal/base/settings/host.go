@@ -8,12 +8,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 var (
 	// hostName is wider than RFC 1123: resolvers accept underscores, and some clients convert
 	// international names.
-	hostName   = regexp.MustCompile(`^([\pL\pM\pN_-]+\.)*[\pL\pM\pN_-]+\.?$`)
+	hostName = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^([\pL\pM\pN_-]+\.)*[\pL\pM\pN_-]+\.?$`)
+	})
 	dottedQuad = regexp.MustCompile(`^\d+(\.\d+){3,}$`)
 	broadcast  = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 )
@@ -35,7 +38,7 @@ func CheckHost(host string) error {
 		return errors.New("the host is not a valid IPv4 address; it must have four numbers from 0 to 255")
 	case len(host) > hostBytesMax:
 		return fmt.Errorf("the host name is longer than %d characters", hostBytesMax-1)
-	case !hostName.MatchString(host):
+	case !hostName().MatchString(host):
 		return errors.New("the host is not a valid host name or IP address; a name consists of letters, digits, '-' and '_', with single dots between its parts")
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -40,11 +41,13 @@ var sizeUnits = map[string]int64{
 }
 
 // term matches a number and its unit. The bounds keep the arithmetic on hostile input small.
-var term = regexp.MustCompile(`^(\d{1,30}(?:\.\d{0,30})?|\.\d{1,30}) ?([a-zA-Zµμ]*) ?`)
+var term = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(\d{1,30}(?:\.\d{0,30})?|\.\d{1,30}) ?([a-zA-Zµμ]*) ?`)
+})
 
 // cutTerm splits the first number and its unit off text. The number is nil if there is none.
 func cutTerm(text string) (number *big.Rat, unit, rest string) {
-	match := term.FindStringSubmatch(text)
+	match := term().FindStringSubmatch(text)
 	if match == nil {
 		return nil, "", text
 	}
@@ -166,12 +169,14 @@ func OfName(name string) Unit {
 }
 
 // quantity matches text that begins with a number and ends with a letter.
-var quantity = regexp.MustCompile(`^\s*[-+]?\.?\d.*\pL\s*$`)
+var quantity = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^\s*[-+]?\.?\d.*\pL\s*$`)
+})
 
 // Convert returns a value that has a unit as the plain number of u: "7d" is "604800000"
 // Milliseconds. It never rounds. Other values are returned as they are, for their reader to judge.
 func (u Unit) Convert(value string) (string, error) {
-	if u == None || !quantity.MatchString(value) {
+	if u == None || !quantity().MatchString(value) {
 		return value, nil
 	}
 	n, err := u.count(value)

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/moldau/moldau/internal/base/settings"
 )
@@ -29,7 +30,9 @@ var (
 	// underscores spells the characters that a variable's name cannot contain.
 	underscores = strings.NewReplacer("___", "-", "__", "_", "_", ".")
 	// clusterIDPattern is wider than a UUID, because Kafka formats a directory with any text.
-	clusterIDPattern = regexp.MustCompile(`^[A-Za-z0-9_.+/=-]{1,64}$`)
+	clusterIDPattern = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^[A-Za-z0-9_.+/=-]{1,64}$`)
+	})
 )
 
 // NewInContainer is New for a node that stands in for the apache/kafka image. The KAFKA_* variables
@@ -71,7 +74,7 @@ func readClusterID(environ []string) (id string, err error) {
 			id = strings.TrimSpace(value)
 		}
 	}
-	if id != "" && !clusterIDPattern.MatchString(id) {
+	if id != "" && !clusterIDPattern().MatchString(id) {
 		return "", fmt.Errorf("environment variable %s: %q is not a cluster id; use up to 64 letters, digits, '-' and '_', or unset it to get a random id", clusterIDEnv, id)
 	}
 	return id, nil

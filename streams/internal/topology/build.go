@@ -4,6 +4,7 @@ import (
 	"errors"
 	"regexp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/moldau/moldau/streams/internal/task"
@@ -188,14 +189,16 @@ func (g *Graph) checkStores() {
 	}
 }
 
-var validTopic = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
+var validTopic = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
+})
 
 const topicRule = "use 1 to 249 letters, digits, '.', '_' and '-'"
 
 func (g *Graph) checkTopics(t *Topology) {
 	for _, n := range g.nodes {
 		for _, topic := range []*Topic{n.Source, n.Sink} {
-			if topic != nil && !topic.Internal && topic.Pattern == nil && !validTopic.MatchString(topic.Name) {
+			if topic != nil && !topic.Internal && topic.Pattern == nil && !validTopic().MatchString(topic.Name) {
 				g.Fail(n.Name, "the topic name %q is not valid: %s", topic.Name, topicRule)
 			}
 		}
@@ -217,7 +220,7 @@ func (g *Graph) checkTopics(t *Topology) {
 			readers[n.Source.Topic] = n
 		}
 	}
-	if slices.ContainsFunc(t.DeadLetters, func(name string) bool { return !validTopic.MatchString(name) }) {
+	if slices.ContainsFunc(t.DeadLetters, func(name string) bool { return !validTopic().MatchString(name) }) {
 		g.errs = append(g.errs, errors.New("the name of the dead-letter topic is not valid: "+topicRule))
 	}
 }

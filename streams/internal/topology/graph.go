@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/moldau/moldau/streams/internal/state"
@@ -111,11 +112,13 @@ func NewGraph(app string) *Graph { return &Graph{app: app} }
 func (g *Graph) App() string { return g.app }
 
 // Names become part of topic names, which have at most 249 characters.
-var validName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,100}$`)
+var validName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[a-zA-Z0-9._-]{1,100}$`)
+})
 
 // CheckName returns an error unless name can name an application, a node or a store.
 func CheckName(name string) error {
-	if !validName.MatchString(name) || name == "." || name == ".." {
+	if !validName().MatchString(name) || name == "." || name == ".." {
 		return fmt.Errorf("the name %q is not valid: use 1 to 100 letters, digits, '.', '_' and '-'", name)
 	}
 	return nil

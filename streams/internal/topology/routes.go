@@ -13,7 +13,7 @@ import (
 
 // CheckTopicName returns an error unless name can name a topic.
 func CheckTopicName(name string) error {
-	if !validTopic.MatchString(name) || name == "." || name == ".." {
+	if !validTopic().MatchString(name) || name == "." || name == ".." {
 		return fmt.Errorf("the topic name %.300q is not valid: %s", name, topicRule)
 	}
 	return nil
