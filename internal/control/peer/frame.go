@@ -140,11 +140,6 @@ func isVerdict(body []byte) bool {
 	return len(body) > len(Magic) && string(body[:len(Magic)]) == Magic && body[len(Magic)] == frameVerdict
 }
 
-// IsHello tells whether a frame is a node's hello and not a client's request.
-func IsHello(body []byte) bool {
-	return len(body) > len(Magic) && string(body[:len(Magic)]) == Magic && body[len(Magic)] == frameHello
-}
-
 // HelloChannel returns what the connection that begins with a hello is to be for, as the dialer says; false where the frame
 // is no hello that can be read.
 func HelloChannel(body []byte) (Channel, bool) {

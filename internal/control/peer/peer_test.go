@@ -34,7 +34,7 @@ func shake(t *testing.T, a, b Local, want ids.NodeID, check func(Identity, Chann
 		defer close(done)
 		defer right.Close()
 		hello, err := readFrame(right)
-		if err != nil || !IsHello(hello) {
+		if _, ok := HelloChannel(hello); err != nil || !ok {
 			o.acceptError = fmt.Errorf("no hello: %v", err)
 			return
 		}

@@ -114,7 +114,10 @@ func (w *wired) accept(ln net.Listener, network *Network) {
 				return
 			}
 			hello = make([]byte, binary.BigEndian.Uint32(hello))
-			if _, err := io.ReadFull(conn, hello); err != nil || !peer.IsHello(hello) {
+			if _, err := io.ReadFull(conn, hello); err != nil {
+				return
+			}
+			if _, ok := peer.HelloChannel(hello); !ok {
 				return
 			}
 			_ = network.Serve(conn, hello) // how it ends is in the log of who dialled

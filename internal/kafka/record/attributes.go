@@ -56,13 +56,3 @@ func (c Codec) String() string {
 	}
 	return codecNames[c]
 }
-
-// ParseCodec reads the names that String returns.
-func ParseCodec(name string) (Codec, error) {
-	for c, n := range codecNames {
-		if n == name {
-			return Codec(c), nil
-		}
-	}
-	return None, fmt.Errorf("%q is not a compression codec: use none, gzip, snappy, lz4 or zstd", name)
-}

@@ -173,13 +173,10 @@ func TestFirst(t *testing.T) {
 }
 
 func TestCodecNames(t *testing.T) {
-	for c := None; c <= Zstd; c++ {
-		if got, err := ParseCodec(c.String()); err != nil || got != c {
-			t.Errorf("ParseCodec(%q) = %v, %v", c.String(), got, err)
+	for c, want := range map[Codec]string{None: "none", Gzip: "gzip", Snappy: "snappy", LZ4: "lz4", Zstd: "zstd"} {
+		if !c.Known() || c.String() != want {
+			t.Errorf("codec %d is unknown or called %q, want %q", c, c, want)
 		}
-	}
-	if c, err := ParseCodec("lzma"); err == nil {
-		t.Errorf("ParseCodec(lzma) = %v", c)
 	}
 	if Codec(5).Known() || Codec(5).String() != "codec 5" {
 		t.Errorf("codec 5 is known, or called %q", Codec(5))

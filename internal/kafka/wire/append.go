@@ -6,9 +6,6 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// AppendInt8 appends one byte.
-func AppendInt8(dst []byte, v int8) []byte { return append(dst, byte(v)) }
-
 // AppendInt16 appends a 16-bit integer.
 func AppendInt16(dst []byte, v int16) []byte { return binary.BigEndian.AppendUint16(dst, uint16(v)) }
 

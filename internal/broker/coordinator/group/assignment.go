@@ -81,14 +81,6 @@ func (a assignment) overlaps(b assignment) bool {
 	return false
 }
 
-func (a assignment) count() int {
-	n := 0
-	for _, t := range a {
-		n += len(t.partitions)
-	}
-	return n
-}
-
 // split returns the partitions for which keep holds, and the others, with their epochs.
 func (a assignment) split(keep func(topic ids.TopicID, partition int32) bool) (kept, others assignment) {
 	for _, t := range a {

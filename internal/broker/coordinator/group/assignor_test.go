@@ -316,3 +316,12 @@ func TestAssignorsKeepUp(t *testing.T) {
 		}
 	}
 }
+
+// count returns the number of partitions in the assignment.
+func (a assignment) count() int {
+	n := 0
+	for _, t := range a {
+		n += len(t.partitions)
+	}
+	return n
+}

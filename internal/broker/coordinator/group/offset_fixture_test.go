@@ -236,3 +236,5 @@ func equalLines(t *testing.T, what string, got, want []string) {
 func writtenAgain(k *kmsg.OffsetCommitKey, c *committedOffset) []runtime.Record {
 	return []runtime.Record{offsetRecord(k.Group, k.Topic, k.Partition, *c)}
 }
+
+func (s *Shard) hasOffsets(group string) bool { return len(s.offsets.groups[group]) > 0 }

@@ -105,8 +105,6 @@ func (s *offsetStore) remove(group, topic string, partition int32) {
 	}
 }
 
-func (s *Shard) hasOffsets(group string) bool { return len(s.offsets.groups[group]) > 0 }
-
 // replayOffset takes a record of a committed offset; value is nil for a tombstone. Who commits without being a
 // member has no other record of its group: the group begins here.
 func (s *Shard) replayOffset(key *kmsg.OffsetCommitKey, value *kmsg.OffsetCommitValue, timestampMs int64) error {
