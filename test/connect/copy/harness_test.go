@@ -12,9 +12,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
@@ -61,25 +59,21 @@ type worker struct {
 
 // startWorker starts a worker on the nth port for workers.
 func startWorker(t *testing.T, group string, n int, more settings) *worker {
-	w := &worker{t: t, url: fmt.Sprint("http://127.0.0.1:", *port+10+n)}
-	all := settings{
-		"bootstrap.servers": brokerAddress(), "listeners": w.url, "group.id": group, "exactly.once.source.support": "enabled",
-		"key.converter": "JsonConverter", "value.converter": "JsonConverter", "offset.flush.interval.ms": "200",
+	url := fmt.Sprint("http://127.0.0.1:", *port+10+n)
+	common := settings{
+		"exactly.once.source.support": "enabled", "offset.flush.interval.ms": "200",
+		"key.converter": "JsonConverter", "value.converter": "JsonConverter",
 		"offset.storage.partitions": "1", "status.storage.partitions": "1",
 	}
-	for _, kind := range []string{"config", "offset", "status"} {
-		all[kind+".storage.topic"] = group + "-" + kind
-	}
-	var text []byte
-	for name, value := range with(all, more) {
-		text = fmt.Appendf(text, "%s=%s\n", name, value)
-	}
-	file := filepath.Join(*dir, group+".properties")
-	check(t, os.WriteFile(file, text, 0o600))
-	w.Node = nodes.FromCommand(1, []string{*moldau, "connect", "worker", "-c", file}, filepath.Join(*dir, group+".log"))
-	t.Cleanup(w.Kill)
-	w.start()
-	return w
+	node := nodes.Worker{
+		Command:  nodes.WorkerCommand(*moldau),
+		Dir:      *dir,
+		Brokers:  brokerAddress(),
+		Group:    group,
+		URL:      url,
+		Settings: with(common, more),
+	}.Start(t)
+	return &worker{Node: node, t: t, url: url}
 }
 
 func (w *worker) start() {

@@ -56,7 +56,7 @@ func measure(ctx context.Context, side string) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer w.kill()
+	defer w.Kill()
 	err = putConnector(ctx, map[string]string{
 		"connector.class": "org.apache.kafka.connect.mirror.MirrorSourceConnector", "topics": topic,
 		"source.cluster.alias": side, "source.cluster.bootstrap.servers": *sourceAddr, "target.cluster.bootstrap.servers": *targetAddr,
@@ -67,17 +67,18 @@ func measure(ctx context.Context, side string) (float64, error) {
 	}
 	var copied [2]int64
 	var cpu [2]time.Duration
-	var peak string
+	var peak int64
 	for i, goal := range []int64{*records / 2, *records} {
 		if copied[i], err = awaitCopied(ctx, side+"."+topic, goal); err != nil {
 			return 0, err
 		}
-		if cpu[i], peak, err = w.usage(); err != nil {
+		if cpu[i], peak, err = w.Usage(); err != nil {
 			return 0, err
 		}
 	}
 	rate := float64(copied[1]-copied[0]) / (cpu[1] - cpu[0]).Seconds()
-	fmt.Printf("%-4s %8.0f records per CPU second (%d in %v; %v since the start), peak RSS %s\n", side, rate, copied[1]-copied[0], cpu[1]-cpu[0], cpu[1], peak)
+	fmt.Printf("%-4s %8.0f records per CPU second (%d in %v; %v since the start), peak RSS %d MiB\n",
+		side, rate, copied[1]-copied[0], cpu[1]-cpu[0], cpu[1], peak>>20)
 	return rate, nil
 }
 

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 const group = "billing"
@@ -41,7 +43,7 @@ func (c counts) sum() (n int) {
 
 type migration struct {
 	link          *link
-	worker        *worker
+	worker        *nodes.Node
 	written, read counts // on the source
 }
 
@@ -63,7 +65,7 @@ func migrate(ctx context.Context) (err error) {
 	if m.worker, err = startWorker("go", "enabled"); err != nil {
 		return err
 	}
-	defer func() { m.worker.kill() }()
+	defer func() { m.worker.Kill() }()
 	if err := putConnector(ctx, migrationConfig()); err != nil {
 		return err
 	}
@@ -135,8 +137,8 @@ func (m *migration) disturb(ctx context.Context) (err error) {
 	delay := func(d time.Duration) func() { return func() { m.link.delay.Store(int64(d)) } }
 	cut := func() { m.link.cut.Store(true) }
 	restart := func() {
-		m.worker.kill()
-		var next *worker
+		m.worker.Kill()
+		var next *nodes.Node
 		if next, err = startWorker("go", "enabled"); err == nil {
 			m.worker = next
 		}

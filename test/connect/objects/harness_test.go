@@ -1,4 +1,4 @@
-//go:build manual
+//go:build manual && linux
 
 package objects
 
@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/test/harness/wait"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 var (
@@ -62,13 +62,8 @@ func (r *rig) createTopics(partitions int32, names ...string) {
 }
 
 type worker struct {
+	*nodes.Node
 	address string
-	cmd     *exec.Cmd
-}
-
-func (w *worker) kill() {
-	_ = w.cmd.Process.Kill()
-	_ = w.cmd.Wait()
 }
 
 func freeAddress() string {
@@ -78,19 +73,19 @@ func freeAddress() string {
 }
 
 func (r *rig) startWorker(address string) *worker {
-	w, file := &worker{address: address}, filepath.Join(r.TempDir(), "worker.properties")
-	if err := os.WriteFile(file, []byte(strings.Join([]string{
-		"bootstrap.servers=" + r.broker.Addrs()[0], "group.id=workers", "listeners=http://" + address,
-		"config.storage.topic=configs", "offset.storage.topic=offsets", "status.storage.topic=statuses", "exactly.once.source.support=enabled",
-		"offset.storage.partitions=1", "status.storage.partitions=1", "session.timeout.ms=6000", "consumer.session.timeout.ms=6000",
-		"scheduled.rebalance.max.delay.ms=0",
-	}, "\n")), 0o600); err != nil {
-		r.Fatal(err)
-	}
-	w.cmd = exec.Command(*moldau, "connect", "worker", "-c", file)
-	start(r.T, w.cmd)
-	wait.Until(r.T, "the worker is ready", func() bool { status, _ := w.call("GET", "/health", nil); return status == http.StatusOK })
-	return w
+	node := nodes.Worker{
+		Command: nodes.WorkerCommand(*moldau),
+		Dir:     r.TempDir(),
+		Brokers: r.broker.Addrs()[0],
+		Group:   "workers",
+		URL:     "http://" + address,
+		Settings: map[string]string{
+			"exactly.once.source.support": "enabled", "scheduled.rebalance.max.delay.ms": "0",
+			"offset.storage.partitions": "1", "status.storage.partitions": "1",
+			"session.timeout.ms": "6000", "consumer.session.timeout.ms": "6000",
+		},
+	}.Start(r.T)
+	return &worker{Node: node, address: address}
 }
 
 // start runs a command until the end of the test, and shows the end of its output if that fails.

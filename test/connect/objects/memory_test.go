@@ -5,9 +5,6 @@ package objects
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"regexp"
-	"strconv"
 	"testing"
 	"time"
 
@@ -47,10 +44,10 @@ func TestMemory(t *testing.T) {
 				return committed == records
 			})
 			w := r.workers[0]
-			status := must(os.ReadFile(fmt.Sprintf("/proc/%d/status", w.cmd.Process.Pid)))
-			peak := must(strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))) >> 10
-			w.kill()
-			cpu := w.cmd.ProcessState.UserTime() + w.cmd.ProcessState.SystemTime()
+			cpu, peakBytes, err := w.Usage()
+			must(0, err)
+			w.Kill()
+			peak := peakBytes >> 20
 			t.Logf("%d MiB of JSON in %d files: peak RSS %d MiB, %.0f records per CPU second", total>>20, len(to.walk(t.Name()+"/orders")), peak, records/cpu.Seconds())
 			if peak > limitMiB {
 				t.Errorf("the worker took %d MiB, more than %d", peak, limitMiB)

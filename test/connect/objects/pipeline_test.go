@@ -1,4 +1,4 @@
-//go:build manual && unix
+//go:build manual && linux
 
 package objects
 

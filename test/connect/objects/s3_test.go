@@ -1,4 +1,4 @@
-//go:build manual && unix
+//go:build manual && linux
 
 package objects
 
@@ -144,7 +144,7 @@ func TestS3Restore(t *testing.T) {
 		for seen < kills*count/4 {
 			seen += first.PollFetches(t.Context()).NumRecords()
 		}
-		r.workers[0].kill()
+		r.workers[0].Kill()
 		t.Logf("killed the worker after %d records of the last topic", seen)
 		r.workers[0] = r.startWorker(r.workers[0].address)
 	}

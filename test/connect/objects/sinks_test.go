@@ -1,4 +1,4 @@
-//go:build manual && unix
+//go:build manual && linux
 
 package objects
 
@@ -11,7 +11,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -135,7 +134,7 @@ func (r *rig) disturb(sinks []string, staged func() []string) {
 		awaitProgress()
 		awaitUpload()
 		for _, w := range r.workers {
-			w.kill()
+			w.Kill()
 		}
 		if len(staged()) > 0 {
 			interrupted++
@@ -146,10 +145,10 @@ func (r *rig) disturb(sinks []string, staged func() []string) {
 	}
 	awaitProgress()
 	awaitUpload()
-	must(0, r.workers[1].cmd.Process.Signal(syscall.SIGSTOP))
+	must(0, r.workers[1].Pause())
 	time.Sleep(12 * time.Second) // twice the session timeout
 	awaitProgress()
-	must(0, r.workers[1].cmd.Process.Signal(syscall.SIGCONT))
+	must(0, r.workers[1].Continue())
 	awaitProgress()
 	r.Logf("killed both workers %d times", kills)
 }

@@ -10,7 +10,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strconv"
 	"testing"
@@ -20,7 +19,6 @@ import (
 
 	"github.com/moldau/moldau/test/connect/servers"
 	"github.com/moldau/moldau/test/harness/nodes"
-	"github.com/moldau/moldau/test/harness/wait"
 )
 
 var (
@@ -47,36 +45,28 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func start(t *testing.T, name string, command ...string) *nodes.Node {
-	n := nodes.FromCommand(1, command, filepath.Join(*dir, name+".log"))
+func brokerAddress() string { return fmt.Sprint("127.0.0.1:", *port) }
+func workerURL() string     { return fmt.Sprint("http://127.0.0.1:", *port+10) }
+
+func startBroker(t *testing.T) *nodes.Node {
+	command := []string{*moldau, "server", "--config", filepath.Join(*dir, "server.properties")}
+	n := nodes.FromCommand(1, command, filepath.Join(*dir, "broker.log"))
 	check(t, n.Start())
 	t.Cleanup(n.Kill)
 	return n
 }
 
-func brokerAddress() string { return fmt.Sprint("127.0.0.1:", *port) }
-func workerURL() string     { return fmt.Sprint("http://127.0.0.1:", *port+10) }
-
-func startBroker(t *testing.T) *nodes.Node {
-	return start(t, "broker", *moldau, "server", "--config", filepath.Join(*dir, "server.properties"))
-}
-
 // startWorker starts the only worker of a group. command lacks the file with the worker's settings.
 func startWorker(t *testing.T, group string, more settings, command ...string) *nodes.Node {
 	const converter = "org.apache.kafka.connect.json.JsonConverter"
-	all := settings{"bootstrap.servers": brokerAddress(), "listeners": workerURL(), "group.id": group, "key.converter": converter, "value.converter": converter}
-	for _, kind := range []string{"config", "offset", "status"} {
-		all[kind+".storage.topic"], all[kind+".storage.replication.factor"] = group+"-"+kind, "1"
-	}
-	var text []byte
-	for name, value := range with(all, more) {
-		text = fmt.Appendf(text, "%s=%s\n", name, value)
-	}
-	file := filepath.Join(*dir, group+".properties")
-	check(t, os.WriteFile(file, text, 0o600))
-	worker := start(t, group, append(command, file)...)
-	wait.For(t, "the worker", func() error { _, err := request("GET", "/health", nil); return err })
-	return worker
+	return nodes.Worker{
+		Command:  command,
+		Dir:      *dir,
+		Brokers:  brokerAddress(),
+		Group:    group,
+		URL:      workerURL(),
+		Settings: with(settings{"key.converter": converter, "value.converter": converter}, more),
+	}.Start(t)
 }
 
 func request(method, path string, body settings) (string, error) {

@@ -1,4 +1,4 @@
-//go:build manual
+//go:build manual && linux
 
 package search
 
@@ -10,15 +10,13 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/test/harness/wait"
+	"github.com/moldau/moldau/test/harness/nodes"
 )
 
 var (
@@ -47,13 +45,8 @@ func newRig(t *testing.T, topics ...embedded.Option) *rig {
 }
 
 type worker struct {
+	*nodes.Node
 	api string
-	cmd *exec.Cmd
-}
-
-func (w *worker) kill() {
-	_ = w.cmd.Process.Kill()
-	_ = w.cmd.Wait()
 }
 
 func (r *rig) startWorker() *worker {
@@ -62,27 +55,19 @@ func (r *rig) startWorker() *worker {
 		r.Fatal(err)
 	}
 	l.Close()
-	w, file := &worker{api: "http://" + l.Addr().String()}, filepath.Join(r.TempDir(), "worker.properties")
-	if err := os.WriteFile(file, []byte(strings.Join([]string{
-		"bootstrap.servers=" + r.broker.Addrs()[0], "group.id=workers", "listeners=" + w.api,
-		"config.storage.topic=configs", "offset.storage.topic=offsets", "status.storage.topic=statuses",
-		"offset.storage.partitions=1", "status.storage.partitions=1", "session.timeout.ms=6000", "consumer.session.timeout.ms=6000",
-	}, "\n")), 0o600); err != nil {
-		r.Fatal(err)
-	}
-	var log bytes.Buffer
-	w.cmd = exec.Command(*moldau, "connect", "worker", "-c", file)
-	w.cmd.Stdout, w.cmd.Stderr = &log, &log
-	if err := w.cmd.Start(); err != nil {
-		r.Fatal(err)
-	}
-	r.Cleanup(func() {
-		if w.kill(); r.Failed() {
-			r.Logf("the log of %s:\n%s", w.api, log.Bytes())
-		}
-	})
-	wait.Until(r, "the worker is ready", func() bool { status, _ := call("GET", w.api+"/health", ""); return status == http.StatusOK })
-	return w
+	api := "http://" + l.Addr().String()
+	node := nodes.Worker{
+		Command: nodes.WorkerCommand(*moldau),
+		Dir:     r.TempDir(),
+		Brokers: r.broker.Addrs()[0],
+		Group:   "workers",
+		URL:     api,
+		Settings: map[string]string{
+			"offset.storage.partitions": "1", "status.storage.partitions": "1",
+			"session.timeout.ms": "6000", "consumer.session.timeout.ms": "6000",
+		},
+	}.Start(r.T)
+	return &worker{Node: node, api: api}
 }
 
 // create creates the connector of the sink's page, with some settings changed.

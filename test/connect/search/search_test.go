@@ -1,4 +1,4 @@
-//go:build manual
+//go:build manual && linux
 
 package search
 
@@ -94,7 +94,7 @@ func TestLastValuesWithWorkersKilled(t *testing.T) {
 		before := indexed()
 		wait.Until(r, "the sink writes", func() bool { return indexed() > before+1000 })
 		for _, i := range victims {
-			workers[i].kill()
+			workers[i].Kill()
 		}
 		for _, i := range victims {
 			workers[i] = r.startWorker()

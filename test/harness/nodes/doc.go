@@ -1,3 +1,4 @@
-// Package nodes runs the nodes of a cluster as processes, for the suites that do something to them, and asks them what they
-// know through the program's own commands, so that these are tried too.
+// Package nodes runs brokers, Connect workers and other programs as processes, for the suites that
+// kill, pause and restart them. It queries a cluster through the moldau command, which is thereby
+// tested too.
 package nodes

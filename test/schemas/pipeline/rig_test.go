@@ -1,23 +1,21 @@
-//go:build manual && unix
+//go:build manual && linux
 
 package pipeline
 
 import (
-	"bytes"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/nodes"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -51,23 +49,17 @@ fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"], region=os.envi
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	r.connectURL = "http://" + l.Addr().String()
 	l.Close()
-	file := filepath.Join(t.TempDir(), "worker.properties")
-	must(0, os.WriteFile(file, []byte(strings.Join([]string{
-		"bootstrap.servers=" + r.broker.Addrs()[0], "group.id=workers", "listeners=" + r.connectURL, "exactly.once.source.support=enabled",
-		"config.storage.topic=configs", "offset.storage.topic=offsets", "status.storage.topic=statuses",
-		"offset.storage.partitions=1", "status.storage.partitions=1",
-	}, "\n")), 0o600))
-	var log bytes.Buffer
-	worker := exec.Command(*binary, "connect", "worker", "-c", file)
-	worker.Stdout, worker.Stderr = &log, &log
-	must(0, worker.Start())
-	t.Cleanup(func() {
-		_ = worker.Process.Kill()
-		if _ = worker.Wait(); t.Failed() {
-			t.Logf("the worker's log:\n%s", log.Bytes()[max(log.Len()-6000, 0):])
-		}
-	})
-	wait.For(r, "the worker is ready", func() error { return r.command(*binary, "connect", "ls").Run() })
+	nodes.Worker{
+		Command: nodes.WorkerCommand(*binary),
+		Dir:     t.TempDir(),
+		Brokers: r.broker.Addrs()[0],
+		Group:   "workers",
+		URL:     r.connectURL,
+		Settings: map[string]string{
+			"exactly.once.source.support": "enabled",
+			"offset.storage.partitions":   "1", "status.storage.partitions": "1",
+		},
+	}.Start(t)
 	return r
 }
 
