@@ -175,7 +175,7 @@ func (c *Console) routes() *api.API {
 	defer c.mu.Unlock()
 	if c.api == nil {
 		c.api = api.New(api.Config{
-			Version: c.cfg.Version, ReadOnly: c.cfg.ReadOnly, RegistryURLs: c.cfg.RegistryURLs, ConnectURL: c.cfg.ConnectURL, Logger: c.cfg.Logger,
+			Version: c.cfg.Version, ReadOnly: c.cfg.ReadOnly, RegistryURLs: c.cfg.RegistryURLs, ConnectURL: c.cfg.ConnectURL,
 		})
 		c.sessionRoutes(c.api.Huma())
 	}

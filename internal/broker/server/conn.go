@@ -112,9 +112,6 @@ func (c *Conn) RemoteIP() netip.Addr { return peerIP(c.nc) }
 // LocalAddr returns the address that the peer has connected to.
 func (c *Conn) LocalAddr() net.Addr { return c.nc.LocalAddr() }
 
-// ID returns a number that no other connection of this server has.
-func (c *Conn) ID() uint64 { return c.id }
-
 // AfterClose calls f on a goroutine of its own when the connection is closed or the server begins
 // to stop, unless stop is called first.
 func (c *Conn) AfterClose(f func()) (stop func() bool) { return context.AfterFunc(c.context(), f) }

@@ -23,7 +23,7 @@ type testHandler struct {
 }
 
 const (
-	keyProduce      = wire.KeyProduce
+	keyProduce      = int16(0)
 	keyOffsetCommit = 8
 	keyFetch        = 1
 	keyMetadata     = 3

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
@@ -28,7 +27,6 @@ type Config struct {
 	// are optional.
 	RegistryURLs []string
 	ConnectURL   string
-	Logger       *slog.Logger
 }
 
 // An API serves the routes under Prefix. It is safe for concurrent use.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -34,7 +33,6 @@ type insightFixture struct {
 var withHistory = embedded.Config("http.listener", "127.0.0.1:0")
 
 func newInsightFixture(t *testing.T, user string, cfg api.Config, opts ...embedded.Option) insightFixture {
-	cfg.Logger = slog.New(slog.DiscardHandler)
 	f := insightFixture{t, embedded.Start(t, opts...), api.New(cfg), user}
 	t.Cleanup(f.api.Close)
 	return f

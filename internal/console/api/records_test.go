@@ -38,7 +38,6 @@ type recordsFixture struct {
 }
 
 func newRecordsFixture(t *testing.T, cluster *embedded.Cluster, cfg api.Config, caller *api.Caller) *recordsFixture {
-	cfg.Logger = slog.New(slog.DiscardHandler)
 	f := &recordsFixture{T: t, api: api.New(cfg), cluster: cluster}
 	f.api.LiftScanBudgets()
 	if caller == nil {
@@ -48,7 +47,7 @@ func newRecordsFixture(t *testing.T, cluster *embedded.Cluster, cfg api.Config, 
 	f.check(err)
 	f.server, err = httpserver.Start(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.api.ServeHTTP(w, r.WithContext(api.WithCaller(r.Context(), caller)))
-	}), httpserver.Config{Logger: cfg.Logger})
+	}), httpserver.Config{Logger: slog.New(slog.DiscardHandler)})
 	f.check(err)
 	f.client, err = kgo.NewClient(append(caller.Kafka, kgo.RecordPartitioner(records.Partitioner()), kgo.ProducerBatchMaxBytes(60<<20))...)
 	f.check(err)

@@ -15,7 +15,7 @@ func throughSnapshot(t *testing.T, base, img *Image) *Delta {
 		t.Fatal(err)
 	}
 	d := Between(base, copied)
-	if d.Apply(99, 99) != copied || d.Base() != base {
+	if d.Apply(99, 99) != copied || d.base != base {
 		t.Fatal("the delta leads to another image")
 	}
 	return d
@@ -25,7 +25,7 @@ func throughSnapshot(t *testing.T, base, img *Image) *Delta {
 func wantSameThroughSnapshot(t *testing.T, d *Delta, node ids.NodeID) {
 	t.Helper()
 	want := d.LocalChanges(node)
-	through := throughSnapshot(t, d.Base(), d.Apply(2, 1))
+	through := throughSnapshot(t, d.base, d.Apply(2, 1))
 	if got := through.LocalChanges(node); !reflect.DeepEqual(got, want) {
 		t.Errorf("through a snapshot %+v, want %+v", got, want)
 	}

@@ -49,9 +49,6 @@ func NewDelta(base *Image) *Delta {
 	return &Delta{base: base, next: &next}
 }
 
-// Base returns the image that the delta began with.
-func (d *Delta) Base() *Image { return d.base }
-
 // Level returns the level of moldau.version after the records so far.
 func (d *Delta) Level() int16 { return d.next.features[VersionFeature] }
 

@@ -19,9 +19,8 @@ const queueBytesMax = 32 << 20
 // Node is this node's member of the metadata quorum.
 type Node struct {
 	cfg       Config
-	transport Transport // nil on a node that has no connections to others
-	presence  *presence // likewise
-	state     StateMachine
+	transport Transport    // nil on a node that has no connections to others
+	presence  *presence    // likewise
 	member    *Member      // of the goroutine of run, and before Start of Open
 	changed   chan<- error // of run: gets the outcome of the member's pending change of voters
 
@@ -56,7 +55,7 @@ type Node struct {
 // of one voter needs no transport.
 func Open(cfg Config, state StateMachine, transport Transport) (*Node, error) {
 	n := &Node{
-		cfg: cfg, transport: transport, state: state,
+		cfg: cfg, transport: transport,
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	if transport != nil {

@@ -8,11 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// API keys that framing must know.
-const (
-	KeyProduce     int16 = 0
-	KeyApiVersions int16 = 18
-)
+// KeyApiVersions is the only API key that framing must know.
+const KeyApiVersions int16 = 18
 
 // ErrHeader is a request header that cannot be read.
 var ErrHeader = errors.New("malformed request header")

@@ -83,9 +83,6 @@ func produceArray(r *Reader, version int16, elementBytes int) int {
 	return r.ArrayLen(elementBytes)
 }
 
-// TopicCount returns the number of topics.
-func (p *ProduceRequest) TopicCount() int { return p.topicCount }
-
 // Topics walks the topics from the first.
 func (p *ProduceRequest) Topics() ProduceTopics {
 	return ProduceTopics{version: p.Version, left: p.topicCount, r: NewReader(p.topics)}

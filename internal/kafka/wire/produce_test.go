@@ -100,7 +100,7 @@ func TestProduceRequestIsWhatKmsgWrites(t *testing.T) {
 			if err != nil {
 				t.Fatalf("v%d: %v", version, err)
 			}
-			if got := walk(&view); !sameProduce(got, req) || view.TopicCount() != len(req.Topics) {
+			if got := walk(&view); !sameProduce(got, req) || view.topicCount != len(req.Topics) {
 				t.Fatalf("v%d: %+v, want %+v", version, got, req)
 			}
 			if again := walk(&view); !sameProduce(again, req) {
@@ -203,7 +203,7 @@ func FuzzProduceRequest(f *testing.F) {
 				sum += len(ours.Topics[i].Partitions[j].Records)
 			}
 		}
-		if sum > len(body) || len(ours.Topics) != view.TopicCount() {
+		if sum > len(body) || len(ours.Topics) != view.topicCount {
 			t.Fatalf("%d bytes of records in %d", sum, len(body))
 		}
 	})

@@ -67,14 +67,6 @@ func (r *Reader) Span(n int) []byte {
 	return p
 }
 
-// Int8 reads one byte.
-func (r *Reader) Int8() int8 {
-	if p := r.Span(1); p != nil {
-		return int8(p[0])
-	}
-	return 0
-}
-
 // Int16 reads a 16-bit integer.
 func (r *Reader) Int16() int16 {
 	if p := r.Span(2); p != nil {
@@ -87,14 +79,6 @@ func (r *Reader) Int16() int16 {
 func (r *Reader) Int32() int32 {
 	if p := r.Span(4); p != nil {
 		return int32(binary.BigEndian.Uint32(p))
-	}
-	return 0
-}
-
-// Int64 reads a 64-bit integer.
-func (r *Reader) Int64() int64 {
-	if p := r.Span(8); p != nil {
-		return int64(binary.BigEndian.Uint64(p))
 	}
 	return 0
 }
