@@ -1,14 +1,15 @@
 package broker
 
 import (
+	"fmt"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // Limits of connections hold as they are altered, and those of single hosts go before that of all.
@@ -29,11 +30,9 @@ func TestConnectionLimitsAreOfNow(t *testing.T) {
 		{"max.connections", "1", false},
 	} {
 		alterBrokers(t, cl, step.name, step.value)
-		for deadline := time.Now().Add(clusterPatience); servesOneMore(t, b) != step.served; { // names are looked up behind the answer
-			if time.Now().After(deadline) {
-				t.Fatalf("%s is %s: one more connection served: %v", step.name, step.value, !step.served)
-			}
-		}
+		// Host names are resolved asynchronously.
+		what := fmt.Sprintf("one more connection served to be %v, with %s=%s", step.served, step.name, step.value)
+		wait.Until(t, what, func() bool { return servesOneMore(t, b) == step.served })
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 type fullDisk struct{}
@@ -42,9 +43,9 @@ func TestCatGroupSharesPartitions(t *testing.T) {
 	}
 	first := b.start("cat", "t", "-g", "g", "-n", "5")
 	put("alone")
-	b.await("the first records", func() bool { return strings.Count(first.stdout.String(), "\n") == 2 })
+	wait.Until(b.t, "the first records", func() bool { return strings.Count(first.stdout.String(), "\n") == 2 })
 	second := b.start("cat", "t", "-g", "g", "-n", "1")
-	b.await("two members", func() bool {
+	wait.Until(b.t, "two members", func() bool {
 		groups, _ := kadm.NewClient(b.client).DescribeGroups(t.Context(), "g")
 		return groups["g"].State == "Stable" && len(groups["g"].Members) == 2
 	})

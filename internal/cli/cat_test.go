@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func TestParseFromTime(t *testing.T) {
@@ -105,7 +106,7 @@ func TestCatEndsAtEmptiedBatch(t *testing.T) {
 	if altered, err := kadm.NewClient(b.client).AlterTopicConfigs(t.Context(), compact, "t"); err != nil || altered[0].Err != nil {
 		t.Fatal(altered, err)
 	}
-	b.await("compaction", func() bool { return b.ok("", "cat", "t", "-e").stdout == "kept\n" })
+	wait.Until(b.t, "compaction", func() bool { return b.ok("", "cat", "t", "-e").stdout == "kept\n" })
 }
 
 func TestCatFollowsChanges(t *testing.T) {
@@ -114,7 +115,7 @@ func TestCatFollowsChanges(t *testing.T) {
 	cat := b.start("cat", "t", "-n", "4", "--timeout", "1m")
 	put := func(partition, value string) {
 		b.ok("", "put", "t", "-p", partition, value)
-		b.await(value, func() bool { return strings.Contains(cat.stdout.String(), value) })
+		wait.Until(b.t, value, func() bool { return strings.Contains(cat.stdout.String(), value) })
 	}
 	put("0", "first")
 	if added, err := kadm.NewClient(b.client).CreatePartitions(t.Context(), 1, "t"); err != nil || added.Error() != nil {
@@ -136,7 +137,7 @@ func TestCatReportsDeletedTopic(t *testing.T) {
 	b := startCluster(t, embedded.Topic("t", 1))
 	b.ok("", "put", "t", "first")
 	cat := b.start("cat", "t", "--timeout", "2s")
-	b.await("the record", func() bool { return cat.stdout.String() != "" })
+	wait.Until(b.t, "the record", func() bool { return cat.stdout.String() != "" })
 	b.ok("", "topic", "rm", "t")
 	if got := cat.wait(); got.status != command.StatusError || got.stderr != "moldau: topic \"t\" was deleted while it was being read\n" {
 		t.Errorf("%+v", got)

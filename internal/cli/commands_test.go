@@ -83,13 +83,3 @@ func (c *testCluster) ok(stdin string, args ...string) outcome {
 	}
 	return got
 }
-
-// await polls until done returns true.
-func (c *testCluster) await(what string, done func() bool) {
-	c.t.Helper()
-	for deadline := time.Now().Add(commandTimeout); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}

@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/clitest"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // getText returns the status and the body of a response. login is USER:PASSWORD, or "".
@@ -63,7 +64,7 @@ func startConsole(t *testing.T, args ...string) string {
 			t.Errorf("status %d: %s", status, stderr.String())
 		}
 	})
-	(&testCluster{t: t}).await("the URL", func() bool { return strings.HasSuffix(stdout.String(), "\n") || exited.Err() != nil })
+	wait.Until(t, "the URL", func() bool { return strings.HasSuffix(stdout.String(), "\n") || exited.Err() != nil })
 	return strings.TrimSpace(stdout.String())
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/wire"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -249,10 +250,10 @@ func TestDoctorFindsSingleReplicas(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, embedded.Nodes(3))
 	c.ok("", "topic", "create", "lonely", "-r", "1")
-	c.await("the topic", func() bool { return c.diagnose(nil)["replicas"].Status != admin.CheckOK })
+	wait.Until(c.t, "the topic", func() bool { return c.diagnose(nil)["replicas"].Status != admin.CheckOK })
 	finding(t, c.diagnose(nil)["replicas"], admin.CheckWarning, "): lonely", "run moldau cluster replicate -r 3,")
 	c.ok("", "cluster", "replicate", "-r", "3")
-	c.await("the replicas", func() bool { return c.diagnose(nil)["replicas"].Status == admin.CheckOK })
+	wait.Until(c.t, "the replicas", func() bool { return c.diagnose(nil)["replicas"].Status == admin.CheckOK })
 }
 
 func TestDoctorFindsHangingTransaction(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const troubledConnectors = `{
@@ -71,7 +72,7 @@ func TestDrainedBrokerIsVisible(t *testing.T) {
 	c := startCluster(t, embedded.Nodes(5))
 	c.brokers = strings.Split(c.brokers, ",")[0] // each broker learns of a change in its own time
 	c.ok("", "cluster", "drain", "5")
-	c.await("the drain in the list of brokers", func() bool { return strings.Contains(c.ok("", "cluster", "brokers").stdout, "up, drained") })
+	wait.Until(c.t, "the drain in the list of brokers", func() bool { return strings.Contains(c.ok("", "cluster", "brokers").stdout, "up, drained") })
 	if out := c.ok("", "cluster", "health").stdout; !strings.Contains(out, "broker 5 is drained, and gets no replicas") {
 		t.Errorf("cluster health: %s", out)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func TestMissedRecordsAreReported(t *testing.T) {
@@ -31,7 +32,7 @@ func TestMissedRecordsAreReported(t *testing.T) {
 	if err := consumer.CommitUncommittedOffsets(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the coordinator to find the gap", func() bool { return strings.Contains(c.ok("", "group", "describe", "g").stdout, missed) })
+	wait.Until(c.t, "the coordinator to find the gap", func() bool { return strings.Contains(c.ok("", "group", "describe", "g").stdout, missed) })
 	finding(t, c.diagnose(nil)["groups"], admin.CheckWarning, missed, "keep the topic's records longer")
 }
 
@@ -53,7 +54,7 @@ func TestSkippedStartsAreReported(t *testing.T) {
 		consumer := c.newClient(kgo.ClientID(group), kgo.ConsumerGroup(group), kgo.ConsumeTopics("t", "again"),
 			kgo.ConsumeResetOffset(resets[group]), kgo.DisableAutoCommit())
 		read := make(map[string]bool)
-		c.await("a record of each topic", func() bool {
+		wait.Until(c.t, "a record of each topic", func() bool {
 			c.ok("x\n", "put", "t", "-p", "1")
 			c.ok("x\n", "put", "again")
 			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
@@ -65,7 +66,7 @@ func TestSkippedStartsAreReported(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.await("the coordinator to find the gaps", func() bool {
+	wait.Until(c.t, "the coordinator to find the gaps", func() bool {
 		return strings.Count(c.ok("", "group", "describe", "skips").stdout, `group "skips" has skipped offsets 0 to`) == 2
 	})
 	c.expect(command.StatusOK, "cluster health", `group "skips" has skipped offsets 0 to`)

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // member TYPE GROUP TOPIC joins a classic or consumer group for the rest of a script. It never commits.
@@ -42,7 +43,7 @@ func memberOptions(groupType, group, topic string) []kgo.Opt {
 func (c *testCluster) join(groupType, group string, opts ...kgo.Opt) *kgo.Client {
 	c.t.Helper()
 	client := c.newClient(append(memberOptions(groupType, group, "t"), opts...)...)
-	c.await("the assignment", func() bool {
+	wait.Until(c.t, "the assignment", func() bool {
 		groups, _ := admin.DescribeGroups(c.t.Context(), c.client, group)
 		return len(groups) == 1 && groups[0].State == "Stable" && len(groups[0].Members[0].Assigned) > 0
 	})
@@ -153,7 +154,7 @@ func TestGroupsWithABrokerDown(t *testing.T) {
 	if err := nodes.Stop(int(c.leader(0))); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the lag of the other partitions", func() bool {
+	wait.Until(c.t, "the lag of the other partitions", func() bool {
 		got := c.run("", "group", "lag", "--timeout", "1s")
 		return got.status == command.StatusError && strings.Contains(got.stderr, "cannot read the offsets of t-0 (") && strings.Contains(clitest.Squeeze(got.stdout), "g t 0 0 - - -\ng t 1 0 0 0 0s\n")
 	})
@@ -170,7 +171,7 @@ func TestGroupsWithoutACoordinator(t *testing.T) {
 	if err := nodes.Stop(int(decoded[[]struct{ Coordinator int32 }](c, "group", "ls")[0].Coordinator)); err != nil {
 		t.Fatal(err)
 	}
-	c.await("no leader", func() bool {
+	wait.Until(c.t, "no leader", func() bool {
 		return strings.Contains(c.run("", "group", "ls", "--timeout", "1s").stderr, "has no leader, so its groups are unknown")
 	})
 	c.expect(command.StatusError, "group describe g --timeout 5s", "cannot list all groups")

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // startRacks starts voters 1 to 3 in racks a, b and c, and the broker-only node 4 in rack a. Topic t
@@ -35,7 +36,7 @@ func startRacks(t *testing.T) (*testCluster, []*inproc.Node[*broker.Broker]) {
 	c := &testCluster{t: t, brokers: nodes.Nodes[0].Addr}
 	c.awaitReplicas(0, 0, 0, 0)
 	c.expect(command.StatusOK, "topic create t -p 1 -r 3")
-	c.await("the topic", func() bool { return c.run("", "partition", "ls", "t").status == command.StatusOK })
+	wait.Until(c.t, "the topic", func() bool { return c.run("", "partition", "ls", "t").status == command.StatusOK })
 	c.expect(command.StatusOK, "partition move t --to 1,2,3")
 	c.awaitReplicas(1, 1, 1, 0)
 	return c, nodes.Nodes
@@ -78,7 +79,7 @@ func TestRejectedPlansChangeNothing(t *testing.T) {
 	if err := nodes[2].Stop(); err != nil {
 		t.Fatal(err)
 	}
-	c.await("a controller", func() bool { return c.run("", "partition", "moves").status == command.StatusOK })
+	wait.Until(c.t, "a controller", func() bool { return c.run("", "partition", "moves").status == command.StatusOK })
 	c.reject(command.StatusError, "quorum remove 2", "cannot remove node 2", "only 1 of the resulting 2")
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // partitionJSON is an element of the output of partition ls -o json.
@@ -87,7 +88,7 @@ func (c *testCluster) check(got outcome, status int, line string, want []string)
 // awaitReplicas waits until the brokers have these numbers of replicas, in the order of their ids.
 func (c *testCluster) awaitReplicas(want ...int) {
 	c.t.Helper()
-	c.await(fmt.Sprint("replica counts ", want), func() bool {
+	wait.Until(c.t, fmt.Sprint("replica counts ", want), func() bool {
 		return slices.EqualFunc(decoded[[]admin.Broker](c, "cluster", "brokers"), want, func(b admin.Broker, n int) bool { return b.Replicas == n })
 	})
 }
@@ -136,7 +137,7 @@ func TestAddAndDrainBroker(t *testing.T) {
 	const total = 24 // replicas
 	c, fourth := startGrowable(t)
 	c.awaitReplicas(0, 0, 0)
-	c.await("a topic on three brokers", func() bool { return c.run("", "topic", "create", "t", "-p", "8", "-r", "3").status == command.StatusOK })
+	wait.Until(c.t, "a topic on three brokers", func() bool { return c.run("", "topic", "create", "t", "-p", "8", "-r", "3").status == command.StatusOK })
 	records := strings.Repeat("record\n", 100)
 	c.ok(records, "put", "t")
 
@@ -144,7 +145,7 @@ func TestAddAndDrainBroker(t *testing.T) {
 	if err := fourth.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	c.await("even replicas and leaders", func() bool {
+	wait.Until(c.t, "even replicas and leaders", func() bool {
 		brokers := decoded[[]admin.Broker](c, "cluster", "brokers")
 		return len(brokers) == 4 && !slices.ContainsFunc(brokers, func(b admin.Broker) bool {
 			return b.Replicas != total/4 || b.InSync != total/4 || b.Leads != 2
@@ -198,13 +199,13 @@ func TestChangeReplicationFactor(t *testing.T) {
 	c.expect(command.StatusError, "topic alter missing -r 2", `topic "missing" does not exist`)
 	c.expect(command.StatusOK, "topic alter a -r 3", "Finished 3 moves.")
 	c.expect(command.StatusOK, "cluster replicate -r 2", "Finished 6 moves.")
-	c.await("the raised factors", factors(map[string]int{"a": 3, "b": 2, "__consumer_offsets": 2}))
+	wait.Until(c.t, "the raised factors", factors(map[string]int{"a": 3, "b": 2, "__consumer_offsets": 2}))
 	c.expect(command.StatusOK, "cluster replicate --no-wait", "Started 6 moves", "moldau partition moves --wait")
 	c.expect(command.StatusOK, "partition moves --wait", "No moves are under way.")
-	c.await("three replicas", factors(map[string]int{"a": 3, "b": 3, "__consumer_offsets": 3}))
+	wait.Until(c.t, "three replicas", factors(map[string]int{"a": 3, "b": 3, "__consumer_offsets": 3}))
 	c.expect(command.StatusOK, "cluster restart-check 2", "Safe to stop node 2 now")
 	c.expect(command.StatusOK, "topic alter a -r 1", "Finished 3 moves.")
-	c.await("the lowered factor", factors(map[string]int{"a": 1, "b": 3}))
+	wait.Until(c.t, "the lowered factor", factors(map[string]int{"a": 1, "b": 3}))
 }
 
 func TestMovePartition(t *testing.T) {
@@ -213,7 +214,7 @@ func TestMovePartition(t *testing.T) {
 	c.ok("one\ntwo\n", "put", "t")
 	c.expect(command.StatusError, "partition move t:1 --to 1", "partition t:1 does not exist")
 	c.expect(command.StatusError, "partition move t --to 1,9 --throttle 1MiB", "INVALID_REPLICA_ASSIGNMENT")
-	c.await("no throttle after a rejected move", func() bool { return c.throttles("t") == nil })
+	wait.Until(c.t, "no throttle after a rejected move", func() bool { return c.throttles("t") == nil })
 	c.expect(command.StatusOK, "partition move t --to 3")
 	c.expect(command.StatusOK, "partition move t:0 --to 1 --dry-run", "t 0 3 1 ", "Dry run: 1 move would copy")
 
@@ -227,34 +228,34 @@ func TestMovePartition(t *testing.T) {
 	go func() {
 		r.status <- p.Main(ctx, strings.Fields("partition move t --to 1 --throttle 1MiB -b "+c.brokers))
 	}()
-	c.await("the blocked move", func() bool { return strings.Contains(r.stderr.String(), "because the partition has no leader: t-0") })
+	wait.Until(c.t, "the blocked move", func() bool { return strings.Contains(r.stderr.String(), "because the partition has no leader: t-0") })
 	interrupt()
 	if got := r.wait(); got.status != command.StatusError || !strings.Contains(got.stderr, "the moves go on") || !strings.Contains(got.stderr, "moldau partition move t --cancel") {
 		t.Errorf("interrupted: %+v", got)
 	}
 	want := []string{"follower.replication.throttled.rate=1048576", "follower.replication.throttled.replicas=0:1", "leader.replication.throttled.rate=1048576", "leader.replication.throttled.replicas=0:3"}
-	c.await("the throttle", func() bool { return slices.Equal(c.throttles("t"), want) })
+	wait.Until(c.t, "the throttle", func() bool { return slices.Equal(c.throttles("t"), want) })
 	c.expect(command.StatusOK, "partition moves", "t 0 3 1 operator", "blocked: the partition has no leader")
 	c.expectMoves("partition ls t", "1,3 (adding 1)")
 	c.expectMoves("topic ls", "t 1 1\n")
 	c.expectMoves("topic describe t", "1,3 (adding 1)", "the only replica")
 	c.expect(command.StatusOK, "partition move t --cancel", "Cancelled 1 move.")
-	c.await("no throttle after a cancellation", func() bool { return c.throttles("t") == nil })
+	wait.Until(c.t, "no throttle after a cancellation", func() bool { return c.throttles("t") == nil })
 
 	// A command that waits outlasts the loss of the whole cluster.
 	r = c.startWithin(longTimeout, nil, strings.Fields("partition move t --to 1,2 --throttle 1MiB"))
-	c.await("the blocked move", func() bool { return strings.Contains(r.stderr.String(), "blocked") })
+	wait.Until(c.t, "the blocked move", func() bool { return strings.Contains(r.stderr.String(), "blocked") })
 	if err := nodes.Crash(); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the retry", func() bool { return strings.Contains(r.stderr.String(), "retrying") })
+	wait.Until(c.t, "the retry", func() bool { return strings.Contains(r.stderr.String(), "retrying") })
 	if err := nodes.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got := r.wait(); got.status != command.StatusOK || got.stdout != "Finished 1 move.\n" {
 		t.Fatalf("after the restart: %+v", got)
 	}
-	c.await("no throttle after the move", func() bool { return c.throttles("t") == nil })
+	wait.Until(c.t, "no throttle after the move", func() bool { return c.throttles("t") == nil })
 	if got := c.ok("", "cat", "t", "-e").stdout; got != "one\ntwo\n" {
 		t.Errorf("read %q after the move", got)
 	}
@@ -268,7 +269,7 @@ func TestCancelPlannedMoves(t *testing.T) {
 	if err := nodes.Stop(3); err != nil { // which blocks every move of t
 		t.Fatal(err)
 	}
-	c.await("no leader", func() bool { return decoded[[]partitionJSON](c, "partition", "ls", "t")[0].Leader < 0 })
+	wait.Until(c.t, "no leader", func() bool { return decoded[[]partitionJSON](c, "partition", "ls", "t")[0].Leader < 0 })
 	c.expect(command.StatusOK, "topic alter t -r 2 --no-wait", "Started 1 move", "moldau topic alter t --cancel")
 	c.expect(command.StatusOK, "partition moves t", "balancer", "blocked: the partition has no leader")
 	c.expect(command.StatusOK, "topic alter t --cancel", "Cancelled 1 move.")
@@ -276,7 +277,7 @@ func TestCancelPlannedMoves(t *testing.T) {
 
 	// A drain whose moves someone else cancels must not report success.
 	drain := c.start("cluster", "drain", "3", "--timeout", "3s")
-	c.await("the blocked drain", func() bool { return strings.Contains(drain.stderr.String(), "blocked") })
+	wait.Until(c.t, "the blocked drain", func() bool { return strings.Contains(drain.stderr.String(), "blocked") })
 	c.expect(command.StatusOK, "cluster balance --cancel", "Cancelled ", "being drained: 3")
 	if got := drain.wait(); got.status != command.StatusError || !strings.Contains(got.stderr, "t-0; run the command again") {
 		t.Errorf("the cancelled drain: %+v", got)

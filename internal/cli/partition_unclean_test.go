@@ -7,6 +7,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func TestUncleanElectionPreviewsAndElectsTheBestReplica(t *testing.T) {
@@ -23,24 +24,24 @@ func TestUncleanElectionPreviewsAndElectsTheBestReplica(t *testing.T) {
 		if err := nodes.Stop(id); err != nil {
 			t.Fatal(err)
 		}
-		c.await("the broker to leave", func() bool {
+		wait.Until(c.t, "the broker to leave", func() bool {
 			p := decoded[[]partitionJSON](c, "partition", "ls", "t")[0]
 			return p.Leader < 0 || !slices.Contains(p.ISR, int32(id))
 		})
 	}
-	c.await("the partition to be offline", func() bool { return decoded[[]partitionJSON](c, "partition", "ls", "t")[0].Leader < 0 })
+	wait.Until(c.t, "the partition to be offline", func() bool { return decoded[[]partitionJSON](c, "partition", "ls", "t")[0].Leader < 0 })
 	c.expect(command.StatusError, "partition leader --unclean t --yes", "none of these replicas is up")
 	if err := nodes.Restart(t.Context(), 3, 4); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the brokers", func() bool {
+	wait.Until(c.t, "the brokers", func() bool {
 		brokers := decoded[[]admin.Broker](c, "cluster", "brokers")
 		return brokers[2].State == admin.BrokerUp && brokers[3].State == admin.BrokerUp
 	})
 	c.expect(command.StatusError, "cluster health", "moldau partition leader --unclean --all")
 	c.expect(command.StatusError, "partition leader --unclean --all", "t 0 3 up 2 ", "t 0 4 up, to elect 4 ", "t 0 5 down - -", "nothing was changed")
 	c.expect(command.StatusOK, "partition leader --unclean t:0 --yes", "Broker 4 leads t-0; any records from offset 4 on are lost")
-	c.await("the records", func() bool { return c.run("", "cat", "t", "-e").stdout == "a\nb\na\nb\n" })
+	wait.Until(c.t, "the records", func() bool { return c.run("", "cat", "t", "-e").stdout == "a\nb\na\nb\n" })
 }
 
 func TestMoveWarnsOfFewerReplicas(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/cli/remote"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // A ptyCommand is a command whose three streams are one terminal.
@@ -60,7 +61,7 @@ func (c *testCluster) startOnPTY(columns uint16, args ...string) *ptyCommand {
 
 func (c *testCluster) typeAfter(r *ptyCommand, prompt, keys string) {
 	c.t.Helper()
-	c.await(prompt, func() bool { return strings.Contains(r.screen.String(), prompt) })
+	wait.Until(c.t, prompt, func() bool { return strings.Contains(r.screen.String(), prompt) })
 	if _, err := io.WriteString(r.keyboard, keys); err != nil {
 		c.t.Fatal(err)
 	}
@@ -85,7 +86,7 @@ func TestRemoveAsksOnATerminal(t *testing.T) {
 		t.Errorf("with --yes: %s", r.screen.String())
 	}
 	c.ok("", "topic", "rm", "c")
-	c.await("all topics to be deleted", func() bool { return c.ok("", "topic", "ls", "-o", "json").stdout == "[]\n" })
+	wait.Until(c.t, "all topics to be deleted", func() bool { return c.ok("", "topic", "ls", "-o", "json").stdout == "[]\n" })
 }
 
 func TestOutputFitsTheTerminal(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // catSorted returns the values that cat -e prints of t, sorted.
@@ -115,7 +116,7 @@ func TestPutAtomicTimesOut(t *testing.T) {
 		stdin, input := io.Pipe()
 		put := c.startWith(stdin, []string{"put", "t", "--atomic", "--transaction-timeout", "100ms"})
 		_, _ = io.WriteString(input, "first line\n")
-		c.await("the timeout", func() bool { return strings.Count(c.ok("", "txn", "ls").stdout, "CompleteAbort") > aborted })
+		wait.Until(c.t, "the timeout", func() bool { return strings.Count(c.ok("", "txn", "ls").stdout, "CompleteAbort") > aborted })
 		go func() {
 			_, _ = io.WriteString(input, rest)
 			input.Close()
@@ -138,7 +139,7 @@ func TestPutAtomicLosesItsBroker(t *testing.T) {
 	stdin, input := io.Pipe()
 	put := c.startWith(stdin, []string{"put", "t", "--atomic", "--timeout", "1s"})
 	_, _ = io.WriteString(input, "first line\n")
-	c.await("the first record", func() bool { return c.catSorted() != "" })
+	wait.Until(c.t, "the first record", func() bool { return c.catSorted() != "" })
 	if err := nodes.Crash(); err != nil {
 		t.Fatal(err)
 	}

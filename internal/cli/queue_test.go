@@ -22,6 +22,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/clitest"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/remote"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // startQueue starts a cluster with the topic jobs, and the queue q with some configs.
@@ -30,7 +31,7 @@ func startQueue(t *testing.T, configs ...string) *testCluster {
 		embedded.Config("group.share.min.heartbeat.interval.ms", "100"), embedded.Config("group.share.heartbeat.interval.ms", "100"))
 	c.ok("", "topic", "create", "jobs", "-p", "1")
 	c.ok("", append([]string{"queue", "config", "q", "share.auto.offset.reset=earliest"}, configs...)...)
-	c.await("the configs", func() bool { return strings.Contains(c.ok("", "queue", "config", "q").stdout, "earliest") })
+	wait.Until(c.t, "the configs", func() bool { return strings.Contains(c.ok("", "queue", "config", "q").stdout, "earliest") })
 	return c
 }
 
@@ -69,8 +70,8 @@ func TestQueueConsumeRenewsAndFinishesOnInterrupt(t *testing.T) {
 	go func() {
 		status <- p.Main(ctx, []string{"queue", "consume", "q", "jobs", "--exec", `cat; until [ -e "$PROCEED" ]; do sleep 0.1; done`})
 	}()
-	c.await("the command", func() bool { return stdout.String() == "slow" })
-	c.await("a renewal", renewed.Load)
+	wait.Until(c.t, "the command", func() bool { return stdout.String() == "slow" })
+	wait.Until(c.t, "a renewal", renewed.Load)
 	interrupt()
 	if err := os.WriteFile(proceed, nil, 0o644); err != nil {
 		t.Fatal(err)
@@ -118,12 +119,12 @@ func TestQueueConsumeGoesOnWithARecreatedTopic(t *testing.T) {
 	c := startQueue(t)
 	c.ok("one\n", "put", "jobs")
 	stdout, stderr := consumeInBackground(t, c, "jobs")
-	c.await("the first job", func() bool { return stdout.String() == "one\n" })
+	wait.Until(c.t, "the first job", func() bool { return stdout.String() == "one\n" })
 	c.ok("", "queue", "config", "q", "share.auto.offset.reset=latest")
 	c.ok("", "topic", "rm", "jobs")
 	c.ok("", "topic", "create", "jobs", "-p", "2")
 	c.ok("two\n", "put", "jobs")
-	c.await("the job of the new topic", func() bool { return stdout.String() == "one\ntwo\n" })
+	wait.Until(c.t, "the job of the new topic", func() bool { return stdout.String() == "one\ntwo\n" })
 	if !strings.Contains(stderr.String(), "created again") {
 		t.Errorf("standard error: %s", stderr.String())
 	}
@@ -138,9 +139,9 @@ func TestIdleWorkerTakesTheJobBehindASlowOne(t *testing.T) {
 		fmt.Sprintf(`job=$(cat); echo $job; while [ $job = slow ] && [ ! -e '%s' ]; do sleep 0.1; done`, proceed))
 	defer os.WriteFile(proceed, nil, 0o644)
 	assigned := regexp.MustCompile(`(?m)^jobs +0 .* 2$`)
-	c.await("two workers of partition 0", func() bool { return assigned.MatchString(c.run("", "queue", "describe", "q").stdout) })
+	wait.Until(c.t, "two workers of partition 0", func() bool { return assigned.MatchString(c.run("", "queue", "describe", "q").stdout) })
 	c.ok("slow\nquick\n", "put", "jobs", "-p", "0")
-	c.await("the quick job", func() bool { return strings.Contains(stdout.String(), "quick") })
+	wait.Until(c.t, "the quick job", func() bool { return strings.Contains(stdout.String(), "quick") })
 }
 
 // The letter of partition 3 goes to the topic's only partition now. One without a copy is refused,

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // startStreamsApp returns a cluster on which application "shop" has run. Its topic "shop-own-changelog"
@@ -126,7 +127,7 @@ func TestStreamsResetRefusesARunningApplication(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer instance.Close()
-	c.await("the instance to join", func() bool { _, generation := instance.GroupMetadata(); return generation > 0 })
+	wait.Until(c.t, "the instance to join", func() bool { _, generation := instance.GroupMetadata(); return generation > 0 })
 	c.expectResetFails("shop", `application "shop" is running on 127.0.0.1`)
 	c.expectStreamsApp(true, streamsAppTopics...)
 }

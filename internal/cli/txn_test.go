@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // unverified lets a producer write in a transaction that no coordinator knows.
@@ -53,7 +54,7 @@ func (c *testCluster) beginTxn(id, value string) (end func(kgo.TransactionEndTry
 		if err := client.EndTransaction(c.t.Context(), how); err != nil {
 			c.t.Fatal(err)
 		}
-		c.await("the markers", func() bool { return strings.Contains(c.ok("", "txn", "describe", id).stdout, "Complete") })
+		wait.Until(c.t, "the markers", func() bool { return strings.Contains(c.ok("", "txn", "describe", id).stdout, "Complete") })
 	}
 }
 
@@ -189,7 +190,7 @@ func TestTxnAbortRefusesWithoutTheCoordinator(t *testing.T) {
 	if err := nodes.Stop(int(coordinator)); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the coordinator to be missed", func() bool {
+	wait.Until(c.t, "the coordinator to be missed", func() bool {
 		got := c.run("", "txn", "abort", "t", "-p", "0", "--start-offset", "0", "--timeout", "1s")
 		if got.status == command.StatusOK {
 			t.Fatal(got.stdout)
@@ -215,7 +216,7 @@ func TestTxnThatIsCommittingIsNotHanging(t *testing.T) {
 		t.Fatal(err)
 	}
 	var owned []admin.OpenTxn
-	c.await("the coordinators", func() bool {
+	wait.Until(c.t, "the coordinators", func() bool {
 		owned, err = admin.FindOwners(t.Context(), client, open)
 		return err == nil
 	})

@@ -30,6 +30,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const (
@@ -298,14 +299,10 @@ func (b *broker) untilTopic(name string) {
 		defer c.mu.Unlock()
 		return len(c.mu.inFlight)
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
-		if _, ok := b.image.Load().Topic(name); ok && onTheWay() == 0 {
-			return
-		}
-		if time.Now().After(deadline) {
-			b.t.Fatalf("topic %s is not created", name)
-		}
-	}
+	wait.Until(b.t, "the creation of topic "+name, func() bool {
+		_, ok := b.image.Load().Topic(name)
+		return ok && onTheWay() == 0
+	})
 }
 
 // DeleteTopics deletes by name.

@@ -26,6 +26,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/console/api"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // A recordsFixture is an API on a real server, in front of a real cluster.
@@ -217,9 +218,7 @@ func TestRecordsLeaderDown(t *testing.T) {
 	}
 	f.check(f.cluster.Stop(2))
 	// The controller may have to move, and the third broker may not know the topic yet.
-	for deadline := time.Now().Add(time.Minute); f.send("t/records", "").StatusCode != 200 && time.Now().Before(deadline); {
-		time.Sleep(50 * time.Millisecond)
-	}
+	wait.Until(t, "a page of records", func() bool { return f.send("t/records", "").StatusCode == 200 })
 	page := f.page("t/records")
 	if len(page.Records) != 1 || page.Cursor == nil || len(page.Warnings) != 1 || !strings.Contains(page.Warnings[0], "partition 1 ") ||
 		!strings.Contains(page.Warnings[0], "broker 2") {
