@@ -54,6 +54,17 @@ func (f *fakeBroker) Stop(ctx context.Context) error {
 	return nil
 }
 
+// failOn makes the broker fail once file exists.
+func (f *fakeBroker) failOn(file string) {
+	for {
+		if _, err := os.Stat(file); err == nil {
+			f.failed <- errors.New("every data directory is offline; repair one")
+			return
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
+}
+
 func note(format string, args ...any) {
 	f, err := os.OpenFile(os.Getenv("FAKE_LOG"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {

@@ -20,12 +20,13 @@ import (
 // host is the address that every fake broker advertises.
 const host = "127.0.0.1"
 
-// FakeSocket is where the fake broker of an address listens.
+// FakeSocket returns the path of the Unix socket in dir that stands in for a TCP address.
 func FakeSocket(dir, address string) string {
 	return filepath.Join(dir, strings.ReplaceAll(address, ":", "-"))
 }
 
-// ServeFake answers clients as a node of a cluster whose voters are brokers, up once they listen.
+// ServeFake serves clients as one node of a cluster in which every voter is a broker. A broker
+// counts as up once its socket exists.
 func ServeFake(cfg *config.Broker, dir string) error {
 	l, err := net.Listen("unix", FakeSocket(dir, cfg.Listeners[0].Address()))
 	if err != nil {
@@ -58,10 +59,12 @@ func DialFake(cfg *config.Broker, dir string) net.Conn {
 	return ours
 }
 
+// EmptyAt is both the start and the end offset of a fake broker's partitions.
 const EmptyAt = 9
 
-// answerFake answers one request. The last voter leads the quorum, and nobody partition 0 of the topic t. The node leads the others, but
-// acknowledges nothing, and all that was written to them is deleted: they begin and end at EmptyAt.
+// answerFake responds to one request. The last voter leads the quorum. Partition 0 of the topic t
+// has no leader. This node leads the other partitions, which are empty, and never acknowledges a
+// write.
 func answerFake(cfg *config.Broker, nc net.Conn, dir string) error {
 	var size [4]byte
 	if _, err := io.ReadFull(nc, size[:]); err != nil {

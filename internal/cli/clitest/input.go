@@ -2,7 +2,7 @@ package clitest
 
 import "errors"
 
-// RepeatedInput is an input that repeats a text, and fails once a test has read far too much of it.
+// A RepeatedInput repeats a text, and fails once a test has read far too much of it.
 type RepeatedInput struct {
 	Text      string
 	BytesRead int

@@ -7,6 +7,7 @@ import (
 	"time"
 )
 
+// A Buffer collects output, and is safe for concurrent use.
 type Buffer struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -24,7 +25,7 @@ func (b *Buffer) String() string {
 	return b.text.String()
 }
 
-// Squeeze makes every run of blanks one, so that a test is no matter of columns.
+// Squeeze collapses every run of spaces, so that a test does not depend on column widths.
 func Squeeze(s string) string {
 	lines := strings.Split(s, "\n")
 	for i, l := range lines {

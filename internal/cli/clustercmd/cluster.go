@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewClusterCommand returns the command moldau cluster.
 func NewClusterCommand(env *command.Env) *cobra.Command {
 	return command.Group("cluster", "Check, balance, resize and upgrade a cluster", clusterHealth(env), clusterBrokers(env), clusterUpgrade(env),
 		clusterBalance(env), clusterDrain(env), clusterUnregister(env), clusterReplicate(env), clusterRestartCheck(env))

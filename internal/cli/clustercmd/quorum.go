@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewQuorumCommand returns the command moldau quorum.
 func NewQuorumCommand(env *command.Env) *cobra.Command {
 	return command.Group("quorum", "Inspect and change the controller quorum", quorumStatus(env), quorumAdd(env), quorumRemove(env))
 }

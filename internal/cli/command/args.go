@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Group makes a command that only holds others.
+// Group returns a command that only holds subcommands.
 func Group(use, short string, commands ...*cobra.Command) *cobra.Command {
 	g := &cobra.Command{
 		Use:   use,
@@ -20,8 +20,8 @@ func Group(use, short string, commands ...*cobra.Command) *cobra.Command {
 	return g
 }
 
-// NoSuchCommand refuses arguments of a command that only holds others, which cobra
-// would take without a word.
+// NoSuchCommand rejects the arguments of a command that only holds subcommands, which cobra would
+// silently accept. The error suggests a similar command.
 func NoSuchCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -38,8 +38,8 @@ func NoSuchCommand(cmd *cobra.Command, args []string) error {
 	return Usagef("%s", text)
 }
 
-// Args makes a check of the arguments: at least least of them, at most most where
-// that is not negative; what says what they are.
+// Args returns a check that there are between least and most arguments. A negative most means no
+// limit. what describes the arguments in the error.
 func Args(least, most int, what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -52,6 +52,7 @@ func Args(least, most int, what string) cobra.PositionalArgs {
 	}
 }
 
+// ParseNodeIDs parses arguments that are distinct node ids.
 func ParseNodeIDs(args []string) (nodes []int32, err error) {
 	for _, arg := range args {
 		id, err := strconv.ParseInt(arg, 10, 32)

@@ -24,7 +24,8 @@ func (e *Env) Interactive() bool {
 	return ok && term.IsTerminal(int(in.Fd())) && display.TerminalWidth(e.Stdout) > 0 && display.TerminalWidth(e.Stderr) > 0
 }
 
-// Confirm asks a question if the program is interactive, and fails unless the answer is yes.
+// Confirm asks a question if the program is interactive, and returns an error unless the user
+// agrees.
 func (e *Env) Confirm(ctx context.Context, question string) error {
 	if !e.Interactive() {
 		return nil
@@ -32,7 +33,7 @@ func (e *Env) Confirm(ctx context.Context, question string) error {
 	fmt.Fprintf(e.Stderr, "%s [y/N] ", display.SafeText(question))
 	answers := make(chan string, 1)
 	go func() { // a read from a terminal cannot be cancelled
-		line, _ := bufio.NewReader(e.Stdin).ReadString('\n') // an error leaves no yes
+		line, _ := bufio.NewReader(e.Stdin).ReadString('\n') // a failed read counts as no
 		answers <- line
 	}()
 	var answer string
@@ -49,7 +50,8 @@ func (e *Env) Confirm(ctx context.Context, question string) error {
 	return nil
 }
 
-// AskFirst makes a finished command confirm a question before it runs, and adds --yes to skip that.
+// AskFirst makes cmd ask for confirmation before it runs, and adds --yes to skip the question.
+// cmd.RunE must be set already.
 func (e *Env) AskFirst(cmd *cobra.Command, question func(args []string) string) *cobra.Command {
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation on a terminal")
 	act := cmd.RunE
@@ -64,7 +66,8 @@ func (e *Env) AskFirst(cmd *cobra.Command, question func(args []string) string) 
 	return cmd
 }
 
-// AskToDelete is AskFirst for a command whose arguments name what it deletes. loss ends the question.
+// AskToDelete is like AskFirst, for a command whose arguments name what it deletes. loss says what
+// else is deleted, and ends the question.
 func (e *Env) AskToDelete(cmd *cobra.Command, noun, loss string) *cobra.Command {
 	return e.AskFirst(cmd, func(names []string) string {
 		what := noun + " " + names[0]

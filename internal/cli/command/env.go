@@ -32,7 +32,7 @@ type Env struct {
 	Connectors func() []connect.Plugin
 }
 
-// Getenv returns a variable of the environment, the last where it stands twice.
+// Getenv returns the value of an environment variable. If it is set twice, the last value applies.
 func (e *Env) Getenv(name string) (value string, set bool) {
 	for _, variable := range e.Environ {
 		if n, v, ok := strings.Cut(variable, "="); ok && n == name {
@@ -55,8 +55,8 @@ func (e *Env) Warn(text string) {
 	}
 }
 
-// WrapText breaks text into lines that fit standard output, the first after head and the others
-// after indent, which is as long.
+// WrapText breaks text into lines that fit standard output. The first line starts with head and the
+// others with indent, which must have the same length.
 func (e *Env) WrapText(head, indent, text string) string {
 	columns := cmp.Or(display.TerminalWidth(e.Stdout), display.TableWidth)
 	var b strings.Builder
@@ -87,6 +87,7 @@ func (e *Env) NewProgressBarBesideOutput() *display.ProgressBar {
 	return e.NewProgressBar()
 }
 
+// DialTCP connects to address with Dial, or with package net if that is nil.
 func (e *Env) DialTCP(ctx context.Context, address string) (net.Conn, error) {
 	if e.Dial != nil {
 		return e.Dial(ctx, "tcp", address)

@@ -15,17 +15,18 @@ const (
 	StatusOK         = 0
 	StatusError      = 1
 	StatusUsage      = 2
-	StatusIncomplete = 3   // of connect verify
+	StatusIncomplete = 3   // connect verify could not compare everything
 	StatusPipe       = 141 // what a shell reports for a process that SIGPIPE ended
 )
 
-// ExitStatus returns the exit status of a command that returned err, and what is left to say.
+// ExitStatus returns the exit status of a command that returned err, and the message to print, if
+// any. ctx is the context that the command ran with.
 func ExitStatus(ctx context.Context, cmd *cobra.Command, err error) (status int, message string) {
 	_, failed := errors.AsType[*runError](err)
 	usage, _ := errors.AsType[*UsageError](err)
 	switch {
 	case errors.Is(context.Cause(ctx), errPipeClosed):
-		if errors.Is(err, errPipeClosed) { // perhaps among others
+		if errors.Is(err, errPipeClosed) { // err may join it with other errors
 			return StatusPipe, err.Error()
 		}
 		return StatusPipe, errPipeClosed.Error()
@@ -67,14 +68,14 @@ func adviseOnRights(err error) string {
 	return message
 }
 
-// runError is an error of a command that was typed right. Every other error is one of
-// usage: what cobra refuses, and what commands return as UsageError.
+// A runError is a failure of a command that was invoked correctly. Every other error is a usage
+// error: either cobra rejected the command line, or the command returned a UsageError.
 type runError struct{ err error }
 
 func (e *runError) Error() string { return e.err.Error() }
 func (e *runError) Unwrap() error { return e.err }
 
-// UsageError is something wrong with flags or arguments that cobra cannot see.
+// A UsageError is a mistake in flags or arguments that cobra cannot detect. The exit status is 2.
 type UsageError struct {
 	text    string
 	advised bool // text ends with the next step
@@ -82,25 +83,28 @@ type UsageError struct {
 
 func (e *UsageError) Error() string { return e.text }
 
+// Usagef returns a usage error. Its message is followed by a line that points to --help.
 func Usagef(format string, args ...any) error {
 	return &UsageError{text: fmt.Sprintf(format, args...)}
 }
 
-// Advisedf returns a usage error that names the next step itself, so that it stays one line.
+// Advisedf returns a usage error whose message names the next step, so no second line is added.
 func Advisedf(format string, args ...any) error {
 	return &UsageError{text: fmt.Sprintf(format, args...), advised: true}
 }
 
-// ErrSilent ends a command with status 1 after it has said itself what is wrong.
+// ErrSilent exits with status 1 and no message, for a command that has already reported the
+// problem.
 var ErrSilent = errors.New("already reported")
 
-// ErrIncomplete ends a comparison that has found no difference in what it could compare.
+// ErrIncomplete exits with status 3: a comparison found no difference, but could not cover
+// everything.
 var ErrIncomplete = errors.New("could not be compared in full")
 
-// ErrInterrupted ends a command that was told to stop before it had done all of its work.
+// ErrInterrupted reports that a command was interrupted before it had finished its work.
 var ErrInterrupted = errors.New("interrupted before completion")
 
-// Run makes a cobra function of f whose errors are not errors of usage.
+// Run adapts f to cobra.Command.RunE. An error of f exits with status 1, unless it is a UsageError.
 func Run(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		err := f(cmd, args)
@@ -112,7 +116,7 @@ func Run(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, [
 	}
 }
 
-// SettingsError puts every problem on a line of its own.
+// SettingsError formats the error of an invalid configuration, with each problem on its own line.
 func SettingsError(err error) error {
 	if lines := err.Error(); strings.Contains(lines, "\n") {
 		return fmt.Errorf("the configuration has several problems:\n  %s", strings.ReplaceAll(lines, "\n", "\n  "))

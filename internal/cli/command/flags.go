@@ -31,6 +31,7 @@ var kafkaFlagAdvice = map[string]string{
 	"moldau put --topic":          "the topic is an argument: moldau put TOPIC",
 }
 
+// NormalizeFlag maps the flag names of Kafka's tools to ours.
 func NormalizeFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(cmp.Or(kafkaFlagNames[name], name))
 }
@@ -67,12 +68,12 @@ func nearFlag(cmd *cobra.Command, name string) string {
 	return ""
 }
 
-// CompleteChoices offers fixed values for a flag.
+// CompleteChoices offers fixed values as the completions of a flag.
 func CompleteChoices(cmd *cobra.Command, flag string, values ...string) {
 	_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// FirstArgument completes only the first argument of a command.
+// FirstArgument restricts complete to the first argument of a command.
 func FirstArgument(complete cobra.CompletionFunc) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {

@@ -7,9 +7,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// LogFlags say how a broker in this process logs, to standard error.
+// LogFlags configures the log of a server that runs in this process. The log goes to standard
+// error.
 type LogFlags struct{ Format, Level string }
 
+// Add adds --log-format and --log-level to cmd, with the given default level.
 func (f *LogFlags) Add(cmd *cobra.Command, level string) {
 	cmd.Flags().StringVar(&f.Format, "log-format", "text", "format of the log on standard error: text or json")
 	cmd.Flags().StringVar(&f.Level, "log-level", level, "minimum log level: debug, info, warn or error")
@@ -17,7 +19,7 @@ func (f *LogFlags) Add(cmd *cobra.Command, level string) {
 	_ = cmd.RegisterFlagCompletionFunc("log-level", cobra.FixedCompletions([]string{"debug", "info", "warn", "error"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// Logger returns a logger, and the level that it heeds from then on.
+// Logger returns a logger, and the variable that controls its minimum level.
 func (f *LogFlags) Logger(env *Env) (*slog.Logger, *slog.LevelVar, error) {
 	level := new(slog.LevelVar)
 	if strings.ContainsAny(f.Level, "+-") || level.UnmarshalText([]byte(f.Level)) != nil {

@@ -7,15 +7,16 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// OutputFlag is -o: a table for people or JSON for programs.
+// OutputFlag is the -o flag, which selects a table or text for people, or JSON for programs.
 type OutputFlag struct{ Format string }
 
+// Add adds -o to cmd. The first format is the default.
 func (o *OutputFlag) Add(cmd *cobra.Command, formats ...string) {
 	cmd.Flags().StringVarP(&o.Format, "output", "o", formats[0], "output format: "+strings.Join(formats, " or "))
 	CompleteChoices(cmd, "output", formats...)
 	check := cmd.PreRunE
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
-		if o.Format == "table" || o.Format == "text" { // either names the form for people
+		if o.Format == "table" || o.Format == "text" { // both mean the human-readable format
 			o.Format = formats[0]
 		}
 		if !slices.Contains(formats, o.Format) {
@@ -28,4 +29,5 @@ func (o *OutputFlag) Add(cmd *cobra.Command, formats ...string) {
 	}
 }
 
+// JSON reports whether the output is JSON.
 func (o *OutputFlag) JSON() bool { return o.Format == "json" }

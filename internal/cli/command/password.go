@@ -14,8 +14,8 @@ import (
 	"golang.org/x/term"
 )
 
-// PromptSecret reads a line from a terminal without echoing it. Ctrl-C ends it with the terminal
-// restored; the read then stays behind until the process exits.
+// PromptSecret reads a line from a terminal without echoing it. On Ctrl-C it restores the terminal
+// and returns ErrInterrupted; the read then remains blocked until the process exits.
 func (e *Env) PromptSecret(terminal *os.File, prompt string) (string, error) {
 	fd := int(terminal.Fd())
 	state, err := term.GetState(fd)
@@ -39,7 +39,7 @@ func (e *Env) PromptSecret(terminal *os.File, prompt string) (string, error) {
 	case err := <-read:
 		return string(line), err
 	case <-interrupted:
-		_ = term.Restore(fd, state) // nothing else can be done about a terminal that has gone
+		_ = term.Restore(fd, state) // fails only if the terminal is gone
 		return "", ErrInterrupted
 	}
 }
@@ -69,7 +69,8 @@ func (e *Env) NewPassword(generate bool) (string, error) {
 	return password, err
 }
 
-// ReadNewPassword reads one line, as an editor or a shell has saved it.
+// ReadNewPassword reads a password of one line, ignoring the byte order mark and line ends that an
+// editor or a shell may have added.
 func ReadNewPassword(in io.Reader) (string, error) {
 	text, err := io.ReadAll(io.LimitReader(in, 2*passwordBytesMax))
 	if err != nil {

@@ -9,11 +9,12 @@ import (
 	"syscall"
 )
 
-// errPipeClosed is the cause with which a command is cancelled when nobody reads its output any more.
+// errPipeClosed is the cause with which a command is cancelled if the reader of its output exits.
 var errPipeClosed = errors.New("the reader of standard output exited before the end; if that was not intended, check the next command of the pipe")
 
-// WatchPipe returns a writer that calls closed when out is a pipe whose reader has exited. Without it
-// SIGPIPE would end the process before the command has left its group or reported what it wrote.
+// WatchPipe returns a writer that calls closed if out is a pipe whose reader has exited. Without
+// it, SIGPIPE would kill the process before the command has left its group or reported what it
+// wrote.
 func WatchPipe(out io.Writer, closed func(error)) io.Writer {
 	f, ok := out.(*os.File)
 	if !ok {
@@ -41,5 +42,6 @@ func (w *pipeWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// IgnoreClosedPipes has the process go on when whoever reads its output has gone: Go ends one that writes to a broken pipe there.
+// IgnoreClosedPipes keeps a server running after the reader of its output has exited. By default,
+// Go kills a process that writes to a broken pipe on standard output or standard error.
 func IgnoreClosedPipes() { signal.Ignore(syscall.SIGPIPE) }

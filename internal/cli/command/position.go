@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-// ParseSelector reads TOPIC or TOPIC:PARTITION. No topic's name has a colon.
+// ParseSelector parses TOPIC or TOPIC:PARTITION. A topic name cannot contain a colon.
 func ParseSelector(arg string) (admin.TopicPartition, error) {
 	topic, number, one := strings.Cut(arg, ":")
 	n, err := strconv.ParseInt(number, 10, 32)
@@ -23,13 +23,14 @@ func ParseSelector(arg string) (admin.TopicPartition, error) {
 	return admin.TopicPartition{Topic: topic, Partition: int32(n)}, nil
 }
 
+// AddPositionFlag adds a flag whose value is for ParsePosition. meaning starts its help text.
 func AddPositionFlag(cmd *cobra.Command, value *string, name, meaning string) {
 	cmd.Flags().StringVar(value, name, "", meaning+": start, end, an offset, -N (before the end), or a time (2026-01-31T12:00, -15m)")
 	CompleteChoices(cmd, name, "start", "end")
 }
 
-// ParsePosition reads a position as cat does, for a command that changes something: a time that is
-// probably in the wrong unit is an error, and not a warning.
+// ParsePosition parses a position as cat does, for a command that changes something: a time that is
+// probably in the wrong unit is an error instead of a warning.
 func ParsePosition(flag, text string, now time.Time) (admin.Position, error) {
 	at, warning, err := admin.ParsePosition(flag, text, now)
 	switch {

@@ -4,8 +4,10 @@ package command
 
 import "syscall"
 
-// OwnProcessGroup keeps the signals of the terminal from a node, so that the one which it is sent is its only one: a second ends it at
-// once.
+// OwnProcessGroup returns attributes that put a child in its own process group, so that the
+// terminal's signals do not reach it. The child then gets only the signal that its parent sends; a
+// second one would make a node exit at once. On Linux, the child also gets SIGINT if this process
+// is killed.
 func OwnProcessGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true}
 }

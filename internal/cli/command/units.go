@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/internal/base/units"
 )
 
-// AcceptUnits makes package units the parser of the flags of cmd and its subcommands that are
-// durations, or numbers named --size or --*-bytes.
+// AcceptUnits makes flags of cmd and its subcommands accept the units of package units. It applies
+// to durations, and to numbers named --size or --*-bytes.
 func AcceptUnits(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		switch kind := f.Value.Type(); {
@@ -55,11 +55,11 @@ func (f sizeFlag) Set(text string) error {
 
 func (sizeFlag) Type() string { return "size" }
 
-// ByteRate is a flag in bytes per second.
+// ByteRate is a flag value in bytes per second. It implements pflag.Value.
 type ByteRate int64
 
 func (r *ByteRate) Set(text string) error {
-	n, err := units.ParseByteRate(strings.ReplaceAll(text, "b", "B")) // releases have taken Mb for MB here
+	n, err := units.ParseByteRate(strings.ReplaceAll(text, "b", "B")) // released versions accept Mb for MB
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-// Change is a config before and after a command.
+// A Change is the value of a config before and after a command.
 type Change struct {
 	Name      string  `json:"name"`
 	From      *string `json:"from"` // the value that was set on the resource itself; nil for none
@@ -28,7 +28,7 @@ type Change struct {
 	ToText   string `json:"-"`
 }
 
-// Altered is config set and config unset -o json.
+// Altered is the -o json output of config set and config unset.
 type Altered struct {
 	admin.Resource
 	DryRun  bool     `json:"dry_run"`
@@ -93,7 +93,7 @@ func configAlter(env *command.Env, cmd *cobra.Command, suffix string, parse func
 	return cmd
 }
 
-// Alter sets values, unsets those that are nil, and returns what that replaces.
+// Alter sets values on a resource, unsets those that are nil, and returns the changes.
 func Alter(ctx context.Context, client *kgo.Client, r admin.Resource, values map[string]*string, dryRun bool) ([]Change, error) {
 	before, err := admin.DescribeConfigs(ctx, client, r)
 	if err != nil {
@@ -131,6 +131,7 @@ func isSecret(name string) bool {
 	return err != nil || scopes[0].Type == config.Password.String()
 }
 
+// PrintAltered prints the result of a change.
 func PrintAltered(env *command.Env, a Altered, output *command.OutputFlag) error {
 	if output.JSON() {
 		return display.PrintJSON(env.Stdout, a)
@@ -145,6 +146,7 @@ func PrintAltered(env *command.Env, a Altered, output *command.OutputFlag) error
 	return NoteDryRun(env, a.DryRun)
 }
 
+// NoteDryRun prints that nothing was changed, if dryRun is set.
 func NoteDryRun(env *command.Env, dryRun bool) (err error) {
 	if dryRun {
 		_, err = fmt.Fprintln(env.Stdout, "\nDry run: the change is valid, and nothing was changed.")

@@ -23,6 +23,7 @@ const (
 	resourceForms = "topic NAME, broker ID, cluster, group NAME or loggers ID"
 )
 
+// NewCommand returns the command moldau config.
 func NewCommand(env *command.Env) *cobra.Command {
 	return command.Group("config", "Read, change, explain and check configs",
 		configGet(env), configSet(env), configUnset(env), configExplain(env))
@@ -103,7 +104,7 @@ func findConfig(r admin.Resource, configs []admin.Config, name string) (admin.Co
 	return admin.Config{}, fmt.Errorf("%s has no config %s, which is a %s config; see moldau config explain %[2]s", r, name, scopes[0].Scope)
 }
 
-// Listing is config get -o json.
+// Listing is the -o json output of config get.
 type Listing struct {
 	admin.Resource
 	Configs []admin.Config `json:"configs"`
@@ -155,6 +156,7 @@ func chooseConfigs(r admin.Resource, configs []admin.Config, wanted []string, al
 	return chosen, nil
 }
 
+// Print prints the configs of a resource.
 func Print(env *command.Env, got Listing, output *command.OutputFlag) error {
 	if output.JSON() {
 		return display.PrintJSON(env.Stdout, got)

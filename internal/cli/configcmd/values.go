@@ -42,9 +42,11 @@ var sourceWords = map[string]string{
 	"UNKNOWN":                       "-",
 }
 
+// SourceText returns the words that tables use for the source of a config.
 func SourceText(source string) string { return cmp.Or(sourceWords[source], source) }
 
-// Millis returns what a config in milliseconds says, 0 where there is none.
+// Millis parses a config in milliseconds. It returns 0 if the value is missing or negative, and
+// Forever if it is too large for a Duration.
 func Millis(value string) time.Duration {
 	ms, err := strconv.ParseInt(value, 10, 64)
 	switch {
@@ -56,5 +58,5 @@ func Millis(value string) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// Forever is a time that no Duration can express.
+// Forever stands for a time that is too long for a Duration.
 const Forever time.Duration = math.MaxInt64

@@ -6,6 +6,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/command"
 )
 
+// NewCommand returns the command moldau connect.
 func NewCommand(env *command.Env) *cobra.Command {
 	cmd := command.Group("connect", "Run a Connect worker, and manage the connectors that move data in and out of topics",
 		connectWorker(env), connectList(env), connectStatus(env), connectConfig(env), connectCreate(env), connectPreview(env), connectOffsets(env), connectSnapshot(env), connectPlugins(env),

@@ -13,8 +13,8 @@ const (
 	DevConfigTopic  = devConnectGroup + "-configs"
 )
 
-// DevWorkerSettings are those of a worker that nobody configured. With its converter, sinks can read
-// whatever moldau put writes, and moldau cat shows what sources write without an envelope.
+// DevWorkerSettings returns the settings of the worker of moldau dev. With its converter, sinks can
+// read whatever moldau put writes, and moldau cat shows what sources write without an envelope.
 func DevWorkerSettings(brokers []string) map[string]string {
 	return map[string]string{
 		"bootstrap.servers":           strings.Join(brokers, ","),

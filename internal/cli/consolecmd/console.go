@@ -31,6 +31,7 @@ type consoleFlags struct {
 	asMe         bool
 }
 
+// NewCommand returns the command moldau console.
 func NewCommand(env *command.Env) *cobra.Command {
 	f := &consoleFlags{client: remote.Brokers{Env: env}}
 	cmd := &cobra.Command{

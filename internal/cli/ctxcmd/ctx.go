@@ -17,6 +17,7 @@ import (
 // contextName is compiled at its first use, because that takes megabytes and milliseconds.
 var contextName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\pN][\pL\pN._@:/-]{0,99}$`) })
 
+// NewCommand returns the command moldau ctx.
 func NewCommand(env *command.Env) *cobra.Command {
 	cmd := command.Group("ctx", "Name clusters, and choose the one that commands connect to", contextList(env), contextAdd(env), contextUse(env), contextRemove(env))
 	cmd.Aliases = []string{"context"}

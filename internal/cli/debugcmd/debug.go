@@ -21,6 +21,7 @@ import (
 // wholeFileBytesMax bounds the files that dump-log reads into memory: snapshots and text.
 const wholeFileBytesMax = 256 << 20
 
+// NewCommand returns the command moldau debug.
 func NewCommand(env *command.Env) *cobra.Command {
 	return command.Group("debug", "Inspect a broker's files offline", dumpLog(env))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/serde"
 )
 
@@ -88,7 +89,8 @@ func (s *shop) sell(ctx context.Context) error {
 		if err := client.ProduceSync(ctx, batch...).FirstErr(); err != nil {
 			return err
 		}
-		if sleep(ctx, time.Until(next)); time.Since(next) > pastOrders { // as after the machine has slept
+		kclient.Sleep(ctx, time.Until(next))
+		if time.Since(next) > pastOrders { // as after the machine has slept
 			next = time.Now()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/serde"
 )
 
@@ -95,14 +96,7 @@ func (s *shop) persist(ctx context.Context, name string, part func(context.Conte
 		if failures == 2 {
 			s.Logger.Warn("a part of the demo has failed; restarting it", "part", name, "err", err)
 		}
-		sleep(ctx, restartDelay)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+		kclient.Sleep(ctx, restartDelay)
 	}
 }
 

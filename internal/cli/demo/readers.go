@@ -33,7 +33,7 @@ func (s *shop) consumer(group, id string, work time.Duration, topics ...string) 
 			if err := fetches.Err(); err != nil {
 				return err
 			}
-			sleep(ctx, work*time.Duration(fetches.NumRecords()))
+			kclient.Sleep(ctx, work*time.Duration(fetches.NumRecords()))
 		}
 		return nil
 	}

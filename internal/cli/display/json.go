@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// PrintJSON writes one indented value.
+// PrintJSON writes v as indented JSON.
 func PrintJSON(w io.Writer, v any) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

@@ -7,7 +7,8 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-// PrintProblems prints a remedy once for consecutive problems that share it.
+// PrintProblems lists problems, each after prefix. Consecutive problems that share a remedy show it
+// once.
 func PrintProblems(out io.Writer, prefix string, problems []admin.Problem) {
 	for i, w := range problems {
 		if i == 0 || problems[i-1].Do != w.Do {

@@ -17,9 +17,9 @@ const (
 	eraseLine      = "\r\x1b[K"
 )
 
-// A ProgressBar shows on standard error how far a command has come. It draws only on a terminal and
-// only after progressDelay, from a timer, so set is cheap and may precede a call that blocks. It is
-// safe for concurrent use.
+// A ProgressBar shows the progress of a command. It draws only on a terminal, only after
+// progressDelay, and from a timer, so Set is cheap and may precede a call that blocks. It is safe
+// for concurrent use.
 type ProgressBar struct {
 	w       io.Writer
 	columns int // of the terminal; 0 if w is none
@@ -71,7 +71,7 @@ func (b *ProgressBar) draw() {
 	b.pending, b.drawn, b.notBefore = nil, true, time.Now().Add(RedrawInterval)
 }
 
-// Note writes a line that stays, also if there is no terminal. The next set brings the bar back.
+// Note writes a permanent line, even if there is no terminal. The next Set brings the bar back.
 func (b *ProgressBar) Note(format string, args ...any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -79,7 +79,7 @@ func (b *ProgressBar) Note(format string, args ...any) {
 	fmt.Fprintln(b.w, SafeText(fmt.Sprintf(format, args...)))
 }
 
-// Clear removes the bar until the next set.
+// Clear removes the bar until the next Set.
 func (b *ProgressBar) Clear() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -90,7 +90,7 @@ func (b *ProgressBar) Clear() {
 	b.erase()
 }
 
-// Close removes the bar for good, although another goroutine may still call set.
+// Close removes the bar permanently. Other goroutines may still call Set, without effect.
 func (b *ProgressBar) Close() {
 	b.mu.Lock()
 	b.closed = true

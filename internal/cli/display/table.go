@@ -27,11 +27,13 @@ type Table struct {
 	rows    [][]string // the header first
 }
 
+// NewTable returns a table with the given column names, which Flush writes to w.
 func NewTable(w io.Writer, columns ...string) *Table {
 	return &Table{w: w, Columns: TerminalWidth(w), rows: [][]string{columns}}
 }
 
-// WrapInPipes is for a table of sentences, which nobody greps.
+// WrapInPipes makes the table wrap even if it is not written to a terminal. It is meant for tables
+// of sentences, which scripts do not parse.
 func (t *Table) WrapInPipes() { t.Columns = cmp.Or(t.Columns, TableWidth) }
 
 // Row adds a row with one cell for each column.

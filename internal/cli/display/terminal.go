@@ -54,7 +54,7 @@ func isUnsafe(r rune) bool {
 	return unicode.IsControl(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp)
 }
 
-// SafeLines is SafeText for a message of several lines.
+// SafeLines is like SafeText, but keeps line ends.
 func SafeLines(s string) string {
 	lines := strings.Split(s, "\n")
 	for i, line := range lines {

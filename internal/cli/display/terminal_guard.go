@@ -9,9 +9,9 @@ import (
 	"golang.org/x/term"
 )
 
-// A terminalGuard stands between the commands and a terminal, and escapes what the terminal would act
-// on. Main puts one before standard output and one before standard error, so no command has to know
-// which of its text other users have chosen. It is safe for concurrent use.
+// A terminalGuard escapes the characters that a terminal would act on. Both standard output and
+// standard error have one, so no command needs to know which of its text was chosen by other users.
+// It is safe for concurrent use.
 type terminalGuard struct {
 	terminal io.Writer
 
@@ -19,7 +19,8 @@ type terminalGuard struct {
 	partial []byte // the start of a character that the next write may complete
 }
 
-// GuardTerminal returns w with a guard if it is a terminal. flush must be called after the last write.
+// GuardTerminal returns a writer that escapes control characters if w is a terminal, and otherwise
+// w itself. flush must be called after the last write.
 func GuardTerminal(w io.Writer) (_ io.Writer, flush func()) {
 	if f, ok := w.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
 		return w, func() {}
@@ -28,8 +29,8 @@ func GuardTerminal(w io.Writer) (_ io.Writer, flush func()) {
 	return g, g.flush
 }
 
-// Unguarded returns what is behind a guard, or else w. It is for the program's own escape sequences,
-// around text that has passed SafeText, and for child processes.
+// Unguarded returns the terminal behind a guard, or w if it has none. It is for the program's own
+// escape sequences, around text that has passed SafeText, and for child processes.
 func Unguarded(w io.Writer) io.Writer {
 	if g, ok := w.(*terminalGuard); ok {
 		return g.terminal
@@ -66,7 +67,8 @@ func completeLength(text string) int {
 	return len(text)
 }
 
-// actsOnTerminal spares line ends and tabs, and the joiners that emoji and several scripts are written with.
+// actsOnTerminal reports whether the guard escapes r. It keeps line ends, tabs, and the joiners
+// that emoji and several scripts need.
 func actsOnTerminal(r rune) bool {
 	const zeroWidthNonJoiner, zeroWidthJoiner = '\u200c', '\u200d'
 	return isUnsafe(r) && r != '\n' && r != '\t' && r != zeroWidthNonJoiner && r != zeroWidthJoiner

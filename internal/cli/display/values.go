@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/internal/base/prose"
 )
 
-// NumberText prints a number that may be unknown.
+// NumberText formats a number, or returns "-" if it is unknown.
 func NumberText(n *int64) string {
 	if n == nil {
 		return "-"
@@ -16,7 +16,7 @@ func NumberText(n *int64) string {
 	return strconv.FormatInt(*n, 10)
 }
 
-// SecondsText prints a length of time that may be unknown.
+// SecondsText formats a duration in seconds, or returns "-" if it is unknown.
 func SecondsText(seconds *float64) string {
 	if seconds == nil {
 		return "-"
@@ -24,7 +24,7 @@ func SecondsText(seconds *float64) string {
 	return prose.Duration(time.Duration(*seconds * float64(time.Second)))
 }
 
-// BytesText prints a size that may be unknown.
+// BytesText formats a size, or returns "-" if it is unknown.
 func BytesText[N int64 | float64](n *N) string {
 	if n == nil {
 		return "-"
@@ -32,6 +32,7 @@ func BytesText[N int64 | float64](n *N) string {
 	return prose.Bytes(int64(*n))
 }
 
+// TimeText formats a Kafka timestamp in UTC, or returns "none" if it is negative.
 func TimeText(ms int64) string {
 	if ms < 0 {
 		return "none"
@@ -39,7 +40,7 @@ func TimeText(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-// ReplicaList is prose.Nodes with a note of the replicas that a move is adding.
+// ReplicaList formats replicas, followed by those that a move is adding.
 func ReplicaList(replicas, adding []int32) string {
 	if len(adding) == 0 {
 		return prose.Nodes(replicas)

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewCommand returns the command moldau group.
 func NewCommand(env *command.Env) *cobra.Command {
 	return command.Group("group", "Inspect, reset and remove consumer groups",
 		groupList(env), groupDescribe(env), groupLag(env), groupReset(env), groupRemove(env))

@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-// ResetFlags are those of group reset.
+// ResetFlags holds the flags of group reset and queue reset.
 type ResetFlags struct {
 	to          string
 	shift       int64

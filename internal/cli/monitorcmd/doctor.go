@@ -20,6 +20,7 @@ Run it where the clients run: addresses and clocks are judged from this machine.
 Apache Kafka does not report its file limit and clock, so those checks are skipped there.
 The exit status is 1 if there is a problem. Warnings and skipped checks do not change it.`
 
+// NewDoctorCommand returns the command moldau doctor.
 func NewDoctorCommand(env *command.Env) *cobra.Command {
 	flags, output, opts := remote.Brokers{Env: env}, command.OutputFlag{}, admin.DefaultHealthOptions(0)
 	var connectors remote.ConnectorsFlag

@@ -28,7 +28,7 @@ import (
 // topIntervalMin keeps top from loading the cluster that it watches.
 const topIntervalMin = 100 * time.Millisecond
 
-// topFlags are those of top.
+// topFlags holds the flags of top.
 type topFlags struct {
 	client       remote.Brokers
 	output       command.OutputFlag
@@ -48,6 +48,7 @@ type topFrame struct {
 	Errors []string `json:"errors"` // why figures are missing
 }
 
+// NewTopCommand returns the command moldau top.
 func NewTopCommand(env *command.Env) *cobra.Command {
 	flags := topFlags{client: remote.Brokers{Env: env}}
 	cmd := &cobra.Command{

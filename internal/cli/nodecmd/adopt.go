@@ -24,6 +24,7 @@ type adoptedTopic struct {
 	Configs    map[string]string `json:"configs"`
 }
 
+// NewAdoptCommand returns the command moldau topic adopt.
 func NewAdoptCommand(env *command.Env, rt Runtime) *cobra.Command {
 	var cfgFlags configFlags
 	var output command.OutputFlag

@@ -31,6 +31,7 @@ type checkedNode struct {
 	LogDirs    []string `json:"log_dirs"`
 }
 
+// NewConfigCheckCommand returns the command moldau config check.
 func NewConfigCheckCommand(env *command.Env) *cobra.Command {
 	output, flags := command.OutputFlag{}, configFlags{}
 	cmd := &cobra.Command{

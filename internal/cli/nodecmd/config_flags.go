@@ -26,7 +26,7 @@ func reservedEnv() []string {
 	return names
 }
 
-// configFlags say where the configuration of a broker comes from.
+// configFlags holds the flags that name the sources of a node's configuration.
 type configFlags struct {
 	file      string
 	overrides []string
@@ -44,8 +44,8 @@ func (f *configFlags) addOverrides(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.overrides, "override", nil, "setting that takes precedence over the file and the environment, NAME=VALUE; may be repeated")
 }
 
-// load reads the settings of the file, over them those of the environment, over them
-// those that the command itself gives, and over all --override.
+// load builds the configuration from these sources, in increasing precedence: the file, the
+// environment, the entries that the command gives, and --override.
 func (f *configFlags) load(env *command.Env, given []settings.Entry) (*config.Broker, error) {
 	fromFile, err := f.readFile()
 	if err != nil {

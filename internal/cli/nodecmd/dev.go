@@ -19,7 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/remote"
 )
 
-// devFlags are those of dev.
+// devFlags holds the flags of dev.
 type devFlags struct {
 	port              int
 	httpPort          int
@@ -33,6 +33,7 @@ type devFlags struct {
 	logs command.LogFlags
 }
 
+// NewDevCommand returns the command moldau dev.
 func NewDevCommand(env *command.Env, rt Runtime) *cobra.Command {
 	var flags devFlags
 	cmd := &cobra.Command{
@@ -139,7 +140,7 @@ func (f *devFlags) check() error {
 	return errors.Join(f.connect.check(), f.registry.check())
 }
 
-// dataDir returns the directory of the data and what to do with it at the end.
+// dataDir returns the data directory, and a function that removes it if it is temporary.
 func (f *devFlags) dataDir() (dir string, remove func(), err error) {
 	if f.data != "" {
 		dir, err = filepath.Abs(f.data)
@@ -151,13 +152,14 @@ func (f *devFlags) dataDir() (dir string, remove func(), err error) {
 	return dir, func() { os.RemoveAll(dir) }, nil
 }
 
-// placeSettings say where a node is, and with which others it is a cluster.
+// placeSettings determine a node's identity, addresses and directories, and the cluster that it
+// belongs to.
 var placeSettings = []string{"advertised.listeners", "broker.id", "cluster.secret.file", "controller.listener.enable", "controller.listener.names",
 	"controller.quorum.bootstrap.servers", "controller.quorum.join", "controller.quorum.voters", httpListener, "inter.broker.listener.name", "listener.security.protocol.map", "listeners", "log.dir", "log.dirs", "metadata.log.dir",
 	"node.id", "process.roles", "security.inter.broker.protocol"}
 
-// withoutPlacement returns the program without the variables that place a node. They are meant for a server, whose data and clients
-// dev must not take over.
+// withoutPlacement returns a copy of env without the variables for placeSettings. Those are meant
+// for a server, whose data and clients dev must not take over.
 func withoutPlacement(env *command.Env) *command.Env {
 	q := *env
 	q.Environ = slices.DeleteFunc(slices.Clone(env.Environ), func(variable string) bool {
@@ -175,7 +177,7 @@ func (f *devFlags) logDir(dir string) string {
 	return dir
 }
 
-// singleSettings are those of a broker that nobody configured.
+// singleSettings returns the settings of a single-node cluster with its data in dir.
 func (f *devFlags) singleSettings(dir string) []settings.Entry {
 	return slices.Concat(f.security.nodeSettings(false), []settings.Entry{
 		devSetting("node.id", "1"),

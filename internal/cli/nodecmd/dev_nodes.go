@@ -27,7 +27,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-// devNode is one node of a cluster of dev, a process of this program.
+// A devNode is one node of a dev cluster. It runs as a child process of this program.
 type devNode struct {
 	id       int
 	addr     string // for clients
@@ -106,7 +106,8 @@ func devNodes(first int, controllerPorts []int, dir string, security *devSecurit
 	return nodes
 }
 
-// command is how node n is started. What the user overrides may not be what tells the nodes apart.
+// command returns the command that starts the node. The user's overrides must not include the
+// settings that distinguish the nodes.
 func (n *devNode) command(ctx context.Context, env *command.Env, flags *devFlags) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -132,7 +133,7 @@ func (n *devNode) command(ctx context.Context, env *command.Env, flags *devFlags
 	return cmd, nil
 }
 
-// checkOverrides refuses to override what tells the nodes apart.
+// checkOverrides rejects overrides of the settings that distinguish the nodes.
 func (f *devFlags) checkOverrides(nodes []*devNode) error {
 	overrides, err := settings.ReadOverrides(f.overrides)
 	if err != nil {
@@ -301,8 +302,8 @@ func (c *devRun) nodeEnded(ctx context.Context, e endedNode, ready bool) {
 // nodesPoll is how often it is looked whether all nodes are there.
 const nodesPoll = 100 * time.Millisecond
 
-// nodesReportAfter is how long dev --secure waits silently. Its login fails for good if the admin's
-// password has been changed.
+// nodesReportAfter is how long dev --secure waits silently. Its login can never succeed if the
+// admin's password has been changed.
 const nodesReportAfter = time.Minute
 
 // awaitNodes returns true once every node is a broker of the cluster, and false when ctx is done.
@@ -342,8 +343,8 @@ func awaitNodes(ctx context.Context, env *command.Env, addrs []string, security 
 // lineMax is the longest line that is written as one.
 const lineMax = 64 << 10
 
-// prefixed writes lines with a prefix, and shares what it writes to with others that have the same mu, a line at a time. It
-// belongs to one goroutine.
+// A prefixed writer starts each line with a prefix. Writers that have the same mu share their
+// destination, one line at a time. Each belongs to one goroutine.
 type prefixed struct {
 	mu     *sync.Mutex
 	w      io.Writer

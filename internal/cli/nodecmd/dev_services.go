@@ -116,9 +116,10 @@ func (s *devServices) url(l net.Listener) string {
 	return "http://" + l.Addr().String()
 }
 
-// nodeSettings returns what tells a node where the services are, and turns its console on. Overrides can
-// ask for security that the console would get around, which is no reason for the node not to start.
-// Opening the metrics to other machines does not open the records and Connect's files to them.
+// nodeSettings returns the settings that point a node to the services and turn its console on.
+// Overrides can require security that the console would bypass, which must not keep the node from
+// starting. Exposing the metrics to other machines does not expose the records and Connect's files
+// to them.
 func (s *devServices) nodeSettings(env *command.Env, node []settings.Entry) []settings.Entry {
 	places, enable := s.places(), devSetting("console.enable", "true")
 	without := slices.Concat(node, places, []settings.Entry{devSetting(httpListener, remote.DevAddress(0))})

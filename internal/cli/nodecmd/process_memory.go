@@ -9,7 +9,7 @@ import (
 
 // limitMemory sets Go's soft memory limit to 80% of the cgroup's, unless GOMEMLIMIT is set. The
 // rest is for socket buffers and dirty pages, which the cgroup counts too. The limit applies to the
-// whole process, so it is set here and not in a package that other programs import.
+// whole process, so it is set here and not in package broker, which other programs embed.
 func limitMemory(cgroupLimit func() (uint64, error), logger *slog.Logger) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return

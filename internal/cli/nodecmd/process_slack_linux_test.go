@@ -9,7 +9,8 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// TestRelaxTimers asks every thread, Go's monitor among them, which is why it is there: AllThreadsSyscall panics where they do not agree.
+// TestRelaxTimers queries every thread, including Go's monitor thread. AllThreadsSyscall panics if
+// the threads return different values.
 func TestRelaxTimers(t *testing.T) {
 	if !vfs.SyncsAside() {
 		t.Skip("this kernel does not sync aside")

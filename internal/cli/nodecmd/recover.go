@@ -18,6 +18,7 @@ import (
 
 var errNotConfirmed = errors.New("nothing was changed; to recover from this node, run the command again with --yes")
 
+// NewRecoverCommand returns the command moldau quorum recover.
 func NewRecoverCommand(env *command.Env, rt Runtime) *cobra.Command {
 	var cfgFlags configFlags
 	var logs command.LogFlags

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/control/peer"
 )
 
+// NewSecretCommand returns the command moldau secret.
 func NewSecretCommand(env *command.Env) *cobra.Command {
 	return command.Group("secret", "Manage the secret that authenticates the nodes of a cluster to each other", secretNew(env))
 }
@@ -56,8 +57,8 @@ named by cluster.secret.file. Anyone who knows the secret can join the cluster a
 	return cmd
 }
 
-// writeSecret makes the file, and leaves none behind where it fails. A file that is there stays as it is: it may
-// be the secret of a cluster.
+// writeSecret creates the file, and removes it again if writing fails. It never overwrites a file,
+// which may be the secret of a cluster.
 func writeSecret(name, text string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {

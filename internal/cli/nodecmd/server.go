@@ -17,9 +17,11 @@ import (
 	"github.com/moldau/moldau/internal/cli/command"
 )
 
-// stopTimeout bounds how long a stop waits for clients and other nodes. For its disks it waits as long as they answer.
+// stopTimeout bounds how long a shutdown waits for clients and other nodes. It waits for the disks
+// for as long as they respond.
 const stopTimeout = 30 * time.Second
 
+// NewServerCommand returns the command moldau server.
 func NewServerCommand(env *command.Env, rt Runtime) *cobra.Command {
 	var cfgFlags configFlags
 	var logs command.LogFlags
@@ -61,9 +63,10 @@ with the controller role has no vote until you run moldau quorum add. Keep the f
 	return cmd
 }
 
-// serve runs a broker until ctx is done. ready is called once it serves.
+// serve runs a broker until ctx is done or the broker fails. It calls ready once the broker is
+// serving.
 func serve(ctx context.Context, rt Runtime, cfg *config.Broker, logger *slog.Logger, level *slog.LevelVar, ready func(Broker) error) error {
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // for good: stop scripts and service managers send more than one
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // never stopped: scripts and service managers may send it twice
 	if len(cfg.WithoutEffect) > 0 {
 		logger.Info("ignoring settings that are not implemented", "names", strings.Join(cfg.WithoutEffect, ","))
 	}
@@ -72,7 +75,7 @@ func serve(ctx context.Context, rt Runtime, cfg *config.Broker, logger *slog.Log
 	}
 	b, err := rt.StartBroker(ctx, cfg, logger, level)
 	if err != nil {
-		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) { // a node may wait long for the others, and be told not to
+		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) { // interrupted while it waited for other nodes
 			logger.Info("stopped before it was ready", "err", err)
 			return nil
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewCommand returns the command moldau partition.
 func NewCommand(env *command.Env) *cobra.Command {
 	return command.Group("partition", "List and move partitions, and elect their leaders",
 		partitionList(env), partitionLeader(env), partitionMove(env), partitionMoves(env), partitionAside(env))

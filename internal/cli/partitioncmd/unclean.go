@@ -79,7 +79,7 @@ func (u *uncleanElections) elect(ctx context.Context, client *kgo.Client, plan [
 	return err
 }
 
-// checkSetAside refuses a plan that gives up records which a broker still has.
+// checkSetAside rejects a plan that gives up records which a broker still has.
 func checkSetAside(plan []admin.UncleanElection) error {
 	var found []string
 	for _, e := range plan {

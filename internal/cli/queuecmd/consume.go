@@ -42,7 +42,7 @@ const (
 	printedAtOnce = 500
 )
 
-// consumeFlags are those of queue consume.
+// consumeFlags holds the flags of queue consume.
 type consumeFlags struct {
 	exec, format string
 	concurrency  int

@@ -25,11 +25,12 @@ import (
 // peekColumns is how much of a key or a value the table of dlq peek shows.
 const peekColumns = 40
 
+// NewDLQCommand returns the command moldau dlq.
 func NewDLQCommand(env *command.Env) *cobra.Command {
 	return command.Group("dlq", "Count, read and redrive the dead letters of queues", dlqList(env), dlqPeek(env), dlqRedrive(env))
 }
 
-// letterFlags are those of every dlq command.
+// letterFlags holds the flags of every dlq command.
 type letterFlags struct {
 	client   remote.Brokers
 	output   command.OutputFlag

@@ -1,6 +1,7 @@
 // Package queuecmd implements moldau queue and moldau dlq, the commands for share groups and their
 // dead letters.
 //
-// queue consume polls on the command's goroutine, and watches its topics on another. With --exec,
-// it runs a child process for each record.
+// Each worker of queue consume has its own client and goroutine, and renews the locks of its records
+// from a second goroutine while it handles them. Other goroutines watch the topics, and check
+// whether the queue is finished. With --exec, a worker runs a child process for each record.
 package queuecmd

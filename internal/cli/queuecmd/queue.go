@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewCommand returns the command moldau queue.
 func NewCommand(env *command.Env) *cobra.Command {
 	return command.Group("queue", "Work off, inspect and configure queues (share groups)",
 		queueList(env), queueDescribe(env), queueConfig(env), queueConsume(env), queueReset(env), queueRemove(env))

@@ -13,14 +13,14 @@ import (
 	"github.com/moldau/moldau/internal/kafka/balance"
 )
 
-// Client is the client of the commands that move replicas. Each method bounds its own requests by
-// --timeout, because the commands themselves run for as long as the moves take.
+// A Client sends the requests of a command that moves replicas. Each method bounds its own requests
+// by --timeout, because the command itself runs for as long as the moves take.
 type Client struct {
 	*remote.Brokers
 	Kafka *kgo.Client
 }
 
-// WithClient runs do with a mover.
+// WithClient connects to the brokers and runs do.
 func WithClient(ctx context.Context, f *remote.Brokers, do func(m *Client) error) error {
 	client, err := f.Dial(ctx)
 	if err != nil {
@@ -30,11 +30,12 @@ func WithClient(ctx context.Context, f *remote.Brokers, do func(m *Client) error
 	return do(&Client{f, client})
 }
 
+// Request runs do with an admin client, for up to --timeout.
 func (m *Client) Request(ctx context.Context, do func(context.Context, *kadm.Client) error) error {
 	return m.Administer(ctx, m.Kafka, do)
 }
 
-// command sends a command to the balancer, and returns the moves that there are after it.
+// command sends a command to the balancer, and returns the moves that exist afterwards.
 func (m *Client) command(ctx context.Context, cmd balance.Command) (moves []admin.Move, draining []int32, err error) {
 	err = m.Request(ctx, func(ctx context.Context, _ *kadm.Client) (err error) {
 		moves, draining, err = admin.CommandBalancer(ctx, m.Kafka, cmd, m.Timeout)

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Elections lists the results in no order.
+// Elections iterates over the results of leader elections, in no particular order.
 func Elections(results kadm.ElectLeadersResults) iter.Seq[kadm.ElectLeadersResult] {
 	return func(yield func(kadm.ElectLeadersResult) bool) {
 		for _, t := range results {

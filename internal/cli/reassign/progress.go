@@ -18,8 +18,8 @@ const (
 	progressLineEvery = 5 * time.Second
 )
 
-// moveProgress shows how far a set of moves has come: as a bar on a terminal, and as plain lines
-// otherwise.
+// moveProgress shows the progress of a set of moves: as a bar on a terminal, and otherwise as plain
+// lines.
 type moveProgress struct {
 	*display.ProgressBar
 

@@ -15,13 +15,14 @@ import (
 	"github.com/moldau/moldau/internal/kafka/balance"
 )
 
-// Flags are the flags of every command that starts moves.
+// Flags holds the flags of every command that starts moves.
 type Flags struct {
 	Client                 remote.Brokers
 	Output                 command.OutputFlag
 	DryRun, Cancel, NoWait bool
 }
 
+// Add adds the flags to cmd. cancelUsage is the help text of --cancel.
 func (f *Flags) Add(cmd *cobra.Command, cancelUsage string) {
 	f.Client.Add(cmd)
 	f.Output.Add(cmd, "table", "json")
@@ -45,18 +46,20 @@ const (
 	movesCancelled = "cancelled"
 )
 
-// Job describes the moves of one command.
+// A Job describes the moves of one command: how to recognize them, and what to do once they end.
 type Job struct {
+	// InScope reports whether a move belongs to the command.
 	InScope func(admin.Move) bool
 	// Reached checks the outcome; nil accepts any.
 	Reached placed
-	// Finish runs when the moves are complete, and returns what to say about that; it may be nil.
+	// Finish runs when the moves are complete, and returns a note for the user. It may be nil.
 	Finish func(ctx context.Context, m *Client) (string, error)
 	// CancelWith is the command that cancels the moves.
 	CancelWith string
 }
 
-// Plan has the balancer run a command, and follows the moves. With --cancel, cmd must cancel.
+// Plan sends cmd to the balancer, and follows the resulting moves. With --cancel, cmd must be a
+// cancellation.
 func (f *Flags) Plan(ctx context.Context, cmd balance.Command, job Job) error {
 	return WithClient(ctx, &f.Client, func(m *Client) error {
 		var cancelled []admin.Move
@@ -128,7 +131,8 @@ func (f *Flags) await(ctx context.Context, m *Client, moves []admin.Move, job Jo
 	return job.Finish(ctx, m)
 }
 
-// ExplainInterrupt replaces err if its cause is that the command was interrupted.
+// ExplainInterrupt replaces err if the command was interrupted. consequence tells the user what
+// state that may have left.
 func ExplainInterrupt(ctx context.Context, err error, consequence string) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%w; %s", command.ErrInterrupted, consequence)

@@ -15,14 +15,14 @@ import (
 	"github.com/moldau/moldau/internal/client/kclient"
 )
 
-// The pause between two looks at the moves grows from the first to the second.
+// The interval between two polls of the moves doubles from movePollMin to movePollMax.
 const (
 	movePollMin = 50 * time.Millisecond
 	movePollMax = time.Second
 )
 
-// Wait shows the progress of the moves in scope until none is left. It outlasts the loss of the
-// controller or of any broker, as the moves do. known are the moves that were there at first.
+// Wait shows the progress of the moves in scope until none is left. Like the moves, it survives the
+// loss of the controller or of any broker. known holds the moves that existed at the start.
 func (m *Client) Wait(ctx context.Context, known []admin.Move, inScope func(admin.Move) bool) error {
 	bar := newMoveProgress(m.Env.NewProgressBar())
 	defer bar.Clear()
@@ -33,7 +33,7 @@ func (m *Client) Wait(ctx context.Context, known []admin.Move, inScope func(admi
 	for pause := movePollMin; ; pause = min(2*pause, movePollMax) {
 		asked := time.Now()
 		moves, err := m.List(ctx, inScope)
-		// A long list is work for the controller, so it is asked less often.
+		// A long list is work for the controller, so it is requested less often.
 		rest := max(pause, min(4*time.Since(asked), progressLineEvery))
 		switch {
 		case err == nil && len(moves) == 0:
@@ -61,8 +61,8 @@ func (m *Client) Wait(ctx context.Context, known []admin.Move, inScope func(admi
 // placed reports whether a partition has the replicas that a command asked for.
 type placed func(topic string, partition int32, replicas []int32) bool
 
-// verify checks that the moves, which are gone, reached their goal: someone else may have cancelled
-// them. A broker's metadata lags behind the controller's, so it looks for up to --timeout.
+// verify checks that the finished moves reached their goal, since another client may have cancelled
+// them. A broker's metadata lags behind the controller's, so it retries for up to --timeout.
 func (m *Client) verify(ctx context.Context, reached placed) error {
 	for deadline := time.Now().Add(m.Timeout); ; {
 		topics, err := m.Topics(ctx)

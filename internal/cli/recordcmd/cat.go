@@ -55,7 +55,7 @@ named by --registry, $` + remote.RegistryURLEnv + ` or the context; but a -f for
 -o json keeps the bytes and adds key_decoded and value_decoded. --where sees their fields either way.
 --decode=false asks no registry. The registry of moldau dev is the default only for brokers at ` + remote.DefaultBrokers + `.`
 
-// catFlags are those of cat.
+// catFlags holds the flags of cat.
 type catFlags struct {
 	recordview.Flags
 	partitions []int32
@@ -83,6 +83,7 @@ func (f *catFlags) isolationLevel() kgo.IsolationLevel {
 	return kgo.ReadUncommitted()
 }
 
+// NewCatCommand returns the command moldau cat.
 func NewCatCommand(env *command.Env) *cobra.Command {
 	client, output, flags := remote.Brokers{Env: env}, command.OutputFlag{}, catFlags{}
 	cmd := &cobra.Command{

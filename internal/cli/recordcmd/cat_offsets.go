@@ -156,8 +156,8 @@ func (r readRanges) endAtStable(ctx context.Context, adm *kadm.Client, topics []
 	return err
 }
 
-// listOffsets asks for offsets of all partitions of topics and refuses the answer where one has none that is to be
-// read: of partitions, or any where these are none.
+// listOffsets lists offsets of all partitions of topics. It fails if one of the given partitions
+// has no offset, or if any has none and partitions is empty.
 func listOffsets(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics []string, partitions []int32) (kadm.ListedOffsets, error) {
 	listed, err := list(ctx, topics...)
 	if failed := (*kadm.ShardErrors)(nil); errors.As(err, &failed) && listed != nil {
@@ -181,7 +181,7 @@ func listOffsets(ctx context.Context, list func(context.Context, ...string) (kad
 	return listed, nil
 }
 
-// noteFailed gives the partitions that nobody could be asked for, as they have no leader, the error that says so.
+// noteFailed records an error for each partition whose request failed because it has no leader.
 func noteFailed(listed kadm.ListedOffsets, failed *kadm.ShardErrors) {
 	for _, e := range failed.Errs {
 		req, ok := e.Req.(*kmsg.ListOffsetsRequest)

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewPerfCommand returns the command moldau perf.
 func NewPerfCommand(env *command.Env) *cobra.Command {
 	return command.Group("perf", "Measure throughput and latency", perfProduce(env), perfConsume(env), perfLatency(env))
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/client/kclient"
 )
 
-// perfProduceFlags are those of perf produce.
+// perfProduceFlags holds the flags of perf produce.
 type perfProduceFlags struct {
 	loadFlags
 	rate   int64 // records a second; 0 for no limit

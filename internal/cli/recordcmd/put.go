@@ -40,7 +40,7 @@ or a file, which is registered under TOPIC-value first. --key-schema does the sa
 With --atomic the input is one transaction: consumers that read committed records (moldau cat --isolation
 committed) see all of it or none. It must be written within --transaction-timeout of its first record.`
 
-// putFlags are those of put.
+// putFlags holds the flags of put.
 type putFlags struct {
 	key, separator string
 	keyGiven       bool // -k stands there, be it empty
@@ -58,6 +58,7 @@ type putFlags struct {
 	encoding       encodeFlags
 }
 
+// NewPutCommand returns the command moldau put.
 func NewPutCommand(env *command.Env) *cobra.Command {
 	client, output, flags := remote.Brokers{Env: env}, command.OutputFlag{}, putFlags{}
 	cmd := &cobra.Command{

@@ -141,7 +141,7 @@ func (p *producer) produceAll(reading, writing context.Context, client *kgo.Clie
 	return command.ErrInterrupted
 }
 
-// clockLocked is the clock that deliveries time out by. It stands still while an acknowledgement is
+// clockLocked returns the time by which deliveries time out. It pauses while an acknowledgement is
 // printed: a slow reader of standard output delays the callbacks, not the broker.
 func (p *producer) clockLocked() time.Time { return time.Now().Add(-p.mu.printing) }
 

@@ -19,7 +19,8 @@ import (
 // decodeWarnings is how many records that cannot be decoded are reported.
 const decodeWarnings = 3
 
-// DecodeFlags say whether keys and values with a schema id are decoded, and with which registry.
+// DecodeFlags controls whether keys and values with a schema id are decoded, and with which
+// registry.
 type DecodeFlags struct {
 	cmd      *cobra.Command // nil for a command without these flags
 	registry string
@@ -28,6 +29,7 @@ type DecodeFlags struct {
 	keyFormat, valueFormat records.Format
 }
 
+// Add adds the decoding flags to cmd.
 func (f *DecodeFlags) Add(cmd *cobra.Command) {
 	f.cmd = cmd
 	remote.AddRegistryFlag(cmd, &f.registry)
@@ -75,7 +77,8 @@ func (f *Flags) printedParts() []records.Part {
 	return []records.Part{records.Value, records.Key}
 }
 
-// A Decoder decodes for the output and for --where. A nil one leaves records as they are.
+// A Decoder decodes keys and values for the output and for --where. A nil Decoder leaves records
+// unchanged.
 type Decoder struct {
 	ctx        context.Context // of the command
 	decoder    records.Decoder
@@ -86,6 +89,8 @@ type Decoder struct {
 	failed     int
 }
 
+// Record returns r with its printed parts decoded. If that fails, it warns or returns an error; see
+// report.
 func (d *Decoder) Record(r *kgo.Record) (*kgo.Record, error) {
 	if d == nil {
 		return r, nil
@@ -102,7 +107,7 @@ func (d *Decoder) line(r *kgo.Record) (records.Line, error) {
 	return line, d.report(r, err)
 }
 
-// registryFailed reports whether the registry, and not the record, is why that cannot be decoded.
+// registryFailed reports whether decoding failed because of the registry, and not the record.
 func registryFailed(err error) bool {
 	return errors.Is(err, serde.ErrUnavailable) || remote.HasRegistryStatus(err, http.StatusForbidden)
 }
@@ -122,7 +127,8 @@ func (d *Decoder) report(r *kgo.Record, err error) error {
 	case errors.Is(err, records.ErrNoRegistry):
 		problem += "; name one with --registry"
 	}
-	if d.failed++; d.failed <= decodeWarnings {
+	d.failed++
+	if d.failed <= decodeWarnings {
 		d.warn(problem + "; it is printed as stored")
 	} else if d.failed == decodeWarnings+1 {
 		d.warn("further records that cannot be decoded are printed as stored, and not reported")
@@ -130,9 +136,9 @@ func (d *Decoder) report(r *kgo.Record, err error) error {
 	return nil
 }
 
-// match shows the filter what is printed. If that is the stored bytes, the record is decoded only for an
-// expression that fails on them, as one with a field does, so that no other changes its meaning. A search
-// always sees the decoded record.
+// match evaluates the filter on the record as it is printed. If the stored bytes are printed, the
+// record is decoded only for an expression that fails on them, such as one that reads a field, so
+// that no other expression changes its meaning. A text search always sees the decoded record.
 func (d *Decoder) match(f *filter.Filter, r *kgo.Record) (bool, error) {
 	if d == nil || !d.prints && f.SearchText() == "" {
 		matches, err := f.Match(r)

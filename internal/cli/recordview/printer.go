@@ -21,7 +21,7 @@ type Flags struct {
 	Decoding   DecodeFlags
 }
 
-// Printer writes records to a buffer, or discards them if it has no format.
+// A Printer writes records to Out, which its owner flushes. If it has no format, it discards them.
 type Printer struct {
 	Out        *bufio.Writer
 	json       *json.Encoder        // or nil
@@ -29,7 +29,7 @@ type Printer struct {
 	text       []byte               // reused
 	Decoder    *Decoder             // nil unless records are printed decoded
 	Marker     *TransactionMarker   // nil if all records are committed
-	Timestamps bool                 // they are part of the output
+	Timestamps bool                 // the output includes timestamps
 }
 
 // NewPrinter returns a printer that writes to w in the format that the flags and output select.
@@ -54,8 +54,10 @@ func (f *Flags) NewPrinter(w io.Writer, output *command.OutputFlag) (*Printer, e
 	return p, nil
 }
 
+// Discards reports whether the printer has no format, and so writes nothing.
 func (p *Printer) Discards() bool { return p.json == nil && p.format == nil }
 
+// Print writes one record.
 func (p *Printer) Print(r *kgo.Record) error {
 	if p.Discards() {
 		return nil

@@ -24,9 +24,10 @@ type Selector struct {
 	warn    func(string)
 	failed  int // records that could not be evaluated
 
-	Timestamps bool // the expression may read them
+	Timestamps bool // the expression may read timestamps
 }
 
+// NewSelector compiles --where. The selector passes its warnings to warn.
 func (f *Flags) NewSelector(warn func(string)) (Selector, error) {
 	if !f.WhereGiven {
 		return Selector{}, nil
@@ -38,8 +39,9 @@ func (f *Flags) NewSelector(warn func(string)) (Selector, error) {
 	return Selector{filter: compiled, strict: f.Strict, warn: warn, Timestamps: strings.Contains(f.Where, "timestamp")}, nil
 }
 
-// Selects reports whether r is to be printed. It fails with --strict, and if the registry does: the
-// record may well match, and a group would commit it.
+// Selects reports whether r matches. A record that cannot be evaluated is skipped with a warning.
+// That is an error instead with --strict, or if the registry failed: the record might match, and a
+// group would commit it.
 func (s *Selector) Selects(r *kgo.Record) (bool, error) {
 	if s.filter == nil {
 		return true, nil
@@ -55,7 +57,8 @@ func (s *Selector) Selects(r *kgo.Record) (bool, error) {
 	if s.strict {
 		return false, fmt.Errorf("%s; change the expression, or leave out --strict to skip such records", problem)
 	}
-	if s.failed++; s.failed <= whereWarnings {
+	s.failed++
+	if s.failed <= whereWarnings {
 		s.warn(problem + "; the record is skipped")
 	} else if s.failed == whereWarnings+1 {
 		s.warn("further records that --where cannot evaluate are skipped, and counted at the end")

@@ -13,8 +13,9 @@ import (
 	"github.com/moldau/moldau/internal/client/kclient"
 )
 
-// A TransactionMarker finds the printed records that are not committed, which franz-go does not tell
-// apart, and warns of the first of each kind. A nil one marks nothing.
+// A TransactionMarker identifies printed records that are not committed, which franz-go does not
+// distinguish, and warns about the first aborted and the first pending one. A nil marker marks
+// nothing.
 type TransactionMarker struct {
 	Ctx      context.Context // of the command
 	Client   *kgo.Client
@@ -46,7 +47,7 @@ func (m *TransactionMarker) mark(r *kgo.Record) (records.Transaction, error) {
 	return records.Pending, nil
 }
 
-// Forget is for when offsets may have been given to other records.
+// Forget drops the cached outcomes. Call it if offsets may have been reused, as after a truncation.
 func (m *TransactionMarker) Forget() {
 	if m != nil {
 		clear(m.outcomes)

@@ -26,34 +26,50 @@ import (
 )
 
 const (
+	// DefaultBrokers is the address of moldau dev, which applies if nothing names another.
 	DefaultBrokers = "127.0.0.1:9092"
 	defaultPort    = "9092"
-	BrokersEnv     = "MOLDAU_BROKERS"
+	// BrokersEnv is the variable that stands in for --brokers.
+	BrokersEnv = "MOLDAU_BROKERS"
 )
 
-// Brokers are the flags of every command that is a client.
+// Brokers connects a command to the brokers of a cluster.
+//
+// Most commands set Env and call Add, which binds the connection flags. The addresses and the
+// credentials are then resolved at first use, from these sources in order: flags, environment
+// variables, and a client.properties file or a context. A command that already knows its brokers
+// sets Addrs, Timeout and Settings instead.
+//
+// Resolution happens once, so a command that opens several clients asks for a password at most
+// once. A Brokers must not be copied after its first use.
 type Brokers struct {
-	Env     *command.Env
-	Addrs   string
+	Env *command.Env
+	// Addrs holds the bootstrap addresses, separated by commas.
+	Addrs string
+	// Timeout bounds the wait for one response.
 	Timeout time.Duration
-	dials   dialLog // of all clients that dial returns
+	// Settings holds the security settings. If it is empty, connections use PLAINTEXT.
+	Settings clientsec.Settings
 
-	Flags       *pflag.FlagSet // nil if the brokers do not come from a command line
-	context     string
-	brokersFrom string // the context that brokers came from, if any
-	registryURL string // of that context
-	connectURL  string // of that context
-	resolve     sync.Once
-	resolveErr  error
-
-	// Without flags, the caller sets settings or security, or neither for PLAINTEXT.
+	// Flags and SecurityFlags are set by Add. Flags is nil if there is no command line.
+	Flags         *pflag.FlagSet
 	SecurityFlags SecurityFlags
-	Settings      clientsec.Settings
-	security      *clientsec.Security
-	secure        sync.Once
-	secureErr     error
+	context       string // the value of --context
+
+	resolve     sync.Once // sets Addrs, Settings and the fields below
+	resolveErr  error
+	brokersFrom string // the name of the context that Addrs came from, if any
+	registryURL string // from the context that applies
+	connectURL  string // from the context that applies
+
+	secure    sync.Once // sets the fields below
+	security  *clientsec.Security
+	secureErr error
+
+	dials dialLog // shared by all clients that Dial returns
 }
 
+// Add adds the connection and security flags to cmd.
 func (f *Brokers) Add(cmd *cobra.Command) {
 	brokers := DefaultBrokers
 	if v, set := f.Env.Getenv(BrokersEnv); set && v != "" {
@@ -68,7 +84,8 @@ func (f *Brokers) Add(cmd *cobra.Command) {
 	f.Flags = cmd.Flags()
 }
 
-// ParseSeeds also returns the security protocol that the addresses have as their scheme, or "".
+// ParseSeeds parses a list of bootstrap addresses. It also returns the security protocol that they
+// have as their scheme, or "".
 func ParseSeeds(brokers string) (seeds []string, protocol string, err error) {
 	for _, text := range strings.FieldsFunc(brokers, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
 		seed, err := parseSeed(text)
@@ -107,8 +124,9 @@ func parseSeed(text string) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-// Dial connects to the first of --brokers that answers, and learns there of the others: a client that is given all asks one after
-// the other, and one that takes connections and stands still would keep it until the time is up.
+// Dial returns a client that is bootstrapped from the first broker to respond. A client that is
+// given all the addresses would try them one at a time, and a broker that accepts connections but
+// stalls would use up the timeout.
 func (f *Brokers) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	seeds, _, err := f.Connection()
 	if err != nil {
@@ -129,6 +147,8 @@ func (f *Brokers) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error
 	return client, err
 }
 
+// DialAny is like Dial for the given addresses, and shows no progress. The connection must have
+// been resolved.
 func (f *Brokers) DialAny(ctx context.Context, seeds []string, opts []kgo.Opt) (*kgo.Client, error) {
 	if len(seeds) == 1 {
 		return f.dialOne(ctx, seeds[0], opts...)
@@ -148,8 +168,8 @@ func (f *Brokers) DialAny(ctx context.Context, seeds []string, opts []kgo.Opt) (
 	return f.dialOne(ctx, seed, opts...)
 }
 
-// dialOne connects to a broker and hears it answer, so that what is wrong with an address
-// is said once and clearly, and not met as a time-out later.
+// dialOne connects to a broker and waits for a response, so that a wrong address is reported once
+// and clearly instead of as a timeout later.
 func (f *Brokers) dialOne(ctx context.Context, seed string, opts ...kgo.Opt) (*kgo.Client, error) {
 	opts = append([]kgo.Opt{
 		kgo.SeedBrokers(seed), kgo.ClientID("moldau"), kgo.SoftwareNameAndVersion("moldau", softwareVersion(f.Env.Version)),
@@ -172,7 +192,7 @@ func (f *Brokers) dialOne(ctx context.Context, seed string, opts ...kgo.Opt) (*k
 	return client, nil
 }
 
-// Ping hears any broker answer that the client knows.
+// Ping returns nil as soon as any broker that the client knows responds.
 func (f *Brokers) Ping(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
@@ -184,7 +204,7 @@ func (f *Brokers) Ping(ctx context.Context, client *kgo.Client) error {
 	return err
 }
 
-// softwareVersion makes a version that a broker takes as one (KIP-511).
+// softwareVersion converts v to the characters that a broker accepts in a client version (KIP-511).
 func softwareVersion(v string) string {
 	v = strings.Map(func(r rune) rune {
 		if r == '-' || r == '.' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' {
@@ -198,6 +218,7 @@ func softwareVersion(v string) string {
 	return v
 }
 
+// Unreachable explains err, a failure to reach the brokers at where, and names the next step.
 func (f *Brokers) Unreachable(where string, err error) error {
 	_, wrongPort := errors.AsType[*wrongPortError](err)
 	listener, handshake := "without TLS", explainTLS(where, err)
@@ -219,7 +240,8 @@ func (f *Brokers) Unreachable(where string, err error) error {
 	return fmt.Errorf("cannot reach a broker at %s: %w; name another with --brokers", where, err)
 }
 
-// WithSeed runs do with a client. broker asks the one that has answered, and the client's Broker the others.
+// WithSeed runs do with a new client, for up to --timeout. broker sends requests to the bootstrap
+// broker that responded; client.Broker reaches the others.
 func (f *Brokers) WithSeed(ctx context.Context, do func(ctx context.Context, client *kgo.Client, broker kmsg.Requestor) error) error {
 	client, err := f.Dial(ctx)
 	if err != nil {
@@ -231,10 +253,11 @@ func (f *Brokers) WithSeed(ctx context.Context, do func(ctx context.Context, cli
 	return do(ctx, client, client.SeedBrokers()[0])
 }
 
-// ResponseGrace is how much longer than a broker may take over a request its answer is waited for: where it gives up it says why.
+// ResponseGrace is how long a client waits beyond the timeout of its request. A broker that gives
+// up then has the time to respond with the cause.
 const ResponseGrace = 2 * time.Second
 
-// WithAdmin runs do with a client for administration.
+// WithAdmin runs do with a new admin client, as Administer does.
 func (f *Brokers) WithAdmin(ctx context.Context, do func(ctx context.Context, adm *kadm.Client) error) error {
 	client, err := f.Dial(ctx)
 	if err != nil {
@@ -244,7 +267,8 @@ func (f *Brokers) WithAdmin(ctx context.Context, do func(ctx context.Context, ad
 	return f.Administer(ctx, client, do)
 }
 
-// Administer is admin with a client that is there.
+// Administer runs do with an admin client on top of client, for up to --timeout plus ResponseGrace.
+// An error also lists the advertised addresses that could not be reached.
 func (f *Brokers) Administer(ctx context.Context, client *kgo.Client, do func(ctx context.Context, adm *kadm.Client) error) error {
 	asking, cancel := context.WithTimeout(ctx, f.Timeout+ResponseGrace)
 	defer cancel()
@@ -260,7 +284,7 @@ func (f *Brokers) Administer(ctx context.Context, client *kgo.Client, do func(ct
 	return err
 }
 
-// WithClient runs do with a client, for up to --timeout.
+// WithClient runs do with a new client, with the timeout and the errors of Administer.
 func (f *Brokers) WithClient(ctx context.Context, do func(context.Context, *kgo.Client) error) error {
 	client, err := f.Dial(ctx)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 // CompletionTimeout bounds the wait for a broker while a shell waits for completions.
 const CompletionTimeout = time.Second
 
-// CompleteWith offers the names that list returns, except those that are typed already. A name that a
-// terminal would act on is left out, because the shell inserts it as it is.
+// CompleteWith offers the names that list returns, except those that are already typed. Names with
+// characters that a terminal would act on are left out, because the shell inserts them unescaped.
 func (f *Brokers) CompleteWith(list func(context.Context, *kgo.Client) ([]string, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		f.Timeout, f.SecurityFlags.NoPrompt = CompletionTimeout, true
@@ -35,13 +35,14 @@ func (f *Brokers) CompleteWith(list func(context.Context, *kgo.Client) ([]string
 	}
 }
 
-// Complete is CompleteWith for a list that kadm can make.
+// Complete is like CompleteWith, for a list that needs an admin client.
 func (f *Brokers) Complete(list func(context.Context, *kadm.Client) ([]string, error)) cobra.CompletionFunc {
 	return f.CompleteWith(func(ctx context.Context, client *kgo.Client) ([]string, error) {
 		return list(ctx, kadm.NewClient(client))
 	})
 }
 
+// CompleteTopics offers the names of topics.
 func (f *Brokers) CompleteTopics(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	return f.Complete(func(ctx context.Context, admin *kadm.Client) ([]string, error) {
 		topics, err := admin.ListTopics(ctx)
@@ -49,6 +50,7 @@ func (f *Brokers) CompleteTopics(cmd *cobra.Command, args []string, typed string
 	})(cmd, args, typed)
 }
 
+// CompleteGroups offers the names of groups.
 func (f *Brokers) CompleteGroups(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	return f.Complete(func(ctx context.Context, admin *kadm.Client) ([]string, error) {
 		groups, err := admin.ListGroups(ctx)
@@ -56,6 +58,7 @@ func (f *Brokers) CompleteGroups(cmd *cobra.Command, args []string, typed string
 	})(cmd, args, typed)
 }
 
+// CompleteQueues offers the names of share groups.
 func (f *Brokers) CompleteQueues(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	return f.Complete(func(ctx context.Context, adm *kadm.Client) ([]string, error) {
 		groups, err := adm.ListGroupsByType(ctx, []string{"share"})

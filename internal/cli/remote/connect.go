@@ -25,6 +25,7 @@ const (
 	restConflictWait = 250 * time.Millisecond
 )
 
+// ConnectService describes a Connect worker.
 var ConnectService = Service{
 	Noun: "worker", starter: "moldau connect worker", flag: "url", env: ConnectURLEnv, port: DevConnectPort,
 	ofContext: func(c Context) string { return c.ConnectURL }, ContextFlag: "connect-url",
@@ -41,17 +42,20 @@ type ResponseError struct {
 
 func (e *ResponseError) Error() string { return e.Message }
 
+// HasStatus reports whether err is a ResponseError with the given HTTP status.
 func HasStatus(err error, status int) bool {
 	e, ok := errors.AsType[*ResponseError](err)
 	return ok && e.Code == status
 }
 
-// IsWorkerRebalancing reports whether Kafka's worker has rejected a request only for the moment.
+// IsWorkerRebalancing reports whether Kafka's worker has rejected a request because of a rebalance,
+// so that the request can be retried.
 func IsWorkerRebalancing(err error) bool {
 	return HasStatus(err, http.StatusConflict) && !strings.Contains(err.Error(), "already exists")
 }
 
-// Call sends body, unless it is nil, and decodes the response into result, unless that is nil.
+// Call sends a request to a Connect worker, with body as JSON unless it is nil, and decodes the
+// response into result unless that is nil. It logs in if the worker requires it.
 func (f *REST) Call(ctx context.Context, method, path string, body, result any) error {
 	err := f.resolve()
 	var payload []byte

@@ -12,13 +12,14 @@ import (
 // ConnectorsFlag names the Connect worker whose connectors doctor and cluster health check.
 type ConnectorsFlag struct{ url string }
 
+// Add adds --connect-url to cmd.
 func (c *ConnectorsFlag) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.url, "connect-url", "", "also check the connectors of this Connect worker (default $"+ConnectURLEnv+", or the context's; otherwise none)")
 	_ = cmd.RegisterFlagCompletionFunc("connect-url", cobra.NoFileCompletions)
 }
 
-// Reader returns what asks the worker, or nil if none is named: the default address of moldau
-// connect may belong to another cluster. The brokers must have been resolved.
+// Reader returns a function that fetches the worker's connectors, or nil if no worker is named: the
+// default address of moldau connect may belong to another cluster. brokers must have been resolved.
 func (c *ConnectorsFlag) Reader(brokers *Brokers) func(context.Context) (admin.Connectors, error) {
 	fromEnv, _ := brokers.Env.Getenv(ConnectURLEnv)
 	if c.url == "" && brokers.connectURL == "" && (fromEnv == "" || brokers.SecurityFlags.noEnv) {

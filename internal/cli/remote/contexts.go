@@ -32,10 +32,10 @@ type ContextsFile struct {
 	Contexts map[string]Context `json:"contexts"`
 
 	path    string // "" if the environment names no directory for it
-	exposed bool   // others than its owner can read it
+	exposed bool   // users other than its owner can read it
 }
 
-// A Context says how to connect to one cluster.
+// A Context holds the addresses and the credentials of one cluster.
 type Context struct {
 	Brokers     []string           `json:"brokers"`
 	Settings    clientsec.Settings `json:"settings,omitempty"`
@@ -62,10 +62,10 @@ func contextsPath(env *command.Env) string {
 	return filepath.Join(dir, below, "moldau", "contexts.json")
 }
 
-// LoadContexts reads the file. A user without one has no contexts.
+// LoadContexts reads the user's file of contexts. If there is none, the result is empty.
 func LoadContexts(env *command.Env) (*ContextsFile, error) {
 	file := &ContextsFile{Version: contextsVersion, path: contextsPath(env)}
-	// Stat fails too for a home directory that is no directory or is closed to this user, as for a service.
+	// Stat also fails if the home directory is not a directory or is inaccessible, as for a service.
 	info, err := os.Stat(file.path)
 	if err != nil {
 		return file, nil
@@ -87,8 +87,10 @@ func LoadContexts(env *command.Env) (*ContextsFile, error) {
 	return file, nil
 }
 
+// Names returns the names of the contexts, sorted.
 func (f *ContextsFile) Names() []string { return slices.Sorted(maps.Keys(f.Contexts)) }
 
+// Find returns the context with the given name.
 func (f *ContextsFile) Find(name string) (Context, error) {
 	c, ok := f.Contexts[name]
 	if !ok {
@@ -147,8 +149,10 @@ func ReplacePrivateFile(path string, content []byte) error {
 	return os.Rename(temp.Name(), path)
 }
 
+// ContextEnv is the variable that stands in for --context.
 const ContextEnv = "MOLDAU_CONTEXT"
 
+// CompleteContexts offers the names of the user's contexts.
 func CompleteContexts(env *command.Env) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		var offered []string

@@ -10,10 +10,14 @@ import (
 	"github.com/moldau/moldau/internal/cli/command"
 )
 
+// DevHost is the address that all servers of moldau dev listen on.
 const DevHost = "127.0.0.1"
 
+// DevAddress returns the HOST:PORT of a server of moldau dev.
 func DevAddress(port int) string { return net.JoinHostPort(DevHost, strconv.Itoa(port)) }
 
+// isDevCluster reports whether seeds look like the brokers of moldau dev: all are on this machine,
+// and one has the default port.
 func isDevCluster(seeds []string) bool {
 	found := false
 	for _, seed := range seeds {

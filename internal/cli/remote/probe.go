@@ -23,7 +23,7 @@ const (
 	probeTimeout = 5 * time.Second
 )
 
-// A wrongPortError says that a server at a broker's address speaks another protocol.
+// A wrongPortError reports that the server at a broker's address speaks another protocol.
 type wrongPortError struct{ address, protocol string }
 
 func (e *wrongPortError) Error() string {
@@ -33,8 +33,8 @@ func (e *wrongPortError) Error() string {
 	return fmt.Sprintf("%s speaks HTTP, not the Kafka protocol; name the Kafka port, usually %s, with --brokers", e.address, defaultPort)
 }
 
-// greet is ping for a new client. If seed fails or stays silent, it finds out whether that is because
-// it is an HTTP or TLS port. A broker that responds in time is never probed.
+// greet pings the bootstrap broker of a new client. If seed fails or stays silent, it checks
+// whether that is an HTTP or TLS port. A broker that responds in time is never probed.
 func (f *Brokers) greet(ctx context.Context, client *kgo.Client, seed string) error {
 	if f.security.TLS() {
 		err := f.Ping(ctx, client)
@@ -65,8 +65,8 @@ func (f *Brokers) greet(ctx context.Context, client *kgo.Client, seed string) er
 	return err
 }
 
-// probe begins a TLS handshake, which tells both protocols apart: a TLS server takes part, and an HTTP
-// server responds with "400 Bad Request". It returns nil for any other outcome.
+// probe begins a TLS handshake, which distinguishes the two protocols: a TLS server takes part, and
+// an HTTP server responds with "400 Bad Request". It returns nil for any other outcome.
 func probe(ctx context.Context, env *command.Env, address string) *wrongPortError {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

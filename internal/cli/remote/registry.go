@@ -23,6 +23,7 @@ const (
 	DevRegistryPort = 8081
 )
 
+// RegistryService describes a schema registry.
 var RegistryService = Service{
 	Noun: "registry", starter: "moldau registry serve", flag: "registry", env: RegistryURLEnv, port: DevRegistryPort,
 	ofContext: func(c Context) string { return c.RegistryURL }, ContextFlag: "registry-url",
@@ -34,9 +35,12 @@ func AddRegistryFlag(cmd *cobra.Command, value *string) {
 	_ = cmd.RegisterFlagCompletionFunc("registry", cobra.NoFileCompletions)
 }
 
-// Registry returns a client of the registry that belongs to these brokers, or nil if none is known. named
-// is false for the default. That is the registry of moldau dev, and another cluster's ids mean something
-// else there, so it goes only with that command's address.
+// Registry returns a client of the registry that belongs to these brokers, or nil if none is known.
+// flag is the value of --registry.
+//
+// named is false if the client is for the default registry, that of moldau dev. Schema ids of
+// another cluster mean other schemas there, so the default applies only to the brokers of moldau
+// dev.
 func (f *Brokers) Registry(flag string) (client *sr.Client, named bool, err error) {
 	seeds, err := f.Seeds()
 	if err != nil {
@@ -58,6 +62,8 @@ func (f *Brokers) Registry(flag string) (client *sr.Client, named bool, err erro
 	return client, named, err
 }
 
+// NoRegistryError returns the usage error for a flag, named by what, that needs a registry when
+// none is known.
 func NoRegistryError(what string) error {
 	return command.Advisedf("%s needs the schema registry of these brokers; name it with --registry, $%s or moldau ctx add --registry-url", what, RegistryURLEnv)
 }
@@ -76,13 +82,15 @@ func newRegistryClient(f *REST, base *url.URL) (*sr.Client, error) {
 	return sr.NewClient(sr.URLs(public.String()), sr.HTTPClient(&http.Client{Transport: &registryTransport{flags: f}}))
 }
 
-// A registryTransport sends the requests of a registry client as REST does those to a worker.
+// A registryTransport sends the requests of a registry client with the TLS settings, login and
+// error messages of a REST.
 type registryTransport struct {
 	mu    sync.Mutex // one request at a time, since each may log in
 	flags *REST
 }
 
-// A TransportError is a complete message, which the client wraps in its own.
+// A TransportError is a failure to get a valid response from a registry. Its message is complete,
+// but the registry client wraps it in its own; see PlainRegistryError.
 type TransportError struct{ error }
 
 func (e TransportError) Unwrap() error { return e.error }
@@ -140,7 +148,8 @@ func (t *registryTransport) exchange(req *http.Request, payload []byte) (*http.R
 	return resp, nil
 }
 
-// PlainRegistryError drops what the client has added to an error of the transport.
+// PlainRegistryError removes what the registry client has added to a TransportError. It returns
+// other errors unchanged.
 func PlainRegistryError(err error) error {
 	if plain, ok := errors.AsType[TransportError](err); ok {
 		return plain.error
@@ -148,6 +157,7 @@ func PlainRegistryError(err error) error {
 	return err
 }
 
+// HasRegistryStatus reports whether err is a registry's response with the given HTTP status.
 func HasRegistryStatus(err error, status int) bool {
 	e, ok := errors.AsType[*sr.ResponseError](err)
 	return ok && e.StatusCode == status

@@ -30,31 +30,35 @@ const (
 
 // A Service is a kind of HTTP server that belongs to a cluster.
 type Service struct {
-	Noun      string // for one server, in messages
-	starter   string // the command that starts one
-	flag, env string // that name its URL
-	port      int    // in moldau dev
-	ofContext func(Context) string
-	// ContextFlag is the flag of ctx add that names its URL.
-	ContextFlag string
+	Noun        string // what messages call one server
+	ContextFlag string // the flag of ctx add that sets its URL
+
+	starter   string               // the command that starts one
+	flag, env string               // the flag and the variable that set its URL
+	port      int                  // its port in moldau dev
+	ofContext func(Context) string // returns its URL in a context
 }
 
-// REST are the flags of every command that is a client of a Service.
+// REST connects a command to a Service over HTTP. Like Brokers, it resolves the URL and the
+// credentials at first use, from flags, environment variables and contexts. Credentials are sent
+// only after the server has asked for them. A REST is not safe for concurrent use.
 type REST struct {
-	Env      *command.Env
-	service  Service
-	url      string
-	Timeout  time.Duration
-	context  string
-	secFlags SecurityFlags
-	// brokers is set if the command is also a client of brokers, whose flags these are.
-	brokers *Brokers
+	Env *command.Env
+	// Timeout bounds the wait for one response.
+	Timeout time.Duration
 
-	server        *url.URL // set by resolve, with settings
-	settings      clientsec.Settings
-	authorization string // set once the server has asked for a login
+	service  Service
+	url      string // the value of the service's flag
+	context  string // the value of --context
+	secFlags SecurityFlags
+	brokers  *Brokers // nil unless the command is also a client of brokers
+
+	server        *url.URL           // set by resolve
+	settings      clientsec.Settings // set by resolve
+	authorization string             // set once the server has asked for a login
 }
 
+// Add adds the URL, timeout and security flags of a client of s to cmd.
 func (f *REST) Add(cmd *cobra.Command, s Service) {
 	f.service = s
 	// The variable is not the flag's default, which --help would print with any password in it.
@@ -76,8 +80,8 @@ func IsDefaultURL(env *command.Env, s Service, url string, brokers []string) boo
 	return url == s.devURL() && isDevCluster(brokers) && IsDefaultTarget(env, strings.Join(brokers, ","))
 }
 
-// urlText returns the first URL that is set, in the order that holds for brokers. The default is the
-// server of moldau dev, so it does not apply if the brokers of another cluster are named.
+// urlText returns the first URL that is set, with the same precedence as for brokers. The default
+// is the server of moldau dev, so it does not apply if the brokers of another cluster are named.
 func (f *REST) urlText(c Context) (string, error) {
 	s := f.service
 	fromEnv, _ := f.Env.Getenv(s.env)
@@ -159,7 +163,7 @@ func (f *REST) unreachable(where, method string, err error) error {
 	}
 }
 
-// Complete is Brokers.CompleteWith for names that the server knows.
+// Complete is like Brokers.CompleteWith, for names that the server lists.
 func (f *REST) Complete(list func(context.Context) ([]string, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		f.Timeout, f.secFlags.NoPrompt = CompletionTimeout, true

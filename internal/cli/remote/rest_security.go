@@ -11,9 +11,9 @@ import (
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
-// resolve finds the server's URL and the settings for it, once. A context that no flag names gives its
-// credentials only to its own server: the one that it names or, if its brokers are on this machine,
-// one that is too.
+// resolve determines the server's URL and its settings, once. A context that is not named by a flag
+// supplies credentials only to its own server: either the one that it names, or a local one if all
+// of its brokers are local too.
 func (f *REST) resolve() error {
 	if f.server != nil {
 		return nil

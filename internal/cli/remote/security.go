@@ -56,7 +56,7 @@ func SecurityFlagNames() []string {
 	return names
 }
 
-// SecurityFlags say how a command protects its connections and who it logs in as.
+// SecurityFlags holds the flags that set up TLS and the login of a client.
 type SecurityFlags struct {
 	env   *command.Env
 	flags *pflag.FlagSet
@@ -65,6 +65,7 @@ type SecurityFlags struct {
 	NoPrompt bool
 }
 
+// Add adds the security flags to cmd.
 func (f *SecurityFlags) Add(env *command.Env, cmd *cobra.Command) {
 	f.env, f.flags = env, cmd.Flags()
 	f.flags.String(CommandConfigFlag, "", "Kafka client.properties `file` with security settings and, optionally, the brokers ($"+FlagEnv(CommandConfigFlag)+")")
@@ -84,7 +85,7 @@ func (f *SecurityFlags) getenv(name string) string {
 	return value
 }
 
-// value returns what a flag or else its variable says.
+// value returns the value of a flag, or of its variable if the flag is not given.
 func (f *SecurityFlags) value(flag string) string {
 	if f.flags.Changed(flag) {
 		return f.flags.Lookup(flag).Value.String()
@@ -92,7 +93,8 @@ func (f *SecurityFlags) value(flag string) string {
 	return f.getenv(FlagEnv(flag))
 }
 
-// check rejects a flag that is empty, as from an unset shell variable, and would so turn something off.
+// check rejects an empty flag value, which may come from an unset shell variable and would silently
+// turn a setting off.
 func (f *SecurityFlags) check() error {
 	for _, name := range SecurityFlagNames() {
 		if f.flags.Changed(name) && f.value(name) == "" {
@@ -131,8 +133,8 @@ func (f *SecurityFlags) commandConfig() (*Context, error) {
 	return c, nil
 }
 
-// Settings returns base with the flags and the environment laid over it. scheme is the protocol in
-// the brokers' addresses, if any. Each of the three can turn TLS or SASL on, and none turns it off.
+// Settings returns base, overridden by the flags and the environment. scheme is the protocol in the
+// brokers' addresses, if any. Each of these sources can turn TLS or SASL on, and none turns it off.
 func (f *SecurityFlags) Settings(base clientsec.Settings, scheme string) (clientsec.Settings, error) {
 	own := f.ownSettings()
 	if own[clientsec.Username] == "" && own[clientsec.PasswordFile] != "" {
@@ -180,8 +182,8 @@ func (f *SecurityFlags) ownSettings() clientsec.Settings {
 	return own
 }
 
-// AddPassword completes settings that have a user and no password, from the environment or a prompt.
-// It reports whether they lack nothing then.
+// AddPassword adds a password, from the environment or a prompt, to settings that have a user but
+// no credentials. It reports whether the settings are then complete.
 func (f *SecurityFlags) AddPassword(s clientsec.Settings) (complete bool, err error) {
 	user := s[clientsec.Username]
 	if user == "" || !strings.HasPrefix(s[clientsec.Protocol], "SASL") ||
@@ -198,7 +200,7 @@ func (f *SecurityFlags) AddPassword(s clientsec.Settings) (complete bool, err er
 	return password != "", err
 }
 
-// Security returns what the settings describe, after completing them with the password.
+// Security builds the TLS and SASL configuration from s, after adding the password.
 func (f *SecurityFlags) Security(s clientsec.Settings) (*clientsec.Security, error) {
 	if strings.HasPrefix(s[clientsec.Protocol], "SASL") && !HasLogin(s) {
 		return nil, command.Advisedf("%s needs credentials; %s", s[clientsec.Protocol], loginAdvice)
@@ -218,12 +220,14 @@ func (f *SecurityFlags) Security(s clientsec.Settings) (*clientsec.Security, err
 	return security, nil
 }
 
+// HasLogin reports whether s names a user or a token.
 func HasLogin(s clientsec.Settings) bool {
 	return s[clientsec.Username]+s[clientsec.JAASConfig]+s[clientsec.Token]+s[clientsec.TokenURL] != ""
 }
 
-// PasswordMechanisms returns what a visitor's password is tried with. PLAIN shows it to the network,
-// so without TLS it has to be asked for.
+// PasswordMechanisms returns the SASL mechanisms with which an HTTP server checks its users'
+// passwords against the brokers. PLAIN exposes the password, so without TLS it is included only if
+// it is named.
 func PasswordMechanisms(named string, useTLS bool) []string {
 	switch scram := []string{clientsec.Scram512, clientsec.Scram256}; {
 	case strings.EqualFold(named, clientsec.OAuthBearer):

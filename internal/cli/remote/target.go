@@ -30,15 +30,16 @@ func (f *Brokers) Connection() ([]string, *clientsec.Security, error) {
 
 // Seeds returns the addresses of the brokers.
 func (f *Brokers) Seeds() ([]string, error) {
-	if f.resolve.Do(func() { f.resolveErr = f.applyTarget() }); f.resolveErr != nil {
+	f.resolve.Do(func() { f.resolveErr = f.applyTarget() })
+	if f.resolveErr != nil {
 		return nil, f.resolveErr
 	}
 	seeds, _, err := ParseSeeds(f.Addrs)
 	return seeds, err
 }
 
-// applyTarget sets brokers and settings. A file of --command-config takes the place of a context.
-// Brokers from a flag or the environment get the credentials of a context only if a flag names it.
+// applyTarget sets Addrs and Settings. A file of --command-config takes the place of a context.
+// Brokers from a flag or the environment get a context's credentials only if a flag names it.
 func (f *Brokers) applyTarget() error {
 	if f.Flags == nil {
 		return nil
@@ -60,8 +61,9 @@ func (f *Brokers) applyTarget() error {
 	return err
 }
 
-// Base returns the file of --command-config or else the context that applies, with the name of the
-// latter. The contexts are read only if a flag names one, or if orDefault allows the default.
+// Base returns the settings that flags override: the file of --command-config, or else the context
+// that applies, with that context's name. The contexts are read only if a flag names one, or if
+// orDefault allows the default context.
 func (f *SecurityFlags) Base(context string, orDefault bool) (c Context, name string, err error) {
 	switch f.noEnv = f.flags.Changed("context") || f.flags.Changed(CommandConfigFlag); {
 	case context == "" && f.flags.Changed("context"): // as from an unset shell variable

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/serde"
 )
 
+// NewCommand returns the command moldau schema.
 func NewCommand(env *command.Env) *cobra.Command {
 	cmd := command.Group("schema", "List, register, check and compare the schemas of a registry",
 		schemaList(env), schemaGet(env), schemaPut(env), schemaCheckCommand(env), schemaDiff(env), schemaRemove(env), schemaCompat(env))
@@ -230,7 +231,8 @@ func schemaPut(env *command.Env) *cobra.Command {
 	return orFiles(cmd)
 }
 
-// Register looks first, so that a schema that is there needs no right to write.
+// Register adds a schema to a subject. It looks the schema up first, so one that is already
+// registered needs no write permission.
 func Register(ctx context.Context, client *sr.Client, subject string, file File, references []sr.SchemaReference) (StoredSchema, error) {
 	if err := checkSubject(subject); err != nil {
 		return StoredSchema{}, err

@@ -35,6 +35,7 @@ type registryServeFlags struct {
 	login  bool
 }
 
+// NewRegistryCommand returns the command moldau registry.
 func NewRegistryCommand(env *command.Env) *cobra.Command {
 	return command.Group("registry", "Run a schema registry", registryServe(env))
 }

@@ -49,6 +49,7 @@ func cutVersion(arg string) (subject, version string) {
 	return strings.TrimSuffix(arg, ":"+version), version
 }
 
+// ParseSubjectVersion parses SUBJECT[:VERSION]. The default version is the latest.
 func ParseSubjectVersion(arg string) (SubjectVersion, error) {
 	subject, version := cutVersion(arg)
 	if version == "" || version == "latest" {
@@ -69,6 +70,7 @@ func checkSubject(subject string) error {
 	return nil
 }
 
+// Fetch returns the schema of this version.
 func (v SubjectVersion) Fetch(ctx context.Context, client *sr.Client) (sr.SubjectSchema, error) {
 	found, err := client.SchemaByVersion(ctx, v.Subject, v.Version)
 	if err == nil {
@@ -105,6 +107,8 @@ func checkContext(ctx context.Context, client *sr.Client, subject string, found 
 	return &sr.ResponseError{StatusCode: http.StatusNotFound, ErrorCode: code, Message: fmt.Sprintf("only subject %q has that schema", found.Subject)}
 }
 
+// Explain replaces a registry's error for a missing subject or version with one that names the next
+// step.
 func (v SubjectVersion) Explain(err error) error {
 	switch {
 	case hasRegistryCode(err, codeNoSubject) && hasSchemaExtension(v.Subject):

@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/acl"
 )
 
+// NewACLCommand returns the command moldau acl.
 func NewACLCommand(env *command.Env) *cobra.Command {
 	return command.Group("acl", "Manage who may do what", aclList(env), aclGrant(env), aclRevoke(env), aclWhy(env))
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewQuotaCommand returns the command moldau quota.
 func NewQuotaCommand(env *command.Env) *cobra.Command {
 	return command.Group("quota", "Limit the traffic of users, clients and addresses", quotaList(env), quotaSet(env), quotaRemove(env))
 }
@@ -25,7 +26,7 @@ func NewQuotaCommand(env *command.Env) *cobra.Command {
 // entityKinds are the parts of a quota's entity, with the flags that kafka-configs has for them.
 var entityKinds = [...]struct{ flag, kind, noun string }{{"user", "user", "user"}, {"client", "client-id", "client id"}, {"ip", "ip", "IP address"}}
 
-// quotaFlags are those of all quota commands.
+// quotaFlags holds the flags of all quota commands.
 type quotaFlags struct {
 	client   remote.Brokers
 	output   command.OutputFlag

@@ -24,6 +24,7 @@ const scramIterationsMin, scramIterationsMax = 4096, 16384
 const passwordHelp = `The password is asked for at a terminal, or else read from standard input. With --generate, a random
 one is printed to standard output. Only a salted hash is sent to the broker.`
 
+// NewUserCommand returns the command moldau user.
 func NewUserCommand(env *command.Env) *cobra.Command {
 	return command.Group("user", "Manage the users that log in with SCRAM", userList(env), userAdd(env), userPasswd(env), userRemove(env))
 }
@@ -64,7 +65,7 @@ func mechanismsText(u admin.User) string {
 	return strings.Join(names, ", ")
 }
 
-// passwordFlags are those of the commands that set a password.
+// passwordFlags holds the flags of the commands that set a password.
 type passwordFlags struct {
 	client   remote.Brokers
 	output   command.OutputFlag

@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewCommand returns the command moldau streams.
 func NewCommand(env *command.Env) *cobra.Command {
 	return command.Group("streams", "Manage applications of the Streams library", resetCommand(env))
 }
@@ -164,7 +165,7 @@ func (r *streamsReset) apply(ctx context.Context, client *kgo.Client, adm *kadm.
 	if err := markStreamsReset(ctx, client, r.App); err != nil {
 		return err
 	}
-	// The broker refuses this if an instance has joined since the check.
+	// The broker rejects this if an instance has joined since the check.
 	if _, err := adm.DeleteGroup(ctx, r.App); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return fmt.Errorf("deleting group %q: %w", r.App, err)
 	}

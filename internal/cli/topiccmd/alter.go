@@ -20,7 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/balance"
 )
 
-// alterFlags are those of topic alter.
+// alterFlags holds the flags of topic alter.
 type alterFlags struct {
 	reassign.Flags
 	factor     int16

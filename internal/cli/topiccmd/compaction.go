@@ -8,14 +8,16 @@ import (
 	"github.com/moldau/moldau/internal/cli/configcmd"
 )
 
-// compaction says what compaction does to a topic: what its configs say, for how far it is no client is told.
+// compaction describes how a topic is compacted, according to its configs. Brokers do not report
+// the progress of compaction to clients.
 type compaction struct {
 	Keeps      string `json:"keeps"`
 	Cleaned    string `json:"cleaned_when"`
 	Tombstones string `json:"tombstones"`
 }
 
-// compactionOf returns what applies to a topic with these configs, nil where it is not compacted.
+// compactionOf describes the compaction of a topic with these configs, or returns nil if it is not
+// compacted.
 func compactionOf(configs map[string]string) *compaction {
 	policies := strings.Split(configs["cleanup.policy"], ",")
 	if !slices.Contains(policies, "compact") {

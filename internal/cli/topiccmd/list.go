@@ -28,7 +28,7 @@ type listedTopic struct {
 	SizeBytes  *int64 `json:"size_bytes,omitempty"` // of the leaders' logs; only with --size, and if all are known
 }
 
-// listFlags are those of topic ls.
+// listFlags holds the flags of topic ls.
 type listFlags struct {
 	output         command.OutputFlag
 	internal, size bool

@@ -2,7 +2,7 @@ package topiccmd
 
 import "strconv"
 
-// promise says what an acknowledged record survives at one level of acks.
+// A promise describes the durability of an acknowledged record at one level of acks.
 type promise struct {
 	Acks     string `json:"acks"`
 	Answered string `json:"answered_when"`
@@ -12,8 +12,8 @@ type promise struct {
 // ackDurability is the config that a Moldau broker has and Apache Kafka does not.
 const ackDurability = "ack.durability"
 
-// durability returns what counts of a topic's configs: auto, fsync or os. A broker
-// without ack.durability does what os does.
+// durability returns the effective ack.durability of a topic: auto, fsync or os. A broker without
+// that config behaves as with os.
 func durability(configs map[string]string) string {
 	if configs["flush.messages"] == "1" {
 		return "fsync"
@@ -24,8 +24,8 @@ func durability(configs map[string]string) string {
 	return "os"
 }
 
-// promises returns the rows of the design's table of acknowledgements that apply to a
-// topic with these configs and this many replicas.
+// promises returns the durability guarantees of a topic with these configs and this many replicas,
+// for each level of acks.
 func promises(configs map[string]string, replicas int) []promise {
 	all := promise{Acks: "all"}
 	least, err := strconv.Atoi(configs["min.insync.replicas"])

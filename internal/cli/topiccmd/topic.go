@@ -18,12 +18,13 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewCommand returns the command moldau topic.
 func NewCommand(env *command.Env) *cobra.Command {
 	return command.Group("topic", "List, create, describe, alter, trim, remove and adopt topics",
 		topicList(env), topicCreate(env), topicDescribe(env), topicAlter(env), topicTrim(env), topicRemove(env))
 }
 
-// createFlags are those of topic create.
+// createFlags holds the flags of topic create.
 type createFlags struct {
 	partitions  int32
 	replicas    int16

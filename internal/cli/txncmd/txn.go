@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
+// NewCommand returns the command moldau txn.
 func NewCommand(env *command.Env) *cobra.Command {
 	return command.Group("txn", "List, describe and abort transactions", txnList(env), txnDescribe(env), txnAbort(env))
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // The manifest has a record for each fact, not one for all, so that instances with different
-// topologies cannot overwrite each other's claims. internal/cli reads the same format.
+// topologies cannot overwrite each other's claims. moldau streams reads the same format.
 const (
 	manifestSuffix  = "-streams-manifest"
 	manifestVersion = 1
