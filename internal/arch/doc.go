@@ -1,6 +1,6 @@
 // Package arch holds no code: its tests keep the shape of the project.
 //
-// They fail on a package that is missing from the table in packages_test.go, on an
-// import that the table does not allow, on a file over its length, on a function over
-// its length without a stated reason, and on a package without a doc comment.
+// packages_test.go divides the module into groups, and states what each may import. The tests
+// fail on a package in no group, an import that the table does not allow, a file that is too
+// long, a function that is too long without a stated reason, and a package without a doc comment.
 package arch

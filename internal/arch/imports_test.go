@@ -3,6 +3,8 @@ package arch
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,61 +13,63 @@ import (
 
 const module = "github.com/moldau/moldau/"
 
-// rule says what a package may import. The standard library is always allowed, except "log".
-type rule struct {
-	floor    int      // imports within the module must go to a lower floor
-	peers    []string // or to one of these packages on the same floor
-	internal bool     // whether packages below internal/ may be imported
-
-	restricted bool     // whether imports are further limited to allowed
-	allowed    []string // import paths; those of this module without its name
+// A group is a set of packages that may import each other. The standard library is always
+// allowed, except "log".
+type group struct {
+	name         string
+	packages     []string // directories; one that ends in "/..." includes those below it
+	mayImport    []string // names of other groups
+	standardOnly bool     // whether other modules are forbidden too
 }
 
-// layer is the rule of a package that is built from internal packages.
-func layer(floor int, peers ...string) rule {
-	return rule{floor: floor, peers: peers, internal: true}
+// groupOf returns the group of the package in dir, or nil.
+func groupOf(table []group, dir string) *group {
+	var found *group
+	longest := 0
+	for i, g := range table {
+		for _, pattern := range g.packages {
+			if pattern == dir {
+				return &table[i]
+			}
+			prefix, isTree := strings.CutSuffix(pattern, "...")
+			if isTree && strings.HasPrefix(dir+"/", prefix) && len(prefix) > longest {
+				found = &table[i]
+				longest = len(prefix)
+			}
+		}
+	}
+	return found
 }
 
-// public is the rule of a package that uses Moldau as any other module can: without internal/.
-func public(floor int, peers ...string) rule { return rule{floor: floor, peers: peers} }
-
-// only limits a package to the standard library and the given imports.
-func (r rule) only(imports ...string) rule {
-	r.restricted, r.allowed = true, imports
-	return r
-}
-
-// checkImport returns why the package in dir may not import path, or nil.
-func checkImport(table map[string]rule, dir, path string) error {
-	from := table[dir]
-	to, ours := strings.CutPrefix(path, module)
+// checkImport returns why the package in dir, which has a group, may not import path, or nil.
+func checkImport(table []group, dir, path string) error {
+	from := groupOf(table, dir)
+	target, ours := strings.CutPrefix(path, module)
 	host, _, _ := strings.Cut(path, "/")
 	switch {
 	case path == "log" && strings.HasPrefix(dir, "internal/"):
 		return errors.New("imports the standard log: use log/slog")
 	case !strings.Contains(host, "."):
 		return nil
-	case from.restricted && !slices.Contains(from.allowed, to):
-		return fmt.Errorf("imports %s: it is limited to the standard library and %q", to, from.allowed)
+	case from.standardOnly:
+		return fmt.Errorf("imports %s: %s is limited to the standard library", target, from.name)
 	case !ours:
 		return nil
-	case !from.internal && strings.HasPrefix(to, "internal/"):
-		return fmt.Errorf("imports %s: it may import nothing from internal/", to)
 	}
-	target, listed := table[to]
+	to := groupOf(table, target)
 	switch {
-	case !listed:
-		return fmt.Errorf("imports %s, which is not in the table of packages", to)
-	case target.floor > from.floor, target.floor == from.floor && !slices.Contains(from.peers, to):
-		return fmt.Errorf("(floor %d) imports %s (floor %d): imports go down only", from.floor, to, target.floor)
+	case to == nil:
+		return fmt.Errorf("imports %s, which is in no group", target)
+	case to != from && !slices.Contains(from.mayImport, to.name):
+		return fmt.Errorf("imports %s: %s may not import %s", target, from.name, to.name)
 	}
 	return nil
 }
 
 func TestImportsFollowTheTable(t *testing.T) {
 	for _, s := range sources(t) {
-		if _, listed := packages[s.dir]; !listed {
-			t.Errorf("%s: add %s to the table in internal/arch/packages_test.go", s.path, s.dir)
+		if groupOf(groups, s.dir) == nil {
+			t.Errorf("%s is in no group of internal/arch/packages_test.go", s.path)
 			continue
 		}
 		if s.isTest() {
@@ -76,35 +80,68 @@ func TestImportsFollowTheTable(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := checkImport(packages, s.dir, path); err != nil {
+			if err := checkImport(groups, s.dir, path); err != nil {
 				t.Errorf("%s %v", s.path, err)
 			}
 		}
 	}
 }
 
+func TestGroupsImportOnlyLaterGroups(t *testing.T) {
+	for i, g := range groups {
+		for _, name := range g.mayImport {
+			if !slices.ContainsFunc(groups[i+1:], func(later group) bool { return later.name == name }) {
+				t.Errorf("%s may import %s, which is not listed below it", g.name, name)
+			}
+		}
+	}
+}
+
+// A change to the table must not let a client of the broker depend on the broker's inside.
+func TestOnlyNodesImportTheBroker(t *testing.T) {
+	inside := []string{"broker", "control", "storage"}
+	allowed := append([]string{"cli", "embedded", "tests"}, inside...)
+	for _, g := range groups {
+		for _, name := range g.mayImport {
+			if slices.Contains(inside, name) && !slices.Contains(allowed, g.name) {
+				t.Errorf("%s may import %s; only %q may", g.name, name, allowed)
+			}
+		}
+	}
+}
+
+func TestFoldersStayFew(t *testing.T) {
+	for folder, limit := range map[string]int{"internal": 15, "test": 10} {
+		entries, err := os.ReadDir(filepath.Join("..", "..", folder))
+		if err != nil {
+			t.Fatal(err)
+		}
+		folders := slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() })
+		if len(folders) > limit {
+			t.Errorf("%s/ has %d folders, more than %d: put the new one into a group", folder, len(folders), limit)
+		}
+	}
+}
+
 func TestCheckImport(t *testing.T) {
 	const kgo = "github.com/twmb/franz-go/pkg/kgo"
-	table := map[string]rule{
-		"internal/a": layer(0),
-		"internal/b": layer(0, "internal/a"),
-		"internal/c": layer(1),
-		"library":    public(2),
-		"console":    public(3).only(kgo, "library"),
+	table := []group{
+		{name: "checker", packages: []string{"library/checker"}, standardOnly: true},
+		{name: "library", packages: []string{"library/..."}},
+		{name: "high", packages: []string{"internal/high/..."}, mayImport: []string{"low"}},
+		{name: "low", packages: []string{"internal/low/..."}},
 	}
 	for _, tt := range []struct{ dir, path, want string }{
-		{"internal/c", module + "internal/a", ""},
-		{"internal/b", module + "internal/a", ""},
-		{"internal/a", module + "internal/b", "imports go down only"},
-		{"internal/a", module + "internal/c", "imports go down only"},
-		{"internal/c", module + "internal/unlisted", "not in the table"},
-		{"internal/c", "log", "use log/slog"},
+		{"internal/high", module + "internal/low/a", ""},
+		{"internal/low/a", module + "internal/low/b", ""},
+		{"internal/low/a", module + "internal/high", "low may not import high"},
+		{"internal/high", module + "internal/lower", "in no group"},
+		{"internal/high", "log", "use log/slog"},
 		{"library", kgo, ""},
-		{"library", module + "internal/a", "nothing from internal/"},
-		{"console", "net/http", ""},
-		{"console", kgo, ""},
-		{"console", module + "library", ""},
-		{"console", "github.com/twmb/franz-go/pkg/kadm", "it is limited to"},
+		{"library/part", module + "internal/low", "library may not import low"},
+		{"library/checker", "net/http", ""},
+		{"library/checker", module + "library", "limited to the standard library"},
+		{"library/checker", kgo, "limited to the standard library"},
 	} {
 		err := checkImport(table, tt.dir, tt.path)
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
