@@ -83,6 +83,9 @@ func (p *Partition) isCurrent(v visibleRange) bool {
 func (v visibleRange) find(timestamp int64) (OffsetResult, error) {
 	if timestamp == TimestampEarliest || timestamp == TimestampEarliestLocal {
 		start := v.log.StartOffset()
+		if timestamp == TimestampEarliestLocal {
+			start = v.log.LocalStartOffset()
+		}
 		// There is no epoch if the log has no records.
 		return OffsetResult{Offset: start, Timestamp: -1, Epoch: v.log.EpochAt(start)}, nil
 	}

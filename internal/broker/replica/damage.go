@@ -43,7 +43,7 @@ func (t *Table) Damaged(tp ids.TopicPartition, cause error) {
 			"partition", tp.String(), "cause", cause)
 		return
 	}
-	p.Log().GiveUp(cause)
+	p.Log().TakeOffline(cause)
 	t.reportLost(keyOf(p), tp, cause)
 }
 

@@ -151,7 +151,7 @@ func TestDamagedLogWaitsForItsLeader(t *testing.T) {
 		f.Table = NewTable(Config{Node: self, Logs: f.store, Settings: settings, Assigner: places{}, Followers: &there, Logger: slog.New(slog.DiscardHandler)})
 		f.Apply(metadata.Between(nil, f.image), f.image)
 		if found == "while used" {
-			f.partition("t", 0).Log().GiveUp(segment.ErrCorrupt)
+			f.partition("t", 0).Log().TakeOffline(segment.ErrCorrupt)
 		}
 		for _, leader := range []ids.NodeID{other, ids.NoNode, other} {
 			follow(leader)
@@ -280,7 +280,7 @@ func TestDiskOfADamagedLogGoes(t *testing.T) {
 	}
 	follow()
 	damaged.SetHighWatermark(damaged.EndOffset())
-	damaged.GiveUp(segment.ErrCorrupt)
+	damaged.TakeOffline(segment.ErrCorrupt)
 	dead := f.fs.Inject(vfs.Rule{Path: damaged.DataDir() + "/*", Err: syscall.EIO})
 	if err := f.store.CheckpointHighWatermarks(); err == nil || !f.store.AnyOffline() {
 		t.Fatalf("the disk is dead, and a checkpoint says %v", err)

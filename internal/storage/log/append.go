@@ -1,30 +1,35 @@
 package log
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"math"
-	"path/filepath"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/base/checksum"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// AppendAsLeader appends one batch that record.Validate has accepted, and stamps its base
-// offset and leader epoch in place. The bytes are the caller's again when it returns.
+// Appended is the result of an append.
+type Appended struct {
+	BaseOffset  ids.Offset
+	LastOffset  ids.Offset
+	LogStart    ids.Offset
+	Epoch       ids.LeaderEpoch // of the current leader, even for a duplicate
+	Duplicate   bool            // the batch was already in the log, at these offsets
+	TimestampMs int64           // largest timestamp of the batch
+}
+
+// AppendAsLeader appends one batch that record.Validate has accepted, and sets its base offset and
+// leader epoch in place. It does not retain b, and does not wait for a sync.
 //
-// When it returns an error the log is as it was. One that wraps a Kafka error of the producer's
-// state (45, 47, 48) is the producer's fault; others wrap kerr.KafkaStorageError.
+// After an error the log is unchanged. OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH and
+// INVALID_TXN_STATE are the producer's fault. Storage errors wrap kerr.KafkaStorageError.
 func (l *Log) AppendAsLeader(b record.Batch, epoch ids.LeaderEpoch) (Appended, error) {
 	return l.AppendGuarded(b, epoch, TxnGuard{})
 }
 
-// AppendGuarded is AppendAsLeader for a batch or marker of a transaction, which must also meet the
+// AppendGuarded is AppendAsLeader for a transactional batch or marker, which must also meet the
 // conditions of guard.
 func (l *Log) AppendGuarded(b record.Batch, epoch ids.LeaderEpoch, guard TxnGuard) (Appended, error) {
 	nowMs := time.Now().UnixMilli()
@@ -57,8 +62,10 @@ func (l *Log) AppendGuarded(b record.Batch, epoch ids.LeaderEpoch, guard TxnGuar
 	}
 	b.SetBaseOffset(l.EndOffset())
 	b.SetLeaderEpoch(epoch)
-	if b.Attributes().LogAppendTime() { // it was given before it was this one's turn, and another may have been faster
-		b.RaiseAppendTime(min(l.mu.appendedMs, time.Now().UnixMilli())) // unless the clock was set back
+	if b.Attributes().LogAppendTime() {
+		// The timestamp was assigned before the lock was taken, so a later one may already be in the
+		// log. Keep the timestamps in order, unless the clock was set back.
+		b.RaiseAppendTime(min(l.mu.appendedMs, time.Now().UnixMilli()))
 		l.mu.appendedMs = b.MaxTimestamp()
 	}
 	r := run{bytes: b}
@@ -66,15 +73,22 @@ func (l *Log) AppendGuarded(b record.Batch, epoch ids.LeaderEpoch, guard TxnGuar
 	if err := l.appendRunLocked(&r, nowMs); err != nil {
 		return Appended{}, err
 	}
-	l.tripGuardsLocked(b, guard)
+	l.invalidateGuardsLocked(b, guard)
 	l.requestFlushLocked()
-	return Appended{BaseOffset: b.BaseOffset(), LastOffset: b.LastOffset(), LogStart: l.StartOffset(), Epoch: epoch, TimestampMs: b.MaxTimestamp()}, nil
+	return Appended{
+		BaseOffset:  b.BaseOffset(),
+		LastOffset:  b.LastOffset(),
+		LogStart:    l.StartOffset(),
+		Epoch:       epoch,
+		TimestampMs: b.MaxTimestamp(),
+	}, nil
 }
 
-// AppendAsFollower appends whole batches as their leader wrote them: offsets and epochs stay.
-// They must continue at the log's end, or after a gap that compaction left in the leader's log. sums are of the bytes
-// that the batches came in, nil for none.
-// A disk that runs full may leave the first of the batches appended; EndOffset tells.
+// AppendAsFollower appends whole batches that were fetched from the leader, and keeps their offsets
+// and epochs. They must start at the log end offset, or after a gap that compaction left in the
+// leader's log. sums holds the checksums that were computed as the batches arrived, and may be nil.
+//
+// If the disk fills up, a prefix of the batches may have been appended; see EndOffset.
 func (l *Log) AppendAsFollower(batches []byte, sums *checksum.Sums) (Appended, error) {
 	if err := checkFollowerBatches(batches, sums, l.EndOffset()); err != nil {
 		return Appended{}, fmt.Errorf("appending to %s: %w", l.tp, err)
@@ -104,7 +118,8 @@ func (l *Log) AppendAsFollower(batches []byte, sums *checksum.Sums) (Appended, e
 	return Appended{BaseOffset: first, LastOffset: l.EndOffset() - 1, LogStart: l.StartOffset()}, nil
 }
 
-// checkFollowerBatches refuses bytes that are not whole, undamaged batches with rising offsets from end on.
+// checkFollowerBatches checks that p consists of whole batches with valid checksums, and that their
+// offsets increase from end on.
 func checkFollowerBatches(p []byte, sums *checksum.Sums, end ids.Offset) error {
 	if len(p) == 0 {
 		return fmt.Errorf("%w: there are none", ErrOutOfOrder)
@@ -125,7 +140,7 @@ func checkFollowerBatches(p []byte, sums *checksum.Sums, end ids.Offset) error {
 	return nil
 }
 
-// run is whole batches that go into one segment with one write.
+// run is a sequence of whole batches that are appended to one segment with one write.
 type run struct {
 	bytes        []byte
 	batches      int
@@ -135,14 +150,16 @@ type run struct {
 
 func (r *run) add(b record.Batch) {
 	if r.batches == 0 {
-		r.first, r.maxTimestamp = b.BaseOffset(), b.MaxTimestamp()
+		r.first = b.BaseOffset()
+		r.maxTimestamp = b.MaxTimestamp()
 	}
-	r.last, r.maxTimestamp = b.LastOffset(), max(r.maxTimestamp, b.MaxTimestamp())
+	r.last = b.LastOffset()
+	r.maxTimestamp = max(r.maxTimestamp, b.MaxTimestamp())
 	r.batches++
 }
 
-// cutRunLocked takes from p, checked before, as many batches as the active segment still
-// holds, or a new one would.
+// cutRunLocked returns the longest run at the start of p that fits in the active segment, or else
+// in a new one. p must have been validated.
 func (l *Log) cutRunLocked(p []byte) run {
 	var used int64
 	base := record.Batch(p).BaseOffset()
@@ -165,7 +182,7 @@ func (l *Log) cutRunLocked(p []byte) run {
 	return r
 }
 
-// appendRunLocked makes the run the end of the log, or returns an error and has changed nothing.
+// appendRunLocked writes a run and publishes it. After an error, no part of the run is in the log.
 func (l *Log) appendRunLocked(r *run, nowMs int64) error {
 	seg, err := l.segmentForLocked(r, nowMs)
 	if err != nil {
@@ -182,7 +199,7 @@ func (l *Log) appendRunLocked(r *run, nowMs int64) error {
 	if err := l.writeLocked(seg, r.bytes, pos); err != nil {
 		return err
 	}
-	l.mu.producers.SetTime(nowMs) // a follower does not check
+	l.mu.producers.SetTime(nowMs) // a follower does not call Check, which sets the time
 	for p := r.bytes; len(p) > 0; {
 		b := record.Batch(p[:record.Batch(p).SizeBytes()])
 		seg.IndexBatch(b, pos, l.config.Load().IndexIntervalBytes)
@@ -190,22 +207,23 @@ func (l *Log) appendRunLocked(r *run, nowMs int64) error {
 		p = p[len(b):]
 		pos += int64(len(b))
 	}
-	// An entry that finds no room now is tried again before the next write and the next sync.
-	if err := l.flushAbortedLocked(); err != nil && !exhausted(err) {
+	// If an entry cannot be written for lack of space, the next append or sync retries it.
+	if err := l.flushAbortedLocked(); err != nil && !isExhausted(err) {
 		return l.ioError("appending", err)
 	}
 	seg.dirty = true
-	l.mu.asClosed = false
+	l.mu.cleanOnDisk = false
 	if l.mu.unflushedSince == 0 {
 		l.mu.unflushedSince = nowMs
 	}
-	// In this order: who sees the end finds its place and its bytes.
+	// The end offset is published last, so a reader that sees it also finds the bytes.
 	seg.PublishAppend(r.last+1, pos)
 	l.end.Store(int64(r.last + 1))
 	return nil
 }
 
-// writeLocked writes p at the end of the active segment. A write that fails half way is cut back.
+// writeLocked writes p at the end of the active segment, and removes a partial write after a
+// failure.
 func (l *Log) writeLocked(seg *logSegment, p []byte, pos int64) error {
 	h, err := seg.Open()
 	if err != nil {
@@ -217,13 +235,13 @@ func (l *Log) writeLocked(seg *logSegment, p []byte, pos int64) error {
 	if err == nil {
 		return nil
 	}
-	if cut := h.Truncate(pos); cut != nil && exhausted(err) {
-		err = fmt.Errorf("cutting back a write that failed (%v): %w", err, cut)
+	if cut := h.Truncate(pos); cut != nil && isExhausted(err) {
+		err = fmt.Errorf("truncating after a failed write (%v): %w", err, cut)
 	}
 	return l.ioError("appending", err)
 }
 
-// noteBatchLocked brings what the log knows beside the bytes up to date with a batch that has been written.
+// noteBatchLocked updates the leader epochs and the producer state for a batch that was written.
 func (l *Log) noteBatchLocked(seg *logSegment, b record.Batch) {
 	if l.mu.epochs.Assign(b.LeaderEpoch(), b.BaseOffset()) {
 		l.mu.epochsChanged = true
@@ -232,15 +250,15 @@ func (l *Log) noteBatchLocked(seg *logSegment, b record.Batch) {
 	l.noteProducerLocked(seg, b)
 }
 
-// segmentForLocked returns the segment that the run goes to, rolling to a new one where it must.
+// segmentForLocked returns the segment for a run, and rolls a new one if necessary.
 func (l *Log) segmentForLocked(r *run, nowMs int64) (*logSegment, error) {
 	cfg := l.config.Load()
 	seg := l.active()
 	if seg != nil && !seg.mustRoll(cfg, r, nowMs) {
 		return seg, nil
 	}
-	// A segment begins where the one before it ends, whatever gap the batches have: recovery
-	// knows by that when the end of a segment was lost and the next one was not.
+	// A segment starts where the previous one ends, even if the batches leave a gap. That is how
+	// recovery detects that the end of a segment was lost while the next segment survived.
 	base := l.EndOffset()
 	if r.last-base > math.MaxInt32 {
 		base = r.first
@@ -248,62 +266,12 @@ func (l *Log) segmentForLocked(r *run, nowMs int64) (*logSegment, error) {
 	return l.rollLocked(base, cfg, nowMs)
 }
 
-// Full tells whether appends are refused for want of room.
+// Full reports whether appends are rejected because the disk is full.
 func (l *Log) Full() bool { return l.env.full.Load() }
 
-// requestFlushLocked asks for the sync that flush.messages wants.
+// requestFlushLocked requests a sync if flush.messages has been reached.
 func (l *Log) requestFlushLocked() {
 	if int64(l.EndOffset()-l.mu.syncedEnd) >= l.config.Load().FlushMessages {
 		l.RequestSync()
 	}
-}
-
-// bornLocked makes the partition's directory with its partition.metadata, which the first
-// sync makes durable with the first batch.
-func (l *Log) bornLocked() error {
-	if l.mu.born {
-		return nil
-	}
-	if err := checkNameFree(l.env.fs, l.dir); err != nil {
-		if !l.mu.nameTakenLogged {
-			l.mu.nameTakenLogged = true
-			l.env.logger.Error("cannot write to partition", "partition", l.tp.String(), "cause", err)
-		}
-		return fmt.Errorf("creating the directory of %s: %w: %w", l.tp, kerr.KafkaStorageError, err)
-	}
-	if err := l.env.fs.MkdirAll(l.dir); err != nil {
-		return l.ioError("creating the directory", err)
-	}
-	l.mu.rootDirty, l.mu.namesDirty = true, true
-	if !l.id.IsZero() {
-		if err := l.writeMetadata(); err != nil {
-			return l.ioError("creating the directory", err)
-		}
-		l.mu.metadataDirty = true
-	}
-	l.mu.born = true
-	l.mu.epochsChanged = l.mu.epochs.Latest() != ids.NoLeaderEpoch // of StartEpoch, which the first batch does not change
-	return nil
-}
-
-// writeMetadata writes partition.metadata without waiting for the disk. After a clean stop a part of it would be damage: an error leaves none.
-func (l *Log) writeMetadata() error {
-	path := filepath.Join(l.dir, partitionMetadataFile)
-	f, err := l.env.fs.Create(path)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt(encodePartitionMetadata(l.id), 0)
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, l.removeIfThere(path))
-	}
-	return nil
-}
-
-// removeIfThere removes a file that may be missing.
-func (l *Log) removeIfThere(name string) error {
-	if err := l.env.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("removing %s: %w", name, err)
-	}
-	return nil
 }

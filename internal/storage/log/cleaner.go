@@ -1,30 +1,20 @@
 package log
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
 	"math"
-	"os"
-	"slices"
 	"sync"
 	"time"
-
-	"github.com/moldau/moldau/internal/base/invariant"
-	"github.com/moldau/moldau/internal/storage/compact"
-	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// CleanerConfig is what the broker says of compaction; the names are Kafka's.
+// CleanerConfig holds the broker's configs for the log cleaner. The comments name Kafka's configs.
 type CleanerConfig struct {
 	Enable            bool    // log.cleaner.enable
-	Threads           int     // log.cleaner.threads: logs cleaned at a time
-	DedupeBufferBytes int64   // log.cleaner.dedupe.buffer.size, of all threads: keys that are looked at at once
-	LoadFactor        float64 // log.cleaner.io.buffer.load.factor: how much of it is used
-	IOBufferBytes     int     // log.cleaner.io.buffer.size, of all threads
-	IOBytesPerSecond  float64 // log.cleaner.io.max.bytes.per.second, read and written
+	Threads           int     // log.cleaner.threads: logs that are cleaned concurrently
+	DedupeBufferBytes int64   // log.cleaner.dedupe.buffer.size: the offset maps of all threads
+	LoadFactor        float64 // log.cleaner.io.buffer.load.factor: the load factor of those maps
+	IOBufferBytes     int     // log.cleaner.io.buffer.size: the buffers of all threads
+	IOBytesPerSecond  float64 // log.cleaner.io.max.bytes.per.second: reads plus writes
 	Backoff           time.Duration
 }
 
@@ -42,16 +32,16 @@ func DefaultCleanerConfig() CleanerConfig {
 }
 
 const (
-	// backoffMin keeps housekeeping from looking through the logs all the time.
+	// backoffMin is the minimum interval between two scans for dirty logs.
 	backoffMin = 10 * time.Millisecond
-	// settingsInterval is how soon whoever waits notices that the settings have changed.
+	// settingsInterval is the longest time until a waiting goroutine notices a config change.
 	settingsInterval = time.Second
 )
 
-// ioBufferMin is what a cleaning reads and writes at once at least.
+// ioBufferMin is the minimum size of a cleaning's read and write buffers.
 const ioBufferMin = 4096
 
-// limits is each thread's part.
+// limits returns one thread's share of the buffers.
 func (c *CleanerConfig) limits() cleaningLimits {
 	threads := max(1, c.Threads)
 	return cleaningLimits{
@@ -63,18 +53,25 @@ func (c *CleanerConfig) limits() cleaningLimits {
 
 // logCleaner compacts the logs of a store in the background. Java: LogCleaner, LogCleanerManager.
 //
-// Goroutines: up to log.cleaner.threads while there is a log to clean, none else. Buffers are theirs.
-// Locks: mu, a leaf but for choosing, which looks at logs and so takes their locks.
+// The store's periodic task calls maybeStart, which starts up to log.cleaner.threads workers if
+// logs are due. Each worker repeatedly takes the log with the highest dirty ratio and runs a
+// cleaner on it, and exits when no log is due. Offset maps and buffers belong to one cleaning, so
+// an idle broker spends no goroutines or memory on compaction.
+//
+// Log.cleaning ensures that only one worker cleans a log. A failure affects only that log, unless
+// the disk has failed; see handleFailure.
+//
+// mu is held while a worker chooses a log, which takes the locks of logs. It is a leaf otherwise.
 type logCleaner struct {
-	store *Store
-	ctx   context.Context // ends with the store
-	stop  context.CancelFunc
-	pace  pace
-	last  time.Time // when housekeeping looked through the logs
+	store     *Store
+	ctx       context.Context // cancelled when the store closes
+	stop      context.CancelFunc
+	throttler throttler
+	last      time.Time // of the last scan for dirty logs
 
 	working sync.WaitGroup
 	mu      struct {
-		sync.Mutex // held while one log is chosen: no two workers compare the same logs
+		sync.Mutex // also makes workers choose their logs one at a time
 		workers    int
 	}
 }
@@ -85,14 +82,15 @@ func newLogCleaner(s *Store) *logCleaner {
 	return c
 }
 
-// close stops what is being cleaned.
+// close cancels the running cleanings and waits for the workers.
 func (c *logCleaner) close() {
 	c.stop()
 	c.working.Wait()
 }
 
-// look begins to clean if it is time and a log is dirty enough, and returns when to call it again.
-func (c *logCleaner) look(now time.Time) time.Duration {
+// maybeStart starts workers if the backoff has passed and a log is due. It returns the delay until
+// it should be called again.
+func (c *logCleaner) maybeStart(now time.Time) time.Duration {
 	cfg := c.store.cfg.Cleaner()
 	backoff := max(cfg.Backoff, backoffMin)
 	if left := backoff - now.Sub(c.last); left > 0 {
@@ -116,26 +114,26 @@ func (c *logCleaner) rollOverdue(now time.Time) {
 	}
 }
 
-// begin has as many logs cleaned as are dirty enough, or as there may be threads.
+// begin starts one worker for each log that is due, up to the number of threads.
 func (c *logCleaner) begin(cfg CleanerConfig, now time.Time) {
 	for c.addWorker(cfg.Threads) {
 		w := &cleaningWorker{cleaner: c, cfg: cfg}
-		l, end := w.choose(now)
-		if l == nil {
+		chosen := w.choose(now)
+		if chosen == nil {
 			c.removeWorker()
 			break
 		}
 		c.working.Go(func() {
 			defer c.removeWorker()
-			w.work(l, end)
+			w.work(chosen)
 		})
 	}
 }
 
-func (c *logCleaner) addWorker(most int) bool {
+func (c *logCleaner) addWorker(limit int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.mu.workers >= most {
+	if c.mu.workers >= limit {
 		return false
 	}
 	c.mu.workers++
@@ -148,209 +146,10 @@ func (c *logCleaner) removeWorker() {
 	c.mu.Unlock()
 }
 
-// crowded tells whether more workers are there than there may be.
-func (c *logCleaner) crowded(most int) bool {
+// hasExcessWorkers reports whether there are more workers than the limit, which may have been
+// lowered.
+func (c *logCleaner) hasExcessWorkers(limit int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.mu.workers > most
-}
-
-// cleaningWorker cleans one log after the other until none is dirty enough.
-type cleaningWorker struct {
-	cleaner *logCleaner
-	cfg     CleanerConfig
-	given   map[*Log]bool // up until the next look
-}
-
-// chosenLog is a log whose cleaning has begun.
-type chosenLog struct {
-	log  *Log
-	ctx  context.Context
-	plan compact.Plan
-	why  string
-	end  func()
-}
-
-// candidate is a log that could be cleaned.
-type candidate struct {
-	log   *Log
-	ratio float64
-}
-
-// choose begins the cleaning of the log that is dirtiest by ratio, nil where none is due.
-func (w *cleaningWorker) choose(now time.Time) (*chosenLog, func()) {
-	c := w.cleaner
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var due []candidate
-	for l := range c.store.All() {
-		if !l.config.Load().CompactPolicy || l.uncleanable.Load() || w.given[l] || l.Err() != nil {
-			continue
-		}
-		p, empty, err := l.planCleaning(now)
-		if err != nil {
-			w.giveUp(l, cleaningStats{}, err)
-			continue
-		}
-		if empty {
-			continue
-		}
-		if _, ok := p.Due(l.config.Load().compaction()); ok {
-			due = append(due, candidate{l, p.Ratio()})
-		}
-	}
-	slices.SortFunc(due, func(a, b candidate) int { return cmp.Compare(b.ratio, a.ratio) })
-	for _, d := range due {
-		if chosen := w.begin(d.log, now); chosen != nil {
-			return chosen, chosen.end
-		}
-	}
-	return nil, nil
-}
-
-// begin takes a log, and looks again now that it does not get shorter any more.
-func (w *cleaningWorker) begin(l *Log, now time.Time) *chosenLog {
-	ctx, end, ok := l.beginCleaning(w.cleaner.ctx)
-	if !ok {
-		return nil
-	}
-	if p, empty, err := l.planCleaning(now); err == nil && !empty {
-		if why, due := p.Due(l.config.Load().compaction()); due {
-			return &chosenLog{l, ctx, p, why, end}
-		}
-	}
-	end()
-	return nil
-}
-
-func (w *cleaningWorker) work(chosen *chosenLog, end func()) {
-	for chosen != nil {
-		w.clean(chosen)
-		end()
-		if w.cleaner.ctx.Err() != nil {
-			return
-		}
-		w.cfg = w.cleaner.store.cfg.Cleaner()
-		if !w.cfg.Enable || w.cleaner.crowded(w.cfg.Threads) {
-			return
-		}
-		chosen, end = w.choose(time.Now())
-	}
-}
-
-func (w *cleaningWorker) clean(chosen *chosenLog) {
-	l, s := chosen.log, w.cleaner.store
-	limits := w.cfg.limits()
-	limits.throttle = func(ctx context.Context, n int64) error {
-		return w.cleaner.pace.wait(ctx, n, func() float64 { return s.cfg.Cleaner().IOBytesPerSecond })
-	}
-	limits.freeBytes = func() int64 { return s.freeForCleaning(l) }
-	stats, err := l.clean(chosen.ctx, chosen.plan, &limits)
-	if err != nil {
-		w.giveUp(l, stats, err)
-		return
-	}
-	if err := s.dirOf(l).cleanedOffsets.write(); err != nil && l.Err() == nil {
-		s.cfg.Logger.Warn("checkpoint failed; retrying", "dir", l.root, "file", cleanedCheckpoint, "cause", err)
-	}
-	s.cfg.Logger.Info("log compacted", "partition", l.tp.String(), "why", chosen.why,
-		"dirty_from", stats.from, "dirty_to", stats.to, "keys", stats.keys,
-		"records", stats.records, "records_kept", stats.kept,
-		"bytes", stats.bytesRead, "bytes_kept", stats.bytesWritten, "dirty_bytes", stats.mapBytes,
-		"segments", stats.segments, "segments_kept", stats.made, "took", stats.took.Round(time.Millisecond))
-	if stats.keyless > 0 {
-		s.cfg.Logger.Warn("compaction removed records without a key", "partition", l.tp.String(), "records", stats.keyless)
-	}
-}
-
-// giveUp judges why a cleaning did not end.
-func (w *cleaningWorker) giveUp(l *Log, stats cleaningStats, err error) {
-	if w.given == nil {
-		w.given = make(map[*Log]bool)
-	}
-	w.given[l] = true
-	logger := w.cleaner.store.cfg.Logger
-	switch {
-	case l.Err() != nil: // told when it failed, or it was deleted
-	case errors.Is(err, errCleaningStopped), errors.Is(err, segment.ErrRemoved):
-		logger.Debug("compaction stopped; retrying", "partition", l.tp.String(), "cause", err)
-	case exhausted(err):
-		logger.Warn("compaction ran out of disk space or file descriptors; retrying", "partition", l.tp.String(), "cause", err)
-	case isDiskFault(err):
-		_ = l.ioError("compacting", err) // fails the directory, which tells
-	default:
-		l.uncleanable.Store(true)
-		advice := "Restore its directory from a backup or another replica"
-		if errors.Is(err, errOutgrown) {
-			advice = "No data is lost: copy it to a topic with smaller segment.bytes"
-		}
-		logger.Error("partition cannot be compacted and is skipped until this broker restarts; other partitions are not affected. "+advice,
-			"partition", l.tp.String(), "dir", l.dir, "dirty_from", stats.from, "cause", err)
-		if l.env.damaged != nil && errors.Is(err, segment.ErrCorrupt) {
-			l.env.damaged(l, err)
-		}
-	}
-}
-
-// isDiskFault tells an error of the file system from one about what files hold.
-func isDiskFault(err error) bool {
-	var broken *invariant.Violation
-	if errors.As(err, &broken) || errors.Is(err, segment.ErrCorrupt) {
-		return false
-	}
-	var path *fs.PathError
-	var link *os.LinkError
-	return errors.As(err, &path) || errors.As(err, &link)
-}
-
-// freeForCleaning returns how much a cleaning may write without taking the directory's last room.
-func (s *Store) freeForCleaning(l *Log) int64 {
-	free, _, err := s.cfg.FS.Usage(l.root)
-	if err != nil {
-		return math.MaxInt64 // what is wrong with the disk shows where it is written
-	}
-	return int64(min(free, math.MaxInt64)) - ResumeReserveFactor*max(0, s.cfg.ReservedBytes)
-}
-
-// pace keeps what all cleanings read and write below so many bytes a second.
-type pace struct {
-	mu struct {
-		sync.Mutex           // leaf
-		owed       float64   // bytes that had not had their time at since
-		since      time.Time // of the last change
-	}
-}
-
-// wait returns when n more bytes may have been read or written, by the rate of each moment.
-func (p *pace) wait(ctx context.Context, n int64, bytesPerSecond func() float64) error {
-	if n <= 0 {
-		return ctx.Err()
-	}
-	for more := float64(n); ; more = 0 {
-		rate := bytesPerSecond()
-		if !(rate > 0) || rate >= math.MaxInt64 {
-			return ctx.Err()
-		}
-		owed := p.owe(more, rate)
-		if owed == 0 {
-			return nil
-		}
-		timer := time.NewTimer(time.Duration(min(owed/rate, settingsInterval.Seconds())*float64(time.Second)) + 1)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return fmt.Errorf("%w: %w", errCleaningStopped, ctx.Err())
-		}
-	}
-}
-
-// owe adds to the bytes that have yet to have their time, and returns how many these are now.
-func (p *pace) owe(more, bytesPerSecond float64) float64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := time.Now()
-	p.mu.owed = more + max(0, p.mu.owed-now.Sub(p.mu.since).Seconds()*bytesPerSecond)
-	p.mu.since = now
-	return p.mu.owed
+	return c.mu.workers > limit
 }

@@ -170,7 +170,7 @@ func TestSegmentThatWouldOutgrowItself(t *testing.T) {
 		made := l.newSegment(0)
 		made.SetSize(math.MaxInt32)
 		err := (&cleaner{log: l}).emit(made, nil, kv("k=v"))
-		(&cleaningWorker{cleaner: c.cleaner}).giveUp(l, cleaningStats{}, err)
+		(&cleaningWorker{cleaner: c.cleaner}).handleFailure(l, cleaningStats{}, err)
 		if said := c.said.String(); !strings.Contains(said, "smaller segment.bytes") || strings.Contains(said, "backup") || !l.uncleanable.Load() || l.Err() != nil {
 			t.Errorf("%v; the log: %v\n%s", err, l.Err(), said)
 		}
@@ -351,7 +351,7 @@ func TestCleaningBesideEverythingElse(t *testing.T) {
 		if err := l.AdvanceStart(min(l.HighWatermark(), l.StartOffset()+3)); err != nil {
 			return err
 		}
-		return l.retain(noDelay())
+		return l.deleteOldSegments(noDelay())
 	})
 	loop(func() error {
 		appending.Lock()

@@ -3,107 +3,12 @@ package log
 import (
 	"fmt"
 
-	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/epoch"
-	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/producer"
-	"github.com/moldau/moldau/internal/storage/segment"
-	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// snapshotEveryBytes is how much of a segment a crash may have recovery read again, by header, to
-// know the producers: a checkpoint after so much takes a snapshot.
-const snapshotEveryBytes = 64 << 20
-
-// recoveryPoint returns the offset from which on the log is to be checked after a crash, for its
-// checkpoint. Everything that recovery believes below it is durable first: batches by the syncs
-// before, and now the index entries and leader epochs that belong to them.
-func (l *Log) recoveryPoint() ids.Offset {
-	l.checkpointing.Lock()
-	defer l.checkpointing.Unlock()
-	c, due := l.beginCheckpoint()
-	if due {
-		if err := l.writeCheckpoint(&c); err != nil {
-			_ = l.ioError("checkpointing", err)
-			c.to = 0
-		}
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if due && c.generation == l.truncations.Load() {
-		l.mu.recovery = max(l.mu.recovery, c.to)
-	}
-	return l.mu.recovery
-}
-
-// lastRecoveryPoint returns what recoveryPoint did, or a truncation has left of it, and asks nothing of the disk.
-func (l *Log) lastRecoveryPoint() ids.Offset {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.recovery
-}
-
-// checkpoint is what must be durable before the recovery point may move.
-type checkpoint struct {
-	to         ids.Offset
-	generation uint64
-	epochs     []byte // nil if unchanged
-	active     *logSegment
-}
-
-func (l *Log) beginCheckpoint() (c checkpoint, due bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c.to, c.generation, c.active = l.DurableEnd(), l.truncations.Load(), l.active()
-	if l.Err() != nil || c.active == nil || l.isNobodysLocked() {
-		return c, false
-	}
-	// A segment may have been sealed, its batches synced before, and its indexes not yet.
-	segs := *l.segments.Load()
-	for i := len(segs) - 2; i >= 0 && !segs[i].indexSynced; i-- {
-		c.to = min(c.to, segs[i].Base())
-	}
-	if c.to <= l.mu.recovery {
-		return c, false
-	}
-	if err := c.active.FlushIndexes(); err != nil {
-		return c, false // the next checkpoint will do it
-	}
-	if l.mu.epochsChanged {
-		c.epochs, l.mu.epochsChanged, l.mu.epochsSaved = l.mu.epochs.Encode(), false, true
-	}
-	// The next sync writes the snapshot, once all below it is durable: see mayBeginAt and wasLonger.
-	if size := c.active.Size(); size-c.active.snapshotAt >= snapshotEveryBytes {
-		l.mu.snapshots = append(l.mu.snapshots, l.mu.producers.Snapshot(l.EndOffset()))
-		c.active.snapshotAt = size
-	}
-	return c, true
-}
-
-func (l *Log) writeCheckpoint(c *checkpoint) error {
-	if c.epochs != nil {
-		if err := vfs.ReplaceFile(l.env.fs, l.dir, epoch.CheckpointFile, c.epochs); err != nil {
-			l.mu.Lock()
-			l.mu.epochsChanged = true
-			l.mu.Unlock()
-			return err
-		}
-	}
-	for _, suffix := range []string{segment.IndexSuffix, segment.TimeIndexSuffix} {
-		if err := fileio.SyncFile(l.env.fs, c.active.Path(suffix)); err != nil && !c.active.Removed() {
-			return err
-		}
-	}
-	// An index whose name a crash has taken would be made again, and after a second crash be there
-	// with nothing of it on the disk, while the recovery point says that it can be believed.
-	if err := l.env.fs.SyncDir(l.dir); err != nil {
-		return fmt.Errorf("syncing directory %s: %w", l.dir, err)
-	}
-	return nil
-}
-
-// closeClean makes the log durable so that the next open has nothing to check, and ends it. Nobody
-// may append meanwhile, or truncate: that waits for this, perhaps with a lock held that the hook of OnDurable takes here.
+// closeClean syncs and closes the log, so that the next open needs no recovery. The caller must
+// prevent concurrent appends and truncations. A truncation would wait for this call, possibly while
+// it holds a lock that the OnDurable callback needs.
 func (l *Log) closeClean() error {
 	defer l.pauseCleaning()()
 	if err := l.Err(); err != nil {
@@ -111,8 +16,9 @@ func (l *Log) closeClean() error {
 		return err
 	}
 	var err error
-	if !l.isAsClosed() {
-		if err = l.sealForClose(); err == nil {
+	if !l.isCleanOnDisk() {
+		err = l.sealForClose()
+		if err == nil {
 			_, err = l.syncFiles()
 		}
 		if err == nil {
@@ -126,14 +32,14 @@ func (l *Log) closeClean() error {
 	return nil
 }
 
-// isAsClosed tells whether nothing has happened since a clean open.
-func (l *Log) isAsClosed() bool {
+// isCleanOnDisk reports whether the log is unchanged since it was opened after a clean shutdown.
+func (l *Log) isCleanOnDisk() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.asClosed && !l.mu.epochsChanged && !l.mu.namesDirty
+	return l.mu.cleanOnDisk && !l.mu.epochsChanged && !l.mu.namesDirty
 }
 
-// sealForClose writes what is only in memory: the ends of the indexes and the producers.
+// sealForClose writes the buffered index entries and takes a producer snapshot.
 func (l *Log) sealForClose() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -145,19 +51,21 @@ func (l *Log) sealForClose() error {
 	if err := l.sealLocked(active); err != nil {
 		return err
 	}
-	active.dirty, active.indexDirty = true, true
+	active.dirty = true
+	active.indexDirty = true
 	if len(segs) > 1 || l.mu.producers.Len() > 0 {
-		l.mu.snapshots = []producer.Snapshot{l.mu.producers.Snapshot(l.EndOffset())} // the only one that an open will read
+		// Pending snapshots are dropped, because the next open reads only the newest.
+		l.mu.snapshots = []producer.Snapshot{l.mu.producers.Snapshot(l.EndOffset())}
 	}
 	return nil
 }
 
-// finishClose makes the leader epochs durable, after the batches: a log that has them on the disk counts as synced. Then nothing is
-// left that a crash could have harmed.
+// finishClose writes the leader epochs and moves the recovery point to the end. It must follow the
+// sync of the batches, because a log with checkpointed epochs counts as synced.
 func (l *Log) finishClose() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.active() == nil || l.isNobodysLocked() {
+	if l.active() == nil || l.awaitsTopicIDLocked() {
 		return nil
 	}
 	if l.mu.epochsChanged {
@@ -170,13 +78,14 @@ func (l *Log) finishClose() error {
 	return nil
 }
 
-// closeAbrupt ends the log as a killed process would. Slices that are still held stay readable.
+// closeAbrupt closes the log without writing anything, as if the process was killed. Slices that
+// are still held remain readable.
 func (l *Log) closeAbrupt() {
-	_ = l.fail(errLogGone)
+	_ = l.fail(errLogClosed)
 	l.dropFiles()
 }
 
-// dropFiles gives up the log's open files, before its directory is renamed or removed.
+// dropFiles closes the log's cached files, before its directory is renamed or removed.
 func (l *Log) dropFiles() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

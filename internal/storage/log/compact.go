@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
-	"slices"
 	"syscall"
 	"time"
 
@@ -14,205 +12,67 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/compact"
-	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// errCleaningStopped says that somebody wanted the log more than the cleaner did.
+// errCleaningStopped means that a cleaning was cancelled, for example by a truncation or shutdown.
 var errCleaningStopped = errors.New("the cleaning was stopped")
 
-// errOutgrown says that a segment could not hold what stays. Batches of which a part goes are compressed anew, and a delete horizon makes records longer.
-var errOutgrown = errors.New("it would be larger than a segment can be")
+// errSegmentOverflow means that the retained records do not fit in one segment. They can grow,
+// because partly retained batches are recompressed and a delete horizon makes records longer.
+var errSegmentOverflow = errors.New("they exceed the maximum size of a segment")
 
-// cleaningLimits bounds what one cleaning takes.
+// cleaningLimits limits the resources of one cleaning.
 type cleaningLimits struct {
-	mapBytes  int64   // of the offset map
-	mapLoad   float64 // of its slots
-	ioBytes   int     // read, and written, at once; a larger batch needs its size
+	mapBytes  int64   // size of the offset map
+	mapLoad   float64 // its load factor
+	ioBytes   int     // size of the read and write buffers; a larger batch is handled whole
 	freeBytes func() int64
 	throttle  func(ctx context.Context, bytes int64) error
 }
 
-// cleaningStats is what one cleaning did.
+// cleaningStats describes what one cleaning did.
 type cleaningStats struct {
-	from, to            ids.Offset // the dirty range it has been over
-	segments, made      int
-	bytesRead, mapBytes int64 // of the second reading, and of the first, which fills the map
-	bytesWritten        int64
-	records, kept       int64
-	keyless             int64
-	keys                int
-	took                time.Duration
+	from, to        ids.Offset // the dirty range that it processed
+	segments        int        // read
+	segmentsWritten int
+	mapBytes        int64 // read by the first pass, which fills the offset map
+	bytesRead       int64 // read by the second pass, which rewrites the segments
+	bytesWritten    int64
+	records, kept   int64
+	keyless         int64
+	keys            int
+	took            time.Duration
 }
 
-// beginCleaning lets the caller clean the log, unless somebody else does, or has it truncated or
-// deleted. What it returns ends that; ctx ends when somebody wants the log.
-func (l *Log) beginCleaning(ctx context.Context) (cleaning context.Context, end func(), ok bool) {
-	if !l.cleaning.TryLock() {
-		return nil, nil, false
-	}
-	cleaning, cancel := context.WithCancel(ctx)
-	l.mu.Lock()
-	l.mu.stopCleaning = cancel
-	paused := l.mu.cleanPauses > 0
-	l.mu.Unlock()
-	end = func() {
-		l.mu.Lock()
-		l.mu.stopCleaning = nil
-		l.mu.Unlock()
-		cancel()
-		l.cleaning.Unlock()
-	}
-	if paused || l.Err() != nil {
-		end()
-		return nil, nil, false
-	}
-	return cleaning, end, true
-}
-
-// pauseCleaning stops a cleaning that is under way and lets none begin until the function that it returns is called.
-func (l *Log) pauseCleaning() (resume func()) {
-	l.mu.Lock()
-	l.mu.cleanPauses++
-	l.stopCleaningLocked()
-	l.mu.Unlock()
-	l.cleaning.Lock()
-	return func() {
-		l.endPause()
-		l.cleaning.Unlock()
-	}
-}
-
-// stopCleaningLocked has a cleaning that is under way given up, and does not wait for that.
-func (l *Log) stopCleaningLocked() {
-	if l.mu.stopCleaning != nil {
-		l.mu.stopCleaning()
-	}
-}
-
-// holdCleaning is pauseCleaning without being in the way of a truncation or the deletion meanwhile.
-func (l *Log) holdCleaning() (resume func()) {
-	l.pauseCleaning()
-	l.cleaning.Unlock()
-	return l.endPause
-}
-
-func (l *Log) endPause() {
-	l.mu.Lock()
-	l.mu.cleanPauses--
-	l.mu.Unlock()
-}
-
-// planCleaning looks at the log; empty tells that there is nothing that could be cleaned, ever so far.
-func (l *Log) planCleaning(now time.Time) (p compact.Plan, empty bool, err error) {
-	segs := *l.segments.Load()
-	cfg := l.config.Load()
-	if len(segs) < 2 {
-		return p, true, nil
-	}
-	st := compact.LogState{
-		Segments:   make([]compact.SegmentState, len(segs)),
-		Start:      l.StartOffset(),
-		End:        l.EndOffset(),
-		Cleaned:    l.CleanedOffset(),
-		LastStable: l.LastStableOffset(),
-		Durable:    l.DurableEnd(),
-		NowMs:      now.UnixMilli(),
-	}
-	dirty := max(0, segs.floor(max(st.Cleaned, st.Start)))
-	for i, s := range segs {
-		state := &st.Segments[i]
-		state.Base = s.Base()
-		state.SizeBytes = s.Size()
-		if i < dirty || i == len(segs)-1 {
-			continue
-		}
-		if cfg.MinCompactionLagMs > 0 {
-			newest, err := l.segmentTimes(s)
-			if err != nil {
-				return p, false, err
-			}
-			state.NewestMs = newest.Timestamp
-		}
-		if cfg.MaxCompactionLagMs < math.MaxInt64 {
-			state.FirstMs, err = l.dirtySinceMs(s, st.NowMs)
-			if err != nil {
-				return p, false, err
-			}
-		}
-	}
-	return compact.NewPlan(&st, cfg.compaction()), false, nil
-}
-
-// dirtySinceMs returns the time from which max.compaction.lag.ms counts for a segment: the
-// timestamp of its first batch, or the age of the segment if that is missing or in the future.
-func (l *Log) dirtySinceMs(s *logSegment, nowMs int64) (int64, error) {
-	if s.Size() == 0 {
-		return nowMs, nil
-	}
-	if ms, err := l.firstBatchMs(s); err != nil || ms > 0 && ms <= nowMs {
-		return ms, err
-	}
-	l.mu.Lock()
-	createdMs := s.createdMs
-	l.mu.Unlock()
-	if createdMs > 0 {
-		return createdMs, nil
-	}
-	info, err := l.env.fs.Stat(s.Path(segment.LogSuffix))
-	if errors.Is(err, fs.ErrNotExist) { // retention or a cleaning is renaming it
-		return nowMs, nil
-	} else if err != nil {
-		return 0, fmt.Errorf("reading the age of a segment: %w", err)
-	}
-	return info.ModTime().UnixMilli(), nil
-}
-
-// firstBatchMs returns the timestamp by which segment.ms counts, of any segment.
-func (l *Log) firstBatchMs(s *logSegment) (int64, error) {
-	l.mu.Lock()
-	ms := s.FirstTimestamp()
-	l.mu.Unlock()
-	size := s.Size()
-	if ms != record.NoTimestamp || size == 0 {
-		return ms, nil
-	}
-	h, err := s.Open()
-	if err != nil {
-		return 0, err
-	}
-	defer h.Release()
-	sc := segment.NewScanner(h, size)
-	defer sc.Close()
-	head, err := sc.Header(0)
-	if err != nil {
-		return 0, err
-	}
-	l.mu.Lock()
-	s.SetFirstTimestamp(head.MaxTimestamp)
-	l.mu.Unlock()
-	return head.MaxTimestamp, nil
-}
-
-// cleaner is one cleaning of one log. It belongs to one goroutine, which holds Log.cleaning.
+// cleaner is one cleaning of one log. It belongs to a single goroutine, which holds Log.cleaning.
+//
+// A cleaning makes two passes. The first reads the dirty range and records the latest offset of
+// each key, until the offset map is full. The second rewrites all sealed segments from the start of
+// the log up to that point, without the records that the map makes obsolete. It merges small
+// segments into groups, and swaps each new segment in as soon as it is written. The log is thus
+// valid after every group, and the extra disk space is one segment plus the old files that await
+// removal.
+//
+// Appends and reads continue throughout, because a cleaning reads only sealed segments and takes
+// Log.mu only briefly. Java: Cleaner.
 type cleaner struct {
-	log      *Log
-	ctx      context.Context // ends when the cleaning is to be given up
-	limits   *cleaningLimits
-	cfg      *Config
-	nowMs    int64
-	reader   segment.BatchReader
-	retainer compact.Retainer
-	filter   record.Filter
-	batch    record.Batch // that the filter has in hand
-	emitted  ids.Offset   // exclusive end of what has been written
-	asked    ids.Offset   // aborted transactions that begin below are known to the sieve
-	out      []byte       // to be written
-	stats    cleaningStats
+	log        *Log
+	ctx        context.Context // cancelled when the cleaning must stop
+	limits     *cleaningLimits
+	cfg        *Config
+	nowMs      int64
+	reader     segment.BatchReader
+	retainer   compact.Retainer
+	filter     record.Filter
+	batch      record.Batch // the batch that the filter is processing
+	emitted    ids.Offset   // the offset after the last batch that was written
+	abortedEnd ids.Offset   // the retainer knows the aborted transactions that start below this
+	out        []byte       // the write buffer
+	stats      cleaningStats
 }
 
-// clean carries out a plan. Segments that have been replaced before an error stay so: what is
-// left of the log is whole at any time.
+// clean carries out a plan. After an error, the segments that were already replaced stay replaced.
 func (l *Log) clean(ctx context.Context, p compact.Plan, limits *cleaningLimits) (cleaningStats, error) {
 	began := time.Now()
 	c := &cleaner{log: l, ctx: ctx, limits: limits, cfg: l.config.Load(), nowMs: began.UnixMilli()}
@@ -220,7 +80,8 @@ func (l *Log) clean(ctx context.Context, p compact.Plan, limits *cleaningLimits)
 	c.stats.from = p.Dirty
 	c.stats.to = p.Dirty
 	err := c.run(p)
-	c.stats.keyless, c.stats.took = c.retainer.Keyless, time.Since(began)
+	c.stats.keyless = c.retainer.Keyless
+	c.stats.took = time.Since(began)
 	return c.stats, err
 }
 
@@ -232,27 +93,29 @@ func (c *cleaner) run(p compact.Plan) error {
 	if err != nil {
 		return err
 	}
-	// What an earlier cleaning has left has its own names for good before this one makes a file. A power cut that
-	// kept a .cleaned of now and gave a segment its .swap back would look like one that was being renamed.
+	// The renames of an earlier cleaning must be durable before this one creates a file. If a power
+	// failure kept a new .cleaned file and restored an old .swap name, recovery would discard that
+	// segment as unfinished.
 	if err := l.env.fs.SyncDir(l.dir); err != nil {
 		return fmt.Errorf("syncing directory %s: %w", l.dir, err)
 	}
-	if err := c.checkRoom(p); err != nil {
+	if err := c.checkDiskSpace(p); err != nil {
 		return err
 	}
 	if err := c.fillMap(p); err != nil {
 		return err
 	}
-	if c.retainer.MapEnd <= l.StartOffset() {
-		return errOvertaken // there is nothing left to clean
+	if c.retainer.MapEnd <= l.LocalStartOffset() {
+		return errDeletedDuringCleaning // there is nothing left to clean
 	}
-	if err := invariant.Check(c.retainer.MapEnd > p.Dirty && c.retainer.MapEnd <= p.End, "a cleaning of %s came from offset %d to %d, and may not go beyond %d",
+	if err := invariant.Check(c.retainer.MapEnd > p.Dirty && c.retainer.MapEnd <= p.End,
+		"a cleaning of %s covered offsets %d to %d, but must advance and end by %d",
 		l.tp, p.Dirty, c.retainer.MapEnd, p.End); err != nil {
 		return err
 	}
 	segs := *l.segments.Load()
 	behind := segs.floor(c.retainer.MapEnd-1) + 1
-	end := segs[behind].Base() // below p.end where the map was full
+	end := segs[behind].Base() // below p.End if the map filled up
 	segs = segs[:behind]
 	c.filter = record.Filter{DeleteHorizonMs: addMs(c.nowMs, c.cfg.DeleteRetentionMs)}
 	c.filter.Keep = func(r *record.Record) bool { return c.retainer.KeepRecord(c.batch, r) }
@@ -271,7 +134,7 @@ func (c *cleaner) run(p compact.Plan) error {
 	return nil
 }
 
-// addMs is a sum that does not wrap.
+// addMs adds two durations or times, and saturates instead of overflowing.
 func addMs(a, b int64) int64 {
 	if a > math.MaxInt64-b {
 		return math.MaxInt64
@@ -279,7 +142,7 @@ func addMs(a, b int64) int64 {
 	return a + b
 }
 
-// groupsToClean returns how many of the segments become one, one number for each that is made.
+// groupsToClean returns the number of segments in each group that is merged into one segment.
 func (l *Log) groupsToClean(segs segmentList, end ids.Offset, cfg *Config) ([]int, error) {
 	sizes := make([]compact.SegmentSize, len(segs))
 	for i, s := range segs {
@@ -297,20 +160,22 @@ func (l *Log) groupsToClean(segs segmentList, end ids.Offset, cfg *Config) ([]in
 	return compact.GroupSegments(sizes, end, cfg.compaction()), nil
 }
 
-// checkRoom is makeRoom for the first group, before all keys are read for nothing. The segments up to the first dirty one are cleaned in any case.
-func (c *cleaner) checkRoom(p compact.Plan) error {
+// checkDiskSpace fails early if there is no space for the first group, before all keys are read in
+// vain. The segments up to the first dirty one are always cleaned.
+func (c *cleaner) checkDiskSpace(p compact.Plan) error {
 	segs := *c.log.segments.Load()
 	segs = segs[:max(0, segs.floor(p.Dirty))+1]
 	counts, err := c.log.groupsToClean(segs, p.End, c.cfg)
 	if err != nil {
 		return err
 	}
-	return c.makeRoom(segs[:counts[0]].sizeBytes())
+	return c.ensureDiskSpace(segs[:counts[0]].sizeBytes())
 }
 
-// makeRoom finds out whether so much may be written. Where it may not, what earlier groups were made of goes at once: else a log that is larger than
-// what is free would never be cleaned to its end, and be begun again and again.
-func (c *cleaner) makeRoom(bytes int64) error {
+// ensureDiskSpace returns an error unless the given number of bytes may be written. If space is
+// short, it first removes the replaced segments without waiting for file.delete.delay.ms. Otherwise
+// the cleaning of a log that is larger than the free space would restart forever.
+func (c *cleaner) ensureDiskSpace(bytes int64) error {
 	if c.limits.freeBytes() >= bytes {
 		return nil
 	}
@@ -323,7 +188,7 @@ func (c *cleaner) makeRoom(bytes int64) error {
 	return nil
 }
 
-// fillMap reads the keys of the dirty range, as many as the map takes.
+// fillMap reads the keys of the dirty range into the offset map, until the map is full.
 func (c *cleaner) fillMap(p compact.Plan) error {
 	l := c.log
 	c.retainer = compact.Retainer{
@@ -333,7 +198,7 @@ func (c *cleaner) fillMap(p compact.Plan) error {
 	}
 	var txns compact.Txns
 	segs := *l.segments.Load()
-	aborted, err := l.abortedIn(segs, p.Dirty, p.End)
+	aborted, err := l.collectAborted(segs, p.Dirty, p.End)
 	if err != nil {
 		return err
 	}
@@ -350,7 +215,7 @@ func (c *cleaner) fillMap(p compact.Plan) error {
 	return nil
 }
 
-// mapSegment adds the keys of a segment to the map, but for those of aborted transactions.
+// mapSegment adds a segment's keys to the offset map, except for those of aborted transactions.
 func (c *cleaner) mapSegment(s *logSegment, from ids.Offset, txns *compact.Txns) (full bool, err error) {
 	h, err := s.Open()
 	if err != nil {
@@ -402,7 +267,8 @@ func (c *cleaner) mapBatch(b record.Batch, from ids.Offset, txns *compact.Txns) 
 	return false, nil
 }
 
-// next reads the batch at pos, whole and undamaged. It is valid until the next call.
+// next reads and verifies the batch at pos, which is valid until the next call. It also applies the
+// throttle and checks for cancellation.
 func (c *cleaner) next(h *segment.Handle, pos, size int64) (record.Batch, error) {
 	if c.ctx.Err() != nil || c.log.Err() != nil {
 		return nil, errCleaningStopped
@@ -411,7 +277,7 @@ func (c *cleaner) next(h *segment.Handle, pos, size int64) (record.Batch, error)
 	before := c.reader.BytesRead()
 	b, err := c.reader.At(pos)
 	if errors.Is(err, syscall.EIO) {
-		err = fmt.Errorf("%w: %w", segment.ErrCorrupt, err) // a bad sector, and no failed disk
+		err = fmt.Errorf("%w: %w", segment.ErrCorrupt, err) // a bad sector does not mean that the disk has failed
 	}
 	if err != nil {
 		return nil, err
@@ -425,52 +291,49 @@ func (c *cleaner) next(h *segment.Handle, pos, size int64) (record.Batch, error)
 	return b, nil
 }
 
-// expectAborted has the sieve told of the aborted transactions that reach into [from, to), which follows what it was told of before.
-func (c *cleaner) expectAborted(from, to ids.Offset) error {
-	aborted, err := c.log.abortedIn(*c.log.segments.Load(), from, to)
-	c.retainer.Txns.Expect(slices.DeleteFunc(aborted, func(t segment.AbortedTxn) bool { return t.FirstOffset < c.asked }))
-	c.asked = to
-	return err
-}
-
-// cleanGroup puts one segment in the place of some. rest is the segments after them that are cleaned, which end at end.
+// cleanGroup replaces a group of segments with one cleaned segment. rest holds the segments that
+// this cleaning processes afterwards, and end is where the last of them ends.
 func (c *cleaner) cleanGroup(group, rest segmentList, end ids.Offset) error {
 	l := c.log
 	if len(rest) > 0 {
 		end = rest[0].Base()
 	}
-	if err := c.makeRoom(group.sizeBytes()); err != nil {
+	if err := c.ensureDiskSpace(group.sizeBytes()); err != nil {
 		return err
 	}
-	made := l.newSegment(group[0].Base())
-	made.SetStage(segment.StageCleaned)
-	if err := l.removeStage(made.Base(), segment.StageCleaned); err != nil {
+	cleaned := l.newSegment(group[0].Base())
+	cleaned.SetStage(segment.StageCleaned)
+	if err := l.removeStage(cleaned.Base(), segment.StageCleaned); err != nil {
 		return err
 	}
 	c.retainer.Producers = l.lastWrites()
-	c.retainer.PurgeLimit, c.retainer.PurgedEnd = l.purgeLimit(), 0
+	c.retainer.PurgeLimit = l.purgeLimit()
+	c.retainer.PurgedEnd = 0
 	written := l.EndOffset()
-	err := c.write(made, group, end)
-	made.CloseFiles()
+	err := c.write(cleaned, group, end)
+	cleaned.CloseFiles()
 	if err == nil && len(c.retainer.Producers) > 0 && written > l.DurableEnd() {
-		err = c.sync() // a power cut must not take a producer's last batch when the one before has gone for it
+		// A producer's older batches were removed in favor of its last one, so that one must be
+		// durable.
+		err = c.sync()
 	}
 	if err == nil {
-		err = l.swapIn(made, group, end, c.retainer.PurgedEnd)
+		err = l.swapIn(cleaned, group, end, c.retainer.PurgedEnd)
 	}
-	if err != nil && made.Stage() == segment.StageCleaned {
-		// They stay no longer than until the next cleaning, or the next start.
-		_ = l.removeStage(made.Base(), segment.StageCleaned)
+	if err != nil && cleaned.Stage() == segment.StageCleaned {
+		// If this fails, the next cleaning or the next start removes the files.
+		_ = l.removeStage(cleaned.Base(), segment.StageCleaned)
 	}
 	if err != nil {
 		return err
 	}
 	c.stats.segments += len(group)
-	c.stats.made++
+	c.stats.segmentsWritten++
 	return nil
 }
 
-// sync waits for a sync of the log. Whoever stops the cleaning may hold a lock that the syncer needs first.
+// sync waits for a sync of the log. It must be cancellable, because whoever stops the cleaning may
+// hold a lock that the sync needs.
 func (c *cleaner) sync() error {
 	err := c.log.syncUntil(c.ctx)
 	if c.ctx.Err() != nil {
@@ -479,18 +342,18 @@ func (c *cleaner) sync() error {
 	return err
 }
 
-// removeStage removes the files of a segment that a cleaning was to make.
+// removeStage removes the files that an unfinished cleaned segment has in the given stage.
 func (l *Log) removeStage(base ids.Offset, stage segment.Stage) error {
 	s := l.newSegment(base)
 	for _, suffix := range segment.Suffixes {
-		if err := l.removeIfThere(s.PathAt(stage, suffix)); err != nil {
+		if err := l.removeIfExists(s.PathAt(stage, suffix)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// lastWrites returns where each producer that is remembered wrote last.
+// lastWrites returns the last write of each active producer.
 func (l *Log) lastWrites() map[ids.ProducerID]compact.LastWrite {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -499,134 +362,4 @@ func (l *Log) lastWrites() map[ids.ProducerID]compact.LastWrite {
 		writes[p.ID] = compact.LastWrite{Offset: p.LastOffset, Epoch: p.Epoch}
 	}
 	return writes
-}
-
-// write makes the files of a segment, durable but for their names, of what stays of a group.
-func (c *cleaner) write(made *logSegment, group segmentList, end ids.Offset) error {
-	l := c.log
-	made.resetActive(c.cfg, c.nowMs)
-	h, err := made.Create(0)
-	if err != nil {
-		return fmt.Errorf("making a cleaned segment: %w", err)
-	}
-
-	defer h.Release()
-	for i, s := range group {
-		next := end
-		if i+1 < len(group) {
-			next = group[i+1].Base()
-		}
-		if err := c.expectAborted(s.Base(), next); err != nil {
-			return err
-		}
-		if err := c.sift(made, h, s, i == len(group)-1); err != nil {
-			return err
-		}
-	}
-	if err := c.flush(made, h); err != nil {
-		return err
-	}
-	if err := made.SealIndexes(); err != nil {
-		return err
-	}
-	if kept := c.retainer.Txns.TakeKept(); len(kept) > 0 {
-		if err := made.WriteAborted(kept); err != nil {
-			return err
-		}
-	}
-	if err := h.Sync(); err != nil {
-		return err
-	}
-	for _, suffix := range []string{segment.IndexSuffix, segment.TimeIndexSuffix} {
-		if err := fileio.SyncFile(l.env.fs, made.Path(suffix)); err != nil {
-			return err
-		}
-	}
-	made.indexSynced = true
-	return nil
-}
-
-// sift writes what stays of one segment. last says that it is the last of its group.
-func (c *cleaner) sift(made *logSegment, to *segment.Handle, s *logSegment, last bool) error {
-	h, err := s.Open()
-	if err != nil {
-		return err
-	}
-	defer h.Release()
-	size := s.Size()
-	for pos := int64(0); pos < size; {
-		b, err := c.next(h, pos, size)
-		if err != nil {
-			return err
-		}
-		pos += int64(len(b))
-		c.stats.bytesRead += int64(len(b))
-		v, err := c.retainer.Decide(b, last && pos == size)
-		if err != nil {
-			return err
-		}
-		left, err := c.left(b, v)
-		if err == nil && left != nil {
-			err = c.emit(made, to, left)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// left returns what stays of a batch, nil for nothing.
-func (c *cleaner) left(b record.Batch, v compact.Decision) (record.Batch, error) {
-	c.stats.records += int64(b.Count())
-	if !v.DropRecords {
-		c.batch = b
-		f, err := c.filter.Apply(b, v.SetDeleteHorizon)
-		if err != nil || f.Batch != nil {
-			c.stats.kept += int64(f.Kept)
-			return f.Batch, err
-		}
-	}
-	if v.KeepBatch {
-		return b.Emptied(), nil
-	}
-	return nil, nil
-}
-
-// emit adds a batch to the segment that is being made.
-func (c *cleaner) emit(made *logSegment, to *segment.Handle, b record.Batch) error {
-	pos := made.Size() + int64(len(c.out))
-	if err := invariant.Check(made.Fits(b.LastOffset()) && b.BaseOffset() >= c.emitted, "cleaning %s writes offsets %d to %d after %d into segment %d",
-		c.log.tp, b.BaseOffset(), b.LastOffset(), c.emitted-1, made.Base()); err != nil {
-		return err
-	}
-	if pos+int64(len(b)) > math.MaxInt32 {
-		return fmt.Errorf("writing the retained records of segment %d: %w", made.Base(), errOutgrown)
-	}
-	if err := made.ReserveIndexEntries(1); err != nil {
-		return err
-	}
-	made.IndexBatch(b, pos, c.cfg.IndexIntervalBytes)
-	c.emitted = b.NextOffset()
-	c.out = append(c.out, b...)
-	if len(c.out) < c.limits.ioBytes {
-		return nil
-	}
-	return c.flush(made, to)
-}
-
-func (c *cleaner) flush(made *logSegment, to *segment.Handle) error {
-	n := int64(len(c.out))
-	if err := c.limits.throttle(c.ctx, n); err != nil {
-		return errCleaningStopped
-	}
-	if _, err := to.WriteAt(c.out, made.Size()); err != nil {
-		return fmt.Errorf("writing a cleaned segment: %w", err)
-	}
-	made.SetSize(made.Size() + n)
-	c.stats.bytesWritten += n
-	if c.out = c.out[:0]; cap(c.out) > 2*c.limits.ioBytes {
-		c.out = nil
-	}
-	return nil
 }

@@ -476,7 +476,7 @@ func TestPowerCutsAfterAnOvertakenCleaning(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if _, _, err := cleanOnce(l, plenty()); !errors.Is(err, errOvertaken) {
+	if _, _, err := cleanOnce(l, plenty()); !errors.Is(err, errDeletedDuringCleaning) {
 		t.Fatalf("the cleaning was not overtaken: %v", err)
 	}
 	all := seen(t, l)
@@ -573,8 +573,8 @@ func TestCompactionOfALogLargerThanTheRoom(t *testing.T) {
 		return int64(l.Config().SegmentBytes)
 	}
 	stats, cleaned, err := cleanOnce(l, limits)
-	if !cleaned || stats.made < 2 {
-		t.Fatalf("cleaned %v, with %d segments made: %v", cleaned, stats.made, err)
+	if !cleaned || stats.segmentsWritten < 2 {
+		t.Fatalf("cleaned %v, with %d segments made: %v", cleaned, stats.segmentsWritten, err)
 	}
 	if got := lastOfKeys(seen(t, l)); !slices.Equal(got, want) {
 		t.Errorf("the log has %v, want %v", got, want)
@@ -604,7 +604,7 @@ func TestCompactionWithoutDescriptors(t *testing.T) {
 		s, l := dirtyStore(t, fault)
 		rule := fault.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpSyncDir, vfs.OpList}, Path: l.Dir(), Skip: skip, Times: 1, Err: syscall.EMFILE})
 		_, cleaned, err := cleanOnce(l, plenty())
-		if l.Err() != nil || s.dirs[0].err() != nil || cleaned != (err == nil) || err != nil && !exhausted(err) {
+		if l.Err() != nil || s.dirs[0].err() != nil || cleaned != (err == nil) || err != nil && !isExhausted(err) {
 			t.Errorf("operation %d: cleaned %v, %v; the log: %v", skip, cleaned, err, l.Err())
 		}
 		killed(s)
@@ -624,7 +624,7 @@ func TestGivenUpWhileCleaned(t *testing.T) {
 	defer killed(s)
 	fault.SetHook(func(e vfs.Event) {
 		if e.Op == vfs.OpSync && strings.HasSuffix(e.Name, segment.LogSuffix+segment.CleanedSuffix) {
-			l.GiveUp(segment.ErrCorrupt)
+			l.TakeOffline(segment.ErrCorrupt)
 		}
 	})
 	_, cleaned, err := cleanOnce(l, plenty())

@@ -129,7 +129,7 @@ func visibleIn(p []byte, from ids.Offset, aborted []AbortedTxn) (out []string, e
 				open[a.ProducerID] = true
 			}
 		}
-		aborted = dropBelow(aborted, b.LastOffset())
+		aborted = deleteRecordsBelow(aborted, b.LastOffset())
 		if b.Attributes().Control() {
 			if m, err := b.EndTxnMarker(); err == nil && !m.Commit {
 				delete(open, m.ProducerID)
@@ -151,7 +151,7 @@ func visibleIn(p []byte, from ids.Offset, aborted []AbortedTxn) (out []string, e
 	return out, nil
 }
 
-func dropBelow(aborted []AbortedTxn, o ids.Offset) (left []AbortedTxn) {
+func deleteRecordsBelow(aborted []AbortedTxn, o ids.Offset) (left []AbortedTxn) {
 	for _, a := range aborted {
 		if a.FirstOffset > o {
 			left = append(left, a)

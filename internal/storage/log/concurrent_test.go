@@ -59,7 +59,7 @@ func TestConcurrentUse(t *testing.T) {
 			if err := l.AdvanceStart(l.HighWatermark() / 2); err != nil {
 				t.Error(err)
 			}
-			if err := l.retain(time.Now()); err != nil {
+			if err := l.deleteOldSegments(time.Now()); err != nil {
 				t.Error(err)
 			}
 		}

@@ -6,35 +6,36 @@ import (
 	"github.com/moldau/moldau/internal/storage/compact"
 )
 
-// Config is what one log is told, resolved from its topic's and its broker's configs and
-// validated before. The names are those of Kafka's topic configs.
+// Config is the configuration of one log. The caller resolves it from the topic's and the broker's
+// configs, and validates it. The comments name Kafka's topic configs.
 type Config struct {
-	SegmentBytes       int32 // segment.bytes: a segment does not grow beyond this
-	IndexBytes         int32 // segment.index.bytes: a segment rolls when an index would
+	SegmentBytes       int32 // segment.bytes: the maximum size of a segment
+	IndexBytes         int32 // segment.index.bytes: the segment rolls when an index reaches this size
 	IndexIntervalBytes int32 // index.interval.bytes: log bytes between two index entries
-	MaxMessageBytes    int32 // max.message.bytes: the largest batch, its 12 byte prefix included
+	MaxMessageBytes    int32 // max.message.bytes: the largest batch, including its 12-byte prefix
 
-	SegmentMs         int64 // segment.ms, between batch timestamps
-	SegmentJitterMs   int64 // segment.jitter.ms: taken off SegmentMs, at random per segment
-	RetentionMs       int64 // retention.ms; -1 keeps for ever
-	RetentionBytes    int64 // retention.bytes; -1 keeps all
+	SegmentMs         int64 // segment.ms, measured between batch timestamps
+	SegmentJitterMs   int64 // segment.jitter.ms: the most that is randomly subtracted from SegmentMs
+	RetentionMs       int64 // retention.ms; -1 for no limit
+	RetentionBytes    int64 // retention.bytes; -1 for no limit
 	FileDeleteDelayMs int64 // file.delete.delay.ms
 	FlushMessages     int64 // flush.messages
 	FlushMs           int64 // flush.ms
 
-	DeletePolicy  bool // cleanup.policy holds delete: retention applies
-	CompactPolicy bool // cleanup.policy holds compact: the cleaner applies
+	DeletePolicy  bool // cleanup.policy includes delete
+	CompactPolicy bool // cleanup.policy includes compact
 	Preallocate   bool // preallocate
 
 	MinCleanableRatio  float64 // min.cleanable.dirty.ratio
-	DeleteRetentionMs  int64   // delete.retention.ms: how long tombstones and markers stay once they were cleaned
+	DeleteRetentionMs  int64   // delete.retention.ms: how long cleaned tombstones and markers are kept
 	MinCompactionLagMs int64   // min.compaction.lag.ms
 	MaxCompactionLagMs int64   // max.compaction.lag.ms (KIP-354)
 
 	ProducerExpirationMs int64 // producer.id.expiration.ms, a broker config
 }
 
-// rollMs is the age at which a new segment begins: a segment that is to be cleaned must not be the active one any more.
+// rollMs returns the age at which the active segment rolls. The cleaner skips the active segment,
+// so in a compacted log max.compaction.lag.ms limits that age too.
 func (c *Config) rollMs() int64 {
 	if c.CompactPolicy {
 		return min(c.SegmentMs, c.MaxCompactionLagMs)

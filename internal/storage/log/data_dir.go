@@ -98,7 +98,7 @@ func newDataDir(s *Store, path string) *dataDir {
 		checkpointRecovery: func(l *Log) error { l.recoveryPoint(); return d.recoveryPoints.write() },
 		checkpointCleaned:  func(*Log) error { return d.cleanedOffsets.write() },
 		keepManifests:      s.cfg.KeepManifests,
-		noRoom:             d.reportNoSpace,
+		onNoSpace:          d.reportNoSpace,
 		damaged:            d.reportDamage,
 	}
 	d.recoveryPoints.init(d, recoveryPointCheckpoint, (*Log).lastRecoveryPoint, func(o openOptions) ids.Offset { return o.recoveryPoint })
@@ -246,8 +246,8 @@ func (d *dataDir) has(name string) bool {
 // handleWriteError handles a failed write to the directory and returns err. Running out of disk
 // space or file descriptors is transient. Any other error takes the directory offline.
 func (d *dataDir) handleWriteError(err error) error {
-	if exhausted(err) {
-		if !noDescriptor(err) {
+	if isExhausted(err) {
+		if !isOutOfDescriptors(err) {
 			d.reportNoSpace(err)
 		}
 		return err

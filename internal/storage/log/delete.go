@@ -131,7 +131,7 @@ func (s *Store) deleteMoveSources(tp ids.TopicPartition) error {
 // be renamed. After it returns, the log no longer changes files by path, which matters because the
 // paths may soon belong to another log. The caller must call release after the rename.
 func (l *Log) quiesce() (release func()) {
-	_ = l.fail(errLogGone) // only returns the log's error
+	_ = l.fail(errLogClosed) // only returns the log's error
 	resume := l.pauseCleaning()
 	l.syncing.Lock()
 	l.checkpointing.Lock()
@@ -147,10 +147,10 @@ func (l *Log) quiesce() (release func()) {
 // metadata for as long as it takes to write gigabytes. After the rename, that sync fails on the old
 // paths and its errors are ignored. prepareName waits for it before the name is reused.
 func (d *dataDir) quiesceAsync(l *Log) (release func()) {
-	_ = l.fail(errLogGone) // only returns the log's error
+	_ = l.fail(errLogClosed) // only returns the log's error
 	// If the log had already failed for another reason, the sync's errors would count as a disk
 	// failure, so wait for it.
-	if !l.isSyncing() || !l.gone() && d.err() == nil {
+	if !l.isSyncing() || !l.isClosed() && d.err() == nil {
 		return l.quiesce()
 	}
 	resume := l.pauseCleaning()
@@ -236,8 +236,8 @@ func (s *Store) Forget(tp ids.TopicPartition) (closeFiles func() error, err erro
 		},
 	}
 	return func() error {
-		// errLogGone means that another log has taken the name.
-		if err := l.closeClean(); err != nil && !errors.Is(err, errLogGone) {
+		// errLogClosed means that another log has taken the name.
+		if err := l.closeClean(); err != nil && !errors.Is(err, errLogClosed) {
 			return fmt.Errorf("forgetting %s: %w", tp, err)
 		}
 		return nil

@@ -76,7 +76,7 @@ func TestDeletionDuringASync(t *testing.T) {
 			}
 		})
 	})
-	if err := l.Sync(); !errors.Is(err, errLogGone) {
+	if err := l.Sync(); !errors.Is(err, errLogClosed) {
 		t.Errorf("Sync: %v", err)
 	}
 	l, err := createPatiently(s, tp)

@@ -1,7 +1,6 @@
 package log
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,34 +15,37 @@ import (
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// syncRound is what one sync has to make durable. What a round that did not finish has left is
-// part of the next.
+// syncRound is the work of one sync. If a round cannot finish, its work is carried over to the
+// next.
 type syncRound struct {
-	sync.Mutex // held by the syncer while it uses the rest, and by truncations
+	sync.Mutex // guards the other fields; held during a sync or a truncation
 
 	end        ids.Offset
 	generation uint64
 	segments   []syncSegment // oldest first
 	snapshots  []producer.Snapshot
-	listable   segmentList // for the manifest; nil unless names
-	err        error       // of what had to be written first
-	metadata   bool
-	names      bool
-	root       bool
+	listable   segmentList // segments for the manifest; nil unless names is set
+	err        error       // from the writes that must precede the sync
+	metadata   bool        // sync partition.metadata
+	names      bool        // sync the partition's directory
+	root       bool        // sync the data directory
 
-	again atomic.Bool // a sync that could not begin will be asked for again
+	again atomic.Bool // a retry of a blocked sync is scheduled
 }
 
+// syncSegment is a segment and the files of it that a round must sync.
 type syncSegment struct {
 	*logSegment
 	log, indexes, txn bool
 }
 
-// take makes what is dirty of a segment part of the round. Log.mu is held.
+// take moves a segment's dirty flags into the round. The caller holds Log.mu.
 func (r *syncRound) take(s *logSegment) {
 	if s.needsSync() {
 		r.segments = append(r.segments, syncSegment{logSegment: s, log: s.dirty, indexes: s.indexDirty, txn: s.txnDirty})
-		s.dirty, s.indexDirty, s.txnDirty = false, false, false
+		s.dirty = false
+		s.indexDirty = false
+		s.txnDirty = false
 		s.syncedBytes = s.Size()
 	}
 }
@@ -51,31 +53,28 @@ func (r *syncRound) take(s *logSegment) {
 func (s *logSegment) needsSync() bool { return s.dirty || s.indexDirty || s.txnDirty }
 
 const (
-	// syncRetry is how long a sync waits that could not begin for want of descriptors or room.
+	// syncRetry is the delay before retrying a sync that lacked file descriptors or disk space.
 	syncRetry = 100 * time.Millisecond
-	// syncPatience is for how long Sync waits for one that cannot.
-	syncPatience = time.Second
+	// syncBlockedTimeout is how long Sync waits while syncs are blocked in that way.
+	syncBlockedTimeout = time.Second
 )
 
-// ErrSyncWaits says that there is no descriptor, or no room for a file, that a sync needs first. What has been appended is as it was, and the
-// sync is tried again by itself.
-var ErrSyncWaits = errors.New("sync is waiting for disk space or file descriptors")
+// deferredSyncError is a lack of resources for a write that precedes a sync. Unlike a failure of
+// the sync itself it loses no data, so the sync can be retried.
+type deferredSyncError struct{ error }
 
-// notWritten is want of room for a file that a sync has to write first. It has cost nothing, and passes.
-type notWritten struct{ error }
+func (e deferredSyncError) Unwrap() error { return e.error }
 
-func (e notWritten) Unwrap() error { return e.error }
-
-func beforeSync(err error) error {
-	if exhausted(err) {
-		return notWritten{err}
+func deferIfExhausted(err error) error {
+	if isExhausted(err) {
+		return deferredSyncError{error: err}
 	}
 	return err
 }
 
-// syncFiles makes everything appended before the call durable, tells whoever waits for it,
-// and returns the durable end. An error of a sync takes the data directory offline: what it
-// has lost is not known, so it is never tried again.
+// syncFiles makes everything that was appended before the call durable, notifies the waiters, and
+// returns the durable end. A failed sync takes the data directory offline and is never retried,
+// because it is unknown what was lost.
 func (l *Log) syncFiles() (ids.Offset, error) {
 	l.syncing.Lock()
 	if err := l.Err(); err != nil {
@@ -90,13 +89,12 @@ func (l *Log) syncFiles() (ids.Offset, error) {
 		l.endSync(end)
 	}
 	l.syncing.Unlock()
-	l.tellDurable(end)
+	l.notifyDurable(end)
 	return l.DurableEnd(), err
 }
 
-// dirtyEnd begins a sync: it returns the end that is durable once everything written so far is.
-// A sync of the whole file system and markDurable follow. The syncer alone calls these two and
-// syncFiles, one at a time.
+// dirtyEnd begins a sync by syncfs, and returns the end offset that it will make durable.
+// markDurable completes it. Only the group commit calls these two and syncFiles, one at a time.
 func (l *Log) dirtyEnd() ids.Offset {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
@@ -106,7 +104,7 @@ func (l *Log) dirtyEnd() ids.Offset {
 	return l.beginSync()
 }
 
-// markDurable finishes a sync begun with dirtyEnd, now that the whole file system has been synced.
+// markDurable completes a sync that dirtyEnd began, after the file system has been synced.
 func (l *Log) markDurable(end ids.Offset) {
 	l.syncing.Lock()
 	if l.Err() != nil {
@@ -120,60 +118,61 @@ func (l *Log) markDurable(end ids.Offset) {
 	if err == nil {
 		err = l.listRound()
 	}
-	end = min(end, l.syncing.end) // a truncation began, and ended, a sync of its own since
+	end = min(end, l.syncing.end) // a truncation may have run its own sync since
 	if err != nil {
 		_ = l.syncError(err)
 	} else {
 		l.endSync(end)
 	}
 	l.syncing.Unlock()
-	l.tellDurable(end)
+	l.notifyDurable(end)
 }
 
-// syncError is ioError, but that running out of room is no excuse for a sync: the bytes were accepted before. One that
-// could not begin leaves its round to the next, which follows soon.
+// syncError is ioError for a sync. Here a full disk is fatal too, because the bytes were already
+// accepted. Only a sync that could not begin is retried, after syncRetry.
 func (l *Log) syncError(err error) error {
-	if l.gone() {
+	if l.isClosed() {
 		return l.Err()
 	}
-	if errors.As(err, new(notWritten)) || noDescriptor(err) {
+	if errors.As(err, new(deferredSyncError)) || isOutOfDescriptors(err) {
 		if !l.syncing.again.Swap(true) {
 			time.AfterFunc(syncRetry, func() {
 				l.syncing.again.Store(false)
 				l.RequestSync()
 			})
 		}
-		l.noteStuck(err)
+		l.setSyncBlocked(err)
 		return l.ioError("syncing", err)
 	}
-	err = l.fail(fmt.Errorf("syncing: %w", err))
-	if l.env.failDir != nil {
-		l.env.failDir(l.root, err)
-	}
-	return err
+	return l.failWithDir(fmt.Errorf("syncing: %w", err))
 }
 
-// beginSync makes everything that is not durable part of the round.
+// beginSync adds everything that is not durable to the round, and returns the log end offset.
 func (l *Log) beginSync() ids.Offset {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := &l.syncing
-	r.end, r.generation = l.EndOffset(), l.truncations.Load()
-	r.err = beforeSync(l.flushAbortedLocked())
-	l.mu.syncedEnd, l.mu.unflushedSince = r.end, 0
+	r.end = l.EndOffset()
+	r.generation = l.truncations.Load()
+	r.err = deferIfExhausted(l.flushAbortedLocked())
+	l.mu.syncedEnd = r.end
+	l.mu.unflushedSince = 0
 	r.snapshots = append(r.snapshots, l.mu.snapshots...)
 	l.mu.snapshots = nil
 	r.metadata = r.metadata || l.mu.metadataDirty
 	r.names = r.names || l.mu.namesDirty
 	r.root = r.root || l.mu.rootDirty
-	l.mu.metadataDirty, l.mu.namesDirty, l.mu.rootDirty = false, false, false
+	l.mu.metadataDirty = false
+	l.mu.namesDirty = false
+	l.mu.rootDirty = false
 	if r.names {
 		r.listable = l.listable()
 	}
-	// What is dirty is the end of the list: it became dirty in order.
+	// Segments become dirty in order, so the dirty ones are a suffix of the list.
 	segs := *l.segments.Load()
 	first := len(segs) - 1
-	for ; first > 0 && segs[first-1].needsSync(); first-- {
+	for first > 0 && segs[first-1].needsSync() {
+		first--
 	}
 	for _, s := range segs[max(first, 0):] {
 		r.take(s)
@@ -181,26 +180,31 @@ func (l *Log) beginSync() ids.Offset {
 	return r.end
 }
 
-// endSync empties the round and raises the durable end, unless a truncation came between.
+// endSync clears the round and advances the durable end, unless a truncation has intervened.
 func (l *Log) endSync(end ids.Offset) {
-	l.noteStuck(nil)
+	l.setSyncBlocked(nil)
 	r := &l.syncing
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range r.segments {
 		s.indexSynced = s.indexSynced || s.indexes
-		s.SetUnsynced(s.dirty) // appended to while the sync ran
+		s.SetUnsynced(s.dirty) // true if it was appended to during the sync
 	}
 	clear(r.segments)
-	r.segments, r.snapshots, r.listable = r.segments[:0], nil, nil
-	r.metadata, r.names, r.root = false, false, false
+	r.segments = r.segments[:0]
+	r.snapshots = nil
+	r.listable = nil
+	r.metadata = false
+	r.names = false
+	r.root = false
 	if r.generation == l.truncations.Load() && end > l.DurableEnd() {
 		l.durable.Store(int64(end))
 	}
 }
 
-// tellDurable wakes who waits for the durable end, and calls the hook, if it has reached end.
-func (l *Log) tellDurable(end ids.Offset) {
+// notifyDurable wakes the waiters and calls the OnDurable callback, if the durable end has reached
+// end.
+func (l *Log) notifyDurable(end ids.Offset) {
 	if l.DurableEnd() < end {
 		return
 	}
@@ -210,7 +214,7 @@ func (l *Log) tellDurable(end ids.Offset) {
 	}
 }
 
-// syncRoundFiles syncs the files and then the names of the round.
+// syncRoundFiles syncs the round's files, and then the directories that name them.
 func (l *Log) syncRoundFiles() error {
 	r := &l.syncing
 	if r.err != nil {
@@ -242,13 +246,14 @@ func (l *Log) syncRoundFiles() error {
 	return l.listRound()
 }
 
-// writeSnapshots writes the producer snapshots of the round's rolls, durably. Those that checkpoints and clean stops have left within a segment go once
-// the one behind it is sealed, too: until then a crash or a truncation would have much read again without them.
+// writeSnapshots durably writes the round's producer snapshots. It also removes the snapshots that
+// checkpoints and clean shutdowns left inside an older segment, once the following segment is
+// sealed too. Until then they shorten the replay after a crash or truncation.
 func (l *Log) writeSnapshots() error {
 	for i := range l.syncing.snapshots {
 		p := &l.syncing.snapshots[i]
 		if err := p.Write(l.env.fs, l.dir); err != nil {
-			return beforeSync(err) // the next try writes a new file
+			return deferIfExhausted(err) // the retry writes a new file
 		}
 		segs := *l.segments.Load()
 		if last := segs.floor(p.Offset - 1); last > 0 {
@@ -261,13 +266,14 @@ func (l *Log) writeSnapshots() error {
 	return nil
 }
 
-// syncSegment syncs what is dirty of a segment. One that retention or a truncation has dropped
-// meanwhile promises nothing.
+// syncSegment syncs the dirty files of a segment. Missing files are not an error if retention or a
+// truncation has removed the segment in the meantime.
 func (l *Log) syncSegment(s syncSegment) error {
 	var err error
 	if s.log {
 		var h *segment.Handle
-		if h, err = s.Open(); err == nil {
+		h, err = s.Open()
+		if err == nil {
 			err = h.Sync()
 			h.Release()
 		}
@@ -287,119 +293,4 @@ func (l *Log) syncSegment(s syncSegment) error {
 		return fmt.Errorf("syncing segment %s: %w", s.Path(segment.LogSuffix), err)
 	}
 	return nil
-}
-
-// OnDurable has f called with the new durable end after each successful sync, by the
-// syncer, without locks held. A sync that ends at the same time may not call f.
-func (l *Log) OnDurable(f func(end ids.Offset)) { l.onDurable.Store(&f) }
-
-// RequestSync asks the group commit to make durable what has been appended, and does not wait.
-func (l *Log) RequestSync() { l.env.sync.request(l) }
-
-// SyncHere makes durable what has been appended, as RequestSync does, but on the caller's goroutine
-// if no sync of this log is running and no other log waits for one. Otherwise it does not wait.
-func (l *Log) SyncHere() {
-	if !l.env.sync.here(l) {
-		l.RequestSync()
-	}
-}
-
-// noteStuck notes why a sync could not begin, nil where it did, for those who wait for one.
-func (l *Log) noteStuck(err error) {
-	l.waiting.Lock()
-	if l.waiting.stuck == nil {
-		l.waiting.since = time.Now()
-	}
-	l.waiting.stuck = err
-	l.waiting.Unlock()
-	if err != nil {
-		l.wakeSyncWaiters()
-	}
-}
-
-// stuck tells whether no sync can begin, and with an error that this lasts.
-func (l *Log) stuck() (bool, error) {
-	l.waiting.Lock()
-	defer l.waiting.Unlock()
-	if err := l.waiting.stuck; err != nil && time.Since(l.waiting.since) >= syncPatience {
-		return true, fmt.Errorf("%s: %w: %w", l.tp, ErrSyncWaits, err)
-	}
-	return l.waiting.stuck != nil, nil
-}
-
-// Sync returns once everything appended before the call is durable, or with ErrSyncWaits. A lock that the hook of OnDurable takes
-// may not be held.
-func (l *Log) Sync() error { return l.syncUntil(context.Background()) }
-
-// syncUntil is Sync for one who may be told to stop waiting.
-func (l *Log) syncUntil(ctx context.Context) error {
-	target, generation := l.syncTarget()
-	for {
-		moved := l.durableMoves() // before looking, so that no move is missed
-		if err := l.Err(); err != nil {
-			return err
-		}
-		if _, now := l.syncTarget(); now != generation || l.DurableEnd() >= target {
-			return nil // a truncation took what was to be synced, or it is
-		}
-		stuck, err := l.stuck()
-		if err != nil {
-			return err
-		}
-		if !stuck { // or it is asked for again anyhow
-			l.RequestSync()
-		}
-		select {
-		case <-moved:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-func (l *Log) syncTarget() (end ids.Offset, generation uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.EndOffset(), l.truncations.Load()
-}
-
-// durableMoves returns a channel that is closed when the durable end moves next, or the log fails.
-func (l *Log) durableMoves() <-chan struct{} {
-	l.waiting.Lock()
-	defer l.waiting.Unlock()
-	if l.waiting.moved == nil {
-		l.waiting.moved = make(chan struct{})
-	}
-	return l.waiting.moved
-}
-
-func (l *Log) wakeSyncWaiters() {
-	l.waiting.Lock()
-	defer l.waiting.Unlock()
-	if l.waiting.moved != nil {
-		close(l.waiting.moved)
-		l.waiting.moved = nil
-	}
-}
-
-// unsyncedMax is how much of a log may wait for the kernel to write it, where nobody else waits for that. A crash has it read again.
-const unsyncedMax = 64 << 20
-
-// unsyncedBytes returns how much of the active segment no sync has made durable.
-func (l *Log) unsyncedBytes() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	a := l.active()
-	if a == nil || !a.dirty {
-		return 0
-	}
-	return a.Size() - a.syncedBytes
-}
-
-// flushDue tells whether flush.ms wants a sync now.
-func (l *Log) flushDue(now time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	since := l.mu.unflushedSince
-	return since != 0 && now.UnixMilli()-since >= l.config.Load().FlushMs
 }

@@ -13,22 +13,23 @@ import (
 
 var (
 
-	// ErrCorruptBelowRecovery says that the damage lies below the recovery point, where every
-	// byte has been synced. It is never cut off: a restore or another replica must heal it.
+	// ErrCorruptBelowRecovery means that synced data below the recovery point is damaged. Such a
+	// log is never truncated to fit. It must be restored from a backup or another replica.
 	ErrCorruptBelowRecovery = fmt.Errorf("%w below the recovery point", segment.ErrCorrupt)
 
-	// ErrOutOfOrder refuses batches of a leader that would not continue the log.
+	// ErrOutOfOrder means that batches from the leader do not continue the follower's log.
 	ErrOutOfOrder = errors.New("batches do not continue the log")
 
 	errDiskFull = fmt.Errorf("the disk is full: %w: %w", kerr.KafkaStorageError, syscall.ENOSPC)
 
-	errLogGone = fmt.Errorf("the log is closed or deleted: %w", kerr.KafkaStorageError)
+	errLogClosed = fmt.Errorf("the log is closed or deleted: %w", kerr.KafkaStorageError)
 )
 
-// offline is why a log answers nothing any more.
+// offline holds the reason why a log rejects all operations.
 type offline struct{ err error }
 
-// Err returns why the log is offline, an error that wraps kerr.KafkaStorageError, or nil.
+// Err returns nil while the log is online. Otherwise it returns the cause, which wraps
+// kerr.KafkaStorageError.
 func (l *Log) Err() error {
 	if o := l.offline.Load(); o != nil {
 		return o.err
@@ -36,73 +37,81 @@ func (l *Log) Err() error {
 	return nil
 }
 
-// fail takes the log offline; the first cause stays. It takes no lock.
+// fail takes the log offline and returns the first cause. It may be called with mu held.
 func (l *Log) fail(cause error) error {
 	if !errors.Is(cause, kerr.KafkaStorageError) {
 		cause = fmt.Errorf("log %s is offline: %w: %w", l.tp, kerr.KafkaStorageError, cause)
 	}
-	l.offline.CompareAndSwap(nil, &offline{cause})
+	l.offline.CompareAndSwap(nil, &offline{err: cause})
 	l.wakeSyncWaiters()
 	return l.Err()
 }
 
-// ioError judges a failed operation on the log's files. A disk or a process that has run out
-// of something fails that operation alone; anything else takes the data directory offline,
-// because what it holds cannot be relied on any more.
+// ioError handles a failed operation on the log's files, and returns the error for the caller.
+// Running out of disk space or descriptors fails only that operation, and corruption takes only
+// this log offline. Any other error takes the data directory offline, because its content can no
+// longer be trusted.
 func (l *Log) ioError(doing string, err error) error {
-	if exhausted(err) {
-		if l.env.noRoom != nil && !noDescriptor(err) {
-			l.env.noRoom(err)
+	if isExhausted(err) {
+		if l.env.onNoSpace != nil && !isOutOfDescriptors(err) {
+			l.env.onNoSpace(err)
 		}
 		return fmt.Errorf("%s of %s: %w: %w", doing, l.tp, kerr.KafkaStorageError, err)
 	}
-	if l.gone() {
+	if l.isClosed() {
 		return l.Err()
 	}
 	if errors.Is(err, segment.ErrCorrupt) {
-		return l.damaged(err)
+		return l.failDamaged(err)
 	}
-	err = l.fail(fmt.Errorf("%s: %w", doing, err))
+	return l.failWithDir(fmt.Errorf("%s: %w", doing, err))
+}
+
+// failWithDir takes the log and its data directory offline.
+func (l *Log) failWithDir(cause error) error {
+	err := l.fail(cause)
 	if l.env.failDir != nil {
 		l.env.failDir(l.root, err)
 	}
 	return err
 }
 
-// damaged takes the log offline, alone, and tells of it.
-func (l *Log) damaged(cause error) error {
+// failDamaged takes only this log offline, and reports the damage to the store.
+func (l *Log) failDamaged(cause error) error {
 	err := l.fail(cause)
-	if l.env.damaged != nil && !l.gone() {
+	if l.env.damaged != nil && !l.isClosed() {
 		l.env.damaged(l, err)
 	}
 	return err
 }
 
-// GiveUp takes a log offline that is damaged where no operation on it has to fail for that: a cleaning has found it.
-func (l *Log) GiveUp(cause error) {
-	_ = l.fail(cause) // returns what it was given
+// TakeOffline takes the log offline because of damage that did not make an operation fail, such as
+// damage that the cleaner found.
+func (l *Log) TakeOffline(cause error) {
+	_ = l.fail(cause) // the caller already has the cause
 }
 
-// gone tells whether the log was closed or deleted: its files may not be where they were, and
-// an error of theirs says nothing about the disk.
-func (l *Log) gone() bool { return errors.Is(l.Err(), errLogGone) }
+// isClosed reports whether the log was closed or deleted. Its files may have moved since, so their
+// errors say nothing about the disk.
+func (l *Log) isClosed() bool { return errors.Is(l.Err(), errLogClosed) }
 
-// exhausted tells whether err will pass when there is room again: on the disk, under a quota, or for descriptors.
-func exhausted(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || noDescriptor(err)
+// isExhausted reports whether err is a temporary lack of disk space, quota or file descriptors.
+func isExhausted(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || isOutOfDescriptors(err)
 }
 
-// noDescriptor tells whether a file was not opened because too many are. No other operation fails with that.
-func noDescriptor(err error) bool {
+// isOutOfDescriptors reports whether a file could not be opened because too many are open. No other
+// operation fails with these errors.
+func isOutOfDescriptors(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// untilDescriptor does something from which there is no way back, again while it finds no descriptor, but not for longer than others can wait, nor once over
-// tells that nobody needs it any more.
-func untilDescriptor(waitMax time.Duration, over func() bool, do func() error) error {
+// retryForDescriptor runs a step that must not be abandoned, and retries it while it fails for lack
+// of file descriptors. It gives up after waitMax, or once cancelled returns true.
+func retryForDescriptor(waitMax time.Duration, cancelled func() bool, do func() error) error {
 	for began := time.Now(); ; {
 		err := do()
-		if !noDescriptor(err) || over() || time.Since(began) > waitMax {
+		if !isOutOfDescriptors(err) || cancelled() || time.Since(began) > waitMax {
 			return err
 		}
 		time.Sleep(syncRetry)

@@ -281,7 +281,7 @@ func TestRetentionMakesRoomOnAFullDisk(t *testing.T) {
 	cfg := l.Config()
 	cfg.RetentionBytes = 0
 	l.SetConfig(cfg)
-	if err := l.retain(noDelay()); !errors.Is(err, syscall.ENOSPC) || droppedFilesLeft(t, l) != 0 {
+	if err := l.deleteOldSegments(noDelay()); !errors.Is(err, syscall.ENOSPC) || droppedFilesLeft(t, l) != 0 {
 		t.Errorf("%v, and %d files are left", err, droppedFilesLeft(t, l))
 	}
 }
@@ -290,10 +290,10 @@ func TestRetentionMakesRoomOnAFullDisk(t *testing.T) {
 func TestRemovalOfDroppedFilesGoesOn(t *testing.T) {
 	_, f, l := droppedLog(t)
 	f.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpRemove}, Skip: 1, Times: 1, Err: syscall.EDQUOT})
-	if err := l.retain(noDelay()); !errors.Is(err, syscall.EDQUOT) {
+	if err := l.deleteOldSegments(noDelay()); !errors.Is(err, syscall.EDQUOT) {
 		t.Fatal(err)
 	}
-	if err := l.retain(noDelay()); err != nil || droppedFilesLeft(t, l) != 0 {
+	if err := l.deleteOldSegments(noDelay()); err != nil || droppedFilesLeft(t, l) != 0 {
 		t.Errorf("%v, and %d files are left", err, droppedFilesLeft(t, l))
 	}
 }
@@ -307,7 +307,7 @@ func TestClockSetBackKeepsNoDroppedFiles(t *testing.T) {
 		if droppedFilesLeft(t, l) == 0 {
 			t.Fatal("they were removed before the delay was over")
 		}
-		if err := l.retain(now); err != nil {
+		if err := l.deleteOldSegments(now); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -349,7 +349,7 @@ func TestTruncationEndsHalfWay(t *testing.T) {
 		if end := l.EndOffset(); l.Err() == nil && (err != nil && end != 40 || err == nil && end != 10) {
 			t.Errorf("operation %d: %v, and the log is online and ends at %d", skip, err, end)
 		}
-		if err := l.Err(); err != nil && e.dirErr == nil && (!errors.Is(err, segment.ErrCorrupt) || exhausted(err)) {
+		if err := l.Err(); err != nil && e.dirErr == nil && (!errors.Is(err, segment.ErrCorrupt) || isExhausted(err)) {
 			t.Errorf("operation %d: %v, which is nothing to fetch the log again for", skip, err)
 		}
 		cut := err == nil

@@ -11,51 +11,52 @@ import (
 )
 
 const (
-	// syncsMax bounds the fdatasyncs of one directory at a time: 64 files take 8 ms in
-	// turn and 3 ms by 16 goroutines, and no less by more.
+	// syncsMax limits the concurrent fdatasync calls in one directory. 64 files take 8 ms one at a
+	// time and 3 ms with 16 goroutines, and more goroutines do not help.
 	syncsMax = 16
-	// syncFSAbove is how many waiting logs make one syncfs cheaper than their fdatasyncs.
+	// syncFSAbove is the number of queued logs above which one syncfs is cheaper than their
+	// fdatasyncs.
 	syncFSAbove = 32
-	// syncFSPatience is how long the logs of a syncfs wait for it. It flushes what other
-	// programs wrote too, which can take long; then they are synced one by one after all.
-	syncFSPatience = 10 * time.Millisecond
+	// syncFSTimeout is how long logs wait for a syncfs before they are synced individually after
+	// all. A syncfs also flushes the writes of other programs, which can take long.
+	syncFSTimeout = 10 * time.Millisecond
 )
 
-// syncTarget is what group commit needs of a Log. Of one target it makes one of these
-// calls at a time, whatever the order.
+// syncTarget is the group commit's view of a Log. Calls on one target do not overlap, but can come
+// in any order.
 type syncTarget interface {
-	// syncFiles makes durable what was appended before the call, and tells who waits for it.
-	// It judges its errors itself: one that leaves in doubt what is durable has stopped the
-	// group commit before it returns.
+	// syncFiles makes the earlier appends durable and notifies the waiters. It handles its own
+	// errors: if one leaves durability in doubt, it stops the group commit before it returns.
 	syncFiles() (ids.Offset, error)
-	// dirtyEnd returns the end of what a syncfs that starts now would make durable.
+	// dirtyEnd returns the end offset that a syncfs starting now would make durable.
 	dirtyEnd() ids.Offset
-	// markDurable tells who waits that a syncfs made everything below end durable.
+	// markDurable notifies the waiters that a syncfs has made everything below end durable.
 	markDurable(end ids.Offset)
 }
 
-// groupCommit syncs the logs of one directory for those who ask. A log that is being
-// synced is synced once more if it was asked for meanwhile, so each sync serves all
-// who asked before it began, and no timer delays the first.
+// groupCommit syncs the logs of one data directory on request. A log that is requested while it is
+// being synced is synced once more afterwards. Each sync thus serves all requests that arrived
+// before it began, and batching needs no timer that would delay the first request.
 //
-// Goroutines: up to syncsMax workers, callers of here among them, and one for syncfs, while
-// there is work; none when idle. Locks: mu, a leaf; no call of a target or of the file system is made with it held.
+// While there is work it runs up to syncsMax workers, including the callers of here, and one
+// goroutine for syncfs. It has no goroutines when idle. mu is a leaf, and is not held during a call
+// of a target or of the file system.
 type groupCommit struct {
 	fs   vfs.FS
 	dir  string
-	fail func(error) // told that a syncfs failed; calls stop
+	fail func(error) // called if a syncfs fails; it must call stop
 
 	mu struct {
 		sync.Mutex
-		logs    map[syncTarget]syncState // those asked for and not synced since
-		queue   []syncTarget             // in order of asking; an entry whose phase is not syncQueued is void
-		waiting int                      // entries of logs in phase syncQueued
-		workers int                      // each has a log
-		// inFS holds the targets of the running syncfs; nil while there is none.
+		logs    map[syncTarget]syncState // requested, and not synced since
+		queue   []syncTarget             // in request order; entries that are not syncQueued are skipped
+		waiting int                      // number of logs in phase syncQueued
+		workers int                      // each is syncing one log
+		// inFS holds the targets of the running syncfs, and is nil if none is running.
 		inFS    []fsTarget
-		noFS    bool       // the system has no syncfs for this directory
-		stopped bool       // nothing is synced any more
-		idle    *sync.Cond // signalled when the last goroutine ends
+		noFS    bool       // syncfs is not available for this directory
+		stopped bool       // set by stop
+		idle    *sync.Cond // signalled when the last goroutine exits
 	}
 }
 
@@ -63,14 +64,14 @@ type syncPhase uint8
 
 const (
 	syncQueued  syncPhase = iota
-	syncRunning           // a worker has it
-	syncInFS              // the syncfs has it
+	syncRunning           // a worker is syncing it
+	syncInFS              // it waits for the running syncfs
 )
 
 type syncState struct {
 	phase syncPhase
-	again bool // asked for after the running sync, or the syncfs that covers it, began
-	// covered says that the running syncfs still serves it: no worker has begun it since.
+	again bool // requested again after its sync or syncfs began
+	// covered is set while the running syncfs still serves the log, because no worker has taken it.
 	covered bool
 }
 
@@ -86,8 +87,7 @@ func newGroupCommit(fs vfs.FS, dir string, fail func(error)) *groupCommit {
 	return g
 }
 
-// request has t synced: what was appended before the call is durable, and those who wait
-// are told, once it was.
+// request schedules a sync of t that covers everything appended before the call.
 func (g *groupCommit) request(t syncTarget) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -106,8 +106,8 @@ func (g *groupCommit) request(t syncTarget) {
 	g.scheduleLocked()
 }
 
-// here syncs t on the caller's goroutine, which saves two changes of goroutine, and returns
-// true. It leaves that to request, with false, where t is being synced or others wait.
+// here syncs t on the caller's goroutine, which saves two goroutine switches. It does nothing and
+// returns false if t is already pending, other logs are queued, or no worker is free.
 func (g *groupCommit) here(t syncTarget) bool {
 	g.mu.Lock()
 	if _, busy := g.mu.logs[t]; busy || g.mu.stopped || g.mu.waiting > 0 || g.mu.workers >= syncsMax {
@@ -117,12 +117,12 @@ func (g *groupCommit) here(t syncTarget) bool {
 	g.mu.logs[t] = syncState{phase: syncRunning}
 	g.mu.workers++
 	g.mu.Unlock()
-	_, _ = t.syncFiles() // judged there
+	_, _ = t.syncFiles() // it handles its own errors
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.doneLocked(t)
 	g.mu.workers--
-	g.scheduleLocked() // what was asked for meanwhile
+	g.scheduleLocked() // for requests that arrived in the meantime
 	g.signalLocked()
 	return true
 }
@@ -134,7 +134,7 @@ func (g *groupCommit) enqueueLocked(t syncTarget, s syncState) {
 	g.mu.waiting++
 }
 
-// scheduleLocked gives queued logs to a syncfs or to a worker.
+// scheduleLocked hands the queued logs to a syncfs or to workers.
 func (g *groupCommit) scheduleLocked() {
 	if g.mu.waiting > syncFSAbove && g.mu.inFS == nil && !g.mu.noFS {
 		g.startFSLocked()
@@ -150,7 +150,7 @@ func (g *groupCommit) scheduleLocked() {
 	}
 }
 
-// nextLocked takes the log that has waited longest, for a worker.
+// nextLocked dequeues the log that has waited longest.
 func (g *groupCommit) nextLocked() (syncTarget, bool) {
 	for len(g.mu.queue) > 0 {
 		t := g.mu.queue[0]
@@ -166,13 +166,14 @@ func (g *groupCommit) nextLocked() (syncTarget, bool) {
 	return nil, false
 }
 
-// work syncs t, then one log after the other until none waits.
+// work syncs t, and then queued logs until the queue is empty.
 func (g *groupCommit) work(t syncTarget) {
 	for ok := true; ok; {
-		_, _ = t.syncFiles() // judged there
+		_, _ = t.syncFiles() // it handles its own errors
 		g.mu.Lock()
 		g.doneLocked(t)
-		if t, ok = g.nextLocked(); !ok {
+		t, ok = g.nextLocked()
+		if !ok {
 			g.mu.workers--
 			g.signalLocked()
 		}
@@ -180,11 +181,11 @@ func (g *groupCommit) work(t syncTarget) {
 	}
 }
 
-// doneLocked ends one sync of t and queues the next where somebody asked meanwhile.
+// doneLocked completes a sync of t, and queues another if one was requested in the meantime.
 func (g *groupCommit) doneLocked(t syncTarget) {
 	s, ok := g.mu.logs[t]
 	switch {
-	case !ok: // stopped, and forgotten
+	case !ok: // stop has cleared the table
 	case s.again:
 		g.enqueueLocked(t, syncState{})
 	default:
@@ -192,7 +193,7 @@ func (g *groupCommit) doneLocked(t syncTarget) {
 	}
 }
 
-// startFSLocked gives everything queued to one syncfs.
+// startFSLocked starts one syncfs for all queued logs.
 func (g *groupCommit) startFSLocked() {
 	batch := make([]fsTarget, 0, g.mu.waiting)
 	for _, t := range g.mu.queue {
@@ -201,7 +202,8 @@ func (g *groupCommit) startFSLocked() {
 			batch = append(batch, fsTarget{target: t})
 		}
 	}
-	g.mu.queue, g.mu.waiting = nil, 0
+	g.mu.queue = nil
+	g.mu.waiting = 0
 	g.mu.inFS = batch
 	go g.syncFS(batch)
 }
@@ -210,9 +212,9 @@ func (g *groupCommit) syncFS(batch []fsTarget) {
 	for i := range batch {
 		batch[i].end = batch[i].target.dirtyEnd()
 	}
-	patience := time.AfterFunc(syncFSPatience, func() { g.loseFSPatience(batch) })
+	timeout := time.AfterFunc(syncFSTimeout, func() { g.fallBackFromSyncFS(batch) })
 	err := g.fs.SyncFS(g.dir)
-	patience.Stop()
+	timeout.Stop()
 	switch {
 	case err == nil:
 		for _, b := range batch {
@@ -224,7 +226,7 @@ func (g *groupCommit) syncFS(batch []fsTarget) {
 			}
 		}
 	case errors.Is(err, errors.ErrUnsupported):
-		g.loseFSPatience(batch)
+		g.fallBackFromSyncFS(batch)
 	default:
 		g.fail(fmt.Errorf("syncing the file system of %s: %w", g.dir, err))
 	}
@@ -236,7 +238,7 @@ func (g *groupCommit) syncFS(batch []fsTarget) {
 	g.signalLocked()
 }
 
-// claimCovered takes a log that the syncfs has covered, unless a worker began it meanwhile.
+// claimCovered claims a log that the syncfs has covered. It returns false if a worker has taken it.
 func (g *groupCommit) claimCovered(t syncTarget) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -247,14 +249,15 @@ func (g *groupCommit) claimCovered(t syncTarget) bool {
 	if s.phase == syncQueued {
 		g.mu.waiting--
 	}
-	s.phase, s.covered = syncRunning, false
+	s.phase = syncRunning
+	s.covered = false
 	g.mu.logs[t] = s
 	return true
 }
 
-// loseFSPatience lets the workers have the logs of a syncfs that takes long. It still
-// serves those that no worker has begun when it ends.
-func (g *groupCommit) loseFSPatience(batch []fsTarget) {
+// fallBackFromSyncFS queues the logs of a slow or unsupported syncfs for the workers. If the syncfs
+// succeeds later, it still serves the logs that no worker has taken.
+func (g *groupCommit) fallBackFromSyncFS(batch []fsTarget) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, b := range batch {
@@ -265,14 +268,15 @@ func (g *groupCommit) loseFSPatience(batch []fsTarget) {
 	g.scheduleLocked()
 }
 
-// stop ends all syncing after a failure: the kernel may have dropped the pages that it
-// could not write, so another sync would report success for bytes that are lost.
+// stop ends all syncing after a failure. The kernel may have dropped the pages that it could not
+// write, so another sync could succeed although data is lost.
 func (g *groupCommit) stop() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.mu.stopped = true
 	clear(g.mu.logs)
-	g.mu.queue, g.mu.waiting = nil, 0
+	g.mu.queue = nil
+	g.mu.waiting = 0
 }
 
 func (g *groupCommit) signalLocked() {
@@ -281,7 +285,7 @@ func (g *groupCommit) signalLocked() {
 	}
 }
 
-// wait returns once everything asked for is synced, or nothing is synced any more.
+// wait blocks until all requested syncs are done, or the group commit has stopped and is idle.
 func (g *groupCommit) wait() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

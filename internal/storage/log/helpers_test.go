@@ -16,13 +16,14 @@ import (
 
 var testTP = ids.TopicPartition{Topic: "t", Partition: 0}
 
-// testEnv is the store of one log: a group commit that syncs when told to, and checkpoints in memory.
+// testEnv stands in for the store of one log. It syncs only on demand, and keeps its checkpoints in
+// memory.
 type testEnv struct {
 	logEnv
 	tb       testing.TB
 	id       ids.TopicID
-	serves   bool  // who asks for a sync gets it
-	dirErr   error // what failDir was told
+	serves   bool  // if set, a requested sync is run
+	dirErr   error // the error that failDir received
 	start    ids.Offset
 	recovery ids.Offset
 }
@@ -44,7 +45,7 @@ func newTestEnv(tb testing.TB, fs vfs.FS) *testEnv {
 
 func (e *testEnv) request(l *Log) {
 	if e.serves {
-		go func() { _, _ = l.syncFiles() }() // judged there
+		go func() { _, _ = l.syncFiles() }() // it handles its own errors
 	}
 }
 
@@ -65,7 +66,7 @@ func (e *testEnv) mustOpen(cfg Config, clean bool) *Log {
 	return l
 }
 
-// closeClean closes the log as a store does: the recovery point goes to its checkpoint last.
+// closeClean closes the log as a store does, and checkpoints the recovery point last.
 func (e *testEnv) closeClean(l *Log) {
 	e.tb.Helper()
 	if err := l.closeClean(); err != nil {
@@ -147,7 +148,7 @@ func offsetsOf(bs []record.Batch) string {
 	return out.String()
 }
 
-// noDelay is a time at which everything that was dropped may be removed.
+// noDelay returns a time at which every dropped segment may be removed.
 func noDelay() time.Time { return time.Now().Add(24 * time.Hour) }
 
 func mustMkdir(t testing.TB, fsys vfs.FS, dir string) {

@@ -110,7 +110,7 @@ func (s *Store) Start() {
 	add(spaceCheckInterval, 0, s.checkDiskSpace)
 	add(idleFilesInterval, idleFilesInterval, func(time.Time) { s.files.CloseIdle() })
 	cleaning := &periodicTask{due: now}
-	cleaning.run = func(now time.Time) { cleaning.interval = s.cleaner.look(now) }
+	cleaning.run = func(now time.Time) { cleaning.interval = s.cleaner.maybeStart(now) }
 	tasks = append(tasks, cleaning)
 	h.stopped.Go(func() { s.runHousekeeping(tasks) })
 }
@@ -210,7 +210,7 @@ func (d *dataDir) removeAll(due []removal) {
 			continue
 		}
 		err := d.removeDeletedDir(r.name)
-		if exhausted(err) {
+		if isExhausted(err) {
 			d.store.cfg.Logger.Warn("removing a deleted partition failed; retrying", "dir", d.path, "name", r.name, "cause", err)
 			r.due = time.Now().Add(removalRetryDelay)
 			r.failed = true
@@ -244,7 +244,7 @@ func (s *Store) enforceRetention(now time.Time) {
 	// checkpoint.
 	inParallel(retentionsMax, len(logs), func(i int) {
 		if l := logs[i]; l.Err() == nil {
-			if err := l.retain(now); err != nil {
+			if err := l.deleteOldSegments(now); err != nil {
 				s.cfg.Logger.Warn("retention failed; retrying", "partition", l.tp.String(), "cause", err)
 			}
 		}

@@ -36,7 +36,7 @@ func TestLongTailsAreSynced(t *testing.T) {
 	fill(long, unsyncedMax)
 	fill(longer, unsyncedMax+valueBytes)
 	fill(offline, unsyncedMax+2*valueBytes)
-	offline.GiveUp(segment.ErrCorrupt)
+	offline.TakeOffline(segment.ErrCorrupt)
 	durable(longer)
 	durable(longer, long)
 	durable(longer, long)

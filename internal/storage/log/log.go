@@ -1,7 +1,6 @@
 package log
 
 import (
-	"log/slog"
 	"math"
 	"path/filepath"
 	"sync"
@@ -11,56 +10,55 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/epoch"
 	"github.com/moldau/moldau/internal/storage/producer"
-	"github.com/moldau/moldau/internal/storage/segment"
-	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// logEnv is what the logs of a store share.
-type logEnv struct {
-	fs     vfs.FS
-	files  *segment.FileCache
-	logger *slog.Logger
-	sync   syncRequester
-
-	// rescanned says that each open reads every batch of the log: what can be made again
-	// from them, and from the topic id that the caller gives, is then not synced.
-	rescanned bool
-
-	// failDir is told that a data directory cannot be relied on. It is called with Log.mu
-	// held: it must neither block nor take the lock of a log. nil for none.
-	failDir func(root string, err error)
-	// checkpointStart makes l.StartOffset durable. Called without locks; nil where the first
-	// segment's base offset is all there is.
-	checkpointStart func(l *Log) error
-	// checkpointRecovery makes l.recoveryPoint durable before a truncation makes the log
-	// shorter than what the checkpoint says. Called without locks; nil where there is no checkpoint.
-	checkpointRecovery func(l *Log) error
-	// checkpointCleaned makes l.CleanedOffset durable before a truncation. Called without locks of the log but cleaning and
-	// syncing; nil where there is no checkpoint.
-	checkpointCleaned func(l *Log) error
-	// keepManifests is StoreConfig.KeepManifests; nil for never.
-	keepManifests func() bool
-	// noRoom is told that a write found the disk full, and its error. It must not block; nil for none.
-	noRoom func(error)
-	// damaged is told of damage in a log that was whole. It is called with Log.mu held at times: it must neither block
-	// nor take the lock of a log. nil for none.
-	damaged func(l *Log, cause error)
-	// full has produce refused: what room there is is kept for deletions and metadata.
-	full atomic.Bool
-}
-
-// syncRequester is the group commit as a log sees it.
-type syncRequester interface {
-	// request has the log's syncFiles called soon. It does not block; Log.mu may be held.
-	request(l *Log)
-	// here calls the log's syncFiles, or returns false and does nothing.
-	here(l *Log) bool
-}
-
-// Log is one partition's log on disk. It is safe for concurrent use. Java: UnifiedLog.
+// Log is the log of one partition replica: an ordered list of segments, of which the last is the
+// active segment and receives the appends. It is safe for concurrent use. A Store creates and
+// closes it, and the partition decides what is appended and where the high watermark is. A log that
+// was never appended to has no directory, so an idle partition costs no files.
 //
-// Appends hold the lock across their own write and nothing else that waits for a disk; reads
-// take no lock of the log. A log that was never appended to has no directory and no files.
+// # Offsets
+//
+//	StartOffset       the first offset that clients may read (the log start offset)
+//	LocalStartOffset  the first of those that is stored on this broker's disk
+//	LastStableOffset  the end of what read_committed consumers may read
+//	HighWatermark     the end of what is replicated, and of what consumers may read
+//	DurableEnd        the end of what is synced
+//	EndOffset         the offset of the next record (the log end offset)
+//
+// These invariants hold whenever mu is not held:
+//
+//	StartOffset <= LocalStartOffset <= EndOffset
+//	StartOffset <= LastStableOffset <= HighWatermark <= EndOffset
+//	recovery point <= DurableEnd <= EndOffset
+//
+// The high watermark and the durable end are independent of each other: a record can be replicated
+// before it is synced, or the other way round.
+//
+// # Concurrency
+//
+// Appends are serialized by mu and hold it during their write, but never during a sync. Reads do
+// not take mu, so a stalled write does not block consumers. They use the atomic offsets and an
+// immutable segment list. A writer publishes bytes before the segment's size, and the size before
+// the end offset. Only a truncation changes published bytes, and it increments truncations first,
+// so a read that sees that counter change discards its result and retries.
+//
+// The locks, in the order in which they are taken:
+//
+//   - cleaning is held during a cleaning. A truncation or deletion cancels the cleaning, which
+//     checks for that at every batch, and then takes the lock.
+//   - syncing is held during a sync, so that a truncation can wait for it.
+//   - checkpointing is held while the recovery point advances or the manifest is written.
+//   - mu guards the in-memory state. It is held during I/O only for the write of an append and for
+//     rare operations: a roll, a truncation, and renaming segments.
+//   - waiting, purge.mu and the locks of package segment are leaves.
+//
+// # Failure
+//
+// After an I/O error that leaves its files in doubt, a log goes offline for good, and Err returns
+// the cause. A failed sync is never retried, because the kernel may have dropped the dirty pages.
+//
+// Java: UnifiedLog.
 type Log struct {
 	env  *logEnv
 	tp   ids.TopicPartition
@@ -71,184 +69,191 @@ type Log struct {
 	config  atomic.Pointer[Config]
 	offline atomic.Pointer[offline]
 
-	// segments is replaced, never changed, under mu.
+	// segments is replaced under mu, and never modified in place.
 	segments atomic.Pointer[segmentList]
 
-	// truncations counts them. Written under mu, after the end and the size have been lowered and before bytes go:
-	// a read that spans one is made again, a sync that spans one promises nothing.
+	// truncations changes with every truncation. It is incremented under mu, after the end offset
+	// and the segment's size are lowered and before the file is cut. A read that overlaps a change
+	// is retried, and a sync that overlaps one does not advance the durable end.
 	truncations atomic.Uint64
 
-	// Offsets, all but unstable and unsettled exclusive ends. Written under mu, but for the high watermark.
-	// Invariants: start <= end, durable <= end, start <= highWatermark <= end.
+	// These are written under mu, except for highWatermark.
 	start         atomic.Int64
+	localStart    atomic.Int64
 	end           atomic.Int64
-	durable       atomic.Int64 // everything below is synced
+	durable       atomic.Int64
 	highWatermark atomic.Int64
-	unstable      atomic.Int64 // first offset of a transaction that is open, or not yet replicated to its end; noUnstable for none
-	unsettled     atomic.Int64 // first marker of a transaction that is not yet replicated to its end: unstable moves above it; noUnstable for none
 	latestEpoch   atomic.Int32
 
-	// abortedWaits is set while mu.aborted may have entries, so that readers rarely take mu.
-	abortedWaits atomic.Bool
+	// unstable is the first offset of the oldest transaction that is open, or whose marker is not
+	// below the high watermark yet. It is noUnstable if there is none. Written under mu.
+	unstable atomic.Int64
+	// pendingMarker is the first such marker, or noUnstable. When the high watermark passes it,
+	// unstable must be recomputed. Written under mu.
+	pendingMarker atomic.Int64
 
-	// savedStart is the log start that a crash leaves. Segments below it may go.
-	savedStart atomic.Int64
+	// abortedPending is set while mu.aborted may have entries, so that readers rarely take mu.
+	abortedPending atomic.Bool
 
-	// cleaned is exclusive: the cleaner has been over everything below it, and what has been
-	// appended since is dirty. Written by cleanings and truncations.
+	// checkpointedStart is the log start offset that would survive a crash. Only segments below it
+	// may be deleted.
+	checkpointedStart atomic.Int64
+
+	// cleaned is the first dirty offset: the cleaner has processed everything below it. Cleanings
+	// and truncations write it.
 	cleaned atomic.Int64
 	purge   purgeState
-	// uncleanable has the cleaner leave the log alone until the next start: it met damage.
+	// uncleanable is set after a cleaning has failed on the log's content. The cleaner then skips
+	// the log until the broker restarts.
 	uncleanable atomic.Bool
 
-	damageTold atomic.Int64 // wall clock ms when damage that a read had met was told last; 0 for never
+	// damageReportedMs is the wall clock time at which a read last reported damage, or 0.
+	damageReportedMs atomic.Int64
 
 	onDurable atomic.Pointer[func(end ids.Offset)] // may be set while a sync is running
 
-	untold atomic.Bool // there is an untoldFile
-	gap    Gap         // see noteGap; set before use
-	idLost bool        // it was synced once, or is Kafka's, and its partition.metadata is gone; set before use
+	// dirAssignmentPending is set from a move between data directories until the controller has
+	// recorded the new directory. It mirrors the existence of assignmentPendingFile.
+	dirAssignmentPending atomic.Bool
+
+	// These two are set while the log is opened, and are constant afterwards.
+	gap    Gap  // see noteGap
+	idLost bool // partition.metadata is missing, although the log was synced or is Kafka's
 
 	mu struct {
 		sync.Mutex
 		producers producer.State
 		epochs    epoch.Cache
 
-		epochsChanged bool            // epochs differs from its checkpoint
-		epochsSaved   bool            // their checkpoint may have some
-		aborted       []abortedIn     // not in a transaction index yet
-		dropped       []*droppedFiles // renamed, and to be removed when nobody reads them
-		// recovery is the offset from which on the log would be checked after a crash, as of
-		// the last checkpoint of epochs and recoveryPoint.
+		epochsChanged bool            // epochs differs from its checkpoint file
+		epochsSaved   bool            // that file may have entries
+		aborted       []pendingAbort  // not written to a transaction index yet
+		dropped       []*droppedFiles // renamed to .deleted, and waiting to be removed
+
+		// recovery is the recovery point: recovery after a crash starts here. Batches, index
+		// entries and leader epochs below it are synced.
 		recovery ids.Offset
 
-		stopCleaning func() // ends the cleaning that is under way; nil while there is none
-		cleanPauses  int    // of those who hold cleaning, or wait for it, and are no cleaning
+		stopCleaning func() // cancels the running cleaning; nil if there is none
+		cleanPauses  int    // while positive, no cleaning starts
 
-		asClosed        bool                // the files are as closeClean leaves them
-		born            bool                // the directory exists
-		nameTakenLogged bool                // a foreign entry is in the way of the directory, and that was logged
-		metadataDirty   bool                // partition.metadata not synced
-		namesDirty      bool                // names in dir not synced
-		rootDirty       bool                // the name of dir not synced
-		snapshots       []producer.Snapshot // of rolls and checkpoints, to be written by the next sync
-		unflushedSince  int64               // wall clock ms of the first append after the last sync began; 0 for none
-		lagRolledMs     int64               // wall clock ms of the last roll by rollIfOverdue
-		appendedMs      int64               // the append time of the last batch that says one
-		syncedEnd       ids.Offset          // where the last sync began
+		cleanOnDisk     bool // the files are unchanged since closeClean left them
+		dirExists       bool // dir has been created
+		nameTakenLogged bool // it was logged that a foreign file prevents creating dir
+
+		// What the next sync has to cover, in addition to the dirty segments.
+		metadataDirty bool                // partition.metadata
+		namesDirty    bool                // the entries of dir
+		rootDirty     bool                // the entry for dir in root
+		snapshots     []producer.Snapshot // taken by rolls and checkpoints, and not written yet
+
+		syncedEnd      ids.Offset // the end offset when the last sync began
+		unflushedSince int64      // wall clock ms of the first append since then, or 0
+		lagRolledMs    int64      // wall clock ms of the last roll by rollIfOverdue
+		appendedMs     int64      // timestamp of the last batch with LogAppendTime
 	}
 
-	// waiting is those who wait for the durable end to move.
+	// waiting serves the goroutines that wait in Sync.
 	waiting struct {
 		sync.Mutex               // leaf
-		moved      chan struct{} // closed at each move; nil while nobody waits
-		stuck      error         // why the last sync could not begin; nil where it did
-		since      time.Time     // of stuck
+		moved      chan struct{} // closed when the durable end advances; nil if no one waits
+		blocked    error         // why the last sync could not begin, or nil
+		since      time.Time     // when syncs became blocked
 	}
 
-	// cleaning is held by whoever cleans the log, and by truncations and the deletion, which no
-	// cleaning may meet. The first of the log's locks.
-	cleaning sync.Mutex
-	// checkpointing lets one checkpoint at a time move the recovery point, and guards the manifest. After syncing, which a
-	// truncation holds while it has its recovery point checkpointed, and before mu.
+	cleaning      sync.Mutex
+	syncing       syncRound // includes its own lock
 	checkpointing sync.Mutex
-	listed        []ids.Offset // the segments that the manifest may have; guarded by checkpointing
-	syncing       syncRound    // has a lock of its own, before checkpointing and mu
+	listed        []ids.Offset // the segments that the manifest may list; guarded by checkpointing
 }
 
-// noUnstable marks that there is no unstable offset.
+// noUnstable is the value of Log.unstable and Log.pendingMarker if there is no such offset.
 const noUnstable = math.MaxInt64
 
-// newLog returns a log that was never appended to. It touches no disk.
+// newLog returns an empty log. It does no I/O.
 func newLog(env *logEnv, root string, tp ids.TopicPartition, id ids.TopicID, cfg Config) *Log {
 	l := &Log{env: env, tp: tp, id: id, root: root, dir: filepath.Join(root, tp.String())}
 	l.config.Store(&cfg)
 	l.segments.Store(new(segmentList))
 	l.unstable.Store(noUnstable)
-	l.unsettled.Store(noUnstable)
+	l.pendingMarker.Store(noUnstable)
 	l.purge.limit.Store(int64(NoPurgeLimit))
 	l.latestEpoch.Store(int32(ids.NoLeaderEpoch))
 	return l
 }
 
-// TopicPartition returns whose log it is.
+// TopicPartition returns the partition that the log belongs to.
 func (l *Log) TopicPartition() ids.TopicPartition { return l.tp }
 
-// TopicID returns the life of the topic that the log belongs to.
+// TopicID returns the id of the log's topic, which distinguishes it from deleted topics of that
+// name.
 func (l *Log) TopicID() ids.TopicID { return l.id }
 
-// Dir returns the partition's directory, which a log that was never appended to has not made.
+// Dir returns the partition's directory. It may not exist before the first append.
 func (l *Log) Dir() string { return l.dir }
 
-// DataDir returns the data directory that Dir is in, or will be.
+// DataDir returns the data directory that contains Dir.
 func (l *Log) DataDir() string { return l.root }
 
-// Config returns what SetConfig set last.
+// Config returns the log's current configuration.
 func (l *Log) Config() Config { return *l.config.Load() }
 
-// SetConfig takes effect with the next append or retention pass. Where the log is not to be compacted any more no record goes for that once it returns.
+// SetConfig replaces the configuration, which takes effect with the next append or retention pass.
+// If it turns compaction off, no record is compacted away after it returns.
 func (l *Log) SetConfig(cfg Config) {
-	if old := l.config.Swap(&cfg); old.CompactPolicy && !cfg.CompactPolicy {
+	old := l.config.Swap(&cfg)
+	if old.CompactPolicy && !cfg.CompactPolicy {
 		l.mu.Lock()
 		l.stopCleaningLocked()
 		l.mu.Unlock()
 	}
 }
 
-// StartOffset returns the first offset that can be read.
+// StartOffset returns the log start offset: the first offset that the partition retains. Use it for
+// anything that clients, other replicas or checkpoints see.
 func (l *Log) StartOffset() ids.Offset { return ids.Offset(l.start.Load()) }
 
-// EndOffset returns the offset that the next record gets.
+// LocalStartOffset returns the first retained offset that is in this log's segments. Use it to
+// decide what Read and the other lookups can serve. It equals StartOffset, because segments are
+// deleted only below the log start offset. Java: UnifiedLog.localLogStartOffset.
+func (l *Log) LocalStartOffset() ids.Offset { return ids.Offset(l.localStart.Load()) }
+
+// EndOffset returns the log end offset, which the next record will get.
 func (l *Log) EndOffset() ids.Offset { return ids.Offset(l.end.Load()) }
 
 // DurableEnd returns the offset below which everything is synced.
 func (l *Log) DurableEnd() ids.Offset { return ids.Offset(l.durable.Load()) }
 
-// HighWatermark returns what SetHighWatermark set last.
+// HighWatermark returns the high watermark.
 func (l *Log) HighWatermark() ids.Offset { return ids.Offset(l.highWatermark.Load()) }
 
-// SetHighWatermark moves the high watermark, within what the log holds.
+// SetHighWatermark sets the high watermark, clamped to the log's start and end offsets.
 func (l *Log) SetHighWatermark(hw ids.Offset) {
 	hw = max(l.StartOffset(), min(hw, l.EndOffset()))
 	l.highWatermark.Store(int64(hw))
-	if ids.Offset(l.unsettled.Load()) < hw { // not for transactions that are open: an append may hold the lock while it hangs on the disk
+	// The lock is taken only if a marker has become committed, and not for every open transaction,
+	// because an append may hold it while the disk stalls.
+	if ids.Offset(l.pendingMarker.Load()) < hw {
 		l.mu.Lock()
 		l.updateUnstableLocked()
 		l.mu.Unlock()
 	}
 }
 
-// LastStableOffset returns the end of what a read_committed consumer may see: the high
-// watermark, or the beginning of the first transaction that has not ended below it, or what
-// DeleteRecords has left of that.
+// LastStableOffset returns the end of what a read_committed consumer may see. It is the first
+// offset of the oldest transaction that has not ended below the high watermark, clamped to the log
+// start offset and the high watermark.
 func (l *Log) LastStableOffset() ids.Offset {
 	return min(l.HighWatermark(), max(l.StartOffset(), ids.Offset(l.unstable.Load())))
 }
 
-// LatestEpoch returns the leader epoch of the last batch, or the one started since;
-// NoLeaderEpoch where there is none.
-func (l *Log) LatestEpoch() ids.LeaderEpoch { return ids.LeaderEpoch(l.latestEpoch.Load()) }
-
-// EndOffsetForEpoch returns the largest epoch of the log that is no larger than e, and its
-// end; (-1, -1) where the log cannot tell. Nobody may truncate meanwhile.
-func (l *Log) EndOffsetForEpoch(e ids.LeaderEpoch) (ids.LeaderEpoch, ids.Offset) {
-	// Followers mostly ask for the latest, and are not to wait for an append that holds the lock while the disk takes its time. The end
-	// is read first: what is appended in a later epoch by the time that this is compared does not count.
-	if end := l.EndOffset(); e >= 0 && e == l.LatestEpoch() {
-		return e, end
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.epochs.EndOffsetFor(e, l.EndOffset())
-}
-
-// CleanedOffset returns the offset up to which the log has been compacted, 0 where it never was.
+// CleanedOffset returns the offset below which the log has been compacted, or 0 if it never was.
 func (l *Log) CleanedOffset() ids.Offset { return ids.Offset(l.cleaned.Load()) }
 
-// SizeBytes returns the bytes in the log's segments, without indexes.
+// SizeBytes returns the total size of the log's segments, without indexes.
 func (l *Log) SizeBytes() int64 { return l.segments.Load().sizeBytes() }
 
-// active returns the segment that is appended to, nil where there is none yet.
+// active returns the active segment, or nil if the log has no segments.
 func (l *Log) active() *logSegment {
 	segs := *l.segments.Load()
 	if len(segs) == 0 {

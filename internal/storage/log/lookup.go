@@ -9,19 +9,22 @@ import (
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// OffsetForTimestamp finds the first record below bound whose timestamp is ts or later, with its
-// timestamp and leader epoch. Segments go by their largest timestamp, batches by theirs;
-// the record is found by reading its batch. Java: UnifiedLog.fetchOffsetByTimestamp.
+// OffsetForTimestamp finds the first record below bound whose timestamp is at least ts, and returns
+// its offset, timestamp and leader epoch. It skips segments and batches by their largest timestamp,
+// and reads only the batch of the record. Java: UnifiedLog.fetchOffsetByTimestamp.
 func (l *Log) OffsetForTimestamp(ts int64, bound ids.Offset) (off ids.Offset, foundTs int64, epoch ids.LeaderEpoch, found bool, err error) {
-	f, err := l.find(func(segs segmentList) (segment.Match, error) { return l.findTimestamp(segs, ts, l.StartOffset()) })
+	f, err := l.find(func(segs segmentList) (segment.Match, error) {
+		return l.findTimestamp(segs, ts, l.LocalStartOffset())
+	})
 	if err != nil || !f.Found || f.Offset >= min(bound, l.EndOffset()) {
 		return ids.NoOffset, record.NoTimestamp, ids.NoLeaderEpoch, false, err
 	}
 	return f.Offset, f.Timestamp, f.Epoch, true, nil
 }
 
-// MaxTimestamp finds the first record below bound with the largest timestamp of the log's segments, -1 where
-// there is none (KIP-734). As in Kafka it may lie below the log start.
+// MaxTimestamp finds the first record with the largest timestamp below bound (KIP-734). It returns
+// -1 for all three values if there is none. As in Kafka, the record may be below the log start
+// offset.
 func (l *Log) MaxTimestamp(bound ids.Offset) (off ids.Offset, ts int64, epoch ids.LeaderEpoch, err error) {
 	f, err := l.find(func(segs segmentList) (segment.Match, error) { return l.findMaxTimestamp(segs, bound) })
 	if err != nil || !f.Found || f.Offset >= min(bound, l.EndOffset()) {
@@ -30,14 +33,15 @@ func (l *Log) MaxTimestamp(bound ids.Offset) (off ids.Offset, ts int64, epoch id
 	return f.Offset, f.Timestamp, f.Epoch, nil
 }
 
-// find looks through the segments, once more where retention took them away meanwhile.
-func (l *Log) find(look func(segmentList) (segment.Match, error)) (segment.Match, error) {
+// find runs a search over the segments, and repeats it if retention, the cleaner or a truncation
+// changed them during the search.
+func (l *Log) find(search func(segmentList) (segment.Match, error)) (segment.Match, error) {
 	for {
 		if err := l.Err(); err != nil {
 			return segment.Match{}, err
 		}
 		before := l.view()
-		f, err := look(*before.segments)
+		f, err := search(*before.segments)
 		if before.truncations != l.truncations.Load() || err != nil && before.outdated(l, err) {
 			continue
 		}
@@ -48,9 +52,9 @@ func (l *Log) find(look func(segmentList) (segment.Match, error)) (segment.Match
 	}
 }
 
-// segmentTimes returns the largest timestamp of a segment and the last offset of the first batch that has it. No append waits while
-// the time index is read for that.
-func (l *Log) segmentTimes(s *logSegment) (segment.TimestampOffset, error) {
+// maxTimestampOf returns the largest timestamp of a segment. If it has to read the time index, it
+// does so without holding mu, so that appends do not wait.
+func (l *Log) maxTimestampOf(s *logSegment) (segment.TimestampOffset, error) {
 	l.mu.Lock()
 	newest, known := s.MaxTimestamp()
 	l.mu.Unlock()
@@ -73,7 +77,7 @@ func (l *Log) segmentTimes(s *logSegment) (segment.TimestampOffset, error) {
 
 func (l *Log) findTimestamp(segs segmentList, ts int64, from ids.Offset) (segment.Match, error) {
 	for _, s := range segs {
-		newest, err := l.segmentTimes(s)
+		newest, err := l.maxTimestampOf(s)
 		if err != nil {
 			return segment.Match{}, err
 		}
@@ -88,8 +92,9 @@ func (l *Log) findTimestamp(segs segmentList, ts int64, from ids.Offset) (segmen
 	return segment.Match{}, nil
 }
 
-// findMaxTimestamp goes through the segments from the largest timestamp below bound down. Compaction may have taken the records of the batch that
-// has it: then another segment may have a newer one than what is left.
+// findMaxTimestamp searches the segments in descending order of their largest timestamp below
+// bound. It may need more than one, because compaction can have removed the record with that
+// timestamp.
 func (l *Log) findMaxTimestamp(segs segmentList, bound ids.Offset) (segment.Match, error) {
 	type candidate struct {
 		segment *logSegment
@@ -100,7 +105,7 @@ func (l *Log) findMaxTimestamp(segs segmentList, bound ids.Offset) (segment.Matc
 		if s.Base() >= bound {
 			break
 		}
-		newest, err := l.segmentTimes(s)
+		newest, err := l.maxTimestampOf(s)
 		if err == nil && newest.Offset >= bound {
 			newest, err = s.MaxTimestampBelow(bound)
 		}

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestMain has less garbage collected: the power cut tests copy a small disk hundreds of thousands of times.
+// TestMain makes garbage collection less frequent, because the power failure tests copy a small
+// disk hundreds of thousands of times.
 func TestMain(m *testing.M) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)

@@ -267,7 +267,7 @@ func (m *model) retain() {
 	m.log.SetHighWatermark(m.start + ids.Offset(m.rng.Int64N(int64(m.end-m.start)+1)))
 	hw := m.log.HighWatermark()
 	m.log.expireProducers(time.UnixMilli(m.ts))
-	m.must(m.log.retain(time.UnixMilli(m.ts)))
+	m.must(m.log.deleteOldSegments(time.UnixMilli(m.ts)))
 	if m.log.StartOffset() < m.start || m.log.StartOffset() > max(hw, m.start) {
 		m.fatalf("retention moved the start from %d to %d, the high watermark is %d", m.start, m.log.StartOffset(), hw)
 	}

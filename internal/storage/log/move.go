@@ -127,7 +127,7 @@ func (s *Store) BeginMove(tp ids.TopicPartition, dir string) (*Move, error) {
 // createEmptyDir durably creates the directory of a log that is still empty.
 func (l *Log) createEmptyDir() error {
 	l.mu.Lock()
-	err := l.bornLocked()
+	err := l.createDirLocked()
 	l.mu.Unlock()
 	if err != nil {
 		return err
@@ -177,13 +177,13 @@ func (m *Move) stepLocked() error {
 	if !m.matchesSourceLocked() {
 		return m.resetLocked()
 	}
-	from := max(m.from.StartOffset(), m.future.EndOffset())
+	from := max(m.from.LocalStartOffset(), m.future.EndOffset())
 	end := m.from.EndOffset()
 	if from >= end {
 		return m.restartAtLocked(from)
 	}
 	s, err := m.from.Read(from, end, moveStepBytes, true)
-	if errors.Is(err, kerr.OffsetOutOfRange) && from < m.from.StartOffset() {
+	if errors.Is(err, kerr.OffsetOutOfRange) && from < m.from.LocalStartOffset() {
 		return nil // the log start offset has just advanced
 	}
 	if err != nil {
@@ -209,7 +209,7 @@ func (m *Move) stepLocked() error {
 // resetLocked empties the future replica after the source has been truncated.
 func (m *Move) resetLocked() error {
 	truncations := m.from.truncations.Load()
-	if err := m.future.TruncateFullyAndStartAt(m.from.StartOffset()); err != nil {
+	if err := m.future.TruncateFullyAndStartAt(m.from.LocalStartOffset()); err != nil {
 		return err
 	}
 	m.mu.truncations = truncations
@@ -358,12 +358,12 @@ func (m *Move) renameLocked(at openOptions) (*Log, error) {
 		return nil, fmt.Errorf("%w: %w", kerr.KafkaStorageError, err)
 	}
 	err := d.env.fs.Rename(m.future.dir, filepath.Join(d.path, tp.String()))
-	if err != nil && exhausted(err) {
+	if err != nil && isExhausted(err) {
 		return nil, d.handleWriteError(err)
 	}
 	var l *Log
 	if err == nil {
-		err = untilDescriptor(switchWaitMax, func() bool { return d.err() != nil }, func() (err error) {
+		err = retryForDescriptor(switchWaitMax, func() bool { return d.err() != nil }, func() (err error) {
 			err = d.env.fs.SyncDir(d.path)
 			if err == nil {
 				l, err = openLog(d.env, d.path, tp, m.from.id, m.from.Config(), at)
@@ -431,7 +431,7 @@ func (m *Move) Cancel() {
 	m.mu.ended = true
 	m.unregister()
 	m.clearTargetLocked()
-	_ = m.future.fail(errLogGone) // only returns the log's error
+	_ = m.future.fail(errLogClosed) // only returns the log's error
 	m.to.markStale(m.from.tp)
 	name := m.renameFutureForDeletion()
 	if m.future.isSyncing() { // the sync may take long, and must not delay metadata
@@ -446,7 +446,7 @@ func (m *Move) Cancel() {
 // ignored unless the future replica had already failed, in which case it keeps its name.
 func (m *Move) renameFutureForDeletion() (name string) {
 	name = suffixedDirName(m.from.tp, deleteSuffix)
-	if !m.future.gone() || m.to.env.fs.Rename(m.future.dir, filepath.Join(m.to.path, name)) != nil {
+	if !m.future.isClosed() || m.to.env.fs.Rename(m.future.dir, filepath.Join(m.to.path, name)) != nil {
 		return filepath.Base(m.future.dir) // the removal detects a failed disk
 	}
 	return name

@@ -37,7 +37,7 @@ func (m *Move) recordTargetLocked() error {
 	}
 	l := m.from
 	l.mu.Lock()
-	err := l.bornLocked()
+	err := l.createDirLocked()
 	l.mu.Unlock()
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func (l *Log) removeMarker(mark string) error {
 
 // DirAssignmentPending reports whether the log was moved to its data directory, with its records,
 // and CompleteDirAssignment has not been called since.
-func (l *Log) DirAssignmentPending() bool { return l.untold.Load() }
+func (l *Log) DirAssignmentPending() bool { return l.dirAssignmentPending.Load() }
 
 // CompleteDirAssignment records that the controller knows which data directory the log is in. The
 // change is not synced, so the assignment may be pending again after a restart.
@@ -133,9 +133,9 @@ func (l *Log) CompleteDirAssignment() {
 	if l.Err() != nil { // the path may belong to another log by now
 		return
 	}
-	if err := l.removeIfThere(filepath.Join(l.dir, assignmentPendingFile)); err != nil {
+	if err := l.removeIfExists(filepath.Join(l.dir, assignmentPendingFile)); err != nil {
 		_ = l.ioError("recording the completed move", err) // ioError handles the failure
 		return
 	}
-	l.untold.Store(false)
+	l.dirAssignmentPending.Store(false)
 }

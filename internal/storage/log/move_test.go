@@ -217,7 +217,7 @@ func TestMoveBringsNoProducerBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.expireProducers(noDelay())
-	if err := l.retain(noDelay()); err != nil || len(l.ActiveProducers()) > 0 {
+	if err := l.deleteOldSegments(noDelay()); err != nil || len(l.ActiveProducers()) > 0 {
 		t.Fatalf("%v; %d producers", err, len(l.ActiveProducers()))
 	}
 	moved, err := m.Switch()
@@ -345,7 +345,7 @@ func TestFinishDuringASync(t *testing.T) {
 			}
 		})
 	})
-	if err := l.Sync(); !errors.Is(err, errLogGone) {
+	if err := l.Sync(); !errors.Is(err, errLogClosed) {
 		t.Errorf("Sync: %v", err)
 	}
 	wantValues(t, moved, "here")
@@ -481,10 +481,10 @@ func TestMoveIsUntold(t *testing.T) {
 	s, tp := openedStore(t, cfg), partition("t", 0)
 	l := createdLog(t, s, tp)
 	appendValues(t, l, "here")
-	want := func(when string, l *Log, untold bool) {
+	want := func(when string, l *Log, dirAssignmentPending bool) {
 		t.Helper()
-		if l.DirAssignmentPending() != untold {
-			t.Errorf("%s: untold is %t", when, !untold)
+		if l.DirAssignmentPending() != dirAssignmentPending {
+			t.Errorf("%s: untold is %t", when, !dirAssignmentPending)
 		}
 	}
 	want("not moved", l, false)
@@ -728,7 +728,7 @@ func TestMoveWithoutDescriptors(t *testing.T) {
 			_, err := m.Switch()
 			hits := none.Hits()
 			none.Remove()
-			if err != nil && !exhausted(err) || s.dirs[0].err() != nil || s.dirs[1].err() != nil {
+			if err != nil && !isExhausted(err) || s.dirs[0].err() != nil || s.dirs[1].err() != nil {
 				t.Errorf("operation %d: %v; the directories: %v, %v", skip, err, s.dirs[0].err(), s.dirs[1].err())
 			} else {
 				wantValues(t, s.Log(tp), "x", "y")

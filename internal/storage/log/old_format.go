@@ -11,31 +11,33 @@ import (
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// An entry of Kafka's message formats v0 and v1 is offset (8 bytes), size (4), and that many bytes: their CRC-32 (4),
-// which is of all that follows it, magic (1), attributes (1), in v1 a timestamp (8), lengths of key and value (4 each).
+// An entry of Kafka's message formats v0 and v1 has an offset (8 bytes), a size (4) and a message
+// of that size. The message starts with a CRC-32 of the rest (4), the magic byte (1), attributes
+// (1), a timestamp in v1 (8), and the lengths of key and value (4 each).
 const (
 	oldEntryCRCAt    = 12
 	oldEntryMagicAt  = 16
 	oldEntryBytesMin = 26
 )
 
-// refuseOldFormat refuses a log that begins with message format v0 or v1, before anything is taken for a torn tail: what
-// follows an upgrade is newer. A log that this broker closed, and knows, has none.
-func (ld *loader) refuseOldFormat() error {
+// rejectOldFormat returns an error if the log starts with message format v0 or v1, before recovery
+// can mistake that for a torn write. Checking the first entry is enough, because formats only get
+// newer along a log. A registered log that this broker closed cleanly needs no check.
+func (ld *loader) rejectOldFormat() error {
 	if ld.opts.clean && ld.opts.isListed() && !ld.opts.foreign {
 		return nil
 	}
 	for _, s := range ld.segments {
 		if s.Size() > 0 {
-			return ld.refuseOldEntry(s, 0)
+			return ld.rejectOldEntry(s, 0)
 		}
 	}
 	return nil
 }
 
-// refuseOldEntry refuses a log with a whole entry of message format v0 or v1 at a position. What a crash has left there
-// fails the checksum.
-func (ld *loader) refuseOldEntry(s *logSegment, pos int64) error {
+// rejectOldEntry returns an error if a whole entry of message format v0 or v1 starts at pos.
+// Garbage from a crash does not match, because it fails the checksum.
+func (ld *loader) rejectOldEntry(s *logSegment, pos int64) error {
 	size := s.Size()
 	if size-pos < oldEntryBytesMin {
 		return nil

@@ -13,11 +13,13 @@ import (
 const (
 	partitionMetadataFile     = "partition.metadata"
 	partitionMetadataBytesMax = 4096
-	partitionMetadataAdvice   = "restore it from another replica of the topic, or remove it if the topic has not been deleted since: the log is then fetched again from another replica or, if there is none, assigned to the topic of its name"
+	partitionMetadataAdvice   = "restore it from another replica of the topic, " +
+		"or remove it if the topic has not been deleted since: " +
+		"the log is then fetched again from another replica or, if there is none, assigned to the topic of its name"
 )
 
-// writePartitionMetadata notes in a partition's directory which life of the topic it
-// belongs to. Java: PartitionMetadataFile, which ends without a newline.
+// writePartitionMetadata durably records the topic id in a partition's directory. Like Java's
+// PartitionMetadataFile, it writes no final newline.
 func writePartitionMetadata(fsys vfs.FS, dir string, id ids.TopicID) error {
 	return vfs.ReplaceFile(fsys, dir, partitionMetadataFile, encodePartitionMetadata(id))
 }
@@ -26,7 +28,8 @@ func encodePartitionMetadata(id ids.TopicID) []byte {
 	return []byte("version: 0\ntopic_id: " + id.String())
 }
 
-// readPartitionMetadata returns the topic id of a partition's directory; found is false where there is no such file.
+// readPartitionMetadata returns the topic id of a partition's directory. found is false if the file
+// is missing.
 func readPartitionMetadata(fsys vfs.FS, dir string) (id ids.TopicID, found bool, err error) {
 	content, err := fileio.ReadPartitionFile(fsys, dir, partitionMetadataFile, partitionMetadataBytesMax)
 	if err != nil || content == nil {

@@ -10,36 +10,37 @@ import (
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// AbortedTxn is a transaction that was aborted: a read_committed consumer drops what its
-// producer wrote from FirstOffset on, up to the producer's next marker.
+// AbortedTxn is an aborted transaction in a fetch response. A read_committed consumer drops the
+// producer's batches from FirstOffset up to its next marker.
 type AbortedTxn struct {
 	ProducerID  ids.ProducerID
 	FirstOffset ids.Offset
 }
 
-// noteProducerLocked brings the producers' state, and the transaction index where a
-// transaction was aborted, up to date with a batch that has been written to seg.
+// noteProducerLocked applies a batch that was written to seg to the producer state. If the batch
+// aborts a transaction, it queues an entry for the transaction index.
 func (l *Log) noteProducerLocked(seg *logSegment, b record.Batch) {
 	done := l.mu.producers.Update(b, b.BaseOffset())
 	if b.ProducerID() == ids.NoProducerID {
 		return
 	}
 	if done != nil && done.Aborted {
-		l.mu.aborted = append(l.mu.aborted, abortedIn{segment: seg, txn: done.Txn})
-		l.abortedWaits.Store(true)
+		l.mu.aborted = append(l.mu.aborted, pendingAbort{segment: seg, txn: done.Txn})
+		l.abortedPending.Store(true)
 	}
 	if b.Attributes().Transactional() {
 		l.updateUnstableLocked()
 	}
 }
 
-// abortedIn is an entry of a segment's transaction index that is not in the file yet.
-type abortedIn struct {
+// pendingAbort is an entry of a segment's transaction index that has not been written yet.
+type pendingAbort struct {
 	segment *logSegment
 	txn     segment.AbortedTxn
 }
 
-// flushAbortedLocked writes the entries that wait. They wait for the time that the disk has no room.
+// flushAbortedLocked writes the queued transaction index entries. Entries stay queued beyond their
+// append only while disk space or descriptors are exhausted.
 func (l *Log) flushAbortedLocked() error {
 	for len(l.mu.aborted) > 0 {
 		a := l.mu.aborted[0]
@@ -51,17 +52,18 @@ func (l *Log) flushAbortedLocked() error {
 	}
 	if l.mu.aborted != nil {
 		l.mu.aborted = nil
-		l.abortedWaits.Store(false)
+		l.abortedPending.Store(false)
 	}
 	return nil
 }
 
-// forgetAbortedLocked gives up waiting entries of markers at end or later.
+// forgetAbortedLocked discards the queued entries whose marker is at or above end.
 func (l *Log) forgetAbortedLocked(end ids.Offset) {
-	l.mu.aborted = slices.DeleteFunc(l.mu.aborted, func(a abortedIn) bool { return a.txn.LastOffset >= end })
+	l.mu.aborted = slices.DeleteFunc(l.mu.aborted, func(a pendingAbort) bool { return a.txn.LastOffset >= end })
 }
 
-// updateUnstableLocked finds the first transaction that holds back the last stable offset, and the first that the high watermark will end.
+// updateUnstableLocked releases the transactions that ended below the high watermark, and
+// recomputes unstable and pendingMarker.
 func (l *Log) updateUnstableLocked() {
 	l.mu.producers.CompleteBelow(l.HighWatermark())
 	first, held := l.mu.producers.FirstUnstableOffset()
@@ -73,14 +75,14 @@ func (l *Log) updateUnstableLocked() {
 	if !pending {
 		marker = noUnstable
 	}
-	l.unsettled.Store(int64(marker))
+	l.pendingMarker.Store(int64(marker))
 }
 
-// AbortedTxns returns the aborted transactions that a consumer of the offsets [from, to) has to know.
+// AbortedTxns returns the aborted transactions that overlap the offsets [from, to).
 func (l *Log) AbortedTxns(from, to ids.Offset) ([]AbortedTxn, error) {
 	for {
 		before := l.view()
-		found, err := l.abortedIn(*before.segments, from, to)
+		found, err := l.collectAborted(*before.segments, from, to)
 		if err != nil && before.outdated(l, err) {
 			continue
 		}
@@ -95,17 +97,18 @@ func (l *Log) AbortedTxns(from, to ids.Offset) ([]AbortedTxn, error) {
 	}
 }
 
-// abortedIn returns the aborted transactions that have anything in [from, to), by their markers.
-func (l *Log) abortedIn(segs segmentList, from, to ids.Offset) ([]segment.AbortedTxn, error) {
-	var waiting []abortedIn
-	if l.abortedWaits.Load() {
+// collectAborted returns the index entries of the aborted transactions that overlap [from, to),
+// ordered by marker.
+func (l *Log) collectAborted(segs segmentList, from, to ids.Offset) ([]segment.AbortedTxn, error) {
+	var waiting []pendingAbort
+	if l.abortedPending.Load() {
 		l.mu.Lock()
 		waiting = slices.Clone(l.mu.aborted)
 		l.mu.Unlock()
 	}
 	var out []segment.AbortedTxn
 
-	// The marker of a transaction that reaches into the range may lie in a later segment.
+	// The marker of an overlapping transaction can be in any later segment.
 	for _, s := range segs[max(segs.floor(from), 0):] {
 		found, complete, err := s.CollectAborted(out, from, to)
 		if err != nil || complete {
@@ -121,7 +124,8 @@ func (l *Log) abortedIn(segs segmentList, from, to ids.Offset) ([]segment.Aborte
 	return out, nil
 }
 
-// KnowsProducer tells whether the log remembers a producer, and so at which sequence that goes on.
+// KnowsProducer reports whether the log has state for a producer, and so knows its next sequence
+// number.
 func (l *Log) KnowsProducer(id ids.ProducerID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -129,14 +133,14 @@ func (l *Log) KnowsProducer(id ids.ProducerID) bool {
 	return known
 }
 
-// expireProducers forgets the producers that have been idle for producer.id.expiration.ms.
+// expireProducers removes the producers that have been idle for producer.id.expiration.ms.
 func (l *Log) expireProducers(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.producers.Expire(now.UnixMilli(), l.config.Load().ProducerExpirationMs)
 }
 
-// ActiveProducers returns the producers that the log remembers, in no order.
+// ActiveProducers returns the producers that the log has state for, in no particular order.
 func (l *Log) ActiveProducers() []producer.Info {
 	l.mu.Lock()
 	defer l.mu.Unlock()

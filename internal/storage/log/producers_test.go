@@ -179,7 +179,7 @@ func TestDuplicatesOfDeletedRecordsAreKnownAfterRestart(t *testing.T) {
 	l := e.create(DefaultConfig())
 	mustAppend(t, l, idempotent(9, 0, 2))
 	l.SetHighWatermark(2)
-	if err := errors.Join(l.AdvanceStart(2), l.retain(time.Now())); err != nil {
+	if err := errors.Join(l.AdvanceStart(2), l.deleteOldSegments(time.Now())); err != nil {
 		t.Fatal(err)
 	}
 	lives(t, e, l, func(t *testing.T, l *Log) {
@@ -200,7 +200,7 @@ func TestForgottenProducersStayForgotten(t *testing.T) {
 	}
 	mustAppend(t, l, idempotent(9, 2, 2))
 	l.expireProducers(noDelay())
-	if err := l.retain(noDelay()); err != nil || len(l.ActiveProducers()) > 0 {
+	if err := l.deleteOldSegments(noDelay()); err != nil || len(l.ActiveProducers()) > 0 {
 		t.Fatalf("%v; %d producers", err, len(l.ActiveProducers()))
 	}
 	e.closeClean(l)

@@ -14,36 +14,37 @@ import (
 // NoPurgeLimit is the purge limit of a log that no replica is copying.
 const NoPurgeLimit ids.Offset = math.MaxInt64
 
-// errPurgeHeld stops a cleaning that would remove a tombstone which a replica has begun to wait for.
+// errPurgeHeld stops a cleaning that would remove a tombstone or marker that a replica still has to
+// fetch.
 var errPurgeHeld = fmt.Errorf("a replica has yet to fetch tombstones or markers that were due for removal: %w", errCleaningStopped)
 
-// purgeState tracks purges: the removal of expired tombstones and transaction markers. Every other
-// step of compaction leaves a later record that corrects an outdated copy of the log. A purge
+// purgeState tracks purges, which are removals of expired tombstones and transaction markers. Every
+// other step of compaction leaves a later record that corrects an outdated copy of the log. A purge
 // does not, so a copy that ends below a purged offset cannot be continued (ADR 0048).
 //
-// Nothing of this is stored. A log that is opened assumes a purge wherever it has a gap.
+// This state is not stored. After opening, a log assumes that any gap may be a purge.
 type purgeState struct {
-	// mu makes the check of limit and the replacement of segments one step. After Log.mu; a leaf.
+	// mu makes checking limit and replacing the segments atomic. It is a leaf, taken after Log.mu.
 	mu sync.Mutex
-	// end is exclusive: nothing at or above it was purged, here or in a log that this one was
-	// copied from. Written under Log.mu, before the gap can be read.
+	// end is the offset from which nothing was purged, in this log or one that it was copied from.
+	// It is written under Log.mu, before the gap becomes readable.
 	end atomic.Int64
-	// limit is the offset from which on nothing may be purged. Written under mu.
+	// limit is the offset from which nothing may be purged. It is written under mu.
 	limit atomic.Int64
 }
 
-// raiseLocked notes that there may have been purges below end. Log.mu is held.
+// raiseLocked records that there may have been purges below end. The caller holds Log.mu.
 func (p *purgeState) raiseLocked(end ids.Offset) {
 	if int64(end) > p.end.Load() {
 		p.end.Store(int64(end))
 	}
 }
 
-// PurgedEnd returns the offset from which on the log has all its tombstones and markers.
+// PurgedEnd returns the offset from which the log has all its tombstones and markers.
 func (l *Log) PurgedEnd() ids.Offset { return ids.Offset(l.purge.end.Load()) }
 
-// SetPurgeLimit keeps the tombstones and markers at or above limit, from when it returns. It does
-// not wait for the disk.
+// SetPurgeLimit prevents tombstones and markers at or above limit from being purged after it
+// returns. It does not wait for I/O.
 func (l *Log) SetPurgeLimit(limit ids.Offset) {
 	if l.purgeLimit() == limit {
 		return
@@ -55,8 +56,8 @@ func (l *Log) SetPurgeLimit(limit ids.Offset) {
 
 func (l *Log) purgeLimit() ids.Offset { return ids.Offset(l.purge.limit.Load()) }
 
-// publishCleanedLocked installs the segments that a cleaning has produced by purging below
-// purgedEnd, unless the purge limit has been lowered meanwhile.
+// publishCleanedLocked installs the segment list of a cleaning that purged offsets below purgedEnd,
+// unless the purge limit has been lowered below that in the meantime.
 func (l *Log) publishCleanedLocked(segs segmentList, purgedEnd ids.Offset) error {
 	l.purge.mu.Lock()
 	defer l.purge.mu.Unlock()
@@ -82,14 +83,15 @@ func (l *Log) MayLackTombstones(s segment.Slice, from ids.Offset) (bool, error) 
 		if hasGap(from, h.BaseOffset, h.LastOffsetDelta, h.Count) {
 			return true, nil
 		}
-		if from = h.NextOffset(); from >= purgedEnd {
+		from = h.NextOffset()
+		if from >= purgedEnd {
 			break
 		}
 	}
 	return false, nil
 }
 
-// noteGapsLocked takes every gap in checked batches that are about to be appended for a purge.
+// noteGapsLocked treats every gap in validated batches that are about to be appended as a purge.
 func (l *Log) noteGapsLocked(batches []byte) {
 	for next := l.EndOffset(); len(batches) > 0; {
 		b := record.Batch(batches)

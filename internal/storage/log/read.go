@@ -16,21 +16,23 @@ import (
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// Read returns whole batches from the one that holds offset from, below bound, of at most
-// maxBytes, all in one segment; with minOneBatch the first batch comes whole however large it
-// is. At the end, or at bound, the slice is empty. Outside [start, end] the error wraps
-// kerr.OffsetOutOfRange. A damaged batch ends the slice before it; a read that begins there gives ErrCorrupt, and
-// the log stays as it is.
+// Read returns whole batches of one segment, from the batch that contains offset from up to bound
+// and at most maxBytes. With minOneBatch, the first batch is returned even if it is larger. The
+// slice is empty at bound or at the log end offset, and the caller must release it otherwise.
 //
-// Read takes no lock of the log and decodes nothing but batch headers, and of these only as
-// many as it needs to find the two ends. Batches that come from a file which has been opened since they were written are
-// checked by their checksums, once (unchecked.go).
+// If from is outside [LocalStartOffset, EndOffset], the error wraps kerr.OffsetOutOfRange. A slice
+// ends before a damaged batch, and a read that starts at one returns segment.ErrCorrupt; see
+// readError.
+//
+// Read takes none of the log's locks, and decodes only the batch headers that it needs to find both
+// ends. It verifies checksums on the first read of data that comes from disk.
 func (l *Log) Read(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (segment.Slice, error) {
 	return l.read(segment.ReadRequest{From: from, Bound: bound, MaxBytes: maxBytes, MinOneBatch: minOneBatch})
 }
 
-// ReadRecords is Read for a consumer. It begins with a batch that has records, as long as there is one: compaction leaves others, and some clients (kafkajs,
-// segmentio/kafka-go, old sarama) never get past an answer without records.
+// ReadRecords is Read for a consumer. It skips leading empty batches, which compaction leaves, if a
+// batch with records follows. Some clients (kafkajs, segmentio/kafka-go and old versions of sarama)
+// never advance past a response without records.
 func (l *Log) ReadRecords(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (segment.Slice, error) {
 	return l.read(segment.ReadRequest{
 		From:             from,
@@ -48,8 +50,9 @@ func (l *Log) read(req segment.ReadRequest) (segment.Slice, error) {
 		}
 		before := l.view()
 		end := l.EndOffset()
-		if start := l.StartOffset(); req.From < start || req.From > end {
-			return segment.Slice{}, fmt.Errorf("reading offset %d of %s, which has %d to %d: %w", req.From, l.tp, start, end, kerr.OffsetOutOfRange)
+		if start := l.LocalStartOffset(); req.From < start || req.From > end {
+			return segment.Slice{}, fmt.Errorf("reading offset %d of %s, which has %d to %d: %w",
+				req.From, l.tp, start, end, kerr.OffsetOutOfRange)
 		}
 		bounded := req
 		bounded.Bound = min(req.Bound, end)
@@ -71,8 +74,9 @@ func (l *Log) read(req segment.ReadRequest) (segment.Slice, error) {
 	}
 }
 
-// ReadCommitted is ReadRecords with the aborted transactions that a consumer of the slice has to know. Both
-// are of one state of the log: a cleaning takes aborted records away together with what is known of them.
+// ReadCommitted is ReadRecords together with the aborted transactions that overlap the slice. Both
+// come from the same segment list, because a cleaning removes aborted records together with their
+// index entries.
 func (l *Log) ReadCommitted(from, bound ids.Offset, maxBytes int32, minOneBatch bool) (segment.Slice, []AbortedTxn, error) {
 	for {
 		before := l.segments.Load()
@@ -91,7 +95,8 @@ func (l *Log) ReadCommitted(from, bound ids.Offset, maxBytes int32, minOneBatch 
 	}
 }
 
-// logView is what a read goes by. It takes no lock, so that what it finds may be gone meanwhile.
+// logView is the state of the log when a lock-free read began. The read uses it to detect
+// concurrent changes.
 type logView struct {
 	segments    *segmentList
 	truncations uint64
@@ -102,36 +107,40 @@ func (l *Log) view() logView {
 	return logView{segments: l.segments.Load(), truncations: n}
 }
 
-// outdated tells whether an error of a read is no more than a sign that retention, a cleaning or a truncation was faster.
+// outdated reports whether a read error can be explained by a concurrent deletion, cleaning or
+// truncation, so that the read should be retried.
 func (v logView) outdated(l *Log, err error) bool {
 	return v.truncations != l.truncations.Load() || l.segments.Load() != v.segments && errors.Is(err, fs.ErrNotExist)
 }
 
-// damageToldEvery is how often damage is told that readers meet again and again.
-const damageToldEvery = 10 * time.Second
+// damageReportInterval limits how often reads report damage in one log.
+const damageReportInterval = 10 * time.Second
 
-// readError judges an error of a read. Damage, a bad sector too, is told, and whoever hears of it gives the log up, or leaves it for the
-// sake of what else is in it; where nobody hears it takes the log offline. Anything else takes the data directory offline.
+// readError handles an error from reading a local segment. Damage, including a bad sector, is
+// reported to the store, whose owner decides whether to take the log offline or keep serving the
+// rest of it. Without a damage callback the log goes offline. Other errors are handled by ioError.
 func (l *Log) readError(err error) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
-	if errors.Is(err, fileio.ErrDamaged) || errors.Is(err, record.ErrCorrupt) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.EIO) {
+	if errors.Is(err, fileio.ErrDamaged) || errors.Is(err, record.ErrCorrupt) ||
+		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.EIO) {
 		err = fmt.Errorf("%w: %w", segment.ErrCorrupt, err)
 	}
 	if !errors.Is(err, segment.ErrCorrupt) || l.env.damaged == nil {
 		return l.ioError("reading", err)
 	}
 	err = fmt.Errorf("reading %s: %w: %w", l.tp, kerr.KafkaStorageError, err)
-	now, told := time.Now().UnixMilli(), l.damageTold.Load()
-	if now-told >= damageToldEvery.Milliseconds() && l.damageTold.CompareAndSwap(told, now) {
+	now := time.Now().UnixMilli()
+	last := l.damageReportedMs.Load()
+	if now-last >= damageReportInterval.Milliseconds() && l.damageReportedMs.CompareAndSwap(last, now) {
 		l.env.damaged(l, err)
 	}
 	return err
 }
 
-// Verify checks every batch of a slice of this log by its checksum, whether or not that has been done. What is damaged is not
-// read again.
+// Verify checks the checksum of every batch in a slice of this log, even if it was verified before.
+// Later reads do not return a batch that it finds damaged.
 func (l *Log) Verify(s segment.Slice) error {
 	if err := s.Verify(); err != nil {
 		return l.readError(err)

@@ -4,30 +4,26 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/kafka/record"
-	"github.com/moldau/moldau/internal/storage/fileio"
-	"github.com/moldau/moldau/internal/storage/producer"
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// walk loads a synced segment that is, or may become, the active one: indexes as they are,
-// then the headers behind the last index entry.
-func (ld *loader) walk(s *logSegment) error {
+// loadActive loads a synced segment that is or may become the active segment. It keeps the indexes,
+// and scans the headers after their last entry.
+func (ld *loader) loadActive(s *logSegment) error {
 	pos, err := ld.trustIndexes(s, math.MaxInt64)
 	if err != nil {
 		return err
 	}
 	pos, err = ld.scanHeaders(s, pos, math.MaxInt64)
 	if err != nil {
-		return ld.damaged(s, pos, err)
+		return ld.corruptionAt(s, pos, err)
 	}
 	return s.dropStale()
 }
 
-// dropStale cuts index files behind their last entry where that has not been done.
+// dropStale trims the index files if they have bytes after their last entry.
 func (s *logSegment) dropStale() error {
 	if s.indexMissing || !s.HasStaleIndexEntries() {
 		return nil
@@ -35,7 +31,7 @@ func (s *logSegment) dropStale() error {
 	return s.TrimIndexes()
 }
 
-// checkTail finds out whether a sealed, synced segment still ends with a whole batch.
+// checkTail checks that a sealed, synced segment still ends with a whole batch.
 func (ld *loader) checkTail(s *logSegment) error {
 	size := s.Size()
 	if size == 0 {
@@ -52,7 +48,7 @@ func (ld *loader) checkTail(s *logSegment) error {
 	for pos := s.LastIndexedPosition(sc); pos < size; {
 		head, err := sc.Header(pos)
 		if err != nil {
-			return ld.damaged(s, pos, err)
+			return ld.corruptionAt(s, pos, err)
 		}
 		ld.end = max(ld.end, head.NextOffset())
 		pos += int64(head.SizeBytes)
@@ -60,9 +56,9 @@ func (ld *loader) checkTail(s *logSegment) error {
 	return nil
 }
 
-// trustIndexes keeps of a segment's indexes the entries of batches below the given offset,
-// which had been synced, and returns the position behind the last batch that they name. The
-// segment's state is then that behind this batch.
+// trustIndexes keeps a segment's index entries for the batches below an offset, which were synced.
+// It returns the position after the last indexed batch, and leaves the segment in the state that it
+// had there.
 func (ld *loader) trustIndexes(s *logSegment, below ids.Offset) (int64, error) {
 	s.setCreated(ld.log.config.Load(), ld.nowMs)
 	if s.indexMissing || s.Size() == 0 {
@@ -78,15 +74,16 @@ func (ld *loader) trustIndexes(s *logSegment, below ids.Offset) (int64, error) {
 	defer sc.Close()
 	resume, err := s.RecoverIndexes(sc, below, ld.opts.logStart)
 	if err != nil {
-		return 0, ld.damaged(s, 0, err)
+		return 0, ld.corruptionAt(s, 0, err)
 	}
 	ld.end = max(ld.end, resume.NextOffset)
 	return resume.Position, nil
 }
 
-// indexedBelow returns the offset below which both indexes of a segment that reaches the recovery point can be
-// believed. Until it is sealed and synced, a crash may take entries of one that the other still has, and an entry of
-// the offset index does not tell the largest timestamp up to there.
+// indexedBelow returns the offset below which both indexes of the segment that contains the
+// recovery point can be trusted. Until the segment is sealed and synced, a crash can lose entries
+// of one index but not the other, and an offset index entry does not hold the largest timestamp so
+// far.
 func (ld *loader) indexedBelow(s *logSegment) (ids.Offset, error) {
 	recovery := ld.opts.recoveryPoint
 	if s.indexMissing {
@@ -95,8 +92,8 @@ func (ld *loader) indexedBelow(s *logSegment) (ids.Offset, error) {
 	return s.TimeIndexEnd(recovery)
 }
 
-// scanHeaders indexes the batches from pos on that end at or below an offset, without looking at
-// their records, and returns the position behind the last.
+// scanHeaders indexes the batches from pos on that lie entirely below an offset, without reading
+// their records. It returns the position after the last of them.
 func (ld *loader) scanHeaders(s *logSegment, pos int64, below ids.Offset) (int64, error) {
 	size := s.Size()
 	if pos >= size {
@@ -131,8 +128,8 @@ func (ld *loader) scanHeaders(s *logSegment, pos int64, below ids.Offset) (int64
 	return pos, nil
 }
 
-// recoverSegment checks what a segment has past the recovery point. The log is to be cut at the
-// position that it returns unless that is the segment's end.
+// recoverSegment checks the part of a segment that is above the recovery point. It returns the end
+// of the valid batches. If that is less than the segment's size, the log must be truncated there.
 func (ld *loader) recoverSegment(s *logSegment, last bool) (end int64, err error) {
 	recovery := ld.opts.recoveryPoint
 	var pos int64
@@ -145,9 +142,9 @@ func (ld *loader) recoverSegment(s *logSegment, last bool) (end int64, err error
 			pos, err = ld.scanHeaders(s, pos, recovery)
 		}
 		if err != nil {
-			return 0, ld.damaged(s, pos, err)
+			return 0, ld.corruptionAt(s, pos, err)
 		}
-		if pos == s.Size() && ld.end < recovery && ld.opts.syncedWanted() {
+		if pos == s.Size() && ld.end < recovery && ld.opts.needsSyncedData() {
 			return 0, fmt.Errorf("%w: segment %s ends at offset %d, and was synced up to %d", ErrCorruptBelowRecovery, s.Path(segment.LogSuffix), ld.end, recovery)
 		}
 	} else {
@@ -157,12 +154,15 @@ func (ld *loader) recoverSegment(s *logSegment, last bool) (end int64, err error
 	if last && pos == s.Size() && !s.indexMissing && s.Base() < recovery {
 		return pos, errors.Join(s.dropStale(), ld.cutAborted(s))
 	}
-	s.dirty, s.indexDirty, ld.scanned = true, true, true
-	if end, err = ld.scanBatches(s, pos); err != nil {
+	s.dirty = true
+	s.indexDirty = true
+	ld.scanned = true
+	end, err = ld.scanBatches(s, pos)
+	if err != nil {
 		return 0, err
 	}
 	if ld.end < recovery && end < s.Size() {
-		return 0, ld.damaged(s, end, segment.ErrCorrupt)
+		return 0, ld.corruptionAt(s, end, segment.ErrCorrupt)
 	}
 	if err := ld.cutAborted(s); err != nil {
 		return 0, err
@@ -170,10 +170,12 @@ func (ld *loader) recoverSegment(s *logSegment, last bool) (end int64, err error
 	return end, s.SealIndexes()
 }
 
-// cutAborted takes the markers past the recovery point out of a segment's transaction index: their batches may be lost. Of those that are not,
-// and of what a damaged entry hid, the producers' state writes the entries again.
+// cutAborted removes the entries above the recovery point from a segment's transaction index,
+// because their batches may be lost. loadProducers rewrites the entries of the surviving markers,
+// and those that a damaged entry made unreadable.
 func (ld *loader) cutAborted(s *logSegment) error {
-	path, end := s.Path(segment.TxnIndexSuffix), max(ld.opts.recoveryPoint, s.Base())
+	path := s.Path(segment.TxnIndexSuffix)
+	end := max(ld.opts.recoveryPoint, s.Base())
 	known, cut, err := s.RecoverAborted(end)
 	if err != nil {
 		return err
@@ -182,27 +184,30 @@ func (ld *loader) cutAborted(s *logSegment) error {
 		ld.log.env.logger.Warn("rebuilding the damaged end of a transaction index", "index", path, "from", known)
 	}
 	if cut {
-		s.txnDirty, ld.changed = true, true
+		s.txnDirty = true
+		ld.changed = true
 	}
 	ld.abortedBelow = min(ld.abortedBelow, known)
 	return nil
 }
 
-// mayEnd refuses to let the log end where it does so far.
-func (ld *loader) mayEnd() error {
+// checkSyncedTo returns an error if the log would end below opts.syncedTo.
+func (ld *loader) checkSyncedTo() error {
 	if ld.end < ld.opts.syncedTo {
 		return fmt.Errorf("%w: the log is intact up to offset %d, and was synced up to %d", ErrCorruptBelowRecovery, ld.end, ld.opts.syncedTo)
 	}
 	return nil
 }
 
-// checkTorn refuses to take what follows pos in segment i for a torn tail below syncedTo, if it is of an older message
-// format and, where strict or where a producer snapshot tells that the log was longer, if it holds a valid batch.
+// checkTorn returns an error if the bytes after pos in segment i must not be discarded as a torn
+// write. That is the case if they are below opts.syncedTo or have an old message format. It is also
+// the case if they contain a valid batch, and either opts.strict is set or a producer snapshot
+// proves that the log was longer.
 func (ld *loader) checkTorn(i int, pos int64) error {
-	if err := ld.mayEnd(); err != nil {
+	if err := ld.checkSyncedTo(); err != nil {
 		return err
 	}
-	if err := ld.refuseOldEntry(ld.segments[i], pos); err != nil || !ld.opts.strict && !ld.wasLonger() {
+	if err := ld.rejectOldEntry(ld.segments[i], pos); err != nil || !ld.opts.strict && !ld.hasSnapshotAboveEnd() {
 		return err
 	}
 	for _, s := range ld.segments[i:] {
@@ -224,9 +229,10 @@ func (ld *loader) checkTorn(i int, pos int64) error {
 	return nil
 }
 
-// cutTail cuts a segment at pos, where its first invalid batch begins. No segment follows it any more.
+// cutTail truncates the last segment at pos, where its first invalid batch starts.
 func (ld *loader) cutTail(s *logSegment, pos int64) error {
-	ld.log.env.logger.Warn("truncating an incomplete write at the end of a log", "segment", s.Path(segment.LogSuffix), "position", pos, "bytes", s.Size()-pos, "end", ld.end)
+	ld.log.env.logger.Warn("truncating an incomplete write at the end of a log",
+		"segment", s.Path(segment.LogSuffix), "position", pos, "bytes", s.Size()-pos, "end", ld.end)
 	h, err := s.Open()
 	if err != nil {
 		return err
@@ -239,7 +245,8 @@ func (ld *loader) cutTail(s *logSegment, pos int64) error {
 	return nil
 }
 
-// scanBatches checks and indexes the batches from pos on and returns the position behind the last valid one.
+// scanBatches verifies and indexes the batches from pos on, and returns the position after the last
+// valid one.
 func (ld *loader) scanBatches(s *logSegment, pos int64) (int64, error) {
 	size := s.Size()
 	h, err := s.Open()
@@ -261,7 +268,7 @@ func (ld *loader) scanBatches(s *logSegment, pos int64) (int64, error) {
 			return pos, nil
 		}
 		if ld.end < ld.opts.syncedTo && b.BaseOffset() > ld.end {
-			return pos, nil // no checksum covers the offset, and the metadata log has no gaps
+			return pos, nil // the checksum does not cover the offset, and the metadata log has no gaps
 		}
 		if err := s.ReserveIndexEntries(1); err != nil {
 			return pos, err
@@ -275,116 +282,4 @@ func (ld *loader) scanBatches(s *logSegment, pos int64) (int64, error) {
 		pos += int64(len(b))
 	}
 	return pos, nil
-}
-
-// loadProducers restores the producers' state: the newest snapshot, then the batches behind it.
-func (ld *loader) loadProducers() error {
-	l := ld.log
-	start := ld.segments[0].Base()
-	broken, above, err := l.mu.producers.Load(l.env.fs, l.dir, start, ld.end, ld.nowMs, l.config.Load().ProducerExpirationMs)
-	if err != nil {
-		return err
-	}
-	ld.changed = ld.changed || above
-	for _, err := range broken {
-		l.env.logger.Warn("a producer snapshot is damaged; rebuilding producer state from an older one", "error", err)
-	}
-	from := l.mu.producers.EndOffset()
-	if ld.opts.clean && !ld.replay && from == start && from < ld.end && len(broken) == 0 && !ld.changed {
-		// A clean stop writes a snapshot unless there is nothing to say. One at the start is older than the batches.
-		l.mu.producers.Reset(start)
-		return nil
-	}
-	if err := ld.restoreAborted(from); err != nil {
-		return err
-	}
-	for _, s := range ld.segments[max(ld.segments.floor(from), 0):] {
-		if err := ld.replayProducers(&l.mu.producers, s, from, math.MaxInt64); err != nil {
-			return err
-		}
-	}
-	l.updateUnstableLocked()
-	return nil
-}
-
-// restoreAborted writes the entries of the transaction indexes that were cut off and whose markers lie
-// below upTo, where a snapshot spares the producers' state to be made of those batches.
-func (ld *loader) restoreAborted(upTo ids.Offset) error {
-	if ld.abortedBelow >= upTo {
-		return nil
-	}
-	fsys, dir, start := ld.log.env.fs, ld.log.dir, ld.segments[0].Base()
-	all, err := producer.ListSnapshots(fsys, dir)
-	if err != nil {
-		return err
-	}
-	var before producer.State
-	before.Reset(start)
-	for _, at := range slices.Backward(all) {
-		if at > ld.abortedBelow {
-			continue
-		}
-		if err := before.LoadSnapshot(fsys, dir, at); err == nil {
-			break
-		} else if !fileio.IsContentLost(err) {
-			return err
-		}
-	}
-	from := before.EndOffset()
-	for _, s := range ld.segments[max(ld.segments.floor(from), 0):] {
-		if s.Base() >= upTo {
-			break
-		}
-		if err := ld.replayProducers(&before, s, from, upTo); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// replayProducers takes the batches of a segment in [from, upTo) into a producers' state. Data
-// batches are seen by their header alone. Where a deleted one is damaged it goes on at the log start.
-func (ld *loader) replayProducers(state *producer.State, s *logSegment, from, upTo ids.Offset) error {
-	l, size := ld.log, s.Size()
-	if size == 0 {
-		return nil
-	}
-	h, err := s.Open()
-	if err != nil {
-		return err
-	}
-	defer h.Release()
-	sc := segment.NewScanner(h, size)
-	defer sc.Close()
-	pos, err := s.PositionOf(sc, from)
-	var r segment.BatchReader
-	r.SetFile(h, size)
-	for err == nil && pos < size {
-		var head record.Header
-		if head, err = sc.Header(pos); err != nil || head.BaseOffset >= upTo {
-			break
-		}
-		b := sc.RawHeader(pos)
-		if head.Attributes.Control() {
-			b, err = r.At(pos)
-			if err != nil {
-				break
-			}
-		}
-		done := state.Update(b, head.BaseOffset)
-		if done != nil && done.Aborted && done.Txn.LastOffset >= ld.abortedBelow {
-			if err := s.addAborted(done.Txn); err != nil {
-				return err
-			}
-		}
-		pos += int64(head.SizeBytes)
-	}
-	if start := ld.opts.logStart; segment.IsDamage(err) && from < start && state.EndOffset() < start {
-		l.env.logger.Warn("deleted records are damaged; skipping them while rebuilding producer state", "segment", s.Path(segment.LogSuffix), "position", pos, "error", err)
-		return ld.replayProducers(state, s, start, upTo)
-	}
-	if err != nil {
-		return ld.damaged(s, pos, err)
-	}
-	return nil
 }

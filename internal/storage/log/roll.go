@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// mustRoll tells whether the run has to go to a new segment: size, time between batch
-// timestamps, full index or an offset too far from the base. Java: LogSegment.shouldRoll.
+// mustRoll reports whether a run needs a new segment because of the segment's size, its age, a full
+// index, or an offset too far from the base offset. Java: LogSegment.shouldRoll.
 func (s *logSegment) mustRoll(cfg *Config, r *run, nowMs int64) bool {
 	if !s.Fits(r.last) {
 		return true
@@ -25,8 +25,8 @@ func (s *logSegment) mustRoll(cfg *Config, r *run, nowMs int64) bool {
 		s.IndexesFull(cfg.IndexBytes)
 }
 
-// waitedMs is the time between the segment's first batch and one with the given timestamp,
-// or since the segment was made where batches have no timestamps.
+// waitedMs returns the time between the segment's first batch and a batch with the given timestamp.
+// If the first batch has no timestamp, it returns the time since the segment was created.
 func (s *logSegment) waitedMs(timestamp, nowMs int64) int64 {
 	if first := s.FirstTimestamp(); first >= 0 {
 		return timestamp - first
@@ -35,13 +35,14 @@ func (s *logSegment) waitedMs(timestamp, nowMs int64) int64 {
 }
 
 // rollIfOverdue rolls the active segment of a compacted log if its first record is older than
-// max.compaction.lag.ms. The cleaner never touches the active segment, and without this only an
-// append would roll it.
+// max.compaction.lag.ms. The cleaner skips the active segment, and otherwise only an append would
+// roll it.
 //
-// It rolls at most once per lag, so that a stream of old timestamps does not have the whole log
-// rewritten at every pass of the cleaner. No record waits longer than the lag for that.
+// It rolls at most once per lag, so that a stream of old timestamps does not cause the whole log to
+// be rewritten on every pass of the cleaner. This delays no record by more than the lag.
 func (l *Log) rollIfOverdue(nowMs int64) error {
-	cfg, seg := l.config.Load(), l.active()
+	cfg := l.config.Load()
+	seg := l.active()
 	if !cfg.CompactPolicy || cfg.MaxCompactionLagMs == math.MaxInt64 || seg == nil || l.Err() != nil || l.Full() {
 		return nil
 	}
@@ -62,16 +63,16 @@ func (l *Log) rollIfOverdue(nowMs int64) error {
 	return nil
 }
 
-// rollLocked seals the active segment and makes a new one that begins at base. After an error the log
-// is as it was: the sealed segment may be appended to again.
+// rollLocked seals the active segment and creates a new one at base. If that fails for lack of
+// resources, the old segment remains active and can still be appended to.
 func (l *Log) rollLocked(base ids.Offset, cfg *Config, nowMs int64) (*logSegment, error) {
-	if err := l.bornLocked(); err != nil {
+	if err := l.createDirLocked(); err != nil {
 		return nil, err
 	}
-	l.mu.asClosed = false
+	l.mu.cleanOnDisk = false
 	old := l.active()
 	if old != nil && old.Base() == base {
-		return nil, l.fail(fmt.Errorf("%w: segment %d would be made a second time", segment.ErrCorrupt, base))
+		return nil, l.fail(fmt.Errorf("%w: segment %d already exists", segment.ErrCorrupt, base))
 	}
 	if old != nil {
 		if err := l.sealLocked(old); err != nil {
@@ -84,24 +85,25 @@ func (l *Log) rollLocked(base ids.Offset, cfg *Config, nowMs int64) (*logSegment
 	}
 	segs := *l.segments.Load()
 	if old != nil && old.Size() == 0 {
-		// An empty segment whose base is too far below the first offset to hold it.
+		// The old segment is empty, and its base offset is too far below the next batch to hold it.
 		if err := l.dropLocked(segs[len(segs)-1:], nowMs); err != nil {
 			return nil, l.fail(fmt.Errorf("rolling: %w", err))
 		}
 		segs = segs[:len(segs)-1]
 	} else if old != nil {
-		old.indexDirty, old.indexSynced = true, false
+		old.indexDirty = true
+		old.indexSynced = false
 		l.mu.snapshots = append(l.mu.snapshots, l.mu.producers.Snapshot(base))
 	}
 	segs = append(slices.Clip(segs), seg)
 	l.segments.Store(&segs)
 	if old != nil {
-		l.RequestSync() // Kafka, too, flushes what it seals
+		l.RequestSync() // Kafka also flushes a segment when it rolls
 	}
 	return seg, nil
 }
 
-// skipTo rolls the log to a new segment at end, which is above its own end, and has it go on there.
+// skipTo advances the log end offset to end, and rolls a new segment there.
 func (l *Log) skipTo(end ids.Offset) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,19 +117,19 @@ func (l *Log) skipTo(end ids.Offset) error {
 	return nil
 }
 
-// sealLocked writes what the segment still has in memory and trims its files.
+// sealLocked flushes a segment's indexes and trims its files.
 func (l *Log) sealLocked(seg *logSegment) error {
 	if err := seg.SealIndexes(); err != nil {
 		return l.ioError("rolling", err)
 	}
-	l.mu.namesDirty = true // the indexes may just have been made
+	l.mu.namesDirty = true // the index files may just have been created
 	if err := l.trimLocked(seg); err != nil {
 		return l.ioError("rolling", err)
 	}
 	return nil
 }
 
-// trimLocked cuts off what was preallocated of a segment, whatever its topic's config says by now.
+// trimLocked removes a segment's preallocated space, even if preallocate has been turned off since.
 func (l *Log) trimLocked(seg *logSegment) error {
 	h, err := seg.Open()
 	if err != nil {
@@ -138,11 +140,12 @@ func (l *Log) trimLocked(seg *logSegment) error {
 	if err != nil || size <= seg.Size() {
 		return err
 	}
-	seg.dirty = true // its size
+	seg.dirty = true // the new size must be synced
 	return h.Truncate(seg.Size())
 }
 
-// createSegmentLocked makes the log file of a new segment. It is not in the list yet.
+// createSegmentLocked creates the log file of a new segment. The caller adds the segment to the
+// list.
 func (l *Log) createSegmentLocked(base ids.Offset, cfg *Config, nowMs int64) (*logSegment, error) {
 	seg := l.newSegment(base)
 	seg.resetActive(cfg, nowMs)

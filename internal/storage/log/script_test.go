@@ -118,7 +118,7 @@ func (s *script) command(d *datadriven.TestData) (note string, err error) {
 		s.log.SetHighWatermark(ids.Offset(at))
 		return "", nil
 	case "retain":
-		return "", s.log.retain(time.UnixMilli(ts))
+		return "", s.log.deleteOldSegments(time.UnixMilli(ts))
 	case "advance":
 		return "", s.log.AdvanceStart(ids.Offset(at))
 	case "truncate":

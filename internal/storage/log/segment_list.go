@@ -14,22 +14,25 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// Compaction leaves gaps between segments, so a gap does not prove that a file is lost. A clean stop
-// therefore lists the segments, and the next start compares the list with the names that it reads anyway.
-// Unlike a manifest, such a list is safe while an earlier release may run again.
+// Compaction leaves gaps between segments, so a gap does not prove that a file is lost. A clean
+// shutdown therefore lists the segments, and the next start compares the list with the directory
+// listing that it needs anyway. Unlike a manifest, such a list is safe even if an earlier release
+// runs in between.
 const (
 	segmentListFile    = ".moldau_segments" // in a data directory
 	segmentListVersion = 1
-	// missingFile keeps a damaged log's part of the list in its own directory, for later starts.
+	// missingFile preserves a damaged log's part of the list in its own directory, for later
+	// starts.
 	missingFile = "missing-segments"
 )
 
 // segmentLists is the content of both files.
 type segmentLists struct {
 	Version int `json:"version"`
-	// BrokerEpoch is that of the clean shutdown marker. An earlier release writes the marker and leaves the list.
+	// BrokerEpoch must match the clean shutdown marker. An earlier release rewrites the marker but
+	// leaves the list, which is then outdated.
 	BrokerEpoch int64 `json:"broker_epoch"`
-	// Logs has the base offsets, ascending, by the name of the partition's directory.
+	// Logs maps the name of each partition's directory to its base offsets, in ascending order.
 	Logs map[string][]ids.Offset `json:"logs"`
 }
 
@@ -47,7 +50,8 @@ func (s segmentLists) encode() []byte {
 	return content
 }
 
-// writeSegmentLists lists the segments of closed logs. The recovery point vouches for a single segment.
+// writeSegmentLists lists the segments of closed logs. A log with one segment is omitted, because
+// its recovery point already reveals the loss of that segment.
 func (d *dataDir) writeSegmentLists(logs []*Log) error {
 	lists := segmentLists{BrokerEpoch: d.store.brokerEpoch.Load(), Logs: make(map[string][]ids.Offset)}
 	for _, l := range logs {
@@ -61,13 +65,13 @@ func (d *dataDir) writeSegmentLists(logs []*Log) error {
 	if len(lists.Logs) == 0 {
 		return nil
 	}
-	if err := vfs.ReplaceFile(d.env.fs, d.path, segmentListFile, lists.encode()); !exhausted(err) {
+	if err := vfs.ReplaceFile(d.env.fs, d.path, segmentListFile, lists.encode()); !isExhausted(err) {
 		return err
 	}
-	return nil // a full disk still stops cleanly
+	return nil // a full disk must not prevent a clean shutdown
 }
 
-// readSegmentLists returns the lists of the clean stop that has left the marker.
+// readSegmentLists returns the lists that belong to the clean shutdown marker, if there are any.
 func (d *dataDir) readSegmentLists() (map[string][]ids.Offset, error) {
 	if d.shutdownEpoch == nil || !d.has(segmentListFile) {
 		return nil, nil
@@ -82,7 +86,7 @@ func (d *dataDir) readSegmentLists() (map[string][]ids.Offset, error) {
 	return nil, nil
 }
 
-// removeSegmentLists must precede any change of a log's segments.
+// removeSegmentLists removes the lists. It must be called before any log's segments change.
 func (d *dataDir) removeSegmentLists() error {
 	if !d.has(segmentListFile) {
 		return nil
@@ -93,7 +97,8 @@ func (d *dataDir) removeSegmentLists() error {
 	return nil
 }
 
-// checkSegmentList refuses a log that lacks a listed segment. names are those in its directory.
+// checkSegmentList returns an error if a listed segment is missing. names lists the log's
+// directory.
 func (l *Log) checkSegmentList(names []string, opts openOptions) error {
 	var listed []ids.Offset
 	noted := slices.Contains(names, missingFile)
@@ -109,7 +114,7 @@ func (l *Log) checkSegmentList(names []string, opts openOptions) error {
 	i, missing := firstMissing(listed, names, opts.logStart)
 	switch {
 	case !missing && noted:
-		return l.removeIfThere(filepath.Join(l.dir, missingFile))
+		return l.removeIfExists(filepath.Join(l.dir, missingFile))
 	case !missing:
 		return nil
 	case !noted:
@@ -122,8 +127,9 @@ func (l *Log) checkSegmentList(names []string, opts openOptions) error {
 		ErrCorruptBelowRecovery, segment.FileName(listed[i], segment.LogSuffix), listed[i], listed[i+1]-1, missingFile)
 }
 
-// firstMissing returns the index of the first listed segment that reaches above start and has no file. It leaves
-// the last one to the recovery point. A directory with other segments is another replica's copy, and is not judged.
+// firstMissing returns the index of the first listed segment that extends above start and has no
+// file. The last segment is left to the recovery point check. A directory with unlisted segments is
+// a copy of another replica, and is not checked.
 func firstMissing(listed []ids.Offset, names []string, start ids.Offset) (i int, missing bool) {
 	if len(listed) == 0 {
 		return 0, false
@@ -148,10 +154,10 @@ func firstMissing(listed []ids.Offset, names []string, start ids.Offset) (i int,
 	return 0, false
 }
 
-// Gap is the offsets in [From, To), which no segment has.
+// Gap is a range of offsets [From, To) that no segment covers.
 type Gap struct{ From, To ids.Offset }
 
-// noteGap remembers the first gap that a start after an unclean stop finds among synced segments.
+// noteGap records the first gap among synced segments that is found after an unclean shutdown.
 func (ld *loader) noteGap(from, to ids.Offset) {
 	from = max(from, ld.opts.logStart)
 	if !ld.opts.clean && !ld.opts.foreign && from < to && from < ld.opts.recoveryPoint && ld.log.gap == (Gap{}) {
@@ -159,9 +165,10 @@ func (ld *loader) noteGap(from, to ids.Offset) {
 	}
 }
 
-// UnexplainedGap returns a gap that was found after an unclean stop, unless compaction may account for it.
-// Either a segment is lost, or the topic was compacted at some time before this replica was copied.
+// UnexplainedGap returns a gap that was found after an unclean shutdown, unless compaction can
+// explain it. Either a segment is lost, or the topic was compacted at some time before this replica
+// was copied.
 func (l *Log) UnexplainedGap() (gap Gap, found bool) {
 	compacted := l.config.Load().CompactPolicy || l.CleanedOffset() > 0
-	return l.gap, !compacted && l.gap != (Gap{}) && l.gap.To >= l.StartOffset()
+	return l.gap, !compacted && l.gap != (Gap{}) && l.gap.To >= l.LocalStartOffset()
 }

@@ -12,9 +12,10 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// A log's manifest lists segments that a crash cannot take away, so a listed segment without a file is lost.
-// A segment is listed after its name and first records are durable, and is unlisted durably before its file
-// goes. The manifest may lack segments. Log.checkpointing is held while it is written.
+// A log's manifest lists segments that a crash cannot lose, so a listed segment without a file is
+// damage. A segment is listed after its name and first records are durable, and is durably unlisted
+// before its file is removed. The manifest may omit segments. Log.checkpointing is held while it is
+// written.
 const (
 	manifestFile    = "segment-manifest" // in a partition's directory
 	manifestVersion = 1
@@ -39,12 +40,13 @@ func (l *Log) writeManifest(bases []ids.Offset) error {
 	return vfs.ReplaceFile(l.env.fs, l.dir, manifestFile, content)
 }
 
-// checkManifest reads the manifest, and refuses a log that lacks a segment of it. names are those in its directory.
+// checkManifest reads the manifest, and returns an error if a listed segment is missing. names
+// lists the log's directory.
 func (l *Log) checkManifest(names []string, opts openOptions) error {
 	if !slices.Contains(names, manifestFile) {
 		return nil
 	}
-	if opts.foreign { // Apache Kafka has not kept it up to date
+	if opts.foreign { // Apache Kafka does not update it
 		return l.removeManifest()
 	}
 	content, err := fileio.ReadPartitionFile(l.env.fs, l.dir, manifestFile, checkpointBytesMax)
@@ -76,8 +78,9 @@ func missingSegment(base ids.Offset, opts openOptions) error {
 		ErrCorruptBelowRecovery, segment.FileName(base, segment.LogSuffix), loss, manifestFile)
 }
 
-// listable returns the segments to list once they are synced. An empty active segment is not one of
-// them, because a roll may drop it. Nor is a log's only segment: the recovery point vouches for that.
+// listable returns the segments that may be listed once they are synced. That excludes an empty
+// active segment, which a roll may drop, and a log's only segment, whose loss the recovery point
+// reveals.
 func (l *Log) listable() segmentList {
 	segs := *l.segments.Load()
 	if len(segs) < 2 || l.env.keepManifests == nil || !l.env.keepManifests() {
@@ -89,7 +92,8 @@ func (l *Log) listable() segmentList {
 	return segs
 }
 
-// basesToList needs Log.checkpointing.
+// basesToList returns the base offsets of the segments that are not unlisted. The caller holds
+// Log.checkpointing.
 func basesToList(segs segmentList) (bases []ids.Offset) {
 	for _, s := range segs {
 		if !s.unlisted {
@@ -99,7 +103,7 @@ func basesToList(segs segmentList) (bases []ids.Offset) {
 	return bases
 }
 
-// listRound lists the segments of a sync round that has made them durable.
+// listRound writes the manifest for the segments that the current sync round has made durable.
 func (l *Log) listRound() error {
 	if len(l.syncing.listable) == 0 {
 		return nil
@@ -110,14 +114,15 @@ func (l *Log) listRound() error {
 	if slices.Equal(bases, l.listed) {
 		return nil
 	}
-	l.listed = bases // a write that fails may have changed the file
-	if err := l.writeManifest(bases); !exhausted(err) {
+	l.listed = bases // even a failed write may have changed the file
+	if err := l.writeManifest(bases); !isExhausted(err) {
 		return err
 	}
-	return nil // records do not wait for the manifest
+	return nil // a full disk must not block the sync of records
 }
 
-// updateManifest has the next sync list the segments that no roll has listed, and asks for it.
+// updateManifest requests a sync that rewrites the manifest, if it lacks segments that no roll has
+// listed.
 func (l *Log) updateManifest() {
 	segs := l.listable()
 	if len(segs) == 0 || l.Err() != nil {
@@ -135,7 +140,8 @@ func (l *Log) updateManifest() {
 	l.RequestSync()
 }
 
-// unlist takes segments out of the manifest, durably, and keeps them out. It must precede the removal of their files.
+// unlist durably removes segments from the manifest, and keeps later syncs from listing them. It
+// must be called before their files are removed.
 func (l *Log) unlist(segs segmentList) error {
 	if len(segs) == 0 {
 		return nil
@@ -143,12 +149,13 @@ func (l *Log) unlist(segs segmentList) error {
 	l.checkpointing.Lock()
 	defer l.checkpointing.Unlock()
 	if err := l.Err(); err != nil {
-		return err // the directory's name may be another log's by now
+		return err // the directory may belong to another log by now
 	}
 	return l.unlistLocked(segs)
 }
 
-// unlistLocked is unlist for consecutive segments, with Log.checkpointing held or before the log is in use.
+// unlistLocked is unlist for consecutive segments. The caller holds Log.checkpointing, or the log
+// is not in use yet.
 func (l *Log) unlistLocked(segs segmentList) error {
 	if len(segs) == 0 {
 		return nil
@@ -156,7 +163,8 @@ func (l *Log) unlistLocked(segs segmentList) error {
 	for _, s := range segs {
 		s.unlisted = true
 	}
-	from, to := segs[0].Base(), segs[len(segs)-1].Base()
+	from := segs[0].Base()
+	to := segs[len(segs)-1].Base()
 	if all := *l.segments.Load(); len(all) > 0 && from <= all[0].Base() {
 		from = 0 // a sync may have listed a cleaned segment just before retention dropped it
 	}
@@ -165,8 +173,9 @@ func (l *Log) unlistLocked(segs segmentList) error {
 		return nil
 	}
 	err := l.writeManifest(kept)
-	if exhausted(err) { // deleting records must not need disk space
-		kept, err = nil, l.removeManifest()
+	if isExhausted(err) { // deleting records must not need disk space
+		kept = nil
+		err = l.removeManifest()
 	}
 	if err == nil {
 		l.listed = kept
@@ -174,7 +183,8 @@ func (l *Log) unlistLocked(segs segmentList) error {
 	return err
 }
 
-// unlistFailed judges an error of unlist. The error of a log that is offline says nothing about its disk.
+// unlistFailed handles an error from unlist. If the log is offline, the error says nothing about
+// its disk.
 func (l *Log) unlistFailed(doing string, err error) error {
 	if offline := l.Err(); offline != nil {
 		return offline
@@ -182,7 +192,7 @@ func (l *Log) unlistFailed(doing string, err error) error {
 	return l.ioError(doing, err)
 }
 
-// relist lets the next sync list a segment that was unlisted and has stayed.
+// relist lets the next sync list a segment that was unlisted but has not been removed.
 func (l *Log) relist(s *logSegment) {
 	l.checkpointing.Lock()
 	defer l.checkpointing.Unlock()
@@ -190,7 +200,7 @@ func (l *Log) relist(s *logSegment) {
 }
 
 func (l *Log) removeManifest() error {
-	if err := l.removeIfThere(filepath.Join(l.dir, manifestFile)); err != nil {
+	if err := l.removeIfExists(filepath.Join(l.dir, manifestFile)); err != nil {
 		return err
 	}
 	if err := l.env.fs.SyncDir(l.dir); err != nil {

@@ -108,7 +108,7 @@ func TestAppendsDoNotWaitForTimeIndexes(t *testing.T) {
 		fs.before = look
 	}
 	fs.before = look
-	if err := l.retain(time.Now()); err != nil || l.StartOffset() != 3 || read != 3 {
+	if err := l.deleteOldSegments(time.Now()); err != nil || l.StartOffset() != 3 || read != 3 {
 		t.Errorf("%v, it starts at %d, %d files were read", err, l.StartOffset(), read)
 	}
 }
@@ -128,7 +128,7 @@ func TestTimeIndexOvertakenByTruncation(t *testing.T) {
 		fs.before = nil
 		truncateToTwo(t, l)
 	}
-	newest, err := l.segmentTimes((*l.segments.Load())[0])
+	newest, err := l.maxTimestampOf((*l.segments.Load())[0])
 	if err != nil || newest.Timestamp != 1001 || newest.Offset != 1 || l.EndOffset() != 2 {
 		t.Errorf("%d at offset %d, %v; the log ends at %d", newest.Timestamp, newest.Offset, err, l.EndOffset())
 	}

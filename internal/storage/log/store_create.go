@@ -32,7 +32,7 @@ func (s *Store) Create(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log,
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
-		return nil, errLogGone
+		return nil, errLogClosed
 	}
 	if l := s.mu.logs[tp]; l != nil {
 		return l, nil // created concurrently
@@ -104,7 +104,7 @@ func (s *Store) prepareName(tp ids.TopicPartition, id ids.TopicID, wait func(*st
 		for d.err() == nil && s.isStale(staleLog{tp: tp, dir: d}) {
 			f := d.startStaleCleanup(tp)
 			if f == nil {
-				return errLogGone
+				return errLogClosed
 			}
 			if err := wait(f); err != nil {
 				return err

@@ -49,7 +49,7 @@ func (s *Store) Replicas() (all []Replica) {
 // in a gap. It returns nil if there is no such batch.
 func (l *Log) BatchHeader(o ids.Offset) ([]byte, error) {
 	end := l.EndOffset()
-	if o < l.StartOffset() || o >= end {
+	if o < l.LocalStartOffset() || o >= end {
 		return nil, nil
 	}
 	s, err := l.Read(o, end, 1, true)

@@ -14,7 +14,7 @@ import (
 func (d *dataDir) recordIfMissing(tp ids.TopicPartition, opts openOptions, renamed []renamedDir) {
 	s := d.store
 	name := tp.String()
-	if !opts.syncedWanted() || d.fromKafka || slices.ContainsFunc(s.dirs, func(o *dataDir) bool { return o.has(name) }) {
+	if !opts.needsSyncedData() || d.fromKafka || slices.ContainsFunc(s.dirs, func(o *dataDir) bool { return o.has(name) }) {
 		return
 	}
 	// The broker may have crashed between renaming the directory and the next checkpoint.

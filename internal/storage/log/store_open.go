@@ -328,7 +328,7 @@ func (d *dataDir) openLogs(ctx context.Context, tps []ids.TopicPartition, option
 	if err == nil {
 		err = d.recoveryPoints.write()
 	}
-	if err != nil && !exhausted(err) {
+	if err != nil && !isExhausted(err) {
 		return err
 	}
 	return nil
@@ -424,7 +424,7 @@ func (d *dataDir) topicIDOf(dir string, opts openOptions) (ids.TopicID, error) {
 func (d *dataDir) openWithReserve(tp ids.TopicPartition, id ids.TopicID, opts openOptions) (*Log, error) {
 	cfg := d.store.cfg.Config(tp.Topic)
 	l, err := openLog(d.env, d.path, tp, id, cfg, opts)
-	if !exhausted(err) || noDescriptor(err) {
+	if !isExhausted(err) || isOutOfDescriptors(err) {
 		return l, err
 	}
 	_ = d.env.fs.Remove(filepath.Join(d.path, reserveFile)) // another log may have removed it

@@ -6,12 +6,12 @@ import (
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// TimestampAt returns the timestamp, in ms, of the first record from offset from on and below bound.
-// Transaction markers are not records here. It reads at most one batch, and only its header if the
-// record is the first one in it.
+// TimestampAt returns the timestamp in ms of the first record in [from, bound), ignoring
+// transaction markers. It reads at most one batch, and only the header if the record is the first
+// of its batch.
 func (l *Log) TimestampAt(from, bound ids.Offset) (timestamp int64, found bool, err error) {
 	f, err := l.find(func(segs segmentList) (segment.Match, error) {
-		from := max(from, l.StartOffset())
+		from := max(from, l.LocalStartOffset())
 		for _, s := range segs[max(0, segs.floor(from)):] {
 			if s.Base() >= bound {
 				break

@@ -12,9 +12,9 @@ import (
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// TruncateTo removes the records from offset o on, and with them the whole batch that o may
-// lie in: a follower or a raft member gives up what its leader does not have. The log then ends
-// with its last batch, durably when it returns. Nobody may append meanwhile. Java: UnifiedLog.truncateTo.
+// TruncateTo removes the records from offset o on, including the whole batch that contains o. A
+// follower or Raft member calls it to discard records that its leader does not have. The result is
+// durable when it returns. The caller must prevent concurrent appends. Java: UnifiedLog.truncateTo.
 func (l *Log) TruncateTo(o ids.Offset) error {
 	if err := l.Err(); err != nil {
 		return err
@@ -27,7 +27,7 @@ func (l *Log) TruncateTo(o ids.Offset) error {
 		return nil
 	}
 	defer l.pauseCleaning()()
-	if o < l.StartOffset() {
+	if o < l.LocalStartOffset() {
 		return l.truncateFully(o)
 	}
 	nothingLeft, err := l.truncate(o)
@@ -35,24 +35,24 @@ func (l *Log) TruncateTo(o ids.Offset) error {
 		return err
 	}
 	if nothingLeft {
-		return l.truncateFully(min(o, l.StartOffset()))
+		return l.truncateFully(min(o, l.LocalStartOffset()))
 	}
 	return nil
 }
 
-// dropUnwrittenEpochs forgets the epochs in which this replica led and appended nothing: another leader's log does not
-// have them, and a follower that went on asking by them would be told for ever that its log differs.
+// dropUnwrittenEpochs removes the epochs in which this replica was the leader but appended nothing.
+// The new leader does not have them, so it would report a divergence on every fetch.
 func (l *Log) dropUnwrittenEpochs() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.mu.epochs.TruncateFromEnd(l.EndOffset()) {
-		l.mu.epochsChanged = l.mu.born
+		l.mu.epochsChanged = l.mu.dirExists
 		l.latestEpoch.Store(int32(l.mu.epochs.Latest()))
 	}
 }
 
-// TruncateFullyAndStartAt removes every record; the next one gets offset o. What it did is
-// durable when it returns. Nobody may append meanwhile.
+// TruncateFullyAndStartAt removes every record, and sets both start offsets and the end offset to
+// o. The result is durable when it returns. The caller must prevent concurrent appends.
 func (l *Log) TruncateFullyAndStartAt(o ids.Offset) error {
 	if err := l.Err(); err != nil {
 		return err
@@ -67,10 +67,10 @@ func (l *Log) TruncateFullyAndStartAt(o ids.Offset) error {
 func (l *Log) truncateFully(o ids.Offset) error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
-	if err := l.Err(); err != nil { // of a deletion that was faster
+	if err := l.Err(); err != nil { // the log may have been deleted in the meantime
 		return err
 	}
-	if err := l.forgetCleaned(o); err != nil {
+	if err := l.lowerCleanedOffset(o); err != nil {
 		return err
 	}
 	if err := l.lowerRecovery(0); err != nil {
@@ -79,14 +79,15 @@ func (l *Log) truncateFully(o ids.Offset) error {
 	if err := l.unlist(*l.segments.Load()); err != nil {
 		return l.unlistFailed("truncating", err)
 	}
-	// A start that rises comes first, one that falls last: should a crash leave some of the
-	// segments, they lie below it, or what was deleted from them before stays so.
+	// A higher log start offset is saved before the segments are removed, and a lower one after.
+	// Either way, segments that survive a crash do not bring deleted records back.
 	rises := o >= l.StartOffset()
-	return l.halfWay(l.beginAnew(l.emptied(o), o, rises))
+	return l.failPartialTruncation(l.replaceAllSegments(l.resetInMemory(o), o, rises))
 }
 
-// beginAnew puts a new segment at o in the place of those that the log had, durably.
-func (l *Log) beginAnew(segs segmentList, o ids.Offset, rises bool) error {
+// replaceAllSegments durably replaces the given segments with one empty segment at o. rises is set
+// if the log start offset did not decrease.
+func (l *Log) replaceAllSegments(segs segmentList, o ids.Offset, rises bool) error {
 	if rises {
 		if err := l.saveStart("truncating"); err != nil {
 			return err
@@ -95,7 +96,7 @@ func (l *Log) beginAnew(segs segmentList, o ids.Offset, rises bool) error {
 	if err := l.dropNewest(segs); err != nil {
 		return l.ioError("truncating", err)
 	}
-	if err := l.startAnew(o); err != nil {
+	if err := l.createFirstSegment(o); err != nil {
 		return l.ioError("truncating", err)
 	}
 	if err := l.syncTruncation(); err != nil || rises {
@@ -104,18 +105,20 @@ func (l *Log) beginAnew(segs segmentList, o ids.Offset, rises bool) error {
 	return l.saveStart("truncating")
 }
 
-// halfWay judges an error of a truncation that has changed the log. Even one that passes makes it a damaged log, which is fetched
-// again: what it knows of its end and of its producers is not what its files say.
-func (l *Log) halfWay(err error) error {
+// failPartialTruncation handles an error of a truncation that has already changed the log. Even a
+// temporary error marks the log as damaged, so that it is replicated again, because its end offset
+// and producer state no longer match its files.
+func (l *Log) failPartialTruncation(err error) error {
 	if err == nil || l.Err() != nil {
 		return err
 	}
-	return l.damaged(fmt.Errorf("%w: a truncation failed partway: %v", segment.ErrCorrupt, err)) // not to be taken for one that passes
+	return l.failDamaged(fmt.Errorf("%w: a truncation failed partway: %v", segment.ErrCorrupt, err)) // err is not wrapped, so that the result does not look like a temporary error.
 }
 
-// forgetCleaned lets what follows o count as dirty, in the checkpoint too before the log gets shorter: what is appended then would
-// count as cleaned after a crash, and a tombstone could go before the value that it deletes. The caller holds cleaning.
-func (l *Log) forgetCleaned(o ids.Offset) error {
+// lowerCleanedOffset makes everything from o on dirty, and checkpoints that before the log is
+// shortened. Otherwise later appends would count as cleaned after a crash, and a tombstone could be
+// removed before the value that it deletes. The caller holds cleaning.
+func (l *Log) lowerCleanedOffset(o ids.Offset) error {
 	was := l.cleaned.Load()
 	if was <= int64(o) {
 		return nil
@@ -131,16 +134,19 @@ func (l *Log) forgetCleaned(o ids.Offset) error {
 	return nil
 }
 
-// lowerRecovery makes the recovery point at most o, in its checkpoint too before the log gets shorter:
-// a log that ends below its checkpointed recovery point counts as damaged. Where leader epochs are checkpointed and no recovery
-// point is, a start believes that the log was copied here whole, and not that a crash took segments of it: the log gets one, or
-// the epochs go.
+// lowerRecovery lowers the recovery point to at most o, and checkpoints it before the log is
+// shortened, because a log that ends below its recovery point counts as damaged.
+//
+// A log with checkpointed leader epochs but no recovery point is loaded as a complete copy from
+// elsewhere, even if a crash lost some of its segments. The log must therefore end up with a
+// recovery point, or without that checkpoint.
 func (l *Log) lowerRecovery(o ids.Offset) error {
 	l.mu.Lock()
 	l.truncations.Add(1)
-	l.mu.asClosed = false
+	l.mu.cleanOnDisk = false
 	l.durable.Store(min(l.durable.Load(), int64(o)))
-	was, epochsSaved := l.mu.recovery, l.mu.epochsSaved
+	was := l.mu.recovery
+	epochsSaved := l.mu.epochsSaved
 	l.mu.recovery = min(was, o)
 	l.mu.Unlock()
 	l.wakeSyncWaiters()
@@ -150,10 +156,11 @@ func (l *Log) lowerRecovery(o ids.Offset) error {
 	err := l.env.checkpointRecovery(l)
 	if err != nil {
 		l.mu.Lock()
-		l.mu.recovery = max(l.mu.recovery, was) // as the checkpoint says, for the next truncation to lower it
+		// The checkpoint still has the old value, so the next truncation must lower it again.
+		l.mu.recovery = max(l.mu.recovery, was)
 		l.mu.Unlock()
 	} else {
-		err = l.clearLoneEpochs()
+		err = l.clearOrphanEpochs()
 	}
 	if err != nil {
 		return l.ioError("truncating", err)
@@ -161,13 +168,14 @@ func (l *Log) lowerRecovery(o ids.Offset) error {
 	return nil
 }
 
-// clearLoneEpochs empties the checkpoint of the leader epochs of a log without a recovery point, until that has one.
-func (l *Log) clearLoneEpochs() error {
+// clearOrphanEpochs empties the leader epoch checkpoint of a log that has no recovery point. The
+// epochs are written again with the next recovery point.
+func (l *Log) clearOrphanEpochs() error {
 	l.mu.Lock()
-	lone := l.mu.epochsSaved && l.mu.recovery == 0
-	l.mu.epochsChanged = l.mu.epochsChanged || lone
+	orphaned := l.mu.epochsSaved && l.mu.recovery == 0
+	l.mu.epochsChanged = l.mu.epochsChanged || orphaned
 	l.mu.Unlock()
-	if !lone {
+	if !orphaned {
 		return nil
 	}
 	if err := new(epoch.Cache).Write(l.env.fs, l.dir); err != nil {
@@ -179,7 +187,7 @@ func (l *Log) clearLoneEpochs() error {
 	return nil
 }
 
-// syncTruncation makes the log as it is now durable. The syncer is locked out.
+// syncTruncation syncs the log. The caller holds syncing.
 func (l *Log) syncTruncation() error {
 	end := l.beginSync()
 	if err := l.syncRoundFiles(); err != nil {
@@ -189,34 +197,34 @@ func (l *Log) syncTruncation() error {
 	return nil
 }
 
-// dropNewest drops segments that the list does not have any more. syncTruncation makes it
-// durable: should a crash before that leave one behind a hole, recovery drops it too.
+// dropNewest drops segments that are no longer in the list. syncTruncation makes that durable. If
+// an earlier crash leaves one of them after a hole, recovery removes it.
 func (l *Log) dropNewest(segs segmentList) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.dropLocked(segs, time.Now().UnixMilli())
 }
 
-// truncate drops the segments above o, then cuts the one that o lies in. nothingLeft says that it
-// has not done so, because no batch at or above the log start would be left.
+// truncate drops the segments above o and cuts the one that contains o. If no batch at or above the
+// local start offset would remain, it cuts nothing and returns nothingLeft.
 func (l *Log) truncate(o ids.Offset) (nothingLeft bool, err error) {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
-	if err := l.Err(); err != nil { // of a deletion that was faster
+	if err := l.Err(); err != nil { // the log may have been deleted in the meantime
 		return false, err
 	}
 	segs := *l.segments.Load()
 	n := segs.floor(o)
-	if n < 0 { // retention has been faster
+	if n < 0 { // retention has deleted that segment in the meantime
 		return true, nil
 	}
-	if err := l.forgetCleaned(segs[n].Base()); err != nil {
+	if err := l.lowerCleanedOffset(segs[n].Base()); err != nil {
 		return false, err
 	}
 	if err := l.lowerRecovery(segs[n].Base()); err != nil {
 		return false, err
 	}
-	if err := l.unlist(segs[n:]); err != nil { // segs[n] too, which may become empty
+	if err := l.unlist(segs[n:]); err != nil { // includes segs[n], which may become empty
 		return false, l.unlistFailed("truncating", err)
 	}
 	if nothingLeft, err := l.cut(o); err != nil || nothingLeft {
@@ -226,8 +234,8 @@ func (l *Log) truncate(o ids.Offset) (nothingLeft bool, err error) {
 	return false, l.syncTruncation()
 }
 
-// cut finds where the log is to be cut for it to end at or below o, and cuts it. It is one piece: retention
-// and DeleteRecords, which may roll the log and take any of its segments away, come before it or after.
+// cut finds the last batch boundary at or below o and cuts the log there. It holds mu throughout,
+// because retention and DeleteRecords can roll the log or delete any of its segments.
 func (l *Log) cut(o ids.Offset) (nothingLeft bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -243,30 +251,31 @@ func (l *Log) cut(o ids.Offset) (nothingLeft bool, err error) {
 	if err != nil {
 		return false, l.ioError("truncating", err)
 	}
-	if end < l.StartOffset() {
+	if end < l.LocalStartOffset() {
 		return true, nil
 	}
 	if err := l.cutAtLocked(segs[:n+1:n+1], segs[n+1:], end, position); err != nil {
-		return false, l.halfWay(l.ioError("truncating", err))
+		return false, l.failPartialTruncation(l.ioError("truncating", err))
 	}
-	return false, nil
+	return false, l.checkStartOffsetsLocked()
 }
 
-// findCutLocked returns where in a segment the log is to be cut, and where it then ends. What the
-// segment knows of itself is that of this place when it returns.
+// findCutLocked returns the position at which a segment must be cut, and the resulting end offset.
+// It rewinds the segment's indexes and timestamps to that position.
 func (l *Log) findCutLocked(s *logSegment, o ids.Offset) (end ids.Offset, position int64, err error) {
 	if err := s.FlushIndexes(); err != nil {
 		return 0, 0, err
 	}
 	ld := loader{log: l, end: s.Base(), nowMs: time.Now().UnixMilli()}
-	if position, err = ld.trustIndexes(s, o); err == nil {
+	position, err = ld.trustIndexes(s, o)
+	if err == nil {
 		position, err = ld.scanHeaders(s, position, o)
 	}
 	return ld.end, position, err
 }
 
-// cutAtLocked makes kept the log's segments, the last of them cut at position. In this order: who reads
-// finds the end before the bytes go.
+// cutAtLocked makes kept the log's segments and cuts the last of them at position. It lowers the
+// end offset first, so that new reads do not reach the bytes that it removes.
 func (l *Log) cutAtLocked(kept, newest segmentList, end ids.Offset, position int64) error {
 	l.end.Store(int64(end))
 	l.lowerEndsLocked(end)
@@ -283,12 +292,23 @@ func (l *Log) cutAtLocked(kept, newest segmentList, end ids.Offset, position int
 		return err
 	}
 	last.txnDirty = last.txnDirty || cut
-	l.mu.namesDirty = true // snapshots of producers above the end go; one that a power cut brings back would be believed once the log is longer
-	ld := loader{log: l, segments: kept, end: end, nowMs: time.Now().UnixMilli(), opts: openOptions{clean: true}, replay: true, abortedBelow: math.MaxInt64}
+	// The snapshots above the end are removed below. That must be synced, because one that came
+	// back after a power failure would be trusted once the log has grown again.
+	l.mu.namesDirty = true
+	ld := loader{
+		log:          l,
+		opts:         openOptions{clean: true},
+		segments:     kept,
+		end:          end,
+		nowMs:        time.Now().UnixMilli(),
+		replay:       true,
+		abortedBelow: math.MaxInt64,
+	}
 	return ld.loadProducers()
 }
 
-// cutSegmentLocked cuts the file of the active segment, whose state is already that at pos.
+// cutSegmentLocked truncates the files of the active segment. findCutLocked has already rewound its
+// state to pos.
 func (l *Log) cutSegmentLocked(seg *logSegment, pos int64) error {
 	h, err := seg.Open()
 	if err != nil {
@@ -296,16 +316,21 @@ func (l *Log) cutSegmentLocked(seg *logSegment, pos int64) error {
 	}
 	defer h.Release()
 	seg.SetSize(pos)
-	l.truncations.Add(1)  // who begins to read from here on knows the new size
-	seg.ForgetPositions() // after both: who has the new table looks no further, and began since or finds that it was overtaken
-	seg.dirty, seg.indexDirty, seg.indexSynced = true, true, false
+	// A read that starts after this increment sees the new size.
+	l.truncations.Add(1)
+	// This comes last. A reader that gets the new cache sees the new size, and either started after
+	// the increment or will notice it.
+	seg.ForgetPositions()
+	seg.dirty = true
+	seg.indexDirty = true
+	seg.indexSynced = false
 	if err := h.Truncate(pos); err != nil {
 		return err
 	}
 	return seg.TrimIndexes()
 }
 
-// lowerEndsLocked keeps everything that cannot be above the log's end below it.
+// lowerEndsLocked lowers or discards all state that must not extend beyond the log end offset.
 func (l *Log) lowerEndsLocked(end ids.Offset) {
 	l.durable.Store(min(l.durable.Load(), int64(end)))
 	l.highWatermark.Store(min(l.highWatermark.Load(), int64(end)))
@@ -320,13 +345,14 @@ func (l *Log) lowerEndsLocked(end ids.Offset) {
 	l.forgetAbortedLocked(end)
 }
 
-// emptied makes the log one without records that goes on at o, and returns the segments that it had.
-func (l *Log) emptied(o ids.Offset) segmentList {
+// resetInMemory makes the log empty at offset o without touching its files, and returns its former
+// segments.
+func (l *Log) resetInMemory(o ids.Offset) segmentList {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	segs := *l.segments.Load()
 	l.segments.Store(new(segmentList))
-	l.start.Store(int64(o))
+	l.resetStartLocked(o)
 	l.end.Store(int64(o))
 	l.truncations.Add(1)
 	l.lowerEndsLocked(0)
@@ -338,12 +364,12 @@ func (l *Log) emptied(o ids.Offset) segmentList {
 	return segs
 }
 
-// startAnew makes the one segment of an empty log. A log without a directory gets one only
-// where o could not be told without.
-func (l *Log) startAnew(o ids.Offset) error {
+// createFirstSegment creates the segment of an emptied log, and removes its producer snapshots. A
+// log without a directory gets one only if o is not 0.
+func (l *Log) createFirstSegment(o ids.Offset) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.mu.born && o == 0 {
+	if !l.mu.dirExists && o == 0 {
 		return nil
 	}
 	if _, err := l.rollLocked(o, l.config.Load(), time.Now().UnixMilli()); err != nil {

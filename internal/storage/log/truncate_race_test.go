@@ -94,11 +94,11 @@ func TestTruncationMeetsDeletion(t *testing.T) {
 			cfg := l.Config()
 			cfg.RetentionBytes = int64(racedEnd-start) * l.SizeBytes() / racedEnd
 			l.SetConfig(cfg)
-			old, err := l.outlived(&cfg, time.Now().UnixMilli())
+			old, err := l.findExpired(&cfg, time.Now().UnixMilli())
 			if err != nil || old.count == 0 {
 				return l.StartOffset(), l.EndOffset(), err
 			}
-			err = l.retain(time.Now())
+			err = l.deleteOldSegments(time.Now())
 			decided := old.start
 			if decided > cut {
 				decided = 0 // for another time

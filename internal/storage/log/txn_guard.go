@@ -11,23 +11,24 @@ import (
 
 // TxnGuard holds the conditions of a transactional append (KIP-890). The zero value has none.
 //
-// A leader asks the transaction coordinator whether a partition is part of a transaction, and
-// appends afterwards. If the transaction ended in between, the batch would open a transaction that
-// no marker will ever close. The guard is taken before the question, and fails the append if a
-// marker of the producer has been written since. A marker that raises the epoch does not count: it
-// fences the batches of its own transaction by itself, and may arrive while the next is verified.
+// A leader verifies with the transaction coordinator that the partition is part of the transaction,
+// and appends afterwards. If the transaction ended in between, the batch would open a transaction
+// that no marker ever closes. The guard is taken before the verification, and fails the append if a
+// marker of the producer has been written since. A marker that bumps the epoch does not count: it
+// fences the batches of its own transaction, and may arrive while the next one is being verified.
 type TxnGuard struct {
-	// EpochPerTxn says that the producer's epoch goes up with every transaction (transaction.version
-	// 2): its first batch has sequence 0, and its marker has a higher epoch than its batches.
+	// EpochPerTxn is set if the producer's epoch is bumped with every transaction
+	// (transaction.version 2). Its first batch then has sequence 0, and its marker has a higher
+	// epoch than its batches.
 	EpochPerTxn bool
 
 	taken       bool
-	end         ids.Offset      // of the log when the guard was taken
-	leaderEpoch ids.LeaderEpoch // likewise; offsets of different epochs do not compare
+	end         ids.Offset      // the log end offset when the guard was taken
+	leaderEpoch ids.LeaderEpoch // the epoch at that time; offsets are comparable only within one
 }
 
-// GuardTxn returns the guard for the next batch of a producer, and reports whether the producer
-// has a transaction open in this log in that epoch, so that its coordinator need not be asked.
+// GuardTxn returns the guard for a producer's next batch. open reports whether the producer already
+// has a transaction open in this log and epoch, which makes verification unnecessary.
 func (l *Log) GuardTxn(id ids.ProducerID, epoch ids.ProducerEpoch) (guard TxnGuard, open bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -36,7 +37,7 @@ func (l *Log) GuardTxn(id ids.ProducerID, epoch ids.ProducerEpoch) (guard TxnGua
 	return guard, known && p.InTxn() && p.Epoch == epoch
 }
 
-// checkGuardLocked returns why b, which is no duplicate, must not be appended under g.
+// checkGuardLocked returns an error if g forbids appending b, which must not be a duplicate.
 func (l *Log) checkGuardLocked(b record.Batch, g TxnGuard) error {
 	if !b.Attributes().Transactional() {
 		return nil
@@ -51,8 +52,8 @@ func (l *Log) checkGuardLocked(b record.Batch, g TxnGuard) error {
 				kerr.InvalidProducerEpoch, id, b.ProducerEpoch())
 		}
 	case g.taken && g.leaderEpoch != l.LatestEpoch():
-		// Producers retry this code. NOT_LEADER_OR_FOLLOWER would tell a coordinator, which may well
-		// be of the new epoch, that it has lost its partition.
+		// Producers retry this error. NOT_LEADER_OR_FOLLOWER would make a coordinator conclude that
+		// it has lost its partition, although it may be running in the new epoch.
 		return fmt.Errorf("%w: the leader epoch changed while the transaction was verified", kerr.NotEnoughReplicas)
 	case g.taken && known && p.LastMarker >= g.end && g.EpochPerTxn:
 		return fmt.Errorf("%w: a transaction of producer %d ended while this batch was verified", kerr.ConcurrentTransactions, id)
@@ -65,8 +66,9 @@ func (l *Log) checkGuardLocked(b record.Batch, g TxnGuard) error {
 	return nil
 }
 
-// tripGuardsLocked fails the guards that were taken before b, if that is a marker, was appended.
-func (l *Log) tripGuardsLocked(b record.Batch, g TxnGuard) {
+// invalidateGuardsLocked fails the producer's earlier guards if b is a marker that does not bump
+// its epoch.
+func (l *Log) invalidateGuardsLocked(b record.Batch, g TxnGuard) {
 	if !b.Attributes().Control() || g.EpochPerTxn {
 		return
 	}

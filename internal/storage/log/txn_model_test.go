@@ -87,7 +87,7 @@ func (m *txnModel) step() {
 	}{
 		{20, "truncate", m.truncate},
 		{40, "delete records", func() { m.must(l.AdvanceStart(m.between(l.StartOffset(), l.HighWatermark()))) }},
-		{20, "retention", func() { m.must(l.retain(time.Now())) }},
+		{20, "retention", func() { m.must(l.deleteOldSegments(time.Now())) }},
 		{20, "remove files", func() { m.must(l.removeDropped(noDelay())) }},
 		{20, "compact", m.compact},
 		{12, "restart", m.restart},

@@ -1,0 +1,52 @@
+package log
+
+import (
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/moldau/moldau/internal/storage/segment"
+	"github.com/moldau/moldau/internal/storage/vfs"
+)
+
+// logEnv holds the dependencies and callbacks that the logs of one data directory share.
+type logEnv struct {
+	fs     vfs.FS
+	files  *segment.FileCache
+	logger *slog.Logger
+	sync   syncRequester
+
+	// rescanned is set if every open reads all batches of the log. Files that can be rebuilt from
+	// the batches and the caller's topic id are then not synced.
+	rescanned bool
+
+	// failDir reports that a data directory is unreliable. It may be called with Log.mu held, so it
+	// must not block or take a log's lock. It may be nil.
+	failDir func(root string, err error)
+	// checkpointStart makes l.StartOffset durable. It is called without Log.mu. If it is nil, only
+	// the base offset of the first segment survives a restart.
+	checkpointStart func(l *Log) error
+	// checkpointRecovery makes l.recoveryPoint durable before a truncation shortens the log below
+	// the checkpointed value. It is called without Log.mu, and is nil if there is no checkpoint.
+	checkpointRecovery func(l *Log) error
+	// checkpointCleaned makes l.CleanedOffset durable before a truncation. It is called with only
+	// Log.cleaning and Log.syncing held, and is nil if there is no checkpoint.
+	checkpointCleaned func(l *Log) error
+	// keepManifests is StoreConfig.KeepManifests. If it is nil, no manifests are written.
+	keepManifests func() bool
+	// onNoSpace receives the error of a write that found the disk full. It must not block, and may
+	// be nil.
+	onNoSpace func(error)
+	// damaged reports damage in an open log. It may be called with Log.mu held, so it must not
+	// block or take a log's lock. It may be nil.
+	damaged func(l *Log, cause error)
+	// full makes appends fail, which keeps the remaining disk space for deletions and metadata.
+	full atomic.Bool
+}
+
+// syncRequester is a log's view of the group commit.
+type syncRequester interface {
+	// request schedules a call of the log's syncFiles. It does not block, and Log.mu may be held.
+	request(l *Log)
+	// here calls the log's syncFiles on the caller's goroutine, or does nothing and returns false.
+	here(l *Log) bool
+}

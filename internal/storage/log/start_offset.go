@@ -1,0 +1,148 @@
+package log
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/kafka/ids"
+)
+
+// AdvanceStart deletes the records below o, as DeleteRecords does. It durably raises the log start
+// offset and deletes the segments that lie entirely below it. Their files are removed at once if
+// file.delete.delay.ms is 0. If o is above the high watermark, the error wraps
+// kerr.OffsetOutOfRange. Java: UnifiedLog.maybeIncrementLogStartOffset.
+func (l *Log) AdvanceStart(o ids.Offset) error {
+	if err := l.Err(); err != nil {
+		return err
+	}
+	if o < 0 {
+		return fmt.Errorf("deleting records of %s below offset %d: %w", l.tp, o, kerr.OffsetOutOfRange)
+	}
+	nowMs := time.Now().UnixMilli()
+	cfg := l.config.Load()
+	if err := l.deleteRecordsBelow(o, cfg, nowMs); err != nil || cfg.FileDeleteDelayMs > 0 {
+		return err
+	}
+	return l.removeDropped(time.Now())
+}
+
+// deleteRecordsBelow raises the log start offset and then deletes the segments below it. The offset
+// is durable before the first file is renamed, so a crash that keeps only some of the files cannot
+// leave a hole in the log.
+func (l *Log) deleteRecordsBelow(start ids.Offset, cfg *Config, nowMs int64) error {
+	if err := l.raiseStart(start, cfg, nowMs); err != nil {
+		return err
+	}
+	return l.deleteSegmentsBelowStart(nowMs)
+}
+
+// raiseStart raises the log start offset to o, which must not exceed the high watermark. It deletes
+// no files. The offset is durable when it returns, even if another caller raised it and has not
+// finished the checkpoint, or failed to.
+func (l *Log) raiseStart(o ids.Offset, cfg *Config, nowMs int64) error {
+	l.mu.Lock()
+	err := l.Err()
+	if err == nil && o > l.StartOffset() {
+		err = l.raiseStartLocked(o, cfg, nowMs)
+	}
+	l.mu.Unlock()
+	if err != nil || o <= ids.Offset(l.checkpointedStart.Load()) {
+		return err
+	}
+	return l.saveStart("raising the log start")
+}
+
+// raiseStartLocked raises the log start offset in memory, and trims the leader epochs and the
+// producer state to it. If no record remains it rolls an empty segment, whose name preserves the
+// end offset across a restart.
+func (l *Log) raiseStartLocked(o ids.Offset, cfg *Config, nowMs int64) error {
+	if hw := l.HighWatermark(); o > hw { // a truncation may have lowered it since the caller's check
+		return fmt.Errorf("deleting records of %s below offset %d, its high watermark is %d: %w", l.tp, o, hw, kerr.OffsetOutOfRange)
+	}
+	if a := l.active(); a != nil && o >= l.EndOffset() && a.Size() > 0 {
+		if _, err := l.rollLocked(l.EndOffset(), cfg, nowMs); err != nil {
+			return err
+		}
+	}
+	l.raiseLocalStartLocked(o) // first, so that no reader sees it below the log start offset
+	l.start.Store(int64(o))
+	if l.mu.epochs.TruncateFromStart(o) {
+		l.mu.epochsChanged = true
+	}
+	l.mu.producers.AdvanceStart(o)
+	return l.checkStartOffsetsLocked()
+}
+
+// saveStart makes the log start offset durable. doing names the operation for error messages.
+func (l *Log) saveStart(doing string) error {
+	start := l.start.Load()
+	if l.env.checkpointStart != nil {
+		if err := l.env.checkpointStart(l); err != nil {
+			return l.ioError(doing, err)
+		}
+	}
+	l.checkpointedStart.Store(start)
+	return nil
+}
+
+// durableStart returns the offset below which records stay deleted after a crash.
+func (l *Log) durableStart() ids.Offset {
+	return min(l.StartOffset(), ids.Offset(l.checkpointedStart.Load()))
+}
+
+// deleteSegmentsBelowStart deletes the segments that lie entirely below the durable log start
+// offset.
+func (l *Log) deleteSegmentsBelowStart(nowMs int64) error {
+	start := l.durableStart()
+	segs := *l.segments.Load()
+	if err := l.unlist(segs[:max(segs.floor(start), 0)]); err != nil {
+		return l.unlistFailed("deleting segments", err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.Err(); err != nil {
+		return err
+	}
+	// A truncation may have lowered the log start offset since it was read.
+	return l.deleteLocalSegmentsLocked(min(start, l.durableStart()), nowMs)
+}
+
+// deleteLocalSegmentsLocked deletes the sealed segments that lie entirely below an offset, and raises
+// the local start offset to the first remaining segment. It leaves the log start offset, the leader
+// epochs and the producer state alone. The caller has removed the segments from the manifest.
+func (l *Log) deleteLocalSegmentsLocked(below ids.Offset, nowMs int64) error {
+	segs := *l.segments.Load()
+	n := segs.floor(below)
+	if n <= 0 {
+		return nil
+	}
+	kept := segs[n:]
+	l.raiseLocalStartLocked(kept[0].Base())
+	l.segments.Store(&kept)
+	// A file that cannot be renamed is below the log start offset, so the next open removes it.
+	_ = l.dropLocked(segs[:n], nowMs)
+	return l.checkStartOffsetsLocked()
+}
+
+// raiseLocalStartLocked raises the local start offset to at least o.
+func (l *Log) raiseLocalStartLocked(o ids.Offset) {
+	l.localStart.Store(int64(max(l.LocalStartOffset(), o)))
+}
+
+// resetStartLocked sets both start offsets, when the log is loaded or emptied.
+func (l *Log) resetStartLocked(o ids.Offset) {
+	l.localStart.Store(int64(o))
+	l.start.Store(int64(o))
+}
+
+// checkStartOffsetsLocked checks the invariant StartOffset <= LocalStartOffset <= EndOffset.
+func (l *Log) checkStartOffsetsLocked() error {
+	start := l.StartOffset()
+	local := l.LocalStartOffset()
+	end := l.EndOffset()
+	return invariant.Check(start <= local && local <= end,
+		"%s has log start offset %d, local start offset %d and end offset %d", l.tp, start, local, end)
+}
