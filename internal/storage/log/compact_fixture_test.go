@@ -19,7 +19,7 @@ func compactConfig() Config {
 	return cfg
 }
 
-// plenty are limits that hold nothing back.
+// plenty returns limits that never restrict a cleaning.
 func plenty() *cleaningLimits {
 	return &cleaningLimits{
 		mapBytes: 1 << 20, mapLoad: 0.9, ioBytes: 4096,
@@ -28,7 +28,7 @@ func plenty() *cleaningLimits {
 	}
 }
 
-// cleanOnce cleans what can be cleaned of a log, if there is anything, and returns whether there was.
+// cleanOnce runs one cleaning of a log, and reports whether there was anything to clean.
 func cleanOnce(l *Log, limits *cleaningLimits) (stats cleaningStats, cleaned bool, err error) {
 	ctx, end, ok := l.beginCleaning(context.Background())
 	if !ok {
@@ -52,7 +52,7 @@ func mustClean(t testing.TB, l *Log) cleaningStats {
 	return stats
 }
 
-// kv is a record by key; a value of "-" is a tombstone.
+// kv returns a batch of records given as "key=value". A value of "-" is a tombstone.
 func kv(pairs ...string) record.Batch { return kvOf(record.NewBuilder(), pairs...) }
 
 func kvOf(b *record.Builder, pairs ...string) record.Batch {
@@ -85,8 +85,8 @@ func seal(t testing.TB, l *Log) {
 	l.SetHighWatermark(l.EndOffset())
 }
 
-// visible returns what a read_committed consumer sees from the start of the log on: "OFFSET KEY=VALUE".
-// maxBytes is what it fetches at a time.
+// visible returns the records that a read_committed consumer sees from the log start offset on, as
+// "OFFSET KEY=VALUE". maxBytes is its fetch size.
 func visible(l *Log, maxBytes int32) ([]string, error) {
 	var out []string
 	for at := l.StartOffset(); at < l.LastStableOffset(); {
@@ -113,7 +113,7 @@ func visible(l *Log, maxBytes int32) ([]string, error) {
 	return out, nil
 }
 
-// visibleIn leaves out what was aborted, as Kafka's consumer does.
+// visibleIn drops aborted records, as Kafka's consumer does.
 func visibleIn(p []byte, from ids.Offset, aborted []AbortedTxn) (out []string, err error) {
 	open := make(map[ids.ProducerID]bool)
 	for len(p) > 0 {
@@ -167,7 +167,7 @@ func valueText(v []byte) string {
 	return string(v)
 }
 
-// seen is all that is visible.
+// seen returns all visible records.
 func seen(t testing.TB, l *Log) []string {
 	t.Helper()
 	got, err := visible(l, 1<<20)

@@ -36,7 +36,8 @@ func (l *Log) finishSwaps(names []string) ([]string, error) {
 	// segment into several, and renames those from the last to the first.
 	unfinished := func(name string) bool {
 		base, _, ok := segment.ParseFileName(name)
-		return ok && (strings.HasSuffix(name, segment.CleanedSuffix) || found && base >= minCleaned && strings.HasSuffix(name, segment.SwapSuffix))
+		return ok && (strings.HasSuffix(name, segment.CleanedSuffix) ||
+			found && base >= minCleaned && strings.HasSuffix(name, segment.SwapSuffix))
 	}
 	if err := l.removeNames(names, unfinished); err != nil {
 		return nil, err
@@ -91,25 +92,29 @@ func (l *Log) completeSwaps(names, swaps []string) error {
 		}
 		to = max(to, end)
 	}
+	hasLogFile := func(base ids.Offset, stageSuffix string) bool {
+		return slices.Contains(names, segment.FileName(base, segment.LogSuffix+stageSuffix))
+	}
 	// If a new log file already has its final name, its indexes may have theirs too, and the old
 	// segments are already gone.
-	if err := l.removeNames(names, func(name string) bool {
+	replaced := func(name string) bool {
 		base, suffix, ok := segment.ParseFileName(name)
 		return ok && slices.Contains(segment.Suffixes, suffix) && base >= from && base < to &&
-			(slices.Contains(names, segment.FileName(base, segment.LogSuffix)) || !slices.Contains(names, segment.FileName(base, segment.LogSuffix+segment.SwapSuffix)))
-	}); err != nil {
+			(hasLogFile(base, "") || !hasLogFile(base, segment.SwapSuffix))
+	}
+	if err := l.removeNames(names, replaced); err != nil {
 		return err
 	}
 	for _, name := range swaps {
 		path := filepath.Join(l.dir, name)
-		base := strings.TrimSuffix(name, segment.SwapSuffix)
-		if begun, _, _ := segment.ParseFileName(name); !slices.Contains(names, segment.FileName(begun, segment.LogSuffix+segment.SwapSuffix)) {
+		base, _, _ := segment.ParseFileName(name)
+		if !hasLogFile(base, segment.SwapSuffix) {
 			// Its log file is no longer a .swap, so the segment of that name may be the new or the
 			// old one.
 			if err := l.removeIfExists(path); err != nil {
 				return err
 			}
-		} else if err := l.env.fs.Rename(path, filepath.Join(l.dir, base)); err != nil {
+		} else if err := l.env.fs.Rename(path, strings.TrimSuffix(path, segment.SwapSuffix)); err != nil {
 			return fmt.Errorf("finishing a compaction: %w", err)
 		}
 	}

@@ -113,7 +113,9 @@ func (l *Log) renameToStage(s *logSegment, to segment.Stage) error {
 // abortSwap durably removes a cleaned segment that will not be swapped in. If a crash brought it
 // back, recovery would complete the swap, even though compaction may have been turned off.
 func (l *Log) abortSwap(cleaned *logSegment) error {
-	if err := errors.Join(l.removeStage(cleaned.Base(), segment.StageSwap), l.removeStage(cleaned.Base(), segment.StageCleaned)); err != nil {
+	base := cleaned.Base()
+	err := errors.Join(l.removeStage(base, segment.StageSwap), l.removeStage(base, segment.StageCleaned))
+	if err != nil {
 		return l.swapFailed(fmt.Errorf("removing a cleaned segment: %w", err))
 	}
 	l.mu.Lock()

@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// putLogFile makes a file of a partition's directory, durably.
+// putLogFile durably creates a file in the partition's directory.
 func putLogFile(tb testing.TB, fs vfs.FS, name string, content []byte) {
 	tb.Helper()
 	if err := fs.MkdirAll("/data/t-0"); err != nil {

@@ -48,7 +48,8 @@ func (ld *loader) run() error {
 	if len(ld.segments) == 0 {
 		ld.end = max(ld.opts.logStart, 0)
 		if ld.end < ld.opts.recoveryPoint {
-			return fmt.Errorf("%w: no segment is left, and the log was synced up to offset %d", ErrCorruptBelowRecovery, ld.opts.recoveryPoint)
+			return fmt.Errorf("%w: no segment is left, and the log was synced up to offset %d",
+				ErrCorruptBelowRecovery, ld.opts.recoveryPoint)
 		}
 		ld.publish()
 		l.mu.recovery = ld.end
@@ -60,7 +61,8 @@ func (ld *loader) run() error {
 		return err
 	}
 	if ld.end < ld.opts.recoveryPoint && ld.opts.needsSyncedData() {
-		return fmt.Errorf("%w: the log ends at offset %d, and was synced up to %d; %s", ErrCorruptBelowRecovery, ld.end, ld.opts.recoveryPoint, olderCopyAdvice)
+		return fmt.Errorf("%w: the log ends at offset %d, and was synced up to %d; %s",
+			ErrCorruptBelowRecovery, ld.end, ld.opts.recoveryPoint, olderCopyAdvice)
 	}
 	if err := ld.checkSyncedTo(); err != nil {
 		return err

@@ -145,7 +145,8 @@ func (ld *loader) recoverSegment(s *logSegment, last bool) (end int64, err error
 			return 0, ld.corruptionAt(s, pos, err)
 		}
 		if pos == s.Size() && ld.end < recovery && ld.opts.needsSyncedData() {
-			return 0, fmt.Errorf("%w: segment %s ends at offset %d, and was synced up to %d", ErrCorruptBelowRecovery, s.Path(segment.LogSuffix), ld.end, recovery)
+			return 0, fmt.Errorf("%w: segment %s ends at offset %d, and was synced up to %d",
+				ErrCorruptBelowRecovery, s.Path(segment.LogSuffix), ld.end, recovery)
 		}
 	} else {
 		s.resetActive(ld.log.config.Load(), ld.nowMs)
@@ -194,7 +195,8 @@ func (ld *loader) cutAborted(s *logSegment) error {
 // checkSyncedTo returns an error if the log would end below opts.syncedTo.
 func (ld *loader) checkSyncedTo() error {
 	if ld.end < ld.opts.syncedTo {
-		return fmt.Errorf("%w: the log is intact up to offset %d, and was synced up to %d", ErrCorruptBelowRecovery, ld.end, ld.opts.syncedTo)
+		return fmt.Errorf("%w: the log is intact up to offset %d, and was synced up to %d",
+			ErrCorruptBelowRecovery, ld.end, ld.opts.syncedTo)
 	}
 	return nil
 }

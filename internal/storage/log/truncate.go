@@ -112,7 +112,8 @@ func (l *Log) failPartialTruncation(err error) error {
 	if err == nil || l.Err() != nil {
 		return err
 	}
-	return l.failDamaged(fmt.Errorf("%w: a truncation failed partway: %v", segment.ErrCorrupt, err)) // err is not wrapped, so that the result does not look like a temporary error.
+	// The cause is not wrapped, so that the result does not look like a temporary error.
+	return l.failDamaged(fmt.Errorf("%w: a truncation failed partway: %v", segment.ErrCorrupt, err))
 }
 
 // lowerCleanedOffset makes everything from o on dirty, and checkpoints that before the log is

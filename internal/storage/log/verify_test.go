@@ -201,7 +201,7 @@ func TestBadSectorIsNoFailedDisk(t *testing.T) {
 	closedStore(t, s)
 }
 
-// rot changes a bit of a file.
+// rot flips a bit in a file.
 func rot(t *testing.T, f vfs.File, at int64, bit byte) {
 	t.Helper()
 	var b [1]byte

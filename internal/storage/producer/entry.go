@@ -90,7 +90,8 @@ func (e *entry) checkMarker(b record.Batch) error {
 }
 
 func (e *entry) staleEpoch(b record.Batch) error {
-	return fmt.Errorf("%w: producer %d sent epoch %d, its epoch is %d", kerr.InvalidProducerEpoch, b.ProducerID(), b.ProducerEpoch(), e.epoch)
+	return fmt.Errorf("%w: producer %d sent epoch %d, its epoch is %d",
+		kerr.InvalidProducerEpoch, b.ProducerID(), b.ProducerEpoch(), e.epoch)
 }
 
 // nextSequence returns the sequence number with which a batch of the given epoch must start. Each

@@ -138,7 +138,8 @@ func decodeEntry(b []byte) (ids.ProducerID, *entry, error) {
 	e.coordinatorEpoch = int32(binary.BigEndian.Uint32(b[34:]))
 	e.txnFirst = max(ids.NoOffset, ids.Offset(binary.BigEndian.Uint64(b[38:])))
 	if id < 0 || last.offsetDelta < 0 || last.lastOffset >= 0 && ids.Offset(last.offsetDelta) > last.lastOffset {
-		return 0, nil, fmt.Errorf("producer %d with offset %d and %d offsets before it in its batch is invalid", id, last.lastOffset, last.offsetDelta)
+		return 0, nil, fmt.Errorf("producer %d with offset %d and %d offsets before it in its batch is invalid",
+			id, last.lastOffset, last.offsetDelta)
 	}
 	if last.lastOffset >= 0 {
 		e.add(last)

@@ -94,7 +94,8 @@ func scanAborted(f io.ReaderAt, path string, pos int64, each func(AbortedTxn) bo
 				err = fmt.Errorf("its marker at offset %d does not follow the one at %d", t.LastOffset, previous)
 			}
 			if err != nil {
-				return fmt.Errorf("%w %s: entry at byte %d: %w; to have it rebuilt, %s", fileio.ErrDamaged, path, pos, err, RecoverAllAdvice)
+				return fmt.Errorf("%w %s: entry at byte %d: %w; to have it rebuilt, %s",
+					fileio.ErrDamaged, path, pos, err, RecoverAllAdvice)
 			}
 			previous = t.LastOffset
 			if !each(t) {
@@ -124,7 +125,8 @@ func (s *Segment) WriteAborted(entries []AbortedTxn) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if err != nil {
 		return fmt.Errorf("writing transaction index %s: %w", path, err)
 	}
 	return nil

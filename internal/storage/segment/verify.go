@@ -57,7 +57,8 @@ func (s Slice) verify(from ids.Offset, bytesMax int) (good int, next ids.Offset,
 		if err == nil && at < s.bytes && (head.BaseOffset < after || head.NextOffset() <= from) {
 			// The checksum does not cover the base offset, so the previous batch may be the damaged
 			// one. It does not count as intact either.
-			err = fmt.Errorf("%w: offset %d follows %d at position %d", ErrCorrupt, head.BaseOffset, max(after-1, from), s.position+int64(at))
+			err = fmt.Errorf("%w: offset %d follows %d at position %d",
+				ErrCorrupt, head.BaseOffset, max(after-1, from), s.position+int64(at))
 			break
 		}
 		good, next = at, after
@@ -65,7 +66,8 @@ func (s Slice) verify(from ids.Offset, bytesMax int) (good int, next ids.Offset,
 			break
 		}
 		if head.NextOffset() > s.next {
-			err = fmt.Errorf("%w: the batch at position %d has offset %d, and %d follows", ErrCorrupt, s.position+int64(at), head.BaseOffset, s.next)
+			err = fmt.Errorf("%w: the batch at position %d has offset %d, and %d follows",
+				ErrCorrupt, s.position+int64(at), head.BaseOffset, s.next)
 			break
 		}
 		err = c.checksum(&head, s.position+int64(at))
@@ -123,7 +125,8 @@ func (c *verifier) checksum(h *record.Header, pos int64) error {
 		at = at + int64(len(p))
 	}
 	if sum != h.CRC {
-		return fmt.Errorf("%w: the batch at offset %d, %d bytes at position %d of its segment, fails its checksum", ErrCorrupt, h.BaseOffset, h.SizeBytes, pos)
+		return fmt.Errorf("%w: the batch at offset %d, %d bytes at position %d of its segment, fails its checksum",
+			ErrCorrupt, h.BaseOffset, h.SizeBytes, pos)
 	}
 	return nil
 }
