@@ -107,8 +107,8 @@ func (c *coordinators) Apply(delta *metadata.Delta, _ *metadata.Image) {
 		deleted = append(deleted, group.DeletedTopic{Name: gone.Name, ID: gone.ID})
 	}
 	if len(deleted) > 0 {
-		c.groups.Each(&group.TopicsDeleted{Topics: deleted})
-		c.shares.Local.Each(share.TopicsDeleted{})
+		c.groups.NotifyAll(&group.TopicsDeleted{Topics: deleted})
+		c.shares.Local.NotifyAll(share.TopicsDeleted{})
 	}
 }
 

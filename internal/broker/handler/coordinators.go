@@ -18,8 +18,8 @@ import (
 type Coordinator interface {
 	// Request has the shard of a partition answer a request. If alone is true it may wait for a disk.
 	Request(partition int32, req any, alone bool, answer func(response any, err error))
-	// Ask has every shard answer. If there is an error, some of the responses are missing.
-	Ask(req any, answer func(responses []any, err error))
+	// RequestAll has every shard answer. If there is an error, some of the responses are missing.
+	RequestAll(req any, answer func(responses []any, err error))
 }
 
 // coordinatorKind says where the coordinators of one key type keep their state.

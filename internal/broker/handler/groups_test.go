@@ -36,7 +36,7 @@ func (f *fakeGroups) Request(_ int32, req any, alone bool, answer func(any, erro
 	go func() { answer(f.answer(r)) }()
 }
 
-func (f *fakeGroups) Ask(req any, answer func([]any, error)) {
+func (f *fakeGroups) RequestAll(req any, answer func([]any, error)) {
 	go func() { answer(f.list(req.(*group.ListGroups))) }()
 }
 

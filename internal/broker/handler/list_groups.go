@@ -39,7 +39,7 @@ func listGroups(h *Handlers, x *server.Exchange) {
 			return a.allows(acl.Describe, acl.Group, name) && a.allows(acl.Describe, acl.Topic, topic)
 		}
 	}
-	h.Groups.Ask(list, func(responses []any, err error) {
+	h.Groups.RequestAll(list, func(responses []any, err error) {
 		resp := kmsg.NewPtrListGroupsResponse()
 		if err != nil { // a part of the groups would look like all
 			resp.ErrorCode = code(err)

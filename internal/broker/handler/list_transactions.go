@@ -75,7 +75,7 @@ func (h *Handlers) listLocalTxns(req *kmsg.ListTransactionsRequest, done func(*k
 		}
 	}
 	led := h.ledPartitions(&transactionCoordinator)
-	h.Transactions.Ask(list, func(responses []any, err error) {
+	h.Transactions.RequestAll(list, func(responses []any, err error) {
 		// A tool would take a transaction that is left out for one that hangs.
 		if err == nil && len(responses) < led {
 			err = kerr.CoordinatorLoadInProgress

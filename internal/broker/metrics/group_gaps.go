@@ -48,7 +48,7 @@ func checkGaps(ctx context.Context, b Broker) (commits int) {
 		}
 	}
 	logs.Received = time.Now()
-	b.Groups.Each(logs)
+	b.Groups.NotifyAll(logs)
 	return commits
 }
 

@@ -7,59 +7,59 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Ask gives req to every loaded shard and calls answer once with all the responses, in order of their
-// partitions, and the first error. One whose partition goes elsewhere just now is left out.
+// RequestAll passes req to every shard, and calls respond once with the responses in partition
+// order and the first error. Shards whose leadership is moving away are omitted.
 //
-// answer must not block.
-func (r *Runtime) Ask(req any, answer func(responses []any, err error)) {
-	asked := r.ordered()
-	q := &question{answer: answer}
-	q.mu.left = len(asked)
-	q.mu.replies = make([]reply, len(asked))
-	if len(asked) == 0 {
-		answer(nil, nil)
+// respond must not block.
+func (r *Runtime) RequestAll(req any, respond func(responses []any, err error)) {
+	shards := r.sortedShards()
+	f := &fanOut{respond: respond}
+	f.mu.pending = len(shards)
+	f.mu.replies = make([]fanOutReply, len(shards))
+	if len(shards) == 0 {
+		respond(nil, nil)
 		return
 	}
-	for i, l := range asked {
-		l.request(req, false, func(response any, err error) { q.took(i, response, err) })
+	for i, s := range shards {
+		s.request(req, false, func(response any, err error) { f.collect(i, response, err) })
 	}
 }
 
-// question is one request to all shards.
-type question struct {
-	answer func(responses []any, err error)
+// fanOut collects the responses of all shards to one request.
+type fanOut struct {
+	respond func(responses []any, err error)
 
 	mu struct { // a leaf
 		sync.Mutex
-		left    int // shards that have not replied
-		replies []reply
+		pending int // shards that have not responded
+		replies []fanOutReply
 		err     error
 	}
 }
 
-type reply struct {
+type fanOutReply struct {
 	response any
-	given    bool
+	ok       bool
 }
 
-// took notes the answer of the i-th shard; the last one ends the question.
-func (q *question) took(i int, response any, err error) {
-	q.mu.Lock()
-	q.mu.replies[i] = reply{response, err == nil}
-	if q.mu.err == nil && !errors.Is(err, kerr.NotCoordinator) {
-		q.mu.err = err
+// collect records the result of the i-th shard. The last result completes the request.
+func (f *fanOut) collect(i int, response any, err error) {
+	f.mu.Lock()
+	f.mu.replies[i] = fanOutReply{response: response, ok: err == nil}
+	if f.mu.err == nil && !errors.Is(err, kerr.NotCoordinator) {
+		f.mu.err = err
 	}
-	q.mu.left--
-	last, err := q.mu.left == 0, q.mu.err
-	q.mu.Unlock()
+	f.mu.pending--
+	last, err := f.mu.pending == 0, f.mu.err
+	f.mu.Unlock()
 	if !last {
 		return
 	}
-	responses := make([]any, 0, len(q.mu.replies)) // nobody else is left to change them
-	for _, have := range q.mu.replies {
-		if have.given {
+	responses := make([]any, 0, len(f.mu.replies)) // no other goroutine uses them now
+	for _, have := range f.mu.replies {
+		if have.ok {
 			responses = append(responses, have.response)
 		}
 	}
-	q.answer(responses, err)
+	f.respond(responses, err)
 }

@@ -51,14 +51,14 @@ func BenchmarkLoad(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		trivial := &trivialShard{}
-		ld := loader{life: newLife(f.Runtime, f.partitions[0], 0, 0), shard: trivial}
+		ld := loader{owner: newActiveShard(f.Runtime, f.partitions[0], 0, 0), shard: trivial}
 		if err := ld.run(); err != nil || ld.records != records {
 			b.Fatal(ld.records, err)
 		}
 	}
 }
 
-// trivialShard writes the same record again and again, or nothing.
+// trivialShard writes the same record for every request, or none.
 type trivialShard struct {
 	kv
 	write   bool

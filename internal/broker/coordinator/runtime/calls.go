@@ -10,129 +10,138 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// call is a request on its way: until its shard replies, and then until the reply is committed.
+// call is a request in progress. It waits first for the shard's reply, and then for the records
+// before that reply to be committed.
 type call struct {
-	of     *calls
-	ticket Ticket
-	answer func(response any, err error)
+	table   *callTable
+	ticket  Ticket
+	respond func(response any, err error)
 
-	// Guarded by of.mu while the call is open, then of whoever answers.
+	// Guarded by table.mu while the call is open, and then owned by the goroutine that delivers it.
 	replied   bool
 	repliedAt time.Time
 	response  any
 	err       error
 }
 
-// Done implements deferred.Waiter: the reply is committed, or will never be.
+// Done implements deferred.Waiter. It is called when the reply is committed, or never will be.
 func (c *call) Done(err error) {
 	if err != nil {
 		err = fmt.Errorf("%w (%v)", kerr.NotCoordinator, err)
 	}
-	c.of.settle(c, err)
+	c.table.complete(c, err)
 }
 
-// calls is the requests of one life that have no answer yet. Each gets one: by settle or by failAll, whichever
-// comes first.
+// callTable holds the open calls of one activeShard. Each call is completed exactly once: by
+// complete, failAll or failReplied, whichever comes first.
 //
-// An append may move the high watermark and so end the wait of earlier replies, on the goroutine that holds the lock of
-// the life. So nothing is answered while anybody is between enter and leave; who leaves, without a lock by then, answers
-// what became ready.
-type calls struct {
+// Callbacks must not run under the shard's lock, since they may call the runtime. But an append can
+// advance the high watermark, and so complete earlier calls, on the goroutine that holds that lock.
+// The table therefore defers all callbacks while any goroutine is between enter and leave. leave is
+// called after the lock is released, and runs the deferred callbacks.
+type callTable struct {
 	mu struct {
 		sync.Mutex
 		open    map[Ticket]*call
-		last    Ticket // given out; the first is 1
-		entered int    // between enter and leave
+		last    Ticket // the last ticket issued; the first is 1
+		entered int    // goroutines between enter and leave
 		ready   []*call
 	}
 }
 
-// enter has answers wait for leave.
-func (cs *calls) enter() {
-	cs.mu.Lock()
-	cs.mu.entered++
-	cs.mu.Unlock()
+// enter defers callbacks until leave.
+func (ct *callTable) enter() {
+	ct.mu.Lock()
+	ct.mu.entered++
+	ct.mu.Unlock()
 }
 
-// leave gives the answers that became ready, those of others among them: with one event after another there may never be
-// a moment in which nobody has entered.
-func (cs *calls) leave() {
-	cs.mu.Lock()
-	cs.mu.entered--
+// leave runs all deferred callbacks, even if other goroutines have entered. On a busy shard there
+// may never be a moment when none has.
+func (ct *callTable) leave() {
+	ct.mu.Lock()
+	ct.mu.entered--
 	var few [16]*call
-	ready := append(few[:0], cs.mu.ready...)
-	clear(cs.mu.ready)
-	cs.mu.ready = cs.mu.ready[:0]
-	cs.mu.Unlock()
+	ready := append(few[:0], ct.mu.ready...)
+	clear(ct.mu.ready)
+	ct.mu.ready = ct.mu.ready[:0]
+	ct.mu.Unlock()
 	for _, c := range ready {
-		c.tell()
+		c.deliver()
 	}
 }
 
-// add opens a call.
-func (cs *calls) add(answer func(response any, err error)) Ticket {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if cs.mu.open == nil {
-		cs.mu.open = map[Ticket]*call{}
+// add opens a call and returns its ticket.
+func (ct *callTable) add(respond func(response any, err error)) Ticket {
+	ct.mu.Lock()
+	defer ct.mu.Unlock()
+	if ct.mu.open == nil {
+		ct.mu.open = map[Ticket]*call{}
 	}
-	cs.mu.last++
-	cs.mu.open[cs.mu.last] = &call{of: cs, ticket: cs.mu.last, answer: answer}
-	return cs.mu.last
+	ct.mu.last++
+	ct.mu.open[ct.mu.last] = &call{table: ct, ticket: ct.mu.last, respond: respond}
+	return ct.mu.last
 }
 
-// reply takes over what the shard replied, and returns nil where the ticket waits for no reply.
-func (cs *calls) reply(r Reply) *call {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	c := cs.mu.open[r.To]
+// reply stores the shard's reply in its call. It returns nil if the ticket is not waiting for a
+// reply.
+func (ct *callTable) reply(r Reply) *call {
+	ct.mu.Lock()
+	defer ct.mu.Unlock()
+	c := ct.mu.open[r.To]
 	if c == nil || c.replied {
 		return nil
 	}
-	c.replied, c.repliedAt, c.response = true, time.Now(), r.Response
+	c.replied = true
+	c.repliedAt = time.Now()
+	c.response = r.Response
 	return c
 }
 
-// settle ends a call, with an error instead of the response where err is not nil. A call that was ended already
-// stays as it is.
-func (cs *calls) settle(c *call, err error) {
-	cs.mu.Lock()
-	if cs.mu.open[c.ticket] != c {
-		cs.mu.Unlock()
+// complete finishes a call, with err in place of the response if err is not nil. It does nothing if
+// the call is already finished.
+func (ct *callTable) complete(c *call, err error) {
+	ct.mu.Lock()
+	if ct.mu.open[c.ticket] != c {
+		ct.mu.Unlock()
 		return
 	}
-	delete(cs.mu.open, c.ticket)
-	c.end(err)
-	if cs.mu.entered > 0 {
-		cs.mu.ready = append(cs.mu.ready, c)
-		cs.mu.Unlock()
+	delete(ct.mu.open, c.ticket)
+	c.setError(err)
+	if ct.mu.entered > 0 {
+		ct.mu.ready = append(ct.mu.ready, c)
+		ct.mu.Unlock()
 		return
 	}
-	cs.mu.Unlock()
-	c.tell()
+	ct.mu.Unlock()
+	c.deliver()
 }
 
-// failAll ends every call in order of their tickets. The caller has entered.
-func (cs *calls) failAll(err error) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	for _, t := range slices.Sorted(maps.Keys(cs.mu.open)) {
-		c := cs.mu.open[t]
-		c.end(err)
-		cs.mu.ready = append(cs.mu.ready, c)
+// failAll fails all open calls, in ticket order. The caller must be between enter and leave.
+func (ct *callTable) failAll(err error) {
+	ct.mu.Lock()
+	defer ct.mu.Unlock()
+	for _, t := range slices.Sorted(maps.Keys(ct.mu.open)) {
+		c := ct.mu.open[t]
+		c.setError(err)
+		ct.mu.ready = append(ct.mu.ready, c)
 	}
-	cs.mu.open = nil
+	ct.mu.open = nil
 }
 
-// tell answers. The call may stay in the queue of what waits for the commit long after, and must not keep the request there.
-func (c *call) tell() {
-	answer, response := c.answer, c.response
-	c.answer, c.response = nil, nil
-	answer(response, c.err)
+// deliver runs the callback. It clears the references first, because the call may stay in the
+// partition's commit queue for much longer and must not keep the request alive.
+func (c *call) deliver() {
+	respond := c.respond
+	response := c.response
+	c.respond = nil
+	c.response = nil
+	respond(response, c.err)
 }
 
-func (c *call) end(err error) {
+func (c *call) setError(err error) {
 	if err != nil {
-		c.response, c.err = nil, err
+		c.response = nil
+		c.err = err
 	}
 }

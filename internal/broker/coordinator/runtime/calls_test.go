@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// answers writes down who was answered what, in order.
+// answers records the responses in the order in which they are delivered.
 type answers []any
 
-// add opens a call whose answer is its response, or its error.
-func (a *answers) add(cs *calls) Ticket {
+// add opens a call that records its response or its error.
+func (a *answers) add(cs *callTable) Ticket {
 	return cs.add(func(response any, err error) {
 		if err != nil {
 			response = err
@@ -30,7 +30,7 @@ func (a *answers) want(t *testing.T, want ...any) {
 
 // TestNothingIsAnsweredDuringAnEvent: not even what another goroutine, or an append under the lock, finds committed.
 func TestNothingIsAnsweredDuringAnEvent(t *testing.T) {
-	var cs calls
+	var cs callTable
 	var got answers
 	first, second := got.add(&cs), got.add(&cs)
 	c := cs.reply(Reply{first, "first"})
@@ -50,7 +50,7 @@ func TestNothingIsAnsweredDuringAnEvent(t *testing.T) {
 
 // TestOneAnswer: whatever ends a call first has the last word.
 func TestOneAnswer(t *testing.T) {
-	var cs calls
+	var cs callTable
 	var got answers
 	gone := errors.New("gone")
 	committed, waiting, open := got.add(&cs), got.add(&cs), got.add(&cs)
@@ -73,7 +73,7 @@ func TestOneAnswer(t *testing.T) {
 }
 
 func TestCallsFailInOrder(t *testing.T) {
-	var cs calls
+	var cs callTable
 	var got, want []int
 	cs.enter()
 	for i := range 100 {
@@ -88,7 +88,7 @@ func TestCallsFailInOrder(t *testing.T) {
 }
 
 func TestReplyThatIsNeverCommitted(t *testing.T) {
-	var cs calls
+	var cs callTable
 	var err error
 	c := cs.reply(Reply{cs.add(func(_ any, e error) { err = e }), "never told"})
 	c.Done(kerr.NotLeaderForPartition)

@@ -1,24 +1,38 @@
-// Package runtime runs the shards of a coordinator: pure state machines, each of which is
-// one partition of an internal topic, such as __consumer_offsets.
+// Package runtime runs the group, transaction and share coordinators. A coordinator is divided into
+// shards: pure state machines, each backed by one partition of an internal topic such as
+// __consumer_offsets. The runtime gives them storage, replication, timers and fail-over.
 //
-// A request is decided by its shard, which returns records and replies. The runtime appends the
-// records to the partition as one batch, replays them into the shard, and lets the replies go when
-// the high watermark has passed the last record that the shard had replayed by then: what a client
-// is told, reads too, never goes back. A failed append changes nothing: its replies are errors. One that is not
-// committed in time (offsets.commit.timeout.ms) stays, though its replies are errors, too.
+// # Requests
 //
-// A shard reaches other brokers through Effects.Sends, which leave at the same moment as replies.
-// Records can be part of a producer's transaction; its marker comes through the runtime too, so
+// A Shard handles a request by returning records and replies. The runtime appends the records to
+// the partition as one batch, and replays them into the shard. It delivers the replies once the
+// high watermark has passed the last record that the shard had replayed by then. That applies to
+// reads too, so a client never sees state that could be lost.
+//
+// A failed append changes nothing, and its requests fail. If an append is not committed in time
+// (offsets.commit.timeout.ms), its requests fail too, but the records stay in the log.
+//
+// A shard reaches other brokers through Effects.Sends, which wait for the commit like replies.
+// Records can be part of a producer's transaction. Its marker also goes through the runtime, so
 // that the shard sees it in log order.
 //
-// A partition that this broker begins to lead is loaded by replaying its log; one that it leads no
-// longer is discarded with its shard, and whoever still waits is told NOT_COORDINATOR. So it is where a shard panics, which is then loaded again.
-// One that cannot be read is loaded again, too. Config.DataLoss decides whether damaged records may be skipped (docs/develop/adr/0025).
+// # Loading and failures
 //
-// Goroutines: one for each partition while it loads, and one for each message that is being sent. A shard runs on the goroutine of whoever
-// brings the event, one at a time; between events it is a value and at most two timers. Who has nothing else to do
-// syncs the log on that goroutine, too, without the lock.
-// Locks: life.mu, held for the time of one event and its append, before those of the partition and of
-// calls, a leaf; Runtime.mu guards the table and is held with no other. No answer is called under a lock.
-// Files: none, but for those of the partitions' logs.
+// When this broker becomes the leader of a partition, the runtime loads a new shard by replaying
+// the log. When it loses leadership, the shard is discarded and waiting requests fail with
+// NOT_COORDINATOR. The same happens if a shard panics, after which it is reloaded. A failed load is
+// retried. Config.DataLoss decides whether a load may skip damaged records (ADR 0025).
+//
+// # Concurrency
+//
+// Events run one at a time per shard, on the goroutine that brings them. An idle shard has no
+// goroutine and at most two timers. There is one goroutine for each load and each send in progress.
+// A caller with nothing else to do also syncs the log itself, after releasing the lock.
+//
+// activeShard.mu is held for one event and its append. It comes before the partition's locks and
+// callTable.mu, a leaf. Runtime.mu guards the table of shards and is held with no other lock.
+// Response callbacks never run under a lock. The package has no files other than the partitions'
+// logs.
+//
+// Java: CoordinatorRuntime.
 package runtime

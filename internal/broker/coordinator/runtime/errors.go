@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// coordinatorError gives the error of an append the code that clients of a coordinator act on: to look for the
-// coordinator again, to try again, or to give up. Java: CoordinatorOperationExceptionHelper.
+// coordinatorError maps the error of an append to a code that a coordinator's clients act on, by
+// finding the coordinator again, retrying or giving up. Java: CoordinatorOperationExceptionHelper.
 func coordinatorError(err error) error {
 	var cause *kerr.Error
 	if !errors.As(err, &cause) {
@@ -26,5 +26,5 @@ func coordinatorError(err error) error {
 	if code == cause {
 		return err
 	}
-	return fmt.Errorf("%w (%v)", code, err) // the cause for people, its code for nobody
+	return fmt.Errorf("%w (%v)", code, err) // keep the cause's text, but hide its code
 }

@@ -23,7 +23,7 @@ import (
 
 const self = ids.NodeID(1)
 
-// fixture is a runtime of shards that keep a map, over partitions in memory whose syncs can be held up.
+// fixture is a runtime of key-value shards, over in-memory partitions whose syncs can be stalled.
 type fixture struct {
 	*Runtime
 	fs         *vfs.Fault
@@ -39,7 +39,7 @@ type fixture struct {
 	}
 }
 
-// table is the Partitions of tests.
+// table implements Partitions.
 type table map[int32]*partition.Partition
 
 func (t table) ByName(_ []byte, number int32) (*partition.Partition, error) {
@@ -125,7 +125,7 @@ func following(epoch ids.LeaderEpoch) partition.State {
 	return s
 }
 
-// elect has self lead a partition in an epoch and returns once it is loaded.
+// elect makes self the leader of a partition in an epoch, and waits until it is loaded.
 func (f *fixture) elect(number int32, epoch ids.LeaderEpoch) {
 	ready := make(chan *kv, 1)
 	f.prepare = func(k *kv) { ready <- k }
@@ -135,7 +135,7 @@ func (f *fixture) elect(number int32, epoch ids.LeaderEpoch) {
 	f.prepare = nil
 }
 
-// stall holds up every sync until the function it returns is called.
+// stall blocks every sync until release is called.
 func (f *fixture) stall() (release func()) {
 	gate := make(chan struct{})
 	f.fs.SetHook(func(e vfs.Event) {
@@ -149,17 +149,17 @@ func (f *fixture) stall() (release func()) {
 	})
 }
 
-// failWrites has the next times writes to a log fail; 0 means all.
+// failWrites makes the next times writes to a log fail; 0 means all of them.
 func (f *fixture) failWrites(err error, times int) *vfs.Injected {
 	return f.fs.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpWrite}, Path: "*.log", Times: times, Err: err})
 }
 
-// failSyncs has every sync fail.
+// failSyncs makes every sync fail.
 func (f *fixture) failSyncs() {
 	f.fs.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpSync, vfs.OpSyncDir, vfs.OpSyncFS}, Err: syscall.EIO})
 }
 
-// answered is how a request ended.
+// answered is the outcome of a request.
 type answered struct {
 	done     chan struct{}
 	times    atomic.Int32
@@ -184,14 +184,14 @@ func (a *answered) ended() bool {
 	}
 }
 
-// send gives a request to a partition.
+// send sends a request to a partition.
 func (f *fixture) send(number int32, req any) *answered {
 	a := &answered{done: make(chan struct{})}
 	f.Request(number, req, false, a.take)
 	return a
 }
 
-// do waits for the response of partition 0.
+// do sends a request to partition 0 and waits for the response.
 func (f *fixture) do(req any) (any, error) {
 	a := f.send(0, req)
 	<-a.done
@@ -221,7 +221,7 @@ func wantError(t testing.TB, a *answered, want error) {
 	}
 }
 
-// kv is a shard that keeps a map. A record is a key with its value, a deletion a tombstone.
+// kv is a shard that stores a map. Each put is a record, and each deletion a tombstone.
 type kv struct {
 	values   map[string]string
 	replayed []string // each record, in order
@@ -309,7 +309,7 @@ func (k *kv) Loaded(time.Time) Effects {
 	return Effects{}
 }
 
-// appendTo writes a batch of one record past the runtime.
+// appendTo appends a batch directly to the partition, bypassing the runtime.
 func appendTo(t testing.TB, p *partition.Partition, b record.Batch) {
 	t.Helper()
 	if _, err := p.AppendAsLeader(b, partition.AcksAll); err != nil {

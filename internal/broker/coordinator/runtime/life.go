@@ -14,307 +14,339 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// tickRetry is how long a tick whose records could not be written waits for the next: the shard is as due as before.
-const tickRetry = 500 * time.Millisecond
+// tickRetryDelay is the delay after a tick whose records could not be written. The shard is still
+// due, and would otherwise be ticked in a busy loop.
+const tickRetryDelay = 500 * time.Millisecond
 
-// state is how far a life is. It goes up only, but for that of a shard that panicked, which is loaded again.
-type state uint8
+// shardState is the state of an activeShard. It only advances, except that a panic returns an
+// active shard to loading.
+type shardState uint8
 
 const (
-	loading state = iota
+	loading shardState = iota
 	active
-	discarded // for good: the next election begins another life
+	discarded // final; the next election creates a new activeShard
 )
 
-// life is a shard from the election of this broker to its end, in one leader epoch.
-type life struct {
+// activeShard runs one Shard for one leader epoch of its partition, from this broker's election
+// until it resigns. It supplies what the pure Shard lacks: the lock, the clock, the timers and the
+// log. Java: CoordinatorRuntime.CoordinatorContext.
+//
+// It has no goroutine of its own. An event (a request, a tick, or the result of a send) runs on the
+// goroutine that brings it, between enter and leave. It asks the Shard for Effects, appends their
+// records, and replays them into the Shard, all under mu. Waiting for the commit happens outside
+// the lock, so the next event can proceed at once.
+//
+// Invariants:
+//
+//   - While active, the Shard's durable state is the result of replaying the log below mu.end.
+//     Records are replayed only after their append succeeds, so there is never anything to roll
+//     back.
+//   - That state may be uncommitted. Every reply and send therefore waits until the high watermark
+//     reaches the value that mu.end had after its event.
+//   - Only a change of leader can truncate those records. The Shard is then discarded, and the next
+//     epoch loads a new one.
+type activeShard struct {
 	runtime   *Runtime
 	partition *partition.Partition
 	number    int32
-	name      string // of the partition
+	name      string // the partition's name, for messages
 	epoch     ids.LeaderEpoch
-	calls     calls
-	loadTime  atomic.Int64 // of the latest load, in ns
+	calls     callTable
+	loadTime  atomic.Int64 // the duration of the latest load, in nanoseconds
 
-	// mu is taken with enter alone. Whatever takes long under it keeps every client of the shard waiting.
+	// mu serializes events, which acquire it through enter. Anything slow under it delays every
+	// client of the shard.
 	mu struct {
 		sync.Mutex
-		state state
-		shard Shard       // nil unless active: whoever loads has it until then
-		end   ids.Offset  // exclusive: the shard has replayed everything below
-		timer *time.Timer // of the next tick, or while loading of the next load
-		due   time.Time   // for which timer is set; zero where it is not
-		retry time.Time   // before which no tick is to be, after one that failed
-		watch *time.Timer // set while replies may be waiting, to expire
+		state         shardState
+		shard         Shard       // nil while loading, when the loader owns it, and once discarded
+		end           ids.Offset  // the shard has replayed everything below this offset
+		timer         *time.Timer // triggers the next tick or, while loading, the next load
+		due           time.Time   // when timer fires for a tick; zero if it is not set
+		tickNotBefore time.Time   // set after a failed tick
+		commitTimer   *time.Timer // calls expire; set while replies may be waiting
 
-		// ctx ends when the active shard is discarded, and with it the messages that it is sending.
+		// ctx is canceled when the shard is unloaded, which aborts its sends in progress.
 		ctx    context.Context
 		cancel context.CancelFunc
 
-		told []any // while loading, for the shard to handle once it is loaded
+		queued []any // notifications that arrived while loading
 
-		reloads int       // in this life, each after a longer pause
-		lone    time.Time // while loading: since when nobody else has had what is damaged; zero where somebody has, or no load has met any
+		reloads int // the number of reloads in this epoch, for the backoff
+		// soleCopySince is when a load first hit damage with no other replica in sync or eligible.
+		// It is zero if there is such a replica, or no damage was found.
+		soleCopySince time.Time
 
-		warned   bool // of an append that failed; none has succeeded since
-		unsynced bool // this event has appended what waits for a sync that nobody has asked for
+		warned   bool // a failed append was logged, and none has succeeded since
+		unsynced bool // this event's append needs a sync that is not requested yet
 	}
 }
 
-func newLife(r *Runtime, p *partition.Partition, number int32, epoch ids.LeaderEpoch) *life {
-	return &life{runtime: r, partition: p, number: number, name: r.name(number), epoch: epoch}
+func newActiveShard(r *Runtime, p *partition.Partition, number int32, epoch ids.LeaderEpoch) *activeShard {
+	return &activeShard{runtime: r, partition: p, number: number, name: r.name(number), epoch: epoch}
 }
 
 // enter begins an event.
-func (l *life) enter() {
-	l.mu.Lock()
-	l.calls.enter()
+func (s *activeShard) enter() {
+	s.mu.Lock()
+	s.calls.enter()
 }
 
-// leave ends an event and answers whom it has an answer for. What was appended is synced after that.
-func (l *life) leave() {
-	if l.leaveUnsynced() {
-		l.partition.Log().RequestSync()
+// leave ends an event, delivers the responses that are ready, and then requests any sync that the
+// event's append needs.
+func (s *activeShard) leave() {
+	if s.leaveUnsynced() {
+		s.partition.Log().RequestSync()
 	}
 }
 
-// leaveUnsynced is leave, and tells whether the log is to be asked for a sync.
-func (l *life) leaveUnsynced() bool {
-	unsynced := l.mu.unsynced
-	l.mu.unsynced = false
-	l.mu.Unlock()
-	l.calls.leave()
+// leaveUnsynced is like leave, but only reports whether a sync is needed.
+func (s *activeShard) leaveUnsynced() bool {
+	unsynced := s.mu.unsynced
+	s.mu.unsynced = false
+	s.mu.Unlock()
+	s.calls.leave()
 	return unsynced
 }
 
-// request has the shard handle a request of which somebody waits for the reply; alone where the caller has nothing
-// else to do until then.
-func (l *life) request(req any, alone bool, answer func(response any, err error)) {
-	l.enter()
-	err := l.readyLocked()
+// request passes a request to the shard, and arranges for respond to be called. See Runtime.Request
+// for alone.
+func (s *activeShard) request(req any, alone bool, respond func(response any, err error)) {
+	s.enter()
+	err := s.readyLocked()
 	if err == nil {
-		l.handleLocked(l.calls.add(answer), req)
+		s.handleLocked(s.calls.add(respond), req)
 	}
-	unsynced := l.leaveUnsynced()
+	unsynced := s.leaveUnsynced()
 	switch {
 	case err != nil:
-		answer(nil, err)
+		respond(nil, err)
 	case unsynced && alone:
-		l.partition.Log().SyncHere()
+		s.partition.Log().SyncHere()
 	case unsynced:
-		l.partition.Log().RequestSync()
+		s.partition.Log().RequestSync()
 	}
 }
 
-// tell has the shard handle a request without a reply, now or when it is loaded.
-func (l *life) tell(req any) {
-	l.enter()
-	defer l.leave()
-	if l.mu.state == loading {
-		l.mu.told = append(l.mu.told, req)
+// notify passes the shard a request that has no reply, now or once it is loaded.
+func (s *activeShard) notify(req any) {
+	s.enter()
+	defer s.leave()
+	if s.mu.state == loading {
+		s.mu.queued = append(s.mu.queued, req)
 		return
 	}
-	if l.readyLocked() == nil {
-		l.handleLocked(0, req)
+	if s.readyLocked() == nil {
+		s.handleLocked(0, req)
 	}
 }
 
-func (l *life) handleLocked(t Ticket, req any) {
-	defer l.surviveLocked(t)
+func (s *activeShard) handleLocked(t Ticket, req any) {
+	defer s.recoverLocked(t)
 	now := time.Now()
 	var effects Effects
 	if m, ok := req.(*Marker); ok {
 		effects = Effects{marker: m, Replies: []Reply{{To: t}}}
 	} else {
-		effects = l.mu.shard.Handle(t, req, now)
+		effects = s.mu.shard.Handle(t, req, now)
 	}
-	_ = l.carryOutLocked(now, effects) // has been told to whom it concerns
-	l.armLocked()
+	_ = s.executeLocked(now, effects) // executeLocked reports its own errors
+	s.scheduleTickLocked()
 }
 
-// activate makes a shard whose log has been replayed up to end ready for requests, and tells whether the life
-// goes on.
-func (l *life) activate(shard Shard, end ids.Offset) bool {
-	l.enter()
-	defer l.leave()
-	if l.mu.state != loading {
+// activate installs a shard that has replayed the log up to end, and handles the queued
+// notifications. It reports whether the shard is active afterwards.
+func (s *activeShard) activate(shard Shard, end ids.Offset) bool {
+	s.enter()
+	defer s.leave()
+	if s.mu.state != loading {
 		return false
 	}
-	l.mu.shard, l.mu.end, l.mu.timer, l.mu.lone = shard, end, nil, time.Time{}
-	l.mu.ctx, l.mu.cancel = context.WithCancel(context.Background())
-	l.loadedLocked()
-	for l.mu.state == active && len(l.mu.told) > 0 {
-		req := l.mu.told[0]
-		l.mu.told = l.mu.told[1:] // first: the shard may panic over it, and be loaded again
-		l.handleLocked(0, req)
+	s.mu.shard = shard
+	s.mu.end = end
+	s.mu.timer = nil
+	s.mu.soleCopySince = time.Time{}
+	s.mu.ctx, s.mu.cancel = context.WithCancel(context.Background())
+	s.loadedLocked()
+	for s.mu.state == active && len(s.mu.queued) > 0 {
+		req := s.mu.queued[0]
+		s.mu.queued = s.mu.queued[1:] // dequeue first: a panic must not repeat it after the reload
+		s.handleLocked(0, req)
 	}
-	return l.mu.state == active
+	return s.mu.state == active
 }
 
-func (l *life) loadedLocked() {
-	defer l.surviveLocked(0)
+func (s *activeShard) loadedLocked() {
+	defer s.recoverLocked(0)
 	now := time.Now()
-	_ = l.carryOutLocked(now, l.mu.shard.Loaded(now)) // as in handleLocked
-	if l.mu.state == loading {
-		l.mu.state = active
-		l.armLocked()
+	_ = s.executeLocked(now, s.mu.shard.Loaded(now)) // executeLocked reports its own errors
+	if s.mu.state == loading {
+		s.mu.state = active
+		s.scheduleTickLocked()
 	}
 }
 
-// tick is what the timer calls.
-func (l *life) tick() {
-	defer l.runtime.background.Done()
-	l.enter()
-	defer l.leave()
-	l.mu.due = time.Time{}
-	if l.readyLocked() == nil {
-		l.tickLocked()
+// tick is the timer's callback.
+func (s *activeShard) tick() {
+	defer s.runtime.background.Done()
+	s.enter()
+	defer s.leave()
+	s.mu.due = time.Time{}
+	if s.readyLocked() == nil {
+		s.tickLocked()
 	}
 }
 
-func (l *life) tickLocked() {
-	defer l.surviveLocked(0)
+func (s *activeShard) tickLocked() {
+	defer s.recoverLocked(0)
 	now := time.Now()
-	// What was due may have been put off after the timer fired.
-	if due := l.mu.shard.Due(); !due.IsZero() && !due.After(now) {
-		if l.carryOutLocked(now, l.mu.shard.Tick(now)) != nil {
-			l.mu.retry = now.Add(tickRetry)
+	// The deadline may have been postponed after the timer fired.
+	if due := s.mu.shard.Due(); !due.IsZero() && !due.After(now) {
+		if s.executeLocked(now, s.mu.shard.Tick(now)) != nil {
+			s.mu.tickNotBefore = now.Add(tickRetryDelay)
 		}
 	}
-	l.armLocked()
+	s.scheduleTickLocked()
 }
 
-// discard ends the life: whoever waits is told to look for another coordinator.
-func (l *life) discard() {
-	l.enter()
-	defer l.leave()
-	l.discardLocked(nil)
+// discard unloads the shard permanently, and fails its open calls with NOT_COORDINATOR.
+func (s *activeShard) discard() {
+	s.enter()
+	defer s.leave()
+	s.discardLocked(nil)
 }
 
-// discardLocked ends the life because of cause, which may be nil.
-func (l *life) discardLocked(cause error) {
-	if l.mu.state == discarded {
+// discardLocked implements discard. It logs cause if that is not nil.
+func (s *activeShard) discardLocked(cause error) {
+	if s.mu.state == discarded {
 		return
 	}
-	l.endLocked(discarded)
+	s.unloadLocked(discarded)
 	if cause != nil {
-		l.runtime.cfg.Logger.Warn("coordinator: partition is unavailable until the next leader election", "partition", l.name, "epoch", l.epoch, "err", cause)
+		s.runtime.cfg.Logger.Warn("coordinator: partition is unavailable until the next leader election", "partition", s.name, "epoch", s.epoch, "err", cause)
 	}
 }
 
-// endLocked takes the shard away, and fails whoever waits.
-func (l *life) endLocked(next state) {
-	l.mu.state, l.mu.shard, l.mu.due = next, nil, time.Time{}
-	l.stopTimerLocked()
-	l.stopWatchLocked()
-	if l.mu.cancel != nil {
-		l.mu.cancel()
+// unloadLocked drops the shard, stops its timers and sends, and fails its open calls.
+func (s *activeShard) unloadLocked(next shardState) {
+	s.mu.state = next
+	s.mu.shard = nil
+	s.mu.due = time.Time{}
+	s.stopTimerLocked()
+	s.stopCommitTimerLocked()
+	if s.mu.cancel != nil {
+		s.mu.cancel()
 	}
-	l.calls.failAll(l.notCoordinator())
+	s.calls.failAll(s.notCoordinator())
 }
 
-// readyLocked returns nil where the shard takes events.
-func (l *life) readyLocked() error {
-	switch l.mu.state {
+// readyLocked returns nil if the shard can handle events. It discards a shard whose log is offline.
+func (s *activeShard) readyLocked() error {
+	switch s.mu.state {
 	case loading:
-		return fmt.Errorf("%s: %w", l.name, kerr.CoordinatorLoadInProgress)
+		return fmt.Errorf("%s: %w", s.name, kerr.CoordinatorLoadInProgress)
 	case discarded:
-		return l.notCoordinator()
+		return s.notCoordinator()
 	case active:
-		if err := l.partition.Log().Err(); err != nil { // nothing will ever be committed
-			l.discardLocked(err)
-			return l.notCoordinator()
+		if err := s.partition.Log().Err(); err != nil { // nothing will ever be committed
+			s.discardLocked(err)
+			return s.notCoordinator()
 		}
 	}
 	return nil
 }
 
-// carryOutLocked does what an event of the active shard wants. Its error is that of the append, which the replies
-// have, too, or else the log of this broker.
-func (l *life) carryOutLocked(now time.Time, effects Effects) error {
+// executeLocked executes the effects of an event. If the append fails, it returns the error after
+// passing it to the replies or logging it.
+func (s *activeShard) executeLocked(now time.Time, effects Effects) error {
 	var err error
 	if len(effects.Records) > 0 || effects.marker != nil {
-		err = l.writeLocked(now.UnixMilli(), &effects)
-		l.mu.warned = l.mu.warned && err != nil
+		err = s.writeLocked(now.UnixMilli(), &effects)
+		s.mu.warned = s.mu.warned && err != nil
 	}
 	if err != nil {
-		l.refuseLocked(effects.Replies, err)
+		s.failRepliesLocked(effects.Replies, err)
 		return err
 	}
 	if effects.Applied != nil {
 		effects.Applied()
 	}
 	for _, r := range effects.Replies {
-		if c := l.replyLocked(r); c != nil {
-			l.partition.WhenCommitted(l.mu.end, l.epoch, c)
+		if c := s.replyLocked(r); c != nil {
+			s.partition.WhenCommitted(s.mu.end, s.epoch, c)
 		}
 	}
 	if len(effects.Replies) > 0 {
-		l.watchLocked(l.runtime.cfg.CommitTimeout)
+		s.armCommitTimerLocked(s.runtime.cfg.CommitTimeout)
 	}
 	for _, message := range effects.Sends {
-		l.sendLocked(message)
+		s.sendLocked(message)
 	}
 	return nil
 }
 
-// refuseLocked tells of an append that failed.
-func (l *life) refuseLocked(replies []Reply, err error) {
-	answer := coordinatorError(err)
+// failRepliesLocked fails an event's replies after its append has failed. It logs the error if no
+// client sees it, or if the client sees only UNKNOWN_SERVER_ERROR.
+func (s *activeShard) failRepliesLocked(replies []Reply, err error) {
+	mapped := coordinatorError(err)
 	for _, r := range replies {
-		if c := l.replyLocked(r); c != nil {
-			l.calls.settle(c, answer)
+		if c := s.replyLocked(r); c != nil {
+			s.calls.complete(c, mapped)
 		}
 	}
 	switch {
-	case l.lost(err):
-		l.discardLocked(err)
-	case !l.mu.warned && (len(replies) == 0 || errors.Is(answer, kerr.UnknownServerError)): // which goes on until they can be, or fit
-		l.mu.warned = true
-		l.runtime.cfg.Logger.Warn("coordinator: records could not be written", "partition", l.name, "err", err)
+	case s.isFatal(err):
+		s.discardLocked(err)
+	// Log only once, since the failure repeats until the records can be written or fit.
+	case !s.mu.warned && (len(replies) == 0 || errors.Is(mapped, kerr.UnknownServerError)):
+		s.mu.warned = true
+		s.runtime.cfg.Logger.Warn("coordinator: records could not be written", "partition", s.name, "err", err)
 	}
 }
 
-func (l *life) replyLocked(r Reply) *call {
-	c := l.calls.reply(r)
+func (s *activeShard) replyLocked(r Reply) *call {
+	c := s.calls.reply(r)
 	if c == nil {
-		err := invariant.Check(false, "%s replied to ticket %d, which is not pending", l.name, r.To)
-		l.runtime.cfg.Logger.Error("coordinator: dropped a response", "partition", l.name, "err", err)
+		err := invariant.Check(false, "%s replied to ticket %d, which is not pending", s.name, r.To)
+		s.runtime.cfg.Logger.Error("coordinator: dropped a response", "partition", s.name, "err", err)
 	}
 	return c
 }
 
-// armLocked sets the timer to when the shard is due.
-func (l *life) armLocked() {
-	if l.mu.state != active {
+// scheduleTickLocked sets the timer to the shard's next deadline.
+func (s *activeShard) scheduleTickLocked() {
+	if s.mu.state != active {
 		return
 	}
-	due := l.mu.shard.Due()
-	if !due.IsZero() && due.Before(l.mu.retry) {
-		due = l.mu.retry
+	due := s.mu.shard.Due()
+	if !due.IsZero() && due.Before(s.mu.tickNotBefore) {
+		due = s.mu.tickNotBefore
 	}
-	if due.Equal(l.mu.due) {
+	if due.Equal(s.mu.due) {
 		return
 	}
-	l.mu.due = due
+	s.mu.due = due
 	if due.IsZero() {
-		l.stopTimerLocked()
+		s.stopTimerLocked()
 		return
 	}
 	wait := max(time.Until(due), 0)
 	switch {
-	case l.mu.timer == nil:
-		l.runtime.background.Add(1)
-		l.mu.timer = time.AfterFunc(wait, l.tick)
-	case !l.mu.timer.Reset(wait):
-		l.runtime.background.Add(1)
+	case s.mu.timer == nil:
+		s.runtime.background.Add(1)
+		s.mu.timer = time.AfterFunc(wait, s.tick)
+	case !s.mu.timer.Reset(wait):
+		s.runtime.background.Add(1)
 	}
 }
 
-func (l *life) stopTimerLocked() {
-	if l.mu.timer != nil && l.mu.timer.Stop() {
-		l.runtime.background.Done()
+func (s *activeShard) stopTimerLocked() {
+	if s.mu.timer != nil && s.mu.timer.Stop() {
+		s.runtime.background.Done()
 	}
 }
 
-func (l *life) notCoordinator() error { return fmt.Errorf("%s: %w", l.name, kerr.NotCoordinator) }
+func (s *activeShard) notCoordinator() error {
+	return fmt.Errorf("%s: %w", s.name, kerr.NotCoordinator)
+}

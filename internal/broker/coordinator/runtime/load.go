@@ -17,184 +17,190 @@ import (
 )
 
 const (
-	// loadBytes is how much of a log is read at a time; each partition that loads has a buffer of it.
+	// loadBytes is the size of each read during a load, and of each loader's buffer.
 	loadBytes = 512 << 10
 
-	// refusedLogged is how many of the records that a shard refuses are logged one by one.
-	refusedLogged = 3
+	// invalidLoggedMax is how many invalid records are logged individually.
+	invalidLoggedMax = 3
 
-	// A load goes on behind damaged records that for so long nobody else has had. It takes the longer time where the disk gives errors, which may pass, and
-	// where there are replicas that may get in sync and take over.
-	loneShort = 5 * time.Second
-	loneLong  = 2 * time.Minute
+	// A load skips damaged records once no other replica has been able to supply them for this
+	// long. The long delay applies to I/O errors, which may be transient, and if there are other
+	// replicas, which may catch up and take over.
+	skipDelayShort = 5 * time.Second
+	skipDelayLong  = 2 * time.Minute
 )
 
-// errEnded says that the life has ended before it was loaded.
-var errEnded = errors.New("discarded while loading")
+// errDiscarded is returned if the shard is discarded during its load.
+var errDiscarded = errors.New("discarded while loading")
 
-// errNoSkipping says that a load met damage that Config.DataLoss does not let it skip.
-var errNoSkipping = errors.New("the state would be wrong without these records")
+// errCannotSkip is returned if a load finds damage and Config.DataLoss does not allow skipping it.
+var errCannotSkip = errors.New("the state would be wrong without these records")
 
 // load replays the log into a new shard and makes it active.
-func (l *life) load() {
-	defer l.runtime.background.Done()
+func (s *activeShard) load() {
+	defer s.runtime.background.Done()
 	began := time.Now()
-	logger := l.runtime.cfg.Logger.With("partition", l.name, "epoch", l.epoch)
-	ld := loader{life: l, shard: l.runtime.cfg.NewShard(l.number, l.batchBytesMax)}
+	logger := s.runtime.cfg.Logger.With("partition", s.name, "epoch", s.epoch)
+	ld := loader{owner: s, shard: s.runtime.cfg.NewShard(s.number, s.batchBytesMax)}
 	err := ld.run()
-	l.loadTime.Store(int64(time.Since(began)))
-	if ld.refused > 0 {
-		logger.Error("coordinator: skipped invalid records while loading", "count", ld.refused, "first", errors.Join(ld.refusals...))
+	s.loadTime.Store(int64(time.Since(began)))
+	if ld.invalid > 0 {
+		logger.Error("coordinator: skipped invalid records while loading", "count", ld.invalid, "first", errors.Join(ld.invalidErrs...))
 	}
 	if err == nil && ld.lost > 0 {
-		logger.Error("coordinator: skipped corrupt records that no replica has. "+l.runtime.cfg.DataLoss, "at_most", ld.lost, "first", ld.damage)
+		logger.Error("coordinator: skipped corrupt records that no replica has. "+s.runtime.cfg.DataLoss, "at_most", ld.lost, "first", ld.damage)
 	}
 	switch {
-	case err != nil && l.partition.Log().Err() != nil:
-		if l.abandon() {
+	case err != nil && s.partition.Log().Err() != nil:
+		if s.abandon() {
 			logger.Error("coordinator: failed to load partition; its requests are rejected until the next leader election", "err", err)
 		}
-	case errors.Is(err, errNoSkipping):
-		if l.postpone() {
+	case errors.Is(err, errCannotSkip):
+		if s.retryLoad() {
 			logger.Error("coordinator: partition is damaged and stays unloaded. Move its leadership to a replica that is intact, "+
 				"or stop the broker and restore the partition directory from a backup", "err", err)
 		}
 	case err != nil:
-		if l.postpone() {
+		if s.retryLoad() {
 			logger.Warn("coordinator: failed to load partition; retrying", "err", err)
 		}
-	case l.activate(ld.shard, ld.next):
+	case s.activate(ld.shard, ld.next):
 		logger.Info("coordinator: loaded partition", "records", ld.records, "bytes", ld.bytes, "duration", time.Since(began))
 	}
 }
 
-// abandon ends a life that cannot be loaded, unless it has ended already.
-func (l *life) abandon() bool {
-	l.enter()
-	defer l.leave()
-	if l.mu.state != loading {
+// abandon discards a shard that cannot be loaded. It returns false if the shard was already
+// discarded.
+func (s *activeShard) abandon() bool {
+	s.enter()
+	defer s.leave()
+	if s.mu.state != loading {
 		return false
 	}
-	l.discardLocked(nil)
+	s.discardLocked(nil)
 	return true
 }
 
-// postpone has a life that is still wanted loaded again later.
-func (l *life) postpone() bool {
-	l.enter()
-	defer l.leave()
-	if l.mu.state != loading {
+// retryLoad schedules another load. It returns false if the shard has been discarded.
+func (s *activeShard) retryLoad() bool {
+	s.enter()
+	defer s.leave()
+	if s.mu.state != loading {
 		return false
 	}
-	l.loadLaterLocked()
+	s.scheduleReloadLocked()
 	return true
 }
 
-// leavesOut tells whether to go on behind damaged records. Whoever else is in sync or eligible has them, and will lead once it is at work.
-func (l *life) leavesOut(damage error) bool {
-	s := l.partition.State()
-	another := func(n ids.NodeID) bool { return n != s.Leader }
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if slices.ContainsFunc(s.ISR, another) || slices.ContainsFunc(s.ELR, another) {
-		l.mu.lone = time.Time{}
+// maySkipDamage reports whether a load should now skip damaged records. It does not while another
+// replica is in sync or eligible, because that replica has the records and will take over.
+func (s *activeShard) maySkipDamage(damage error) bool {
+	state := s.partition.State()
+	another := func(n ids.NodeID) bool { return n != state.Leader }
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if slices.ContainsFunc(state.ISR, another) || slices.ContainsFunc(state.ELR, another) {
+		s.mu.soleCopySince = time.Time{}
 		return false
 	}
-	if l.mu.lone.IsZero() {
-		l.mu.lone = time.Now()
+	if s.mu.soleCopySince.IsZero() {
+		s.mu.soleCopySince = time.Now()
 	}
-	wait := loneShort
-	if len(s.Replicas) > 1 || errors.Is(damage, syscall.EIO) {
-		wait = loneLong
+	wait := skipDelayShort
+	if len(state.Replicas) > 1 || errors.Is(damage, syscall.EIO) {
+		wait = skipDelayLong
 	}
-	return time.Since(l.mu.lone) >= wait
+	return time.Since(s.mu.soleCopySince) >= wait
 }
 
-// loading tells whether the life has neither ended nor been loaded.
-func (l *life) loading() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.state == loading
+// isLoading reports whether the shard is neither active nor discarded.
+func (s *activeShard) isLoading() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.state == loading
 }
 
-// loader is one replay of a log. It belongs to one goroutine.
+// loader replays a log into a new shard. It is owned by one goroutine.
 type loader struct {
-	life  *life
+	owner *activeShard
 	shard Shard
 	buf   []byte
-	next  ids.Offset // of what is read
-	done  ids.Offset // everything below has been replayed, or is gone
+	next  ids.Offset // the next offset to read
+	done  ids.Offset // everything below has been replayed or deleted
 
 	records, bytes int64
-	refused        int
-	refusals       []error // the first of them
+	invalid        int
+	invalidErrs    []error // the first invalidLoggedMax errors
 
-	lost   ids.Offset // how many records were damaged, at most
-	damage error      // the first
+	lost   ids.Offset // an upper bound on the number of skipped damaged records
+	damage error      // the first damage found
 }
 
-// run replays the log to its end, which moves only where a client writes to the topic by itself.
+// run replays the log to its end. The end moves only if a client produces directly to the topic.
 func (ld *loader) run() error {
 	for {
-		l := ld.life.partition.Log()
-		ld.next, ld.done = max(ld.next, l.StartOffset()), max(ld.done, l.StartOffset())
+		l := ld.owner.partition.Log()
+		ld.next = max(ld.next, l.StartOffset())
+		ld.done = max(ld.done, l.StartOffset())
 		if ld.next >= l.EndOffset() {
 			return nil
 		}
 		before := ld.next
 		err := ld.read(l)
 		if errors.Is(err, kerr.OffsetOutOfRange) && before < l.StartOffset() {
-			continue // deleted in this moment
+			continue // the log start offset has just advanced
 		}
-		if err != nil && ld.life.partition.Log() != l {
+		if err != nil && ld.owner.partition.Log() != l {
 			continue // moved to another data directory
 		}
 		if errors.Is(err, segment.ErrCorrupt) && !ld.maySkip() {
-			return fmt.Errorf("%w: %w", errNoSkipping, err)
+			return fmt.Errorf("%w: %w", errCannotSkip, err)
 		}
-		if errors.Is(err, segment.ErrCorrupt) && ld.life.leavesOut(err) {
-			err = ld.leaveOut(l, err)
+		if errors.Is(err, segment.ErrCorrupt) && ld.owner.maySkipDamage(err) {
+			err = ld.skipDamage(l, err)
 		}
 		if err != nil {
 			return err
 		}
 		if ld.next <= before {
-			return fmt.Errorf("reading %s at offset %d returned no records", ld.life.name, before)
+			return fmt.Errorf("reading %s at offset %d returned no records", ld.owner.name, before)
 		}
 	}
 }
 
-// leaveOut goes on behind what is damaged at ld.next. Where that ends is known only by what can be read: a damaged header hides
-// the batches behind it, up to one that is in the index.
-func (ld *loader) leaveOut(l *log.Log, damage error) error {
-	last, behind := ld.next, l.EndOffset()
-	for step := ids.Offset(1); behind-last > 1; {
-		o := last + min(step, (behind-last)/2)
-		switch err := readable(l, o); {
+// skipDamage advances ld.next past the damage at that offset. It has to search for the next
+// readable offset, because a damaged header hides the following batches up to the next index entry.
+func (ld *loader) skipDamage(l *log.Log, damage error) error {
+	last := ld.next
+	resume := l.EndOffset()
+	for step := ids.Offset(1); resume-last > 1; {
+		o := last + min(step, (resume-last)/2)
+		switch err := checkReadable(l, o); {
 		case err == nil:
-			behind = o
+			resume = o
 		case !errors.Is(err, segment.ErrCorrupt) || l.Err() != nil:
 			return err
 		default:
-			last, step = o, min(2*step, behind-o)
+			last = o
+			step = min(2*step, resume-o)
 		}
 	}
-	if readable(l, ld.next) == nil {
-		return damage // which has passed
+	if checkReadable(l, ld.next) == nil {
+		return damage // the error was transient; retry the load
 	}
-	if ld.bytes == 0 && behind == l.EndOffset() && errors.Is(damage, syscall.EIO) {
-		return fmt.Errorf("no part of %s can be read, which suggests a disk failure. If this persists, replace the disk and restore the partition directory from a backup: %w", ld.life.name, damage)
+	if ld.bytes == 0 && resume == l.EndOffset() && errors.Is(damage, syscall.EIO) {
+		return fmt.Errorf("no part of %s can be read, which suggests a disk failure. If this persists, replace the disk and restore the partition directory from a backup: %w", ld.owner.name, damage)
 	}
 	if ld.lost == 0 {
 		ld.damage = damage
 	}
-	ld.lost += behind - ld.next
-	ld.next = behind
+	ld.lost += resume - ld.next
+	ld.next = resume
 	return nil
 }
 
-// readable returns nil where a load can go on at an offset.
-func readable(l *log.Log, o ids.Offset) error {
+// checkReadable returns nil if a load can continue at offset o.
+func checkReadable(l *log.Log, o ids.Offset) error {
 	s, err := l.Read(o, l.EndOffset(), loadBytes, true)
 	if err == nil {
 		s.Release()
@@ -215,8 +221,9 @@ func (ld *loader) read(l *log.Log) error {
 		return nil
 	}
 	if err := ld.replayAll(s); err != nil {
-		if !errors.Is(err, errEnded) && !errors.Is(err, errNoSkipping) {
-			err = errors.Join(err, l.Verify(s)) // which has another replica lead where this one is damaged
+		if !errors.Is(err, errDiscarded) && !errors.Is(err, errCannotSkip) {
+			// If Verify finds damage, leadership moves to another replica.
+			err = errors.Join(err, l.Verify(s))
 		}
 		return err
 	}
@@ -226,25 +233,26 @@ func (ld *loader) read(l *log.Log) error {
 func (ld *loader) replayAll(s segment.Slice) error {
 	ld.buf = slices.Grow(ld.buf[:0], s.Len())[:s.Len()]
 	if _, err := s.ReadInto(ld.buf); err != nil && err != io.EOF {
-		return fmt.Errorf("reading %s at offset %d: %w", ld.life.name, ld.next, err)
+		return fmt.Errorf("reading %s at offset %d: %w", ld.owner.name, ld.next, err)
 	}
 	var err error
 	for rest := ld.buf; len(rest) > 0; {
-		if !ld.life.loading() {
-			return errEnded
+		if !ld.owner.isLoading() {
+			return errDiscarded
 		}
 		var b record.Batch
-		if b, rest, err = record.First(rest); err == nil {
+		b, rest, err = record.First(rest)
+		if err == nil {
 			err = ld.replay(b)
 		}
 		if err != nil {
-			return fmt.Errorf("replaying %s at offset %d: %w", ld.life.name, ld.next, err)
+			return fmt.Errorf("replaying %s at offset %d: %w", ld.owner.name, ld.next, err)
 		}
 	}
 	return nil
 }
 
-// replay takes in a batch.
+// replay replays one batch.
 func (ld *loader) replay(b record.Batch) error {
 	if !b.CheckCRC() {
 		return fmt.Errorf("the batch at offset %d fails its checksum: %w", b.BaseOffset(), record.ErrCorrupt)
@@ -256,12 +264,13 @@ func (ld *loader) replay(b record.Batch) error {
 		err = ld.replayData(b)
 	}
 	if err != nil {
-		if err := ld.refuse(b.BaseOffset(), err); err != nil { // it was written so
+		if err := ld.skipInvalid(b.BaseOffset(), err); err != nil { // the CRC matches, so it was written this way
 			return err
 		}
 	}
 	ld.bytes += int64(len(b))
-	ld.next, ld.done = b.NextOffset(), b.NextOffset()
+	ld.next = b.NextOffset()
+	ld.done = b.NextOffset()
 	return nil
 }
 
@@ -274,19 +283,19 @@ func (ld *loader) replayData(b record.Batch) error {
 		if err != nil {
 			return err
 		}
-		if r.Offset < ld.done { // deleted, or replayed
+		if r.Offset < ld.done { // deleted or already replayed
 			continue
 		}
 		ld.records++
-		key, value := owned(r.Key, r.Value)
-		if err := replay(ld.shard, producer, Record{key, value}, r.Timestamp); err != nil && ld.refuse(r.Offset, err) != nil {
+		key, value := cloneKeyValue(r.Key, r.Value)
+		if err := replay(ld.shard, producer, Record{Key: key, Value: value}, r.Timestamp); err != nil && ld.skipInvalid(r.Offset, err) != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// endTxn takes in a control batch, which may be none that ends a transaction.
+// endTxn replays a control batch. It ignores those that are not transaction markers.
 func (ld *loader) endTxn(b record.Batch) error {
 	m, err := b.EndTxnMarker()
 	if errors.Is(err, record.ErrNoMarker) {
@@ -298,22 +307,23 @@ func (ld *loader) endTxn(b record.Batch) error {
 	return replayMarker(ld.shard, m)
 }
 
-func (ld *loader) maySkip() bool { return ld.life.runtime.cfg.DataLoss != "" }
+func (ld *loader) maySkip() bool { return ld.owner.runtime.cfg.DataLoss != "" }
 
-// refuse notes an invalid record, or returns the error that ends the load if none may be skipped.
-func (ld *loader) refuse(o ids.Offset, err error) error {
+// skipInvalid counts an invalid record. If records may not be skipped, it returns the error that
+// ends the load.
+func (ld *loader) skipInvalid(o ids.Offset, err error) error {
 	if !ld.maySkip() {
-		return fmt.Errorf("%w: %w", errNoSkipping, err)
+		return fmt.Errorf("%w: %w", errCannotSkip, err)
 	}
-	ld.refused++
-	if ld.refused <= refusedLogged {
-		ld.refusals = append(ld.refusals, fmt.Errorf("offset %d: %w", o, err))
+	ld.invalid++
+	if ld.invalid <= invalidLoggedMax {
+		ld.invalidErrs = append(ld.invalidErrs, fmt.Errorf("offset %d: %w", o, err))
 	}
 	return nil
 }
 
-// owned copies a key and a value, of which nil stays nil, into memory of their own.
-func owned(key, value []byte) (k, v []byte) {
+// cloneKeyValue copies a key and a value into one new allocation. A nil slice stays nil.
+func cloneKeyValue(key, value []byte) (k, v []byte) {
 	both := append(append(make([]byte, 0, len(key)+len(value)), key...), value...)
 	if key != nil {
 		k = both[:len(key):len(key)]

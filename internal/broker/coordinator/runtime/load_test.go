@@ -97,7 +97,7 @@ func TestOwned(t *testing.T) {
 	for _, tc := range []struct{ key, value []byte }{
 		{nil, nil}, {[]byte{}, nil}, {nil, []byte{}}, {[]byte("k"), nil}, {nil, []byte("v")}, {[]byte("k"), []byte("v")},
 	} {
-		k, v := owned(tc.key, tc.value)
+		k, v := cloneKeyValue(tc.key, tc.value)
 		if string(k) != string(tc.key) || string(v) != string(tc.value) || (k == nil) != (tc.key == nil) || (v == nil) != (tc.value == nil) {
 			t.Errorf("%v, %v became %v, %v", tc.key, tc.value, k, v)
 		}
@@ -107,7 +107,7 @@ func TestOwned(t *testing.T) {
 	}
 }
 
-// openStore opens the logs in /kafka. They stay online where they are damaged, as those of a broker do.
+// openStore opens the logs in /kafka. Like a broker's, they stay online if they are damaged.
 func (f *fixture) openStore(t *testing.T) *log.Store {
 	t.Helper()
 	s, err := log.OpenStore(context.Background(), log.StoreConfig{
@@ -161,7 +161,7 @@ func TestRequestWhileLoading(t *testing.T) {
 		f.prepare = func(*kv) { <-gate }
 		f.Elected(0, 0)
 		wantError(t, f.send(0, get{"a"}), kerr.CoordinatorLoadInProgress)
-		f.Each(note{"n"})
+		f.NotifyAll(note{"n"})
 		close(gate)
 		synctest.Wait()
 		f.want(t, get{"n"}, "noted") // what every shard is told waits
@@ -266,10 +266,11 @@ func TestNoDescriptorToLoadWith(t *testing.T) {
 	})
 }
 
-// place is a byte of a batch.
+// place identifies one byte of a batch.
 type place struct{ batch, at int }
 
-// reopened has partition 0 be a log of batches with k0, k1 and so on, which is opened again with some bytes changed. Each batch is in the index.
+// reopened fills partition 0 with batches for k0, k1 and so on, corrupts the given bytes, and
+// reopens the log. Every batch has an index entry.
 func (f *fixture) reopened(t *testing.T, batches int, damaged ...place) {
 	t.Helper()
 	tp, id := ids.TopicPartition{Topic: "__t"}, ids.NewUUID()
@@ -469,7 +470,7 @@ func TestRefusedRecords(t *testing.T) {
 	})
 }
 
-// keeper is a shard that keeps the slices that it is given.
+// keeper is a shard that retains the slices passed to it.
 type keeper struct {
 	kv
 	keys, values [][]byte

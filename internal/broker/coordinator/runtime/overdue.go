@@ -11,58 +11,63 @@ import (
 	"github.com/moldau/moldau/internal/kafka/deferred"
 )
 
-// watchLocked has expire called after wait, unless that is to come. One timer does for all replies, as each may wait for
-// Config.CommitTimeout.
-func (l *life) watchLocked(wait time.Duration) {
-	if l.mu.watch != nil || l.runtime.cfg.CommitTimeout == 0 {
+// armCommitTimerLocked schedules expire after wait, unless it is already scheduled. One timer
+// serves all replies, because they all have the same timeout.
+func (s *activeShard) armCommitTimerLocked(wait time.Duration) {
+	if s.mu.commitTimer != nil || s.runtime.cfg.CommitTimeout == 0 {
 		return
 	}
-	l.runtime.background.Add(1)
-	l.mu.watch = time.AfterFunc(wait, l.expire)
+	s.runtime.background.Add(1)
+	s.mu.commitTimer = time.AfterFunc(wait, s.expire)
 }
 
-func (l *life) stopWatchLocked() {
-	if l.mu.watch != nil && l.mu.watch.Stop() {
-		l.runtime.background.Done()
+func (s *activeShard) stopCommitTimerLocked() {
+	if s.mu.commitTimer != nil && s.mu.commitTimer.Stop() {
+		s.runtime.background.Done()
 	}
-	l.mu.watch = nil
+	s.mu.commitTimer = nil
 }
 
-// expire answers those whose replies have not been committed in time. What their requests wrote stays, and may be committed yet.
-func (l *life) expire() {
-	defer l.runtime.background.Done()
-	l.enter()
-	defer l.leave()
-	l.mu.watch = nil
-	now, limit := time.Now(), l.runtime.cfg.CommitTimeout
-	late := fmt.Errorf("%s: not committed within %v: %w", l.name, limit, kerr.RequestTimedOut)
-	failed, next, waits := l.calls.failReplied(now.Add(-limit), coordinatorError(late))
+// expire fails the calls whose replies were not committed within Config.CommitTimeout. Their
+// records stay in the log, and may still be committed.
+func (s *activeShard) expire() {
+	defer s.runtime.background.Done()
+	s.enter()
+	defer s.leave()
+	s.mu.commitTimer = nil
+	now := time.Now()
+	limit := s.runtime.cfg.CommitTimeout
+	late := fmt.Errorf("%s: not committed within %v: %w", s.name, limit, kerr.RequestTimedOut)
+	failed, next, waits := s.calls.failReplied(now.Add(-limit), coordinatorError(late))
 	if waits {
-		l.watchLocked(next.Add(limit).Sub(now))
+		s.armCommitTimerLocked(next.Add(limit).Sub(now))
 	}
-	l.partition.Forget(func(w deferred.Waiter) bool { // or clients that try again would fill memory until the next commit
+	// Drop them from the commit queue, or retrying clients would fill memory until the next commit.
+	s.partition.Forget(func(w deferred.Waiter) bool {
 		c, ok := w.(*call)
 		return ok && failed[c]
 	})
 }
 
-// failReplied ends the calls whose replies were given at last or before, in order of their tickets, and returns them and when the oldest
-// of the others was. The caller has entered.
-func (cs *calls) failReplied(last time.Time, err error) (failed map[*call]bool, oldest time.Time, waits bool) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
+// failReplied fails, in ticket order, the calls that were replied to at or before last, and returns
+// them. waits reports whether other replied calls remain, and oldest is the earliest of their reply
+// times. The caller must be between enter and leave.
+func (ct *callTable) failReplied(last time.Time, err error) (failed map[*call]bool, oldest time.Time, waits bool) {
+	ct.mu.Lock()
+	defer ct.mu.Unlock()
 	failed = make(map[*call]bool)
-	for _, t := range slices.Sorted(maps.Keys(cs.mu.open)) {
-		c := cs.mu.open[t]
+	for _, t := range slices.Sorted(maps.Keys(ct.mu.open)) {
+		c := ct.mu.open[t]
 		switch {
 		case !c.replied:
 		case !c.repliedAt.After(last):
-			delete(cs.mu.open, t)
-			c.end(err)
-			cs.mu.ready = append(cs.mu.ready, c)
+			delete(ct.mu.open, t)
+			c.setError(err)
+			ct.mu.ready = append(ct.mu.ready, c)
 			failed[c] = true
 		case !waits || c.repliedAt.Before(oldest):
-			oldest, waits = c.repliedAt, true
+			oldest = c.repliedAt
+			waits = true
 		}
 	}
 	return failed, oldest, waits

@@ -21,7 +21,7 @@ func TestReplyThatIsNotCommittedInTime(t *testing.T) {
 		unstall := f.stall()
 		defer unstall()
 		held, first := f.send(0, hold{}), f.send(0, put{"a", "1"})
-		calls := &f.life(0).calls
+		calls := &f.lookup(0).calls
 		calls.mu.Lock()
 		given := calls.mu.open[calls.mu.last]
 		calls.mu.Unlock()
@@ -43,7 +43,7 @@ func TestReplyThatIsNotCommittedInTime(t *testing.T) {
 		synctest.Wait()
 		wantError(t, second, kerr.CoordinatorNotAvailable)
 		wantAwaited(t, f, 0)
-		if given.answer != nil || given.response != nil {
+		if given.respond != nil || given.response != nil {
 			t.Error("what is answered is kept until the commit")
 		}
 		unstall()
@@ -58,7 +58,8 @@ func TestReplyThatIsNotCommittedInTime(t *testing.T) {
 	})
 }
 
-// wantAwaited checks how many replies partition 0 keeps for a commit, which may take as long as an outage.
+// wantAwaited checks how many replies wait in the commit queue of partition 0, where they could
+// stay for a whole outage.
 func wantAwaited(t *testing.T, f *fixture, want int) {
 	t.Helper()
 	if got := f.partitions[0].CommitWaiterCount(); got != want {

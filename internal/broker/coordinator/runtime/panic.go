@@ -12,14 +12,16 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// A shard that panicked, or could not be read, is loaded again after a reloadPause, the next time in the same epoch after two, and so on up to reloadPausesMax:
-// what makes it panic may be in the log, or come from a client that does not give up.
+// A shard that panicked or failed to load is reloaded after reloadPause. Each further reload in the
+// same epoch waits one more reloadPause, up to reloadPausesMax, because the cause may be in the log
+// or come from a client that keeps retrying.
 const (
 	reloadPause     = time.Second
 	reloadPausesMax = 30
 )
 
-// panicError makes an error of what a shard panicked with. Test builds want to see it.
+// panicError converts a shard's panic value to an error. Builds with invariants panic again
+// instead.
 func panicError(p any) error {
 	if invariant.Enabled {
 		panic(p)
@@ -27,17 +29,17 @@ func panicError(p any) error {
 	return fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 }
 
-// recovered is deferred by what replays. A panic is an error like others, so that the log can be
-// loaded whatever is in it.
-func recovered(err *error) {
+// recoverAsError is deferred around replays. It turns a panic into an ordinary error, so that no
+// record can make the log impossible to load.
+func recoverAsError(err *error) {
 	if p := recover(); p != nil {
 		*err = panicError(p)
 	}
 }
 
-// replay gives a record to a shard. producer is NoProducerID outside of a transaction.
+// replay passes a record to a shard. producer is NoProducerID outside a transaction.
 func replay(shard Shard, producer ids.ProducerID, r Record, timestamp int64) (err error) {
-	defer recovered(&err)
+	defer recoverAsError(&err)
 	if producer == ids.NoProducerID {
 		return shard.Replay(r.Key, r.Value, timestamp)
 	}
@@ -48,37 +50,38 @@ func replay(shard Shard, producer ids.ProducerID, r Record, timestamp int64) (er
 	return transactional.ReplayPending(producer, r.Key, r.Value)
 }
 
-// replayMarker gives a marker to a shard, if it takes part in transactions.
+// replayMarker passes a transaction marker to a shard, if the shard supports transactions.
 func replayMarker(shard Shard, m record.EndTxnMarker) (err error) {
-	defer recovered(&err)
+	defer recoverAsError(&err)
 	if transactional, ok := shard.(TransactionalShard); ok {
 		transactional.ReplayMarker(m.ProducerID, m.Commit)
 	}
 	return nil
 }
 
-// surviveLocked is deferred by what has the shard decide. Nobody knows what a panic leaves of a shard, so it is given up and loaded
-// again; but one that panicked as soon as it was loaded would only do the same. The request of t, 0 for none, gets an
-// error that nobody tries again, the others are told to look for a coordinator.
-func (l *life) surviveLocked(t Ticket) {
+// recoverLocked is deferred around events. After a panic the shard's state is unknown, so it is
+// dropped and reloaded. If it panicked in Loaded, a reload would only repeat that, so it is
+// discarded. The request with ticket t, if t is not 0, gets a non-retriable error. All others get
+// NOT_COORDINATOR.
+func (s *activeShard) recoverLocked(t Ticket) {
 	p := recover()
 	if p == nil {
 		return
 	}
-	l.runtime.cfg.Logger.Error("coordinator: a shard panicked", "partition", l.name, "epoch", l.epoch, "err", panicError(p))
-	if c := l.calls.reply(Reply{To: t}); c != nil {
-		l.calls.settle(c, fmt.Errorf("the shard of %s panicked: %w", l.name, kerr.UnknownServerError))
+	s.runtime.cfg.Logger.Error("coordinator: a shard panicked", "partition", s.name, "epoch", s.epoch, "err", panicError(p))
+	if c := s.calls.reply(Reply{To: t}); c != nil {
+		s.calls.complete(c, fmt.Errorf("the shard of %s panicked: %w", s.name, kerr.UnknownServerError))
 	}
-	if l.mu.state != active {
-		l.discardLocked(fmt.Errorf("the shard panicked while loading: %v", p))
+	if s.mu.state != active {
+		s.discardLocked(fmt.Errorf("the shard panicked while loading: %v", p))
 		return
 	}
-	l.endLocked(loading)
-	l.loadLaterLocked()
+	s.unloadLocked(loading)
+	s.scheduleReloadLocked()
 }
 
-func (l *life) loadLaterLocked() {
-	l.mu.reloads++
-	l.runtime.background.Add(1)
-	l.mu.timer = time.AfterFunc(time.Duration(min(l.mu.reloads, reloadPausesMax))*reloadPause, l.load)
+func (s *activeShard) scheduleReloadLocked() {
+	s.mu.reloads++
+	s.runtime.background.Add(1)
+	s.mu.timer = time.AfterFunc(time.Duration(min(s.mu.reloads, reloadPausesMax))*reloadPause, s.load)
 }

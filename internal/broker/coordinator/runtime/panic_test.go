@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 )
 
-// testPanic tests what production does about a shard that panics.
+// testPanic runs a test with the production handling of shard panics.
 func testPanic(t *testing.T, test func(t *testing.T, f *fixture)) {
 	if invariant.Enabled {
 		t.Skip("panics with the tag invariants")
@@ -46,7 +46,7 @@ func TestPanicOfARequest(t *testing.T) {
 		if synctest.Wait(); !ticked {
 			t.Fatal("the shard that was loaded again does not tick")
 		}
-		f.Each(fault{})
+		f.NotifyAll(fault{})
 		wantError(t, f.send(0, get{"a"}), kerr.CoordinatorLoadInProgress)
 	})
 }
@@ -59,7 +59,7 @@ func TestPanicAboveDamage(t *testing.T) {
 		time.Sleep(time.Minute)
 		f.want(t, get{"k1"}, "here")
 		wantError(t, f.send(0, fault{}), kerr.UnknownServerError)
-		time.Sleep(loneShort)
+		time.Sleep(skipDelayShort)
 		wantError(t, f.send(0, get{"k1"}), kerr.CoordinatorLoadInProgress)
 		time.Sleep(time.Minute)
 		f.want(t, get{"k1"}, "here")

@@ -14,39 +14,52 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Partitions finds the partitions that this broker has; replica.Table is one.
+// Partitions looks up the partitions on this broker. replica.Table implements it.
 type Partitions interface {
 	ByName(topic []byte, number int32) (*partition.Partition, error)
 }
 
-// Config is what a Runtime is told.
+// Config configures a Runtime.
 type Config struct {
 	Topic      string // the internal topic
 	Partitions Partitions
-	// NewShard makes the shard of a partition. batchBytesMax is how large a batch the partition takes now.
+	// NewShard creates the shard for a partition. batchBytesMax returns the partition's current
+	// limit on the size of a batch.
 	NewShard func(number int32, batchBytesMax func() int) Shard
-	// CommitTimeout is how long a reply waits to be committed before COORDINATOR_NOT_AVAILABLE (15) takes its place; 0 is for ever.
+	// CommitTimeout is how long a reply may wait for its commit before the request fails with
+	// COORDINATOR_NOT_AVAILABLE. Zero means no limit.
 	CommitTimeout time.Duration
 	// Send delivers one of Effects.Sends and returns its result. It may block, but must return soon
-	// after ctx ends. epoch is the leader epoch of the shard. nil if shards send nothing.
+	// after ctx is done. epoch is the shard's leader epoch. It may be nil if shards send nothing.
 	Send func(ctx context.Context, epoch ids.LeaderEpoch, message any) (result any)
-	// DataLoss, if set, lets a load skip invalid records and corrupt ones that no replica has, and
-	// tells the operator what that means. If it is empty, such a partition stays unloaded.
+	// DataLoss, if set, lets a load skip invalid records and corrupt ones that no replica has. It
+	// is the text that tells the operator the consequences. If it is empty, such a partition stays
+	// unloaded.
 	DataLoss string
-	Logger   *slog.Logger // nil: nothing is logged
+	Logger   *slog.Logger // nil disables logging
 }
 
-// Runtime runs the shards of one coordinator on this broker.
+// Runtime runs one coordinator (of groups, transactions or share state) on this broker. It keeps an
+// activeShard for each partition of the coordinator's topic that the broker leads, and routes
+// requests to them by partition number. Java: CoordinatorRuntime.
+//
+// The broker reports changes of leadership with Elected and Resigned. A shard lasts for one leader
+// epoch: a new epoch always discards it and loads a new one, since other leaders may have written
+// or truncated the log in between.
+//
+// A Runtime is safe for concurrent use. Its lock guards only the table of shards and is never held
+// with another lock, so shards do not block each other.
 type Runtime struct {
 	cfg Config
 
 	mu struct {
 		sync.RWMutex
-		lives   map[int32]*life // by number of partition, those that ended by themselves among them
+		shards  map[int32]*activeShard // by partition number, including failed shards
 		stopped bool
 	}
 
-	// background counts the goroutines that load or send, and the timers that are set or run.
+	// background counts the goroutines that load or send, and the timers that are pending or
+	// running.
 	background sync.WaitGroup
 }
 
@@ -56,16 +69,16 @@ func New(cfg Config) *Runtime {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	r := &Runtime{cfg: cfg}
-	r.mu.lives = map[int32]*life{}
+	r.mu.shards = map[int32]*activeShard{}
 	return r
 }
 
-// Elected begins to load a partition that this broker leads in an epoch. Requests are answered
-// COORDINATOR_LOAD_IN_PROGRESS (14) until it is loaded. An epoch that is not newer changes nothing.
+// Elected starts loading a partition that this broker now leads. Until it is loaded, requests fail
+// with COORDINATOR_LOAD_IN_PROGRESS. An epoch that is not newer than the current one is ignored.
 //
-// The partition must know of the epoch before.
+// The partition itself must already be in that epoch.
 func (r *Runtime) Elected(number int32, epoch ids.LeaderEpoch) {
-	if have := r.life(number); have != nil && have.epoch >= epoch {
+	if have := r.lookup(number); have != nil && have.epoch >= epoch {
 		return
 	}
 	p, err := r.cfg.Partitions.ByName([]byte(r.cfg.Topic), number)
@@ -75,97 +88,105 @@ func (r *Runtime) Elected(number int32, epoch ids.LeaderEpoch) {
 		r.Resigned(number)
 		return
 	}
-	l := newLife(r, p, number, epoch)
-	before, taken := r.put(l)
-	if !taken {
+	s := newActiveShard(r, p, number, epoch)
+	previous, installed := r.install(s)
+	if !installed {
 		return
 	}
-	// The shard before may be in the middle of an append, which is to be read by the load.
-	if before != nil {
-		before.discard()
+	// Discard the previous shard first. It may be in the middle of an append that the load must
+	// see.
+	if previous != nil {
+		previous.discard()
 	}
-	go l.load()
+	go s.load()
 }
 
-// put has l take the place of the life before, unless that is of the same epoch or a newer one. What
-// is put counts as in the background, until it is loaded.
-func (r *Runtime) put(l *life) (before *life, taken bool) {
+// install replaces the partition's previous shard with s, unless that has the same or a newer epoch
+// or the runtime is stopped. On success it adds s's load to r.background.
+func (r *Runtime) install(s *activeShard) (previous *activeShard, installed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	before = r.mu.lives[l.number]
-	if r.mu.stopped || before != nil && before.epoch >= l.epoch {
-		return before, false
+	previous = r.mu.shards[s.number]
+	if r.mu.stopped || previous != nil && previous.epoch >= s.epoch {
+		return previous, false
 	}
-	r.mu.lives[l.number] = l
+	r.mu.shards[s.number] = s
 	r.background.Add(1)
-	return before, true
+	return previous, true
 }
 
-// Resigned discards a partition that this broker does not lead any more.
+// Resigned discards the shard of a partition that this broker no longer leads.
 func (r *Runtime) Resigned(number int32) {
-	l := r.life(number)
-	if l == nil {
+	s := r.lookup(number)
+	if s == nil {
 		return
 	}
-	l.discard() // first, so that Stop finds whatever has a timer
+	s.discard() // before the removal, so that Stop finds every shard that has a timer
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.mu.lives[number] == l {
-		delete(r.mu.lives, number)
+	if r.mu.shards[number] == s {
+		delete(r.mu.shards, number)
 	}
 }
 
-// Request gives req to the shard of a partition and returns; where alone is true, which says that the caller has
-// nothing else to do until the answer, it may sync the log first, on this goroutine. answer is called once, on this goroutine or another,
-// with the response of the shard or with an error that wraps a kerr.Error:
-// NOT_COORDINATOR (16) where this broker does not lead the partition, COORDINATOR_LOAD_IN_PROGRESS (14) while it is
-// loaded, COORDINATOR_NOT_AVAILABLE (15) where the records could not be written or are not committed in time, UNKNOWN_SERVER_ERROR (-1)
-// where the shard panicked over req, and others of an append as Kafka maps them for coordinators.
+// Request passes req to the shard of a partition, and returns without waiting for the commit. alone
+// means that the caller has nothing else to do until the response; Request may then sync the log on
+// the calling goroutine.
 //
-// answer must not block: it may run on the goroutine that syncs logs. It may call the runtime.
-func (r *Runtime) Request(number int32, req any, alone bool, answer func(response any, err error)) {
-	l := r.life(number)
-	if l == nil {
-		answer(nil, fmt.Errorf("%s: %w", r.name(number), kerr.NotCoordinator))
+// respond is called exactly once, on this goroutine or another, with the shard's response or an
+// error that wraps a kerr.Error:
+//
+//   - NOT_COORDINATOR if this broker does not lead the partition.
+//   - COORDINATOR_LOAD_IN_PROGRESS while the partition is loading.
+//   - COORDINATOR_NOT_AVAILABLE if the records could not be written, or were not committed in time.
+//   - UNKNOWN_SERVER_ERROR if the shard panicked while handling req.
+//   - Other append errors, as mapped by coordinatorError.
+//
+// respond may call the runtime. It must not block, because it may run on the goroutine that syncs
+// logs.
+func (r *Runtime) Request(number int32, req any, alone bool, respond func(response any, err error)) {
+	s := r.lookup(number)
+	if s == nil {
+		respond(nil, fmt.Errorf("%s: %w", r.name(number), kerr.NotCoordinator))
 		return
 	}
-	l.request(req, alone, answer)
+	s.request(req, alone, respond)
 }
 
-// Each gives req to every shard, in order of their numbers, and returns when each has handled it, but for those that are
-// being loaded, which handle it after that. Nobody waits for replies, and a shard gives none. The ticket is 0, which no request has.
-func (r *Runtime) Each(req any) {
-	for _, l := range r.ordered() {
-		l.tell(req)
+// NotifyAll passes req to every shard, in partition order, with ticket 0. Shards must not reply. It
+// returns once the active shards have handled req. Loading shards handle it after their load.
+func (r *Runtime) NotifyAll(req any) {
+	for _, s := range r.sortedShards() {
+		s.notify(req)
 	}
 }
 
-// Stop discards every shard and returns when no goroutine is left.
+// Stop discards all shards, and waits for their goroutines and timers to finish.
 func (r *Runtime) Stop() {
 	r.mu.Lock()
 	r.mu.stopped = true
 	r.mu.Unlock()
-	for _, l := range r.ordered() {
-		r.Resigned(l.number)
+	for _, s := range r.sortedShards() {
+		r.Resigned(s.number)
 	}
 	r.background.Wait()
 }
 
-func (r *Runtime) life(number int32) *life {
+func (r *Runtime) lookup(number int32) *activeShard {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return r.mu.lives[number]
+	return r.mu.shards[number]
 }
 
-// ordered returns every life in order of the partitions' numbers.
-func (r *Runtime) ordered() []*life {
+// sortedShards returns all shards in partition order.
+func (r *Runtime) sortedShards() []*activeShard {
 	r.mu.RLock()
-	all := make([]*life, 0, len(r.mu.lives))
-	for _, l := range r.mu.lives {
-		all = append(all, l)
+	all := make([]*activeShard, 0, len(r.mu.shards))
+	for _, s := range r.mu.shards {
+		all = append(all, s)
 	}
 	r.mu.RUnlock()
-	slices.SortFunc(all, func(a, b *life) int { return cmp.Compare(a.number, b.number) })
+	slices.SortFunc(all, func(a, b *activeShard) int { return cmp.Compare(a.number, b.number) })
 	return all
 }
 

@@ -125,7 +125,7 @@ func TestFailedAppendChangesNothing(t *testing.T) {
 	}
 }
 
-// setISR makes two replicas, of which two must be in sync.
+// setISR gives the partition two replicas, a min.insync.replicas of 2, and the given ISR.
 func (f *fixture) setISR(isr ...ids.NodeID) {
 	p := f.partitions[0]
 	policy := policyOf(partition.DurabilityOS)
@@ -231,12 +231,12 @@ func TestEach(t *testing.T) {
 		f := newFixture(t, 3, partition.DurabilityAuto)
 		f.elect(2, 0)
 		f.elect(0, 0)
-		f.Each(note{"n"})
+		f.NotifyAll(note{"n"})
 		if f.shard(0).values["n"] != "noted" || f.shard(2).values["n"] != "noted" || f.shard(1) != nil {
 			t.Fatalf("%v, %v, %v", f.shard(0), f.shard(2), f.shard(1))
 		}
 		f.failWrites(syscall.ENOSPC, 0)
-		f.Each(note{"m"})
+		f.NotifyAll(note{"m"})
 		f.wantLogged(t, "level=WARN", "could not be written", "partition=__t-0", "partition=__t-2")
 	})
 }
@@ -246,7 +246,7 @@ func TestAsk(t *testing.T) {
 		f := newFixture(t, 5, partition.DurabilityAuto)
 		ask := func() (string, int) {
 			calls, told := 0, ""
-			f.Ask(get{"a"}, func(responses []any, err error) {
+			f.RequestAll(get{"a"}, func(responses []any, err error) {
 				calls, told = calls+1, fmt.Sprint(responses, " loading ", errors.Is(err, kerr.CoordinatorLoadInProgress))
 			})
 			synctest.Wait()
@@ -275,7 +275,7 @@ func TestAsk(t *testing.T) {
 		unstall := f.stall()
 		f.send(3, put{"a", "new"})
 		var told atomic.Int32
-		f.Ask(get{"a"}, func([]any, error) { told.Add(1) })
+		f.RequestAll(get{"a"}, func([]any, error) { told.Add(1) })
 		synctest.Wait()
 		if told.Load() != 0 {
 			t.Fatal("told before the read of partition 3 is committed")
@@ -315,7 +315,7 @@ func TestStop(t *testing.T) {
 		}
 		f.Elected(0, 5)
 		synctest.Wait()
-		f.Each(note{"n"})
+		f.NotifyAll(note{"n"})
 		wantError(t, f.send(0, get{"a"}), kerr.NotCoordinator)
 		wantError(t, f.send(1, get{"a"}), kerr.NotCoordinator)
 	})
@@ -346,9 +346,9 @@ func TestAnswersMayCallBack(t *testing.T) {
 	f.want(t, get{"a"}, "0")
 }
 
-// held returns how many wait with partition 0.
+// held returns the number of open calls of partition 0.
 func (f *fixture) held() int {
-	l := f.life(0)
+	l := f.lookup(0)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(f.shard(0).held)
@@ -361,7 +361,7 @@ func TestShardThatRepliesToNobody(t *testing.T) {
 	if invariant.Enabled {
 		t.Skip("panics with the tag invariants")
 	}
-	f.Each(put{"a", "1"})
+	f.NotifyAll(put{"a", "1"})
 	f.wantLogged(t, "level=ERROR", "dropped a response", "ticket 0")
 	f.want(t, get{"a"}, "1")
 }

@@ -6,28 +6,29 @@ import (
 	"github.com/moldau/moldau/internal/kafka/deferred"
 )
 
-// sendLocked delivers a message of the shard on a goroutine of its own, once everything that the
-// shard has replayed is committed: nobody outside may act on a decision that could still be lost.
-// If the commit fails, leadership is gone, and the next leader decides from what its log holds.
-func (l *life) sendLocked(message any) {
-	ctx, committed := l.mu.ctx, make(chan error, 1)
-	l.partition.WhenCommitted(l.mu.end, l.epoch, deferred.Func(func(err error) { committed <- err }))
-	l.runtime.background.Go(func() {
+// sendLocked delivers one of the shard's messages on a new goroutine, once everything that the
+// shard has replayed is committed. No other broker may act on a decision that could still be lost.
+// If the commit fails, leadership has moved, and the next leader decides from its own log.
+func (s *activeShard) sendLocked(message any) {
+	ctx := s.mu.ctx
+	committed := make(chan error, 1)
+	s.partition.WhenCommitted(s.mu.end, s.epoch, deferred.Func(func(err error) { committed <- err }))
+	s.runtime.background.Go(func() {
 		select {
 		case err := <-committed:
 			if err == nil {
-				l.deliver(ctx, l.runtime.cfg.Send(ctx, l.epoch, message))
+				s.deliver(ctx, s.runtime.cfg.Send(ctx, s.epoch, message))
 			}
 		case <-ctx.Done():
 		}
 	})
 }
 
-// deliver gives the result of a message to the shard that sent it, unless that shard is gone.
-func (l *life) deliver(ctx context.Context, result any) {
-	l.enter()
-	defer l.leave()
-	if ctx.Err() == nil && l.readyLocked() == nil {
-		l.handleLocked(0, result)
+// deliver passes the result of a send back to the shard, unless that shard has been unloaded.
+func (s *activeShard) deliver(ctx context.Context, result any) {
+	s.enter()
+	defer s.leave()
+	if ctx.Err() == nil && s.readyLocked() == nil {
+		s.handleLocked(0, result)
 	}
 }

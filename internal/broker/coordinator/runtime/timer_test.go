@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 )
 
-// clocked is a fixture whose shard writes down its ticks, in time since the beginning.
+// clocked is a fixture whose shard records its ticks, as durations since the start.
 type clocked struct {
 	*fixture
 	began time.Time
@@ -48,13 +48,13 @@ func newClocked(t *testing.T) *clocked {
 	return c
 }
 
-// wake asks for a tick at a time since the beginning.
+// wake schedules a tick at the given time since the start.
 func (c *clocked) wake(t *testing.T, at time.Duration) {
 	t.Helper()
 	c.want(t, wake{c.began.Add(at)}, "ok")
 }
 
-// wantTicks lets time pass until a time since the beginning, and then wants these ticks to have been.
+// wantTicks advances the clock to until, and then checks that exactly these ticks have run.
 func (c *clocked) wantTicks(t *testing.T, until time.Duration, want ...time.Duration) {
 	t.Helper()
 	time.Sleep(time.Until(c.began.Add(until)))
@@ -114,7 +114,7 @@ func TestTickOutrun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClocked(t)
 		c.wake(t, 10*time.Second)
-		l := c.life(0)
+		l := c.lookup(0)
 		l.mu.Lock()
 		time.Sleep(10 * time.Second) // the timer has fired, and its goroutine waits for the lock
 		l.mu.shard.(*kv).due = c.began.Add(time.Minute)
@@ -132,9 +132,9 @@ func TestFailingTickIsNotHurried(t *testing.T) {
 		c.wake(t, time.Second)
 		c.wantTicks(t, time.Second, time.Second)
 		c.want(t, get{"ticked"}, "") // nor where somebody asks for something meanwhile
-		c.wantTicks(t, 2*time.Second+1, time.Second, time.Second+tickRetry, time.Second+2*tickRetry)
+		c.wantTicks(t, 2*time.Second+1, time.Second, time.Second+tickRetryDelay, time.Second+2*tickRetryDelay)
 		fault.Remove()
-		c.wantTicks(t, time.Hour, time.Second, time.Second+tickRetry, time.Second+2*tickRetry, time.Second+3*tickRetry)
+		c.wantTicks(t, time.Hour, time.Second, time.Second+tickRetryDelay, time.Second+2*tickRetryDelay, time.Second+3*tickRetryDelay)
 		c.wantLogged(t, "level=WARN", "could not be written")
 		if n := strings.Count(c.logged.String(), "could not be written"); n != 1 {
 			t.Errorf("told %d times", n)
@@ -172,7 +172,7 @@ func TestStopWaitsForTheTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClocked(t)
 		c.wake(t, time.Second)
-		l := c.life(0)
+		l := c.lookup(0)
 		l.mu.Lock()
 		time.Sleep(time.Second)
 		stopped := make(chan struct{})
