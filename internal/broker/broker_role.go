@@ -177,7 +177,9 @@ func (b *brokerRole) localController() decider {
 }
 
 // metadataDiskFull reports whether this node may have missed decisions because it could not store them.
-func (b *brokerRole) metadataDiskFull() bool { return b.colocated != nil && b.colocated.voter.Deaf() }
+func (b *brokerRole) metadataDiskFull() bool {
+	return b.colocated != nil && b.colocated.voter.MayBeStale()
+}
 
 // hasValidLease reports whether no other broker can lead yet what this one leads.
 func (b *brokerRole) hasValidLease() bool {

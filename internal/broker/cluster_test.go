@@ -270,8 +270,8 @@ func TestControllersThatHaveMoved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d.LeaderAt != c.Nodes[leader].ControllerAddr {
-			t.Errorf("node %d says that the leader is at %s, and it is at %s", i+1, d.LeaderAt, c.Nodes[leader].ControllerAddr)
+		if d.LeaderAddress != c.Nodes[leader].ControllerAddr {
+			t.Errorf("node %d says that the leader is at %s, and it is at %s", i+1, d.LeaderAddress, c.Nodes[leader].ControllerAddr)
 		}
 		for j, v := range d.Voters {
 			if v.Endpoint != c.Nodes[j].ControllerAddr {

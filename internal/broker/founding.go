@@ -22,7 +22,7 @@ func (c *controllerRole) prepareFounding() error {
 	if !c.foundsAlone() || c.store.MetadataErr() != nil {
 		return nil
 	}
-	if begun, err := quorum.HasBegun(c.deps.FS, c.cfg.MetadataLogDir); begun || err != nil {
+	if begun, err := quorum.HasState(c.deps.FS, c.cfg.MetadataLogDir); begun || err != nil {
 		return err
 	}
 	c.aboutToFound.Store(true)
@@ -67,7 +67,7 @@ func (c *controllerRole) Admit(nc net.Conn, listener string, hello []byte) (peer
 	if err != nil {
 		return peer.Identity{}, false, err
 	}
-	if waiting || from.Epoch >= 0 || quorum.AddressesVoter(nc) {
+	if waiting || from.Epoch >= 0 || quorum.ExpectsVoter(nc) {
 		c.fail(c.secondCluster(from, waiting))
 	}
 	return peer.Identity{}, true, nil

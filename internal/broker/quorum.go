@@ -31,7 +31,7 @@ type following interface {
 // checkMetadata refuses to start on a damaged metadata log, or on none where the node has one
 // elsewhere, while no file of a partition has been touched.
 func (c *controllerRole) checkMetadata(directory ids.DirectoryID) error {
-	if dir, err := quorum.Misplaced(c.deps.FS, c.cfg.MetadataLogDir, c.cfg.NamedLogDirs); err != nil {
+	if dir, err := quorum.FindMisplacedLog(c.deps.FS, c.cfg.MetadataLogDir, c.cfg.NamedLogDirs); err != nil {
 		return err
 	} else if dir != "" {
 		return fmt.Errorf("this node has a metadata log in %s and none in metadata.log.dir, which is %s (by default the first of log.dirs): set metadata.log.dir=%s, "+
@@ -121,8 +121,8 @@ func (b *Broker) openQuorum() error {
 	b.quorum = quorum.NewObserver(quorum.ObserverConfig{
 		Self:             quorum.Identity{Node: b.cfg.NodeID, Directory: b.store.MetadataDirectory()},
 		Controllers:      b.nodes.book.contacts,
-		Ask:              b.guardFetches(b.nodes.metadata.Request),
-		AskNow:           b.nodes.reads.Request,
+		Fetch:            b.guardFetches(b.nodes.metadata.Request),
+		FetchEnd:         b.nodes.reads.Request,
 		LeaderFound:      b.nodes.book.leaderFound,
 		AddressesChanged: b.nodes.book.learn,
 		Logger:           b.deps.Logger,

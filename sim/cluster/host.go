@@ -202,7 +202,7 @@ func (h *host) wait() {
 	if h.world.rng.IntN(10) > 0 {
 		return
 	}
-	if err := h.member.GiveWay(); err != nil {
+	if err := h.member.StepDown(); err != nil {
 		h.died(err)
 	}
 }
@@ -214,7 +214,7 @@ func (h *host) vouch() {
 		return
 	}
 	h.vouched = w.now
-	for _, m := range h.member.Presence() {
+	for _, m := range h.member.KeepAlives() {
 		w.deliver(m)
 	}
 }

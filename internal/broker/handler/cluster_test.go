@@ -54,7 +54,7 @@ func TestDescribeQuorum(t *testing.T) {
 	caughtUp := heard.Add(-time.Millisecond)
 	b.quorum.Status = quorum.Status{Leader: testNode, Epoch: 3, HighWatermark: 17, LogEnd: 19}
 	self := quorum.Peer{Identity: quorum.Identity{Node: testNode, Directory: testVoterDirectory}}
-	b.quorum.Voters = []quorum.Replica{{Peer: self, LogEnd: 19, Heard: heard, CaughtUp: caughtUp}}
+	b.quorum.Voters = []quorum.Replica{{Peer: self, LogEnd: 19, LastContact: heard, CaughtUp: caughtUp}}
 	c := b.dial()
 	defer c.close()
 	for version := int16(0); version <= 2; version++ {
@@ -96,7 +96,7 @@ func TestDescribeQuorumNamesWhoIsAwayFirst(t *testing.T) {
 		b.quorum.Status = quorum.Status{Leader: testNode, HighWatermark: 19, LogEnd: 19}
 		for i, away := range []time.Duration{0, 60 * time.Millisecond, 10 * time.Second, 20 * time.Millisecond, time.Minute} {
 			self := quorum.Peer{Identity: quorum.Identity{Node: testNode + ids.NodeID(i)}}
-			b.quorum.Voters = append(b.quorum.Voters, quorum.Replica{Peer: self, LogEnd: 19, Heard: now.Add(-away), CaughtUp: now.Add(-away)})
+			b.quorum.Voters = append(b.quorum.Voters, quorum.Replica{Peer: self, LogEnd: 19, LastContact: now.Add(-away), CaughtUp: now.Add(-away)})
 		}
 		c := b.dial()
 		defer c.close()

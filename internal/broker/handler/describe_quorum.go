@@ -118,8 +118,8 @@ func replicaStates(members []quorum.Replica) (out []replicaState) {
 		state := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
 		state.ReplicaID, state.ReplicaDirectoryID, state.LogEndOffset = int32(m.Node), m.Directory, int64(m.LogEnd)
 		state.LastFetchTimestamp, state.LastCaughtUpTimestamp = -1, -1
-		if !m.Heard.IsZero() {
-			state.LastFetchTimestamp = m.Heard.UnixMilli()
+		if !m.LastContact.IsZero() {
+			state.LastFetchTimestamp = m.LastContact.UnixMilli()
 		}
 		if !m.CaughtUp.IsZero() {
 			state.LastCaughtUpTimestamp = m.CaughtUp.UnixMilli()

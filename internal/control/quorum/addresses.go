@@ -8,17 +8,17 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Addresses is what a node has learned about where controllers are reached, as HOST:PORT. The maps
-// are replaced, never changed.
+// Addresses holds the HOST:PORT of each controller, as far as this node knows. The maps are
+// replaced, never modified.
 type Addresses struct {
 	// Voters has the committed address of each voter.
 	Voters map[ids.NodeID]string
-	// Reported has the address that each controller last gave for itself. It is all there is of a
-	// node that is joining, has just moved, or was added by an entry that is not applied here yet.
+	// Reported has the address that each controller last reported for itself. It is the only source
+	// for a node that is joining, has just moved, or was added by an entry not yet applied here.
 	Reported map[ids.NodeID]string
 }
 
-// reportedMax bounds Addresses.Reported. A node that is forgotten reports its address again.
+// reportedMax bounds Addresses.Reported. A node whose entry is dropped reports its address again.
 const reportedMax = 1000
 
 // addresses returns the address of each voter. While a node's directory is being replaced, that of
@@ -40,7 +40,7 @@ func (m *Member) publishAddresses() {
 	m.cfg.AddressesChanged(m.addresses)
 }
 
-func (m *Member) noteAddress(r *Report) {
+func (m *Member) recordAddress(r *Report) {
 	if r.Endpoint == "" || m.addresses.Reported[r.Node] == r.Endpoint {
 		return
 	}
@@ -53,40 +53,42 @@ func (m *Member) noteAddress(r *Report) {
 	m.cfg.AddressesChanged(m.addresses)
 }
 
-// endpointOf returns where another controller is reached, or "" if that is not known. A configured
-// address can only be newer than a committed one that is not kept up to date, or is still the founder's.
+// endpointOf returns the address of another controller, or "" if it is unknown. The committed
+// address takes precedence over the configured one, unless it may be out of date: that is, if the
+// feature level does not allow updating it, or it is still the address from the bootstrap.
 func (m *Member) endpointOf(node ids.NodeID) string {
-	committed, configured := m.addresses.Voters[node], m.cfg.Endpoints[node]
-	original := slices.ContainsFunc(m.standing.with, func(p Peer) bool { return p.Node == node && p.Endpoint == committed })
+	committed := m.addresses.Voters[node]
+	configured := m.cfg.Endpoints[node]
+	original := slices.ContainsFunc(m.record.firstSeen, func(p Peer) bool { return p.Node == node && p.Endpoint == committed })
 	if m.dynamic() && !original {
 		return cmp.Or(committed, configured, m.addresses.Reported[node])
 	}
 	return cmp.Or(configured, committed, m.addresses.Reported[node])
 }
 
-// hasMoved reports whether this voter's committed address is out of date and may be updated.
-func (m *Member) hasMoved() bool {
+// addressChanged reports whether this voter's committed address is out of date and may be updated.
+func (m *Member) addressChanged() bool {
 	return m.members.founded() && m.members.Peers[m.core.id].Endpoint != m.cfg.Endpoint && m.dynamic()
 }
 
-// relocate has a leader commit the address that a voter reports, if it is a new one.
-func (m *Member) relocate(p Peer) error {
+// updateAddress proposes, on the leader, to commit the address that a voter reports if it is new.
+func (m *Member) updateAddress(p Peer) error {
 	id := m.members.voterOf(p.Node)
 	known := m.members.Peers[id]
-	if known.Identity != p.Identity || known.Endpoint == p.Endpoint || p.Endpoint == "" || m.changing() || !m.dynamic() {
+	if known.Identity != p.Identity || known.Endpoint == p.Endpoint || p.Endpoint == "" || m.changeInFlight() || !m.dynamic() {
 		return nil
 	}
 	m.cfg.Logger.Info("a metadata quorum voter has a new address", "node", p.Node, "address", p.Endpoint, "old_address", known.Endpoint)
-	return m.offer(m.core.ProposeChange(relocation(id, p)))
+	return m.ignoreNotLeader(m.core.ProposeChange(relocation(id, p)))
 }
 
-// greetSilentVoters tells the leader's address to the voters that do not respond. One that was down
-// while the leader was added, or moved, has no other way to learn it.
-func (m *Member) greetSilentVoters() {
-	m.asked = 0
+// probeSilentVoters sends the leader's address to the voters that do not respond. A voter that was
+// down while the leader was added or moved has no other way to learn it.
+func (m *Member) probeSilentVoters() {
+	m.ticksSinceProbe = 0
 	for _, id := range slices.Sorted(maps.Keys(m.members.Peers)) {
-		if id != m.core.id && m.members.votes(id) && m.ticks-max(m.lead.since, m.lead.heard[id].heard) >= electionTicks {
-			m.ask(m.members.nodeOf(id), 0)
+		if id != m.core.id && m.members.isVoter(id) && m.ticks-max(m.lead.since, m.lead.progress[id].lastContact) >= electionTicks {
+			m.probe(m.members.nodeOf(id), 0)
 		}
 	}
 }

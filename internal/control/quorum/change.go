@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// VotersMax leaves a quorum of five room to add voters before it removes others.
+	// VotersMax lets a quorum of five add two voters before it removes others.
 	VotersMax = 7
 
 	// confirmTicks is how long a change waits for the voters that it depends on to confirm that they
 	// are running and caught up.
 	confirmTicks = 4 * electionTicks
-	// candidateTicks is how long a leader lists a controller without a vote that no longer asks.
-	candidateTicks = uint64(observedFor / tickInterval)
+	// learnerTimeoutTicks is how long the leader lists a learner that has stopped fetching.
+	learnerTimeoutTicks = uint64(observerSessionTimeout / tickInterval)
 )
 
 // Change adds one voter to the quorum, or removes one.
@@ -27,7 +27,7 @@ type Change struct {
 	Remove bool
 }
 
-// ChangeError is why a Change was rejected. The voters are as they were.
+// ChangeError explains why a Change was rejected. The voters are unchanged.
 type ChangeError struct {
 	Code   *kerr.Error
 	Reason string
@@ -39,14 +39,14 @@ func (e *ChangeError) Error() string { return e.Reason }
 func (e *ChangeError) Unwrap() error { return e.Code }
 
 func rejectChange(code *kerr.Error, format string, args ...any) error {
-	return &ChangeError{code, fmt.Sprintf(format, args...)}
+	return &ChangeError{Code: code, Reason: fmt.Sprintf(format, args...)}
 }
 
 // pendingChange is a Change from BeginChange until ChangeDone has reported its outcome.
 type pendingChange struct {
 	Change
 	term  uint64
-	began uint64 // tick
+	began uint64 // the tick at which the change began
 	stage changeStage
 	err   error // once finished
 }
@@ -54,66 +54,70 @@ type pendingChange struct {
 type changeStage int
 
 const (
-	confirming changeStage = iota // nothing is proposed until the resulting quorum has been heard from
-	admitting                     // a new voter waits for its raft id
-	committing                    // raft enters the joint configuration, and leaves it by itself
+	confirming changeStage = iota // waiting to hear from the resulting quorum
+	admitting                     // a new voter waits for its Raft id
+	committing                    // Raft enters and leaves the joint configuration
 	// A leader that has removed itself waits for its successor. Until then it may be the only node
-	// that knows the removal to be committed, so nobody must be told that its disk can go.
+	// that knows that the removal is committed, so the operator must not be told that its disk can
+	// be discarded.
 	handingOver
 	finished
 )
 
-// candidate is what a leader knows of a controller that follows the log without a vote.
-type candidate struct {
+// learner is the leader's view of a controller that follows the log without a vote.
+type learner struct {
 	endpoint string
-	next     uint64 // the entry that it asked for
-	trail[uint64]
+	next     uint64 // the index that it last requested
+	replicaProgress[uint64]
 }
 
-func (m *Member) noteCandidate(ask *Ask) {
-	who := ask.Report.Identity
-	if _, known := m.lead.candidates[who]; !known {
+func (m *Member) recordLearner(req *Probe) {
+	who := req.Report.Identity
+	if _, known := m.lead.learners[who]; !known {
 		// A node has one directory at a time, which also bounds the map by the number of nodes.
-		maps.DeleteFunc(m.lead.candidates, func(old Identity, _ candidate) bool { return old.Node == who.Node })
+		maps.DeleteFunc(m.lead.learners, func(old Identity, _ learner) bool { return old.Node == who.Node })
 	}
-	if m.lead.candidates == nil {
-		m.lead.candidates = make(map[Identity]candidate)
+	if m.lead.learners == nil {
+		m.lead.learners = make(map[Identity]learner)
 	}
-	c := m.lead.candidates[who]
-	c.endpoint, c.next = ask.Report.Endpoint, ask.Next
-	c.hear(ask.Next-1, m.hard.Commit, m.ticks)
-	m.lead.candidates[who] = c
+	c := m.lead.learners[who]
+	c.endpoint = req.Report.Endpoint
+	c.next = req.Next
+	c.update(req.Next-1, m.hard.Commit, m.ticks)
+	m.lead.learners[who] = c
 }
 
-// prepareToGrow has a leader that has always been the only voter write what a quorum of several
-// needs: quorum-member, and then the founding entry. Until then its files stay readable by releases
-// that cannot grow.
+// prepareToGrow makes a sole voter write what a quorum of several needs: first quorum-member, then
+// the founding entry. Until then its files remain readable by releases that cannot add voters.
 func (m *Member) prepareToGrow() error {
 	if !m.dynamic() || m.cfg.NodeID > founderIDMax || m.effects != nil {
 		return nil
 	}
-	s := standing{Identity: m.cfg.self(), role: voter, id: m.core.id, with: []Peer{{m.cfg.self(), m.cfg.Endpoint}}}
-	err := writeStanding(m.cfg.FS, m.dir, s)
+	s := memberRecord{Identity: m.cfg.self(), role: roleVoter, id: m.core.id, firstSeen: []Peer{{Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint}}}
+	err := writeMemberRecord(m.cfg.FS, m.dir, s)
 	if err == nil {
 		err = m.markJoined()
 	}
-	if isFull(err) {
-		return nil // the next question tries again
+	if isExhausted(err) {
+		return nil // the next probe retries
 	}
 	if err != nil {
 		return err
 	}
-	m.standing, m.log.grouped = s, true
-	return m.noteLeading(m.leading)
+	m.record = s
+	m.log.grouped = true
+	return m.setLeading(m.leadingTerm)
 }
 
-// changing reports whether raft would discard a change of its configuration that is proposed now.
-func (m *Member) changing() bool { return m.effects != nil || m.core.changing || m.members.joint() }
+// changeInFlight reports whether Raft would discard a configuration change that is proposed now.
+func (m *Member) changeInFlight() bool {
+	return m.effects != nil || m.core.changing || m.members.joint()
+}
 
 // BeginChange starts to add or remove a voter; ChangeDone reports the outcome. The error is
 // ErrNotLeader or a *ChangeError.
 func (m *Member) BeginChange(c Change) error {
-	if m.leading == 0 {
+	if m.leadingTerm == 0 {
 		return ErrNotLeader
 	}
 	if m.change != nil || m.members.joint() {
@@ -122,12 +126,13 @@ func (m *Member) BeginChange(c Change) error {
 	if err := m.validateChange(c); err != nil {
 		return err
 	}
-	m.change = &pendingChange{Change: c, term: m.leading, began: m.ticks}
+	m.change = &pendingChange{Change: c, term: m.leadingTerm, began: m.ticks}
 	return nil
 }
 
 func (m *Member) validateChange(c Change) error {
-	node, voters := c.Voter.Node, m.members.voters()
+	node := c.Voter.Node
+	voters := m.members.voters()
 	id := m.members.voterOf(node)
 	directory := m.peers()[id].Directory
 	switch {
@@ -137,7 +142,7 @@ func (m *Member) validateChange(c Change) error {
 		return rejectChange(kerr.DuplicateVoter, "node %d is already a voter, with directory %s", node, directory)
 	case !c.Remove && len(voters) >= VotersMax:
 		return rejectChange(kerr.InvalidRequest, "the quorum already has %d voters, which is the limit; remove one first", VotersMax)
-	case !c.Remove && m.standing.role == sole && m.cfg.NodeID > founderIDMax:
+	case !c.Remove && m.record.role == roleSole && m.cfg.NodeID > founderIDMax:
 		return rejectChange(kerr.InvalidRequest, "a quorum cannot grow from node %d: the first voter's node.id must be at most %d", m.cfg.NodeID, founderIDMax)
 	case c.Remove && id == 0:
 		return rejectChange(kerr.VoterNotFound, "node %d is not a voter; the voters are %v", node, voters)
@@ -149,8 +154,8 @@ func (m *Member) validateChange(c Change) error {
 	return nil
 }
 
-// ChangeDone reports, once, that the change of BeginChange has ended. After ErrNotLeader it may
-// still be completed by the next leader.
+// ChangeDone reports, once, that the change started by BeginChange has ended. After ErrNotLeader,
+// the next leader may still complete the change.
 func (m *Member) ChangeDone() (done bool, err error) {
 	c := m.change
 	if c == nil || c.stage != finished {
@@ -160,31 +165,35 @@ func (m *Member) ChangeDone() (done bool, err error) {
 	return true, c.err
 }
 
-// advanceChange takes the next step of a pending change, or has a leader commit its own new address.
+// advanceChange takes the next step of a pending change. If there is none, a leader whose own
+// address has changed proposes the new one.
 func (m *Member) advanceChange() error {
 	switch c := m.change; {
-	case c == nil && m.leading != 0 && m.hasMoved():
-		return m.relocate(Peer{m.cfg.self(), m.cfg.Endpoint})
+	case c == nil && m.leadingTerm != 0 && m.addressChanged():
+		return m.updateAddress(Peer{Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint})
 	case c == nil || c.stage == finished:
 	case c.stage == committing && m.isApplied(c.Change):
 		m.cfg.Logger.Info("the voters of the metadata quorum have changed", "voters", m.members.voters())
-		if c.stage = finished; c.Voter.Node == m.cfg.NodeID {
+		c.stage = finished
+		if c.Voter.Node == m.cfg.NodeID {
 			c.stage = handingOver
 		}
 	case c.stage == handingOver:
-		if m.leading != c.term && m.leader() != ids.NoNode {
+		if m.leadingTerm != c.term && m.leader() != ids.NoNode {
 			c.stage = finished
 		}
-	case m.leading != c.term:
-		c.stage, c.err = finished, ErrNotLeader
+	case m.leadingTerm != c.term:
+		c.stage = finished
+		c.err = ErrNotLeader
 	case c.stage == confirming:
 		return m.confirmChange(c)
-	case c.stage == admitting && !m.changing():
+	case c.stage == admitting && !m.changeInFlight():
 		if id := m.members.admitted(c.Voter); id != 0 {
 			c.stage = committing
-			// It asks for entries until it has applied the change, and must not pass for a silent voter's successor.
-			m.lead.heard[id] = m.lead.candidates[c.Voter].trail
-			return m.offer(m.core.ProposeChange(addition(id, m.members.Peers[id])))
+			// The new voter keeps fetching as a learner until it has applied the change. Carry over
+			// its progress, so that it is not mistaken for the replacement of an unreachable voter.
+			m.lead.progress[id] = m.lead.learners[c.Voter].replicaProgress
+			return m.ignoreNotLeader(m.core.ProposeChange(addition(id, m.members.Peers[id])))
 		}
 	}
 	return nil
@@ -202,28 +211,29 @@ func (m *Member) confirmChange(c *pendingChange) error {
 	}
 	switch {
 	case err != nil && m.ticks-c.began >= confirmTicks:
-		c.stage, c.err = finished, err
-	case err != nil || m.changing() || !m.members.founded():
+		c.stage = finished
+		c.err = err
+	case err != nil || m.changeInFlight() || !m.members.founded():
 	case c.Remove:
 		c.stage = committing
-		return m.offer(m.core.ProposeChange(removal(m.members.voterOf(c.Voter.Node))))
+		return m.ignoreNotLeader(m.core.ProposeChange(removal(m.members.voterOf(c.Voter.Node))))
 	default:
 		c.stage = admitting
 		if m.members.admitted(c.Voter) == 0 {
-			return m.admit(Peer{c.Voter, m.lead.candidates[c.Voter].endpoint})
+			return m.admit(Peer{Identity: c.Voter, Endpoint: m.lead.learners[c.Voter].endpoint})
 		}
 	}
 	return nil
 }
 
-// checkResultingQuorum requires a new voter, and a majority of the resulting voters, to have been
-// caught up at some time after the change began. Earlier contact does not count: a voter that died a
-// moment before would pass for running.
+// checkResultingQuorum requires the new voter, and a majority of the resulting voters, to have been
+// caught up at some time after the change began. Earlier contact does not count, because a voter
+// that died just before would appear to be running.
 func (m *Member) checkResultingQuorum(c *pendingChange) error {
 	size := 0
 	if !c.Remove {
-		switch joiner, known := m.lead.candidates[c.Voter]; {
-		case !known || joiner.heard <= c.began:
+		switch joiner, known := m.lead.learners[c.Voter]; {
+		case !known || joiner.lastContact <= c.began:
 			return rejectChange(kerr.RequestTimedOut, "no controller with node.id %d and directory %s is following the metadata log; "+
 				"start it with the controller role and --join, then try again", c.Voter.Node, c.Voter.Directory)
 		case joiner.caughtUp <= c.began:
@@ -237,7 +247,8 @@ func (m *Member) checkResultingQuorum(c *pendingChange) error {
 		if node == c.Voter.Node {
 			continue
 		}
-		if size++; id != m.core.id && m.lead.heard[id].caughtUp <= c.began {
+		size++
+		if id != m.core.id && m.lead.progress[id].caughtUp <= c.began {
 			absent = append(absent, node)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// growing is a quorum that node 0 founds alone, and that the nodes 1 to 4 may join.
+// growing is a quorum that node 0 bootstraps alone, and that nodes 1 to 4 may join.
 type growing struct {
 	t        *testing.T
 	exchange exchange
@@ -60,7 +60,7 @@ func newGrowing(t *testing.T, running int) *growing {
 	return g
 }
 
-// grown returns a quorum of the first nodes.
+// grown returns a quorum with the given number of voters.
 func grown(t *testing.T, voters int) *growing {
 	g := newGrowing(t, voters)
 	g.decide(1)
@@ -237,7 +237,7 @@ func TestChangesAreRejected(t *testing.T) {
 			g.stop(3)
 		}, adding(3), kerr.RequestTimedOut, "is following"},
 		"a joiner that lags": {func(g *growing) {
-			g.drop.Store(new(func(m Message) bool { return m.To == 3 && m.Answer != nil }))
+			g.drop.Store(new(func(m Message) bool { return m.To == 3 && m.ProbeResponse != nil }))
 			g.start(3)
 		}, adding(3), kerr.RequestTimedOut, "has not caught up"},
 	} {
@@ -424,7 +424,7 @@ func TestRecoverIsAtomic(t *testing.T) {
 			if err != nil {
 				t.Fatalf("cut %d: %v", i, err)
 			}
-			if _, err := m.workOff(); err != nil || len(machine.state()) != g.decided || !m.members.votes(m.RaftID()) {
+			if _, err := m.drain(); err != nil || len(machine.state()) != g.decided || !m.members.isVoter(m.RaftID()) {
 				t.Fatalf("cut %d: %q, raft id %d, %v", i, machine.state(), m.RaftID(), err)
 			}
 			outcomes[fmt.Sprint(m.members.voters())] = true

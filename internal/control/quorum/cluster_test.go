@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// exchange is a transport in memory: what does not fit into a buffer is lost.
+// exchange is an in-memory transport that drops messages if a buffer is full.
 type exchange map[ids.NodeID]chan Message
 
 type end struct {
@@ -33,7 +33,7 @@ func (e end) Send(m Message) {
 
 func (e end) Received() <-chan Message { return e.all[e.node] }
 
-// trio is three nodes over an exchange.
+// trio is a quorum of three nodes over an exchange.
 type trio struct {
 	t        *testing.T
 	exchange exchange
@@ -90,7 +90,7 @@ func (tr *trio) stop() {
 	}
 }
 
-// leader waits until a node of the quorum leads that is none of the given ones.
+// leader waits until a node other than the given ones is the leader.
 func (tr *trio) leader(but ...int) (int, ids.LeaderEpoch) {
 	tr.t.Helper()
 	for range 1000 { // of virtual time
@@ -108,7 +108,8 @@ func (tr *trio) leader(but ...int) (int, ids.LeaderEpoch) {
 	return 0, 0
 }
 
-// decide has the leader decide some changes, and waits until the given nodes have applied them.
+// decide commits some changes through the leader, and waits until the given nodes have applied
+// them.
 func (tr *trio) decide(first, count int, on ...int) {
 	tr.t.Helper()
 	for i := first; i < first+count; i++ {
@@ -209,11 +210,11 @@ func TestAFullDiskLosesItsLeader(t *testing.T) {
 					}
 				} else {
 					next, now := tr.leader(first)
-					want = Status{Leader: ids.NodeID(next), LeaderAt: fmt.Sprintf("host%d:9093", next), Epoch: now}
+					want = Status{Leader: ids.NodeID(next), LeaderAddress: fmt.Sprintf("host%d:9093", next), Epoch: now}
 					tr.decide(1, 1, others...)
 				}
 				time.Sleep(5 * time.Second)
-				if s := n.Status(); s.Leader != want.Leader || s.LeaderAt != want.LeaderAt || s.Epoch != want.Epoch {
+				if s := n.Status(); s.Leader != want.Leader || s.LeaderAddress != want.LeaderAddress || s.Epoch != want.Epoch {
 					t.Fatalf("without room it says %+v, and it is %+v", s, want)
 				}
 				if err := n.Propose(epoch, []byte("x")); !errors.Is(err, ErrNotLeader) {
@@ -258,7 +259,7 @@ func TestAnEmptiedVoterIsReplaced(t *testing.T) {
 		tr.decide(6, 3, lost, left[1])
 		tr.nodes[lost].Stop()
 		m := tr.nodes[lost].member
-		if id := m.RaftID(); id <= admittedIDs || m.members.Peers[id].Directory != tr.ids[lost] || m.members.votes(RaftID(ids.NodeID(lost))) {
+		if id := m.RaftID(); id <= admittedIDBase || m.members.Peers[id].Directory != tr.ids[lost] || m.members.isVoter(RaftID(ids.NodeID(lost))) {
 			t.Errorf("raft id %d, members %v", id, m.members)
 		}
 		if p := m.members.Peers[m.RaftID()]; p.Endpoint != fmt.Sprintf("host%d:9093", lost) {

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// An election takes 40 ticks, so that few members draw the same timeout (libraries with
-	// fewer show split votes). A node without a transport is never ticked.
+	// The election timeout is 40 ticks, so that members rarely draw the same randomized timeout;
+	// fewer ticks cause split votes. A node without a transport is never ticked.
 	electionTicks  = 40
 	heartbeatTicks = 4
 
@@ -27,89 +27,105 @@ const (
 	inflightBytes    = 16 << 20 // sent to one member and not acknowledged
 )
 
-// Core is the pure part: the library's state machine with its entries in memory. Nothing in it
-// reads a clock or a disk. Not safe for concurrent use.
+// Core is the Raft state machine of one voter: the library's RawNode, with its log in memory. It
+// reads no clock and does no I/O. Proposals, messages and ticks go in. Effects comes out, and
+// describes what must be persisted, sent and applied.
 //
-// The library's entries live in memory from the newest snapshot on; Compact lets go of them.
+// The caller loops over Effects and Done, which correspond to the library's Ready and Advance. At
+// most one Effects is outstanding. Core adds one rule to Raft: a member counts as the leader only
+// once the no-op that opens its term is applied, so that it never acts on a state that lacks
+// entries of earlier terms.
+//
+// Core holds every entry since the latest snapshot, until Compact releases them. It is owned by a
+// Member, and is not safe for concurrent use.
 type Core struct {
 	raw     *raft.RawNode
 	storage *raft.MemoryStorage
 	log     raftLogger
 
 	id      uint64
-	leader  uint64 // raft id of who leads as far as this member knows, 0 for none
-	term    uint64 // that it leads in
-	applied uint64 // of the entries that Effects has handed out
+	leader  uint64 // the Raft id of the known leader, or 0
+	term    uint64 // the current term
+	applied uint64 // the last committed index that Effects has returned
 
-	// leading is the term that this member leads, once the no-op that opened the term has
-	// been handed out; 0 otherwise. Before, entries of earlier terms may still be on their way.
-	leading uint64
-	elected uint64 // the term that this member has won, 0 while it does not lead
+	// leadingTerm is the term that this member leads, once Effects has returned that term's no-op
+	// as committed, and 0 otherwise. Before that, entries of earlier terms may still be unapplied.
+	leadingTerm uint64
+	electedTerm uint64 // the term that this member has won, or 0 if it is not the leader
 
 	changing bool // this leader has proposed a change of voters that is not applied yet
 
 	snapshots []sentSnapshot
-	ready     *raft.Ready // handed out as Effects and not acknowledged by Done
+	ready     *raft.Ready // returned as Effects and not yet acknowledged by Done
 }
 
-// sentSnapshot is a snapshot on its way to a member. If it gets lost nothing says so: after an
-// election's time the member is asked where it is.
+// sentSnapshot is a snapshot in transit to a member. The transport does not report losses, so the
+// snapshot counts as finished after an election timeout, and Raft then probes the member's
+// position.
 type sentSnapshot struct {
 	to    uint64
-	ticks int // left
+	ticks int // remaining
 }
 
-// Stored is what a member finds on its disk.
+// Stored is the state that a member reads from its disk.
 type Stored struct {
-	ID       uint64 // the raft id that the directory votes under
+	ID       uint64 // the Raft id under which the directory votes
 	State    State
-	Snapshot Position          // of the newest snapshot; zero without one
-	Entries  []*raftpb.Entry   // those that follow the snapshot
-	Applied  uint64            // what the state machine has: up to the snapshot, or further
-	Conf     *raftpb.ConfState // who votes, as of Applied
+	Snapshot Position          // of the latest snapshot; zero if there is none
+	Entries  []*raftpb.Entry   // the entries after the snapshot
+	Applied  uint64            // the last applied index, at least that of the snapshot
+	Conf     *raftpb.ConfState // the voters as of Applied
 }
 
-// State is what a member may never forget.
+// State is Raft's hard state, which must survive a crash.
 type State struct {
 	Term   uint64
-	Vote   uint64 // raft id that got this member's vote in Term, 0 for none
+	Vote   uint64 // the Raft id that this member voted for in Term, or 0
 	Commit uint64
 }
 
-// Position is the place of an entry.
+// Position identifies a log entry.
 type Position struct {
 	Index, Term uint64
 }
 
-// Committed is an entry that the quorum has agreed on.
+// Committed is a committed log entry.
 type Committed struct {
 	Position
 	Kind byte
 	Data []byte // without the kind
 }
 
-// Effects is what has to happen next, in the order of its fields. Done acknowledges it.
+// Effects is the work that a Core needs done; Member.execute has the order. Done acknowledges it.
 type Effects struct {
-	Entries  []*raftpb.Entry   // to be made durable; entries of the log at the first one's index and beyond go
-	State    *State            // to be made durable after them; nil: as it was
-	Restore  *raftpb.Snapshot  // takes the place of the log and of what was applied; durable before State
-	Messages []*raftpb.Message // to be sent after that, but for those of atOnce; the snapshot of a MsgSnap without its data
-	Apply    []Committed       // to be applied after that
-	Leading  uint64            // the term that this member leads once Apply is applied, 0: none
-	Reads    []Read            // may be answered once Index is applied
+	// Entries must be made durable first. They replace any entries at or above the first index.
+	Entries []*raftpb.Entry
+	// State must be made durable after Entries. It is nil if it has not changed.
+	State *State
+	// Restore replaces the log and the applied state. It must be durable before State.
+	Restore *raftpb.Snapshot
+	// Messages must be sent after the writes above, except for earlyMessages. A MsgSnap does not
+	// contain the snapshot's data yet.
+	Messages []*raftpb.Message
+	// Apply holds the committed entries to apply after that.
+	Apply []Committed
+	// Leading is the term that this member leads once Apply is applied, or 0.
+	Leading uint64
+	// Reads may each be served once their Index is applied.
+	Reads []Read
 }
 
-// Read says from which entry on a read sees everything that was answered before it was asked for.
+// Read is the result of a read index request: the read is linearizable once Index is applied.
 type Read struct {
-	Number uint64 // as ReadIndex was told
+	Number uint64 // the number passed to ReadIndex
 	Index  uint64
-	For    ids.NodeID // the node without a vote that asked, or NoNode for this member's own read
+	For    ids.NodeID // the learner that requested it, or NoNode for this member
 }
 
-// NewCore starts a member from what its disk holds. nodeOf maps a raft id to its node.id, for
+// NewCore starts Raft from the stored state. nodeOf maps a Raft id to its node.id, for log
 // messages.
 func NewCore(stored Stored, logger *slog.Logger, nodeOf func(uint64) ids.NodeID) (*Core, error) {
-	c := &Core{id: stored.ID, storage: raft.NewMemoryStorage(), applied: stored.Applied, log: raftLogger{logger, nodeOf}}
+	c := &Core{id: stored.ID, storage: raft.NewMemoryStorage(), applied: stored.Applied, log: raftLogger{logger: logger, nodeOf: nodeOf}}
 	err := c.storage.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
 		ConfState: stored.Conf, Index: &stored.Snapshot.Index, Term: &stored.Snapshot.Term,
 	}})
@@ -124,12 +140,20 @@ func NewCore(stored Stored, logger *slog.Logger, nodeOf func(uint64) ids.NodeID)
 		return nil, fmt.Errorf("starting raft from its state: %w", err)
 	}
 	c.raw, err = raft.NewRawNode(&raft.Config{
-		ID: c.id, ElectionTick: electionTicks, HeartbeatTick: heartbeatTicks,
-		Storage: c.storage, Applied: stored.Applied,
-		MaxSizePerMsg: messageBytesMax, MaxCommittedSizePerReady: applyBytesMax,
-		MaxInflightMsgs: inflightMessages, MaxInflightBytes: inflightBytes,
-		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
-		Logger: c.log,
+		ID:                        c.id,
+		ElectionTick:              electionTicks,
+		HeartbeatTick:             heartbeatTicks,
+		Storage:                   c.storage,
+		Applied:                   stored.Applied,
+		MaxSizePerMsg:             messageBytesMax,
+		MaxCommittedSizePerReady:  applyBytesMax,
+		MaxInflightMsgs:           inflightMessages,
+		MaxInflightBytes:          inflightBytes,
+		CheckQuorum:               true,
+		PreVote:                   true,
+		DisableProposalForwarding: true,
+		StepDownOnRemoval:         true,
+		Logger:                    c.log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("starting raft: %w", err)
@@ -137,7 +161,7 @@ func NewCore(stored Stored, logger *slog.Logger, nodeOf func(uint64) ids.NodeID)
 	return c, nil
 }
 
-// Campaign stands for election at once.
+// Campaign starts an election immediately.
 func (c *Core) Campaign() error {
 	if err := c.raw.Campaign(); err != nil {
 		return fmt.Errorf("campaigning: %w", err)
@@ -145,12 +169,13 @@ func (c *Core) Campaign() error {
 	return nil
 }
 
-// Tick says that a fortieth of an election's time has passed.
+// Tick advances Raft's clock by one tick, a fortieth of the election timeout.
 func (c *Core) Tick() {
 	c.raw.Tick()
 	kept := c.snapshots[:0]
 	for _, s := range c.snapshots {
-		if s.ticks--; s.ticks > 0 {
+		s.ticks--
+		if s.ticks > 0 {
 			kept = append(kept, s)
 		} else {
 			c.raw.ReportSnapshot(s.to, raft.SnapshotFinish)
@@ -159,17 +184,17 @@ func (c *Core) Tick() {
 	c.snapshots = kept
 }
 
-// Step takes a message of another member. An error says that the two cannot be members of one
-// quorum with whole logs, and this one must stop.
+// Step processes a message from another member. An error means that the two logs contradict each
+// other, so one of them has lost data, and this member must stop.
 func (c *Core) Step(m *raftpb.Message) (err error) {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp, raftpb.MsgSnap,
 		raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp, raftpb.MsgTimeoutNow, raftpb.MsgReadIndex, raftpb.MsgReadIndexResp:
 	default:
-		return nil // nothing that a member says to another
+		return nil // not a message that members exchange
 	}
 	if n := len(m.GetContext()); m.GetType() == raftpb.MsgHeartbeatResp && n != 0 && n != 8 {
-		return nil // raft would read a number beyond its end
+		return nil // Raft would read past the end of the context
 	}
 	defer func() {
 		switch broken := recover().(type) {
@@ -180,62 +205,64 @@ func (c *Core) Step(m *raftpb.Message) (err error) {
 			panic(broken)
 		}
 	}()
-	// What is left are messages that came too late: for a read that is over, of a member that has gone.
+	// The remaining errors come from late messages, for a finished read or from a removed member.
 	_ = c.raw.Step(m)
 	return nil
 }
 
-// Propose offers an entry, which Effects hands out when it is committed. The data stays with the core.
-func (c *Core) Propose(data []byte) error { return refused(c.raw.Propose(data)) }
+// Propose proposes an entry, which Effects returns once it is committed. The core retains data.
+func (c *Core) Propose(data []byte) error { return proposalError(c.raw.Propose(data)) }
 
-// ProposeChange offers a change of who votes.
+// ProposeChange proposes a change of voters.
 func (c *Core) ProposeChange(cc *raftpb.ConfChangeV2) error {
 	err := c.raw.ProposeConfChange(cc)
 	c.changing = c.changing || err == nil
-	return refused(err)
+	return proposalError(err)
 }
 
-func refused(err error) error {
+func proposalError(err error) error {
 	if errors.Is(err, raft.ErrProposalDropped) {
 		return ErrNotLeader
 	}
 	return err
 }
 
-// ReadIndex asks from which entry on a read is linearizable. Effects tells, or never does: messages
-// get lost, and leaders change.
+// ReadIndex requests the index at which a read is linearizable. The result arrives in Effects, or
+// never if messages are lost or the leader changes.
 func (c *Core) ReadIndex(number uint64) {
 	c.raw.ReadIndex(binary.BigEndian.AppendUint64(nil, number))
 }
 
-// ReadIndexFor is ReadIndex on behalf of a node that has no vote. Only a leader may call it.
+// ReadIndexFor is ReadIndex on behalf of a learner. Only the leader may call it.
 func (c *Core) ReadIndexFor(node ids.NodeID, number uint64) {
 	c.raw.ReadIndex(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, number), uint32(node)))
 }
 
-// readsOf decodes the contexts that ReadIndex and ReadIndexFor gave to raft, and drops any other.
+// readsOf decodes the contexts that ReadIndex and ReadIndexFor passed to Raft, and drops any
+// others.
 func readsOf(states []raft.ReadState) (reads []Read) {
 	for _, s := range states {
 		switch ctx := s.RequestCtx; len(ctx) {
 		case 8:
-			reads = append(reads, Read{binary.BigEndian.Uint64(ctx), s.Index, ids.NoNode})
+			reads = append(reads, Read{Number: binary.BigEndian.Uint64(ctx), Index: s.Index, For: ids.NoNode})
 		case 12:
-			reads = append(reads, Read{binary.BigEndian.Uint64(ctx), s.Index, ids.NodeID(binary.BigEndian.Uint32(ctx[8:]))})
+			reads = append(reads, Read{Number: binary.BigEndian.Uint64(ctx), Index: s.Index, For: ids.NodeID(binary.BigEndian.Uint32(ctx[8:]))})
 		}
 	}
 	return reads
 }
 
-// Effects returns what has to happen next; ok is false while there is nothing. Until Done only
-// what comes in from outside may be told to the core.
+// Effects returns the pending work; ok is false if there is none. Until Done is called, the core
+// accepts only inputs, such as messages, ticks and proposals.
 func (c *Core) Effects() (e Effects, ok bool) {
 	if !c.raw.HasReady() {
 		return Effects{}, false
 	}
 	rd := c.raw.Ready()
 	c.ready = &rd
-	c.noteRole()
-	e.Entries, e.Messages = rd.Entries, rd.Messages
+	c.updateRole()
+	e.Entries = rd.Entries
+	e.Messages = rd.Messages
 	if !raft.IsEmptyHardState(rd.HardState) {
 		e.State = &State{Term: rd.HardState.GetTerm(), Vote: rd.HardState.GetVote(), Commit: rd.HardState.GetCommit()}
 	}
@@ -247,34 +274,39 @@ func (c *Core) Effects() (e Effects, ok bool) {
 	for _, entry := range rd.CommittedEntries {
 		e.Apply = append(e.Apply, committedEntry(entry))
 		c.applied = entry.GetIndex()
-		if entry.GetTerm() == c.elected {
-			c.leading = c.elected // the first entry of the term is its no-op
+		if entry.GetTerm() == c.electedTerm {
+			c.leadingTerm = c.electedTerm // the first entry of the term is its no-op
 		}
 	}
 	e.Reads = readsOf(rd.ReadStates)
 	for _, m := range rd.Messages {
 		if m.GetType() == raftpb.MsgSnap {
-			c.snapshots = append(c.snapshots, sentSnapshot{m.GetTo(), electionTicks})
+			c.snapshots = append(c.snapshots, sentSnapshot{to: m.GetTo(), ticks: electionTicks})
 		}
 	}
-	e.Leading = c.leading
+	e.Leading = c.leadingTerm
 	return e, true
 }
 
-// noteRole looks at the term, too: between two Effects leadership may be lost and won again.
-func (c *Core) noteRole() {
+// updateRole refreshes the cached leader and term. It compares terms rather than roles, because
+// leadership may be lost and regained between two calls of Effects.
+func (c *Core) updateRole() {
 	s := c.raw.BasicStatus()
-	c.leader, c.term = s.Lead, s.HardState.GetTerm()
+	c.leader = s.Lead
+	c.term = s.HardState.GetTerm()
 	elected := uint64(0)
 	if s.RaftState == raft.StateLeader {
 		elected = s.HardState.GetTerm()
 	}
-	if elected != c.elected {
-		c.elected, c.leading, c.snapshots, c.changing = elected, 0, nil, false
+	if elected != c.electedTerm {
+		c.electedTerm = elected
+		c.leadingTerm = 0
+		c.snapshots = nil
+		c.changing = false
 	}
 }
 
-// Done says that the effects have happened.
+// Done acknowledges that the outstanding Effects have been executed.
 func (c *Core) Done() error {
 	rd := c.ready
 	c.ready = nil
@@ -307,10 +339,10 @@ func (c *Core) Done() error {
 	return nil
 }
 
-// Leader returns the raft id of who leads as far as this member knows, 0 for none.
+// Leader returns the Raft id of the known leader, or 0.
 func (c *Core) Leader() uint64 { return c.leader }
 
-// match returns the last entry that a member is known to have, 0 for none.
+// match returns the last index that a member is known to have, or 0.
 func (c *Core) match(id uint64) (last uint64) {
 	c.raw.WithProgress(func(of uint64, _ raft.ProgressType, p tracker.Progress) {
 		if of == id {
@@ -326,16 +358,16 @@ func (c *Core) has(p Position) bool {
 	return err == nil && term == p.Term
 }
 
-// Applied returns the position of the last entry that Effects has handed out.
+// Applied returns the position of the last committed entry that Effects has returned.
 func (c *Core) Applied() (Position, error) {
 	term, err := c.storage.Term(c.applied)
 	if err != nil {
 		return Position{}, fmt.Errorf("the term of entry %d: %w", c.applied, err)
 	}
-	return Position{c.applied, term}, nil
+	return Position{Index: c.applied, Term: term}, nil
 }
 
-// Compact lets go of the entries up to p, which a snapshot has in it.
+// Compact releases the entries up to p, which a snapshot now covers.
 func (c *Core) Compact(p Position, conf *raftpb.ConfState) error {
 	if _, err := c.storage.CreateSnapshot(p.Index, conf, nil); err != nil {
 		return fmt.Errorf("recording the snapshot at %d: %w", p.Index, err)
@@ -346,7 +378,7 @@ func (c *Core) Compact(p Position, conf *raftpb.ConfState) error {
 	return nil
 }
 
-// leaderEpoch is a term as a batch carries it.
+// leaderEpoch converts a Raft term to the leader epoch of a record batch.
 func leaderEpoch(term uint64) (ids.LeaderEpoch, error) {
 	if term > math.MaxInt32 {
 		return ids.NoLeaderEpoch, fmt.Errorf("term %d does not fit a leader epoch", term)

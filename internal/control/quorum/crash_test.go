@@ -11,15 +11,15 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// moment is a disk as a power cut leaves it, and what had been promised by then.
+// moment is a disk after a power loss, and what had been acknowledged by then.
 type moment struct {
 	before   string // the operation that the cut came before
 	disk     *vfs.Mem
 	promised int // changes that had been applied, so answered
 }
 
-// workload is what a node lives through in a crash test: lives one after another, in each of
-// which changes are made one by one and several at once, with snapshots between.
+// workload is what a node does in a crash test: it restarts several times, and in each run commits
+// changes singly and in batches, with snapshots in between.
 const (
 	workloadLives   = 2
 	workloadChanges = 14 // in each life
@@ -33,7 +33,7 @@ func crashConfig(fsys vfs.FS) Config {
 	return cfg
 }
 
-// runWorkload returns the disks that power cuts before each operation leave.
+// runWorkload returns the disks that a power loss before each operation would leave.
 func runWorkload(t *testing.T, fault *vfs.Fault, mem *vfs.Mem, what vfs.Unsynced, seed uint64) []moment {
 	var mu sync.Mutex
 	var moments []moment
@@ -78,7 +78,7 @@ func runWorkload(t *testing.T, fault *vfs.Fault, mem *vfs.Mem, what vfs.Unsynced
 	return moments
 }
 
-// survive opens a disk after a power cut and tells what is wrong with what it finds.
+// survive opens a disk after a power loss, and returns an error if its content is wrong.
 func survive(t *testing.T, mo moment) error {
 	for again := range 2 { // the second time after an orderly stop
 		m := newMachine()
@@ -147,8 +147,8 @@ func TestPowerCuts(t *testing.T) {
 	}
 }
 
-// ours tells whether a sync is the quorum's concern: those of its own files, and that of the
-// entries. What else the log syncs (indexes, names) is the log's to test.
+// ours reports whether the quorum is responsible for a sync: those of its own files and of the
+// entries. The log's tests cover its other syncs, of indexes and directories.
 func ours(s vfs.Site) bool {
 	dir, _, _ := strings.Cut(s.File, "/")
 	ofTheLog := dir == "log" || dir == "segment" || dir == "fileio"

@@ -18,7 +18,7 @@ import (
 
 const logDir = testDir + "/__cluster_metadata-0"
 
-// files returns what is in the metadata directory.
+// files returns the contents of the metadata directory.
 func files(t testing.TB, fsys vfs.FS) map[string]string {
 	t.Helper()
 	names, err := fsys.List(logDir)
@@ -44,7 +44,8 @@ func put(t testing.TB, fsys vfs.FS, name, content string) {
 	}
 }
 
-// lived returns a disk on which a node has made some changes, its snapshot's name and its last segment's.
+// lived returns a disk on which a node has committed some changes, and the names of its snapshot
+// and its last segment.
 func lived(t testing.TB, withSnapshot bool) (disk *vfs.Mem, image, segment string) {
 	t.Helper()
 	disk = newDisk(t)
@@ -188,7 +189,7 @@ func entryBytes(t testing.TB, index, term uint64, data string) []byte {
 	t.Helper()
 	var value []byte // of an opening
 	if data != "" {
-		value = withKind(kindDecision, []byte(data))
+		value = withKind(kindData, []byte(data))
 	}
 	b, err := appendEntry(nil, entryOf(index, term, raftpb.EntryNormal, value), 0, 0)
 	if err != nil {
@@ -197,7 +198,7 @@ func entryBytes(t testing.TB, index, term uint64, data string) []byte {
 	return b
 }
 
-// foreignBatch is one of two records.
+// foreignBatch returns a batch of two records, which is not a valid entry.
 func foreignBatch(at int64) record.Batch {
 	b := record.NewBuilder()
 	b.BaseOffset, b.LeaderEpoch = ids.Offset(at), 1

@@ -8,45 +8,53 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Description is the quorum as one of its members knows it. Only the leader knows how far the others are.
+// Description is one member's view of the quorum. Only the leader knows the progress of the others.
 type Description struct {
 	Status
-	ClusterID string    // "" before the quorum has been founded, and while it has only ever had one voter
-	Voters    []Replica // by node id
-	Observers []Replica // following without a vote; only controllers among them have an endpoint
+	ClusterID string    // "" before the founding entry, and for a sole voter
+	Voters    []Replica // sorted by node id
+	Observers []Replica // learners, which have an endpoint, and brokers
 }
 
-// Replica is a member's log.
+// Replica describes one node's copy of the metadata log.
 type Replica struct {
 	Peer
-	LogEnd   ids.Offset // exclusive; NoOffset where it is not known
-	Heard    time.Time  // when the member was last heard of; zero where that is not known
-	CaughtUp time.Time  // when it was last known to lack nothing; zero where that is not known
+	LogEnd      ids.Offset // exclusive; NoOffset if unknown
+	LastContact time.Time  // when its last message arrived; zero if unknown
+	CaughtUp    time.Time  // when it was last known to be caught up; zero if unknown
 }
 
-// describe returns the quorum as of now.
+// describe returns the member's current view of the quorum.
 func (m *Member) describe(now time.Time) Description {
 	d := Description{Status: m.Status(), ClusterID: m.members.ClusterID}
 	for id, p := range m.peers() {
-		if !m.members.votes(id) {
+		if !m.members.isVoter(id) {
 			continue
 		}
 		r := Replica{Peer: p, LogEnd: ids.NoOffset}
-		if m.leading != 0 {
-			if end := m.core.match(id); end > 0 { // 0 is what raft begins with, before it knows
+		if m.leadingTerm != 0 {
+			if end := m.core.match(id); end > 0 { // 0 means that Raft does not know yet
 				r.LogEnd = ids.Offset(end + 1)
 			}
-			t := m.lead.heard[id]
-			r.Heard, r.CaughtUp = m.timeOf(t.heard, now), m.timeOf(t.caughtUp, now)
+			t := m.lead.progress[id]
+			r.LastContact = m.timeOf(t.lastContact, now)
+			r.CaughtUp = m.timeOf(t.caughtUp, now)
 		}
 		if m.core != nil && id == m.core.id {
-			r.LogEnd, r.Heard, r.CaughtUp = ids.Offset(m.log.last()+1), now, now
+			r.LogEnd = ids.Offset(m.log.last() + 1)
+			r.LastContact = now
+			r.CaughtUp = now
 		}
 		d.Voters = append(d.Voters, r)
 	}
-	for who, c := range m.lead.candidates {
-		if m.ticks-c.heard <= candidateTicks && m.members.Peers[m.members.voterOf(who.Node)].Identity != who {
-			d.Observers = append(d.Observers, Replica{Peer{who, c.endpoint}, ids.Offset(c.next), m.timeOf(c.heard, now), m.timeOf(c.caughtUp, now)})
+	for who, c := range m.lead.learners {
+		if m.ticks-c.lastContact <= learnerTimeoutTicks && m.members.Peers[m.members.voterOf(who.Node)].Identity != who {
+			d.Observers = append(d.Observers, Replica{
+				Peer:        Peer{Identity: who, Endpoint: c.endpoint},
+				LogEnd:      ids.Offset(c.next),
+				LastContact: m.timeOf(c.lastContact, now),
+				CaughtUp:    m.timeOf(c.caughtUp, now),
+			})
 		}
 	}
 	for _, list := range [][]Replica{d.Voters, d.Observers} {
@@ -55,19 +63,20 @@ func (m *Member) describe(now time.Time) Description {
 	return d
 }
 
-// peers returns the members by raft id. Of a quorum of one, and before the first entry, no entry tells of directories.
+// peers returns the members by Raft id. Before the founding entry, and for a sole voter, the log
+// records no directories, so only this member's own is known.
 func (m *Member) peers() map[uint64]Peer {
 	all := m.members.clone().Peers
 	if all == nil {
 		all = make(map[uint64]Peer)
 	}
 	for _, id := range m.members.Conf.GetVoters() {
-		if _, told := all[id]; !told {
+		if _, known := all[id]; !known {
 			all[id] = Peer{Identity: Identity{Node: m.members.nodeOf(id)}}
 		}
 	}
 	for id, p := range all {
-		all[id] = Peer{p.Identity, m.endpointOf(p.Node)}
+		all[id] = Peer{Identity: p.Identity, Endpoint: m.endpointOf(p.Node)}
 	}
 	if id := m.RaftID(); id != 0 {
 		all[id] = Peer{Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint}
@@ -75,7 +84,7 @@ func (m *Member) peers() map[uint64]Peer {
 	return all
 }
 
-// timeOf returns when a tick was, the zero time for tick 0.
+// timeOf converts a tick to a time. Tick 0 maps to the zero time.
 func (m *Member) timeOf(tick uint64, now time.Time) time.Time {
 	if tick == 0 {
 		return time.Time{}
@@ -83,23 +92,23 @@ func (m *Member) timeOf(tick uint64, now time.Time) time.Time {
 	return now.Add(-time.Duration(m.ticks-tick) * tickInterval)
 }
 
-// Describe returns the quorum as this node knows it now.
+// Describe returns this node's current view of the quorum.
 func (n *Node) Describe(ctx context.Context) (Description, error) {
-	answer := make(chan Description, 1)
+	result := make(chan Description, 1)
 	n.mu.Lock()
 	switch {
-	case n.mu.over:
+	case n.mu.stopped:
 		n.mu.Unlock()
 		return Description{}, ErrStopped
-	case len(n.mu.curious) >= readersMax:
+	case len(n.mu.describers) >= readersMax:
 		n.mu.Unlock()
 		return Description{}, ErrOverloaded
 	}
-	n.mu.curious = append(n.mu.curious, answer)
+	n.mu.describers = append(n.mu.describers, result)
 	n.wakeUp()
 	n.mu.Unlock()
 	select {
-	case d := <-answer:
+	case d := <-result:
 		return d, nil
 	case <-n.stopped:
 		return Description{}, ErrStopped
@@ -108,42 +117,46 @@ func (n *Node) Describe(ctx context.Context) (Description, error) {
 	}
 }
 
-// tell answers those who have called Describe.
-func (n *Node) tell() {
+// completeDescribes responds to the waiting calls of Describe.
+func (n *Node) completeDescribes() {
 	n.mu.Lock()
-	curious := n.mu.curious
-	n.mu.curious = nil
+	describers := n.mu.describers
+	n.mu.describers = nil
 	n.mu.Unlock()
-	if len(curious) == 0 {
+	if len(describers) == 0 {
 		return
 	}
 	now := time.Now()
 	d := n.member.describe(now)
 	if d.Leader == n.cfg.NodeID {
-		d.Observers = append(d.Observers, n.observing(now)...)
+		d.Observers = append(d.Observers, n.listObservers(now)...)
 		slices.SortFunc(d.Observers, func(a, b Replica) int { return int(a.Node) - int(b.Node) })
 	}
-	for _, answer := range curious {
-		answer <- d
+	for _, result := range describers {
+		result <- d
 	}
 }
 
-// trail is what a leader knows of a member over time, by a clock whose zero value says never.
-type trail[T any] struct {
-	heard    T      // when the member said something last
-	caughtUp T      // the latest time known whose log it has whole
-	end      uint64 // of the leader's log at some time after that, which the member has not reached yet
-	at       T      // that time
+// replicaProgress is the leader's record of how well a replica keeps up. T is a time, in ticks or
+// as a time.Time, whose zero value means never.
+type replicaProgress[T any] struct {
+	lastContact T      // when the replica's last message arrived
+	caughtUp    T      // the latest time as of which it is known to have the whole log
+	end         uint64 // a later end of the leader's log, which the replica has yet to reach
+	at          T      // when the leader's log ended there
 }
 
-// hear notes what the member has and where the leader's log ends. Where entries never stop coming it may always lack the newest, and has
-// those of a moment ago all the same.
-func (t *trail[T]) hear(has, end uint64, now T) {
+// update records the replica's position and the end of the leader's log. Under a constant stream of
+// entries a healthy replica may never have the latest one, so it also counts as caught up to the
+// time of an earlier end that it has reached.
+func (t *replicaProgress[T]) update(has, end uint64, now T) {
 	if has >= t.end {
-		t.caughtUp, t.end, t.at = t.at, end, now
+		t.caughtUp = t.at
+		t.end = end
+		t.at = now
 	}
 	if has >= end {
 		t.caughtUp = now
 	}
-	t.heard = now
+	t.lastContact = now
 }

@@ -29,7 +29,7 @@ func TestDescribe(t *testing.T) {
 		caughtUp := d.Leader == l.id && d.ClusterID != "" && len(d.Voters) == 3 && len(d.Observers) == 0
 		for i, v := range d.Voters {
 			known := v.Node == ids.NodeID(i+1) && v.Directory == ids.UUID{15: byte(v.Node)} && v.Endpoint == nodes[v.Node].ln.Addr().String()
-			caughtUp = caughtUp && known && v.LogEnd == d.LogEnd && v.LogEnd >= d.HighWatermark && !v.Heard.Before(before)
+			caughtUp = caughtUp && known && v.LogEnd == d.LogEnd && v.LogEnd >= d.HighWatermark && !v.LastContact.Before(before)
 		}
 		if caughtUp {
 			break
@@ -71,7 +71,7 @@ func TestDescribeUnheard(t *testing.T) {
 	if err != nil || len(d.Voters) != 3 {
 		t.Fatalf("%+v, %v", d, err)
 	}
-	if v := d.Voters[dead.id-1]; v.Node != dead.id || v.LogEnd != ids.NoOffset || !v.Heard.IsZero() {
+	if v := d.Voters[dead.id-1]; v.Node != dead.id || v.LogEnd != ids.NoOffset || !v.LastContact.IsZero() {
 		t.Errorf("the one that runs no more: %+v", v)
 	}
 	for _, n := range rest {
@@ -96,7 +96,7 @@ func TestDescribeAnEmptiedVoter(t *testing.T) {
 			if err != nil || len(d.Voters) != 3 || d.Voters[lost].Directory != tr.ids[lost] {
 				t.Fatalf("%+v, %v", d, err)
 			}
-			if ago := time.Since(d.Voters[lost].Heard); ago > time.Second {
+			if ago := time.Since(d.Voters[lost].LastContact); ago > time.Second {
 				t.Fatalf("heard of %v ago", ago)
 			}
 		}
@@ -137,15 +137,15 @@ func TestDescribeWhoIsGone(t *testing.T) {
 
 // A member that lacks the newest entry whenever it is heard is caught up as of a moment ago; one that gets no further is not.
 func TestTrailWhileEntriesComeWithoutEnd(t *testing.T) {
-	var a, b trail[uint64]
+	var a, b replicaProgress[uint64]
 	for now := uint64(1); now <= 100; now++ {
-		a.hear(now-min(now, 5), now, now)
-		b.hear(min(now, 50), now, now)
+		a.update(now-min(now, 5), now, now)
+		b.update(min(now, 50), now, now)
 	}
-	if a.heard != 100 || a.caughtUp < 90 || a.caughtUp > 95 {
+	if a.lastContact != 100 || a.caughtUp < 90 || a.caughtUp > 95 {
 		t.Errorf("5 behind: %+v", a)
 	}
-	if b.heard != 100 || b.caughtUp != 50 {
+	if b.lastContact != 100 || b.caughtUp != 50 {
 		t.Errorf("stuck since 50: %+v", b)
 	}
 }
@@ -181,8 +181,8 @@ func TestDescribeWithAFullDisk(t *testing.T) {
 			t.Fatalf("%+v, %v", d, err)
 		}
 		for _, v := range d.Voters {
-			if itself := int(v.Node) == leader; v.Heard.After(full) != itself {
-				t.Errorf("%+v was heard of %v after the disk was full", v, v.Heard.Sub(full))
+			if itself := int(v.Node) == leader; v.LastContact.After(full) != itself {
+				t.Errorf("%+v was heard of %v after the disk was full", v, v.LastContact.Sub(full))
 			}
 		}
 	})

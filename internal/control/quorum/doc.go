@@ -1,39 +1,55 @@
-// Package quorum is the shell of the consensus library, go.etcd.io/raft: it keeps what the
-// library decides on disk, talks to the other voters, and applies what is committed to a StateMachine.
+// Package quorum replicates the cluster metadata log among the controllers, and serves it to the
+// brokers. It is the counterpart of Kafka's KRaft layer. Consensus comes from go.etcd.io/raft. This
+// package adds storage, transport and membership, and applies committed entries to a StateMachine.
 //
-// One raft entry is one batch with one record of __cluster_metadata-0, in our own log: offset =
-// index, from 1; leader epoch = term. Beside the log's files lie quorum-state (term, vote, commit),
-// quorum-member (what the directory may do in a quorum of several voters) and the newest snapshot of
-// the state machine. docs/develop/format/quorum.md draws them.
+// # Roles
 //
-// Core is pure: proposals, messages and ticks go in, Effects come out. Member carries the effects out on
-// its disk, in this order: entries, synced; then term, vote and commit, synced; then messages; then what is
-// committed is applied. So nobody hears of anything that a power cut could take back, the stored commit
-// never lies beyond the durable end of the log, and an applied entry never beyond the stored commit. Where the disk is
-// full all that waits, and a leader gives way: others decide. A log that ends below the stored commit, or has lost an
-// entry that had been synced, has lost what it promised: the member refuses to start, and never votes. A failed sync
-// ends the member for good.
+//   - A voter is a controller that takes part in Raft.
+//   - A learner is a controller without a vote. It fetches and stores committed entries, outside
+//     Raft, until the leader makes it a voter. DescribeQuorum lists it among the observers.
+//   - An observer is a broker-only node. It fetches committed entries from the leader with Kafka's
+//     Fetch and FetchSnapshot requests, and stores nothing.
 //
-// Who votes is decided by entries as well (Membership). A voter is a node with its directory: form says when an empty
-// directory may vote as one of the first quorum, and a directory that came later follows the committed log until the
-// leader has admitted it under a new raft id and given it the place of the old one, in one joint change. Every
-// message names the cluster, the sender's directory and the raft ids; what does not fit is dropped.
+// # Layers
 //
-// Voters are added and removed one at a time (Change), and the membership carries their addresses. A
-// controller without a vote is a Member too: it asks any other for the committed entries, and stores
-// them. The only voter of a quorum campaigns at once; without a transport it needs no clock. Survivor
-// rebuilds a quorum that has lost its majority for good.
+// Core is the Raft state machine, and does no I/O. Member adds the disk and the membership, but has
+// no goroutine and reads the clock only for batch timestamps, so package sim/cluster can run a
+// whole quorum on one goroutine. Node drives a Member in production, and Network is its Transport.
+// Observer is a broker's counterpart to Node.
 //
-// A broker-only node follows the committed log as an Observer: it fetches it from the leader (Node.Fetch, Node.FetchSnapshot). What it
-// asks and takes is decided by a pursuit, which is pure; it has no disk.
+// # Storage
 //
-// Goroutines: Member has none, and reads the clock for nothing but the timestamps of batches, so that package
-// sim/cluster runs a whole quorum in one goroutine. Node drives a Member in Node.run, from Start to Stop or failure: it
-// alone calls Member, the disk (but for Fetch and FetchSnapshot) and the StateMachine. Observer.run does so for an
-// Observer, which asks for the end of what is decided in a second goroutine, while somebody waits for it. A timer
-// repeats that a member is there while its disk is slow (presence). Locks: Node.mu and Observer.mu, leaves, never held
-// across a call to any of these; presence.mu. Network, the Transport over connections between nodes, has the goroutines
-// of its peer.Links and Network.mu, a leaf.
+// Each Raft entry is a batch of one record in __cluster_metadata-0. Its offset is the index, which
+// starts at 1, and its leader epoch is the term. The log's directory also holds quorum-state (term,
+// vote and commit index), quorum-member (this directory's role) and the latest snapshot. See
+// docs/develop/format/quorum.md.
 //
-// Kafka counterpart: KafkaRaftClient, RaftLog, QuorumStateStore, VoterSet and the snapshots of the raft module.
+// A member syncs entries, then syncs quorum-state, then sends messages, and then applies committed
+// entries. So it never acknowledges anything that a power loss could undo. If the disk is full,
+// these steps wait, and a leader steps down. A failed sync stops the member. A member refuses to
+// start if its log ends below the stored commit index or has lost a synced entry.
+//
+// # Membership
+//
+// A voter is a node together with its metadata directory, because a node that has lost its disk has
+// forgotten its votes. An empty directory may vote only as one of the initial voters; see
+// decideBootstrap. Any later directory starts as a learner. The leader admits it under a new Raft
+// id, and then replaces the node's old id in one joint change. Every message names the cluster and
+// the sender's directory, and is dropped if those or its Raft ids do not match the membership.
+//
+// Voters are added and removed one at a time (Change), and their addresses are part of the
+// Membership. The only voter of a quorum campaigns immediately, and needs no clock if it has no
+// transport. Survivor rebuilds a quorum that has permanently lost its majority.
+//
+// # Concurrency
+//
+// Node.run alone calls the Member and the StateMachine, and writes to the disk. Fetch and
+// FetchSnapshot read committed data on the caller's goroutine. Observer.run does the same job for
+// an Observer, which uses a second goroutine for read index requests. A timer sends keep-alives
+// during slow writes, and Network has the goroutines of its peer.Links.
+//
+// Node.mu, Observer.mu and Network.mu are leaves, and are never held across a call to the Member,
+// the disk or the StateMachine. keepAliveSender.mu comes before the transport's locks.
+//
+// Java: KafkaRaftClient, RaftLog, QuorumStateStore, VoterSet and the snapshots of the raft module.
 package quorum

@@ -10,35 +10,39 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// The first byte of a record's value says what the rest is. For raft, the value is the entry's
-// data, but for what raft makes itself: an opening has none, a configuration comes without the byte.
+// The first byte of a record's value is the kind of the entry. The Raft entry's data is the whole
+// value, except in the entries that Raft creates itself: a no-op has no data, and a configuration
+// change has no kind byte.
 const (
-	kindOpening       byte = 0 // nothing: the entry that opens a leader's term
-	kindDecision      byte = 1 // what was proposed
-	kindFounding      byte = 2 // the cluster and the directories that it began with
-	kindAdmission     byte = 3 // a directory that came later; the index makes its raft id
-	kindConfiguration byte = 4 // raft's ConfChangeV2
+	kindNoOp          byte = 0 // opens a leader's term
+	kindData          byte = 1 // a proposal for the state machine
+	kindFounding      byte = 2 // the cluster id and the initial voters
+	kindAdmission     byte = 3 // a later member; the index determines its Raft id
+	kindConfiguration byte = 4 // Raft's ConfChangeV2
 )
 
-// withKind returns the data of an entry.
+// withKind prefixes data with the kind byte.
 func withKind(kind byte, data []byte) []byte {
 	return append(append(make([]byte, 0, 1+len(data)), kind), data...)
 }
 
-// committedEntry is an entry as those see it who apply it.
+// committedEntry splits a Raft entry into its kind and its payload.
 func committedEntry(e *raftpb.Entry) Committed {
-	c := Committed{Position: Position{e.GetIndex(), e.GetTerm()}}
+	c := Committed{Position: Position{Index: e.GetIndex(), Term: e.GetTerm()}}
 	switch data := e.GetData(); {
 	case e.GetType() == raftpb.EntryConfChangeV2:
-		c.Kind, c.Data = kindConfiguration, data
+		c.Kind = kindConfiguration
+		c.Data = data
 	case len(data) > 0:
-		c.Kind, c.Data = data[0], data[1:]
+		c.Kind = data[0]
+		c.Data = data[1:]
 	}
 	return c
 }
 
-// appendEntry appends the batch of one entry: its offset is the index, its leader epoch the term.
-// The entry at index group is the first of those that are written and synced together; 0 leaves that unsaid.
+// appendEntry appends the record batch for one entry. Its offset is the index and its leader epoch
+// is the term. group is the first index among the entries that are written and synced together, or
+// 0 to omit it; see checkTail.
 func appendEntry(dst []byte, entry *raftpb.Entry, group uint64, timestampMs int64) ([]byte, error) {
 	epoch, err := leaderEpoch(entry.GetTerm())
 	if err != nil {
@@ -51,14 +55,15 @@ func appendEntry(dst []byte, entry *raftpb.Entry, group uint64, timestampMs int6
 	case t != raftpb.EntryNormal:
 		return nil, fmt.Errorf("entry %d has raft entry type %s, which this release cannot write", entry.GetIndex(), t)
 	case len(value) == 0:
-		value = []byte{kindOpening}
+		value = []byte{kindNoOp}
 	}
 	var key []byte
 	if group > 0 {
 		key = binary.BigEndian.AppendUint64(nil, group)
 	}
 	b := record.NewBuilder()
-	b.BaseOffset, b.LeaderEpoch = ids.Offset(entry.GetIndex()), epoch
+	b.BaseOffset = ids.Offset(entry.GetIndex())
+	b.LeaderEpoch = epoch
 	batch, err := b.Append(timestampMs, key, value).Build(record.None)
 	if err != nil {
 		return nil, fmt.Errorf("encoding entry %d: %w", entry.GetIndex(), err)
@@ -66,8 +71,8 @@ func appendEntry(dst []byte, entry *raftpb.Entry, group uint64, timestampMs int6
 	return append(dst, batch...), nil
 }
 
-// readEntry decodes the batch of one entry and the group that it was written in, 0 where it does not
-// say. The entry has memory of its own.
+// readEntry decodes the batch of one entry and its write group, which is 0 if it was omitted. The
+// entry does not alias b.
 func readEntry(b record.Batch) (entry *raftpb.Entry, group uint64, err error) {
 	if !b.CheckCRC() {
 		return nil, 0, fmt.Errorf("%w: the batch at offset %d fails its checksum", ErrDamaged, b.BaseOffset())
@@ -90,11 +95,12 @@ func readEntry(b record.Batch) (entry *raftpb.Entry, group uint64, err error) {
 	if len(r.Value) == 0 {
 		return nil, 0, fmt.Errorf("%w: the record at offset %d has no value", ErrForeign, b.BaseOffset())
 	}
-	entryType, kind := raftpb.EntryNormal, r.Value[0]
+	entryType := raftpb.EntryNormal
+	kind := r.Value[0]
 	var data []byte
 	switch {
-	case kind == kindOpening && len(r.Value) == 1:
-	case (kind == kindDecision || kind == kindFounding || kind == kindAdmission) && len(r.Value) > 1:
+	case kind == kindNoOp && len(r.Value) == 1:
+	case (kind == kindData || kind == kindFounding || kind == kindAdmission) && len(r.Value) > 1:
 		data = append([]byte(nil), r.Value...)
 	case kind == kindConfiguration:
 		entryType = raftpb.EntryConfChangeV2

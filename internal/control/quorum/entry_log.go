@@ -19,39 +19,44 @@ import (
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
-// metadataLog is the partition that the quorum decides in, and its directory's name.
+// metadataLog is the partition that holds the Raft log. It also names the log's directory.
 var metadataLog = ids.TopicPartition{Topic: "__cluster_metadata", Partition: 0}
 
 // metadataTopicID is the id that Kafka has reserved for it (Uuid.METADATA_TOPIC_ID).
 var metadataTopicID = ids.TopicID{15: 1}
 
-// EntryBytesMax is the size of what one Propose takes.
+// EntryBytesMax is the maximum size of a proposal.
 const EntryBytesMax = 8 << 20
 
 const (
-	batchBytesMax       = EntryBytesMax * 2 // its batch is a little larger
-	defaultSegmentBytes = 32 << 20          // the prefix goes by whole segments
+	batchBytesMax       = EntryBytesMax * 2 // a batch is slightly larger than its entry
+	defaultSegmentBytes = 32 << 20          // the prefix is deleted in whole segments
 	readBytes           = 1 << 20
 	scratchBytesMax     = 1 << 20 // a larger buffer is not kept
 )
 
-// entryLog is __cluster_metadata-0 as the library sees it: entries by index.
+// entryLog stores Raft entries by index in __cluster_metadata-0.
 type entryLog struct {
 	log     *log.Log
 	closer  io.Closer
-	grouped bool // entries name the group that they are written in
+	grouped bool // entries record their write group; see checkTail
 	scratch []byte
 }
 
-// openEntryLog opens the log, or makes it; its first entry has index 1. What is committed has been synced: a
-// log that has lost some of it is refused as it is. What was written beyond and not yet synced may have been
-// torn, with whole entries behind it: nobody was told of it, and it is cut off with them.
+// openEntryLog opens or creates the log, whose first entry has index 1. Committed entries were
+// synced, so a log that lacks any of them is rejected and left unchanged. Later, unsynced entries
+// may be torn, even with intact entries after them. They were never acknowledged, so the log is
+// truncated at the first torn one.
 func openEntryLog(c *Config, snapshotIndex, commit uint64) (*entryLog, error) {
 	cfg := log.DefaultConfig()
-	cfg.SegmentBytes, cfg.MaxMessageBytes = c.SegmentBytes, batchBytesMax
-	cfg.SegmentMs, cfg.RetentionMs, cfg.RetentionBytes, cfg.DeletePolicy = math.MaxInt64, -1, -1, false
+	cfg.SegmentBytes = c.SegmentBytes
+	cfg.MaxMessageBytes = batchBytesMax
+	cfg.SegmentMs = math.MaxInt64
+	cfg.RetentionMs = -1
+	cfg.RetentionBytes = -1
+	cfg.DeletePolicy = false
 	cfg.FileDeleteDelayMs = 0
-	start, err := startOf(c, snapshotIndex)
+	start, err := logStartIndex(c, snapshotIndex)
 	if err != nil {
 		return nil, err
 	}
@@ -73,14 +78,14 @@ func openEntryLog(c *Config, snapshotIndex, commit uint64) (*entryLog, error) {
 	return &entryLog{log: l, closer: closer}, nil
 }
 
-// startOf returns where the log of a directory with a snapshot begins: with the snapshot's last entry, but
-// behind it where the snapshot came from elsewhere.
-func startOf(c *Config, snapshotIndex uint64) (uint64, error) {
+// logStartIndex returns where the log begins, given the latest snapshot: at the snapshot's last
+// entry, or just after it if the snapshot was received from another node.
+func logStartIndex(c *Config, snapshotIndex uint64) (uint64, error) {
 	names, err := c.FS.List(filepath.Join(c.Dir, metadataLog.String()))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, fmt.Errorf("listing the metadata directory: %w", err)
 	}
-	for _, name := range names { // in the order of their offsets
+	for _, name := range names { // sorted by offset
 		base, isLog := strings.CutSuffix(name, ".log")
 		if n, err := strconv.ParseUint(base, 10, 64); isLog && err == nil && log.IsSegmentFile(name) {
 			if n == snapshotIndex+1 {
@@ -92,12 +97,13 @@ func startOf(c *Config, snapshotIndex uint64) (uint64, error) {
 	return snapshotIndex, nil
 }
 
-// first and last are the indexes of the entries that the log has; none where last is less.
+// first and last return the bounds of the log's indexes. The log is empty if last is less than
+// first.
 func (l *entryLog) first() uint64 { return uint64(l.log.StartOffset()) }
 func (l *entryLog) last() uint64  { return uint64(l.log.EndOffset() - 1) }
 
-// append writes entries; those of the log from the first one's index on give way. They are
-// durable after sync.
+// append writes entries, replacing any at or above the first one's index. They are durable only
+// after sync.
 func (l *entryLog) append(entries []*raftpb.Entry) error {
 	first := ids.Offset(entries[0].GetIndex())
 	if first < l.log.EndOffset() {
@@ -105,7 +111,7 @@ func (l *entryLog) append(entries []*raftpb.Entry) error {
 			return fmt.Errorf("truncating metadata entries from %d: %w", first, err)
 		}
 	}
-	nowMs := time.Now().UnixMilli() // for people who read the log; nothing is decided by it
+	nowMs := time.Now().UnixMilli() // informational only
 	group := uint64(0)
 	if l.grouped {
 		group = entries[0].GetIndex()
@@ -117,7 +123,8 @@ func (l *entryLog) append(entries []*raftpb.Entry) error {
 			return err
 		}
 	}
-	if l.scratch = b; cap(b) > scratchBytesMax {
+	l.scratch = b
+	if cap(b) > scratchBytesMax {
 		l.scratch = nil
 	}
 	if _, err := l.log.AppendAsFollower(b, nil); err != nil {
@@ -129,14 +136,14 @@ func (l *entryLog) append(entries []*raftpb.Entry) error {
 // sync makes every entry durable.
 func (l *entryLog) sync() error {
 	if err := l.log.Sync(); errors.Is(err, log.ErrSyncWaits) {
-		return noRoom{err}
+		return diskFullError{error: err}
 	} else if err != nil {
 		return fmt.Errorf("syncing metadata entries: %w", err)
 	}
 	return nil
 }
 
-// entries reads every entry from an index on.
+// entries reads all entries from the given index to the end of the log.
 func (l *entryLog) entries(from uint64) ([]*raftpb.Entry, error) {
 	var entries []*raftpb.Entry
 	term := uint64(0)
@@ -145,7 +152,7 @@ func (l *entryLog) entries(from uint64) ([]*raftpb.Entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		some, err := readEntries(batches, Position{next - 1, term})
+		some, err := readEntries(batches, Position{Index: next - 1, Term: term})
 		if err != nil {
 			return nil, err
 		}
@@ -153,12 +160,13 @@ func (l *entryLog) entries(from uint64) ([]*raftpb.Entry, error) {
 			return nil, fmt.Errorf("%w: entry %d cannot be read, the log ends at %d", ErrDamaged, next, end)
 		}
 		entries = append(entries, some...)
-		next, term = next+uint64(len(some)), some[len(some)-1].GetTerm()
+		next = next + uint64(len(some))
+		term = some[len(some)-1].GetTerm()
 	}
 	return entries, nil
 }
 
-// read returns the batches of the entries from an index on, up to an end or about so many bytes.
+// read returns the batches of the entries in [from, end), limited to about bytesMax.
 func (l *entryLog) read(from, end uint64, bytesMax int32) ([]byte, error) {
 	slice, err := l.log.Read(ids.Offset(from), ids.Offset(end), bytesMax, true)
 	if err != nil {
@@ -173,7 +181,7 @@ func (l *entryLog) read(from, end uint64, bytesMax int32) ([]byte, error) {
 	return buf[:n], nil
 }
 
-// readEntries decodes batches that follow an entry.
+// readEntries decodes batches, and checks that they directly follow the given position.
 func readEntries(batches []byte, after Position) ([]*raftpb.Entry, error) {
 	var entries []*raftpb.Entry
 	for rest := batches; len(rest) > 0; {
@@ -188,12 +196,14 @@ func readEntries(batches []byte, after Position) ([]*raftpb.Entry, error) {
 		if e.GetIndex() != after.Index+1 || e.GetTerm() < after.Term {
 			return nil, fmt.Errorf("%w: entry %d of term %d where entry %d was expected, after term %d", ErrDamaged, e.GetIndex(), e.GetTerm(), after.Index+1, after.Term)
 		}
-		entries, rest, after = append(entries, e), more, Position{e.GetIndex(), e.GetTerm()}
+		entries = append(entries, e)
+		rest = more
+		after = Position{Index: e.GetIndex(), Term: e.GetTerm()}
 	}
 	return entries, nil
 }
 
-// restart lets go of every entry: the next one follows a snapshot that came from elsewhere.
+// restart discards all entries, so that the log continues after a received snapshot.
 func (l *entryLog) restart(after uint64) error {
 	if err := l.log.TruncateFullyAndStartAt(ids.Offset(after + 1)); err != nil {
 		return fmt.Errorf("restarting the metadata log after %d: %w", after, err)
@@ -201,7 +211,7 @@ func (l *entryLog) restart(after uint64) error {
 	return nil
 }
 
-// truncate lets go of the entries behind an index.
+// truncate discards the entries after the given index.
 func (l *entryLog) truncate(after uint64) error {
 	if err := l.log.TruncateTo(ids.Offset(after + 1)); err != nil {
 		return fmt.Errorf("truncating metadata entries after %d: %w", after, err)
@@ -209,12 +219,12 @@ func (l *entryLog) truncate(after uint64) error {
 	return nil
 }
 
-// committed tells the log how far its entries are decided: none of these will be given up.
-func (l *entryLog) committed(commit uint64) { l.log.SetHighWatermark(ids.Offset(commit + 1)) }
+// setCommitted records the commit index. Entries up to it are never truncated.
+func (l *entryLog) setCommitted(commit uint64) { l.log.SetHighWatermark(ids.Offset(commit + 1)) }
 
-// cut lets go of the committed entries below an index, which stays: so the log ends where it did
-// without a new, empty segment.
-func (l *entryLog) cut(below uint64) error {
+// deletePrefix deletes the committed entries below an index. That entry itself stays, so the log
+// keeps its end offset without rolling a new, empty segment.
+func (l *entryLog) deletePrefix(below uint64) error {
 	if err := l.log.AdvanceStart(ids.Offset(below)); err != nil {
 		return fmt.Errorf("deleting metadata entries below %d: %w", below, err)
 	}

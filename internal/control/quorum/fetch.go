@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// FetchVersion and FetchSnapshotVersion are what observers ask with.
+	// FetchVersion and FetchSnapshotVersion are the request versions that observers use.
 	FetchVersion         = 17
 	FetchSnapshotVersion = 1
 
@@ -24,38 +24,44 @@ const (
 	snapshotChunkBytes = 1 << 20
 )
 
-// Fetch answers an observer that asks for the metadata log (Java: KafkaRaftClient.handleFetchRequest). The leader answers
-// with committed batches from the wanted offset on, once there are some or MaxWaitMillis are over; where the log begins
-// behind that offset, with the id of the snapshot to begin with. Anybody else says who leads. A request for no bytes
-// is a read index: the answer's high watermark covers all that was decided anywhere when it was asked.
+// Fetch handles an observer's request for the metadata log. The leader responds with committed
+// batches from the fetch offset, waiting up to MaxWaitMillis for some. If its log starts after that
+// offset, it responds with the id of a snapshot instead. Other nodes respond with the current
+// leader. Java: KafkaRaftClient.handleFetchRequest.
+//
+// A request for zero bytes is a read index request: the high watermark in the response covers
+// everything that was committed when the request arrived.
 func (n *Node) Fetch(ctx context.Context, who Identity, req *kmsg.FetchRequest) *kmsg.FetchResponse {
 	resp := kmsg.NewPtrFetchResponse()
 	if len(req.Topics) != 1 || req.Topics[0].TopicID != metadataTopicID || len(req.Topics[0].Partitions) != 1 || req.Topics[0].Partitions[0].Partition != 0 {
 		resp.ErrorCode = kerr.InvalidRequest.Code
 		return resp
 	}
-	asked := &req.Topics[0].Partitions[0]
+	partition := &req.Topics[0].Partitions[0]
 	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(max(req.MaxWaitMillis, 0))*time.Millisecond, fetchWaitMax))
 	defer cancel()
-	n.observe(who, ids.Offset(asked.FetchOffset), time.Now())
+	n.recordObserver(who, ids.Offset(partition.FetchOffset), time.Now())
 	p := kmsg.NewFetchResponseTopicPartition()
 	var s Status
 	var err error
-	if asked.PartitionMaxBytes == 0 {
+	if partition.PartitionMaxBytes == 0 {
 		if err = n.ReadIndex(ctx); err != nil {
 			err = kerr.NotLeaderForPartition
 		}
 		s = n.Status()
 	} else {
-		s, err = n.fetch(ctx, asked, &p)
+		s, err = n.fetch(ctx, partition, &p)
 	}
 	if err != nil {
 		p.ErrorCode = codeOf(err)
 	}
-	p.HighWatermark, p.LastStableOffset, p.LogStartOffset = int64(s.HighWatermark), int64(s.HighWatermark), int64(s.LogStart)
-	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = int32(s.Leader), int32(s.Epoch)
+	p.HighWatermark = int64(s.HighWatermark)
+	p.LastStableOffset = int64(s.HighWatermark)
+	p.LogStartOffset = int64(s.LogStart)
+	p.CurrentLeader.LeaderID = int32(s.Leader)
+	p.CurrentLeader.LeaderEpoch = int32(s.Epoch)
 	resp.Topics = []kmsg.FetchResponseTopic{{TopicID: metadataTopicID, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
-	if host, port, ok := endpoint(s.LeaderAt); ok && s.Leader != ids.NoNode {
+	if host, port, ok := endpoint(s.LeaderAddress); ok && s.Leader != ids.NoNode {
 		resp.Brokers = []kmsg.FetchResponseBroker{{NodeID: int32(s.Leader), Host: host, Port: port}}
 	}
 	return resp
@@ -74,9 +80,9 @@ func codeOf(err error) int16 {
 	return kerr.KafkaStorageError.Code
 }
 
-// fetch puts what was asked for into p, and returns the status that it is of.
-func (n *Node) fetch(ctx context.Context, asked *kmsg.FetchRequestTopicPartition, p *kmsg.FetchResponseTopicPartition) (Status, error) {
-	from := ids.Offset(asked.FetchOffset)
+// fetch fills p with the requested batches or a snapshot id, and returns the status that it used.
+func (n *Node) fetch(ctx context.Context, partition *kmsg.FetchRequestTopicPartition, p *kmsg.FetchResponseTopicPartition) (Status, error) {
+	from := ids.Offset(partition.FetchOffset)
 	s := n.awaitCommit(ctx, from)
 	switch {
 	case s.Leader != n.cfg.NodeID:
@@ -87,25 +93,27 @@ func (n *Node) fetch(ctx context.Context, asked *kmsg.FetchRequestTopicPartition
 		return s, nil
 	}
 	for {
-		r := n.readableNow()
-		if r.replaced(uint64(from)) {
-			p.SnapshotID.EndOffset, p.SnapshotID.Epoch = int64(r.newest.Index+1), int32(r.newest.Term)
+		r := n.committedView()
+		if r.inSnapshotOnly(uint64(from)) {
+			p.SnapshotID.EndOffset = int64(r.lastSnapshot.Index + 1)
+			p.SnapshotID.Epoch = int32(r.lastSnapshot.Term)
 			return s, nil
 		}
-		batches, err := r.batches(uint64(from), min(asked.PartitionMaxBytes, readBytes))
+		batches, err := r.batches(uint64(from), min(partition.PartitionMaxBytes, readBytes))
 		if err == nil {
 			p.RecordBatches = batches
 			return s, nil
 		}
-		// A snapshot may have replaced what was to be read.
-		if !errors.Is(err, kerr.OffsetOutOfRange) || n.readableNow() == r {
+		// A new snapshot may have replaced the requested entries; retry if the view has changed.
+		if !errors.Is(err, kerr.OffsetOutOfRange) || n.committedView() == r {
 			n.cfg.Logger.Error("cannot read committed metadata for another node", "error", err)
 			return s, kerr.KafkaStorageError
 		}
 	}
 }
 
-// awaitCommit returns once something is committed at an offset, this node does not lead, or ctx ends.
+// awaitCommit waits until the high watermark differs from at, this node is not the leader, or ctx
+// is done.
 func (n *Node) awaitCommit(ctx context.Context, at ids.Offset) Status {
 	for {
 		s, moved := n.watch()
@@ -120,27 +128,29 @@ func (n *Node) awaitCommit(ctx context.Context, at ids.Offset) Status {
 	}
 }
 
-// FetchSnapshot answers with a part of a snapshot that Fetch has named (KIP-630).
+// FetchSnapshot responds with a chunk of a snapshot that Fetch has named (KIP-630).
 func (n *Node) FetchSnapshot(req *kmsg.FetchSnapshotRequest) *kmsg.FetchSnapshotResponse {
 	resp := kmsg.NewPtrFetchSnapshotResponse()
 	if len(req.Topics) != 1 || req.Topics[0].Topic != metadataLog.Topic || len(req.Topics[0].Partitions) != 1 || req.Topics[0].Partitions[0].Partition != 0 {
 		resp.ErrorCode = kerr.InvalidRequest.Code
 		return resp
 	}
-	asked := &req.Topics[0].Partitions[0]
+	partition := &req.Topics[0].Partitions[0]
 	p := kmsg.NewFetchSnapshotResponseTopicPartition()
-	p.SnapshotID.EndOffset, p.SnapshotID.Epoch, p.Position = asked.SnapshotID.EndOffset, asked.SnapshotID.Epoch, asked.Position
+	p.SnapshotID.EndOffset = partition.SnapshotID.EndOffset
+	p.SnapshotID.Epoch = partition.SnapshotID.Epoch
+	p.Position = partition.Position
 	var err error
-	if p.Size, p.Bytes, err = n.readSnapshotPart(Position{uint64(asked.SnapshotID.EndOffset - 1), uint64(asked.SnapshotID.Epoch)}, asked.Position, req.MaxBytes); err != nil {
+	if p.Size, p.Bytes, err = n.readSnapshotPart(Position{Index: uint64(partition.SnapshotID.EndOffset - 1), Term: uint64(partition.SnapshotID.Epoch)}, partition.Position, req.MaxBytes); err != nil {
 		p.ErrorCode = codeOf(err)
 	}
 	resp.Topics = []kmsg.FetchSnapshotResponseTopic{{Topic: metadataLog.Topic, Partitions: []kmsg.FetchSnapshotResponseTopicPartition{p}}}
 	return resp
 }
 
-// readSnapshotPart returns the size of a snapshot and its bytes from an offset in it on.
+// readSnapshotPart returns the size of a snapshot file and a chunk that starts at byte from.
 func (n *Node) readSnapshotPart(id Position, from int64, bytesMax int32) (size int64, part []byte, err error) {
-	r := n.readableNow()
+	r := n.committedView()
 	f, err := r.fs.Open(filepath.Join(r.dir, snapshotName(id)))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

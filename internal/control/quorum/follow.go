@@ -10,124 +10,134 @@ import (
 )
 
 const (
-	formTicks   = 10                // between two questions of a node that would like to vote
-	followTicks = 4                 // and of one that follows, once it has an answer
-	againTicks  = electionTicks / 2 // without one: it may be a large snapshot on its way
-	silentMost  = 3                 // questions without an answer, before somebody else is asked
-	// A member that hears of no leader for so long asks whether it still is one.
-	muteTicks = 2 * electionTicks
+	// bootstrapProbeTicks is the interval between probes while bootstrapping or without a leader.
+	bootstrapProbeTicks = 10
+	// fetchTicks is the interval between a learner's fetches if the last one got a response.
+	fetchTicks = 4
+	// fetchRetryTicks is the interval if it did not. A large snapshot may still be in transit.
+	fetchRetryTicks = electionTicks / 2
+	// unansweredMax is how many fetches may go unanswered before a learner tries another node.
+	unansweredMax = 3
+	// leaderlessProbeTicks is how long a voter goes without a leader before it checks whether it
+	// is still a voter.
+	leaderlessProbeTicks = 2 * electionTicks
 
-	applyAtOnce = 1000 // entries of an earlier life that one Work applies
+	// replayBatchMax is how many stored entries one call of Work applies again.
+	replayBatchMax = 1000
 )
 
-// following is what a member knows that votes under no raft id, or not yet.
-type following struct {
-	reports  map[ids.NodeID]Report // of an empty directory: what the other voters have said
-	again    []Committed           // of an earlier life, to be applied
-	tail     *Tail                 // came in and is not carried out
-	stage    int                   // of tail: what is done
-	from     ids.NodeID            // who is asked
-	silent   int                   // questions without an answer
-	leader   ids.NodeID            // as the last answer said
-	replaced bool                  // an answer says that this voter has been replaced or removed
-	commit   Position              // a former voter says that this entry is committed
+// learnerState is the state of a member that has no Raft id: one that is bootstrapping, or that
+// follows the committed log without a vote. A voter uses only replaced and commit.
+type learnerState struct {
+	reports    map[ids.NodeID]Report // from the other voters, while bootstrapping
+	replay     []Committed           // stored and committed, but not applied yet
+	tail       *Tail                 // received, but not yet stored and applied
+	stage      int                   // the progress of tail, for resuming after a full disk
+	source     ids.NodeID            // the node to fetch from
+	unanswered int                   // fetches since the last useful response
+	leader     ids.NodeID            // according to the last response
+	replaced   bool                  // a response showed this voter to be replaced or removed
+	commit     Position              // a former voter reported this entry as committed
 }
 
-func newFollowing() following {
-	return following{reports: make(map[ids.NodeID]Report), from: ids.NoNode, leader: ids.NoNode}
+func newLearnerState() learnerState {
+	return learnerState{reports: make(map[ids.NodeID]Report), source: ids.NoNode, leader: ids.NoNode}
 }
 
-// tickAsk asks what has to be known, now and then.
-func (m *Member) tickAsk() {
+// tickProbes sends the periodic probes that this member's role calls for.
+func (m *Member) tickProbes() {
 	switch {
-	case m.leading != 0:
-		if m.asked >= electionTicks {
-			m.greetSilentVoters()
+	case m.leadingTerm != 0:
+		if m.ticksSinceProbe >= electionTicks {
+			m.probeSilentVoters()
 		}
-	case m.core != nil && m.mute >= muteTicks, m.standing.role == forming:
-		if m.asked >= formTicks {
-			m.askAll()
+	case m.core != nil && m.ticksWithoutLeader >= leaderlessProbeTicks, m.record.role == roleForming:
+		if m.ticksSinceProbe >= bootstrapProbeTicks {
+			m.probeAll()
 		}
 	case m.core != nil:
-		if leader := m.leader(); m.asked >= electionTicks && leader != ids.NoNode && m.hasMoved() {
-			m.ask(leader, 0) // the report tells the leader the new address
+		if leader := m.leader(); m.ticksSinceProbe >= electionTicks && leader != ids.NoNode && m.addressChanged() {
+			m.probe(leader, 0) // the probe reports the new address to the leader
 		}
-	case m.asked >= followTicks && m.follow.silent == 0 || m.asked >= againTicks:
-		m.askOne()
+	case m.ticksSinceProbe >= fetchTicks && m.learner.unanswered == 0 || m.ticksSinceProbe >= fetchRetryTicks:
+		m.fetchNext()
 	}
 }
 
-func (m *Member) ask(node ids.NodeID, next uint64) {
-	m.asked = 0
-	m.post(Message{To: node, Ask: &Ask{Report: m.report(), Next: next}})
+func (m *Member) probe(node ids.NodeID, next uint64) {
+	m.ticksSinceProbe = 0
+	m.post(Message{To: node, Probe: &Probe{Report: m.report(), Next: next}})
 }
 
 // contacts returns the other nodes that may know the quorum, sorted: its voters as far as this
 // member has applied them, and the configured ones.
 func (m *Member) contacts() []ids.NodeID {
-	nodes := slices.Concat(m.members.seats(), m.cfg.Voters, m.cfg.Contacts)
+	nodes := slices.Concat(m.members.allVoters(), m.cfg.Voters, m.cfg.Contacts)
 	slices.Sort(nodes)
 	return slices.DeleteFunc(slices.Compact(nodes), func(node ids.NodeID) bool { return node == m.cfg.NodeID })
 }
 
-// askAll leaves out contacts that are known by address only: a second connection to a voter would
-// displace the one that carries an election.
-func (m *Member) askAll() {
+// probeAll probes every contact whose node id is known. It skips those known only by address,
+// because a second connection to a voter would displace the one that carries an election.
+func (m *Member) probeAll() {
 	for _, node := range m.contacts() {
 		if node >= 0 {
-			m.ask(node, 0)
+			m.probe(node, 0)
 		}
 	}
 }
 
-// askOne asks for the entries that come next: the leader where one is known, or somebody who answers.
-func (m *Member) askOne() {
-	f := &m.follow
-	if f.silent++; f.silent > silentMost || f.from == ids.NoNode {
+// fetchNext requests the next entries, from the leader if it is known, and otherwise from each
+// contact in rotation until one responds.
+func (m *Member) fetchNext() {
+	f := &m.learner
+	f.unanswered++
+	if f.unanswered > unansweredMax || f.source == ids.NoNode {
 		contacts := m.contacts()
 		if len(contacts) == 0 {
 			return
 		}
-		at, _ := slices.BinarySearch(contacts, f.from+1)
-		f.from, f.silent = contacts[at%len(contacts)], 1
+		at, _ := slices.BinarySearch(contacts, f.source+1)
+		f.source = contacts[at%len(contacts)]
+		f.unanswered = 1
 	}
-	m.ask(f.from, m.hard.Commit+1)
+	m.probe(f.source, m.hard.Commit+1)
 }
 
-// Receive takes a message of another node.
+// Receive processes a message from another node.
 func (m *Member) Receive(msg Message) error {
-	if !m.fits(&msg) {
+	if !m.accepts(&msg) {
 		return nil
 	}
 	switch {
-	case msg.Ask != nil:
-		return m.answer(msg.From, msg.Ask)
-	case msg.Answer != nil:
-		return m.hear(msg.From, msg.Answer)
+	case msg.Probe != nil:
+		return m.handleProbe(msg.From, msg.Probe)
+	case msg.ProbeResponse != nil:
+		return m.handleProbeResponse(msg.From, msg.ProbeResponse)
 	case msg.Read != nil:
-		m.hearRead(msg.From.Node, msg.Read)
+		m.handleRemoteRead(msg.From.Node, msg.Read)
 		return nil
 	case msg.Commit != nil:
-		m.follow.commit = *msg.Commit
+		m.learner.commit = *msg.Commit
 		return nil
 	case msg.Raft == nil || m.core == nil:
 		return nil
 	}
 	from := msg.Raft.GetFrom()
-	t := m.lead.heard[from]
-	t.hear(m.core.match(from), m.log.last(), m.ticks)
-	m.lead.heard[from] = t
+	t := m.lead.progress[from]
+	t.update(m.core.match(from), m.log.last(), m.ticks)
+	m.lead.progress[from] = t
 	if from == m.core.Leader() {
-		m.led = m.ticks
+		m.leaderContactTick = m.ticks
 	}
-	m.noteRoute(&msg)
+	m.recordRoute(&msg)
 	if s := msg.Raft.GetSnapshot(); s != nil {
 		return m.stepSnapshot(msg)
 	}
 	return m.stepCore(msg.Raft)
 }
 
-// stepCore says what to do where the two logs do not fit.
+// stepCore passes a message to Raft, and adds advice for the operator if the logs conflict.
 func (m *Member) stepCore(msg *raftpb.Message) error {
 	if err := m.core.Step(msg); err != nil {
 		return fmt.Errorf("%w; the disk of one of the two nodes was rolled back to an older state. If it is this node's, %s", err, m.cfg.remedy())
@@ -135,31 +145,32 @@ func (m *Member) stepCore(msg *raftpb.Message) error {
 	return nil
 }
 
-// stepSnapshot gives raft a snapshot whose bytes are what they are said to be. What came before it is carried
-// out first, and then the snapshot: so none of the two has to be written in the order of the other.
+// stepSnapshot validates a snapshot and passes it to Raft. It drains the pending work before and
+// after, so that a snapshot never shares an Effects with entries, whose writes would have to be
+// ordered against it.
 func (m *Member) stepSnapshot(msg Message) error {
 	meta := msg.Raft.GetSnapshot().GetMetadata()
 	s, err := decodeSnapshot(msg.Raft.GetSnapshot().GetData())
-	if err != nil || s.Position != (Position{meta.GetIndex(), meta.GetTerm()}) {
+	if err != nil || s.Position != (Position{Index: meta.GetIndex(), Term: meta.GetTerm()}) {
 		m.cfg.Logger.Warn("dropped a damaged metadata snapshot", "node", msg.From.Node, "error", err)
 		return nil
 	}
-	if done, err := m.workOff(); !done || m.core == nil {
-		return err // it is sent again
+	if done, err := m.drain(); !done || m.core == nil {
+		return err // the leader sends the snapshot again
 	}
 	if err := m.stepCore(msg.Raft); err != nil {
 		return err
 	}
-	_, err = m.workOff()
+	_, err = m.drain()
 	return err
 }
 
-// workOff carries out everything that is due; done is false where the disk is full.
-func (m *Member) workOff() (done bool, err error) {
+// drain calls Work until nothing is pending. done is false if it stopped early, as on a full disk.
+func (m *Member) drain() (done bool, err error) {
 	for worked := true; worked; {
 		if worked, err = m.Work(); err != nil {
 			if DiskFull(err) {
-				err = nil // the next Work tells
+				err = nil // the next Work reports it
 			}
 			return false, err
 		}
@@ -167,195 +178,205 @@ func (m *Member) workOff() (done bool, err error) {
 	return true, nil
 }
 
-// answer tells who asks what this node knows.
-func (m *Member) answer(who Identity, ask *Ask) error {
-	if ask.Report.Identity != who {
+// handleProbe responds to a probe with this node's view of the quorum, and any requested entries.
+func (m *Member) handleProbe(who Identity, req *Probe) error {
+	if req.Report.Identity != who {
 		return nil
 	}
-	m.noteAddress(&ask.Report)
-	if m.standing.role == forming {
-		if seen, err := m.see(Peer{who, ask.Report.Endpoint}); !seen {
+	m.recordAddress(&req.Report)
+	if m.record.role == roleForming {
+		if seen, err := m.recordFirstSeen(Peer{Identity: who, Endpoint: req.Report.Endpoint}); !seen {
 			return err
 		}
 	}
-	a := &Answer{
-		Directory: who.Directory, Report: m.report(), Founded: m.members.founded(), Applied: m.applied.Index, Leader: ids.NoNode,
+	a := &ProbeResponse{
+		Directory: who.Directory,
+		Report:    m.report(),
+		Founded:   m.members.founded(),
+		Applied:   m.applied.Index,
+		Leader:    ids.NoNode,
 	}
-	if m.core != nil { // members without a vote would keep telling each other of a leader that is gone
+	// Only voters name a leader. Learners would keep pointing each other to one that is gone.
+	if m.core != nil {
 		a.Leader = m.leader()
 	}
 	for id, p := range m.members.Peers {
-		if p.Identity == who && m.members.votes(id) {
+		if p.Identity == who && m.members.isVoter(id) {
 			a.RaftID = max(a.RaftID, id)
 		}
 	}
 	// A former voter may be the only contact that a node has. Its log leads to the current voters.
-	if ask.Next > 0 && (m.core != nil || m.dynamic()) {
-		tail, err := m.readable().read(ask.Next)
-		if isFull(err) {
-			return nil // it asks again
+	if req.Next > 0 && (m.core != nil || m.dynamic()) {
+		tail, err := m.committedView().read(req.Next)
+		if isExhausted(err) {
+			return nil // the learner retries
 		}
 		if err != nil {
 			return err
 		}
 		a.Tail = tail
 	}
-	m.post(Message{To: who.Node, Answer: a})
-	if m.standing.role == succeeded && ask.Next == 0 && m.dynamic() {
+	m.post(Message{To: who.Node, ProbeResponse: a})
+	if m.record.role == roleRetired && req.Next == 0 && m.dynamic() {
 		m.post(Message{To: who.Node, Commit: new(m.applied)})
 	}
-	return m.consider(ask)
+	return m.handleProbeAsLeader(req)
 }
 
-// hear takes an answer.
-func (m *Member) hear(from Identity, a *Answer) error {
+// handleProbeResponse processes the response to one of this member's probes.
+func (m *Member) handleProbeResponse(from Identity, a *ProbeResponse) error {
 	if a.Directory != m.cfg.DirectoryID || a.Report.Identity != from {
 		return nil
 	}
-	m.noteAddress(&a.Report)
-	f := &m.follow
+	m.recordAddress(&a.Report)
+	f := &m.learner
 	switch {
-	case m.standing.role == forming:
-		seen, err := m.see(Peer{from, a.Report.Endpoint})
+	case m.record.role == roleForming:
+		seen, err := m.recordFirstSeen(Peer{Identity: from, Endpoint: a.Report.Endpoint})
 		if seen {
 			f.reports[from.Node] = a.Report
 		}
 		return err
 	case m.core != nil:
-		// Who knows more of the quorum than this member knows who is in it.
+		// The responder's membership is authoritative if it has applied more than is committed
+		// here.
 		if a.Founded && a.RaftID != m.core.id && a.Applied > m.hard.Commit {
 			f.replaced = true
 		}
-	case from.Node == f.from || f.from < ids.NoNode:
-		m.hearTail(a)
+	case from.Node == f.source || f.source < ids.NoNode:
+		m.handleFetchResult(a)
 	}
 	return nil
 }
 
-// hearTail takes the answer to askOne, and decides whom to ask next.
-func (m *Member) hearTail(a *Answer) {
-	f := &m.follow
-	if a.Tail == nil { // it has nothing to give
-		f.silent = silentMost
+// handleFetchResult processes the response to fetchNext, and chooses the node to fetch from next.
+func (m *Member) handleFetchResult(a *ProbeResponse) {
+	f := &m.learner
+	if a.Tail == nil { // the node cannot serve the log
+		f.unanswered = unansweredMax
 		return
 	}
-	f.silent, f.leader = 0, a.Leader
+	f.unanswered = 0
+	f.leader = a.Leader
 	switch {
 	case a.Leader == m.cfg.NodeID: // an earlier directory of this node
 		f.leader = ids.NoNode
 	case a.Leader != ids.NoNode && m.endpointOf(a.Leader) != "":
-		f.from = a.Leader
-	case a.Leader == ids.NoNode && a.Tail.Commit <= m.hard.Commit: // it has no vote, or may be cut off
-		f.silent = silentMost
+		f.source = a.Leader
+	case a.Leader == ids.NoNode && a.Tail.Commit <= m.hard.Commit: // it is a learner, or partitioned
+		f.unanswered = unansweredMax
 	}
 	if f.tail == nil {
-		f.tail, f.stage = a.Tail, 0
+		f.tail = a.Tail
+		f.stage = 0
 	}
 }
 
-// workWithoutVote carries out what is due in a directory that votes under no raft id.
-func (m *Member) workWithoutVote() (bool, error) {
-	if m.standing.role == forming {
+// workAsLearner is Work for a member that has no Raft id.
+func (m *Member) workAsLearner() (bool, error) {
+	if m.record.role == roleForming {
 		return m.workForming()
 	}
-	if changed, err := m.settle(); changed || err != nil {
+	if changed, err := m.reconcileRole(); changed || err != nil {
 		return true, err
 	}
-	f := &m.follow
+	f := &m.learner
 	switch {
-	case len(f.again) > 0:
-		return true, m.applyAgain()
+	case len(f.replay) > 0:
+		return true, m.applyReplay()
 	case f.tail != nil:
-		return true, m.takeTail()
+		return true, m.storeTail()
 	}
 	return false, nil
 }
 
 func (m *Member) workForming() (bool, error) {
-	switch form(m.cfg.self(), m.cfg.Voters, m.follow.reports) {
-	case vote:
+	switch decideBootstrap(m.cfg.self(), m.cfg.Voters, m.learner.reports) {
+	case joinAsVoter:
 		if err := m.cfg.MayFound(); err != nil {
 			return false, err
 		}
-		if seen, err := m.see(Peer{m.cfg.self(), m.cfg.Endpoint}); !seen {
+		if seen, err := m.recordFirstSeen(Peer{Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint}); !seen {
 			return false, err
 		}
-		return true, m.form(voter)
-	case observe:
-		return true, m.form(follower)
+		return true, m.finishBootstrap(roleVoter)
+	case joinAsLearner:
+		return true, m.finishBootstrap(roleLearner)
 	}
 	return false, nil
 }
 
-// applyLater notes what is committed and not applied: the state machine has begun with a snapshot.
-func (m *Member) applyLater(entries []*raftpb.Entry) {
+// queueReplay queues the stored entries that are committed but not applied, because the state
+// machine has restarted from a snapshot.
+func (m *Member) queueReplay(entries []*raftpb.Entry) {
 	for _, e := range entries {
 		if i := e.GetIndex(); m.applied.Index < i && i <= m.hard.Commit {
-			m.follow.again = append(m.follow.again, committedEntry(e))
+			m.learner.replay = append(m.learner.replay, committedEntry(e))
 		}
 	}
 }
 
-func (m *Member) applyAgain() error {
-	f := &m.follow
-	n := min(len(f.again), applyAtOnce)
-	for i := range f.again[:n] {
-		if err := m.apply(&f.again[i]); err != nil {
+func (m *Member) applyReplay() error {
+	f := &m.learner
+	n := min(len(f.replay), replayBatchMax)
+	for i := range f.replay[:n] {
+		if err := m.apply(&f.replay[i]); err != nil {
 			return err
 		}
 	}
-	f.again = f.again[n:]
+	f.replay = f.replay[n:]
 	return nil
 }
 
-// takeTail takes in what follows the log: it is committed.
-func (m *Member) takeTail() error {
-	f := &m.follow
-	fits := true
+// storeTail stores and applies the fetched entries or snapshot, which are already committed.
+func (m *Member) storeTail() error {
+	f := &m.learner
+	advanced := true
 	var err error
 	if f.tail.Snapshot != nil {
-		fits, err = m.takeSnapshot(f.tail.Snapshot)
+		advanced, err = m.storeSnapshot(f.tail.Snapshot)
 	} else {
-		fits, err = m.takeEntries(f.tail.Batches)
+		advanced, err = m.storeEntries(f.tail.Batches)
 	}
 	if err != nil {
 		return err
 	}
 	f.tail = nil
-	if fits {
-		m.askOne() // there may be more
+	if advanced {
+		m.fetchNext() // there may be more
 	}
-	return m.maySnapshot()
+	return m.maybeSnapshot()
 }
 
-// takeEntries carries entries out in the order of Effects: entries, state, apply. They follow what is applied: the log may
-// have some of them already, from a write that a full disk has cut short.
-func (m *Member) takeEntries(batches []byte) (bool, error) {
+// storeEntries writes entries, then the hard state, and then applies them, in the same order as a
+// voter. It reports whether they continued the applied state. The log may already have some of
+// them, from a write that a full disk interrupted.
+func (m *Member) storeEntries(batches []byte) (bool, error) {
 	entries, err := readEntries(batches, m.applied)
 	if err != nil {
 		m.cfg.Logger.Debug("dropped metadata entries that do not continue the log", "error", err)
-		return false, nil // an answer to an earlier question, or out of order
+		return false, nil // a stale or reordered response
 	}
 	if len(entries) == 0 {
 		return false, nil
 	}
 	end := entries[len(entries)-1]
-	if m.follow.stage == 0 {
+	if m.learner.stage == 0 {
 		if err := m.log.append(entries); err != nil {
-			return false, mayWait(err)
+			return false, markRetryable(err)
 		}
-		m.follow.stage = 1
+		m.learner.stage = 1
 	}
-	if m.follow.stage == 1 {
+	if m.learner.stage == 1 {
 		if err := m.log.sync(); err != nil {
 			return false, err
 		}
-		m.follow.stage = 2
+		m.learner.stage = 2
 	}
-	if err := m.followTo(Position{end.GetIndex(), end.GetTerm()}); err != nil {
+	if err := m.persistCommit(Position{Index: end.GetIndex(), Term: end.GetTerm()}); err != nil {
 		return false, err
 	}
-	m.log.committed(m.hard.Commit)
+	m.log.setCommitted(m.hard.Commit)
 	for _, e := range entries {
 		c := committedEntry(e)
 		if err := m.apply(&c); err != nil {
@@ -365,32 +386,33 @@ func (m *Member) takeEntries(batches []byte) (bool, error) {
 	return true, nil
 }
 
-// followTo makes durable how far this directory has followed. The term does not fall, and the vote
-// stays: both were given under a raft id that this directory may have had.
-func (m *Member) followTo(p Position) error {
+// persistCommit durably advances a learner's commit index to p. The term never decreases, and the
+// vote is kept within its term, because this directory may have voted under an earlier Raft id.
+func (m *Member) persistCommit(p Position) error {
 	s := State{Term: max(m.hard.Term, p.Term), Vote: m.hard.Vote, Commit: p.Index}
 	if s.Term > m.hard.Term {
 		s.Vote = 0
 	}
 	if err := writeState(m.cfg.FS, m.dir, storedState{State: s}); err != nil {
-		return mayWait(err)
+		return markRetryable(err)
 	}
-	m.hard, m.cutting = s, false
+	m.hard = s
+	m.truncating = false
 	return nil
 }
 
-func (m *Member) takeSnapshot(content []byte) (bool, error) {
+func (m *Member) storeSnapshot(content []byte) (bool, error) {
 	s, err := decodeSnapshot(content)
-	if err != nil || s.Index <= m.hard.Commit && m.follow.stage == 0 {
-		return false, nil // damaged, or of an earlier question
+	if err != nil || s.Index <= m.hard.Commit && m.learner.stage == 0 {
+		return false, nil // a damaged snapshot, or a stale response
 	}
-	if m.follow.stage == 0 {
+	if m.learner.stage == 0 {
 		if err := writeReceived(m.cfg.FS, m.dir, s.Position, content); err != nil {
-			return false, mayWait(err)
+			return false, markRetryable(err)
 		}
-		m.follow.stage = 1
+		m.learner.stage = 1
 	}
-	if err := m.followTo(s.Position); err != nil {
+	if err := m.persistCommit(s.Position); err != nil {
 		return false, err
 	}
 	return true, m.install(s)

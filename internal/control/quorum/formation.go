@@ -7,49 +7,50 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// verdict is what a node with an empty directory may do.
-type verdict int
+// bootstrapDecision is how a node with an empty directory may enter the quorum.
+type bootstrapDecision int
 
 const (
-	wait    verdict = iota // nobody can tell yet
-	vote                   // vote under the initial raft id
-	observe                // never vote under it: the quorum began without this directory
+	keepWaiting   bootstrapDecision = iota // more reports are needed
+	joinAsVoter                            // vote under the initial Raft id
+	joinAsLearner                          // never vote under it: the quorum began without this directory
 )
 
-// form decides whether a node with an empty directory may vote under its initial raft id: only
-// if every configured voter has said that it is empty too, or that it has begun with this very directory.
-// Otherwise the directory may be one that somebody has emptied, and its votes are forgotten.
+// decideBootstrap decides whether a node with an empty directory may vote under its initial Raft
+// id. It may only if every configured voter reports that it is empty too, or that it began with
+// this very directory. Otherwise the directory may have been wiped, and have forgotten its votes.
 //
-// Whoever answers an empty directory has made durable before that it is the first one that it knows of the node. So of
-// two directories of one node at most one ever forms: all others know it.
-func form(self Identity, voters []ids.NodeID, reports map[ids.NodeID]Report) verdict {
+// Before a bootstrapping node responds to another, it durably records the first directory that it
+// has seen of that node. So at most one directory of a node can ever become an initial voter: all
+// the others know which.
+func decideBootstrap(self Identity, voters []ids.NodeID, reports map[ids.NodeID]Report) bootstrapDecision {
 	if len(voters) == 0 {
-		return observe // it joins
+		return joinAsLearner // it joins an existing quorum
 	}
 	known := 1
 	for _, node := range voters {
 		r, found := reports[node]
 		if node == self.Node || !found {
-			continue // another report may still tell that it is too late
+			continue // a later report may still rule out voting
 		}
-		own := slices.IndexFunc(r.With, func(p Peer) bool { return p.Node == self.Node })
-		if own >= 0 && r.With[own].Identity != self || own < 0 && r.Formed {
-			return observe
+		own := slices.IndexFunc(r.FirstSeen, func(p Peer) bool { return p.Node == self.Node })
+		if own >= 0 && r.FirstSeen[own].Identity != self || own < 0 && r.Formed {
+			return joinAsLearner
 		}
 		known++
 	}
 	if known < len(voters) {
-		return wait
+		return keepWaiting
 	}
-	return vote
+	return joinAsVoter
 }
 
-// firstSeen adds a directory to those that were seen first, unless one of its node is known. They
-// are sorted by node; the slice is a new one.
-func firstSeen(with []Peer, p Peer) (all []Peer, added bool) {
-	at, known := slices.BinarySearchFunc(with, p.Node, func(a Peer, node ids.NodeID) int { return cmp.Compare(a.Node, node) })
+// addFirstSeen returns a copy of the list with p added, or the list itself if it already has a
+// directory of p's node. The list is sorted by node.
+func addFirstSeen(seen []Peer, p Peer) (all []Peer, added bool) {
+	at, known := slices.BinarySearchFunc(seen, p.Node, func(a Peer, node ids.NodeID) int { return cmp.Compare(a.Node, node) })
 	if known {
-		return with, false
+		return seen, false
 	}
-	return slices.Insert(slices.Clone(with), at, p), true
+	return slices.Insert(slices.Clone(seen), at, p), true
 }

@@ -18,26 +18,26 @@ func TestForm(t *testing.T) {
 		rule    string
 		self    Peer
 		reports []Report
-		want    verdict
+		want    bootstrapDecision
 	}{
-		{"nobody has said anything", a, nil, wait},
-		{"one report is missing", a, []Report{report(b, false, a, b)}, wait},
-		{"one report is missing, though the quorum has begun with this directory", a, []Report{report(b, true, a, b, c)}, wait},
-		{"all are empty", a, []Report{report(b, false, a, b), report(c, false, a, c)}, vote},
-		{"one has begun, with this directory", a, []Report{report(b, true, a, b, c), report(c, false, a)}, vote},
-		{"both have begun, with this directory", a, []Report{report(b, true, a, b, c), report(c, true, a, b, c)}, vote},
-		{"both have begun, and this directory was emptied", emptiedA, []Report{report(b, true, a, b, c), report(c, true, a, b, c)}, observe},
-		{"one report that it has begun without this directory is enough", emptiedA, []Report{report(b, true, a, b, c)}, observe},
-		{"an empty node has seen another directory of this one, which may have voted", emptiedA, []Report{report(b, false, a, b), report(c, false, emptiedA, c)}, observe},
-		{"somebody was admitted later", a, []Report{report(emptiedB, true), report(c, false, a, c)}, observe},
-		{"somebody else was emptied, and follows", a, []Report{report(emptiedB, false), report(c, true, a, b, c)}, vote},
-		{"its own report and a stranger's count for nothing", a, []Report{report(a, true), report(dir(7, 1), true), report(b, false, a, b)}, wait},
+		{"nobody has said anything", a, nil, keepWaiting},
+		{"one report is missing", a, []Report{report(b, false, a, b)}, keepWaiting},
+		{"one report is missing, though the quorum has begun with this directory", a, []Report{report(b, true, a, b, c)}, keepWaiting},
+		{"all are empty", a, []Report{report(b, false, a, b), report(c, false, a, c)}, joinAsVoter},
+		{"one has begun, with this directory", a, []Report{report(b, true, a, b, c), report(c, false, a)}, joinAsVoter},
+		{"both have begun, with this directory", a, []Report{report(b, true, a, b, c), report(c, true, a, b, c)}, joinAsVoter},
+		{"both have begun, and this directory was emptied", emptiedA, []Report{report(b, true, a, b, c), report(c, true, a, b, c)}, joinAsLearner},
+		{"one report that it has begun without this directory is enough", emptiedA, []Report{report(b, true, a, b, c)}, joinAsLearner},
+		{"an empty node has seen another directory of this one, which may have voted", emptiedA, []Report{report(b, false, a, b), report(c, false, emptiedA, c)}, joinAsLearner},
+		{"somebody was admitted later", a, []Report{report(emptiedB, true), report(c, false, a, c)}, joinAsLearner},
+		{"somebody else was emptied, and follows", a, []Report{report(emptiedB, false), report(c, true, a, b, c)}, joinAsVoter},
+		{"its own report and a stranger's count for nothing", a, []Report{report(a, true), report(dir(7, 1), true), report(b, false, a, b)}, keepWaiting},
 	} {
 		reports := make(map[ids.NodeID]Report)
 		for _, r := range tt.reports {
 			reports[r.Node] = r
 		}
-		if got := form(tt.self.Identity, []ids.NodeID{0, 1, 2}, reports); got != tt.want {
+		if got := decideBootstrap(tt.self.Identity, []ids.NodeID{0, 1, 2}, reports); got != tt.want {
 			t.Errorf("%s: %v, want %v", tt.rule, got, tt.want)
 		}
 	}
@@ -51,7 +51,7 @@ func TestFirstSeen(t *testing.T) {
 		added bool
 	}{{p(2, 1), true}, {p(0, 1), true}, {p(2, 2), false}, {p(1, 1), true}, {p(0, 1), false}} {
 		before := slices.Clone(with)
-		all, added := firstSeen(with, tt.peer)
+		all, added := addFirstSeen(with, tt.peer)
 		if added != tt.added || !slices.Equal(before, with) {
 			t.Errorf("%v: %v", tt.peer, added)
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// HasBegun reports whether a data directory has ever taken part in a quorum.
-func HasBegun(fsys vfs.FS, dir string) (bool, error) {
+// HasState reports whether a data directory has ever taken part in a quorum.
+func HasState(fsys vfs.FS, dir string) (bool, error) {
 	_, err := fsys.Stat(filepath.Join(dir, metadataLog.String(), stateFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -19,14 +19,16 @@ func HasBegun(fsys vfs.FS, dir string) (bool, error) {
 	return err == nil, err
 }
 
-// What AddressesVoter reads at most: a voter without a leader asks several times between two elections.
+// Limits on what ExpectsVoter reads. A voter without a leader sends several probes between two
+// elections.
 const (
 	firstMessages     = 16
 	firstMessageBytes = 1 << 20
 )
 
-// AddressesVoter reads the first messages of a quorum connection, and reports whether their sender takes the receiver for a voter.
-func AddressesVoter(conn io.Reader) bool {
+// ExpectsVoter reads the first messages of a quorum connection, and reports whether their sender
+// considers the receiver a voter.
+func ExpectsVoter(conn io.Reader) bool {
 	for range firstMessages {
 		frame, err := peer.Receive(conn, firstMessageBytes)
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// machine is a state machine whose state is the list of everything applied.
+// machine is a state machine whose state is the list of applied entries.
 type machine struct {
 	// onApply and onLead run on the node's goroutine after the state has changed.
 	onApply func(data string)
@@ -89,7 +89,7 @@ func (m *machine) state() []string {
 	return slices.Clone(m.mu.applied)
 }
 
-// wait returns when the condition holds, or false when the node is over.
+// wait waits until the condition holds. It returns false if the node stops first.
 func (m *machine) wait(n *Node, holds func() bool) bool {
 	for {
 		m.mu.Lock()

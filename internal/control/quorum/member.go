@@ -13,61 +13,78 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// Member is one node's part in the metadata quorum, with its disk: it takes events, and carries
-// out what follows from them. It has no goroutine and no lock: whoever drives it, a Node or a
-// simulator, makes one call at a time. An error ends it for good, but for one that DiskFull
-// knows: the disk was full, and Work may be called again.
+// Member is one controller's participation in the metadata quorum: its Raft state, its files and
+// its role. Messages, ticks and proposals only change memory. Work then performs the writes, sends
+// and applies that follow from them, so that one sync covers many inputs.
+//
+// A member is either a voter or a learner. A voter has a Raft id and a Core. A learner has neither,
+// and is not known to Raft: it fetches committed entries with probes and stores them, until the
+// leader makes it a voter. Its role is recorded in quorum-member; see memberRecord.
+//
+// Work maintains these invariants by the order of its steps:
+//
+//   - No vote or acknowledgement is sent before it is durable.
+//   - The stored commit index is never above the durable end of the log.
+//   - The applied index is never above the stored commit index.
+//
+// OpenMember verifies them, and rejects a directory that has lost durable state, since voting with
+// it could undo a commit.
+//
+// A Member has no goroutine and no lock, so that the simulator can run a whole quorum
+// deterministically. Its driver, a Node or the simulator, makes one call at a time. Every error is
+// fatal, unless DiskFull reports true for it. In that case, calling Work again resumes at the step
+// that failed.
 type Member struct {
 	cfg   Config
-	dir   string // of the log, quorum-state, quorum-member and the snapshot
+	dir   string // holds the log, quorum-state, quorum-member and the snapshot
 	state StateMachine
 	send  func(Message)
 
-	log      *entryLog
-	core     *Core    // nil while the directory votes under no raft id
-	standing standing // as quorum-member has it; zero without that file
-	members  Membership
-	hard     State    // as quorum-state has it
-	cutting  bool     // quorum-state says that entries are being given up
-	applied  Position // what the state machine has
-	newest   Position // snapshot
+	log          *entryLog
+	core         *Core        // nil while this member is not a voter
+	record       memberRecord // the content of quorum-member; zero for a sole voter
+	members      Membership
+	hard         State    // the content of quorum-state
+	truncating   bool     // quorum-state records a truncation in progress
+	applied      Position // the last applied entry
+	lastSnapshot Position // the last entry in the latest snapshot
 
-	bytesApplied  int64 // since the newest snapshot
-	snapshotBytes int64 // size of the newest snapshot
-	snapshotMax   int   // bytes of one that can be read again
+	bytesApplied  int64 // since the latest snapshot
+	snapshotBytes int64 // the size of the latest snapshot
+	snapshotMax   int   // the largest snapshot that could be read back
 
-	effects *Effects              // being carried out
-	step    int                   // of carryOut: those before are done
-	leading uint64                // the term that the state machine knows to lead, 0 for none
-	reads   []Read                // whose entry is not applied yet
-	lead    leadership            // while core leads
-	follow  following             // while core is nil
-	asked   int                   // ticks since the last Ask
-	mute    int                   // ticks without a leader
-	misfits map[misfit]struct{}   // that were logged
-	routes  map[uint64]ids.NodeID // to members whose admission is still to be applied
-	dropped uint64                // messages that did not fit
-	ticks   uint64
-	led     uint64 // the tick at which the leader was heard last
+	effects            *Effects     // being executed, or nil
+	step               int          // the next step of execute
+	leadingTerm        uint64       // the term reported to LeaderChanged, or 0
+	reads              []Read       // waiting for their index to be applied
+	lead               leaderState  // used while this member is the leader
+	learner            learnerState // used mainly while core is nil
+	ticksSinceProbe    int
+	ticksWithoutLeader int
+	loggedDrops        map[dropKey]struct{}  // the drops that have been logged
+	routes             map[uint64]ids.NodeID // to members whose admission is not applied yet
+	dropped            uint64                // the number of dropped messages
+	ticks              uint64
+	leaderContactTick  uint64 // when the leader's last message arrived
 
 	addresses  Addresses
-	change     *pendingChange // nil while nobody waits for one
-	needsPeers bool           // when it was opened, the log named another voter
+	change     *pendingChange // nil if no change is pending
+	needsPeers bool           // the log named another voter when it was opened
 }
 
-// OpenMember reads what this node knows of the quorum and gives the newest snapshot, if there is one, to
-// the state machine. The error wraps ErrDamaged or ErrForeign where the directory is unfit to vote.
-// send passes a message on; it never blocks, and may lose it.
+// OpenMember reads this node's quorum state, and restores the state machine from the latest
+// snapshot if there is one. The error wraps ErrDamaged or ErrForeign if the directory is unfit to
+// vote. send must not block, and may drop messages.
 func OpenMember(cfg Config, state StateMachine, send func(Message)) (*Member, error) {
-	if err := cfg.check(); err != nil {
+	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
 	m := &Member{
 		cfg: cfg, dir: filepath.Join(cfg.Dir, metadataLog.String()), state: state, send: send,
-		snapshotMax: snapshotDataBytesMax, misfits: make(map[misfit]struct{}), routes: make(map[uint64]ids.NodeID),
+		snapshotMax: snapshotDataBytesMax, loggedDrops: make(map[dropKey]struct{}), routes: make(map[uint64]ids.NodeID),
 	}
-	m.lead.heard = make(map[uint64]trail[uint64])
-	m.follow = newFollowing()
+	m.lead.progress = make(map[uint64]replicaProgress[uint64])
+	m.learner = newLearnerState()
 	if err := m.open(); err != nil {
 		return nil, errors.Join(err, m.Close())
 	}
@@ -78,14 +95,15 @@ func (m *Member) open() error {
 	if err := m.makeDir(); err != nil {
 		return err
 	}
-	state, found, err := readState(m.cfg.FS, m.dir) // first: it tells a foreign directory before anything is touched
+	// Read quorum-state first, to detect a foreign directory before anything is changed.
+	state, found, err := readState(m.cfg.FS, m.dir)
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%w; %s", err, m.cfg.remedy())
 	}
 	if err != nil {
 		return err
 	}
-	if err := m.openStanding(); err != nil {
+	if err := m.openRecord(); err != nil {
 		return err
 	}
 	snap, err := m.openSnapshot(state.State)
@@ -102,11 +120,13 @@ func (m *Member) open() error {
 	if err := m.openMembers(snap, entries, state.Commit); err != nil {
 		return err
 	}
-	m.hard, m.cutting = state.State, state.cut > 0
-	m.applied, m.newest = snap.Position, snap.Position
+	m.hard = state.State
+	m.truncating = state.cut > 0
+	m.applied = snap.Position
+	m.lastSnapshot = snap.Position
 	m.snapshotBytes = int64(len(snap.data))
-	m.log.committed(state.Commit)
-	if err := m.takeRole(entries); err != nil {
+	m.log.setCommitted(state.Commit)
+	if err := m.assumeRole(entries); err != nil {
 		return err
 	}
 	if snap.Index == 0 {
@@ -118,18 +138,18 @@ func (m *Member) open() error {
 	return nil
 }
 
-// openMembers finds the membership as of the snapshot, from which the entries are applied again.
+// openMembers determines the membership as of the snapshot, from which the entries are replayed.
 func (m *Member) openMembers(snap snapshot, entries []*raftpb.Entry, commit uint64) error {
 	switch founders := foundersIn(entries); {
 	case snap.Index > 0:
 		m.members = snap.members
 	case founders != nil:
 		m.members = firstMembership(founders)
-	case m.standing.role == follower || m.standing.role == succeeded:
+	case m.record.role == roleLearner || m.record.role == roleRetired:
 		m.members = firstMembership(nil)
-	case m.standing.role == voter && len(m.standing.with) == 1:
-		m.members = firstMembership([]ids.NodeID{m.cfg.NodeID}) // it stopped while it began to grow
-	case m.standing.role != sole && m.cfg.foundsAlone():
+	case m.record.role == roleVoter && len(m.record.firstSeen) == 1:
+		m.members = firstMembership([]ids.NodeID{m.cfg.NodeID}) // it stopped during prepareToGrow
+	case m.record.role != roleSole && m.cfg.bootstrapsAlone():
 		return fmt.Errorf("%w: %s belongs to a quorum of several voters, but node %d is configured as the only voter", ErrForeign, m.dir, m.cfg.NodeID)
 	default:
 		m.members = firstMembership(m.cfg.Voters)
@@ -149,7 +169,8 @@ func (m *Member) openMembers(snap snapshot, entries []*raftpb.Entry, commit uint
 	return nil
 }
 
-// makeDir makes the log's directory: quorum-state is the first file in it. Opening the log makes its name durable.
+// makeDir creates the log's directory, in which quorum-state is the first file. Opening the log
+// makes the directory durable.
 func (m *Member) makeDir() error {
 	if _, err := m.cfg.FS.Stat(m.dir); err == nil {
 		return nil
@@ -163,8 +184,8 @@ func (m *Member) makeDir() error {
 
 const groupAccess, othersAccess fs.FileMode = 0o070, 0o007
 
-// restrictDir takes permissions away from the directory, whose log and snapshots have the users' SCRAM
-// keys. A failure is no reason to stay down: the directory may belong to another user.
+// restrictDir removes permissions from the directory, because the log and the snapshots contain
+// users' SCRAM keys. A failure is only logged, since the directory may belong to another user.
 func (m *Member) restrictDir(access fs.FileMode) {
 	info, err := m.cfg.FS.Stat(m.dir)
 	if err == nil && info.Mode()&access != 0 {
@@ -175,9 +196,9 @@ func (m *Member) restrictDir(access fs.FileMode) {
 	}
 }
 
-// openStanding reads quorum-member, which a quorum that has only ever had one voter lacks.
-func (m *Member) openStanding() error {
-	s, found, err := readStanding(m.cfg.FS, m.dir)
+// openRecord reads quorum-member. A quorum that has only ever had one voter has no such file.
+func (m *Member) openRecord() error {
+	s, found, err := readMemberRecord(m.cfg.FS, m.dir)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w; %s", err, m.cfg.remedy())
@@ -185,26 +206,27 @@ func (m *Member) openStanding() error {
 		return fmt.Errorf("%w: %s belongs to node %d, directory %s, but this is node %d, directory %s: is it another node's disk?",
 			ErrForeign, m.dir, s.Node, s.Directory, m.cfg.NodeID, m.cfg.DirectoryID)
 	}
-	switch m.standing = s; {
-	case found && s.role != forming:
+	m.record = s
+	switch {
+	case found && s.role != roleForming:
 		return m.markJoined()
 	case found:
 		return nil
-	case !m.cfg.foundsAlone():
-		m.standing = standing{Identity: m.cfg.self(), role: forming}
+	case !m.cfg.bootstrapsAlone():
+		m.record = memberRecord{Identity: m.cfg.self(), role: roleForming}
 	}
 	return m.checkNew()
 }
 
-// openSnapshot reads the newest snapshot. One that was on its way from elsewhere is in force if
-// quorum-state counts it as committed, and then the log begins anew behind it.
+// openSnapshot reads the latest snapshot. If a crash interrupted the installation of a received
+// snapshot that quorum-state already counts as committed, it completes the installation.
 func (m *Member) openSnapshot(state State) (snapshot, error) {
 	received, err := newestReceived(m.cfg.FS, m.dir)
 	if err != nil {
 		return snapshot{}, fmt.Errorf("%w; %s", err, m.cfg.remedy())
 	}
 	if received.Index > 0 && received.Index <= state.Commit {
-		if err := m.beginAnew(received.Index); err != nil {
+		if err := m.resetLog(received.Index); err != nil {
 			return snapshot{}, err
 		}
 		if err := finishReceived(m.cfg.FS, m.dir, received.Position); err != nil {
@@ -218,15 +240,16 @@ func (m *Member) openSnapshot(state State) (snapshot, error) {
 	return snap, nil
 }
 
-// beginAnew makes the log an empty one that goes on after an index, whatever a crash has left of it.
-func (m *Member) beginAnew(after uint64) error {
+// resetLog replaces whatever a crash has left of the log with an empty log that continues after the
+// given index.
+func (m *Member) resetLog(after uint64) error {
 	names, err := m.cfg.FS.List(m.dir)
 	if err != nil {
 		return fmt.Errorf("listing the metadata directory: %w", err)
 	}
 	for _, name := range names {
 		if !log.IsSegmentFile(name) && name != "leader-epoch-checkpoint" {
-			continue // not the log's
+			continue // not a file of the log
 		}
 		if err := m.cfg.FS.Remove(filepath.Join(m.dir, name)); err != nil {
 			return fmt.Errorf("removing files that a snapshot replaces: %w", err)
@@ -236,22 +259,22 @@ func (m *Member) beginAnew(after uint64) error {
 	if err != nil {
 		return err
 	}
-	// The next start tells by the first segment where the log begins: that one has to be there.
+	// The next start finds the beginning of the log from its first segment, so that must exist.
 	return errors.Join(l.restart(after), l.close())
 }
 
-// openLog opens the log, and checks that quorum-state, snapshot and log fit each other. Where they do not,
-// something that this node has promised is gone, and it must not vote as if it had never promised it.
+// openLog opens the log, and checks that quorum-state, the snapshot and the log are consistent. If
+// they are not, this node has lost a vote or an acknowledged entry, and must not vote again.
 func (m *Member) openLog(state storedState, found bool, snap snapshot) error {
 	switch {
-	case !found && m.standing.id > 0:
-		return m.forgetful("it has a %s that records a vote, but no %s", memberFile, stateFile)
+	case !found && m.record.id > 0:
+		return m.lostStateError("it has a %s that records a vote, but no %s", memberFile, stateFile)
 	case !found && snap.Index > 0:
-		return m.forgetful("it has a snapshot of %d entries and no %s", snap.Index, stateFile)
+		return m.lostStateError("it has a snapshot of %d entries and no %s", snap.Index, stateFile)
 	case state.Commit < snap.Index:
-		return m.forgetful("its %s records %d committed entries, but its snapshot has %d", stateFile, state.Commit, snap.Index)
+		return m.lostStateError("its %s records %d committed entries, but its snapshot has %d", stateFile, state.Commit, snap.Index)
 	}
-	if m.standing.role == voter {
+	if m.record.role == roleVoter {
 		if err := checkTail(m.cfg.FS, m.dir, state.Commit, state.cut); err != nil {
 			return fmt.Errorf("%w; %s", err, m.cfg.remedy())
 		}
@@ -262,66 +285,74 @@ func (m *Member) openLog(state storedState, found bool, snap snapshot) error {
 	}
 	switch first, last := m.log.first(), m.log.last(); {
 	case !found && last > 0:
-		return m.forgetful("it has entries up to %d and no %s", last, stateFile)
+		return m.lostStateError("it has entries up to %d and no %s", last, stateFile)
 	case last < state.Commit:
-		return m.forgetful("its log ends with entry %d, but %d had been committed", last, state.Commit)
+		return m.lostStateError("its log ends with entry %d, but %d had been committed", last, state.Commit)
 	case first > snap.Index+1:
-		return m.forgetful("its log begins with entry %d, and its snapshot ends with %d", first, snap.Index)
+		return m.lostStateError("its log begins with entry %d, and its snapshot ends with %d", first, snap.Index)
 	}
-	if m.log.grouped = m.standing.role != sole; m.log.grouped {
-		return m.log.sync() // a process that was killed may have left a group, and the next one says that it was synced
+	m.log.grouped = m.record.role != roleSole
+	if m.log.grouped {
+		// A killed process may have left an unsynced write group, and the next group would vouch
+		// for it.
+		return m.log.sync()
 	}
 	return nil
 }
 
-func (m *Member) forgetful(format string, args ...any) error {
+func (m *Member) lostStateError(format string, args ...any) error {
 	return fmt.Errorf("%w %s: %s; voting with it could lose committed metadata: %s", ErrDamaged, m.dir, fmt.Sprintf(format, args...), m.cfg.remedy())
 }
 
-// takeRole begins as what quorum-member says.
-func (m *Member) takeRole(entries []*raftpb.Entry) error {
-	used := m.hard != (State{}) || m.newest.Index > 0 || len(entries) > 0
+// assumeRole starts the member in the role that quorum-member records.
+func (m *Member) assumeRole(entries []*raftpb.Entry) error {
+	used := m.hard != (State{}) || m.lastSnapshot.Index > 0 || len(entries) > 0
 	switch {
-	case m.standing.role == sole:
-		return m.vote(RaftID(m.cfg.NodeID), entries)
-	case m.standing.role == forming && used:
+	case m.record.role == roleSole:
+		return m.startCore(RaftID(m.cfg.NodeID), entries)
+	case m.record.role == roleForming && used:
 		return fmt.Errorf("%w: %s belongs to a single-voter cluster, which cannot become part of another one. To grow that cluster, make node %d the only voter again, "+
 			"set controller.listener.enable=true, and start the other nodes with --join. To join another cluster, give this node empty directories, "+
 			"and copy its records with Apache Kafka's MirrorMaker 2", ErrForeign, m.dir, m.cfg.NodeID)
-	case m.standing.role == forming:
+	case m.record.role == roleForming:
 		return nil
-	case m.standing.role == voter:
-		return m.vote(m.standing.id, entries)
+	case m.record.role == roleVoter:
+		return m.startCore(m.record.id, entries)
 	}
-	// What was not committed was promised under a raft id that this directory does not have any more.
+	// Uncommitted entries were accepted under a Raft id that this directory no longer has.
 	if err := m.log.truncate(m.hard.Commit); err != nil {
 		return err
 	}
-	m.applyLater(entries)
+	m.queueReplay(entries)
 	return nil
 }
 
-// vote starts raft under an id.
-func (m *Member) vote(id uint64, entries []*raftpb.Entry) (err error) {
+// startCore starts Raft under the given id.
+func (m *Member) startCore(id uint64, entries []*raftpb.Entry) (err error) {
 	m.core, err = NewCore(Stored{
-		ID: id, State: m.hard, Snapshot: m.newest, Entries: entries, Applied: m.applied.Index, Conf: m.members.Conf,
+		ID:       id,
+		State:    m.hard,
+		Snapshot: m.lastSnapshot,
+		Entries:  entries,
+		Applied:  m.applied.Index,
+		Conf:     m.members.Conf,
 	}, m.cfg.Logger, func(id uint64) ids.NodeID { return m.members.nodeOf(id) })
 	return err
 }
 
-// Close closes the log. What was not carried out is not.
+// Close closes the log. Pending work is dropped.
 func (m *Member) Close() error {
 	if m.log == nil {
 		return nil
 	}
-	if m.leading != 0 {
-		m.state.LeaderChanged(false, ids.LeaderEpoch(m.leading))
-		m.leading = 0
+	if m.leadingTerm != 0 {
+		m.state.LeaderChanged(false, ids.LeaderEpoch(m.leadingTerm))
+		m.leadingTerm = 0
 	}
 	return m.log.close()
 }
 
-// onlyVoter reports whether this member is the whole quorum, as of what is applied.
+// onlyVoter reports whether this member is the only voter in the applied membership.
 func (m *Member) onlyVoter() bool { return m.core != nil && m.members.onlyVoter(m.cfg.self()) }
 
 // dynamic reports whether the cluster's feature level allows voters to be added, removed and moved.
@@ -330,67 +361,72 @@ func (m *Member) dynamic() bool {
 	return dynamic
 }
 
-// Campaign stands for election at once, which the only voter does when it starts.
+// Campaign starts an election immediately. The only voter of a quorum does that at startup.
 func (m *Member) Campaign() error { return m.core.Campaign() }
 
-// Propose offers an entry on behalf of the term that the state machine knows to lead. It drops
-// what comes too late: LeaderChanged tells.
+// Propose proposes an entry in the term that the state machine knows it leads. If leadership ends
+// first, the entry may be dropped; the state machine learns of that through LeaderChanged.
 func (m *Member) Propose(data []byte) error {
-	if m.leading == 0 {
+	if m.leadingTerm == 0 {
 		return ErrNotLeader
 	}
-	return m.core.Propose(withKind(kindDecision, data))
+	return m.core.Propose(withKind(kindData, data))
 }
 
-// Tick says that a fortieth of an election's time has passed.
+// Tick advances the member's clock by one tick, a fortieth of the election timeout.
 func (m *Member) Tick() {
 	m.ticks++
-	m.asked++
+	m.ticksSinceProbe++
 	if m.core != nil {
 		m.core.Tick()
-		m.mute++
+		m.ticksWithoutLeader++
 		if m.core.Leader() != 0 {
-			m.mute = 0
+			m.ticksWithoutLeader = 0
 		}
 	}
-	m.tickAsk()
+	m.tickProbes()
 }
 
 // Status returns what this member knows of the quorum.
 func (m *Member) Status() Status {
 	s := Status{
-		Leader: ids.NoNode, Epoch: ids.LeaderEpoch(m.hard.Term), HighWatermark: ids.Offset(m.hard.Commit + 1),
-		LogStart: ids.Offset(m.log.first()), LogEnd: ids.Offset(m.log.last() + 1),
+		Leader:        ids.NoNode,
+		Epoch:         ids.LeaderEpoch(m.hard.Term),
+		HighWatermark: ids.Offset(m.hard.Commit + 1),
+		LogStart:      ids.Offset(m.log.first()),
+		LogEnd:        ids.Offset(m.log.last() + 1),
 	}
-	if m.newest.Index > 0 {
-		s.SnapshotEnd = ids.Offset(m.newest.Index + 1)
+	if m.lastSnapshot.Index > 0 {
+		s.SnapshotEnd = ids.Offset(m.lastSnapshot.Index + 1)
 	}
 	s.Leader = m.leader()
 	switch {
-	case m.leading != 0:
-		s.LeaderAt = m.cfg.Endpoint
+	case m.leadingTerm != 0:
+		s.LeaderAddress = m.cfg.Endpoint
 	case s.Leader != ids.NoNode && m.core != nil:
-		s.LeaderAt, s.Epoch = m.endpointOf(s.Leader), ids.LeaderEpoch(m.core.term) // which a full disk may not have yet
+		s.LeaderAddress = m.endpointOf(s.Leader)
+		s.Epoch = ids.LeaderEpoch(m.core.term) // on a full disk, the stored term may lag
 	case s.Leader != ids.NoNode:
-		s.LeaderAt = m.endpointOf(s.Leader)
+		s.LeaderAddress = m.endpointOf(s.Leader)
 	}
 	return s
 }
 
-// leader returns the node that leads as far as is known. One that wins and has not begun to decide is none yet.
+// leader returns the known leader, or NoNode. This member counts as the leader only once the state
+// machine has been told so.
 func (m *Member) leader() ids.NodeID {
 	switch {
-	case m.leading != 0:
+	case m.leadingTerm != 0:
 		return m.cfg.NodeID
 	case m.core == nil:
-		return m.follow.leader
+		return m.learner.leader
 	case m.core.Leader() == m.core.id:
 		return ids.NoNode
 	}
 	return m.members.nodeOf(m.core.Leader())
 }
 
-// RaftID returns the raft id that this directory votes under, 0 while it votes under none.
+// RaftID returns the Raft id under which this directory votes, or 0 if it is not a voter.
 func (m *Member) RaftID() uint64 {
 	if m.core == nil {
 		return 0
@@ -398,11 +434,12 @@ func (m *Member) RaftID() uint64 {
 	return m.core.id
 }
 
-// Applied returns the offset of the last entry that is applied.
+// Applied returns the offset of the last applied entry.
 func (m *Member) Applied() ids.Offset { return ids.Offset(m.applied.Index) }
 
-// Membership returns who the quorum consists of, as of what is applied.
+// Membership returns a copy of the applied membership.
 func (m *Member) Membership() Membership { return m.members.clone() }
 
-// Dropped returns how many messages were dropped because they were not for this member, or not of one of its quorum.
+// Dropped returns how many messages were dropped because they were addressed to another member or
+// came from outside the quorum.
 func (m *Member) Dropped() uint64 { return m.dropped }

@@ -19,89 +19,91 @@ const (
 	memberVersion      = 1
 )
 
-// standing is what a directory is in a quorum of several voters. It is durable before the directory says
-// anything, before it first votes, and before it gives up what it has promised.
-type standing struct {
+// memberRecord is the content of quorum-member: a directory's role in a quorum of several voters.
+// It is made durable before the directory responds to a bootstrap probe, before it first votes, and
+// before it discards entries that it has acknowledged.
+type memberRecord struct {
 	Identity
-	role role
-	id   uint64 // the raft id that it votes under, or has voted under last; 0: it never has
-	with []Peer // the first directory seen of each configured voter, sorted by node
+	role      role
+	id        uint64 // the current or last Raft id; 0 if the directory has never voted
+	firstSeen []Peer // the first directory seen of each configured voter, sorted by node
 }
 
-// role says what a directory may do.
+// role is what a directory may do in the quorum. The values are stored in quorum-member.
 type role string
 
 const (
-	sole      role = ""          // it has always been the only voter, and has neither quorum-member nor a founding entry
-	forming   role = "forming"   // it is empty, and whether it may vote under its initial raft id is not decided
-	voter     role = "voter"     // it votes, under its initial raft id or as it was admitted
-	follower  role = "follower"  // it has never voted, and follows until it is admitted
-	succeeded role = "succeeded" // it has voted, and another member has its place: it follows
+	roleSole    role = ""          // always the only voter; has no quorum-member or founding entry
+	roleForming role = "forming"   // empty, and waiting for decideBootstrap
+	roleVoter   role = "voter"     // votes under its initial or its admitted Raft id
+	roleLearner role = "follower"  // has never voted, and follows until it is admitted
+	roleRetired role = "succeeded" // was removed or replaced as a voter, and follows
 )
 
-// writeStanding replaces quorum-member and makes it durable.
-func writeStanding(fsys vfs.FS, dir string, s standing) error {
+// writeMemberRecord atomically and durably replaces quorum-member.
+func writeMemberRecord(fsys vfs.FS, dir string, s memberRecord) error {
 	return vfs.ReplaceFile(fsys, dir, memberFile, s.encode())
 }
 
-// readStanding reads quorum-member; found is false where there is none.
-func readStanding(fsys vfs.FS, dir string) (s standing, found bool, err error) {
+// readMemberRecord reads quorum-member. found is false if the file does not exist.
+func readMemberRecord(fsys vfs.FS, dir string) (s memberRecord, found bool, err error) {
 	path := filepath.Join(dir, memberFile)
 	content, err := vfs.ReadFile(fsys, path, memberFileBytesMax)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return standing{}, false, nil
+		return memberRecord{}, false, nil
 	case errors.Is(err, vfs.ErrTooLarge):
-		return standing{}, true, fmt.Errorf("%w: %w", ErrDamaged, err)
+		return memberRecord{}, true, fmt.Errorf("%w: %w", ErrDamaged, err)
 	case err != nil:
-		return standing{}, false, err
+		return memberRecord{}, false, err
 	}
-	if s, err = decodeStanding(string(content)); err != nil {
-		return standing{}, true, fmt.Errorf("%w: %s: %w", ErrDamaged, path, err)
+	if s, err = decodeMemberRecord(string(content)); err != nil {
+		return memberRecord{}, true, fmt.Errorf("%w: %s: %w", ErrDamaged, path, err)
 	}
 	return s, true, nil
 }
 
-// hasJoined looks for log.QuorumFile, which lies beside the metadata directory, in the data directory whose id the quorum knows, and has
-// that id. It is durable before the node votes: a metadata directory that was emptied by itself would otherwise be taken for new, and
-// vote again under an id whose votes it has forgotten.
+// hasJoined reports whether log.QuorumFile exists and holds this data directory's id. That file is
+// outside the metadata log's directory, and is durable before the node votes. Without it, wiping
+// only the log's directory would make the node look new under an unchanged directory id, and it
+// would vote again under a Raft id whose votes it has forgotten.
 func (c *Config) hasJoined() (bool, error) {
 	content, err := vfs.ReadFile(c.FS, filepath.Join(c.Dir, log.QuorumFile), memberFileBytesMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return string(content) == c.joined(), err
+	return string(content) == c.joinedMarker(), err
 }
 
-// checkNew refuses a directory without quorum-member that is not new.
+// checkNew rejects a directory that has no quorum-member although it has been a member.
 func (m *Member) checkNew() error {
 	joined, err := m.cfg.hasJoined()
 	if joined {
-		return m.forgetful("it is empty, but this node has been a quorum member with its former contents")
+		return m.lostStateError("it is empty, but this node has been a quorum member with its former contents")
 	}
 	return err
 }
 
-func (c *Config) joined() string { return c.DirectoryID.String() + "\n" }
+func (c *Config) joinedMarker() string { return c.DirectoryID.String() + "\n" }
 
 func (m *Member) markJoined() error {
 	if joined, err := m.cfg.hasJoined(); joined || err != nil {
 		return err
 	}
-	return vfs.ReplaceFile(m.cfg.FS, m.cfg.Dir, log.QuorumFile, []byte(m.cfg.joined()))
+	return vfs.ReplaceFile(m.cfg.FS, m.cfg.Dir, log.QuorumFile, []byte(m.cfg.joinedMarker()))
 }
 
-// encode writes lines of a name and a value; the last is the CRC-32C of those before it.
-func (s standing) encode() []byte {
+// encode returns one name and value per line. The last line is the CRC-32C of the others.
+func (s memberRecord) encode() []byte {
 	b := fmt.Appendf(nil, "version %d\nnode %d\ndirectory %s\nrole %s\nid %d\n", memberVersion, s.Node, s.Directory, s.role, s.id)
-	for _, w := range s.with {
+	for _, w := range s.firstSeen {
 		b = fmt.Appendf(b, "with %d %s %q\n", w.Node, w.Directory, w.Endpoint)
 	}
 	return fmt.Appendf(b, "crc %08x\n", checksum.Of(b))
 }
 
-func decodeStanding(text string) (standing, error) {
-	var s standing
+func decodeMemberRecord(text string) (memberRecord, error) {
+	var s memberRecord
 	var version int
 	var directory string
 	lines := strings.SplitAfter(text, "\n")
@@ -114,7 +116,7 @@ func decodeStanding(text string) (standing, error) {
 	if version != memberVersion {
 		return s, fmt.Errorf("its version is %d but this release supports only version %d", version, memberVersion)
 	}
-	if s.role != forming && s.role != voter && s.role != follower && s.role != succeeded || (s.role == voter || s.role == succeeded) != (s.id > 0) {
+	if s.role != roleForming && s.role != roleVoter && s.role != roleLearner && s.role != roleRetired || (s.role == roleVoter || s.role == roleRetired) != (s.id > 0) {
 		return s, fmt.Errorf("role %q with raft id %d is invalid", s.role, s.id)
 	}
 	var err error
@@ -132,9 +134,9 @@ func decodeStanding(text string) (standing, error) {
 		if w.Directory, err = ids.ParseUUID(directory); err != nil {
 			return s, fmt.Errorf("%q: %w", line, err)
 		}
-		s.with = append(s.with, w)
+		s.firstSeen = append(s.firstSeen, w)
 	}
-	// What was read is written again: that covers the CRC, and every byte besides.
+	// Comparing with the re-encoded record verifies the CRC and every other byte.
 	if text != string(s.encode()) {
 		return s, errors.New("its checksum does not match its contents")
 	}

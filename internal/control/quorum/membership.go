@@ -15,17 +15,17 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// admittedIDs is where the raft ids of members begin that came after the first ones.
-const admittedIDs = 1 << 16
+// admittedIDBase is the lowest Raft id for members that are admitted after the bootstrap.
+const admittedIDBase = 1 << 16
 
-// founderIDMax is the highest node.id whose RaftID is below admittedIDs.
-const founderIDMax = admittedIDs - 2
+// founderIDMax is the highest node.id whose RaftID is below admittedIDBase.
+const founderIDMax = admittedIDBase - 2
 
-// RaftID is the raft id of a voter of the first quorum. Ids are never 0 and never used again.
+// RaftID returns the Raft id of an initial voter. Raft ids are never 0 and never reused.
 func RaftID(node ids.NodeID) uint64 { return uint64(node) + 1 }
 
-// admittedID is the raft id of the member that the entry at index admits.
-func admittedID(index uint64) uint64 { return admittedIDs + index }
+// admittedID returns the Raft id of the member that the entry at index admits.
+func admittedID(index uint64) uint64 { return admittedIDBase + index }
 
 // Peer is a member of the quorum.
 type Peer struct {
@@ -33,14 +33,20 @@ type Peer struct {
 	Endpoint string
 }
 
-// Membership is who the quorum consists of, as of an entry. It is changed by entries alone.
+// Membership is the set of voters and their addresses as of some log entry. Only committed entries
+// change it, so every node computes the same sequence of memberships, and snapshots include it.
+//
+// Raft identifies a voter by a number, and assumes that it never loses its disk. Membership ties
+// each number to a node and a directory, so that a node with a new disk gets a new Raft id. The
+// founding entry assigns the initial ids. An admission entry assigns a later one, derived from its
+// own index, which makes it unique. Java: VoterSet.
 type Membership struct {
-	ClusterID string            // "" before the first leader has written it, and while the quorum has only ever had one voter
-	Peers     map[uint64]Peer   // by raft id: who votes, and who is admitted and does not vote yet
-	Conf      *raftpb.ConfState // who votes; replaced, never changed
+	ClusterID string            // "" before the founding entry, and for a sole voter
+	Peers     map[uint64]Peer   // the voters and the admitted learners, by Raft id
+	Conf      *raftpb.ConfState // the voters; replaced, never modified
 }
 
-// firstMembership is what a quorum begins with.
+// firstMembership returns the membership with which a quorum of the given nodes starts.
 func firstMembership(nodes []ids.NodeID) Membership {
 	c := new(raftpb.ConfState)
 	for _, node := range nodes {
@@ -50,8 +56,8 @@ func firstMembership(nodes []ids.NodeID) Membership {
 	return Membership{Peers: make(map[uint64]Peer), Conf: c}
 }
 
-// foundersIn returns the nodes that a quorum of several began with, as its entry says, nil where none does. They vote until
-// an entry says otherwise, whoever is configured by now.
+// foundersIn returns the initial voters named by the founding entry, or nil if there is no such
+// entry. They remain the voters until another entry changes that, regardless of the configuration.
 func foundersIn(entries []*raftpb.Entry) (nodes []ids.NodeID) {
 	for _, e := range entries {
 		c := committedEntry(e)
@@ -68,20 +74,20 @@ func foundersIn(entries []*raftpb.Entry) (nodes []ids.NodeID) {
 	return nil
 }
 
-// clone returns a copy that later entries leave alone.
+// clone returns a copy that later entries do not affect.
 func (m *Membership) clone() Membership {
-	return Membership{m.ClusterID, maps.Clone(m.Peers), m.Conf}
+	return Membership{ClusterID: m.ClusterID, Peers: maps.Clone(m.Peers), Conf: m.Conf}
 }
 
-// founded tells whether the first leader's entry has been applied.
+// founded reports whether the founding entry has been applied.
 func (m *Membership) founded() bool { return m.ClusterID != "" }
 
-// votes tells whether a raft id counts in elections.
-func (m *Membership) votes(id uint64) bool {
+// isVoter reports whether a Raft id counts in elections.
+func (m *Membership) isVoter(id uint64) bool {
 	return slices.Contains(m.Conf.GetVoters(), id) || slices.Contains(m.Conf.GetVotersOutgoing(), id)
 }
 
-// joint tells whether a change of voters is half done.
+// joint reports whether the quorum is in a joint configuration, midway through a change of voters.
 func (m *Membership) joint() bool { return len(m.Conf.GetVotersOutgoing()) > 0 }
 
 // voters returns the nodes that vote, sorted.
@@ -93,8 +99,9 @@ func (m *Membership) voters() (nodes []ids.NodeID) {
 	return nodes
 }
 
-// seats returns the nodes that count in elections, sorted: during a change, those of both halves.
-func (m *Membership) seats() []ids.NodeID {
+// allVoters returns the nodes that count in elections, sorted. In a joint configuration, that
+// includes the outgoing voters.
+func (m *Membership) allVoters() []ids.NodeID {
 	nodes := m.voters()
 	for _, id := range m.Conf.GetVotersOutgoing() {
 		nodes = append(nodes, m.nodeOf(id))
@@ -124,7 +131,7 @@ func (m *Membership) after(entries []*raftpb.Entry, end uint64) (Membership, err
 	return next, nil
 }
 
-// voterOf returns the raft id of the voter that a node has, 0 for none.
+// voterOf returns the Raft id under which a node votes, or 0.
 func (m *Membership) voterOf(node ids.NodeID) uint64 {
 	for _, id := range m.Conf.GetVoters() {
 		if m.nodeOf(id) == node {
@@ -134,37 +141,37 @@ func (m *Membership) voterOf(node ids.NodeID) uint64 {
 	return 0
 }
 
-// nodeOf returns the node behind a raft id, NoNode where it is not known.
+// nodeOf returns the node that has a Raft id, or NoNode if it is unknown.
 func (m *Membership) nodeOf(id uint64) ids.NodeID {
 	if p, ok := m.Peers[id]; ok {
 		return p.Node
 	}
-	if id == 0 || id > admittedIDs {
+	if id == 0 || id > admittedIDBase {
 		return ids.NoNode
 	}
 	return ids.NodeID(id - 1)
 }
 
-// admitted returns the raft id under which an identity was admitted, 0 for none.
+// admitted returns the latest Raft id under which an identity was admitted, or 0.
 func (m *Membership) admitted(who Identity) (newest uint64) {
 	for id, p := range m.Peers {
-		if id >= admittedIDs && p.Identity == who {
+		if id >= admittedIDBase && p.Identity == who {
 			newest = max(newest, id)
 		}
 	}
 	return newest
 }
 
-// apply takes in a committed entry of the quorum's own.
+// apply applies a committed entry if it concerns the membership.
 func (m *Membership) apply(c *Committed) error {
 	var err error
 	switch c.Kind {
 	case kindFounding:
-		err = m.found(c.Data)
+		err = m.applyFounding(c.Data)
 	case kindAdmission:
-		err = m.admit(c.Index, c.Data)
+		err = m.applyAdmission(c.Index, c.Data)
 	case kindConfiguration:
-		err = m.configure(c.Data)
+		err = m.applyConfChange(c.Data)
 	}
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", c.Index, err)
@@ -172,9 +179,9 @@ func (m *Membership) apply(c *Committed) error {
 	return nil
 }
 
-// found takes the first leader's entry. One that follows changes nothing: a leader that had lost its
-// term may have left it.
-func (m *Membership) found(data []byte) error {
+// applyFounding applies the founding entry. It ignores later ones, which a deposed leader may have
+// left in the log.
+func (m *Membership) applyFounding(data []byte) error {
 	clusterID, peers, rest, err := readPeers(data)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes follow the members", len(rest))
@@ -185,12 +192,13 @@ func (m *Membership) found(data []byte) error {
 	if err != nil || m.founded() {
 		return err
 	}
-	m.ClusterID, m.Peers = clusterID, peers
+	m.ClusterID = clusterID
+	m.Peers = peers
 	m.Conf = &raftpb.ConfState{Voters: slices.Sorted(maps.Keys(peers))}
 	return nil
 }
 
-func (m *Membership) admit(index uint64, data []byte) error {
+func (m *Membership) applyAdmission(index uint64, data []byte) error {
 	_, peers, rest, err := readPeers(data)
 	if err == nil && (len(peers) != 1 || len(rest) > 0) {
 		err = fmt.Errorf("it admits %d members, with %d trailing bytes", len(peers), len(rest))
@@ -199,26 +207,26 @@ func (m *Membership) admit(index uint64, data []byte) error {
 		return err
 	}
 	for _, p := range peers {
-		// Whoever of the node was admitted before and never voted has gone.
-		maps.DeleteFunc(m.Peers, func(id uint64, old Peer) bool { return old.Node == p.Node && !m.votes(id) })
+		// Drop earlier admissions of this node that never became voters.
+		maps.DeleteFunc(m.Peers, func(id uint64, old Peer) bool { return old.Node == p.Node && !m.isVoter(id) })
 		m.Peers[admittedID(index)] = p
 	}
 	return nil
 }
 
-// configure takes a change of raft's configuration, and forgets who votes no more.
-func (m *Membership) configure(data []byte) error {
+// applyConfChange applies a Raft configuration change, and drops the peers that no longer vote.
+func (m *Membership) applyConfChange(data []byte) error {
 	cc := new(raftpb.ConfChangeV2)
 	if err := proto.Unmarshal(data, cc); err != nil {
 		return fmt.Errorf("decoding a change of voters: %w", err)
 	}
 	before := m.Conf
-	after, err := changed(before, cc)
+	after, err := changedConfState(before, cc)
 	if err != nil {
 		return fmt.Errorf("changing voters: %w", err)
 	}
 	m.Conf = after
-	// A later admission of its node may have come in between.
+	// The change repeats the peer, because a later admission of its node may have dropped it.
 	if len(cc.GetContext()) > 0 {
 		_, peers, _, err := readPeers(cc.GetContext())
 		if err != nil {
@@ -227,22 +235,23 @@ func (m *Membership) configure(data []byte) error {
 		maps.Copy(m.Peers, peers)
 	}
 	for _, id := range append(slices.Clone(before.GetVoters()), before.GetVotersOutgoing()...) {
-		if !m.votes(id) {
+		if !m.isVoter(id) {
 			delete(m.Peers, id)
 		}
 	}
 	return nil
 }
 
-// changed returns the configuration that follows from a change.
-func changed(conf *raftpb.ConfState, cc *raftpb.ConfChangeV2) (*raftpb.ConfState, error) {
+// changedConfState returns the configuration that results from a change.
+func changedConfState(conf *raftpb.ConfState, cc *raftpb.ConfChangeV2) (*raftpb.ConfState, error) {
 	tr := tracker.MakeProgressTracker(1, 0)
 	changer := confchange.Changer{Tracker: tr, LastIndex: 1}
 	cfg, progress, err := confchange.Restore(changer, conf)
 	if err != nil {
 		return nil, err
 	}
-	changer.Tracker.Config, changer.Tracker.Progress = cfg, progress
+	changer.Tracker.Config = cfg
+	changer.Tracker.Progress = progress
 	if cc.LeaveJoint() {
 		cfg, _, err = changer.LeaveJoint()
 	} else if autoLeave, ok := cc.EnterJoint(); ok {
@@ -254,7 +263,8 @@ func changed(conf *raftpb.ConfState, cc *raftpb.ConfChangeV2) (*raftpb.ConfState
 	return tr.ConfState(), err
 }
 
-// replacement is the one change that gives a node's place to the member that was admitted for it. It says again who that is.
+// replacement returns the joint change that replaces a node's old voter with its admitted one. The
+// context repeats the admitted peer.
 func replacement(old, admitted uint64, who Peer) *raftpb.ConfChangeV2 {
 	return &raftpb.ConfChangeV2{
 		Context:    appendPeers(nil, "", map[uint64]Peer{admitted: who}),
@@ -266,7 +276,7 @@ func replacement(old, admitted uint64, who Peer) *raftpb.ConfChangeV2 {
 	}
 }
 
-// addition is the change that makes an admitted member a voter.
+// addition returns the change that makes an admitted member a voter.
 func addition(admitted uint64, who Peer) *raftpb.ConfChangeV2 {
 	return &raftpb.ConfChangeV2{
 		Context:    appendPeers(nil, "", map[uint64]Peer{admitted: who}),
@@ -275,7 +285,7 @@ func addition(admitted uint64, who Peer) *raftpb.ConfChangeV2 {
 	}
 }
 
-// removal is the change that takes a voter's vote away.
+// removal returns the change that removes a voter.
 func removal(id uint64) *raftpb.ConfChangeV2 {
 	return &raftpb.ConfChangeV2{
 		Transition: raftpb.ConfChangeTransitionJointImplicit.Enum(),
@@ -283,7 +293,7 @@ func removal(id uint64) *raftpb.ConfChangeV2 {
 	}
 }
 
-// relocation is the change that records a voter's new address, and leaves the voters as they are.
+// relocation returns the change that records a voter's new address and keeps the set of voters.
 func relocation(id uint64, who Peer) *raftpb.ConfChangeV2 {
 	return &raftpb.ConfChangeV2{
 		Context: appendPeers(nil, "", map[uint64]Peer{id: who}),
@@ -291,7 +301,8 @@ func relocation(id uint64, who Peer) *raftpb.ConfChangeV2 {
 	}
 }
 
-// appendPeers appends a cluster id and members by raft id, which is 0 where the entry's index makes it.
+// appendPeers encodes a cluster id and peers by Raft id. In an admission entry the id is 0, because
+// the entry's index determines it.
 func appendPeers(dst []byte, clusterID string, peers map[uint64]Peer) []byte {
 	dst = appendText(dst, clusterID)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(peers)))
@@ -311,7 +322,7 @@ func appendText(dst []byte, s string) []byte {
 
 var errShort = errors.New("the member list is truncated")
 
-const peerBytes = 8 + 4 + 16 + 2 // and the endpoint
+const peerBytes = 8 + 4 + 16 + 2 // excluding the endpoint's text
 
 func readPeers(b []byte) (clusterID string, peers map[uint64]Peer, rest []byte, err error) {
 	clusterID, b, err = readText(b)
@@ -329,7 +340,7 @@ func readPeers(b []byte) (clusterID string, peers map[uint64]Peer, rest []byte, 
 			return "", nil, nil, errShort
 		}
 		id := binary.BigEndian.Uint64(b)
-		p := Peer{Identity: Identity{ids.NodeID(binary.BigEndian.Uint32(b[8:])), ids.DirectoryID(b[12:28])}}
+		p := Peer{Identity: Identity{Node: ids.NodeID(binary.BigEndian.Uint32(b[8:])), Directory: ids.DirectoryID(b[12:28])}}
 		if p.Endpoint, b, err = readText(b[28:]); err != nil {
 			return "", nil, nil, err
 		}
@@ -346,7 +357,8 @@ func readText(b []byte) (string, []byte, error) {
 		return "", nil, errShort
 	}
 	n := int(binary.BigEndian.Uint16(b))
-	if b = b[2:]; n > len(b) {
+	b = b[2:]
+	if n > len(b) {
 		return "", nil, errShort
 	}
 	return string(b[:n]), b[n:], nil

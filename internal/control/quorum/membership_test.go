@@ -104,10 +104,10 @@ func FuzzPeers(f *testing.F) {
 }
 
 func FuzzMemberFile(f *testing.F) {
-	f.Add(string(standing{peerOf(1, 1).Identity, voter, 2, []Peer{peerOf(0, 1), peerOf(1, 1), peerOf(2, 1)}}.encode()))
-	f.Add(string(standing{peerOf(1, 1).Identity, forming, 0, nil}.encode()))
+	f.Add(string(memberRecord{peerOf(1, 1).Identity, roleVoter, 2, []Peer{peerOf(0, 1), peerOf(1, 1), peerOf(2, 1)}}.encode()))
+	f.Add(string(memberRecord{peerOf(1, 1).Identity, roleForming, 0, nil}.encode()))
 	f.Fuzz(func(t *testing.T, text string) {
-		s, err := decodeStanding(text)
+		s, err := decodeMemberRecord(text)
 		if err == nil && string(s.encode()) != text {
 			t.Fatalf("%q is read as %+v", text, s)
 		}
@@ -115,16 +115,16 @@ func FuzzMemberFile(f *testing.F) {
 }
 
 func TestMemberFileRefuses(t *testing.T) {
-	good := string(standing{peerOf(1, 1).Identity, voter, 2, []Peer{peerOf(0, 1), peerOf(1, 1)}}.encode())
+	good := string(memberRecord{peerOf(1, 1).Identity, roleVoter, 2, []Peer{peerOf(0, 1), peerOf(1, 1)}}.encode())
 	for what, text := range map[string]string{
 		"nothing":            "",
 		"half of it":         good[:len(good)/2],
 		"another id":         strings.Replace(good, "id 2", "id 3", 1),
-		"no id of a voter":   string(standing{peerOf(1, 1).Identity, voter, 0, nil}.encode()),
-		"a role of later":    string(standing{peerOf(1, 1).Identity, "learner", 0, nil}.encode()),
+		"no id of a voter":   string(memberRecord{peerOf(1, 1).Identity, roleVoter, 0, nil}.encode()),
+		"a role of later":    string(memberRecord{peerOf(1, 1).Identity, "learner", 0, nil}.encode()),
 		"a version of later": strings.Replace(good, "version 1", "version 2", 1),
 	} {
-		if s, err := decodeStanding(text); err == nil {
+		if s, err := decodeMemberRecord(text); err == nil {
 			t.Errorf("%s is read as %+v", what, s)
 		}
 	}
@@ -133,7 +133,7 @@ func TestMemberFileRefuses(t *testing.T) {
 // The example of docs/develop/format/quorum.md.
 func TestMemberFileAsDocumented(t *testing.T) {
 	p := func(node ids.NodeID) Peer { return peerOf(node, byte(100+5*node)) }
-	want := standing{p(1).Identity, voter, 2, []Peer{p(0), p(1), p(2)}}
+	want := memberRecord{p(1).Identity, roleVoter, 2, []Peer{p(0), p(1), p(2)}}
 	text := `version 1
 node 1
 directory aQAAAAAAAAAAAAAAAAAAAA
@@ -144,8 +144,8 @@ with 1 aQAAAAAAAAAAAAAAAAAAAA "host1:9093"
 with 2 bgAAAAAAAAAAAAAAAAAAAA "host2:9093"
 crc 028f052c
 `
-	got, err := decodeStanding(text)
-	if err != nil || got.Identity != want.Identity || got.role != want.role || got.id != want.id || !slices.Equal(got.with, want.with) {
+	got, err := decodeMemberRecord(text)
+	if err != nil || got.Identity != want.Identity || got.role != want.role || got.id != want.id || !slices.Equal(got.firstSeen, want.firstSeen) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }

@@ -14,19 +14,19 @@ import (
 
 const messageVersion = 1
 
-// What a message carries.
+// Message types on the wire.
 const (
-	carriesRaft   byte = 1
-	carriesAsk    byte = 2
-	carriesAnswer byte = 3
-	carriesRead   byte = 4
-	carriesCommit byte = 5
+	typeRaft          byte = 1
+	typeProbe         byte = 2
+	typeProbeResponse byte = 3
+	typeRead          byte = 4
+	typeCommit        byte = 5
 )
 
-// ErrMessage is a message that cannot be read.
+// ErrMessage is returned for a message that cannot be decoded.
 var ErrMessage = errors.New("malformed metadata quorum message")
 
-// Append appends the message as it travels (docs/develop/format/quorum.md).
+// Append appends the message's wire encoding; see docs/develop/format/quorum.md.
 func (m *Message) Append(dst []byte) ([]byte, error) {
 	dst = append(dst, messageVersion)
 	dst = appendText(dst, m.ClusterID)
@@ -34,20 +34,20 @@ func (m *Message) Append(dst []byte) ([]byte, error) {
 	dst = binary.BigEndian.AppendUint32(dst, uint32(m.To))
 	switch {
 	case m.Raft != nil:
-		b, err := proto.MarshalOptions{}.MarshalAppend(append(dst, carriesRaft), m.Raft)
+		b, err := proto.MarshalOptions{}.MarshalAppend(append(dst, typeRaft), m.Raft)
 		if err != nil {
 			return nil, fmt.Errorf("encoding a raft message: %w", err)
 		}
 		return b, nil
-	case m.Ask != nil:
-		dst = m.Ask.Report.append(append(dst, carriesAsk))
-		return binary.BigEndian.AppendUint64(dst, m.Ask.Next), nil
+	case m.Probe != nil:
+		dst = m.Probe.Report.append(append(dst, typeProbe))
+		return binary.BigEndian.AppendUint64(dst, m.Probe.Next), nil
 	case m.Read != nil:
-		return appendPair(append(dst, carriesRead), m.Read.Number, m.Read.Index), nil
+		return appendPair(append(dst, typeRead), m.Read.Number, m.Read.Index), nil
 	case m.Commit != nil:
-		return appendPair(append(dst, carriesCommit), m.Commit.Index, m.Commit.Term), nil
+		return appendPair(append(dst, typeCommit), m.Commit.Index, m.Commit.Term), nil
 	default:
-		return m.Answer.append(append(dst, carriesAnswer)), nil
+		return m.ProbeResponse.append(append(dst, typeProbeResponse)), nil
 	}
 }
 
@@ -55,27 +55,29 @@ func appendPair(dst []byte, a, b uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, a), b)
 }
 
-// DecodeMessage reads a message. It has memory of its own.
+// DecodeMessage decodes a message. The result does not alias b.
 func DecodeMessage(b []byte) (m Message, err error) {
 	r := messageReader{b: b}
 	if version := r.byte(); !r.bad && version != messageVersion {
 		return Message{}, fmt.Errorf("%w: its version is %d but this release supports only version %d", ErrMessage, version, messageVersion)
 	}
-	m.ClusterID, m.From, m.To = r.text(), r.identity(), r.node()
+	m.ClusterID = r.text()
+	m.From = r.identity()
+	m.To = r.node()
 	switch r.byte() {
-	case carriesRaft:
+	case typeRaft:
 		m.Raft = new(raftpb.Message)
 		if err := proto.Unmarshal(r.b, m.Raft); err != nil {
 			return Message{}, fmt.Errorf("%w: %w", ErrMessage, err)
 		}
 		r.b = nil
-	case carriesAsk:
-		m.Ask = &Ask{Report: r.report(), Next: r.uint64()}
-	case carriesAnswer:
-		m.Answer = r.answer()
-	case carriesRead:
+	case typeProbe:
+		m.Probe = &Probe{Report: r.report(), Next: r.uint64()}
+	case typeProbeResponse:
+		m.ProbeResponse = r.probeResponse()
+	case typeRead:
 		m.Read = &RemoteRead{Number: r.uint64(), Index: r.uint64()}
-	case carriesCommit:
+	case typeCommit:
 		m.Commit = &Position{Index: r.uint64(), Term: r.uint64()}
 	default:
 		r.bad = true
@@ -94,21 +96,22 @@ func (i Identity) append(dst []byte) []byte {
 func (r *Report) append(dst []byte) []byte {
 	dst = appendText(r.Identity.append(dst), r.Endpoint)
 	dst = append(dst, flag(r.Formed))
-	dst = binary.BigEndian.AppendUint16(dst, uint16(len(r.With)))
-	for _, w := range r.With {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(len(r.FirstSeen)))
+	for _, w := range r.FirstSeen {
 		dst = appendText(w.Identity.append(dst), w.Endpoint)
 	}
 	return dst
 }
 
-func (a *Answer) append(dst []byte) []byte {
+func (a *ProbeResponse) append(dst []byte) []byte {
 	dst = append(dst, a.Directory[:]...)
 	dst = a.Report.append(dst)
 	dst = append(dst, flag(a.Founded))
 	dst = binary.BigEndian.AppendUint64(dst, a.RaftID)
 	dst = binary.BigEndian.AppendUint64(dst, a.Applied)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(a.Leader))
-	if dst = append(dst, flag(a.Tail != nil)); a.Tail == nil {
+	dst = append(dst, flag(a.Tail != nil))
+	if a.Tail == nil {
 		return dst
 	}
 	dst = binary.BigEndian.AppendUint64(dst, a.Tail.Commit)
@@ -127,7 +130,7 @@ func flag(set bool) byte {
 	return 0
 }
 
-// messageReader takes a message apart. After its first failure it returns zeros.
+// messageReader decodes the fields of a message. After the first failure, it returns zero values.
 type messageReader struct {
 	b   []byte
 	bad bool
@@ -179,7 +182,7 @@ func (r *messageReader) count() int {
 
 func (r *messageReader) text() string { return string(r.take(r.count())) }
 
-// blob has memory of its own: it is kept longer than the message.
+// blob returns a copy, because the bytes outlive the message's buffer.
 func (r *messageReader) blob() []byte {
 	n := r.uint32()
 	if uint64(n) > uint64(len(r.b)) {
@@ -194,30 +197,32 @@ func (r *messageReader) blob() []byte {
 
 func (r *messageReader) node() ids.NodeID { return ids.NodeID(r.uint32()) }
 
-func (r *messageReader) identity() Identity { return Identity{r.node(), r.directory()} }
+func (r *messageReader) identity() Identity {
+	return Identity{Node: r.node(), Directory: r.directory()}
+}
 
 func (r *messageReader) directory() (d ids.DirectoryID) {
 	copy(d[:], r.take(len(d)))
 	return d
 }
 
-const withBytesMin = 4 + 16 + 2 // of one that an answer was formed with
+const firstSeenBytesMin = 4 + 16 + 2 // the minimum size of a peer in Report.FirstSeen
 
 func (r *messageReader) report() Report {
 	report := Report{Identity: r.identity(), Endpoint: r.text(), Formed: r.flag()}
 	count := r.count()
-	if count > len(r.b)/withBytesMin {
+	if count > len(r.b)/firstSeenBytesMin {
 		r.bad = true
 		return report
 	}
 	for range count {
-		report.With = append(report.With, Peer{Identity: r.identity(), Endpoint: r.text()})
+		report.FirstSeen = append(report.FirstSeen, Peer{Identity: r.identity(), Endpoint: r.text()})
 	}
 	return report
 }
 
-func (r *messageReader) answer() *Answer {
-	a := &Answer{Directory: r.directory(), Report: r.report(), Founded: r.flag(), RaftID: r.uint64(), Applied: r.uint64(), Leader: r.node()}
+func (r *messageReader) probeResponse() *ProbeResponse {
+	a := &ProbeResponse{Directory: r.directory(), Report: r.report(), Founded: r.flag(), RaftID: r.uint64(), Applied: r.uint64(), Leader: r.node()}
 	if r.flag() {
 		a.Tail = &Tail{Commit: r.uint64(), Batches: r.blob(), Snapshot: r.blob()}
 	}

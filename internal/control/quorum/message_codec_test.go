@@ -14,22 +14,22 @@ import (
 
 func messages() map[string]Message {
 	one := Identity{1, ids.UUID{1}}
-	report := Report{Identity: one, Endpoint: "a:1", Formed: true, With: []Peer{{one, "a:1"}, {Identity{2, ids.UUID{2}}, ""}}}
+	report := Report{Identity: one, Endpoint: "a:1", Formed: true, FirstSeen: []Peer{{one, "a:1"}, {Identity{2, ids.UUID{2}}, ""}}}
 	return map[string]Message{
 		"raft": {ClusterID: "c", From: one, To: 2, Raft: &raftpb.Message{
 			Type: raftpb.MsgApp.Enum(), To: proto.Uint64(3), From: proto.Uint64(2), Term: proto.Uint64(7),
-			Entries: []*raftpb.Entry{entryOf(9, 7, raftpb.EntryNormal, []byte{kindDecision, 'x'})},
+			Entries: []*raftpb.Entry{entryOf(9, 7, raftpb.EntryNormal, []byte{kindData, 'x'})},
 		}},
-		"ask of an empty node": {From: one, To: 0, Ask: &Ask{Report: Report{Identity: one}}},
-		"ask":                  {ClusterID: "c", From: one, To: 3, Ask: &Ask{Report: report, Next: 1 << 40}},
-		"answer":               {ClusterID: "c", From: one, To: 3, Answer: &Answer{Directory: ids.UUID{3}, Report: report, Leader: ids.NoNode}},
-		"answer with entries": {ClusterID: "c", From: one, To: 3, Answer: &Answer{
+		"ask of an empty node": {From: one, To: 0, Probe: &Probe{Report: Report{Identity: one}}},
+		"ask":                  {ClusterID: "c", From: one, To: 3, Probe: &Probe{Report: report, Next: 1 << 40}},
+		"answer":               {ClusterID: "c", From: one, To: 3, ProbeResponse: &ProbeResponse{Directory: ids.UUID{3}, Report: report, Leader: ids.NoNode}},
+		"answer with entries": {ClusterID: "c", From: one, To: 3, ProbeResponse: &ProbeResponse{
 			Report: report, Founded: true, RaftID: 65539, Applied: 12, Leader: 2, Tail: &Tail{Commit: 12, Batches: []byte("batches")},
 		}},
-		"answer with a snapshot": {From: one, To: 3, Answer: &Answer{Tail: &Tail{Commit: 12, Snapshot: bytes.Repeat([]byte("s"), 1<<20)}}},
+		"answer with a snapshot": {From: one, To: 3, ProbeResponse: &ProbeResponse{Tail: &Tail{Commit: 12, Snapshot: bytes.Repeat([]byte("s"), 1<<20)}}},
 		"read":                   {From: one, To: 3, Read: &RemoteRead{Number: 1 << 60, Index: 7}},
 		"commit":                 {From: one, To: 3, Commit: &Position{12, 3}},
-		"answer without news":    {From: one, To: 3, Answer: &Answer{Tail: &Tail{}}},
+		"answer without news":    {From: one, To: 3, ProbeResponse: &ProbeResponse{Tail: &Tail{}}},
 	}
 }
 
@@ -54,7 +54,7 @@ func TestMessageCodec(t *testing.T) {
 				t.Errorf("%+v, want %+v", got, m)
 			}
 			clear(b)
-			if a := got.Answer; a != nil && a.Tail != nil && !reflect.DeepEqual(a.Tail, m.Answer.Tail) {
+			if a := got.ProbeResponse; a != nil && a.Tail != nil && !reflect.DeepEqual(a.Tail, m.ProbeResponse.Tail) {
 				t.Error("what was decided is in the memory of the message")
 			}
 		})
@@ -106,7 +106,7 @@ func FuzzMessage(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if flag(m.Raft != nil)+flag(m.Ask != nil)+flag(m.Answer != nil)+flag(m.Read != nil)+flag(m.Commit != nil) != 1 {
+		if flag(m.Raft != nil)+flag(m.Probe != nil)+flag(m.ProbeResponse != nil)+flag(m.Read != nil)+flag(m.Commit != nil) != 1 {
 			t.Fatalf("%+v", m)
 		}
 		again, err := m.Append(nil)

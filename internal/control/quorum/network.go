@@ -12,15 +12,17 @@ import (
 )
 
 const (
-	// A message may carry a snapshot; entries and what follows them are far smaller.
+	// A message may carry a snapshot. All other messages are much smaller.
 	messageFrameBytesMax = snapshotFileBytesMax + 1<<20
-	// sendQueueBytesMax is what waits for one node. Raft sends no more than inflightBytes unasked.
+	// sendQueueBytesMax limits the send queue for one node. Raft keeps at most inflightBytes
+	// unacknowledged.
 	sendQueueBytesMax = 2 * inflightBytes
-	// receivedMax is how many messages wait for the member.
+	// receivedMax limits the messages that wait for the member.
 	receivedMax = 1024
 )
 
-// Network is the Transport over connections between nodes. Who says a message has proved to be its sender.
+// Network implements Transport over connections between nodes. Those are authenticated, and it
+// drops a message whose From differs from the connection's identity.
 type Network struct {
 	links    *peer.Links
 	received chan Message
@@ -28,21 +30,21 @@ type Network struct {
 
 	mu struct {
 		sync.Mutex
-		unread map[ids.NodeID]struct{} // of whom something could not be read, and was logged
+		warned map[ids.NodeID]struct{} // nodes whose invalid message has been logged
 	}
 }
 
-// NetworkConfig is what a Network is told.
+// NetworkConfig configures a Network.
 type NetworkConfig struct {
-	Local  func() peer.Local // as of now
+	Local  func() peer.Local // returns this node's current identity
 	Dial   func(ctx context.Context, node ids.NodeID) (net.Conn, error)
 	Logger *slog.Logger
 }
 
-// NewNetwork returns a network without a connection.
+// NewNetwork returns a network that has no connections yet.
 func NewNetwork(cfg NetworkConfig) *Network {
 	n := &Network{received: make(chan Message, receivedMax), logger: cfg.Logger}
-	n.mu.unread = make(map[ids.NodeID]struct{})
+	n.mu.warned = make(map[ids.NodeID]struct{})
 	n.links = peer.NewLinks(peer.LinksConfig{
 		Local: cfg.Local, Channel: peer.ChannelQuorum, Dial: cfg.Dial, Receive: n.receive, Logger: cfg.Logger,
 		FrameBytesMax: messageFrameBytesMax, QueueBytesMax: sendQueueBytesMax,
@@ -63,34 +65,35 @@ func (n *Network) Send(m Message) {
 // Received implements Transport.
 func (n *Network) Received() <-chan Message { return n.received }
 
-// Serve has a connection of another node, whose first frame has hello as its body, until it ends.
+// Serve handles a connection from another node until it closes. hello is the body of its first
+// frame.
 func (n *Network) Serve(conn net.Conn, hello []byte) error { return n.links.Serve(conn, hello) }
 
-// Close ends every connection.
+// Close closes all connections.
 func (n *Network) Close() { n.links.Close() }
 
 func (n *Network) receive(from peer.Identity, frame []byte) {
 	m, err := DecodeMessage(frame)
-	if err == nil && (m.From != Identity{from.Node, from.Directory}) {
+	if err == nil && (m.From != Identity{Node: from.Node, Directory: from.Directory}) {
 		err = fmt.Errorf("%w: node %d claims to be node %d with directory %s", ErrMessage, from.Node, m.From.Node, m.From.Directory)
 	}
 	if err != nil {
-		n.noteUnread(from, err)
+		n.logInvalidMessage(from, err)
 		return
 	}
 	select {
 	case n.received <- m:
-	default: // raft sends again what matters
+	default: // Raft retransmits what it needs
 	}
 }
 
-// noteUnread logs the first message of a node that makes no sense.
-func (n *Network) noteUnread(from peer.Identity, err error) {
+// logInvalidMessage logs the first invalid message from each node.
+func (n *Network) logInvalidMessage(from peer.Identity, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if _, logged := n.mu.unread[from.Node]; logged {
+	if _, logged := n.mu.warned[from.Node]; logged {
 		return
 	}
-	n.mu.unread[from.Node] = struct{}{}
+	n.mu.warned[from.Node] = struct{}{}
 	n.logger.Warn("dropped a metadata quorum message; similar ones are not logged", "node", from.Node, "error", err)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// wired is a node of a quorum of three over connections of the loopback interface, with a disk that outlives it.
+// wired is one of three voters that are connected over loopback. Its disk survives restarts.
 type wired struct {
 	*Node
 	id      ids.NodeID
@@ -49,7 +49,7 @@ func (b *lockedBuffer) String() string {
 	return b.b.String()
 }
 
-// wire makes three nodes that know each other's addresses. None is started.
+// wire creates three nodes that know each other's addresses, without starting them.
 func wire(t *testing.T) map[ids.NodeID]*wired {
 	t.Helper()
 	nodes := make(map[ids.NodeID]*wired)
@@ -70,7 +70,7 @@ func (w *wired) listen(t *testing.T, address string) {
 	w.ln = ln
 }
 
-// start begins a life of the node.
+// start starts the node.
 func (w *wired) start(t *testing.T, nodes map[ids.NodeID]*wired) {
 	t.Helper()
 	addresses := make(map[ids.NodeID]string)
@@ -125,7 +125,7 @@ func (w *wired) accept(ln net.Listener, network *Network) {
 	}
 }
 
-// end ends the life. The address stays the node's.
+// end stops the node, which keeps its address.
 func (w *wired) end(t *testing.T) {
 	t.Helper()
 	address := w.ln.Addr().String()
@@ -166,8 +166,8 @@ func leader(t *testing.T, nodes ...*wired) *wired {
 	return <-led
 }
 
-// decide has the leader among the nodes propose changes until each is applied everywhere: what is proposed to
-// a leader that loses its epoch is lost.
+// decide proposes each change to the leader until all nodes have applied it. A leader that loses
+// its epoch may drop a proposal.
 func decide(t *testing.T, changes []string, nodes ...*wired) {
 	t.Helper()
 	for _, change := range changes {
@@ -263,15 +263,15 @@ func TestNetworkDropsWhatIsNotTheSenders(t *testing.T) {
 		}
 		n.receive(from, b)
 	}
-	ask := &Ask{Report: Report{Identity: Identity{3, ids.UUID{3}}}}
-	send(Message{From: Identity{3, ids.UUID{3}}, Ask: ask})
-	send(Message{From: Identity{2, ids.UUID{9}}, Ask: ask})
+	ask := &Probe{Report: Report{Identity: Identity{3, ids.UUID{3}}}}
+	send(Message{From: Identity{3, ids.UUID{3}}, Probe: ask})
+	send(Message{From: Identity{2, ids.UUID{9}}, Probe: ask})
 	n.receive(from, []byte("garbage"))
 	if len(n.received) != 0 || strings.Count(logged.String(), "\n") != 1 || !strings.Contains(logged.String(), "node 2 claims to be node 3") {
 		t.Errorf("%d messages, logged %q", len(n.received), logged.String())
 	}
 	for range receivedMax + 10 {
-		send(Message{From: Identity{2, ids.UUID{2}}, Ask: ask})
+		send(Message{From: Identity{2, ids.UUID{2}}, Probe: ask})
 	}
 	if len(n.received) != receivedMax {
 		t.Errorf("%d messages wait, the bound is %d", len(n.received), receivedMax)

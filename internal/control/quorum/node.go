@@ -16,52 +16,69 @@ import (
 // queueBytesMax bounds the proposals that wait to be written.
 const queueBytesMax = 32 << 20
 
-// Node is this node's member of the metadata quorum.
+// Node runs a controller's Member in production. It supplies the goroutine, the clock and the
+// transport, and offers an API that is safe for concurrent use, except for Start and Stop. Java:
+// KafkaRaftClient and its driver.
+//
+// One goroutine, run, owns the Member, and makes all disk writes and all calls of the StateMachine.
+// Other goroutines never touch the Member. They queue requests under mu and wake run, which takes
+// everything that has accumulated, so that one sync serves many proposals and one read index round
+// serves many reads. After each step, run publishes the status and a view of the committed log
+// under mu. Status, Fetch and FetchSnapshot use only those, so they do not wait for a slow write.
+//
+// A node stops for good after any error except a full disk, which it retries; see Done and Err.
 type Node struct {
-	cfg       Config
-	transport Transport    // nil on a node that has no connections to others
-	presence  *presence    // likewise
-	member    *Member      // of the goroutine of run, and before Start of Open
-	changed   chan<- error // of run: gets the outcome of the member's pending change of voters
+	cfg          Config
+	transport    Transport        // nil in a single-node cluster without a controller listener
+	keepAlive    *keepAliveSender // nil if transport is nil
+	member       *Member          // owned by Open, then by run
+	changeResult chan<- error     // receives the outcome of the pending change; owned by run
 
-	wake    chan struct{} // one token: mu.queue or mu.readers has something
+	wake    chan struct{} // signals that mu has queued requests; holds one token
 	stop    chan struct{} // closed by Stop
-	stopped chan struct{} // closed when run is over
-	started bool          // of the goroutine that calls Start and Stop
+	stopped chan struct{} // closed when run has exited
+	started bool          // owned by the caller of Start and Stop
 
 	// mu is a leaf.
 	mu struct {
 		sync.Mutex
-		queue      [][]byte // proposals of epoch, oldest first
+		queue      [][]byte // the proposals for epoch, oldest first
 		queueBytes int
-		epoch      ids.LeaderEpoch // that this node leads in, NoLeaderEpoch while it does not
-		over       bool            // nothing is taken any more
-		err        error           // why run is over, nil after Stop
+		epoch      ids.LeaderEpoch // the epoch that this node leads, or NoLeaderEpoch
+		stopped    bool            // no more requests are accepted
+		err        error           // why run exited; nil after Stop
 		status     Status
-		leaderLost time.Time     // when status last lost its leader; zero before it had one
+		leaderLost time.Time     // when status last lost its leader, or zero
 		election   time.Duration // see LastElection
-		readable   readable
-		moved      chan struct{}         // closed when leader or high watermark of status change; nil while nobody watches
-		observers  map[Identity]observed // of a leader
-		readers    []chan<- struct{}     // whose read has not been asked for
-		heard      <-chan struct{}       // closed once this node knows what was decided while its disk was full; nil where it never was
-		curious    []chan<- Description
-		changes    []changeRequest // that the member has not been given yet
+		committed  committedView
+		// statusChanged is closed when the leader or the high watermark changes. It is nil while
+		// nobody waits.
+		statusChanged chan struct{}
+		observers     map[Identity]observerProgress // tracked only by the leader
+		readers       []chan<- struct{}             // reads that wait for the next round
+		// caughtUp is closed once this node has applied what was committed while its disk was full.
+		// It is nil if the disk has never been full.
+		caughtUp   <-chan struct{}
+		describers []chan<- Description
+		changes    []changeRequest // not yet passed to the member
 	}
 }
 
-// Open reads what this node knows of the quorum and gives the newest snapshot, if there is one, to the
-// state machine. The error wraps ErrDamaged or ErrForeign where the directory is unfit to vote. A quorum
-// of one voter needs no transport.
+// Open reads this node's quorum state, and restores the state machine from the latest snapshot if
+// there is one. The error wraps ErrDamaged or ErrForeign if the directory is unfit to vote.
+// transport may be nil for a quorum of one voter.
 func Open(cfg Config, state StateMachine, transport Transport) (*Node, error) {
 	n := &Node{
-		cfg: cfg, transport: transport,
-		wake: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{}),
+		cfg:       cfg,
+		transport: transport,
+		wake:      make(chan struct{}, 1),
+		stop:      make(chan struct{}),
+		stopped:   make(chan struct{}),
 	}
 	if transport != nil {
-		n.presence = newPresence(transport.Send)
+		n.keepAlive = newKeepAliveSender(transport.Send)
 	}
-	member, err := OpenMember(cfg, leaderNoted{state, n}, n.send)
+	member, err := OpenMember(cfg, leaderTracker{StateMachine: state, node: n}, n.send)
 	if err != nil {
 		return nil, err
 	}
@@ -69,55 +86,60 @@ func Open(cfg Config, state StateMachine, transport Transport) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("%w: %s belongs to a quorum of several voters, but node %d is configured as a single-node cluster; "+
 			"set controller.listener.enable=true, so that it opens its controller listener", ErrForeign, member.dir, cfg.NodeID), member.Close())
 	}
-	n.cfg, n.member = member.cfg, member
-	n.mu.epoch, n.mu.status, n.mu.readable = ids.NoLeaderEpoch, member.Status(), member.readable()
+	n.cfg = member.cfg
+	n.member = member
+	n.mu.epoch = ids.NoLeaderEpoch
+	n.mu.status = member.Status()
+	n.mu.committed = member.committedView()
 	return n, nil
 }
 
-// Misplaced returns the directory of a metadata log in one of others where dir has none, and "" otherwise: a log that is begun in dir then is another cluster's.
-func Misplaced(fsys vfs.FS, dir string, others []string) (string, error) {
+// FindMisplacedLog returns the path of a metadata log in one of others if dir has none, and ""
+// otherwise. Starting a new log in dir would then create a different cluster.
+func FindMisplacedLog(fsys vfs.FS, dir string, others []string) (string, error) {
 	name := metadataLog.String()
 	if _, err := fsys.Stat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
 	for _, other := range others {
-		if _, err := fsys.Stat(filepath.Join(other, name)); err == nil { // a disk that fails is not known to have one
+		if _, err := fsys.Stat(filepath.Join(other, name)); err == nil { // a failing disk counts as having none
 			return filepath.Join(other, name), nil
 		}
 	}
 	return "", nil
 }
 
-// Check tells whether Open would find the directory fit to vote, with the same errors. A node that
-// never voted is fit. It changes what Open would, a torn tail of the metadata log, and makes nothing.
+// Check returns the error that Open would return if the directory is unfit to vote. A node that has
+// never voted is fit. Like Open, it truncates a torn tail of the metadata log, but it creates
+// nothing.
 func Check(cfg Config) error {
-	if cfg.DirectoryID.IsZero() && !cfg.foundsAlone() {
-		return nil // a directory without an id is a new one
+	if cfg.DirectoryID.IsZero() && !cfg.bootstrapsAlone() {
+		return nil // a directory without an id is new
 	}
 	dir := filepath.Join(cfg.Dir, metadataLog.String())
 	if _, err := cfg.FS.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return (&Member{cfg: cfg, dir: dir}).checkNew()
 	}
-	m, err := OpenMember(cfg, nobody{}, nil)
+	m, err := OpenMember(cfg, discardState{}, nil)
 	if err != nil {
 		return err
 	}
 	return m.Close()
 }
 
-// nobody is the state machine of a Check.
-type nobody struct{ StateMachine }
+// discardState is the state machine for Check. It ignores the snapshot.
+type discardState struct{ StateMachine }
 
-func (nobody) Restore(ids.Offset, ids.LeaderEpoch, []byte) error { return nil }
+func (discardState) Restore(ids.Offset, ids.LeaderEpoch, []byte) error { return nil }
 
-// leaderNoted has the node know who leads before the state machine does.
-type leaderNoted struct {
+// leaderTracker wraps a StateMachine so that the Node learns of a leader change first.
+type leaderTracker struct {
 	StateMachine
 	node *Node
 }
 
 // LeaderChanged implements StateMachine.
-func (s leaderNoted) LeaderChanged(leading bool, epoch ids.LeaderEpoch) {
+func (s leaderTracker) LeaderChanged(leading bool, epoch ids.LeaderEpoch) {
 	s.node.leaderChanged(leading, epoch)
 	s.StateMachine.LeaderChanged(leading, epoch)
 }
@@ -128,7 +150,8 @@ func (n *Node) send(m Message) {
 	}
 }
 
-// received returns the messages of other nodes; without a transport, a channel that blocks for ever.
+// received returns the channel of incoming messages, or nil, which blocks forever, if there is no
+// transport.
 func (n *Node) received() <-chan Message {
 	if n.transport == nil {
 		return nil
@@ -136,13 +159,13 @@ func (n *Node) received() <-chan Message {
 	return n.transport.Received()
 }
 
-// Start begins to take part. The only voter leads at once.
+// Start starts the node's goroutine. The only voter of a quorum becomes the leader immediately.
 func (n *Node) Start() {
 	n.started = true
 	go n.run()
 }
 
-// Stop ends taking part and closes the log. It returns when nothing of the node runs any more.
+// Stop stops the node and closes the log. It returns once the node's goroutine has exited.
 func (n *Node) Stop() {
 	select {
 	case <-n.stop:
@@ -159,23 +182,24 @@ func (n *Node) Stop() {
 // Done is closed when the node has stopped or failed.
 func (n *Node) Done() <-chan struct{} { return n.stopped }
 
-// Err returns why the node has failed; nil while it runs and after Stop.
+// Err returns why the node has failed. It is nil while the node runs, and after Stop.
 func (n *Node) Err() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.mu.err
 }
 
-// Deaf tells that the disk is full, or was and the node has not heard yet of everything that was decided meanwhile: others may lead what it
-// leads.
-func (n *Node) Deaf() bool {
+// MayBeStale reports whether the disk is full, or was and the node has not yet applied everything
+// that was committed meanwhile. Other brokers may have taken over its partitions without its
+// knowledge.
+func (n *Node) MayBeStale() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.mu.heard == nil {
+	if n.mu.caughtUp == nil {
 		return false
 	}
 	select {
-	case <-n.mu.heard:
+	case <-n.mu.caughtUp:
 		return false
 	default:
 		return true
@@ -189,17 +213,18 @@ func (n *Node) Status() Status {
 	return n.mu.status
 }
 
-// LastElection returns for how long this node knew no leader before it found the latest one; 0 if it
-// has never lost one.
+// LastElection returns how long this node was without a leader before it found the latest one, or 0
+// if it has never lost a leader.
 func (n *Node) LastElection() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.mu.election
 }
 
-// Propose offers data as the next entry, on behalf of the leader of epoch. It does not wait: the
-// entry is applied by the state machine once it is committed, entries of one epoch in the order
-// of their proposals, or not at all if leadership ends. Nobody may change data from now on.
+// Propose queues data as the next entry of the given leader epoch, and returns without waiting. The
+// state machine applies the entry once it is committed. Entries of one epoch are applied in the
+// order of their proposals, and may be dropped if leadership ends. The caller must not modify data
+// afterwards.
 func (n *Node) Propose(epoch ids.LeaderEpoch, data []byte) error {
 	if len(data) == 0 || len(data) > EntryBytesMax {
 		return fmt.Errorf("%w: it has %d bytes, and must have between 1 and %d", ErrTooLarge, len(data), EntryBytesMax)
@@ -207,7 +232,7 @@ func (n *Node) Propose(epoch ids.LeaderEpoch, data []byte) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {
-	case n.mu.over:
+	case n.mu.stopped:
 		return ErrStopped
 	case epoch != n.mu.epoch || epoch < 0:
 		return ErrNotLeader
@@ -220,13 +245,13 @@ func (n *Node) Propose(epoch ids.LeaderEpoch, data []byte) error {
 	return nil
 }
 
-// ReadIndex returns once the state machine has everything that had been decided anywhere when it
-// was called: a read of the state is linearizable from then on.
+// ReadIndex waits until the state machine has applied everything that was committed when it was
+// called. A read of the state is then linearizable.
 func (n *Node) ReadIndex(ctx context.Context) error {
 	done := make(chan struct{})
 	n.mu.Lock()
 	switch {
-	case n.mu.over:
+	case n.mu.stopped:
 		n.mu.Unlock()
 		return ErrStopped
 	case len(n.mu.readers) >= readersMax:
@@ -249,6 +274,6 @@ func (n *Node) ReadIndex(ctx context.Context) error {
 func (n *Node) wakeUp() {
 	select {
 	case n.wake <- struct{}{}:
-	default: // there is a token already
+	default: // a wake-up is already pending
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// changeRequest is a call of ChangeVoters. done has room for the outcome.
+// changeRequest is a queued call of ChangeVoters. done is buffered.
 type changeRequest struct {
 	Change
 	done chan<- error
@@ -18,7 +18,7 @@ type changeRequest struct {
 // first, or leadership does, the change may still take effect.
 func (n *Node) ChangeVoters(ctx context.Context, c Change) error {
 	done := make(chan error, 1)
-	if err := n.queueChange(changeRequest{c, done}); err != nil {
+	if err := n.queueChange(changeRequest{Change: c, done: done}); err != nil {
 		return err
 	}
 	select {
@@ -35,7 +35,7 @@ func (n *Node) queueChange(r changeRequest) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {
-	case n.mu.over:
+	case n.mu.stopped:
 		return ErrStopped
 	case n.mu.epoch < 0:
 		return ErrNotLeader
@@ -47,7 +47,7 @@ func (n *Node) queueChange(r changeRequest) error {
 	return nil
 }
 
-// takeChanges gives the member what was requested. It accepts one change at a time.
+// takeChanges passes the queued requests to the member, which accepts one change at a time.
 func (n *Node) takeChanges() {
 	n.mu.Lock()
 	requests := n.mu.changes
@@ -57,7 +57,7 @@ func (n *Node) takeChanges() {
 		if err := n.beginChange(r.Change); err != nil {
 			r.done <- err
 		} else {
-			n.changed = r.done
+			n.changeResult = r.done
 		}
 	}
 }
@@ -70,9 +70,9 @@ func (n *Node) beginChange(c Change) error {
 	return n.member.BeginChange(c)
 }
 
-func (n *Node) answerChange() {
+func (n *Node) completeChange() {
 	if done, err := n.member.ChangeDone(); done {
-		n.changed <- err
-		n.changed = nil
+		n.changeResult <- err
+		n.changeResult = nil
 	}
 }

@@ -100,7 +100,7 @@ func TestSnapshotsComeSoonerWhereTheStateIsSmall(t *testing.T) {
 	epoch := m.lead(t, n)
 	var ends []ids.Offset
 	for i := range 100 {
-		propose(t, n, epoch, strings.Repeat("x", snapshotLeastBytes/30))
+		propose(t, n, epoch, strings.Repeat("x", snapshotEntryBytesMin/30))
 		m.waitApplied(t, n, i+1)
 		if i == 40 || i == 99 {
 			if err := n.ReadIndex(t.Context()); err != nil {
@@ -303,12 +303,12 @@ func TestAFullDiskIsWaitedFor(t *testing.T) {
 			if len(m.state()) != 0 || n.Err() != nil {
 				t.Fatalf("%s: applied %q, %v", path, m.state(), n.Err())
 			}
-			if !n.Deaf() {
+			if !n.MayBeStale() {
 				t.Errorf("%s: a node that cannot write takes itself for informed", path)
 			}
 			refused.Remove()
 			m.waitApplied(t, n, 1)
-			if err := n.ReadIndex(t.Context()); err != nil || n.Deaf() {
+			if err := n.ReadIndex(t.Context()); err != nil || n.MayBeStale() {
 				t.Errorf("%s: a node that has heard everything does not: %v", path, err)
 			}
 
@@ -377,10 +377,10 @@ func TestAcknowledgementWithoutItsNumber(t *testing.T) {
 	if err := m.Campaign(); err != nil {
 		t.Fatal(err)
 	}
-	if done, err := m.workOff(); !done || err != nil {
+	if done, err := m.drain(); !done || err != nil {
 		t.Fatal(done, err)
 	}
-	id, term := m.core.id, m.leading
+	id, term := m.core.id, m.leadingTerm
 	if err := m.core.Step(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: &id, To: &id, Term: &term, Context: []byte("abc")}); err != nil {
 		t.Error(err)
 	}

@@ -17,96 +17,114 @@ import (
 )
 
 const (
-	// observeWait is how long a leader that has nothing new lets an observer wait.
-	observeWait = 250 * time.Millisecond
-	// observeMax is how long an observer waits for an answer: by then the others know whether the leader is another. On a slow link
-	// an answer may take longer than that: each time that none has come it waits twice as long, up to observePatience, until the leader
-	// answers soon and nothing is missing. That short answers come soon, such as who leads, says nothing of the next part of a snapshot.
-	observeMax      = 1500 * time.Millisecond
-	observePatience = 10 * time.Second
-	// observePause is between two questions where the first brought nothing: about a tenth of an election.
-	observePause = 50 * time.Millisecond
+	// observerFetchWait is how long the leader holds an observer's fetch if there is nothing new.
+	observerFetchWait = 250 * time.Millisecond
+	// observerTimeoutMin is an observer's initial request timeout, by which time the voters have
+	// elected any new leader. A slow link may need longer, so each timeout doubles it, up to
+	// observerTimeoutMax. It is reset only once the leader responds quickly and the observer has
+	// caught up, because a quick small response, such as a redirect, says nothing about the next
+	// chunk of a snapshot.
+	observerTimeoutMin = 1500 * time.Millisecond
+	observerTimeoutMax = 10 * time.Second
+	// observerBackoff is the pause after a request that brought nothing: a tenth of the election
+	// timeout.
+	observerBackoff = 50 * time.Millisecond
 )
 
-// ObserverConfig is what an Observer is told.
+// ObserverConfig configures an Observer.
 type ObserverConfig struct {
 	Self        Identity
-	Controllers []ids.NodeID // who may be asked; at least one
-	// Ask asks a controller. It is called by one goroutine at a time; AskNow by any, and is not held up by Ask.
-	Ask, AskNow func(ctx context.Context, to ids.NodeID, req kmsg.Request) (kmsg.Response, error)
-	// LeaderFound is told who leads and where, HOST:PORT, as far as a controller says so; or the leader has itself answered, asked by
-	// the last id, else NoNode. It comes before anybody sees that leader in Status.
-	LeaderFound func(leader ids.NodeID, at string, answered ids.NodeID)
+	Controllers []ids.NodeID // the nodes to fetch from; at least one
+	// Fetch and FetchEnd send a request to a controller. Fetch reads the log, and is called by one
+	// goroutine at a time. FetchEnd serves ReadIndex. Any goroutine may call it, and it must not
+	// queue behind Fetch.
+	Fetch, FetchEnd func(ctx context.Context, to ids.NodeID, req kmsg.Request) (kmsg.Response, error)
+	// LeaderFound is called with the leader and its HOST:PORT, as reported by a controller, before
+	// Status shows that leader. If the leader itself responded, responder is the id under which it
+	// was contacted; otherwise it is NoNode.
+	LeaderFound func(leader ids.NodeID, address string, responder ids.NodeID)
 	// AddressesChanged is called with the voters' addresses whenever the log changes them. It may be nil.
 	AddressesChanged func(Addresses)
 	Logger           *slog.Logger
 }
 
-// Observer follows the committed log of a quorum that this node is not of (Kafka: an observer of the KafkaRaftClient). It keeps
-// nothing on disk: it begins with the newest snapshot and what follows it, each time that it starts.
+// Observer follows the committed metadata log on a broker-only node, and applies it to a
+// StateMachine. It is not a member of the quorum: it pulls from the leader with Kafka's Fetch and
+// FetchSnapshot requests, and never votes. Java: KafkaRaftClient in the observer role.
+//
+// It sees only committed entries, so it never truncates. It stores nothing on disk, and at each
+// start it loads the leader's latest snapshot and the entries after it.
+//
+// The run goroutine does the fetching and makes all calls of the StateMachine; an observerState
+// decides what to request. While anyone waits in ReadIndex, a second goroutine fetches the leader's
+// high watermark, so that reads do not queue behind a long poll. The methods are safe for
+// concurrent use, except for Start and Stop.
 type Observer struct {
-	cfg      ObserverConfig
-	state    StateMachine
-	pursuit  *pursuit      // of run
-	members  Membership    // of run
-	told     string        // of run: the problem that was logged last
-	patience time.Duration // of run: how long an answer may take
+	cfg        ObserverConfig
+	state      StateMachine
+	follow     *observerState // owned by run
+	members    Membership     // owned by run
+	lastLogged string         // the last failure that was logged; owned by run
+	timeout    time.Duration  // the current request timeout; owned by run
 
-	ctx     context.Context // ends with Stop
-	cancel  context.CancelFunc
-	stopped chan struct{} // closed when run is over
-	started bool          // of the goroutine that calls Start and Stop
-	asks    sync.WaitGroup
+	ctx        context.Context // canceled by Stop
+	cancel     context.CancelFunc
+	stopped    chan struct{} // closed when run has exited
+	started    bool          // owned by the caller of Start and Stop
+	endFetches sync.WaitGroup
 
 	// mu is a leaf.
 	mu struct {
 		sync.Mutex
-		status Status
-		target ids.NodeID    // who is asked
-		giveUp func()        // ends the question that is on its way to target
-		next   *endQuestion  // not asked yet; nil where nobody waits for one
-		asking bool          // answerQuestions runs, which asks wait for
-		over   bool          // nobody is asked any more
-		moved  chan struct{} // closed when the status changes
-		err    error         // why run is over, nil after Stop
+		status         Status
+		target         ids.NodeID    // the node that requests go to
+		cancelEndFetch func()        // cancels the end fetch in flight to target
+		next           *endFetch     // not sent yet; nil if nobody waits for one
+		fetchingEnd    bool          // runEndFetches is running
+		stopped        bool          // no more end fetches are started
+		statusChanged  chan struct{} // closed when the status changes
+		err            error         // why run exited; nil after Stop
 	}
 }
 
-// NewObserver returns an observer that has not asked anybody yet.
+// NewObserver returns an observer that has not started yet.
 func NewObserver(cfg ObserverConfig, state StateMachine) *Observer {
 	o := &Observer{cfg: cfg, state: state, members: firstMembership(nil), stopped: make(chan struct{})}
 	o.ctx, o.cancel = context.WithCancel(context.Background())
-	o.mu.moved, o.mu.status.Leader, o.mu.status.Epoch = make(chan struct{}), ids.NoNode, ids.NoLeaderEpoch
-	o.mu.target, o.mu.giveUp = cfg.Controllers[0], func() {}
+	o.mu.statusChanged = make(chan struct{})
+	o.mu.status.Leader = ids.NoNode
+	o.mu.status.Epoch = ids.NoLeaderEpoch
+	o.mu.target = cfg.Controllers[0]
+	o.mu.cancelEndFetch = func() {}
 	return o
 }
 
-// Start begins to follow.
+// Start starts following the log.
 func (o *Observer) Start() {
 	o.started = true
-	o.pursuit = newPursuit(o.cfg.Self, o.cfg.Controllers)
-	o.patience = observeMax
+	o.follow = newObserverState(o.cfg.Self, o.cfg.Controllers)
+	o.timeout = observerTimeoutMin
 	go o.run()
 }
 
-// Stop ends following. It returns when nothing of the observer runs any more.
+// Stop stops the observer, and waits for its goroutines to exit.
 func (o *Observer) Stop() {
 	o.cancel()
 	o.mu.Lock()
-	o.mu.over = true
+	o.mu.stopped = true
 	o.mu.Unlock()
 	if !o.started {
 		o.started = true
 		close(o.stopped)
 	}
 	<-o.stopped
-	o.asks.Wait()
+	o.endFetches.Wait()
 }
 
 // Done is closed when the observer has stopped or failed.
 func (o *Observer) Done() <-chan struct{} { return o.stopped }
 
-// Err returns why the observer has failed; nil while it runs and after Stop.
+// Err returns why the observer has failed. It is nil while the observer runs, and after Stop.
 func (o *Observer) Err() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -120,7 +138,7 @@ func (o *Observer) Status() Status {
 	return o.mu.status
 }
 
-// Describe returns what this node knows of the quorum: who its members are, only the leader can say.
+// Describe returns only the status. An observer does not know the members' progress.
 func (o *Observer) Describe(context.Context) (Description, error) {
 	return Description{Status: o.Status()}, nil
 }
@@ -132,69 +150,72 @@ func (o *Observer) run() {
 		err = o.step()
 	}
 	o.mu.Lock()
-	o.mu.status.Leader, o.mu.err = ids.NoNode, err
+	o.mu.status.Leader = ids.NoNode
+	o.mu.err = err
 	o.mu.Unlock()
 	o.cancel()
 	close(o.stopped)
 }
 
-// step asks once and takes in what was answered.
+// step sends one request and applies the response.
 func (o *Observer) step() error {
-	p := o.pursuit
-	asked := p.target()
+	p := o.follow
+	target := p.target()
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(o.ctx, o.patience)
-	resp, err := o.cfg.Ask(ctx, asked, p.next())
+	ctx, cancel := context.WithTimeout(o.ctx, o.timeout)
+	resp, err := o.cfg.Fetch(ctx, target, p.nextRequest())
 	cancel()
 	if errors.Is(err, context.DeadlineExceeded) {
-		o.patience = min(2*o.patience, observePatience)
+		o.timeout = min(2*o.timeout, observerTimeoutMax)
 	}
-	var n news
+	var n fetchResult
 	if err == nil {
-		n, err = p.hear(resp)
+		n, err = p.handleResponse(resp)
 	} else {
-		err = fmt.Errorf("%w: %w", errAnswer, err)
+		err = fmt.Errorf("%w: %w", errUnusableResponse, err)
 	}
 	switch {
 	case o.ctx.Err() != nil:
 		return nil
-	case errors.Is(err, errAnswer):
-		o.tell(asked, err)
-		p.lost()
+	case errors.Is(err, errUnusableResponse):
+		o.logFailure(target, err)
+		p.tryNext()
 		n.idle = true
 	case err != nil:
 		return err
 	default:
-		if o.told = ""; time.Since(began) < observeMax && !n.idle && !p.missing() {
-			o.patience = observeMax
+		o.lastLogged = ""
+		if time.Since(began) < observerTimeoutMin && !n.idle && !p.behind() {
+			o.timeout = observerTimeoutMin
 		}
 	}
-	if err := o.takeIn(n); err != nil {
+	if err := o.apply(n); err != nil {
 		return err
 	}
 	if p.leader != ids.NoNode && err == nil {
-		o.cfg.LeaderFound(p.leader, n.leaderAt, n.answered)
+		o.cfg.LeaderFound(p.leader, n.leaderAddress, n.responder)
 	}
 	o.publish()
 	if n.idle {
 		select {
-		case <-time.After(observePause):
+		case <-time.After(observerBackoff):
 		case <-o.ctx.Done():
 		}
 	}
 	return nil
 }
 
-// tell logs what is new of a problem. That a node is not reached at all is in the log already.
-func (o *Observer) tell(asked ids.NodeID, err error) {
-	if problem := err.Error(); problem != o.told && !errors.Is(err, context.DeadlineExceeded) {
-		o.cfg.Logger.Debug("metadata fetch failed; trying another controller", "node", asked, "error", err)
-		o.told = problem
+// logFailure logs a failed fetch, unless it repeats the last one. It skips timeouts, because an
+// unreachable node is already logged elsewhere.
+func (o *Observer) logFailure(target ids.NodeID, err error) {
+	if problem := err.Error(); problem != o.lastLogged && !errors.Is(err, context.DeadlineExceeded) {
+		o.cfg.Logger.Debug("metadata fetch failed; trying another controller", "node", target, "error", err)
+		o.lastLogged = problem
 	}
 }
 
-// takeIn gives the state machine what has come.
-func (o *Observer) takeIn(n news) error {
+// apply passes a fetched snapshot or entries to the state machine.
+func (o *Observer) apply(n fetchResult) error {
 	if s := n.snapshot; s != nil {
 		if err := o.state.Restore(ids.Offset(s.Index), ids.LeaderEpoch(s.Term), s.data); err != nil {
 			return fmt.Errorf("restoring the metadata snapshot at %d: %w", s.Index, err)
@@ -204,13 +225,13 @@ func (o *Observer) takeIn(n news) error {
 	}
 	for _, e := range n.entries {
 		switch c := committedEntry(e); c.Kind {
-		case kindOpening:
+		case kindNoOp:
 		case kindFounding, kindAdmission, kindConfiguration:
 			if err := o.members.apply(&c); err != nil {
 				return fmt.Errorf("following the members of the metadata quorum: %w", err)
 			}
 			o.followVoters()
-		case kindDecision:
+		case kindData:
 			if err := o.state.Apply(ids.Offset(c.Index), ids.LeaderEpoch(c.Term), c.Data); err != nil {
 				return fmt.Errorf("applying metadata entry %d: %w", c.Index, err)
 			}
@@ -221,8 +242,8 @@ func (o *Observer) takeIn(n news) error {
 	return nil
 }
 
-// followVoters adds the committed voters to the controllers that may be asked, so that the observer
-// still finds the quorum when all of the configured ones have left it.
+// followVoters adds the committed voters to the controllers to fetch from, so that the observer
+// still finds the quorum after all the configured ones have left it.
 func (o *Observer) followVoters() {
 	voters := o.members.addresses()
 	if o.cfg.AddressesChanged != nil {
@@ -234,45 +255,47 @@ func (o *Observer) followVoters() {
 			controllers = append(controllers, node)
 		}
 	}
-	o.pursuit.controllers, o.pursuit.at = controllers, o.pursuit.at%len(controllers)
+	o.follow.controllers = controllers
+	o.follow.current = o.follow.current % len(controllers)
 }
 
-// publish shows what is taken in.
+// publish updates the status and the target for other goroutines.
 func (o *Observer) publish() {
-	p := o.pursuit
+	p := o.follow
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	s := Status{Leader: p.leader, Epoch: p.epoch, HighWatermark: p.end, LogEnd: ids.Offset(p.taken.Index + 1)}
+	s := Status{Leader: p.leader, Epoch: p.epoch, HighWatermark: p.highWatermark, LogEnd: ids.Offset(p.fetched.Index + 1)}
 	if to := p.target(); to != o.mu.target {
 		o.mu.target = to
-		o.mu.giveUp()
+		o.mu.cancelEndFetch()
 	}
 	if s != o.mu.status {
 		o.mu.status = s
-		close(o.mu.moved)
-		o.mu.moved = make(chan struct{})
+		close(o.mu.statusChanged)
+		o.mu.statusChanged = make(chan struct{})
 	}
 }
 
-// ReadIndex returns once the state machine has everything that had been decided anywhere when it was called.
+// ReadIndex waits until the state machine has applied everything that was committed when it was
+// called.
 func (o *Observer) ReadIndex(ctx context.Context) error {
 	for {
 		if o.ctx.Err() != nil {
 			return ErrStopped
 		}
-		q := o.question()
+		q := o.nextEndFetch()
 		select {
-		case <-q.answered:
+		case <-q.done:
 		case <-o.stopped:
 			return ErrStopped
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 		if q.err == nil {
-			return o.await(ctx, q.end)
+			return o.awaitApplied(ctx, q.end)
 		}
 		select {
-		case <-time.After(observePause):
+		case <-time.After(observerBackoff):
 		case <-o.stopped:
 			return ErrStopped
 		case <-ctx.Done():
@@ -281,60 +304,64 @@ func (o *Observer) ReadIndex(ctx context.Context) error {
 	}
 }
 
-// endQuestion is a question for the end of what is decided, whose answer those share who came before it was asked.
-type endQuestion struct {
-	answered chan struct{} // closed once end or err is set
-	end      ids.Offset
-	err      error
+// endFetch is a read index request for the leader's high watermark. All readers that arrive before
+// it is sent share its result.
+type endFetch struct {
+	done chan struct{} // closed once end or err is set
+	end  ids.Offset
+	err  error
 }
 
-// question returns the question that will be asked next: what the one on its way is told may be older than who comes now.
-func (o *Observer) question() *endQuestion {
+// nextEndFetch returns the request that will be sent next. A new reader cannot use the one in
+// flight, whose result may predate the reader's call.
+func (o *Observer) nextEndFetch() *endFetch {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.mu.next == nil {
-		o.mu.next = &endQuestion{answered: make(chan struct{})}
-		if !o.mu.asking && !o.mu.over {
-			o.mu.asking = true
-			o.asks.Go(o.answerQuestions)
+		o.mu.next = &endFetch{done: make(chan struct{})}
+		if !o.mu.fetchingEnd && !o.mu.stopped {
+			o.mu.fetchingEnd = true
+			o.endFetches.Go(o.runEndFetches)
 		}
 	}
 	return o.mu.next
 }
 
-// answerQuestions asks one after the other for as long as somebody waits.
-func (o *Observer) answerQuestions() {
+// runEndFetches sends end fetches, one at a time, for as long as readers are waiting.
+func (o *Observer) runEndFetches() {
 	for {
 		o.mu.Lock()
 		q := o.mu.next
-		o.mu.next, o.mu.asking = nil, q != nil
+		o.mu.next = nil
+		o.mu.fetchingEnd = q != nil
 		o.mu.Unlock()
 		if q == nil {
 			return
 		}
-		q.end, q.err = o.askEnd()
-		close(q.answered)
+		q.end, q.err = o.fetchEnd()
+		close(q.done)
 	}
 }
 
-// askEnd asks how far the log is decided, for as long as the same node is to be asked: where the quorum is slow, the leader would have another question
-// wait for the round that it has begun for this one.
-func (o *Observer) askEnd() (ids.Offset, error) {
+// fetchEnd requests the leader's high watermark. It gives up early only if the target changes. In a
+// slow quorum, a retry would just queue behind the read index round that this request has started.
+func (o *Observer) fetchEnd() (ids.Offset, error) {
 	ctx, cancel := context.WithTimeout(o.ctx, fetchWaitMax)
 	defer cancel()
 	o.mu.Lock()
-	to, at := o.mu.target, o.mu.status.LogEnd
-	o.mu.giveUp = cancel
+	to := o.mu.target
+	at := o.mu.status.LogEnd
+	o.mu.cancelEndFetch = cancel
 	o.mu.Unlock()
-	resp, err := o.cfg.AskNow(ctx, to, fetchRequest(o.cfg.Self, Position{Index: uint64(max(at, 1) - 1)}, int32(fetchWaitMax.Milliseconds()), 0))
+	resp, err := o.cfg.FetchEnd(ctx, to, fetchRequest(o.cfg.Self, Position{Index: uint64(max(at, 1) - 1)}, int32(fetchWaitMax.Milliseconds()), 0))
 	if err != nil {
 		return 0, err
 	}
 	r, ok := resp.(*kmsg.FetchResponse)
 	if !ok {
-		return 0, errAnswer
+		return 0, errUnusableResponse
 	}
-	a, err := fetched(r)
+	a, err := metadataPartition(r)
 	if err == nil {
 		err = kerr.ErrorForCode(a.ErrorCode)
 	}
@@ -344,17 +371,18 @@ func (o *Observer) askEnd() (ids.Offset, error) {
 	return ids.Offset(a.HighWatermark), nil
 }
 
-// await returns once everything below an offset is taken in.
-func (o *Observer) await(ctx context.Context, end ids.Offset) error {
+// awaitApplied waits until everything below end has been applied.
+func (o *Observer) awaitApplied(ctx context.Context, end ids.Offset) error {
 	for {
 		o.mu.Lock()
-		there, moved := o.mu.status.LogEnd >= end, o.mu.moved
+		reached := o.mu.status.LogEnd >= end
+		changed := o.mu.statusChanged
 		o.mu.Unlock()
-		if there {
+		if reached {
 			return nil
 		}
 		select {
-		case <-moved:
+		case <-changed:
 		case <-o.stopped:
 			return ErrStopped
 		case <-ctx.Done():

@@ -60,7 +60,7 @@ func (v *viewer) isDeaf(node ids.NodeID) bool {
 // view starts an observer of the nodes.
 func (tr *trio) view() *viewer { return tr.viewAt(0) }
 
-// viewAt starts an observer that each byte of an answer takes so long to reach.
+// viewAt starts an observer whose responses are delayed by pace per byte.
 func (tr *trio) viewAt(pace time.Duration) *viewer {
 	v := &viewer{machine: newMachine(), deaf: make(map[ids.NodeID]bool)}
 	self := Identity{7, ids.DirectoryID{7}}
@@ -93,14 +93,14 @@ func (tr *trio) viewAt(pace time.Duration) *viewer {
 		}
 	}
 	v.Observer = NewObserver(ObserverConfig{
-		Self: self, Controllers: []ids.NodeID{0, 1, 2}, Ask: ask, AskNow: ask,
+		Self: self, Controllers: []ids.NodeID{0, 1, 2}, Fetch: ask, FetchEnd: ask,
 		LeaderFound: func(ids.NodeID, string, ids.NodeID) {}, Logger: slog.New(slog.DiscardHandler),
 	}, v)
 	v.Start()
 	return v
 }
 
-// overTheWire has a node answer a request, both encoded and decoded.
+// overTheWire passes a request to a node, encoding and decoding both the request and the response.
 func overTheWire(n *Node, ctx context.Context, who Identity, req kmsg.Request) (kmsg.Response, error) {
 	got := kmsg.RequestForKey(req.Key())
 	got.SetVersion(req.GetVersion())
@@ -119,7 +119,7 @@ func overTheWire(n *Node, ctx context.Context, who Identity, req kmsg.Request) (
 	return back, back.ReadFrom(resp.AppendTo(nil))
 }
 
-// sees waits until the observer has just these changes, and returns how long that took.
+// sees waits until the observer has applied exactly these changes, and returns how long that took.
 func (v *viewer) sees(t *testing.T, want []string) time.Duration {
 	t.Helper()
 	for began := time.Now(); ; time.Sleep(time.Millisecond) { // of virtual time
@@ -210,12 +210,12 @@ func TestObserverOnASlowLink(t *testing.T) {
 		v.delay.Store(int64(4 * time.Second))
 		v.sees(t, tr.machines[0].state())
 		v.delay.Store(0)
-		time.Sleep(observePatience)
+		time.Sleep(observerTimeoutMax)
 		leader, _ := tr.leader()
 		v.hang(ids.NodeID(leader), true)
 		leader = (leader + 1) % 3
 		tr.decide(100, 1, 0, 1, 2)
-		if took := v.sees(t, tr.machines[leader].state()); took > 2*observeMax {
+		if took := v.sees(t, tr.machines[leader].state()); took > 2*observerTimeoutMin {
 			t.Errorf("after a leader that hangs it sees the next change after %v", took)
 		}
 	})
@@ -261,7 +261,7 @@ func TestObserverFollowsEveryLeader(t *testing.T) {
 		left := except([]int{lost})
 		tr.decide(count, 1, left...)
 		v.sees(t, tr.machines[left[0]].state())
-		if took := time.Since(began); took > 2*observeMax {
+		if took := time.Since(began); took > 2*observerTimeoutMin {
 			t.Errorf("after a leader that does not answer it took %v", took)
 		}
 	})
@@ -305,7 +305,7 @@ func TestObserversAreDescribed(t *testing.T) {
 		if err != nil || len(d.Voters) != 3 || len(d.Observers) != 1 {
 			t.Fatalf("%+v, %v", d, err)
 		}
-		if o := d.Observers[0]; o.Identity != (Identity{7, ids.DirectoryID{7}}) || o.LogEnd != d.HighWatermark || time.Since(o.Heard) > time.Second {
+		if o := d.Observers[0]; o.Identity != (Identity{7, ids.DirectoryID{7}}) || o.LogEnd != d.HighWatermark || time.Since(o.LastContact) > time.Second {
 			t.Errorf("%+v", o)
 		}
 		for _, other := range except([]int{leader}) {
@@ -314,14 +314,14 @@ func TestObserversAreDescribed(t *testing.T) {
 			}
 		}
 		v.Stop()
-		time.Sleep(observedFor + time.Second)
+		time.Sleep(observerSessionTimeout + time.Second)
 		if d, err := tr.nodes[leader].Describe(t.Context()); err != nil || len(d.Observers) != 0 {
 			t.Errorf("long after: %+v, %v", d.Observers, err)
 		}
 		for i := range observersMax + 10 {
-			tr.nodes[leader].observe(Identity{Node: ids.NodeID(i)}, 1, time.Now())
+			tr.nodes[leader].recordObserver(Identity{Node: ids.NodeID(i)}, 1, time.Now())
 		}
-		if n := len(tr.nodes[leader].observing(time.Now())); n != observersMax {
+		if n := len(tr.nodes[leader].listObservers(time.Now())); n != observersMax {
 			t.Errorf("%d observers are kept", n)
 		}
 	})
@@ -345,7 +345,7 @@ func TestObserverOfASoleVoter(t *testing.T) {
 		}
 		var found []string
 		v.Observer = NewObserver(ObserverConfig{
-			Self: Identity{Node: 7}, Controllers: []ids.NodeID{-2}, Ask: ask, AskNow: ask, Logger: slog.New(slog.DiscardHandler),
+			Self: Identity{Node: 7}, Controllers: []ids.NodeID{-2}, Fetch: ask, FetchEnd: ask, Logger: slog.New(slog.DiscardHandler),
 			LeaderFound: func(leader ids.NodeID, at string, answered ids.NodeID) {
 				if told := fmt.Sprintf("%d at %q by %d", leader, at, answered); !slices.Contains(found, told) {
 					found = append(found, told)
@@ -354,7 +354,7 @@ func TestObserverOfASoleVoter(t *testing.T) {
 		}, v)
 		v.Start()
 		v.sees(t, []string{"a"})
-		time.Sleep(2 * observeWait) // by now the leader itself has answered
+		time.Sleep(2 * observerFetchWait) // by now the leader itself has answered
 		voter.Load().Stop()
 		time.Sleep(time.Second)
 		if s := v.Status(); s.Leader != ids.NoNode {
@@ -386,13 +386,13 @@ func TestReadersOfAnObserverShareQuestions(t *testing.T) {
 		v := &viewer{machine: newMachine()}
 		v.Observer = NewObserver(ObserverConfig{
 			Self: Identity{Node: 7}, Controllers: []ids.NodeID{1}, Logger: slog.New(slog.DiscardHandler), LeaderFound: func(ids.NodeID, string, ids.NodeID) {},
-			Ask: func(ctx context.Context, _ ids.NodeID, req kmsg.Request) (kmsg.Response, error) {
+			Fetch: func(ctx context.Context, _ ids.NodeID, req kmsg.Request) (kmsg.Response, error) {
 				resp, err := overTheWire(n, ctx, Identity{Node: 7}, req)
 				heard <- struct{}{}
 				<-heard
 				return resp, err
 			},
-			AskNow: func(ctx context.Context, _ ids.NodeID, req kmsg.Request) (kmsg.Response, error) {
+			FetchEnd: func(ctx context.Context, _ ids.NodeID, req kmsg.Request) (kmsg.Response, error) {
 				asked++
 				resp, err := overTheWire(n, ctx, Identity{Node: 7}, req)
 				time.Sleep(time.Second)
@@ -439,11 +439,11 @@ func TestObserverReadsWhileTheQuorumIsSlow(t *testing.T) {
 		defer v.Stop()
 		v.sees(t, []string{change(0)})
 		leader, _ := tr.leader()
-		ask := v.cfg.AskNow
-		v.cfg.AskNow = func(ctx context.Context, to ids.NodeID, req kmsg.Request) (kmsg.Response, error) {
+		ask := v.cfg.FetchEnd
+		v.cfg.FetchEnd = func(ctx context.Context, to ids.NodeID, req kmsg.Request) (kmsg.Response, error) {
 			if to == ids.NodeID(leader) {
 				select {
-				case <-time.After(2 * observeMax):
+				case <-time.After(2 * observerTimeoutMin):
 				case <-ctx.Done():
 				}
 			}
@@ -457,14 +457,14 @@ func TestObserverReadsWhileTheQuorumIsSlow(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		read(2*observeMax + observePause)
+		read(2*observerTimeoutMin + observerBackoff)
 		v.hang(ids.NodeID(leader), true)
 		tr.nodes[leader].Stop()
-		read(2 * observeMax)
+		read(2 * observerTimeoutMin)
 	})
 }
 
-// fetchOf is an answer to a fetch.
+// fetchOf returns a fetch response.
 func fetchOf(leader, epoch int32, code int16, batches []byte) *kmsg.FetchResponse {
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch, p.ErrorCode, p.RecordBatches, p.HighWatermark = leader, epoch, code, batches, 9
@@ -485,7 +485,7 @@ func batchesOf(t *testing.T, from, count, term uint64) (b []byte) {
 	t.Helper()
 	for i := from; i < from+count; i++ {
 		var err error
-		if b, err = appendEntry(b, entryOf(i, term, 0, withKind(kindDecision, []byte("x"))), 0, 0); err != nil {
+		if b, err = appendEntry(b, entryOf(i, term, 0, withKind(kindData, []byte("x"))), 0, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -543,21 +543,21 @@ func TestPursuit(t *testing.T) {
 		{"a snapshot of what is there", []kmsg.Response{old}, 10, 0, "already applied"},
 		{"a snapshot that nobody asked for", []kmsg.Response{snapshotOf(20, 4, int64(len(image)), 0, image)}, 10, 0, "not about the snapshot"},
 	} {
-		p := newPursuit(Identity{Node: 7}, []ids.NodeID{0, 1, 2})
-		p.taken, p.epoch = Position{10, 3}, 3
+		p := newObserverState(Identity{Node: 7}, []ids.NodeID{0, 1, 2})
+		p.fetched, p.epoch = Position{10, 3}, 3
 		var err error
 		for i, a := range c.answers {
-			if _, err = p.hear(a); err != nil && i < len(c.answers)-1 {
+			if _, err = p.handleResponse(a); err != nil && i < len(c.answers)-1 {
 				t.Fatalf("%s: answer %d: %v", c.what, i, err)
 			}
 		}
 		if c.wrong == "" && err != nil || c.wrong != "" && (err == nil || !strings.Contains(err.Error(), c.wrong)) {
 			t.Errorf("%s: %v, want %q", c.what, err, c.wrong)
 		}
-		if p.taken.Index != c.taken || p.target() != c.target {
-			t.Errorf("%s: %d is taken, want %d; node %d is asked next, want %d", c.what, p.taken.Index, c.taken, p.target(), c.target)
+		if p.fetched.Index != c.taken || p.target() != c.target {
+			t.Errorf("%s: %d is taken, want %d; node %d is asked next, want %d", c.what, p.fetched.Index, c.taken, p.target(), c.target)
 		}
-		if fatal := err != nil && !errors.Is(err, errAnswer); fatal != (c.what == "metadata that were set back") {
+		if fatal := err != nil && !errors.Is(err, errUnusableResponse); fatal != (c.what == "metadata that were set back") {
 			t.Errorf("%s: for good: %v", c.what, fatal)
 		}
 	}
@@ -579,13 +579,13 @@ func TestPursuitOfALostLeader(t *testing.T) {
 		{"who was named has never answered", byID, []*kmsg.FetchResponse{fetchOf(3, 3, notLeader, nil)}, 2},
 		{"the next one was named and has never answered", byID, []*kmsg.FetchResponse{fetchOf(2, 3, notLeader, nil)}, 3},
 	} {
-		p := newPursuit(Identity{Node: 7}, c.controllers)
+		p := newObserverState(Identity{Node: 7}, c.controllers)
 		for _, a := range c.answers {
-			if _, err := p.hear(a); err != nil {
+			if _, err := p.handleResponse(a); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if p.lost(); p.target() != c.next {
+		if p.tryNext(); p.target() != c.next {
 			t.Errorf("%s: when the leader is lost node %d is asked, want %d", c.what, p.target(), c.next)
 		}
 	}
@@ -609,22 +609,22 @@ func TestPursuitGoesOnWithASnapshot(t *testing.T) {
 		{"the leader names the same", named, half},
 		{"a leader that has the entries", fetchOf(1, 4, 0, batchesOf(t, 11, 5, 4)), -1},
 	} {
-		p := newPursuit(Identity{Node: 7}, []ids.NodeID{0, 1, 2})
-		p.taken, p.epoch = Position{10, 3}, 3
+		p := newObserverState(Identity{Node: 7}, []ids.NodeID{0, 1, 2})
+		p.fetched, p.epoch = Position{10, 3}, 3
 		for _, a := range []kmsg.Response{named, snapshotOf(20, 4, size, 0, image[:half])} {
-			if _, err := p.hear(a); err != nil {
+			if _, err := p.handleResponse(a); err != nil {
 				t.Fatal(err)
 			}
 		}
-		p.lost()
-		if _, ok := p.next().(*kmsg.FetchRequest); !ok {
+		p.tryNext()
+		if _, ok := p.nextRequest().(*kmsg.FetchRequest); !ok {
 			t.Errorf("%s: a node that may not lead is asked for a part", c.what)
 		}
-		if _, err := p.hear(c.answer); err != nil {
+		if _, err := p.handleResponse(c.answer); err != nil {
 			t.Fatal(err)
 		}
 		from := int64(-1)
-		if req, ok := p.next().(*kmsg.FetchSnapshotRequest); ok {
+		if req, ok := p.nextRequest().(*kmsg.FetchSnapshotRequest); ok {
 			from = req.Topics[0].Partitions[0].Position
 		}
 		if from != c.from {
@@ -656,9 +656,9 @@ func TestFetchRefuses(t *testing.T) {
 	if resp := n.Fetch(t.Context(), Identity{Node: 7}, other); resp.ErrorCode != kerr.InvalidRequest.Code || len(resp.Topics) != 0 {
 		t.Errorf("another topic: %+v", resp)
 	}
-	p := newPursuit(Identity{Node: 7}, []ids.NodeID{1})
-	p.leader, p.partial = 1, &partial{Position: Position{1, 1}}
-	resp := n.FetchSnapshot(p.next().(*kmsg.FetchSnapshotRequest))
+	p := newObserverState(Identity{Node: 7}, []ids.NodeID{1})
+	p.leader, p.partial = 1, &partialSnapshot{Position: Position{1, 1}}
+	resp := n.FetchSnapshot(p.nextRequest().(*kmsg.FetchSnapshotRequest))
 	if part := resp.Topics[0].Partitions[0]; part.ErrorCode != kerr.SnapshotNotFound.Code {
 		t.Errorf("a snapshot that is not there: %+v", part)
 	}

@@ -11,20 +11,22 @@ import (
 )
 
 const (
-	presenceInterval = heartbeatTicks * tickInterval
-	// presenceMax is how long a disk may take before the others are left to elect a member whose disk answers.
-	presenceMax = 3 * time.Second
+	keepAliveInterval = heartbeatTicks * tickInterval
+	// keepAliveMax is how long a write may take before the keep-alives stop, so that the others can
+	// elect a leader with a working disk.
+	keepAliveMax = 3 * time.Second
 )
 
-// Presence returns what tells the others that this member is there while Work waits for its disk (ADR 0023): of a leader a heartbeat for each
-// of them, of a follower an answer to the leader's. It says nothing of entries and reads, so that none of it has to be durable. It is empty
-// where Work has nothing to do.
-func (m *Member) Presence() []Message {
+// KeepAlives returns the messages to repeat while Work waits for the disk, so that a slow disk does
+// not cause an election (ADR 0023). A leader sends heartbeats, and a follower sends heartbeat
+// responses. They carry nothing about entries or reads, so they need no durable state. The result
+// is empty if Work has nothing to do.
+func (m *Member) KeepAlives() []Message {
 	if m.core == nil || m.effects == nil && !m.core.raw.HasReady() {
 		return nil
 	}
 	var all []Message
-	for _, r := range m.core.presence(m.members.Conf) {
+	for _, r := range m.core.keepAlives(m.members.Conf) {
 		if to := m.routeTo(r.GetTo()); to != ids.NoNode {
 			all = append(all, Message{ClusterID: m.members.ClusterID, From: m.cfg.self(), To: to, Raft: r})
 		}
@@ -32,73 +34,73 @@ func (m *Member) Presence() []Message {
 	return all
 }
 
-func (c *Core) presence(conf *raftpb.ConfState) []*raftpb.Message {
+func (c *Core) keepAlives(conf *raftpb.ConfState) []*raftpb.Message {
 	s := c.raw.BasicStatus()
-	say := func(kind raftpb.MessageType, to uint64) *raftpb.Message {
+	message := func(kind raftpb.MessageType, to uint64) *raftpb.Message {
 		return &raftpb.Message{Type: &kind, From: &c.id, To: &to, Term: s.HardState.Term}
 	}
 	if s.RaftState != raft.StateLeader {
 		if s.RaftState != raft.StateFollower || s.Lead == 0 {
 			return nil
 		}
-		return []*raftpb.Message{say(raftpb.MsgHeartbeatResp, s.Lead)}
+		return []*raftpb.Message{message(raftpb.MsgHeartbeatResp, s.Lead)}
 	}
 	var all []*raftpb.Message
 	for _, voters := range [][]uint64{conf.GetVoters(), conf.GetVotersOutgoing()} {
 		for _, to := range voters {
 			if to != c.id {
-				all = append(all, say(raftpb.MsgHeartbeat, to))
+				all = append(all, message(raftpb.MsgHeartbeat, to))
 			}
 		}
 	}
 	return all
 }
 
-// presence repeats what Member.Presence says for as long as the work takes.
-//
-// Goroutines: none but that of the timer.
-type presence struct {
+// keepAliveSender repeats the messages of Member.KeepAlives from a timer, while the node's
+// goroutine is blocked in Work.
+type keepAliveSender struct {
 	send  func(Message)
-	timer *time.Timer // runs during the work
+	timer *time.Timer // runs between begin and end
 
-	mu struct { // -> the transport's
+	mu struct { // acquired before the transport's locks
 		sync.Mutex
-		said  []Message // nil while there is no work
-		begun time.Time
+		messages []Message // nil outside begin and end
+		begun    time.Time
 	}
 }
 
-func newPresence(send func(Message)) *presence {
-	p := &presence{send: send}
-	p.timer = time.AfterFunc(presenceMax, p.repeat)
+func newKeepAliveSender(send func(Message)) *keepAliveSender {
+	p := &keepAliveSender{send: send}
+	p.timer = time.AfterFunc(keepAliveMax, p.repeat)
 	p.timer.Stop()
 	return p
 }
 
-func (p *presence) begin(said []Message) {
+func (p *keepAliveSender) begin(messages []Message) {
 	p.mu.Lock()
-	p.mu.said, p.mu.begun = said, time.Now()
+	p.mu.messages = messages
+	p.mu.begun = time.Now()
 	p.mu.Unlock()
-	p.timer.Reset(presenceInterval)
+	p.timer.Reset(keepAliveInterval)
 }
 
-// end returns how long the work took.
-func (p *presence) end() time.Duration {
+// end stops the keep-alives, and returns the time since begin.
+func (p *keepAliveSender) end() time.Duration {
 	p.timer.Stop()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.said = nil
+	p.mu.messages = nil
 	return time.Since(p.mu.begun)
 }
 
-func (p *presence) repeat() {
+func (p *keepAliveSender) repeat() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.mu.said == nil || time.Since(p.mu.begun) > presenceMax {
+	if p.mu.messages == nil || time.Since(p.mu.begun) > keepAliveMax {
 		return
 	}
-	for _, m := range p.mu.said {
+	for _, m := range p.mu.messages {
 		p.send(m)
 	}
-	p.timer.Reset(presenceInterval)
+	p.timer.Reset(keepAliveInterval)
 }

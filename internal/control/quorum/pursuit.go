@@ -13,166 +13,192 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// pursuit is how an observer follows the log, pure: what was answered says what to take in and what to ask next.
-type pursuit struct {
-	self        Identity
-	controllers []ids.NodeID // who is asked while nobody is known to lead, perhaps by other ids than their own
-	at          int          // whose turn it is
-	leader      ids.NodeID   // NoNode while none is known
-	followed    bool         // it has answered as the leader
-	epoch       ids.LeaderEpoch
-	end         ids.Offset // high watermark of the last answer
-	taken       Position   // everything up to here is taken in
-	partial     *partial   // nil while no snapshot is on its way; outlasts a leader that does not answer
+// observerState is an Observer's fetch logic, without I/O or a clock. nextRequest and target say
+// what to send and where. handleResponse returns what to apply, and advances the state.
+type observerState struct {
+	self            Identity
+	controllers     []ids.NodeID // tried in rotation while no leader is known; may be placeholder ids
+	current         int          // the index of the controller to try
+	leader          ids.NodeID   // NoNode if unknown
+	leaderConfirmed bool         // leader has itself responded as the leader
+	epoch           ids.LeaderEpoch
+	highWatermark   ids.Offset       // from the last response
+	fetched         Position         // the last entry that has been returned for applying
+	partial         *partialSnapshot // the download in progress, or nil; survives a failed leader
 }
 
-// partial is a snapshot of which a part is here.
-type partial struct {
+// partialSnapshot is a snapshot that is being downloaded.
+type partialSnapshot struct {
 	Position
 	content []byte
 }
 
-// news is what an answer brings: entries that follow what is taken, a snapshot in place of it, or nothing.
-type news struct {
+// fetchResult is the outcome of one response: the next entries, a complete snapshot, or neither.
+type fetchResult struct {
 	entries  []*raftpb.Entry
 	snapshot *snapshot
-	// idle says that whoever was asked had nothing to give and did not wait.
+	// idle is set if the node responded immediately and had nothing to offer.
 	idle bool
-	// leaderAt is where the leader is reached, as it was answered: "" for nothing. answered is who leads and has
-	// answered, by the id that it was asked by.
-	leaderAt string
-	answered ids.NodeID
+	// leaderAddress is the leader's address from the response, or "". If the leader itself
+	// responded, responder is the id under which it was contacted.
+	leaderAddress string
+	responder     ids.NodeID
 }
 
-// errAnswer is an answer that an observer cannot use; another controller may have a better one.
-var errAnswer = errors.New("unusable response")
+// errUnusableResponse marks a failure that another controller may not have.
+var errUnusableResponse = errors.New("unusable response")
 
-func newPursuit(self Identity, controllers []ids.NodeID) *pursuit {
-	return &pursuit{self: self, controllers: controllers, leader: ids.NoNode, epoch: ids.NoLeaderEpoch}
+func newObserverState(self Identity, controllers []ids.NodeID) *observerState {
+	return &observerState{self: self, controllers: controllers, leader: ids.NoNode, epoch: ids.NoLeaderEpoch}
 }
 
-// missing tells whether more is decided than is taken in.
-func (p *pursuit) missing() bool { return p.partial != nil || ids.Offset(p.taken.Index+1) < p.end }
+// behind reports whether committed entries remain to be fetched.
+func (p *observerState) behind() bool {
+	return p.partial != nil || ids.Offset(p.fetched.Index+1) < p.highWatermark
+}
 
-// target is who is to be asked.
-func (p *pursuit) target() ids.NodeID {
+// target returns the node to send the next request to.
+func (p *observerState) target() ids.NodeID {
 	if p.leader != ids.NoNode {
 		return p.leader
 	}
-	return p.controllers[p.at]
+	return p.controllers[p.current]
 }
 
-// lost has another controller asked: this one does not answer, or not usefully. Who has named it is asked once more, unless that was all that came of it.
-func (p *pursuit) lost() {
-	if !p.followed {
-		p.at = (p.at + 1) % len(p.controllers)
+// tryNext moves on after the target has failed or given an unusable response. The controller that
+// named the leader is tried once more, unless that leader never confirmed its role.
+func (p *observerState) tryNext() {
+	if !p.leaderConfirmed {
+		p.current = (p.current + 1) % len(p.controllers)
 	}
-	if p.controllers[p.at] == p.leader {
-		p.at = (p.at + 1) % len(p.controllers)
+	if p.controllers[p.current] == p.leader {
+		p.current = (p.current + 1) % len(p.controllers)
 	}
-	p.leader, p.followed = ids.NoNode, false
+	p.leader = ids.NoNode
+	p.leaderConfirmed = false
 }
 
-// next returns what to ask the target.
-func (p *pursuit) next() kmsg.Request {
+// nextRequest returns the request to send to the target.
+func (p *observerState) nextRequest() kmsg.Request {
 	if p.partial == nil || p.leader == ids.NoNode {
-		return fetchRequest(p.self, p.taken, int32(observeWait.Milliseconds()), readBytes)
+		return fetchRequest(p.self, p.fetched, int32(observerFetchWait.Milliseconds()), readBytes)
 	}
 	req := kmsg.NewPtrFetchSnapshotRequest()
-	req.Version, req.ReplicaID, req.MaxBytes = FetchSnapshotVersion, int32(p.self.Node), snapshotChunkBytes
-	asked := kmsg.NewFetchSnapshotRequestTopicPartition()
-	asked.CurrentLeaderEpoch, asked.Position = int32(p.epoch), int64(len(p.partial.content))
-	asked.SnapshotID.EndOffset, asked.SnapshotID.Epoch = int64(p.partial.Index+1), int32(p.partial.Term)
-	req.Topics = []kmsg.FetchSnapshotRequestTopic{{Topic: metadataLog.Topic, Partitions: []kmsg.FetchSnapshotRequestTopicPartition{asked}}}
+	req.Version = FetchSnapshotVersion
+	req.ReplicaID = int32(p.self.Node)
+	req.MaxBytes = snapshotChunkBytes
+	partition := kmsg.NewFetchSnapshotRequestTopicPartition()
+	partition.CurrentLeaderEpoch = int32(p.epoch)
+	partition.Position = int64(len(p.partial.content))
+	partition.SnapshotID.EndOffset = int64(p.partial.Index + 1)
+	partition.SnapshotID.Epoch = int32(p.partial.Term)
+	req.Topics = []kmsg.FetchSnapshotRequestTopic{{Topic: metadataLog.Topic, Partitions: []kmsg.FetchSnapshotRequestTopicPartition{partition}}}
 	return req
 }
 
-// fetchRequest asks for what follows a position; for no bytes, how far the leader is.
+// fetchRequest requests the entries after a position. With a bytesMax of 0, it is a read index
+// request.
 func fetchRequest(self Identity, after Position, waitMs, bytesMax int32) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.ReplicaState.ID, req.MaxWaitMillis, req.MinBytes, req.MaxBytes = FetchVersion, int32(self.Node), waitMs, 1, bytesMax
-	asked := kmsg.NewFetchRequestTopicPartition()
-	asked.FetchOffset, asked.LastFetchedEpoch, asked.PartitionMaxBytes = int64(after.Index+1), int32(after.Term), bytesMax
-	asked.ReplicaDirectoryID = self.Directory
-	req.Topics = []kmsg.FetchRequestTopic{{TopicID: metadataTopicID, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
+	req.Version = FetchVersion
+	req.ReplicaState.ID = int32(self.Node)
+	req.MaxWaitMillis = waitMs
+	req.MinBytes = 1
+	req.MaxBytes = bytesMax
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.FetchOffset = int64(after.Index + 1)
+	partition.LastFetchedEpoch = int32(after.Term)
+	partition.PartitionMaxBytes = bytesMax
+	partition.ReplicaDirectoryID = self.Directory
+	req.Topics = []kmsg.FetchRequestTopic{{TopicID: metadataTopicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 	return req
 }
 
-// hear takes the answer of the target. After errAnswer somebody else is to be asked; any other error is for good.
-func (p *pursuit) hear(resp kmsg.Response) (news, error) {
+// handleResponse processes the target's response. After errUnusableResponse the caller should try
+// another node. Any other error is fatal.
+func (p *observerState) handleResponse(resp kmsg.Response) (fetchResult, error) {
 	switch r := resp.(type) {
 	case *kmsg.FetchResponse:
-		return p.hearFetch(r)
+		return p.handleFetch(r)
 	case *kmsg.FetchSnapshotResponse:
-		n, err := p.hearSnapshot(r)
+		n, err := p.handleSnapshot(r)
 		if err != nil {
-			p.partial = nil // it may be what is wrong
+			p.partial = nil // the partial download may be the cause
 		}
 		return n, err
 	}
-	return news{}, errAnswer
+	return fetchResult{}, errUnusableResponse
 }
 
-// fetched returns the one partition of an answer to a fetch of the log.
-func fetched(resp *kmsg.FetchResponse) (*kmsg.FetchResponseTopicPartition, error) {
+// metadataPartition returns the single partition in a response to a metadata fetch.
+func metadataPartition(resp *kmsg.FetchResponse) (*kmsg.FetchResponseTopicPartition, error) {
 	switch {
 	case resp.ErrorCode != 0:
-		return nil, fmt.Errorf("%w: %w", errAnswer, kerr.ErrorForCode(resp.ErrorCode))
+		return nil, fmt.Errorf("%w: %w", errUnusableResponse, kerr.ErrorForCode(resp.ErrorCode))
 	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
-		return nil, fmt.Errorf("%w: it is not about the metadata log", errAnswer)
+		return nil, fmt.Errorf("%w: it is not about the metadata log", errUnusableResponse)
 	}
 	return &resp.Topics[0].Partitions[0], nil
 }
 
-func (p *pursuit) hearFetch(resp *kmsg.FetchResponse) (news, error) {
-	a, err := fetched(resp)
+func (p *observerState) handleFetch(resp *kmsg.FetchResponse) (fetchResult, error) {
+	a, err := metadataPartition(resp)
 	if err != nil {
-		return news{}, err
+		return fetchResult{}, err
 	}
-	leader, epoch := ids.NodeID(a.CurrentLeader.LeaderID), ids.LeaderEpoch(a.CurrentLeader.LeaderEpoch)
+	leader := ids.NodeID(a.CurrentLeader.LeaderID)
+	epoch := ids.LeaderEpoch(a.CurrentLeader.LeaderEpoch)
 	switch err := kerr.ErrorForCode(a.ErrorCode); {
 	case epoch < p.epoch:
-		return news{}, fmt.Errorf("%w: epoch %d is stale, the current one is %d", errAnswer, epoch, p.epoch)
+		return fetchResult{}, fmt.Errorf("%w: epoch %d is stale, the current one is %d", errUnusableResponse, epoch, p.epoch)
 	case errors.Is(err, kerr.NotLeaderForPartition):
 		if leader >= 0 && leader != p.target() {
-			p.leader, p.epoch, p.followed = leader, epoch, false
+			p.leader = leader
+			p.epoch = epoch
+			p.leaderConfirmed = false
 		} else {
-			p.lost()
+			p.tryNext()
 		}
-		return news{idle: true, leaderAt: leaderAt(resp, leader), answered: ids.NoNode}, nil
+		return fetchResult{idle: true, leaderAddress: addressIn(resp, leader), responder: ids.NoNode}, nil
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		return news{}, fmt.Errorf("the controllers' committed metadata ends at %d, but this broker has seen it up to %d; if they were restored from a backup, restart this broker",
-			a.HighWatermark, p.taken.Index+1)
+		return fetchResult{}, fmt.Errorf("the controllers' committed metadata ends at %d, but this broker has seen it up to %d; if they were restored from a backup, restart this broker",
+			a.HighWatermark, p.fetched.Index+1)
 	case err != nil:
-		return news{}, fmt.Errorf("%w: %w", errAnswer, err)
+		return fetchResult{}, fmt.Errorf("%w: %w", errUnusableResponse, err)
 	case leader < 0:
-		return news{}, fmt.Errorf("%w: it names no leader", errAnswer)
+		return fetchResult{}, fmt.Errorf("%w: it names no leader", errUnusableResponse)
 	}
-	n := news{leaderAt: leaderAt(resp, leader), answered: p.target()}
+	n := fetchResult{leaderAddress: addressIn(resp, leader), responder: p.target()}
 	if a.SnapshotID.EndOffset > 0 {
-		id := Position{uint64(a.SnapshotID.EndOffset - 1), uint64(a.SnapshotID.Epoch)}
-		if id.Index <= p.taken.Index {
-			return news{}, fmt.Errorf("%w: the snapshot is already applied", errAnswer)
+		id := Position{Index: uint64(a.SnapshotID.EndOffset - 1), Term: uint64(a.SnapshotID.Epoch)}
+		if id.Index <= p.fetched.Index {
+			return fetchResult{}, fmt.Errorf("%w: the snapshot is already applied", errUnusableResponse)
 		}
 		if p.partial == nil || p.partial.Position != id {
-			p.partial = &partial{Position: id}
+			p.partial = &partialSnapshot{Position: id}
 		}
-	} else if n.entries, err = readEntries(a.RecordBatches, p.taken); err != nil {
-		return news{}, fmt.Errorf("%w: %w", errAnswer, err)
+	} else if n.entries, err = readEntries(a.RecordBatches, p.fetched); err != nil {
+		return fetchResult{}, fmt.Errorf("%w: %w", errUnusableResponse, err)
 	}
 	if p.leader == ids.NoNode {
-		p.at = (p.at + 1) % len(p.controllers) // who was asked leads, and is known by two ids where its address alone is configured
+		// The responder is the leader. Move past it, since a controller that is configured only by
+		// address is known under two ids.
+		p.current = (p.current + 1) % len(p.controllers)
 	}
-	p.leader, p.followed, p.epoch, p.end = leader, true, epoch, ids.Offset(a.HighWatermark)
+	p.leader = leader
+	p.leaderConfirmed = true
+	p.epoch = epoch
+	p.highWatermark = ids.Offset(a.HighWatermark)
 	if len(n.entries) > 0 {
 		last := n.entries[len(n.entries)-1]
-		p.taken, p.partial = Position{last.GetIndex(), last.GetTerm()}, nil
+		p.fetched = Position{Index: last.GetIndex(), Term: last.GetTerm()}
+		p.partial = nil
 	}
 	return n, nil
 }
 
-// leaderAt returns where an answer says that a node is reached.
-func leaderAt(resp *kmsg.FetchResponse, node ids.NodeID) string {
+// addressIn returns the address that a response lists for a node, or "".
+func addressIn(resp *kmsg.FetchResponse, node ids.NodeID) string {
 	for _, b := range resp.Brokers {
 		if ids.NodeID(b.NodeID) == node {
 			return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
@@ -181,30 +207,33 @@ func leaderAt(resp *kmsg.FetchResponse, node ids.NodeID) string {
 	return ""
 }
 
-func (p *pursuit) hearSnapshot(resp *kmsg.FetchSnapshotResponse) (news, error) {
+func (p *observerState) handleSnapshot(resp *kmsg.FetchSnapshotResponse) (fetchResult, error) {
 	if p.partial == nil || resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return news{}, fmt.Errorf("%w: it is not about the snapshot", errAnswer)
+		return fetchResult{}, fmt.Errorf("%w: it is not about the snapshot", errUnusableResponse)
 	}
-	a, s := &resp.Topics[0].Partitions[0], p.partial
+	a := &resp.Topics[0].Partitions[0]
+	s := p.partial
 	switch err := kerr.ErrorForCode(a.ErrorCode); {
 	case errors.Is(err, kerr.SnapshotNotFound): // a newer one has replaced it
 		p.partial = nil
-		return news{idle: true, answered: p.target()}, nil
+		return fetchResult{idle: true, responder: p.target()}, nil
 	case err != nil:
-		return news{}, fmt.Errorf("%w: %w", errAnswer, err)
+		return fetchResult{}, fmt.Errorf("%w: %w", errUnusableResponse, err)
 	case a.Size > snapshotFileBytesMax || a.Position != int64(len(s.content)) || len(a.Bytes) == 0 || a.Position+int64(len(a.Bytes)) > a.Size:
-		return news{}, fmt.Errorf("%w: bytes %d to %d of %d of a snapshot, of which %d are here", errAnswer, a.Position, a.Position+int64(len(a.Bytes)), a.Size, len(s.content))
+		return fetchResult{}, fmt.Errorf("%w: bytes %d to %d of %d of a snapshot, of which %d are here", errUnusableResponse, a.Position, a.Position+int64(len(a.Bytes)), a.Size, len(s.content))
 	}
-	if s.content = append(s.content, a.Bytes...); int64(len(s.content)) < a.Size {
-		return news{answered: p.target()}, nil
+	s.content = append(s.content, a.Bytes...)
+	if int64(len(s.content)) < a.Size {
+		return fetchResult{responder: p.target()}, nil
 	}
 	whole, err := decodeSnapshot(s.content)
 	if err == nil && whole.Position != s.Position {
 		err = fmt.Errorf("it has index %d and term %d", whole.Index, whole.Term)
 	}
 	if err != nil {
-		return news{}, fmt.Errorf("%w: snapshot at %d: %w", errAnswer, s.Index, err)
+		return fetchResult{}, fmt.Errorf("%w: snapshot at %d: %w", errUnusableResponse, s.Index, err)
 	}
-	p.partial, p.taken = nil, s.Position
-	return news{snapshot: &whole, answered: p.target()}, nil
+	p.partial = nil
+	p.fetched = s.Position
+	return fetchResult{snapshot: &whole, responder: p.target()}, nil
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// raftLogger passes the library's log on, with node.id in place of raft ids. Its information is
-// our debugging. Its fatal and panic messages report broken invariants: they panic, and Core.Step
-// turns that into an error.
+// raftLogger forwards the library's log messages, with node.id in place of Raft ids. Its info
+// messages become debug messages. Its fatal and panic messages report broken invariants: they
+// panic, and Core.Step turns that into an error.
 type raftLogger struct {
 	logger *slog.Logger
 	nodeOf func(raftID uint64) ids.NodeID
@@ -48,7 +48,8 @@ func (l raftLogger) format(format string, args []any) string {
 			return verb
 		}
 		if id, ok := args[next].(uint64); ok && verb == "%x" {
-			args[next], verb = l.name(id), "%s"
+			args[next] = l.name(id)
+			verb = "%s"
 		}
 		next++
 		return verb

@@ -7,7 +7,7 @@ import (
 )
 
 func TestRaftLogNamesNodesByNodeID(t *testing.T) {
-	const replaced = admittedIDs + 20
+	const replaced = admittedIDBase + 20
 	members := Membership{Peers: map[uint64]Peer{replaced: {Identity: Identity{Node: 12}}}}
 	var out strings.Builder
 	l := raftLogger{slog.New(slog.NewTextHandler(&out, nil)), members.nodeOf}

@@ -6,48 +6,49 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// ReadIndex asks from which entry on a read sees everything that was answered before. ReadsDone
-// tells when that is applied, or never: whoever asks asks again. The number must not repeat one
-// that this node used before, not even before a restart.
+// ReadIndex starts a linearizable read. ReadsDone returns its number once the read index is
+// applied. That may never happen, so the caller must retry. The number must not have been used by
+// this node for another read, even before a restart.
 func (m *Member) ReadIndex(number uint64) {
 	switch {
-	case m.onlyVoter() && m.leading == 0:
+	case m.onlyVoter() && m.leadingTerm == 0:
 		// Raft would respond at once, before the entries of earlier terms are known to be committed.
 	case m.core != nil:
 		m.core.ReadIndex(number)
-	case slices.Contains(m.members.seats(), m.cfg.NodeID):
+	case slices.Contains(m.members.allVoters(), m.cfg.NodeID):
 		// A directory that replaces a voter waits for its vote, so that its node is not ready without it.
-	case m.follow.leader != ids.NoNode && m.dynamic():
-		m.post(Message{To: m.follow.leader, Read: &RemoteRead{Number: number}})
+	case m.learner.leader != ids.NoNode && m.dynamic():
+		m.post(Message{To: m.learner.leader, Read: &RemoteRead{Number: number}})
 	}
 }
 
-// hearRead takes the request of a node without a vote, or the leader's response to this one's.
-func (m *Member) hearRead(from ids.NodeID, r *RemoteRead) {
+// handleRemoteRead processes a learner's read index request, or the leader's response to one.
+func (m *Member) handleRemoteRead(from ids.NodeID, r *RemoteRead) {
 	if r.Index == 0 {
-		if m.leading != 0 {
+		if m.leadingTerm != 0 {
 			m.core.ReadIndexFor(from, r.Number)
 		}
 		return
 	}
-	m.reads = append(m.reads, Read{r.Number, r.Index, ids.NoNode})
-	if m.core == nil && m.follow.silent == 0 && r.Index > m.hard.Commit {
-		m.askOne()
+	m.reads = append(m.reads, Read{Number: r.Number, Index: r.Index, For: ids.NoNode})
+	if m.core == nil && m.learner.unanswered == 0 && r.Index > m.hard.Commit {
+		m.fetchNext()
 	}
 }
 
-// takeReads keeps this member's reads until they are applied, and returns those of other nodes.
+// takeReads queues this member's reads until their index is applied, and sends the others to the
+// learners that requested them.
 func (m *Member) takeReads(reads []Read) {
 	for _, r := range reads {
 		if r.For == ids.NoNode {
 			m.reads = append(m.reads, r)
 		} else {
-			m.post(Message{To: r.For, Read: &RemoteRead{r.Number, r.Index}})
+			m.post(Message{To: r.For, Read: &RemoteRead{Number: r.Number, Index: r.Index}})
 		}
 	}
 }
 
-// ReadsDone returns the numbers of the reads that may be answered from what is applied now.
+// ReadsDone returns, once, the numbers of the reads whose index has been applied.
 func (m *Member) ReadsDone() (numbers []uint64) {
 	waiting := m.reads[:0]
 	for _, r := range m.reads {

@@ -23,7 +23,7 @@ const (
 // Survivor is the metadata of a stopped controller, from which a lost quorum can be rebuilt.
 type Survivor struct {
 	Voters      []ids.NodeID // as far as this log knows, sorted
-	LogEnd      ids.Offset   // exclusive; what the quorum decided from here on is lost
+	LogEnd      ids.Offset   // exclusive; anything that the quorum committed beyond it is lost
 	Uncommitted int          // entries that are kept although they are not known to be committed
 	LastWrite   time.Time    // of the last entry; zero if only a snapshot is left
 
@@ -50,7 +50,7 @@ func OpenSurvivor(cfg Config, state StateMachine) (*Survivor, error) {
 
 func (s *Survivor) replay() error {
 	m := s.member
-	entries, err := m.log.entries(max(m.newest.Index+1, m.log.first()))
+	entries, err := m.log.entries(max(m.lastSnapshot.Index+1, m.log.first()))
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (s *Survivor) replay() error {
 	case !m.members.founded():
 		return fmt.Errorf("%s does not name the voters of a quorum yet; recover from another controller", m.dir)
 	}
-	s.Voters = m.members.seats()
+	s.Voters = m.members.allVoters()
 	if len(entries) == 0 {
 		return nil
 	}
@@ -81,21 +81,23 @@ func (s *Survivor) replay() error {
 	return nil
 }
 
-// Recover makes this node the only voter, under a new raft id. It takes effect with one write of
-// quorum-state, like a snapshot from a leader, so a crash leaves the old quorum or the new one.
+// Recover makes this node the only voter, under a new Raft id. Like a snapshot from a leader, it
+// takes effect with one write of quorum-state, so a crash leaves either the old quorum or the new
+// one.
 func (s *Survivor) Recover() error {
 	m := s.member
 	data, err := m.state.Snapshot()
 	if err != nil {
 		return fmt.Errorf("taking a metadata snapshot: %w", err)
 	}
-	at := Position{m.applied.Index + recoveryIndexGap, m.hard.Term + recoveryTermGap}
+	at := Position{Index: m.applied.Index + recoveryIndexGap, Term: m.hard.Term + recoveryTermGap}
 	id := admittedID(at.Index)
-	snap := snapshot{at, Membership{
+	members := Membership{
 		ClusterID: m.members.ClusterID,
-		Peers:     map[uint64]Peer{id: {m.cfg.self(), m.cfg.Endpoint}},
+		Peers:     map[uint64]Peer{id: {Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint}},
 		Conf:      &raftpb.ConfState{Voters: []uint64{id}},
-	}, data}
+	}
+	snap := snapshot{Position: at, members: members, data: data}
 	content, err := snap.encode()
 	if err != nil {
 		return err
@@ -103,7 +105,7 @@ func (s *Survivor) Recover() error {
 	if err := writeReceived(m.cfg.FS, m.dir, at, content); err != nil {
 		return err
 	}
-	if err := m.followTo(at); err != nil {
+	if err := m.persistCommit(at); err != nil {
 		return err
 	}
 	return m.install(snap)

@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// admittedDisk is that of node 1 as a member that was admitted by entry 3, and has decided something since;
-// its newest snapshot is older than that.
+// admittedDisk returns the disk of node 1, which was admitted by entry 3 and has committed entries
+// since. Its latest snapshot predates the admission.
 func admittedDisk(t *testing.T) (*vfs.Mem, Config) {
 	t.Helper()
 	disk := newDisk(t)
@@ -23,7 +23,7 @@ func admittedDisk(t *testing.T) (*vfs.Mem, Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := m.form(follower); err != nil {
+	if err := m.finishBootstrap(roleLearner); err != nil {
 		t.Fatal(err)
 	}
 	id := admittedID(3)
@@ -36,7 +36,7 @@ func admittedDisk(t *testing.T) (*vfs.Mem, Config) {
 	entries := []*raftpb.Entry{
 		entryOf(1, 1, raftpb.EntryNormal, nil), e(2, kindFounding, foundingData("c")), e(3, kindAdmission, admissionData(me)),
 		e(4, kindConfiguration, changeData(t, replacement(2, id, me))), e(5, kindConfiguration, nil),
-		e(6, kindDecision, []byte("a")), e(7, kindDecision, []byte("b")), e(8, kindDecision, []byte("never committed")),
+		e(6, kindData, []byte("a")), e(7, kindData, []byte("b")), e(8, kindData, []byte("never committed")),
 	}
 	if err := m.log.append(entries); err != nil {
 		t.Fatal(err)
@@ -45,13 +45,13 @@ func admittedDisk(t *testing.T) (*vfs.Mem, Config) {
 		t.Fatal(err)
 	}
 	founded := firstMembership(cfg.Voters)
-	if err := founded.found(foundingData("c")); err != nil {
+	if err := founded.applyFounding(foundingData("c")); err != nil {
 		t.Fatal(err)
 	}
 	for _, err := range []error{
 		writeSnapshot(disk, logDir, snapshot{Position{2, 1}, founded, nil}),
 		writeState(disk, logDir, storedState{State: State{1, 0, 7}}),
-		writeStanding(disk, logDir, standing{me.Identity, voter, id, nil}),
+		writeMemberRecord(disk, logDir, memberRecord{me.Identity, roleVoter, id, nil}),
 	} {
 		if err != nil {
 			t.Fatal(err)
@@ -69,15 +69,15 @@ func TestAnAdmittedMemberStartsAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	behind := &Answer{Directory: cfg.DirectoryID, Report: Report{Identity: peerOf(0, 1).Identity}, Founded: true, Applied: 6}
-	if err := m.Receive(Message{ClusterID: "c", From: behind.Report.Identity, To: 1, Answer: behind}); err != nil {
+	behind := &ProbeResponse{Directory: cfg.DirectoryID, Report: Report{Identity: peerOf(0, 1).Identity}, Founded: true, Applied: 6}
+	if err := m.Receive(Message{ClusterID: "c", From: behind.Report.Identity, To: 1, ProbeResponse: behind}); err != nil {
 		t.Fatal(err)
 	}
-	if done, err := m.workOff(); !done || err != nil {
+	if done, err := m.drain(); !done || err != nil {
 		t.Fatal(done, err)
 	}
-	if m.RaftID() != admittedID(3) || m.standing.role != voter {
-		t.Errorf("raft id %d, %+v", m.RaftID(), m.standing)
+	if m.RaftID() != admittedID(3) || m.record.role != roleVoter {
+		t.Errorf("raft id %d, %+v", m.RaftID(), m.record)
 	}
 	if got := machine.state(); !slices.Equal(got[1:], []string{"a", "b"}) {
 		t.Errorf("applied %q", got)
@@ -96,19 +96,19 @@ func TestASucceededMemberAppliesWhatWasCommitted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ahead := &Answer{Directory: cfg.DirectoryID, Report: Report{Identity: peerOf(0, 1).Identity}, Founded: true, Applied: 100}
-	if err := m.Receive(Message{ClusterID: "c", From: ahead.Report.Identity, To: 1, Answer: ahead}); err != nil {
+	ahead := &ProbeResponse{Directory: cfg.DirectoryID, Report: Report{Identity: peerOf(0, 1).Identity}, Founded: true, Applied: 100}
+	if err := m.Receive(Message{ClusterID: "c", From: ahead.Report.Identity, To: 1, ProbeResponse: ahead}); err != nil {
 		t.Fatal(err)
 	}
 	for _, life := range []string{"this", "the next"} {
-		if done, err := m.workOff(); !done || err != nil {
+		if done, err := m.drain(); !done || err != nil {
 			t.Fatal(done, err)
 		}
 		if got := machine.state(); !slices.Equal(got[1:], []string{"a", "b"}) {
 			t.Errorf("applied in %s life: %q", life, got)
 		}
-		if m.RaftID() != 0 || m.standing.role != succeeded || m.log.last() != 7 {
-			t.Errorf("in %s life: raft id %d, %+v, log up to %d", life, m.RaftID(), m.standing, m.log.last())
+		if m.RaftID() != 0 || m.record.role != roleRetired || m.log.last() != 7 {
+			t.Errorf("in %s life: raft id %d, %+v, log up to %d", life, m.RaftID(), m.record, m.log.last())
 		}
 		if err := m.Close(); err != nil {
 			t.Fatal(err)
@@ -128,7 +128,7 @@ func TestASucceededMemberAppliesWhatWasCommitted(t *testing.T) {
 // quorum-state counts it.
 func TestAReceivedSnapshotIsFinished(t *testing.T) {
 	s := snapshot{Position{20, 3}, firstMembership([]ids.NodeID{0, 1, 2}), []byte("restored")}
-	if err := s.members.found(foundingData("c")); err != nil {
+	if err := s.members.applyFounding(foundingData("c")); err != nil {
 		t.Fatal(err)
 	}
 	content, err := s.encode()
@@ -143,7 +143,7 @@ func TestAReceivedSnapshotIsFinished(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if done, err := m.workOff(); !done || err != nil {
+	if done, err := m.drain(); !done || err != nil {
 		t.Fatal(done, err)
 	}
 	var cuts []*vfs.Mem
@@ -156,7 +156,7 @@ func TestAReceivedSnapshotIsFinished(t *testing.T) {
 	m.effects = &Effects{State: &State{3, 0, 20}, Restore: &raftpb.Snapshot{
 		Data: content, Metadata: &raftpb.SnapshotMetadata{Index: &s.Index, Term: &s.Term, ConfState: s.members.Conf},
 	}}
-	if err := m.carryOut(m.effects); err != nil {
+	if err := m.execute(m.effects); err != nil {
 		t.Fatal(err)
 	}
 	fault.SetHook(nil)
@@ -213,19 +213,19 @@ func TestATailThatWasCutShort(t *testing.T) {
 	machine := newMachine()
 	var asked uint64
 	m, err := OpenMember(cfg, machine, func(msg Message) {
-		if msg.Ask != nil {
-			asked = msg.Ask.Next
+		if msg.Probe != nil {
+			asked = msg.Probe.Next
 		}
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := m.form(follower); err != nil {
+	if err := m.finishBootstrap(roleLearner); err != nil {
 		t.Fatal(err)
 	}
 	entries := []*raftpb.Entry{entryOf(1, 1, raftpb.EntryNormal, nil)}
 	for i, change := range []string{"a", "b", "c"} {
-		entries = append(entries, entryOf(uint64(i+2), 1, raftpb.EntryNormal, withKind(kindDecision, []byte(change))))
+		entries = append(entries, entryOf(uint64(i+2), 1, raftpb.EntryNormal, withKind(kindData, []byte(change))))
 	}
 	var batches []byte
 	for _, e := range entries {
@@ -236,11 +236,11 @@ func TestATailThatWasCutShort(t *testing.T) {
 	if err := m.log.append(entries[:2]); err != nil {
 		t.Fatal(err)
 	}
-	if m.askOne(); asked != 1 {
+	if m.fetchNext(); asked != 1 {
 		t.Errorf("asks for entry %d", asked)
 	}
-	m.follow.tail = &Tail{Batches: batches}
-	if done, err := m.workOff(); !done || err != nil {
+	m.learner.tail = &Tail{Batches: batches}
+	if done, err := m.drain(); !done || err != nil {
 		t.Fatal(done, err)
 	}
 	if got := machine.state(); !slices.Equal(got, []string{"a", "b", "c"}) || asked != 5 {

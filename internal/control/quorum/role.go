@@ -10,39 +10,43 @@ import (
 )
 
 const (
-	// A leader gives a voter's place to another directory of its node only when nothing has been heard of
-	// the voter for so long: a node id that two nodes have by mistake must not go to and fro.
-	silentTicks = 3 * electionTicks
-	// caughtUpEntries is how far behind the commit an observer may be that is to become a voter.
+	// replaceAfterTicks is how long a voter must be unreachable before the leader replaces it with
+	// another directory of its node. Otherwise two nodes that share a node.id by mistake would keep
+	// replacing each other.
+	replaceAfterTicks = 3 * electionTicks
+	// caughtUpEntries is how far a learner may be behind the commit index and still replace a
+	// voter.
 	caughtUpEntries = 1000
 )
 
-// leadership is what a leader keeps in mind beside what raft does.
-type leadership struct {
-	term    uint64                   // that the rest is of
-	since   uint64                   // tick
-	founded bool                     // the founding entry of this term is proposed
-	changed uint64                   // tick at which members were changed last
-	heard   map[uint64]trail[uint64] // in ticks, by raft id
+// leaderState is what the leader tracks in addition to Raft's own state. It is reset in each term.
+type leaderState struct {
+	term             uint64
+	since            uint64 // the tick at which the term began
+	foundingProposed bool
+	lastChange       uint64                             // the tick of the last step of a replacement
+	progress         map[uint64]replicaProgress[uint64] // in ticks, by raft id
 
-	candidates map[Identity]candidate // controllers that follow without a vote
+	learners map[Identity]learner
 }
 
-// noteLeading tells the state machine who leads. A quorum of several voters decides nothing before its
-// founding entry is applied, which its first leader writes.
-func (m *Member) noteLeading(term uint64) error {
+// setLeading reports a change of leadership to the state machine; term is 0 if this member is not
+// the leader. In a quorum of several voters, the first leader proposes the founding entry instead,
+// and is reported only once that is applied.
+func (m *Member) setLeading(term uint64) error {
 	if term != m.lead.term {
-		m.lead = leadership{term: term, since: m.ticks, changed: m.ticks, heard: make(map[uint64]trail[uint64])}
+		m.lead = leaderState{term: term, since: m.ticks, lastChange: m.ticks, progress: make(map[uint64]replicaProgress[uint64])}
 	}
-	if term != 0 && m.standing.role != sole && !m.members.founded() {
-		if m.lead.founded {
+	if term != 0 && m.record.role != roleSole && !m.members.founded() {
+		if m.lead.foundingProposed {
 			return nil
 		}
-		m.lead.founded = true
-		return m.offer(m.core.Propose(m.founding()))
+		m.lead.foundingProposed = true
+		return m.ignoreNotLeader(m.core.Propose(m.foundingEntry()))
 	}
-	before := m.leading
-	if m.leading = term; before == term {
+	before := m.leadingTerm
+	m.leadingTerm = term
+	if before == term {
 		return nil
 	}
 	if before != 0 {
@@ -54,20 +58,21 @@ func (m *Member) noteLeading(term uint64) error {
 	return nil
 }
 
-// offer passes on what happened to a proposal of the member's own; one that came too late is made
-// by the next leader.
-func (m *Member) offer(err error) error {
+// ignoreNotLeader filters the result of one of the member's own proposals. If leadership was lost,
+// the next leader makes the proposal again.
+func (m *Member) ignoreNotLeader(err error) error {
 	if errors.Is(err, ErrNotLeader) {
 		return nil
 	}
 	return err
 }
 
-// founding is the entry that names the cluster and the directories that this leader was formed with.
-func (m *Member) founding() []byte {
+// foundingEntry returns the entry that records the cluster id and the directories with which this
+// leader bootstrapped.
+func (m *Member) foundingEntry() []byte {
 	peers := make(map[uint64]Peer)
-	for _, p := range m.standing.with {
-		if m.members.votes(RaftID(p.Node)) { // others were seen and replaced before the quorum formed
+	for _, p := range m.record.firstSeen {
+		if m.members.isVoter(RaftID(p.Node)) { // skip nodes that were dropped from the configuration
 			peers[RaftID(p.Node)] = p
 		}
 	}
@@ -75,193 +80,202 @@ func (m *Member) founding() []byte {
 	return withKind(kindFounding, appendPeers(nil, cmp.Or(applied, m.cfg.ClusterID), peers))
 }
 
-// consider has a leader act on what a question says about the node that asks.
-func (m *Member) consider(ask *Ask) error {
+// handleProbeAsLeader acts on what a probe reveals about its sender, if this member is the leader.
+func (m *Member) handleProbeAsLeader(req *Probe) error {
 	switch {
-	case m.leading == 0:
+	case m.leadingTerm == 0:
 		return nil
-	case ask.Next == 0:
-		return m.relocate(Peer{ask.Report.Identity, ask.Report.Endpoint})
+	case req.Next == 0:
+		return m.updateAddress(Peer{Identity: req.Report.Identity, Endpoint: req.Report.Endpoint})
 	}
-	m.noteCandidate(ask)
-	if m.standing.role == sole {
+	m.recordLearner(req)
+	if m.record.role == roleSole {
 		return m.prepareToGrow()
 	}
-	return m.replace(ask.Report.Identity, ask)
+	return m.replaceVoter(req.Report.Identity, req)
 }
 
-// replace has a leader give an observer the place of a voter of the same node that is gone: first an
-// entry admits it, whose index makes its raft id, then one joint change replaces the old id.
-func (m *Member) replace(who Identity, ask *Ask) error {
+// replaceVoter replaces an unreachable voter with a learner of the same node, in two steps. An
+// admission entry gives the learner a Raft id, and then one joint change swaps it for the old id.
+func (m *Member) replaceVoter(who Identity, req *Probe) error {
 	old := m.members.voterOf(who.Node)
 	switch {
-	case old == 0 || old == m.core.id || m.change != nil || m.changing():
+	case old == 0 || old == m.core.id || m.change != nil || m.changeInFlight():
 		return nil
-	case ask.Next+caughtUpEntries <= m.hard.Commit:
+	case req.Next+caughtUpEntries <= m.hard.Commit:
 		return nil
-	case m.ticks-max(m.lead.since, m.lead.heard[old].heard) < silentTicks || m.ticks-m.lead.changed < electionTicks:
+	case m.ticks-max(m.lead.since, m.lead.progress[old].lastContact) < replaceAfterTicks || m.ticks-m.lead.lastChange < electionTicks:
 		return nil
 	}
-	m.lead.changed = m.ticks
-	if id := m.members.admitted(who); id != 0 && !m.members.votes(id) {
+	m.lead.lastChange = m.ticks
+	if id := m.members.admitted(who); id != 0 && !m.members.isVoter(id) {
 		m.cfg.Logger.Info("replacing a metadata quorum voter with the new directory of its node", "node", who.Node,
 			"directory", who.Directory.String(), "old_raft_id", old, "raft_id", id)
-		return m.offer(m.core.ProposeChange(replacement(old, id, m.members.Peers[id])))
+		return m.ignoreNotLeader(m.core.ProposeChange(replacement(old, id, m.members.Peers[id])))
 	}
-	return m.admit(Peer{who, ask.Report.Endpoint})
+	return m.admit(Peer{Identity: who, Endpoint: req.Report.Endpoint})
 }
 
-// admit proposes the entry whose index makes a new member's raft id.
+// admit proposes the admission entry, whose index determines the new member's Raft id.
 func (m *Member) admit(p Peer) error {
-	return m.offer(m.core.Propose(withKind(kindAdmission, appendPeers(nil, "", map[uint64]Peer{0: p}))))
+	return m.ignoreNotLeader(m.core.Propose(withKind(kindAdmission, appendPeers(nil, "", map[uint64]Peer{0: p}))))
 }
 
-// settle changes what the directory votes under after the members have changed.
-func (m *Member) settle() (changed bool, err error) {
-	if m.standing.role == sole || m.standing.role == forming {
+// reconcileRole brings this directory's role in line with the membership, and reports whether it
+// changed anything.
+func (m *Member) reconcileRole() (changed bool, err error) {
+	if m.record.role == roleSole || m.record.role == roleForming {
 		return false, nil
 	}
 	mine := m.members.admitted(m.cfg.self())
 	switch {
-	case mine > m.standing.id && slices.Contains(m.members.Conf.GetVoters(), mine):
-		return true, m.become(mine)
+	case mine > m.record.id && slices.Contains(m.members.Conf.GetVoters(), mine):
+		return true, m.becomeVoter(mine)
 	case m.core == nil:
 		return false, nil
-	case m.follow.replaced:
+	case m.learner.replaced:
 		return true, m.retire()
 	case m.applied.Index < m.hard.Commit:
-		// Of an earlier life: the entry that admitted this directory may be still to come.
-	case m.members.founded() && m.members.Peers[m.standing.id].Identity != m.cfg.self():
+		// Still replaying the log: the entry that admitted this directory may be yet to come.
+	case m.members.founded() && m.members.Peers[m.record.id].Identity != m.cfg.self():
 		return true, m.retire()
-	case m.follow.commit.Index > m.hard.Commit && m.core.Leader() == 0 && m.core.has(m.follow.commit):
+	case m.learner.commit.Index > m.hard.Commit && m.core.Leader() == 0 && m.core.has(m.learner.commit):
 		return true, m.learnCommit()
 	}
 	return false, nil
 }
 
-// learnCommit takes a former voter's word that an entry of this log is committed. A leader that
-// removes itself may be the only one to know that, and the others would wait for its vote for ever.
-// Raft accepts a commit index from a leader only, so it is restarted from the disk.
+// learnCommit advances the commit index on a former voter's notice. A leader that removes itself
+// may be the only node to know that the removal is committed, and the others would wait forever for
+// its vote. Raft accepts a commit index only from a leader, so it is restarted from the disk.
 func (m *Member) learnCommit() error {
 	state := m.hard
-	state.Commit = m.follow.commit.Index
-	entries, err := m.log.entries(max(m.newest.Index+1, m.log.first()))
+	state.Commit = m.learner.commit.Index
+	entries, err := m.log.entries(max(m.lastSnapshot.Index+1, m.log.first()))
 	if err != nil {
 		return err
 	}
 	if err := writeState(m.cfg.FS, m.dir, storedState{State: state}); err != nil {
-		return mayWait(err)
+		return markRetryable(err)
 	}
 	m.hard = state
-	m.log.committed(state.Commit)
-	return m.vote(m.core.id, entries)
+	m.log.setCommitted(state.Commit)
+	return m.startCore(m.core.id, entries)
 }
 
-// become begins to vote as the member that the quorum has admitted.
-func (m *Member) become(id uint64) error {
-	s := standing{Identity: m.cfg.self(), role: voter, id: id}
-	if err := writeStanding(m.cfg.FS, m.dir, s); err != nil {
-		return mayWait(err)
+// becomeVoter starts voting under the Raft id with which this directory was admitted.
+func (m *Member) becomeVoter(id uint64) error {
+	s := memberRecord{Identity: m.cfg.self(), role: roleVoter, id: id}
+	if err := writeMemberRecord(m.cfg.FS, m.dir, s); err != nil {
+		return markRetryable(err)
 	}
 	m.cfg.Logger.Info("this node is now a voter of the metadata quorum", "node", m.cfg.NodeID, "raft_id", id)
-	m.standing = s
-	entries, err := m.log.entries(max(m.newest.Index+1, m.log.first()))
+	m.record = s
+	entries, err := m.log.entries(max(m.lastSnapshot.Index+1, m.log.first()))
 	if err != nil {
 		return err
 	}
-	m.follow = newFollowing()
-	if err := m.noteLeading(0); err != nil {
+	m.learner = newLearnerState()
+	if err := m.setLeading(0); err != nil {
 		return err
 	}
-	return m.vote(id, entries)
+	return m.startCore(id, entries)
 }
 
-// see makes durable which directory of a configured voter was the first that this one has seen, before
-// anybody hears of it; false while there is no room for that.
-func (m *Member) see(p Peer) (bool, error) {
+// recordFirstSeen durably records p if it is the first directory seen of a configured voter. That
+// must precede any response to p. It returns false if the write failed, with a nil error if the
+// disk is full.
+func (m *Member) recordFirstSeen(p Peer) (bool, error) {
 	if !slices.Contains(m.cfg.Voters, p.Node) {
 		return true, nil
 	}
-	s := m.standing
+	s := m.record
 	var added bool
-	if s.with, added = firstSeen(s.with, p); !added {
+	s.firstSeen, added = addFirstSeen(s.firstSeen, p)
+	if !added {
 		return true, nil
 	}
-	err := writeStanding(m.cfg.FS, m.dir, s)
-	if isFull(err) {
+	err := writeMemberRecord(m.cfg.FS, m.dir, s)
+	if isExhausted(err) {
 		return false, nil
 	}
 	if err == nil {
-		m.standing = s
+		m.record = s
 	}
 	return err == nil, err
 }
 
-// form ends forming. From here on the directory has a quorum-state, and one that is missing is lost.
-func (m *Member) form(as role) error {
-	s := m.standing
-	if s.role = as; as == voter {
+// finishBootstrap leaves roleForming. From now on the directory has a quorum-state, so a missing
+// one means that data was lost.
+func (m *Member) finishBootstrap(as role) error {
+	s := m.record
+	s.role = as
+	if as == roleVoter {
 		s.id = RaftID(m.cfg.NodeID)
 	} else {
-		s.with = nil
+		s.firstSeen = nil
 	}
 	err := writeState(m.cfg.FS, m.dir, storedState{State: m.hard})
 	if err == nil {
-		err = writeStanding(m.cfg.FS, m.dir, s)
+		err = writeMemberRecord(m.cfg.FS, m.dir, s)
 	}
 	if err == nil {
 		err = m.markJoined()
 	}
 	if err != nil {
-		return mayWait(err)
+		return markRetryable(err)
 	}
-	if m.standing = s; as == voter {
-		return m.vote(s.id, nil)
+	m.record = s
+	if as == roleVoter {
+		return m.startCore(s.id, nil)
 	}
-	m.members = firstMembership(nil) // the log tells who votes
+	m.members = firstMembership(nil) // the voters are learned from the log
 	return nil
 }
 
-// retire gives up the raft id for good: the quorum has replaced or removed this voter. What was not
-// committed is given up after that is durable, and from then on the directory follows.
+// retire gives up the Raft id permanently, because the quorum has replaced or removed this voter.
+// Once that is durable, it discards the uncommitted entries and continues as a learner.
 func (m *Member) retire() error {
-	s := standing{Identity: m.cfg.self(), role: succeeded, id: m.standing.id}
-	if err := writeStanding(m.cfg.FS, m.dir, s); err != nil {
-		return mayWait(err)
+	s := memberRecord{Identity: m.cfg.self(), role: roleRetired, id: m.record.id}
+	if err := writeMemberRecord(m.cfg.FS, m.dir, s); err != nil {
+		return markRetryable(err)
 	}
-	m.cfg.Logger.Warn("this node is no longer a voter of the metadata quorum", "node", m.cfg.NodeID, "raft_id", m.standing.id)
-	m.standing, m.core, m.reads = s, nil, nil
-	m.follow = newFollowing()
-	if err := m.noteLeading(0); err != nil {
+	m.cfg.Logger.Warn("this node is no longer a voter of the metadata quorum", "node", m.cfg.NodeID, "raft_id", m.record.id)
+	m.record = s
+	m.core = nil
+	m.reads = nil
+	m.learner = newLearnerState()
+	if err := m.setLeading(0); err != nil {
 		return err
 	}
 	if err := m.log.truncate(m.hard.Commit); err != nil {
 		return err
 	}
-	entries, err := m.log.entries(max(m.newest.Index+1, m.log.first()))
+	entries, err := m.log.entries(max(m.lastSnapshot.Index+1, m.log.first()))
 	if err != nil {
 		return err
 	}
-	m.applyLater(entries)
+	m.queueReplay(entries)
 	return nil
 }
 
-// report is how this directory stands towards those that are not formed yet.
+// report returns this directory's bootstrap state.
 func (m *Member) report() Report {
 	return Report{
-		Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint, With: m.standing.with,
-		Formed: m.standing.role != forming && m.standing.role != follower,
+		Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint, FirstSeen: m.record.firstSeen,
+		Formed: m.record.role != roleForming && m.record.role != roleLearner,
 	}
 }
 
-// misfit is a kind of message that is not for this member.
-type misfit struct {
+// dropKey identifies a kind of dropped message, so that each kind is logged only once.
+type dropKey struct {
 	from   Identity
 	reason string
 }
 
-// fits tells whether a message is for this member and from one of its quorum.
-func (m *Member) fits(msg *Message) bool {
+// accepts reports whether a message is addressed to this member and comes from its quorum. It
+// counts and logs those that are not.
+func (m *Member) accepts(msg *Message) bool {
 	reason := ""
 	switch {
 	case msg.ClusterID != "" && m.members.founded() && msg.ClusterID != m.members.ClusterID:
@@ -275,16 +289,16 @@ func (m *Member) fits(msg *Message) bool {
 		return true
 	}
 	m.dropped++
-	k := misfit{msg.From, reason}
-	if _, logged := m.misfits[k]; !logged && len(m.misfits) < misfitsMax {
-		m.misfits[k] = struct{}{}
+	k := dropKey{from: msg.From, reason: reason}
+	if _, logged := m.loggedDrops[k]; !logged && len(m.loggedDrops) < loggedDropsMax {
+		m.loggedDrops[k] = struct{}{}
 		m.cfg.Logger.Warn("dropped a metadata quorum message; similar ones are not logged", "node", msg.From.Node,
 			"directory", msg.From.Directory.String(), "reason", reason)
 	}
 	return false
 }
 
-// routeTo returns the node behind a raft id, NoNode where it is not known.
+// routeTo returns the node to which messages for a Raft id are sent, or NoNode if it is unknown.
 func (m *Member) routeTo(id uint64) ids.NodeID {
 	if node := m.members.nodeOf(id); node != ids.NoNode {
 		return node
@@ -295,10 +309,11 @@ func (m *Member) routeTo(id uint64) ids.NodeID {
 	return ids.NoNode
 }
 
-// noteRoute remembers where a member is to be answered whose admission is still to be applied.
-func (m *Member) noteRoute(msg *Message) {
+// recordRoute remembers the node of a member whose admission has not been applied here yet, so that
+// this member can respond to it.
+func (m *Member) recordRoute(msg *Message) {
 	id := msg.Raft.GetFrom()
-	if _, known := m.members.Peers[id]; known || id < admittedIDs {
+	if _, known := m.members.Peers[id]; known || id < admittedIDBase {
 		return
 	}
 	if len(m.routes) >= routesMax {
@@ -307,13 +322,13 @@ func (m *Member) noteRoute(msg *Message) {
 	m.routes[id] = msg.From.Node
 }
 
-// routesMax bounds how many are remembered: more than are ever admitted at a time.
+// routesMax bounds Member.routes. It exceeds the number of members that are ever admitted at once.
 const routesMax = 100
 
-// misfitsMax bounds what is logged of them.
-const misfitsMax = 100
+// loggedDropsMax bounds Member.loggedDrops.
+const loggedDropsMax = 100
 
-// misaddressed tells why a message of raft is not for this member, "" where it is.
+// misaddressed returns why a Raft message must be dropped, or "" if it is acceptable.
 func (m *Member) misaddressed(msg *Message) string {
 	from := msg.Raft.GetFrom()
 	if msg.Raft.GetTo() != m.core.id {
@@ -325,10 +340,10 @@ func (m *Member) misaddressed(msg *Message) string {
 		return "the sender's quorum membership belongs to another directory"
 	case found:
 	case from > admittedID(m.applied.Index):
-		// admitted by an entry that is still to come
+		// The sender was admitted by an entry that has not been applied here yet.
 	case m.members.founded():
 		return "the sender is no longer a quorum member"
-	case from != RaftID(msg.From.Node) || !slices.ContainsFunc(m.standing.with, func(p Peer) bool { return p.Identity == msg.From }):
+	case from != RaftID(msg.From.Node) || !slices.ContainsFunc(m.record.firstSeen, func(p Peer) bool { return p.Identity == msg.From }):
 		return "its directory is not the one that the quorum was formed with"
 	}
 	return ""

@@ -5,49 +5,53 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// GiveWay ends the leadership of a member whose disk has been full for longer than an election takes: it cannot say that it is there, and
-// the others elect another. What it has not carried out yet waits as before.
-func (m *Member) GiveWay() error {
+// StepDown ends the leadership of a member whose disk has been full for longer than the election
+// timeout. It has sent no heartbeats meanwhile, so the others elect a new leader. Its pending work
+// stays pending.
+func (m *Member) StepDown() error {
 	if m.core == nil || m.onlyVoter() {
 		return nil
 	}
 	m.core.resign()
-	return m.noteLost()
+	return m.reportLostLeadership()
 }
 
-// Overhear takes from a message no more than that another leads. A member whose disk is full hears of it so: whatever
-// else it is told would wait in memory with its answers, and is sent again.
-func (m *Member) Overhear(msg Message) error {
-	if m.core == nil || !m.core.newLeader(msg.Raft) {
+// ReceiveLeaderChange is Receive for a member whose disk is full. It processes only a heartbeat
+// from a new leader. Other messages would pile up in memory with their responses, and are
+// retransmitted anyway.
+func (m *Member) ReceiveLeaderChange(msg Message) error {
+	if m.core == nil || !m.core.announcesNewLeader(msg.Raft) {
 		return nil
 	}
 	if err := m.Receive(msg); err != nil {
 		return err
 	}
-	return m.noteLost()
+	return m.reportLostLeadership()
 }
 
-// noteLost tells the state machine that it leads no more before the effects are carried out that were due while it did.
-func (m *Member) noteLost() error {
-	m.core.noteRole()
+// reportLostLeadership tells the state machine that it is no longer the leader, without waiting for
+// the effects that are still pending from its term.
+func (m *Member) reportLostLeadership() error {
+	m.core.updateRole()
 	if m.effects != nil {
-		m.effects.Leading = m.core.leading
+		m.effects.Leading = m.core.leadingTerm
 	}
-	if m.leading == m.core.elected {
+	if m.leadingTerm == m.core.electedTerm {
 		return nil
 	}
-	return m.noteLeading(0)
+	return m.setLeading(0)
 }
 
-// resign has the time pass in which raft finds out that nobody answers a leader.
+// resign ticks a leader until Raft's quorum check makes it step down.
 func (c *Core) resign() {
 	for c.raw.BasicStatus().RaftState == raft.StateLeader {
 		c.raw.Tick()
 	}
 }
 
-// newLeader tells whether a message says that somebody leads of whom the core has not heard.
-func (c *Core) newLeader(m *raftpb.Message) bool {
+// announcesNewLeader reports whether m is a heartbeat from a leader that the core does not know
+// yet.
+func (c *Core) announcesNewLeader(m *raftpb.Message) bool {
 	s := c.raw.BasicStatus()
 	return m.GetType() == raftpb.MsgHeartbeat && (m.GetTerm() > s.HardState.GetTerm() || m.GetTerm() == s.HardState.GetTerm() && s.Lead == raft.None)
 }

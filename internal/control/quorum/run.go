@@ -10,34 +10,41 @@ import (
 )
 
 const (
-	// fullRetry is how long a node waits for room on a full disk before it tries again. The others have elected another leader by then.
-	fullRetry = time.Second
+	// diskFullRetry is the interval between write attempts on a full disk. By the first retry, the
+	// others have elected a new leader.
+	diskFullRetry = time.Second
 
 	electionTimeout = 500 * time.Millisecond
 	tickInterval    = electionTimeout / electionTicks
 
-	receivedAtOnce = 64   // messages between two looks at the disk
-	readersMax     = 1000 // reads that wait to be asked for
+	receiveBatchMax = 64   // about how many messages are processed between two writes
+	readersMax      = 1000 // the limit of each queue of waiting requests
 
-	// readRetry is how long a read waits before it is asked for again: its messages may be lost.
+	// readRetry is the number of ticks after which a read index request is repeated, since messages
+	// may be lost.
 	readRetry = 2 * heartbeatTicks
 )
 
-// reads are those of ReadIndex: one round asks for all that waited when it began.
-type reads struct {
-	number uint64 // of the round that is under way or was the last
-	asked  []chan<- struct{}
-	ticks  int // since it was asked for
+// readRound is one read index request, shared by all ReadIndex calls that were waiting when it
+// began.
+type readRound struct {
+	number  uint64 // of the current or last round
+	waiters []chan<- struct{}
+	ticks   int // since the round began
 }
 
 // run is the node's goroutine.
 func (n *Node) run() { n.end(n.loop()) }
 
-// end tells everybody that the node is over.
+// end rejects further requests, closes the member and signals Done.
 func (n *Node) end(err error) {
 	n.mu.Lock()
-	n.mu.over, n.mu.epoch = true, ids.NoLeaderEpoch
-	n.mu.queue, n.mu.queueBytes, n.mu.readers, n.mu.curious = nil, 0, nil, nil
+	n.mu.stopped = true
+	n.mu.epoch = ids.NoLeaderEpoch
+	n.mu.queue = nil
+	n.mu.queueBytes = 0
+	n.mu.readers = nil
+	n.mu.describers = nil
 	s := n.mu.status
 	s.Leader = ids.NoNode
 	n.setStatusLocked(s)
@@ -53,18 +60,18 @@ func (n *Node) end(err error) {
 var errStopping = errors.New("stopping")
 
 func (n *Node) loop() error {
-	err := n.live()
+	err := n.serve()
 	if errors.Is(err, errStopping) {
 		return nil
 	}
 	return err
 }
 
-func (n *Node) live() error {
+func (n *Node) serve() error {
 	// A response to a read of the previous process may still arrive, and carries an index that is
 	// too old for a read of this one. A random first number keeps the two from matching.
-	r := reads{number: rand.Uint64()}
-	if err := n.work(&r); err != nil { // applies again what had been committed
+	r := readRound{number: rand.Uint64()}
+	if err := n.work(&r); err != nil { // replays the committed entries
 		return err
 	}
 	if n.member.onlyVoter() {
@@ -77,9 +84,9 @@ func (n *Node) live() error {
 	defer ticks.timer.Stop()
 	for {
 		if n.transport != nil {
-			ticks.restFor(n.member.Rest())
+			ticks.sleepFor(n.member.MaxTickBatch())
 		} else {
-			ticks.restForEver() // nothing that it waits for depends on time
+			ticks.sleepForever() // a sole voter has no timeouts
 		}
 		select {
 		case <-n.wake:
@@ -87,7 +94,7 @@ func (n *Node) live() error {
 		case <-ticks.timer.C:
 			n.tick(ticks.take(), &r)
 		case msg := <-n.received():
-			n.tick(ticks.take(), &r) // they passed before it came
+			n.tick(ticks.take(), &r) // these ticks passed before the message arrived
 			if err := n.receive(msg); err != nil {
 				return err
 			}
@@ -100,16 +107,16 @@ func (n *Node) live() error {
 	}
 }
 
-func (n *Node) tick(ticks int, r *reads) {
+func (n *Node) tick(ticks int, r *readRound) {
 	for range ticks {
 		n.member.Tick()
-		n.readAgain(r)
+		n.retryRead(r)
 	}
 }
 
-// receive takes what has come in: one sync serves all of it.
+// receive processes msg and the messages queued behind it, so that one sync covers them all.
 func (n *Node) receive(msg Message) error {
-	for range receivedAtOnce {
+	for range receiveBatchMax {
 		if err := n.member.Receive(msg); err != nil {
 			return err
 		}
@@ -122,9 +129,9 @@ func (n *Node) receive(msg Message) error {
 	return n.member.Receive(msg)
 }
 
-// work carries out what is due until there is nothing. What is proposed meanwhile joins what comes next:
-// one sync serves all that came while the one before ran.
-func (n *Node) work(r *reads) error {
+// work executes pending work until none is left. Proposals that arrive during one sync share the
+// next.
+func (n *Node) work(r *readRound) error {
 	for {
 		select {
 		case <-n.stop:
@@ -136,14 +143,14 @@ func (n *Node) work(r *reads) error {
 		}
 		n.takeReaders(r)
 		n.takeChanges()
-		worked, err := n.workWithRoom()
+		worked, err := n.workRetryingFullDisk()
 		if err != nil {
 			return err
 		}
-		n.noteStatus()
-		n.answerReaders(r)
-		n.answerChange()
-		n.tell()
+		n.publishStatus()
+		n.completeReads(r)
+		n.completeChange()
+		n.completeDescribes()
 		if !worked {
 			return nil
 		}
@@ -153,10 +160,11 @@ func (n *Node) work(r *reads) error {
 func (n *Node) takeProposals() error {
 	n.mu.Lock()
 	queue := n.mu.queue
-	n.mu.queue, n.mu.queueBytes = nil, 0
+	n.mu.queue = nil
+	n.mu.queueBytes = 0
 	n.mu.Unlock()
 	for _, data := range queue {
-		// A proposal that comes too late is dropped: LeaderChanged tells.
+		// A proposal is dropped if leadership has ended. LeaderChanged reports that.
 		if err := n.member.Propose(data); err != nil && !errors.Is(err, ErrNotLeader) {
 			return fmt.Errorf("proposing a metadata change: %w", err)
 		}
@@ -164,120 +172,131 @@ func (n *Node) takeProposals() error {
 	return nil
 }
 
-// takeReaders begins a round of reads if there is none. A node that is never ticked asks once, and must
-// lead by then: before that the question is dropped.
-func (n *Node) takeReaders(r *reads) {
-	if r.asked != nil || n.transport == nil && n.member.leading == 0 {
+// takeReaders starts a read round if none is in progress. A node without a transport is never
+// ticked and so never retries. It therefore waits until it is the leader, since Raft would drop an
+// earlier request.
+func (n *Node) takeReaders(r *readRound) {
+	if r.waiters != nil || n.transport == nil && n.member.leadingTerm == 0 {
 		return
 	}
 	n.mu.Lock()
-	r.asked, n.mu.readers = n.mu.readers, nil
+	r.waiters = n.mu.readers
+	n.mu.readers = nil
 	n.mu.Unlock()
-	if r.asked != nil {
+	if r.waiters != nil {
 		r.number++
 		r.ticks = 0
 		n.member.ReadIndex(r.number)
 	}
 }
 
-func (n *Node) readAgain(r *reads) {
-	if r.ticks++; r.asked != nil && r.ticks%readRetry == 0 {
+func (n *Node) retryRead(r *readRound) {
+	r.ticks++
+	if r.waiters != nil && r.ticks%readRetry == 0 {
 		n.member.ReadIndex(r.number)
 	}
 }
 
-func (n *Node) answerReaders(r *reads) {
+func (n *Node) completeReads(r *readRound) {
 	for _, number := range n.member.ReadsDone() {
-		if number != r.number || r.asked == nil {
-			continue // of a round that was asked for twice
+		if number != r.number || r.waiters == nil {
+			continue // a duplicate result, from a retry
 		}
-		for _, done := range r.asked {
+		for _, done := range r.waiters {
 			close(done)
 		}
-		r.asked = nil
-		n.wakeUp() // others may have come meanwhile
+		r.waiters = nil
+		n.wakeUp() // start a round for readers that arrived meanwhile
 	}
 }
 
 func (n *Node) leaderChanged(leading bool, epoch ids.LeaderEpoch) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.mu.queue, n.mu.queueBytes = nil, 0 // proposals of another epoch
+	n.mu.queue = nil
+	n.mu.queueBytes = 0 // proposals of another epoch
 	n.mu.observers = nil
 	s := n.mu.status
-	n.mu.epoch, s.Leader, s.LeaderAt = ids.NoLeaderEpoch, ids.NoNode, ""
-	if leading && !n.mu.over {
-		// Observers ask whoever leads, and may have all that is committed by now.
+	n.mu.epoch = ids.NoLeaderEpoch
+	s.Leader = ids.NoNode
+	s.LeaderAddress = ""
+	if leading && !n.mu.stopped {
+		// Observers fetch from the new leader, and may already have everything that is committed.
 		s.HighWatermark = n.member.Status().HighWatermark
-		n.mu.epoch, s.Leader, s.LeaderAt = epoch, n.cfg.NodeID, n.cfg.Endpoint
+		n.mu.epoch = epoch
+		s.Leader = n.cfg.NodeID
+		s.LeaderAddress = n.cfg.Endpoint
 	}
 	n.setStatusLocked(s)
 }
 
-// noteStatus publishes what Status and Read return.
-func (n *Node) noteStatus() {
-	s, r := n.member.Status(), n.member.readable()
+// publishStatus publishes the member's status and committed log to other goroutines.
+func (n *Node) publishStatus() {
+	s := n.member.Status()
+	r := n.member.committedView()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.mu.readable = r // before anybody is told
+	n.mu.committed = r // before the watchers wake up
 	n.setStatusLocked(s)
 }
 
-// workInPresence has the other members know that this one is there, however slow its disk is.
-func (n *Node) workInPresence() (bool, error) {
-	said := n.member.Presence()
-	if len(said) == 0 {
+// workWithKeepAlives calls Work, and sends keep-alives for as long as it waits for the disk.
+func (n *Node) workWithKeepAlives() (bool, error) {
+	messages := n.member.KeepAlives()
+	if len(messages) == 0 {
 		return n.member.Work()
 	}
-	n.presence.begin(said)
+	n.keepAlive.begin(messages)
 	worked, err := n.member.Work()
-	if took := n.presence.end(); took > electionTimeout {
+	if took := n.keepAlive.end(); took > electionTimeout {
 		n.cfg.Logger.Warn("slow disk write to the metadata log", "seconds", took.Seconds())
 	}
 	return worked, err
 }
 
-// workWithRoom repeats what a full disk has refused until there is room again or the node is stopped.
-func (n *Node) workWithRoom() (bool, error) {
-	worked, err := n.workInPresence()
+// workRetryingFullDisk calls Work. If the disk is full, it retries until there is space or the node
+// is stopped.
+func (n *Node) workRetryingFullDisk() (bool, error) {
+	worked, err := n.workWithKeepAlives()
 	if !DiskFull(err) {
 		return worked, err
 	}
 	n.cfg.Logger.Error("the disk of the metadata log is full; metadata changes are blocked until space is freed", "error", err)
-	heard := make(chan struct{})
+	caughtUp := make(chan struct{})
 	n.mu.Lock()
-	n.mu.heard = heard
+	n.mu.caughtUp = caughtUp
 	n.mu.Unlock()
-	if worked, err = n.awaitRoom(); err == nil {
+	worked, err = n.awaitDiskSpace()
+	if err == nil {
 		n.cfg.Logger.Info("disk space is available again; metadata changes have resumed")
 		n.mu.Lock()
-		n.mu.readers = append(n.mu.readers, heard)
+		n.mu.readers = append(n.mu.readers, caughtUp)
 		n.mu.Unlock()
 	}
 	return worked, err
 }
 
-// awaitRoom listens for who leads meanwhile.
-func (n *Node) awaitRoom() (bool, error) {
-	again := time.NewTicker(fullRetry)
-	defer again.Stop()
+// awaitDiskSpace retries Work periodically, and keeps track of the leader meanwhile.
+func (n *Node) awaitDiskSpace() (bool, error) {
+	retry := time.NewTicker(diskFullRetry)
+	defer retry.Stop()
 	for {
 		select {
 		case <-n.stop:
 			return true, errStopping
 		case msg := <-n.received():
-			if err := n.member.Overhear(msg); err != nil {
+			if err := n.member.ReceiveLeaderChange(msg); err != nil {
 				return true, err
 			}
-		case <-again.C:
+		case <-retry.C:
 			if worked, err := n.member.Work(); !DiskFull(err) {
 				return worked, err
 			}
-			if err := n.member.GiveWay(); err != nil {
+			if err := n.member.StepDown(); err != nil {
 				return true, err
 			}
 		}
-		n.noteStatus()
-		n.tell()
+		n.publishStatus()
+		n.completeDescribes()
 	}
 }

@@ -18,22 +18,22 @@ import (
 )
 
 const (
-	snapshotPrefix       = "image-" // not a number: those are the log's
+	snapshotPrefix       = "image-" // not numeric, unlike the log's files
 	snapshotSuffix       = ".image"
 	snapshotMagic        = "moldauQS"
-	receivedPrefix       = "received-" // a snapshot from elsewhere that is not in force yet
+	receivedPrefix       = "received-" // a received snapshot that is not installed yet
 	snapshotVersion      = 2
-	snapshotVersionAlone = 1                 // of a quorum that has no members to tell of
-	snapshotHeadBytes    = 8 + 2 + 8 + 8 + 4 // magic, version, index, term, bytes of the voters
+	snapshotVersionSole  = 1                 // without peers, for a quorum with no founding entry
+	snapshotHeaderBytes  = 8 + 2 + 8 + 8 + 4 // magic, version, index, term, bytes of the voters
 	snapshotFileBytesMax = 1 << 30
-	snapshotDataBytesMax = snapshotFileBytesMax - 1<<20 // the rest is for who the members are
+	snapshotDataBytesMax = snapshotFileBytesMax - 1<<20 // the rest is for the membership
 	crcBytes             = 4
 )
 
 // snapshotFilePattern matches the names under which snapshots are stored, received and written.
 var snapshotFilePattern = regexp.MustCompile(`^(received-)?image-[0-9]{20}-[0-9]{10,}\.image(\.tmp)?$`)
 
-// snapshot is the state machine as it was when everything up to Position was applied.
+// snapshot is the membership and the state machine's data after applying the entry at Position.
 type snapshot struct {
 	Position
 	members Membership
@@ -44,7 +44,7 @@ func snapshotName(p Position) string {
 	return fmt.Sprintf("%s%020d-%010d%s", snapshotPrefix, p.Index, p.Term, snapshotSuffix)
 }
 
-// writeSnapshot makes a snapshot durable under its own name, beside older ones.
+// writeSnapshot durably writes a snapshot. It does not remove older ones.
 func writeSnapshot(fsys vfs.FS, dir string, s snapshot) error {
 	content, err := s.encode()
 	if err != nil {
@@ -53,13 +53,15 @@ func writeSnapshot(fsys vfs.FS, dir string, s snapshot) error {
 	return vfs.ReplaceFile(fsys, dir, snapshotName(s.Position), content)
 }
 
-// writeReceived makes a snapshot from elsewhere durable. It is in force once quorum-state counts
-// its entries as committed: from then on finishReceived is all that is left to do.
+// writeReceived durably writes a snapshot from another node under a provisional name. It takes
+// effect once quorum-state counts its entries as committed. After that, a restart completes the
+// installation.
 func writeReceived(fsys vfs.FS, dir string, p Position, content []byte) error {
 	return vfs.ReplaceFile(fsys, dir, receivedPrefix+snapshotName(p), content)
 }
 
-// finishReceived gives a received snapshot its own name, after the log has begun anew behind it.
+// finishReceived gives a received snapshot its final name, once the log has been restarted after
+// it.
 func finishReceived(fsys vfs.FS, dir string, p Position) error {
 	name := snapshotName(p)
 	if err := fsys.Rename(filepath.Join(dir, receivedPrefix+name), filepath.Join(dir, name)); err != nil {
@@ -68,11 +70,11 @@ func finishReceived(fsys vfs.FS, dir string, p Position) error {
 	if err := fsys.SyncDir(dir); err != nil {
 		return fmt.Errorf("syncing the name of a received metadata snapshot: %w", err)
 	}
-	return removeSnapshotsBut(fsys, dir, name)
+	return removeSnapshotsExcept(fsys, dir, name)
 }
 
-// newestReceived returns the newest snapshot that was received and not finished; its position is
-// zero where there is none.
+// newestReceived returns the latest received snapshot that has not been installed. Its position is
+// zero if there is none.
 func newestReceived(fsys vfs.FS, dir string) (snapshot, error) {
 	names, err := fsys.List(dir)
 	if err != nil {
@@ -98,26 +100,26 @@ func newestReceived(fsys vfs.FS, dir string) (snapshot, error) {
 	return s, nil
 }
 
-// readSnapshot returns the bytes of a snapshot that is there.
+// readSnapshot returns the content of an existing snapshot file.
 func readSnapshot(fsys vfs.FS, dir string, p Position) ([]byte, error) {
 	return vfs.ReadFile(fsys, filepath.Join(dir, snapshotName(p)), snapshotFileBytesMax)
 }
 
-// readNewestSnapshot reads the newest snapshot in dir and removes what is older or half
-// written. Its position is zero where there is none.
+// readNewestSnapshot reads the latest snapshot in dir, and removes older and incomplete ones. Its
+// position is zero if there is none.
 func readNewestSnapshot(fsys vfs.FS, dir string) (snapshot, error) {
 	names, err := fsys.List(dir)
 	if err != nil {
 		return snapshot{}, fmt.Errorf("listing the metadata directory: %w", err)
 	}
-	newest := "" // names sort as their positions do
+	newest := "" // names sort by position
 	for _, name := range names {
 		if strings.HasPrefix(name, snapshotPrefix) && strings.HasSuffix(name, snapshotSuffix) && snapshotFilePattern.MatchString(name) {
 			newest = name
 		}
 	}
 	if newest == "" {
-		return snapshot{}, removeSnapshotsBut(fsys, dir, "")
+		return snapshot{}, removeSnapshotsExcept(fsys, dir, "")
 	}
 	path := filepath.Join(dir, newest)
 	content, err := vfs.ReadFile(fsys, path, snapshotFileBytesMax)
@@ -134,12 +136,12 @@ func readNewestSnapshot(fsys vfs.FS, dir string) (snapshot, error) {
 	if err != nil {
 		return snapshot{}, fmt.Errorf("%w: snapshot %s: %w", ErrDamaged, path, err)
 	}
-	return s, removeSnapshotsBut(fsys, dir, newest)
+	return s, removeSnapshotsExcept(fsys, dir, newest)
 }
 
-// removeSnapshotsBut removes the snapshots that have been replaced and what crashes left of
-// unfinished ones. Nothing syncs that: one that comes back is removed again.
-func removeSnapshotsBut(fsys vfs.FS, dir, kept string) error {
+// removeSnapshotsExcept removes all snapshot files but one, including incomplete ones. The removal
+// is not synced: a file that reappears after a crash is removed again.
+func removeSnapshotsExcept(fsys vfs.FS, dir, kept string) error {
 	names, err := fsys.List(dir)
 	if err != nil {
 		return fmt.Errorf("listing the metadata directory: %w", err)
@@ -160,11 +162,13 @@ func (s snapshot) encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encoding the voters of a snapshot: %w", err)
 	}
-	version, peers := uint16(snapshotVersionAlone), []byte(nil)
+	version := uint16(snapshotVersionSole)
+	peers := []byte(nil)
 	if s.members.founded() {
-		version, peers = snapshotVersion, appendPeers(nil, s.members.ClusterID, s.members.Peers)
+		version = snapshotVersion
+		peers = appendPeers(nil, s.members.ClusterID, s.members.Peers)
 	}
-	b := make([]byte, 0, snapshotHeadBytes+len(voters)+len(peers)+len(s.data)+crcBytes)
+	b := make([]byte, 0, snapshotHeaderBytes+len(voters)+len(peers)+len(s.data)+crcBytes)
 	b = append(b, snapshotMagic...)
 	b = binary.BigEndian.AppendUint16(b, version)
 	b = binary.BigEndian.AppendUint64(b, s.Index)
@@ -180,22 +184,23 @@ func appendCRC(b []byte) []byte {
 }
 
 func decodeSnapshot(content []byte) (snapshot, error) {
-	if len(content) < snapshotHeadBytes+crcBytes {
+	if len(content) < snapshotHeaderBytes+crcBytes {
 		return snapshot{}, fmt.Errorf("it has %d bytes, too few for a snapshot", len(content))
 	}
-	b, crc := content[:len(content)-crcBytes], binary.BigEndian.Uint32(content[len(content)-crcBytes:])
+	b := content[:len(content)-crcBytes]
+	crc := binary.BigEndian.Uint32(content[len(content)-crcBytes:])
 	if !bytes.HasPrefix(b, []byte(snapshotMagic)) {
 		return snapshot{}, errors.New("it has no metadata snapshot header")
 	}
 	b = b[len(snapshotMagic):]
 	version := binary.BigEndian.Uint16(b)
-	if version != snapshotVersion && version != snapshotVersionAlone {
-		return snapshot{}, fmt.Errorf("its version is %d but this release supports only versions %d and %d", version, snapshotVersionAlone, snapshotVersion)
+	if version != snapshotVersion && version != snapshotVersionSole {
+		return snapshot{}, fmt.Errorf("its version is %d but this release supports only versions %d and %d", version, snapshotVersionSole, snapshotVersion)
 	}
 	if computed := checksum.Of(content[:len(content)-crcBytes]); computed != crc {
 		return snapshot{}, fmt.Errorf("its checksum is %08x but that of its contents is %08x", crc, computed)
 	}
-	s := snapshot{Position: Position{binary.BigEndian.Uint64(b[2:]), binary.BigEndian.Uint64(b[10:])}, members: Membership{Conf: new(raftpb.ConfState), Peers: make(map[uint64]Peer)}}
+	s := snapshot{Position: Position{Index: binary.BigEndian.Uint64(b[2:]), Term: binary.BigEndian.Uint64(b[10:])}, members: Membership{Conf: new(raftpb.ConfState), Peers: make(map[uint64]Peer)}}
 	votersBytes := binary.BigEndian.Uint32(b[18:])
 	b = b[22:]
 	if uint64(votersBytes) > uint64(len(b)) {
@@ -209,11 +214,12 @@ func decodeSnapshot(content []byte) (snapshot, error) {
 		return snapshot{}, fmt.Errorf("index %d, term %d and %d voters are invalid", s.Index, s.Term, len(m.Conf.GetVoters()))
 	}
 	s.data = b[votersBytes:]
-	if version == snapshotVersionAlone {
+	if version == snapshotVersionSole {
 		return s, nil
 	}
 	var err error
-	if m.ClusterID, m.Peers, s.data, err = readPeers(s.data); err == nil && !m.founded() {
+	m.ClusterID, m.Peers, s.data, err = readPeers(s.data)
+	if err == nil && !m.founded() {
 		err = errors.New("they name no cluster")
 	}
 	if err != nil {

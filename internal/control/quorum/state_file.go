@@ -17,21 +17,21 @@ const (
 	stateFile         = "quorum-state" // Kafka's name; Kafka's content is JSON
 	stateFileBytesMax = 4096
 	stateVersion      = 1
-	stateVersionCut   = 2 // with a line more
+	stateVersionCut   = 2 // adds the "cut" line
 )
 
-// storedState is what quorum-state holds.
+// storedState is the content of quorum-state.
 type storedState struct {
 	State
-	cut uint64 // the entries from here on are being given up, 0 for none
+	cut uint64 // the first index of a truncation in progress, or 0
 }
 
-// writeState replaces quorum-state and makes it durable.
+// writeState atomically and durably replaces quorum-state.
 func writeState(fsys vfs.FS, dir string, s storedState) error {
 	return vfs.ReplaceFile(fsys, dir, stateFile, s.encode())
 }
 
-// readState reads quorum-state; found is false where there is none.
+// readState reads quorum-state. found is false if the file does not exist.
 func readState(fsys vfs.FS, dir string) (s storedState, found bool, err error) {
 	path := filepath.Join(dir, stateFile)
 	content, err := vfs.ReadFile(fsys, path, stateFileBytesMax)
@@ -54,7 +54,7 @@ func readState(fsys vfs.FS, dir string) (s storedState, found bool, err error) {
 	return s, true, nil
 }
 
-// encode writes lines of a name and a number; the last is the CRC-32C of those before it.
+// encode returns one name and number per line. The last line is the CRC-32C of the others.
 func (s storedState) encode() []byte {
 	version := stateVersion
 	if s.cut > 0 {
@@ -75,11 +75,11 @@ func decodeState(content []byte) (storedState, error) {
 		name  string
 		value *uint64
 	}
-	fields := []field{{"term", &s.Term}, {"vote", &s.Vote}, {"commit", &s.Commit}}
+	fields := []field{{name: "term", value: &s.Term}, {name: "vote", value: &s.Vote}, {name: "commit", value: &s.Commit}}
 	switch version {
 	case "version " + strconv.Itoa(stateVersion):
 	case "version " + strconv.Itoa(stateVersionCut):
-		fields = append(fields, field{"cut", &s.cut})
+		fields = append(fields, field{name: "cut", value: &s.cut})
 	default:
 		return s, fmt.Errorf("its first line is %q but this release supports only versions %d and %d", version, stateVersion, stateVersionCut)
 	}
@@ -93,7 +93,7 @@ func decodeState(content []byte) (storedState, error) {
 		}
 		*f.value = n
 	}
-	// What was read is written again: that covers the CRC, and every byte besides.
+	// Comparing with the re-encoded state verifies the CRC and every other byte.
 	if text != string(s.encode()) {
 		return storedState{}, errors.New("its checksum does not match its contents")
 	}

@@ -12,20 +12,21 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// checkTail tells whether the end of the log has lost an entry that had been synced. Entries are
-// written in groups, the next one after the last is synced, and each says where its group begins: a
-// whole entry of a later group proves that a damaged one before it was synced, and may have
-// been acknowledged. What a power cut tears is of the last group alone.
+// checkTail returns an error if the uncommitted end of the log has lost an entry that had been
+// synced. Entries are written in groups, each only after the previous one is synced, and every
+// entry records where its group begins. An intact entry of a later group therefore proves that a
+// damaged entry before it was synced, and may have been acknowledged. A power loss can tear only
+// the last group.
 //
-// Damage at or below the commit is found without this. Damage in the last group cannot be told from a
-// torn write: see docs/develop/adr/0017. Entries from cut on, where it is not 0, were being given up for those of a
-// leader of a later term: of these anything may be left.
+// Opening the log detects damage at or below the commit index. Damage in the last group cannot be
+// distinguished from a torn write (ADR 0017). If cut is not 0, the entries from cut on were being
+// replaced by those of a later leader, and any state of them is acceptable.
 func checkTail(fsys vfs.FS, dir string, commit, cut uint64) error {
 	names, err := fsys.List(dir)
 	if err != nil {
 		return fmt.Errorf("listing the metadata directory: %w", err)
 	}
-	var segments []string // that have entries behind the commit, in their order
+	var segments []string // those with entries after the commit index, in order
 	for _, name := range names {
 		base, isLog := strings.CutSuffix(name, ".log")
 		n, err := strconv.ParseUint(base, 10, 64)
@@ -37,7 +38,7 @@ func checkTail(fsys vfs.FS, dir string, commit, cut uint64) error {
 		}
 		segments = append(segments, name)
 	}
-	t := tail{commit: commit, cut: cut}
+	t := tailChecker{commit: commit, cut: cut}
 	for _, name := range segments {
 		content, err := vfs.ReadFile(fsys, filepath.Join(dir, name), defaultSegmentBytes+batchBytesMax)
 		if err != nil {
@@ -50,23 +51,24 @@ func checkTail(fsys vfs.FS, dir string, commit, cut uint64) error {
 	return nil
 }
 
-// tail is the end of a log, segment by segment.
-type tail struct {
+// tailChecker scans the end of the log, one segment at a time.
+type tailChecker struct {
 	commit  uint64
 	cut     uint64
-	next    uint64 // the entry that is due, 0 before the first
-	damaged bool   // next is not whole
+	next    uint64 // the index expected next; 0 before the first entry
+	damaged bool   // the entry at next is damaged
 }
 
-func (t *tail) check(content []byte) error {
+func (t *tailChecker) check(content []byte) error {
 	for !t.damaged && len(content) > 0 {
-		index, _, rest := wholeEntry(content)
+		index, _, rest := decodeFirstEntry(content)
 		if index == 0 || t.next > 0 && index != t.next {
 			t.damaged = true
 			t.next = max(t.next, t.commit+1)
 			break
 		}
-		t.next, content = index+1, rest
+		t.next = index + 1
+		content = rest
 	}
 	if !t.damaged || t.cut > 0 && t.next >= t.cut {
 		return nil
@@ -75,18 +77,19 @@ func (t *tail) check(content []byte) error {
 		if offset := binary.BigEndian.Uint64(content); offset <= t.next || offset > t.next+groupMax {
 			continue
 		}
-		if index, group, _ := wholeEntry(content); group > t.next {
+		if index, group, _ := decodeFirstEntry(content); group > t.next {
 			return fmt.Errorf("entry %d is damaged and had been synced before entry %d was written", t.next, index)
 		}
 	}
 	return nil
 }
 
-// groupMax is more entries than the log can have behind its commit.
+// groupMax exceeds the number of uncommitted entries that a log can have.
 const groupMax = 1 << 24
 
-// wholeEntry decodes the entry that p begins with; its index is 0 where that is none.
-func wholeEntry(p []byte) (index, group uint64, rest []byte) {
+// decodeFirstEntry decodes the entry at the start of p. The index is 0 if p does not start with an
+// intact entry.
+func decodeFirstEntry(p []byte) (index, group uint64, rest []byte) {
 	b, rest, err := record.First(p)
 	if err != nil {
 		return 0, 0, nil

@@ -12,7 +12,7 @@ import (
 
 func grouped(t *testing.T, index, group uint64) string {
 	t.Helper()
-	b, err := appendEntry(nil, entryOf(index, 1, raftpb.EntryNormal, withKind(kindDecision, []byte(strings.Repeat("x", 100)))), group, 0)
+	b, err := appendEntry(nil, entryOf(index, 1, raftpb.EntryNormal, withKind(kindData, []byte(strings.Repeat("x", 100)))), group, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,12 +62,12 @@ func TestAnEmptiedMetadataDirectory(t *testing.T) {
 	disk := newDisk(t)
 	cfg := testConfig(disk)
 	cfg.Voters, cfg.DirectoryID, cfg.ClusterID = append(cfg.Voters, 2, 3), peerOf(1, 1).Directory, "c"
-	for _, as := range []role{voter, follower} {
+	for _, as := range []role{roleVoter, roleLearner} {
 		m, err := OpenMember(cfg, newMachine(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(m.form(as), m.Close()); err != nil {
+		if err := errors.Join(m.finishBootstrap(as), m.Close()); err != nil {
 			t.Fatal(err)
 		}
 		for step, remove := range []func() error{
@@ -78,7 +78,7 @@ func TestAnEmptiedMetadataDirectory(t *testing.T) {
 				t.Fatal(err)
 			}
 			err := Check(cfg)
-			if refused := as == voter || step > 0; refused != errors.Is(err, ErrDamaged) || refused && !strings.Contains(err.Error(), "empty all of") {
+			if refused := as == roleVoter || step > 0; refused != errors.Is(err, ErrDamaged) || refused && !strings.Contains(err.Error(), "empty all of") {
 				t.Fatalf("a %s: %v", as, err)
 			}
 		}
@@ -95,7 +95,7 @@ func TestADamagedVoterIsToBeEmptied(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := m.form(voter); err != nil {
+	if err := m.finishBootstrap(roleVoter); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.Close(); err != nil {

@@ -2,53 +2,57 @@ package quorum
 
 import "time"
 
-// To be woken costs an idle node more than all that it does then. So it is not woken for each tick: it takes those that have passed whenever
-// it is awake anyway, and sleeps for as many as Member.Rest allows. A follower is woken by the heartbeats of its leader alone.
+// Waking up is the main cost of an idle node, so it does not wake for every tick. It sleeps for as
+// many ticks as Member.MaxTickBatch allows, and delivers the elapsed ticks whenever it is awake. A
+// follower is woken only by its leader's heartbeats.
 
-// followerRest is longer than a follower waits for a heartbeat, and so short that its election is far away after twice as long.
-const followerRest = 2 * heartbeatTicks
+// followerTickBatch is longer than the heartbeat interval, but twice its length is still well below
+// the election timeout.
+const followerTickBatch = 2 * heartbeatTicks
 
-// Rest returns how many ticks may be told at once, when the last of them has passed, without anything coming much later for it. Where an election
-// may be near that is one: members that draw different timeouts have to campaign at different times.
-func (m *Member) Rest() int {
+// MaxTickBatch returns how many ticks may be delivered together, after the last has elapsed,
+// without delaying anything much. It is 1 if an election may be near, because members that draw
+// different timeouts must campaign at different times.
+func (m *Member) MaxTickBatch() int {
 	switch {
-	case m.leading != 0:
+	case m.leadingTerm != 0:
 		return heartbeatTicks
-	case m.core != nil && m.core.Leader() != 0 && m.ticks-m.led < followerRest:
-		return followerRest
-	case m.core == nil && m.standing.role != forming:
-		return followTicks
+	case m.core != nil && m.core.Leader() != 0 && m.ticks-m.leaderContactTick < followerTickBatch:
+		return followerTickBatch
+	case m.core == nil && m.record.role != roleForming:
+		return fetchTicks
 	}
 	return 1
 }
 
-// ticker turns time into ticks. It belongs to one goroutine.
+// ticker converts elapsed time to ticks. It is owned by one goroutine.
 type ticker struct {
-	timer *time.Timer // fires when the rest is over
-	last  time.Time   // of the last tick that was taken
-	rest  int
+	timer *time.Timer // fires when the current batch of ticks has elapsed
+	last  time.Time   // the time of the last tick that was taken
+	batch int
 }
 
 func newTicker() *ticker {
-	return &ticker{timer: time.NewTimer(tickInterval), last: time.Now(), rest: 1}
+	return &ticker{timer: time.NewTimer(tickInterval), last: time.Now(), batch: 1}
 }
 
-// restFor has the timer fire so many ticks after the last.
-func (t *ticker) restFor(ticks int) {
-	t.rest = ticks
+// sleepFor sets the timer to fire the given number of ticks after the last one.
+func (t *ticker) sleepFor(ticks int) {
+	t.batch = ticks
 	t.timer.Reset(time.Until(t.last.Add(time.Duration(ticks) * tickInterval)))
 }
 
-// restForEver stops the timer, and has take return no ticks.
-func (t *ticker) restForEver() {
-	t.rest = 0
+// sleepForever stops the timer, and makes take return no ticks.
+func (t *ticker) sleepForever() {
+	t.batch = 0
 	t.timer.Stop()
 }
 
-// take returns how many ticks have passed, and no more than those of one rest: a node that has stood still, or has waited for its disk, has
-// not listened meanwhile, and must not hold that time against the others.
+// take returns the number of elapsed ticks, but at most one batch. A node that was suspended or
+// blocked on its disk has not been receiving, and must not count that time as silence of the
+// others.
 func (t *ticker) take() int {
 	passed := time.Since(t.last) / tickInterval
 	t.last = t.last.Add(passed * tickInterval)
-	return int(min(passed, time.Duration(t.rest)))
+	return int(min(passed, time.Duration(t.batch)))
 }

@@ -12,7 +12,7 @@ func TestTickerKeepsTime(t *testing.T) {
 		tick := newTicker()
 		begun, ticks := time.Now(), 0
 		for i := range 100 {
-			tick.restFor(1 + i%followerRest)
+			tick.sleepFor(1 + i%followerTickBatch)
 			select {
 			case <-tick.timer.C:
 			case <-time.After(time.Duration(i) * time.Millisecond): // a message
@@ -22,7 +22,7 @@ func TestTickerKeepsTime(t *testing.T) {
 		if want := int(time.Since(begun) / tickInterval); ticks != want {
 			t.Errorf("%d ticks in the time of %d", ticks, want)
 		}
-		tick.restFor(heartbeatTicks)
+		tick.sleepFor(heartbeatTicks)
 		time.Sleep(time.Minute)
 		if first, next := tick.take(), tick.take(); first != heartbeatTicks || next != 0 {
 			t.Errorf("after standing still %d ticks, and then %d", first, next)
@@ -38,13 +38,13 @@ func TestRestEndsBeforeAnElection(t *testing.T) {
 		leader, _ := tr.leader()
 		time.Sleep(time.Second)
 		synctest.Wait() // the members are this goroutine's until it sleeps
-		if rest := tr.nodes[leader].member.Rest(); rest != heartbeatTicks {
+		if rest := tr.nodes[leader].member.MaxTickBatch(); rest != heartbeatTicks {
 			t.Errorf("the leader rests for %d ticks", rest)
 		}
 		m := tr.nodes[(leader+1)%3].member
 		rested := 0
-		for ; m.Rest() > 1 && rested < electionTicks; rested += followerRest {
-			for range m.Rest() {
+		for ; m.MaxTickBatch() > 1 && rested < electionTicks; rested += followerTickBatch {
+			for range m.MaxTickBatch() {
 				m.Tick()
 			}
 		}

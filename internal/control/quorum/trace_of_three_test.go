@@ -48,13 +48,13 @@ func newSilentTrio(t *testing.T) *silentTrio {
 	return s
 }
 
-// said is what a message says, in a line.
+// said describes a message in one line.
 func said(m Message) string {
 	switch {
-	case m.Ask != nil:
-		return fmt.Sprintf("ask from %d", m.Ask.Next)
-	case m.Answer != nil:
-		return fmt.Sprintf("answer, formed %v, with %d", m.Answer.Report.Formed, len(m.Answer.Report.With))
+	case m.Probe != nil:
+		return fmt.Sprintf("ask from %d", m.Probe.Next)
+	case m.ProbeResponse != nil:
+		return fmt.Sprintf("answer, formed %v, with %d", m.ProbeResponse.Report.Formed, len(m.ProbeResponse.Report.FirstSeen))
 	}
 	r := m.Raft
 	line := fmt.Sprintf("%v of term %d", r.GetType(), r.GetTerm())
@@ -67,12 +67,12 @@ func said(m Message) string {
 	return line
 }
 
-// settle carries out and delivers until nothing is left.
+// settle runs the members and delivers their messages until nothing is pending.
 func (s *silentTrio) settle() {
 	s.t.Helper()
 	for {
 		for _, m := range s.members {
-			if done, err := m.workOff(); err != nil || !done {
+			if done, err := m.drain(); err != nil || !done {
 				s.t.Fatal(done, err)
 			}
 		}
@@ -96,7 +96,7 @@ func TestTraceOfThree(t *testing.T) {
 		var err error
 		switch d.Cmd {
 		case "form":
-			for range formTicks {
+			for range bootstrapProbeTicks {
 				for _, m := range s.members {
 					m.Tick()
 				}

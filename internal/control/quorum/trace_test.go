@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// trace writes down what a node does to its disk and its state machine, in order.
+// trace records a node's disk operations and state machine calls, in order.
 type trace struct {
 	mu    sync.Mutex
 	lines []string
@@ -33,7 +33,8 @@ func (tr *trace) take() string {
 	return s + "\n"
 }
 
-// besideThePoint tells what the log keeps beside its entries: indexes, epochs, producers.
+// besideThePoint reports whether an event concerns the log's auxiliary files: indexes, epochs and
+// producer state.
 func besideThePoint(e vfs.Event) bool {
 	return e.Op == vfs.OpOpenReadWrite || strings.Contains(e.Name, "index") || strings.Contains(e.Name, "leader-epoch") || strings.Contains(e.Name, ".snapshot")
 }

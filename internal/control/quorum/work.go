@@ -11,47 +11,58 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// entryOverheadBytes is about what an entry takes in the log beside its data.
+// entryOverheadBytes is the approximate size of an entry in the log, excluding its data.
 const entryOverheadBytes = 80
 
-// Work carries out what is due next; it returns false where nothing is.
+// Work executes the next batch of pending work, and reports whether there was any.
 func (m *Member) Work() (worked bool, err error) {
 	if err := m.advanceChange(); err != nil {
 		return true, err
 	}
 	if m.core == nil {
-		return m.workWithoutVote()
+		return m.workAsLearner()
 	}
 	if m.effects == nil {
-		if changed, err := m.settle(); changed || err != nil {
+		if changed, err := m.reconcileRole(); changed || err != nil {
 			return true, err
 		}
 		e, ok := m.core.Effects()
 		if !ok {
 			return false, nil
 		}
-		m.effects, m.step = &e, 0
+		m.effects = &e
+		m.step = 0
 	}
-	if err := m.carryOut(m.effects); err != nil {
+	if err := m.execute(m.effects); err != nil {
 		return true, err
 	}
 	m.effects = nil
 	if err := m.core.Done(); err != nil {
 		return true, err
 	}
-	return true, m.maySnapshot()
+	return true, m.maybeSnapshot()
 }
 
-// carryOut does what e says, in its order. After a failure for want of room it goes on where it was.
-func (m *Member) carryOut(e *Effects) error {
-	steps := [...]func(*Effects) error{m.sendAtOnce, m.writeEntries, m.syncEntries, m.receiveSnapshot, m.persist, m.restore, m.sendAll, m.applyAll}
+// execute performs the steps of e in the order that keeps Member's invariants. After a full disk,
+// the next call resumes at the step that failed.
+func (m *Member) execute(e *Effects) error {
+	steps := [...]func(*Effects) error{
+		m.sendEarly,
+		m.writeEntries,
+		m.syncEntries,
+		m.receiveSnapshot,
+		m.persist,
+		m.restore,
+		m.sendRest,
+		m.applyAll,
+	}
 	for ; m.step < len(steps); m.step++ {
 		if err := steps[m.step](e); err != nil {
 			return err
 		}
 	}
 	m.takeReads(e.Reads)
-	return m.noteLeading(e.Leading)
+	return m.setLeading(e.Leading)
 }
 
 func (m *Member) writeEntries(e *Effects) error {
@@ -61,16 +72,16 @@ func (m *Member) writeEntries(e *Effects) error {
 	if e.Restore != nil {
 		return fmt.Errorf("entries from %d on come together with a snapshot at %d", e.Entries[0].GetIndex(), e.Restore.GetMetadata().GetIndex())
 	}
-	if first := e.Entries[0].GetIndex(); first <= m.log.last() && m.standing.role != sole {
-		if err := writeState(m.cfg.FS, m.dir, storedState{m.hard, first}); err != nil {
-			return mayWait(err)
+	if first := e.Entries[0].GetIndex(); first <= m.log.last() && m.record.role != roleSole {
+		if err := writeState(m.cfg.FS, m.dir, storedState{State: m.hard, cut: first}); err != nil {
+			return markRetryable(err)
 		}
-		m.cutting = true
+		m.truncating = true
 	}
-	return mayWait(m.log.append(e.Entries))
+	return markRetryable(m.log.append(e.Entries))
 }
 
-// syncEntries is a step of its own: what is written is not written again where only its sync has to wait.
+// syncEntries is a separate step, so that retrying the sync does not write the entries again.
 func (m *Member) syncEntries(e *Effects) error {
 	if len(e.Entries) == 0 {
 		return nil
@@ -84,11 +95,11 @@ func (m *Member) receiveSnapshot(e *Effects) error {
 		return nil
 	}
 	meta := e.Restore.GetMetadata()
-	return mayWait(writeReceived(m.cfg.FS, m.dir, Position{meta.GetIndex(), meta.GetTerm()}, e.Restore.GetData()))
+	return markRetryable(writeReceived(m.cfg.FS, m.dir, Position{Index: meta.GetIndex(), Term: meta.GetTerm()}, e.Restore.GetData()))
 }
 
 func (m *Member) persist(e *Effects) error {
-	if e.State == nil && !m.cutting {
+	if e.State == nil && !m.truncating {
 		return nil
 	}
 	state := m.hard
@@ -103,28 +114,30 @@ func (m *Member) persist(e *Effects) error {
 		return fmt.Errorf("entry %d is marked as committed, but the log ends at %d", state.Commit, end)
 	}
 	if err := writeState(m.cfg.FS, m.dir, storedState{State: state}); err != nil {
-		return mayWait(err)
+		return markRetryable(err)
 	}
-	m.hard, m.cutting = state, false
+	m.hard = state
+	m.truncating = false
 	if e.Restore == nil {
-		m.log.committed(state.Commit)
+		m.log.setCommitted(state.Commit)
 	}
 	return nil
 }
 
-// restore brings a received snapshot in force.
+// restore installs the received snapshot, if there is one.
 func (m *Member) restore(e *Effects) error {
 	if e.Restore == nil {
 		return nil
 	}
 	s, err := decodeSnapshot(e.Restore.GetData())
 	if err != nil {
-		return fmt.Errorf("a snapshot that was received: %w", err)
+		return fmt.Errorf("decoding a received snapshot: %w", err)
 	}
 	return m.install(s)
 }
 
-// install has a received snapshot, which quorum-state counts as committed, take the place of log and state.
+// install replaces the log and the state with a received snapshot that quorum-state already counts
+// as committed.
 func (m *Member) install(s snapshot) error {
 	if err := m.log.restart(s.Index); err != nil {
 		return err
@@ -132,9 +145,12 @@ func (m *Member) install(s snapshot) error {
 	if err := finishReceived(m.cfg.FS, m.dir, s.Position); err != nil {
 		return err
 	}
-	m.log.committed(s.Index)
-	m.newest, m.applied, m.members = s.Position, s.Position, s.members
-	m.bytesApplied, m.snapshotBytes = 0, int64(len(s.data))
+	m.log.setCommitted(s.Index)
+	m.lastSnapshot = s.Position
+	m.applied = s.Position
+	m.members = s.members
+	m.bytesApplied = 0
+	m.snapshotBytes = int64(len(s.data))
 	m.publishAddresses()
 	if err := m.state.Restore(ids.Offset(s.Index), ids.LeaderEpoch(s.Term), s.data); err != nil {
 		return fmt.Errorf("restoring the metadata snapshot at %d: %w", s.Index, err)
@@ -142,18 +158,19 @@ func (m *Member) install(s snapshot) error {
 	return nil
 }
 
-// atOnce are the messages by which a leader finds out that it still leads, and whoever reads the metadata how far it has to be. None of them says
-// what has to be durable first, neither a vote nor that entries are there: raft itself sends them at any time.
-var atOnce = map[raftpb.MessageType]bool{raftpb.MsgHeartbeat: true, raftpb.MsgHeartbeatResp: true, raftpb.MsgReadIndex: true, raftpb.MsgReadIndexResp: true}
+// earlyMessages are the message types that confirm leadership and serve read index requests. They
+// carry neither a vote nor an acknowledgement of entries, so they need not wait for the disk. Raft
+// itself sends them at any time.
+var earlyMessages = map[raftpb.MessageType]bool{raftpb.MsgHeartbeat: true, raftpb.MsgHeartbeatResp: true, raftpb.MsgReadIndex: true, raftpb.MsgReadIndexResp: true}
 
-// sendAtOnce has reads not wait for a slow disk more often than they have to.
-func (m *Member) sendAtOnce(e *Effects) error { return m.sendThose(e, true) }
+// sendEarly sends the earlyMessages, so that reads wait for a slow disk as little as possible.
+func (m *Member) sendEarly(e *Effects) error { return m.sendMessages(e, true) }
 
-func (m *Member) sendAll(e *Effects) error { return m.sendThose(e, false) }
+func (m *Member) sendRest(e *Effects) error { return m.sendMessages(e, false) }
 
-func (m *Member) sendThose(e *Effects, now bool) error {
+func (m *Member) sendMessages(e *Effects, early bool) error {
 	for _, r := range e.Messages {
-		if atOnce[r.GetType()] != now {
+		if earlyMessages[r.GetType()] != early {
 			continue
 		}
 		if r.GetType() == raftpb.MsgSnap {
@@ -170,20 +187,21 @@ func (m *Member) sendThose(e *Effects, now bool) error {
 }
 
 func (m *Member) post(msg Message) {
-	msg.ClusterID, msg.From = m.members.ClusterID, m.cfg.self()
+	msg.ClusterID = m.members.ClusterID
+	msg.From = m.cfg.self()
 	m.send(msg)
 }
 
-// withSnapshot puts the newest snapshot into the message: raft knows only where it ends, and may
-// mean the one before.
+// withSnapshot returns a copy of the message that contains the latest snapshot. Raft knows only a
+// snapshot's position, and may be referring to an older one.
 func (m *Member) withSnapshot(r *raftpb.Message) (*raftpb.Message, error) {
-	content, err := readSnapshot(m.cfg.FS, m.dir, m.newest)
+	content, err := readSnapshot(m.cfg.FS, m.dir, m.lastSnapshot)
 	if err != nil {
-		return nil, mayWait(err)
+		return nil, markRetryable(err)
 	}
 	s, err := decodeSnapshot(content)
 	if err != nil {
-		return nil, fmt.Errorf("%w: snapshot at %d: %w", ErrDamaged, m.newest.Index, err)
+		return nil, fmt.Errorf("%w: snapshot at %d: %w", ErrDamaged, m.lastSnapshot.Index, err)
 	}
 	r = proto.CloneOf(r)
 	r.Snapshot = &raftpb.Snapshot{Data: content, Metadata: &raftpb.SnapshotMetadata{ConfState: s.members.Conf, Index: &s.Index, Term: &s.Term}}
@@ -202,8 +220,8 @@ func (m *Member) applyAll(e *Effects) error {
 func (m *Member) apply(c *Committed) error {
 	m.bytesApplied += entryOverheadBytes + int64(len(c.Data))
 	switch c.Kind {
-	case kindOpening:
-	case kindDecision:
+	case kindNoOp:
+	case kindData:
 		if err := m.state.Apply(ids.Offset(c.Index), ids.LeaderEpoch(c.Term), c.Data); err != nil {
 			return fmt.Errorf("applying metadata entry %d: %w", c.Index, err)
 		}
@@ -219,21 +237,23 @@ func (m *Member) apply(c *Committed) error {
 	return nil
 }
 
-// Where the state is small a snapshot comes sooner than the config asks: a member has all entries since the newest one in memory.
+// A small state is snapshotted sooner than Config.SnapshotBytes requires, because a member keeps
+// all entries since the latest snapshot in memory. The entries must reach both of these limits.
 const (
-	snapshotLeastBytes = 1 << 20 // of entries, for the next snapshot
-	snapshotShare      = 4       // how many times as large as the newest snapshot they have to be
+	snapshotEntryBytesMin = 1 << 20 // an absolute size
+	snapshotSizeRatio     = 4       // a multiple of the latest snapshot's size
 )
 
-// snapshotDue tells whether enough was applied for another snapshot, which costs less than the entries have that it replaces.
+// snapshotDue reports whether enough has been applied that a new snapshot costs less than the
+// entries it replaces.
 func (m *Member) snapshotDue() bool {
-	soon := max(snapshotLeastBytes, snapshotShare*m.snapshotBytes)
+	soon := max(snapshotEntryBytesMin, snapshotSizeRatio*m.snapshotBytes)
 	return m.bytesApplied >= max(min(m.cfg.SnapshotBytes, soon), m.snapshotBytes)
 }
 
-// maySnapshot writes the state down as it is once enough was applied, and lets go of the entries in it. The
-// snapshot is durable before any of them goes. Those since the snapshot before stay on disk, for observers that lag a little.
-func (m *Member) maySnapshot() error {
+// maybeSnapshot writes a snapshot if one is due, and then releases the entries that it covers. The
+// entries since the previous snapshot stay on disk, for observers that lag slightly.
+func (m *Member) maybeSnapshot() error {
 	// A snapshot names the voters, which a node that has joined learns from the log.
 	if !m.snapshotDue() || len(m.members.Conf.GetVoters()) == 0 {
 		return nil
@@ -248,52 +268,54 @@ func (m *Member) maySnapshot() error {
 		m.snapshotBytes = int64(len(data))
 		return nil
 	}
-	err = writeSnapshot(m.cfg.FS, m.dir, snapshot{m.applied, m.members, data})
-	if isFull(err) {
+	err = writeSnapshot(m.cfg.FS, m.dir, snapshot{Position: m.applied, members: m.members, data: data})
+	if isExhausted(err) {
 		m.cfg.Logger.Warn("not enough disk space for a metadata snapshot; the log grows until the next one", "error", err)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	before := m.newest.Index
-	m.newest, m.snapshotBytes = m.applied, int64(len(data))
+	before := m.lastSnapshot.Index
+	m.lastSnapshot = m.applied
+	m.snapshotBytes = int64(len(data))
 	if m.core != nil {
-		if err := m.core.Compact(m.newest, m.members.Conf); err != nil {
+		if err := m.core.Compact(m.lastSnapshot, m.members.Conf); err != nil {
 			return err
 		}
 	}
-	err = m.log.cut(before)
+	err = m.log.deletePrefix(before)
 	if err == nil {
-		err = removeSnapshotsBut(m.cfg.FS, m.dir, snapshotName(m.newest))
+		err = removeSnapshotsExcept(m.cfg.FS, m.dir, snapshotName(m.lastSnapshot))
 	}
-	if isFull(err) {
+	if isExhausted(err) {
 		m.cfg.Logger.Warn("failed to remove files that a metadata snapshot replaces; retrying at the next snapshot", "error", err)
 		return nil
 	}
 	return err
 }
 
-// noRoom is what a full disk has refused, or a process or system without a free descriptor. It has changed nothing,
-// unlike a failed sync, which is never tried again.
-type noRoom struct{ error }
+// diskFullError marks an operation that failed for lack of disk space or file descriptors. It
+// changed nothing and may be retried, unlike a failed sync.
+type diskFullError struct{ error }
 
-func (e noRoom) Unwrap() error { return e.error }
+func (e diskFullError) Unwrap() error { return e.error }
 
-// mayWait marks the error of a write that may be tried again.
-func mayWait(err error) error {
-	if isFull(err) {
-		return noRoom{err}
+// markRetryable wraps the error of a write in diskFullError if the write may be retried.
+func markRetryable(err error) error {
+	if isExhausted(err) {
+		return diskFullError{error: err}
 	}
 	return err
 }
 
-func isFull(err error) bool {
+func isExhausted(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// DiskFull tells an error after which Work may be called again: there was no room on the disk, or no descriptor.
+// DiskFull reports whether Work failed for lack of disk space or file descriptors, and may be
+// called again.
 func DiskFull(err error) bool {
-	var full noRoom
+	var full diskFullError
 	return errors.As(err, &full)
 }
