@@ -54,3 +54,78 @@ func addFirstSeen(seen []Peer, p Peer) (all []Peer, added bool) {
 	}
 	return slices.Insert(slices.Clone(seen), at, p), true
 }
+
+func (m *Member) workForming() (bool, error) {
+	switch decideBootstrap(m.cfg.self(), m.cfg.Voters, m.learner.reports) {
+	case joinAsVoter:
+		if err := m.cfg.MayFound(); err != nil {
+			return false, err
+		}
+		if seen, err := m.recordFirstSeen(Peer{Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint}); !seen {
+			return false, err
+		}
+		return true, m.finishBootstrap(roleVoter)
+	case joinAsLearner:
+		return true, m.finishBootstrap(roleLearner)
+	}
+	return false, nil
+}
+
+// recordFirstSeen durably records p if it is the first directory seen of a configured voter. That
+// must precede any response to p. It returns false if the write failed, with a nil error if the
+// disk is full.
+func (m *Member) recordFirstSeen(p Peer) (bool, error) {
+	if !slices.Contains(m.cfg.Voters, p.Node) {
+		return true, nil
+	}
+	s := m.record
+	var added bool
+	s.firstSeen, added = addFirstSeen(s.firstSeen, p)
+	if !added {
+		return true, nil
+	}
+	err := writeMemberRecord(m.cfg.FS, m.dir, s)
+	if isExhausted(err) {
+		return false, nil
+	}
+	if err == nil {
+		m.record = s
+	}
+	return err == nil, err
+}
+
+// finishBootstrap leaves roleForming. From now on the directory has a quorum-state, so a missing
+// one means that data was lost.
+func (m *Member) finishBootstrap(as role) error {
+	s := m.record
+	s.role = as
+	if as == roleVoter {
+		s.id = RaftID(m.cfg.NodeID)
+	} else {
+		s.firstSeen = nil
+	}
+	err := writeState(m.cfg.FS, m.dir, storedState{State: m.hard})
+	if err == nil {
+		err = writeMemberRecord(m.cfg.FS, m.dir, s)
+	}
+	if err == nil {
+		err = m.markJoined()
+	}
+	if err != nil {
+		return markRetryable(err)
+	}
+	m.record = s
+	if as == roleVoter {
+		return m.startCore(s.id, nil)
+	}
+	m.members = firstMembership(nil) // the voters are learned from the log
+	return nil
+}
+
+// report returns this directory's bootstrap state.
+func (m *Member) report() Report {
+	return Report{
+		Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint, FirstSeen: m.record.firstSeen,
+		Formed: m.record.role != roleForming && m.record.role != roleLearner,
+	}
+}

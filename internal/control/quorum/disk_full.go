@@ -1,6 +1,9 @@
 package quorum
 
 import (
+	"errors"
+	"syscall"
+
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -54,4 +57,29 @@ func (c *Core) resign() {
 func (c *Core) announcesNewLeader(m *raftpb.Message) bool {
 	s := c.raw.BasicStatus()
 	return m.GetType() == raftpb.MsgHeartbeat && (m.GetTerm() > s.HardState.GetTerm() || m.GetTerm() == s.HardState.GetTerm() && s.Lead == raft.None)
+}
+
+// diskFullError marks an operation that failed for lack of disk space or file descriptors. It
+// changed nothing and may be retried, unlike a failed sync.
+type diskFullError struct{ error }
+
+func (e diskFullError) Unwrap() error { return e.error }
+
+// markRetryable wraps the error of a write in diskFullError if the write may be retried.
+func markRetryable(err error) error {
+	if isExhausted(err) {
+		return diskFullError{error: err}
+	}
+	return err
+}
+
+func isExhausted(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+}
+
+// DiskFull reports whether Work failed for lack of disk space or file descriptors, and may be
+// called again.
+func DiskFull(err error) bool {
+	var full diskFullError
+	return errors.As(err, &full)
 }

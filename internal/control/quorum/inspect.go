@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -40,3 +41,41 @@ func ExpectsVoter(conn io.Reader) bool {
 	}
 	return false
 }
+
+// FindMisplacedLog returns the path of a metadata log in one of others if dir has none, and ""
+// otherwise. Starting a new log in dir would then create a different cluster.
+func FindMisplacedLog(fsys vfs.FS, dir string, others []string) (string, error) {
+	name := metadataLog.String()
+	if _, err := fsys.Stat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	for _, other := range others {
+		if _, err := fsys.Stat(filepath.Join(other, name)); err == nil { // a failing disk counts as having none
+			return filepath.Join(other, name), nil
+		}
+	}
+	return "", nil
+}
+
+// Check returns the error that Open would return if the directory is unfit to vote. A node that has
+// never voted is fit. Like Open, it truncates a torn tail of the metadata log, but it creates
+// nothing.
+func Check(cfg Config) error {
+	if cfg.DirectoryID.IsZero() && !cfg.bootstrapsAlone() {
+		return nil // a directory without an id is new
+	}
+	dir := filepath.Join(cfg.Dir, metadataLog.String())
+	if _, err := cfg.FS.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return (&Member{cfg: cfg, dir: dir}).checkNew()
+	}
+	m, err := OpenMember(cfg, discardState{}, nil)
+	if err != nil {
+		return err
+	}
+	return m.Close()
+}
+
+// discardState is the state machine for Check. It ignores the snapshot.
+type discardState struct{ StateMachine }
+
+func (discardState) Restore(ids.Offset, ids.LeaderEpoch, []byte) error { return nil }

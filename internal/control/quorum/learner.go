@@ -1,7 +1,6 @@
 package quorum
 
 import (
-	"fmt"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -44,49 +43,6 @@ func newLearnerState() learnerState {
 	return learnerState{reports: make(map[ids.NodeID]Report), source: ids.NoNode, leader: ids.NoNode}
 }
 
-// tickProbes sends the periodic probes that this member's role calls for.
-func (m *Member) tickProbes() {
-	switch {
-	case m.leadingTerm != 0:
-		if m.ticksSinceProbe >= electionTicks {
-			m.probeSilentVoters()
-		}
-	case m.core != nil && m.ticksWithoutLeader >= leaderlessProbeTicks, m.record.role == roleForming:
-		if m.ticksSinceProbe >= bootstrapProbeTicks {
-			m.probeAll()
-		}
-	case m.core != nil:
-		if leader := m.leader(); m.ticksSinceProbe >= electionTicks && leader != ids.NoNode && m.addressChanged() {
-			m.probe(leader, 0) // the probe reports the new address to the leader
-		}
-	case m.ticksSinceProbe >= fetchTicks && m.learner.unanswered == 0 || m.ticksSinceProbe >= fetchRetryTicks:
-		m.fetchNext()
-	}
-}
-
-func (m *Member) probe(node ids.NodeID, next uint64) {
-	m.ticksSinceProbe = 0
-	m.post(Message{To: node, Probe: &Probe{Report: m.report(), Next: next}})
-}
-
-// contacts returns the other nodes that may know the quorum, sorted: its voters as far as this
-// member has applied them, and the configured ones.
-func (m *Member) contacts() []ids.NodeID {
-	nodes := slices.Concat(m.members.allVoters(), m.cfg.Voters, m.cfg.Contacts)
-	slices.Sort(nodes)
-	return slices.DeleteFunc(slices.Compact(nodes), func(node ids.NodeID) bool { return node == m.cfg.NodeID })
-}
-
-// probeAll probes every contact whose node id is known. It skips those known only by address,
-// because a second connection to a voter would displace the one that carries an election.
-func (m *Member) probeAll() {
-	for _, node := range m.contacts() {
-		if node >= 0 {
-			m.probe(node, 0)
-		}
-	}
-}
-
 // fetchNext requests the next entries, from the leader if it is known, and otherwise from each
 // contact in rotation until one responds.
 func (m *Member) fetchNext() {
@@ -102,151 +58,6 @@ func (m *Member) fetchNext() {
 		f.unanswered = 1
 	}
 	m.probe(f.source, m.hard.Commit+1)
-}
-
-// Receive processes a message from another node.
-func (m *Member) Receive(msg Message) error {
-	if !m.accepts(&msg) {
-		return nil
-	}
-	switch {
-	case msg.Probe != nil:
-		return m.handleProbe(msg.From, msg.Probe)
-	case msg.ProbeResponse != nil:
-		return m.handleProbeResponse(msg.From, msg.ProbeResponse)
-	case msg.Read != nil:
-		m.handleRemoteRead(msg.From.Node, msg.Read)
-		return nil
-	case msg.Commit != nil:
-		m.learner.commit = *msg.Commit
-		return nil
-	case msg.Raft == nil || m.core == nil:
-		return nil
-	}
-	from := msg.Raft.GetFrom()
-	t := m.lead.progress[from]
-	t.update(m.core.match(from), m.log.last(), m.ticks)
-	m.lead.progress[from] = t
-	if from == m.core.Leader() {
-		m.leaderContactTick = m.ticks
-	}
-	m.recordRoute(&msg)
-	if s := msg.Raft.GetSnapshot(); s != nil {
-		return m.stepSnapshot(msg)
-	}
-	return m.stepCore(msg.Raft)
-}
-
-// stepCore passes a message to Raft, and adds advice for the operator if the logs conflict.
-func (m *Member) stepCore(msg *raftpb.Message) error {
-	if err := m.core.Step(msg); err != nil {
-		return fmt.Errorf("%w; the disk of one of the two nodes was rolled back to an older state. If it is this node's, %s", err, m.cfg.remedy())
-	}
-	return nil
-}
-
-// stepSnapshot validates a snapshot and passes it to Raft. It drains the pending work before and
-// after, so that a snapshot never shares an Effects with entries, whose writes would have to be
-// ordered against it.
-func (m *Member) stepSnapshot(msg Message) error {
-	meta := msg.Raft.GetSnapshot().GetMetadata()
-	s, err := decodeSnapshot(msg.Raft.GetSnapshot().GetData())
-	if err != nil || s.Position != (Position{Index: meta.GetIndex(), Term: meta.GetTerm()}) {
-		m.cfg.Logger.Warn("dropped a damaged metadata snapshot", "node", msg.From.Node, "error", err)
-		return nil
-	}
-	if done, err := m.drain(); !done || m.core == nil {
-		return err // the leader sends the snapshot again
-	}
-	if err := m.stepCore(msg.Raft); err != nil {
-		return err
-	}
-	_, err = m.drain()
-	return err
-}
-
-// drain calls Work until nothing is pending. done is false if it stopped early, as on a full disk.
-func (m *Member) drain() (done bool, err error) {
-	for worked := true; worked; {
-		if worked, err = m.Work(); err != nil {
-			if DiskFull(err) {
-				err = nil // the next Work reports it
-			}
-			return false, err
-		}
-	}
-	return true, nil
-}
-
-// handleProbe responds to a probe with this node's view of the quorum, and any requested entries.
-func (m *Member) handleProbe(who Identity, req *Probe) error {
-	if req.Report.Identity != who {
-		return nil
-	}
-	m.recordAddress(&req.Report)
-	if m.record.role == roleForming {
-		if seen, err := m.recordFirstSeen(Peer{Identity: who, Endpoint: req.Report.Endpoint}); !seen {
-			return err
-		}
-	}
-	a := &ProbeResponse{
-		Directory: who.Directory,
-		Report:    m.report(),
-		Founded:   m.members.founded(),
-		Applied:   m.applied.Index,
-		Leader:    ids.NoNode,
-	}
-	// Only voters name a leader. Learners would keep pointing each other to one that is gone.
-	if m.core != nil {
-		a.Leader = m.leader()
-	}
-	for id, p := range m.members.Peers {
-		if p.Identity == who && m.members.isVoter(id) {
-			a.RaftID = max(a.RaftID, id)
-		}
-	}
-	// A former voter may be the only contact that a node has. Its log leads to the current voters.
-	if req.Next > 0 && (m.core != nil || m.dynamic()) {
-		tail, err := m.committedView().read(req.Next)
-		if isExhausted(err) {
-			return nil // the learner retries
-		}
-		if err != nil {
-			return err
-		}
-		a.Tail = tail
-	}
-	m.post(Message{To: who.Node, ProbeResponse: a})
-	if m.record.role == roleRetired && req.Next == 0 && m.dynamic() {
-		m.post(Message{To: who.Node, Commit: new(m.applied)})
-	}
-	return m.handleProbeAsLeader(req)
-}
-
-// handleProbeResponse processes the response to one of this member's probes.
-func (m *Member) handleProbeResponse(from Identity, a *ProbeResponse) error {
-	if a.Directory != m.cfg.DirectoryID || a.Report.Identity != from {
-		return nil
-	}
-	m.recordAddress(&a.Report)
-	f := &m.learner
-	switch {
-	case m.record.role == roleForming:
-		seen, err := m.recordFirstSeen(Peer{Identity: from, Endpoint: a.Report.Endpoint})
-		if seen {
-			f.reports[from.Node] = a.Report
-		}
-		return err
-	case m.core != nil:
-		// The responder's membership is authoritative if it has applied more than is committed
-		// here.
-		if a.Founded && a.RaftID != m.core.id && a.Applied > m.hard.Commit {
-			f.replaced = true
-		}
-	case from.Node == f.source || f.source < ids.NoNode:
-		m.handleFetchResult(a)
-	}
-	return nil
 }
 
 // handleFetchResult processes the response to fetchNext, and chooses the node to fetch from next.
@@ -286,22 +97,6 @@ func (m *Member) workAsLearner() (bool, error) {
 		return true, m.applyReplay()
 	case f.tail != nil:
 		return true, m.storeTail()
-	}
-	return false, nil
-}
-
-func (m *Member) workForming() (bool, error) {
-	switch decideBootstrap(m.cfg.self(), m.cfg.Voters, m.learner.reports) {
-	case joinAsVoter:
-		if err := m.cfg.MayFound(); err != nil {
-			return false, err
-		}
-		if seen, err := m.recordFirstSeen(Peer{Identity: m.cfg.self(), Endpoint: m.cfg.Endpoint}); !seen {
-			return false, err
-		}
-		return true, m.finishBootstrap(roleVoter)
-	case joinAsLearner:
-		return true, m.finishBootstrap(roleLearner)
 	}
 	return false, nil
 }

@@ -1,9 +1,7 @@
 package quorum
 
 import (
-	"errors"
 	"fmt"
-	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -293,29 +291,4 @@ func (m *Member) maybeSnapshot() error {
 		return nil
 	}
 	return err
-}
-
-// diskFullError marks an operation that failed for lack of disk space or file descriptors. It
-// changed nothing and may be retried, unlike a failed sync.
-type diskFullError struct{ error }
-
-func (e diskFullError) Unwrap() error { return e.error }
-
-// markRetryable wraps the error of a write in diskFullError if the write may be retried.
-func markRetryable(err error) error {
-	if isExhausted(err) {
-		return diskFullError{error: err}
-	}
-	return err
-}
-
-func isExhausted(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
-}
-
-// DiskFull reports whether Work failed for lack of disk space or file descriptors, and may be
-// called again.
-func DiskFull(err error) bool {
-	var full diskFullError
-	return errors.As(err, &full)
 }
