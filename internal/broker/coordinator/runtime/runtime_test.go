@@ -346,7 +346,7 @@ func TestAnswersMayCallBack(t *testing.T) {
 	f.want(t, get{"a"}, "0")
 }
 
-// held returns the number of open calls of partition 0.
+// held returns how many requests the shard of partition 0 holds without a reply.
 func (f *fixture) held() int {
 	l := f.lookup(0)
 	l.mu.Lock()
