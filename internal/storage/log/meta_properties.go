@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
@@ -83,7 +83,7 @@ func (m metaProperties) encode() []byte {
 }
 
 func decodeMetaProperties(content []byte) (metaProperties, error) {
-	props, err := parseProperties(content)
+	props, err := uniqueProperties(content)
 	if err != nil {
 		return metaProperties{}, err
 	}
@@ -138,131 +138,27 @@ func (m *metaProperties) set(p property) error {
 	return nil
 }
 
-// parseProperties reads the text form of java.util.Properties: comments, separators '=', ':'
-// or blank, backslash escapes and lines continued by a backslash. The last of equal keys wins.
-func parseProperties(content []byte) ([]property, error) {
+// uniqueProperties parses a Java properties file in which the last of duplicate keys wins. Unlike a
+// configuration file, it must be valid UTF-8: brokers write only ASCII, so anything else is damage.
+func uniqueProperties(content []byte) ([]property, error) {
 	if !utf8.Valid(content) {
 		return nil, errors.New("it is not text")
 	}
+	entries, err := settings.ReadProperties(metaPropertiesFile, content)
+	if err != nil {
+		return nil, err
+	}
 	var props []property
-	at := make(map[string]int)
-	for rest := string(content); rest != ""; {
-		var line string
-		line, rest = cutLogicalLine(rest)
-		if line == "" || line[0] == '#' || line[0] == '!' {
+	index := make(map[string]int)
+	for _, e := range entries {
+		if i, seen := index[e.Name]; seen {
+			props[i].value = e.Value
 			continue
 		}
-		key, value := splitProperty(line)
-		p := property{unescapeProperty(key), unescapeProperty(value)}
-		if i, again := at[p.key]; again {
-			props[i] = p
-			continue
-		}
-		at[p.key] = len(props)
-		props = append(props, p)
+		index[e.Name] = len(props)
+		props = append(props, property{key: e.Name, value: e.Value})
 	}
 	return props, nil
-}
-
-const propertyBlanks = " \t\f"
-
-// cutLogicalLine takes one line with those that continue it, without leading blanks.
-func cutLogicalLine(s string) (line, rest string) {
-	for {
-		end := strings.IndexAny(s, "\r\n")
-		natural := s
-		if end >= 0 {
-			natural, s = s[:end], s[end+1:]
-		} else {
-			s = ""
-		}
-		line += strings.TrimLeft(natural, propertyBlanks)
-		comment := line != "" && (line[0] == '#' || line[0] == '!')
-		slashes := len(line) - len(strings.TrimRight(line, `\`))
-		if comment || slashes%2 == 0 {
-			return line, s
-		}
-		line = line[:len(line)-1]
-		if s == "" {
-			return line, s
-		}
-	}
-}
-
-// splitProperty parts key and value at the first separator that is not escaped.
-func splitProperty(line string) (key, value string) {
-	end := 0
-	for end < len(line) && !strings.ContainsRune("=:"+propertyBlanks, rune(line[end])) {
-		if line[end] == '\\' {
-			end++
-		}
-		end++
-	}
-	end = min(end, len(line))
-	value = strings.TrimLeft(line[end:], propertyBlanks)
-	if value != "" && (value[0] == '=' || value[0] == ':') {
-		value = strings.TrimLeft(value[1:], propertyBlanks)
-	}
-	return line[:end], value
-}
-
-func unescapeProperty(s string) string {
-	if !strings.Contains(s, `\`) {
-		return s
-	}
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] != '\\' || i+1 == len(s) {
-			b.WriteByte(s[i])
-			continue
-		}
-		i++
-		switch s[i] {
-		case 't':
-			b.WriteByte('\t')
-		case 'n':
-			b.WriteByte('\n')
-		case 'r':
-			b.WriteByte('\r')
-		case 'f':
-			b.WriteByte('\f')
-		case 'u':
-			r, length := cutEscapedRune(s[i+1:])
-			if length == 0 {
-				r = 'u'
-			}
-			b.WriteRune(r)
-			i += length
-		default:
-			b.WriteByte(s[i])
-		}
-	}
-	return b.String()
-}
-
-// cutEscapedRune reads what stands behind \u: one UTF-16 unit, or two with their escapes where
-// they are a surrogate pair. The length is 0 where no unit stands there.
-func cutEscapedRune(s string) (r rune, length int) {
-	const digits, second = 4, len(`d83d\u`)
-	high, ok := utf16Unit(s)
-	if !ok {
-		return 0, 0
-	}
-	if utf16.IsSurrogate(high) && strings.HasPrefix(s[digits:], `\u`) {
-		low, _ := utf16Unit(s[second:])
-		if pair := utf16.DecodeRune(high, low); pair != utf8.RuneError {
-			return pair, second + digits
-		}
-	}
-	return high, digits
-}
-
-func utf16Unit(s string) (unit rune, ok bool) {
-	if len(s) < 4 {
-		return 0, false
-	}
-	n, err := strconv.ParseUint(s[:4], 16, 16)
-	return rune(n), err == nil
 }
 
 // appendPropertyText appends a key or value, escaped as java.util.Properties requires.
