@@ -1,8 +1,8 @@
-// Package deferred holds what waits until an offset is reached.
+// Package deferred completes operations when an offset is committed.
 //
-// It is the one mechanism of waiting for a commit: acks=all answers wait for a
-// high watermark, and so do the answers of coordinators and of the controller.
-// Kafka counterpart: DeferredEventQueue and the produce purgatory.
+// It is the only mechanism for waiting for a commit. Responses to acks=all requests wait in a
+// [Queue] for the high watermark, and so do the responses of the coordinators and the controller.
 //
-// Goroutines: none. Locks: Queue.mu, a leaf.
+// The package starts no goroutines, and Queue.mu is a leaf. Kafka counterparts: DeferredEventQueue
+// and the produce purgatory.
 package deferred

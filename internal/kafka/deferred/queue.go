@@ -8,13 +8,13 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Waiter is told once how its wait ended. Done runs on the goroutine that moved
-// the offset or failed the queue, without a lock of the queue held; it must not block.
+// A Waiter is notified once, with nil if its offset was reached. Done runs on the goroutine that
+// advanced or failed the queue, without the queue's lock. It must not block.
 type Waiter interface {
 	Done(err error)
 }
 
-// Func makes a function a Waiter.
+// Func adapts a function to a Waiter.
 type Func func(error)
 
 // Done calls f.
@@ -25,24 +25,31 @@ type entry struct {
 	waiter Waiter
 }
 
-// Queue keeps waiters in the order of the offsets that they wait for. The zero
-// Queue is ready to use and has reached offset 0.
+// A Queue holds waiters, sorted by the offset that they wait for. Its owner calls CompleteUpTo as
+// the high watermark advances, Fail when it stops being the leader, and Reset when it becomes the
+// leader again. It is safe for concurrent use. The zero Queue is ready, and has reached offset 0.
+//
+// An offset alone does not identify a write: after a change of leader, the log may have been
+// truncated and the offset reused. Each waiter therefore names the leader epoch of its append, and
+// fails if the queue has failed since that epoch.
+//
+// A Queue has no timer. A waiter with a deadline removes itself.
 type Queue struct {
 	mu struct {
 		sync.Mutex
-		reached ids.Offset // every waiter for it or less has been told
+		reached ids.Offset // waiters for this offset or less are complete
 		entries []entry    // sorted by offset; equal offsets in order of arrival
-		err     error      // set by Fail: nothing waits any more
+		err     error      // set by Fail, cleared by Reset
 
-		// since is the epoch in which the queue was made usable again, lost what it had failed with.
+		// since is the epoch of the last Reset, and lost the error that it cleared.
 		since ids.LeaderEpoch
 		lost  error
 	}
 }
 
-// Add has w told as soon as everything below offset (exclusive) is reached: at
-// once where it already is, or where the queue has failed since epoch, in which
-// what w waits for was appended: something else may lie there by now.
+// Add calls w.Done once all offsets below offset are reached, immediately if they already are.
+// epoch is the leader epoch of the append that w waits for. If the queue has failed since that
+// epoch, w fails immediately.
 func (q *Queue) Add(offset ids.Offset, epoch ids.LeaderEpoch, w Waiter) {
 	q.mu.Lock()
 	err := q.mu.err
@@ -58,7 +65,8 @@ func (q *Queue) Add(offset ids.Offset, epoch ids.LeaderEpoch, w Waiter) {
 	q.mu.Unlock()
 }
 
-// Remove forgets w, a pointer that Add was given with offset. It may be on its way to be told.
+// Remove removes w, a pointer that was passed to Add with offset. If w is already being notified,
+// it still gets its call.
 func (q *Queue) Remove(offset ids.Offset, w Waiter) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -70,20 +78,21 @@ func (q *Queue) Remove(offset ids.Offset, w Waiter) {
 	}
 }
 
-// RemoveAll forgets, in one pass, every waiter that gone names; gone is called with the queue locked.
+// RemoveAll removes, in one pass, every waiter for which gone returns true. gone is called with the
+// queue locked.
 func (q *Queue) RemoveAll(gone func(Waiter) bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.mu.entries = slices.DeleteFunc(q.mu.entries, func(e entry) bool { return gone(e.waiter) })
 }
 
-// behindLocked returns the place behind all who wait for offset or less.
+// behindLocked returns the index after all waiters for offset or less.
 func (q *Queue) behindLocked(offset ids.Offset) int {
 	return sort.Search(len(q.mu.entries), func(i int) bool { return q.mu.entries[i].offset > offset })
 }
 
-// CompleteUpTo tells every waiter whose offset is hw or less. A smaller hw than
-// before has no effect.
+// CompleteUpTo completes every waiter whose offset is at most hw. A lower hw than before has no
+// effect.
 func (q *Queue) CompleteUpTo(hw ids.Offset) {
 	q.mu.Lock()
 	if hw <= q.mu.reached || q.mu.err != nil {
@@ -99,7 +108,7 @@ func (q *Queue) CompleteUpTo(hw ids.Offset) {
 		q.mu.Unlock()
 		return
 	}
-	// Few wait at a time, so the ready ones fit an array on the stack and the rest moves up.
+	// Usually only a few waiters are ready, so they fit in an array on the stack.
 	var few [16]entry
 	ready := append(few[:0], q.mu.entries[:n]...)
 	rest := copy(q.mu.entries, q.mu.entries[n:])
@@ -111,8 +120,7 @@ func (q *Queue) CompleteUpTo(hw ids.Offset) {
 	}
 }
 
-// Fail tells every waiter, and each that comes later, that what it waits for will
-// not happen, until Reset.
+// Fail fails all waiters with err, including those that are added before the next Reset.
 func (q *Queue) Fail(err error) {
 	q.mu.Lock()
 	q.mu.err = err
@@ -124,8 +132,8 @@ func (q *Queue) Fail(err error) {
 	}
 }
 
-// Reset makes a failed queue usable again, with everything below reached done, which may
-// be less than before, for what is appended from epoch on. It leaves a queue that has not failed alone.
+// Reset makes a failed queue usable again, for appends from epoch on. reached is the new high
+// watermark, which may be lower than the old one. Reset does nothing if the queue has not failed.
 func (q *Queue) Reset(reached ids.Offset, epoch ids.LeaderEpoch) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -136,7 +144,7 @@ func (q *Queue) Reset(reached ids.Offset, epoch ids.LeaderEpoch) {
 	}
 }
 
-// Len returns how many wait.
+// Len returns the number of waiters.
 func (q *Queue) Len() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()

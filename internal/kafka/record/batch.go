@@ -11,10 +11,10 @@ import (
 // HeaderBytes is the size of a batch's header; the records follow it.
 const HeaderBytes = 61
 
-// SummedFrom is where in a batch begins what its CRC covers, to its end.
+// SummedFrom is the position in a batch from which the CRC covers it.
 const SummedFrom = attributesAt
 
-// Where the fields of the header begin. Everything is big-endian.
+// The positions of the header's fields. All are big-endian.
 const (
 	baseOffsetAt      = 0
 	lengthAt          = 8
@@ -45,10 +45,15 @@ const (
 	NoTimestamp int64 = -1
 )
 
-// Batch is exactly one batch of version 2, header included: a view of bytes that
-// somebody else owns. First, Validate and Builder make them; a Batch is never
-// shorter than HeaderBytes. Only its header has been looked at: that the records
-// behind it are well formed is what CheckCRC and Validate tell.
+// A Batch is exactly one record batch of message format 2, including its header. It is the unit
+// that producers send, logs store and fetches return, and has the same bytes in all three places.
+//
+// A Batch is a view: it does not own its bytes, and is valid only as long as they are. Accessors
+// read the header in place. The leader sets the base offset and the leader epoch in place too,
+// which is possible without a new checksum because the CRC does not cover those fields.
+//
+// Batches come from First, Validate and Builder, and are never shorter than HeaderBytes. That alone
+// says nothing about the records: CheckCRC verifies their bytes, and Validate their structure.
 type Batch []byte
 
 // BaseOffset returns the offset of the first record, or of the first that there was
@@ -129,7 +134,7 @@ func AddSequence(s, n int32) int32 {
 // the range of offsets, or 0.
 func (b Batch) Count() int32 { return b.int32(countAt) }
 
-// payload returns what follows the header: the records, compressed where a codec says so.
+// payload returns the records that follow the header, which may be compressed.
 func (b Batch) payload() []byte { return b[HeaderBytes:] }
 
 func (b Batch) int32(at int) int32 { return int32(binary.BigEndian.Uint32(b[at:])) }
@@ -145,14 +150,14 @@ func (b Batch) SetLeaderEpoch(e ids.LeaderEpoch) {
 	binary.BigEndian.PutUint32(b[leaderEpochAt:], uint32(e))
 }
 
-// CheckCRC tells whether the bytes are those that the stored CRC was made of.
+// CheckCRC reports whether the stored CRC matches the batch.
 func (b Batch) CheckCRC() bool { return b.CheckCRCBy(nil) }
 
-// CheckCRCBy is CheckCRC for a batch whose bytes were summed up while they came.
+// CheckCRCBy is like CheckCRC, but reuses checksums that were computed while the bytes arrived.
 func (b Batch) CheckCRCBy(sums *checksum.Sums) bool { return sums.Of(b[SummedFrom:]) == b.CRC() }
 
 func (b Batch) computeCRC() uint32 { return checksum.Of(b[SummedFrom:]) }
 
-// stampCRC makes the stored CRC that of the bytes. Only whoever changes bytes that
-// the CRC covers may call it: it hides every earlier damage.
+// stampCRC recomputes the stored CRC. Call it only after changing bytes that the CRC covers, since
+// it hides any earlier corruption.
 func (b Batch) stampCRC() { binary.BigEndian.PutUint32(b[crcAt:], b.computeCRC()) }

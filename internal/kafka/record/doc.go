@@ -1,23 +1,22 @@
-// Package record is Kafka's record batch, version 2: viewed, checked, iterated,
-// built and stamped where its bytes lie.
+// Package record reads, validates and builds Kafka record batches (message format 2), in place.
 //
-// A Batch is a view over bytes that somebody else owns, the frame of a request
-// or what was read of a segment; nothing here keeps one or copies one. The page
-// docs/develop/format/batch.md draws the bytes.
+// A [Batch] is a view of bytes that the caller owns, such as a request frame or a range of a
+// segment. Nothing in this package retains or copies one. docs/develop/format/batch.md describes
+// the format.
 //
-//   - batch.go, attributes.go: the 61 bytes of the header, CRC-32C, stamping.
-//   - first.go: splitting a run of batches; the header alone, for scanners.
-//   - validate.go: what a producer's batch must fulfil, with Kafka's answers.
-//   - stream.go, record.go, lookup.go: the records behind the header, decompressed
-//     piece by piece and never beyond a bound (inflate.go and one file a codec).
-//   - recompress.go: the codec that a topic wants instead of the producer's.
-//   - build.go, compress.go, control.go: making batches and reading control records.
+//   - batch.go, attributes.go: the 61-byte header, its CRC-32C, and setting offsets and epochs.
+//   - first.go: splitting a sequence of batches, and reading only a header.
+//   - validate.go: the checks on a produced batch, with Kafka's error codes.
+//   - stream.go, record.go, lookup.go: iterating over records. They are decompressed incrementally
+//     and within a size limit (inflate.go, and one file for each codec).
+//   - recompress.go: converting a batch to the topic's codec.
+//   - build.go, compress.go, control.go: building batches, and reading control records.
 //
-// Goroutines: none. Locks: none but the lane for wide zstd windows (zstd.go);
-// decoders and their buffers are pooled. Files: none.
+// The package starts no goroutines and opens no files. Decoders and their buffers are pooled. Its
+// only lock limits the concurrent decoding of zstd frames with large windows.
 //
-// Kafka counterparts: DefaultRecordBatch, DefaultRecord, MemoryRecordsBuilder,
-// LogValidator, ControlRecordType and EndTransactionMarker. Left out: message
-// formats 0 and 1, which Kafka 4 no longer accepts; the rules that need a producer's state or a
-// transaction, which are those of package log and of the transaction coordinator.
+// Kafka counterparts: DefaultRecordBatch, DefaultRecord, MemoryRecordsBuilder, LogValidator,
+// ControlRecordType and EndTransactionMarker. Message formats 0 and 1 are not supported, as in
+// Kafka 4. Checks that need producer or transaction state belong to the log and the transaction
+// coordinator.
 package record

@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/internal/base/checksum"
 )
 
-// Limits are what Validate holds a batch against: the configuration of its topic and the
-// version of the request that carried it.
+// Limits are what Validate checks a batch against: the configs of its topic, and the version of the
+// request that carried it.
 type Limits struct {
 	MaxMessageBytes int32 // max.message.bytes, of the whole batch as it was sent
 	SegmentBytes    int32 // segment.bytes: a batch lies in one segment
@@ -37,14 +37,14 @@ type Limits struct {
 // zstdProduceVersion is the first version of Produce that may carry zstd (KIP-110).
 const zstdProduceVersion = 7
 
-// Error is why a batch was refused.
+// Error is the reason why a batch was rejected.
 type Error struct {
 	Code    *kerr.Error
 	Message string
 	Records []RecordError // those that made the batch refused; empty where none in particular did
 }
 
-// RecordError is what is wrong with one record of a refused batch (KIP-467).
+// RecordError describes one invalid record of a rejected batch (KIP-467).
 type RecordError struct {
 	Index   int32 // of the record in its batch, from 0
 	Message string
@@ -59,14 +59,15 @@ func refuse(code *kerr.Error, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// Validate checks what a Produce request carries for one partition: one batch, as Apache Kafka's ProduceRequest, UnifiedLog and LogValidator
-// want it, in their order, so that the answer to a batch with two faults is theirs;
-// docs/develop/format/batch.md lists the answers and where they differ. The checks that need a producer's state or
-// its transaction are not among them.
+// Validate checks the records that a Produce request carries for one partition, which must be one
+// batch. It applies the checks of Apache Kafka's ProduceRequest, UnifiedLog and LogValidator in the
+// same order, so that a batch with two faults gets the same error. docs/develop/format/batch.md
+// lists the errors and the differences. Checks that need producer or transaction state are not
+// included.
 //
-// As Kafka does, it takes the records' word for the max timestamp and the topic's for
-// the timestamp type: where the header says something else it is corrected in place, with
-// its CRC. A batch that is not compressed costs no allocation.
+// Like Kafka, it takes the max timestamp from the records, and the timestamp type from the topic.
+// If the header disagrees, it is corrected in place, with its CRC. Validating an uncompressed batch
+// does not allocate.
 func Validate(records []byte, lim *Limits) (Batch, *Error) {
 	b, err := splitOne(records, lim)
 	if err != nil {

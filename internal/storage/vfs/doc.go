@@ -1,22 +1,24 @@
-// Package vfs is the only way to a disk.
+// Package vfs is the file system interface through which a node does all of its disk I/O.
 //
-// FS is what the log, the quorum and the data directories need of a file
-// system. OS is the real one. Mem is a file system in memory that knows which
-// bytes a power cut would keep; its CrashClone is the disk after such a cut.
-// Fault wraps another FS and makes chosen operations fail. Watch wraps
-// one and tells when a disk does not answer.
+// [FS] has the operations that logs, the quorum and data directories need. [OS] is the real file
+// system. [Mem] is an in-memory one that tracks which bytes are durable; its CrashClone returns
+// what a power failure would leave. [Fault] wraps another FS and makes chosen operations fail.
+// [Watch] wraps one and reports a disk that has stopped responding.
 //
-// Durability, as Linux has it and Mem models it: bytes written are durable after
-// File.Sync of that file, or SyncFS of its file system. A name (made, renamed or
-// removed) is durable after SyncDir of its directory or SyncFS; syncing the file
-// does not make its name durable.
+// # Durability
 //
-// On Linux a sync is fdatasync, SyncFS is syncfs (of kernels that report a failed
-// write-back through it, and not of FUSE) and a lock is flock. On macOS a sync is
-// F_FULLFSYNC. On Windows directories are not synced: NTFS journals names by itself.
-// Where half the Ps of a process wait for fdatasync, threads of the kernel do more of them
-// (io_submit, ADR 0026), so that a slow disk does not stop the other goroutines.
+// The model is that of Linux, and Mem enforces it. Written bytes are durable after File.Sync of
+// their file. The creation, renaming or removal of a name is durable after SyncDir of its
+// directory; syncing a file does not make its name durable. SyncFS makes both durable for a whole
+// file system.
 //
-// Goroutines: none. Locks: Mem, Fault, OS and the syncs aside have one each, leaves. It leaves out
-// memory mapping, links and permissions.
+// On Linux, Sync is fdatasync and Lock is flock. SyncFS is syncfs, except on FUSE and on kernels
+// that do not report write-back errors through it. On macOS, Sync is F_FULLFSYNC. On Windows,
+// directories are not synced, since NTFS journals names itself.
+//
+// Once half of the Go scheduler's Ps are blocked in fdatasync, further syncs are submitted to
+// kernel threads with io_submit (ADR 0026), so that a slow disk does not stall other goroutines.
+//
+// Mem, Fault, OS and the asynchronous syncs each have one lock, which is a leaf. The package does
+// not support memory mapping or links.
 package vfs

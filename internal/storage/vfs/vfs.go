@@ -6,27 +6,31 @@ import (
 	"os"
 )
 
-// ErrLocked is what Lock returns while another process, or another holder in this one, has the lock.
+// ErrLocked is returned by Lock if the lock is already held, by this process or another.
 var ErrLocked = errors.New("locked by another process")
 
-// FS is a file system. Names are slash or OS paths as filepath makes them. Errors
-// satisfy errors.Is with fs.ErrNotExist, fs.ErrExist and syscall.ENOSPC where they mean that.
+// FS is a file system. Storage code takes an FS instead of calling package os, so that tests can
+// run it against power failures and disk errors. No change is durable until it is synced: see the
+// package comment. Implementations are safe for concurrent use.
+//
+// Names are slash-separated paths, or OS paths as filepath builds them. Errors match
+// fs.ErrNotExist, fs.ErrExist and syscall.ENOSPC with errors.Is, as they do in package os.
 type FS interface {
-	// Create makes an empty file for reading and writing, or empties the one that is there.
+	// Create creates or truncates a file, and opens it for reading and writing.
 	Create(name string) (File, error)
 	// Open opens an existing file for reading only.
 	Open(name string) (File, error)
-	// OpenReadWrite opens a file for reading and writing and makes it where it is missing.
+	// OpenReadWrite opens a file for reading and writing, and creates it if it is missing.
 	OpenReadWrite(name string) (File, error)
 	// OpenExisting opens an existing file for reading and writing.
 	OpenExisting(name string) (File, error)
 	// Remove removes a file or an empty directory.
 	Remove(name string) error
-	// RemoveAll removes a tree; a missing one is no error.
+	// RemoveAll removes a tree. A missing one is not an error.
 	RemoveAll(name string) error
 	// Rename moves a file or directory, replacing a file at newName.
 	Rename(oldName, newName string) error
-	// MkdirAll makes a directory and its missing parents.
+	// MkdirAll creates a directory and its missing parents.
 	MkdirAll(dir string) error
 	// Chmod sets the permissions of a file or directory. A file system without them does nothing.
 	Chmod(name string, mode os.FileMode) error
@@ -36,12 +40,12 @@ type FS interface {
 	Stat(name string) (os.FileInfo, error)
 	// SyncDir makes the names in a directory durable.
 	SyncDir(dir string) error
-	// SyncFS makes every byte and name of the file system that holds dir durable, and
-	// reports a failed write-back like fsync (Linux syncfs). Where the system has no such
-	// call it returns errors.ErrUnsupported and has done nothing.
+	// SyncFS makes all data and names durable on the file system that holds dir, and reports
+	// write-back errors as fsync does (Linux syncfs). If the system has no such call, it does
+	// nothing and returns errors.ErrUnsupported.
 	SyncFS(dir string) error
-	// Lock takes an exclusive lock that ends with the process or with Close; ErrLocked
-	// where somebody has it. The file is made where it is missing.
+	// Lock takes an exclusive lock on a file, which it creates if necessary. The lock is held until
+	// Close, or until the process exits. Lock returns ErrLocked if it is already held.
 	Lock(name string) (io.Closer, error)
 	// Usage returns the free and total bytes of the file system that holds dir, or
 	// errors.ErrUnsupported if it reports a size of 0, as ramfs and some FUSE mounts do.
@@ -61,7 +65,7 @@ type File interface {
 	Size() (int64, error)
 }
 
-// OSFile returns the *os.File behind f, to send its pages; nil where there is none.
+// OSFile returns the *os.File behind f, for zero-copy sends, or nil if there is none.
 func OSFile(f File) *os.File {
 	if o, ok := f.(interface{ OSFile() *os.File }); ok {
 		return o.OSFile()
