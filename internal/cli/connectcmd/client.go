@@ -20,7 +20,7 @@ func callConnector(ctx context.Context, f *remote.REST, method, name, route stri
 	}
 	err := f.Call(ctx, method, "/connectors/"+url.PathEscape(name)+route, body, result)
 	if remote.HasStatus(err, http.StatusNotFound) {
-		return &remote.ResponseError{http.StatusNotFound, fmt.Sprintf("connector %q does not exist; moldau connect ls lists the connectors", name)}
+		return &remote.ResponseError{Code: http.StatusNotFound, Message: fmt.Sprintf("connector %q does not exist; moldau connect ls lists the connectors", name)}
 	}
 	return err
 }

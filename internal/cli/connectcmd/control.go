@@ -90,7 +90,7 @@ func connectRestart(env *command.Env) *cobra.Command {
 		}
 		err := callConnector(ctx, client, http.MethodPost, name, fmt.Sprintf("/tasks/%d/restart", task), nil, nil)
 		if remote.HasStatus(err, http.StatusNotFound) {
-			err = &remote.ResponseError{http.StatusNotFound, fmt.Sprintf("there is no task %d of connector %q; moldau connect status lists the tasks", task, name)}
+			err = &remote.ResponseError{Code: http.StatusNotFound, Message: fmt.Sprintf("there is no task %d of connector %q; moldau connect status lists the tasks", task, name)}
 		}
 		return "restarting", err
 	})

@@ -43,7 +43,8 @@ configs before it exists. moldau config explain CONFIG says what one does.`,
 				if err != nil {
 					return err
 				}
-				return configcmd.Print(env, configcmd.Listing{r, slices.DeleteFunc(configs, func(c admin.Config) bool { return !admin.IsQueueConfig(c.Name) })}, &output)
+				configs = slices.DeleteFunc(configs, func(c admin.Config) bool { return !admin.IsQueueConfig(c.Name) })
+				return configcmd.Print(env, configcmd.Listing{Resource: r, Configs: configs}, &output)
 			})
 		}),
 	}
@@ -110,5 +111,5 @@ func alterQueue(ctx context.Context, env *command.Env, client *kgo.Client, r adm
 			env.Warn(fmt.Sprintf("the letters in topic %q stay there, and moldau dlq sees them only while that is the dead-letter topic", *c.From))
 		}
 	}
-	return configcmd.PrintAltered(env, configcmd.Altered{r, dryRun, changes}, output)
+	return configcmd.PrintAltered(env, configcmd.Altered{Resource: r, DryRun: dryRun, Changes: changes}, output)
 }
