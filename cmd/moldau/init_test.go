@@ -40,6 +40,7 @@ func TestInitAllocatesLittle(t *testing.T) {
 				name, allocated, maxInitBytesPerPackage)
 		}
 	}
+	t.Logf("all packages allocate %d bytes in init", total)
 	if ours == 0 {
 		t.Fatalf("the trace names none of this module's packages:\n%s", trace)
 	}

@@ -22,7 +22,9 @@ var brokerSettings = joinTables(
 )
 
 func joinTables(tables ...[]Setting) []Setting {
-	return slices.SortedFunc(slices.Values(slices.Concat(tables...)), func(a, b Setting) int { return strings.Compare(a.Name, b.Name) })
+	joined := slices.Concat(tables...)
+	slices.SortFunc(joined, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) })
+	return joined
 }
 
 // generalSettings are the rows of brokerSettings that have no file of their own.
