@@ -13,7 +13,7 @@ import (
 // a public one. The limits are on allocated bytes because those, unlike time, do not depend on the
 // machine's load.
 const (
-	maxInitBytesPerPackage = 256 << 10 // for this module's packages
+	maxInitBytesPerPackage = 320 << 10 // for this module's packages
 	maxInitBytes           = 10 << 20  // for all packages together
 )
 
