@@ -23,7 +23,7 @@ type leaderState struct {
 	since            uint64 // the tick at which the term began
 	foundingProposed bool
 	lastChange       uint64                             // the tick of the last step of a replacement
-	progress         map[uint64]replicaProgress[uint64] // in ticks, by raft id
+	progress         map[uint64]replicaProgress[uint64] // in ticks, by Raft id
 
 	learners map[Identity]learner
 }

@@ -39,7 +39,7 @@ func (l raftLogger) logf(level slog.Level, format string, args []any) {
 
 var formatVerb = regexp.MustCompile(`%[^a-zA-Z%]*[a-zA-Z%]`)
 
-// format is fmt.Sprintf, except for %x: the library uses that verb for raft ids and nothing else.
+// format is fmt.Sprintf, except for %x: the library uses that verb for Raft ids and nothing else.
 func (l raftLogger) format(format string, args []any) string {
 	args = slices.Clone(args)
 	next := 0
@@ -57,7 +57,7 @@ func (l raftLogger) format(format string, args []any) string {
 	return fmt.Sprintf(format, args...)
 }
 
-// name returns how a message refers to the member with a raft id.
+// name returns how a message refers to the member with a Raft id.
 func (l raftLogger) name(raftID uint64) string {
 	if raftID == 0 {
 		return "none"
