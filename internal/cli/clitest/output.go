@@ -3,8 +3,9 @@ package clitest
 import (
 	"strings"
 	"sync"
-	"testing/synctest"
 	"time"
+
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 // A Buffer collects output, and is safe for concurrent use.

@@ -2,9 +2,9 @@ package reassign
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/cli/clitest"
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/client/admin"

@@ -249,29 +249,9 @@ func (d *dataDir) open(ctx context.Context) (rejected bool, err error) {
 			foreign:       d.fromKafka,
 		}
 	}
-	var tps []ids.TopicPartition
-	for _, name := range d.names {
-		tp, ok := parsePartitionDir(name)
-		switch {
-		case name == metadataLogName: // opened by package quorum
-		case ok && slices.Contains(d.outdated, name):
-			d.writeAsideInfo(tp, newAsideInfo(tp, optionsOf(tp), "it was recreated in another data directory while this one was missing"))
-			if err := d.setAside(tp); err != nil {
-				return false, err
-			}
-		case ok && !d.duplicates[name].IsZero():
-			opts := optionsOf(tp)
-			// This log may have missed the recovery from an earlier crash.
-			opts.clean = false
-			d.registerDuplicate(tp, unopenedDir{dir: d, offsets: opts, id: d.duplicates[name]})
-		case ok:
-			tps = append(tps, tp)
-		case strings.HasSuffix(name, straySuffix):
-			d.registerAside(name)
-		case strings.HasSuffix(name, deleteSuffix):
-			tp, _ := parseSuffixedDir(name)
-			d.store.housekeeping.removeLater(d, name, tp, d.store.cfg.Config(tp.Topic).FileDeleteDelayMs)
-		}
+	tps, err := d.classifyEntries(optionsOf)
+	if err != nil {
+		return false, err
 	}
 	for _, m := range offsets {
 		for tp := range m {
@@ -290,6 +270,36 @@ func (d *dataDir) open(ctx context.Context) (rejected bool, err error) {
 		return false, err
 	}
 	return false, d.takeOver()
+}
+
+// classifyEntries returns the partitions whose logs are to be opened. It sets aside, registers or
+// schedules the removal of the directory's other entries.
+func (d *dataDir) classifyEntries(optionsOf func(ids.TopicPartition) openOptions) ([]ids.TopicPartition, error) {
+	var tps []ids.TopicPartition
+	for _, name := range d.names {
+		tp, ok := parsePartitionDir(name)
+		switch {
+		case name == metadataLogName: // opened by package quorum
+		case ok && slices.Contains(d.outdated, name):
+			d.writeAsideInfo(tp, newAsideInfo(tp, optionsOf(tp), "it was recreated in another data directory while this one was missing"))
+			if err := d.setAside(tp); err != nil {
+				return nil, err
+			}
+		case ok && !d.duplicates[name].IsZero():
+			opts := optionsOf(tp)
+			// This log may have missed the recovery from an earlier crash.
+			opts.clean = false
+			d.registerDuplicate(tp, unopenedDir{dir: d, offsets: opts, id: d.duplicates[name]})
+		case ok:
+			tps = append(tps, tp)
+		case strings.HasSuffix(name, straySuffix):
+			d.registerAside(name)
+		case strings.HasSuffix(name, deleteSuffix):
+			tp, _ := parseSuffixedDir(name)
+			d.store.housekeeping.removeLater(d, name, tp, d.store.cfg.Config(tp.Topic).FileDeleteDelayMs)
+		}
+	}
+	return tps, nil
 }
 
 // takeOver switches a directory from Apache Kafka's format to Moldau's once its logs are open. From
