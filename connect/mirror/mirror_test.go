@@ -171,6 +171,8 @@ func TestTranslatesGroupOffsets(t *testing.T) {
 	b.commit("moved", "t", targets[9].Offset)
 	a.commit("moved", "t", sources[5].Offset)
 
+	// A task that restarts before it has saved its index translates the latest offsets too early.
+	b.awaitText("/offsets", fmt.Sprintf(`"records":%d,"spans"`, len(sources)))
 	b.mirror(a, append(settings, "tasks.max=2")...)
 	b.awaitText("/status", `"id":1`)
 	a.commit("rewound", "t", sources[7].Offset)
