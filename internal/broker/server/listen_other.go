@@ -7,6 +7,6 @@ import (
 	"syscall"
 )
 
-func unpace(*net.TCPListener) {}
+func disablePacing(*net.TCPListener) {}
 
 func bindOnly(_, _ string, _ syscall.RawConn) error { return nil }
