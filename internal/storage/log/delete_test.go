@@ -51,11 +51,13 @@ func TestDeletionDuringASync(t *testing.T) {
 	l := createdLog(t, s, tp)
 	appendValues(t, l, "old")
 	var once sync.Once
+	hookDone := make(chan struct{})
 	fault.SetHook(func(e vfs.Event) {
 		if e.Op != vfs.OpSync || !strings.HasPrefix(e.Name, l.Dir()+"/") {
 			return
 		}
 		once.Do(func() {
+			defer close(hookDone)
 			deleted := make(chan error, 1)
 			go func() { deleted <- s.Delete(tp) }()
 			select {
@@ -77,8 +79,9 @@ func TestDeletionDuringASync(t *testing.T) {
 		})
 	})
 	if err := l.Sync(); !errors.Is(err, errLogClosed) {
-		t.Errorf("Sync: %v", err)
+		t.Fatalf("Sync: %v", err)
 	}
+	<-hookDone // Sync returns as soon as Delete closes the log, and Create must not overlap Delete
 	l, err := createPatiently(s, tp)
 	if err != nil {
 		t.Fatal(err)
