@@ -20,12 +20,13 @@ const (
 // A Cache is not safe for concurrent use; the lock of its log guards it. The zero value is empty.
 type Cache struct {
 	// Invariant: both epochs and start offsets strictly increase.
-	entries []entry
+	entries []Entry
 }
 
-type entry struct {
-	epoch ids.LeaderEpoch
-	start ids.Offset
+// Entry says at which offset a leader epoch begins.
+type Entry struct {
+	Epoch ids.LeaderEpoch `json:"epoch"`
+	Start ids.Offset      `json:"start"`
 }
 
 // Assign records that a batch of epoch e begins at start, and reports whether the cache changed. It
@@ -35,13 +36,13 @@ func (c *Cache) Assign(e ids.LeaderEpoch, start ids.Offset) bool {
 		return false // a batch from before leader epochs were recorded
 	}
 	n := len(c.entries)
-	if n > 0 && c.entries[n-1].epoch == e && c.entries[n-1].start <= start {
+	if n > 0 && c.entries[n-1].Epoch == e && c.entries[n-1].Start <= start {
 		return false
 	}
-	for n > 0 && (c.entries[n-1].epoch >= e || c.entries[n-1].start >= start) {
+	for n > 0 && (c.entries[n-1].Epoch >= e || c.entries[n-1].Start >= start) {
 		n--
 	}
-	c.entries = append(c.entries[:n], entry{epoch: e, start: start})
+	c.entries = append(c.entries[:n], Entry{Epoch: e, Start: start})
 	return true
 }
 
@@ -53,7 +54,7 @@ func (c *Cache) Latest() ids.LeaderEpoch {
 	if len(c.entries) == 0 {
 		return ids.NoLeaderEpoch
 	}
-	return c.entries[len(c.entries)-1].epoch
+	return c.entries[len(c.entries)-1].Epoch
 }
 
 // EndOffsetFor returns the largest epoch that is at most e, and its end offset: the start of the
@@ -67,26 +68,26 @@ func (c *Cache) EndOffsetFor(e ids.LeaderEpoch, logEnd ids.Offset) (ids.LeaderEp
 		return e, logEnd
 	}
 	// e is below the latest, so there is a next one.
-	next := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].epoch > e })
+	next := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].Epoch > e })
 	if next == 0 {
-		return e, c.entries[0].start // e is older than every entry
+		return e, c.entries[0].Start // e is older than every entry
 	}
-	return c.entries[next-1].epoch, c.entries[next].start
+	return c.entries[next-1].Epoch, c.entries[next].Start
 }
 
 // EpochAt returns the epoch of offset o, or NoLeaderEpoch if o is below the first entry.
 func (c *Cache) EpochAt(o ids.Offset) ids.LeaderEpoch {
-	next := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].start > o })
+	next := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].Start > o })
 	if next == 0 {
 		return ids.NoLeaderEpoch
 	}
-	return c.entries[next-1].epoch
+	return c.entries[next-1].Epoch
 }
 
 // TruncateFromEnd removes the epochs that start at or above end, and reports whether there were
 // any.
 func (c *Cache) TruncateFromEnd(end ids.Offset) bool {
-	n := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].start >= end })
+	n := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].Start >= end })
 	changed := n < len(c.entries)
 	c.entries = c.entries[:n]
 	return changed
@@ -95,12 +96,12 @@ func (c *Cache) TruncateFromEnd(end ids.Offset) bool {
 // TruncateFromStart removes the epochs that lie entirely below start, and makes the epoch that
 // contains start begin there. It reports whether the cache changed.
 func (c *Cache) TruncateFromStart(start ids.Offset) bool {
-	next := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].start > start })
-	if next == 0 || next == 1 && c.entries[0].start == start {
+	next := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].Start > start })
+	if next == 0 || next == 1 && c.entries[0].Start == start {
 		return false
 	}
 	kept := copy(c.entries, c.entries[next-1:])
 	c.entries = c.entries[:kept]
-	c.entries[0].start = start
+	c.entries[0].Start = start
 	return true
 }

@@ -14,7 +14,7 @@ import (
 func epochs(pairs ...int64) Cache {
 	var c Cache
 	for i := 0; i < len(pairs); i += 2 {
-		c.entries = append(c.entries, entry{ids.LeaderEpoch(pairs[i]), ids.Offset(pairs[i+1])})
+		c.entries = append(c.entries, Entry{ids.LeaderEpoch(pairs[i]), ids.Offset(pairs[i+1])})
 	}
 	return c
 }
@@ -149,7 +149,7 @@ func FuzzEpochCheckpoint(f *testing.F) {
 		}
 		var again Cache
 		for _, e := range c.entries {
-			if !again.Assign(e.epoch, e.start) {
+			if !again.Assign(e.Epoch, e.Start) {
 				t.Fatalf("%q: entry %v is no news", b, e)
 			}
 		}

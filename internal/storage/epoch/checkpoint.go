@@ -34,9 +34,9 @@ func Read(fsys vfs.FS, dir string) (c Cache, found bool, err error) {
 func (c *Cache) Encode() []byte {
 	b := fileio.AppendCheckpointHeader(nil, len(c.entries))
 	for _, e := range c.entries {
-		b = strconv.AppendInt(b, int64(e.epoch), 10)
+		b = strconv.AppendInt(b, int64(e.Epoch), 10)
 		b = append(b, ' ')
-		b = strconv.AppendInt(b, int64(e.start), 10)
+		b = strconv.AppendInt(b, int64(e.Start), 10)
 		b = append(b, '\n')
 	}
 	return b
@@ -47,7 +47,7 @@ func decode(content []byte) (Cache, error) {
 	if err != nil {
 		return Cache{}, err
 	}
-	c := Cache{entries: make([]entry, 0, min(count, len(rest)/fileio.CheckpointEntryBytesMin+1))}
+	c := Cache{entries: make([]Entry, 0, min(count, len(rest)/fileio.CheckpointEntryBytesMin+1))}
 	for n := 3; len(rest) > 0; n++ {
 		var line []byte
 		line, rest = fileio.CutLine(rest)
@@ -60,8 +60,8 @@ func decode(content []byte) (Cache, error) {
 		if err1 != nil || err2 != nil || epoch < 0 || start < 0 {
 			return Cache{}, fmt.Errorf("line %d has an epoch or an offset that is not a non-negative number", n)
 		}
-		e := entry{epoch: ids.LeaderEpoch(epoch), start: ids.Offset(start)}
-		if k := len(c.entries); k > 0 && (c.entries[k-1].epoch >= e.epoch || c.entries[k-1].start >= e.start) {
+		e := Entry{Epoch: ids.LeaderEpoch(epoch), Start: ids.Offset(start)}
+		if k := len(c.entries); k > 0 && (c.entries[k-1].Epoch >= e.Epoch || c.entries[k-1].Start >= e.Start) {
 			return Cache{}, fmt.Errorf("line %d is not greater than the previous line", n)
 		}
 		c.entries = append(c.entries, e)
