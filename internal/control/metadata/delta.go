@@ -22,13 +22,15 @@ type Delta struct {
 	next *Image // owned until Apply hands it out; its trees may still be base's, see the flags
 
 	// Which trees of next are edited copies already.
-	ownTopics, ownBrokers, ownConfigs, ownFeatures bool
+	ownTopics, ownBrokers, ownConfigs, ownFeatures, ownDeletedRemote bool
 
 	// topics holds what became of every topic that this delta touched, by id. The
 	// topics in it belong to the delta and may be changed in place.
 	topics map[ids.TopicID]*topicChange
 	// configs holds the value maps that belong to the delta.
 	configs map[ConfigResource]map[string]string
+	// remoteLogs holds the partitions whose RemoteLog the delta set. It is nil until the tree is edited.
+	remoteLogs map[RemotePartition]struct{}
 	// registered are the brokers whose epoch is the offset given to Apply.
 	registered []*Broker
 	applied    bool // next is handed out and must not change
@@ -104,6 +106,12 @@ func (d *Delta) Replay(rec Record) error {
 		d.replayScram(rec)
 	case *QuotaRecord:
 		d.next.quotas = d.next.quotas.With(rec)
+	case *RemoteLogRecord:
+		err = d.replayRemoteLog(*rec)
+	case *RemoteOwnerRecord:
+		err = d.replayRemoteOwner(rec)
+	case *DeletedRemoteTopicRecord:
+		err = d.replayDeletedRemote(rec)
 	case *DisksRecord:
 		if _, ok := d.next.Broker(rec.BrokerID); !ok {
 			return fmt.Errorf("%w: %T: broker %d is not registered", ErrInconsistent, rec, rec.BrokerID)
@@ -241,7 +249,7 @@ func (d *Delta) replayTopic(rec *TopicRecord) error {
 		return fmt.Errorf("id %s already belongs to topic %q", rec.TopicID, t.Name)
 	}
 	d.editTopics()
-	if d.topics[rec.TopicID] != nil {
+	if _, deleted := d.next.DeletedRemoteTopic(rec.TopicID); deleted || d.topics[rec.TopicID] != nil {
 		return fmt.Errorf("id %s belonged to a deleted topic and cannot be reused for %q", rec.TopicID, rec.Name)
 	}
 	t := &Topic{Name: rec.Name, ID: rec.TopicID}
@@ -351,6 +359,9 @@ func (d *Delta) replayRemoveTopic(rec *RemoveTopicRecord) error {
 		c.now = nil
 	} else {
 		d.topics[t.ID] = &topicChange{before: t}
+	}
+	if d.removeRemoteLogs(t) {
+		d.editDeletedRemote().Set(string(t.ID[:]), t.Name)
 	}
 	r := ConfigResource{ResourceTopic, t.Name}
 	if set := d.next.Config(r); set != nil {

@@ -59,6 +59,12 @@ func everyRecord() []Record {
 		&QuotaRecord{Entity: QuotaEntity{IP: QuotaName{Kind: QuotaDefault}}, Key: "connection_creation_rate"},
 		&TimelineRecord{Position{Timeline: 3, ID: ids.UUID{1: 7}, Records: 9}},
 		&DisksRecord{BrokerID: 1, Disks: Disks{Aside: 2, Stamps: map[ids.DirectoryID]int64{{1: 7}: 3, {1: 8}: 1 << 40}}},
+		&RemoteLogRecord{Partition: RemotePartition{testID(1), 3}, Log: RemoteLog{
+			Generation: 9, Manifest: ManifestID{Generation: 8, Nonce: 1 << 63}, Detached: true, Start: 10, End: 1 << 40,
+			LastEpoch: -1, Backfill: 30, Compacted: true, Purged: 20, Bytes: 1 << 50, Segments: 7,
+		}},
+		&RemoteOwnerRecord{RemoteOwner{Epoch: 5, ID: ids.UUID{1: 7}, Previous: ids.UUID{1: 8}, Claimed: 2}},
+		&DeletedRemoteTopicRecord{TopicID: testID(1), Name: "t", Forget: true},
 	}
 }
 

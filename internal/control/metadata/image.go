@@ -31,6 +31,7 @@ type Image struct {
 	position       Position
 	timelines      []Position           // the ends of those before the current one, oldest first
 	disks          map[ids.NodeID]Disks // replaced, never changed
+	remoteOwner    RemoteOwner
 
 	// Nodes of these trees are shared between images: see edit.
 	topics     btree.Map[string, *Topic]   // by name
@@ -39,6 +40,10 @@ type Image struct {
 	brokers    btree.Map[ids.NodeID, *Broker]
 	configs    btree.Map[string, *resourceConfig]           // by ConfigResource.key
 	scram      btree.Map[string, map[int8]*ScramCredential] // by user and mechanism
+
+	// Remote logs are kept apart from the topics, so that a commit copies no topic's partitions.
+	remoteLogs    btree.Map[string, *RemoteLogRecord] // by RemotePartition.key
+	deletedRemote btree.Map[string, string]           // topic names by the 16 bytes of the id
 }
 
 // treeDegree bounds a node of a tree to 31 elements: a change copies one node a level.
@@ -233,6 +238,7 @@ func (img *Image) Configured(resourceType int8) []string {
 func (img *Image) Records() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		_ = img.yieldCluster(yield) && img.yieldBrokers(yield) && img.yieldTopics(yield) && img.yieldConfigs(yield) && img.yieldSecurity(yield) &&
+			img.yieldRemoteOwner(yield) && img.yieldRemoteLogs(yield) && img.yieldDeletedRemote(yield) &&
 			img.yieldDisks(yield) && img.yieldTimelines(yield)
 	}
 }

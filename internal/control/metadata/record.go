@@ -37,6 +37,9 @@ const SecurityVersion int16 = 6
 // broker proves that it is newer than a replica.
 const SafetyVersion int16 = 7
 
+// TieringVersion is the level of VersionFeature from which partitions can have remote logs.
+const TieringVersion int16 = 7
+
 // Record is one change of the metadata. recordFormats lists the types.
 type Record interface {
 	// kind tells the type on disk and the version that is written: the lowest that can

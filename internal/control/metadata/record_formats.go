@@ -24,6 +24,9 @@ const (
 	typeQuota            recordType = 15
 	typeTimeline         recordType = 16
 	typeDisks            recordType = 17
+	typeRemoteLog        recordType = 18
+	typeRemoteOwner      recordType = 19
+	typeDeletedRemote    recordType = 20
 )
 
 // recordFormat is one version of one record type.
@@ -64,6 +67,9 @@ var recordFormats = []recordFormat{
 	{typeQuota, 0, SecurityVersion, newRecord[QuotaRecord]},
 	{typeTimeline, 0, SafetyVersion, newRecord[TimelineRecord]},
 	{typeDisks, 0, SafetyVersion, newRecord[DisksRecord]},
+	{typeRemoteLog, 0, TieringVersion, newRecord[RemoteLogRecord]},
+	{typeRemoteOwner, 0, TieringVersion, newRecord[RemoteOwnerRecord]},
+	{typeDeletedRemote, 0, TieringVersion, newRecord[DeletedRemoteTopicRecord]},
 }
 
 func newRecord[T any, P interface {

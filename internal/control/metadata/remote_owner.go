@@ -1,0 +1,54 @@
+package metadata
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
+)
+
+// RemoteOwner is the cluster's claim on its bucket (ADR 0065). The zero value means that the
+// cluster has never claimed one.
+type RemoteOwner struct {
+	// Epoch rises with every claim and renewal, and numbers the owner object.
+	Epoch int64
+	// ID is the random id in that object. Previous is the id that a renewal replaced, which the bucket
+	// holds until a broker has written the new object. It is zero after a claim.
+	ID, Previous ids.UUID
+	// Claimed is the Epoch of the last explicit claim, or 0.
+	Claimed int64
+}
+
+// RemoteOwnerRecord replaces the RemoteOwner.
+type RemoteOwnerRecord struct{ Owner RemoteOwner }
+
+// RemoteOwner returns the cluster's claim on its bucket.
+func (img *Image) RemoteOwner() RemoteOwner { return img.remoteOwner }
+
+func (d *Delta) replayRemoteOwner(rec *RemoteOwnerRecord) error {
+	if before := d.next.remoteOwner.Epoch; rec.Owner.Epoch <= before {
+		return fmt.Errorf("owner epoch %d cannot follow epoch %d", rec.Owner.Epoch, before)
+	}
+	d.next.remoteOwner = rec.Owner
+	return nil
+}
+
+func (img *Image) yieldRemoteOwner(yield func(Record) bool) bool {
+	return img.remoteOwner.Epoch == 0 || yield(&RemoteOwnerRecord{img.remoteOwner})
+}
+
+func (*RemoteOwnerRecord) kind() (recordType, recordVersion) { return typeRemoteOwner, 0 }
+
+func (rec *RemoteOwnerRecord) appendBody(dst []byte) []byte {
+	dst = binary.AppendVarint(dst, rec.Owner.Epoch)
+	dst = append(dst, rec.Owner.ID[:]...)
+	dst = append(dst, rec.Owner.Previous[:]...)
+	return binary.AppendVarint(dst, rec.Owner.Claimed)
+}
+
+func (rec *RemoteOwnerRecord) readBody(r *reader, _ recordVersion) {
+	rec.Owner.Epoch = r.varint()
+	rec.Owner.ID = r.uuid()
+	rec.Owner.Previous = r.uuid()
+	rec.Owner.Claimed = r.varint()
+}
