@@ -117,6 +117,7 @@ type Broker struct {
 	Console                       Console
 	Audit                         Audit
 	SchemaRegistry                SchemaRegistry
+	Remote                        Remote
 
 	// WithoutEffect are the names that were given and do nothing yet, sorted.
 	WithoutEffect []string
@@ -166,7 +167,7 @@ func (b *Broker) with(d Dynamic) *Broker {
 func (b *Broker) resolve() error {
 	b.resolveDynamic()
 	b.resolveStatic()
-	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms()); err != nil {
+	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.resolveRemote(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms()); err != nil {
 		return err
 	}
 	return b.resolveConsole()
@@ -238,6 +239,7 @@ func (b *Broker) resolveDynamic() {
 	b.Groups.ConsumerAssignmentIntervalMs = v.bounded("group.consumer.assignment.interval.ms")
 	b.Groups.ShareAssignmentIntervalMs = v.bounded("group.share.assignment.interval.ms")
 	b.resolveThrottles()
+	b.resolveRemoteRates()
 	b.VerifyTxnPartitions = v.flag("transaction.partition.verification.enable")
 	b.MaxConnections = int32(v.number("max.connections"))
 	b.MaxConnectionRate = int32(v.number(maxConnectionRate))

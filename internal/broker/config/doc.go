@@ -14,7 +14,7 @@
 //
 // Settings of Apache Kafka 4.3 that have no effect here are accepted and listed in
 // Broker.WithoutEffect. If ignoring one would mislead about safety or about where data is stored, as
-// with a policy or tiered storage, it is rejected instead.
+// with a policy, it is rejected instead.
 //
 // The package has no goroutines and no locks. Package settings parses the files and resolves the
 // variables. New reads cluster.secret.file, and the files and environment variables that config

@@ -44,11 +44,11 @@ A properties file can be UTF-8, Latin-1, or UTF-16 with a byte order mark. The f
 'cluster.secret.file' up to 4 KiB. A list or a map in a broker setting can end with a comma.
 
 An Apache Kafka 4.3 setting that is not listed below is accepted and has no effect yet; the node logs these names at
-startup. An unknown name stops the startup. So does a setting that relies on an unsupported feature: a policy or
-tiered storage.
+startup. An unknown name stops the startup. So does a setting that relies on an unsupported feature, such as
+a policy.
 
-An invalid value stops the startup too, except in the settings of share groups, transactions and quota windows, and in
-'controlled.shutdown.enable', 'producer.id.expiration.check.interval.ms' and 'queued.max.request.bytes'. For these the
+An invalid value stops the startup too, except in the settings of share groups, transactions and quota windows, in
+those that tune Kafka’s tiered storage, and in 'controlled.shutdown.enable', 'producer.id.expiration.check.interval.ms' and 'queued.max.request.bytes'. For these the
 node logs a warning and uses the default. It also warns of a listener address that cannot work but that it does not use.
 'moldau config check' prints the same warnings.
 

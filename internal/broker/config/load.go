@@ -173,11 +173,7 @@ func (l *loader) checkEntry(e settings.Entry) error {
 		l.withoutEffect = append(l.withoutEffect, e.Name)
 		return nil
 	}
-	v, err := row.parse(e.Value)
-	if err != nil {
-		return err
-	}
-	if err := row.built(v); err != nil {
+	if _, err := row.parse(e.Value); err != nil {
 		return err
 	}
 	if row.NoEffect {
@@ -199,22 +195,13 @@ func (l *loader) hasSecret() bool {
 	return false
 }
 
-// built refuses a value that asks for what is not built yet.
-func (s *Setting) built(v value) error {
-	if s.NotBuilt != "" && s.text(v) != s.Default {
-		return fmt.Errorf("%s=%s: %s is not supported yet; the only allowed value is %s", s.Name, s.text(v), s.NotBuilt, s.Default)
-	}
-	return nil
-}
-
 // unsafe are names without a row whose values promise what is not kept: what they may
 // be set to all the same, and what is missing.
 var unsafe = map[string]struct{ harmless, missing string }{
-	"alter.config.policy.class.name":   {"", "policies are not supported yet, so it would not be enforced"},
-	"client.quota.callback.class":      {"", "Java callbacks cannot be loaded, so its quotas would not be enforced"},
-	"cordoned.log.dirs":                {"", "cordoning is not supported yet, so new partitions would still be placed there"},
-	"create.topic.policy.class.name":   {"", "policies are not supported yet, so it would not be enforced"},
-	"remote.log.storage.system.enable": {"false", "tiered storage is not supported yet"},
+	"alter.config.policy.class.name": {"", "policies are not supported yet, so it would not be enforced"},
+	"client.quota.callback.class":    {"", "Java callbacks cannot be loaded, so its quotas would not be enforced"},
+	"cordoned.log.dirs":              {"", "cordoning is not supported yet, so new partitions would still be placed there"},
+	"create.topic.policy.class.name": {"", "policies are not supported yet, so it would not be enforced"},
 }
 
 func refuseUnsafe(name, value string) error {

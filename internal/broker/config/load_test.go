@@ -161,7 +161,7 @@ func TestRefused(t *testing.T) {
 			"test.properties:2: replica.lag.time.max.ms: replica.fetch.wait.max.ms=500 is more than replica.lag.time.max.ms=499; an idle follower would drop out of the ISR"},
 		{"a longer wait than lag", "node.id=1\nreplica.fetch.wait.max.ms=30001", "test.properties:2: replica.fetch.wait.max.ms: replica.fetch.wait.max.ms=30001 is more than replica.lag.time.max.ms=30000"},
 		{"an authorizer", "authorizer.class.name=a.B\nnode.id=1", "test.properties:1: authorizer.class.name: a.B is not supported, so its rules would not be enforced; the only authorizer is " + StandardAuthorizer},
-		{"tiering", "remote.log.storage.system.enable=true", "test.properties:1: remote.log.storage.system.enable=true: tiered storage is not supported yet"},
+		{"tiering", "node.id=1\nremote.log.storage.system.enable=true", "test.properties:2: remote.log.storage.system.enable: tiered storage needs a bucket; set remote.storage.url"},
 		{"another voter", "node.id=1\ncontroller.quorum.voters=2@b:1", "test.properties:2: controller.quorum.voters: the voter is node 2 and this is node.id=1; both must be the same"},
 		{"a voter without port", "node.id=1\ncontroller.quorum.voters=1@a", `test.properties:2: controller.quorum.voters: "1@a" is not ID@HOST:PORT`},
 		{"several controllers", "node.id=1\ncontroller.quorum.bootstrap.servers=a:1,b:1", "test.properties:2: controller.quorum.bootstrap.servers: it lists several controllers; also list them in controller.quorum.voters, as ID@HOST:PORT"},

@@ -105,8 +105,7 @@ func checkDynamic(clusterDefault bool, name, text string, known []string) error 
 	case row.Mode == PerBroker && clusterDefault:
 		return fmt.Errorf("%s cannot be set as a cluster-wide default; specify a broker id", name)
 	}
-	v, err := row.parse(text)
-	if err != nil {
+	if _, err := row.parse(text); err != nil {
 		return err
 	}
 	if name == "max.connections.per.ip.overrides" {
@@ -114,7 +113,7 @@ func checkDynamic(clusterDefault bool, name, text string, known []string) error 
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return row.built(v)
+	return nil
 }
 
 // TopicConfig is one config of a new topic as CreateTopics answers it (KIP-525). Source

@@ -63,12 +63,11 @@ type Setting struct {
 	// that give its default.
 	Synonyms []string
 
-	NoEffect bool   // accepted, stored and shown, but nothing follows from it yet
-	Fixed    bool   // Kafka changes it while running (Mode says how), this broker does not yet
-	NotBuilt string // what is not built that other values than the default ask for; "" where all is
-	Internal bool   // not in the documentation, and shown only where it is set
-	OnlySet  bool   // shown only where it is set: to Apache Kafka it is a quota
-	Ours     bool   // Kafka has no such name
+	NoEffect bool // accepted, stored and shown, but nothing follows from it yet
+	Fixed    bool // Kafka changes it while running (Mode says how), this broker does not yet
+	Internal bool // not in the documentation, and shown only where it is set
+	OnlySet  bool // shown only where it is set: to Apache Kafka it is a quota
+	Ours     bool // Kafka has no such name
 
 	// Lenient is for a broker setting that a release accepted with any text, when it had no effect.
 	// An invalid static value is ignored with a warning, because the node started with it before. Do

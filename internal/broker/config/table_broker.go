@@ -19,6 +19,7 @@ var brokerSettings = joinTables(
 	saslSettings,
 	lenient(quotaSettings),
 	registrySettings,
+	remoteSettings,
 )
 
 func joinTables(tables ...[]Setting) []Setting {
@@ -191,9 +192,9 @@ var generalSettings = []Setting{
 		Doc: "Default of the topic setting index.interval.bytes."},
 	{Name: "log.index.size.max.bytes", Type: Int, Unit: "bytes", Default: "10485760", Valid: atLeast(4), Mode: ClusterWide,
 		Doc: "Default of the topic setting segment.index.bytes."},
-	{Name: "log.local.retention.bytes", Type: Long, Unit: "bytes", Default: "-2", Valid: atLeast(-2), Mode: ClusterWide, NoEffect: true,
+	{Name: "log.local.retention.bytes", Type: Long, Unit: "bytes", Default: "-2", Valid: atLeast(-2), Mode: ClusterWide,
 		Doc: "Default of the topic setting local.retention.bytes."},
-	{Name: "log.local.retention.ms", Type: Long, Unit: "ms", Default: "-2", Valid: atLeast(-2), Mode: ClusterWide, NoEffect: true,
+	{Name: "log.local.retention.ms", Type: Long, Unit: "ms", Default: "-2", Valid: atLeast(-2), Mode: ClusterWide,
 		Doc: "Default of the topic setting local.retention.ms."},
 	{Name: "log.message.timestamp.after.max.ms", Type: Long, Unit: "ms", Default: "3600000", Valid: atLeast(0), Mode: ClusterWide,
 		Doc: "Default of the topic setting message.timestamp.after.max.ms."},

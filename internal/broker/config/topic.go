@@ -11,7 +11,8 @@ import (
 
 // Topic is what the partitions of one topic are told.
 type Topic struct {
-	Log log.Config
+	Log    log.Config
+	Remote TopicRemote
 
 	AckDurability        Durability // DurabilityFsync also where flush.messages is 1
 	TimestampBeforeMaxMs int64      // message.timestamp.before.max.ms
@@ -81,6 +82,7 @@ func (b *Broker) Topic(overrides map[string]string) Topic {
 	t.LogAppendTime = stamp.s == "LogAppendTime"
 	t.Recompress, t.Codec, t.Level = r.compression()
 	t.MinISR, t.Contract = r.minISR(), r.contract()
+	t.Remote = r.remote(&t.Log)
 	return t
 }
 
@@ -121,7 +123,7 @@ type topicValues struct {
 func (r topicValues) get(name string) (parsed value, set bool) {
 	row := topicByName[name]
 	if text, ok := r.overrides[name]; ok {
-		if parsed, err := row.parse(text); err == nil && row.built(parsed) == nil {
+		if parsed, err := row.parse(text); err == nil {
 			return parsed, true
 		}
 	}
@@ -196,10 +198,7 @@ func checkTopic(overrides map[string]string, hints *int) error {
 		if row == nil {
 			return unknownTopic(name, known)
 		}
-		v, err := row.parse(text)
-		if err != nil {
-			return err
-		}
-		return row.built(v)
+		_, err := row.parse(text)
+		return err
 	})
 }

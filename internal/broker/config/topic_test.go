@@ -122,7 +122,6 @@ func TestValidateTopic(t *testing.T) {
 		{"internal.segment.bytes", "-1", "internal.segment.bytes=-1: it must be at least 14"},
 		{"min.cleanable.dirty.ratio", "1.5", "min.cleanable.dirty.ratio=1.5: it must be between 0 and 1"},
 		{"max.compaction.lag.ms", "0", "max.compaction.lag.ms=0: it must be at least 1"},
-		{"remote.storage.enable", "true", "remote.storage.enable=true: tiered storage is not supported yet"},
 		{"follower.replication.throttled.replicas", "x", `follower.replication.throttled.replicas=x: "x" is not PARTITION:BROKER`},
 		{"ack.durability", "disk", "ack.durability=disk: it must be one of auto, fsync, os"},
 		{"min.insync.replicas", "0", "min.insync.replicas=0: it must be at least 1"},

@@ -37,7 +37,7 @@ func (v *values) merge(without ...string) {
 			if row == nil || row.Mode == ReadOnly || row.Fixed || slices.Contains(without, name) {
 				continue
 			}
-			if parsed, err := row.parse(text); err != nil || row.built(parsed) != nil {
+			if _, err := row.parse(text); err != nil {
 				continue
 			}
 			for _, synonym := range row.Synonyms {

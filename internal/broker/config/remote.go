@@ -1,0 +1,65 @@
+package config
+
+import (
+	"math"
+	"time"
+)
+
+// Remote is a node's configuration of tiered storage.
+type Remote struct {
+	// Enabled is set on a broker that has a bucket. It is never set on a controller-only node.
+	Enabled bool
+	// URL is s3://BUCKET/PREFIX or file:///PATH. It holds no credentials.
+	URL string
+
+	TaskInterval time.Duration
+	Copiers      int           // partitions that are uploaded at a time
+	Grace        time.Duration // how long an object is kept once no manifest reaches it
+
+	// The rates are dynamic, and -1 for no limit.
+	CopyBytesPerSecond  int64
+	FetchBytesPerSecond int64
+
+	FetchMaxWait       time.Duration
+	ListOffsetsTimeout time.Duration
+
+	CacheDir        string // "" if it is not set; never inside a data directory
+	CacheBytes      int64  // on disk
+	IndexCacheBytes int64  // in memory
+}
+
+// defaultIndexCacheBytes replaces Kafka's default, which is meant for a cache on disk.
+const defaultIndexCacheBytes = 64 << 20
+
+func (b *Broker) resolveRemote() error {
+	v, r := &b.values, &b.Remote
+	r.Enabled = v.flag(remoteEnable) && b.Roles.Broker
+	r.URL = v.str(remoteURL)
+	r.TaskInterval = milliseconds(v.number("remote.log.manager.task.interval.ms"))
+	r.Copiers = int(v.number("remote.log.manager.copier.thread.pool.size"))
+	r.Grace = milliseconds(v.number("remote.log.delete.grace.ms"))
+	r.FetchMaxWait = milliseconds(v.number("remote.fetch.max.wait.ms"))
+	r.ListOffsetsTimeout = milliseconds(v.number("remote.list.offsets.request.timeout.ms"))
+	r.CacheDir = v.str(remoteCacheDir)
+	r.CacheBytes = v.number("remote.log.cache.bytes")
+	r.IndexCacheBytes = defaultIndexCacheBytes
+	if v.explicit(remoteIndexCache) {
+		r.IndexCacheBytes = v.number(remoteIndexCache)
+	}
+	if r.Enabled && r.URL == "" {
+		return b.problem(remoteEnable, "tiered storage needs a bucket; set %s to s3://BUCKET/PREFIX or file:///PATH "+
+			"(Kafka's storage plugins and their rsm.config settings are not used)", remoteURL)
+	}
+	return nil
+}
+
+func (b *Broker) resolveRemoteRates() {
+	rate := func(name string) int64 {
+		if n := b.values.number(name); n < math.MaxInt64 {
+			return n
+		}
+		return -1
+	}
+	b.Remote.CopyBytesPerSecond = rate("remote.log.manager.copy.max.bytes.per.second")
+	b.Remote.FetchBytesPerSecond = rate("remote.log.manager.fetch.max.bytes.per.second")
+}
