@@ -52,7 +52,7 @@ func checkpointAdvice(name string) string {
 	case recoveryPointCheckpoint:
 		return remove + "every log of this directory is then recovered from its start"
 	case logStartCheckpoint:
-		return remove + "records deleted by DeleteRecords that are still in a segment can be read again"
+		return remove + "before moldau.version 7, records deleted by DeleteRecords that are still in a segment can be read again"
 	case cleanedCheckpoint:
 		return remove + "compacted logs are then read once more from their beginning"
 	default:

@@ -25,6 +25,9 @@ func (l *Log) closeClean() error {
 			err = l.finishClose()
 		}
 	}
+	if err == nil {
+		err = l.saveHints()
+	}
 	l.closeAbrupt()
 	if err != nil {
 		return fmt.Errorf("closing log %s: %w", l.dir, err)

@@ -23,6 +23,9 @@ type loader struct {
 	replay   bool       // replay batches if there is no producer snapshot, even if clean
 	scanned  bool       // batches above the recovery point were read, and must be synced
 
+	// tentative keeps new index entries in memory, so that the caller can still discard them.
+	tentative bool
+
 	// epochsFound is set if the leader epoch checkpoint exists and has entries.
 	epochsFound bool
 	// epochsLost is set if that checkpoint is missing, although batches below the recovery point
@@ -57,6 +60,9 @@ func (ld *loader) run() error {
 	}
 	ld.end = ld.segments[0].Base()
 	ld.noteGap(0, ld.end)
+	if err := ld.rebuildLostAborts(); err != nil {
+		return err
+	}
 	if err := ld.loadAll(); err != nil {
 		return err
 	}

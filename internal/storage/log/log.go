@@ -48,7 +48,8 @@ import (
 //   - cleaning is held during a cleaning. A truncation or deletion cancels the cleaning, which
 //     checks for that at every batch, and then takes the lock.
 //   - syncing is held during a sync, so that a truncation can wait for it.
-//   - checkpointing is held while the recovery point advances or the manifest is written.
+//   - checkpointing is held while the recovery point advances, or the manifest or the hints
+//     are written.
 //   - mu guards the in-memory state. It is held during I/O only for the write of an append and for
 //     rare operations: a roll, a truncation, and renaming segments.
 //   - waiting, purge.mu and the locks of package segment are leaves.
@@ -165,6 +166,7 @@ type Log struct {
 	syncing       syncRound // includes its own lock
 	checkpointing sync.Mutex
 	listed        []ids.Offset // the segments that the manifest may list; guarded by checkpointing
+	hinted        savedHints   // guarded by checkpointing
 }
 
 // noUnstable is the value of Log.unstable and Log.pendingMarker if there is no such offset.

@@ -64,3 +64,14 @@ func (l *Log) removeIfExists(name string) error {
 	}
 	return nil
 }
+
+// removeDurably removes a file from the log's directory if it exists, and syncs the directory.
+func (l *Log) removeDurably(name string) error {
+	if err := l.removeIfExists(filepath.Join(l.dir, name)); err != nil {
+		return err
+	}
+	if err := l.env.fs.SyncDir(l.dir); err != nil {
+		return fmt.Errorf("syncing directory %s: %w", l.dir, err)
+	}
+	return nil
+}

@@ -31,7 +31,7 @@ type logEnv struct {
 	// checkpointCleaned makes l.CleanedOffset durable before a truncation. It is called with only
 	// Log.cleaning and Log.syncing held, and is nil if there is no checkpoint.
 	checkpointCleaned func(l *Log) error
-	// keepManifests is StoreConfig.KeepManifests. If it is nil, no manifests are written.
+	// keepManifests is StoreConfig.KeepManifests. If it is nil, no manifests or hints are written.
 	keepManifests func() bool
 	// onNoSpace receives the error of a write that found the disk full. It must not block, and may
 	// be nil.
@@ -42,6 +42,8 @@ type logEnv struct {
 	// full makes appends fail, which keeps the remaining disk space for deletions and metadata.
 	full atomic.Bool
 }
+
+func (e *logEnv) keepsManifests() bool { return e.keepManifests != nil && e.keepManifests() }
 
 // syncRequester is a log's view of the group commit.
 type syncRequester interface {

@@ -51,6 +51,21 @@ func (s *logSegment) setCreated(cfg *Config, nowMs int64) {
 	}
 }
 
+// saveState is Segment.SaveIndexState, and also covers the clock for segment.ms.
+func (s *logSegment) saveState() (restore func(), err error) {
+	restoreIndexes, err := s.SaveIndexState()
+	if err != nil {
+		return nil, err
+	}
+	createdMs := s.createdMs
+	jitterMs := s.jitterMs
+	return func() {
+		restoreIndexes()
+		s.createdMs = createdMs
+		s.jitterMs = jitterMs
+	}, nil
+}
+
 // addAborted appends an entry to the transaction index, for the next sync to make durable. The
 // caller holds Log.mu.
 func (s *logSegment) addAborted(t segment.AbortedTxn) error {

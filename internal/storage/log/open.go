@@ -25,6 +25,8 @@ type openOptions struct {
 	clean         bool       // the log was shut down cleanly and needs no recovery
 	// segments holds the base offsets that a clean shutdown listed, or nil if there is no list.
 	segments []ids.Offset
+	// aborts holds the lengths of the transaction indexes according to the log's hint file.
+	aborts map[ids.Offset]int64
 	// strict rejects damage that is followed by a valid batch, which cannot be a torn write.
 	strict bool
 	// syncedTo is an offset below which recovery must not discard a record, whatever the
@@ -75,6 +77,9 @@ func (l *Log) load(opts openOptions) error {
 	}
 	names, err = l.finishSwaps(names)
 	if err != nil {
+		return err
+	}
+	if err := l.applyHints(names, &opts); err != nil {
 		return err
 	}
 	if err := l.checkManifest(names, opts); err != nil {
@@ -176,6 +181,11 @@ func (l *Log) loadSegments(names []string, opts openOptions) (segmentList, error
 		s.SetSize(info.Size())
 		s.indexMissing = !present[segment.FileName(s.Base(), segment.IndexSuffix)] ||
 			!present[segment.FileName(s.Base(), segment.TimeIndexSuffix)]
+		if present[segment.FileName(s.Base(), segment.TxnIndexSuffix)] {
+			if err := s.LoadAbortedCount(); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return segs, nil
 }

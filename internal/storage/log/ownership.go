@@ -75,8 +75,11 @@ func provesLog(name string) bool {
 
 // isForeignFile reports whether no broker keeps a file of this name in a partition's directory.
 func isForeignFile(name string) bool {
-	base := strings.TrimSuffix(name, tmpSuffix)
-	return !provesLog(name) && base != moveTargetFile && base != movedFile && base != assignmentPendingFile && base != asideFile && base != missingFile && base != manifestFile
+	switch strings.TrimSuffix(name, tmpSuffix) {
+	case moveTargetFile, movedFile, assignmentPendingFile, asideFile, missingFile, manifestFile, hintsFile:
+		return false
+	}
+	return !provesLog(name)
 }
 
 // isForeignDir reports whether path, which is named like the directory of a log, is something else.

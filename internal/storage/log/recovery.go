@@ -118,8 +118,10 @@ func (ld *loader) scanHeaders(s *logSegment, pos int64, below ids.Offset) (int64
 		if head.NextOffset() > below {
 			return pos, nil
 		}
-		if err := s.ReserveIndexEntries(1); err != nil {
-			return pos, err
+		if !ld.tentative {
+			if err := s.ReserveIndexEntries(1); err != nil {
+				return pos, err
+			}
 		}
 		s.IndexHeader(&head, pos, ld.log.config.Load().IndexIntervalBytes)
 		ld.end = head.NextOffset()

@@ -27,6 +27,12 @@ func (l *Log) recoveryPoint() ids.Offset {
 			c.to = 0
 		}
 	}
+	// This follows beginCheckpoint, so that the hints count every abort below the recovery point.
+	// Compaction changes them even if the recovery point stays where it is.
+	if err := l.saveHintsLocked(); err != nil {
+		_ = l.ioError("checkpointing", err)
+		c.to = 0
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if due && c.generation == l.truncations.Load() {

@@ -94,7 +94,7 @@ func (ld *loader) loadProducers() error {
 		return err
 	}
 	for _, s := range ld.segments[max(ld.segments.floor(from), 0):] {
-		if err := ld.replayProducers(&l.mu.producers, s, from, math.MaxInt64); err != nil {
+		if err := ld.replayProducers(&l.mu.producers, s, from, math.MaxInt64, ld.restoreAbort); err != nil {
 			return err
 		}
 	}
@@ -108,6 +108,23 @@ func (ld *loader) restoreAborted(upTo ids.Offset) error {
 	if ld.abortedBelow >= upTo {
 		return nil
 	}
+	return ld.replayAborts(ld.abortedBelow, upTo, ld.restoreAbort)
+}
+
+// abortFunc receives an aborted transaction and the segment that holds its marker.
+type abortFunc func(*logSegment, segment.AbortedTxn) error
+
+// restoreAbort rewrites a transaction index entry if recovery has cut it.
+func (ld *loader) restoreAbort(s *logSegment, t segment.AbortedTxn) error {
+	if t.LastOffset < ld.abortedBelow {
+		return nil
+	}
+	return s.addAborted(t)
+}
+
+// replayAborts calls aborted for each abort marker below upTo, starting at the newest producer
+// snapshot that is not above first.
+func (ld *loader) replayAborts(first, upTo ids.Offset, aborted abortFunc) error {
 	fsys := ld.log.env.fs
 	dir := ld.log.dir
 	start := ld.segments[0].Base()
@@ -118,7 +135,7 @@ func (ld *loader) restoreAborted(upTo ids.Offset) error {
 	var before producer.State
 	before.Reset(start)
 	for _, at := range slices.Backward(all) {
-		if at > ld.abortedBelow {
+		if at > first || at < start {
 			continue
 		}
 		err := before.LoadSnapshot(fsys, dir, at)
@@ -134,7 +151,7 @@ func (ld *loader) restoreAborted(upTo ids.Offset) error {
 		if s.Base() >= upTo {
 			break
 		}
-		if err := ld.replayProducers(&before, s, from, upTo); err != nil {
+		if err := ld.replayProducers(&before, s, from, upTo, aborted); err != nil {
 			return err
 		}
 	}
@@ -143,7 +160,7 @@ func (ld *loader) restoreAborted(upTo ids.Offset) error {
 
 // replayProducers applies a segment's batches in [from, upTo) to a producer state. It reads only
 // the headers of data batches. If a deleted batch is damaged, it continues at the log start offset.
-func (ld *loader) replayProducers(state *producer.State, s *logSegment, from, upTo ids.Offset) error {
+func (ld *loader) replayProducers(state *producer.State, s *logSegment, from, upTo ids.Offset, aborted abortFunc) error {
 	l, size := ld.log, s.Size()
 	if size == 0 {
 		return nil
@@ -172,17 +189,20 @@ func (ld *loader) replayProducers(state *producer.State, s *logSegment, from, up
 			}
 		}
 		done := state.Update(b, head.BaseOffset)
-		if done != nil && done.Aborted && done.Txn.LastOffset >= ld.abortedBelow {
-			if err := s.addAborted(done.Txn); err != nil {
+		if done != nil && done.Aborted {
+			if err := aborted(s, done.Txn); err != nil {
 				return err
 			}
+		}
+		if head.NextOffset() >= upTo { // what follows may be a torn write
+			break
 		}
 		pos += int64(head.SizeBytes)
 	}
 	if start := ld.opts.logStart; segment.IsDamage(err) && from < start && state.EndOffset() < start {
 		l.env.logger.Warn("deleted records are damaged; skipping them while rebuilding producer state",
 			"segment", s.Path(segment.LogSuffix), "position", pos, "error", err)
-		return ld.replayProducers(state, s, start, upTo)
+		return ld.replayProducers(state, s, start, upTo, aborted)
 	}
 	if err != nil {
 		return ld.corruptionAt(s, pos, err)

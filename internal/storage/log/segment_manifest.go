@@ -3,7 +3,6 @@ package log
 import (
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -47,7 +46,7 @@ func (l *Log) checkManifest(names []string, opts openOptions) error {
 		return nil
 	}
 	if opts.foreign { // Apache Kafka does not update it
-		return l.removeManifest()
+		return l.removeDurably(manifestFile)
 	}
 	content, err := fileio.ReadPartitionFile(l.env.fs, l.dir, manifestFile, checkpointBytesMax)
 	if err != nil && !fileio.IsContentLost(err) {
@@ -83,7 +82,7 @@ func missingSegment(base ids.Offset, opts openOptions) error {
 // reveals.
 func (l *Log) listable() segmentList {
 	segs := *l.segments.Load()
-	if len(segs) < 2 || l.env.keepManifests == nil || !l.env.keepManifests() {
+	if len(segs) < 2 || !l.env.keepsManifests() {
 		return nil
 	}
 	if segs[len(segs)-1].Size() == 0 {
@@ -175,7 +174,7 @@ func (l *Log) unlistLocked(segs segmentList) error {
 	err := l.writeManifest(kept)
 	if isExhausted(err) { // deleting records must not need disk space
 		kept = nil
-		err = l.removeManifest()
+		err = l.removeDurably(manifestFile)
 	}
 	if err == nil {
 		l.listed = kept
@@ -197,14 +196,4 @@ func (l *Log) relist(s *logSegment) {
 	l.checkpointing.Lock()
 	defer l.checkpointing.Unlock()
 	s.unlisted = false
-}
-
-func (l *Log) removeManifest() error {
-	if err := l.removeIfExists(filepath.Join(l.dir, manifestFile)); err != nil {
-		return err
-	}
-	if err := l.env.fs.SyncDir(l.dir); err != nil {
-		return fmt.Errorf("syncing directory %s: %w", l.dir, err)
-	}
-	return nil
 }

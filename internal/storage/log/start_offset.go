@@ -85,6 +85,9 @@ func (l *Log) saveStart(doing string) error {
 		}
 	}
 	l.checkpointedStart.Store(start)
+	if err := l.saveHints(); err != nil {
+		return l.ioError(doing, err)
+	}
 	return nil
 }
 

@@ -49,7 +49,7 @@ type StoreConfig struct {
 	// while the other was missing. Nil means never.
 	Outdates func(ledger, other []byte) bool
 
-	// KeepManifests reports whether logs may have segment manifests, which an earlier release would
+	// KeepManifests reports whether logs may have manifests and hints, which an earlier release would
 	// not keep up to date. It is called with a log's lock held. Nil means never.
 	KeepManifests func() bool
 

@@ -516,6 +516,9 @@ func TestEverySyncIsNeeded(t *testing.T) {
 		if site.Func == "log.(*Log).removeMarker" || site.Func == "log.(*Move).recordTargetLocked" {
 			continue // TestMovedToADiskThatGoes and TestMovedToADiskThatIsGone: they are for a start without one of the disks
 		}
+		if site.Func == "log.(*Log).removeDurably" {
+			continue // TestHintFollowsALoweredStartOffset: runs that leave out a sync have no hints
+		}
 		if site.Func == "log.(*dataDir).removeDeletedDir" {
 			continue // TestFormerLogStaysUntilTold, for the same reason
 		}

@@ -248,11 +248,17 @@ func (l *Log) cut(o ids.Offset) (nothingLeft bool, err error) {
 	if n < 0 {
 		return true, nil
 	}
-	end, position, err := l.findCutLocked(segs[n], o)
+	restore, err := segs[n].saveState()
 	if err != nil {
 		return false, l.ioError("truncating", err)
 	}
+	end, position, err := l.findCutLocked(segs[n], o)
+	if err != nil {
+		restore()
+		return false, l.ioError("truncating", err)
+	}
 	if end < l.LocalStartOffset() {
+		restore() // emptying the log may still fail
 		return true, nil
 	}
 	if err := l.cutAtLocked(segs[:n+1:n+1], segs[n+1:], end, position); err != nil {
@@ -262,12 +268,10 @@ func (l *Log) cut(o ids.Offset) (nothingLeft bool, err error) {
 }
 
 // findCutLocked returns the position at which a segment must be cut, and the resulting end offset.
-// It rewinds the segment's indexes and timestamps to that position.
+// It rewinds the segment's indexes and timestamps to that position, even if it fails, but only in
+// memory.
 func (l *Log) findCutLocked(s *logSegment, o ids.Offset) (end ids.Offset, position int64, err error) {
-	if err := s.FlushIndexes(); err != nil {
-		return 0, 0, err
-	}
-	ld := loader{log: l, end: s.Base(), nowMs: time.Now().UnixMilli()}
+	ld := loader{log: l, end: s.Base(), nowMs: time.Now().UnixMilli(), tentative: true}
 	position, err = ld.trustIndexes(s, o)
 	if err == nil {
 		position, err = ld.scanHeaders(s, position, o)

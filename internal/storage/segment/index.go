@@ -201,6 +201,20 @@ func (x *index) cut(n int) {
 	x.mu.pending = nil
 }
 
+// save returns a function that undoes later calls of cut, reset and append. The buffer must be
+// empty, and the file must not be written in between.
+func (x *index) save() (restore func()) {
+	flushed := x.mu.flushed
+	stale := x.mu.stale
+	return func() {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.mu.flushed = flushed
+		x.mu.pending = nil
+		x.mu.stale = stale
+	}
+}
+
 // entry copies entry i to dst, which must have the size of an entry.
 func (x *index) entry(f vfs.File, i int, dst []byte) error {
 	x.mu.Lock()

@@ -35,6 +35,23 @@ func (s *Segment) RecoverIndexes(sc *Scanner, below, logStart ids.Offset) (Resum
 	return ResumePoint{}, nil
 }
 
+// SaveIndexState flushes the indexes, and returns a function that undoes later calls of
+// RecoverIndexes, ResetIndexes and IndexHeader. That function does no I/O, and is valid until the
+// indexes are flushed again. Writer only.
+func (s *Segment) SaveIndexState() (restore func(), err error) {
+	if err := s.FlushIndexes(); err != nil {
+		return nil, err
+	}
+	restoreOffsets := s.offsets.save()
+	restoreTimes := s.times.save()
+	state := s.indexingState
+	return func() {
+		restoreOffsets()
+		restoreTimes()
+		s.indexingState = state
+	}, nil
+}
+
 // recoverOffsetIndex cuts the offset index after the last entry below an offset that the log file
 // confirms, and returns that entry.
 func (s *Segment) recoverOffsetIndex(sc *Scanner, below ids.Offset) (last offsetEntry, found bool, err error) {

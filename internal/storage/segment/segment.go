@@ -46,6 +46,10 @@ type Segment struct {
 	size  atomic.Int64 // of the log file in bytes, without preallocated space
 	stage atomic.Int32 // a Stage
 
+	// aborts is the number of entries that the transaction index must have. Like size, it is raised
+	// after the file has grown, and lowered before the file is cut.
+	aborts atomic.Int64
+
 	// removed is set when the segment leaves the log, before its files are renamed. Code that
 	// opens a file by name checks it after the open.
 	removed atomic.Bool
@@ -54,8 +58,11 @@ type Segment struct {
 	// before the truncation is never used after it.
 	positions atomic.Pointer[positionCache]
 
-	// The remaining fields belong to the writer.
+	indexingState // belongs to the writer
+}
 
+// indexingState is what indexing a segment's batches has established so far.
+type indexingState struct {
 	maxTimestamp      TimestampOffset
 	maxTimestampKnown bool  // false for a sealed segment until its time index has been read
 	indexedTimestamp  int64 // of the last time index entry
@@ -67,12 +74,14 @@ type Segment struct {
 // segment, or SetSize for one that exists.
 func New(files *FileCache, dir string, base ids.Offset) *Segment {
 	s := &Segment{
-		base:             base,
-		dir:              dir,
-		files:            files,
-		maxTimestamp:     TimestampOffset{Timestamp: record.NoTimestamp},
-		indexedTimestamp: record.NoTimestamp,
-		firstTimestamp:   record.NoTimestamp,
+		base:  base,
+		dir:   dir,
+		files: files,
+		indexingState: indexingState{
+			maxTimestamp:     TimestampOffset{Timestamp: record.NoTimestamp},
+			indexedTimestamp: record.NoTimestamp,
+			firstTimestamp:   record.NoTimestamp,
+		},
 	}
 	s.offsets.init(s, IndexSuffix, offsetEntryBytes)
 	s.times.init(s, TimeIndexSuffix, timeEntryBytes)

@@ -35,9 +35,9 @@ const (
 	// AbortedTxnBytes is the size of an entry of a transaction index.
 	AbortedTxnBytes = 34
 
-	// RecoverAllAdvice tells an operator how to force the recovery of whole logs. Nothing else
-	// rebuilds a transaction index below the recovery point, where a missing index means that no
-	// transaction was aborted.
+	// RecoverAllAdvice tells an operator how to force the recovery of whole logs, which rebuilds
+	// every transaction index. An ordinary start rebuilds one below the recovery point only if it is
+	// shorter than the log's hints say, or if another index of its segment is missing.
 	RecoverAllAdvice = "stop the broker, remove recovery-point-offset-checkpoint and .kafka_cleanshutdown" +
 		" from the data directory and start again: every log there is then recovered from its start"
 )
@@ -113,15 +113,11 @@ func scanAborted(f io.ReaderAt, path string, pos int64, each func(AbortedTxn) bo
 // The caller syncs the directory.
 func (s *Segment) WriteAborted(entries []AbortedTxn) error {
 	path := s.Path(TxnIndexSuffix)
-	b := make([]byte, 0, len(entries)*AbortedTxnBytes)
-	for _, t := range entries {
-		b = t.encode(b)
-	}
 	f, err := s.files.fs.Create(path)
 	if err != nil {
 		return fmt.Errorf("creating transaction index %s: %w", path, err)
 	}
-	_, err = f.WriteAt(b, 0)
+	_, err = f.WriteAt(encodeAborted(entries), 0)
 	if err == nil {
 		err = f.Sync()
 	}
@@ -129,14 +125,48 @@ func (s *Segment) WriteAborted(entries []AbortedTxn) error {
 	if err != nil {
 		return fmt.Errorf("writing transaction index %s: %w", path, err)
 	}
+	s.aborts.Store(int64(len(entries)))
+	return nil
+}
+
+// ReplaceAborted atomically and durably replaces the transaction index of a live segment that has
+// no readers yet.
+func (s *Segment) ReplaceAborted(entries []AbortedTxn) error {
+	if err := vfs.ReplaceFile(s.files.fs, s.dir, FileName(s.base, TxnIndexSuffix), encodeAborted(entries)); err != nil {
+		return err
+	}
+	s.aborts.Store(int64(len(entries)))
+	return nil
+}
+
+func encodeAborted(entries []AbortedTxn) []byte {
+	b := make([]byte, 0, len(entries)*AbortedTxnBytes)
+	for _, t := range entries {
+		b = t.encode(b)
+	}
+	return b
+}
+
+// AbortedCount returns the number of entries that the transaction index must have. Reading an index
+// with fewer fails.
+func (s *Segment) AbortedCount() int64 { return s.aborts.Load() }
+
+// LoadAbortedCount sets what AbortedCount returns from the size of the transaction index, which
+// must exist. Writer only.
+func (s *Segment) LoadAbortedCount() error {
+	info, err := s.files.fs.Stat(s.Path(TxnIndexSuffix))
+	if err != nil {
+		return err
+	}
+	s.aborts.Store(info.Size() / AbortedTxnBytes)
 	return nil
 }
 
 // truncateAborted removes the entries whose marker is at or above end, and reports whether the file
 // changed.
-func truncateAborted(fsys vfs.FS, path string, end ids.Offset) (cut bool, err error) {
+func (s *Segment) truncateAborted(end ids.Offset) (cut bool, err error) {
 	kept := int64(0)
-	err = readAborted(fsys, path, func(t AbortedTxn) bool {
+	err = readAborted(s.files.fs, s.Path(TxnIndexSuffix), func(t AbortedTxn) bool {
 		if t.LastOffset >= end {
 			return false
 		}
@@ -146,7 +176,7 @@ func truncateAborted(fsys vfs.FS, path string, end ids.Offset) (cut bool, err er
 	if err != nil {
 		return false, err
 	}
-	return cutAborted(fsys, path, kept)
+	return s.cutAborted(kept)
 }
 
 // RecoverAborted is TruncateAborted after a crash, which can leave garbage in place of unsynced
@@ -174,21 +204,26 @@ func (s *Segment) RecoverAborted(end ids.Offset) (intactBelow ids.Offset, cut bo
 	if err == nil && valid {
 		intactBelow = end
 	}
-	cut, err = cutAborted(s.files.fs, path, kept)
+	cut, err = s.cutAborted(kept)
 	return intactBelow, cut, err
 }
 
-// cutAborted truncates the index at path to size bytes if it exists, and reports whether the file
-// changed.
-func cutAborted(fsys vfs.FS, path string, size int64) (cut bool, err error) {
-	info, err := fsys.Stat(path)
+// cutAborted truncates the index to size bytes if it exists, and reports whether the file changed.
+func (s *Segment) cutAborted(size int64) (cut bool, err error) {
+	path := s.Path(TxnIndexSuffix)
+	info, err := s.files.fs.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == size {
 		return false, nil
 	}
-	f, err := fsys.OpenReadWrite(path)
+	if err != nil {
+		return false, fmt.Errorf("reading the size of transaction index %s: %w", path, err)
+	}
+	f, err := s.files.fs.OpenReadWrite(path)
 	if err != nil {
 		return false, fmt.Errorf("opening transaction index %s: %w", path, err)
 	}
+	// Only what is cut is subtracted, so that entries which were lost earlier are still missed.
+	s.aborts.Add(-(info.Size() - size) / AbortedTxnBytes)
 	err = f.Truncate(size)
 	if cerr := f.Close(); err == nil {
 		err = cerr
@@ -236,6 +271,7 @@ func (s *Segment) AppendAborted(t AbortedTxn) error {
 		s.txns.invalidate()
 		return err
 	}
+	s.aborts.Add(1)
 	s.txns.add(t)
 	return nil
 }
@@ -243,22 +279,41 @@ func (s *Segment) AppendAborted(t AbortedTxn) error {
 // TruncateAborted removes the entries whose marker is at or above end from the segment's
 // transaction index, and reports whether the file changed. Writer only.
 func (s *Segment) TruncateAborted(end ids.Offset) (cut bool, err error) {
-	cut, err = truncateAborted(s.files.fs, s.Path(TxnIndexSuffix), end)
+	cut, err = s.truncateAborted(end)
 	s.txns.invalidate()
 	return cut, err
 }
 
-// scanTxns implements txnSource. A missing index has no entries.
+// scanTxns implements txnSource. It fails if the index has lost entries.
 func (s *Segment) scanTxns(pos int64, each func(AbortedTxn) bool) error {
+	written := s.AbortedCount()
 	f, err := s.openFile(s.files.fs.Open, TxnIndexSuffix)
 	switch {
 	case errors.Is(err, ErrRemoved):
 		return err
 	case errors.Is(err, fs.ErrNotExist):
-		return nil
+		return s.checkAbortedCount(0, written)
 	case err != nil:
 		return fmt.Errorf("opening transaction index %s: %w", s.Path(TxnIndexSuffix), err)
 	}
 	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return fmt.Errorf("reading transaction index %s: %w", s.Path(TxnIndexSuffix), fileio.MarkUnreadable(err))
+	}
+	if err := s.checkAbortedCount(size/AbortedTxnBytes, written); err != nil {
+		return err
+	}
 	return scanAborted(f, s.Path(TxnIndexSuffix), pos, each)
+}
+
+// checkAbortedCount returns an error if the index was found with too few entries. before is the
+// count from before the file was opened. The writer may have appended or truncated since, so only
+// the lower of the two counts is certain.
+func (s *Segment) checkAbortedCount(found, before int64) error {
+	if written := min(before, s.AbortedCount()); found < written {
+		return fmt.Errorf("%w %s: it has %d entries and %d were written; to have it rebuilt, %s",
+			fileio.ErrDamaged, s.Path(TxnIndexSuffix), found, written, RecoverAllAdvice)
+	}
+	return nil
 }

@@ -28,13 +28,14 @@ func TestTxnIndex(t *testing.T) {
 	if got := allAborted(t, fsys, path); got != nil {
 		t.Fatal("a missing index has no entries:", got)
 	}
-	if _, err := truncateAborted(fsys, path, 0); err != nil {
+	s := New(NewFileCache(fsys, 1), "p", 0)
+	if _, err := s.TruncateAborted(0); err != nil {
 		t.Fatal(err)
 	}
 	var want []AbortedTxn
 	for i := range ids.Offset(300) { // more than one buffer of the reader
 		a := AbortedTxn{ProducerID: ids.ProducerID(i), FirstOffset: 10 * i, LastOffset: 10*i + 5, LastStableOffset: 10 * i}
-		if err := appendAborted(fsys, path, a); err != nil {
+		if err := s.AppendAborted(a); err != nil {
 			t.Fatal(err)
 		}
 		want = append(want, a)
@@ -42,7 +43,7 @@ func TestTxnIndex(t *testing.T) {
 	if got := allAborted(t, fsys, path); !slices.Equal(got, want) {
 		t.Fatalf("read %d entries, wrote %d", len(got), len(want))
 	}
-	if _, err := truncateAborted(fsys, path, 26); err != nil {
+	if _, err := s.TruncateAborted(26); err != nil {
 		t.Fatal(err)
 	}
 	if got := allAborted(t, fsys, path); !slices.Equal(got, want[:3]) {

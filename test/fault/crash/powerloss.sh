@@ -52,6 +52,8 @@ by_the_log_alone() { # SYNC
   local name
   case $1 in
   'Sync of '*/segment-manifest*) name='^TestManifestNeedsItsSync$' ;;
+  'Sync of '*/log-hints*) name='^TestHintsNeedTheirSync$' ;;
+  log/*removeDurably*) name='^TestHintFollowsALoweredStartOffset$' ;;
   'Sync of PARTITION/*.'*) name="^TestEveryKindOfSyncIsNeeded\$/^${1#*/\*.}\$" ;;
   'Sync of FUTURE/*.'*) name="^TestEveryKindOfSyncIsNeeded\$/^${1#*/\*.}-future\$" ;;
   log/*dropFrom*) name='^TestLostFirstSegmentStaysGone$' ;;
