@@ -1,0 +1,176 @@
+package bucket
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"iter"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/objstore"
+)
+
+// deleteKeysMax is the number of keys that a sweep collects before it deletes them.
+const deleteKeysMax = 1000
+
+// SweepResult is what a sweep has found.
+type SweepResult struct {
+	Deleted int
+	// Uncommitted is set if there are objects of a later generation, which were left alone.
+	Uncommitted bool
+	// ListLost is set if the object of the manifest or of a page is missing.
+	ListLost error
+	// Unreadable describes the segments that are missing, archived or of the wrong size.
+	Unreadable Unreadable
+}
+
+// Unreadable sums up the segments that cannot be read.
+type Unreadable struct {
+	Segments  int
+	Base, End ids.Offset // from the first of them to the last
+	Cause     error      // of the first
+}
+
+func (u *Unreadable) add(p Partition, s Segment, cause error) {
+	if u.Segments == 0 {
+		u.Base = s.Base
+		u.Cause = fmt.Errorf("%s: %w", p.SegmentKey(s), cause)
+	}
+	u.Segments++
+	u.End = s.End
+}
+
+// Sweep lists a partition's objects, compares them with m, and deletes those that m does not reach.
+// m must be the manifest of a committed generation, and that generation's commit object must exist.
+// Objects of later generations stay, as do those for which spare returns true.
+//
+// Its memory does not grow with the number of segments.
+func (b *Bucket) Sweep(ctx context.Context, m *Manifest, generation int64, spare func(key string) bool) (SweepResult, error) {
+	next, stop := iter.Pull2(b.Segments(ctx, m, 0))
+	defer stop()
+	s := &sweep{bucket: b, partition: m.Partition, generation: generation, spare: spare, next: next, lists: map[string]bool{}}
+	if !m.ID.IsZero() {
+		s.lists[m.Partition.ManifestKey(m.ID)] = true
+	}
+	for _, page := range m.Pages {
+		s.lists[m.Partition.pageKey(page.ID)] = true
+	}
+	s.advance()
+	err := b.store.List(ctx, m.Partition.objectsPrefix(), func(o objstore.Object) bool {
+		s.visit(ctx, o)
+		return s.err == nil
+	})
+	if err != nil {
+		return s.result, err
+	}
+	s.finish(ctx)
+	return s.result, s.err
+}
+
+// sweep merges a listing with the segments of a manifest, which are in the same order.
+type sweep struct {
+	bucket     *Bucket
+	partition  Partition
+	generation int64
+	spare      func(key string) bool
+
+	lists    map[string]bool // the keys of the manifest and its pages that were not listed yet
+	next     func() (Segment, error, bool)
+	expected Segment // the next segment of the manifest
+	key      string  // its key, or "" after the last
+	previous string  // the last key of the listing
+
+	garbage []string // not deleted yet
+	result  SweepResult
+	err     error // once it is set, nothing more is deleted
+}
+
+func (s *sweep) advance() {
+	segment, err, ok := s.next()
+	s.expected = segment
+	s.key = ""
+	if err != nil {
+		s.err = err
+	} else if ok {
+		s.key = s.partition.SegmentKey(segment)
+	}
+}
+
+func (s *sweep) visit(ctx context.Context, o objstore.Object) {
+	if o.Key <= s.previous {
+		// The merge would take live segments for garbage.
+		s.err = fmt.Errorf("the bucket lists %s after %s, but its listings must be in order", o.Key, s.previous)
+		return
+	}
+	s.previous = o.Key
+	for s.key != "" && s.key < o.Key {
+		s.result.Unreadable.add(s.partition, s.expected, fs.ErrNotExist)
+		s.advance()
+	}
+	id, ours := s.partition.parseObjectKey(o.Key)
+	switch {
+	case s.err != nil || !ours:
+	case o.Key == s.key:
+		s.check(o)
+		s.advance()
+	case s.lists[o.Key]:
+		delete(s.lists, o.Key)
+	case id.Generation > s.generation:
+		s.result.Uncommitted = true
+	default:
+		s.discard(ctx, o.Key)
+	}
+}
+
+// check compares the object of the expected segment with its entry.
+func (s *sweep) check(o objstore.Object) {
+	switch {
+	case o.Archived:
+		s.result.Unreadable.add(s.partition, s.expected, objstore.ErrArchived)
+	case o.Size != s.expected.ObjectBytes():
+		s.result.Unreadable.add(s.partition, s.expected, objstore.ErrSize)
+	}
+}
+
+func (s *sweep) discard(ctx context.Context, key string) {
+	if s.spare(key) {
+		return
+	}
+	s.garbage = append(s.garbage, key)
+	if len(s.garbage) >= deleteKeysMax {
+		s.flush(ctx)
+	}
+}
+
+func (s *sweep) flush(ctx context.Context) {
+	if s.err != nil || len(s.garbage) == 0 {
+		return
+	}
+	s.err = s.bucket.Delete(ctx, s.garbage)
+	if s.err == nil {
+		s.result.Deleted += len(s.garbage)
+	}
+	s.garbage = nil
+}
+
+// finish accounts for what the listing lacked, and deletes the commit objects of earlier generations.
+func (s *sweep) finish(ctx context.Context) {
+	for s.key != "" {
+		s.result.Unreadable.add(s.partition, s.expected, fs.ErrNotExist)
+		s.advance()
+	}
+	for key := range s.lists {
+		s.result.ListLost = fmt.Errorf("%s: %w", key, fs.ErrNotExist)
+	}
+	if s.err != nil {
+		return
+	}
+	generations, err := s.bucket.listNumbered(ctx, s.partition.commitsPrefix())
+	s.err = err
+	for _, generation := range generations {
+		if generation < s.generation {
+			s.discard(ctx, s.partition.CommitKey(generation))
+		}
+	}
+	s.flush(ctx)
+}
