@@ -7,8 +7,6 @@ import (
 	"io"
 	"path"
 
-	"github.com/minio/minio-go/v7/pkg/encrypt"
-
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/httpsink"
 	"github.com/moldau/moldau/internal/base/s3client"
@@ -22,13 +20,9 @@ type store struct {
 
 func newStore(cfg connect.Config) (_ *store, err error) {
 	s := &store{options: s3client.WriteOptions{ACL: cfg["s3.acl.canned"]}}
-	switch algorithm, key := cfg["s3.ssea.name"], cfg["s3.sse.kms.key.id"]; {
-	case algorithm == "aws:kms":
-		s.options.Encryption, err = encrypt.NewSSEKMS(key, nil)
-	case key != "":
+	s.options.Encryption, err = s3client.ParseEncryption(cfg["s3.ssea.name"], cfg["s3.sse.kms.key.id"])
+	if errors.Is(err, s3client.ErrKeyWithoutKMS) {
 		err = httpsink.Invalid("s3.ssea.name", "it must be aws:kms for s3.sse.kms.key.id")
-	case algorithm == "AES256":
-		s.options.Encryption = encrypt.NewSSE()
 	}
 	if err == nil {
 		s.bucket, err = newBucket(cfg)

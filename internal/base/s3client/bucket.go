@@ -2,11 +2,14 @@ package s3client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"io/fs"
 	"net/http"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -20,15 +23,11 @@ type Bucket struct {
 	transport http.RoundTripper
 	identity  *Identity
 	stall     time.Duration // how long a request without content may take
+	needsMD5  atomic.Bool   // the server has rejected or ignored a CRC-32C
 }
 
-// An Object is an entry of a listing.
-type Object struct {
-	Key  string
-	Size int64
-	// ETag changes with the content, but can also change without it.
-	ETag string
-}
+// maxObjectBytes is the most that one request can write.
+const maxObjectBytes = 5 << 30
 
 // WriteOptions apply to a new object.
 type WriteOptions struct {
@@ -39,8 +38,9 @@ type WriteOptions struct {
 func (o WriteOptions) put() minio.PutObjectOptions {
 	// One request takes up to 5 GiB, and unlike a multipart upload leaves nothing behind if it is cut off.
 	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true, ServerSideEncryption: o.Encryption}
+	options.UserMetadata = map[string]string{}
 	if o.ACL != "" {
-		options.UserMetadata = map[string]string{"x-amz-acl": o.ACL}
+		options.UserMetadata["x-amz-acl"] = o.ACL
 	}
 	return options
 }
@@ -52,14 +52,14 @@ func (b *Bucket) Close() error {
 }
 
 // bounded returns a context for a request with size bytes of content, so that a stalled one is repeated.
-func (b *Bucket) bounded(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
+func (b *Bucket) bounded(ctx context.Context, size int64, latency time.Duration) (context.Context, context.CancelFunc) {
 	const slowest = 256 << 10 // bytes a second
-	return context.WithTimeout(ctx, b.stall+time.Duration(size/slowest)*time.Second)
+	return context.WithTimeout(ctx, latency+time.Duration(min(size, maxObjectBytes)/slowest)*time.Second)
 }
 
 // Upload writes an object, and replaces one that exists.
 func (b *Bucket) Upload(ctx context.Context, key string, content *io.SectionReader, o WriteOptions) error {
-	ctx, cancel := b.bounded(ctx, content.Size())
+	ctx, cancel := b.bounded(ctx, content.Size(), b.stall)
 	defer cancel()
 	_, err := b.client.PutObject(ctx, b.name, key, content, content.Size(), o.put())
 	return b.failed(err, "writing", key)
@@ -67,7 +67,7 @@ func (b *Bucket) Upload(ctx context.Context, key string, content *io.SectionRead
 
 // Create writes a small object unless it exists. Some servers ignore the condition.
 func (b *Bucket) Create(ctx context.Context, key string, content []byte, o WriteOptions) error {
-	ctx, cancel := b.bounded(ctx, 0)
+	ctx, cancel := b.bounded(ctx, 0, b.stall)
 	defer cancel()
 	options := o.put()
 	options.SetMatchETagExcept("*")
@@ -77,7 +77,7 @@ func (b *Bucket) Create(ctx context.Context, key string, content []byte, o Write
 
 // Copy copies an object on the server. Servers differ in their error for a source that is missing.
 func (b *Bucket) Copy(ctx context.Context, from, to string, o WriteOptions) error {
-	ctx, cancel := b.bounded(ctx, 128<<20)
+	ctx, cancel := b.bounded(ctx, 128<<20, b.stall)
 	defer cancel()
 	// A copy inherits neither encryption nor the ACL.
 	headers, all := map[string]string{}, o.put().Header()
@@ -94,7 +94,7 @@ func (b *Bucket) Copy(ctx context.Context, from, to string, o WriteOptions) erro
 
 // Exists reports whether there is an object. It needs the permission to read it.
 func (b *Bucket) Exists(ctx context.Context, key string) (bool, error) {
-	ctx, cancel := b.bounded(ctx, 0)
+	ctx, cancel := b.bounded(ctx, 0, b.stall)
 	defer cancel()
 	_, err := b.client.StatObject(ctx, b.name, key, minio.StatObjectOptions{})
 	if err = b.failed(err, "reading", key); errors.Is(err, fs.ErrNotExist) {
@@ -105,7 +105,7 @@ func (b *Bucket) Exists(ctx context.Context, key string) (bool, error) {
 
 // Download copies an object's content. Its size only sets the deadline.
 func (b *Bucket) Download(ctx context.Context, o Object, to io.Writer) error {
-	ctx, cancel := b.bounded(ctx, o.Size)
+	ctx, cancel := b.bounded(ctx, o.Size, b.stall)
 	defer cancel()
 	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, o.Key, minio.GetObjectOptions{})
 	if err == nil {
@@ -115,44 +115,39 @@ func (b *Bucket) Download(ctx context.Context, o Object, to io.Writer) error {
 	return b.failed(err, "reading", o.Key)
 }
 
+// RemoveAll removes up to 1,000 objects with one request. Missing ones are not an error.
+func (b *Bucket) RemoveAll(ctx context.Context, keys []string) error {
+	dog := watch(ctx, storeFactor*b.stall)
+	defer dog.stop()
+	objects := make([]minio.ObjectInfo, len(keys))
+	for i, key := range keys {
+		objects[i].Key = key
+	}
+	results, err := b.client.RemoveObjectsWithIter(dog.ctx, b.name, slices.Values(objects), minio.RemoveObjectsOptions{})
+	if err != nil {
+		return b.failed(err, "deleting", keys[0])
+	}
+	for result := range results {
+		resp, _ := errors.AsType[minio.ErrorResponse](result.Err)
+		if resp.Code == minio.AccessDenied { // the error for one object has no status
+			resp.StatusCode = http.StatusForbidden
+			result.Err = resp
+		}
+		if result.Err != nil && resp.Code != minio.NoSuchKey {
+			return b.failed(dog.explain(result.Err), "deleting", cmp.Or(result.ObjectName, keys[0]))
+		}
+	}
+	// The iterator can end without an error if the context does.
+	return b.failed(context.Cause(dog.ctx), "deleting", keys[0])
+}
+
 // Remove removes an object, if it exists.
 func (b *Bucket) Remove(ctx context.Context, key string) error {
-	ctx, cancel := b.bounded(ctx, 0)
+	ctx, cancel := b.bounded(ctx, 0, b.stall)
 	defer cancel()
 	err := b.failed(b.client.RemoveObject(ctx, b.name, key, minio.RemoveObjectOptions{}), "deleting", key)
 	if errors.Is(err, fs.ErrNotExist) { // as on Google Cloud Storage
 		return nil
 	}
 	return err
-}
-
-// List calls f for the objects and the directories in dir, until it returns false.
-func (b *Bucket) List(ctx context.Context, dir string, f func(Object) bool) error {
-	return b.list(ctx, minio.ListObjectsOptions{Prefix: dir + "/"}, f)
-}
-
-// Walk calls f for all objects whose keys start with prefix, until it returns false.
-func (b *Bucket) Walk(ctx context.Context, prefix string, f func(Object) bool) error {
-	return b.list(ctx, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}, f)
-}
-
-var errStalled = errors.New("the server has stopped responding")
-
-func (b *Bucket) list(ctx context.Context, options minio.ListObjectsOptions, f func(Object) bool) error {
-	// A listing can have any number of pages, so the deadline is for each entry.
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stalled := time.AfterFunc(b.stall, func() { cancel(errStalled) })
-	defer stalled.Stop()
-	for info := range b.client.ListObjectsIter(ctx, b.name, options) {
-		if info.Err != nil && ctx.Err() != nil {
-			break
-		}
-		if info.Err != nil || !f(Object{Key: info.Key, Size: info.Size, ETag: info.ETag}) {
-			return b.failed(info.Err, "listing", options.Prefix)
-		}
-		stalled.Reset(b.stall)
-	}
-	// The iterator can end without an error if ctx does.
-	return b.failed(context.Cause(ctx), "listing", options.Prefix)
 }

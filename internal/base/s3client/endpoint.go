@@ -31,7 +31,14 @@ type Config struct {
 	Identity *Identity
 	// Transport is nil for the usual one.
 	Transport http.RoundTripper
+	// Stall is how long a request may make no progress. The default is two minutes.
+	Stall time.Duration
+	// Attempts is how often the client itself tries a request. The default is three.
+	Attempts int
 }
+
+// idleConnections is enough for many reads in parallel to need no new connection.
+const idleConnections = 256
 
 // The errors of [New] that do not concern the endpoint.
 var (
@@ -71,11 +78,14 @@ func New(c Config) (_ *Bucket, err error) {
 	if err := c.checkAWS(); err != nil {
 		return nil, err
 	}
-	b := &Bucket{name: c.Bucket, identity: c.Identity, transport: c.Transport, stall: 2 * time.Minute}
+	b := &Bucket{name: c.Bucket, identity: c.Identity, transport: c.Transport, stall: cmp.Or(c.Stall, 2*time.Minute)}
 	if b.transport == nil {
-		if b.transport, err = minio.DefaultTransport(c.Endpoint.Scheme == "https"); err != nil {
+		transport, err := minio.DefaultTransport(c.Endpoint.Scheme == "https")
+		if err != nil {
 			return nil, err
 		}
+		transport.MaxIdleConns, transport.MaxIdleConnsPerHost = idleConnections, idleConnections
+		b.transport = transport
 	}
 	var creds *credentials.Credentials
 	if c.Identity != nil {
@@ -88,7 +98,7 @@ func New(c Config) (_ *Bucket, err error) {
 func (c *Config) newClient(creds *credentials.Credentials, transport http.RoundTripper) (*minio.Client, error) {
 	host := c.Endpoint.Hostname()
 	// With a region, the client never asks where the bucket is.
-	options := &minio.Options{Secure: c.Endpoint.Scheme == "https", Region: c.Region, MaxRetries: 3, Creds: creds, Transport: transport}
+	options := &minio.Options{Secure: c.Endpoint.Scheme == "https", Region: c.Region, MaxRetries: cmp.Or(c.Attempts, 3), Creds: creds, Transport: transport}
 	switch {
 	case c.PathStyle && !accelerated(c.Endpoint):
 		options.BucketLookup = minio.BucketLookupPath

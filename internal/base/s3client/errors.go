@@ -20,6 +20,8 @@ type Error struct {
 	Temporary bool
 	// NoCredentials says that the cause is a lack of credentials, and not of permissions.
 	NoCredentials bool
+	// RequestID is the server's. It is empty in the error page of a proxy, and on some servers.
+	RequestID string
 
 	request string
 	cause   error
@@ -44,11 +46,13 @@ func (b *Bucket) failed(err error, action, key string) error {
 		return nil
 	}
 	resp, _ := errors.AsType[minio.ErrorResponse](err)
-	e := &Error{Status: resp.StatusCode, Code: resp.Code, request: fmt.Sprintf("%s s3://%s/%s", action, b.name, key), cause: err}
+	e := &Error{Status: resp.StatusCode, Code: resp.Code, RequestID: resp.RequestID, request: fmt.Sprintf("%s s3://%s/%s", action, b.name, key), cause: err}
 	e.Temporary = e.Status < 300 || e.Status >= 500 && e.Status != http.StatusNotImplemented ||
 		e.Status == http.StatusRequestTimeout || e.Status == http.StatusTooManyRequests || slices.Contains(temporaryCodes, e.Code)
 	e.NoCredentials = errors.Is(err, errNoCredentials)
 	switch absent := b.identity.absence(); {
+	case errors.Is(err, ErrSize) || errors.Is(err, errors.ErrUnsupported):
+		e.Temporary = false
 	case e.Code == minio.NoSuchKey:
 		e.cause = fs.ErrNotExist
 	case e.Status == http.StatusPreconditionFailed:

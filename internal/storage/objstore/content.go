@@ -2,11 +2,8 @@ package objstore
 
 import (
 	"fmt"
-	"hash/crc32"
 	"io"
 )
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // readAll returns a copy of content, whatever its current position.
 func readAll(content *io.SectionReader) ([]byte, error) {

@@ -1,5 +1,7 @@
 // Package objstore is the interface to the object storage that holds a cluster's remote logs. It
-// knows nothing of the objects' content, which package bucket defines.
+// knows nothing of the objects' content, which package bucket defines. [Directory] keeps objects in
+// a file system and package s3store in S3; [Memory] and [Faulty] are for tests.
 //
-// The package starts no goroutines.
+// Each call of a Directory runs in a goroutine, which outlives the call only while the file system
+// hangs. The package starts no others. Its locks are leaves.
 package objstore

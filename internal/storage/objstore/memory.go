@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/moldau/moldau/internal/base/checksum"
 )
 
 // Memory is a [Store] for tests and the simulator. It never blocks and uses no clock.
@@ -30,7 +31,7 @@ func NewMemory() *Memory { return &Memory{objects: map[string]memoryObject{}} }
 func (m *Memory) Put(ctx context.Context, key string, content *io.SectionReader, crc uint32) error {
 	data, err := readAll(content)
 	if err == nil {
-		err = checkCRC(crc32.Checksum(data, castagnoli), crc)
+		err = checkCRC(checksum.Of(data), crc)
 	}
 	if err == nil {
 		err = m.write(ctx, key, data, true)

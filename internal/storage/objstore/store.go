@@ -3,6 +3,7 @@ package objstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 )
 
@@ -47,4 +48,6 @@ var (
 	ErrArchived = errors.New("the object is archived")
 	// ErrDenied means that the credentials were rejected, or lack a permission.
 	ErrDenied = errors.New("access is denied")
+	// ErrCredentials is the ErrDenied for credentials that are missing, wrong or expired.
+	ErrCredentials = fmt.Errorf("%w: there are no valid credentials", ErrDenied)
 )
