@@ -45,6 +45,9 @@ func (c *Core) AdoptTopic(a *AdoptTopic) ([]metadata.Record, *Refusal) {
 	if t, ok := c.pending.TopicByID(a.ID); ok {
 		return nil, refuse(kerr.TopicAlreadyExists, "id %s of topic %q already belongs to topic %q", a.ID, a.Name, t.Name)
 	}
+	if refusal := c.checkNotDeletedRemote(a.ID); refusal != nil {
+		return nil, refusal
+	}
 	if len(a.LatestEpochs) == 0 {
 		return nil, refuse(kerr.InvalidPartitions, "topic %q has no partition", a.Name)
 	}

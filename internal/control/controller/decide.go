@@ -145,6 +145,14 @@ func decideISRChange(ctx context.Context, c *Controller, _ Caller, req *kmsg.Alt
 }
 
 func decideDirectories(ctx context.Context, c *Controller, _ Caller, req *kmsg.AssignReplicasToDirsRequest) (*kmsg.AssignReplicasToDirsResponse, *Refusal) {
+	switch remote, err := remoteRequestField.Get(&req.UnknownTags); {
+	case err != nil:
+		return nil, refuse(kerr.InvalidRequest, "%v", err)
+	case remote != nil:
+		return decideAs(ctx, c, &operation{why: "tiered storage"}, func(core *Core) (*kmsg.AssignReplicasToDirsResponse, []metadata.Record) {
+			return core.changeRemote(req, remote)
+		})
+	}
 	switch restore, err := custody.RestoreField.Get(&req.UnknownTags); {
 	case err != nil:
 		return nil, refuse(kerr.InvalidRequest, "%v", err)

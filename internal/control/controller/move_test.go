@@ -109,7 +109,7 @@ func TestAPlanWaitsForSizesButNotForEver(t *testing.T) {
 func FuzzUsage(f *testing.F) {
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	SetUsage(req, Usage{FreeBytes: 7, Sizes: map[PartitionID]int64{{testID(1), 2}: 3}})
-	f.Add(tagged(&req.UnknownTags, usageTag))
+	f.Add(taggedBytes(&req.UnknownTags, usageTag))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		req := kmsg.NewPtrBrokerHeartbeatRequest()
 		req.UnknownTags.Set(usageTag, data)

@@ -47,6 +47,9 @@ func (c *Core) restoreReplica(node ids.NodeID, brokerEpoch int64, r *custody.Res
 		return nil, refuse(kerr.TopicAlreadyExists, "the replica belongs to topic id %s, but the name %q now belongs to topic id %s; save what you need of that topic, delete it, and restore again",
 			r.TopicID, r.Topic, other.ID)
 	}
+	if refusal := c.checkNotDeletedRemote(r.TopicID); refusal != nil {
+		return nil, refusal
+	}
 	if refusal := c.checkNewTopic(r.Topic); refusal != nil {
 		return nil, refusal
 	}

@@ -40,7 +40,7 @@ type Usage struct {
 
 // UsageWanted reports whether the controller asks for the broker's Usage.
 func UsageWanted(resp *kmsg.BrokerHeartbeatResponse) bool {
-	return tagged(&resp.UnknownTags, usageTag) != nil
+	return taggedBytes(&resp.UnknownTags, usageTag) != nil
 }
 
 // SetUsage adds u to a heartbeat.
@@ -54,7 +54,7 @@ func SetUsage(req *kmsg.BrokerHeartbeatRequest, u Usage) {
 
 // usageOf returns the Usage in a heartbeat, if it has a valid one.
 func usageOf(req *kmsg.BrokerHeartbeatRequest) (Usage, bool) {
-	data := tagged(&req.UnknownTags, usageTag)
+	data := taggedBytes(&req.UnknownTags, usageTag)
 	if data == nil {
 		return Usage{}, false
 	}
@@ -67,7 +67,7 @@ func usageOf(req *kmsg.BrokerHeartbeatRequest) (Usage, bool) {
 	return u, r.Ok()
 }
 
-func tagged(tags *kmsg.Tags, tag uint32) (value []byte) {
+func taggedBytes(tags *kmsg.Tags, tag uint32) (value []byte) {
 	tags.Each(func(key uint32, data []byte) {
 		if key == tag {
 			value = data
