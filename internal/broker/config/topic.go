@@ -62,8 +62,7 @@ func (b *Broker) Topic(overrides map[string]string) Topic {
 	if small, set := r.get("internal.segment.bytes"); set {
 		t.Log.SegmentBytes = int32(small.n)
 	}
-	policy, _ := r.get("cleanup.policy")
-	t.Log.DeletePolicy, t.Log.CompactPolicy = slices.Contains(policy.list, "delete"), slices.Contains(policy.list, "compact")
+	t.Log.DeletePolicy, t.Log.CompactPolicy = r.policy()
 	if t.Log.CompactPolicy {
 		t.Log.SegmentBytes = min(t.Log.SegmentBytes, compactedSegmentMax)
 	}

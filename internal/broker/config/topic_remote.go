@@ -44,14 +44,15 @@ func (r topicValues) copyLag(unit string) int64 {
 }
 
 // remote resolves the settings of tiered storage for a topic whose log has the config c.
+// Records are compacted only after their upload, so a compacted topic neither pauses nor delays it.
+// The controller rejects those settings, but log.cleanup.policy can change after they were set.
 func (r topicValues) remote(c *log.Config) TopicRemote {
 	t := TopicRemote{
 		Enabled:      r.flag(topicTiered),
-		CopyDisabled: r.flag(copyDisable),
+		CopyDisabled: r.flag(copyDisable) && !c.CompactPolicy,
 		CopyLagMs:    r.copyLag("ms"),
 		CopyLagBytes: r.copyLag("bytes"),
 	}
-	// Records are compacted only after their upload, so a compacted topic does not delay it.
 	if c.CompactPolicy || t.CopyLagMs < 0 && t.CopyLagBytes < 0 {
 		t.CopyLagMs = 0
 	}

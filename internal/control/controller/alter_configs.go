@@ -309,7 +309,8 @@ func (c *Core) checkAlteredTopic(name string, set map[string]string) *Refusal {
 	if _, ok := c.pending.Topic(name); !ok {
 		return refuse(kerr.UnknownTopicOrPartition, "topic %q does not exist", name)
 	}
-	return nil
+	before := c.pending.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: name})
+	return c.checkTiering(name, before, set)
 }
 
 // configRecords turns set into next. A broker's configuration that is set to what it

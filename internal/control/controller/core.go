@@ -30,6 +30,11 @@ type ConfigSchema interface {
 	// ValidateTopic judges everything that is set for a topic. The error's text goes to the client. hints, which counts down, is
 	// how many more errors may say what was probably meant: that takes long to find.
 	ValidateTopic(overrides map[string]string, hints *int) error
+	// Tiered reports whether a topic with these configs has tiered storage turned on.
+	Tiered(overrides map[string]string) bool
+	// ValidateTiering checks a change of a topic's configs against the rules of tiered storage.
+	// before is nil for a new topic, and defaults is what is set for all brokers.
+	ValidateTiering(defaults, before, after map[string]string) error
 	// ValidateBroker judges everything that is set dynamically for one broker, or for
 	// all of them where clusterDefault is true, as ValidateTopic does.
 	ValidateBroker(clusterDefault bool, overrides map[string]string, hints *int) error

@@ -176,7 +176,7 @@ func (c *Core) newTopicConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]str
 	if err := c.schema.ValidateTopic(configs, &c.hints); err != nil {
 		return nil, refuse(kerr.InvalidConfig, "%v", err)
 	}
-	return configs, nil
+	return configs, c.checkTiering(t.Topic, nil, configs)
 }
 
 func refuseLongValue(name string, size int) *Refusal {

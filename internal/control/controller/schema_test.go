@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -28,7 +29,7 @@ func (testSchema) validate(name, value string) error {
 				return fmt.Errorf("%s has no %q", name, e)
 			}
 		}
-	case "throttled.replicas", "unclean.leader.election.enable":
+	case "throttled.replicas", "unclean.leader.election.enable", "remote.storage.enable", "remote.copy.lag.ms":
 	default:
 		return fmt.Errorf("%s is no configuration of a topic", name)
 	}
@@ -43,6 +44,17 @@ func (s testSchema) ValidateTopic(overrides map[string]string, hints *int) error
 			}
 			return err
 		}
+	}
+	return nil
+}
+
+func (testSchema) Tiered(overrides map[string]string) bool {
+	return overrides["remote.storage.enable"] == "true"
+}
+
+func (s testSchema) ValidateTiering(_, before, after map[string]string) error {
+	if s.Tiered(before) && !s.Tiered(after) {
+		return errors.New("tiered storage cannot be turned off")
 	}
 	return nil
 }
