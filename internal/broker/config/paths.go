@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"unicode"
 )
 
@@ -26,4 +27,34 @@ func onDisk(path string) string {
 		}
 	}
 	return path
+}
+
+// overlap reports whether two directories are the same, or one is inside the other. An empty path
+// overlaps nothing.
+func overlap(a, b string) bool {
+	if a == "" || b == "" {
+		return false
+	}
+	a, b = realPath(a), realPath(b)
+	return contains(a, b) || contains(b, a)
+}
+
+func contains(dir, path string) bool {
+	rel, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(rel)
+}
+
+// realPath makes a path absolute, and resolves the symbolic links in the part of it that exists.
+func realPath(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		path = abs
+	}
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	parent := filepath.Dir(path)
+	if parent == path {
+		return path
+	}
+	return filepath.Join(realPath(parent), filepath.Base(path))
 }

@@ -2,7 +2,10 @@ package config
 
 import (
 	"math"
+	"slices"
 	"time"
+
+	"github.com/moldau/moldau/internal/storage/objstore/s3store"
 )
 
 // Remote is a node's configuration of tiered storage.
@@ -26,6 +29,10 @@ type Remote struct {
 	CacheDir        string // "" if it is not set; never inside a data directory
 	CacheBytes      int64  // on disk
 	IndexCacheBytes int64  // in memory
+
+	// What URL names: a directory, or else a bucket of S3.
+	dir string
+	s3  s3store.Config
 }
 
 // defaultIndexCacheBytes replaces Kafka's default, which is meant for a cache on disk.
@@ -46,9 +53,36 @@ func (b *Broker) resolveRemote() error {
 	if v.explicit(remoteIndexCache) {
 		r.IndexCacheBytes = v.number(remoteIndexCache)
 	}
-	if r.Enabled && r.URL == "" {
+	if err := b.resolveBucket(); err != nil {
+		return err
+	}
+	if r.URL != "" && !v.explicit(remoteEnable) {
+		return b.problem(remoteURL, "it has no effect without %s=true; add that line", remoteEnable)
+	}
+	if !r.Enabled {
+		return nil
+	}
+	if r.URL == "" {
 		return b.problem(remoteEnable, "tiered storage needs a bucket; set %s to s3://BUCKET/PREFIX or file:///PATH "+
 			"(Kafka's storage plugins and their rsm.config settings are not used)", remoteURL)
+	}
+	return b.checkRemoteDirs()
+}
+
+// checkRemoteDirs keeps the bucket's directory, the cache and the data apart. Each has an owner that
+// deletes files in it, and a bucket in a data directory would be lost with that disk.
+func (b *Broker) checkRemoteDirs() error {
+	r := &b.Remote
+	for _, data := range append(slices.Clone(b.LogDirs), b.MetadataLogDir) {
+		if overlap(r.dir, data) {
+			return b.problem(remoteURL, "%s overlaps the data directory %s; choose a directory outside it, on another volume", r.dir, data)
+		}
+		if overlap(r.CacheDir, data) {
+			return b.problem(remoteCacheDir, "%s overlaps the data directory %s; choose a directory outside it, or delete this setting", r.CacheDir, data)
+		}
+	}
+	if overlap(r.CacheDir, r.dir) {
+		return b.problem(remoteCacheDir, "%s overlaps the directory of %s; choose a directory outside it, or delete this setting", r.CacheDir, remoteURL)
 	}
 	return nil
 }
