@@ -1,6 +1,7 @@
 package epoch
 
 import (
+	"slices"
 	"sort"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -83,6 +84,21 @@ func (c *Cache) EpochAt(o ids.Offset) ids.LeaderEpoch {
 	}
 	return c.entries[next-1].Epoch
 }
+
+// Range returns a copy of the epochs of the offsets [from, to). The first one starts no earlier than
+// from.
+func (c *Cache) Range(from, to ids.Offset) []Entry {
+	if from >= to {
+		return nil
+	}
+	part := c.Clone()
+	part.TruncateFromEnd(to)
+	part.TruncateFromStart(from)
+	return part.entries
+}
+
+// Clone returns a copy that shares no memory with c.
+func (c *Cache) Clone() Cache { return Cache{entries: slices.Clone(c.entries)} }
 
 // TruncateFromEnd removes the epochs that start at or above end, and reports whether there were
 // any.

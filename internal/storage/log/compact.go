@@ -62,6 +62,7 @@ type cleaner struct {
 	limits     *cleaningLimits
 	cfg        *Config
 	nowMs      int64
+	limit      ids.Offset // the log's cleanableEnd at the start; batches from there on stay as they are
 	reader     segment.BatchReader
 	retainer   compact.Retainer
 	filter     record.Filter
@@ -77,6 +78,7 @@ func (l *Log) clean(ctx context.Context, p compact.Plan, limits *cleaningLimits)
 	began := time.Now()
 	c := &cleaner{log: l, ctx: ctx, limits: limits, cfg: l.config.Load(), nowMs: began.UnixMilli()}
 	c.reader.ChunkBytes = int64(limits.ioBytes)
+	c.limit = l.cleanableEnd()
 	c.stats.from = p.Dirty
 	c.stats.to = p.Dirty
 	err := c.run(p)
@@ -87,6 +89,9 @@ func (l *Log) clean(ctx context.Context, p compact.Plan, limits *cleaningLimits)
 
 func (c *cleaner) run(p compact.Plan) error {
 	l := c.log
+	if c.limit <= p.Dirty {
+		return errCleaningStopped
+	}
 	l.mu.Lock()
 	err := l.flushAbortedLocked()
 	l.mu.Unlock()
@@ -209,7 +214,7 @@ func (c *cleaner) fillMap(p compact.Plan) error {
 			c.stats.keys = c.retainer.Offsets.Len()
 			return err
 		}
-		c.retainer.MapEnd = max(c.retainer.MapEnd, segs[i+1].Base())
+		c.retainer.MapEnd = max(c.retainer.MapEnd, min(segs[i+1].Base(), c.limit))
 	}
 	c.stats.keys = c.retainer.Offsets.Len()
 	return nil
@@ -233,6 +238,10 @@ func (c *cleaner) mapSegment(s *logSegment, from ids.Offset, txns *compact.Txns)
 		b, err := c.next(h, pos, size)
 		if err != nil {
 			return false, err
+		}
+		if b.BaseOffset() >= c.limit {
+			c.retainer.MapEnd = c.limit
+			return true, nil
 		}
 		pos += int64(len(b))
 		c.stats.mapBytes += int64(len(b))
@@ -270,7 +279,7 @@ func (c *cleaner) mapBatch(b record.Batch, from ids.Offset, txns *compact.Txns) 
 // next reads and verifies the batch at pos, which is valid until the next call. It also applies the
 // throttle and checks for cancellation.
 func (c *cleaner) next(h *segment.Handle, pos, size int64) (record.Batch, error) {
-	if c.ctx.Err() != nil || c.log.Err() != nil {
+	if c.ctx.Err() != nil || c.log.Err() != nil || c.log.cleanableEnd() < c.limit {
 		return nil, errCleaningStopped
 	}
 	c.reader.SetFile(h, size)
@@ -318,7 +327,7 @@ func (c *cleaner) cleanGroup(group, rest segmentList, end ids.Offset) error {
 		err = c.sync()
 	}
 	if err == nil {
-		err = l.swapIn(cleaned, group, end, c.retainer.PurgedEnd)
+		err = l.swapIn(cleaned, group, end, &c.retainer)
 	}
 	if err != nil && cleaned.Stage() == segment.StageCleaned {
 		// If this fails, the next cleaning or the next start removes the files.

@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/compact"
 	"github.com/moldau/moldau/internal/storage/segment"
@@ -74,8 +75,32 @@ func (l *Log) endPause() {
 	l.mu.Unlock()
 }
 
+// cleanableEnd returns the offset from which a cleaning must leave the log as it is. Records are
+// uploaded before they are compacted.
+func (l *Log) cleanableEnd() ids.Offset {
+	if !l.isTiered() {
+		return math.MaxInt64
+	}
+	if r := l.Remote(); r.hasData() {
+		return r.End
+	}
+	return 0
+}
+
+// limitToUploaded keeps the plan of a tiered log to the segments that have uploaded records, and
+// reports whether any of those records are dirty. The last such segment is cleaned only up to the
+// end of the remote log, so that superseded values need not wait for later uploads.
+func (l *Log) limitToUploaded(st *compact.LogState) (bool, error) {
+	end := l.cleanableEnd()
+	if end <= max(st.Cleaned, st.Start) {
+		return false, nil
+	}
+	st.LastStable = min(st.LastStable, l.SegmentEnd(end-1))
+	return l.ContinuesRemote() // a cleaning could remove the batch that shows the divergence
+}
+
 // planCleaning computes what a cleaning would do now. empty is set if the log has no sealed
-// segment.
+// segment, or is tiered and has none that may be cleaned.
 func (l *Log) planCleaning(now time.Time) (p compact.Plan, empty bool, err error) {
 	segs := *l.segments.Load()
 	cfg := l.config.Load()
@@ -90,6 +115,11 @@ func (l *Log) planCleaning(now time.Time) (p compact.Plan, empty bool, err error
 		LastStable: l.LastStableOffset(),
 		Durable:    l.DurableEnd(),
 		NowMs:      now.UnixMilli(),
+	}
+	if l.isTiered() {
+		if cleanable, err := l.limitToUploaded(&st); err != nil || !cleanable {
+			return p, true, err
+		}
 	}
 	dirty := max(0, segs.floor(max(st.Cleaned, st.Start)))
 	for i, s := range segs {

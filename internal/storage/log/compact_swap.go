@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/compact"
 	"github.com/moldau/moldau/internal/storage/producer"
 	"github.com/moldau/moldau/internal/storage/segment"
 )
@@ -33,10 +34,10 @@ var errDeletedDuringCleaning = fmt.Errorf("records were deleted while they were 
 const swapWaitMax = time.Minute
 
 // swapIn replaces the old segments, which end at end, with a cleaned segment whose files are
-// synced. Tombstones and markers were purged below purgedEnd. The caller holds cleaning.
-func (l *Log) swapIn(cleaned *logSegment, old segmentList, end, purgedEnd ids.Offset) error {
+// synced. r has chosen its records. The caller holds cleaning.
+func (l *Log) swapIn(cleaned *logSegment, old segmentList, end ids.Offset, r *compact.Retainer) error {
 	// The policy may have changed during the last sync. After step 2, a crash would complete the swap.
-	if !l.config.Load().CompactPolicy {
+	if !l.config.Load().CompactPolicy || r.MapEnd > l.cleanableEnd() {
 		return errCleaningStopped
 	}
 	err := l.unlist(old[1:]) // the cleaned segment keeps the name of the first
@@ -56,7 +57,7 @@ func (l *Log) swapIn(cleaned *logSegment, old segmentList, end, purgedEnd ids.Of
 	if err != nil {
 		return errors.Join(err, l.abortSwap(cleaned))
 	}
-	err = l.replace(cleaned, old, purgedEnd)
+	err = l.replace(cleaned, old, r)
 	if errors.Is(err, errCleaningStopped) {
 		return errors.Join(err, l.abortSwap(cleaned))
 	}
@@ -129,7 +130,7 @@ func (l *Log) abortSwap(cleaned *logSegment) error {
 
 // replace puts the cleaned segment in the list and drops the old ones. If it returns
 // errCleaningStopped, it has changed nothing.
-func (l *Log) replace(cleaned *logSegment, old segmentList, purgedEnd ids.Offset) error {
+func (l *Log) replace(cleaned *logSegment, old segmentList, r *compact.Retainer) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.isClosed() {
@@ -145,7 +146,7 @@ func (l *Log) replace(cleaned *logSegment, old segmentList, purgedEnd ids.Offset
 		return errDeletedDuringCleaning
 	}
 	next := slices.Concat(segs[:i], segmentList{cleaned}, segs[i+len(old):])
-	if err := l.publishCleanedLocked(next, purgedEnd); err != nil {
+	if err := l.publishCleanedLocked(next, r); err != nil {
 		return err
 	}
 	l.mu.cleanOnDisk = false

@@ -93,6 +93,10 @@ func (c *cleaner) cleanSegment(cleaned *logSegment, to *segment.Handle, s *logSe
 // retainedPart returns what is kept of a batch, or nil if it is removed.
 func (c *cleaner) retainedPart(b record.Batch, v compact.Decision) (record.Batch, error) {
 	c.stats.records += int64(b.Count())
+	if b.BaseOffset() >= c.limit {
+		c.stats.kept += int64(b.Count())
+		return b, nil
+	}
 	if !v.DropRecords {
 		c.batch = b
 		f, err := c.filter.Apply(b, v.SetDeleteHorizon)

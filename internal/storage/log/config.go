@@ -22,6 +22,10 @@ type Config struct {
 	FlushMessages     int64 // flush.messages
 	FlushMs           int64 // flush.ms
 
+	Tiered              bool  // remote.storage.enable
+	LocalRetentionMs    int64 // local.retention.ms; -1 for no limit
+	LocalRetentionBytes int64 // local.retention.bytes; -1 for no limit
+
 	DeletePolicy  bool // cleanup.policy includes delete
 	CompactPolicy bool // cleanup.policy includes compact
 	Preallocate   bool // preallocate
@@ -54,6 +58,8 @@ func DefaultConfig() Config {
 		SegmentMs:            7 * 24 * hourMs,
 		RetentionMs:          7 * 24 * hourMs,
 		RetentionBytes:       -1,
+		LocalRetentionMs:     7 * 24 * hourMs,
+		LocalRetentionBytes:  -1,
 		FileDeleteDelayMs:    60 * 1000,
 		FlushMessages:        math.MaxInt64,
 		FlushMs:              math.MaxInt64,

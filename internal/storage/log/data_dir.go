@@ -100,9 +100,11 @@ func newDataDir(s *Store, path string) *dataDir {
 		keepManifests:      s.cfg.KeepManifests,
 		onNoSpace:          d.reportNoSpace,
 		damaged:            d.reportDamage,
+		mayDeleteUploaded:  s.cfg.MayDeleteUploaded,
+		wakeHousekeeping:   s.housekeeping.wakeUp,
 	}
 	d.recoveryPoints.init(d, recoveryPointCheckpoint, (*Log).lastRecoveryPoint, func(o openOptions) ids.Offset { return o.recoveryPoint })
-	d.logStarts.init(d, logStartCheckpoint, (*Log).StartOffset, func(o openOptions) ids.Offset { return o.logStart })
+	d.logStarts.init(d, logStartCheckpoint, (*Log).storedStart, func(o openOptions) ids.Offset { return o.logStart })
 	d.highWatermarks.init(d, highWatermarkCheckpoint, (*Log).HighWatermark, func(o openOptions) ids.Offset { return o.highWatermark })
 	d.cleanedOffsets.init(d, cleanedCheckpoint, (*Log).CleanedOffset, func(o openOptions) ids.Offset { return o.cleaned })
 	return d

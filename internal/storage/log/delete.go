@@ -230,7 +230,7 @@ func (s *Store) Forget(tp ids.TopicPartition) (closeFiles func() error, err erro
 		log: l,
 		offsets: openOptions{
 			recoveryPoint: recovery,
-			logStart:      l.StartOffset(),
+			logStart:      l.storedStart(),
 			highWatermark: l.HighWatermark(),
 			cleaned:       l.CleanedOffset(),
 		},

@@ -1,6 +1,27 @@
 package log
 
-import "github.com/moldau/moldau/internal/kafka/ids"
+import (
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/epoch"
+)
+
+// A log that was just opened cannot know whether a remote log holds the records below its first
+// segment, so its cache may have epochs below the log start offset. The lookups ignore them.
+
+// trimEpochsLocked drops the epochs below the log start offset.
+func (l *Log) trimEpochsLocked() {
+	if l.mu.epochs.TruncateFromStart(l.StartOffset()) {
+		l.mu.epochsChanged = true
+	}
+}
+
+// Epochs returns the leader epochs of the offsets [from, to). The first one starts no earlier than
+// from and the log start offset.
+func (l *Log) Epochs(from, to ids.Offset) []epoch.Entry {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.epochs.Range(max(from, l.StartOffset()), to)
+}
 
 // StartEpoch records that this replica is the leader in epoch e from the log end offset on, before
 // the epoch has a batch. The next checkpoint saves it, once the log has a directory.
@@ -18,6 +39,9 @@ func (l *Log) StartEpoch(e ids.LeaderEpoch) {
 func (l *Log) EpochAt(o ids.Offset) ids.LeaderEpoch {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if o < l.StartOffset() {
+		return ids.NoLeaderEpoch
+	}
 	return l.mu.epochs.EpochAt(o)
 }
 
@@ -36,5 +60,14 @@ func (l *Log) EndOffsetForEpoch(e ids.LeaderEpoch) (ids.LeaderEpoch, ids.Offset)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.epochs.EndOffsetFor(e, l.EndOffset())
+	found, end := l.mu.epochs.EndOffsetFor(e, l.EndOffset())
+	if start := l.StartOffset(); found != ids.NoLeaderEpoch && end <= start {
+		return e, start
+	}
+	// A copy of a compacted log may lack the remote log's last epoch. A follower that has restarted
+	// there must not be told that it diverges, because it would only restart again.
+	if r := l.Remote(); r.hasData() && found >= 0 && found < r.LastEpoch && r.LastEpoch <= e && end >= r.End {
+		return r.LastEpoch, end
+	}
+	return found, end
 }

@@ -129,7 +129,7 @@ func (l *Log) saveHintsLocked() error {
 		return nil
 	}
 	l.hinted = savedHints{content: hintsUnknown, start: max(l.hinted.start, h.Start)}
-	if isExhausted(err) && l.hinted.start <= l.StartOffset() {
+	if isExhausted(err) && l.hinted.start <= l.storedStart() {
 		return nil
 	}
 	return err

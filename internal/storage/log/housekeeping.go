@@ -50,7 +50,7 @@ type housekeeping struct {
 		sync.Mutex // leaf
 		removals   []removal
 	}
-	wake    chan struct{} // signaled when a removal is added or a disk is full
+	wake    chan struct{} // signaled when a removal is added, or a disk is full or short
 	quit    chan struct{} // nil before Start
 	stopped sync.WaitGroup
 
@@ -107,6 +107,7 @@ func (s *Store) Start() {
 		s.checkpointAll(func(d *dataDir) *checkpointFile { return &d.logStarts })
 	})
 	add(droppedSegmentsInterval, droppedSegmentsInterval, s.removeDropped)
+	add(trimInterval, trimInterval, s.trimDue)
 	add(spaceCheckInterval, 0, s.checkDiskSpace)
 	add(idleFilesInterval, idleFilesInterval, func(time.Time) { s.files.CloseIdle() })
 	cleaning := &periodicTask{due: now}
@@ -247,6 +248,7 @@ func (s *Store) enforceRetention(now time.Time) {
 			if err := l.deleteOldSegments(now); err != nil {
 				s.cfg.Logger.Warn("retention failed; retrying", "partition", l.tp.String(), "cause", err)
 			}
+			s.reportTrimError(l, l.trim(now, true), now)
 		}
 	})
 }
@@ -326,13 +328,16 @@ func (s *Store) removeDropped(now time.Time) {
 	}
 }
 
-// checkDiskSpace updates the full state of each directory, and runs retention early if a disk is
-// full.
+// checkDiskSpace updates the full state of each directory, frees uploaded segments if a disk is
+// short, and runs retention early if one is full.
 func (s *Store) checkDiskSpace(now time.Time) {
 	full := false
 	for _, d := range s.dirs {
 		if d.err() == nil {
 			d.space.check(d, now)
+			if d.relieve(now) && d.space.full {
+				d.space.check(d, now)
+			}
 			full = full || d.space.full
 		}
 	}

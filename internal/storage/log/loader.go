@@ -135,7 +135,8 @@ func (ld *loader) hasSnapshotAboveEnd() bool {
 	})
 }
 
-// publish installs the loaded state in the log.
+// publish installs the loaded state in the log. It keeps the epochs below the start, which a remote
+// log may hold.
 func (ld *loader) publish() {
 	l := ld.log
 	start := max(ld.opts.logStart, 0)
@@ -143,7 +144,7 @@ func (ld *loader) publish() {
 		start = max(start, ld.segments[0].Base())
 	}
 	l.segments.Store(&ld.segments)
-	l.resetStartLocked(start)
+	l.start.Store(int64(start))
 	l.checkpointedStart.Store(int64(start))
 	l.end.Store(int64(ld.end))
 	l.durable.Store(int64(ld.end))
@@ -154,9 +155,6 @@ func (ld *loader) publish() {
 	}
 	l.highWatermark.Store(int64(max(start, min(ld.opts.highWatermark, ld.end))))
 	if l.mu.epochs.TruncateFromEnd(ld.end) {
-		l.mu.epochsChanged = true
-	}
-	if l.mu.epochs.TruncateFromStart(start) {
 		l.mu.epochsChanged = true
 	}
 	l.latestEpoch.Store(int32(l.mu.epochs.Latest()))
@@ -240,6 +238,9 @@ func (ld *loader) restartAtLogStart() error {
 		return err
 	}
 	ld.end = ld.opts.logStart
+	// The epochs of the records that were never written are unknown; see NeedsRemoteState.
+	ld.log.mu.epochs.TruncateFromStart(ld.end)
+	ld.log.mu.epochsChanged = true
 	seg, err := ld.log.createSegmentLocked(ld.end, ld.log.config.Load(), ld.nowMs)
 	if err != nil {
 		return err

@@ -32,6 +32,8 @@ import (
 //	StartOffset <= LastStableOffset <= HighWatermark <= EndOffset
 //	recovery point <= DurableEnd <= EndOffset
 //
+// The two start offsets differ only if the partition has a remote log; see SetRemote.
+//
 // The high watermark and the durable end are independent of each other: a record can be replicated
 // before it is synced, or the other way round.
 //
@@ -78,9 +80,13 @@ type Log struct {
 	// is retried, and a sync that overlaps one does not advance the durable end.
 	truncations atomic.Uint64
 
+	// remote is nil if the partition has never had a remote log.
+	remote atomic.Pointer[remoteState]
+	// trimDueMs is the wall clock time at which housekeeping should call trim.
+	trimDueMs atomic.Int64
+
 	// These are written under mu, except for highWatermark.
-	start         atomic.Int64
-	localStart    atomic.Int64
+	start         atomic.Int64 // see storedStart
 	end           atomic.Int64
 	durable       atomic.Int64
 	highWatermark atomic.Int64
@@ -96,7 +102,7 @@ type Log struct {
 	// abortedPending is set while mu.aborted may have entries, so that readers rarely take mu.
 	abortedPending atomic.Bool
 
-	// checkpointedStart is the log start offset that would survive a crash. Only segments below it
+	// checkpointedStart is the stored start offset that would survive a crash. Only segments below it
 	// may be deleted.
 	checkpointedStart atomic.Int64
 
@@ -201,24 +207,44 @@ func (l *Log) DataDir() string { return l.root }
 func (l *Log) Config() Config { return *l.config.Load() }
 
 // SetConfig replaces the configuration, which takes effect with the next append or retention pass.
-// If it turns compaction off, no record is compacted away after it returns.
+// If it turns compaction off or tiering on, no record is compacted away against that after it
+// returns.
 func (l *Log) SetConfig(cfg Config) {
 	old := l.config.Swap(&cfg)
-	if old.CompactPolicy && !cfg.CompactPolicy {
+	if old.CompactPolicy && (!cfg.CompactPolicy || cfg.Tiered && !old.Tiered) {
 		l.mu.Lock()
 		l.stopCleaningLocked()
 		l.mu.Unlock()
 	}
+	if cfg.Tiered {
+		l.requestTrim()
+	}
 }
 
 // StartOffset returns the log start offset: the first offset that the partition retains. Use it for
-// anything that clients, other replicas or checkpoints see.
-func (l *Log) StartOffset() ids.Offset { return ids.Offset(l.start.Load()) }
+// anything that clients or other replicas see.
+func (l *Log) StartOffset() ids.Offset {
+	stored := l.storedStart() // first: it passes the remote start only once there is remote data
+	r := l.remote.Load()
+	switch {
+	case r == nil:
+		return stored
+	case r.hasData():
+		return min(max(r.Start, r.advanced), l.EndOffset())
+	}
+	return min(max(r.Start, stored), l.EndOffset())
+}
 
 // LocalStartOffset returns the first retained offset that is in this log's segments. Use it to
-// decide what Read and the other lookups can serve. It equals StartOffset, because segments are
-// deleted only below the log start offset. Java: UnifiedLog.localLogStartOffset.
-func (l *Log) LocalStartOffset() ids.Offset { return ids.Offset(l.localStart.Load()) }
+// decide what Read and the other lookups can serve. Java: UnifiedLog.localLogStartOffset.
+func (l *Log) LocalStartOffset() ids.Offset {
+	start := l.StartOffset()
+	return max(start, l.storedStart())
+}
+
+// storedStart returns the start offset that the checkpoints record. It is LocalStartOffset, except
+// that it follows the start of the remote log only once housekeeping has deleted the records.
+func (l *Log) storedStart() ids.Offset { return ids.Offset(l.start.Load()) }
 
 // EndOffset returns the log end offset, which the next record will get.
 func (l *Log) EndOffset() ids.Offset { return ids.Offset(l.end.Load()) }
@@ -227,11 +253,17 @@ func (l *Log) EndOffset() ids.Offset { return ids.Offset(l.end.Load()) }
 func (l *Log) DurableEnd() ids.Offset { return ids.Offset(l.durable.Load()) }
 
 // HighWatermark returns the high watermark.
-func (l *Log) HighWatermark() ids.Offset { return ids.Offset(l.highWatermark.Load()) }
+func (l *Log) HighWatermark() ids.Offset {
+	hw := ids.Offset(l.highWatermark.Load())
+	if l.remote.Load() == nil {
+		return hw
+	}
+	return max(hw, l.StartOffset()) // the remote log's start may have passed it
+}
 
-// SetHighWatermark sets the high watermark, clamped to the log's start and end offsets.
+// SetHighWatermark sets the high watermark, clamped to the local start and the log end offset.
 func (l *Log) SetHighWatermark(hw ids.Offset) {
-	hw = max(l.StartOffset(), min(hw, l.EndOffset()))
+	hw = max(l.LocalStartOffset(), min(hw, l.EndOffset()))
 	l.highWatermark.Store(int64(hw))
 	// The lock is taken only if a marker has become committed, and not for every open transaction,
 	// because an append may hold it while the disk stalls.

@@ -22,7 +22,7 @@ type logEnv struct {
 	// failDir reports that a data directory is unreliable. It may be called with Log.mu held, so it
 	// must not block or take a log's lock. It may be nil.
 	failDir func(root string, err error)
-	// checkpointStart makes l.StartOffset durable. It is called without Log.mu. If it is nil, only
+	// checkpointStart makes l.storedStart durable. It is called without Log.mu. If it is nil, only
 	// the base offset of the first segment survives a restart.
 	checkpointStart func(l *Log) error
 	// checkpointRecovery makes l.recoveryPoint durable before a truncation shortens the log below
@@ -41,7 +41,16 @@ type logEnv struct {
 	damaged func(l *Log, cause error)
 	// full makes appends fail, which keeps the remaining disk space for deletions and metadata.
 	full atomic.Bool
+
+	// short is set while the disk is nearly full; see dataDir.relieve.
+	short atomic.Bool
+	// mayDeleteUploaded is StoreConfig.MayDeleteUploaded, and may be nil.
+	mayDeleteUploaded func() bool
+	// wakeHousekeeping makes the store check its disks now. It does not block, and may be nil.
+	wakeHousekeeping func()
 }
+
+func (e *logEnv) mayDelete() bool { return e.mayDeleteUploaded != nil && e.mayDeleteUploaded() }
 
 func (e *logEnv) keepsManifests() bool { return e.keepManifests != nil && e.keepManifests() }
 

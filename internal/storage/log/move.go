@@ -275,7 +275,7 @@ func (m *Move) switchOver() (*Log, error) {
 	}
 	at := openOptions{
 		recoveryPoint: m.future.EndOffset(),
-		logStart:      m.from.StartOffset(),
+		logStart:      m.from.LocalStartOffset(),
 		highWatermark: m.from.HighWatermark(),
 		cleaned:       m.from.CleanedOffset(),
 		clean:         true,
@@ -287,6 +287,7 @@ func (m *Move) switchOver() (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.SetRemote(m.from.Remote())
 	l.StartEpoch(m.from.LatestEpoch())
 	l.onDurable.Store(m.from.onDurable.Load())
 	m.mu.switched = l
@@ -323,12 +324,17 @@ func (m *Move) completeLocked() error {
 	}
 	m.from.mu.Lock()
 	producers := m.from.mu.producers.Clone()
+	epochs := m.from.mu.epochs.Clone()
 	m.from.mu.Unlock()
 	future.mu.Lock()
 	future.mu.namesDirty = true
 	// Use the source's producer state. The future replica has seen neither the batches that were
 	// deleted before the move nor the expiration of producers.
 	future.mu.producers = producers
+	if m.from.Remote().hasData() { // nor has it seen the epochs that are only in the remote log
+		future.mu.epochs = epochs
+		future.mu.epochsChanged = true
+	}
 	future.mu.Unlock()
 	return future.closeClean()
 }

@@ -80,6 +80,19 @@ func (l *Log) updateUnstableLocked() {
 
 // AbortedTxns returns the aborted transactions that overlap the offsets [from, to).
 func (l *Log) AbortedTxns(from, to ids.Offset) ([]AbortedTxn, error) {
+	found, err := l.AbortedEntries(from, to)
+	if err != nil {
+		return nil, err
+	}
+	out := slices.Grow([]AbortedTxn(nil), len(found))
+	for _, t := range found {
+		out = append(out, AbortedTxn{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset})
+	}
+	return out, nil
+}
+
+// AbortedEntries is AbortedTxns with whole index entries, which are ordered by marker.
+func (l *Log) AbortedEntries(from, to ids.Offset) ([]segment.AbortedTxn, error) {
 	for {
 		before := l.view()
 		found, err := l.collectAborted(*before.segments, from, to)
@@ -89,11 +102,7 @@ func (l *Log) AbortedTxns(from, to ids.Offset) ([]AbortedTxn, error) {
 		if err != nil {
 			return nil, l.readError(err)
 		}
-		out := slices.Grow([]AbortedTxn(nil), len(found))
-		for _, t := range found {
-			out = append(out, AbortedTxn{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset})
-		}
-		return out, nil
+		return found, nil
 	}
 }
 

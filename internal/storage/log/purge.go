@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/compact"
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
@@ -46,7 +47,7 @@ func (l *Log) PurgedEnd() ids.Offset { return ids.Offset(l.purge.end.Load()) }
 // SetPurgeLimit prevents tombstones and markers at or above limit from being purged after it
 // returns. It does not wait for I/O.
 func (l *Log) SetPurgeLimit(limit ids.Offset) {
-	if l.purgeLimit() == limit {
+	if l.purge.limit.Load() == int64(limit) {
 		return
 	}
 	l.purge.mu.Lock()
@@ -54,17 +55,28 @@ func (l *Log) SetPurgeLimit(limit ids.Offset) {
 	l.purge.limit.Store(int64(limit))
 }
 
-func (l *Log) purgeLimit() ids.Offset { return ids.Offset(l.purge.limit.Load()) }
+// purgeLimit returns the offset from which nothing may be purged. A tiered log keeps a tombstone or
+// marker as long as the remote log does, because the records that it cancels may still be there.
+func (l *Log) purgeLimit() ids.Offset {
+	limit := ids.Offset(l.purge.limit.Load())
+	if l.isTiered() {
+		return min(limit, l.Remote().Purged)
+	}
+	return limit
+}
 
-// publishCleanedLocked installs the segment list of a cleaning that purged offsets below purgedEnd,
-// unless the purge limit has been lowered below that in the meantime.
-func (l *Log) publishCleanedLocked(segs segmentList, purgedEnd ids.Offset) error {
+// publishCleanedLocked installs the segment list of a cleaning, unless the limits within which its
+// retainer worked have been lowered in the meantime.
+func (l *Log) publishCleanedLocked(segs segmentList, r *compact.Retainer) error {
 	l.purge.mu.Lock()
 	defer l.purge.mu.Unlock()
-	if purgedEnd > l.purgeLimit() {
+	if r.MapEnd > l.cleanableEnd() {
+		return errCleaningStopped
+	}
+	if r.PurgedEnd > l.purgeLimit() {
 		return errPurgeHeld
 	}
-	l.purge.raiseLocked(purgedEnd)
+	l.purge.raiseLocked(r.PurgedEnd)
 	l.segments.Store(&segs)
 	return nil
 }

@@ -17,7 +17,8 @@ import (
 const futureSlackMs = 60 * 1000
 
 // deleteOldSegments applies retention. It deletes expired segments, oldest first and only below the
-// high watermark, and removes the files of earlier deletions. Java: UnifiedLog.deleteOldSegments.
+// high watermark, and removes the files of earlier deletions. The records of a tiered log do not
+// expire here; see trim. Java: UnifiedLog.deleteOldSegments.
 func (l *Log) deleteOldSegments(now time.Time) error {
 	if err := l.Err(); err != nil {
 		return err
@@ -25,7 +26,7 @@ func (l *Log) deleteOldSegments(now time.Time) error {
 	nowMs := now.UnixMilli()
 	cfg := l.config.Load()
 	truncations := l.truncations.Load()
-	old, err := l.findExpired(cfg, nowMs)
+	old, err := l.findExpired(cfg, cfg.DeletePolicy && !l.isTiered(), l.storedStart(), nowMs)
 	if truncations != l.truncations.Load() {
 		old, err = expiredSegments{}, nil // the next pass looks at the truncated log
 	}
@@ -43,6 +44,22 @@ func (l *Log) deleteOldSegments(now time.Time) error {
 	return errors.Join(err, l.removeDropped(now)) // even after ENOSPC, because it frees space
 }
 
+// ExpiredBelow returns the log start offset that retention.ms and retention.bytes ask for if the log
+// begins at from. It considers only local segments, and deletes nothing.
+func (l *Log) ExpiredBelow(now time.Time, from ids.Offset) (ids.Offset, error) {
+	for {
+		if err := l.Err(); err != nil {
+			return from, err
+		}
+		cfg := l.config.Load()
+		truncations := l.truncations.Load()
+		old, err := l.findExpired(cfg, cfg.DeletePolicy, from, now.UnixMilli())
+		if truncations == l.truncations.Load() {
+			return max(from, old.start), err
+		}
+	}
+}
+
 // expiredSegments describes the oldest segments of a log, which retention may delete.
 type expiredSegments struct {
 	count   int
@@ -51,12 +68,12 @@ type expiredSegments struct {
 	reasons []string
 }
 
-// findExpired returns the segments that retention may delete. Records that are appended during the
-// call are not included.
-func (l *Log) findExpired(cfg *Config, nowMs int64) (expiredSegments, error) {
+// findExpired returns the segments below from and, with retention, those that have expired. Records
+// that are appended during the call are not included.
+func (l *Log) findExpired(cfg *Config, retention bool, from ids.Offset, nowMs int64) (expiredSegments, error) {
 	end := l.EndOffset()
 	segs := *l.segments.Load()
-	old := expiredSegments{start: l.StartOffset()}
+	old := expiredSegments{start: from}
 	excess := l.SizeBytes() - cfg.RetentionBytes
 	for i, s := range segs {
 		next := end
@@ -70,9 +87,9 @@ func (l *Log) findExpired(cfg *Config, nowMs int64) (expiredSegments, error) {
 		}
 		var reason string
 		switch {
-		case !last && next <= l.StartOffset():
+		case !last && next <= from:
 			reason = "below the log start offset"
-		case !cfg.DeletePolicy:
+		case !retention:
 		case cfg.RetentionBytes >= 0 && excess-old.bytes-size >= 0:
 			reason = fmt.Sprintf("retention.bytes=%d", cfg.RetentionBytes)
 		case cfg.RetentionMs >= 0:

@@ -100,6 +100,9 @@ func (l *Log) rollLocked(base ids.Offset, cfg *Config, nowMs int64) (*logSegment
 	if old != nil {
 		l.RequestSync() // Kafka also flushes a segment when it rolls
 	}
+	if l.Remote().Attached {
+		l.trimDueMs.Store(trimNow)
+	}
 	return seg, nil
 }
 

@@ -41,11 +41,11 @@ func (l *Log) renameDeleted(name string) error {
 }
 
 // removeDropped removes the files of dropped segments once file.delete.delay.ms has passed and no
-// reader holds them. It ignores the delay if the disk is full. It also removes the producer
-// snapshots below the first remaining segment.
+// reader holds them. It ignores the delay if the disk is full, or short for a tiered log. It also
+// removes the producer snapshots below the first remaining segment.
 func (l *Log) removeDropped(now time.Time) error {
 	delayMs := l.config.Load().FileDeleteDelayMs
-	if l.Full() {
+	if l.Full() || l.DiskShort() && l.isTiered() {
 		delayMs = 0
 	}
 	return l.removeDroppedFor(delayMs, now)

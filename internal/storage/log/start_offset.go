@@ -23,8 +23,12 @@ func (l *Log) AdvanceStart(o ids.Offset) error {
 	}
 	nowMs := time.Now().UnixMilli()
 	cfg := l.config.Load()
-	if err := l.deleteRecordsBelow(o, cfg, nowMs); err != nil || cfg.FileDeleteDelayMs > 0 {
+	if err := l.deleteRecordsBelow(o, cfg, nowMs); err != nil {
 		return err
+	}
+	l.advanceRemoteStart(o)
+	if cfg.FileDeleteDelayMs > 0 {
+		return nil
 	}
 	return l.removeDropped(time.Now())
 }
@@ -45,8 +49,8 @@ func (l *Log) deleteRecordsBelow(start ids.Offset, cfg *Config, nowMs int64) err
 func (l *Log) raiseStart(o ids.Offset, cfg *Config, nowMs int64) error {
 	l.mu.Lock()
 	err := l.Err()
-	if err == nil && o > l.StartOffset() {
-		err = l.raiseStartLocked(o, cfg, nowMs)
+	if err == nil && o > l.storedStart() {
+		err = l.raiseStoredStartLocked(o, cfg, nowMs)
 	}
 	l.mu.Unlock()
 	if err != nil || o <= ids.Offset(l.checkpointedStart.Load()) {
@@ -55,10 +59,10 @@ func (l *Log) raiseStart(o ids.Offset, cfg *Config, nowMs int64) error {
 	return l.saveStart("raising the log start")
 }
 
-// raiseStartLocked raises the log start offset in memory, and trims the leader epochs and the
-// producer state to it. If no record remains it rolls an empty segment, whose name preserves the
-// end offset across a restart.
-func (l *Log) raiseStartLocked(o ids.Offset, cfg *Config, nowMs int64) error {
+// raiseStoredStartLocked raises the stored start offset in memory, and with it the log start offset
+// unless the remote log has data. If no record remains it rolls an empty segment, whose name
+// preserves the end offset across a restart.
+func (l *Log) raiseStoredStartLocked(o ids.Offset, cfg *Config, nowMs int64) error {
 	if hw := l.HighWatermark(); o > hw { // a truncation may have lowered it since the caller's check
 		return fmt.Errorf("deleting records of %s below offset %d, its high watermark is %d: %w", l.tp, o, hw, kerr.OffsetOutOfRange)
 	}
@@ -67,16 +71,13 @@ func (l *Log) raiseStartLocked(o ids.Offset, cfg *Config, nowMs int64) error {
 			return err
 		}
 	}
-	l.raiseLocalStartLocked(o) // first, so that no reader sees it below the log start offset
 	l.start.Store(int64(o))
-	if l.mu.epochs.TruncateFromStart(o) {
-		l.mu.epochsChanged = true
-	}
+	l.trimEpochsLocked()
 	l.mu.producers.AdvanceStart(o)
 	return l.checkStartOffsetsLocked()
 }
 
-// saveStart makes the log start offset durable. doing names the operation for error messages.
+// saveStart makes the stored start offset durable. doing names the operation for error messages.
 func (l *Log) saveStart(doing string) error {
 	start := l.start.Load()
 	if l.env.checkpointStart != nil {
@@ -93,7 +94,7 @@ func (l *Log) saveStart(doing string) error {
 
 // durableStart returns the offset below which records stay deleted after a crash.
 func (l *Log) durableStart() ids.Offset {
-	return min(l.StartOffset(), ids.Offset(l.checkpointedStart.Load()))
+	return min(l.storedStart(), ids.Offset(l.checkpointedStart.Load()))
 }
 
 // deleteSegmentsBelowStart deletes the segments that lie entirely below the durable log start
@@ -113,9 +114,8 @@ func (l *Log) deleteSegmentsBelowStart(nowMs int64) error {
 	return l.deleteLocalSegmentsLocked(min(start, l.durableStart()), nowMs)
 }
 
-// deleteLocalSegmentsLocked deletes the sealed segments that lie entirely below an offset, and raises
-// the local start offset to the first remaining segment. It leaves the log start offset, the leader
-// epochs and the producer state alone. The caller has removed the segments from the manifest.
+// deleteLocalSegmentsLocked deletes the sealed segments that lie entirely below an offset, which must
+// not exceed the stored start offset. The caller has removed the segments from the manifest.
 func (l *Log) deleteLocalSegmentsLocked(below ids.Offset, nowMs int64) error {
 	segs := *l.segments.Load()
 	n := segs.floor(below)
@@ -123,29 +123,15 @@ func (l *Log) deleteLocalSegmentsLocked(below ids.Offset, nowMs int64) error {
 		return nil
 	}
 	kept := segs[n:]
-	l.raiseLocalStartLocked(kept[0].Base())
 	l.segments.Store(&kept)
 	// A file that cannot be renamed is below the log start offset, so the next open removes it.
 	_ = l.dropLocked(segs[:n], nowMs)
 	return l.checkStartOffsetsLocked()
 }
 
-// raiseLocalStartLocked raises the local start offset to at least o.
-func (l *Log) raiseLocalStartLocked(o ids.Offset) {
-	l.localStart.Store(int64(max(l.LocalStartOffset(), o)))
-}
-
-// resetStartLocked sets both start offsets, when the log is loaded or emptied.
-func (l *Log) resetStartLocked(o ids.Offset) {
-	l.localStart.Store(int64(o))
-	l.start.Store(int64(o))
-}
-
-// checkStartOffsetsLocked checks the invariant StartOffset <= LocalStartOffset <= EndOffset.
+// checkStartOffsetsLocked checks the invariant that the log does not start above its end.
 func (l *Log) checkStartOffsetsLocked() error {
-	start := l.StartOffset()
-	local := l.LocalStartOffset()
+	start := l.storedStart()
 	end := l.EndOffset()
-	return invariant.Check(start <= local && local <= end,
-		"%s has log start offset %d, local start offset %d and end offset %d", l.tp, start, local, end)
+	return invariant.Check(start <= end, "%s has start offset %d and end offset %d", l.tp, start, end)
 }

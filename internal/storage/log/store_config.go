@@ -53,6 +53,10 @@ type StoreConfig struct {
 	// not keep up to date. It is called with a log's lock held. Nil means never.
 	KeepManifests func() bool
 
+	// MayDeleteUploaded reports whether the remote logs can be relied on, so that local copies of
+	// their records may be deleted. It must not block. Nil means never.
+	MayDeleteUploaded func() bool
+
 	// Progress, if not nil, is kept up to date by Open.
 	Progress *Progress
 
@@ -65,6 +69,9 @@ type StoreConfig struct {
 	// OnDiskFullChange is called when a directory becomes full or stops being full. It must not
 	// block.
 	OnDiskFullChange func()
+	// OnDiskShort is called when Log.DiskShort becomes true for a directory, and whenever segments
+	// have been rolled because of that. It must not block.
+	OnDiskShort func()
 	// OnDamage is called, on a new goroutine, if a log is found to be damaged after Open has
 	// returned. A read that finds damage takes the log offline; the cleaner does not. Store.Damaged
 	// reports the damage that Open found.

@@ -46,6 +46,8 @@ type diskSpace struct {
 	// be free, the directory stays full until fullUntil. The backoff doubles if that soon recurs.
 	fullUntil time.Time
 	backoff   time.Duration
+
+	shortWarned time.Time // when relieve last warned
 }
 
 // reportNoSpace marks the directory as full after a write ran out of space. It does not block.

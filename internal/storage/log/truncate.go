@@ -28,16 +28,25 @@ func (l *Log) TruncateTo(o ids.Offset) error {
 	}
 	defer l.pauseCleaning()()
 	if o < l.LocalStartOffset() {
-		return l.truncateFully(o)
+		return l.truncateFully(l.emptiedAt(o))
 	}
 	nothingLeft, err := l.truncate(o)
 	if err != nil {
 		return err
 	}
 	if nothingLeft {
-		return l.truncateFully(min(o, l.LocalStartOffset()))
+		return l.truncateFully(l.emptiedAt(o))
 	}
 	return nil
+}
+
+// emptiedAt returns where a truncation to o restarts the log if it leaves no local batch. With
+// remote data the producer state at o is unknown, so the log must begin again from the remote log.
+func (l *Log) emptiedAt(o ids.Offset) ids.Offset {
+	if l.Remote().hasData() {
+		return l.StartOffset()
+	}
+	return min(o, l.LocalStartOffset())
 }
 
 // dropUnwrittenEpochs removes the epochs in which this replica was the leader but appended nothing.
@@ -45,6 +54,7 @@ func (l *Log) TruncateTo(o ids.Offset) error {
 func (l *Log) dropUnwrittenEpochs() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.trimEpochsLocked()
 	if l.mu.epochs.TruncateFromEnd(l.EndOffset()) {
 		l.mu.epochsChanged = l.mu.dirExists
 		l.latestEpoch.Store(int32(l.mu.epochs.Latest()))
@@ -81,7 +91,7 @@ func (l *Log) truncateFully(o ids.Offset) error {
 	}
 	// A higher log start offset is saved before the segments are removed, and a lower one after.
 	// Either way, segments that survive a crash do not bring deleted records back.
-	rises := o >= l.StartOffset()
+	rises := o >= l.storedStart()
 	return l.failPartialTruncation(l.replaceAllSegments(l.resetInMemory(o), o, rises))
 }
 
@@ -283,6 +293,7 @@ func (l *Log) findCutLocked(s *logSegment, o ids.Offset) (end ids.Offset, positi
 // end offset first, so that new reads do not reach the bytes that it removes.
 func (l *Log) cutAtLocked(kept, newest segmentList, end ids.Offset, position int64) error {
 	l.end.Store(int64(end))
+	l.trimEpochsLocked()
 	l.lowerEndsLocked(end)
 	l.segments.Store(&kept)
 	if err := l.dropLocked(newest, time.Now().UnixMilli()); err != nil {
@@ -357,7 +368,7 @@ func (l *Log) resetInMemory(o ids.Offset) segmentList {
 	defer l.mu.Unlock()
 	segs := *l.segments.Load()
 	l.segments.Store(new(segmentList))
-	l.resetStartLocked(o)
+	l.start.Store(int64(o))
 	l.end.Store(int64(o))
 	l.truncations.Add(1)
 	l.lowerEndsLocked(0)

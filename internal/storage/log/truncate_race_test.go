@@ -94,7 +94,7 @@ func TestTruncationMeetsDeletion(t *testing.T) {
 			cfg := l.Config()
 			cfg.RetentionBytes = int64(racedEnd-start) * l.SizeBytes() / racedEnd
 			l.SetConfig(cfg)
-			old, err := l.findExpired(&cfg, time.Now().UnixMilli())
+			old, err := l.findExpired(&cfg, true, l.StartOffset(), time.Now().UnixMilli())
 			if err != nil || old.count == 0 {
 				return l.StartOffset(), l.EndOffset(), err
 			}

@@ -1,6 +1,7 @@
 package producer
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -72,6 +73,29 @@ func (e *entry) encodeBatch(b []byte, id ids.ProducerID, last batchInfo, txnFirs
 	b = binary.BigEndian.AppendUint64(b, uint64(last.timestamp))
 	b = binary.BigEndian.AppendUint32(b, uint32(e.coordinatorEpoch))
 	return binary.BigEndian.AppendUint64(b, uint64(txnFirst))
+}
+
+// Decode replaces the state with the content of a snapshot that was taken at an offset. After an
+// error the state is unchanged. A snapshot does not say when its producers were last seen, so Expire
+// would remove them.
+func (s *State) Decode(content []byte, at ids.Offset) error {
+	producers, err := decodeSnapshot(content)
+	if err != nil {
+		return fmt.Errorf("the producer snapshot at offset %d is damaged: %w", at, err)
+	}
+	s.install(producers, at)
+	return nil
+}
+
+func (s *State) install(producers map[ids.ProducerID]*entry, at ids.Offset) {
+	s.Reset(at)
+	for id, e := range producers {
+		if e.txnFirst >= 0 {
+			s.txns = append(s.txns, unstableTxn{producerID: id, first: e.txnFirst, marker: ids.NoOffset})
+		}
+	}
+	slices.SortFunc(s.txns, func(a, b unstableTxn) int { return cmp.Compare(a.first, b.first) })
+	s.producers = producers
 }
 
 func decodeSnapshot(b []byte) (map[ids.ProducerID]*entry, error) {

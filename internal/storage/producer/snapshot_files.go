@@ -1,7 +1,6 @@
 package producer
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -72,14 +71,7 @@ func (s *State) LoadSnapshot(fsys vfs.FS, dir string, at ids.Offset) error {
 	if err != nil {
 		return err
 	}
-	for id, e := range producers {
-		if e.txnFirst >= 0 {
-			s.txns = append(s.txns, unstableTxn{producerID: id, first: e.txnFirst, marker: ids.NoOffset})
-		}
-	}
-	slices.SortFunc(s.txns, func(a, b unstableTxn) int { return cmp.Compare(a.first, b.first) })
-	s.producers = producers
-	s.mapEnd = at
+	s.install(producers, at)
 	return nil
 }
 

@@ -206,8 +206,13 @@ func (s *State) CompleteBelow(hw ids.Offset) {
 
 // Expire removes the producers that have been idle for expirationMs and have no open transaction.
 func (s *State) Expire(nowMs, expirationMs int64) {
+	s.Retain(func(id ids.ProducerID) bool { return nowMs-s.producers[id].seenMs < expirationMs })
+}
+
+// Retain removes the producers that keep rejects, except those with an open transaction.
+func (s *State) Retain(keep func(ids.ProducerID) bool) {
 	for id, e := range s.producers {
-		if e.txnFirst < 0 && nowMs-e.seenMs >= expirationMs {
+		if e.txnFirst < 0 && !keep(id) {
 			delete(s.producers, id)
 		}
 	}

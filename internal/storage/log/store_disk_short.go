@@ -1,0 +1,143 @@
+package log
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+const (
+	// A disk is short if less than one shortShare of it is free, or shortBytesMax if that is less.
+	// The threshold is at least shortReserves reserves, so that a full disk is always short, and
+	// stays so until it takes writes again.
+	shortShare    = 10
+	shortBytesMax = 5 << 30
+	shortReserves = ResumeReserveFactor + 1
+
+	// shortRollBytesMin is the size from which an active segment rolls on a disk that is short but not
+	// full. A disk may stay short for long, and must not fill the bucket with tiny objects.
+	shortRollBytesMin = 1 << 20
+
+	// shortWarningInterval limits how often a directory warns that it overrides local retention.
+	shortWarningInterval = 10 * time.Minute
+)
+
+// shortfall returns how many bytes must be freed for the directory's disk not to be short.
+func (d *dataDir) shortfall() int64 {
+	free, total, err := d.env.fs.Usage(d.path)
+	if err != nil {
+		return 0
+	}
+	wanted := max(min(total/shortShare, shortBytesMax), shortReserves*uint64(max(0, d.store.cfg.ReservedBytes)))
+	return int64(wanted - min(free, wanted))
+}
+
+// relieve updates whether the directory's disk is short, and if so frees what tiered logs can give
+// up. It reports whether any log was tiered.
+func (d *dataDir) relieve(now time.Time) bool {
+	short := d.shortfall() > 0 || d.space.full
+	notify := !d.env.short.Swap(short) && short
+	if !short {
+		return false
+	}
+	logs := slices.DeleteFunc(d.store.all(d), func(l *Log) bool {
+		return !l.config.Load().Tiered || !l.Remote().Attached || l.Err() != nil
+	})
+	for _, l := range logs {
+		d.store.reportTrimError(l, l.removeDropped(now), now)
+	}
+	if len(logs) > 0 && d.env.mayDelete() {
+		d.deleteOldestUploaded(logs, now)
+		notify = d.rollActive(logs, now) || notify
+	}
+	if notify && d.store.cfg.OnDiskShort != nil {
+		d.store.cfg.OnDiskShort()
+	}
+	return len(logs) > 0
+}
+
+// uploadedSegment is a segment that a short disk may delete.
+type uploadedSegment struct {
+	log    int // index of its log
+	bytes  int64
+	lastMs int64 // never below that of an older segment of its log
+}
+
+// deleteOldestUploaded deletes uploaded segments of the logs, oldest first, until the disk is no
+// longer short.
+func (d *dataDir) deleteOldestUploaded(logs []*Log, now time.Time) {
+	needed := d.shortfall()
+	if needed == 0 {
+		return
+	}
+	lists := make([]segmentList, len(logs))
+	var all []uploadedSegment
+	for i, l := range logs {
+		lists[i] = *l.segments.Load()
+		found, err := l.listUploaded(i, lists[i], now.UnixMilli())
+		d.store.reportTrimError(l, err, now)
+		all = append(all, found...)
+	}
+	if len(all) > 0 && now.Sub(d.space.shortWarned) >= shortWarningInterval {
+		d.space.shortWarned = now
+		d.store.cfg.Logger.Warn("disk is nearly full: deleting uploaded segments before local retention has passed. "+
+			"Their records are read from the bucket; to keep them local, make the disk larger",
+			"dir", d.path, "missingBytes", needed)
+	}
+	slices.SortStableFunc(all, func(a, b uploadedSegment) int { return cmp.Compare(a.lastMs, b.lastMs) })
+	counts := make([]int, len(logs))
+	for ; needed > 0 && len(all) > 0; all = all[1:] {
+		counts[all[0].log]++
+		needed -= all[0].bytes
+	}
+	inParallel(retentionsMax, len(logs), func(i int) {
+		if counts[i] == 0 {
+			return
+		}
+		l := logs[i]
+		_, err := l.deleteUploaded(lists[i][:counts[i]+1], "the disk is nearly full", l.config.Load(), now.UnixMilli())
+		if err == nil {
+			err = l.removeDropped(now)
+		}
+		d.store.reportTrimError(l, err, now)
+	})
+}
+
+// listUploaded returns those of the log's segments that a short disk may delete, oldest first.
+func (l *Log) listUploaded(index int, segs segmentList, nowMs int64) ([]uploadedSegment, error) {
+	end, err := l.uploadedEnd()
+	if err != nil {
+		return nil, err
+	}
+	var found []uploadedSegment
+	var lastMs int64
+	for _, s := range segs[:max(segs.floor(end), 0)] {
+		ms, err := l.lastWriteMs(s, nowMs)
+		if err != nil {
+			return nil, err
+		}
+		lastMs = max(lastMs, ms)
+		found = append(found, uploadedSegment{log: index, bytes: s.Size(), lastMs: lastMs})
+	}
+	return found, nil
+}
+
+// rollActive rolls the active segments of the logs if the disk is still short, so that they can be
+// uploaded and deleted. Unless the disk is full, it leaves logs whose uploads are behind. It reports
+// whether it rolled any.
+func (d *dataDir) rollActive(logs []*Log, now time.Time) (rolled bool) {
+	full := d.space.full
+	if !full && d.shortfall() == 0 {
+		return false
+	}
+	for _, l := range logs {
+		a := l.active()
+		if a == nil || a.Size() == 0 || !full && (a.Size() < shortRollBytesMin || a.Base() > l.Remote().End) {
+			continue
+		}
+		err := l.rollForUpload(a, now.UnixMilli())
+		d.store.reportTrimError(l, err, now)
+		rolled = rolled || err == nil
+	}
+	return rolled
+}
