@@ -19,6 +19,36 @@ func (b *Bucket) Partitions(ctx context.Context) ([]Partition, error) {
 	return all, err
 }
 
+// LatestGenerations returns the generation of the newest commit object of each partition.
+func (b *Bucket) LatestGenerations(ctx context.Context) (map[Partition]int64, error) {
+	latest := make(map[Partition]int64)
+	err := b.store.List(ctx, commitsDir, func(o objstore.Object) bool {
+		if p, generation, ok := parseCommitKey(o.Key); ok {
+			latest[p] = max(latest[p], generation)
+		}
+		return true
+	})
+	return latest, err
+}
+
+// HasManifest reports whether the object of a manifest exists, whatever the cache has.
+func (b *Bucket) HasManifest(ctx context.Context, p Partition, id ObjectID) (bool, error) {
+	err := b.store.GetRange(ctx, p.ManifestKey(id), 0, make([]byte, 1))
+	if IsLost(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// HasCommits reports whether any partition has a commit object.
+func (b *Bucket) HasCommits(ctx context.Context) (found bool, err error) {
+	err = b.store.List(ctx, commitsDir, func(o objstore.Object) bool {
+		_, _, found = parseCommitKey(o.Key)
+		return !found
+	})
+	return found, err
+}
+
 // listNumbered returns the numbers of the commit or owner objects below a prefix, in ascending order.
 func (b *Bucket) listNumbered(ctx context.Context, prefix string) ([]int64, error) {
 	var numbers []int64

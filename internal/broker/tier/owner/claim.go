@@ -1,0 +1,188 @@
+package owner
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/bucketclaim"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/bucket"
+)
+
+// missingNamesMax is how many partitions a preview names.
+const missingNamesMax = 5
+
+// hasRecords reports whether the bucket must have records of a partition.
+func hasRecords(log metadata.RemoteLog) bool { return !log.Detached && log.Start < log.End }
+
+func anyHasRecords(img *metadata.Image) bool {
+	for _, log := range img.RemoteLogs() {
+		if hasRecords(log) {
+			return true
+		}
+	}
+	return false
+}
+
+// claimIfUnused claims a bucket that is not ours if that can harm nobody: it is new, or was emptied
+// when no partition had records there. It also commits such a claim that another broker has written,
+// or this one before a crash. It returns nil if it has done neither, and errChanged if it has.
+func (o *Owner) claimIfUnused(ctx context.Context, img *metadata.Image, s *sight) error {
+	claim := img.RemoteOwner()
+	next := metadata.RemoteOwner{Epoch: claim.Epoch + 1, ID: s.newest.ID, Claimed: claim.Claimed}
+	unowned := len(s.epochs) == 0
+	uncommitted := len(s.epochs) == 1 && s.newest.Epoch == next.Epoch && s.newest.ClusterID == img.ClusterID()
+	if !unowned && !uncommitted || anyHasRecords(img) {
+		return nil
+	}
+	// Commits are written only under a committed claim. If the metadata does not have that claim, it
+	// is older than the bucket, and the logs there are not its own to overwrite.
+	if uncommitted || claim.Epoch == 0 {
+		if used, err := o.config.Bucket.HasCommits(ctx); err != nil {
+			return err
+		} else if used {
+			return o.checkUnchanged(ctx, claim)
+		}
+	}
+	if unowned {
+		next.ID = ids.NewUUID()
+		if err := o.put(ctx, img, next); err != nil {
+			return err
+		}
+	}
+	if err := o.commitClaim(ctx, claim, next); err != nil {
+		return err
+	}
+	return errChanged
+}
+
+// checkUnchanged returns errChanged if the metadata has another claim by now.
+func (o *Owner) checkUnchanged(ctx context.Context, claim metadata.RemoteOwner) error {
+	img, err := o.currentImage(ctx)
+	if err == nil && img.RemoteOwner() != claim {
+		return errChanged
+	}
+	return err
+}
+
+// commitClaim returns once this broker's metadata has next. It fails with errChanged if another
+// claim or a renewal has replaced previous.
+func (o *Owner) commitClaim(ctx context.Context, previous, next metadata.RemoteOwner) error {
+	commitErr := o.commit(ctx, previous.Epoch, next)
+	img, err := o.currentImage(ctx)
+	switch {
+	case err != nil:
+		return err
+	case commitErr == nil || img.RemoteOwner() == next:
+		return nil
+	case img.RemoteOwner() != previous:
+		return errChanged
+	}
+	return commitErr
+}
+
+// Do carries out an operator's command, and returns what the bucket was before it.
+func (o *Owner) Do(ctx context.Context, cmd bucketclaim.Command) (bucketclaim.Preview, error) {
+	preview, err := o.preview(ctx)
+	switch {
+	case err != nil || !cmd.Claim:
+		return preview, err
+	case preview.Missing > 0 && !cmd.AcceptLoss:
+		return preview, fmt.Errorf("bucket %s lacks the uploaded records of %s, and brokers would go on to delete their local copies; "+
+			"correct remote.storage.url or restore the objects, or give up those records with --accept-loss: %w",
+			o.config.URL, prose.Count(preview.Missing, "partition"), kerr.PolicyViolation)
+	}
+	if err := o.takeTurn(ctx); err != nil {
+		return preview, err
+	}
+	defer o.endTurn()
+	if err := repeat(func() error { return o.claimLocked(ctx) }); err != nil {
+		return preview, fmt.Errorf("cannot claim bucket %s; run the command again: %w", o.config.URL, err)
+	}
+	o.config.Logger.Warn("an operator has claimed the bucket", "url", o.config.URL, "was", preview.State, "owner", preview.Owner,
+		"missing_partitions", preview.Missing)
+	o.lookLocked(ctx)
+	return preview, o.Check()
+}
+
+// claimLocked writes and commits an owner object after all others. The caller holds turn.
+func (o *Owner) claimLocked(ctx context.Context) error {
+	img, err := o.currentImage(ctx)
+	if err != nil {
+		return err
+	}
+	s, err := o.see(ctx)
+	if err != nil {
+		return err
+	}
+	previous := img.RemoteOwner()
+	epoch := max(previous.Epoch, s.lastEpoch()) + 1
+	next := metadata.RemoteOwner{Epoch: epoch, ID: ids.NewUUID(), Claimed: epoch}
+	if err := o.put(ctx, img, next); err != nil {
+		return err
+	}
+	return o.commitClaim(ctx, previous, next)
+}
+
+func (o *Owner) preview(ctx context.Context) (bucketclaim.Preview, error) {
+	preview := bucketclaim.Preview{URL: o.config.URL}
+	var img *metadata.Image
+	err := repeat(func() (err error) {
+		if img, err = o.currentImage(ctx); err != nil {
+			return err
+		}
+		if !img.HasTiering() {
+			return errNoTiering
+		}
+		s, err := o.see(ctx)
+		if err != nil {
+			return err
+		}
+		preview.State = s.state(img)
+		if s.newest.Epoch > 0 {
+			preview.Owner = s.newest.ClusterID
+			preview.Renewed = renewedAt(&s)
+		}
+		if preview.State == bucketclaim.Ours {
+			return nil
+		}
+		return o.checkUnchanged(ctx, img.RemoteOwner())
+	})
+	if err == nil {
+		err = o.findMissing(ctx, img, &preview)
+	}
+	if err != nil {
+		return preview, fmt.Errorf("cannot check the owner of bucket %s: %w", o.config.URL, err)
+	}
+	return preview, nil
+}
+
+// findMissing adds the partitions whose remote records the bucket lacks.
+func (o *Owner) findMissing(ctx context.Context, img *metadata.Image, preview *bucketclaim.Preview) error {
+	latest, err := o.config.Bucket.LatestGenerations(ctx)
+	if err != nil {
+		return err
+	}
+	for p, log := range img.RemoteLogs() {
+		at := bucket.Partition{Topic: p.Topic, Number: p.Partition}
+		// After the metadata was restored, later commits may have replaced the manifest that it names.
+		if !hasRecords(log) || latest[at] >= log.Generation {
+			continue
+		}
+		// The commit object may be all that is missing, since it is written last.
+		if found, err := o.config.Bucket.HasManifest(ctx, at, bucket.ObjectID(log.Manifest)); err != nil {
+			return err
+		} else if found {
+			continue
+		}
+		preview.Missing++
+		if t, ok := img.TopicByID(p.Topic); ok && preview.Missing <= missingNamesMax {
+			preview.MissingNames = append(preview.MissingNames, fmt.Sprintf("%s-%d", t.Name, p.Partition))
+		}
+	}
+	return nil
+}
