@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -11,11 +12,13 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/control/controller"
+	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// DeleteRecords: v0-v2 (KIP-107). The new log start is on the leader's disk before the answer, and the replicas of all brokers at
+// DeleteRecords: v0-v2 (KIP-107). The new log start is on the leader's disk, or for a tiered partition in the metadata, before the answer, and the replicas of all brokers at
 // work have it, or the answer is REQUEST_TIMED_OUT.
 func init() {
 	register(API{
@@ -62,19 +65,23 @@ func deleteRecords(h *Handlers, x *server.Exchange) {
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	h.beginDeletions(all)
+	patience := time.Duration(req.TimeoutMillis) * time.Millisecond
+	deadline := time.Now().Add(patience)
+	ctx, cancel := requestContext(x, req.TimeoutMillis)
+	defer cancel()
+	h.beginDeletions(ctx, all)
 	refused := func(d deletion) bool { return d.answer.ErrorCode != 0 }
-	awaitDeletions(x, slices.DeleteFunc(all, refused), time.Duration(req.TimeoutMillis)*time.Millisecond)
+	awaitDeletions(x, slices.DeleteFunc(all, refused), time.Until(deadline))
 	reply(x, resp)
 }
 
-func (h *Handlers) beginDeletions(all []deletion) {
+func (h *Handlers) beginDeletions(ctx context.Context, all []deletion) {
 	var running sync.WaitGroup
 	places := make(chan struct{}, deletionsMax)
 	for i := range all {
 		places <- struct{}{}
 		running.Go(func() {
-			h.beginDeletion(&all[i])
+			h.beginDeletion(ctx, &all[i])
 			<-places
 		})
 	}
@@ -107,7 +114,7 @@ func lastMentions(topics []kmsg.DeleteRecordsRequestTopic) {
 
 // beginDeletion deletes records where this broker leads, but for those of topics that belong to the brokers: who is in a group would
 // be forgotten with them.
-func (h *Handlers) beginDeletion(d *deletion) {
+func (h *Handlers) beginDeletion(ctx context.Context, d *deletion) {
 	p, err := h.Partitions.ByName([]byte(d.topic), d.asked.Partition)
 	if isInternal(d.topic) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		err = kerr.InvalidTopicException
@@ -116,7 +123,34 @@ func (h *Handlers) beginDeletion(d *deletion) {
 		d.partition = p
 		d.below, err = p.DeleteRecords(ids.Offset(d.asked.Offset))
 	}
+	if attached, ok := errors.AsType[*partition.AttachedError](err); ok {
+		d.below = attached.Start
+		err = h.raiseRemoteStart(ctx, p, attached)
+	}
 	d.answer.Partition, d.answer.LowWatermark, d.answer.ErrorCode = d.asked.Partition, int64(ids.NoOffset), code(err)
+}
+
+// raiseRemoteStart has the controller raise the log start offset of an attached partition. This
+// replica applies it with the metadata, before its low watermark can pass it.
+func (h *Handlers) raiseRemoteStart(ctx context.Context, p *partition.Partition, to *partition.AttachedError) error {
+	self, ok := h.Image().Broker(h.Node)
+	if !ok {
+		return kerr.NotLeaderForPartition
+	}
+	client := controller.NewRemoteClient(h.Node, func() int64 { return self.Epoch }, h.Controller.Do)
+	at := metadata.RemotePartition{Topic: p.TopicID(), Partition: p.TopicPartition().Partition}
+	switch err := client.RaiseStart(ctx, at, to.Epoch, to.Start); {
+	case err == nil:
+		return nil
+	case errors.Is(err, controller.ErrRemoteRejected):
+		// This broker's metadata is stale: the leader has changed, or the partition was detached or
+		// deleted. Clients refresh theirs and retry.
+		return kerr.NotLeaderForPartition
+	default:
+		h.Logger.Warn("cannot delete records of a tiered partition without the controller; the deletion may still take effect",
+			"partition", p.TopicPartition().String(), "offset", to.Start, "cause", err)
+		return kerr.RequestTimedOut
+	}
 }
 
 // awaitDeletions waits, at most for patience, until the records are gone on every replica at work: for one partition after the

@@ -43,13 +43,7 @@ func (p *Partition) AppendUnsynced(b record.Batch, acks int16, guard log.TxnGuar
 func (p *Partition) append(b record.Batch, acks int16, guard log.TxnGuard) (log.Appended, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if p.mu.closedErr != nil {
-		return log.Appended{}, p.mu.closedErr
-	}
-	if err := p.Log().Err(); err != nil {
-		return log.Appended{}, err
-	}
-	if err := p.mu.core.CheckLeader(ids.NoLeaderEpoch); err != nil {
+	if err := p.checkLeaderLocked(ids.NoLeaderEpoch); err != nil {
 		return log.Appended{}, err
 	}
 	if acks == AcksAll {

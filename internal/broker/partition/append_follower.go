@@ -17,6 +17,7 @@ type Position struct {
 	Ready     bool // see Core.MayFetch
 	DiskFull  bool // there is no disk space for fetched records
 	Adding    bool // a reassignment is adding this replica, and it is not in sync yet
+	Restoring bool // the replica must not fetch: see PendingRestore
 
 	// A replication throttle limits the fetch to BytesMax, or postpones it by ThrottleDelay. Both
 	// are 0 without a throttle.
@@ -48,6 +49,7 @@ func (p *Partition) Position(epoch ids.LeaderEpoch) (Position, bool) {
 		Ready:     ready,
 		DiskFull:  l.Full(),
 		Adding:    p.mu.core.isAdding(),
+		Restoring: p.mu.restore.reason != "",
 	}
 	if limiter != nil {
 		pos.BytesMax, pos.ThrottleDelay = limiter.Allow(time.Now())
@@ -103,6 +105,9 @@ func (p *Partition) replicateLocked(r *FetchedRecords, batches []byte) (hw ids.O
 	if err := p.checkFollowerLocked(r.Epoch, r.From); err != nil {
 		return 0, false, err
 	}
+	if p.mu.restore.diverged {
+		return 0, false, ErrDivergedFromRemote
+	}
 	if len(batches) > 0 {
 		_, err = l.AppendAsFollower(batches, r.Sums) // after an error, some may be appended
 		p.traffic.ReplicationBytesIn.Add(int64(len(batches)))
@@ -150,7 +155,7 @@ func (p *Partition) rebase(r *FetchedRecords, base ids.Offset, batches []byte) e
 		_, err = l.AppendAsFollower(batches, r.Sums)
 	}
 	if err != nil {
-		p.mu.core.Truncated(l.StartOffset(), l.EndOffset(), l.DurableEnd())
+		p.truncatedLocked()
 		return err
 	}
 	p.mu.core.Rebased(base, l.EndOffset())

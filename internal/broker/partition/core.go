@@ -202,7 +202,7 @@ func (c *Core) Durable(end ids.Offset) { c.durable = max(c.durable, min(end, c.e
 // AdvanceHighWatermark advances the high watermark as far as the in-sync replicas allow, and
 // returns it. It does not advance while CheckMinISR fails. An error is a violated invariant.
 func (c *Core) AdvanceHighWatermark() (ids.Offset, error) {
-	if !c.IsLeader() {
+	if !c.IsLeader() || c.leader.suspended {
 		return c.highWatermark, nil
 	}
 	if len(c.state.ISR) > 0 && !slices.Contains(c.state.ISR, c.node) {

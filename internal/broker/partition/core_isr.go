@@ -44,7 +44,10 @@ func (c *Core) mayJoin(f *follower) bool {
 func (c *Core) ProposeISR(now time.Time) (ISRChange, bool) {
 	c.leader.now = later(c.leader.now, now)
 	c.refreshCaughtUp()
-	if !c.IsLeader() || !c.leader.respondedAt.IsZero() && c.leader.now.Sub(c.leader.respondedAt) <= c.rules.LagMax {
+	if !c.IsLeader() || c.leader.suspended {
+		return ISRChange{}, false
+	}
+	if !c.leader.respondedAt.IsZero() && c.leader.now.Sub(c.leader.respondedAt) <= c.rules.LagMax {
 		return ISRChange{}, false
 	}
 	if c.leader.pendingISR == nil {

@@ -22,6 +22,7 @@ type leaderState struct {
 	sentAt     time.Time  // when pendingISR was first sent
 	// respondedAt is when a response left the outcome of pendingISR to the metadata, or zero.
 	respondedAt time.Time
+	suspended   bool // see Core.Suspend
 }
 
 // follower is the leader's view of another replica, built from its fetches. Java: Replica.
@@ -40,6 +41,8 @@ type follower struct {
 	lastSentOffset ids.Offset // where the last records sent to it began, or NoOffset
 
 	hold *purgeHold // nil unless it is behind
+
+	unconfirmed bool // it has not fetched since the leader resumed; see Core.FetchLimit
 }
 
 // FollowerFetch is what a fetch request reports about the follower that sent it.
@@ -118,6 +121,7 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 	}
 	c.leader.now = later(c.leader.now, now)
 	f.start = r.Start
+	f.unconfirmed = false
 	if r.From <= start && r.Start < start {
 		return false, nil
 	}

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -13,8 +14,19 @@ import (
 // beforeHighWatermark is the offset with which DeleteRecords deletes all committed records.
 const beforeHighWatermark ids.Offset = -1
 
+// An AttachedError is returned by DeleteRecords for a partition whose log start offset is in the
+// metadata. Nothing has been deleted: the caller must have the controller raise that offset.
+type AttachedError struct {
+	Epoch ids.LeaderEpoch // in which this replica leads
+	Start ids.Offset      // the new log start offset
+}
+
+func (e *AttachedError) Error() string {
+	return fmt.Sprintf("only the controller can raise the log start offset to %d", e.Start)
+}
+
 // DeleteRecords deletes the records below before, or all committed records if before is -1. It
-// returns the new log start offset, once that is durable.
+// returns the new log start offset, once that is durable, or an *AttachedError.
 func (p *Partition) DeleteRecords(before ids.Offset) (ids.Offset, error) {
 	start, err := p.deleteRecords(before)
 	if err != nil {
@@ -24,11 +36,12 @@ func (p *Partition) DeleteRecords(before ids.Offset) (ids.Offset, error) {
 	return start, nil
 }
 
-// deleteRecords holds mu throughout, so that the log cannot be replaced meanwhile.
+// deleteRecords holds mu throughout, so that the log cannot be replaced or attached meanwhile. It
+// serves a leader that waits for a restore, because deleting the remote records ends that wait.
 func (p *Partition) deleteRecords(before ids.Offset) (ids.Offset, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if err := p.checkLeaderLocked(ids.NoLeaderEpoch); err != nil {
+	if err := cmp.Or(p.checkOpenLocked(), p.mu.core.CheckLeader(ids.NoLeaderEpoch)); err != nil {
 		return ids.NoOffset, err
 	}
 	l := p.Log()
@@ -36,12 +49,22 @@ func (p *Partition) deleteRecords(before ids.Offset) (ids.Offset, error) {
 		return ids.NoOffset, fmt.Errorf("cleanup.policy does not include delete: %w", kerr.PolicyViolation)
 	}
 	hw := l.HighWatermark()
+	remote := l.Remote()
+	if p.mu.core.Suspended() {
+		hw = remote.End
+	}
 	if before == beforeHighWatermark {
 		before = hw
 	}
 	if before < 0 || before > hw {
 		return ids.NoOffset, fmt.Errorf("offset %d is not between 0 and the high watermark %d: %w",
 			before, hw, kerr.OffsetOutOfRange)
+	}
+	if remote.Attached && before > remote.Start {
+		return ids.NoOffset, &AttachedError{Epoch: p.mu.core.state.LeaderEpoch, Start: before}
+	}
+	if before <= remote.Start && p.remote.Load() != nil {
+		return max(remote.Start, l.StartOffset()), nil
 	}
 	err := l.AdvanceStart(before)
 	return l.StartOffset(), err
@@ -53,8 +76,11 @@ func (p *Partition) LowWatermark() (low ids.Offset, changed <-chan struct{}, err
 	changed = p.logStarts.watch() // before reading the offsets, so that no change is missed
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if err := p.checkLeaderLocked(ids.NoLeaderEpoch); err != nil {
+	if err := cmp.Or(p.checkOpenLocked(), p.mu.core.CheckLeader(ids.NoLeaderEpoch)); err != nil {
 		return ids.NoOffset, nil, fmt.Errorf("low watermark of %s: %w", p.TopicPartition(), err)
+	}
+	if p.mu.core.Suspended() { // no follower can fetch, and none can undo what the metadata says
+		return p.Log().Remote().Start, changed, nil
 	}
 	p.progress.Lock()
 	defer p.progress.Unlock()

@@ -19,10 +19,17 @@
 // makes an acknowledgement wait for an fsync, the high watermark waits for it too, so a consumer
 // never reads, or commits an offset past, a record that a power failure could take back.
 //
+// # Tiered storage
+//
+// The bucket wins (ADR 0065). A leader whose log does not continue the remote log is suspended: it
+// serves nothing until [Partition.Restore] has restarted its log at the remote end. A follower that
+// is empty, or whose next records the leader has deleted from its disk, does not fetch until the
+// same is done. remote_review.go decides who waits. The package never reads the bucket.
+//
 // # Concurrency
 //
 // The package starts no goroutines. It is called by connections, the replica fetchers, the log's
-// sync worker and the broker's metadata loop. [Partition] describes the locks.
+// sync worker, the restorer and the broker's metadata loop. [Partition] describes the locks.
 //
 // Kafka counterparts: kafka.cluster.Partition, and the purgatories for delayed produce and fetch.
 package partition

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/deferred"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
@@ -42,12 +43,20 @@ type Peers struct {
 //     are copied from the log before the high watermark advances or the leader changes.
 //   - The log gets a new high watermark before any waiter is woken, and consumers are woken before
 //     producers. A producer that has its acknowledgement can read its own write.
+//   - A leader serves only while its log continues the remote log, if there is one.
 //
-// The lock order is mu, following, progress, and then the log's locks. Waiters and watchers are
-// notified after all of these are released.
+// The lock order is transitions, mu, following, progress, and then the log's locks. Waiters and
+// watchers are notified after all of these but transitions are released.
 type Partition struct {
 	id  ids.TopicID
 	log atomic.Pointer[log.Log] // replaced under mu when the log moves to another data directory
+
+	remote         atomic.Pointer[metadata.RemoteLog] // replaced under mu; nil until it is attached
+	tieringChanged func(*Partition)                   // see OnTieringChange
+
+	// transitions serializes SetState, SetRemote and Restore, including their notifications. The
+	// writes that wait on a suspended leader must have failed before it resumes.
+	transitions sync.Mutex
 
 	// mu guards leadership: the core's state and rules. Appends and reads hold it
 	// shared; a change of leader holds it exclusively, so that an append can never land
@@ -62,6 +71,7 @@ type Partition struct {
 		rejectedEpoch      ids.LeaderEpoch
 
 		takeovers []Takeover
+		restore   restoreState
 	}
 
 	// progress guards the parts of mu.core that change while mu is held shared: the offsets, the
@@ -88,7 +98,7 @@ type Partition struct {
 func New(id ids.TopicID, node ids.NodeID, l *log.Log, policy Policy) *Partition {
 	p := &Partition{id: id, traffic: new(Traffic)}
 	p.log.Store(l)
-	p.mu.core = NewCore(node, l.EndOffset(), l.DurableEnd(), max(l.HighWatermark(), l.StartOffset()))
+	p.mu.core = NewCore(node, l.EndOffset(), l.DurableEnd(), max(l.HighWatermark(), firstLocalOffset(l)))
 	p.mu.core.SetRules(policy.rules())
 	p.policy.Store(&policy)
 	l.SetHighWatermark(p.mu.core.highWatermark)
@@ -122,6 +132,7 @@ func (p *Partition) ReplaceLog(replace func() (*log.Log, error)) error {
 	}
 	p.advanceHighWatermark()
 	p.wakeFetches() // waiting fetches must read from the new log
+	p.notifyTiering()
 	return nil
 }
 
@@ -147,18 +158,26 @@ func (p *Partition) Policy() *Policy { return p.policy.Load() }
 // Configure applies changed topic configs.
 func (p *Partition) Configure(config log.Config, policy Policy) {
 	p.mu.Lock()
+	wasTiered := p.Log().Config().Tiered
 	p.Log().SetConfig(config)
 	p.policy.Store(&policy)
 	p.mu.core.SetRules(policy.rules())
 	p.mu.Unlock()
 	p.advanceHighWatermark()
 	p.syncIfNeeded()
+	if wasTiered && p.tieringChanged != nil {
+		p.tieringChanged(p)
+		return
+	}
+	p.notifyTiering()
 }
 
 // SetState applies the partition's metadata, which may make this replica the leader or a follower.
-// A stale state is ignored. If the replica is not the leader, waiting writes fail with
-// NOT_LEADER_OR_FOLLOWER. Java: Partition.makeLeader and makeFollower.
+// A stale state is ignored. If the replica is not the leader, or must be restored first, waiting
+// writes fail with NOT_LEADER_OR_FOLLOWER. Java: Partition.makeLeader and makeFollower.
 func (p *Partition) SetState(s State) {
+	p.transitions.Lock()
+	defer p.transitions.Unlock()
 	accepted, leads := p.setState(s)
 	if !accepted {
 		return
@@ -171,6 +190,7 @@ func (p *Partition) SetState(s State) {
 	p.confirmMove()
 	p.wakeAllFetches()
 	p.logStarts.notify()
+	p.notifyTiering()
 }
 
 // setState is the part of SetState that holds mu. The log and the queue of waiters learn of a new
@@ -179,18 +199,29 @@ func (p *Partition) setState(s State) (accepted, leads bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.core.Appended(p.Log().EndOffset()) // the last append may not have reported it yet
+	newEpoch := s.LeaderEpoch > p.mu.core.state.LeaderEpoch
 	if p.mu.closedErr != nil || !p.mu.core.SetState(s, time.Now()) {
 		return false, false
 	}
+	if newEpoch {
+		p.mu.restore = restoreState{diverged: p.mu.restore.diverged}
+	}
+	p.reviewRemoteLocked()
 	p.Log().SetPurgeLimit(p.mu.core.PurgeLimit())
-	leads = p.mu.core.IsLeader()
+	leads = p.mu.core.IsLeader() && !p.mu.core.Suspended()
 	if leads {
-		p.Log().StartEpoch(s.LeaderEpoch)
-		p.recordTakeoverLocked(s.LeaderEpoch)
-		p.commitWaiters.Reset(p.mu.core.highWatermark, s.LeaderEpoch)
-		p.abandonedEnd.Store(0)
+		p.startLeadingLocked()
 	}
 	return true, leads
+}
+
+// startLeadingLocked prepares for appends in the current leader epoch. It may be repeated.
+func (p *Partition) startLeadingLocked() {
+	epoch := p.mu.core.state.LeaderEpoch
+	p.Log().StartEpoch(epoch)
+	p.recordTakeoverLocked(epoch)
+	p.commitWaiters.Reset(p.mu.core.highWatermark, epoch)
+	p.abandonedEnd.Store(0)
 }
 
 // State returns the last accepted metadata.
@@ -216,6 +247,7 @@ func (p *Partition) Close(err error) {
 	p.commitWaiters.Fail(err)
 	p.wakeAllFetches()
 	p.logStarts.notify()
+	p.notifyTiering()
 }
 
 // SoleCandidate reports whether this replica is the leader and no other could be elected. In that

@@ -109,14 +109,22 @@ func (p *Partition) checkLeaderLocked(current ids.LeaderEpoch) error {
 	return p.checkOnlineLocked(p.mu.core.CheckLeader(current))
 }
 
-// checkOnlineLocked returns an error if the partition is closed or its log is offline, and
-// leaderErr otherwise.
+// checkOnlineLocked returns the first of these: the error of checkOpenLocked, as in Kafka;
+// leaderErr; and the error of a leader that waits for a restore.
 func (p *Partition) checkOnlineLocked(leaderErr error) error {
+	if err := p.checkOpenLocked(); err != nil {
+		return err
+	}
+	if leaderErr != nil {
+		return leaderErr
+	}
+	return p.checkRestoredLocked()
+}
+
+// checkOpenLocked returns an error if the partition is closed or its log is offline.
+func (p *Partition) checkOpenLocked() error {
 	if p.mu.closedErr != nil {
 		return p.mu.closedErr
 	}
-	if err := p.Log().Err(); err != nil {
-		return err // as in Kafka, this takes precedence over leadership errors
-	}
-	return leaderErr
+	return p.Log().Err()
 }

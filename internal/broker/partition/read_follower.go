@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -25,7 +26,8 @@ type FollowerRead struct {
 // ReadAsFollower serves a follower's fetch on the leader. It records the follower's progress, which
 // may advance the high watermark, and returns whole batches up to the log end offset. If the error
 // wraps kerr.OffsetOutOfRange, the result's LogStart is the offset at which the follower can
-// restart.
+// restart. If it wraps kerr.OffsetMovedToTieredStorage, the follower must restart at the end of the
+// remote log.
 func (p *Partition) ReadAsFollower(req *FollowerRead) (FetchResult, error) {
 	res, err := p.readAsFollower(req)
 	if err != nil {
@@ -67,7 +69,10 @@ func (p *Partition) serveFollower(req *FollowerRead) (res FetchResult, c fetchEf
 		res.LastStable = p.Log().LastStableOffset()
 		err = p.throttledReadLocked(req, &res)
 	}
-	if err == nil && !c.mayCrossPurges {
+	if err != nil { // local retention may have deleted the segment since it was checked
+		return res, c, cmp.Or(p.checkLocal(req.From), err)
+	}
+	if !c.mayCrossPurges {
 		err = p.rejectIfPurged(req.From, &res)
 	}
 	return res, c, err
@@ -140,9 +145,45 @@ func (p *Partition) validateFollowerLocked(req *FollowerRead) (FetchResult, erro
 		LogStart:      l.StartOffset(),
 	}
 	var err error
-	res.Diverging, err = p.divergenceLocked(req.From, req.LastFetchedEpoch)
+	res.Diverging, err = p.followerDivergenceLocked(req)
 	if err == nil && res.Diverging == nil {
 		err = CheckFetchOffset(req.From, l.StartOffset(), l.EndOffset())
 	}
+	if err == nil && res.Diverging == nil {
+		err = p.checkLocal(req.From)
+	}
 	return res, err
+}
+
+func (p *Partition) followerDivergenceLocked(req *FollowerRead) (*DivergingEpoch, error) {
+	remote := p.remote.Load()
+	if remote == nil {
+		return p.divergenceLocked(req.From, req.LastFetchedEpoch)
+	}
+	end := remote.ServedEnd()
+	if remote.Start < end && req.From == end && req.LastFetchedEpoch == remote.LastEpoch {
+		// This log continues the remote log, but may lack that epoch if it was copied after a
+		// compaction.
+		return nil, nil
+	}
+	diverging, err := p.divergenceLocked(req.From, req.LastFetchedEpoch)
+	if diverging != nil || err != nil {
+		return diverging, err
+	}
+	p.progress.Lock()
+	defer p.progress.Unlock()
+	if limit, ok := p.mu.core.FetchLimit(req.Node, end); ok && req.From > limit {
+		return &DivergingEpoch{Epoch: req.LastFetchedEpoch, End: limit}, nil
+	}
+	return nil, nil
+}
+
+// checkLocal returns OFFSET_MOVED_TO_TIERED_STORAGE for an offset that is in the log, but not on
+// this disk.
+func (p *Partition) checkLocal(from ids.Offset) error {
+	l := p.Log()
+	if local := l.LocalStartOffset(); from < local && from >= l.StartOffset() {
+		return fmt.Errorf("the local log starts at %d: %w", local, kerr.OffsetMovedToTieredStorage)
+	}
+	return nil
 }

@@ -46,6 +46,23 @@ func (p *Partition) RefetchAsFollower(epoch ids.LeaderEpoch, from, leaderStart i
 	return err
 }
 
+// ErrDivergedFromRemote means that the leader has accepted a follower's position, although the
+// follower's log has other records than the remote log. The two have then used the same leader
+// epoch for different records. The follower must call DiscardAsFollower.
+var ErrDivergedFromRemote = errors.New("the log has other records than the remote log")
+
+// DiscardAsFollower empties the log after ErrDivergedFromRemote. epoch and from are those of the
+// fetch.
+func (p *Partition) DiscardAsFollower(epoch ids.LeaderEpoch, from ids.Offset) error {
+	_, err := p.truncate(epoch, from, func(l *log.Log) error {
+		if err := p.checkTruncationLocked(epoch, l.Remote().End-1); err != nil {
+			return err
+		}
+		return l.TruncateFullyAndStartAt(l.StartOffset())
+	})
+	return err
+}
+
 // ErrLeaderMissingRecords means that following the leader would erase committed records. The log is
 // unchanged, and the replica stops fetching for the rest of that leader epoch.
 var ErrLeaderMissingRecords = errors.New("the leader lacks committed records")
@@ -54,7 +71,7 @@ var ErrLeaderMissingRecords = errors.New("the leader lacks committed records")
 // policy forbids that.
 func (p *Partition) checkTruncationLocked(epoch ids.LeaderEpoch, from ids.Offset) error {
 	l := p.Log()
-	from = max(from, l.StartOffset())
+	from = max(from, firstLocalOffset(l))
 	// After a crash, the checkpointed high watermark may be below the cleaned offset.
 	committed := max(l.HighWatermark(), l.CleanedOffset())
 	if from >= committed || !p.policy.Load().KeepCommitted {
@@ -80,17 +97,27 @@ func (p *Partition) truncationRejectedLocked(epoch ids.LeaderEpoch) bool {
 // truncate runs shorten on the log. It holds mu exclusively while it waits for the disk: there must
 // be no read, append or change of leader until the truncation is complete.
 func (p *Partition) truncate(epoch ids.LeaderEpoch, from ids.Offset, shorten func(*log.Log) error) (lost bool, err error) {
+	defer p.notifyTiering()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.checkFollowerLocked(epoch, from); err != nil {
 		return false, fmt.Errorf("truncate %s: %w", p.TopicPartition(), err)
 	}
-	l := p.Log()
-	err = shorten(l)
-	lost = p.mu.core.Truncated(l.StartOffset(), l.EndOffset(), l.DurableEnd())
-	l.SetHighWatermark(p.mu.core.highWatermark)
+	err = shorten(p.Log())
+	lost = p.truncatedLocked()
+	p.mu.restore = restoreState{}
+	p.reviewRemoteLocked()
 	if err != nil {
 		return lost, fmt.Errorf("truncate %s: %w", p.TopicPartition(), err)
 	}
 	return lost, nil
+}
+
+// truncatedLocked copies the offsets of a log that was truncated to the core, and reports whether
+// committed records were removed.
+func (p *Partition) truncatedLocked() (lost bool) {
+	l := p.Log()
+	lost = p.mu.core.Truncated(firstLocalOffset(l), l.EndOffset(), l.DurableEnd())
+	l.SetHighWatermark(p.mu.core.highWatermark)
+	return lost
 }

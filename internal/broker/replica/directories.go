@@ -80,11 +80,18 @@ func (t *Table) directoryMissing(dir ids.DirectoryID, img *metadata.Image) bool 
 // log replaces the partition's only copy.
 func (t *Table) logDataLoss(local *metadata.LocalPartition, img *metadata.Image) {
 	before := local.Directory(t.cfg.Node)
-	if local.OnlyCopy(t.cfg.Node) && (before == metadata.GoneDirectory || t.directoryMissing(before, img)) {
-		t.cfg.Logger.Error("the partition is offline, and its records are lost unless the log of its only replica comes back. If a disk is not mounted, stop the broker and mount it; "+
-			"otherwise restore from a backup, or restart it empty with moldau partition leader --unclean and reset the offsets of its consumer groups",
-			"partition", local.TP.String(), "directory_id", before.String())
+	if !local.OnlyCopy(t.cfg.Node) || before != metadata.GoneDirectory && !t.directoryMissing(before, img) {
+		return
 	}
+	logger := t.cfg.Logger.With("partition", local.TP.String(), "directory_id", before.String())
+	if remote, _ := img.RemoteLog(local.TopicID, local.TP.Partition); remote.Start < remote.ServedEnd() {
+		logger.Error("the partition is offline, and its records that were not uploaded are lost unless the log of its only replica comes back. If a disk is not mounted, stop the broker and mount it; "+
+			"otherwise restart it at the end of its remote log with moldau partition leader --unclean, and reset the consumer groups that are beyond that end",
+			"remote_end", remote.End)
+		return
+	}
+	logger.Error("the partition is offline, and its records are lost unless the log of its only replica comes back. If a disk is not mounted, stop the broker and mount it; " +
+		"otherwise restore from a backup, or restart it empty with moldau partition leader --unclean and reset the offsets of its consumer groups")
 }
 
 // Moved reports the new directory of a replica that has moved.

@@ -109,6 +109,8 @@ type PartitionResponse struct {
 	// markers.
 	Refetch bool
 	Err     error
+	// Failures is how often the partition has failed or been delayed in a row, including Err.
+	Failures int
 }
 
 // NewFetcher returns a Fetcher with no partitions.
@@ -174,6 +176,7 @@ func (f *Fetcher) Response(now time.Time, resp *kmsg.FetchResponse) []PartitionR
 				p.failures = 0
 			}
 			p.applyFailed = false
+			result.Failures = p.failures
 			served = served || len(result.Batches) > 0
 			out = append(out, result)
 		}

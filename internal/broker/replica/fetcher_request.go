@@ -77,6 +77,10 @@ func (b *fetchBuilder) add(p *fetchState, pos partition.Position, ok bool) {
 	case b.now.Before(p.retryAt):
 		b.exclude(p)
 		b.retryLater(p, p.retryAt)
+	case pos.Restoring:
+		p.backOff(b.now, b.cfg.Backoff)
+		b.exclude(p)
+		b.retryLater(p, p.retryAt)
 	case pos.ThrottleDelay > 0:
 		b.exclude(p)
 		b.retryLater(p, b.now.Add(pos.ThrottleDelay))

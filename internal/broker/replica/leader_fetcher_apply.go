@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/checksum"
@@ -20,6 +21,8 @@ const (
 	// startRaisesMax is the number of log start offsets that are raised concurrently. Logs in the
 	// same directory share the checkpoint writes.
 	startRaisesMax = 256
+	// notUploadedFailures is the number of fetches in a row after which missing records are logged.
+	notUploadedFailures = 12
 )
 
 // partitionUpdate is one partition of a response, with the replica that it applies to.
@@ -108,6 +111,8 @@ func (l *leaderFetcher) applyPartition(t *partitionUpdate) {
 func (l *leaderFetcher) updateLog(t *partitionUpdate) error {
 	var err error
 	switch {
+	case errors.Is(t.Err, kerr.OffsetMovedToTieredStorage):
+		err = l.awaitRestore(t)
 	case t.Err != nil:
 		l.logger(t).Debug("the leader rejected a fetch", "offset", t.From, "cause", t.Err)
 	case t.truncates():
@@ -115,10 +120,33 @@ func (l *leaderFetcher) updateLog(t *partitionUpdate) error {
 	default:
 		err = t.p.AppendAsFollower(&t.FetchedRecords)
 	}
+	if errors.Is(err, partition.ErrDivergedFromRemote) {
+		l.logger(t).Warn("the log has other records than the remote log; fetching the partition anew", "offset", t.From)
+		err = t.p.DiscardAsFollower(t.Epoch, t.From)
+	}
+	if errors.Is(err, partition.ErrLeaderMissingRecords) {
+		l.logger(t).Error("the replica does not follow its leader, and will be set aside and fetched anew",
+			"cause", err)
+		return nil
+	}
 	if errors.Is(err, partition.ErrStaleResponse) {
 		return nil
 	}
 	return err
+}
+
+// awaitRestore handles OFFSET_MOVED_TO_TIERED_STORAGE. The Fetcher has already delayed the
+// partition. This broker's metadata may be behind the leader's, so ErrNotUploaded is only logged
+// once it has lasted for some seconds.
+func (l *leaderFetcher) awaitRestore(t *partitionUpdate) error {
+	err := t.p.MovedToTieredStorage(t.Epoch, t.From)
+	if !errors.Is(err, partition.ErrNotUploaded) {
+		return err
+	}
+	if t.Failures == notUploadedFailures {
+		l.logger(t).Error("the replica cannot follow its leader; run moldau cluster health", "offset", t.From, "cause", err)
+	}
+	return nil
 }
 
 // truncate removes the records that the leader's log does not have.
@@ -140,11 +168,6 @@ func (l *leaderFetcher) truncate(t *partitionUpdate) (err error) {
 			logger.Info("the log diverged from the leader's and was truncated",
 				"offset", t.From, "end", t.p.Log().EndOffset())
 		}
-	}
-	if errors.Is(err, partition.ErrLeaderMissingRecords) {
-		logger.Error("the replica does not follow its leader, and will be set aside and fetched anew",
-			"cause", err)
-		return nil
 	}
 	if lost {
 		logger.Warn("committed records were truncated because the leader does not have them",

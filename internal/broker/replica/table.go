@@ -58,6 +58,12 @@ type Config struct {
 	ActiveBrokerEpoch func(PartitionKey, ids.NodeID) int64
 	Assigner          DirAssigner // nil if directories are not reported to the controller
 	Logger            *slog.Logger
+
+	Restorer *Restorer // may be nil if no partition has a remote log
+	// OnChange, if set, is called after the state, config, remote log or log of a partition has
+	// changed, and after it is closed, if it is tiered or has a remote log. It is called on any
+	// goroutine, and must not block.
+	OnChange func(*partition.Partition)
 }
 
 // DirAssigner reports the directory of a replica to the controller. It is implemented by *Assigner.

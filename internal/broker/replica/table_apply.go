@@ -19,6 +19,7 @@ func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
 	for i := range changes.Deleted {
 		t.remove(&changes.Deleted[i], img)
 	}
+	t.applyRemoteLogs(delta, img)
 	for _, locals := range [][]metadata.LocalPartition{changes.Leaders, changes.Followers} {
 		t.addTopics(locals, img)
 		led := false
@@ -97,14 +98,19 @@ func (t *Table) applyState(local *metadata.LocalPartition, img *metadata.Image) 
 		Move:           local.Move,
 		ELR:            local.ELR,
 	})
-	switch {
+	t.follow(p)
+	return local.Leader == t.cfg.Node && local.LeaderEpoch > epoch
+}
+
+// follow starts or stops fetching a partition, according to its state.
+func (t *Table) follow(p *partition.Partition) {
+	switch leader, epoch := p.Leader(); {
 	case t.cfg.Followers == nil:
-	case local.Leader == t.cfg.Node || local.Leader == ids.NoNode:
+	case leader == t.cfg.Node || leader == ids.NoNode:
 		t.cfg.Followers.Unfollow(p)
 	default:
-		t.cfg.Followers.Follow(p, local.Leader, local.LeaderEpoch)
+		t.cfg.Followers.Follow(p, leader, epoch)
 	}
-	return local.Leader == t.cfg.Node && local.LeaderEpoch > epoch
 }
 
 // open opens the partition's existing log, or creates one. A log of a deleted topic with the same
@@ -153,6 +159,16 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 			"dir", l.Dir(), "from", gap.From, "to", gap.To-1)
 	}
 	p := partition.New(local.TopicID, t.cfg.Node, l, policy)
+	if remote, ok := img.RemoteLog(local.TopicID, local.TP.Partition); ok {
+		p.SetRemote(remote)
+	}
+	t.add(p, local)
+	return p, nil
+}
+
+// add connects a new partition to the broker, and lets lookups find it.
+func (t *Table) add(p *partition.Partition, local *metadata.LocalPartition) {
+	p.OnTieringChange(t.tieringChanged)
 	peers := t.cfg.Peers
 	if t.cfg.ActiveBrokerEpoch != nil {
 		key := keyOf(p)
@@ -166,7 +182,6 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 	known.partitions[local.TP.Partition] = p
 	known.localCount++
 	delete(known.failed, local.TP.Partition)
-	return p, nil
 }
 
 // remove closes a partition that is no longer assigned to this broker, and deletes its log.
