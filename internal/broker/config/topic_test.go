@@ -76,7 +76,8 @@ log.message.timestamp.after.max.ms=11
 log.message.timestamp.before.max.ms=12
 `))
 	want := log.Config{SegmentBytes: 2000000, IndexBytes: 100, IndexIntervalBytes: 5, MaxMessageBytes: 6, SegmentMs: 7200000, SegmentJitterMs: 3600000,
-		RetentionMs: 604800000, RetentionBytes: -1, FileDeleteDelayMs: 7, FlushMessages: 8, FlushMs: 9, Preallocate: true, ProducerExpirationMs: 10,
+		RetentionMs: 604800000, RetentionBytes: -1,
+		LocalRetentionMs: 604800000, LocalRetentionBytes: -1, FileDeleteDelayMs: 7, FlushMessages: 8, FlushMs: 9, Preallocate: true, ProducerExpirationMs: 10,
 		DeleteRetentionMs: 13, MinCleanableRatio: 0.25, MinCompactionLagMs: 14, MaxCompactionLagMs: 15}
 	topic := b.Topic(nil)
 	if topic.Log != want || topic.AckDurability != DurabilityOS || topic.TimestampAfterMaxMs != 11 || topic.TimestampBeforeMaxMs != 12 {
