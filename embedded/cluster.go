@@ -58,12 +58,15 @@ func (c *Cluster) start(ctx context.Context, o *options) error {
 	if o.dir == "" {
 		c.tempDir, c.inner.Disposable = dir, true
 	}
+	if err := c.prepareBucket(o, dir); err != nil {
+		return err
+	}
 	for id := 1; id <= o.nodes; id++ {
 		n, err := c.inner.Add(id, inproc.Combined)
 		if err != nil {
 			return err
 		}
-		n.FS, n.Dir, n.Settings = vfs.OS, nodeDir(dir, id, o.nodes), o.settings
+		n.FS, n.Dir, n.Settings = vfs.OS, nodeDir(dir, id, o.nodes, o.tiered), o.settings
 		c.ownAddrs[id] = n.Addr
 	}
 	if o.secured() {

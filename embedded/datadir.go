@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/moldau/moldau/internal/broker/devbucket"
 )
 
 // prepareDir returns the absolute path of the data directory, which it creates if it is temporary.
@@ -30,7 +32,10 @@ func (o *options) prepareDir() (string, error) {
 }
 
 // nodeDir returns where a node has its data. The layout is that of "moldau dev --data".
-func nodeDir(dir string, id, nodes int) string {
+func nodeDir(dir string, id, nodes int, tiered bool) string {
+	if nodes == 1 && tiered {
+		return devbucket.LogDir(dir)
+	}
 	if nodes == 1 {
 		return dir
 	}
@@ -39,8 +44,9 @@ func nodeDir(dir string, id, nodes int) string {
 
 // nodesIn returns the size of the cluster that has used dir, or 0 if none has.
 func nodesIn(dir string) int {
+	tiered := devbucket.Exists(dir)
 	for nodes := nodesMax; nodes > 0; nodes-- {
-		if _, err := os.Stat(filepath.Join(nodeDir(dir, nodes, nodes), "meta.properties")); err == nil {
+		if _, err := os.Stat(filepath.Join(nodeDir(dir, nodes, nodes, tiered), "meta.properties")); err == nil {
 			return nodes
 		}
 	}

@@ -13,6 +13,6 @@
 //
 // The nodes run the same code as "moldau server", with defaults that suit tests: consumer groups
 // form without an initial delay, internal topics are small, and topics have up to three replicas.
-// [Config] changes any of that. [TLS], [User] and [Allow] secure the cluster, and
-// [SchemaRegistry] adds a schema registry.
+// [Config] changes any of that. [TLS], [User] and [Allow] secure the cluster,
+// [SchemaRegistry] adds a schema registry, and [TieredStorage] a bucket.
 package embedded

@@ -26,6 +26,7 @@ type options struct {
 	settings []settings.Entry
 	topics   []topic
 	registry bool
+	tiered   bool
 
 	tls       bool
 	passwords map[string]string // by user

@@ -28,12 +28,6 @@ func (r *Remote) Open() (objstore.Store, error) {
 	return store, nil
 }
 
-// DirectoryURL returns the remote.storage.url for an absolute path.
-func DirectoryURL(path string) string {
-	path = "/" + strings.TrimPrefix(filepath.ToSlash(path), "/") // a path on Windows begins with its drive
-	return (&url.URL{Scheme: "file", Path: path}).String()
-}
-
 // resolveBucket also checks the settings of a node that does not use them, because DescribeConfigs
 // would show credentials in a URL.
 func (b *Broker) resolveBucket() error {

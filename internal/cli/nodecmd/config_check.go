@@ -29,20 +29,25 @@ type checkedNode struct {
 	Listeners  []string `json:"listeners"`
 	Advertised []string `json:"advertised_listeners"`
 	LogDirs    []string `json:"log_dirs"`
+	Bucket     string   `json:"bucket,omitempty"` // the URL, on a broker with tiered storage
 }
 
 // NewConfigCheckCommand returns the command moldau config check.
 func NewConfigCheckCommand(env *command.Env) *cobra.Command {
 	output, flags := command.OutputFlag{}, configFlags{}
+	var offline bool
 	cmd := &cobra.Command{
 		Use:   "check FILE",
 		Short: "Validate a configuration file without starting a node",
 		Long: `Validate a properties or YAML file as moldau server would, together with the environment and --override.
-It opens no port and no data directory. The exit status is 1 if the configuration is invalid.`,
+It opens no port and no data directory. The exit status is 1 if the configuration is invalid.
+
+With tiered storage it also writes, reads, lists and deletes a few scratch objects in the bucket, and
+names each missing permission. Run it on the broker's machine and as its user, or skip that with --offline.`,
 		Example:           "  moldau config check server.properties",
 		Args:              command.Args(1, 1, "one file"),
 		ValidArgsFunction: cobra.FixedCompletions([]string{"properties", "yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt),
-		RunE: command.Run(func(_ *cobra.Command, args []string) error {
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if flags.file = args[0]; flags.file == "" {
 				return command.Usagef("the name of the file is empty")
 			}
@@ -52,6 +57,9 @@ It opens no port and no data directory. The exit status is 1 if the configuratio
 			}
 			if unreadable, ok := errors.AsType[*fs.PathError](err); ok && unreadable.Path == flags.file {
 				err = fmt.Errorf("cannot read the configuration: %w; check the path", unreadable)
+			}
+			if err == nil && cfg.Remote.Enabled && !offline {
+				err = checkBucket(cmd.Context(), &cfg.Remote)
 			}
 			switch {
 			case output.JSON():
@@ -63,6 +71,7 @@ It opens no port and no data directory. The exit status is 1 if the configuratio
 		}),
 	}
 	flags.addOverrides(cmd)
+	cmd.Flags().BoolVar(&offline, "offline", false, "do not test the bucket of tiered storage")
 	output.Add(cmd, "text", "json")
 	return cmd
 }
@@ -76,7 +85,13 @@ func newCheckedConfig(cfg *config.Broker, err error) checkedConfig {
 		return c
 	}
 	c.Warnings, c.WithoutEffect = append(c.Warnings, cfg.Warnings...), append(c.WithoutEffect, cfg.WithoutEffect...)
-	c.Node = &checkedNode{int32(cfg.NodeID), listenerTexts(slices.Concat(cfg.Listeners, cfg.ControllerListeners)), listenerTexts(cfg.Advertised), cfg.LogDirs}
+	c.Node = &checkedNode{
+		ID:         int32(cfg.NodeID),
+		Listeners:  listenerTexts(slices.Concat(cfg.Listeners, cfg.ControllerListeners)),
+		Advertised: listenerTexts(cfg.Advertised),
+		LogDirs:    cfg.LogDirs,
+		Bucket:     bucketURL(cfg),
+	}
 	return c
 }
 
@@ -98,6 +113,9 @@ func printValidConfig(env *command.Env, file string, c checkedConfig) error {
 	field("listeners", c.Node.Listeners...)
 	field("advertised.listeners", c.Node.Advertised...)
 	field("log.dirs", c.Node.LogDirs...)
+	if c.Node.Bucket != "" {
+		field("remote.storage.url", c.Node.Bucket)
+	}
 	field("without effect", c.WithoutEffect...)
 	for _, w := range c.Warnings {
 		field("warning", w)

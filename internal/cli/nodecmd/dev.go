@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/devbucket"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/remote"
 )
@@ -27,6 +28,8 @@ type devFlags struct {
 	data              string
 	secure            bool
 	security          *devSecurity // set if secure is, once the data directory is known
+	tiered            bool
+	tiering           []settings.Entry // for every node, if the data directory has a bucket
 	connect, registry devServiceFlags
 	demo              bool
 	configFlags
@@ -49,7 +52,10 @@ which must be free. The controllers take the next free ports. It prints the comm
 and bring it back: SIGUSR1 makes dev start the nodes that have exited.
 
 --secure generates a CA, a certificate and the user admin, turns on TLS, SCRAM and ACLs, and prints
-the settings for clients. With --data, the CA and the password stay the same from run to run.`,
+the settings for clients. With --data, the CA and the password stay the same from run to run.
+
+--tiered adds a bucket, as a directory beside the data, for topics that set remote.storage.enable=true.
+Uploads and retention then run every second. A --data directory keeps its bucket in later runs.`,
 		Args: command.Args(0, 0, "no arguments"),
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			return runDev(cmd.Context(), withoutPlacement(env), rt, &flags)
@@ -61,6 +67,7 @@ the settings for clients. With --data, the CA and the password stay the same fro
 	cmd.Flags().StringVar(&flags.data, "data", "", "data directory, which is kept on exit")
 	_ = cmd.MarkFlagDirname("data")
 	cmd.Flags().BoolVar(&flags.secure, "secure", false, "require TLS, a login and ACLs, with generated credentials")
+	cmd.Flags().BoolVar(&flags.tiered, "tiered", false, "turn on tiered storage, with a directory as the bucket")
 	cmd.Flags().BoolVar(&flags.demo, "demo", false, "run a made-up shop, with topics, schemas, groups, a queue, connectors and a Streams job")
 	flags.connect.add(cmd, "connect", "Connect worker", remote.DevConnectPort)
 	flags.registry.add(cmd, "registry", "schema registry", remote.DevRegistryPort)
@@ -88,6 +95,9 @@ func runDev(ctx context.Context, env *command.Env, rt Runtime, flags *devFlags) 
 			return err
 		}
 	}
+	if err := flags.prepareTiering(dir); err != nil {
+		return err
+	}
 	services, ctx := newDevServices(ctx, env, flags, logger)
 	defer services.stop()
 	nodes := *env
@@ -113,6 +123,7 @@ func devSingle(ctx context.Context, env *command.Env, rt Runtime, flags *devFlag
 		return printWelcome(env, flags, devPlaces{
 			brokers: addrs, http: []string{b.HTTPURL()}, console: cfg.Console.Listener != "", services: services.start(addrs, used),
 			dir: strings.Join(cfg.LogDirs, ", "), kept: cfg.LogDirs[0] != flags.logDir(dir) || flags.data != "",
+			bucket: bucketURL(cfg),
 		})
 	})
 	if errors.Is(err, syscall.EADDRINUSE) {
@@ -156,7 +167,7 @@ func (f *devFlags) dataDir() (dir string, remove func(), err error) {
 // belongs to.
 var placeSettings = []string{"advertised.listeners", "broker.id", "cluster.secret.file", "controller.listener.enable", "controller.listener.names",
 	"controller.quorum.bootstrap.servers", "controller.quorum.join", "controller.quorum.voters", httpListener, "inter.broker.listener.name", "listener.security.protocol.map", "listeners", "log.dir", "log.dirs", "metadata.log.dir",
-	"node.id", "process.roles", "security.inter.broker.protocol"}
+	"node.id", "process.roles", "remote.log.cache.dir", "remote.log.storage.system.enable", "remote.storage.url", "security.inter.broker.protocol"}
 
 // withoutPlacement returns a copy of env without the variables for placeSettings. Those are meant
 // for a server, whose data and clients dev must not take over.
@@ -169,17 +180,17 @@ func withoutPlacement(env *command.Env) *command.Env {
 	return &q
 }
 
-// logDir returns log.dirs of a single node, which must not hold the credentials.
+// logDir returns log.dirs of a single node, which must not hold the credentials or the bucket.
 func (f *devFlags) logDir(dir string) string {
-	if f.secure {
-		return filepath.Join(dir, "data")
+	if f.secure || f.tiering != nil {
+		return devbucket.LogDir(dir)
 	}
 	return dir
 }
 
 // singleSettings returns the settings of a single-node cluster with its data in dir.
 func (f *devFlags) singleSettings(dir string) []settings.Entry {
-	return slices.Concat(f.security.nodeSettings(false), []settings.Entry{
+	return slices.Concat(f.security.nodeSettings(false), f.tiering, []settings.Entry{
 		devSetting("node.id", "1"),
 		devSetting("listeners", f.security.protocol()+"://"+remote.DevAddress(f.port)),
 		devSetting("log.dirs", f.logDir(dir)),

@@ -33,6 +33,7 @@ type devNode struct {
 	addr     string // for clients
 	httpURL  string // "" without an HTTP listener
 	console  bool
+	bucket   string           // a URL, or ""
 	defaults []settings.Entry // which the user may override
 	settings []settings.Entry // which nobody may
 	cmd      *exec.Cmd
@@ -184,6 +185,7 @@ func planNodes(ctx context.Context, env *command.Env, flags *devFlags, dir strin
 		return nil, err
 	}
 	for i, n := range nodes {
+		n.defaults = append(n.defaults, flags.tiering...)
 		n.defaults = append(n.defaults, services.nodeSettings(env, slices.Concat(n.defaults, n.settings))...)
 		n.defaults = append(n.defaults, devSetting(httpListener, remote.DevAddress(httpPorts[i])))
 		cfg, err := flags.load(env, slices.Concat(n.defaults, n.settings))
@@ -194,6 +196,7 @@ func planNodes(ctx context.Context, env *command.Env, flags *devFlags, dir strin
 			return nil, command.Usagef("--override %s: with --nodes it can only be empty, for no HTTP; choose the ports with --http-port", httpListener)
 		}
 		n.httpURL, n.console = httpURL(cfg.HTTP), cfg.Console.Listener != ""
+		n.bucket = bucketURL(cfg)
 	}
 	return nodes, nil
 }
@@ -221,6 +224,7 @@ func devCluster(ctx context.Context, env *command.Env, flags *devFlags, dir stri
 	}
 	return c.run(ctx, func() error {
 		at := devPlaces{brokers: c.addrs, http: c.httpURLs, console: nodes[0].console, services: services.start(c.addrs, used), dir: dir, kept: flags.data != ""}
+		at.bucket = nodes[0].bucket
 		if err := printWelcome(env, flags, at); err != nil {
 			return err
 		}

@@ -16,13 +16,15 @@ type devPlaces struct {
 	console  bool     // the nodes serve it
 	services devURLs
 	dir      string
-	kept     bool // dir outlasts dev
+	kept     bool   // dir outlasts dev
+	bucket   string // a URL, or "" without tiered storage
 }
 
 const welcome = `Moldau is ready at {{.Addr}}
 {{with .Console}}The console is at {{.}}{{if $.Demo}}; a shop is starting there{{end}}
 {{end}}Data is in {{.Dir}}{{if .Kept}} and is kept on exit{{else}} and is deleted on exit (Ctrl-C){{end}}
-{{with .Metrics}}Metrics are at {{.}}
+{{with .Bucket}}The bucket is {{.}}; try moldau topic create history -c remote.storage.enable=true -c local.retention.ms=10s{{$.Flag}}
+{{end}}{{with .Metrics}}Metrics are at {{.}}
 {{end}}{{with .Registry}}The schema registry is at {{.}}; try moldau schema ls{{$.RegistryFlag}}
 {{end}}{{with .Connect}}Connect is at {{.}}; try moldau connect plugins{{$.URLFlag}}
 {{end}}{{if not .Secure}}
@@ -38,7 +40,7 @@ func printWelcome(env *command.Env, flags *devFlags, at devPlaces) error {
 	addr := strings.Join(at.brokers, ",")
 	facts := map[string]any{
 		"Addr": addr, "Seeds": quotedList(at.brokers), "Dir": at.dir, "Kept": at.kept, "Secure": flags.secure, "Demo": flags.demo,
-		"Console": "", "Metrics": metricsURLs(at.http), "Registry": at.services.registry, "Connect": at.services.connect,
+		"Bucket": at.bucket, "Console": "", "Metrics": metricsURLs(at.http), "Registry": at.services.registry, "Connect": at.services.connect,
 		"Flag":         flagUnless(remote.IsDefaultTarget(env, addr), "-b", addr), // the current context may be a cluster in production
 		"RegistryFlag": flagUnless(remote.IsDefaultURL(env, remote.RegistryService, at.services.registry, at.brokers), "--registry", at.services.registry),
 		"URLFlag":      flagUnless(remote.IsDefaultURL(env, remote.ConnectService, at.services.connect, at.brokers), "--url", at.services.connect),

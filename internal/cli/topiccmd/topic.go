@@ -40,9 +40,13 @@ func topicCreate(env *command.Env) *cobra.Command {
 		Short: "Create topics",
 		Long: `Create topics. Each replica of a partition is placed on a different broker. With three replicas,
 records acknowledged with acks=all survive the loss of any one broker. moldau topic describe shows
-a topic's durability guarantees.`,
-		Example: "  moldau topic create orders -p 8 -c retention.ms=7d\n  moldau topic create payments -p 8 -r 3",
-		Args:    command.Args(1, -1, "at least one topic"),
+a topic's durability guarantees.
+
+With remote.storage.enable=true, older records move to the cluster's bucket. retention.ms still says how
+long records are kept at all, and local.retention.ms how long they also stay on the brokers' disks.`,
+		Example: "  moldau topic create orders -p 8 -c retention.ms=7d\n  moldau topic create payments -p 8 -r 3\n" +
+			"  moldau topic create history -c remote.storage.enable=true -c retention.ms=-1 -c local.retention.ms=1d",
+		Args: command.Args(1, -1, "at least one topic"),
 		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
 			configs, err := configcmd.ParseValues("--config", flags.configs)
 			if err != nil {

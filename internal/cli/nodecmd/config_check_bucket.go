@@ -1,0 +1,37 @@
+package nodecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/storage/objstore"
+)
+
+// probeTimeout bounds all requests of config check to the bucket.
+const probeTimeout = time.Minute
+
+// checkBucket tries every operation that a broker needs on its bucket.
+func checkBucket(ctx context.Context, remote *config.Remote) error {
+	store, err := remote.Open()
+	if err != nil {
+		return err
+	}
+	if closer, ok := store.(io.Closer); ok {
+		defer closer.Close()
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var errs []error
+	for _, problem := range objstore.Probe(ctx, store) {
+		errs = append(errs, fmt.Errorf("remote.storage.url=%s: %s", remote.URL, problem))
+	}
+	if errs == nil {
+		return nil
+	}
+	return command.SettingsError(errors.Join(errs...))
+}
