@@ -1,5 +1,5 @@
-// Package compact holds the decisions of log compaction, without any I/O. The cleaner in package
-// log reads and writes the files, and asks this package four questions:
+// Package compact holds the decisions of log compaction, without any I/O. The cleaners in packages
+// log and remoteclean read and write the batches, and ask this package four questions:
 //
 //   - NewPlan: which offsets can be cleaned, and is cleaning due?
 //   - GroupSegments: which segments are merged into one?

@@ -116,3 +116,11 @@ func (p *Plan) Due(cfg *Config) (why string, due bool) {
 	}
 	return "", false
 }
+
+// AddMs adds a duration that is not negative to a time, and saturates instead of overflowing.
+func AddMs(at, duration int64) int64 {
+	if at > math.MaxInt64-duration {
+		return math.MaxInt64
+	}
+	return at + duration
+}

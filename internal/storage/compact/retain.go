@@ -15,7 +15,12 @@ import (
 // A Retainer must see every batch in order, from the first one of the log. If older records were
 // hidden from it, purging a tombstone or an abort marker would bring those records back.
 type Retainer struct {
-	NowMs   int64
+	NowMs int64
+	// DeleteHorizonMs is the horizon that this cleaning gives to tombstones and markers.
+	DeleteHorizonMs int64
+	// Start is the offset below which all records are removed.
+	Start ids.Offset
+
 	Offsets *OffsetMap
 	// MapEnd is the end of the range that Offsets covers. Records from here on are kept.
 	MapEnd ids.Offset
@@ -30,6 +35,12 @@ type Retainer struct {
 
 	// Keyless counts the records that were removed because they have no key.
 	Keyless int64
+	// DecodedBytes counts the keys and values that were read, after decompression.
+	DecodedBytes int64
+
+	filter    record.Filter
+	batch     record.Batch // the batch that the filter is processing
+	tombstone bool         // it keeps a tombstone below MapEnd
 }
 
 // LastWrite is the last write of an active producer. Java: LastRecord.
@@ -38,32 +49,65 @@ type LastWrite struct {
 	Epoch  ids.ProducerEpoch
 }
 
-// Decision is what a cleaning does with one batch.
-type Decision struct {
-	DropRecords      bool // remove all records; otherwise KeepRecord decides for each
-	KeepBatch        bool // keep the batch even if it becomes empty
-	SetDeleteHorizon bool // the batch is a marker whose transaction has no records left
+// MapBatch adds the keys of a batch from an offset on to Offsets, unless its transaction was aborted,
+// and advances MapEnd. txns follows the transactions of the batches that are mapped.
+func (r *Retainer) MapBatch(b record.Batch, from ids.Offset, txns *Txns) (full bool, err error) {
+	aborted, _, err := txns.Observe(b)
+	if err != nil {
+		return false, err
+	}
+	if !aborted && !b.Attributes().Control() {
+		for rec, err := range b.Records() {
+			if err != nil {
+				return false, err
+			}
+			r.DecodedBytes += int64(len(rec.Key) + len(rec.Value))
+			if rec.Key != nil && rec.Offset >= from && !r.Offsets.Put(rec.Key, rec.Offset) {
+				r.MapEnd = max(r.MapEnd, rec.Offset)
+				return true, nil
+			}
+		}
+	}
+	r.MapEnd = max(r.MapEnd, b.NextOffset())
+	return false, nil
 }
 
-// Decide returns the decision for the next batch. last is set for the last batch of the segment
-// that is being written.
-func (r *Retainer) Decide(b record.Batch, last bool) (Decision, error) {
-	var out Decision
-	var err error
-	if b.Attributes().Control() {
-		out.SetDeleteHorizon, err = r.Txns.ObserveMarker(b)
-		if err != nil {
-			return out, err
+// Retained is what a cleaning keeps of a batch.
+type Retained struct {
+	// Batch is nil if the batch is removed. It is valid until the next call of Retain.
+	Batch record.Batch
+	// AwaitsPurge is set if Batch has a marker, or a tombstone below MapEnd, that only its delete
+	// horizon or PurgeLimit keeps.
+	AwaitsPurge bool
+}
+
+// Retain returns what is kept of the next batch. last is set for the last batch of the segment that
+// is being written.
+func (r *Retainer) Retain(b record.Batch, last bool) (Retained, error) {
+	aborted, spent, err := r.Txns.Observe(b)
+	if err != nil {
+		return Retained{}, err
+	}
+	purged := spent && b.Count() > 0 && r.purges(b, b.LastOffset())
+	if !aborted && !purged {
+		if r.filter.Keep == nil {
+			r.filter.Keep = r.keepRecord
 		}
-		out.DropRecords = out.SetDeleteHorizon && b.Count() > 0 && r.purges(b, b.LastOffset())
-	} else {
-		out.DropRecords = r.Txns.ObserveData(b)
+		r.filter.DeleteHorizonMs = r.DeleteHorizonMs
+		r.batch = b
+		r.tombstone = false
+		f, err := r.filter.Apply(b, spent)
+		if err != nil || f.Batch != nil {
+			return Retained{Batch: f.Batch, AwaitsPurge: spent || r.tombstone}, err
+		}
 	}
 	// The last batch determines the log end offset if its segment becomes the last one. Unlike in
 	// Java it is kept for every segment, so that recovery can distinguish a segment that lost its
 	// end from one that was cleaned.
-	out.KeepBatch = last || r.isLastOfProducer(b)
-	return out, nil
+	if last || r.isLastOfProducer(b) {
+		return Retained{Batch: b.Emptied()}, nil
+	}
+	return Retained{}, nil
 }
 
 // isLastOfProducer reports whether b is the only record of an active producer's sequence number or
@@ -79,18 +123,26 @@ func (r *Retainer) isLastOfProducer(b record.Batch) bool {
 	return b.Attributes().Control() && b.ProducerEpoch() == w.Epoch
 }
 
-// KeepRecord reports whether to keep a record of a batch for which DropRecords was false.
-func (r *Retainer) KeepRecord(b record.Batch, rec *record.Record) bool {
+// keepRecord reports whether to keep a record of r.batch.
+func (r *Retainer) keepRecord(rec *record.Record) bool {
+	r.DecodedBytes += int64(len(rec.Key) + len(rec.Value))
 	switch {
-	case b.Attributes().Control() || rec.Offset >= r.MapEnd:
+	case rec.Offset < r.Start:
+		return false
+	case r.batch.Attributes().Control() || rec.Offset >= r.MapEnd:
 		return true
 	case rec.Key == nil:
 		r.Keyless++
 		return false
 	case rec.Offset < r.Offsets.Last(rec.Key):
 		return false
+	case rec.Value != nil:
+		return true
+	case r.purges(r.batch, rec.Offset):
+		return false
 	}
-	return rec.Value != nil || !r.purges(b, rec.Offset)
+	r.tombstone = true
+	return true
 }
 
 // purges reports whether the tombstone or marker at an offset of b is removed, and if so updates

@@ -39,19 +39,47 @@ func (t *Txns) advanceTo(o ids.Offset) {
 		if t.aborted == nil {
 			t.aborted = make(map[ids.ProducerID]*abortedState)
 		}
-		if t.aborted[txn.ProducerID] == nil {
+		if known := t.aborted[txn.ProducerID]; known == nil || known.LastOffset < o {
 			t.aborted[txn.ProducerID] = &abortedState{AbortedTxn: txn}
 		}
 	}
 }
 
-// ObserveData records a data batch, and reports whether it belongs to an aborted transaction.
-func (t *Txns) ObserveData(b record.Batch) (aborted bool) {
+// Observe records the next batch. aborted is set for a data batch of an aborted transaction, and
+// spent for a marker whose transaction has no batch left.
+func (t *Txns) Observe(b record.Batch) (aborted, spent bool, err error) {
 	t.advanceTo(b.LastOffset())
+	if b.Attributes().Control() {
+		spent, err = t.observeMarker(b)
+		return false, spent, err
+	}
+	return t.observeData(b), false, nil
+}
+
+// AbortedOf returns the aborted transaction of the data batch that was observed last, if it has one.
+func (t *Txns) AbortedOf(b record.Batch) (segment.AbortedTxn, bool) {
+	txn := t.abortedAt(b)
+	if txn == nil || b.Attributes().Control() {
+		return segment.AbortedTxn{}, false
+	}
+	return txn.AbortedTxn, true
+}
+
+// abortedAt returns the aborted transaction that b belongs to or ends, or nil. A transaction ends at
+// the offset of its marker even if that was purged, because a remote index can outlive the marker.
+func (t *Txns) abortedAt(b record.Batch) *abortedState {
+	txn := t.aborted[b.ProducerID()]
+	if txn == nil || txn.LastOffset < b.LastOffset() || !b.Attributes().Transactional() {
+		return nil
+	}
+	return txn
+}
+
+func (t *Txns) observeData(b record.Batch) (aborted bool) {
 	if !b.Attributes().Transactional() {
 		return false
 	}
-	if txn := t.aborted[b.ProducerID()]; txn != nil {
+	if txn := t.abortedAt(b); txn != nil {
 		txn.seen = true
 		return true
 	}
@@ -62,9 +90,7 @@ func (t *Txns) ObserveData(b record.Batch) (aborted bool) {
 	return false
 }
 
-// ObserveMarker records a control batch, and reports whether no batch of its transaction is left.
-func (t *Txns) ObserveMarker(b record.Batch) (done bool, err error) {
-	t.advanceTo(b.LastOffset())
+func (t *Txns) observeMarker(b record.Batch) (spent bool, err error) {
 	if b.Count() == 0 {
 		return true, nil // an earlier cleaning removed the marker
 	}
@@ -77,7 +103,7 @@ func (t *Txns) ObserveMarker(b record.Batch) (done bool, err error) {
 	}
 	_, seen := t.committed[m.ProducerID]
 	delete(t.committed, m.ProducerID)
-	txn := t.aborted[m.ProducerID]
+	txn := t.abortedAt(b)
 	// A crash at the end of a cleaning can lose the index entry of an abort. That cleaning removed
 	// the records, so the empty batches that remain can be treated as committed.
 	if m.Commit || txn == nil {

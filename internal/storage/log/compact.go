@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"syscall"
 	"time"
 
@@ -65,11 +64,9 @@ type cleaner struct {
 	limit      ids.Offset // the log's cleanableEnd at the start; batches from there on stay as they are
 	reader     segment.BatchReader
 	retainer   compact.Retainer
-	filter     record.Filter
-	batch      record.Batch // the batch that the filter is processing
-	emitted    ids.Offset   // the offset after the last batch that was written
-	abortedEnd ids.Offset   // the retainer knows the aborted transactions that start below this
-	out        []byte       // the write buffer
+	emitted    ids.Offset // the offset after the last batch that was written
+	abortedEnd ids.Offset // the retainer knows the aborted transactions that start below this
+	out        []byte     // the write buffer
 	stats      cleaningStats
 }
 
@@ -122,8 +119,6 @@ func (c *cleaner) run(p compact.Plan) error {
 	behind := segs.floor(c.retainer.MapEnd-1) + 1
 	end := segs[behind].Base() // below p.End if the map filled up
 	segs = segs[:behind]
-	c.filter = record.Filter{DeleteHorizonMs: addMs(c.nowMs, c.cfg.DeleteRetentionMs)}
-	c.filter.Keep = func(r *record.Record) bool { return c.retainer.KeepRecord(c.batch, r) }
 	counts, err := l.groupsToClean(segs, end, c.cfg)
 	if err != nil {
 		return err
@@ -137,14 +132,6 @@ func (c *cleaner) run(p compact.Plan) error {
 	c.stats.to = c.retainer.MapEnd
 	l.cleaned.Store(int64(c.retainer.MapEnd))
 	return nil
-}
-
-// addMs adds two durations or times, and saturates instead of overflowing.
-func addMs(a, b int64) int64 {
-	if a > math.MaxInt64-b {
-		return math.MaxInt64
-	}
-	return a + b
 }
 
 // groupsToClean returns the number of segments in each group that is merged into one segment.
@@ -197,9 +184,10 @@ func (c *cleaner) ensureDiskSpace(bytes int64) error {
 func (c *cleaner) fillMap(p compact.Plan) error {
 	l := c.log
 	c.retainer = compact.Retainer{
-		NowMs:   c.nowMs,
-		Offsets: compact.NewOffsetMap(c.limits.mapBytes, int64(p.End-p.Dirty), c.limits.mapLoad),
-		MapEnd:  p.Dirty,
+		NowMs:           c.nowMs,
+		DeleteHorizonMs: compact.AddMs(c.nowMs, c.cfg.DeleteRetentionMs),
+		Offsets:         compact.NewOffsetMap(c.limits.mapBytes, int64(p.End-p.Dirty), c.limits.mapLoad),
+		MapEnd:          p.Dirty,
 	}
 	var txns compact.Txns
 	segs := *l.segments.Load()
@@ -245,32 +233,8 @@ func (c *cleaner) mapSegment(s *logSegment, from ids.Offset, txns *compact.Txns)
 		}
 		pos += int64(len(b))
 		c.stats.mapBytes += int64(len(b))
-		if full, err := c.mapBatch(b, from, txns); err != nil || full {
+		if full, err := c.retainer.MapBatch(b, from, txns); err != nil || full {
 			return full, err
-		}
-		c.retainer.MapEnd = max(c.retainer.MapEnd, b.NextOffset())
-	}
-	return false, nil
-}
-
-func (c *cleaner) mapBatch(b record.Batch, from ids.Offset, txns *compact.Txns) (full bool, err error) {
-	if b.Attributes().Control() {
-		_, err := txns.ObserveMarker(b)
-		return false, err
-	}
-	if txns.ObserveData(b) {
-		return false, nil
-	}
-	for r, err := range b.Records() {
-		if err != nil {
-			return false, err
-		}
-		if r.Key == nil || r.Offset < from {
-			continue
-		}
-		if !c.retainer.Offsets.Put(r.Key, r.Offset) {
-			c.retainer.MapEnd = max(c.retainer.MapEnd, r.Offset)
-			return true, nil
 		}
 	}
 	return false, nil

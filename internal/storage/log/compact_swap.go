@@ -24,7 +24,7 @@ import (
 //
 // A power failure may keep any subset of the renames since the last directory sync. An offset or
 // time index that is lost that way is rebuilt. A lost transaction index does no harm, because the
-// cleaning has removed the aborted records, and the next one copes; see compact.Txns.ObserveMarker.
+// cleaning has removed the aborted records, and the next one copes; see compact.Txns.observeMarker.
 
 // errDeletedDuringCleaning means that segments left the log while they were being cleaned.
 var errDeletedDuringCleaning = fmt.Errorf("records were deleted while they were being cleaned: %w", errCleaningStopped)

@@ -8,7 +8,6 @@ import (
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
-	"github.com/moldau/moldau/internal/storage/compact"
 	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/segment"
 )
@@ -75,40 +74,17 @@ func (c *cleaner) cleanSegment(cleaned *logSegment, to *segment.Handle, s *logSe
 		}
 		pos += int64(len(b))
 		c.stats.bytesRead += int64(len(b))
-		v, err := c.retainer.Decide(b, last && pos == size)
-		if err != nil {
-			return err
-		}
-		retained, err := c.retainedPart(b, v)
-		if err == nil && retained != nil {
-			err = c.emit(cleaned, to, retained)
+		c.stats.records += int64(b.Count())
+		retained, err := c.retainer.Retain(b, last && pos == size)
+		if err == nil && retained.Batch != nil {
+			c.stats.kept += int64(retained.Batch.Count())
+			err = c.emit(cleaned, to, retained.Batch)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// retainedPart returns what is kept of a batch, or nil if it is removed.
-func (c *cleaner) retainedPart(b record.Batch, v compact.Decision) (record.Batch, error) {
-	c.stats.records += int64(b.Count())
-	if b.BaseOffset() >= c.limit {
-		c.stats.kept += int64(b.Count())
-		return b, nil
-	}
-	if !v.DropRecords {
-		c.batch = b
-		f, err := c.filter.Apply(b, v.SetDeleteHorizon)
-		if err != nil || f.Batch != nil {
-			c.stats.kept += int64(f.Kept)
-			return f.Batch, err
-		}
-	}
-	if v.KeepBatch {
-		return b.Emptied(), nil
-	}
-	return nil, nil
 }
 
 // emit appends a batch to the cleaned segment, through the write buffer.

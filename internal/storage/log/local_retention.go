@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/compact"
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
@@ -146,7 +147,7 @@ func (l *Log) expiresMs(s *logSegment, retentionMs, nowMs int64) (int64, error) 
 		return math.MaxInt64, nil
 	}
 	lastMs, err := l.lastWriteMs(s, nowMs)
-	return addMs(lastMs+1, retentionMs), err
+	return compact.AddMs(lastMs+1, retentionMs), err
 }
 
 // lastWriteMs returns the time from which a segment's local age counts: its largest timestamp or, if
