@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/objstore"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -43,6 +44,8 @@ type Deps struct {
 	// Profiles serves /debug/pprof/ for http.pprof.enable. It is given by the program, because importing
 	// net/http/pprof would add those routes to the default mux of every program that embeds a node.
 	Profiles http.Handler
+	// Bucket, if not nil, replaces the store that remote.storage.url names.
+	Bucket objstore.Store
 	// Version is the program's, which the console shows.
 	Version string
 }
@@ -113,9 +116,9 @@ func (b *Broker) Start(ctx context.Context) error {
 type step func(context.Context) error
 
 func (b *Broker) startSteps() []step {
-	steps := []step{b.watchAudit, b.watchDisks, b.warnOfPlaintext, b.loadCertificates, b.startContracts, b.listen, b.serveHTTP, b.openStore, b.joinQuorum, b.exportNode, b.openLogs, b.markOpened, b.awaitQuorum}
+	steps := []step{b.watchAudit, b.watchDisks, b.warnOfPlaintext, b.loadCertificates, b.startContracts, b.listen, b.serveHTTP, b.openRemote, b.openStore, b.joinQuorum, b.exportNode, b.openLogs, b.markOpened, b.awaitQuorum}
 	if r := b.brokerRole; r != nil {
-		steps = append(steps, r.register, r.startLogMaintenance, r.keepLedger, r.openListeners, r.unfence, b.copyAudit, r.serveClients, r.exportBroker, r.enableControlledShutdown)
+		steps = append(steps, r.register, r.startLogMaintenance, r.keepLedger, r.openListeners, r.unfence, r.startRemote, b.copyAudit, r.serveClients, r.exportBroker, r.enableControlledShutdown)
 	} else {
 		steps = append(steps, b.copyAudit, b.controllerRole.storeClusterID) // a broker does that when it registers
 	}
@@ -185,6 +188,8 @@ func (b *Broker) openStore(ctx context.Context) error {
 		Logger:                        b.deps.Logger,
 		OnDirFailure:                  b.dirFailed,
 		OnDiskFullChange:              b.dirsChanged,
+		MayDeleteUploaded:             func() bool { return b.brokerRole != nil && b.brokerRole.remote.mayDeleteUploaded() },
+		OnDiskShort:                   b.diskShort,
 		OnDamage:                      b.logDamaged,
 		Check:                         b.checkDirectory,
 		Outdates:                      custody.Outdates,
@@ -228,6 +233,20 @@ func (b *Broker) checkDirectory(directory ids.DirectoryID) error {
 		return nil
 	}
 	return b.controllerRole.checkMetadata(directory)
+}
+
+// openRemote comes before openStore, whose callbacks use what it creates.
+func (b *Broker) openRemote(ctx context.Context) error {
+	if b.brokerRole == nil {
+		return nil
+	}
+	return b.brokerRole.openRemote(ctx)
+}
+
+func (b *Broker) diskShort() {
+	if b.brokerRole != nil {
+		b.brokerRole.remote.tasks.Wake()
+	}
 }
 
 func (b *Broker) logDamaged(tp ids.TopicPartition, cause error) {

@@ -36,6 +36,7 @@ type brokerRole struct {
 	assigner     *replica.Assigner
 	replication  *replication // nil in a single-node cluster
 	coordinators *coordinators
+	remote       *remoteStorage
 
 	keepsLedger bool        // whatever the feature level; set by assess
 	outdated    custody.Set // the replicas that were found on an old copy of a disk; set by assess
@@ -89,6 +90,9 @@ func (b *brokerRole) startPartitions() {
 		table.ActiveBrokerEpoch = b.metadata.activeBrokerEpoch
 		table.Followers = r.fetchers
 	}
+	table.Restorer = b.remote.restorer
+	table.OnChange = b.remote.tasks.Changed
+	b.onStop(func(context.Context) error { b.remote.restorer.Stop(); return nil })
 	b.startAssigner(&table)
 	b.table = replica.NewTable(table)
 	if r := b.replication; r != nil {
@@ -126,6 +130,11 @@ func (b *brokerRole) settings(img *metadata.Image, topic string) (log.Config, pa
 		Level:                t.Level,
 		LeaderThrottled:      leaderThrottled,
 		FollowerThrottled:    followerThrottled,
+		Upload: partition.UploadPolicy{
+			Paused:   t.Remote.CopyDisabled,
+			LagMs:    t.Remote.CopyLagMs,
+			LagBytes: t.Remote.CopyLagBytes,
+		},
 	}
 }
 

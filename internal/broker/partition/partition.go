@@ -250,6 +250,13 @@ func (p *Partition) Close(err error) {
 	p.notifyTiering()
 }
 
+// Closed reports whether Close has been called.
+func (p *Partition) Closed() bool {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	return p.mu.closedErr != nil
+}
+
 // SoleCandidate reports whether this replica is the leader and no other could be elected. In that
 // case a damaged log stays online, so that its intact records are still served.
 func (p *Partition) SoleCandidate() bool {

@@ -34,6 +34,16 @@ type Policy struct {
 	// These report whether the topic lists this broker's replica of a partition as throttled, as a
 	// leader and as a follower. A nil function lists none.
 	LeaderThrottled, FollowerThrottled func(partition int32) bool
+
+	Upload UploadPolicy
+}
+
+// UploadPolicy says when the leader of a tiered partition uploads a sealed segment.
+type UploadPolicy struct {
+	Paused bool // remote.log.copy.disable
+	// A segment waits until its newest record is LagMs old, or until LagBytes follow it. A condition
+	// with a negative value is never met.
+	LagMs, LagBytes int64
 }
 
 func (p *Policy) rules() Rules {

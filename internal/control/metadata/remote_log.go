@@ -52,6 +52,9 @@ type RemoteLog struct {
 	// Purged is the offset below which no tombstone or marker in the remote log awaits removal.
 	Purged          ids.Offset
 	Bytes, Segments int64
+	// Held makes replicas keep their local segments. The leader sets it if objects with the same
+	// records are lost. A claim of the bucket sets it too, until the leader has checked the objects.
+	Held bool
 }
 
 // ServedEnd returns the end of the offsets that replicas may rely on the bucket for. The backfill
@@ -179,7 +182,8 @@ func (rec *RemoteLogRecord) appendBody(dst []byte) []byte {
 	dst = appendBool(dst, log.Compacted)
 	dst = binary.AppendVarint(dst, int64(log.Purged))
 	dst = binary.AppendVarint(dst, log.Bytes)
-	return binary.AppendVarint(dst, log.Segments)
+	dst = binary.AppendVarint(dst, log.Segments)
+	return appendBool(dst, log.Held)
 }
 
 func (rec *RemoteLogRecord) readBody(r *reader, _ recordVersion) {
@@ -198,4 +202,5 @@ func (rec *RemoteLogRecord) readBody(r *reader, _ recordVersion) {
 	log.Purged = ids.Offset(r.varint())
 	log.Bytes = r.varint()
 	log.Segments = r.varint()
+	log.Held = r.bool()
 }

@@ -29,8 +29,27 @@ func (d *Delta) replayRemoteOwner(rec *RemoteOwnerRecord) error {
 	if before := d.next.remoteOwner.Epoch; rec.Owner.Epoch <= before {
 		return fmt.Errorf("owner epoch %d cannot follow epoch %d", rec.Owner.Epoch, before)
 	}
+	if rec.Owner.Claimed > d.next.remoteOwner.Claimed {
+		d.holdRemoteLogs()
+	}
 	d.next.remoteOwner = rec.Owner
 	return nil
+}
+
+// holdRemoteLogs sets Held wherever records are remote. A bucket is claimed after something has
+// happened to it, and local segments may then be the last copy.
+func (d *Delta) holdRemoteLogs() {
+	var held []*RemoteLogRecord
+	for p, log := range d.next.RemoteLogs() {
+		if log.ServedEnd() > log.Start {
+			log.Held = true
+			held = append(held, &RemoteLogRecord{Partition: p, Log: log})
+		}
+	}
+	for _, rec := range held {
+		d.editRemoteLogs().Set(rec.Partition.key(), rec)
+		d.remoteLogs[rec.Partition] = struct{}{}
+	}
 }
 
 func (img *Image) yieldRemoteOwner(yield func(Record) bool) bool {

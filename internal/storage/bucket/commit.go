@@ -38,14 +38,15 @@ func (b *Bucket) PutCommit(ctx context.Context, c Commit) error {
 	if !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	stored, err := b.commit(ctx, c.Partition, c.Generation)
+	stored, err := b.Commit(ctx, c.Partition, c.Generation)
 	if err == nil && stored.Manifest != c.Manifest {
 		return fmt.Errorf("writing %s: %w", key, ErrOtherCommit)
 	}
 	return err
 }
 
-func (b *Bucket) commit(ctx context.Context, p Partition, generation int64) (Commit, error) {
+// Commit returns the commit of a generation.
+func (b *Bucket) Commit(ctx context.Context, p Partition, generation int64) (Commit, error) {
 	var c Commit
 	key := p.CommitKey(generation)
 	if err := b.getDocument(ctx, key, kindCommit, &c); err != nil {
@@ -72,5 +73,5 @@ func (b *Bucket) LatestCommit(ctx context.Context, p Partition) (Commit, error) 
 	if err != nil || generation == 0 {
 		return Commit{}, err
 	}
-	return b.commit(ctx, p, generation)
+	return b.Commit(ctx, p, generation)
 }

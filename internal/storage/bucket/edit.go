@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/epoch"
@@ -21,7 +22,7 @@ const (
 // An Edit writes the objects of a partition's next generation. None of them counts until the
 // controller has committed the manifest that Write returns. After an error it must be dropped.
 //
-// It is not safe for concurrent use.
+// It is not safe for concurrent use, except that several calls of PutSegment may overlap.
 type Edit struct {
 	bucket     *Bucket
 	generation int64
@@ -29,6 +30,7 @@ type Edit struct {
 	next       Manifest // shares its slices with before, so they are replaced and never modified
 	changed    bool     // next differs from before, apart from its Compaction
 
+	putting sync.Mutex // guards written during PutSegment
 	written []string
 	garbage Garbage
 }
@@ -76,7 +78,9 @@ func (e *Edit) PutSegment(ctx context.Context, built *Builder, data io.ReaderAt,
 	}
 	o.segment.UploadedMs = uploadedMs
 	key := e.next.Partition.SegmentKey(o.segment)
+	e.putting.Lock()
 	e.written = append(e.written, key)
+	e.putting.Unlock()
 	return o.segment, e.bucket.store.Put(ctx, key, o.content, o.crc)
 }
 

@@ -24,6 +24,9 @@ const (
 	segmentsDir  = "segments/"
 )
 
+// SegmentSuffix ends the key of every segment.
+const SegmentSuffix = ".segment"
+
 // Partition identifies a partition by the id of its topic, so that a topic which is created again
 // under the same name shares no object with its predecessor.
 type Partition struct {
@@ -80,7 +83,7 @@ func (p Partition) commitsPrefix() string { return commitsDir + p.path() }
 
 // SegmentKey returns the key of a segment's object. Keys sort by base offset.
 func (p Partition) SegmentKey(s Segment) string {
-	return fmt.Sprintf("%s%s%020d-%s.segment", p.objectsPrefix(), segmentsDir, s.Base, s.ID)
+	return fmt.Sprintf("%s%s%020d-%s%s", p.objectsPrefix(), segmentsDir, s.Base, s.ID, SegmentSuffix)
 }
 
 // ManifestKey returns the key of a manifest.

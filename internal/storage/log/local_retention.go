@@ -116,7 +116,7 @@ type locallyExpired struct {
 
 func (l *Log) findLocallyExpired(segs segmentList, r Remote, cfg *Config, nowMs int64) (locallyExpired, error) {
 	var old locallyExpired
-	if !r.hasData() {
+	if !r.hasData() || r.Held {
 		return old, nil
 	}
 	remaining := segs.sizeBytes()
@@ -170,6 +170,15 @@ func (l *Log) lastWriteMs(s *logSegment, nowMs int64) (int64, error) {
 	return min(info.ModTime().UnixMilli(), nowMs), nil
 }
 
+// LastWriteMs returns the time from which the local age of the segment that holds o counts.
+func (l *Log) LastWriteMs(o ids.Offset, now time.Time) (int64, error) {
+	segs := *l.segments.Load()
+	if len(segs) == 0 {
+		return now.UnixMilli(), nil
+	}
+	return l.lastWriteMs(segs[max(segs.floor(o), 0)], now.UnixMilli())
+}
+
 // rollIfExpired rolls an active segment that is past retention.ms, or past local retention if all
 // older segments are too. The second condition avoids tiny segments while uploads are stalled.
 func (l *Log) rollIfExpired(active *logSegment, olderExpired bool, cfg *Config, nowMs int64) error {
@@ -218,7 +227,7 @@ func (l *Log) deleteUploaded(segs segmentList, reason string, cfg *Config, nowMs
 	i := current.floor(start)
 	// Tiering may have been turned off, or the log truncated, since the caller looked.
 	r := l.Remote()
-	valid := l.Err() == nil && l.config.Load().Tiered && r.Attached && start <= r.End && i >= 0 && current[i] == segs[n]
+	valid := l.Err() == nil && l.config.Load().Tiered && r.Attached && !r.Held && start <= r.End && i >= 0 && current[i] == segs[n]
 	if valid && start > l.storedStart() {
 		err = l.raiseStoredStartLocked(start, cfg, nowMs)
 	}
@@ -283,7 +292,7 @@ func (s *Store) reportTrimError(l *Log, err error, now time.Time) {
 // could not catch up first.
 func (l *Log) uploadedEnd() (ids.Offset, error) {
 	r := l.Remote()
-	if !r.hasData() {
+	if !r.hasData() || r.Held {
 		return 0, nil
 	}
 	end := min(r.End, l.HighWatermark())

@@ -13,6 +13,7 @@ type Remote struct {
 	End       ids.Offset      // the end of what the remote log serves
 	LastEpoch ids.LeaderEpoch // of the batch that ends at End
 	Purged    ids.Offset      // tombstones and markers below it may be purged
+	Held      bool            // local segments stay, because the remote log may have lost their records
 }
 
 func (r Remote) hasData() bool { return r.Start < r.End }

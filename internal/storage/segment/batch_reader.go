@@ -21,7 +21,7 @@ type BatchReader struct {
 	// ChunkBytes is the size of one read, or 0 for 1 MiB. A larger batch is read in one piece.
 	ChunkBytes int64
 
-	file  *Handle
+	file  io.ReaderAt
 	limit int64
 	buf   []byte
 	start int64 // position of buf in the file
@@ -29,8 +29,8 @@ type BatchReader struct {
 }
 
 // SetFile directs the reader to the first limit bytes of a file. It does nothing if the reader
-// already uses that handle. The buffer is reused, unless a large batch has grown it.
-func (r *BatchReader) SetFile(file *Handle, limit int64) {
+// already uses that file. The buffer is reused, unless a large batch has grown it.
+func (r *BatchReader) SetFile(file io.ReaderAt, limit int64) {
 	if r.file == file {
 		return
 	}

@@ -1,0 +1,160 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/broker/replica"
+	"github.com/moldau/moldau/internal/broker/tier"
+	"github.com/moldau/moldau/internal/broker/tier/owner"
+	"github.com/moldau/moldau/internal/control/controller"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/bucket"
+	"github.com/moldau/moldau/internal/storage/objstore"
+)
+
+var errNoBucket = errors.New("this broker has no bucket; set remote.log.storage.system.enable and remote.storage.url as on the others, and restart it")
+
+// remoteStorage is a broker's part of tiered storage. A broker without a bucket has one too, because it
+// can be given tiered partitions, whose local records it still serves.
+type remoteStorage struct {
+	// These three are nil if the broker has no bucket.
+	store  *objstore.Meter
+	bucket *bucket.Bucket
+	owner  *owner.Owner
+
+	client   *controller.RemoteClient
+	tasks    *tier.Service
+	restorer *replica.Restorer
+}
+
+// openRemote creates the components of tiered storage. It makes no request, and starts nothing.
+func (b *brokerRole) openRemote(context.Context) error {
+	r := &remoteStorage{}
+	send := func(ctx context.Context, caller controller.Caller, req kmsg.Request) kmsg.Response {
+		return b.forward.Do(ctx, caller, req)
+	}
+	r.client = controller.NewRemoteClient(b.cfg.NodeID, func() int64 { return b.metadata.epoch.Load() }, send)
+	if b.cfg.Remote.Enabled {
+		if err := b.openBucket(r); err != nil {
+			return fmt.Errorf("remote.storage.url: %w", err)
+		}
+	}
+	r.restorer = replica.NewRestorer(r.bucket, b.deps.Logger)
+	r.tasks = tier.New(tier.Config{
+		Node:          b.cfg.NodeID,
+		Bucket:        r.bucket,
+		Controller:    r.client,
+		CheckOwner:    r.checkOwner,
+		Owner:         func() metadata.RemoteOwner { return b.metadata.Image().RemoteOwner() },
+		HasValidLease: b.hasValidLease,
+		Settings:      b.tierSettings,
+		Logger:        b.deps.Logger,
+	})
+	b.remote = r
+	return nil
+}
+
+func (b *brokerRole) openBucket(r *remoteStorage) error {
+	cfg := &b.cfg.Remote
+	store := b.deps.Bucket
+	if store == nil {
+		var err error
+		if store, err = cfg.Open(); err != nil {
+			return err
+		}
+		if c, ok := store.(io.Closer); ok {
+			b.onStop(func(context.Context) error { return c.Close() })
+		}
+	}
+	r.store = objstore.Metered(store)
+	r.bucket = bucket.New(r.store, cfg.IndexCacheBytes)
+	r.owner = owner.New(owner.Config{
+		Node:       b.cfg.NodeID,
+		Bucket:     r.bucket,
+		URL:        cfg.URL,
+		Image:      func() *metadata.Image { return b.metadata.Image() },
+		CatchUp:    func(ctx context.Context) error { return b.quorum.ReadIndex(ctx) },
+		Controller: r.client,
+		Interval:   cfg.TaskInterval,
+		Grace:      cfg.Grace,
+		OnChange:   func() { r.tasks.Wake() },
+		Logger:     b.deps.Logger,
+	})
+	return nil
+}
+
+func (b *brokerRole) tierSettings() tier.Settings {
+	cfg := b.current.Load()
+	return tier.Settings{
+		TaskInterval:       cfg.Remote.TaskInterval,
+		Grace:              cfg.Remote.Grace,
+		Copiers:            cfg.Remote.Copiers,
+		CopyBytesPerSecond: cfg.Remote.CopyBytesPerSecond,
+		Cleaner:            cfg.Cleaner,
+		CleanupPaused:      cfg.RollbackUnconfirmed,
+	}
+}
+
+// startRemote starts tiering. It does not wait for the bucket, since local traffic needs none.
+func (b *brokerRole) startRemote(context.Context) error {
+	r := b.remote
+	r.tasks.Start()
+	b.onStop(func(context.Context) error { r.tasks.Stop(); return nil })
+	if r.owner == nil {
+		return nil
+	}
+	r.owner.Start()
+	ctx, cancel := context.WithCancel(context.Background())
+	probed := make(chan struct{})
+	go func() {
+		defer close(probed)
+		b.probeBucket(ctx)
+	}()
+	b.onStop(func(context.Context) error {
+		cancel()
+		<-probed
+		r.owner.Stop()
+		return nil
+	})
+	return nil
+}
+
+// probeBucket logs what keeps the broker from using its bucket.
+func (b *brokerRole) probeBucket(ctx context.Context) {
+	for _, problem := range objstore.Probe(ctx, b.remote.store) {
+		if ctx.Err() == nil {
+			b.deps.Logger.Error("the bucket cannot be used for tiered storage", "url", b.cfg.Remote.URL, "cause", problem.String())
+		}
+	}
+}
+
+// checkOwner returns an error unless the broker may write to the bucket.
+func (r *remoteStorage) checkOwner() error {
+	if r.owner == nil {
+		return errNoBucket
+	}
+	return r.owner.Check()
+}
+
+// mayDeleteUploaded reports whether local copies of uploaded records may be deleted.
+func (r *remoteStorage) mayDeleteUploaded() bool { return r.owner != nil && r.owner.MayDeleteLocal() }
+
+// bucketProblem returns what is wrong with the broker's bucket, or nil.
+func (r *remoteStorage) bucketProblem() error {
+	if r.owner == nil {
+		return nil
+	}
+	return cmp.Or(r.owner.Check(), r.owner.CleanupProblem())
+}
+
+// problem returns what is wrong with a tiered partition on this broker, or nil.
+func (r *remoteStorage) problem(topic ids.TopicID, number int32) error {
+	return cmp.Or(r.restorer.Problem(topic, number), r.tasks.Problem(topic, number))
+}

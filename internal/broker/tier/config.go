@@ -1,0 +1,50 @@
+package tier
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/moldau/moldau/internal/control/controller"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/bucket"
+	"github.com/moldau/moldau/internal/storage/log"
+)
+
+// Config connects a Service to its broker. Its functions must not block.
+type Config struct {
+	Node ids.NodeID
+	// Bucket is nil if the broker has none. CheckOwner must then always fail.
+	Bucket     *bucket.Bucket
+	Controller Controller
+	// CheckOwner returns an error unless the bucket is known to be this cluster's.
+	CheckOwner func() error
+	// Owner returns the cluster's claim on the bucket.
+	Owner func() metadata.RemoteOwner
+	// HasValidLease reports whether no other broker can lead yet what this one leads.
+	HasValidLease func() bool
+	Settings      func() Settings
+	Logger        *slog.Logger
+}
+
+// Controller commits changes of remote logs. See controller.RemoteClient.
+type Controller interface {
+	Commit(context.Context, controller.RemoteCommit) error
+	RaiseStart(context.Context, metadata.RemotePartition, ids.LeaderEpoch, ids.Offset) error
+}
+
+// Settings are the broker's current settings.
+type Settings struct {
+	// TaskInterval is the time between two steps of a task that has nothing to do.
+	TaskInterval time.Duration
+	// Grace is how long an object is kept once no manifest reaches it.
+	Grace time.Duration
+	// Copiers is the number of steps that run at a time.
+	Copiers int
+	// CopyBytesPerSecond limits the uploads of all partitions. It is negative for no limit.
+	CopyBytesPerSecond int64
+	Cleaner            log.CleanerConfig
+	// CleanupPaused is set while topic configs may have reverted, so that none may delete records.
+	CleanupPaused bool
+}

@@ -1,0 +1,154 @@
+package tier
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/bucket"
+	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/producer"
+	"github.com/moldau/moldau/internal/storage/segment"
+)
+
+const (
+	// putsMax is the number of objects that one step writes at a time.
+	putsMax = 4
+	// scanBytes is the size of the reads with which an upload verifies and indexes its batches.
+	scanBytes = 1 << 20
+)
+
+// A copier uploads a range of a local log within one edit. It reads every batch twice: first to verify
+// and index it, and then to send it. The store checks that both reads gave the same bytes.
+type copier struct {
+	task     *task
+	log      *log.Log
+	bound    ids.Offset
+	bytesMax int64 // no segment is begun beyond this
+
+	// producers follows the batches, because the log keeps its state only at its own segments' ends.
+	producers producer.State
+	reader    segment.BatchReader
+	bytes     int64
+	segments  []*bucket.Segment // each is filled in by its write
+}
+
+// copy appends the batches from the end of the edit up to the bound.
+func (c *copier) copy(e *bucket.Edit) error {
+	m := e.Manifest()
+	c.reader.ChunkBytes = scanBytes
+	c.producers.Reset(m.End)
+	if m.Producers != nil {
+		if err := c.producers.Decode(m.Producers, m.End); err != nil {
+			return fmt.Errorf("reading the producers of the manifest: %w", err)
+		}
+	}
+	if err := c.putSegments(e); err != nil {
+		return err
+	}
+	if len(c.segments) == 0 {
+		return nil
+	}
+	c.producers.Retain(c.log.KnowsProducer)
+	var snapshot []byte
+	if c.producers.Len() > 0 {
+		snapshot = c.producers.Snapshot(c.producers.EndOffset()).Content
+	}
+	for _, s := range c.segments {
+		if err := e.Append(*s, c.log.Epochs(s.Base, s.End), snapshot); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// putSegments writes the objects, while it scans the next one.
+func (c *copier) putSegments(e *bucket.Edit) error {
+	ctx, fail := context.WithCancelCause(c.task.ctx)
+	defer fail(nil)
+	var puts sync.WaitGroup
+	slots := make(chan struct{}, putsMax)
+	for from := e.Manifest().End; from < c.bound && c.bytes < c.bytesMax && ctx.Err() == nil; {
+		next, err := c.scan(from)
+		if err != nil {
+			fail(err)
+		}
+		if next == nil {
+			break
+		}
+		from = next.built.End()
+		c.bytes += next.built.Bytes()
+		c.task.s.copying.Record(next.slice.Len())
+		written := new(bucket.Segment)
+		c.segments = append(c.segments, written)
+		slots <- struct{}{}
+		puts.Go(func() {
+			s, err := e.PutSegment(ctx, next.built, next.slice, next.aborted, time.Now().UnixMilli())
+			*written = s
+			if err != nil {
+				fail(err)
+			}
+			next.slice.Release()
+			<-slots
+		})
+	}
+	puts.Wait()
+	return context.Cause(ctx)
+}
+
+// scanned is the content of one object.
+type scanned struct {
+	slice   segment.Slice
+	built   *bucket.Builder
+	aborted []segment.AbortedTxn
+}
+
+// scan reads the batches of the segment that begins at from. It returns nil if there are none.
+func (c *copier) scan(from ids.Offset) (*scanned, error) {
+	// Under a quota, objects are smaller, so that the rate holds over short periods too.
+	bytesMax := min(bucket.SegmentBytes, max(c.bytesMax, bucket.BlockBytes))
+	slice, err := c.log.Read(from, c.bound, int32(bytesMax), true)
+	if err != nil || slice.Len() == 0 {
+		return nil, err
+	}
+	next := &scanned{slice: slice, built: bucket.NewBuilder(from)}
+	err = c.index(slice, next.built)
+	if err == nil {
+		// The bound is at most the last stable offset, so every transaction in the range has ended.
+		next.aborted, err = c.log.AbortedEntries(from, next.built.End())
+	}
+	if err != nil {
+		slice.Release()
+		return nil, err
+	}
+	return next, nil
+}
+
+// index verifies the batches of a slice, and adds them to a segment and to the producer state.
+func (c *copier) index(slice segment.Slice, built *bucket.Builder) error {
+	size := int64(slice.Len())
+	c.reader.SetFile(io.NewSectionReader(slice, 0, size), size)
+	for built.Bytes() < size {
+		b, err := c.reader.At(built.Bytes())
+		if err == nil && !b.CheckCRC() {
+			err = fmt.Errorf("the batch at offset %d fails its checksum: %w", b.BaseOffset(), record.ErrCorrupt)
+		}
+		if err != nil {
+			if damage := c.log.Verify(slice); damage != nil { // which reports it as a read would
+				return damage
+			}
+			return err
+		}
+		if err := built.Add(b); err != nil {
+			return err
+		}
+		if c.producers.Update(b, b.BaseOffset()) != nil {
+			c.producers.CompleteBelow(b.NextOffset())
+		}
+	}
+	return nil
+}

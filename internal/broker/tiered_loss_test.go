@@ -1,0 +1,135 @@
+package broker
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/moldau/moldau/internal/storage/bucket"
+	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/wait"
+)
+
+// uploaded waits until the bucket has all records but those of the active segment.
+func (c *tieredCluster) uploaded() {
+	c.t.Helper()
+	wait.Until(c.t, "the sealed segments are uploaded", func() bool { return int(c.remote().End) >= c.written-1 })
+}
+
+// segmentKeys returns the keys of the segments in the bucket, by offset.
+func (c *tieredCluster) segmentKeys() (keys []string) {
+	for _, o := range c.objects.Objects("topics/") {
+		if strings.HasSuffix(o.Key, bucket.SegmentSuffix) {
+			keys = append(keys, o.Key)
+		}
+	}
+	return keys
+}
+
+func TestLostObjectIsUploadedAgainFromTheDisk(t *testing.T) {
+	withTieredTopic(t, []string{"local.retention.ms", "3600000"}, func(t *testing.T, c *tieredCluster) {
+		c.write(6)
+		c.uploaded()
+		before := c.remote()
+		c.objects.Remove(c.segmentKeys()[2])
+		wait.Until(t, "the uploads have started over", func() bool { return c.remote().Backfill > before.Backfill })
+		c.set("local.retention.ms", "1")
+		c.onlyRemote()
+		c.mustRead(0)
+		c.mustBeTidy()
+	})
+}
+
+func TestEmptiedBucketKeepsTheLastCopy(t *testing.T) {
+	withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
+		c.write(4)
+		c.onlyRemote()
+		c.set("local.retention.ms", "3600000")
+		c.write(4)
+		c.uploaded()
+		c.mustBeTidy()
+		for _, o := range c.objects.Objects("") {
+			c.objects.Remove(o.Key)
+		}
+		c.problemSays(0, "no owner object", "claim-bucket")
+		time.Sleep(2 * time.Second) // until every broker has looked
+		c.set("local.retention.ms", "1")
+		c.write(4)
+		c.claim()
+		c.problemSays(0, "cannot be read from the bucket", "trim --before 4")
+		time.Sleep(time.Minute)
+		for i := range c.nodes {
+			if l := c.log(i); l.StartOffset() != 0 || l.LocalStartOffset() != 4 {
+				t.Fatalf("node %d starts at %d, and locally at %d", i+1, l.StartOffset(), l.LocalStartOffset())
+			}
+		}
+		c.trim(4)
+		c.onlyRemote()
+		c.problemSays(0, "<nil>")
+		c.mustRead(4)
+		c.mustBeTidy()
+	})
+}
+
+func TestArchivedObjectIsReportedAndUploadsGoOn(t *testing.T) {
+	withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
+		c.write(4)
+		c.onlyRemote()
+		archived := c.segmentKeys()[1]
+		c.objects.Archive(archived, true)
+		c.problemSays(0, archived, "archived", "lifecycle")
+		c.write(4)
+		c.onlyRemote()
+		c.objects.Archive(archived, false)
+		c.problemSays(0, "<nil>")
+		c.mustRead(0)
+	})
+}
+
+// Every disk comes back from an old copy. The bucket is newer, and is believed once the operator has
+// said that no other copy of the cluster is running.
+func TestRestoredClusterAdoptsTheBucket(t *testing.T) {
+	withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
+		c.write(4)
+		c.onlyRemote()
+		c.stopAll()
+		var copies [3]*vfs.Mem
+		for i, disk := range c.disks {
+			copies[i] = disk.CrashClone(vfs.NoUnsynced, 0)
+		}
+		c.start(0, 1, 2)
+		c.write(4)
+		c.onlyRemote()
+		c.mustBeTidy()
+		c.stopAll()
+		segments := c.segmentKeys()
+
+		c.disks = copies
+		c.start(0, 1, 2)
+		c.inSync(0, "t", 3)
+		c.leadWith(1, 2, 3)
+		c.problemSays(0, "claim-bucket")
+		time.Sleep(3 * tieredGrace)
+		if now := c.segmentKeys(); len(now) != len(segments) {
+			t.Fatalf("the bucket had %q, and now has %q", segments, now)
+		}
+		c.claim()
+		wait.Until(t, "the leader has restarted at the bucket's end", func() bool { return c.log(0).EndOffset() == 8 })
+		c.write(4)
+		c.onlyRemote()
+		c.mustRead(0)
+		c.mustBeTidy()
+	})
+}
+
+func TestDeletedTopicLeavesTheBucket(t *testing.T) {
+	withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
+		c.write(4)
+		c.onlyRemote()
+		deleted, err := c.admin().DeleteTopic(t.Context(), "t")
+		c.must(err, deleted.Err)
+		wait.Until(t, "its objects are gone", func() bool {
+			return len(c.objects.Objects("topics/"))+len(c.objects.Objects("commits/")) == 0
+		})
+	})
+}
