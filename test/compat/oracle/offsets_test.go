@@ -105,18 +105,20 @@ func (s *suite) leaderEpochs() {
 	s.good(4, "as a debugging consumer", debug)
 }
 
+func (s *suite) deleteUpTo(topic string, partition int32, offset int64) *kmsg.DeleteRecordsRequest {
+	req := kmsg.NewPtrDeleteRecordsRequest()
+	req.TimeoutMillis = 30_000
+	t := kmsg.NewDeleteRecordsRequestTopic()
+	t.Topic = s.topic(topic)
+	p := kmsg.NewDeleteRecordsRequestTopicPartition()
+	p.Partition, p.Offset = partition, offset
+	t.Partitions = append(t.Partitions, p)
+	req.Topics = append(req.Topics, t)
+	return req
+}
+
 func (s *suite) deleteRecords() {
-	ask := func(topic string, partition int32, offset int64) *kmsg.DeleteRecordsRequest {
-		req := kmsg.NewPtrDeleteRecordsRequest()
-		req.TimeoutMillis = 30_000
-		t := kmsg.NewDeleteRecordsRequestTopic()
-		t.Topic = s.topic(topic)
-		p := kmsg.NewDeleteRecordsRequestTopicPartition()
-		p.Partition, p.Offset = partition, offset
-		t.Partitions = append(t.Partitions, p)
-		req.Topics = append(req.Topics, t)
-		return req
-	}
+	ask := s.deleteUpTo
 	each(21, func(v int16) {
 		topic := "shorten" + itoa(int64(v))
 		s.make(topic, 1, "retention.ms", "-1")
