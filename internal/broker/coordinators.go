@@ -93,6 +93,9 @@ func (b *brokerRole) newTransactionCoordinator(local *markers.Writer) *runtime.R
 // Apply follows a change of the metadata, after the table of partitions has. A group may have offsets of any topic,
 // whichever brokers had that.
 func (c *coordinators) Apply(delta *metadata.Delta, _ *metadata.Image) {
+	if delta.OnlyRemoteLogs() {
+		return
+	}
 	changes := delta.LocalChanges(c.node)
 	for i := range changes.Deleted {
 		c.resigned(changes.Deleted[i].TP)

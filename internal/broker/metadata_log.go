@@ -132,7 +132,8 @@ func (m *metadataLog) publish(delta *metadata.Delta, img *metadata.Image, data [
 		}
 	}
 	m.lead(delta, img)
-	if before := m.image.Swap(img).Position(); before.IsZero() || before != img.Position() {
+	// Commits of remote logs move the position too. The ledger's periodic write is enough for them.
+	if before := m.image.Swap(img).Position(); before.IsZero() || before != img.Position() && !delta.OnlyRemoteLogs() {
 		m.noteChange()
 	}
 	if delta.BrokersChanged() {

@@ -26,6 +26,7 @@ func alterReplicaLogDirs(h *Handlers, x *server.Exchange) {
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	denied := h.access(x).checkCluster(acl.Alter)
 	h.alterAside(x, &req, resp, denied)
+	h.claimBucket(x, &req, resp, denied)
 	at := map[string]int{} // of a topic in resp
 	for i := range req.Dirs {
 		d := &req.Dirs[i]

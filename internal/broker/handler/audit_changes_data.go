@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/audit"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/kafka/aside"
+	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -180,6 +181,12 @@ func movedReplicas(req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplica
 	cmd, _ := aside.CommandField.Get(&req.UnknownTags)
 	if outcome, _ := aside.OutcomeField.Get(&resp.UnknownTags); cmd != nil && outcome != nil {
 		add(change{"alter-set-aside", "cluster", cmd.Action + " " + cmd.Name, outcome.ErrorCode})
+	}
+	claim, _ := bucketclaim.CommandField.Get(&req.UnknownTags)
+	if outcome, _ := bucketclaim.OutcomeField.Get(&resp.UnknownTags); claim != nil && claim.Claim && outcome != nil {
+		was := outcome.Preview
+		detail := fmt.Sprintf("url=%s, was=%s, owner=%s, missing_partitions=%d", was.URL, was.State, was.Owner, was.Missing)
+		add(change{"claim-bucket", "cluster", detail, outcome.ErrorCode})
 	}
 	dirs := make(map[ids.TopicPartition]string)
 	for _, d := range req.Dirs {

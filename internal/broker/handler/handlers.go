@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/internal/control/quota"
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/aside"
+	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
@@ -52,6 +53,8 @@ type Deps struct {
 	MoveReplica func(tp ids.TopicPartition, dir string) error
 	// AlterAside restores or discards a set-aside replica, and returns what is left for the operator to do.
 	AlterAside func(context.Context, aside.Command) (advice string, err error)
+	// ClaimBucket previews or makes a claim on the broker's bucket. It is nil if there is no bucket.
+	ClaimBucket func(context.Context, bucketclaim.Command) (bucketclaim.Preview, error)
 	// DiskReport returns what the broker knows about its data beyond LogDirs.
 	DiskReport func() wire.DiskReport
 	// Controller sends a request to the active controller, on this node or another. LocalController

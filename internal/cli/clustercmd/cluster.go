@@ -18,7 +18,7 @@ import (
 // NewClusterCommand returns the command moldau cluster.
 func NewClusterCommand(env *command.Env) *cobra.Command {
 	return command.Group("cluster", "Check, balance, resize and upgrade a cluster", clusterHealth(env), clusterBrokers(env), clusterUpgrade(env),
-		clusterBalance(env), clusterDrain(env), clusterUnregister(env), clusterReplicate(env), clusterRestartCheck(env))
+		clusterBalance(env), clusterDrain(env), clusterUnregister(env), clusterReplicate(env), clusterRestartCheck(env), clusterClaimBucket(env))
 }
 
 func clusterBrokers(env *command.Env) *cobra.Command {

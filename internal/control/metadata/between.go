@@ -17,6 +17,7 @@ func Between(base, img *Image) *Delta {
 	d.next, d.applied = img, true
 	d.topics = make(map[ids.TopicID]*topicChange)
 	d.configs = make(map[ConfigResource]map[string]string)
+	d.others = true
 	d.remoteLogs = changedRemoteLogs(base, img)
 	d.ownBrokers = !sameBrokers(base, img)
 	for now := range img.Topics() {

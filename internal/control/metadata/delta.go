@@ -31,6 +31,8 @@ type Delta struct {
 	configs map[ConfigResource]map[string]string
 	// remoteLogs holds the partitions whose RemoteLog the delta set. It is nil until the tree is edited.
 	remoteLogs map[RemotePartition]struct{}
+	// others is set if the delta may have changed more than remote logs.
+	others bool
 	// registered are the brokers whose epoch is the offset given to Apply.
 	registered []*Broker
 	applied    bool // next is handed out and must not change
@@ -73,6 +75,9 @@ func (d *Delta) Apply(offset ids.Offset, epoch ids.LeaderEpoch) *Image {
 func (d *Delta) Replay(rec Record) error {
 	if d.applied {
 		return fmt.Errorf("%w: %T: its delta was applied at offset %d", ErrInconsistent, rec, d.next.Offset)
+	}
+	if _, remote := rec.(*RemoteLogRecord); !remote {
+		d.others = true
 	}
 	var err error
 	switch rec := rec.(type) {

@@ -107,6 +107,10 @@ func (d *Delta) ChangedRemoteLogs() []RemotePartition {
 	})
 }
 
+// OnlyRemoteLogs reports whether the delta has changed remote logs and nothing else. Such deltas are
+// frequent, and concern only the replicas of those partitions.
+func (d *Delta) OnlyRemoteLogs() bool { return len(d.remoteLogs) > 0 && !d.others }
+
 func (d *Delta) editRemoteLogs() *btree.Map[string, *RemoteLogRecord] {
 	if d.remoteLogs == nil {
 		d.remoteLogs = make(map[RemotePartition]struct{})

@@ -144,7 +144,7 @@ func (o *Owner) Recheck(ctx context.Context) error {
 		return err
 	}
 	defer o.endTurn()
-	if o.looks.Load() == begun {
+	if o.looks.Load() <= begun {
 		o.lookLocked(ctx)
 	}
 	if err := ctx.Err(); err != nil {
