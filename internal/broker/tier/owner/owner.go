@@ -177,7 +177,7 @@ func (o *Owner) takeTurn(ctx context.Context) error {
 
 func (o *Owner) endTurn() { <-o.turn }
 
-// watch looks every interval, and when the metadata has another owner. After a failure that may
+// watch looks every interval, and when the metadata has another owner or level. After a failure that may
 // pass, it looks sooner.
 func (o *Owner) watch(ctx context.Context) {
 	poll := min(o.interval, pollMax)
@@ -185,9 +185,12 @@ func (o *Owner) watch(ctx context.Context) {
 	defer ticker.Stop()
 	var seen metadata.RemoteOwner
 	var due time.Time
+	var hadTiering bool
 	for retry := poll; ctx.Err() == nil; {
-		if now := o.config.Image().RemoteOwner(); now != seen || !time.Now().Before(due) {
-			seen = now
+		img := o.config.Image()
+		if img.RemoteOwner() != seen || img.HasTiering() != hadTiering || !time.Now().Before(due) {
+			seen = img.RemoteOwner()
+			hadTiering = img.HasTiering()
 			// Half a poll early, so that jitter does not cost a whole one.
 			due = time.Now().Add(-poll / 2)
 			if err := o.Recheck(ctx); err == nil || errors.Is(err, ErrNotOurs) {
