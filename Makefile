@@ -200,6 +200,9 @@ connectors-seeds: ## Copy generated databases through DDL, kills and snapshots, 
 connectors-s3: ## Test the S3 sink and source against SeaweedFS, with workers killed; needs micromamba and Python
 	test/connect/objects/run.sh s3
 
+stores-s3: ## Test the S3 store of tiered storage against SeaweedFS; needs micromamba and Python
+	test/connect/objects/run.sh stores
+
 connectors-hdfs: ## Test the HDFS sink against HDFS and Spark, with workers killed; needs a JDK, Maven and Python
 	test/connect/objects/run.sh hdfs
 

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"net/http"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -23,7 +22,6 @@ type Bucket struct {
 	transport http.RoundTripper
 	identity  *Identity
 	stall     time.Duration // how long a request without content may take
-	needsMD5  atomic.Bool   // the server has rejected or ignored a CRC-32C
 }
 
 // maxObjectBytes is the most that one request can write.

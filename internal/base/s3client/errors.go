@@ -51,8 +51,10 @@ func (b *Bucket) failed(err error, action, key string) error {
 		e.Status == http.StatusRequestTimeout || e.Status == http.StatusTooManyRequests || slices.Contains(temporaryCodes, e.Code)
 	e.NoCredentials = errors.Is(err, errNoCredentials)
 	switch absent := b.identity.absence(); {
-	case errors.Is(err, ErrSize) || errors.Is(err, errors.ErrUnsupported):
+	case errors.As(err, new(contentError)) || errors.Is(err, ErrSize) || errors.Is(err, errors.ErrUnsupported):
 		e.Temporary = false
+	case e.Code == minio.NoSuchKey && action == "writing": // the library's name for any 404 without a code
+		e.cause = errors.New("the response has the status 404 and is not from an S3 server; check the endpoint, and any proxy before it")
 	case e.Code == minio.NoSuchKey:
 		e.cause = fs.ErrNotExist
 	case e.Status == http.StatusPreconditionFailed:

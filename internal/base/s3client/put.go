@@ -5,13 +5,10 @@ import (
 	"crypto/md5"
 	"encoding/base64"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"io/fs"
-	"net/http"
-	"strings"
 	"sync"
 
 	"github.com/minio/minio-go/v7"
@@ -20,51 +17,47 @@ import (
 // storeFactor lengthens the stall limit of an upload, which the server stores before it responds.
 const storeFactor = 6
 
-// errNoCRC means that the server has rejected or ignored a CRC-32C.
-var errNoCRC = errors.New("the server does not support CRC-32C")
+// A Verification is a way to have the server check an upload. A server may ignore it without an error.
+type Verification uint8
 
-// Put writes an object whose CRC-32C is known, and has the server verify it. That costs no pass
-// over the content, unless the server turns out to know only MD5. It makes one attempt, and does not
-// use content after it has returned.
-func (b *Bucket) Put(ctx context.Context, key string, content *io.SectionReader, crc uint32, o WriteOptions) error {
-	if !b.needsMD5.Load() {
-		err := b.putWithCRC(ctx, key, content, crc, o)
-		if !errors.Is(err, errNoCRC) {
-			return b.failed(err, "writing", key)
+const (
+	// CRCHeader sends the CRC-32C before the content.
+	CRCHeader Verification = iota + 1
+	// CRCTrailer sends the CRC-32C after the content. SeaweedFS checks only that.
+	CRCTrailer
+	// MD5 works with every server, but costs a slow pass over the content.
+	MD5
+)
+
+// Put writes an object whose CRC-32C is known. It makes one attempt, and does not use content after
+// it has returned.
+func (b *Bucket) Put(ctx context.Context, key string, content *io.SectionReader, crc uint32, how Verification, o WriteOptions) error {
+	u := upload{body: io.NewSectionReader(content, 0, content.Size()), size: content.Size(), options: o.put()}
+	encoded := base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc))
+	switch how {
+	case CRCHeader:
+		u.options.UserMetadata[minio.ChecksumCRC32C.Key()] = encoded
+	case CRCTrailer:
+		u.addTrailer(minio.ChecksumCRC32C.Key(), encoded)
+	case MD5:
+		var err error
+		if u.md5, err = md5Of(content, crc); err != nil {
+			return b.failed(contentError{err}, "writing", key)
 		}
-		b.needsMD5.Store(true)
 	}
-	digest, err := md5Of(content, crc)
-	if err == nil {
-		_, err = b.send(ctx, key, content, digest, o.put())
-	}
-	return b.failed(err, "writing", key)
+	return b.failed(b.send(ctx, key, u), "writing", key)
 }
 
-func (b *Bucket) putWithCRC(ctx context.Context, key string, content *io.SectionReader, crc uint32, o WriteOptions) error {
-	want := base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc))
-	options := o.put()
-	options.UserMetadata[minio.ChecksumCRC32C.Key()] = want
-	info, err := b.send(ctx, key, content, "", options)
-	switch {
-	case rejectsChecksums(err):
-		return errNoCRC
-	case err != nil:
-		return err
-	case info.ChecksumCRC32C == "": // a server that has verified it repeats it
-		return errNoCRC
-	case info.ChecksumCRC32C != want:
-		return fmt.Errorf("the server has stored content with the CRC-32C %s instead of %s", info.ChecksumCRC32C, want)
-	}
-	return nil
-}
+// A contentError is a failure to read what is uploaded, which is no fault of the server.
+type contentError struct{ error }
 
-// rejectsChecksums reports whether a response objects to the checksum's header, and not to its value.
-func rejectsChecksums(err error) bool {
-	resp, _ := errors.AsType[minio.ErrorResponse](err)
-	message := strings.ToLower(resp.Message)
-	return resp.StatusCode == http.StatusNotImplemented ||
-		resp.StatusCode == http.StatusBadRequest && (strings.Contains(message, "unsupported header") || strings.Contains(message, "content-md5 http header is required"))
+// An upload is one request to write an object.
+type upload struct {
+	body    io.Reader
+	size    int64
+	md5     string // for Content-MD5, or empty
+	payload string // for X-Amz-Content-Sha256, or empty if it is plain and unsigned
+	options minio.PutObjectOptions
 }
 
 // md5Of returns the value for Content-MD5, if content has the given CRC-32C.
@@ -79,15 +72,17 @@ func md5Of(content *io.SectionReader, crc uint32) (string, error) {
 	return base64.StdEncoding.EncodeToString(digest.Sum(nil)), nil
 }
 
-func (b *Bucket) send(ctx context.Context, key string, content *io.SectionReader, digest string, options minio.PutObjectOptions) (minio.UploadInfo, error) {
-	ctx, cancel := b.bounded(ctx, content.Size(), 2*storeFactor*b.stall)
+func (b *Bucket) send(ctx context.Context, key string, u upload) error {
+	ctx, cancel := b.bounded(ctx, u.size, 2*storeFactor*b.stall)
 	defer cancel()
 	dog := watch(ctx, storeFactor*b.stall)
 	defer dog.stop()
-	body := &borrowedReader{from: watchedReader{from: io.NewSectionReader(content, 0, content.Size()), dog: dog}}
-	defer body.release()
-	info, err := minio.Core{Client: b.client}.PutObject(dog.ctx, b.name, key, body, content.Size(), digest, "", options)
-	return info, dog.explain(err)
+	body := &borrowedReader{from: watchedReader{from: u.body, dog: dog}}
+	_, err := minio.Core{Client: b.client}.PutObject(dog.ctx, b.name, key, body, u.size, u.md5, u.payload, u.options)
+	if readErr := body.release(); readErr != nil {
+		return contentError{readErr}
+	}
+	return dog.explain(err)
 }
 
 // A borrowedReader is the body of a request. net/http may still read it after the request has
@@ -95,6 +90,7 @@ func (b *Bucket) send(ctx context.Context, key string, content *io.SectionReader
 type borrowedReader struct {
 	mu   sync.Mutex // held during a read
 	from io.Reader  // nil once it is released
+	err  error      // of a read, other than io.EOF
 }
 
 func (r *borrowedReader) Read(p []byte) (int, error) {
@@ -103,11 +99,17 @@ func (r *borrowedReader) Read(p []byte) (int, error) {
 	if r.from == nil {
 		return 0, fs.ErrClosed
 	}
-	return r.from.Read(p)
+	n, err := r.from.Read(p)
+	if err != nil && err != io.EOF {
+		r.err = err
+	}
+	return n, err
 }
 
-func (r *borrowedReader) release() {
+// release ends the reads, and returns the error of one that has failed.
+func (r *borrowedReader) release() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.from = nil
+	return r.err
 }

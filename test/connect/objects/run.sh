@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh s3|hdfs|pipeline|copy|schemas|memory|bench|upgrade [GO TEST FLAGS] installs and starts the servers of a suite on loopback, and runs it.
+# run.sh s3|stores|hdfs|pipeline|copy|schemas|memory|bench|upgrade [GO TEST FLAGS] installs and starts the servers of a suite on loopback, and runs it.
 # All need Python; hdfs needs a JDK and Maven, and the others micromamba. PORT=21100 is the first of ten ports.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
@@ -55,6 +55,7 @@ start_hdfs() {
 
 case $suite in
   s3) start_s3; tests=^TestS3 ;;
+  stores) start_s3; cd "$root"; go test -tags invariants,manual -count=1 -v -run ^TestServer ./internal/storage/objstore/s3store "${flags[@]}" "${@:2}"; exit ;;
   memory) start_s3; tests=^TestMemory ;;
   bench) start_s3; tests=^TestBench ;;
   hdfs) start_hdfs; tests=^TestHDFS ;;

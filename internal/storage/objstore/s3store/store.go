@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"strings"
@@ -26,17 +25,13 @@ type Store struct {
 	prefix  string // empty, or ends with a slash
 	options s3client.WriteOptions
 
-	conditional atomic.Bool // the server has been seen to honor If-None-Match
+	// What the server has been seen to do.
+	conditional  atomic.Bool   // it honors If-None-Match
+	verification atomic.Uint32 // the s3client.Verification that works, or 0 before the first Put
 }
 
 // Close closes the idle connections.
 func (s *Store) Close() error { return s.client.Close() }
-
-// Put implements objstore.Store.
-func (s *Store) Put(ctx context.Context, key string, content *io.SectionReader, crc uint32) error {
-	err := retry(ctx, func() error { return s.client.Put(ctx, s.prefix+key, content, crc, s.options) })
-	return s.explain(err, putAction)
-}
 
 // Get implements objstore.Store.
 func (s *Store) Get(ctx context.Context, key string, maxBytes int64) (content []byte, _ error) {
