@@ -86,33 +86,56 @@ func TestArchivedObjectIsReportedAndUploadsGoOn(t *testing.T) {
 	})
 }
 
-// Every disk comes back from an old copy. The bucket is newer, and is believed once the operator has
-// said that no other copy of the cluster is running.
+// restoreOldDisks uploads eight records, and then starts every node on a copy of its disk from after the
+// first four. It checks that the cluster leaves the bucket alone.
+func (c *tieredCluster) restoreOldDisks() {
+	c.t.Helper()
+	c.write(4)
+	c.onlyRemote()
+	c.stopAll()
+	var copies [3]*vfs.Mem
+	for i, disk := range c.disks {
+		copies[i] = disk.CrashClone(vfs.NoUnsynced, 0)
+	}
+	c.start(0, 1, 2)
+	for range 3 { // the bucket gets leader epochs that the copies have not reached
+		c.inSync(0, "t", 3)
+		c.leadWith(2, 1, 3)
+		c.leadWith(1, 2, 3)
+	}
+	c.write(4)
+	c.onlyRemote()
+	c.mustBeTidy()
+	c.stopAll()
+	segments := c.segmentKeys()
+
+	c.disks = copies
+	c.start(0, 1, 2)
+	c.inSync(0, "t", 3)
+	c.leadWith(1, 2, 3)
+	c.problemSays(0, "claim-bucket")
+	time.Sleep(3 * tieredGrace)
+	if now := c.segmentKeys(); len(now) != len(segments) {
+		c.t.Fatalf("the bucket had %q, and now has %q", segments, now)
+	}
+}
+
+func TestRestoredClusterKeepsWhatItHasAcknowledged(t *testing.T) {
+	withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
+		c.restoreOldDisks()
+		c.written = 4
+		c.write(2)
+		c.claim()
+		c.onlyRemote()
+		c.mustRead(0)
+		c.mustBeTidy()
+	})
+}
+
+// The records after the adoption come from a producer whose id the bucket has seen.
 func TestRestoredClusterAdoptsTheBucket(t *testing.T) {
 	withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
-		c.write(4)
-		c.onlyRemote()
-		c.stopAll()
-		var copies [3]*vfs.Mem
-		for i, disk := range c.disks {
-			copies[i] = disk.CrashClone(vfs.NoUnsynced, 0)
-		}
-		c.start(0, 1, 2)
-		c.write(4)
-		c.onlyRemote()
-		c.mustBeTidy()
-		c.stopAll()
-		segments := c.segmentKeys()
-
-		c.disks = copies
-		c.start(0, 1, 2)
-		c.inSync(0, "t", 3)
-		c.leadWith(1, 2, 3)
-		c.problemSays(0, "claim-bucket")
-		time.Sleep(3 * tieredGrace)
-		if now := c.segmentKeys(); len(now) != len(segments) {
-			t.Fatalf("the bucket had %q, and now has %q", segments, now)
-		}
+		c.restoreOldDisks()
 		c.claim()
 		wait.Until(t, "the leader has restarted at the bucket's end", func() bool { return c.log(0).EndOffset() == 8 })
 		c.write(4)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/log"
@@ -43,8 +44,8 @@ func (t *task) compare(claimed int64) error {
 	return t.settle(r, c)
 }
 
-// settle commits either the bucket's state c or the metadata's state r, as a generation above both. It
-// keeps r if the local log has every record that c adds.
+// settle commits a generation above both the metadata's state r and the bucket's state c. It keeps r if
+// that is intact and the local log has every record that c adds.
 func (t *task) settle(r metadata.RemoteLog, c bucket.Commit) error {
 	if c.Manifest.IsZero() {
 		return t.commit(r, r)
@@ -68,44 +69,74 @@ func (t *task) settle(r metadata.RemoteLog, c bucket.Commit) error {
 	if err == nil && l.LocalStartOffset() <= from && theirs.End <= l.EndOffset() {
 		return t.commit(r, r)
 	}
-	if err := t.checkSameHistory(l, theirs); err != nil {
+	end, err := t.adoptableEnd(r, l, theirs)
+	if err != nil {
+		return err
+	}
+	return t.adopt(r, c, theirs, end)
+}
+
+// adoptableEnd returns the offset up to which a manifest that the metadata lacks has this cluster's
+// history. If both have taken records since r, those of this cluster win, since it has claimed the bucket.
+func (t *task) adoptableEnd(r metadata.RemoteLog, l *log.Log, theirs *bucket.Manifest) (ids.Offset, error) {
+	last := min(theirs.End, l.EndOffset()) - 1
+	if last < max(theirs.Start, l.LocalStartOffset()) {
+		return theirs.End, nil
+	}
+	if same, err := t.haveSameBatch(l, theirs, last); err != nil || same {
+		return theirs.End, err
+	}
+	// Compaction may have removed the records below r.End in favor of the other ones.
+	if r.Detached || r.End <= theirs.Start || theirs.Cleaned > r.End {
+		return 0, fmt.Errorf("the bucket and this broker have different records at offset %d, and no common past that can be kept; "+
+			"save the bucket's records with moldau debug bucket if you need them, then delete the objects below %s",
+			last, t.key.CommitsPrefix())
+	}
+	t.logger.Error("the bucket has other records than this cluster, which has claimed it; they are replaced by the local ones",
+		"from", r.End, "to", theirs.End-1)
+	return r.End, nil
+}
+
+// adopt commits the segments of a manifest that the metadata lacks, up to an offset. It leaves out the
+// producer state, because the metadata gives the same producer ids out again.
+func (t *task) adopt(r metadata.RemoteLog, c bucket.Commit, theirs *bucket.Manifest, end ids.Offset) error {
+	e := t.s.cfg.Bucket.Edit(theirs, t.nextGeneration(r))
+	if err := e.CutAbove(t.ctx, end); err != nil {
+		return err
+	}
+	m, err := e.Write(t.ctx)
+	if err != nil {
 		return err
 	}
 	next := metadata.RemoteLog{Start: c.Start, Backfill: c.Backfill, Compacted: c.Compacted, Held: true}
-	if err := t.commit(r, withManifest(next, theirs)); err != nil {
-		return err
+	if end < theirs.End {
+		next.Start = max(r.Start, theirs.Start) // the other start offset may lie among this cluster's records
 	}
-	t.logger.Warn("adopted the state of the bucket, which is newer than the metadata", "start", theirs.Start, "end", theirs.End)
+	t.logger.Warn("adopting the state of the bucket, which is newer than the metadata", "start", m.Start, "end", m.End)
 	t.began = false
 	t.trimmed = -1
-	return nil
+	t.discard(bucket.Garbage{Incomplete: true})
+	return t.commit(r, withManifest(next, m))
 }
 
-// checkSameHistory compares the last batch of a manifest with the local log, if that has its offset. They
-// differ if a copy of the cluster has taken other records.
-func (t *task) checkSameHistory(l *log.Log, m *bucket.Manifest) error {
-	last := m.End - 1
-	if last < max(m.Start, l.LocalStartOffset()) || last >= l.EndOffset() {
-		return nil
-	}
-	theirs, err := t.lastBatch(m)
+// haveSameBatch reports whether the local and the remote log have the same batch at an offset, unless
+// compaction has removed it from either.
+func (t *task) haveSameBatch(l *log.Log, m *bucket.Manifest, o ids.Offset) (bool, error) {
+	theirs, err := t.remoteBatch(m, o)
 	if err != nil {
-		return err
+		return false, err
 	}
-	slice, err := l.Read(last, l.EndOffset(), 0, true)
+	slice, err := l.Read(o, l.EndOffset(), 0, true)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer slice.Release()
 	ours := make(record.Batch, slice.Len())
 	if _, err := slice.ReadInto(ours); err != nil {
-		return err
+		return false, err
 	}
-	if len(ours) == 0 || ours.BaseOffset() > last || sameBatch(ours, theirs) { // compaction may have removed it
-		return nil
-	}
-	return fmt.Errorf("a copy of this cluster has uploaded other records than this broker has at offset %d; "+
-		"keep the local ones with moldau topic trim --before %d", last, l.LocalStartOffset())
+	removed := len(ours) == 0 || ours.BaseOffset() > o || theirs.BaseOffset() > o
+	return removed || sameBatch(ours, theirs), nil
 }
 
 // sameBatch reports whether two batches are one, although compaction may have rewritten either.
@@ -119,24 +150,20 @@ func sameBatch(a, b record.Batch) bool {
 	return a.ProducerID() == b.ProducerID() && (!whole(a) || !whole(b) || a.CRC() == b.CRC())
 }
 
-// lastBatch downloads the last batch of a manifest that has segments.
-func (t *task) lastBatch(m *bucket.Manifest) (last record.Batch, err error) {
+// remoteBatch downloads the first batch that ends above an offset of the remote log.
+func (t *task) remoteBatch(m *bucket.Manifest, o ids.Offset) (batch record.Batch, err error) {
 	b := t.s.cfg.Bucket
-	for s, err := range b.Segments(t.ctx, m, m.End-1) {
-		if err != nil {
-			return nil, err
-		}
-		index, err := b.Index(t.ctx, t.key, s)
-		if err != nil {
-			return nil, err
-		}
-		batches, err := b.Block(t.ctx, t.key, s, index.Blocks[len(index.Blocks)-1], nil)
-		for err == nil && len(batches) > 0 {
-			last, batches, err = record.First(batches)
-		}
-		if err != nil {
-			return nil, err
-		}
+	s, err := b.SegmentAt(t.ctx, m, o)
+	if err != nil {
+		return nil, err
 	}
-	return last, nil
+	index, err := b.Index(t.ctx, t.key, s)
+	if err != nil {
+		return nil, err
+	}
+	batches, err := b.Block(t.ctx, t.key, s, index.Blocks[index.BlockAt(o)], nil)
+	for err == nil && (batch == nil || batch.NextOffset() <= o) {
+		batch, batches, err = record.First(batches)
+	}
+	return batch, err
 }

@@ -58,7 +58,24 @@ func (c *Core) changeRemote(req *kmsg.AssignReplicasToDirsRequest, asked *remote
 	if rec == nil {
 		return resp, nil
 	}
-	return resp, []metadata.Record{rec}
+	return resp, append([]metadata.Record{rec}, c.passRemoteEpoch(rec)...)
+}
+
+// passRemoteEpoch returns the record that raises a partition's leader epoch beyond those of its remote
+// log. Only restored metadata that adopts the bucket's state needs one.
+func (c *Core) passRemoteEpoch(rec metadata.Record) []metadata.Record {
+	committed, ok := rec.(*metadata.RemoteLogRecord)
+	if !ok {
+		return nil
+	}
+	t, _ := c.pending.TopicByID(committed.Partition.Topic)
+	index := int(committed.Partition.Partition)
+	p := t.Partitions[index]
+	if committed.Log.LastEpoch <= p.LeaderEpoch {
+		return nil
+	}
+	p.LeaderEpoch = epochBeyond(committed.Log.LastEpoch)
+	return []metadata.Record{replacePartition(t, index, p)}
 }
 
 // decideRemote returns neither a record nor a refusal if the metadata already is as requested.

@@ -60,7 +60,7 @@ func (b *Bucket) Commit(ctx context.Context, p Partition, generation int64) (Com
 
 // LatestGeneration returns the generation of a partition's newest commit object, or 0.
 func (b *Bucket) LatestGeneration(ctx context.Context, p Partition) (int64, error) {
-	numbers, err := b.listNumbered(ctx, p.commitsPrefix())
+	numbers, err := b.listNumbered(ctx, p.CommitsPrefix())
 	if err != nil || len(numbers) == 0 {
 		return 0, err
 	}

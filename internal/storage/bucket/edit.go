@@ -152,6 +152,23 @@ func (e *Edit) TrimBelow(ctx context.Context, start ids.Offset) error {
 	return nil
 }
 
+// CutAbove drops the segments that end above an offset, which must be above the start of the log. It
+// also drops the producer state, even if no segment goes.
+func (e *Edit) CutAbove(ctx context.Context, end ids.Offset) error {
+	m := &e.next
+	err := e.rewrite(ctx, end, m.End+1, func(segments []Segment) ([]Segment, error) {
+		first := firstSegmentAbove(segments, end)
+		if first < len(segments) {
+			m.End = max(m.Start, segments[first].Base)
+		}
+		e.dropSegments(segments[first:])
+		return segments[:first], nil
+	})
+	m.Epochs = slices.DeleteFunc(slices.Clone(m.Epochs), func(entry epoch.Entry) bool { return entry.Start >= m.End })
+	m.Producers = nil
+	return err
+}
+
 // trimEpochs returns the epochs from start on.
 func trimEpochs(epochs []epoch.Entry, start ids.Offset) []epoch.Entry {
 	for len(epochs) > 1 && epochs[1].Start <= start {

@@ -79,7 +79,8 @@ func (p Partition) path() string { return topicDir(p.Topic) + strconv.Itoa(int(p
 
 func (p Partition) objectsPrefix() string { return topicsDir + p.path() }
 
-func (p Partition) commitsPrefix() string { return commitsDir + p.path() }
+// CommitsPrefix returns the prefix of the partition's commit objects.
+func (p Partition) CommitsPrefix() string { return commitsDir + p.path() }
 
 // SegmentKey returns the key of a segment's object. Keys sort by base offset.
 func (p Partition) SegmentKey(s Segment) string {
@@ -97,7 +98,7 @@ func (p Partition) pageKey(id ObjectID) string {
 
 // CommitKey returns the key of the commit object of a generation.
 func (p Partition) CommitKey(generation int64) string {
-	return p.commitsPrefix() + numberedName(generation)
+	return p.CommitsPrefix() + numberedName(generation)
 }
 
 // OwnerKey returns the key of the owner object of an epoch.
@@ -122,7 +123,7 @@ func parseCommitKey(key string) (p Partition, generation int64, ok bool) {
 	number, _ := strconv.ParseUint(parts[2], 10, 31)
 	copy(p.Topic[:], topic)
 	p.Number = int32(number)
-	generation, ok = parseNumberedKey(p.commitsPrefix(), key)
+	generation, ok = parseNumberedKey(p.CommitsPrefix(), key)
 	return p, generation, ok
 }
 

@@ -208,6 +208,14 @@ func (b *Bucket) Segments(ctx context.Context, m *Manifest, from ids.Offset) ite
 	return b.SegmentsSince(ctx, m, from, math.MinInt64)
 }
 
+// SegmentAt returns the segment that holds an offset.
+func (b *Bucket) SegmentAt(ctx context.Context, m *Manifest, o ids.Offset) (Segment, error) {
+	for s, err := range b.Segments(ctx, m, o) {
+		return s, err
+	}
+	return Segment{}, fmt.Errorf("the remote log ends at offset %d and has no offset %d", m.End, o)
+}
+
 // SegmentsSince is Segments for only those whose largest timestamp is at least the given one. It
 // loads no page that has none of them.
 func (b *Bucket) SegmentsSince(ctx context.Context, m *Manifest, from ids.Offset, timestamp int64) iter.Seq2[Segment, error] {

@@ -165,7 +165,7 @@ func (s *sweep) finish(ctx context.Context) {
 	if s.err != nil {
 		return
 	}
-	generations, err := s.bucket.listNumbered(ctx, s.partition.commitsPrefix())
+	generations, err := s.bucket.listNumbered(ctx, s.partition.CommitsPrefix())
 	s.err = err
 	for _, generation := range generations {
 		if generation < s.generation {

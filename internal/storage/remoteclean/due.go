@@ -98,7 +98,7 @@ func walkDirty(ctx context.Context, b *bucket.Bucket, m *bucket.Manifest, cfg *C
 			// Its segments were uploaded after the first dirty one, which bounds their lag.
 			r = dirtyRange{end: pages[0].End, bytes: pages[0].Bytes, overdueMs: math.MaxInt64}
 		} else {
-			s, err := segmentAt(ctx, b, m, next)
+			s, err := b.SegmentAt(ctx, m, next)
 			if err != nil {
 				return err
 			}

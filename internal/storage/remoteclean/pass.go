@@ -118,7 +118,7 @@ func (st *step) checkCommitted(ctx context.Context) error {
 	if st.replaced.End <= m.Start {
 		return nil
 	}
-	s, err := segmentAt(ctx, st.edit.Bucket(), m, st.replaced.End-1)
+	s, err := st.edit.Bucket().SegmentAt(ctx, m, st.replaced.End-1)
 	if err == nil && s.ID != st.replaced.ID {
 		return errStepLost
 	}
@@ -135,7 +135,7 @@ func (st *step) fillMap(ctx context.Context) error {
 	r := &st.retainer
 	r.MapEnd = min(max(r.MapEnd, r.Start), st.end)
 	for r.MapEnd < st.end && !st.isSpent() {
-		s, err := segmentAt(ctx, st.edit.Bucket(), st.edit.Manifest(), r.MapEnd)
+		s, err := st.edit.Bucket().SegmentAt(ctx, st.edit.Manifest(), r.MapEnd)
 		if err != nil {
 			return err
 		}

@@ -10,14 +10,6 @@ import (
 	"github.com/moldau/moldau/internal/storage/compact"
 )
 
-// segmentAt returns the segment that holds an offset.
-func segmentAt(ctx context.Context, b *bucket.Bucket, m *bucket.Manifest, o ids.Offset) (bucket.Segment, error) {
-	for s, err := range b.Segments(ctx, m, o) {
-		return s, err
-	}
-	return bucket.Segment{}, fmt.Errorf("the remote log ends at offset %d and has no offset %d", m.End, o)
-}
-
 // read calls each for the batches of s that end above from, until it returns false. A batch is valid
 // during the call. txns first learns the aborted transactions of s.
 func (st *step) read(ctx context.Context, s bucket.Segment, from ids.Offset, txns *compact.Txns, each func(record.Batch) (more bool, err error)) error {

@@ -36,7 +36,7 @@ type output struct {
 func (st *step) rewrite(ctx context.Context) error {
 	st.next = max(st.next, st.retainer.Start)
 	for st.next < st.end && !st.isSpent() {
-		s, err := segmentAt(ctx, st.edit.Bucket(), st.edit.Manifest(), st.next)
+		s, err := st.edit.Bucket().SegmentAt(ctx, st.edit.Manifest(), st.next)
 		if err != nil {
 			return err
 		}
