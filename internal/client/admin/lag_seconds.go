@@ -189,6 +189,9 @@ func fetchProbes(ctx context.Context, leader kmsg.Requestor, topicIDs map[string
 // advance takes what a fetch returned, and reports whether that brought the probe closer to its end.
 func (p *probe) advance(ctx context.Context, response *kmsg.FetchResponseTopicPartition) bool {
 	fetched := kclient.Split(response, false, false)
+	if kclient.IsRemotePending(fetched.Err) {
+		return true // the download has advanced while the broker held the fetch
+	}
 	p.err = fetched.Err
 	if p.err == nil {
 		p.found, p.err = firstTimestamp(ctx, fetched, p.next)

@@ -6,7 +6,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/kafka/record"
@@ -32,9 +31,9 @@ type Fetched struct {
 
 // Split cuts the response for a partition into batches. committed is the isolation level of the fetch.
 // exhaustive says that no other partition can have used the room in the response, so that no bytes
-// mean that compaction has removed the remaining records.
+// mean that compaction has removed the remaining records, once ConfirmEmpty agrees.
 func Split(p *kmsg.FetchResponseTopicPartition, committed, exhaustive bool) *Fetched {
-	f := &Fetched{Err: kerr.ErrorForCode(p.ErrorCode), Committed: committed, StableEnd: p.LastStableOffset}
+	f := &Fetched{Err: fetchError(p.ErrorCode), Committed: committed, StableEnd: p.LastStableOffset}
 	if exhaustive && len(p.RecordBatches) == 0 {
 		f.Reach = p.HighWatermark
 	}

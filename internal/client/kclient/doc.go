@@ -5,6 +5,7 @@
 //
 //   - batches.go, records.go: a fetch response for one partition, decoded one record at a time.
 //   - reader.go: a range of one partition.
+//   - remote.go: telling tiered records that are still being downloaded from a gap.
 //   - outcomes.go: whether the record at an offset was committed or aborted.
 //   - consumer.go: the same bound for a consuming franz-go client.
 //

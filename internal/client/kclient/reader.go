@@ -24,6 +24,8 @@ const (
 	retryPause = 100 * time.Millisecond
 	// earliestOffset is the timestamp with which ListOffsets asks for the log start offset.
 	earliestOffset = -2
+	// earliestLocalOffset asks for the first offset that is not only in remote storage.
+	earliestLocalOffset = -4
 )
 
 // ErrRecreated is the error for a topic that no longer has the id that its reader knows.
@@ -59,7 +61,8 @@ type Reader struct {
 	Committed bool
 	// Markers includes the records that end transactions.
 	Markers bool
-	// Timeout bounds each fetch with its retries. If it is 0, a fetch is tried once.
+	// Timeout bounds each fetch with its retries. If it is 0, a fetch is repeated only while
+	// the broker downloads the records, for up to RemoteTimeout.
 	Timeout time.Duration
 }
 
@@ -145,14 +148,15 @@ func (r *Reader) errorAt(offset int64, err error) error {
 
 // fetch returns batches that reach beyond offset, and resizes memory to hold them.
 func (r *Reader) fetch(ctx context.Context, offset int64, memory *budget.Hold) (*Fetched, error) {
-	if r.Timeout == 0 {
-		return r.fetchOnce(ctx, offset, memory)
+	timeout, again := r.Timeout, kerr.IsRetriable
+	if timeout == 0 {
+		timeout, again = RemoteTimeout, IsRemotePending
 	}
-	fetching, cancel := context.WithTimeout(ctx, r.Timeout)
+	fetching, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
 		f, err := r.fetchOnce(fetching, offset, memory)
-		if !kerr.IsRetriable(err) {
+		if !again(err) {
 			return f, err
 		}
 		if !Sleep(fetching, retryPause) {
@@ -180,6 +184,7 @@ func (r *Reader) fetchOnce(ctx context.Context, offset int64, memory *budget.Hol
 	}
 	p := &resp.Topics[0].Partitions[0]
 	f := Split(p, r.Committed, true)
+	f.ConfirmEmpty(ctx, leader, r.Topic, r.Partition, offset)
 	switch {
 	case errors.Is(f.Err, kerr.OffsetOutOfRange):
 		return nil, r.outOfRange(ctx, leader, offset)
@@ -235,20 +240,9 @@ func (r *Reader) request(offset int64) *kmsg.FetchRequest {
 
 // outOfRange returns a *GapError if the log starts after offset.
 func (r *Reader) outOfRange(ctx context.Context, leader *kgo.Broker, offset int64) error {
-	p := kmsg.NewListOffsetsRequestTopicPartition()
-	p.Partition, p.Timestamp = r.Partition, earliestOffset
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: r.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-	resp, err := req.RequestWith(ctx, leader)
-	if err != nil {
-		return err
+	start, err := listOffset(ctx, leader, r.Topic, r.Partition, earliestOffset)
+	if err == nil && start > offset {
+		return &GapError{From: offset, To: start}
 	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return kerr.OffsetOutOfRange
-	}
-	start := resp.Topics[0].Partitions[0]
-	if start.ErrorCode == 0 && start.Offset > offset {
-		return &GapError{From: offset, To: start.Offset}
-	}
-	return cmp.Or(kerr.ErrorForCode(start.ErrorCode), error(kerr.OffsetOutOfRange))
+	return cmp.Or(err, error(kerr.OffsetOutOfRange))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/streams/internal/cluster"
 	"github.com/moldau/moldau/streams/internal/state"
 )
@@ -46,8 +47,19 @@ func askLeader(ctx context.Context, client *kgo.Client, topic metadata, partitio
 	return client.Broker(int(leader)).Request(ctx, req)
 }
 
-// fetchAt returns what a partition has from an offset up to its last stable offset. It does not wait.
-func fetchAt(ctx context.Context, client *kgo.Client, topic metadata, partition int32, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
+// fetchAt returns what a partition has from an offset up to its last stable offset. It waits only
+// for a broker that downloads the records from remote storage.
+func fetchAt(ctx context.Context, client *kgo.Client, topic metadata, partition int32, offset int64) (fetched *kmsg.FetchResponseTopicPartition, err error) {
+	deadline := time.Now().Add(kclient.RemoteTimeout)
+	again := func(err error) bool { return kclient.IsRemotePending(err) && time.Now().Before(deadline) }
+	err = kclient.Retry(ctx, again, func() error {
+		fetched, err = fetchOnce(ctx, client, topic, partition, offset)
+		return err
+	})
+	return fetched, err
+}
+
+func fetchOnce(ctx context.Context, client *kgo.Client, topic metadata, partition int32, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
 	from := kmsg.NewFetchRequestTopicPartition()
 	from.Partition, from.FetchOffset, from.PartitionMaxBytes = partition, offset, fetchBytes
 	req := kmsg.NewPtrFetchRequest()
@@ -62,7 +74,9 @@ func fetchAt(ctx context.Context, client *kgo.Client, topic metadata, partition 
 		return nil, errors.Join(kerr.ErrorForCode(resp.ErrorCode), errNoPartition)
 	}
 	fetched := &resp.Topics[0].Partitions[0]
-	return fetched, kerr.ErrorForCode(fetched.ErrorCode)
+	split := kclient.Split(fetched, true, true)
+	split.ConfirmEmpty(ctx, client.Broker(int(topic.leaders[partition])), topic.name, partition, offset)
+	return fetched, split.Err
 }
 
 // span is the part of a partition to read.

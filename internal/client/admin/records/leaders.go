@@ -173,6 +173,8 @@ func (r *route) trouble(partition int32, err error) string {
 		return fmt.Sprintf("there is no leader, because the in-sync replicas are down (the replicas are on brokers %s)", prose.FirstNames(r.offline[partition]))
 	case errors.Is(err, kclient.ErrUnreadable):
 		return err.Error()
+	case kclient.IsRemotePending(err):
+		return fmt.Sprintf("the leader, broker %d, is still downloading the records from remote storage; try again", leader)
 	case responded:
 		return fmt.Sprintf("the leader, broker %d, responds with %s", leader, admin.ErrorName(err))
 	case errors.Is(err, context.DeadlineExceeded):

@@ -64,7 +64,20 @@ func (s *Scan) fetchIsolated(ctx context.Context, partitions []int32, asked map[
 	replies, err := s.route.ask(ctx, transferTimeout, partitions, func(partitions []int32) kmsg.Request {
 		return s.fetchRequest(partitions, asked, committed)
 	})
-	return fetchResults(replies, committed), err
+	if err != nil {
+		return nil, err
+	}
+	results := fetchResults(replies, committed)
+	// Like every request on the shared connections, these outlive ctx.
+	confirming, cancel := context.WithTimeout(context.WithoutCancel(ctx), offsetsTimeout)
+	defer cancel()
+	for partition, fetch := range asked {
+		if f := results[partition]; f != nil && f.Err == nil {
+			leader := s.route.Client.Broker(int(s.route.leaders[partition]))
+			f.ConfirmEmpty(confirming, leader, s.route.topic, partition, fetch.FetchOffset)
+		}
+	}
+	return results, nil
 }
 
 func isolationLevel(committed bool) int8 {
