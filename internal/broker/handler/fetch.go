@@ -65,6 +65,7 @@ func fetch(h *Handlers, x *server.Exchange) {
 		c.requestErr = followerErr
 	}
 	c.run()
+	c.failPending()
 	c.reply(allowed)
 	h.sessions.done(s)
 	c.recycle()
@@ -94,11 +95,13 @@ type fetchCall struct {
 	requestErr         error // if set, every partition fails with it
 	topCode            int16 // the top-level error code
 	rack               rackRoute
+	remote             partition.RemoteAccess
 
 	results       []fetchResult // in the order of the session's queue
 	bytes         int           // of all results
 	ready         int           // the bytes that count toward minBytes
 	urgent        bool          // a result must be returned without waiting for minBytes
+	pending       bool          // a result waits for the bucket; see fetch_remote.go
 	throttleDelay time.Duration // until a throttle may release withheld records, or 0
 	changed       []int32       // scratch space for Watch.Take
 	parts         []server.Part
@@ -140,6 +143,7 @@ func (c *fetchCall) begin(h *Handlers, x *server.Exchange, s *fetchSession, req 
 	c.requestErr = nil
 	c.topCode = 0
 	c.rack = h.routeByRack(x, req.Rack)
+	c.remote = h.remoteAccess(x)
 	if req.IsolationLevel != readUncommitted && req.IsolationLevel != readCommitted {
 		c.requestErr = fmt.Errorf("unknown isolation level %d: %w", req.IsolationLevel, kerr.UnknownServerError)
 		c.topCode = kerr.UnknownServerError.Code
@@ -182,7 +186,7 @@ func replicaOf(req *kmsg.FetchRequest) int32 {
 func (c *fetchCall) run() {
 	c.recheckWithoutLease()
 	c.read()
-	if c.enough() || c.wait <= 0 {
+	if c.enough() || c.wait <= 0 && !c.awaitsRemote() {
 		return
 	}
 	release, mayWait := c.reserveWaiting()
@@ -200,20 +204,26 @@ func (c *fetchCall) run() {
 	}
 	stopping := c.x.Park()
 	wait, newLeadership := c.maxWait()
+	began := time.Now()
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
-	deadline := time.Now().Add(wait)
 	for over := false; !over && !c.enough(); {
-		if c.throttleDelay > 0 {
-			timer.Reset(min(c.throttleDelay, time.Until(deadline)))
+		left := c.waitLeft(began, wait)
+		if left <= 0 {
+			return
 		}
+		throttled := c.throttleDelay > 0
+		if throttled {
+			left = min(left, c.throttleDelay)
+		}
+		timer.Reset(left)
 		c.s.park(c.results)
 		c.release() // a parked fetch holds no segment
 		c.x.Pause()
 		select {
 		case <-c.s.watch.C:
 		case <-timer.C:
-			over = true
+			over = throttled
 		case <-newLeadership:
 			over = true
 		case <-stopping:
@@ -246,7 +256,7 @@ func (c *fetchCall) maxWait() (wait time.Duration, newLeadership <-chan struct{}
 	return c.wait, newLeadership
 }
 
-func (c *fetchCall) enough() bool { return c.urgent || c.ready >= c.minBytes }
+func (c *fetchCall) enough() bool { return c.urgent || c.ready >= c.minBytes && !c.awaitsRemote() }
 
 // recycle returns the call to the pool. The server now owns the sources of its parts.
 func (c *fetchCall) recycle() {

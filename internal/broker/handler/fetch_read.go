@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/remoteread"
 )
 
 // read reads the partitions in the session's queue, within the request's size limits.
@@ -19,6 +20,7 @@ func (c *fetchCall) read() {
 	c.bytes = 0
 	c.ready = 0
 	c.urgent = len(c.s.partitions) == 0
+	c.pending = false
 	c.throttleDelay = 0
 	c.recheckAccess()
 	absent := false
@@ -39,13 +41,15 @@ func (c *fetchCall) read() {
 		// loop.
 		unknown = unknown || c.requestErr == nil && errors.Is(r.err, kerr.TopicAuthorizationFailed)
 		absent = absent || unknown
-		// The same goes for corrupt records, which aiokafka refetches without a delay.
-		failed := r.err != nil && !unknown && !errors.Is(r.err, kerr.CorruptMessage)
+		// The same goes for corrupt records, which aiokafka refetches without a delay, and for
+		// errors of the bucket, which no other leader would spare the client.
+		failed := r.err != nil && !unknown && !errors.Is(r.err, kerr.CorruptMessage) && !remoteread.Failed(r.err)
 		redirectedByLeader := r.redirected && c.rack.inRack != nil
 		if failed || r.res.Diverging != nil || redirectedByLeader ||
 			c.s.follower != ids.NoNode && c.urgentForFollower(&r) {
 			c.urgent = true
 		}
+		c.pending = c.pending || r.res.Pending
 		c.ready += c.readable(&r)
 		c.bytes += r.res.Slice.Len()
 		c.results = append(c.results, r)
@@ -79,7 +83,7 @@ func (c *fetchCall) readable(r *fetchResult) int {
 	if c.readCommitted {
 		end = r.res.LastStable
 	}
-	if next < end && c.bytes+bytes > 0 {
+	if next < end && c.bytes+bytes > 0 && !r.res.Pending {
 		bytes = max(bytes, int(c.remainingBytes(r.p)))
 	}
 	return bytes
@@ -110,6 +114,7 @@ func (c *fetchCall) readOne(r *fetchResult) error {
 		ReadCommitted:    c.readCommitted,
 		AnyReplica:       c.anyReplica,
 		FollowerLease:    c.rack.followerLease,
+		Remote:           c.remote,
 	}
 	if c.rack.inRack != nil {
 		r.readReplica = p.part.ReadReplica(p.from, c.rack.inRack)
@@ -121,7 +126,7 @@ func (c *fetchCall) readOne(r *fetchResult) error {
 	}
 	var err error
 	r.res, err = p.part.Read(&req)
-	if err != nil {
+	if err != nil && !remoteread.Failed(err) { // a download that is tried again wakes the fetch
 		c.s.forgetReplica(p)
 	}
 	if c.redirectToLeader(r, err) {

@@ -26,6 +26,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
+	"github.com/moldau/moldau/internal/storage/remoteread"
 )
 
 // Partitions looks up this broker's replicas. A failed lookup returns a Kafka error: the partition
@@ -47,6 +48,8 @@ type Deps struct {
 	PendingImage func() *metadata.Image
 	Partitions   Partitions
 	LogDirs      LogDirs
+	// RemoteReader reads the records that are only in the bucket; nil on a controller-only node.
+	RemoteReader *remoteread.Reader
 	// Faults returns the problems that keep replicas from being fully served. It may be nil.
 	Faults func() []aside.Fault
 	// MoveReplica starts moving a replica to a data directory, unless it is already there.

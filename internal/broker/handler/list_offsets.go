@@ -2,6 +2,7 @@ package handler
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 
@@ -19,11 +20,10 @@ import (
 //	v2 isolation level (KIP-98); v4 leader epoch (KIP-320); v5 OFFSET_NOT_AVAILABLE (KIP-207); v7 largest timestamp (KIP-734);
 //	v8 earliest local (KIP-405), v9 latest tiered (KIP-1005), v11 earliest pending upload (KIP-1023)
 //
-// Nothing is tiered, so the last two find nothing and earliest local is earliest.
+// Searches that need the bucket run last, and in parallel: see list_offsets_remote.go.
 func init() {
 	register(API{
 		Key: kmsg.ListOffsets, Min: 1, Max: 11, serve: listOffsets,
-		Remark: "no tiered storage: latest-tiered and earliest-pending-upload return no offset, and earliest-local equals earliest",
 		Rights: "Describe on each topic",
 	})
 }
@@ -40,14 +40,16 @@ var timestampSince = map[int64]int16{
 	partition.TimestampEarliest:      1,
 	partition.TimestampMax:           7,
 	partition.TimestampEarliestLocal: 8,
-	timestampLatestTiered:            9,
-	timestampPendingUpload:           11,
+	partition.TimestampLatestTiered:  9,
+	partition.TimestampPendingUpload: 11,
 }
 
-const (
-	timestampLatestTiered  int64 = -5
-	timestampPendingUpload int64 = -6
-)
+// offsetQuery holds what the partitions of a ListOffsets request have in common.
+type offsetQuery struct {
+	version   int16
+	committed bool
+	remote    partition.RemoteAccess // with the zero value, no search waits for the bucket
+}
 
 func listOffsets(h *Handlers, x *server.Exchange) {
 	var req kmsg.ListOffsetsRequest
@@ -60,7 +62,9 @@ func listOffsets(h *Handlers, x *server.Exchange) {
 	}
 	resp := kmsg.NewPtrListOffsetsResponse()
 	asked, a := countPartitions(&req), h.access(x)
+	query := offsetQuery{version: x.Version, committed: req.IsolationLevel == readCommitted}
 	var again metadataRetry
+	var remote []remoteLookup
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		out := kmsg.NewListOffsetsResponseTopic()
@@ -77,23 +81,36 @@ func listOffsets(h *Handlers, x *server.Exchange) {
 			if times == 1 && denied == nil && req.ReplicaID == debugReplica && p.Timestamp == partition.TimestampLatest {
 				found, err = h.localLogEnd(tp)
 			} else if times == 1 && denied == nil {
-				found, err = h.findOffset(t.Topic, p, x.Version, req.IsolationLevel == readCommitted)
+				found, err = h.findOffset(context.Background(), query, t.Topic, p)
 				if again.shouldRetry(h, x, err) {
-					found, err = h.findOffset(t.Topic, p, x.Version, req.IsolationLevel == readCommitted)
+					found, err = h.findOffset(context.Background(), query, t.Topic, p)
+				}
+				if errors.Is(err, partition.ErrRemoteNeeded) {
+					remote = append(remote, remoteLookup{asked: p, topic: i, partition: len(out.Partitions)})
 				}
 				if err == nil && p.Timestamp == partition.TimestampLatest {
 					h.noteEndAsked(x, tp, found.Offset)
 				}
 			}
 			asked[tp] = 0
-			out.Partitions = append(out.Partitions, kmsg.ListOffsetsResponseTopicPartition{
-				Partition: p.Partition, ErrorCode: code(err),
-				Timestamp: found.Timestamp, Offset: int64(found.Offset), LeaderEpoch: int32(found.Epoch),
-			})
+			out.Partitions = append(out.Partitions, listedOffset(p.Partition, found, err))
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
+	if len(remote) > 0 {
+		h.lookUpRemote(x, &req, resp, remote)
+	}
 	reply(x, resp)
+}
+
+func listedOffset(number int32, found partition.OffsetResult, err error) kmsg.ListOffsetsResponseTopicPartition {
+	return kmsg.ListOffsetsResponseTopicPartition{
+		Partition:   number,
+		ErrorCode:   code(err),
+		Timestamp:   found.Timestamp,
+		Offset:      int64(found.Offset),
+		LeaderEpoch: int32(found.Epoch),
+	}
 }
 
 // countPartitions returns how often a request names each partition. One that is named
@@ -108,23 +125,20 @@ func countPartitions(req *kmsg.ListOffsetsRequest) map[ids.TopicPartition]int {
 	return times
 }
 
-func (h *Handlers) findOffset(topic string, p *kmsg.ListOffsetsRequestTopicPartition, version int16, committed bool) (partition.OffsetResult, error) {
+func (h *Handlers) findOffset(ctx context.Context, q offsetQuery, topic string, p *kmsg.ListOffsetsRequestTopicPartition) (partition.OffsetResult, error) {
 	none := partition.OffsetResult{Offset: ids.NoOffset, Timestamp: -1, Epoch: ids.NoLeaderEpoch}
-	if since, special := timestampSince[p.Timestamp]; p.Timestamp < 0 && (!special || version < since) {
-		return none, fmt.Errorf("timestamp %d is not supported in ListOffsets v%d: %w", p.Timestamp, version, kerr.UnsupportedVersion)
+	if since, special := timestampSince[p.Timestamp]; p.Timestamp < 0 && (!special || q.version < since) {
+		return none, fmt.Errorf("timestamp %d is not supported in ListOffsets v%d: %w", p.Timestamp, q.version, kerr.UnsupportedVersion)
 	}
 	part, err := h.Partitions.ByName([]byte(topic), p.Partition)
 	if err != nil {
 		return none, err
 	}
-	if p.Timestamp == timestampLatestTiered || p.Timestamp == timestampPendingUpload {
-		return none, nil
-	}
 	if err := h.lease().Check(); err != nil {
 		return none, err
 	}
-	found, err := part.FindOffset(p.Timestamp, ids.LeaderEpoch(p.CurrentLeaderEpoch), committed)
-	if version < 5 && errors.Is(err, kerr.OffsetNotAvailable) {
+	found, err := part.SearchOffset(ctx, q.remote, p.Timestamp, ids.LeaderEpoch(p.CurrentLeaderEpoch), q.committed)
+	if q.version < 5 && errors.Is(err, kerr.OffsetNotAvailable) {
 		return none, kerr.LeaderNotAvailable
 	}
 	if err != nil {

@@ -1,12 +1,14 @@
 package handler
 
 import (
+	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/broker/queue"
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
@@ -18,26 +20,54 @@ const recordTimesBudget = 250 * time.Millisecond
 // that the request asks for with wire.SetRecordTimes, as far as recordTimesBudget allows.
 func (h *Handlers) ListOffsetsForNode(req *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
 	resp := kmsg.NewPtrListOffsetsResponse()
-	deadline := time.Now().Add(recordTimesBudget)
+	query := offsetQuery{version: req.Version, committed: req.IsolationLevel == readCommitted}
+	var timed []*timesLookup
 	for _, t := range req.Topics {
 		out := kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))}
 		for i := range t.Partitions {
 			asked, result := &t.Partitions[i], &out.Partitions[i]
-			found, err := h.findOffset(t.Topic, asked, req.Version, req.IsolationLevel == readCommitted)
-			result.Partition, result.ErrorCode = asked.Partition, code(err)
-			result.Timestamp, result.Offset, result.LeaderEpoch = found.Timestamp, int64(found.Offset), int32(found.Epoch)
+			found, err := h.findOffset(context.Background(), query, t.Topic, asked)
+			*result = listedOffset(asked.Partition, found, err)
 			p, findErr := h.Partitions.ByName([]byte(t.Topic), asked.Partition)
 			if err != nil || findErr != nil {
 				continue
 			}
 			h.logStartOf(p, time.Now()).Attach(&result.UnknownTags)
 			if offsets := wire.RecordTimes(&asked.UnknownTags); len(offsets) > 0 {
-				wire.SetRecordTimes(&result.UnknownTags, p.RecordTimes(offsets, found.Offset, deadline))
+				timed = append(timed, &timesLookup{partition: p, offsets: offsets, bound: found.Offset, tags: &result.UnknownTags})
 			}
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
+	h.addRecordTimes(timed)
 	return resp
+}
+
+// A timesLookup is one partition's request for the timestamps of records.
+type timesLookup struct {
+	partition *partition.Partition
+	offsets   []int64
+	bound     ids.Offset
+	tags      *kmsg.Tags // of the response
+	times     []int64    // of the leading offsets
+}
+
+// addRecordTimes makes two passes. The first only starts the lookups in the bucket, so that they run
+// in parallel and delay no local one. The second waits for them.
+func (h *Handlers) addRecordTimes(lookups []*timesLookup) {
+	deadline := time.Now().Add(recordTimesBudget)
+	remote := partition.RemoteAccess{Reader: h.RemoteReader}
+	for _, until := range []time.Time{time.Now(), deadline} {
+		ctx, cancel := context.WithDeadline(context.Background(), until)
+		for _, l := range lookups {
+			rest := l.offsets[len(l.times):]
+			l.times = append(l.times, l.partition.RecordTimes(ctx, remote, rest, l.bound, deadline)...)
+		}
+		cancel()
+	}
+	for _, l := range lookups {
+		wire.SetRecordTimes(l.tags, l.times)
+	}
 }
 
 func (h *Handlers) logStartOf(p *partition.Partition, now time.Time) wire.LogStart {

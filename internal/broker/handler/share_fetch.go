@@ -119,6 +119,7 @@ func (h *Handlers) shareFetchRequest(x *server.Exchange, a *access, req *kmsg.Sh
 	return &queue.FetchRequest{
 		Records: int(req.MaxRecords), Bytes: int(min(req.MaxBytes, h.Config().FetchMaxBytes, quotaBytes)),
 		Exact: req.ShareAcquireMode == recordLimitMode, Wait: shareWait(req), Park: x.Park,
+		Principal: x.Conn.Identity().Principal.Name,
 		Allowed: func(id queue.PartitionID) error {
 			if a != nil && a.rules != h.Image().ACLs() { // a right may have been revoked during the wait
 				if a = h.access(x); a.check(acl.Read, acl.Group, *req.GroupID) != nil {

@@ -1,10 +1,8 @@
 package partition
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,6 +26,7 @@ type FetchRequest struct {
 	// FollowerLease is set for a consumer in this broker's rack. An in-sync follower serves such a
 	// consumer while the lease is valid.
 	FollowerLease Lease
+	Remote        RemoteAccess
 }
 
 // FetchResult is the result of reading one partition. Its Slice holds a reference to a segment
@@ -39,6 +38,9 @@ type FetchResult struct {
 	LogStart      ids.Offset
 	Aborted       []log.AbortedTxn
 	Diverging     *DivergingEpoch // set instead of records if the fetcher's log has diverged
+	// Pending is set instead of records if they are being downloaded from the bucket. The partition's
+	// watchers are woken when that has ended. With an error, it means that the download is retried.
+	Pending bool
 
 	// Throttled is set if a replication throttle applied to a follower's read. ThrottleDelay is how
 	// long it withholds the records, or 0.
@@ -47,18 +49,21 @@ type FetchResult struct {
 }
 
 // Read serves a consumer's fetch. It returns whole batches below the high watermark, or below the
-// last stable offset with ReadCommitted.
+// last stable offset with ReadCommitted. It never waits for the bucket; see FetchResult.Pending.
 func (p *Partition) Read(req *FetchRequest) (FetchResult, error) {
-	p.mu.RLock()
-	defer p.mu.RUnlock()
-	res, err := p.readLocked(req)
+	res, err := p.readLocal(req)
+	if errors.Is(err, ErrRemoteNeeded) {
+		err = p.readRemote(req, &res)
+	}
 	if err != nil {
 		return res, fmt.Errorf("read %s at %d: %w", p.TopicPartition(), req.From, err)
 	}
 	return res, nil
 }
 
-func (p *Partition) readLocked(req *FetchRequest) (FetchResult, error) {
+func (p *Partition) readLocal(req *FetchRequest) (FetchResult, error) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
 	var leaderErr error
 	switch {
 	case req.AnyReplica:
@@ -81,11 +86,14 @@ func (p *Partition) readLocked(req *FetchRequest) (FetchResult, error) {
 		res.Diverging = diverging
 		return res, err
 	}
-	until := cmp.Or(req.Until, math.MaxInt64)
 	if req.ReadCommitted {
-		res.Slice, res.Aborted, err = p.Log().ReadCommitted(req.From, min(until, res.LastStable), req.MaxBytes, req.AtLeastOne)
+		res.Slice, res.Aborted, err = p.Log().ReadCommitted(req.From, req.bound(&res), req.MaxBytes, req.AtLeastOne)
 	} else {
-		res.Slice, err = p.Log().ReadRecords(req.From, min(until, res.HighWatermark), req.MaxBytes, req.AtLeastOne)
+		res.Slice, err = p.Log().ReadRecords(req.From, req.bound(&res), req.MaxBytes, req.AtLeastOne)
+	}
+	// The local start is compared afterwards, because it can advance during the read.
+	if errors.Is(err, kerr.OffsetOutOfRange) && p.onlyRemote(req.From) {
+		return res, ErrRemoteNeeded
 	}
 	if errors.Is(err, segment.ErrCorrupt) && p.mu.core.soleCandidate() {
 		// No other replica can serve these records. Report the corruption, so that the application

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/internal/storage/remoteread"
 	"github.com/moldau/moldau/internal/storage/segment"
 )
 
@@ -47,7 +48,7 @@ func releaseAll(held []segment.Slice) {
 
 // acquire acquires records for a session. The fetch becomes a waiter first, so that it misses no
 // change, and stays one until it calls leave.
-func (p *sharePartition) acquire(s *Session, limits Limits, waiter chan struct{}) (d Delivery) {
+func (p *sharePartition) acquire(s *Session, principal string, limits Limits, waiter chan struct{}) (d Delivery) {
 	if d.Err = p.table.deps.Lease.Check(); d.Err != nil { // another leader may have finished these records
 		return d
 	}
@@ -57,11 +58,11 @@ func (p *sharePartition) acquire(s *Session, limits Limits, waiter chan struct{}
 	}
 	p.turn.Lock()
 	defer p.turn.Unlock()
-	admitErr := p.admit(limits.Records)
-	plan, planErr := p.plan(limits)
+	admitErr := p.admit(principal, limits.Records)
+	plan, planErr := p.plan(principal, limits)
 	d.Err = cmp.Or(planErr, admitErr)
 	if len(plan.Ranges) > 0 { // a damaged batch does not hold back the records before it
-		d.Slices, d.Err = p.readExtents(plan.Extents)
+		d.Slices, d.Err = p.readPlanned(principal, &plan)
 	}
 	if len(plan.Ranges) > 0 && d.Err == nil {
 		p.update(func(c *Core) {
@@ -74,8 +75,11 @@ func (p *sharePartition) acquire(s *Session, limits Limits, waiter chan struct{}
 		releaseAll(d.Slices)
 		d.Slices = nil
 	}
+	p.setStalled(awaitsBucket(d.Err))
 	p.log.Traffic().BytesOut.Add(int64(d.Bytes()))
 	switch {
+	case errors.Is(d.Err, errPending): // the fetch's watch is woken
+		d.Err = nil
 	case errors.Is(d.Err, kerr.OffsetOutOfRange): // retention was faster; the next attempt trims
 		d.Err = nil
 	case errors.Is(d.Err, kerr.FencedLeaderEpoch):
@@ -86,7 +90,7 @@ func (p *sharePartition) acquire(s *Session, limits Limits, waiter chan struct{}
 }
 
 // plan returns a plan without records that the group's isolation level hides.
-func (p *sharePartition) plan(limits Limits) (Plan, error) {
+func (p *sharePartition) plan(principal string, limits Limits) (Plan, error) {
 	for {
 		var plan Plan
 		p.update(func(c *Core) { plan = c.Plan(limits, p.readableEnd(c.policy)) })
@@ -94,11 +98,13 @@ func (p *sharePartition) plan(limits Limits) (Plan, error) {
 			return plan, nil
 		}
 		for _, b := range plan.Unchecked {
-			aborted, err := p.log.Log().AbortedTxns(b.Base, b.Next)
+			from := max(b.Base, p.log.Log().StartOffset())
+			res, err := p.read(principal, from, partition.FetchRequest{Until: b.Next, ReadCommitted: true})
 			if err != nil {
 				return Plan{}, err
 			}
-			p.update(func(c *Core) { c.Checked(b, slices.ContainsFunc(aborted, b.isOf)) })
+			res.Slice.Release()
+			p.update(func(c *Core) { c.Checked(b, slices.ContainsFunc(res.Aborted, b.isOf)) })
 		}
 	}
 }
@@ -122,28 +128,62 @@ func (p *sharePartition) enlist(waiter chan struct{}) bool {
 	if c.Trim(p.log.Log().StartOffset()); c.Dirty() {
 		p.settleLocked()
 	}
-	return c.Deliverable(p.readableEnd(c.policy))
+	deliverable := c.Deliverable(p.readableEnd(c.policy))
+	p.mu.stalled = p.mu.stalled && deliverable
+	return deliverable
 }
 
-// readExtents returns the batches of extents. Compaction may have removed some.
-func (p *sharePartition) readExtents(extents []Extent) (held []segment.Slice, err error) {
+// readPlanned returns the batches of a plan. If the bucket has supplied only the first of them, it
+// cuts the plan there: all of them at once may never fit in the cache.
+func (p *sharePartition) readPlanned(principal string, plan *Plan) ([]segment.Slice, error) {
+	held, reached, err := p.readExtents(principal, plan.Extents)
+	if len(held) > 0 && awaitsBucket(err) {
+		plan.cut(reached)
+		return held, nil
+	}
+	if err != nil {
+		releaseAll(held)
+		return nil, err
+	}
+	return held, nil
+}
+
+// readExtents returns the batches of extents. Compaction may have removed some. After an error, it
+// returns those below the offset that it has reached, which the caller must release too.
+func (p *sharePartition) readExtents(principal string, extents []Extent) (held []segment.Slice, reached ids.Offset, err error) {
 	for _, e := range extents {
 		for e.From < e.Next {
-			res, err := p.read(e.From, partition.FetchRequest{Until: e.Next, MaxBytes: math.MaxInt32})
+			res, err := p.read(principal, e.From, partition.FetchRequest{Until: e.Next, MaxBytes: math.MaxInt32})
 			if err != nil {
-				releaseAll(held)
-				return nil, err
+				return held, e.From, err
 			}
 			if res.Slice.Len() == 0 {
 				break
 			}
 			held, e.From = append(held, res.Slice), res.Slice.NextOffset()
 		}
+		reached = e.Next
 	}
-	return held, nil
+	return held, reached, nil
 }
 
-func (p *sharePartition) read(from ids.Offset, req partition.FetchRequest) (partition.FetchResult, error) {
-	req.From, req.CurrentEpoch, req.LastFetchedEpoch, req.AtLeastOne = from, p.epoch, ids.NoLeaderEpoch, true
-	return p.log.Read(&req)
+// errPending means that records are being downloaded from the bucket. It never reaches a client. The
+// watchers of the partition are woken when the download has ended.
+var errPending = errors.New("the records are being downloaded from remote storage")
+
+// awaitsBucket reports whether a read has failed because the bucket is slow or unreadable.
+func awaitsBucket(err error) bool { return errors.Is(err, errPending) || remoteread.Failed(err) }
+
+// read returns an empty slice only if there is no batch to read.
+func (p *sharePartition) read(principal string, from ids.Offset, req partition.FetchRequest) (partition.FetchResult, error) {
+	req.From = from
+	req.CurrentEpoch = p.epoch
+	req.LastFetchedEpoch = ids.NoLeaderEpoch
+	req.AtLeastOne = true
+	req.Remote = partition.RemoteAccess{Reader: p.table.deps.Remote, Principal: principal}
+	res, err := p.log.Read(&req)
+	if err == nil && res.Pending {
+		return res, errPending
+	}
+	return res, err
 }

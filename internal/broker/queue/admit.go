@@ -25,7 +25,7 @@ const (
 )
 
 // admit reads the log until n records are ready or it can go no further. The caller has the turn.
-func (p *sharePartition) admit(n int) error {
+func (p *sharePartition) admit(principal string, n int) error {
 	for range admitReadsMax {
 		var a admission
 		p.update(func(c *Core) {
@@ -36,7 +36,7 @@ func (p *sharePartition) admit(n int) error {
 		if a.p == nil {
 			break
 		}
-		if err := a.run(); err != nil {
+		if err := a.run(principal); err != nil {
 			return err
 		}
 	}
@@ -54,8 +54,8 @@ type admission struct {
 	entries []Entry
 }
 
-func (a *admission) run() error {
-	res, err := a.p.read(a.from, partition.FetchRequest{MaxBytes: admitBytes, ReadCommitted: a.policy.ReadCommitted})
+func (a *admission) run(principal string) error {
+	res, err := a.p.read(principal, a.from, partition.FetchRequest{MaxBytes: admitBytes, ReadCommitted: a.policy.ReadCommitted})
 	if err != nil {
 		return err
 	}

@@ -154,6 +154,15 @@ func (p *Plan) add(r *run, n int, limits Limits) bool {
 	return true
 }
 
+// cut leaves out the records from an offset on.
+func (p *Plan) cut(end ids.Offset) {
+	p.Ranges = slices.DeleteFunc(p.Ranges, func(r Range) bool { return r.First >= end })
+	if last := len(p.Ranges) - 1; last >= 0 {
+		p.Ranges[last].Last = min(p.Ranges[last].Last, end-1)
+		p.flights[last].Next = min(p.flights[last].Next, end)
+	}
+}
+
 // Acquire locks those records of a plan for a member that are still ready, and returns them.
 func (c *Core) Acquire(p *Plan, member string, now time.Time) []Range {
 	var taken []Range

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/kafka/wire"
@@ -48,10 +49,7 @@ func (p *sharePartition) copyDeadLetters() {
 				p.logger().Warn("cannot write to the dead-letter topic; the records are kept, and the write is retried",
 					"topic", policy.DeadLetterTopic, "offset", letters[0].First, "err", err)
 			}
-			select {
-			case <-p.ctx.Done():
-			case <-time.After(letterRetryPause):
-			}
+			_ = p.pause(letterRetryPause) // after an eviction there are no letters
 		}
 	}
 }
@@ -95,14 +93,33 @@ func (p *sharePartition) checkSetters(policy *Policy) error {
 	return nil
 }
 
-// readBatch returns the batch of an extent, or nil if the log no longer has it.
+// readBatch returns the batch of an extent, or nil if the log no longer has it. It waits for a download
+// from the bucket.
 func (p *sharePartition) readBatch(where Extent) (record.Batch, error) {
+	watch := partition.NewWatch()
+	p.log.Watch(watch, 0)
+	defer p.log.Unwatch(watch, 0)
+	for {
+		batch, err := p.tryReadBatch(where)
+		if !errors.Is(err, errPending) {
+			return batch, err
+		}
+		select {
+		case <-watch.C:
+		case <-time.After(letterRetryPause):
+		case <-p.ctx.Done():
+			return nil, p.evicted()
+		}
+	}
+}
+
+func (p *sharePartition) tryReadBatch(where Extent) (record.Batch, error) {
 	where.From = max(where.From, p.log.Log().StartOffset())
-	held, err := p.readExtents([]Extent{where})
-	if len(held) == 0 {
+	held, _, err := p.readExtents(ownWork, []Extent{where})
+	defer releaseAll(held)
+	if len(held) == 0 || err != nil {
 		return nil, err
 	}
-	defer releaseAll(held)
 	batch := make(record.Batch, held[0].Len())
 	_, err = held[0].ReadInto(batch)
 	return batch, err

@@ -21,6 +21,7 @@
 // Goroutines: for each share partition, one while it has something to read from or write to the
 // coordinator, and one while it has dead letters; a timer while anything is acquired or sleeping,
 // and one after it has logged an incident.
-// Locks, in order: sharePartition.turn, which is held across log reads and which only fetches take;
+// Locks, in order: sharePartition.turn, which is held across log reads and which only fetches take (a read
+// never waits for the bucket);
 // Session.mu; Table.mu; sharePartition.mu. Files: none, but for the partitions' logs.
 package queue

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/storage/remoteread"
 )
 
 // FetchRequest is what a member asks of all partitions of its session together.
@@ -12,6 +13,7 @@ type FetchRequest struct {
 	Records, Bytes int
 	Exact          bool // see Limits
 	Wait           time.Duration
+	Principal      string // who is charged for downloads from the bucket
 	// Allowed returns why the member may not read a partition. It is asked again after each wait.
 	Allowed func(PartitionID) error
 	// Park is called before the first wait, and returns a channel that ends it.
@@ -19,31 +21,38 @@ type FetchRequest struct {
 }
 
 // Fetch acquires records. It returns once a partition has records or an error, or the wait is over.
+// An error of the bucket does not end the wait, because clients ask again at once.
 func (s *Session) Fetch(req *FetchRequest) []Delivery {
 	f := &fetch{s: s, req: req, ids: s.rotated(), waiter: make(chan struct{}, 1)}
 	f.visited = make([]*sharePartition, len(f.ids))
 	defer f.leave()
-	if got := f.round(); len(got) > 0 || req.Wait <= 0 {
+	if got := f.round(); completes(got) || req.Wait <= 0 {
 		return got
 	}
 	stop, timer := req.Park(), time.NewTimer(req.Wait)
 	defer timer.Stop()
 	f.watchLogs()
 	for {
-		if got := f.round(); len(got) > 0 { // the first one finds what came before the watch
+		got := f.round() // the first one finds what came before the watch
+		if completes(got) {
 			return got
 		}
 		select {
 		case <-f.waiter:
 		case <-f.watch.C:
 		case <-timer.C:
-			return nil
+			return got
 		case <-stop:
 			return nil
 		case <-s.closed:
 			return nil
 		}
 	}
+}
+
+// completes reports whether the result of a round ends the wait.
+func completes(got []Delivery) bool {
+	return slices.ContainsFunc(got, func(d Delivery) bool { return !remoteread.Failed(d.Err) })
 }
 
 // rotated returns the partitions of the session, beginning with another one each time.
@@ -96,7 +105,7 @@ func (f *fetch) acquire(i int, limits Limits) Delivery {
 			return Delivery{Err: err}
 		}
 	}
-	d := f.visited[i].acquire(f.s, limits, f.waiter)
+	d := f.visited[i].acquire(f.s, f.req.Principal, limits, f.waiter)
 	if d.Err == errReload {
 		wake(f.waiter)
 		return Delivery{}

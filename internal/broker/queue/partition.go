@@ -19,6 +19,9 @@ import (
 // errReload evicts a share partition whose memory is out of date. A fetch then loads it again.
 var errReload = fmt.Errorf("the partition's leader, or the group's offsets or settings, have changed: %w", kerr.NotLeaderForPartition)
 
+// ownWork is the principal that is charged for downloads which no fetch has asked for.
+const ownWork = ""
+
 // sharePartition is the shell of a Core, for one leader epoch (Java: SharePartition).
 type sharePartition struct {
 	table  *Table
@@ -52,6 +55,9 @@ type sharePartition struct {
 		next, writing    *Commit // of the core's pending changes, and of the write in flight; or nil
 
 		waiters []chan struct{} // the fetches that found nothing, oldest first
+		// stalled is set while the last fetch has got nothing because of the bucket. Waking the
+		// waiters would make them spin; the end of the download wakes their watches instead.
+		stalled bool
 		timer   *time.Timer
 		timerAt time.Time // zero if the timer is not set
 
@@ -158,8 +164,18 @@ func (p *sharePartition) settleLocked() {
 	}
 	p.armLocked(c.Due())
 	// One fetch is woken; it passes on what it leaves, by coming here again.
-	if len(p.mu.waiters) > 0 && !p.mu.unverified && c.Deliverable(p.readableEnd(c.policy)) {
+	if len(p.mu.waiters) > 0 && !p.mu.unverified && !p.mu.stalled && c.Deliverable(p.readableEnd(c.policy)) {
 		wake(p.mu.waiters[0])
+	}
+}
+
+// setStalled records whether a fetch has got nothing because of the bucket.
+func (p *sharePartition) setStalled(stalled bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.stalled != stalled {
+		p.mu.stalled = stalled
+		p.settleLocked()
 	}
 }
 

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
+	"github.com/moldau/moldau/internal/storage/remoteread"
 )
 
 // Commit is the write that holds some acknowledgements. A nil Commit has succeeded.
@@ -120,8 +122,12 @@ func (p *sharePartition) load() error {
 	return nil
 }
 
-// offsetRetryPause is how long a new leader is given to learn its high watermark.
-const offsetRetryPause = 50 * time.Millisecond
+const (
+	// offsetRetryPause is how long a new leader is given to learn its high watermark.
+	offsetRetryPause = 50 * time.Millisecond
+	// remoteFailurePause delays an error of the bucket, after which clients ask again at once.
+	remoteFailurePause = time.Second
+)
 
 // firstOffset applies share.auto.offset.reset.
 func (p *sharePartition) firstOffset() (ids.Offset, error) {
@@ -131,21 +137,31 @@ func (p *sharePartition) firstOffset() (ids.Offset, error) {
 	} else if age := policy.Reset.Age; age > 0 {
 		timestamp = max(0, time.Now().Add(-age).UnixMilli())
 	}
+	remote := partition.RemoteAccess{Reader: p.table.deps.Remote, Principal: ownWork}
 	for {
 		end := p.readableEnd(policy) // before the search, so that what arrives meanwhile is not skipped
-		found, err := p.log.FindOffset(timestamp, p.epoch, policy.ReadCommitted)
+		found, err := p.log.SearchOffset(p.ctx, remote, timestamp, p.epoch, policy.ReadCommitted)
 		switch {
 		case err == nil && found.Offset == ids.NoOffset:
 			return end, nil
+		case remoteread.Failed(err):
+			return 0, cmp.Or(p.pause(remoteFailurePause), err)
 		case !errors.Is(err, kerr.OffsetNotAvailable):
 			return found.Offset, err
 		}
-		select {
-		case <-p.ctx.Done():
-			return 0, p.evicted()
-		case <-time.After(offsetRetryPause):
+		if err := p.pause(offsetRetryPause); err != nil {
+			return 0, err
 		}
 	}
+}
+
+// pause waits for d. It returns an error if the share partition is evicted meanwhile.
+func (p *sharePartition) pause(d time.Duration) error {
+	select {
+	case <-p.ctx.Done():
+	case <-time.After(d):
+	}
+	return p.evicted()
 }
 
 // verify checks that the stored state is still the one that this share partition wrote. A group that

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/remoteread"
 )
 
 // Deps is what a Table needs of its broker.
@@ -27,6 +28,8 @@ type Deps struct {
 	// Partition finds a partition of this broker; the error is the one for clients.
 	Partition func(ids.TopicID, int32) (*partition.Partition, error)
 	Lease     partition.Lease
+	// Remote reads the records that are only in the bucket.
+	Remote *remoteread.Reader
 	// Policy turns what is set for a group into its configuration.
 	Policy func(set map[string]string) *Policy
 	// State is share.Client.Do.

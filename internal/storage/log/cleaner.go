@@ -5,6 +5,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"github.com/moldau/moldau/internal/base/throttle"
 )
 
 // CleanerConfig holds the broker's configs for the log cleaner. The comments name Kafka's configs.
@@ -63,11 +65,11 @@ func (c *CleanerConfig) limits() cleaningLimits {
 //
 // mu is held while a worker chooses a log, which takes the locks of logs. It is a leaf otherwise.
 type logCleaner struct {
-	store     *Store
-	ctx       context.Context // cancelled when the store closes
-	stop      context.CancelFunc
-	throttler throttler
-	last      time.Time // of the last scan for dirty logs
+	store    *Store
+	ctx      context.Context // cancelled when the store closes
+	stop     context.CancelFunc
+	throttle throttle.Throttle
+	last     time.Time // of the last scan for dirty logs
 
 	working sync.WaitGroup
 	mu      struct {

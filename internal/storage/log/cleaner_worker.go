@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"os"
@@ -104,7 +105,10 @@ func (w *cleaningWorker) clean(chosen *chosenLog) {
 	s := w.cleaner.store
 	limits := w.cfg.limits()
 	limits.throttle = func(ctx context.Context, n int64) error {
-		return w.cleaner.throttler.wait(ctx, n, func() float64 { return s.cfg.Cleaner().IOBytesPerSecond })
+		if err := w.cleaner.throttle.Wait(ctx, n, func() float64 { return s.cfg.Cleaner().IOBytesPerSecond }); err != nil {
+			return fmt.Errorf("%w: %w", errCleaningStopped, err)
+		}
+		return nil
 	}
 	limits.freeBytes = func() int64 { return s.freeForCleaning(l) }
 	stats, err := l.clean(chosen.ctx, chosen.plan, &limits)

@@ -16,14 +16,15 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-// The entries of a data directory, other than checkpoints and logs. reserveFile and QuorumFile are
-// Moldau's; the other names are Kafka's.
+// The entries of a data directory, other than checkpoints and logs. Those that begin with .moldau
+// are Moldau's; the other names are Kafka's.
 const (
 	lockFile          = ".lock"
 	cleanShutdownFile = ".kafka_cleanshutdown"
 	metadataLogName   = "__cluster_metadata-0"
 	reserveFile       = ".moldau_reserve"
-	QuorumFile        = ".moldau_quorum" // written by package quorum
+	QuorumFile        = ".moldau_quorum"       // written by package quorum
+	RemoteCacheDir    = ".moldau_remote_cache" // written by package remoteread
 
 	deleteSuffix = "-delete"
 	straySuffix  = "-stray"

@@ -118,6 +118,7 @@ func (d *dataDir) classify(entries []string) {
 	for i, name := range entries {
 		switch {
 		case name == "lost+found": // expected at the root of a file system
+		case name == RemoteCacheDir:
 		case foreign[i]:
 			d.foreign = append(d.foreign, name)
 		default:

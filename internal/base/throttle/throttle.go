@@ -1,15 +1,17 @@
-package log
+package throttle
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"sync"
 	"time"
 )
 
-// throttler limits the combined read and write rate of all cleanings.
-type throttler struct {
+// recheckInterval is the longest time until a waiting goroutine notices a new rate.
+const recheckInterval = time.Second
+
+// A Throttle limits the combined rate of its callers. The zero value is ready for use.
+type Throttle struct {
 	mu struct {
 		sync.Mutex           // leaf
 		debt       float64   // bytes that exceeded the rate as of since
@@ -17,9 +19,9 @@ type throttler struct {
 	}
 }
 
-// wait accounts for n bytes and blocks until the rate allows them. It rereads the rate while it
-// waits.
-func (p *throttler) wait(ctx context.Context, n int64, bytesPerSecond func() float64) error {
+// Wait accounts for n bytes and blocks until the rate allows them, or ctx ends. It rereads the rate
+// while it waits. A rate that is not positive is no limit.
+func (p *Throttle) Wait(ctx context.Context, n int64, bytesPerSecond func() float64) error {
 	if n <= 0 {
 		return ctx.Err()
 	}
@@ -32,19 +34,19 @@ func (p *throttler) wait(ctx context.Context, n int64, bytesPerSecond func() flo
 		if debt == 0 {
 			return nil
 		}
-		timer := time.NewTimer(time.Duration(min(debt/rate, settingsInterval.Seconds())*float64(time.Second)) + 1)
+		timer := time.NewTimer(time.Duration(min(debt/rate, recheckInterval.Seconds())*float64(time.Second)) + 1)
 		select {
 		case <-timer.C:
 		case <-ctx.Done():
 			timer.Stop()
-			return fmt.Errorf("%w: %w", errCleaningStopped, ctx.Err())
+			return ctx.Err()
 		}
 	}
 }
 
 // addDebt adds bytes to the debt, subtracts what the elapsed time has paid off, and returns the
 // rest.
-func (p *throttler) addDebt(more, bytesPerSecond float64) float64 {
+func (p *Throttle) addDebt(more, bytesPerSecond float64) float64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
