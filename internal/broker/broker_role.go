@@ -93,6 +93,7 @@ func (b *brokerRole) startPartitions() {
 	table.Restorer = b.remote.restorer
 	table.OnChange = b.remote.tasks.Changed
 	b.onStop(func(context.Context) error { b.remote.restorer.Stop(); return nil })
+	b.startRemoteReader()
 	b.startAssigner(&table)
 	b.table = replica.NewTable(table)
 	if r := b.replication; r != nil {
@@ -163,6 +164,7 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 		b.forward.ask = b.nodes.requests.Request
 	}
 	deps.Partitions, deps.LogDirs, deps.MoveReplica = located{b.table, b.metadata.Image}, b.store, b.mover.Move
+	deps.RemoteReader = b.remote.reader
 	deps.Faults = b.table.Faults
 	deps.AlterAside = b.alterAside
 	deps.DiskReport = b.diskReport

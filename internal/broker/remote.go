@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/objstore"
+	"github.com/moldau/moldau/internal/storage/remoteread"
 )
 
 var errNoBucket = errors.New("this broker has no bucket; set remote.log.storage.system.enable and remote.storage.url as on the others, and restart it")
@@ -32,6 +33,7 @@ type remoteStorage struct {
 	client   *controller.RemoteClient
 	tasks    *tier.Service
 	restorer *replica.Restorer
+	reader   *remoteread.Reader // nil until the partitions are started
 }
 
 // openRemote creates the components of tiered storage. It makes no request, and starts nothing.
@@ -156,5 +158,5 @@ func (r *remoteStorage) bucketProblem() error {
 
 // problem returns what is wrong with a tiered partition on this broker, or nil.
 func (r *remoteStorage) problem(topic ids.TopicID, number int32) error {
-	return cmp.Or(r.restorer.Problem(topic, number), r.tasks.Problem(topic, number))
+	return cmp.Or(r.restorer.Problem(topic, number), r.reader.Problem(topic, number), r.tasks.Problem(topic, number))
 }

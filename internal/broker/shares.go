@@ -57,6 +57,7 @@ func (b *brokerRole) newQueues(states *share.Client) *queue.Table {
 	return queue.NewTable(queue.Deps{
 		Node: b.cfg.NodeID, Image: b.metadata.Image, Partition: located{b.table, b.metadata.Image}.ByID, Lease: b.hasValidLease,
 		Policy: b.cfg.SharePolicy, State: states.Do, SessionsMax: b.cfg.ShareSessionsMax, Logger: b.deps.Logger,
+		Remote: b.remote.reader,
 		Produce: func(ctx context.Context, tp ids.TopicPartition, batch record.Batch) error {
 			return b.handlers.AppendAsNode(ctx, tp, batch)
 		},
