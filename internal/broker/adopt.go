@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/control/controller"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/epoch"
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
@@ -113,6 +114,9 @@ func (b *brokerRole) adoptTopic(ctx context.Context, topic string, logs map[int3
 	if err := b.checkWhole(topic, logs); err != nil {
 		return Adopted{}, err
 	}
+	if err := checkNotTiered(logs); err != nil {
+		return Adopted{}, err
+	}
 	a := &controller.AdoptTopic{Name: topic, Node: b.cfg.NodeID, Directory: metadata.UnassignedDirectory, Configs: b.cfg.AdoptedTopicConfigs(topic)}
 	a.NextProducerID = txns.NextProducerID()
 	for p := range int32(len(logs)) {
@@ -141,6 +145,19 @@ func (b *brokerRole) adoptTopic(ctx context.Context, topic string, logs map[int3
 		return Adopted{}, err
 	}
 	return Adopted{Topic: topic, ID: a.ID, Partitions: len(logs), Configs: a.Configs}, nil
+}
+
+// checkNotTiered rejects a topic whose older records are in the tiered storage of the broker that it
+// was copied from.
+func checkNotTiered(logs map[int32]*log.Log) error {
+	for _, p := range slices.Sorted(maps.Keys(logs)) {
+		if gap, found := logs[p].TieredElsewhere(); found {
+			return fmt.Errorf("offsets %d to %d of partition %d are not in its directory and seem to be in tiered storage, which cannot be adopted: "+
+				"mirror the topic from the running cluster instead, or remove %s to adopt it without them",
+				gap.From, gap.To-1, p, filepath.Join(logs[p].Dir(), epoch.CheckpointFile))
+		}
+	}
+	return nil
 }
 
 // checkWhole refuses a topic that has partitions on this node which are not among logs: it would be registered without them.

@@ -272,3 +272,33 @@ func TestAdoptIsForALoneNode(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Kafka keeps the leader epochs of the segments that it has moved to tiered storage.
+func TestAdoptionRejectsATopicWithTieredRecords(t *testing.T) {
+	t.Parallel()
+	disk := vfs.NewMem()
+	cfg := log.DefaultConfig()
+	cfg.SegmentBytes = 1
+	store, err := log.OpenStore(t.Context(), log.StoreConfig{FS: disk, Dirs: []string{"/data"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := store.Create(ids.TopicPartition{Topic: "t"}, ids.TopicID{1, 2, 3}, cfg)
+	for i := 0; i < 3 && err == nil; i++ {
+		_, err = l.AppendAsLeader(record.NewBuilder().Append(1, nil, []byte("v")).MustBuild(), 0)
+	}
+	if err := errors.Join(err, store.Close(), disk.Remove("/data/t-0/00000000000000000000.log")); err != nil {
+		t.Fatal(err)
+	}
+	forgetCluster(t, disk)
+
+	const epochs = "/data/t-0/leader-epoch-checkpoint"
+	for range 2 { // the first attempt must not erase the sign
+		if err := adopt(t, disk); err == nil || !strings.Contains(err.Error(), "offsets 0 to 0 of partition 0") || !strings.Contains(err.Error(), epochs) {
+			t.Fatalf("adoption returned %v", err)
+		}
+	}
+	if err := errors.Join(disk.Remove(epochs), adopt(t, disk)); err != nil {
+		t.Fatalf("after following the advice: %v", err)
+	}
+}

@@ -76,6 +76,9 @@ func (c *cleaner) cleanSegment(cleaned *logSegment, to *segment.Handle, s *logSe
 		c.stats.bytesRead += int64(len(b))
 		c.stats.records += int64(b.Count())
 		retained, err := c.retainer.Retain(b, last && pos == size)
+		if b.BaseOffset() >= c.limit {
+			retained.Batch = b // it awaits its upload; the retainer only tracks its transaction
+		}
 		if err == nil && retained.Batch != nil {
 			c.stats.kept += int64(retained.Batch.Count())
 			err = c.emit(cleaned, to, retained.Batch)

@@ -35,6 +35,17 @@
 // segment replaces the old ones atomically, while they are being read (compact_swap.go). Offsets,
 // batch ranges and sequence numbers are preserved, so a compacted log has gaps and empty batches.
 //
+// # Tiered storage
+//
+// A log does not talk to the bucket. Its owner tells it what the remote log holds (remote.go), and it
+// stores none of that: the checkpoints and the loader know only the local start offset. A tiered log
+// leaves retention to the metadata, compacts only what is uploaded, and deletes uploaded segments by
+// local retention (local_retention.go) or when its disk is nearly full (store_disk_short.go). It
+// keeps the leader epochs and the producer state of those segments (uploaded_deletion.go), or gets
+// them from the remote log when it restarts at its end (remote_restart.go).
+//
+// # Moves
+//
 // A Move copies a log to another data directory, where it continues as a new Log. The log is not
 // cleaned during the move.
 //
@@ -54,6 +65,6 @@
 // Log.mu, because a log holds its own lock when it takes its directory offline. The locks of the
 // group commit, the checkpoints and the periodic tasks are leaves.
 //
-// Java: UnifiedLog, LocalLog, LogLoader, LogCleaner, LogCleanerManager and LogManager. Tiered
-// storage and message formats before version 2 are not supported.
+// Java: UnifiedLog, LocalLog, LogLoader, LogCleaner, LogCleanerManager and LogManager. Message
+// formats before version 2 are not supported.
 package log

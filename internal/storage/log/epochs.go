@@ -23,6 +23,23 @@ func (l *Log) Epochs(from, to ids.Offset) []epoch.Entry {
 	return l.mu.epochs.Range(max(from, l.StartOffset()), to)
 }
 
+// TieredElsewhere returns the offsets below the first segment that the leader epochs still cover. In
+// a log that was copied from another broker, they are a sign of records in that broker's tiered
+// storage, because deleting records removes their epochs.
+func (l *Log) TieredElsewhere() (gap Gap, found bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	segs := *l.segments.Load()
+	if len(segs) == 0 {
+		return Gap{}, false
+	}
+	below := l.mu.epochs.Range(0, segs[0].Base())
+	if len(below) == 0 {
+		return Gap{}, false
+	}
+	return Gap{From: below[0].Start, To: segs[0].Base()}, true
+}
+
 // StartEpoch records that this replica is the leader in epoch e from the log end offset on, before
 // the epoch has a batch. The next checkpoint saves it, once the log has a directory.
 func (l *Log) StartEpoch(e ids.LeaderEpoch) {

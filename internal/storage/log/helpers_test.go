@@ -32,7 +32,7 @@ func newTestEnv(tb testing.TB, fs vfs.FS) *testEnv {
 	e := &testEnv{tb: tb, id: ids.UUID{1, 2, 3}}
 	e.fs, e.files, e.logger, e.sync = fs, segment.NewFileCache(fs, 16), slog.New(slog.DiscardHandler), e
 	e.failDir = func(_ string, err error) { e.dirErr = err }
-	e.checkpointStart = func(l *Log) error { e.start = l.StartOffset(); return nil }
+	e.checkpointStart = func(l *Log) error { e.start = l.storedStart(); return nil }
 	e.checkpointRecovery = func(l *Log) error { e.recovery = l.recoveryPoint(); return nil }
 	if err := fs.MkdirAll("/data"); err != nil {
 		tb.Fatal(err)

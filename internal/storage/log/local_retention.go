@@ -213,58 +213,6 @@ func (l *Log) rollForUpload(active *logSegment, nowMs int64) error {
 	return err
 }
 
-// deleteUploaded deletes all but the last of segs, which are the log's oldest segments, without
-// raising the log start offset. It returns how many it deleted: it leaves those that recovery would
-// still need to rebuild the leader epochs and the producer state.
-func (l *Log) deleteUploaded(segs segmentList, reason string, cfg *Config, nowMs int64) (int, error) {
-	n, err := l.checkpointOldest(segs)
-	if err != nil || n == 0 {
-		return 0, err
-	}
-	start := segs[n].Base()
-	l.mu.Lock()
-	current := *l.segments.Load()
-	i := current.floor(start)
-	// Tiering may have been turned off, or the log truncated, since the caller looked.
-	r := l.Remote()
-	valid := l.Err() == nil && l.config.Load().Tiered && r.Attached && !r.Held && start <= r.End && i >= 0 && current[i] == segs[n]
-	if valid && start > l.storedStart() {
-		err = l.raiseStoredStartLocked(start, cfg, nowMs)
-	}
-	l.mu.Unlock()
-	if err != nil || !valid {
-		return 0, err
-	}
-	l.env.logger.Info("deleting local copies of uploaded segments", "log", l.tp, "segments", n,
-		"bytes", segs[:n].sizeBytes(), "local_start", start, "reason", reason)
-	if err := l.saveStart("deleting uploaded segments"); err != nil {
-		return 0, err
-	}
-	return n, l.deleteSegmentsBelowStart(nowMs)
-}
-
-// checkpointOldest moves the recovery point past as many as possible of segs, except the last, and
-// returns their number. Their epochs are then checkpointed, and a producer snapshot follows each.
-func (l *Log) checkpointOldest(segs segmentList) (int, error) {
-	recovery := l.recoveryPoint()
-	n := 0
-	l.mu.Lock()
-	for n+1 < len(segs) && segs[n].indexSynced && segs[n+1].Base() <= recovery {
-		n++
-	}
-	l.mu.Unlock()
-	if n+1 < len(segs) {
-		l.RequestSync()
-	}
-	if n == 0 || l.env.checkpointRecovery == nil {
-		return n, nil
-	}
-	if err := l.env.checkpointRecovery(l); err != nil {
-		return 0, l.ioError("deleting uploaded segments", err)
-	}
-	return n, nil
-}
-
 // trimDue trims the logs for which that is due.
 func (s *Store) trimDue(now time.Time) {
 	var due []*Log
@@ -285,22 +233,4 @@ func (s *Store) reportTrimError(l *Log, err error, now time.Time) {
 		l.trimDueMs.Store(now.Add(trimRetryDelay).UnixMilli())
 		s.cfg.Logger.Warn("local retention failed; retrying", "partition", l.tp.String(), "cause", err)
 	}
-}
-
-// uploadedEnd returns the offset below which the log may drop its segments to free disk space. A
-// log that ends below the remote log has nothing that the remote log lacks, and on a full disk it
-// could not catch up first.
-func (l *Log) uploadedEnd() (ids.Offset, error) {
-	r := l.Remote()
-	if !r.hasData() || r.Held {
-		return 0, nil
-	}
-	end := min(r.End, l.HighWatermark())
-	if l.EndOffset() < r.End {
-		return end, nil
-	}
-	if continues, err := l.continues(r); err != nil || !continues {
-		return 0, err
-	}
-	return end, nil
 }

@@ -178,6 +178,9 @@ func (m *Move) stepLocked() error {
 		return m.resetLocked()
 	}
 	from := max(m.from.LocalStartOffset(), m.future.EndOffset())
+	if m.mu.hasStartOffset && from > m.future.EndOffset() && m.from.Remote().hasData() {
+		return m.resetLocked() // the future replica would miss the producers of the deleted segments
+	}
 	end := m.from.EndOffset()
 	if from >= end {
 		return m.restartAtLocked(from)
@@ -199,7 +202,7 @@ func (m *Move) stepLocked() error {
 		return err
 	}
 	// The first batch may begin below the log start offset, or after a gap left by compaction.
-	if err := m.startLocked(min(from, record.Batch(m.mu.buf).BaseOffset())); err != nil {
+	if err := m.startLocked(min(from, record.Batch(m.mu.buf).BaseOffset())); err != nil || !m.mu.hasStartOffset {
 		return err
 	}
 	_, err = m.future.AppendAsFollower(m.mu.buf, nil)
@@ -223,26 +226,42 @@ func (m *Move) restartAtLocked(end ids.Offset) error {
 	if m.future.EndOffset() >= end {
 		return nil
 	}
-	m.mu.hasStartOffset = true
-	return m.future.TruncateFullyAndStartAt(end)
+	m.mu.hasStartOffset = false
+	return m.startLocked(end)
 }
 
 // skipLocked advances the future replica to end, if the source has no batches in [from, end).
 // Kafka's cleaner can leave such a gap before an empty active segment.
 func (m *Move) skipLocked(from, end ids.Offset) error {
-	if err := m.startLocked(from); err != nil {
+	if err := m.startLocked(from); err != nil || !m.mu.hasStartOffset {
 		return err
 	}
 	return m.future.skipTo(end)
 }
 
-// startLocked sets the future replica's first offset, unless it is already set.
+// startLocked sets the future replica's first offset, unless it is already set. It leaves it unset if
+// the source has just deleted that offset.
 func (m *Move) startLocked(o ids.Offset) error {
 	if m.mu.hasStartOffset {
 		return nil
 	}
+	if o == 0 || !m.from.Remote().hasData() || m.from.active() == nil {
+		m.mu.hasStartOffset = true
+		return m.future.TruncateFullyAndStartAt(o)
+	}
+	// The producers of the records that are only in the remote log must survive a truncation.
+	snapshot, found, err := m.from.snapshotAt(o)
+	if err != nil || !found {
+		return err
+	}
+	if err := m.future.TruncateFullyAndStartAt(o); err != nil {
+		return err
+	}
+	if err := m.future.installProducers(snapshot); err != nil {
+		return m.future.ioError("moving", err)
+	}
 	m.mu.hasStartOffset = true
-	return m.future.TruncateFullyAndStartAt(o)
+	return nil
 }
 
 // Switch copies the remaining records, promotes the future replica, and returns it as the

@@ -21,7 +21,11 @@ func (ld *loader) loadEpochs() error {
 	}
 	ld.epochsFound = c.Len() > 0
 	ld.log.mu.epochsSaved = ld.epochsFound
-	if !ld.opts.clean && c.TruncateFromEnd(ld.opts.recoveryPoint) {
+	trusted := ld.opts.recoveryPoint
+	if ld.isUnregistered() && len(ld.segments) > 0 {
+		trusted = ld.segments[0].Base() // no batch could bring the earlier epochs back
+	}
+	if !ld.opts.clean && c.TruncateFromEnd(trusted) {
 		ld.log.mu.epochsChanged = true
 	}
 	ld.log.mu.epochs = c
@@ -125,6 +129,11 @@ func (ld *loader) restoreAbort(s *logSegment, t segment.AbortedTxn) error {
 // replayAborts calls aborted for each abort marker below upTo, starting at the newest producer
 // snapshot that is not above first.
 func (ld *loader) replayAborts(first, upTo ids.Offset, aborted abortFunc) error {
+	return ld.replayFromSnapshot(new(producer.State), first, upTo, aborted)
+}
+
+// replayFromSnapshot is replayAborts, and leaves the producer state at upTo in state.
+func (ld *loader) replayFromSnapshot(state *producer.State, first, upTo ids.Offset, aborted abortFunc) error {
 	fsys := ld.log.env.fs
 	dir := ld.log.dir
 	start := ld.segments[0].Base()
@@ -132,13 +141,12 @@ func (ld *loader) replayAborts(first, upTo ids.Offset, aborted abortFunc) error 
 	if err != nil {
 		return err
 	}
-	var before producer.State
-	before.Reset(start)
+	state.Reset(start)
 	for _, at := range slices.Backward(all) {
 		if at > first || at < start {
 			continue
 		}
-		err := before.LoadSnapshot(fsys, dir, at)
+		err := state.LoadSnapshot(fsys, dir, at)
 		if err == nil {
 			break
 		}
@@ -146,12 +154,12 @@ func (ld *loader) replayAborts(first, upTo ids.Offset, aborted abortFunc) error 
 			return err
 		}
 	}
-	from := before.EndOffset()
+	from := state.EndOffset()
 	for _, s := range ld.segments[max(ld.segments.floor(from), 0):] {
 		if s.Base() >= upTo {
 			break
 		}
-		if err := ld.replayProducers(&before, s, from, upTo, aborted); err != nil {
+		if err := ld.replayProducers(state, s, from, upTo, aborted); err != nil {
 			return err
 		}
 	}

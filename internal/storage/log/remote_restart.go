@@ -86,12 +86,9 @@ func (l *Log) restartEpochs(end ids.Offset, entries []epoch.Entry) epoch.Cache {
 // epochs below the recovery point, so that is checkpointed too.
 func (l *Log) installRemoteState(end ids.Offset, epochs epoch.Cache, producers []byte) error {
 	if producers != nil {
-		if err := (producer.Snapshot{Offset: end, Content: producers}).Write(l.env.fs, l.dir); err != nil {
+		if err := l.installProducers(producer.Snapshot{Offset: end, Content: producers}); err != nil {
 			return err
 		}
-	}
-	if err := l.loadRestartProducers(end); err != nil {
-		return err
 	}
 	if err := l.installEpochs(end, epochs); err != nil || l.env.checkpointRecovery == nil {
 		return err
@@ -99,10 +96,14 @@ func (l *Log) installRemoteState(end ids.Offset, epochs epoch.Cache, producers [
 	return l.env.checkpointRecovery(l)
 }
 
-func (l *Log) loadRestartProducers(end ids.Offset) error {
+// installProducers durably sets the producer state of a log that is empty at the snapshot's offset.
+func (l *Log) installProducers(s producer.Snapshot) error {
+	if err := s.Write(l.env.fs, l.dir); err != nil {
+		return err
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	damaged, _, err := l.mu.producers.Load(l.env.fs, l.dir, end, end, time.Now().UnixMilli(), l.config.Load().ProducerExpirationMs)
+	damaged, _, err := l.mu.producers.Load(l.env.fs, l.dir, s.Offset, s.Offset, time.Now().UnixMilli(), l.config.Load().ProducerExpirationMs)
 	if err == nil && len(damaged) > 0 {
 		err = damaged[0]
 	}

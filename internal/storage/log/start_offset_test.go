@@ -1,10 +1,7 @@
 package log
 
 import (
-	"errors"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
@@ -57,25 +54,4 @@ func TestLocalStartOffsetFollowsTheLogStartOffset(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantStartOffsets(t, l, 100, 100)
-}
-
-func TestDeletingLocalSegmentsKeepsTheLogStartOffset(t *testing.T) {
-	l := logOfThreeSegments(t, newTestEnv(t, vfs.NewMem()))
-	l.mu.Lock()
-	err := l.deleteLocalSegmentsLocked(3, 0)
-	l.mu.Unlock()
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantStartOffsets(t, l, 0, 2)
-	if l.EpochAt(0) != 0 || !l.KnowsProducer(0) {
-		t.Error("the epoch or the producer of the deleted segment is forgotten")
-	}
-	if _, err := l.Read(1, l.EndOffset(), 1<<20, true); !errors.Is(err, kerr.OffsetOutOfRange) {
-		t.Errorf("a read below the local start offset: %v", err)
-	}
-	if err := l.AdvanceStart(1); err != nil {
-		t.Fatal(err)
-	}
-	wantStartOffsets(t, l, 1, 2)
 }

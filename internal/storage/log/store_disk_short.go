@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 const (
@@ -120,6 +122,24 @@ func (l *Log) listUploaded(index int, segs segmentList, nowMs int64) ([]uploaded
 		found = append(found, uploadedSegment{log: index, bytes: s.Size(), lastMs: lastMs})
 	}
 	return found, nil
+}
+
+// uploadedEnd returns the offset below which the log may drop its segments to free disk space. A
+// log that ends below the remote log has nothing that the remote log lacks, and on a full disk it
+// could not catch up first.
+func (l *Log) uploadedEnd() (ids.Offset, error) {
+	r := l.Remote()
+	if !r.hasData() || r.Held {
+		return 0, nil
+	}
+	end := min(r.End, l.HighWatermark())
+	if l.EndOffset() < r.End {
+		return end, nil
+	}
+	if continues, err := l.continues(r); err != nil || !continues {
+		return 0, err
+	}
+	return end, nil
 }
 
 // rollActive rolls the active segments of the logs if the disk is still short, so that they can be

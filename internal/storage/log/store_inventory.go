@@ -13,7 +13,7 @@ type Replica struct {
 	ids.TopicPartition
 	TopicID     ids.TopicID     // zero if unknown
 	LeaderEpoch ids.LeaderEpoch // the latest; NoLeaderEpoch if there is none or the log is damaged
-	Empty       bool            // the log is known to hold no records
+	Empty       bool            // the log is known to hold no records on disk
 }
 
 // Replica describes the log of a partition, if there is one.
@@ -25,7 +25,7 @@ func (s *Store) Replica(tp ids.TopicPartition) (Replica, bool) {
 			TopicPartition: tp,
 			TopicID:        l.TopicID(),
 			LeaderEpoch:    l.LatestEpoch(),
-			Empty:          l.EndOffset() == l.StartOffset(),
+			Empty:          l.EndOffset() == l.LocalStartOffset(),
 		}, true
 	}
 	left := s.mu.unopened[tp]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/checksum"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/fileio"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
@@ -277,5 +278,26 @@ func mustMkdir(t testing.TB, fsys vfs.FS, dir string) {
 	t.Helper()
 	if err := fsys.MkdirAll(dir); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestDecodedStateRetainsOpenTransactions(t *testing.T) {
+	var s State
+	for id := range ids.ProducerID(3) {
+		b := record.NewBuilder()
+		b.ProducerID, b.ProducerEpoch, b.BaseSequence, b.Transactional = id, 0, 0, id == 1
+		s.Update(b.Append(1000, nil, nil).MustBuild(), ids.Offset(id))
+	}
+	content := s.Snapshot(3).Content
+	if err := s.Decode(content[1:], 9); err == nil || s.EndOffset() != 3 {
+		t.Fatalf("after a damaged snapshot the state ends at %d: %v", s.EndOffset(), err)
+	}
+	if err := s.Decode(content, 3); err != nil || len(s.txns) != 1 {
+		t.Fatalf("%d transactions are open: %v", len(s.txns), err)
+	}
+	s.Retain(func(id ids.ProducerID) bool { return id == 2 })
+	_, kept := s.Lookup(0)
+	if first, _ := s.FirstUnstableOffset(); kept || s.Len() != 2 || first != 1 {
+		t.Errorf("%d producers are left, and the first unstable offset is %d", s.Len(), first)
 	}
 }
