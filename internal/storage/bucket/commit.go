@@ -69,9 +69,17 @@ func (b *Bucket) LatestGeneration(ctx context.Context, p Partition) (int64, erro
 
 // LatestCommit returns a partition's newest commit. Its Generation is 0 if there is none.
 func (b *Bucket) LatestCommit(ctx context.Context, p Partition) (Commit, error) {
-	generation, err := b.LatestGeneration(ctx, p)
-	if err != nil || generation == 0 {
-		return Commit{}, err
+	var missing int64
+	for {
+		generation, err := b.LatestGeneration(ctx, p)
+		if err != nil || generation == 0 {
+			return Commit{}, err
+		}
+		// The leader deletes a commit once there is a newer one.
+		c, err := b.Commit(ctx, p, generation)
+		if !errors.Is(err, fs.ErrNotExist) || generation <= missing {
+			return c, err
+		}
+		missing = generation
 	}
-	return b.Commit(ctx, p, generation)
 }

@@ -49,7 +49,9 @@ func EmptyManifest(p Partition, start ids.Offset) *Manifest {
 
 // Edit begins the successor of m. generation is that of the commit for which it is meant.
 func (b *Bucket) Edit(m *Manifest, generation int64) *Edit {
-	return &Edit{bucket: b, generation: generation, before: m, next: *m}
+	e := &Edit{bucket: b, generation: generation, before: m, next: *m}
+	e.next.Segments = slices.Clip(m.Segments) // so that the first append copies them
+	return e
 }
 
 // Bucket returns the bucket that is edited.
@@ -96,7 +98,7 @@ func (e *Edit) Append(s Segment, epochs []epoch.Entry, producers []byte) error {
 			m.Epochs = append(slices.Clip(m.Epochs), entry)
 		}
 	}
-	m.Segments = append(slices.Clip(m.Segments), s)
+	m.Segments = append(m.Segments, s)
 	m.End = s.End
 	m.Producers = producers
 	e.changed = true
@@ -116,7 +118,11 @@ func (e *Edit) Replace(ctx context.Context, with ...Segment) error {
 		if first == after || segments[first].Base != from || segments[after-1].End != to {
 			return nil, fmt.Errorf("offsets %d to %d are not those of whole segments", from, to-1)
 		}
-		e.dropSegments(segments[first:after])
+		for _, s := range segments[first:after] {
+			if i := firstSegmentAbove(with, s.Base); with[i].ID != s.ID {
+				e.drop(e.next.Partition.SegmentKey(s))
+			}
+		}
 		return slices.Concat(segments[:first], with, segments[after:]), nil
 	})
 }
@@ -132,14 +138,10 @@ func (e *Edit) TrimBelow(ctx context.Context, start ids.Offset) error {
 		e.dropPage(ctx, m.Pages[0])
 		m.Pages = m.Pages[1:]
 	}
-	err := e.rewrite(ctx, start, start+1, func(segments []Segment) ([]Segment, error) {
-		first := firstSegmentAbove(segments, start)
-		e.dropSegments(segments[:first])
-		return segments[first:], nil
-	})
-	if err != nil {
+	if err := e.dropSegmentsBelow(ctx, start); err != nil {
 		return err
 	}
+	e.changed = true
 	m.Start = start
 	m.Epochs = trimEpochs(m.Epochs, start)
 	if start >= m.End {
@@ -166,7 +168,29 @@ func (e *Edit) CutAbove(ctx context.Context, end ids.Offset) error {
 	})
 	m.Epochs = slices.DeleteFunc(slices.Clone(m.Epochs), func(entry epoch.Entry) bool { return entry.Start >= m.End })
 	m.Producers = nil
+	// What is uploaded in their place has not been compacted.
+	m.Cleaned = min(m.Cleaned, m.End)
+	m.Purged = min(m.Purged, m.End)
 	return err
+}
+
+// dropSegmentsBelow drops the segments that end at or below start, given that no page does. The first
+// page is written again only if it loses a segment.
+func (e *Edit) dropSegmentsBelow(ctx context.Context, start ids.Offset) error {
+	if pages := e.next.Pages; len(pages) > 0 {
+		if start <= pages[0].Base {
+			return nil
+		}
+		segments, err := e.bucket.pageSegments(ctx, e.next.Partition, pages[0])
+		if err != nil || start < segments[0].End {
+			return err
+		}
+	}
+	return e.rewrite(ctx, start, start+1, func(segments []Segment) ([]Segment, error) {
+		first := firstSegmentAbove(segments, start)
+		e.dropSegments(segments[:first])
+		return segments[first:], nil
+	})
 }
 
 // trimEpochs returns the epochs from start on.

@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"iter"
@@ -41,11 +42,19 @@ func (u *Unreadable) add(p Partition, s Segment, cause error) {
 }
 
 // Sweep lists a partition's objects, compares them with m, and deletes those that m does not reach.
-// m must be the manifest of a committed generation, and that generation's commit object must exist.
-// Objects of later generations stay, as do those for which spare returns true.
+// m must be the manifest of a committed generation, whose commit object must have been written.
+// Objects of later generations stay, as do those for which spare returns true. After an error, the
+// result has only the number of deleted objects.
 //
 // Its memory does not grow with the number of segments.
 func (b *Bucket) Sweep(ctx context.Context, m *Manifest, generation int64, spare func(key string) bool) (SweepResult, error) {
+	commits, err := b.listNumbered(ctx, m.Partition.CommitsPrefix())
+	if err != nil {
+		return SweepResult{}, err
+	}
+	if err := b.checkSweepable(ctx, m, generation, commits); err != nil {
+		return SweepResult{}, err
+	}
 	next, stop := iter.Pull2(b.Segments(ctx, m, 0))
 	defer stop()
 	s := &sweep{bucket: b, partition: m.Partition, generation: generation, spare: spare, next: next, lists: map[string]bool{}}
@@ -56,15 +65,35 @@ func (b *Bucket) Sweep(ctx context.Context, m *Manifest, generation int64, spare
 		s.lists[m.Partition.pageKey(page.ID)] = true
 	}
 	s.advance()
-	err := b.store.List(ctx, m.Partition.objectsPrefix(), func(o objstore.Object) bool {
+	err = b.store.List(ctx, m.Partition.objectsPrefix(), func(o objstore.Object) bool {
 		s.visit(ctx, o)
 		return s.err == nil
 	})
-	if err != nil {
-		return s.result, err
+	if err == nil {
+		s.finish(ctx, commits)
+		err = s.err
 	}
-	s.finish(ctx)
-	return s.result, s.err
+	if err != nil {
+		return SweepResult{Deleted: s.result.Deleted}, err // what was not listed is not missing
+	}
+	return s.result, nil
+}
+
+// checkSweepable returns an error if the commit objects say that a reader needs what m does not reach.
+// A commit object that is lost or archived says nothing, and the sweep must find what else is.
+func (b *Bucket) checkSweepable(ctx context.Context, m *Manifest, generation int64, commits []int64) error {
+	key := m.Partition.CommitKey(generation)
+	if len(commits) > 0 && commits[len(commits)-1] < generation {
+		return fmt.Errorf("garbage cannot be deleted before %s is written", key)
+	}
+	c, err := b.Commit(ctx, m.Partition, generation)
+	switch {
+	case IsLost(err) || errors.Is(err, objstore.ErrArchived):
+		return nil
+	case err == nil && c.Manifest != m.ID:
+		return fmt.Errorf("%s does not name manifest %s: %w", key, m.ID, ErrOtherCommit)
+	}
+	return err
 }
 
 // sweep merges a listing with the segments of a manifest, which are in the same order.
@@ -154,20 +183,15 @@ func (s *sweep) flush(ctx context.Context) {
 }
 
 // finish accounts for what the listing lacked, and deletes the commit objects of earlier generations.
-func (s *sweep) finish(ctx context.Context) {
-	for s.key != "" {
+func (s *sweep) finish(ctx context.Context, commits []int64) {
+	for s.err == nil && s.key != "" {
 		s.result.Unreadable.add(s.partition, s.expected, fs.ErrNotExist)
 		s.advance()
 	}
 	for key := range s.lists {
 		s.result.ListLost = fmt.Errorf("%s: %w", key, fs.ErrNotExist)
 	}
-	if s.err != nil {
-		return
-	}
-	generations, err := s.bucket.listNumbered(ctx, s.partition.CommitsPrefix())
-	s.err = err
-	for _, generation := range generations {
+	for _, generation := range commits {
 		if generation < s.generation {
 			s.discard(ctx, s.partition.CommitKey(generation))
 		}
