@@ -167,6 +167,9 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 	deps.RemoteReader = b.remote.reader
 	deps.Faults = b.table.Faults
 	deps.AlterAside = b.alterAside
+	if b.remote.owner != nil {
+		deps.ClaimBucket = b.remote.owner.Do
+	}
 	deps.DiskReport = b.diskReport
 	deps.Controller, deps.ToController, deps.Groups = b.forward, b.forward.toController, b.coordinators.groups
 	deps.Transactions, deps.Markers, deps.HasValidLease = b.coordinators.transactions, b.coordinators.markers, b.hasValidLease

@@ -77,7 +77,13 @@ func (t *task) edit(r metadata.RemoteLog, change func(*bucket.Edit) error) (comm
 // until the outcome is known, since nothing else can be committed before.
 func (t *task) commit(r, next metadata.RemoteLog) error {
 	next.Generation = t.nextGeneration(r)
-	request := controller.RemoteCommit{Partition: t.remotePartition(), LeaderEpoch: t.epoch, Previous: r.Generation, Log: next}
+	request := controller.RemoteCommit{
+		Partition:   t.remotePartition(),
+		LeaderEpoch: t.epoch,
+		Previous:    r.Generation,
+		Log:         next,
+		WasHeld:     r.Held,
+	}
 	for failures := 1; ; failures++ {
 		err := t.s.cfg.Controller.Commit(t.ctx, request)
 		if err == nil {

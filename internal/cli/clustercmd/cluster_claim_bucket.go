@@ -60,7 +60,7 @@ func clusterClaimBucket(env *command.Env) *cobra.Command {
 		RunE:    command.Run(func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) }),
 	}
 	cmd.Flags().Int32Var(&c.broker, "broker", anyBroker, "claim the bucket of this broker, if brokers see different ones")
-	cmd.Flags().BoolVar(&c.acceptLoss, "accept-loss", false, "claim a bucket that lacks uploaded records, and give those up")
+	cmd.Flags().BoolVar(&c.acceptLoss, "accept-loss", false, "claim the bucket although it lacks uploaded records")
 	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "claim without asking")
 	c.client.Add(cmd)
 	c.output.Add(cmd, "text", "json")
@@ -166,14 +166,14 @@ func printClaimEffect(w io.Writer, p *bucketclaim.Preview) {
 	if p.Missing > len(p.MissingNames) {
 		names += ", ..."
 	}
-	fmt.Fprintf(w, "The bucket lacks the uploaded records of %s (%s). After a claim, brokers delete their local copies of those too.\n",
+	fmt.Fprintf(w, "The bucket lacks the uploaded records of %s (%s). Those that no broker has any more cannot be read.\n",
 		prose.Count(p.Missing, "partition"), display.SafeText(names))
 }
 
 func (c *bucketClaim) confirm(ctx context.Context, p *bucketclaim.Preview) error {
 	switch {
 	case p.Missing > 0 && !c.acceptLoss:
-		return errors.New("nothing was changed; correct remote.storage.url or restore the objects, or give up those records with --accept-loss")
+		return errors.New("nothing was changed; correct remote.storage.url or restore the objects, or go on without them with --accept-loss")
 	case c.yes:
 		return nil
 	case !c.env.Interactive():

@@ -24,6 +24,7 @@ type remoteRequest struct {
 	LeaderEpoch ids.LeaderEpoch `json:"leader_epoch"`
 	// Previous is the generation, or the owner epoch, that the record replaces.
 	Previous int64 `json:"previous"`
+	WasHeld  bool  `json:"was_held"` // see RemoteCommit
 	// StartOnly is set if only the start offset of a RemoteLogRecord counts.
 	StartOnly bool `json:"start_only"`
 }
@@ -117,8 +118,11 @@ func (c *Core) commitRemoteLog(from remoteSender, asked *remoteRequest, rec *met
 	if exists && (!stored.Detached || next.Detached) {
 		next.Start = max(next.Start, stored.Start)
 	}
+	next.Held = next.Held || stored.Held && !asked.WasHeld
+	repeated := *next
+	repeated.Held = stored.Held
 	switch {
-	case *next == stored:
+	case repeated == stored:
 		return nil, nil
 	case stored.Generation > next.Generation:
 		return nil, refuse(errOutcomeUnknown, "the remote log has generation %d, which is after %d", stored.Generation, next.Generation)

@@ -150,6 +150,28 @@ func TestRemoteStartNeverFallsWhileAttached(t *testing.T) {
 	c.wantLog(metadata.RemoteLog{Generation: 4, Start: 2, End: 2})
 }
 
+func TestCommitThatMissedAClaimKeepsTheHold(t *testing.T) {
+	c := newRemoteCluster(t, metadata.TieringVersion)
+	claim := func(epoch int64) {
+		c.want(granted, c.client(2, 10).CommitOwner(t.Context(), epoch-1, metadata.RemoteOwner{Epoch: epoch, ID: testID(31), Claimed: epoch}))
+	}
+	held := func(log metadata.RemoteLog) metadata.RemoteLog {
+		log.Held = true
+		return log
+	}
+	c.want(granted, c.commit(1, 0, 0, uploaded(1, 1, 0, 10)))
+	claim(1)
+	c.want(granted, c.commit(1, 0, 1, uploaded(2, 1, 0, 20)))
+	c.wantLog(held(uploaded(2, 1, 0, 20)))
+
+	release := RemoteCommit{Partition: remotePartition, Previous: 2, Log: uploaded(3, 1, 0, 20), WasHeld: true}
+	c.want(granted, c.client(1, 10).Commit(t.Context(), release))
+	c.wantLog(release.Log)
+	claim(2)
+	c.want(granted, c.client(1, 10).Commit(t.Context(), release)) // sent again
+	c.wantLog(held(release.Log))
+}
+
 func TestOneBrokerRenewsTheOwner(t *testing.T) {
 	c := newRemoteCluster(t, metadata.TieringVersion)
 	first := metadata.RemoteOwner{Epoch: 1, ID: testID(31)}

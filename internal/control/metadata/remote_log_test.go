@@ -102,6 +102,21 @@ func TestDeletedRemoteTopicStaysUntilForgotten(t *testing.T) {
 	}
 }
 
+func TestOnlyAClaimHoldsRemoteLogs(t *testing.T) {
+	isHeld := func(img *Image) bool {
+		log, _ := img.RemoteLog(testID(1), 0)
+		return log.Held
+	}
+	img := mustApply(t, nil, append(wideTopic(1), commitOf(1, 0, 1), &RemoteOwnerRecord{RemoteOwner{Epoch: 1, Claimed: 1}})...)
+	if !isHeld(img) || !isHeld(throughSnapshot(t, new(Image), img).next) {
+		t.Error("a claim has not held the log")
+	}
+	img = mustApply(t, img, commitOf(1, 0, 2), &RemoteOwnerRecord{RemoteOwner{Epoch: 2, Claimed: 1}})
+	if isHeld(img) || isHeld(throughSnapshot(t, new(Image), img).next) {
+		t.Error("a renewal or a snapshot has held the log")
+	}
+}
+
 func TestRemoteRecordsThatDoNotFit(t *testing.T) {
 	base := mustApply(t, nil, append(wideTopic(2), commitOf(1, 0, 5), &RemoteOwnerRecord{RemoteOwner{Epoch: 2}})...)
 	for name, rec := range map[string]Record{

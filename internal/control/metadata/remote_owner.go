@@ -52,6 +52,7 @@ func (d *Delta) holdRemoteLogs() {
 	}
 }
 
+// yieldRemoteOwner must come before the remote logs, or reading the snapshot would hold them all.
 func (img *Image) yieldRemoteOwner(yield func(Record) bool) bool {
 	return img.remoteOwner.Epoch == 0 || yield(&RemoteOwnerRecord{img.remoteOwner})
 }

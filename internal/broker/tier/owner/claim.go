@@ -92,8 +92,8 @@ func (o *Owner) Do(ctx context.Context, cmd bucketclaim.Command) (bucketclaim.Pr
 	case err != nil || !cmd.Claim:
 		return preview, err
 	case preview.Missing > 0 && !cmd.AcceptLoss:
-		return preview, fmt.Errorf("bucket %s lacks the uploaded records of %s, and brokers would go on to delete their local copies; "+
-			"correct remote.storage.url or restore the objects, or give up those records with --accept-loss: %w",
+		return preview, fmt.Errorf("bucket %s lacks the uploaded records of %s; "+
+			"correct remote.storage.url or restore the objects, or go on without them with --accept-loss: %w",
 			o.config.URL, prose.Count(preview.Missing, "partition"), kerr.PolicyViolation)
 	}
 	if err := o.takeTurn(ctx); err != nil {
