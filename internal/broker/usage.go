@@ -34,10 +34,18 @@ func (r *usageReporter) answered(resp *kmsg.BrokerHeartbeatResponse) {
 }
 
 func (b *brokerRole) measureUsage() *controller.Usage {
-	usage := &controller.Usage{FreeBytes: -1, Sizes: map[controller.PartitionID]int64{}}
+	usage := &controller.Usage{FreeBytes: -1, Sizes: map[controller.PartitionID]int64{}, Uploaded: map[controller.PartitionID]int64{}}
 	for l := range b.store.All() {
-		if size := l.SizeBytes(); size > 0 {
-			usage.Sizes[controller.PartitionID{Topic: l.TopicID(), Partition: l.TopicPartition().Partition}] = size
+		size := l.SizeBytes()
+		if size == 0 {
+			continue
+		}
+		id := controller.PartitionID{Topic: l.TopicID(), Partition: l.TopicPartition().Partition}
+		usage.Sizes[id] = size
+		if remote := l.Remote(); remote.Start < remote.End {
+			if waiting, err := l.BytesFrom(remote.End); err == nil && waiting < size {
+				usage.Uploaded[id] = size - waiting
+			}
 		}
 	}
 	// Directories that report the same total and nearly the same free space are taken to share a volume.

@@ -45,6 +45,7 @@ type awaitedAppend struct {
 	partition *Partition
 	end       ids.Offset // one past its last offset
 	epoch     ids.LeaderEpoch
+	duplicate bool
 
 	// Guarded by wait.mu until the wait has finished.
 	settled bool // the partition has reported an outcome
@@ -59,7 +60,13 @@ func NewCommitWait(lease Lease, done func()) *CommitWait {
 
 // Add includes an append in the wait and returns its index for Err.
 func (w *CommitWait) Add(p *Partition, a log.Appended) int {
-	w.appends = append(w.appends, awaitedAppend{wait: w, partition: p, end: a.LastOffset + 1, epoch: a.Epoch})
+	w.appends = append(w.appends, awaitedAppend{
+		wait:      w,
+		partition: p,
+		end:       a.LastOffset + 1,
+		epoch:     a.Epoch,
+		duplicate: a.Duplicate,
+	})
 	return len(w.appends) - 1
 }
 
@@ -95,6 +102,9 @@ func (w *CommitWait) Await(timeout time.Duration) {
 
 // Done implements deferred.Waiter.
 func (a *awaitedAppend) Done(err error) {
+	if err == nil && !a.duplicate {
+		err = a.partition.checkNotDiscarded(a.end, a.epoch)
+	}
 	w := a.wait
 	w.mu.Lock()
 	if w.mu.finished {

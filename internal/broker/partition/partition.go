@@ -52,6 +52,7 @@ type Partition struct {
 	log atomic.Pointer[log.Log] // replaced under mu when the log moves to another data directory
 
 	remote         atomic.Pointer[metadata.RemoteLog] // replaced under mu; nil until it is attached
+	lastRestart    atomic.Pointer[restart]            // nil until the log is restored as the leader's
 	tieringChanged func(*Partition)                   // see OnTieringChange
 
 	// transitions serializes SetState, SetRemote and Restore, including their notifications. The

@@ -155,24 +155,15 @@ func (p *Partition) validateFollowerLocked(req *FollowerRead) (FetchResult, erro
 	return res, err
 }
 
+// followerDivergenceLocked is divergenceLocked, and also applies Core.FetchLimit.
 func (p *Partition) followerDivergenceLocked(req *FollowerRead) (*DivergingEpoch, error) {
-	remote := p.remote.Load()
-	if remote == nil {
-		return p.divergenceLocked(req.From, req.LastFetchedEpoch)
-	}
-	end := remote.ServedEnd()
-	if remote.Start < end && req.From == end && req.LastFetchedEpoch == remote.LastEpoch {
-		// This log continues the remote log, but may lack that epoch if it was copied after a
-		// compaction.
-		return nil, nil
-	}
 	diverging, err := p.divergenceLocked(req.From, req.LastFetchedEpoch)
-	if diverging != nil || err != nil {
+	if diverging != nil || err != nil || p.remote.Load() == nil {
 		return diverging, err
 	}
 	p.progress.Lock()
 	defer p.progress.Unlock()
-	if limit, ok := p.mu.core.FetchLimit(req.Node, end); ok && req.From > limit {
+	if limit, ok := p.mu.core.FetchLimit(req.Node, p.Log().Remote().End); ok && req.From > limit {
 		return &DivergingEpoch{Epoch: req.LastFetchedEpoch, End: limit}, nil
 	}
 	return nil, nil

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/epoch"
@@ -63,6 +65,9 @@ func (p *Partition) Restore(r Restore, epochs []epoch.Entry, producers []byte) (
 		To:       l.EndOffset(),
 		Diverged: r.NeedsManifest() && p.divergesFrom(epochs, r.Remote.End),
 	}
+	if p.mu.core.IsLeader() {
+		p.lastRestart.Store(&restart{epoch: p.mu.core.state.LeaderEpoch, end: r.Remote.ServedEnd()})
+	}
 	var err error
 	if r.NeedsManifest() {
 		err = l.RestartAt(r.Remote.End, epochs, producers)
@@ -77,6 +82,21 @@ func (p *Partition) Restore(r Restore, epochs []epoch.Entry, producers []byte) (
 		return discarded, fmt.Errorf("restart the log of %s: %w", p.TopicPartition(), err)
 	}
 	return discarded, nil
+}
+
+// restart is the offset at which a leader has restarted its log.
+type restart struct {
+	epoch ids.LeaderEpoch
+	end   ids.Offset
+}
+
+// checkNotDiscarded returns an error for an append that preceded a restart of the log in the same
+// epoch. The high watermark has passed its offset, but another record is there.
+func (p *Partition) checkNotDiscarded(end ids.Offset, epoch ids.LeaderEpoch) error {
+	if r := p.lastRestart.Load(); r != nil && r.epoch == epoch && end <= r.end {
+		return fmt.Errorf("the leader was restored from tiered storage after the append: %w", kerr.KafkaStorageError)
+	}
+	return nil
 }
 
 // checkRestoreLocked checks that the log must still be restarted, and that r will do. A follower

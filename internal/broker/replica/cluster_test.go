@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/deferred"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
@@ -34,16 +36,20 @@ type member struct {
 	fs       *vfs.Fault
 	fetchers *Fetchers
 	sender   *ISRSender
+	restorer *Restorer
+	changes  atomic.Int64 // calls of OnChange
 }
 
 // cluster is a set of tables that replicate to each other in memory, with a fake controller.
 type cluster struct {
 	t       *testing.T
 	id      ids.TopicID
+	config  log.Config
 	policy  partition.Policy
 	members []*member
 	logger  *slog.Logger // of the senders
 	logged  strings.Builder
+	*tiering
 
 	mu struct {
 		sync.Mutex
@@ -56,7 +62,7 @@ type cluster struct {
 const lagMax = 2 * time.Second
 
 func newCluster(t *testing.T, nodes int, d partition.Durability) *cluster {
-	c := &cluster{t: t, id: ids.NewUUID()}
+	c := &cluster{t: t, id: ids.NewUUID(), config: log.DefaultConfig(), tiering: newTiering()}
 	c.logger = slog.New(slog.NewTextHandler(&c.logged, nil))
 	c.policy = partition.Policy{Durability: d, MinInSyncReplicas: min(nodes, 2), ReplicaLagMax: lagMax, MaxMessageBytes: 1 << 20, SegmentBytes: 1 << 30}
 	c.mu.image = metadata.NewDelta(nil).Apply(0, 0)
@@ -73,7 +79,7 @@ func (c *cluster) add(node ids.NodeID) {
 	var err error
 	m.store, err = log.OpenStore(context.Background(), log.StoreConfig{
 		FS: m.fs, Dirs: []string{"/data"}, NodeID: node, ClusterID: "wzfeT1BvQ5C-sWlyGfvXRg", Logger: discard,
-		Config: func(string) log.Config { return log.DefaultConfig() },
+		Config: func(string) log.Config { return log.DefaultConfig() }, MayDeleteUploaded: func() bool { return true },
 	})
 	if err != nil {
 		c.t.Fatal(err)
@@ -81,12 +87,14 @@ func (c *cluster) add(node ids.NodeID) {
 	epoch := func() int64 { return int64(node) }
 	m.fetchers = NewFetchers(FetchersConfig{
 		FetcherConfig: FetcherConfig{Node: node, MaxBytes: 1 << 20, PartitionBytes: 1 << 20, MinBytes: 1, MaxWait: 500 * time.Millisecond, Backoff: time.Second},
-		Requester:     m, BrokerEpoch: epoch, Logger: discard,
+		Requester:     m, BrokerEpoch: epoch, Logger: c.tiering.logged.logger(),
 	})
 	m.sender = NewISRSender(ISRSenderConfig{Node: node, BrokerEpoch: epoch, Controller: m, LagMax: lagMax, Logger: c.logger})
+	m.restorer = NewRestorer(bucket.New(c.objects, 0), c.tiering.logged.logger())
 	m.Table = NewTable(Config{
+		Restorer: m.restorer, OnChange: func(*partition.Partition) { m.changes.Add(1) },
 		Node: node, Logs: m.store, Logger: discard, Followers: m.fetchers,
-		Settings: func(*metadata.Image, string) (log.Config, partition.Policy) { return log.DefaultConfig(), c.policy },
+		Settings: func(*metadata.Image, string) (log.Config, partition.Policy) { return c.config, c.policy },
 		Peers:    partition.Peers{ActiveBrokerEpoch: func(n ids.NodeID) int64 { return int64(n) }, ScheduleISRCheck: m.sender.Schedule},
 	})
 	m.sender.Start(m.Table)
@@ -98,6 +106,7 @@ func (c *cluster) stop() {
 	for _, m := range c.members {
 		m.fetchers.Stop()
 		m.sender.Stop()
+		m.restorer.Stop()
 		m.CloseAll(kerr.NotLeaderForPartition)
 	}
 	for _, m := range c.members {
@@ -146,6 +155,13 @@ func deltaTo(t *testing.T, before, now *metadata.Image) *metadata.Delta {
 		}
 		for i := range topic.Partitions {
 			if err := d.Replay(&metadata.PartitionRecord{TopicID: topic.ID, PartitionID: int32(i), Partition: topic.Partitions[i]}); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	for p, remote := range now.RemoteLogs() {
+		if known, _ := before.RemoteLog(p.Topic, p.Partition); known != remote {
+			if err := d.Replay(&metadata.RemoteLogRecord{Partition: p, Log: remote}); err != nil {
 				t.Error(err)
 			}
 		}

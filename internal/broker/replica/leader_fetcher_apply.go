@@ -156,6 +156,12 @@ func (l *leaderFetcher) truncate(t *partitionUpdate) (err error) {
 	if t.Refetch {
 		logger.Warn("the leader has compacted away tombstones or transaction markers that this replica may have missed; fetching the partition anew",
 			"offset", t.From, "logStart", t.LogStart)
+		if r := t.p.Log().Remote(); r.Start < r.End {
+			// It restarts from the manifest, and is rejected again until that has passed the purge.
+			l.mu.Lock()
+			l.mu.fetcher.Backoff(t.Key, time.Now())
+			l.mu.Unlock()
+		}
 		return t.p.RefetchAsFollower(t.Epoch, t.From, t.LogStart)
 	}
 	if t.Restart {

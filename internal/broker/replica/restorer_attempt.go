@@ -63,7 +63,7 @@ func (r *Restorer) restore(j *restoreJob, pending partition.Restore, logger *slo
 	case discarded.Diverged:
 		logger.Warn("restarted the log at the end of the remote log, and discarded local records that conflict with it")
 	case pending.Leads:
-		logger.Warn("restarted the leader's log at the end of the remote log; records that were not uploaded are lost")
+		logger.Warn("restarted the leader's log at the end of the remote log; any records that were not uploaded are lost")
 	default:
 		logger.Info("restarted the log at the end of the remote log")
 	}

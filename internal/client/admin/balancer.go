@@ -46,7 +46,7 @@ func CommandBalancer(ctx context.Context, broker kmsg.Requestor, cmd balance.Com
 		from, to := ConvertIDs[int32](r.From), ConvertIDs[int32](r.To)
 		bytes := r.Bytes * int64(len(Except(to, from)))
 		moves = append(moves, Move{Topic: r.Topic, Partition: r.Partition, From: from, To: to,
-			Planned: r.Planned, Started: r.Started, Blocked: r.Blocked, Bytes: bytes, BytesLeft: bytes})
+			Planned: r.Planned, Started: r.Started, Blocked: r.Blocked, Bytes: bytes, BytesLeft: bytes, tiered: r.Tiered})
 	}
 	return moves, ConvertIDs[int32](report.Draining), nil
 }
@@ -94,8 +94,12 @@ func setSizes(m *Move, dirs kadm.DescribedAllLogDirs) {
 	if size < 0 {
 		return
 	}
+	added := Except(m.To, m.From)
+	if m.tiered && len(added) > 0 {
+		size = min(size, m.Bytes/int64(len(added)))
+	}
 	m.Bytes, m.BytesLeft = 0, 0
-	for _, id := range Except(m.To, m.From) {
+	for _, id := range added {
 		copied, _ := dirs[id].LookupPartition(m.Topic, m.Partition)
 		m.Bytes += size
 		m.BytesLeft += max(0, size-copied.Size)

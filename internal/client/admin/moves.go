@@ -24,6 +24,9 @@ type Move struct {
 	Blocked   string  `json:"blocked" doc:"Why it cannot make progress, or empty."`
 	Bytes     int64   `json:"bytes" doc:"To copy, for all new replicas together."`
 	BytesLeft int64   `json:"bytes_left" doc:"Of those."`
+
+	// tiered is set if the sizes of the old replicas include uploaded records, which are not copied.
+	tiered bool
 }
 
 func (m Move) String() string { return fmt.Sprintf("%s-%d", m.Topic, m.Partition) }

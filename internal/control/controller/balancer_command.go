@@ -175,9 +175,11 @@ func (c *Core) report() *balance.Report {
 		if blocked == "" && m.Started && copying(at.p) == nil && !c.mayComplete(at.t, at.p) {
 			blocked = fmt.Sprintf("replicas %v, which stay, are not in sync", metadata.Except(m.Target, at.p.ISR))
 		}
+		remote, _ := c.pending.RemoteLog(at.t.ID, int32(at.index))
 		report.Moves = append(report.Moves, balance.MoveReport{
 			Topic: at.t.Name, Partition: int32(at.index), From: m.Original, To: m.Target,
-			Bytes: c.sizeOf(at), Planned: m.Planned, Started: m.Started, Blocked: blocked,
+			Tiered: remote.Start < remote.ServedEnd(),
+			Bytes:  c.bytesToCopy(at), Planned: m.Planned, Started: m.Started, Blocked: blocked,
 		})
 	}
 	return report

@@ -15,6 +15,9 @@ import (
 // tagged field of a heartbeat response, and the broker sends them with its next heartbeat.
 const usageTag = 10_004
 
+// uploadedTag carries Usage.Uploaded, in the encoding of Usage.Sizes.
+const uploadedTag = 10_036
+
 const (
 	// usageInterval is how often a broker is asked when no plan is waiting.
 	usageInterval = 5 * time.Minute
@@ -36,6 +39,8 @@ type Usage struct {
 	FreeBytes int64
 	// Sizes has the bytes of the replicas that are not empty.
 	Sizes map[PartitionID]int64
+	// Uploaded has the part of each size that is in tiered storage, which a new replica does not copy.
+	Uploaded map[PartitionID]int64
 }
 
 // UsageWanted reports whether the controller asks for the broker's Usage.
@@ -45,11 +50,26 @@ func UsageWanted(resp *kmsg.BrokerHeartbeatResponse) bool {
 
 // SetUsage adds u to a heartbeat.
 func SetUsage(req *kmsg.BrokerHeartbeatRequest, u Usage) {
-	data := kbin.AppendInt64(nil, u.FreeBytes)
-	for id, size := range u.Sizes {
+	req.UnknownTags.Set(usageTag, appendSizes(kbin.AppendInt64(nil, u.FreeBytes), u.Sizes))
+	if len(u.Uploaded) > 0 {
+		req.UnknownTags.Set(uploadedTag, appendSizes(nil, u.Uploaded))
+	}
+}
+
+func appendSizes(data []byte, sizes map[PartitionID]int64) []byte {
+	for id, size := range sizes {
 		data = kbin.AppendVarlong(kbin.AppendVarint(kbin.AppendUuid(data, id.Topic), id.Partition), size)
 	}
-	req.UnknownTags.Set(usageTag, data)
+	return data
+}
+
+func readSizes(r *kbin.Reader) map[PartitionID]int64 {
+	sizes := map[PartitionID]int64{}
+	for r.Ok() && len(r.Src) > 0 {
+		id := PartitionID{r.Uuid(), r.Varint()}
+		sizes[id] = max(r.Varlong(), 0)
+	}
+	return sizes
 }
 
 // usageOf returns the Usage in a heartbeat, if it has a valid one.
@@ -59,12 +79,9 @@ func usageOf(req *kmsg.BrokerHeartbeatRequest) (Usage, bool) {
 		return Usage{}, false
 	}
 	r := kbin.Reader{Src: data}
-	u := Usage{FreeBytes: r.Int64(), Sizes: map[PartitionID]int64{}}
-	for r.Ok() && len(r.Src) > 0 {
-		id := PartitionID{r.Uuid(), r.Varint()}
-		u.Sizes[id] = max(r.Varlong(), 0)
-	}
-	return u, r.Ok()
+	uploaded := kbin.Reader{Src: taggedBytes(&req.UnknownTags, uploadedTag)}
+	u := Usage{FreeBytes: r.Int64(), Sizes: readSizes(&r), Uploaded: readSizes(&uploaded)}
+	return u, r.Ok() && uploaded.Ok()
 }
 
 func taggedBytes(tags *kmsg.Tags, tag uint32) (value []byte) {
@@ -113,6 +130,17 @@ func (c *Core) sizeOn(id ids.NodeID, at located) int64 {
 func (c *Core) sizeOf(at located) (size int64) {
 	for _, id := range at.p.Replicas {
 		size = max(size, c.sizeOn(id, at))
+	}
+	return size
+}
+
+// bytesToCopy returns how much a new replica of a partition fetches from the leader. Plans use sizeOf
+// instead, because the replica will grow to that size.
+func (c *Core) bytesToCopy(at located) (size int64) {
+	for _, id := range at.p.Replicas {
+		if s := c.sessions[id]; s != nil {
+			size = max(size, c.sizeOn(id, at)-s.usage.Uploaded[PartitionID{at.t.ID, int32(at.index)}])
+		}
 	}
 	return size
 }

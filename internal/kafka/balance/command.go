@@ -68,10 +68,12 @@ type MoveReport struct {
 	Partition int32        `json:"partition"`
 	From      []ids.NodeID `json:"from"`
 	To        []ids.NodeID `json:"to"`
-	// Bytes is the size of one replica, as last reported to the controller.
-	Bytes   int64 `json:"bytes"`
-	Planned bool  `json:"planned,omitempty"`
-	Started bool  `json:"started,omitempty"`
+	// Bytes is how much one new replica copies, as last reported to the controller.
+	Bytes int64 `json:"bytes"`
+	// Tiered is set if new replicas do not copy the records that are in tiered storage.
+	Tiered  bool `json:"tiered,omitempty"`
+	Planned bool `json:"planned,omitempty"`
+	Started bool `json:"started,omitempty"`
 	// Blocked says why the move cannot make progress, or is empty.
 	Blocked string `json:"blocked,omitempty"`
 }
