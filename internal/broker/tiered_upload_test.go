@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -236,9 +237,11 @@ func TestDeletedKeyLeavesTheBucketAndTheDisks(t *testing.T) {
 				return !strings.Contains(fmt.Sprint(contents(t, c.disks[i], c.log(i).Dir())), "personal")
 			})
 		}
-		if table := c.committedTable(cl); len(table) != 1 || table["kept"] != "1" {
-			t.Errorf("the table is %v", table)
-		}
+		// A local tombstone goes with the first cleaning after its horizon, as in any compacted topic.
+		wait.Until(t, "the tombstone has left the leader's disk", func() bool {
+			c.set("min.cleanable.dirty.ratio", "0")
+			return maps.Equal(c.committedTable(cl), map[string]string{"kept": "1"})
+		})
 	})
 }
 
