@@ -10,6 +10,9 @@
 // config, default. Among static configs, flags take precedence over the environment, and the
 // environment over the file.
 //
+// Remote holds the settings of tiered storage, and opens the bucket. Schema.ValidateTiering has the
+// rules for tiered topics, above all that no change turns tiering off without consent.
+//
 // NewInContainer adds the variables and defaults of the apache/kafka container image.
 //
 // Settings of Apache Kafka 4.3 that have no effect here are accepted and listed in
@@ -18,7 +21,7 @@
 //
 // The package has no goroutines and no locks. Package settings parses the files and resolves the
 // variables. New reads cluster.secret.file, and the files and environment variables that config
-// providers refer to.
+// providers refer to. It makes no request to the bucket.
 //
 // Java: AbstractKafkaConfig, ServerLogConfigs, LogConfig, ConfigDef, ServerTopicConfigSynonyms,
 // DynamicBrokerConfig, ConfigHelper, KafkaConfigSchema.

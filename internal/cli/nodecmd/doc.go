@@ -7,5 +7,6 @@
 // Their output shares a mutex, which is held for one line at a time.
 //
 // dev creates a temporary data directory unless --data names one, and removes it on exit. secret
-// new creates the secret's file, and never overwrites one.
+// new creates the secret's file, and never overwrites one. config check writes scratch objects to
+// the bucket of tiered storage, and deletes them.
 package nodecmd
