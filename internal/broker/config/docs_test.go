@@ -48,9 +48,9 @@ startup. An unknown name stops the startup. So does a setting that relies on an 
 a policy.
 
 An invalid value stops the startup too, except in the settings of share groups, transactions and quota windows, in
-those that tune Kafka’s tiered storage, and in 'controlled.shutdown.enable', 'producer.id.expiration.check.interval.ms' and 'queued.max.request.bytes'. For these the
-node logs a warning and uses the default. It also warns of a listener address that cannot work but that it does not use.
-'moldau config check' prints the same warnings.
+those that tune Kafka’s tiered storage, and in 'controlled.shutdown.enable', 'queued.max.request.bytes' and
+'producer.id.expiration.check.interval.ms'. For these the node logs a warning and uses the default. It also warns of a
+listener address that cannot work but that it does not use. 'moldau config check' prints the same warnings.
 
 For a topic, the first of these that is set applies: the topic’s config, the dynamic config of its broker, the dynamic
 cluster-wide default, the broker’s static config, the default.
@@ -120,6 +120,8 @@ func defaultText(s *Setting) string {
 	switch {
 	case s.NoValue:
 		return "none"
+	case s.Default == forever && s.Unit == "bytes":
+		return "no limit (2^63-1)"
 	case s.Default == forever:
 		return "never (2^63-1)"
 	case s.Default == "":
