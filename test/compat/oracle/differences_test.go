@@ -79,6 +79,13 @@ var clusterDifferences = []expected{
 	{46, `after v1 a second target`, `\.(Removing)?Replicas$`, "ADR 0034: a new target drops at once the unfinished replicas that the previous target added"},
 }
 
+// tieredDifferences is the same for a node with tiered storage.
+var tieredDifferences = []expected{
+	{19, `cleanup\.policy=compact`, `Error(Code|Message)$`, "ADR 0065: compacted topics can be tiered"},
+	{2, `(one local segment|no local record|trimmed): offset -3`, `(Offset|Timestamp|LeaderEpoch)$`, "ADR 0065: the highest timestamp is that of the whole log; Apache Kafka searches only local segments"},
+	{44, `cleanup\.policy=compact`, `Error(Code|Message)$`, "ADR 0065: compacted topics can be tiered"},
+}
+
 // judge reports the differences that no row explains and the rows that explain none.
 func judge(t *testing.T, found []difference, table []expected) {
 	t.Helper()

@@ -11,5 +11,7 @@
 // Reassignments in progress need three nodes, with ids 1 to 3. They run in this process too, unless
 // MOLDAU_CLUSTER_BOOTSTRAP names node 1 of a running cluster.
 //
+// Tiered storage needs a node with a bucket, which MOLDAU_TIERED_BOOTSTRAP can name. tiered.sh records its part.
+//
 // It owns testdata/. It has no part in any binary.
 package oracle
