@@ -53,7 +53,7 @@ func (b *Broker) adopt(ctx context.Context, dir string) ([]Adopted, error) {
 	if !slices.ContainsFunc(b.cfg.LogDirs, func(d string) bool { return samePath(d, dir) }) {
 		return nil, fmt.Errorf("%s is not in log.dirs=%s: copy the partition directories into one of these first", dir, strings.Join(b.cfg.LogDirs, ","))
 	}
-	for _, step := range []step{b.openStore, b.joinQuorum, b.awaitQuorum, b.brokerRole.register, b.brokerRole.unfence} {
+	for _, step := range []step{b.openRemote, b.openStore, b.joinQuorum, b.awaitQuorum, b.brokerRole.register, b.brokerRole.unfence} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
