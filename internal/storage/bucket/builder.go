@@ -106,10 +106,14 @@ func (b *Builder) finish(p Partition, id ObjectID, data io.ReaderAt, aborted []s
 	trailer := encodeDocument(kindIndex, &index)
 	s.ID = id
 	s.IndexBytes = int64(len(trailer))
-	trailer = binary.BigEndian.AppendUint32(trailer, uint32(s.IndexBytes))
-	trailer = append(trailer, footerMagic...)
+	trailer = appendFooter(trailer, s.IndexBytes)
 	whole := &withTrailer{data: data, dataBytes: s.Bytes, trailer: trailer}
 	return object{segment: s, content: io.NewSectionReader(whole, 0, s.ObjectBytes()), crc: checksum.Add(b.crc, trailer)}, nil
+}
+
+func appendFooter(dst []byte, indexBytes int64) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, uint32(indexBytes))
+	return append(dst, footerMagic...)
 }
 
 func compareMarkers(a, b AbortedTxn) int { return cmp.Compare(a.LastOffset, b.LastOffset) }
