@@ -40,6 +40,11 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 		ts.Check(err)
 	},
 
+	// bucket DIR copies the bucket whose format the tests of package bucket pin.
+	"bucket": func(ts *testscript.TestScript, _ bool, args []string) {
+		ts.Check(os.CopyFS(ts.MkAbs(args[0]), os.DirFS("../storage/bucket/testdata/v1")))
+	},
+
 	// node DIR starts one embedded node on the data in DIR, and sets $MOLDAU_BROKERS.
 	"node": func(ts *testscript.TestScript, _ bool, args []string) {
 		_, err := startScriptCluster(ts.Setenv, ts.Defer, embedded.DataDir(ts.MkAbs(args[0])))

@@ -69,7 +69,7 @@ func subcommands(env *command.Env, nodes nodecmd.Runtime) []*cobra.Command {
 		connectcmd.NewCommand(env),
 		consolecmd.NewCommand(env),
 		ctxcmd.NewCommand(env),
-		debugcmd.NewCommand(env),
+		debugcmd.NewCommand(env, new(nodecmd.BucketFlags)),
 		groupcmd.NewCommand(env),
 		monitorcmd.NewDoctorCommand(env),
 		monitorcmd.NewTopCommand(env),

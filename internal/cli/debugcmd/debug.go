@@ -22,8 +22,8 @@ import (
 const wholeFileBytesMax = 256 << 20
 
 // NewCommand returns the command moldau debug.
-func NewCommand(env *command.Env) *cobra.Command {
-	return command.Group("debug", "Inspect a broker's files offline", dumpLog(env))
+func NewCommand(env *command.Env, bucket BucketFlags) *cobra.Command {
+	return command.Group("debug", "Inspect a broker's files and its bucket offline", dumpLog(env), newBucketCommand(env, bucket))
 }
 
 func dumpLog(env *command.Env) *cobra.Command {

@@ -1,0 +1,50 @@
+package nodecmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/storage/objstore"
+)
+
+// BucketFlags name the bucket of tiered storage, directly or through a node's configuration.
+type BucketFlags struct {
+	config                configFlags
+	url, endpoint, region string
+}
+
+// Add adds the flags to cmd.
+func (f *BucketFlags) Add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.url, "url", "", "the bucket: s3://BUCKET/PREFIX or file:///PATH; credentials come from AWS_* variables, a profile or a role")
+	cmd.Flags().StringVar(&f.endpoint, "endpoint", "", "URL of an S3 server other than AWS")
+	cmd.Flags().StringVar(&f.region, "region", "", "region of the bucket")
+	f.config.add(cmd)
+}
+
+// Open returns the store and its URL. If the store is an io.Closer, the caller closes it.
+func (f *BucketFlags) Open(env *command.Env) (_ objstore.Store, url string, _ error) {
+	var given []settings.Entry
+	add := func(flag, name, value string) {
+		if value != "" {
+			given = append(given, settings.Entry{Name: name, Value: value, Where: flag})
+		}
+	}
+	add("--url", "remote.storage.url", f.url)
+	add("--endpoint", "remote.storage.endpoint", f.endpoint)
+	add("--region", "remote.storage.region", f.region)
+	// No node runs here, so it does not matter where the bucket is in relation to its directories.
+	add("this command", "remote.log.storage.system.enable", "false")
+	if _, set := env.Getenv("MOLDAU_NODE_ID"); !set && f.config.file == "" && !f.config.kafkaEnv {
+		add("this command", "node.id", "1") // the only setting without a default
+	}
+	cfg, err := f.config.load(env, given)
+	if err != nil {
+		return nil, "", err
+	}
+	if cfg.Remote.URL == "" {
+		return nil, "", command.Advisedf("no bucket is named; give --url, or --config with a broker's file that sets remote.storage.url")
+	}
+	store, err := cfg.Remote.Open()
+	return store, cfg.Remote.URL, err
+}
