@@ -49,6 +49,10 @@ func (b *brokerRole) restore(ctx context.Context, r aside.Replica) (advice strin
 		return "", fmt.Errorf("%s has no readable partition.metadata, so its topic is not known: %w", r.Name, kerr.InvalidRequest)
 	}
 	before := b.metadata.Image()
+	if remote, _ := before.RemoteLog(r.TopicID, r.Partition); remote.Start < remote.ServedEnd() && r.EndOffset >= 0 && r.EndOffset < remote.End {
+		return "", fmt.Errorf("%s ends at offset %d, but the bucket has the partition up to offset %d, so as the leader it would discard its records; "+
+			"if the partition is offline, moldau partition leader --unclean continues from the bucket: %w", r.Name, r.EndOffset, remote.End, kerr.PolicyViolation)
+	}
 	step := custody.Restore{Topic: r.Topic, TopicID: r.TopicID, Partition: r.Partition, Partitions: r.Partitions, Configs: b.cfg.AdoptedTopicConfigs(r.Topic)}
 	if err := b.askRestore(ctx, step); err != nil {
 		return "", err
@@ -59,6 +63,12 @@ func (b *brokerRole) restore(ctx context.Context, r aside.Replica) (advice strin
 	}
 	if err != nil {
 		return "", fmt.Errorf("the partition is offline, and the replica could not be put in place; run the command again: %w", err)
+	}
+	if continues, err := l.ContinuesRemote(); l.Remote().Attached && (err != nil || !continues) {
+		_, undoErr := b.swap(r, func() error { return nil })
+		return "", fmt.Errorf("the replica does not continue the records in the bucket, so as the leader it would discard its own; the partition is "+
+			"offline: restore another replica from moldau partition aside ls, or run moldau partition leader --unclean: %w",
+			errors.Join(err, undoErr, kerr.PolicyViolation))
 	}
 	step.Elect = true
 	step.Directory = b.store.Directory(l)
