@@ -121,5 +121,17 @@ func (t *task) noteDamage(r metadata.RemoteLog, u bucket.Unreadable) error {
 // lossError describes offsets whose objects cannot be read, and the ways out.
 func (t *task) lossError(from, to ids.Offset, cause error) error {
 	return fmt.Errorf("offsets between %d and %d cannot be read from the bucket: %w; restore the objects and check the bucket's lifecycle rules, "+
-		"or give up the records with moldau topic trim --before %d", from, to-1, cause, min(to, t.p.Log().LocalStartOffset()))
+		"or give up the records with %s", from, to-1, cause, t.trimCommand(min(to, t.p.Log().LocalStartOffset())))
+}
+
+// trimCommand returns the command that deletes the partition's records below an offset. It names the
+// partition, because the offset means something else in the topic's others.
+func (t *task) trimCommand(before ids.Offset) string {
+	tp := t.p.TopicPartition()
+	command := fmt.Sprintf("moldau topic trim %s:%d --before %d", tp.Topic, tp.Partition, before)
+	if !t.p.Log().Config().DeletePolicy {
+		// Without the two limits, the new policy would delete every key that is older than a week.
+		return fmt.Sprintf("moldau topic alter %s -c cleanup.policy=compact,delete -c retention.ms=-1 -c retention.bytes=-1 and then %s", tp.Topic, command)
+	}
+	return command
 }

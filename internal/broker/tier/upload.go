@@ -106,7 +106,7 @@ func (t *task) skipGap(r metadata.RemoteLog, local ids.Offset) error {
 	}
 	if local > r.Backfill {
 		return fmt.Errorf("offsets %d to %d are neither in the bucket nor on this broker; make a replica that has them the leader, "+
-			"or give up everything before them with moldau topic trim --before %d", r.End, local-1, local)
+			"or give up everything before them with %s", r.End, local-1, t.trimCommand(local))
 	}
 	t.logger.Warn("retention had deleted records on this replica before the partition was tiered; raising the log start offset to its first",
 		"previousStart", r.Start, "start", local)
