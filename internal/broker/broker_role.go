@@ -171,6 +171,7 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 		deps.ClaimBucket = b.remote.owner.Do
 	}
 	deps.DiskReport = b.diskReport
+	deps.TieringReport = b.tieringReport
 	deps.Controller, deps.ToController, deps.Groups = b.forward, b.forward.toController, b.coordinators.groups
 	deps.Transactions, deps.Markers, deps.HasValidLease = b.coordinators.transactions, b.coordinators.markers, b.hasValidLease
 	deps.Queues, deps.ShareStates = b.coordinators.queues, b.coordinators.shares

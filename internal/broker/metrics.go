@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/metrics"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/wire"
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
@@ -81,6 +82,14 @@ func (b *brokerRole) exportBroker(context.Context) error {
 	b.measure(func(ctx context.Context) { metrics.WatchGaps(ctx, parts) })
 	if r := b.monitor.registry; r != nil {
 		r.WatchBroker(parts)
+		r.WatchTiering(metrics.Tiering{
+			Report: func() wire.TieringReport {
+				return b.tieringReport(context.Background(), wire.TieringQuery{Survey: true}, nil)
+			},
+			Tasks:  b.remote.tasks,
+			Reader: b.remote.reader,
+			Store:  b.remote.store,
+		})
 		b.measure(func(ctx context.Context) { r.RecordHistory(ctx, b.monitor.history, parts) })
 	}
 	return nil

@@ -56,6 +56,33 @@ func startSecured(t *testing.T) *Broker {
 	return b
 }
 
+// startWithTieredTopic returns a node that has uploaded one record, and has deleted its local copy.
+func startWithTieredTopic(t *testing.T) *Broker {
+	h := newHarness(t, slices.Concat(anyHTTPPort, []string{
+		"remote.log.storage.system.enable", "true", "remote.storage.url", "file://" + t.TempDir(), "log.retention.check.interval.ms", "100",
+	})...)
+	n := h.add(1, inproc.Combined)
+	h.startNodes(n)
+	cl := h.clientAt(n.Addr, kgo.DefaultProduceTopic("t"))
+	configs := map[string]*string{"remote.storage.enable": new("true"), "local.retention.ms": new("1")}
+	if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, configs, "t"); err != nil {
+		t.Fatal(err)
+	}
+	if err := cl.ProduceSync(t.Context(), kgo.StringRecord("a")).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	b, _ := n.Broker()
+	awaitSum(t, series{
+		`moldau_remote_log_objects{topic="t"}`:      1,
+		`moldau_remote_copy_lag_bytes{topic="t"}`:   0,
+		`moldau_remote_failing_replicas{topic="t"}`: 0,
+		`moldau_topic_size_bytes{topic="t"}`:        0,
+		"moldau_remote_copy_objects_total":          1,
+		"moldau_bucket_failing":                     0,
+	}, b)
+	return b
+}
+
 func TestEveryNamedMetricExists(t *testing.T) {
 	t.Parallel()
 	c := startMonitored(t, "metrics.per.partition.enable", "true")
@@ -67,7 +94,7 @@ func TestEveryNamedMetricExists(t *testing.T) {
 	_, _ = kadm.NewClient(c.client(0)).DeleteTopic(t.Context(), "missing") // for an error to count
 	awaitSum(t, series{`moldau_group_lag_records{group="g",topic="t"}`: 1}, c.nodes[:]...)
 	live := map[string]bool{}
-	for name := range scrapeAll(t, append(c.nodes[:], startSecured(t), startStuckQueue(t))...) {
+	for name := range scrapeAll(t, append(c.nodes[:], startSecured(t), startStuckQueue(t), startWithTieredTopic(t))...) {
 		name, _, _ = strings.Cut(name, "{")
 		live[name], live[strings.TrimSuffix(name, "_bucket")] = true, true
 	}

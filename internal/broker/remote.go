@@ -25,10 +25,11 @@ var errNoBucket = errors.New("this broker has no bucket; set remote.log.storage.
 // remoteStorage is a broker's part of tiered storage. A broker without a bucket has one too, because it
 // can be given tiered partitions, whose local records it still serves.
 type remoteStorage struct {
-	// These three are nil if the broker has no bucket.
+	// These four are nil if the broker has no bucket.
 	store  *objstore.Meter
 	bucket *bucket.Bucket
 	owner  *owner.Owner
+	probe  *bucketProbe
 
 	client   *controller.RemoteClient
 	tasks    *tier.Service
@@ -76,6 +77,7 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 		}
 	}
 	r.store = objstore.Metered(store)
+	r.probe = newBucketProbe(r.store)
 	r.bucket = bucket.New(r.store, cfg.IndexCacheBytes)
 	r.owner = owner.New(owner.Config{
 		Node:       b.cfg.NodeID,

@@ -89,6 +89,28 @@ func TestRemoveAsksOnATerminal(t *testing.T) {
 	wait.Until(c.t, "all topics to be deleted", func() bool { return c.ok("", "topic", "ls", "-o", "json").stdout == "[]\n" })
 }
 
+func TestDeletingTieredRecordsAsksOnATerminal(t *testing.T) {
+	t.Parallel()
+	c, _ := startTiered(t)
+	c.ok("", "config", "set", "topic", "t", "remote.log.delete.on.disable=true")
+	for _, args := range [][]string{
+		{"topic", "rm", "t"},
+		{"topic", "alter", "t", "-c", "remote.storage.enable=false"},
+		{"config", "set", "topic", "t", "remote.storage.enable=false"},
+		{"config", "unset", "topic", "t", "remote.storage.enable"},
+	} {
+		r := c.startOnPTY(80, args...)
+		c.typeAfter(r, "[y/N] ", "n\n")
+		if status := <-r.status; status != command.StatusError {
+			t.Errorf("%v: status %d", args, status)
+		}
+		wantText(t, r.screen.String(), "with the only copy of the records at 3 offsets")
+	}
+	if r := c.startOnPTY(80, "config", "unset", "topic", "t", "remote.storage.enable", "--yes"); <-r.status != command.StatusOK {
+		t.Errorf("with --yes: %s", r.screen.String())
+	}
+}
+
 func TestOutputFitsTheTerminal(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)

@@ -54,10 +54,14 @@ func describeLogDirs(h *Handlers, x *server.Exchange) {
 		return
 	}
 	h.addAside(&req, resp)
-	if asked, _ := wire.DiskReportField.Get(&req.UnknownTags); asked != nil {
+	if query, _ := wire.DiskReportField.Get(&req.UnknownTags); query != nil {
 		wire.DiskReportField.Set(&resp.UnknownTags, h.DiskReport())
 	}
-	replicas := h.replicasByDir(askedOf(&req))
+	asked := askedOf(&req)
+	if query, _ := wire.TieringQueryField.Get(&req.UnknownTags); query != nil {
+		wire.TieringReportField.Set(&resp.UnknownTags, h.TieringReport(x.Context(), *query, asked))
+	}
+	replicas := h.replicasByDir(asked)
 	for _, d := range h.LogDirs.Dirs() {
 		out := kmsg.NewDescribeLogDirsResponseDir()
 		out.Dir, out.ErrorCode = d.Path, code(d.Err)

@@ -60,6 +60,9 @@ type Deps struct {
 	ClaimBucket func(context.Context, bucketclaim.Command) (bucketclaim.Preview, error)
 	// DiskReport returns what the broker knows about its data beyond LogDirs.
 	DiskReport func() wire.DiskReport
+	// TieringReport returns the state of tiered storage for the partitions in asked, or for all if
+	// that is nil.
+	TieringReport func(ctx context.Context, query wire.TieringQuery, asked map[ids.TopicPartition]bool) wire.TieringReport
 	// Controller sends a request to the active controller, on this node or another. LocalController
 	// is this node's own.
 	Controller      Controller

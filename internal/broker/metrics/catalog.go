@@ -225,3 +225,50 @@ var (
 	setAside     = ofDisks.gauge("replicas_set_aside", "Replicas that are kept but not served, because the metadata may be older than they are.")
 	diskStalled  = ofDisks.gauge("disk_stalled", "1 if a disk has not responded for log.dir.stall.timeout.ms, else 0.")
 )
+
+var (
+	ofTiering = &section{title: "Tiered storage", intro: "From every broker that has a bucket. The series of a topic cover the partitions that the broker leads. " +
+		"`operation` is `put`, `create`, `get`, `get_range`, `list` or `delete`."}
+
+	remoteSize    = ofTiering.gauge("remote_log_size_bytes", "Bytes of records in the bucket.", "topic").inKafka("BrokerTopicMetrics RemoteLogSizeBytes")
+	remoteObjects = ofTiering.gauge("remote_log_objects", "Objects that hold those records.", "topic").inKafka("BrokerTopicMetrics RemoteLogMetadataCount")
+
+	remoteLagBytes = ofTiering.gauge("remote_copy_lag_bytes", "Bytes in closed segments that are not uploaded, unless uploads are paused.", "topic").
+			inKafka("BrokerTopicMetrics RemoteCopyLagBytes")
+	remoteLagSegments = ofTiering.gauge("remote_copy_lag_segments", "The number of those segments.", "topic").inKafka("BrokerTopicMetrics RemoteCopyLagSegments")
+	remoteLagSeconds  = ofTiering.gauge("remote_copy_lag_seconds", "The age of the oldest first record of those segments, by its timestamp; 0 if there is none.", "topic").
+				keepLargest()
+
+	remoteBackfilling = ofTiering.gauge("remote_backfilling_partitions", "Partitions that are uploading records from before tiering was turned on.", "topic")
+	remoteHeld        = ofTiering.gauge("remote_held_partitions", "Partitions that keep uploaded segments on disk, because objects are lost or not yet checked after a claim.", "topic")
+	remoteFailing     = ofTiering.gauge("remote_failing_replicas", "Replicas, followers included, whose uploads, deletions, compaction, reads or restart from the bucket fail.", "topic")
+
+	remoteCopiedBytes   = ofTiering.counter("remote_copy_bytes_total", "Bytes of records whose upload was committed.").inKafka("BrokerTopicMetrics RemoteCopyBytesPerSec")
+	remoteCopiedObjects = ofTiering.counter("remote_copy_objects_total", "Objects with records whose upload was committed.").
+				inKafka("BrokerTopicMetrics RemoteCopyRequestsPerSec")
+	remoteCopyErrors     = ofTiering.counter("remote_copy_errors_total", "Failed attempts to upload.").inKafka("BrokerTopicMetrics RemoteCopyErrorsPerSec")
+	remoteDeletedObjects = ofTiering.counter("remote_delete_objects_total", "Objects that were deleted because they had expired, were replaced or were never committed.").
+				inKafka("BrokerTopicMetrics RemoteDeleteRequestsPerSec")
+	remoteDeleteErrors = ofTiering.counter("remote_delete_errors_total", "Failed attempts at retention, compaction and deletion in the bucket.").
+				inKafka("BrokerTopicMetrics RemoteDeleteErrorsPerSec")
+	remoteCompactions = ofTiering.counter("remote_compactions_total", "Completed passes of compaction in the bucket.")
+
+	remoteFetchedBytes = ofTiering.counter("remote_fetch_bytes_total", "Bytes of records from the bucket that were served to readers.").
+				inKafka("BrokerTopicMetrics RemoteFetchBytesPerSec")
+	remoteFetchErrors = ofTiering.counter("remote_fetch_errors_total", "Reads and offset lookups in the bucket that failed.").
+				inKafka("BrokerTopicMetrics RemoteFetchErrorsPerSec")
+	remoteFetchesWaiting = ofTiering.gauge("remote_fetches_waiting", "Reads that wait for the bucket.").inKafka("RemoteStorageThreadPool RemoteLogReaderTaskQueueSize")
+	remoteDownloads      = ofTiering.counter("remote_downloads_total", "Blocks downloaded for readers, read-ahead included.").
+				inKafka("BrokerTopicMetrics RemoteFetchRequestsPerSec")
+	remoteDownloadedBytes = ofTiering.counter("remote_download_bytes_total", "Bytes in those blocks.")
+
+	remoteCacheHits     = ofTiering.counter("remote_cache_hits_total", "Reads that found their block in the cache.")
+	remoteCacheMisses   = ofTiering.counter("remote_cache_misses_total", "Times that a reader had to wait for a block.")
+	remoteCacheSize     = ofTiering.gauge("remote_cache_size_bytes", "Bytes in the cache, on disk and in memory.")
+	remoteCacheCapacity = ofTiering.gauge("remote_cache_capacity_bytes", "The disk space that the cache may take.")
+
+	bucketFailing  = ofTiering.gauge("bucket_failing", "1 if the bucket cannot be reached, is not this cluster's, or keeps a deleted topic's objects, else 0.")
+	bucketRequests = ofTiering.counter("bucket_requests_total", "Operations on the bucket. One may take several requests, for retries and pages.", "operation")
+	bucketErrors   = ofTiering.counter("bucket_errors_total", "Operations on the bucket that failed.", "operation")
+	bucketBytes    = ofTiering.counter("bucket_bytes_total", "Bytes written to the bucket or read from it.", "operation")
+)

@@ -24,8 +24,9 @@ func clusterHealth(env *command.Env) *cobra.Command {
 under-replicated, data directories that have failed or are full, and stuck transactions that block read_committed
 consumers. The exit status is 1 if there is a problem.
 
-Problems of applications (groups, queues and connectors) and warnings are shown too. They do not change the exit
-status, so that this command can be the gate of a rolling restart. moldau doctor and the console show the same findings.`,
+Problems of applications (groups, queues and connectors), problems of tiered storage and warnings are shown too.
+They do not change the exit status, so that this command can be the gate of a rolling restart.
+moldau doctor and the console show the same findings.`,
 		Args: command.Args(0, 0, "no arguments"),
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			return client.WithSeed(cmd.Context(), func(ctx context.Context, cl *kgo.Client, broker kmsg.Requestor) error {
@@ -63,7 +64,18 @@ func printHealth(env *command.Env, h *admin.Health, output *command.OutputFlag) 
 	}
 	fmt.Fprintf(env.Stdout, "%s: %s, brokers up: %d, topics: %d, partitions: %d\n", word, controller, h.Brokers, h.Topics, h.Partitions)
 	display.PrintProblems(env.Stdout, "", h.Problems)
-	display.PrintProblems(env.Stdout, "Application problem: ", h.ApplicationProblems)
+	var tiering, applications []admin.Problem
+	for _, f := range h.Findings {
+		switch {
+		case f.Subject == nil || f.Severity != admin.CheckProblem:
+		case f.Check == admin.TieringCheck:
+			tiering = append(tiering, f.Problem)
+		default:
+			applications = append(applications, f.Problem)
+		}
+	}
+	display.PrintProblems(env.Stdout, "Problem: ", tiering)
+	display.PrintProblems(env.Stdout, "Application problem: ", applications)
 	display.PrintProblems(env.Stdout, "Warning: ", h.Warnings)
 	return verdict
 }

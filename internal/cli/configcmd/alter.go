@@ -65,6 +65,7 @@ func configUnset(env *command.Env) *cobra.Command {
 // config's name in them.
 func configAlter(env *command.Env, cmd *cobra.Command, suffix string, parse func([]string) (map[string]*string, error)) *cobra.Command {
 	client, output, dryRun := remote.Brokers{Env: env}, command.OutputFlag{}, false
+	yes := cmd.Flags().BoolP("yes", "y", false, YesUsage)
 	cmd.Args = command.Args(1, -1, resourceForms+", then configs")
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
 		r, rest, err := parseResource(args)
@@ -77,6 +78,11 @@ func configAlter(env *command.Env, cmd *cobra.Command, suffix string, parse func
 		values, err := parse(rest)
 		if err != nil {
 			return err
+		}
+		if r.Kind == admin.TopicResource {
+			if err := ConfirmUntiering(cmd.Context(), &client, []string{r.Name}, values, !*yes && !dryRun); err != nil {
+				return err
+			}
 		}
 		return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 			changes, err := Alter(ctx, client, r, values, dryRun)

@@ -26,6 +26,7 @@ type alterFlags struct {
 	factor     int16
 	partitions int32 // 0 leaves them alone
 	configs    []string
+	yes        bool
 }
 
 // alteredTopic is one element of topic alter -o json, with --config or --partitions.
@@ -70,6 +71,7 @@ they go on if this command is interrupted.`,
 	cmd.Flags().Int16VarP(&flags.factor, "replicas", "r", 0, "the new replication factor")
 	cmd.Flags().Int32VarP(&flags.partitions, "partitions", "p", 0, "the new number of partitions")
 	cmd.Flags().StringArrayVarP(&flags.configs, "config", "c", nil, "topic config to set, NAME=VALUE; may be repeated")
+	cmd.Flags().BoolVarP(&flags.yes, "yes", "y", false, configcmd.YesUsage)
 	return cmd
 }
 
@@ -77,6 +79,9 @@ they go on if this command is interrupted.`,
 func (f *alterFlags) alter(ctx context.Context, topics []string) error {
 	values, err := configcmd.ParseValues("--config", f.configs)
 	if err != nil {
+		return err
+	}
+	if err := configcmd.ConfirmUntiering(ctx, &f.Client, topics, values, !f.yes && !f.DryRun); err != nil {
 		return err
 	}
 	return f.Client.WithClient(ctx, func(ctx context.Context, client *kgo.Client) error {

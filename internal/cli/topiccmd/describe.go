@@ -42,7 +42,9 @@ type describedPartition struct {
 	// These are nil if the leader does not report them.
 	StartOffset *int64 `json:"start_offset"`
 	EndOffset   *int64 `json:"end_offset"` // the high watermark
-	SizeBytes   *int64 `json:"size_bytes"` // of the leader's log
+	SizeBytes   *int64 `json:"size_bytes"` // of the leader's log, with the records that are only in the bucket
+
+	Tiering *admin.Tiering `json:"tiering,omitempty"`
 }
 
 type describedConfig struct {
@@ -55,7 +57,7 @@ func topicDescribe(env *command.Env) *cobra.Command {
 	client, output, all := remote.Brokers{Env: env}, command.OutputFlag{}, false
 	cmd := &cobra.Command{
 		Use:   "describe NAME...",
-		Short: "Show the partitions, offsets, sizes, configs, durability guarantees and compaction of topics",
+		Short: "Show the partitions, offsets, sizes, tiering, configs, durability guarantees and compaction of topics",
 		Args:  command.Args(1, -1, "at least one topic"),
 		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
 			return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
@@ -134,9 +136,11 @@ func measureTopics(ctx context.Context, env *command.Env, client *kgo.Client, to
 				part.StartOffset, part.EndOffset = &r.Start, &r.End
 			}
 			if size, ok := sizes[at]; ok {
-				part.SizeBytes = &size
+				part.SizeBytes = &size.Bytes
+				part.Tiering = size.Tiering
 			}
 		}
+		warnOfLocalSize(env, &t)
 	}
 }
 
@@ -212,6 +216,9 @@ func printDescribedTopic(env *command.Env, t *describedTopic) error {
 		tab.Row(part.Partition, leader, display.ReplicaList(part.Replicas, part.Adding), prose.Nodes(part.ISR), display.NumberText(part.StartOffset), display.NumberText(part.EndOffset), display.BytesText(part.SizeBytes))
 	}
 	if err := tab.Flush(); err != nil {
+		return err
+	}
+	if err := printTiering(env, t.Partitions); err != nil {
 		return err
 	}
 	fmt.Fprintln(env.Stdout)

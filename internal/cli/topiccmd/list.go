@@ -25,7 +25,7 @@ type listedTopic struct {
 	Partitions int    `json:"partitions"`
 	Replicas   int    `json:"replicas"`
 	Internal   bool   `json:"internal"`
-	SizeBytes  *int64 `json:"size_bytes,omitempty"` // of the leaders' logs; only with --size, and if all are known
+	SizeBytes  *int64 `json:"size_bytes,omitempty"` // of one copy; only with --size, and if all are known
 }
 
 // listFlags holds the flags of topic ls.
@@ -63,7 +63,7 @@ a shell. Any other matches the names that contain it, in any letter case.`,
 	flags.output.Add(cmd, "table", "json")
 	cmd.ValidArgsFunction = client.CompleteTopics
 	cmd.Flags().BoolVar(&flags.internal, "internal", false, "include internal topics")
-	cmd.Flags().BoolVarP(&flags.size, "size", "s", false, "show the size of one replica of each topic; the default on a terminal")
+	cmd.Flags().BoolVarP(&flags.size, "size", "s", false, "show the size of one replica of each topic, with its records in the bucket; the default on a terminal")
 	return cmd
 }
 
@@ -126,7 +126,7 @@ func topicSizes(ctx context.Context, client *kgo.Client, topics kadm.TopicDetail
 	})
 	sums, measured := make(map[string]int64), make(map[string]int)
 	for at, size := range admin.PartitionSizes(ctx, client, leaders) {
-		sums[at.Topic] += size
+		sums[at.Topic] += size.Bytes
 		measured[at.Topic]++
 	}
 	sizes := make(map[string]*int64)

@@ -160,7 +160,14 @@ func topicRemove(env *command.Env) *cobra.Command {
 	output.Add(cmd, "table", "json")
 	cmd.ValidArgsFunction = client.CompleteTopics
 	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a topic does not exist")
-	return env.AskToDelete(cmd, "topic", "with all records")
+	ask := env.AskToDelete(cmd, "topic", "with all records").RunE
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		if env.Interactive() && !cmd.Flags().Changed("yes") {
+			noteRemoteRecords(cmd.Context(), &client, names)
+		}
+		return ask(cmd, names)
+	}
+	return cmd
 }
 
 // deletedTopic is one element of topic rm -o json.

@@ -19,7 +19,7 @@ type AsideReplica struct {
 
 // ListAside returns the set-aside replicas of the brokers that respond, and an error that names the others.
 func ListAside(ctx context.Context, client *kgo.Client, members []kmsg.DescribeClusterResponseBroker) ([]AsideReplica, error) {
-	return collectAside(describeDirs(ctx, client, members))
+	return collectAside(describeDirs(ctx, client, members, nil))
 }
 
 func collectAside(brokers []brokerDirs) ([]AsideReplica, error) {

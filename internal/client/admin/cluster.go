@@ -195,7 +195,7 @@ func (v *Cluster) Denied() error {
 // the given brokers is up and does not list them.
 func (v *Cluster) ReadAside(ctx context.Context, client *kgo.Client, brokers []int32) error {
 	asked := slices.DeleteFunc(slices.Clone(v.Members), func(b kmsg.DescribeClusterResponseBroker) bool { return !slices.Contains(brokers, b.NodeID) })
-	v.dirs = describeDirs(ctx, client, asked)
+	v.dirs = describeDirs(ctx, client, asked, nil)
 	_, err := collectAside(v.dirs)
 	return err
 }
@@ -204,7 +204,7 @@ func (v *Cluster) ReadAside(ctx context.Context, client *kgo.Client, brokers []i
 // does not list them as up.
 func (v *Cluster) Probe(ctx context.Context, client *kgo.Client) {
 	if !v.HasController() {
-		v.dirs = describeDirs(ctx, client, v.Members)
+		v.dirs = describeDirs(ctx, client, v.Members, nil)
 	}
 }
 

@@ -16,10 +16,11 @@ type Diagnosis struct {
 	Checks  []Check `json:"checks"`
 }
 
-// Diagnose is CheckHealth, after checks of how the machines are set up. The client must have one
-// seed broker, which is known to respond. ctx needs no deadline.
+// Diagnose is CheckHealth, after checks of how the machines are set up, and with a test of each
+// broker's access to the bucket. The client must have one seed broker, which is known to respond.
+// ctx needs no deadline.
 func Diagnose(ctx context.Context, client *kgo.Client, opts HealthOptions) (*Diagnosis, error) {
-	d := doctor{examiner: examiner{HealthOptions: opts, client: client}}
+	d := doctor{examiner: examiner{HealthOptions: opts, client: client, probe: true}}
 	addresses, err := d.visitBrokers(ctx)
 	if err != nil {
 		return nil, err
@@ -44,7 +45,7 @@ func (d *doctor) checkCluster(ctx context.Context) ([]Check, error) {
 	if slices.ContainsFunc(d.visits, func(v visit) bool { return v.stranger != "" }) {
 		return skipAll("an advertised address leads to the wrong broker", "cluster", "disks", "replicas", "transactions", "groups", "connectors"), nil
 	}
-	h, err := CheckHealth(ctx, d.client, d.client.SeedBrokers()[0], d.HealthOptions)
+	h, err := d.checkHealth(ctx, d.client.SeedBrokers()[0])
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		unknown := &Cluster{}
 		h = newHealth(unknown)

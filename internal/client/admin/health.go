@@ -36,7 +36,7 @@ type Health struct {
 	Findings []Finding `json:"findings" doc:"All of problems, application_problems and warnings, in that order."`
 
 	// These do not affect Healthy.
-	ApplicationProblems []Problem        `json:"application_problems" doc:"Of groups, queues and connectors."`
+	ApplicationProblems []Problem        `json:"application_problems" doc:"Of groups, queues, connectors and tiered storage."`
 	Warnings            []Problem        `json:"warnings"`
 	PendingUpgrades     []FeatureUpgrade `json:"pending_upgrades"`
 	SingleReplicaTopics []string         `json:"single_replica_topics"`
@@ -84,6 +84,7 @@ func DefaultHealthOptions(timeout time.Duration) HealthOptions {
 type examiner struct {
 	HealthOptions
 	client *kgo.Client
+	probe  bool // brokers test their access to the bucket
 }
 
 // step reports progress, and bounds the time of the step.
@@ -96,11 +97,15 @@ func (e *examiner) step(ctx context.Context, name string) (context.Context, cont
 // bootstrap is a broker that is known to respond.
 func CheckHealth(ctx context.Context, client *kgo.Client, bootstrap kmsg.Requestor, opts HealthOptions) (*Health, error) {
 	e := examiner{HealthOptions: opts, client: client}
+	return e.checkHealth(ctx, bootstrap)
+}
+
+func (e *examiner) checkHealth(ctx context.Context, bootstrap kmsg.Requestor) (*Health, error) {
 	v, minISR, err := e.readCluster(ctx, bootstrap)
 	if err != nil {
 		return nil, err
 	}
-	h := judge(v, minISR, opts.MinFreePercent)
+	h := judge(v, minISR, e.MinFreePercent)
 	e.checkApplications(ctx, h, v)
 	h.rankFindings()
 	return h, nil
@@ -179,6 +184,7 @@ func judge(v *Cluster, minISR map[string]int, minFreePercent float64) *Health {
 	h.closeCheck("cluster", fmt.Sprintf("%s up, %s", prose.Count(h.Brokers, "broker"), prose.Count(h.Partitions, "partition")))
 
 	h.checkDisks(v, minFreePercent)
+	h.checkTiering(v.dirs)
 
 	h.judgeOffsets(v.Topics)
 	h.warnOfSingleReplicas(v.Topics)

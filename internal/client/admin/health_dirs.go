@@ -22,13 +22,14 @@ const roomMin = 48 << 20
 
 // brokerDirs is what a broker says about its data directories.
 type brokerDirs struct {
-	broker kmsg.DescribeClusterResponseBroker
-	dirs   []kmsg.DescribeLogDirsResponseDir
-	aside  []aside.Replica
-	report wire.DiskReport // zero from Apache Kafka and older releases
-	faults []aside.Fault
-	err    error
-	denied error // of the whole response
+	broker  kmsg.DescribeClusterResponseBroker
+	dirs    []kmsg.DescribeLogDirsResponseDir
+	aside   []aside.Replica
+	report  wire.DiskReport    // zero from Apache Kafka and older releases
+	tiering wire.TieringReport // zero from those too, and if it was not asked for
+	faults  []aside.Fault
+	err     error
+	denied  error // of the whole response
 	// largest has the largest topic of each directory that is low on space, if that is known.
 	largest map[string]topicSize
 }
@@ -45,20 +46,33 @@ type TroubledDir struct {
 	UsableBytes int64  `json:"usable_bytes" doc:"-1 if the directory has failed."`
 }
 
-// describeDirs asks all brokers that are up at once.
-func describeDirs(ctx context.Context, client *kgo.Client, members []kmsg.DescribeClusterResponseBroker) []brokerDirs {
+// describeDirs asks all brokers that are up at once. tiering may be nil.
+func describeDirs(ctx context.Context, client *kgo.Client, members []kmsg.DescribeClusterResponseBroker, tiering *wire.TieringQuery) []brokerDirs {
 	return askLiveBrokers(members, func(b kmsg.DescribeClusterResponseBroker) brokerDirs {
 		req := kmsg.NewPtrDescribeLogDirsRequest()
 		req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // none; nil stands for all
 		aside.ListField.Set(&req.UnknownTags, nil)
 		wire.DiskReportField.Set(&req.UnknownTags, wire.DiskReport{})
+		if tiering != nil {
+			wire.TieringQueryField.Set(&req.UnknownTags, *tiering)
+		}
 		resp, err := req.RequestWith(ctx, client.Broker(int(b.NodeID)))
 		if err != nil {
 			return brokerDirs{broker: b, err: err}
 		}
 		list, err := asideOf(resp)
 		report, reportErr := wire.DiskReportField.Get(&resp.UnknownTags)
-		return brokerDirs{broker: b, dirs: resp.Dirs, aside: list, faults: faultsOf(resp), report: orZero(report), err: errors.Join(err, reportErr), denied: kerr.ErrorForCode(resp.ErrorCode)}
+		tiered, tieredErr := wire.TieringReportField.Get(&resp.UnknownTags)
+		return brokerDirs{
+			broker:  b,
+			dirs:    resp.Dirs,
+			aside:   list,
+			faults:  faultsOf(resp),
+			report:  orZero(report),
+			tiering: orZero(tiered),
+			err:     errors.Join(err, reportErr, tieredErr),
+			denied:  kerr.ErrorForCode(resp.ErrorCode),
+		}
 	})
 }
 
@@ -69,7 +83,7 @@ type Disk struct{ Used, Total int64 }
 // taken to share a volume.
 func DescribeDisks(ctx context.Context, client *kgo.Client, members []kmsg.DescribeClusterResponseBroker) map[int32]Disk {
 	disks := make(map[int32]Disk)
-	for _, b := range describeDirs(ctx, client, members) {
+	for _, b := range describeDirs(ctx, client, members, nil) {
 		counted := make(map[Disk]bool)
 		for _, d := range b.dirs {
 			if volume := (Disk{d.TotalBytes - d.UsableBytes, d.TotalBytes}); d.ErrorCode == 0 && d.TotalBytes > 0 && !counted[volume] {
@@ -83,7 +97,7 @@ func DescribeDisks(ctx context.Context, client *kgo.Client, members []kmsg.Descr
 
 // readDirs is describeDirs with the largest topics, for the advice on a disk that is low on space.
 func (e *examiner) readDirs(ctx context.Context, members []kmsg.DescribeClusterResponseBroker) []brokerDirs {
-	all := describeDirs(ctx, e.client, members)
+	all := describeDirs(ctx, e.client, members, e.tieringQuery(ctx))
 	for i, b := range all {
 		for _, d := range b.dirs {
 			if isFull(d) || freePercent(d) < e.MinFreePercent {
@@ -132,7 +146,7 @@ func (h *Health) checkDisks(v *Cluster, minFreePercent float64) {
 	lowest := math.Inf(1)
 	for _, b := range v.dirs {
 		for _, d := range b.dirs {
-			h.judgeDir(b, d, minFreePercent)
+			h.judgeDir(v, b, d, minFreePercent)
 			lowest = min(lowest, freePercent(d))
 		}
 	}
@@ -143,7 +157,7 @@ func (h *Health) checkDisks(v *Cluster, minFreePercent float64) {
 	}
 }
 
-func (h *Health) judgeDir(b brokerDirs, d kmsg.DescribeLogDirsResponseDir, minFreePercent float64) {
+func (h *Health) judgeDir(v *Cluster, b brokerDirs, d kmsg.DescribeLogDirsResponseDir, minFreePercent float64) {
 	at := fmt.Sprintf("the data directory %s of broker %d", d.Dir, b.broker.NodeID)
 	switch {
 	case d.ErrorCode != 0:
@@ -151,16 +165,20 @@ func (h *Health) judgeDir(b brokerDirs, d kmsg.DescribeLogDirsResponseDir, minFr
 		h.wrong(fmt.Sprintf("%s has failed (%s)", at, ErrorName(kerr.ErrorForCode(d.ErrorCode))), "check the broker's log for the cause, repair the disk, and restart the broker")
 	case isFull(d):
 		h.FullDirs = append(h.FullDirs, TroubledDir{b.broker.NodeID, d.Dir, d.UsableBytes})
-		h.wrong(fmt.Sprintf("%s has %d MiB left: writes are rejected when a disk is full", at, d.UsableBytes>>20), freeSpace(b.largest[d.Dir]))
+		h.wrong(fmt.Sprintf("%s has %d MiB left: writes are rejected when a disk is full", at, d.UsableBytes>>20), v.freeSpace(b.largest[d.Dir]))
 	case freePercent(d) < minFreePercent:
-		h.warn(fmt.Sprintf("%s has %s free, %.1f%% of its disk", at, prose.Bytes(d.UsableBytes), freePercent(d)), freeSpace(b.largest[d.Dir]))
+		h.warn(fmt.Sprintf("%s has %s free, %.1f%% of its disk", at, prose.Bytes(d.UsableBytes), freePercent(d)), v.freeSpace(b.largest[d.Dir]))
 	}
 }
 
 // freeSpace says how to make room in a directory.
-func freeSpace(largest topicSize) string {
+func (v *Cluster) freeSpace(largest topicSize) string {
 	if largest.topic == "" {
 		return "delete topics, shorten their retention, or make the disk larger"
+	}
+	if v.isTiered(largest.topic) { // retention.bytes would delete from the bucket
+		return fmt.Sprintf("make the disk larger or remove other files from it; the largest topic there, %s (%s), is tiered, and leaves the disk "+
+			"once it is uploaded: moldau topic describe %[1]s shows what holds that up", largest.topic, prose.Bytes(largest.bytes))
 	}
 	return fmt.Sprintf("make the disk larger or remove other files from it; or keep less of %s, the largest topic there (%s): "+
 		"moldau topic alter %[1]s -c retention.bytes=BYTES_PER_PARTITION", largest.topic, prose.Bytes(largest.bytes))

@@ -73,43 +73,10 @@ func SelectPartitions(ctx context.Context, client *kgo.Client, selectors []Topic
 	return slices.Compact(selected), nil
 }
 
-// PartitionSizes returns the size in bytes of each partition's log on its leader. It asks in half of
-// the time that is left, and leaves out the partitions whose leader does not respond.
-func PartitionSizes(ctx context.Context, client *kgo.Client, leaders map[TopicPartition]int32) map[TopicPartition]int64 {
-	ctx, cancel := HalfTime(ctx)
-	defer cancel()
-	led := make(map[int32]kadm.TopicsSet)
-	for p, leader := range leaders {
-		set := led[leader]
-		set.Add(p.Topic, p.Partition)
-		led[leader] = set
-	}
-	delete(led, -1)
-	var (
-		mu     sync.Mutex // guards sizes
-		sizes  = make(map[TopicPartition]int64)
-		asking sync.WaitGroup
-	)
-	for leader, set := range led {
-		asking.Go(func() {
-			dirs, _ := kadm.NewClient(client).DescribeBrokerLogDirs(ctx, leader, set)
-			mu.Lock()
-			defer mu.Unlock()
-			dirs.EachPartition(func(d kadm.DescribedLogDirPartition) {
-				if !d.IsFuture {
-					sizes[TopicPartition{d.Topic, d.Partition}] = d.Size
-				}
-			})
-		})
-	}
-	asking.Wait()
-	return sizes
-}
-
 // MeasurePartitions returns the ranges and the sizes of the partitions that have a leader, and an
 // error that names those whose range is unknown.
-func MeasurePartitions(ctx context.Context, client *kgo.Client, leaders map[TopicPartition]int32) (map[TopicPartition]Range, map[TopicPartition]int64, error) {
-	var sizes map[TopicPartition]int64
+func MeasurePartitions(ctx context.Context, client *kgo.Client, leaders map[TopicPartition]int32) (map[TopicPartition]Range, map[TopicPartition]Size, error) {
+	var sizes map[TopicPartition]Size
 	var asking sync.WaitGroup
 	asking.Go(func() { sizes = PartitionSizes(ctx, client, leaders) })
 	ranges, err := ListRanges(ctx, client, slices.DeleteFunc(sortedPartitions(leaders), func(p TopicPartition) bool { return leaders[p] < 0 }))

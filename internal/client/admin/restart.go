@@ -27,7 +27,7 @@ func CheckRestart(ctx context.Context, client *kgo.Client, bootstrap kmsg.Reques
 	if err != nil {
 		return nil, err
 	}
-	v.dirs = describeDirs(ctx, client, v.Members)
+	v.dirs = describeDirs(ctx, client, v.Members, nil)
 	return checkRestart(v, minISR, nodes)
 }
 

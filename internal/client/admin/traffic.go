@@ -54,10 +54,17 @@ func TakeSample(ctx context.Context, client *kgo.Client, names []string) (*Sampl
 	var endErr, groupErr error
 	var asking sync.WaitGroup
 	asking.Go(func() { s.ends, endErr = listOffsets(ctx, client, s.partitions, latestOffset) })
-	asking.Go(func() { s.sizes = PartitionSizes(ctx, client, leaders) })
+	asking.Go(func() { s.readSizes(ctx, client, leaders) })
 	asking.Go(func() { groupErr = s.readGroups(ctx, client, names) })
 	asking.Wait()
 	return s, errors.Join(endErr, groupErr)
+}
+
+func (s *Sample) readSizes(ctx context.Context, client *kgo.Client, leaders map[TopicPartition]int32) {
+	s.sizes = make(map[TopicPartition]int64)
+	for at, size := range PartitionSizes(ctx, client, leaders) {
+		s.sizes[at] = size.Bytes
+	}
 }
 
 // readGroups keeps only the offsets in topics, unless that is empty.

@@ -69,7 +69,7 @@ func PlanUncleanElections(ctx context.Context, client *kgo.Client, broker kmsg.R
 	if err != nil {
 		return nil, err
 	}
-	v.dirs = describeDirs(ctx, client, v.Members)
+	v.dirs = describeDirs(ctx, client, v.Members, nil)
 	setAside, unlisted := collectAside(v.dirs)
 	plan := []UncleanElection{}
 	for _, t := range v.Topics {

@@ -44,7 +44,7 @@ type topicSummary struct {
 	OfflinePartitions         int     `json:"offline_partitions" doc:"Those without a leader that responds."`
 	UnderReplicatedPartitions int     `json:"under_replicated_partitions" doc:"Those with a leader, and a replica that is out of sync."`
 	Records                   *int64  `json:"records" doc:"End minus start offsets, so markers and compacted records count."`
-	Bytes                     *int64  `json:"bytes" doc:"Of one replica; needs DESCRIBE on the cluster."`
+	Bytes                     *int64  `json:"bytes" doc:"Of one replica, with the records that are only in the bucket; needs DESCRIBE on the cluster."`
 	CleanupPolicy             *string `json:"cleanup_policy" doc:"Needs DESCRIBE_CONFIGS on the topic."`
 }
 
@@ -131,7 +131,9 @@ type topicPartitionState struct {
 	Adding      []int32 `json:"adding" doc:"The replicas that a move is adding."`
 	StartOffset *int64  `json:"start_offset"`
 	EndOffset   *int64  `json:"end_offset" doc:"The high watermark."`
-	Bytes       *int64  `json:"bytes" doc:"Of the leader's log; needs DESCRIBE on the cluster."`
+	Bytes       *int64  `json:"bytes" doc:"Of the leader's log, with the records that are only in the bucket; needs DESCRIBE on the cluster."`
+
+	Tiering *admin.Tiering `json:"tiering" doc:"Null unless the partition is tiered; needs DESCRIBE on the cluster."`
 }
 
 func getTopic(ctx context.Context, c *call, in *InTopic) (*topicDetail, error) {
@@ -166,7 +168,7 @@ func describePartitions(ctx context.Context, c *call, topics []kmsg.MetadataResp
 	var (
 		adding admin.Additions
 		ranges map[admin.TopicPartition]admin.Range
-		sizes  map[admin.TopicPartition]int64
+		sizes  map[admin.TopicPartition]admin.Size
 		err    error
 		asking sync.WaitGroup
 	)
@@ -190,7 +192,8 @@ func describePartitions(ctx context.Context, c *call, topics []kmsg.MetadataResp
 				all[i][j].StartOffset, all[i][j].EndOffset = &r.Start, &r.End
 			}
 			if size, ok := sizes[at]; ok {
-				all[i][j].Bytes = &size
+				all[i][j].Bytes = &size.Bytes
+				all[i][j].Tiering = size.Tiering
 			}
 		}
 		slices.SortFunc(all[i], func(a, b topicPartitionState) int { return int(a.Partition - b.Partition) })

@@ -39,6 +39,7 @@ export default defineConfig<Options>({
     { name: "outage", testMatch: specs("outage") },
     { name: "secure", testMatch: [...screens, ...specs("login", "rights")], grepInvert: /@plain/ },
     { name: "single", testMatch: specs("empty", "large") },
+    { name: "tiered", testMatch: specs("tiered") },
     { name: "kafka", testMatch: anyKafka },
   ],
 });

@@ -4,15 +4,16 @@
 #   plain    every screen and dialog on three nodes, each dialog's command in sh, and then an outage
 #   secure   every screen and dialog on three nodes with TLS, logins and ACLs
 #   single   one node: empty, and then with a 50 MB record and 10,000 topics
+#   tiered   one node with a bucket: a tiered topic
 #   kafka    the topic, record and group screens on Apache Kafka; needs a JDK
-# The default is plain, secure and single. PORT (19700) is the first of 60 ports. With FRESH_PAGE=1 the browser
+# The default is plain, secure, single and tiered. PORT (19700) is the first of 60 ports. With FRESH_PAGE=1 the browser
 # gets internal/console/dist in place of the page that BROKER_BIN embeds.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-19700}
 suites=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do suites+=("$1"); shift; done
-[ ${#suites[@]} -gt 0 ] || suites=(plain secure single)
+[ ${#suites[@]} -gt 0 ] || suites=(plain secure single tiered)
 flags=("${@:2}")
 
 serve() { # NAME READY-TEXT ARGUMENT...: starts moldau, and waits until it prints the text
@@ -72,6 +73,11 @@ suite_secure() {
 suite_single() {
   start_dev http
   play single
+}
+
+suite_tiered() {
+  start_dev http --tiered
+  play tiered
 }
 
 suite_kafka() {

@@ -5,7 +5,7 @@ import type { Api } from "../api/client";
 import { useCommand } from "../api/session";
 import { bytes, duration, matches, words } from "../lib/format";
 import { useAddress } from "../lib/search";
-import { Badge, Card, Empty } from "../ui/basics";
+import { Badge, Card, Empty, Notice } from "../ui/basics";
 import { SearchBox, SelectField, TextField } from "../ui/controls";
 import { Action, Change } from "../ui/Dialog";
 import { Loaded } from "../ui/Loaded";
@@ -20,6 +20,8 @@ export interface Owner {
   name: string;
   rights: string[] | null | undefined;
   alter: (body: Api["ConfigChanges"]) => Promise<unknown>;
+  /** What a topic loses if tiered storage is turned off. */
+  remoteUsage?: string;
 }
 
 /** Says a number of milliseconds or bytes in larger units. */
@@ -115,6 +117,18 @@ export function Configs({ owner, query }: { owner: Owner; query: UseQueryResult<
 /** Changing these can delete records at once. */
 const destructive = /^(log\.)?(retention\.|cleanup\.policy)/;
 
+/** Whether a change, to null for an unset, turns tiered storage off. */
+function endsTiering(name: string, before: string | null, after: string | null): boolean {
+  const on = (value: string | null) => value?.trim().toLowerCase() === "true";
+  return name === "remote.storage.enable" && on(before) && !on(after);
+}
+
+function TieringLoss({ owner }: { owner: Owner }) {
+  return (
+    <Notice tone="warn">This turns tiered storage off, and deletes {owner.remoteUsage}. It cannot be undone.</Notice>
+  );
+}
+
 function Edit({
   owner,
   config: { name, type, sensitive, documentation, value: before },
@@ -124,6 +138,7 @@ function Edit({
 }) {
   const command = useCommand();
   const [value, setValue] = useState(before ?? "");
+  const loses = endsTiering(name, before, value);
   const run = async () => {
     await owner.alter({ configs: { [name]: value } });
     return `Set ${name}`;
@@ -132,7 +147,8 @@ function Edit({
     <Change
       title={`Edit ${name}`}
       verb="Save"
-      danger={destructive.test(name)}
+      danger={loses || destructive.test(name)}
+      confirm={loses ? owner.name : undefined}
       run={run}
       command={command("config set", [owner.kind, owner.name, `${name}=${sensitive ? "SECRET" : value}`])}
     >
@@ -149,13 +165,15 @@ function Edit({
         />
       )}
       {destructive.test(name) && <p>Records that the new value does not keep are deleted within minutes.</p>}
+      {loses && <TieringLoss owner={owner} />}
     </Change>
   );
 }
 
-function Unset({ owner, config: { name, synonyms } }: { owner: Owner; config: Config }) {
+function Unset({ owner, config: { name, value, synonyms } }: { owner: Owner; config: Config }) {
   const command = useCommand();
   const next = synonyms[1]?.value;
+  const loses = endsTiering(name, value, null);
   const run = async () => {
     await owner.alter({ configs: { [name]: null } });
     return `Unset ${name}`;
@@ -164,11 +182,13 @@ function Unset({ owner, config: { name, synonyms } }: { owner: Owner; config: Co
     <Change
       title={`Unset ${name}`}
       verb="Unset"
-      danger={destructive.test(name)}
+      danger={loses || destructive.test(name)}
+      confirm={loses ? owner.name : undefined}
       run={run}
       command={command("config unset", [owner.kind, owner.name, name])}
     >
       <p>The default applies again{next ? `, which is ${next}` : ""}.</p>
+      {loses && <TieringLoss owner={owner} />}
     </Change>
   );
 }

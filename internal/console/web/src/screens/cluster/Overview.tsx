@@ -143,7 +143,8 @@ function finding({ severity, subject, what, do: advice }: Api["Finding"]): Findi
   const tone = severity === "problem" ? "bad" : "warn";
   const text = sentence(what);
   const [before, ...after] = subject ? text.split(JSON.stringify(subject.name)) : [];
-  if (!subject || after.length === 0) return { tone, what: text, advice: sentence(advice) };
+  if (!subject || subject.kind === "bucket" || after.length === 0)
+    return { tone, what: text, advice: sentence(advice) };
   const linked = (
     <>
       {before}

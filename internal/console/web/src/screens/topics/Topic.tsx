@@ -15,6 +15,7 @@ import { History } from "../History";
 import { Produce } from "../records/Produce";
 import { Records } from "../records/Records";
 import { AddPartitions, DeleteTopic, TrimTopic } from "./changes";
+import { remoteBytes, remoteUsage, Tiering, TieringProblem } from "./Tiering";
 
 type Detail = Api["TopicDetail"];
 type Partition = Api["TopicPartitionState"];
@@ -23,7 +24,9 @@ function records({ start_offset, end_offset }: Partition): number | null {
   return start_offset === null || end_offset === null ? null : end_offset - start_offset;
 }
 
-function summary({ partitions }: Detail): string {
+function summary(topic: Detail): string {
+  const { partitions } = topic;
+  const remote = remoteBytes(topic);
   const total = partitions.every((p) => records(p) !== null) ? sum(partitions.map(records)) : null;
   const size = sum(partitions.map((p) => p.bytes));
   return [
@@ -31,6 +34,7 @@ function summary({ partitions }: Detail): string {
     plural(partitions[0]?.replicas.length ?? 0, "replica"),
     total != null && plural(total, "record"),
     size != null && bytes(size),
+    remote !== null && `${bytes(remote)} in the bucket`,
   ]
     .filter(Boolean)
     .join(" · ");
@@ -41,7 +45,7 @@ export function Topic({ name }: { name: string }) {
   const topic = query.data;
   const actions = topic && (
     <>
-      <Action icon={Trash2} label="Delete" needs={["DELETE", topic.rights]} dialog={<DeleteTopic name={name} />} />
+      <Action icon={Trash2} label="Delete" needs={["DELETE", topic.rights]} dialog={<DeleteTopic topic={topic} />} />
       <Action
         kind="primary"
         icon={Send}
@@ -57,6 +61,7 @@ export function Topic({ name }: { name: string }) {
         {(detail) => (
           <>
             <Warnings warnings={detail.warnings} />
+            <TieringProblem topic={detail} />
             <Tabs
               tabs={{
                 Records: <Records topic={detail} />,
@@ -128,6 +133,7 @@ function Partitions({ topic }: { topic: Detail }) {
       <Card title="Partitions" actions={actions}>
         <Table label="Partitions" columns={partitionColumns} rows={topic.partitions} rowKey={(p) => p.partition} />
       </Card>
+      <Tiering topic={topic} />
     </>
   );
 }
@@ -136,8 +142,14 @@ function Consumers({ name }: { name: string }) {
   return <Loaded query={useQuery(groupsQuery(name))}>{(list) => <GroupTable {...list} topic={name} />}</Loaded>;
 }
 
-function TopicConfigs({ topic: { name, rights } }: { topic: Detail }) {
+function TopicConfigs({ topic }: { topic: Detail }) {
+  const { name, rights } = topic;
   const alter = (body: Api["ConfigChanges"]) =>
     api.PATCH("/topics/{topic}/configs", { params: { path: { topic: name } }, body });
-  return <Configs owner={{ kind: "topic", name, rights, alter }} query={useQuery(topicConfigsQuery(name))} />;
+  return (
+    <Configs
+      owner={{ kind: "topic", name, rights, alter, remoteUsage: remoteUsage(topic) }}
+      query={useQuery(topicConfigsQuery(name))}
+    />
+  );
 }

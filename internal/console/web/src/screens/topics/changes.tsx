@@ -10,6 +10,7 @@ import { Pairs, SelectField, TextField, type Pair } from "../../ui/controls";
 import { Change } from "../../ui/Dialog";
 import { to } from "../../ui/links";
 import { PositionField } from "../PositionField";
+import { remoteBytes, remoteUsage } from "./Tiering";
 
 const keeping: [config: string, label: string][] = [
   ["", "For the cluster's default time"],
@@ -70,7 +71,8 @@ export function CreateTopic() {
   );
 }
 
-export function DeleteTopic({ name }: { name: string }) {
+export function DeleteTopic({ topic }: { topic: Api["TopicDetail"] }) {
+  const { name } = topic;
   const command = useCommand();
   const navigate = useNavigate();
   const run = async () => {
@@ -88,6 +90,7 @@ export function DeleteTopic({ name }: { name: string }) {
       command={command("topic rm", [name])}
     >
       <p>All its records are deleted. This cannot be undone.</p>
+      {remoteBytes(topic) !== null && <Notice tone="warn">This includes {remoteUsage(topic)}.</Notice>}
     </Change>
   );
 }

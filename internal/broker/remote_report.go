@@ -1,0 +1,156 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/broker/tier/owner"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/wire"
+	"github.com/moldau/moldau/internal/storage/log"
+)
+
+// tieringReport implements handler.Deps.TieringReport. Unless the query asks for a probe, it makes no
+// request to the bucket.
+func (b *brokerRole) tieringReport(ctx context.Context, query wire.TieringQuery, asked map[ids.TopicPartition]bool) wire.TieringReport {
+	var report wire.TieringReport
+	if b.cfg.Remote.Enabled {
+		report.URL = b.cfg.Remote.URL
+		if query.ProbeMs > 0 {
+			report.ProbeProblems = b.remote.probe.problems(ctx, query.ProbeMs)
+		}
+		report.Problem = lastingProblem(b.remote.bucketProblem())
+	}
+	img := b.metadata.Image()
+	if query.Survey || asked == nil {
+		for t := range img.Topics() {
+			for i := range t.Partitions {
+				b.addTieredReplica(&report, t, int32(i), query.Survey)
+			}
+		}
+		return report
+	}
+	for tp := range asked {
+		if t, ok := img.Topic(tp.Topic); ok && tp.Partition >= 0 && int(tp.Partition) < len(t.Partitions) {
+			b.addTieredReplica(&report, t, tp.Partition, false)
+		}
+	}
+	return report
+}
+
+// lastingProblem returns the text of a problem, or "" for none and for the moment after a start or a
+// claim in which the broker has not looked at the bucket yet.
+func lastingProblem(err error) string {
+	if err == nil || errors.Is(err, owner.ErrUnchecked) {
+		return ""
+	}
+	return err.Error()
+}
+
+// addTieredReplica adds this broker's replica of a partition, if it has one and that is tiered. A
+// survey leaves out followers that have no problem.
+func (b *brokerRole) addTieredReplica(report *wire.TieringReport, t *metadata.Topic, number int32, survey bool) {
+	if !slices.Contains(t.Partitions[number].Replicas, b.cfg.NodeID) {
+		return
+	}
+	p, err := b.table.ByID(t.ID, number)
+	if err != nil {
+		return
+	}
+	remote, ok := p.Remote()
+	if !ok {
+		remote.Detached = true
+	}
+	if remote.Detached && !p.Log().Config().Tiered {
+		return
+	}
+	leads := t.Partitions[number].Leader == b.cfg.NodeID
+	problem := lastingProblem(b.remote.problem(t.ID, number))
+	if survey && !leads && problem == "" {
+		return
+	}
+	r := describeTiered(p, remote)
+	r.Leader = leads
+	r.Problem = problem
+	if err := measureTiered(&r, p.Log(), remote); err != nil {
+		r.Bytes = -1
+		r.Problem = cmp.Or(problem, fmt.Sprintf("cannot read the local log: %v; check the broker's disks", err))
+	}
+	report.Replicas = append(report.Replicas, r)
+}
+
+// describeTiered returns what is known of a tiered replica without reading its disk.
+func describeTiered(p *partition.Partition, remote metadata.RemoteLog) wire.TieredReplica {
+	l, tp, policy := p.Log(), p.TopicPartition(), p.Policy().Upload
+	r := wire.TieredReplica{
+		Topic:      tp.Topic,
+		Partition:  tp.Partition,
+		State:      wire.TieringActive,
+		Delayed:    policy.LagMs != 0 && policy.LagBytes != 0,
+		Start:      int64(l.StartOffset()),
+		LocalBytes: l.SizeBytes(),
+	}
+	r.LocalStart = max(r.Start, int64(l.LocalStartOffset()))
+	r.UploadedEnd = r.Start
+	if !remote.Detached {
+		r.Held = remote.Held
+		r.UploadedEnd = max(r.Start, int64(remote.End))
+		r.RemoteBytes = remote.Bytes
+		r.RemoteObjects = remote.Segments
+	}
+	backfill := remote.Backfill
+	if !remote.Compacted {
+		backfill = min(backfill, l.SealedEnd()) // the active segment is uploaded like any later one
+	}
+	switch {
+	case !l.Config().Tiered:
+		r.State = wire.TieringStopping
+	case policy.Paused:
+		r.State = wire.TieringPaused
+	case remote.Detached:
+		r.State = wire.TieringStarting
+	case r.UploadedEnd < int64(backfill):
+		r.State = wire.TieringBackfilling
+		r.BackfillEnd = int64(backfill)
+	}
+	return r
+}
+
+// measureTiered fills in the total size, and what waits for upload.
+func measureTiered(r *wire.TieredReplica, l *log.Log, remote metadata.RemoteLog) error {
+	from, sealed := ids.Offset(max(r.UploadedEnd, r.LocalStart)), l.SealedEnd()
+	active, err := l.BytesFrom(sealed) // first, so that an append in between cannot make the difference negative
+	if err != nil {
+		return err
+	}
+	pending, err := l.BytesFrom(from)
+	if err != nil {
+		return err
+	}
+	r.Bytes = r.LocalBytes
+	if remote.ServedEnd() > remote.Start {
+		r.Bytes = remote.Bytes + pending
+	}
+	if from >= sealed {
+		return nil
+	}
+	r.WaitingBytes = max(0, pending-active)
+	for end := from; end < sealed; r.WaitingSegments++ {
+		next := l.SegmentEnd(end)
+		if next <= end {
+			break // the log was truncated meanwhile
+		}
+		end = next
+	}
+	oldestMs, found, err := l.TimestampAt(from, sealed)
+	if found && oldestMs >= 0 {
+		r.WaitingAgeMs = max(0, time.Now().UnixMilli()-oldestMs)
+	}
+	return err
+}
