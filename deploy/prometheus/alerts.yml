@@ -206,6 +206,36 @@ groups:
         annotations:
           summary: "Produce requests to {{ $labels.instance }} take {{ $value | humanizeDuration }}"
           runbook: docs/operate/runbook.md#moldauslowproduce
+  - name: moldau-tiered-storage
+    rules:
+      - alert: MoldauBucketFailing
+        expr: moldau_bucket_failing == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the bucket of tiered storage"
+          runbook: docs/operate/runbook.md#moldaubucketfailing
+      - alert: MoldauTieredTopicFailing
+        expr: moldau_remote_failing_replicas > 0 unless on (job, instance) moldau_bucket_failing == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Tiered storage fails for topic {{ $labels.topic }} on {{ $labels.instance }}"
+          runbook: docs/operate/runbook.md#moldautieredtopicfailing
+      - alert: MoldauUploadsFallingBehind
+        expr: moldau_remote_copy_lag_bytes > 2^30 and moldau_remote_copy_lag_segments >= 3 and delta(moldau_remote_copy_lag_segments[1h]) > 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize1024 }}B of topic {{ $labels.topic }} wait for upload on {{ $labels.instance }}"
+          runbook: docs/operate/runbook.md#moldauuploadsfallingbehind
+      - alert: MoldauLocalSegmentsHeld
+        expr: moldau_remote_held_partitions > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Uploaded segments of topic {{ $labels.topic }} cannot leave the disks"
+          runbook: docs/operate/runbook.md#moldaulocalsegmentsheld
   - name: moldau-process
     rules:
       - alert: MoldauFileLimit

@@ -50,6 +50,7 @@ start_cluster() {
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=moldau -addext subjectAltName=IP:127.0.0.1 \
     -keyout "$work/key.pem" -out "$work/cert.pem" 2>/dev/null
   cluster_properties "$work" "$port"
+  mkdir "$work/bucket"
   for id in 1 2 3; do
     cat >>"$work/node$id.properties" <<X
 http.listener=127.0.0.1:$((http + id - 1))
@@ -58,6 +59,8 @@ http.tls.key.file=$work/key.pem
 http.pprof.enable=true
 metrics.per.partition.enable=true
 offsets.topic.num.partitions=3
+remote.log.storage.system.enable=true
+remote.storage.url=file://$work/bucket
 X
     start_node "$id"
   done
@@ -110,7 +113,7 @@ build_moldau
 declare -A pids
 start_cluster
 start_prometheus
-"$moldau" topic create orders -p 3 -r 3
+"$moldau" topic create orders -p 3 -r 3 -c remote.storage.enable=true
 "$moldau" topic create scratch -p 3 -r 1 # one partition on each node
 "$moldau" group reset billing orders --to start --create --yes >/dev/null
 await "a group without lag has 0 seconds" is moldau_group_lag_seconds 0
