@@ -477,3 +477,12 @@ func TestNotBefore(t *testing.T) {
 		}
 	}
 }
+
+func TestCutPlanAcquiresOnlyWhatWasRead(t *testing.T) {
+	c := plainCore(testPolicy(), 3, 2)
+	plan := c.Plan(Limits{Records: 6, Bytes: 1 << 20}, c.End())
+	plan.cut(2)
+	if got := c.Acquire(&plan, "m", time.Now()); len(got) != 1 || got[0].First != 0 || got[0].Last != 1 {
+		t.Errorf("acquired %v, want offsets 0 and 1", got)
+	}
+}

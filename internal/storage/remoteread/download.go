@@ -71,13 +71,25 @@ func (j *job) load(s bucket.Segment, index *bucket.Index, wanted bucket.Block, g
 		guessed.discard()
 		return b, nil
 	}
-	v, data := guessed.take(j.log.Partition, s, wanted)
-	if v == nil {
-		var err error
-		if v, err = j.reserve(wanted.Bytes); err != nil {
-			return nil, err
-		}
+	if v, data := guessed.take(j.log.Partition, s, wanted); v != nil {
+		return j.newDownload(s, index, wanted, v, data).start()
 	}
+	if err := j.takeTurn(); err != nil {
+		return nil, err
+	}
+	defer j.endTurn()
+	// A reader's demand often queues behind its own read-ahead, and must not pay for the block again.
+	if b := j.confirm(s, wanted.Base); b != nil {
+		return b, nil
+	}
+	v, err := j.reserve(wanted.Bytes)
+	if err != nil {
+		return nil, err
+	}
+	return j.newDownload(s, index, wanted, v, nil).start()
+}
+
+func (j *job) newDownload(s bucket.Segment, index *bucket.Index, wanted bucket.Block, v *reservation, data []byte) *download {
 	b := &block{
 		Block:    wanted,
 		object:   s.ID,
@@ -91,7 +103,7 @@ func (j *job) load(s bucket.Segment, index *bucket.Index, wanted bucket.Block, g
 	if j.ahead {
 		d.hold = aheadHold
 	}
-	return d.start()
+	return d
 }
 
 // A download fills one block. It outlives the job that started it, since others may wait for it.

@@ -17,7 +17,7 @@ const (
 	windowFactor   = 4
 	windowBytesMax = 64 << 20
 	// windowSegmentsMax bounds the objects in a window.
-	windowSegmentsMax = 32
+	windowSegmentsMax = 64
 
 	streamsMax     = 16 // in one partition
 	streamLifetime = time.Minute
@@ -31,10 +31,18 @@ type stream struct {
 	bytes      int64      // of all reads but the first, so that a probe reads nothing ahead
 	used       time.Time
 
-	// The block and the window of the last read-ahead.
+	// The block and the size of the window at the last read-ahead.
 	blockEnd ids.Offset
-	window   int64
-	walking  bool
+	size     int64
+	due      *window // the next read-ahead, if it has not begun
+	walking  bool    // a goroutine runs the read-aheads
+}
+
+// A window is the blocks in [from, to) that begin within some bytes.
+type window struct {
+	log      Log
+	from, to ids.Offset
+	bytes    int64
 }
 
 // streamLocked returns the stream that a read continues or repeats, or else a new one.
@@ -63,31 +71,46 @@ func (r *Reader) followLocked(p *partitionState, req *Request, log Log, b *block
 	s.from = req.From
 	s.next = slice.NextOffset()
 	s.used = now
-	window := min(windowFactor*s.bytes, windowBytesMax)
-	beyond := window - b.Bytes*int64(b.End-s.next)/int64(b.End-b.Base)
+	size := min(windowFactor*s.bytes, windowBytesMax)
+	unread := b.Bytes * int64(b.End-s.next) / int64(b.End-b.Base)
 	to := min(req.LocalStart, log.End)
-	if beyond <= 0 || b.End >= to || s.walking || s.blockEnd == b.End && window < 2*s.window {
+	if size <= unread || b.End >= to || s.blockEnd == b.End && size < 2*s.size {
 		return
 	}
 	s.blockEnd = b.End
-	s.window = window
-	s.walking = true
-	j := r.newJobLocked(r.ctx, req.Source, req.Principal, log)
-	j.ahead = true
-	r.goLocked(func() {
-		j.readAhead(b.End, to, beyond)
-		j.end()
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		s.walking = false
-	})
+	s.size = size
+	s.due = &window{log: log, from: b.End, to: to, bytes: size - unread}
+	if !s.walking {
+		s.walking = true
+		j := r.newJobLocked(r.ctx, req.Source, req.Principal, log)
+		j.ahead = true
+		r.goLocked(func() { j.walk(s) })
+	}
 }
 
-// readAhead starts the downloads of the blocks in [from, to) that begin within window bytes. It stops
-// at the first error, which the reader's demand will meet again.
-func (j *job) readAhead(from, to ids.Offset, window int64) {
-	segments := j.segmentsAhead(from, to, window)
-	// The indexes are loaded in parallel, or small objects would cost a round trip each.
+// walk runs the read-aheads of a stream until none is due.
+func (j *job) walk(s *stream) {
+	defer j.end()
+	for {
+		j.r.mu.Lock()
+		w := s.due
+		s.due = nil
+		s.walking = w != nil
+		j.r.mu.Unlock()
+		if w == nil {
+			return
+		}
+		j.log = w.log
+		j.readAhead(w.from, w.to, w.bytes)
+	}
+}
+
+// readAhead starts the downloads of a window. It stops at the first error, which the reader's demand
+// will meet again.
+func (j *job) readAhead(from, to ids.Offset, bytes int64) {
+	segments := j.segmentsAhead(from, to, windowFactor*bytes)
+	// The indexes are loaded in parallel, and further ahead than the blocks. Otherwise small objects
+	// would cost a round trip each.
 	var loading sync.WaitGroup
 	defer loading.Wait()
 	indexes := make([]chan *bucket.Index, len(segments))
@@ -104,19 +127,19 @@ func (j *job) readAhead(from, to ids.Offset, window int64) {
 			return
 		}
 		for _, wanted := range index.Blocks[index.BlockAt(from):] {
-			if window <= 0 || wanted.Base >= to {
+			if bytes <= 0 || wanted.Base >= to {
 				return
 			}
 			if _, err := j.load(s, index, wanted, nil); err != nil {
 				return
 			}
-			window -= wanted.Bytes
+			bytes -= wanted.Bytes
 		}
 	}
 }
 
-// segmentsAhead returns the segment that has from, and those of a whole window after it.
-func (j *job) segmentsAhead(from, to ids.Offset, window int64) (segments []bucket.Segment) {
+// segmentsAhead returns the segment that has from, and those of that many bytes after it.
+func (j *job) segmentsAhead(from, to ids.Offset, bytes int64) (segments []bucket.Segment) {
 	m, err := j.manifest(to)
 	if err != nil {
 		return nil
@@ -127,9 +150,9 @@ func (j *job) segmentsAhead(from, to ids.Offset, window int64) (segments []bucke
 		}
 		segments = append(segments, s)
 		if s.Base >= from {
-			window -= s.Bytes
+			bytes -= s.Bytes
 		}
-		if window <= 0 || len(segments) == windowSegmentsMax {
+		if bytes <= 0 || len(segments) == windowSegmentsMax {
 			break
 		}
 	}

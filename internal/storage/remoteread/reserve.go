@@ -50,14 +50,21 @@ func (v *reservation) release() {
 	v.buffer.Release()
 }
 
-// reserve waits until the job may download a block. A read-ahead waits only for the rate limit.
-func (j *job) reserve(bytes int64) (*reservation, error) {
+// takeTurn waits for the principal's earlier jobs. Unless it fails, the caller must call endTurn.
+func (j *job) takeTurn() error {
 	select {
 	case j.user.turn <- struct{}{}:
-		defer func() { <-j.user.turn }()
+		return nil
 	case <-j.waiting.Done():
-		return nil, j.waiting.Err()
+		return j.waiting.Err()
 	}
+}
+
+func (j *job) endTurn() { <-j.user.turn }
+
+// reserve waits until the job, which has the turn, may download a block. A read-ahead waits only for
+// the rate limit.
+func (j *job) reserve(bytes int64) (*reservation, error) {
 	v := j.newReservation(bytes)
 	var err error
 	switch {
