@@ -81,7 +81,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-small-disk streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -292,6 +292,12 @@ fault-sites: ## Lose each of three sites that are 30 ms apart, and check that co
 
 fault-slips: ## Play the operators' slips of sim-slips on real processes, with N=8 seeds
 	test/fault/slips.sh
+
+fault-tiered: ## Read a tiered topic with three client libraries while brokers and the S3 server are killed for DURATION=10m; needs micromamba, kcat and a JDK
+	test/fault/tiered.sh
+
+fault-small-disk: ## Write and read a tiered topic of ten times the size of the disk; needs root
+	test/fault/small_disk.sh
 
 connect-mirror: ## Mirror Apache Kafka into Moldau over a link that is cut and delayed, and move a group over
 	test/connect/mirror/run.sh

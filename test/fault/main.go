@@ -20,6 +20,9 @@
 //
 // With -sites the nodes are three sites that are lost one at a time (sites.sh).
 //
+// With -tiered a topic is read from the bucket while brokers and the S3 server are killed (tiered.sh).
+// With -small-disk one node takes a tiered topic of ten times the size of its disk (small_disk.sh).
+//
 // With -slips an operator's slips happen to clusters of up to six nodes (slips.sh).
 //
 // With -isolated the process has network, mount and process namespaces of its own: run.sh sees to that. Without it faults of links are
@@ -37,75 +40,97 @@ import (
 	"time"
 )
 
-func main() {
-	s := stageFromFlags()
-	isolated := flag.Bool("isolated", false, "the process has namespaces of its own")
-	seed := flag.Uint64("seed", 1, "of which nodes fail and when; of the first schedule")
-	seconds := flag.Int("seconds", 120, "how long faults happen, all scenarios together")
-	only := flag.String("scenarios", "", "comma-separated names of those to run; all if empty")
-	schedules := flag.Int("schedules", 0, "run so many schedules, and no scenario")
-	results := flag.String("results", "", "the file with a line for each schedule that was run")
-	rounds := flag.Int("rounds", 0, "restart all brokers in turn so many times under applications, and run no scenario")
-	between := flag.Duration("pause", 0, "how long the cluster is left alone between two of these restarts")
-	application := flag.Bool("application", false, "be an application of franz-go; BOOTSTRAP TOPIC PARTITIONS RATE")
-	transactions := flag.Duration("transactions", 0, "kill brokers and transactional processors for this long, and run no scenario; extends -limit")
-	growth := flag.Bool("growth", false, "add and remove nodes under the transactional pipeline and the applications, and run no scenario")
-	sites := flag.Bool("sites", false, "lose each of three distant sites, with the consumers of -with, and run no scenario")
-	slipSeeds := flag.Int("slips", 0, "play the operator's slips of so many seeds, and run no scenario; -scenarios selects slips")
-	rackConsumer := flag.Bool("rack-consumer", false, "be the franz-go consumer of -sites; BOOTSTRAP TOPIC RACK")
-	processor := flag.Int("processor", -1, "be the transactional processor with this number; BOOTSTRAP")
-	var with []string
+// options are the flags that choose what is run.
+type options struct {
+	isolated, growth, sites, smallDisk      bool
+	seed                                    uint64
+	seconds, schedules, rounds, slipSeeds   int
+	only, results                           string
+	between, transactions, tiered, limit    time.Duration
+	with                                    []string
+	application, rackConsumer, tieredReader bool
+	processor                               int
+}
+
+// optionsFromFlags returns options that flag.Parse fills.
+func optionsFromFlags() *options {
+	o := &options{}
+	flag.BoolVar(&o.isolated, "isolated", false, "the process has namespaces of its own")
+	flag.Uint64Var(&o.seed, "seed", 1, "of which nodes fail and when; of the first schedule")
+	flag.IntVar(&o.seconds, "seconds", 120, "how long faults happen, all scenarios together")
+	flag.StringVar(&o.only, "scenarios", "", "comma-separated names of those to run; all if empty")
+	flag.IntVar(&o.schedules, "schedules", 0, "run so many schedules, and no scenario")
+	flag.StringVar(&o.results, "results", "", "the file with a line for each schedule that was run")
+	flag.IntVar(&o.rounds, "rounds", 0, "restart all brokers in turn so many times under applications, and run no scenario")
+	flag.DurationVar(&o.between, "pause", 0, "how long the cluster is left alone between two of these restarts")
+	flag.BoolVar(&o.application, "application", false, "be an application of franz-go; BOOTSTRAP TOPIC PARTITIONS RATE")
+	flag.DurationVar(&o.transactions, "transactions", 0, "kill brokers and transactional processors for this long, and run no scenario; extends -limit")
+	flag.BoolVar(&o.growth, "growth", false, "add and remove nodes under the transactional pipeline and the applications, and run no scenario")
+	flag.BoolVar(&o.sites, "sites", false, "lose each of three distant sites, with the consumers of -with, and run no scenario")
+	flag.IntVar(&o.slipSeeds, "slips", 0, "play the operator's slips of so many seeds, and run no scenario; -scenarios selects slips")
+	flag.BoolVar(&o.rackConsumer, "rack-consumer", false, "be the franz-go consumer of -sites; BOOTSTRAP TOPIC RACK")
+	flag.IntVar(&o.processor, "processor", -1, "be the transactional processor with this number; BOOTSTRAP")
+	flag.DurationVar(&o.tiered, "tiered", 0, "kill brokers and the S3 server for this long under the readers of -with, and run no scenario; extends -limit; S3-COMMAND...")
+	flag.BoolVar(&o.tieredReader, "tiered-reader", false, "be the franz-go reader of -tiered; BOOTSTRAP TOPIC")
+	flag.BoolVar(&o.smallDisk, "small-disk", false, "write ten times the size of node 1's file system to a tiered topic, and run no scenario")
 	flag.Func("with", "one more application, NAME=COMMAND", func(c string) error {
-		with = append(with, c)
+		o.with = append(o.with, c)
 		return nil
 	})
-	limit := flag.Duration("limit", 30*time.Minute, "give up after this long; begin no further schedule where it might take longer")
+	flag.DurationVar(&o.limit, "limit", 30*time.Minute, "give up after this long; begin no further schedule where it might take longer")
+	return o
+}
+
+func main() {
+	s, o := stageFromFlags(), optionsFromFlags()
 	flag.Parse()
-	if *application {
+	switch {
+	case o.application:
 		exitOn(runApplication(flag.Args()))
-		return
-	}
-	if *rackConsumer {
+	case o.rackConsumer:
 		exitOn(runRackConsumer(flag.Args()))
-		return
+	case o.tieredReader:
+		exitOn(runTieredReader(flag.Args()))
+	case o.processor >= 0:
+		exitOn(runProcessor(o.processor, flag.Arg(0), o.seed))
+	default:
+		s.runSuite(o)
 	}
-	if *processor >= 0 {
-		exitOn(runProcessor(*processor, flag.Arg(0), *seed))
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), *limit+*transactions)
+}
+
+// runSuite runs what the options choose, and exits if that fails.
+func (s *stage) runSuite(o *options) {
+	ctx, cancel := context.WithTimeout(context.Background(), o.limit+o.transactions+o.tiered)
 	defer cancel()
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
-	exitOn(s.prepare(*isolated))
-	if *slipSeeds > 0 {
-		exitOn(s.playSlips(ctx, *seed, *slipSeeds, *only))
-		return
-	}
-	if *growth {
-		apps, err := applications(with)
+	exitOn(s.prepare(o.isolated))
+	switch {
+	case o.slipSeeds > 0:
+		exitOn(s.playSlips(ctx, o.seed, o.slipSeeds, o.only))
+	case o.growth:
+		apps, err := applications(o.with)
 		exitOn(err)
-		exitOn(s.growth(ctx, *seed, *limit, apps))
-		return
-	}
-	if *transactions > 0 {
-		exitOn(s.transactions(ctx, *seed, *transactions))
+		exitOn(s.growth(ctx, o.seed, o.limit, apps))
+	case o.transactions > 0:
+		exitOn(s.transactions(ctx, o.seed, o.transactions))
 		fmt.Println("ok: the output equals the input, once and in order per key")
-		return
-	}
-	if *sites {
-		exitOn(s.sites(ctx, *seed, with))
-		return
-	}
-	if *rounds > 0 {
-		apps, err := applications(with)
+	case o.tiered > 0:
+		exitOn(s.tiered(ctx, o.seed, o.tiered, o.with, flag.Args()))
+		fmt.Println("ok: every client read what was committed, once and in order")
+	case o.smallDisk:
+		exitOn(s.smallDisk(ctx))
+	case o.sites:
+		exitOn(s.sites(ctx, o.seed, o.with))
+	case o.rounds > 0:
+		apps, err := applications(o.with)
 		exitOn(err)
-		os.Exit(s.rolling(ctx, *rounds, *between, apps))
+		os.Exit(s.rolling(ctx, o.rounds, o.between, apps))
+	case o.schedules > 0:
+		os.Exit(s.random(ctx, o.seed, o.schedules, o.results))
+	default:
+		os.Exit(s.each(ctx, o.seed, time.Duration(o.seconds)*time.Second, o.only))
 	}
-	if *schedules > 0 {
-		os.Exit(s.random(ctx, *seed, *schedules, *results))
-	}
-	os.Exit(s.each(ctx, *seed, time.Duration(*seconds)*time.Second, *only))
 }
 
 // stageFromFlags returns a stage that flag.Parse fills.

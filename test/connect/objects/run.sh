@@ -3,10 +3,9 @@
 # All need Python; hdfs needs a JDK and Maven, and the others micromamba. PORT=21100 is the first of ten ports.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
+source "$root/test/harness/s3.sh"
 here=$root/test/connect/objects cache=${XDG_CACHE_HOME:-$HOME/.cache} port=${PORT:-21100} suite=${1:?name a suite}
-# Only the static keys of this script are ever used.
-export AWS_EC2_METADATA_DISABLED=true AWS_ACCESS_KEY_ID=moldau AWS_SECRET_ACCESS_KEY=moldau-secret AWS_REGION=us-west-2
-export AWS_ENDPOINT_URL=http://127.0.0.1:$((port + 6)) SPARK_LOCAL_IP=127.0.0.1
+export AWS_EC2_METADATA_DISABLED=true SPARK_LOCAL_IP=127.0.0.1
 
 install_python() { # REQUIREMENT...
   local venv=$cache/moldau-objects/venv
@@ -24,20 +23,9 @@ await() { # COMMAND...
 }
 
 start_s3() {
-  local home=$cache/seaweedfs/4.18
-  [ -x "$home/bin/weed" ] || micromamba create -q -y -p "$home" -c conda-forge seaweedfs=4.18
+  prepare_s3 "$port"
   install_python pyarrow==27.0.0 fastavro==1.14.0
-  mkdir "$work/s3"
-  cat >"$work/s3.json" <<END
-{"identities": [
-  {"name": "moldau", "credentials": [{"accessKey": "$AWS_ACCESS_KEY_ID", "secretKey": "$AWS_SECRET_ACCESS_KEY"}], "actions": ["Admin", "Read", "List", "Write"]},
-  {"name": "reader", "credentials": [{"accessKey": "reader", "secretKey": "reader-secret"}], "actions": ["Read", "List"]}]}
-END
-  "$home/bin/weed" server -dir="$work/s3" -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false \
-    -master.port="$port" -master.port.grpc=$((port + 1)) -volume.port=$((port + 2)) -volume.port.grpc=$((port + 3)) \
-    -filer.port=$((port + 4)) -filer.port.grpc=$((port + 5)) -s3 -s3.port=$((port + 6)) -s3.port.grpc=$((port + 7)) \
-    -s3.port.iceberg=$((port + 8)) -s3.config="$work/s3.json" -master.volumeSizeLimitMB=256 -volume.max=50 \
-    -volume.preStopSeconds=0 >"$work/server.log" 2>&1 &
+  "${s3_command[@]}" >"$work/server.log" 2>&1 &
   started+=("$!")
   await bash -c "echo >/dev/tcp/127.0.0.1/$((port + 6))"
   flags=(-s3 "$AWS_ENDPOINT_URL")
