@@ -238,10 +238,11 @@ func TestDeletedKeyLeavesTheBucketAndTheDisks(t *testing.T) {
 			})
 		}
 		// A local tombstone goes with the first cleaning after its horizon, as in any compacted topic.
-		wait.Until(t, "the tombstone has left the leader's disk", func() bool {
-			c.set("min.cleanable.dirty.ratio", "0")
-			return maps.Equal(c.committedTable(cl), map[string]string{"kept": "1"})
-		})
+		c.committedTable(cl)
+		time.Sleep(lag + slack)
+		if table := c.committedTable(cl); !maps.Equal(table, map[string]string{"kept": "1"}) {
+			t.Errorf("the table is %v", table)
+		}
 	})
 }
 
