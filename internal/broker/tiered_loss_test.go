@@ -56,7 +56,7 @@ func TestEmptiedBucketKeepsTheLastCopy(t *testing.T) {
 		c.set("local.retention.ms", "1")
 		c.write(4)
 		c.claim()
-		c.problemSays(0, "cannot be read from the bucket", "trim --before 4")
+		c.problemSays(0, "cannot be read from the bucket", "trim t:0 --before 4")
 		time.Sleep(time.Minute)
 		for i := range c.nodes {
 			if l := c.log(i); l.StartOffset() != 0 || l.LocalStartOffset() != 4 {

@@ -125,13 +125,14 @@ func TestRetentionMakesSpaceInAFullBucket(t *testing.T) {
 		c.mustBeTidy()
 		full := len(c.objects.Objects("topics/"))
 		c.store.SetHook(func(op objstore.Op, _ string) objstore.Fault {
-			if op == objstore.OpPut && len(c.objects.Objects("topics/")) >= full {
+			if (op == objstore.OpPut || op == objstore.OpCreate) && len(c.objects.Objects("topics/")) >= full {
 				return objstore.Fault{Err: errors.New("quota exceeded")}
 			}
 			return objstore.Fault{}
 		})
 		c.write(1)
 		c.problemSays(0, "quota exceeded")
+		time.Sleep(5 * tieredGrace) // the claim cannot be renewed either
 		c.set("retention.bytes", "300")
 		c.onlyRemote()
 		c.mustBeTidy()

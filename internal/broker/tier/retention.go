@@ -1,8 +1,8 @@
 package tier
 
 import (
+	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -135,23 +135,49 @@ func (t *task) trim() (more bool, err error) {
 	if r.Detached || r.Start == t.trimmed {
 		return false, nil
 	}
+	if t.writesFail() {
+		// If this fails too, the segments are deleted like any others once the manifest is written.
+		_ = t.freeExpired(r)
+	}
 	if r.Start >= r.End {
 		return false, t.trimAll(r)
 	}
-	var dropped []string
-	_, err = t.edit(r, func(e *bucket.Edit) error {
-		err := e.TrimBelow(t.ctx, r.Start)
-		dropped = e.Garbage().Keys
-		return err
-	})
+	_, err = t.edit(r, func(e *bucket.Edit) error { return e.TrimBelow(t.ctx, r.Start) })
 	if err == nil {
 		t.trimmed = r.Start
-	} else if t.freed < r.Start {
-		// If the bucket is full, only deleting these makes space for the manifest. No reader needs them.
-		t.freed = r.Start
-		t.discard(bucket.Garbage{Keys: segmentKeys(dropped)})
 	}
 	return false, err
+}
+
+// writesFail reports whether the last attempt of a job that writes objects has failed.
+func (t *task) writesFail() bool {
+	return cmp.Or(t.failures[jobTrim].err, t.failures[jobDelete].err, t.failures[jobUpload].err) != nil
+}
+
+// freeExpired deletes segments below the log start offset that the manifest still lists. No consumer
+// needs them, and a bucket that is full has no space for another manifest until they are gone.
+func (t *task) freeExpired(r metadata.RemoteLog) error {
+	m, err := t.manifest(r)
+	if err != nil {
+		return err
+	}
+	var keys []string
+	freed := t.freed
+	for s, err := range t.s.cfg.Bucket.Segments(t.ctx, m, freed) {
+		if err != nil || s.End > r.Start || len(keys) == deletesMax {
+			break
+		}
+		keys = append(keys, t.key.SegmentKey(s))
+		freed = s.End
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	if err := t.s.cfg.Bucket.Delete(t.ctx, keys); err != nil {
+		return err
+	}
+	t.freed = freed
+	return nil
 }
 
 // trimAll commits a remote log without objects. It needs no manifest, so deleting all remote records is
@@ -169,13 +195,4 @@ func (t *task) trimAll(r metadata.RemoteLog) error {
 	t.trimmed = r.Start
 	t.forgetObjects()
 	return nil
-}
-
-func segmentKeys(keys []string) (segments []string) {
-	for _, key := range keys {
-		if strings.HasSuffix(key, bucket.SegmentSuffix) {
-			segments = append(segments, key)
-		}
-	}
-	return segments
 }

@@ -58,7 +58,7 @@ type task struct {
 	began bool
 
 	// trimmed is the log start offset that the manifest is known to have, or -1. The segments below
-	// freed are in the garbage queue, even if the manifest still lists them.
+	// freed are deleted, even if the manifest still lists them.
 	trimmed, freed ids.Offset
 
 	oldest   oldestSegment

@@ -118,7 +118,12 @@ func (o *Owner) compare(ctx context.Context, v *verdict) error {
 	if s.state(img) == bucketclaim.Ours {
 		v.verified = claim
 		v.written, err = o.maintain(ctx, img, &s)
-		return err
+		if errors.Is(err, errChanged) || ctx.Err() != nil {
+			return err
+		}
+		// The bucket is still ours. If it is full, only deletions can make space for the renewal.
+		v.unrenewed = err
+		return nil
 	}
 	// This broker's metadata may be behind. The difference is real only if the claim that was read
 	// before the bucket is still the current one after it.

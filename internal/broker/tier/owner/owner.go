@@ -84,6 +84,8 @@ type verdict struct {
 	verified metadata.RemoteOwner
 	// written is the epoch of the newest owner object that was found to be ours.
 	written int64
+	// unrenewed is why the last look that found the bucket ours could not write a renewal, or nil.
+	unrenewed error
 }
 
 // New returns an Owner that has not looked yet.
@@ -130,10 +132,13 @@ func (o *Owner) MayDeleteLocal() bool {
 	return verified.Epoch > 0 && !o.claimedSince(verified)
 }
 
-// CleanupProblem returns why this broker could not remove the objects of a deleted topic, or nil.
+// CleanupProblem returns why this broker cannot remove the objects of deleted topics, or nil.
 func (o *Owner) CleanupProblem() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.mu.unrenewed != nil {
+		return fmt.Errorf("cannot renew the claim on bucket %s, which the removal of deleted topics waits for: %w", o.config.URL, o.mu.unrenewed)
+	}
 	return o.mu.cleanup
 }
 

@@ -137,8 +137,8 @@ func TestRenewalIsCompletedAfterACrash(t *testing.T) {
 	run(t, func(t *testing.T, store *objstore.Memory, c *cluster, b *broker) {
 		b.failing(objstore.OpCreate)
 		pass(renewal)
-		if err := b.Check(); !errors.Is(err, objstore.ErrInjected) || !b.MayDeleteLocal() || c.owner().Epoch != 2 {
-			t.Fatalf("Check = %v, and the owner is %+v", err, c.owner())
+		if err := b.CleanupProblem(); !errors.Is(err, objstore.ErrInjected) || b.Check() != nil || !b.MayDeleteLocal() || c.owner().Epoch != 2 {
+			t.Fatalf("CleanupProblem = %v, Check = %v, and the owner is %+v", err, b.Check(), c.owner())
 		}
 		b.Stop()
 		next := c.start(2, store)
