@@ -168,9 +168,8 @@ func (t *task) runJob(id int) (more, ok bool) {
 		t.wakeAt(time.Now())
 	case err != nil:
 		t.fail(id, err)
-	case f.err != nil:
-		t.logger.Info("tiered storage has recovered", "job", jobs[id].doing)
-		*f = failure{}
+	default:
+		t.succeed(id)
 	}
 	return more && err == nil, err == nil
 }
@@ -211,6 +210,15 @@ func (t *task) fail(id int, err error) {
 		f.logged = now
 		t.logger.Error("tiered storage has failed, and will try again", "cause", f.err)
 	}
+}
+
+// succeed forgets a job's failure. It logs the end only of a failure that fail has logged: after every
+// start, all partitions wait for the first check of the bucket's owner.
+func (t *task) succeed(id int) {
+	if !t.failures[id].logged.IsZero() {
+		t.logger.Info("tiered storage has recovered", "job", jobs[id].doing)
+	}
+	t.failures[id] = failure{}
 }
 
 // firstProblem returns the failure that matters most, or nil.
