@@ -2,7 +2,6 @@ package tier
 
 import (
 	"context"
-	"math"
 	"time"
 
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -125,26 +124,6 @@ func (t *task) cleanerConfig(cfg log.Config) remoteclean.Config {
 }
 
 // throttleCleaning applies log.cleaner.io.max.bytes.per.second.
-func (t *task) throttleCleaning(_ context.Context, bytes int64) error {
-	if !t.s.cleaning.Limits() {
-		return nil
-	}
-	t.s.cleaning.Record(int(bytes))
-	for {
-		_, wait := t.s.cleaning.Allow(time.Now())
-		if wait == 0 {
-			return nil
-		}
-		if err := t.sleep(wait); err != nil {
-			return err
-		}
-	}
-}
-
-// cleanerRate returns the cleaner's limit in bytes per second, or -1 if it has none.
-func cleanerRate(cfg log.CleanerConfig) int64 {
-	if cfg.IOBytesPerSecond >= math.MaxInt64 {
-		return -1
-	}
-	return max(1, int64(cfg.IOBytesPerSecond))
+func (t *task) throttleCleaning(ctx context.Context, bytes int64) error {
+	return t.s.cleaning.Wait(ctx, bytes, func() float64 { return t.s.cfg.Settings().Cleaner.IOBytesPerSecond })
 }

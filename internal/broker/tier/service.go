@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	basethrottle "github.com/moldau/moldau/internal/base/throttle"
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/broker/throttle"
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -21,7 +22,7 @@ const pollInterval = 500 * time.Millisecond
 type Service struct {
 	cfg      Config
 	copying  *throttle.Limiter
-	cleaning *throttle.Limiter
+	cleaning basethrottle.Throttle
 	passes   atomic.Int32 // the cleanings that are under way; each holds an offset map
 	counters counters
 
@@ -43,7 +44,6 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, wake: make(chan struct{}, 1)}
 	s.copying = throttle.NewLimiter(func() int64 { return cfg.Settings().CopyBytesPerSecond })
-	s.cleaning = throttle.NewLimiter(func() int64 { return cleanerRate(cfg.Settings().Cleaner) })
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.mu.tasks = map[bucket.Partition]*task{}
 	return s

@@ -33,6 +33,7 @@ type Bound int64
 const (
 	LogStart      Bound = -2
 	HighWatermark Bound = -1
+	localLogStart Bound = -4 // the first offset that is not only in remote storage
 )
 
 // ListOffsets returns a bound of each partition. With an error it returns those that it got.

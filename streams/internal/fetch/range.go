@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/streams/internal/cluster"
 )
 
@@ -73,9 +72,7 @@ func (f *Fetcher) batchAt(ctx context.Context, broker int32, a asked, offset int
 	if got.ErrorCode == kerr.OffsetOutOfRange.Code {
 		return nil, nil
 	}
-	empty := kclient.Split(&got, false, true)
-	empty.ConfirmEmpty(ctx, f.client.Broker(int(broker)), a.Topic, a.Number, offset)
-	return nil, empty.Err
+	return nil, cluster.FetchError(ctx, f.client, a.Partition, offset, &got)
 }
 
 // truncate stops a cursor for good. What it has buffered may be among the lost records.

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/streams/internal/cluster"
 	"github.com/moldau/moldau/streams/internal/state"
 )
@@ -26,6 +25,9 @@ const (
 	produceTimeout = 10 * time.Second
 	// stableInterval is how often a reader asks whether the open transactions have ended.
 	stableInterval = 5 * time.Millisecond
+	// A reader asks every remoteInterval for records that the broker is downloading, up to remoteTimeout.
+	remoteInterval = 100 * time.Millisecond
+	remoteTimeout  = 30 * time.Second
 )
 
 var errNoPartition = errors.New("the response lacks the partition")
@@ -49,14 +51,17 @@ func askLeader(ctx context.Context, client *kgo.Client, topic metadata, partitio
 
 // fetchAt returns what a partition has from an offset up to its last stable offset. It waits only
 // for a broker that downloads the records from remote storage.
-func fetchAt(ctx context.Context, client *kgo.Client, topic metadata, partition int32, offset int64) (fetched *kmsg.FetchResponseTopicPartition, err error) {
-	deadline := time.Now().Add(kclient.RemoteTimeout)
-	again := func(err error) bool { return kclient.IsRemotePending(err) && time.Now().Before(deadline) }
-	err = kclient.Retry(ctx, again, func() error {
-		fetched, err = fetchOnce(ctx, client, topic, partition, offset)
-		return err
-	})
-	return fetched, err
+func fetchAt(ctx context.Context, client *kgo.Client, topic metadata, partition int32, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
+	deadline := time.Now().Add(remoteTimeout)
+	for {
+		fetched, err := fetchOnce(ctx, client, topic, partition, offset)
+		if !errors.Is(err, cluster.ErrRemotePending) || time.Now().After(deadline) {
+			return fetched, err
+		}
+		if err := cluster.Sleep(ctx, remoteInterval); err != nil {
+			return nil, err
+		}
+	}
 }
 
 func fetchOnce(ctx context.Context, client *kgo.Client, topic metadata, partition int32, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
@@ -74,9 +79,7 @@ func fetchOnce(ctx context.Context, client *kgo.Client, topic metadata, partitio
 		return nil, errors.Join(kerr.ErrorForCode(resp.ErrorCode), errNoPartition)
 	}
 	fetched := &resp.Topics[0].Partitions[0]
-	split := kclient.Split(fetched, true, true)
-	split.ConfirmEmpty(ctx, client.Broker(int(topic.leaders[partition])), topic.name, partition, offset)
-	return fetched, split.Err
+	return fetched, cluster.FetchError(ctx, client, cluster.Partition{Topic: topic.name, Number: partition}, offset, fetched)
 }
 
 // span is the part of a partition to read.
