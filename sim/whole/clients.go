@@ -43,7 +43,7 @@ func (w *world) client(from *machine.Process, opts ...kgo.Opt) *kgo.Client {
 
 func (w *world) clientOptions(from *machine.Process) []kgo.Opt {
 	var seeds []string
-	for _, n := range w.nodes {
+	for _, n := range w.brokers() {
 		seeds = append(seeds, n.address())
 	}
 	return []kgo.Opt{

@@ -12,6 +12,9 @@
 //
 // RunSlips is another kind of world: it lends the same machines to the operator of test/harness/slips, who has a workload and a checker of their own.
 //
+// RunTiered is a third kind, in the files tiered*.go: four brokers and dedicated controllers share a faulty bucket. It has its own model, because
+// records there are deleted, compacted and lost in unclean elections.
+//
 // The seed decides what happens when, but goroutines run as they like: a seed that failed may have to be run some times before it fails again. It
 // prints its last events.
 //
@@ -19,5 +22,5 @@
 // invariant of the code ends the run.
 //
 // Goroutines: one drives the world; one for each life of a broker, and for each client. Locks: world.mu (which process runs on which machine;
-// taken by hooks of disks too, so nothing waits with it held) -> machine.Network.mu, the locks of vfs.Mem and vfs.Fault; records.mu and trace.mu, leaves.
+// taken by hooks of disks too, so nothing waits with it held) -> machine.Network.mu, the locks of vfs.Mem and vfs.Fault; records.mu, trace.mu, model.mu and faultyBucket.mu, leaves.
 package whole

@@ -72,7 +72,7 @@ func (w *world) drawEvent() func(*node, vfs.Event) bool {
 	case 4:
 		return func(_ *node, e vfs.Event) bool { return strings.Contains(e.Name, "__transaction_state") }
 	case 5, 6:
-		return func(_ *node, e vfs.Event) bool { return w.txns.isMarker(e) }
+		return func(_ *node, e vfs.Event) bool { return w.txns == nil || w.txns.isMarker(e) }
 	}
 	return func(*node, vfs.Event) bool { return true }
 }
@@ -223,6 +223,9 @@ func (w *world) isWhole() bool {
 	for _, n := range w.nodes {
 		if !w.serves(n) {
 			return false
+		}
+		if n.controllerOnly {
+			continue
 		}
 		m, err := w.metadata(ctx, n)
 		if err != nil {

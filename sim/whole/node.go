@@ -24,6 +24,8 @@ type node struct {
 	id    int    // from 1 on
 	host  string // a loopback address: elsewhere nodes need a secret
 
+	controllerOnly bool // clients cannot use it
+
 	settings []settings.Entry // of the next process
 
 	mem    *vfs.Mem // what the next process finds, or the present one has
@@ -92,7 +94,12 @@ func (l *life) serve(settings []settings.Entry) error {
 	if err != nil {
 		return err
 	}
-	b, err := broker.New(cfg, broker.Deps{FS: l.fault, Listen: l.process.Listen, Dial: l.process.Dial, Logger: l.node.world.trace.logger(l.node.host)})
+	w := l.node.world
+	deps := broker.Deps{FS: l.fault, Listen: l.process.Listen, Dial: l.process.Dial, Logger: w.trace.logger(l.node.host)}
+	if w.bucketOf != nil {
+		deps.Bucket = w.bucketOf(l)
+	}
+	b, err := broker.New(cfg, deps)
 	if err != nil {
 		return err
 	}
@@ -190,6 +197,15 @@ func (w *world) buryLocked(nodes []*node) {
 			n.life, n.before = nil, l
 		}
 	}
+}
+
+// parseSettings converts lines of the form NAME=VALUE.
+func parseSettings(lines []string) (entries []settings.Entry) {
+	for _, line := range lines {
+		name, value, _ := strings.Cut(line, "=")
+		entries = append(entries, settings.Entry{Name: name, Value: value, Where: "sim"})
+	}
+	return entries
 }
 
 // config is what a process is told.

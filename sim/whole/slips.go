@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/moldau/moldau/internal/base/settings"
@@ -51,12 +50,7 @@ func (m operated) entries(lines []string) []settings.Entry {
 	if m.powerCuts {
 		lines = append(slices.Clone(lines), "log.ack.durability=fsync")
 	}
-	var entries []settings.Entry
-	for _, line := range lines {
-		name, value, _ := strings.Cut(line, "=")
-		entries = append(entries, settings.Entry{Name: name, Value: value, Where: "sim"})
-	}
-	return entries
+	return parseSettings(lines)
 }
 
 func (m operated) Start(id int32, settings []string) error {

@@ -16,6 +16,8 @@ const traceMax = 1500
 type trace struct {
 	began time.Time
 	loud  bool // all of it is printed
+	// watch is given every line, if it is set.
+	watch func(line string)
 
 	mu struct {
 		sync.Mutex
@@ -25,6 +27,9 @@ type trace struct {
 
 func (t *trace) add(format string, args ...any) {
 	line := fmt.Sprintf("%9.4f ", time.Since(t.began).Seconds()) + fmt.Sprintf(format, args...)
+	if t.watch != nil {
+		t.watch(line)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.loud {

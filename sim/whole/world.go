@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/storage/objstore"
 	"github.com/moldau/moldau/internal/storage/vfs"
 	"github.com/moldau/moldau/sim/machine"
 )
@@ -67,6 +69,8 @@ type world struct {
 	records    *records
 	txns       *transactions
 	trap       atomic.Pointer[trap]
+	// bucketOf returns the bucket of a process. It is nil in a world without tiered storage.
+	bucketOf func(*life) objstore.Store
 
 	// frail tells that a machine has lost its power lately, and not all has been replicated again.
 	frail    bool
@@ -99,6 +103,11 @@ func (w *world) addNodes(count int) {
 	for id := range count {
 		w.nodes = append(w.nodes, &node{world: w, id: id + 1, host: fmt.Sprintf("127.0.0.%d", id+1), mem: vfs.NewMem()})
 	}
+}
+
+// brokers returns the nodes that serve clients.
+func (w *world) brokers() []*node {
+	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.controllerOnly })
 }
 
 func newWorld(seed uint64, power, loud bool) *world {
@@ -291,6 +300,12 @@ func (w *world) calm() {
 
 // heal ends all faults, and waits until every partition is in use again.
 func (w *world) heal() {
+	w.endFaults()
+	w.awaitRecovery()
+}
+
+// endFaults mends all links and disks, and starts every node.
+func (w *world) endFaults() {
 	w.trace.add("everything heals")
 	w.trap.Store(nil)
 	w.calm()
@@ -302,7 +317,6 @@ func (w *world) heal() {
 		w.mendDisk(n)
 		w.start(n)
 	}
-	w.awaitRecovery()
 }
 
 // awaitRecovery waits until every broker serves, something that was sent from now on has been acknowledged, read and consumed in each
