@@ -52,7 +52,7 @@ func (r topicValues) compactOnly() bool {
 func checkDisabling(old, next topicValues) error {
 	if old.compactOnly() || next.compactOnly() {
 		return errors.New("tiered storage cannot be turned off for a compacted topic, because the bucket may have the only record of a key; " +
-			"copy the records to a new topic, or, if old keys may be lost, first add delete to cleanup.policy")
+			"copy the records to a new topic, or, if old keys may be lost, first add delete to cleanup.policy, with retention.ms=-1")
 	}
 	if next.flag(deleteOnDisable) {
 		return nil
