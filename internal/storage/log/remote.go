@@ -86,11 +86,13 @@ func (l *Log) continues(r Remote) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if b := record.Batch(header); header != nil && b.BaseOffset() <= last {
+	b := record.Batch(header)
+	if header != nil && b.BaseOffset() <= last {
 		return b.LeaderEpoch() == r.LastEpoch, nil
 	}
-	// A copy of a compacted log lacks the epochs whose batches were all removed.
-	return e < r.LastEpoch, nil
+	// A copy of a compacted log lacks the epochs whose batches were all removed. But epochs never fall,
+	// so an older one after the gap belongs to another history.
+	return e < r.LastEpoch && (header == nil || b.LeaderEpoch() >= r.LastEpoch), nil
 }
 
 // DiskShort reports whether the log's disk is so nearly full that records should be uploaded without

@@ -85,6 +85,7 @@ func TestContinuesRemote(t *testing.T) {
 		"has a newer epoch there":        {epochs{0: 1, 1: 1, 2: 6}, false},
 		"lost the epoch to compaction":   {epochs{0: 1, 3: 7}, true},
 		"was compacted in a newer epoch": {epochs{0: 1, 1: 6, 3: 6}, false},
+		"goes on in an older epoch":      {epochs{0: 1, 3: 1}, false},
 		"begins above":                   {epochs{8: 7}, true},
 	} {
 		l := followerOf(t, c.log)
