@@ -36,12 +36,16 @@ func (w *tieredWorld) finishTiered() error {
 				return err
 			}
 		}
-		if err := w.readEveryReplica(cl, t); err != nil {
+	}
+	// Reading first finds records still on disk, but its new leaders sweep what the old ones have missed.
+	steps := []func(*kgo.Client) error{w.readEveryTopic, w.awaitTidyBucket}
+	if w.rng.IntN(2) == 0 {
+		slices.Reverse(steps)
+	}
+	for _, step := range steps {
+		if err := step(cl); err != nil {
 			return err
 		}
-	}
-	if err := w.awaitTidyBucket(cl); err != nil {
-		return err
 	}
 	for _, t := range w.model.liveTopics() {
 		if err := eventually(patience, "comparing the bucket with "+t.name, func(ctx context.Context) error { return w.compareBucket(ctx, cl, t) }); err != nil {
@@ -76,6 +80,15 @@ func (w *tieredWorld) abortHanging(ctx context.Context, cl *kgo.Client) error {
 		w.trace.add("operator: aborts the transaction at offset %d of %s: %v", txn.StartOffset, txn.Topic, err)
 	}
 	return fmt.Errorf("transactions are open: %+v", open)
+}
+
+func (w *tieredWorld) readEveryTopic(cl *kgo.Client) error {
+	for _, t := range w.model.liveTopics() {
+		if err := w.readEveryReplica(cl, t); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // readEveryReplica makes each replica of a topic the leader, and reads all of it there.
