@@ -81,7 +81,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-small-disk streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-scaling bench-queues bench-streams bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-small-disk streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-scaling bench-queues bench-streams bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -333,6 +333,9 @@ bench-scale: ## Measure three brokers with 10,000 partitions: creation, idle cos
 
 bench-move: ## Measure moving 2 GB beside Apache Kafka, a throttle, and producer latency during a move
 	test/bench/move.sh
+
+bench-tiered: ## Measure uploads, cold reads and moves of tiered topics, beside Apache Kafka; needs jq
+	test/bench/tiered.sh
 
 bench-scaling: ## Measure throughput as a cluster grows to two and four brokers with capped links; needs root
 	test/bench/scaling.sh

@@ -148,9 +148,15 @@ func (m *mover) latencies(ctx context.Context, during func() error) (map[string]
 	if m.rate == 0 {
 		return nil, nil
 	}
+	return m.writeDuring(ctx, map[string]string{"moved": m.topic, "bystander": m.bystander}, m.rate, during)
+}
+
+// writeDuring writes rate records a second to each of the topics until during returns. It returns the
+// latencies under the topics' keys.
+func (c *config) writeDuring(ctx context.Context, topics map[string]string, rate float64, during func() error) (map[string]*measure.Quantiles, error) {
 	writers := map[string]*writer{}
-	for name, topic := range map[string]string{"moved": m.topic, "bystander": m.bystander} {
-		cl, err := m.client(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	for name, topic := range topics {
+		cl, err := c.client(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
 		if err != nil {
 			return nil, err
 		}
@@ -164,7 +170,7 @@ func (m *mover) latencies(ctx context.Context, during func() error) (map[string]
 	writing, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	for _, w := range writers {
-		wg.Go(func() { w.run(ctx, measure.NewPacer(m.rate), func(int64) bool { return writing.Err() == nil }) })
+		wg.Go(func() { w.run(ctx, measure.NewPacer(rate), func(int64) bool { return writing.Err() == nil }) })
 	}
 	err := during()
 	stop()
