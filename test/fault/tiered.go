@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"sync"
 	"time"
 
@@ -142,7 +143,8 @@ func (r *tieredRun) killAndRestart(ctx context.Context, brokers []*nodes.Node, s
 		}
 		n.Kill()
 	}
-	if err := pause(ctx, between(r.rng, 0, 4*time.Second)); err != nil {
+	// After a long pause, a follower's next records have left the leader's disk.
+	if err := pause(ctx, between(r.rng, 0, 12*time.Second)); err != nil {
 		return err
 	}
 	for _, n := range brokers {
@@ -189,6 +191,11 @@ func (r *tieredRun) check(ctx context.Context) error {
 	}
 	fmt.Println("written:", summary)
 	fmt.Printf("downloaded by the brokers: %.1f MB\n", float64(r.s3.downloaded.Load())/1e6)
+	restarts, err := r.cluster.Lines(make([]int64, nodes.Count), regexp.MustCompile("restarted the log at the end of the remote log"))
+	if err != nil {
+		return err
+	}
+	fmt.Println("replicas that restarted from the bucket:", len(restarts))
 	if err := r.cluster.StopAll(); err != nil {
 		return err
 	}
