@@ -28,7 +28,8 @@ log.initial.task.delay.ms=500
 log.segment.delete.delay.ms=100"
 
 call() { "$bench" "$@" -brokers "127.0.0.1:$port" -pid "$broker_pid"; }
-fill() { call produce -topic "$1" -records $((mb * 1000000 / 1024)) -config segment.bytes=134217728 && sync -f "$work"; }
+# With -records, -duration only decides how much free memory is touched first.
+fill() { call produce -topic "$1" -records $((mb * 1000000 / 1024)) -duration "${mb}ms" -config segment.bytes=134217728 && sync -f "$work"; }
 watched=(-rate 500 -rest "${REST:-5s}")
 
 round() { # NAME NUMBER; costs are measured without the other producer
