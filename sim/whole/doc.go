@@ -22,5 +22,6 @@
 // invariant of the code ends the run.
 //
 // Goroutines: one drives the world; one for each life of a broker, and for each client. Locks: world.mu (which process runs on which machine;
-// taken by hooks of disks too, so nothing waits with it held) -> machine.Network.mu, the locks of vfs.Mem and vfs.Fault; records.mu, trace.mu, model.mu and faultyBucket.mu, leaves.
+// taken by hooks of disks too, so nothing waits with it held) -> machine.Network.mu, the locks of vfs.Mem and vfs.Fault; records.mu and trace.mu, leaves.
+// In a tiered world, bucketWatcher.mu -> model.mu and world.mu, and faultyBucket.mu -> trace.mu.
 package whole

@@ -46,7 +46,7 @@ func (w *tieredWorld) disturbTiered(faults context.Context) {
 	case 8, 9:
 		w.move(ctx, cl, t)
 	case 10:
-		w.wipe(leader)
+		w.wipe(cl, leader)
 	default:
 		w.strand(faults, leader, p.Replicas)
 	}
@@ -109,18 +109,38 @@ func (w *tieredWorld) strand(faults context.Context, leader *node, replicas []in
 	}
 }
 
-// wipe replaces a broker's disk, if every partition is fully replicated.
-func (w *tieredWorld) wipe(n *node) {
+// wipe replaces a broker's disk, once the controller relies on other replicas. Before that, a crash of
+// those would call for an unclean election in any topic.
+func (w *tieredWorld) wipe(cl *kgo.Client, n *node) {
 	if w.awaitWhole(3*time.Second) != nil {
 		return
 	}
-	w.trace.add("%s gets an empty disk", n.host)
-	w.coverage.count(coveredWipes)
-	w.cutPower(n)
+	w.trace.add("%s is killed to replace its disk", n.host)
+	w.kill(n)
+	defer w.startAfter(n, between(w.rng, 0, 3*time.Second))
+	if eventually(2*time.Second, "leaving the ISR", func(ctx context.Context) error { return checkDispensable(ctx, cl, n) }) != nil {
+		return
+	}
 	w.mu.Lock()
-	n.mem = vfs.NewMem()
-	w.mu.Unlock()
-	w.startAfter(n, between(w.rng, 0, 4*time.Second))
+	defer w.mu.Unlock()
+	if n.life == nil { // the timer of an earlier fault may have started it
+		w.trace.add("%s gets an empty disk", n.host)
+		w.coverage.count(coveredWipes)
+		n.mem = vfs.NewMem()
+	}
+}
+
+// checkDispensable requires two other in-sync replicas in every partition that has three replicas.
+func checkDispensable(ctx context.Context, cl *kgo.Client, n *node) error {
+	topics, err := admin.FetchTopics(ctx, cl, nil)
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if len(p.Replicas) >= 3 && (len(p.ISR) < 2 || slices.Contains(p.ISR, int32(n.id))) {
+				return fmt.Errorf("%s has the ISR %v", admin.TopicName(t), p.ISR)
+			}
+		}
+	}
+	return err
 }
 
 func (w *tieredWorld) awaitWhole(limit time.Duration) error {
