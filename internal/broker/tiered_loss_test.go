@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -120,15 +121,21 @@ func (c *tieredCluster) restoreOldDisks() {
 	}
 }
 
-func TestRestoredClusterKeepsWhatItHasAcknowledged(t *testing.T) {
+func TestRestoredClusterWithOtherRecordsDeletesNeither(t *testing.T) {
 	withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
 		c.restoreOldDisks()
 		c.written = 4
 		c.write(2)
+		segments := c.segmentKeys()
 		c.claim()
-		c.onlyRemote()
-		c.mustRead(0)
-		c.mustBeTidy()
+		c.problemSays(0, "different records at offset 5")
+		time.Sleep(time.Minute)
+		if now := c.segmentKeys(); !slices.Equal(now, segments) {
+			t.Errorf("the bucket had %q, and now has %q", segments, now)
+		}
+		if l := c.log(0); l.LocalStartOffset() != 4 || l.EndOffset() != 6 {
+			t.Errorf("the leader has offsets %d to %d", l.LocalStartOffset(), l.EndOffset())
+		}
 	})
 }
 

@@ -69,39 +69,32 @@ func (t *task) settle(r metadata.RemoteLog, c bucket.Commit) error {
 	if err == nil && l.LocalStartOffset() <= from && theirs.End <= l.EndOffset() {
 		return t.commit(r, r)
 	}
-	end, err := t.adoptableEnd(r, l, theirs)
-	if err != nil {
+	if err := t.checkSameHistory(l, theirs); err != nil {
 		return err
 	}
-	return t.adopt(r, c, theirs, end)
+	return t.adopt(r, c, theirs)
 }
 
-// adoptableEnd returns the offset up to which a manifest that the metadata lacks has this cluster's
-// history. If both have taken records since r, those of this cluster win, since it has claimed the bucket.
-func (t *task) adoptableEnd(r metadata.RemoteLog, l *log.Log, theirs *bucket.Manifest) (ids.Offset, error) {
+// checkSameHistory returns an error if this cluster has taken other records than a manifest that the
+// metadata lacks. Either may be the only copy, so neither is deleted.
+func (t *task) checkSameHistory(l *log.Log, theirs *bucket.Manifest) error {
 	last := min(theirs.End, l.EndOffset()) - 1
 	if last < max(theirs.Start, l.LocalStartOffset()) {
-		return theirs.End, nil
+		return nil
 	}
 	if same, err := t.haveSameBatch(l, theirs, last); err != nil || same {
-		return theirs.End, err
+		return err
 	}
-	// Compaction may have removed the records below r.End in favor of the other ones.
-	if r.Detached || r.End <= theirs.Start || theirs.Cleaned > r.End {
-		return 0, fmt.Errorf("the bucket and this broker have different records at offset %d, and no common past that can be kept; "+
-			"save the bucket's records with moldau debug bucket if you need them, then delete the objects below %s",
-			last, t.key.CommitsPrefix())
-	}
-	t.logger.Error("the bucket has other records than this cluster, which has claimed it; they are replaced by the local ones",
-		"from", r.End, "to", theirs.End-1)
-	return r.End, nil
+	return fmt.Errorf("the bucket, which ends at offset %d, and this broker have different records at offset %d, so nothing is uploaded or deleted; "+
+		"copy the bucket's records to a new topic with moldau debug bucket cat, and the broker's from offset %d on, then delete this topic",
+		theirs.End, last, l.LocalStartOffset())
 }
 
-// adopt commits the segments of a manifest that the metadata lacks, up to an offset. It leaves out the
-// producer state, because the metadata gives the same producer ids out again.
-func (t *task) adopt(r metadata.RemoteLog, c bucket.Commit, theirs *bucket.Manifest, end ids.Offset) error {
+// adopt commits the segments of a manifest that the metadata lacks. It leaves out the producer state,
+// because the metadata gives the same producer ids out again.
+func (t *task) adopt(r metadata.RemoteLog, c bucket.Commit, theirs *bucket.Manifest) error {
 	e := t.s.cfg.Bucket.Edit(theirs, t.nextGeneration(r))
-	if err := e.CutAbove(t.ctx, end); err != nil {
+	if err := e.CutAbove(t.ctx, theirs.End); err != nil {
 		return err
 	}
 	m, err := e.Write(t.ctx)
@@ -109,9 +102,6 @@ func (t *task) adopt(r metadata.RemoteLog, c bucket.Commit, theirs *bucket.Manif
 		return err
 	}
 	next := metadata.RemoteLog{Start: c.Start, Backfill: c.Backfill, Compacted: c.Compacted, Held: true}
-	if end < theirs.End {
-		next.Start = max(r.Start, theirs.Start) // the other start offset may lie among this cluster's records
-	}
 	t.logger.Warn("adopting the state of the bucket, which is newer than the metadata", "start", m.Start, "end", m.End)
 	t.began = false
 	t.trimmed = -1

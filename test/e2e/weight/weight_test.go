@@ -23,11 +23,11 @@ var drivers = []string{
 	"github.com/go-sql-driver/",
 	"github.com/colinmarc/hdfs",
 	"github.com/jcmturner/",
+	"github.com/minio/minio-go",
 	"github.com/parquet-go/",
 }
 
 const (
-	minio  = "github.com/minio/minio-go" // a broker needs it too, for tiered storage
 	cobra  = "github.com/spf13/cobra"
 	pebble = "github.com/cockroachdb/pebble"
 	raft   = "go.etcd.io/raft"
@@ -38,10 +38,10 @@ func TestPublicPackagesBringNoUnrelatedModules(t *testing.T) {
 		packages  []string
 		forbidden []string // in addition to the drivers
 	}{
-		{packages: []string{"streams", "streams/streamstest"}, forbidden: []string{cobra, minio}},
-		{packages: []string{"serde"}, forbidden: []string{cobra, pebble, minio}},
+		{packages: []string{"streams", "streams/streamstest"}, forbidden: []string{cobra}},
+		{packages: []string{"serde"}, forbidden: []string{cobra, pebble}},
 		{packages: []string{"embedded"}, forbidden: []string{cobra, pebble}},
-		{packages: []string{"connect"}, forbidden: []string{cobra, pebble, raft, minio}},
+		{packages: []string{"connect"}, forbidden: []string{cobra, pebble, raft}},
 	} {
 		t.Run(c.packages[0], func(t *testing.T) {
 			chains := tidyImports(t, c.packages)
@@ -62,7 +62,7 @@ func TestForbiddenModulesAreDependencies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, prefix := range slices.Concat(drivers, []string{cobra, pebble, raft, minio}) {
+	for _, prefix := range slices.Concat(drivers, []string{cobra, pebble, raft}) {
 		if !strings.Contains(string(goMod), "\t"+prefix) {
 			t.Errorf("go.mod requires no module that starts with %s", prefix)
 		}
