@@ -110,7 +110,9 @@ func TestPrincipalsShareTheRateLimitAndTheCache(t *testing.T) {
 				time.Sleep(3 * roundTrip)
 				began := time.Now()
 				light.consume("light", 0)
-				if took := time.Since(began); took > 1500*time.Millisecond {
+				// In virtual time, a block waits for at most three tenths of a second of the rate. Behind
+				// the hundred it would wait for ten seconds.
+				if took := time.Since(began); took > 5*300*time.Millisecond+roundTrip {
 					f.Errorf("five blocks took %v behind another principal's hundred", took)
 				}
 			})
