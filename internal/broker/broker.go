@@ -44,6 +44,8 @@ type Deps struct {
 	// Profiles serves /debug/pprof/ for http.pprof.enable. It is given by the program, because importing
 	// net/http/pprof would add those routes to the default mux of every program that embeds a node.
 	Profiles http.Handler
+	// OpenS3 is nil in a program without an S3 client.
+	OpenS3 config.S3Opener
 	// Bucket, if not nil, replaces the store that remote.storage.url names.
 	Bucket objstore.Store
 	// Version is the program's, which the console shows.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,7 +45,7 @@ func (b *brokerRole) openRemote(context.Context) error {
 	r.client = controller.NewRemoteClient(b.cfg.NodeID, func() int64 { return b.metadata.epoch.Load() }, send)
 	if b.cfg.Remote.Enabled {
 		if err := b.openBucket(r); err != nil {
-			return fmt.Errorf("remote.storage.url: %w", err)
+			return err
 		}
 	}
 	r.restorer = replica.NewRestorer(r.bucket, b.deps.Logger)
@@ -69,7 +68,7 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 	store := b.deps.Bucket
 	if store == nil {
 		var err error
-		if store, err = cfg.Open(); err != nil {
+		if store, err = cfg.Open(b.deps.OpenS3); err != nil {
 			return err
 		}
 		if c, ok := store.(io.Closer); ok {

@@ -4,8 +4,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/moldau/moldau/internal/storage/objstore/s3store"
 )
 
 // Remote is a node's configuration of tiered storage.
@@ -32,7 +30,7 @@ type Remote struct {
 
 	// What URL names: a directory, or else a bucket of S3.
 	dir string
-	s3  s3store.Config
+	s3  RemoteS3
 }
 
 // defaultIndexCacheBytes replaces Kafka's default, which is meant for a cache on disk.

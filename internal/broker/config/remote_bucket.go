@@ -1,39 +1,47 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"net/url"
 	"path/filepath"
 	"strings"
 
-	"github.com/moldau/moldau/internal/base/s3client"
 	"github.com/moldau/moldau/internal/storage/objstore"
-	"github.com/moldau/moldau/internal/storage/objstore/s3store"
 )
 
-// Open returns the store that URL names. It does no I/O. If the store is an io.Closer, the caller
-// closes it.
-func (r *Remote) Open() (objstore.Store, error) {
+// RemoteS3 holds the settings of a bucket of S3. See s3store.Config.
+type RemoteS3 struct {
+	Bucket, Prefix                     string
+	Endpoint, Region                   string
+	PathStyle                          bool
+	AccessKey, SecretKey, SessionToken string
+	Encryption, KMSKey                 string
+}
+
+// An S3Opener checks the settings of a bucket and returns its store, without I/O. The program supplies
+// it, so that one which embeds a node need not link an S3 client.
+type S3Opener func(RemoteS3) (objstore.Store, error)
+
+// Open returns the store that URL names. It does no I/O. openS3 may be nil. If the store is an
+// io.Closer, the caller closes it.
+func (r *Remote) Open(openS3 S3Opener) (objstore.Store, error) {
 	switch {
 	case r.URL == "":
 		return nil, fmt.Errorf("no bucket is configured; set %s", remoteURL)
 	case r.dir != "":
 		return objstore.NewDirectory(r.dir), nil
+	case openS3 == nil:
+		return nil, fmt.Errorf("%s: an embedded node has no S3 client; use file:///PATH, or run moldau server", remoteURL)
 	}
-	store, err := s3store.New(r.s3)
-	if err != nil {
-		return nil, err
-	}
-	return store, nil
+	return openS3(r.s3)
 }
 
 // resolveBucket also checks the settings of a node that does not use them, because DescribeConfigs
 // would show credentials in a URL.
 func (b *Broker) resolveBucket() error {
 	r := &b.Remote
-	if _, err := s3client.ParseEndpoint(b.values.str(remoteEndpoint)); err != nil {
-		return b.problem(remoteEndpoint, "%v; the bucket belongs in %s, and keys in %s and %s", err, remoteURL, remoteKey, remoteSecret)
+	if strings.ContainsAny(b.values.str(remoteEndpoint), "@?#") {
+		return b.problem(remoteEndpoint, "it must be without a user or parameters; keys belong in %s and %s", remoteKey, remoteSecret)
 	}
 	scheme, rest, _ := strings.Cut(r.URL, "://")
 	switch scheme = strings.ToLower(scheme); {
@@ -80,7 +88,7 @@ func (b *Broker) resolveDirectory() error {
 func (b *Broker) resolveS3(location string) error {
 	v := &b.values
 	bucket, prefix, _ := strings.Cut(location, "/")
-	b.Remote.s3 = s3store.Config{
+	b.Remote.s3 = RemoteS3{
 		Bucket:       bucket,
 		Prefix:       prefix,
 		Endpoint:     v.str(remoteEndpoint),
@@ -100,14 +108,5 @@ func (b *Broker) resolveS3(location string) error {
 	case c.AccessKey == "" && (c.SecretKey != "" || c.SessionToken != ""):
 		return b.problem(remoteKey, "it must be set if %s or %s is", remoteSecret, remoteToken)
 	}
-	store, err := s3store.New(b.Remote.s3)
-	switch {
-	case errors.Is(err, s3client.ErrKeyWithoutKMS):
-		return b.problem(remoteKMSKey, "it needs %s=aws:kms", remoteEncryption)
-	case errors.Is(err, s3client.ErrUnknownRegion):
-		return b.problem(remoteRegion, "%v", err)
-	case err != nil:
-		return b.problem(remoteURL, "%v", err)
-	}
-	return store.Close()
+	return nil
 }

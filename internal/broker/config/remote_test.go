@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/storage/objstore"
-	"github.com/moldau/moldau/internal/storage/objstore/s3store"
 )
 
 const tieredNode = "node.id=1\nlog.dirs=/data/a,/data/b\nremote.log.storage.system.enable=true\n"
@@ -34,11 +33,11 @@ func TestRemoteDefaults(t *testing.T) {
 	if b.Remote != want || len(b.Warnings)+len(b.WithoutEffect) > 0 {
 		t.Errorf("%+v\nwant %+v\nwarnings %q, without effect %q", b.Remote, want, b.Warnings, b.WithoutEffect)
 	}
-	store, err := b.Remote.Open()
+	store, err := b.Remote.Open(nil)
 	if _, ok := store.(*objstore.Directory); !ok {
 		t.Errorf("opened %T: %v", store, err)
 	}
-	if store, err := newBroker(t, properties(t, "node.id=1")).Remote.Open(); err == nil {
+	if store, err := newBroker(t, properties(t, "node.id=1")).Remote.Open(nil); err == nil {
 		t.Errorf("opened %T without a URL", store)
 	}
 }
@@ -53,7 +52,7 @@ remote.storage.secret.access.key=hidden1
 remote.storage.session.token=hidden2
 remote.storage.sse=aws:kms
 remote.storage.sse.kms.key.id=kms`))
-	want := s3store.Config{
+	want := RemoteS3{
 		Bucket:       "logs",
 		Prefix:       "prod/eu",
 		Endpoint:     "http://127.0.0.1:1",
@@ -67,9 +66,8 @@ remote.storage.sse.kms.key.id=kms`))
 	if b.Remote.s3 != want {
 		t.Errorf("%+v\nwant %+v", b.Remote.s3, want)
 	}
-	store, err := b.Remote.Open()
-	if _, ok := store.(*s3store.Store); !ok {
-		t.Errorf("opened %T: %v", store, err)
+	if _, err := b.Remote.Open(nil); !strings.Contains(fmt.Sprint(err), "has no S3 client") {
+		t.Errorf("without an opener: %v", err)
 	}
 	for _, d := range b.DescribeBroker() {
 		for _, s := range append(d.Synonyms, Synonym{Value: d.Value}) {
@@ -96,8 +94,6 @@ func TestRemoteBadInput(t *testing.T) {
 		url + "s3://key:hidden@logs/prod":                     "without credentials",
 		url + "s3://key:hidden/more@logs/prod":                "without credentials",
 		url + "s3://logs?secret=hidden":                       "without credentials or parameters",
-		url + "s3://":                                         `the bucket "" is invalid`,
-		url + "s3://logs/a/../b":                              "the prefix",
 		url + "file://mnt/bucket":                             "three slashes",
 		url + "file://key:hidden@/mnt":                        "three slashes",
 		url + "file:///":                                      "three slashes",
@@ -111,13 +107,10 @@ func TestRemoteBadInput(t *testing.T) {
 		file + "remote.log.cache.dir=/mnt":                    "overlaps the directory of remote.storage.url",
 		file + "remote.storage.sse=AES256":                    "would not be encrypted",
 		file + "remote.log.delete.grace.ms=99":                "at least 100",
-		s3 + "remote.storage.endpoint=127.0.0.1:9000":         "remote.storage.endpoint: it must be http://HOST:PORT",
 		s3 + "remote.storage.endpoint=http://key:hidden@host": "without a user",
 		s3 + "remote.storage.access.key.id=key":               "it needs remote.storage.secret.access.key",
 		s3 + "remote.storage.secret.access.key=hidden":        "remote.storage.access.key.id: it must be set",
 		s3 + "remote.storage.sse=kms":                         "one of AES256, aws:kms",
-		s3 + "remote.storage.sse.kms.key.id=k":                "it needs remote.storage.sse=aws:kms",
-		s3 + "remote.storage.region=eu-wets-1":                "remote.storage.region: ",
 		s3 + "remote.storage.regoin=eu-west-1":                "did you mean remote.storage.region",
 	} {
 		_, err := New(properties(t, tieredNode+lines))

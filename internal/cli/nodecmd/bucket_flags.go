@@ -45,6 +45,6 @@ func (f *BucketFlags) Open(env *command.Env) (_ objstore.Store, url string, _ er
 	if cfg.Remote.URL == "" {
 		return nil, "", command.Advisedf("no bucket is named; give --url, or --config with a broker's file that sets remote.storage.url")
 	}
-	store, err := cfg.Remote.Open()
+	store, err := cfg.Remote.Open(openS3)
 	return store, cfg.Remote.URL, err
 }

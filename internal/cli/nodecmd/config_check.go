@@ -58,8 +58,8 @@ names each missing permission. Run it on the broker's machine and as its user, o
 			if unreadable, ok := errors.AsType[*fs.PathError](err); ok && unreadable.Path == flags.file {
 				err = fmt.Errorf("cannot read the configuration: %w; check the path", unreadable)
 			}
-			if err == nil && cfg.Remote.Enabled && !offline {
-				err = checkBucket(cmd.Context(), &cfg.Remote)
+			if err == nil && cfg.Remote.Enabled {
+				err = checkBucket(cmd.Context(), &cfg.Remote, offline)
 			}
 			switch {
 			case output.JSON():

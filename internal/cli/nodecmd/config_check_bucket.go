@@ -15,14 +15,18 @@ import (
 // probeTimeout bounds all requests of config check to the bucket.
 const probeTimeout = time.Minute
 
-// checkBucket tries every operation that a broker needs on its bucket.
-func checkBucket(ctx context.Context, remote *config.Remote) error {
-	store, err := remote.Open()
+// checkBucket checks the settings of the bucket and, unless offline is set, tries every operation that a
+// broker needs on it.
+func checkBucket(ctx context.Context, remote *config.Remote, offline bool) error {
+	store, err := remote.Open(openS3)
 	if err != nil {
-		return err
+		return command.SettingsError(err)
 	}
 	if closer, ok := store.(io.Closer); ok {
 		defer closer.Close()
+	}
+	if offline {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

@@ -60,6 +60,7 @@ func systemDeps(logger *slog.Logger) broker.Deps {
 		Dial:       new(net.Dialer).DialContext,
 		Logger:     logger,
 		LeaseClock: leaseClock,
+		OpenS3:     openS3,
 	}
 }
 
