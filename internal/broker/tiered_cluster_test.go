@@ -169,10 +169,12 @@ func (c *tieredCluster) problemSays(i int, words ...string) {
 	})
 }
 
-func (c *tieredCluster) claim() {
+func (c *tieredCluster) claim() { c.claimKeeping("") }
+
+func (c *tieredCluster) claimKeeping(side string) {
 	c.t.Helper()
 	wait.NoError(c.t, func() error {
-		_, err := c.nodes[c.anyNode()].brokerRole.remote.owner.Do(c.t.Context(), bucketclaim.Command{Claim: true, AcceptLoss: true})
+		_, err := c.nodes[c.anyNode()].brokerRole.remote.owner.Do(c.t.Context(), bucketclaim.Command{Claim: true, AcceptLoss: true, Keep: side})
 		return err
 	})
 }

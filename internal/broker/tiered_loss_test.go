@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/vfs"
 	"github.com/moldau/moldau/test/harness/wait"
@@ -136,6 +137,37 @@ func TestRestoredClusterWithOtherRecordsDeletesNeither(t *testing.T) {
 		if l := c.log(0); l.LocalStartOffset() != 4 || l.EndOffset() != 6 {
 			t.Errorf("the leader has offsets %d to %d", l.LocalStartOffset(), l.EndOffset())
 		}
+	})
+}
+
+func TestOperatorSettlesAConflictWithTheBucket(t *testing.T) {
+	for side, end := range map[string]int{bucketclaim.KeepBucket: 8, bucketclaim.KeepLocal: 6} {
+		t.Run(side, func(t *testing.T) {
+			withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
+				c.restoreOldDisks()
+				c.written = 4
+				c.write(2)
+				c.claim()
+				c.problemSays(0, "--keep "+side)
+				c.claimKeeping(side)
+				c.written = end
+				c.onlyRemote()
+				c.write(2)
+				c.onlyRemote()
+				c.mustRead(0)
+				c.mustBeTidy()
+			})
+		})
+	}
+}
+
+func TestRestoredConfigsDeleteNothingUntilTheyAreConfirmed(t *testing.T) {
+	withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
+		c.restoreOldDisks()
+		c.set("retention.ms", "1000") // stands for a config that was raised after the backup
+		c.claim()
+		time.Sleep(time.Minute)
+		c.mustRead(0)
 	})
 }
 

@@ -3,6 +3,7 @@ package tier
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -58,6 +59,16 @@ func (t *task) settle(r metadata.RemoteLog, c bucket.Commit) error {
 		return err
 	}
 	l := t.p.Log()
+	last := min(theirs.End, l.EndOffset()) - 1
+	if last >= max(theirs.Start, l.LocalStartOffset()) {
+		same, err := t.haveSameBatch(l, theirs, last)
+		if err != nil {
+			return err
+		}
+		if !same {
+			return t.settleConflict(r, c, theirs, last)
+		}
+	}
 	_, err = t.manifest(r)
 	if err != nil && !bucket.IsLost(err) {
 		return err
@@ -69,32 +80,45 @@ func (t *task) settle(r metadata.RemoteLog, c bucket.Commit) error {
 	if err == nil && l.LocalStartOffset() <= from && theirs.End <= l.EndOffset() {
 		return t.commit(r, r)
 	}
-	if err := t.checkSameHistory(l, theirs); err != nil {
-		return err
-	}
-	return t.adopt(r, c, theirs)
+	return t.adopt(r, c, theirs, theirs.End)
 }
 
-// checkSameHistory returns an error if this cluster has taken other records than a manifest that the
-// metadata lacks. Either may be the only copy, so neither is deleted.
-func (t *task) checkSameHistory(l *log.Log, theirs *bucket.Manifest) error {
-	last := min(theirs.End, l.EndOffset()) - 1
-	if last < max(theirs.Start, l.LocalStartOffset()) {
-		return nil
+// settleConflict handles a manifest that the metadata lacks, and that has another batch than the local log
+// at an offset. Either may be the only copy, so only the operator can give one up.
+func (t *task) settleConflict(r metadata.RemoteLog, c bucket.Commit, theirs *bucket.Manifest, at ids.Offset) error {
+	l := t.p.Log()
+	// Replicas restart at the bucket's end only if their length or their leader epochs show the conflict.
+	bucketCanWin := l.EndOffset() < theirs.End || l.EpochAt(at) != theirs.LastEpoch()
+	// Compaction may have removed records below r.End in favor of those that would go.
+	localCanWin := !r.Detached && r.End > theirs.Start && theirs.Cleaned <= r.End
+	switch keep := t.s.cfg.Owner().Keep; {
+	case keep == metadata.KeepBucket && bucketCanWin:
+		return t.adopt(r, c, theirs, theirs.End)
+	case keep == metadata.KeepLocal && localCanWin:
+		t.logger.Warn("deleting the bucket's records that conflict with the local ones, as the claim says", "from", r.End, "to", theirs.End-1)
+		c.Start = max(r.Start, theirs.Start) // the other start offset may lie among this cluster's records
+		return t.adopt(r, c, theirs, r.End)
 	}
-	if same, err := t.haveSameBatch(l, theirs, last); err != nil || same {
-		return err
+	var choices []string
+	if bucketCanWin {
+		choices = append(choices, "--keep bucket")
 	}
-	return fmt.Errorf("the bucket, which ends at offset %d, and this broker have different records at offset %d, so nothing is uploaded or deleted; "+
-		"copy the bucket's records to a new topic with moldau debug bucket cat, and the broker's from offset %d on, then delete this topic",
-		theirs.End, last, l.LocalStartOffset())
+	if localCanWin {
+		choices = append(choices, "--keep local")
+	}
+	advice := "copy the bucket's records to a new topic with moldau debug bucket cat, then the broker's, and delete this topic"
+	if len(choices) > 0 {
+		advice = "save what you need with moldau cat or moldau debug bucket cat, then run moldau cluster claim-bucket " + strings.Join(choices, " or ")
+	}
+	return fmt.Errorf("the bucket, which ends at offset %d, and this broker, which ends at %d, have different records at offset %d, "+
+		"so nothing is uploaded or deleted; %s", theirs.End, l.EndOffset(), at, advice)
 }
 
-// adopt commits the segments of a manifest that the metadata lacks. It leaves out the producer state,
-// because the metadata gives the same producer ids out again.
-func (t *task) adopt(r metadata.RemoteLog, c bucket.Commit, theirs *bucket.Manifest) error {
+// adopt commits the segments of a manifest that the metadata lacks, up to an offset. It leaves out the
+// producer state, because the metadata gives the same producer ids out again.
+func (t *task) adopt(r metadata.RemoteLog, c bucket.Commit, theirs *bucket.Manifest, end ids.Offset) error {
 	e := t.s.cfg.Bucket.Edit(theirs, t.nextGeneration(r))
-	if err := e.CutAbove(t.ctx, theirs.End); err != nil {
+	if err := e.CutAbove(t.ctx, end); err != nil {
 		return err
 	}
 	m, err := e.Write(t.ctx)

@@ -26,12 +26,23 @@ const claimBucketHelp = `Make this cluster the owner of its tiered storage bucke
 A cluster claims an unused bucket by itself. It stops uploading and deleting if the bucket has another owner or
 none: after its metadata was restored from a backup, if a copy of it or another cluster uses the same prefix, or
 if the bucket was emptied. A claim settles that. Every other cluster that uses the bucket stops writing to it, and
-partitions take over what the bucket has beyond their metadata.
+partitions take over what the bucket has beyond their metadata. After a restore, retention and compaction pause
+until you have checked the topics' configs.
+
+A partition that has other records than the bucket at the same offsets stops tiering, and keeps both. Claim again
+with --keep to choose: the other side's records from the first conflict on are deleted.
 
 The command first shows what it would fence. It asks on a terminal; elsewhere it changes nothing without --yes.`
 
 // anyBroker is the value of --broker if it is not given.
 const anyBroker = -1
+
+// keepEffects has what the preview says for each value of --keep.
+var keepEffects = map[string]string{
+	"":                     "",
+	bucketclaim.KeepBucket: "Where a partition conflicts with the bucket, the records that were written since the restore are deleted.\n",
+	bucketclaim.KeepLocal:  "Where a partition conflicts with the bucket, the bucket's records beyond the backup are deleted.\n",
+}
 
 // bucketClaim is one run of cluster claim-bucket.
 type bucketClaim struct {
@@ -40,6 +51,7 @@ type bucketClaim struct {
 	output     command.OutputFlag
 	broker     int32
 	acceptLoss bool
+	keep       string
 	yes        bool
 }
 
@@ -61,6 +73,7 @@ func clusterClaimBucket(env *command.Env) *cobra.Command {
 	}
 	cmd.Flags().Int32Var(&c.broker, "broker", anyBroker, "claim the bucket of this broker, if brokers see different ones")
 	cmd.Flags().BoolVar(&c.acceptLoss, "accept-loss", false, "claim the bucket although it lacks uploaded records")
+	cmd.Flags().StringVar(&c.keep, "keep", "", "the records that stay if a partition and the bucket conflict: bucket or local")
 	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "claim without asking")
 	c.client.Add(cmd)
 	c.output.Add(cmd, "text", "json")
@@ -68,6 +81,10 @@ func clusterClaimBucket(env *command.Env) *cobra.Command {
 }
 
 func (c *bucketClaim) run(ctx context.Context) error {
+	effect, valid := keepEffects[c.keep]
+	if !valid {
+		return command.Advisedf("--keep is %q, but must be bucket or local", c.keep)
+	}
 	chosen, err := c.preview(ctx)
 	if err != nil {
 		return err
@@ -77,10 +94,11 @@ func (c *bucketClaim) run(ctx context.Context) error {
 		w = c.env.Stderr
 	}
 	printClaimEffect(w, &chosen.Preview)
+	fmt.Fprint(w, effect)
 	if err = c.confirm(ctx, &chosen.Preview); err == nil {
 		// The time that the operator takes to answer does not count towards --timeout.
 		err = c.client.WithSeed(ctx, func(ctx context.Context, client *kgo.Client, _ kmsg.Requestor) error {
-			return admin.ClaimBucket(ctx, client, chosen.Broker, c.acceptLoss)
+			return admin.ClaimBucket(ctx, client, chosen.Broker, c.acceptLoss, c.keep)
 		})
 	}
 	if c.output.JSON() {

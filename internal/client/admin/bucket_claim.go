@@ -26,9 +26,9 @@ func PreviewBuckets(ctx context.Context, client *kgo.Client, members []kmsg.Desc
 }
 
 // ClaimBucket makes the cluster the owner of a broker's bucket. Unless acceptLoss is set, it fails if
-// the bucket lacks records that the cluster has uploaded.
-func ClaimBucket(ctx context.Context, client *kgo.Client, broker int32, acceptLoss bool) error {
-	_, err := sendBucketCommand(ctx, client, broker, bucketclaim.Command{Claim: true, AcceptLoss: acceptLoss})
+// the bucket lacks records that the cluster has uploaded. See bucketclaim.Command for keep.
+func ClaimBucket(ctx context.Context, client *kgo.Client, broker int32, acceptLoss bool, keep string) error {
+	_, err := sendBucketCommand(ctx, client, broker, bucketclaim.Command{Claim: true, AcceptLoss: acceptLoss, Keep: keep})
 	return err
 }
 

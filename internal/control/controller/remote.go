@@ -59,6 +59,9 @@ func (c *Core) changeRemote(req *kmsg.AssignReplicasToDirsRequest, asked *remote
 	if rec == nil {
 		return resp, nil
 	}
+	if claim, ok := rec.(*metadata.RemoteOwnerRecord); ok && claim.Owner.Restored {
+		return resp, []metadata.Record{rec, pauseCleanup()}
+	}
 	return resp, append([]metadata.Record{rec}, c.passRemoteEpoch(rec)...)
 }
 

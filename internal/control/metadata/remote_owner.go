@@ -17,7 +17,22 @@ type RemoteOwner struct {
 	ID, Previous ids.UUID
 	// Claimed is the Epoch of the last explicit claim, or 0.
 	Claimed int64
+	// Keep is what that claim has chosen for partitions whose records conflict with the bucket's.
+	Keep Side
+	// Restored is set in a claim that replaces one with this cluster's id which the metadata lacks.
+	// The topics' configs may then be older than the bucket's records.
+	Restored bool
 }
+
+// Side names the records that stay if a partition and the bucket have different ones.
+type Side int8
+
+// The sides. With KeepBoth, the partition stops tiering.
+const (
+	KeepBoth Side = iota
+	KeepBucket
+	KeepLocal
+)
 
 // RemoteOwnerRecord replaces the RemoteOwner.
 type RemoteOwnerRecord struct{ Owner RemoteOwner }
@@ -63,7 +78,9 @@ func (rec *RemoteOwnerRecord) appendBody(dst []byte) []byte {
 	dst = binary.AppendVarint(dst, rec.Owner.Epoch)
 	dst = append(dst, rec.Owner.ID[:]...)
 	dst = append(dst, rec.Owner.Previous[:]...)
-	return binary.AppendVarint(dst, rec.Owner.Claimed)
+	dst = binary.AppendVarint(dst, rec.Owner.Claimed)
+	dst = binary.AppendVarint(dst, int64(rec.Owner.Keep))
+	return appendBool(dst, rec.Owner.Restored)
 }
 
 func (rec *RemoteOwnerRecord) readBody(r *reader, _ recordVersion) {
@@ -71,4 +88,6 @@ func (rec *RemoteOwnerRecord) readBody(r *reader, _ recordVersion) {
 	rec.Owner.ID = r.uuid()
 	rec.Owner.Previous = r.uuid()
 	rec.Owner.Claimed = r.varint()
+	rec.Owner.Keep = Side(r.bounded(int64(KeepBoth), int64(KeepLocal)))
+	rec.Owner.Restored = r.bool()
 }

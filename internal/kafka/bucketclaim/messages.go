@@ -11,7 +11,16 @@ type Command struct {
 	Claim bool `json:"claim"`
 	// AcceptLoss allows the claim of a bucket that lacks remote logs which the metadata has.
 	AcceptLoss bool `json:"accept_loss"`
+	// Keep says which records stay if a partition and the bucket have different ones at the same
+	// offsets. If it is empty, such a partition stops tiering, and both stay.
+	Keep string `json:"keep,omitempty"`
 }
+
+// The values of Command.Keep.
+const (
+	KeepBucket = "bucket"
+	KeepLocal  = "local"
+)
 
 // Preview describes a bucket before a claim.
 type Preview struct {

@@ -16,6 +16,13 @@ import (
 // missingNamesMax is how many partitions a preview names.
 const missingNamesMax = 5
 
+// sides has the valid values of bucketclaim.Command.Keep.
+var sides = map[string]metadata.Side{
+	"":                     metadata.KeepBoth,
+	bucketclaim.KeepBucket: metadata.KeepBucket,
+	bucketclaim.KeepLocal:  metadata.KeepLocal,
+}
+
 // hasRecords reports whether the bucket must have records of a partition.
 func hasRecords(log metadata.RemoteLog) bool { return !log.Detached && log.Start < log.End }
 
@@ -87,6 +94,11 @@ func (o *Owner) commitClaim(ctx context.Context, previous, next metadata.RemoteO
 
 // Do carries out an operator's command, and returns what the bucket was before it.
 func (o *Owner) Do(ctx context.Context, cmd bucketclaim.Command) (bucketclaim.Preview, error) {
+	keep, valid := sides[cmd.Keep]
+	if !valid {
+		return bucketclaim.Preview{}, fmt.Errorf("the side to keep is %q, but must be %s or %s: %w",
+			cmd.Keep, bucketclaim.KeepBucket, bucketclaim.KeepLocal, kerr.InvalidRequest)
+	}
 	preview, err := o.preview(ctx)
 	switch {
 	case err != nil || !cmd.Claim:
@@ -100,17 +112,17 @@ func (o *Owner) Do(ctx context.Context, cmd bucketclaim.Command) (bucketclaim.Pr
 		return preview, err
 	}
 	defer o.endTurn()
-	if err := repeat(func() error { return o.claimLocked(ctx) }); err != nil {
+	if err := repeat(func() error { return o.claimLocked(ctx, keep) }); err != nil {
 		return preview, fmt.Errorf("cannot claim bucket %s; run the command again: %w", o.config.URL, err)
 	}
 	o.config.Logger.Warn("an operator has claimed the bucket", "url", o.config.URL, "was", preview.State, "owner", preview.Owner,
-		"missing_partitions", preview.Missing)
+		"missing_partitions", preview.Missing, "keep", cmd.Keep)
 	o.lookLocked(ctx)
 	return preview, o.Check()
 }
 
 // claimLocked writes and commits an owner object after all others. The caller holds turn.
-func (o *Owner) claimLocked(ctx context.Context) error {
+func (o *Owner) claimLocked(ctx context.Context, keep metadata.Side) error {
 	img, err := o.currentImage(ctx)
 	if err != nil {
 		return err
@@ -121,7 +133,8 @@ func (o *Owner) claimLocked(ctx context.Context) error {
 	}
 	previous := img.RemoteOwner()
 	epoch := max(previous.Epoch, s.lastEpoch()) + 1
-	next := metadata.RemoteOwner{Epoch: epoch, ID: ids.NewUUID(), Claimed: epoch}
+	next := metadata.RemoteOwner{Epoch: epoch, ID: ids.NewUUID(), Claimed: epoch, Keep: keep}
+	next.Restored = s.state(img) == bucketclaim.Diverged && s.newest.Epoch >= previous.Epoch
 	if err := o.put(ctx, img, next); err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ func (o *Owner) ageOf(claim metadata.RemoteOwner, s *sight) time.Duration {
 // the controller did not respond. The bucket stays ours in both cases.
 func (o *Owner) commitRenewal(ctx context.Context, claim metadata.RemoteOwner) metadata.RemoteOwner {
 	if o.renewal.proposed.Previous != claim.ID {
-		o.renewal.proposed = metadata.RemoteOwner{Epoch: claim.Epoch + 1, ID: ids.NewUUID(), Previous: claim.ID, Claimed: claim.Claimed}
+		o.renewal.proposed = metadata.RemoteOwner{Epoch: claim.Epoch + 1, ID: ids.NewUUID(), Previous: claim.ID, Claimed: claim.Claimed, Keep: claim.Keep}
 	}
 	if err := o.commit(ctx, claim.Epoch, o.renewal.proposed); err != nil {
 		o.config.Logger.Debug("did not renew the claim on the bucket", "err", err)
