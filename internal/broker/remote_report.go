@@ -99,7 +99,7 @@ func describeTiered(p *partition.Partition, remote metadata.RemoteLog) wire.Tier
 	r.LocalStart = max(r.Start, int64(l.LocalStartOffset()))
 	r.UploadedEnd = r.Start
 	if !remote.Detached {
-		r.Held = remote.Held
+		r.Held = remote.Holds(l.LocalStartOffset())
 		r.UploadedEnd = max(r.Start, int64(remote.End))
 		r.RemoteBytes = remote.Bytes
 		r.RemoteObjects = remote.Segments

@@ -43,7 +43,7 @@ func (p *Partition) setRemote(r metadata.RemoteLog) (accepted bool) {
 		End:       r.ServedEnd(),
 		LastEpoch: r.LastEpoch,
 		Purged:    r.Purged,
-		Held:      r.Held,
+		Held:      r.Holds(p.Log().LocalStartOffset()),
 	})
 	p.reviewRemoteLocked()
 	return true

@@ -46,7 +46,7 @@ func (t *task) sweep() (more bool, err error) {
 		s.unlistedDue = now.Add(t.settings.Grace)
 		s.at = s.unlistedDue
 	}
-	waitedFor := r.Held && s.damage == nil || s.damage != nil && s.start != r.Start
+	waitedFor := r.Held || s.damage != nil && s.start != r.Start
 	if now.Before(s.at) && !waitedFor || r.Generation == 0 {
 		t.wakeAt(s.at)
 		return false, nil
@@ -111,7 +111,14 @@ func (t *task) noteDamage(r metadata.RemoteLog, u bucket.Unreadable) error {
 		t.suspectLoss()
 	}
 	next := r
-	next.Held = damaged && u.End > local
+	next.Held = false
+	next.GiveUp = false
+	next.LostBase = 0
+	next.LostEnd = 0
+	if damaged {
+		next.LostBase = u.Base
+		next.LostEnd = u.End
+	}
 	if next == r {
 		return nil
 	}

@@ -52,9 +52,21 @@ type RemoteLog struct {
 	// Purged is the offset below which no tombstone or marker in the remote log awaits removal.
 	Purged          ids.Offset
 	Bytes, Segments int64
-	// Held makes replicas keep their local segments. The leader sets it if objects with the same
-	// records are lost. A claim of the bucket sets it too, until the leader has checked the objects.
+	// Held makes replicas keep their local segments until the leader has checked the objects.
 	Held bool
+	// GiveUp is set with Held by a claim that accepts a loss. That check drops the lost records.
+	GiveUp bool
+	// LostBase and LostEnd span the offsets whose objects that check has found missing or damaged.
+	// They are zero if there are none. A replica that has any of these offsets keeps its segments.
+	LostBase, LostEnd ids.Offset
+}
+
+// HasLoss reports whether retained records are known to be lost from the bucket.
+func (r RemoteLog) HasLoss() bool { return !r.Detached && r.LostEnd > r.Start }
+
+// Holds reports whether a replica whose log begins at localStart must keep its segments.
+func (r RemoteLog) Holds(localStart ids.Offset) bool {
+	return r.Held || r.HasLoss() && localStart < r.LostEnd
 }
 
 // ServedEnd returns the end of the offsets that replicas may rely on the bucket for. The backfill
@@ -187,7 +199,10 @@ func (rec *RemoteLogRecord) appendBody(dst []byte) []byte {
 	dst = binary.AppendVarint(dst, int64(log.Purged))
 	dst = binary.AppendVarint(dst, log.Bytes)
 	dst = binary.AppendVarint(dst, log.Segments)
-	return appendBool(dst, log.Held)
+	dst = appendBool(dst, log.Held)
+	dst = appendBool(dst, log.GiveUp)
+	dst = binary.AppendVarint(dst, int64(log.LostBase))
+	return binary.AppendVarint(dst, int64(log.LostEnd))
 }
 
 func (rec *RemoteLogRecord) readBody(r *reader, _ recordVersion) {
@@ -207,4 +222,7 @@ func (rec *RemoteLogRecord) readBody(r *reader, _ recordVersion) {
 	log.Bytes = r.varint()
 	log.Segments = r.varint()
 	log.Held = r.bool()
+	log.GiveUp = r.bool()
+	log.LostBase = ids.Offset(r.varint())
+	log.LostEnd = ids.Offset(r.varint())
 }

@@ -22,6 +22,8 @@ type RemoteOwner struct {
 	// Restored is set in a claim that replaces one with this cluster's id which the metadata lacks.
 	// The topics' configs may then be older than the bucket's records.
 	Restored bool
+	// AcceptLoss is set in a claim that gives up the records which the bucket has lost.
+	AcceptLoss bool
 }
 
 // Side names the records that stay if a partition and the bucket have different ones.
@@ -45,7 +47,7 @@ func (d *Delta) replayRemoteOwner(rec *RemoteOwnerRecord) error {
 		return fmt.Errorf("owner epoch %d cannot follow epoch %d", rec.Owner.Epoch, before)
 	}
 	if rec.Owner.Claimed > d.next.remoteOwner.Claimed {
-		d.holdRemoteLogs()
+		d.holdRemoteLogs(rec.Owner.AcceptLoss)
 	}
 	d.next.remoteOwner = rec.Owner
 	return nil
@@ -53,11 +55,12 @@ func (d *Delta) replayRemoteOwner(rec *RemoteOwnerRecord) error {
 
 // holdRemoteLogs sets Held wherever records are remote. A bucket is claimed after something has
 // happened to it, and local segments may then be the last copy.
-func (d *Delta) holdRemoteLogs() {
+func (d *Delta) holdRemoteLogs(giveUp bool) {
 	var held []*RemoteLogRecord
 	for p, log := range d.next.RemoteLogs() {
 		if log.ServedEnd() > log.Start {
 			log.Held = true
+			log.GiveUp = giveUp
 			held = append(held, &RemoteLogRecord{Partition: p, Log: log})
 		}
 	}
@@ -80,7 +83,8 @@ func (rec *RemoteOwnerRecord) appendBody(dst []byte) []byte {
 	dst = append(dst, rec.Owner.Previous[:]...)
 	dst = binary.AppendVarint(dst, rec.Owner.Claimed)
 	dst = binary.AppendVarint(dst, int64(rec.Owner.Keep))
-	return appendBool(dst, rec.Owner.Restored)
+	dst = appendBool(dst, rec.Owner.Restored)
+	return appendBool(dst, rec.Owner.AcceptLoss)
 }
 
 func (rec *RemoteOwnerRecord) readBody(r *reader, _ recordVersion) {
@@ -90,4 +94,5 @@ func (rec *RemoteOwnerRecord) readBody(r *reader, _ recordVersion) {
 	rec.Owner.Claimed = r.varint()
 	rec.Owner.Keep = Side(r.bounded(int64(KeepBoth), int64(KeepLocal)))
 	rec.Owner.Restored = r.bool()
+	rec.Owner.AcceptLoss = r.bool()
 }

@@ -112,7 +112,7 @@ func (o *Owner) Do(ctx context.Context, cmd bucketclaim.Command) (bucketclaim.Pr
 		return preview, err
 	}
 	defer o.endTurn()
-	if err := repeat(func() error { return o.claimLocked(ctx, keep) }); err != nil {
+	if err := repeat(func() error { return o.claimLocked(ctx, keep, cmd.AcceptLoss) }); err != nil {
 		return preview, fmt.Errorf("cannot claim bucket %s; run the command again: %w", o.config.URL, err)
 	}
 	o.config.Logger.Warn("an operator has claimed the bucket", "url", o.config.URL, "was", preview.State, "owner", preview.Owner,
@@ -122,7 +122,7 @@ func (o *Owner) Do(ctx context.Context, cmd bucketclaim.Command) (bucketclaim.Pr
 }
 
 // claimLocked writes and commits an owner object after all others. The caller holds turn.
-func (o *Owner) claimLocked(ctx context.Context, keep metadata.Side) error {
+func (o *Owner) claimLocked(ctx context.Context, keep metadata.Side, acceptLoss bool) error {
 	img, err := o.currentImage(ctx)
 	if err != nil {
 		return err
@@ -133,7 +133,7 @@ func (o *Owner) claimLocked(ctx context.Context, keep metadata.Side) error {
 	}
 	previous := img.RemoteOwner()
 	epoch := max(previous.Epoch, s.lastEpoch()) + 1
-	next := metadata.RemoteOwner{Epoch: epoch, ID: ids.NewUUID(), Claimed: epoch, Keep: keep}
+	next := metadata.RemoteOwner{Epoch: epoch, ID: ids.NewUUID(), Claimed: epoch, Keep: keep, AcceptLoss: acceptLoss}
 	next.Restored = s.state(img) == bucketclaim.Diverged && s.newest.Epoch >= previous.Epoch
 	if err := o.put(ctx, img, next); err != nil {
 		return err
