@@ -95,7 +95,7 @@ func New(cfg *config.Broker, deps Deps) (*Broker, error) {
 		b.controllerRole = &controllerRole{node: b.node, firstAdmin: firstAdmin}
 	}
 	if cfg.Roles.Broker {
-		b.brokerRole = &brokerRole{node: b.node, colocated: b.controllerRole, dirNews: make(chan struct{}, 1)}
+		b.brokerRole = &brokerRole{node: b.node, colocated: b.controllerRole, news: make(chan struct{}, 1)}
 	}
 	b.newMetrics()
 	return b, nil
@@ -189,7 +189,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 		Config:                        b.unconfiguredLog,
 		Logger:                        b.deps.Logger,
 		OnDirFailure:                  b.dirFailed,
-		OnDiskFullChange:              b.dirsChanged,
+		OnDiskFullChange:              b.heartbeatNow,
 		MayDeleteUploaded:             func() bool { return b.brokerRole != nil && b.brokerRole.remote.mayDeleteUploaded() },
 		OnDiskShort:                   b.diskShort,
 		OnDamage:                      b.logDamaged,
@@ -295,7 +295,7 @@ func (b *Broker) joinQuorum(ctx context.Context) error {
 
 // startFollowers starts everything that follows the metadata.
 func (b *Broker) startFollowers() {
-	b.metadata.followers = followers{configs: b, controller: noController{}, brokers: b.brokersChanged}
+	b.metadata.followers = followers{configs: b, controller: noController{}, brokers: b.brokersChanged, deleted: b.heartbeatNow}
 	if b.brokerRole != nil {
 		b.brokerRole.startPartitions()
 	}

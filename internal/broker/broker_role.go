@@ -47,9 +47,9 @@ type brokerRole struct {
 
 	forward   *forwarder
 	lifecycle *lifecycle
-	// dirNews has a token when a data directory has failed, is full or has space again, and no
-	// heartbeat has reported that yet.
-	dirNews chan struct{}
+	// news has a token when a data directory has failed, is full or has space again, or a topic
+	// was deleted, and no heartbeat has reported that yet.
+	news chan struct{}
 }
 
 // checkListeners finds out whether the ports for clients are free, and opens those that the system chooses.

@@ -149,8 +149,8 @@ func (c *controllerRole) storeClusterID(ctx context.Context) error {
 // noController stands in for the controller on a node that runs none.
 type noController struct{}
 
-func (noController) Applied(*metadata.Image, []byte)     {}
-func (noController) LeaderChanged(bool, ids.LeaderEpoch) {}
+func (noController) Applied(*metadata.Image, []byte, []*metadata.Topic) {}
+func (noController) LeaderChanged(bool, ids.LeaderEpoch)                {}
 
 func (noController) Do(_ context.Context, _ controller.Caller, req kmsg.Request) kmsg.Response {
 	return controller.Reject(req, &controller.Refusal{Code: kerr.NotController, Message: "this node is not the active controller; retry the request"})

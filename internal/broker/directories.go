@@ -22,7 +22,7 @@ func (b *Broker) dirFailed(dir string, id ids.DirectoryID, err error) {
 	case !slices.ContainsFunc(b.store.Dirs(), func(d log.DirInfo) bool { return d.Err == nil }):
 		b.fail(fmt.Errorf("every directory of log.dirs is offline, the last one, %s: %w", dir, err))
 	default:
-		b.dirsChanged()
+		b.heartbeatNow()
 	}
 }
 
@@ -30,13 +30,14 @@ func metadataOffline(dir string, err error) error {
 	return fmt.Errorf("the directory of the metadata log, %s, is offline: %w", dir, err)
 }
 
-// dirsChanged has a broker send a heartbeat at once, with the state of its data directories.
-func (b *Broker) dirsChanged() {
+// heartbeatNow has a broker send a heartbeat at once, with its metadata offset and the state of its
+// data directories.
+func (b *Broker) heartbeatNow() {
 	if b.brokerRole == nil {
 		return
 	}
 	select {
-	case b.brokerRole.dirNews <- struct{}{}:
+	case b.brokerRole.news <- struct{}{}:
 	default:
 	}
 }

@@ -36,7 +36,7 @@ type lifecycle struct {
 	// known returns once this node knows everything that was decided before it was called.
 	known  func(context.Context) error
 	dirs   func() (offline, full []ids.DirectoryID)
-	news   <-chan struct{} // has a token when dirs says something else
+	news   <-chan struct{} // has a token when a heartbeat is due at once
 	usage  usageReporter
 	aside  func() int                       // how many replicas are set aside
 	stamps func() map[ids.DirectoryID]int64 // see custody.StampsField

@@ -28,11 +28,14 @@ type followers struct {
 		Elected([]metadata.LocalPartition)
 	}
 	controller interface {
-		Applied(img *metadata.Image, data []byte)
+		Applied(img *metadata.Image, data []byte, deleted []*metadata.Topic)
 		LeaderChanged(leader bool, epoch ids.LeaderEpoch)
 	}
 	elected func(img *metadata.Image) // this node leads from now on
 	brokers func()                    // which brokers are at work has changed
+	// deleted is called once a deletion of topics is applied. Their names are not given out again
+	// until the controller has heard that.
+	deleted func()
 }
 
 // metadataLog turns committed entries into images. It is the quorum's StateMachine; all
@@ -139,7 +142,11 @@ func (m *metadataLog) publish(delta *metadata.Delta, img *metadata.Image, data [
 	if delta.BrokersChanged() {
 		m.followers.brokers()
 	}
-	m.followers.controller.Applied(img, data)
+	deleted := delta.DeletedTopics()
+	m.followers.controller.Applied(img, data, deleted)
+	if m.caughtUp && len(deleted) > 0 {
+		m.followers.deleted()
+	}
 }
 
 func (m *metadataLog) noteChange() {

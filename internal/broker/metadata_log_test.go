@@ -19,12 +19,12 @@ import (
 // shown is everybody who follows the metadata, and calls look when partitions are shown something.
 type shown struct{ look func() }
 
-func (s shown) Apply(*metadata.Delta, *metadata.Image)        { s.look() }
-func (shown) Retry(*metadata.Image) []metadata.LocalPartition { return nil }
-func (shown) Elected([]metadata.LocalPartition)               {}
-func (shown) Reconfigure(*metadata.Image)                     {}
-func (shown) Applied(*metadata.Image, []byte)                 {}
-func (shown) LeaderChanged(bool, ids.LeaderEpoch)             {}
+func (s shown) Apply(*metadata.Delta, *metadata.Image)           { s.look() }
+func (shown) Retry(*metadata.Image) []metadata.LocalPartition    { return nil }
+func (shown) Elected([]metadata.LocalPartition)                  {}
+func (shown) Reconfigure(*metadata.Image)                        {}
+func (shown) Applied(*metadata.Image, []byte, []*metadata.Topic) {}
+func (shown) LeaderChanged(bool, ids.LeaderEpoch)                {}
 
 // A partition that is shown a new leader or other in-sync replicas goes by the brokers of the same entry: it must not wait for a replica
 // whose broker is fenced in it.

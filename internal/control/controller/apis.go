@@ -63,7 +63,7 @@ func row[Req kmsg.Request, Resp kmsg.Response](decide decideFunc[Req, Resp], rej
 
 // apis has every API that the controller decides.
 var apis = map[kmsg.Key]api{
-	kmsg.CreateTopics: row(inLoopWithQuota((*Core).CreateTopics, 6), CreateTopicsRefused,
+	kmsg.CreateTopics: row(decideCreation, CreateTopicsRefused,
 		func(r *kmsg.CreateTopicsResponse) int16 { return firstOrZero(r.Topics).ErrorCode }),
 	kmsg.DeleteTopics: row(inLoopWithQuota((*Core).DeleteTopics, 5), DeleteTopicsRefused,
 		func(r *kmsg.DeleteTopicsResponse) int16 { return firstOrZero(r.Topics).ErrorCode }),

@@ -104,9 +104,9 @@ func (c *Controller) Stop() {
 // Applied tells that this node's image is now img, the one after the entry of
 // img.Offset, whose envelope data is, or after a snapshot, with data nil. Every entry
 // that has an envelope is told, in order and after whoever else follows the metadata
-// on this node has seen it. It does not block.
-func (c *Controller) Applied(img *metadata.Image, data []byte) {
-	c.tell(event{image: img, data: data})
+// on this node has seen it. deleted is the topics that it has removed. It does not block.
+func (c *Controller) Applied(img *metadata.Image, data []byte, deleted []*metadata.Topic) {
+	c.tell(event{image: img, data: data, deleted: deleted})
 }
 
 // LeaderChanged tells that this node leads in epoch and has been told by Applied of
@@ -125,11 +125,12 @@ func (c *Controller) BrokerGone(node ids.NodeID, epoch int64) {
 
 // event is what was told: a broker that is gone, else an applied image, else who leads.
 type event struct {
-	gone   *goneBroker
-	image  *metadata.Image
-	data   []byte
-	leader bool
-	epoch  ids.LeaderEpoch
+	gone    *goneBroker
+	image   *metadata.Image
+	data    []byte
+	deleted []*metadata.Topic
+	leader  bool
+	epoch   ids.LeaderEpoch
 }
 
 type goneBroker struct {

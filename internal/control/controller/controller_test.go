@@ -131,7 +131,7 @@ func (q *fakeQuorum) applyLocked(e fakeEntry) {
 		q.t.Errorf("applied: %v", err)
 	}
 	q.mu.image = d.Apply(ids.Offset(q.mu.applied), e.epoch)
-	q.c.Applied(q.mu.image, e.data)
+	q.c.Applied(q.mu.image, e.data, d.DeletedTopics())
 }
 
 // lead makes this node the leader of the next epoch. The controller is told once its

@@ -103,15 +103,17 @@ type Core struct {
 	timeline ids.UUID // that this controller has begun since Lead; zero for none
 
 	sessions map[ids.NodeID]*session
-	looked   time.Time // the last Look
-	balanced time.Time // when Balance last had nothing left to do
-	nextPlan time.Time // before which AutoBalance does not plan
-	reviewed time.Time // when Review last had; zero where it is due
+	deleted  map[string]deletedTopic // by name
+	looked   time.Time               // the last Look
+	balanced time.Time               // when Balance last had nothing left to do
+	nextPlan time.Time               // before which AutoBalance does not plan
+	reviewed time.Time               // when Review last had; zero where it is due
 }
 
 // NewCore returns a Core that knows an empty image. newID makes the ids of topics.
 func NewCore(config CoreConfig, schema ConfigSchema, newID func() ids.UUID) *Core {
 	c := &Core{config: config, schema: schema, newID: newID, planner: balance.Plan, sessions: make(map[ids.NodeID]*session)}
+	c.deleted = make(map[string]deletedTopic)
 	c.Reset(metadata.NewDelta(nil).Apply(0, 0))
 	return c
 }

@@ -317,6 +317,7 @@ func (c *Controller) takeEvents() {
 		case e.gone != nil:
 			c.takeGone(e.gone)
 		case e.image != nil:
+			c.core.noteDeleted(e.deleted, e.image.Offset, time.Now())
 			c.takeImage(e.image, e.data)
 		default:
 			c.takeLeader(e.leader, e.epoch)
