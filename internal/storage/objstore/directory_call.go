@@ -17,7 +17,9 @@ const (
 
 var errStalled = errors.New("the file system has stopped responding; check its server and its mount")
 
-type copyBuffer [256 << 10]byte
+const copyBufferBytes = 1 << 20
+
+type copyBuffer [copyBufferBytes]byte
 
 var copyBuffers = sync.Pool{New: func() any { return new(copyBuffer) }}
 

@@ -91,7 +91,11 @@ func (d *Directory) writeTemp(c *call, temp string, content *io.SectionReader, c
 	if info, err := file.Stat(); err == nil {
 		d.sweep(info.ModTime())
 	}
-	err = c.writeFrom(file, content, crc)
+	var writer io.Writer = file
+	if content.Size() > copyBufferBytes {
+		writer = newUncachedWriter(file)
+	}
+	err = c.writeFrom(writer, content, crc)
 	if err == nil {
 		err = file.Sync()
 	}
