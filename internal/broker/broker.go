@@ -191,6 +191,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 		OnDirFailure:                  b.dirFailed,
 		OnDiskFullChange:              b.heartbeatNow,
 		MayDeleteUploaded:             func() bool { return b.brokerRole != nil && b.brokerRole.remote.mayDeleteUploaded() },
+		CheckUploaded:                 b.checkUploaded,
 		OnDiskShort:                   b.diskShort,
 		OnDamage:                      b.logDamaged,
 		Check:                         b.checkDirectory,

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/bucket"
+	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/objstore"
 	"github.com/moldau/moldau/internal/storage/remoteread"
 )
@@ -24,11 +25,12 @@ var errNoBucket = errors.New("this broker has no bucket; set remote.log.storage.
 // remoteStorage is a broker's part of tiered storage. A broker without a bucket has one too, because it
 // can be given tiered partitions, whose local records it still serves.
 type remoteStorage struct {
-	// These four are nil if the broker has no bucket.
-	store  *objstore.Meter
-	bucket *bucket.Bucket
-	owner  *owner.Owner
-	probe  *bucketProbe
+	// These five are nil if the broker has no bucket.
+	store   *objstore.Meter
+	bucket  *bucket.Bucket
+	owner   *owner.Owner
+	probe   *bucketProbe
+	checker *tier.Checker
 
 	client   *controller.RemoteClient
 	tasks    *tier.Service
@@ -78,6 +80,12 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 	r.store = objstore.Metered(store)
 	r.probe = newBucketProbe(r.store)
 	r.bucket = bucket.New(r.store, cfg.IndexCacheBytes)
+	r.checker = tier.NewChecker(tier.CheckerConfig{
+		Bucket: r.bucket,
+		Image:  func() *metadata.Image { return b.metadata.Image() },
+		OnLoss: func(key bucket.Partition) { r.tasks.SuspectLoss(key) },
+		Logger: b.deps.Logger,
+	})
 	r.owner = owner.New(owner.Config{
 		Node:       b.cfg.NodeID,
 		Bucket:     r.bucket,
@@ -124,6 +132,7 @@ func (b *brokerRole) startRemote(context.Context) error {
 		cancel()
 		<-probed
 		r.owner.Stop()
+		r.checker.Stop()
 		return nil
 	})
 	return nil
@@ -149,6 +158,12 @@ func (r *remoteStorage) checkOwner() error {
 // mayDeleteUploaded reports whether local copies of uploaded records may be deleted.
 func (r *remoteStorage) mayDeleteUploaded() bool { return r.owner != nil && r.owner.MayDeleteLocal() }
 
+// checkUploaded implements log.StoreConfig.CheckUploaded. Logs call it only after mayDeleteUploaded,
+// so there is a bucket.
+func (b *Broker) checkUploaded(l *log.Log, from, end ids.Offset) log.Presence {
+	return b.brokerRole.remote.checker.Presence(l, from, end)
+}
+
 // bucketProblem returns what is wrong with the broker's bucket, or nil.
 func (r *remoteStorage) bucketProblem() error {
 	if r.owner == nil {
@@ -159,5 +174,9 @@ func (r *remoteStorage) bucketProblem() error {
 
 // problem returns what is wrong with a tiered partition on this broker, or nil.
 func (r *remoteStorage) problem(topic ids.TopicID, number int32) error {
-	return cmp.Or(r.restorer.Problem(topic, number), r.reader.Problem(topic, number), r.tasks.Problem(topic, number))
+	problem := cmp.Or(r.restorer.Problem(topic, number), r.reader.Problem(topic, number), r.tasks.Problem(topic, number))
+	if problem == nil && r.checker != nil {
+		return r.checker.Problem(topic, number)
+	}
+	return problem
 }

@@ -37,14 +37,18 @@ func (p *Partition) setRemote(r metadata.RemoteLog) (accepted bool) {
 	}
 	// Readers that find an offset below the log's remote end must find it in Remote too.
 	p.remote.Store(&r)
-	p.Log().SetRemote(log.Remote{
+	remote := log.Remote{
 		Attached:  !r.Detached,
 		Start:     r.Start,
 		End:       r.ServedEnd(),
 		LastEpoch: r.LastEpoch,
 		Purged:    r.Purged,
-		Held:      r.Holds(p.Log().LocalStartOffset()),
-	})
+		Held:      r.Held,
+	}
+	if r.HasLoss() {
+		remote.LostEnd = r.LostEnd
+	}
+	p.Log().SetRemote(remote)
 	p.reviewRemoteLocked()
 	return true
 }

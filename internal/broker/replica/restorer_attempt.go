@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/storage/bucket"
+	"github.com/moldau/moldau/internal/storage/log"
 )
 
 // attempt tries once to end a replica's wait.
@@ -47,6 +49,9 @@ func (r *Restorer) restore(j *restoreJob, pending partition.Restore, logger *slo
 	if pending.NeedsManifest() {
 		var err error
 		manifest, err = r.loadManifest(j, pending)
+		if err == nil {
+			err = r.checkDiscardable(j.p.Log(), pending.Remote, manifest)
+		}
 		if err != nil {
 			return err
 		}
@@ -68,6 +73,25 @@ func (r *Restorer) restore(j *restoreJob, pending partition.Restore, logger *slo
 		logger.Info("restarted the log at the end of the remote log")
 	}
 	return nil
+}
+
+// checkDiscardable returns an error unless the bucket has the records that a restart removes from l.
+func (r *Restorer) checkDiscardable(l *log.Log, remote metadata.RemoteLog, m *bucket.Manifest) error {
+	from := max(l.LocalStartOffset(), remote.Start)
+	end := min(l.EndOffset(), m.End)
+	if from >= end {
+		return nil
+	}
+	err := r.bucket.CheckPresent(r.ctx, m, from, end, nil)
+	if err == nil && remote.HasLoss() && from < remote.LostEnd && remote.LostBase < end {
+		err = bucket.ErrDamaged
+	}
+	if !bucket.IsLost(err) {
+		return err
+	}
+	tp := l.TopicPartition()
+	return fmt.Errorf("that would delete its offsets %d to %d, some of which the bucket has lost: %w; restore the objects, "+
+		"or give up all records below offset %d with moldau topic trim %s:%d --before %[4]d", from, end-1, err, end, tp.Topic, tp.Partition)
 }
 
 // loadManifest downloads the manifest of a restore. While the bucket hangs, a follower's first

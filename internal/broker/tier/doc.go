@@ -7,7 +7,8 @@
 // the metadata or in the bucket, and the controller rejects the commits of a task that is outdated.
 //
 // Reading is the job of package remoteread, restarting a replica from the bucket that of
-// replica.Restorer, and deleting local segments that of the log.
+// replica.Restorer, and deleting local segments that of the log. Before it does, the log has the
+// [Checker] look for their objects.
 //
 // Goroutines: one scheduler, and one for each step that is running, up to Settings.Copiers. A step
 // starts a few more for its uploads. Locks: Service.mu is a leaf, and is never held during a request.

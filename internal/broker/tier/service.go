@@ -96,6 +96,16 @@ func (s *Service) Wake() {
 	signal(s.wake)
 }
 
+// SuspectLoss asks for a sweep of a partition, if this broker leads it. It does not block.
+func (s *Service) SuspectLoss(key bucket.Partition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.mu.tasks[key]; t != nil {
+		t.suspected.Store(true)
+		s.enqueueLocked(t)
+	}
+}
+
 // Problem returns why the remote log of a partition that this broker leads is not kept up, or nil.
 func (s *Service) Problem(topic ids.TopicID, number int32) error {
 	s.mu.Lock()

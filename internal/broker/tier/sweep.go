@@ -46,6 +46,9 @@ func (t *task) sweep() (more bool, err error) {
 		s.unlistedDue = now.Add(t.settings.Grace)
 		s.at = s.unlistedDue
 	}
+	if t.suspected.Swap(false) {
+		t.suspectLoss()
+	}
 	waitedFor := r.Held || s.damage != nil && s.start != r.Start
 	if now.Before(s.at) && !waitedFor || r.Generation == 0 {
 		t.wakeAt(s.at)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/internal/broker/partition"
@@ -30,9 +31,10 @@ type task struct {
 	epoch  ids.LeaderEpoch
 	logger *slog.Logger
 
-	ctx     context.Context // ends with the leadership
-	cancel  context.CancelFunc
-	changed chan struct{} // has a token if the partition has changed
+	ctx       context.Context // ends with the leadership
+	cancel    context.CancelFunc
+	changed   chan struct{} // has a token if the partition has changed
+	suspected atomic.Bool   // see Service.SuspectLoss
 
 	// These are guarded by Service.mu.
 	state   taskState

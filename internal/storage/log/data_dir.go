@@ -102,6 +102,7 @@ func newDataDir(s *Store, path string) *dataDir {
 		onNoSpace:          d.reportNoSpace,
 		damaged:            d.reportDamage,
 		mayDeleteUploaded:  s.cfg.MayDeleteUploaded,
+		checkUploaded:      s.cfg.CheckUploaded,
 		wakeHousekeeping:   s.housekeeping.wakeUp,
 	}
 	d.recoveryPoints.init(d, recoveryPointCheckpoint, (*Log).lastRecoveryPoint, func(o openOptions) ids.Offset { return o.recoveryPoint })

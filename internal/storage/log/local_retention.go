@@ -96,9 +96,13 @@ func (l *Log) applyLocalRetention(r Remote, cfg *Config, nowMs int64, roll bool)
 		return trimNow, err
 	}
 	if old.count > 0 {
-		deleted, err := l.deleteUploaded(segs[:old.count+1], old.reason, cfg, nowMs)
-		if err != nil || deleted < old.count {
+		present := l.countPresent(segs[:old.count+1])
+		deleted, err := l.deleteUploaded(segs[:present+1], old.reason, cfg, nowMs)
+		if err != nil {
 			return trimNow, err
+		}
+		if deleted < old.count {
+			old.nextMs = trimNow
 		}
 	}
 	if roll && len(segs) > 0 {
@@ -116,7 +120,7 @@ type locallyExpired struct {
 
 func (l *Log) findLocallyExpired(segs segmentList, r Remote, cfg *Config, nowMs int64) (locallyExpired, error) {
 	var old locallyExpired
-	if !r.hasData() || r.Held {
+	if !r.hasData() || l.isHeld(r) {
 		return old, nil
 	}
 	remaining := segs.sizeBytes()

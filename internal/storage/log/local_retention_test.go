@@ -13,22 +13,36 @@ import (
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
+// presentBelow makes the objects below an offset present, for all logs of the directory.
+func presentBelow(l *Log, seen ids.Offset, rest Presence) {
+	l.env.checkUploaded = func(_ *Log, _, end ids.Offset) Presence {
+		if end <= seen {
+			return Present
+		}
+		return rest
+	}
+}
+
 func TestLocalRetentionDeletesOnlyWhatIsSafe(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(l *Log, cfg *Config, r *Remote)
 		want   ids.Offset
 	}{
-		"up to the uploaded end":      {func(*Log, *Config, *Remote) {}, 6},
-		"whole segments":              {func(_ *Log, _ *Config, r *Remote) { *r = uploadedTo(5) }, 4},
-		"below the high watermark":    {func(l *Log, _ *Config, _ *Remote) { l.SetHighWatermark(3) }, 2},
-		"what exceeds the size":       {func(l *Log, cfg *Config, _ *Remote) { cfg.LocalRetentionBytes = l.SizeBytes() * 3 / 5 }, 4},
-		"nothing without limits":      {func(_ *Log, cfg *Config, _ *Remote) { cfg.LocalRetentionBytes = -1 }, 0},
-		"nothing if not tiered":       {func(_ *Log, cfg *Config, _ *Remote) { cfg.Tiered = false }, 0},
-		"nothing if not attached":     {func(_ *Log, _ *Config, r *Remote) { r.Attached = false }, 0},
-		"nothing while held":          {func(_ *Log, _ *Config, r *Remote) { r.Held = true }, 0},
-		"nothing if diverged":         {func(_ *Log, _ *Config, r *Remote) { r.LastEpoch = 9 }, 0},
-		"nothing if behind":           {func(_ *Log, _ *Config, r *Remote) { *r = uploadedTo(12) }, 0},
-		"nothing of a foreign bucket": {func(l *Log, _ *Config, _ *Remote) { l.env.mayDeleteUploaded = func() bool { return false } }, 0},
+		"up to the uploaded end":       {func(*Log, *Config, *Remote) {}, 6},
+		"whole segments":               {func(_ *Log, _ *Config, r *Remote) { *r = uploadedTo(5) }, 4},
+		"below the high watermark":     {func(l *Log, _ *Config, _ *Remote) { l.SetHighWatermark(3) }, 2},
+		"what exceeds the size":        {func(l *Log, cfg *Config, _ *Remote) { cfg.LocalRetentionBytes = l.SizeBytes() * 3 / 5 }, 4},
+		"nothing without limits":       {func(_ *Log, cfg *Config, _ *Remote) { cfg.LocalRetentionBytes = -1 }, 0},
+		"nothing if not tiered":        {func(_ *Log, cfg *Config, _ *Remote) { cfg.Tiered = false }, 0},
+		"nothing if not attached":      {func(_ *Log, _ *Config, r *Remote) { r.Attached = false }, 0},
+		"nothing while held":           {func(_ *Log, _ *Config, r *Remote) { r.Held = true }, 0},
+		"nothing of a known loss":      {func(_ *Log, _ *Config, r *Remote) { r.LostEnd = 2 }, 0},
+		"what the bucket has shown":    {func(l *Log, _ *Config, _ *Remote) { presentBelow(l, 4, Unchecked) }, 4},
+		"nothing if an object is lost": {func(l *Log, _ *Config, _ *Remote) { presentBelow(l, 4, Lost) }, 0},
+		"nothing if unreachable":       {func(l *Log, _ *Config, _ *Remote) { presentBelow(l, 0, Unreachable) }, 0},
+		"nothing if diverged":          {func(_ *Log, _ *Config, r *Remote) { r.LastEpoch = 9 }, 0},
+		"nothing if behind":            {func(_ *Log, _ *Config, r *Remote) { *r = uploadedTo(12) }, 0},
+		"nothing of a foreign bucket":  {func(l *Log, _ *Config, _ *Remote) { l.env.mayDeleteUploaded = func() bool { return false } }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := tieredStore(t, vfs.NewMem())

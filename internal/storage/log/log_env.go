@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/segment"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
@@ -46,6 +47,8 @@ type logEnv struct {
 	short atomic.Bool
 	// mayDeleteUploaded is StoreConfig.MayDeleteUploaded, and may be nil.
 	mayDeleteUploaded func() bool
+	// checkUploaded is StoreConfig.CheckUploaded, and may be nil.
+	checkUploaded func(l *Log, from, end ids.Offset) Presence
 	// wakeHousekeeping makes the store check its disks now. It does not block, and may be nil.
 	wakeHousekeeping func()
 }

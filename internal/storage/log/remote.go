@@ -14,6 +14,7 @@ type Remote struct {
 	LastEpoch ids.LeaderEpoch // of the batch that ends at End
 	Purged    ids.Offset      // tombstones and markers below it may be purged
 	Held      bool            // local segments stay, because the remote log may have lost their records
+	LostEnd   ids.Offset      // they also stay while the log has records below it, some of which are lost
 }
 
 func (r Remote) hasData() bool { return r.Start < r.End }

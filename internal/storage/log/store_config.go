@@ -56,6 +56,10 @@ type StoreConfig struct {
 	// MayDeleteUploaded reports whether the remote logs can be relied on, so that local copies of
 	// their records may be deleted. It must not block. Nil means never.
 	MayDeleteUploaded func() bool
+	// CheckUploaded returns what is known of the objects that hold the offsets [from, end) of a log,
+	// and starts a check if they have not just been seen. It must not block: the log asks again until it
+	// has deleted those records. Nil means that they are present.
+	CheckUploaded func(l *Log, from, end ids.Offset) Presence
 
 	// Progress, if not nil, is kept up to date by Open.
 	Progress *Progress

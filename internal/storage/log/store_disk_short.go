@@ -61,6 +61,7 @@ func (d *dataDir) relieve(now time.Time) bool {
 // uploadedSegment is a segment that a short disk may delete.
 type uploadedSegment struct {
 	log    int // index of its log
+	end    ids.Offset
 	bytes  int64
 	lastMs int64 // never below that of an older segment of its log
 }
@@ -87,11 +88,7 @@ func (d *dataDir) deleteOldestUploaded(logs []*Log, now time.Time) {
 			"dir", d.path, "missingBytes", needed)
 	}
 	slices.SortStableFunc(all, func(a, b uploadedSegment) int { return cmp.Compare(a.lastMs, b.lastMs) })
-	counts := make([]int, len(logs))
-	for ; needed > 0 && len(all) > 0; all = all[1:] {
-		counts[all[0].log]++
-		needed -= all[0].bytes
-	}
+	counts := countDeletable(logs, all, needed)
 	inParallel(retentionsMax, len(logs), func(i int) {
 		if counts[i] == 0 {
 			return
@@ -105,6 +102,26 @@ func (d *dataDir) deleteOldestUploaded(logs []*Log, now time.Time) {
 	})
 }
 
+// countDeletable returns how many segments each log deletes now, of the first that free the needed
+// bytes. A segment waits for the check of its objects, unless the bucket is unreachable. If they are
+// lost, later segments of other logs take its place.
+func countDeletable(logs []*Log, all []uploadedSegment, needed int64) []int {
+	counts := make([]int, len(logs))
+	waits := make([]bool, len(logs))
+	for ; needed > 0 && len(all) > 0; all = all[1:] {
+		s := all[0]
+		presence := logs[s.log].presence(s.end)
+		waits[s.log] = waits[s.log] || presence == Unchecked || presence == Lost
+		if !waits[s.log] {
+			counts[s.log]++
+		}
+		if presence != Lost {
+			needed -= s.bytes
+		}
+	}
+	return counts
+}
+
 // listUploaded returns those of the log's segments that a short disk may delete, oldest first.
 func (l *Log) listUploaded(index int, segs segmentList, nowMs int64) ([]uploadedSegment, error) {
 	end, err := l.uploadedEnd()
@@ -113,13 +130,13 @@ func (l *Log) listUploaded(index int, segs segmentList, nowMs int64) ([]uploaded
 	}
 	var found []uploadedSegment
 	var lastMs int64
-	for _, s := range segs[:max(segs.floor(end), 0)] {
+	for i, s := range segs[:max(segs.floor(end), 0)] {
 		ms, err := l.lastWriteMs(s, nowMs)
 		if err != nil {
 			return nil, err
 		}
 		lastMs = max(lastMs, ms)
-		found = append(found, uploadedSegment{log: index, bytes: s.Size(), lastMs: lastMs})
+		found = append(found, uploadedSegment{log: index, end: segs[i+1].Base(), bytes: s.Size(), lastMs: lastMs})
 	}
 	return found, nil
 }
@@ -129,7 +146,7 @@ func (l *Log) listUploaded(index int, segs segmentList, nowMs int64) ([]uploaded
 // could not catch up first.
 func (l *Log) uploadedEnd() (ids.Offset, error) {
 	r := l.Remote()
-	if !r.hasData() || r.Held {
+	if !r.hasData() || l.isHeld(r) {
 		return 0, nil
 	}
 	end := min(r.End, l.HighWatermark())

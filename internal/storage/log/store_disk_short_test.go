@@ -121,3 +121,37 @@ func TestShortDiskDeletesOldestUploadedSegmentsFirst(t *testing.T) {
 		}
 	})
 }
+
+func TestShortDiskKeepsWhatTheBucketHasLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		presence := map[string]Presence{"old": Unchecked, "new": Unreachable}
+		mem, cfg := smallDisk(20 << 20)
+		cfg.MayDeleteUploaded = func() bool { return true }
+		cfg.CheckUploaded = func(l *Log, _, _ ids.Offset) Presence { return presence[l.tp.Topic] }
+		s := openedStore(t, cfg)
+		defer killed(s)
+		var logs []*Log
+		for _, topic := range []string{"old", "new"} {
+			l := defaultTieredLog(t, s, topic)
+			for range 4 {
+				offer(l)
+				noError(t, l.rollForUpload(l.active(), time.Now().UnixMilli()))
+				time.Sleep(time.Second)
+			}
+			uploadSealed(l)
+			logs = append(logs, l)
+		}
+		s.checkDiskSpace(time.Now()) // creates the reserve
+		free, total, err := mem.Usage("/a")
+		noError(t, err)
+		mem.SetCapacity(int64(total-free) + shortReserves*cfg.ReservedBytes - 3*(128<<10)) // one and a half segments are missing
+
+		s.checkDiskSpace(time.Now())
+		wantStartOffsets(t, logs[0], 0, 0)
+		wantStartOffsets(t, logs[1], 0, 0)
+		presence["old"] = Lost
+		s.checkDiskSpace(time.Now())
+		wantStartOffsets(t, logs[0], 0, 0)
+		wantStartOffsets(t, logs[1], 0, 2)
+	})
+}

@@ -24,7 +24,7 @@ func (l *Log) deleteUploaded(segs segmentList, reason string, cfg *Config, nowMs
 	i := current.floor(start)
 	// Tiering may have been turned off, or the log truncated, since the caller looked.
 	r := l.Remote()
-	valid := l.Err() == nil && l.config.Load().Tiered && r.Attached && !r.Held && start <= r.End && i >= 0 && current[i] == segs[n]
+	valid := l.Err() == nil && l.config.Load().Tiered && r.Attached && !l.isHeld(r) && start <= r.End && i >= 0 && current[i] == segs[n]
 	if valid && start > l.storedStart() {
 		err = l.raiseStoredStartLocked(start, cfg, nowMs)
 	}
