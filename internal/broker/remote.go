@@ -56,6 +56,7 @@ func (b *brokerRole) openRemote(context.Context) error {
 		Bucket:        r.bucket,
 		Controller:    r.client,
 		CheckOwner:    r.checkOwner,
+		MayDelete:     func() bool { return r.owner != nil && r.owner.MayDelete() },
 		Owner:         func() metadata.RemoteOwner { return b.metadata.Image().RemoteOwner() },
 		HasValidLease: b.hasValidLease,
 		Settings:      b.tierSettings,
@@ -169,7 +170,7 @@ func (r *remoteStorage) bucketProblem() error {
 	if r.owner == nil {
 		return nil
 	}
-	return cmp.Or(r.owner.Check(), r.owner.CleanupProblem())
+	return cmp.Or(r.owner.Check(), r.owner.CleanupProblem(), r.owner.StrayProblem())
 }
 
 // problem returns what is wrong with a tiered partition on this broker, or nil.

@@ -166,7 +166,11 @@ func TestRestoredConfigsDeleteNothingUntilTheyAreConfirmed(t *testing.T) {
 		c.restoreOldDisks()
 		c.set("retention.ms", "1000") // stands for a config that was raised after the backup
 		c.claim()
-		time.Sleep(time.Minute)
+		c.set("cleanup.policy", "compact,delete", "max.compaction.lag.ms", "1")
+		time.Sleep(30 * time.Second)
+		c.mustRead(0)
+		c.set("remote.storage.enable", "false", "remote.log.delete.on.disable", "true")
+		time.Sleep(30 * time.Second)
 		c.mustRead(0)
 	})
 }

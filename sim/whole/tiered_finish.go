@@ -17,8 +17,9 @@ import (
 
 // orphanMax is how long a healthy cluster may keep an object that nothing reaches. A new leader sweeps
 // after one grace period. If it finds objects of a generation that was never committed, it takes that
-// generation, and deletes them after a second one.
-const orphanMax = 2*grace + 2*taskInterval
+// generation, and deletes them after a second one. A cluster that has restarted deletes nothing for ten
+// intervals.
+const orphanMax = 2*grace + 12*taskInterval
 
 // finishTiered checks a cluster that has healed, and to which nothing is written any more.
 func (w *tieredWorld) finishTiered() error {

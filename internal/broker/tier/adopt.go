@@ -13,7 +13,8 @@ import (
 )
 
 var errBucketAhead = errors.New("the bucket has a commit that the metadata lacks, so either the metadata was restored " +
-	"or a copy of this cluster writes to the bucket; make sure that no copy is running, then run moldau cluster claim-bucket")
+	"or a copy of this cluster writes to the bucket; make sure that no copy is running, then run moldau cluster claim-bucket " +
+	"to take over the bucket's state after a restore, or add --keep local to drop what a copy has written")
 
 // compare looks for a commit in the bucket that the metadata lacks. Nothing is written or deleted while
 // there is one, until the operator has claimed the bucket. claimed is the epoch of the last claim.
@@ -51,6 +52,12 @@ func (t *task) settle(r metadata.RemoteLog, c bucket.Commit) error {
 	if c.Manifest.IsZero() {
 		return t.commit(r, r)
 	}
+	if keep, err := t.keepsOwn(r); err != nil {
+		return err
+	} else if keep {
+		t.logger.Warn("dropping the bucket's commits that the metadata lacks, as the claim says", "generation", c.Generation)
+		return t.commit(r, r)
+	}
 	theirs, err := t.s.cfg.Bucket.Manifest(t.ctx, t.key, c.Manifest)
 	if bucket.IsLost(err) {
 		return t.commit(r, r)
@@ -81,6 +88,18 @@ func (t *task) settle(r metadata.RemoteLog, c bucket.Commit) error {
 		return t.commit(r, r)
 	}
 	return t.adopt(r, c, theirs, theirs.End)
+}
+
+// keepsOwn reports whether the claim keeps the local side, and that is whole without the commits that
+// the metadata lacks. So it is after a copy of the cluster has written to the bucket.
+func (t *task) keepsOwn(r metadata.RemoteLog) (bool, error) {
+	if t.s.cfg.Owner().Keep != metadata.KeepLocal || r.Detached || t.p.Log().LocalStartOffset() > max(r.Start, r.End) {
+		return false, nil
+	}
+	if r.Manifest == (metadata.ManifestID{}) {
+		return true, nil
+	}
+	return t.s.cfg.Bucket.HasManifest(t.ctx, t.key, bucket.ObjectID(r.Manifest))
 }
 
 // settleConflict handles a manifest that the metadata lacks, and that has another batch than the local log

@@ -157,7 +157,7 @@ func (t *task) record(r metadata.RemoteLog) error {
 		Topic:      t.p.TopicPartition().Topic,
 		Generation: r.Generation,
 		Manifest:   bucket.ObjectID(r.Manifest),
-		Owner:      t.s.cfg.Owner().Epoch,
+		Owner:      t.s.cfg.Owner().Claimed,
 		Start:      r.Start,
 		Backfill:   r.Backfill,
 		Compacted:  r.Compacted,

@@ -20,6 +20,8 @@ type Config struct {
 	Controller Controller
 	// CheckOwner returns an error unless the bucket is known to be this cluster's.
 	CheckOwner func() error
+	// MayDelete reports whether objects may be deleted, which takes longer after a start.
+	MayDelete func() bool
 	// Owner returns the cluster's claim on the bucket.
 	Owner func() metadata.RemoteOwner
 	// HasValidLease reports whether no other broker can lead yet what this one leads.

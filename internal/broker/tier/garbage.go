@@ -51,7 +51,7 @@ func (t *task) deleteGarbage() (more bool, err error) {
 		}
 		keys = append(keys, o.key)
 	}
-	if len(keys) == 0 {
+	if len(keys) == 0 || !t.s.cfg.MayDelete() {
 		return false, nil
 	}
 	if err := t.s.cfg.Bucket.Delete(t.ctx, keys); err != nil {

@@ -84,6 +84,9 @@ func (t *task) sweepObjects(r metadata.RemoteLog, now time.Time) (result bucket.
 	for _, o := range t.garbage {
 		waiting[o.key] = true
 	}
+	if later := now.Add(t.settings.TaskInterval); !t.s.cfg.MayDelete() && t.sweeping.unlistedDue.Before(later) {
+		t.sweeping.unlistedDue = later
+	}
 	spare := func(key string) bool { return waiting[key] || now.Before(t.sweeping.unlistedDue) }
 	m, err := t.manifest(r)
 	if err == nil {

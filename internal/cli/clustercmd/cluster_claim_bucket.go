@@ -4,16 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/cli/remote"
@@ -26,23 +23,19 @@ const claimBucketHelp = `Make this cluster the owner of its tiered storage bucke
 A cluster claims an unused bucket by itself. It stops uploading and deleting if the bucket has another owner or
 none: after its metadata was restored from a backup, if a copy of it or another cluster uses the same prefix, or
 if the bucket was emptied. A claim settles that. Every other cluster that uses the bucket stops writing to it, and
-partitions take over what the bucket has beyond their metadata. After a restore, retention and compaction pause
-until you have checked the topics' configs.
+partitions take over what the bucket has beyond their metadata. After a restore, tiering is turned back on for
+topics that have records in the bucket, and retention and compaction pause until you have checked the configs.
 
 A partition that has other records than the bucket at the same offsets stops tiering, and keeps both. Claim again
-with --keep to choose: the other side's records from the first conflict on are deleted.
+with --keep to choose: the other side's records from the first conflict on are deleted. If a copy of this cluster
+has written to the bucket, --keep local drops all that it wrote.
 
-The command first shows what it would fence. It asks on a terminal; elsewhere it changes nothing without --yes.`
+--accept-loss gives up the records whose objects are lost, and no others. It also works on a bucket that the cluster owns.
+
+The command first shows what it would do. It asks on a terminal; elsewhere it changes nothing without --yes.`
 
 // anyBroker is the value of --broker if it is not given.
 const anyBroker = -1
-
-// keepEffects has what the preview says for each value of --keep.
-var keepEffects = map[string]string{
-	"":                     "",
-	bucketclaim.KeepBucket: "Where a partition conflicts with the bucket, the records that were written since the restore are deleted.\n",
-	bucketclaim.KeepLocal:  "Where a partition conflicts with the bucket, the bucket's records beyond the backup are deleted.\n",
-}
 
 // bucketClaim is one run of cluster claim-bucket.
 type bucketClaim struct {
@@ -58,7 +51,8 @@ type bucketClaim struct {
 // claimResult is cluster claim-bucket -o json. The preview is of the bucket before the claim.
 type claimResult struct {
 	admin.BucketPreview
-	Claimed bool `json:"claimed"`
+	Claimed bool     `json:"claimed"`
+	Tiered  []string `json:"tiered,omitempty"` // the topics for which tiering was turned back on
 }
 
 func clusterClaimBucket(env *command.Env) *cobra.Command {
@@ -72,7 +66,7 @@ func clusterClaimBucket(env *command.Env) *cobra.Command {
 		RunE:    command.Run(func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) }),
 	}
 	cmd.Flags().Int32Var(&c.broker, "broker", anyBroker, "claim the bucket of this broker, if brokers see different ones")
-	cmd.Flags().BoolVar(&c.acceptLoss, "accept-loss", false, "claim the bucket although it lacks uploaded records")
+	cmd.Flags().BoolVar(&c.acceptLoss, "accept-loss", false, "give up the uploaded records that the bucket has lost")
 	cmd.Flags().StringVar(&c.keep, "keep", "", "the records that stay if a partition and the bucket conflict: bucket or local")
 	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "claim without asking")
 	c.client.Add(cmd)
@@ -81,8 +75,7 @@ func clusterClaimBucket(env *command.Env) *cobra.Command {
 }
 
 func (c *bucketClaim) run(ctx context.Context) error {
-	effect, valid := keepEffects[c.keep]
-	if !valid {
+	if _, valid := keepEffects[c.keep]; !valid {
 		return command.Advisedf("--keep is %q, but must be bucket or local", c.keep)
 	}
 	chosen, err := c.preview(ctx)
@@ -93,21 +86,50 @@ func (c *bucketClaim) run(ctx context.Context) error {
 	if c.output.JSON() {
 		w = c.env.Stderr
 	}
-	printClaimEffect(w, &chosen.Preview)
-	fmt.Fprint(w, effect)
+	printLines(w, c.effects(&chosen.Preview))
+	result := claimResult{BucketPreview: chosen}
 	if err = c.confirm(ctx, &chosen.Preview); err == nil {
 		// The time that the operator takes to answer does not count towards --timeout.
 		err = c.client.WithSeed(ctx, func(ctx context.Context, client *kgo.Client, _ kmsg.Requestor) error {
-			return admin.ClaimBucket(ctx, client, chosen.Broker, c.acceptLoss, c.keep)
+			return c.claim(ctx, client, &result)
 		})
 	}
-	if c.output.JSON() {
-		return errors.Join(err, display.PrintJSON(c.env.Stdout, claimResult{BucketPreview: chosen, Claimed: err == nil}))
+	if result.Claimed {
+		printLines(w, claimOutcome(&result))
 	}
-	if err == nil {
-		fmt.Fprintln(w, "Claimed the bucket. Check the result with moldau cluster health.")
+	if c.output.JSON() {
+		return errors.Join(err, display.PrintJSON(c.env.Stdout, result))
 	}
 	return err
+}
+
+// claim claims the bucket, and turns tiering back on for the topics whose beginning is only there.
+func (c *bucketClaim) claim(ctx context.Context, client *kgo.Client, result *claimResult) error {
+	if err := admin.ClaimBucket(ctx, client, result.Broker, c.acceptLoss, c.keep); err != nil {
+		return err
+	}
+	result.Claimed = true
+	var errs []error
+	for _, topic := range c.topicsToTier(&result.Preview) {
+		resource := admin.Resource{Kind: admin.TopicResource, Name: topic}
+		if err := admin.AlterConfigs(ctx, client, resource, map[string]*string{"remote.storage.enable": new("true")}, false); err != nil {
+			errs = append(errs, fmt.Errorf("the bucket is claimed, but remote.storage.enable=true cannot be set on topic %q: %w", topic, err))
+			continue
+		}
+		result.Tiered = append(result.Tiered, topic)
+	}
+	return errors.Join(errs...)
+}
+
+// topicsToTier returns the topics that were tiered after the backup. With --keep local, it was a copy
+// of the cluster that tiered them, or the operator does not want the bucket's state.
+func (c *bucketClaim) topicsToTier(p *bucketclaim.Preview) (topics []string) {
+	for _, s := range p.Strays {
+		if s.Exists && c.keep != bucketclaim.KeepLocal {
+			topics = append(topics, s.Topic)
+		}
+	}
+	return slices.Compact(topics)
 }
 
 func (c *bucketClaim) preview(ctx context.Context) (chosen admin.BucketPreview, err error) {
@@ -150,42 +172,6 @@ func chooseBucket(all []admin.BucketPreview) (admin.BucketPreview, error) {
 	}
 	return first, fmt.Errorf("the brokers do not see the same bucket, and nothing was changed; give all of them the same remote.storage.url, "+
 		"or choose one with --broker:%s", lines.String())
-}
-
-func bucketState(p *bucketclaim.Preview) string {
-	renewed := p.Renewed.UTC().Format(time.RFC3339)
-	switch p.State {
-	case bucketclaim.Ours:
-		return "belongs to this cluster"
-	case bucketclaim.Unowned:
-		return "has no owner"
-	case bucketclaim.OtherCluster:
-		return fmt.Sprintf("belongs to cluster %s, which last renewed its claim at %s", p.Owner, renewed)
-	case bucketclaim.Diverged:
-		return "was last claimed at " + renewed + " with this cluster's id, but other metadata"
-	}
-	return "has an owner that cannot be read"
-}
-
-func printClaimEffect(w io.Writer, p *bucketclaim.Preview) {
-	fmt.Fprintln(w, display.SafeText(fmt.Sprintf("Bucket %s %s.", p.URL, bucketState(p))))
-	fenced := "any other cluster that uses it"
-	switch p.State {
-	case bucketclaim.OtherCluster:
-		fenced = "cluster " + p.Owner
-	case bucketclaim.Ours, bucketclaim.Diverged:
-		fenced = "any copy of this cluster"
-	}
-	fmt.Fprintln(w, display.SafeText("A claim fences "+fenced+": it stops uploading, and its disks fill up."))
-	if p.Missing == 0 {
-		return
-	}
-	names := strings.Join(p.MissingNames, ", ")
-	if p.Missing > len(p.MissingNames) {
-		names += ", ..."
-	}
-	fmt.Fprintf(w, "The bucket lacks the uploaded records of %s (%s). Those that no broker has any more cannot be read.\n",
-		prose.Count(p.Missing, "partition"), display.SafeText(names))
 }
 
 func (c *bucketClaim) confirm(ctx context.Context, p *bucketclaim.Preview) error {

@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"strings"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -134,7 +132,7 @@ func (c *Core) commitRemoteLog(from remoteSender, asked *remoteRequest, rec *met
 		return nil, refusal
 	}
 	switch {
-	case next.Detached && !stored.Detached && exists && c.isTiered(rec.Partition.Topic):
+	case next.Detached && !stored.Detached && exists && c.pending.IsTiered(rec.Partition.Topic):
 		return nil, refuse(kerr.InvalidRequest, "remote.storage.enable is set again")
 	case stored.Generation > asked.Previous:
 		return nil, refuse(kerr.InvalidRequest, "the remote log has generation %d, not %d", stored.Generation, asked.Previous)
@@ -142,13 +140,6 @@ func (c *Core) commitRemoteLog(from remoteSender, asked *remoteRequest, rec *met
 		return nil, refuse(errOutcomeUnknown, "the remote log has generation %d, which is before %d", stored.Generation, asked.Previous)
 	}
 	return rec, nil
-}
-
-// isTiered reports whether remote.storage.enable is set for a topic that exists.
-func (c *Core) isTiered(id ids.TopicID) bool {
-	t, _ := c.pending.TopicByID(id)
-	value := c.pending.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: t.Name})["remote.storage.enable"]
-	return strings.EqualFold(strings.TrimSpace(value), "true")
 }
 
 func (c *Core) raiseRemoteStart(from remoteSender, epoch ids.LeaderEpoch, rec *metadata.RemoteLogRecord) (metadata.Record, *Refusal) {

@@ -186,6 +186,18 @@ func TestOneBrokerRenewsTheOwner(t *testing.T) {
 }
 
 // The janitor would delete the objects of a topic that came back under its id.
+func TestOnlyTheClaimOfRestoredMetadataPausesCleanup(t *testing.T) {
+	c := newRemoteCluster(t, metadata.TieringVersion)
+	for i, restored := range []bool{false, true} {
+		epoch := int64(i + 1)
+		claim := metadata.RemoteOwner{Epoch: epoch, ID: testID(9), Claimed: epoch, Restored: restored}
+		c.want(granted, c.client(1, 10).CommitOwner(t.Context(), epoch-1, claim))
+		if paused := len(c.core.pending.Config(metadata.RollbackResource)) > 0; paused != restored {
+			t.Errorf("after %+v, paused is %v", claim, paused)
+		}
+	}
+}
+
 func TestDeletedRemoteTopicCannotComeBackUntilForgotten(t *testing.T) {
 	c := newRemoteCluster(t, metadata.TieringVersion)
 	c.want(granted, c.commit(1, 0, 0, uploaded(1, 1, 0, 10)))

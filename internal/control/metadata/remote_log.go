@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/tidwall/btree"
 
@@ -86,6 +87,16 @@ type RemoteLogRecord struct {
 
 // HasTiering reports whether the cluster's feature level allows tiered storage.
 func (img *Image) HasTiering() bool { return img.features[VersionFeature] >= TieringVersion }
+
+// IsTiered reports whether a topic exists and has remote.storage.enable set.
+func (img *Image) IsTiered(id ids.TopicID) bool {
+	t, ok := img.TopicByID(id)
+	if !ok {
+		return false
+	}
+	value := img.Config(ConfigResource{Type: ResourceTopic, Name: t.Name})["remote.storage.enable"]
+	return strings.EqualFold(strings.TrimSpace(value), "true")
+}
 
 // RemoteLog returns the remote log of a partition, or false if it has never been attached.
 func (img *Image) RemoteLog(topic ids.TopicID, partition int32) (RemoteLog, bool) {

@@ -18,8 +18,9 @@ type RemoteOwner struct {
 	// Claimed is the Epoch of the last explicit claim, or 0.
 	Claimed int64
 	// Keep is what that claim has chosen for partitions whose records conflict with the bucket's.
+	// Only the first renewals carry it on.
 	Keep Side
-	// Restored is set in a claim that replaces one with this cluster's id which the metadata lacks.
+	// Restored is set in a claim that finds the bucket to be newer than the metadata.
 	// The topics' configs may then be older than the bucket's records.
 	Restored bool
 	// AcceptLoss is set in a claim that gives up the records which the bucket has lost.

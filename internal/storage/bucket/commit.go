@@ -21,7 +21,8 @@ type Commit struct {
 	Generation int64     `json:"generation"`
 	// Manifest is zero if the remote log has no objects.
 	Manifest ObjectID `json:"manifest,omitzero"`
-	// Owner is the epoch of the bucket's owner when the object was written.
+	// Owner is the epoch of the last claim that an operator had made for the writer, or 0. A renewal's
+	// epoch would not do: one that is not written yet can be that of a rival's next claim.
 	Owner int64 `json:"owner"`
 
 	// These are as in the cluster's metadata. Start may be above the manifest's.

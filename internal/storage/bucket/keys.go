@@ -79,6 +79,9 @@ func (p Partition) path() string { return topicDir(p.Topic) + strconv.Itoa(int(p
 
 func (p Partition) objectsPrefix() string { return topicsDir + p.path() }
 
+// Prefixes returns the prefixes that hold all objects of the partition.
+func (p Partition) Prefixes() []string { return []string{p.CommitsPrefix(), p.objectsPrefix()} }
+
 // CommitsPrefix returns the prefix of the partition's commit objects.
 func (p Partition) CommitsPrefix() string { return commitsDir + p.path() }
 

@@ -13,6 +13,9 @@ type Owner struct {
 	ID        ids.UUID `json:"id"`
 	ClusterID string   `json:"clusterId"`
 	WrittenMs int64    `json:"writtenMs"` // wall clock time, for messages
+	// Resumed is the last epoch from before the cluster was restarted as a whole, or 0 if it has
+	// claimed the bucket since.
+	Resumed int64 `json:"resumed,omitempty"`
 }
 
 // PutOwner writes an owner object. The error matches fs.ErrExist if its epoch has one.

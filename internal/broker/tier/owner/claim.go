@@ -10,11 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/storage/bucket"
 )
-
-// missingNamesMax is how many partitions a preview names.
-const missingNamesMax = 5
 
 // sides has the valid values of bucketclaim.Command.Keep.
 var sides = map[string]metadata.Side{
@@ -57,7 +53,7 @@ func (o *Owner) claimIfUnused(ctx context.Context, img *metadata.Image, s *sight
 	}
 	if unowned {
 		next.ID = ids.NewUUID()
-		if err := o.put(ctx, img, next); err != nil {
+		if err := o.put(ctx, img, next, 0); err != nil {
 			return err
 		}
 	}
@@ -112,7 +108,8 @@ func (o *Owner) Do(ctx context.Context, cmd bucketclaim.Command) (bucketclaim.Pr
 		return preview, err
 	}
 	defer o.endTurn()
-	if err := repeat(func() error { return o.claimLocked(ctx, keep, cmd.AcceptLoss) }); err != nil {
+	terms := metadata.RemoteOwner{Keep: keep, AcceptLoss: cmd.AcceptLoss, Restored: preview.Restored}
+	if err := repeat(func() error { return o.claimLocked(ctx, terms) }); err != nil {
 		return preview, fmt.Errorf("cannot claim bucket %s; run the command again: %w", o.config.URL, err)
 	}
 	o.config.Logger.Warn("an operator has claimed the bucket", "url", o.config.URL, "was", preview.State, "owner", preview.Owner,
@@ -121,8 +118,9 @@ func (o *Owner) Do(ctx context.Context, cmd bucketclaim.Command) (bucketclaim.Pr
 	return preview, o.Check()
 }
 
-// claimLocked writes and commits an owner object after all others. The caller holds turn.
-func (o *Owner) claimLocked(ctx context.Context, keep metadata.Side, acceptLoss bool) error {
+// claimLocked writes and commits an owner object after all others. It fills in the epochs and the id
+// of next. The caller holds turn.
+func (o *Owner) claimLocked(ctx context.Context, next metadata.RemoteOwner) error {
 	img, err := o.currentImage(ctx)
 	if err != nil {
 		return err
@@ -132,70 +130,11 @@ func (o *Owner) claimLocked(ctx context.Context, keep metadata.Side, acceptLoss 
 		return err
 	}
 	previous := img.RemoteOwner()
-	epoch := max(previous.Epoch, s.lastEpoch()) + 1
-	next := metadata.RemoteOwner{Epoch: epoch, ID: ids.NewUUID(), Claimed: epoch, Keep: keep, AcceptLoss: acceptLoss}
-	next.Restored = s.state(img) == bucketclaim.Diverged && s.newest.Epoch >= previous.Epoch
-	if err := o.put(ctx, img, next); err != nil {
+	next.Epoch = max(previous.Epoch, s.lastEpoch()) + 1
+	next.Claimed = next.Epoch
+	next.ID = ids.NewUUID()
+	if err := o.put(ctx, img, next, 0); err != nil {
 		return err
 	}
 	return o.commitClaim(ctx, previous, next)
-}
-
-func (o *Owner) preview(ctx context.Context) (bucketclaim.Preview, error) {
-	preview := bucketclaim.Preview{URL: o.config.URL}
-	var img *metadata.Image
-	err := repeat(func() (err error) {
-		if img, err = o.currentImage(ctx); err != nil {
-			return err
-		}
-		if !img.HasTiering() {
-			return errNoTiering
-		}
-		s, err := o.see(ctx)
-		if err != nil {
-			return err
-		}
-		preview.State = s.state(img)
-		if s.newest.Epoch > 0 {
-			preview.Owner = s.newest.ClusterID
-			preview.Renewed = renewedAt(&s)
-		}
-		if preview.State == bucketclaim.Ours {
-			return nil
-		}
-		return o.checkUnchanged(ctx, img.RemoteOwner())
-	})
-	if err == nil {
-		err = o.findMissing(ctx, img, &preview)
-	}
-	if err != nil {
-		return preview, fmt.Errorf("cannot check the owner of bucket %s: %w", o.config.URL, err)
-	}
-	return preview, nil
-}
-
-// findMissing adds the partitions whose remote records the bucket lacks.
-func (o *Owner) findMissing(ctx context.Context, img *metadata.Image, preview *bucketclaim.Preview) error {
-	latest, err := o.config.Bucket.LatestGenerations(ctx)
-	if err != nil {
-		return err
-	}
-	for p, log := range img.RemoteLogs() {
-		at := bucket.Partition{Topic: p.Topic, Number: p.Partition}
-		// After the metadata was restored, later commits may have replaced the manifest that it names.
-		if !hasRecords(log) || latest[at] >= log.Generation {
-			continue
-		}
-		// The commit object may be all that is missing, since it is written last.
-		if found, err := o.config.Bucket.HasManifest(ctx, at, bucket.ObjectID(log.Manifest)); err != nil {
-			return err
-		} else if found {
-			continue
-		}
-		preview.Missing++
-		if t, ok := img.TopicByID(p.Topic); ok && preview.Missing <= missingNamesMax {
-			preview.MissingNames = append(preview.MissingNames, fmt.Sprintf("%s-%d", t.Name, p.Partition))
-		}
-	}
-	return nil
 }

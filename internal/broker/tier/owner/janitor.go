@@ -10,16 +10,16 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// renewalsPerRank is how many renewals each broker leaves to the one before it for removing a topic.
+// gracesPerRank is how many grace periods each broker leaves to the one before it for removing a topic.
 // Two janitors at once only repeat requests.
-const renewalsPerRank = 4
+const gracesPerRank = 4
 
 // A janitor removes the objects of deleted topics. Its state belongs to its goroutine, and is only a
 // schedule: after a restart it begins again with what the metadata lists.
 //
-// The first pass waits for a renewal after the deletion. Until then this could be a copy of a
-// cluster that still has the topic. The second pass, a grace period later, removes what uploads that
-// were under way have added. Then the metadata forgets the topic.
+// The first pass waits for a renewal after the deletion, as a fresh proof of ownership, unless the
+// bucket cannot take one because it may be full. The second pass, a grace period later, removes what
+// uploads that were under way have added. Then the metadata forgets the topic.
 type janitor struct {
 	owner  *Owner
 	topics map[ids.TopicID]*deletion
@@ -27,6 +27,7 @@ type janitor struct {
 
 type deletion struct {
 	epoch int64     // of the claim when this broker learned of the deletion
+	since time.Time // when that was
 	due   time.Time // of the next pass
 	swept bool      // the first pass is done
 	done  bool      // the controller has forgotten the topic
@@ -40,10 +41,12 @@ func newJanitor(o *Owner) *janitor {
 func (j *janitor) run(ctx context.Context) {
 	ticker := time.NewTicker(min(j.owner.interval, pollMax))
 	defer ticker.Stop()
+	surveys := surveyor{owner: j.owner}
 	for {
 		select {
 		case <-ticker.C:
 			j.work(ctx)
+			surveys.work(ctx)
 		case <-ctx.Done():
 			return
 		}
@@ -62,7 +65,7 @@ func (j *janitor) work(ctx context.Context) {
 	for id, name := range img.DeletedRemoteTopics() {
 		d := j.topics[id]
 		if d == nil {
-			d = &deletion{epoch: img.RemoteOwner().Epoch}
+			d = &deletion{epoch: img.RemoteOwner().Epoch, since: time.Now()}
 			j.topics[id] = d
 		}
 		if j.isDue(img, d) && ctx.Err() == nil {
@@ -79,10 +82,12 @@ func (j *janitor) work(ctx context.Context) {
 
 func (j *janitor) isDue(img *metadata.Image, d *deletion) bool {
 	o := j.owner
-	if d.done || time.Now().Before(d.due) || o.Check() != nil {
+	if d.done || time.Now().Before(d.due) || !o.MayDelete() {
 		return false
 	}
-	return o.verdict().written > d.epoch+renewalsPerRank*rank(img, o.config.Node)
+	v := o.verdict()
+	proven := v.written > d.epoch || v.unrenewed != nil
+	return proven && int64(time.Since(d.since)/o.config.Grace) >= gracesPerRank*rank(img, o.config.Node)
 }
 
 // rank returns the number of active brokers with a lower id. The first of them may have no bucket,

@@ -56,15 +56,13 @@ func TestDeletedTopicIsSweptTwiceAndForgotten(t *testing.T) {
 	})
 }
 
-func TestCopyOfAClusterDeletesNothing(t *testing.T) {
-	run(t, func(t *testing.T, store *objstore.Memory, c *cluster, _ *broker) {
+func TestDeletedTopicLeavesAFullBucket(t *testing.T) {
+	run(t, func(t *testing.T, store *objstore.Memory, c *cluster, b *broker) {
 		id := c.upload(store, "orders", 3)
-		pass(time.Minute)
-		drill := c.clone()
-		drill.start(1, store).wantOurs()
-		drill.apply(&metadata.RemoveTopicRecord{TopicID: id})
-		pass(5 * renewal)
-		wantObjects(t, store, id, 5)
+		b.failing(objstore.OpCreate)
+		c.apply(&metadata.RemoveTopicRecord{TopicID: id})
+		pass(renewal)
+		wantObjects(t, store, id, 0)
 	})
 }
 
@@ -95,17 +93,17 @@ func TestJanitorReportsFailuresAndResumes(t *testing.T) {
 			}
 			return objstore.Fault{}
 		})
-		pass(3 * renewal)
+		pass(testGrace + 2*renewal)
 		err := b.CleanupProblem()
 		if !errors.Is(err, objstore.ErrDenied) || !strings.Contains(err.Error(), `"locked"`) || !c.hasDeleted(locked) || c.hasDeleted(free) {
 			t.Fatalf("CleanupProblem = %v; listed: %v and %v", err, c.hasDeleted(locked), c.hasDeleted(free))
 		}
-		if n := denied.Load(); n > int64(3*renewal/testInterval) {
+		if n := denied.Load(); n > int64((testGrace+2*renewal)/testInterval) {
 			t.Errorf("%d attempts", n)
 		}
 		b.Stop()
 		b = c.start(1, store)
-		pass(3 * renewal)
+		pass(settling + testGrace + renewal)
 		wantObjects(t, store, locked, 0)
 		if c.hasDeleted(locked) || b.CleanupProblem() != nil {
 			t.Errorf("listed: %v; CleanupProblem = %v", c.hasDeleted(locked), b.CleanupProblem())
@@ -118,7 +116,7 @@ func TestNextBrokerStandsInForAJanitorWithoutABucket(t *testing.T) {
 		c.apply(&metadata.RegisterBrokerRecord{BrokerID: 0})
 		id := c.upload(store, "orders", 3)
 		c.apply(&metadata.RemoveTopicRecord{TopicID: id})
-		pass((renewalsPerRank + 2) * renewal)
+		pass(gracesPerRank*testGrace + renewal)
 		wantObjects(t, store, id, 0)
 	})
 }

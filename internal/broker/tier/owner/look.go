@@ -117,7 +117,9 @@ func (o *Owner) compare(ctx context.Context, v *verdict) error {
 	claim := img.RemoteOwner()
 	if s.state(img) == bucketclaim.Ours {
 		v.verified = claim
-		v.written, err = o.maintain(ctx, img, &s)
+		err = o.maintain(ctx, img, &s)
+		v.written = s.newest.Epoch
+		v.established = o.hasJoined(&s) && !s.onProbation()
 		if errors.Is(err, errChanged) || ctx.Err() != nil {
 			return err
 		}
@@ -135,6 +137,9 @@ func (o *Owner) compare(ctx context.Context, v *verdict) error {
 		return errChanged
 	}
 	if err := o.claimIfUnused(ctx, img, &s); err != nil {
+		return err
+	}
+	if err := o.contest(ctx, img, &s); err != nil {
 		return err
 	}
 	return o.notOurs(img, &s)

@@ -17,6 +17,8 @@ import (
 const (
 	// pollMax bounds how long a change of the metadata goes unnoticed. A poll makes no request.
 	pollMax = time.Second
+	// intervalMax bounds the time between two looks, of which the other waits are multiples.
+	intervalMax = time.Minute
 	// lookTimeout bounds one look, and controllerTimeout each of its waits for the controller.
 	lookTimeout       = 30 * time.Second
 	controllerTimeout = 5 * time.Second
@@ -49,10 +51,10 @@ type Config struct {
 	// CatchUp returns once Image has everything that was committed before the call.
 	CatchUp    func(context.Context) error
 	Controller Controller
-	// Interval is the time between two looks, and Grace that between two renewals.
+	// Interval is the time between two looks, and Grace that between the janitor's two passes.
 	Interval, Grace time.Duration
-	// OnChange, if not nil, is called after a look that has changed the result of Check or
-	// MayDeleteLocal, or has found a new claim. It must not block.
+	// OnChange, if not nil, is called after a look that has changed the result of Check,
+	// MayDelete or MayDeleteLocal, or has found a new claim. It must not block.
 	OnChange func()
 	Logger   *slog.Logger
 }
@@ -60,9 +62,11 @@ type Config struct {
 // An Owner knows whether the bucket is the cluster's, and keeps it so. It is safe for concurrent use.
 type Owner struct {
 	config   Config
-	interval time.Duration // Interval, or Grace if that is shorter
+	interval time.Duration // Interval, up to intervalMax
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
+	// startEpoch is that of the claim in the metadata at Start.
+	startEpoch int64
 
 	turn    chan struct{} // a lock that a context can give up on; full while it is held
 	looks   atomic.Int64  // begun so far; written under turn
@@ -71,7 +75,8 @@ type Owner struct {
 	mu struct {
 		sync.Mutex
 		verdict
-		cleanup error // why the janitor's last pass failed
+		cleanup error   // why the janitor's last pass failed
+		strays  []stray // of the last survey; never modified
 	}
 }
 
@@ -84,21 +89,24 @@ type verdict struct {
 	verified metadata.RemoteOwner
 	// written is the epoch of the newest owner object that was found to be ours.
 	written int64
+	// established is set if that object is of this process's lifetime, and cannot be contested.
+	established bool
 	// unrenewed is why the last look that found the bucket ours could not write a renewal, or nil.
 	unrenewed error
 }
 
 // New returns an Owner that has not looked yet.
 func New(config Config) *Owner {
-	o := &Owner{config: config, interval: min(config.Interval, config.Grace), turn: make(chan struct{}, 1)}
+	o := &Owner{config: config, interval: min(config.Interval, intervalMax), turn: make(chan struct{}, 1)}
 	o.mu.problem = ErrUnchecked
 	return o
 }
 
-// Start starts the goroutines. It does not wait for the bucket.
+// Start starts the goroutines. The metadata must have caught up. It does not wait for the bucket.
 func (o *Owner) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	o.cancel = cancel
+	o.startEpoch = o.config.Image().RemoteOwner().Epoch
 	o.running.Go(func() { o.watch(ctx) })
 	o.running.Go(func() { newJanitor(o).run(ctx) })
 }
@@ -124,6 +132,10 @@ func (o *Owner) Check() error {
 	return nil
 }
 
+// MayDelete reports whether objects may be deleted. Beyond Check, that takes the proof that this is no
+// copy of a cluster which runs or has just restarted.
+func (o *Owner) MayDelete() bool { return o.verdict().established && o.Check() == nil }
+
 // MayDeleteLocal reports whether local copies of uploaded records may be deleted: this process has
 // found the bucket to be the cluster's, and has seen nothing to the contrary since. It stays true
 // while the bucket is unreachable.
@@ -132,12 +144,16 @@ func (o *Owner) MayDeleteLocal() bool {
 	return verified.Epoch > 0 && !o.claimedSince(verified)
 }
 
-// CleanupProblem returns why this broker cannot remove the objects of deleted topics, or nil.
+// CleanupProblem returns why this broker cannot renew the claim or remove deleted topics, or nil.
 func (o *Owner) CleanupProblem() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.mu.unrenewed != nil {
-		return fmt.Errorf("cannot renew the claim on bucket %s, which the removal of deleted topics waits for: %w", o.config.URL, o.mu.unrenewed)
+	switch {
+	case o.mu.unrenewed != nil && o.mu.established:
+		return fmt.Errorf("cannot renew the claim on bucket %s: %w", o.config.URL, o.mu.unrenewed)
+	case o.mu.unrenewed != nil:
+		return fmt.Errorf("cannot renew the claim on bucket %s, which all deletions wait for after a restart: %w; "+
+			"check the broker's permissions, and if the bucket is full, enlarge it", o.config.URL, o.mu.unrenewed)
 	}
 	return o.mu.cleanup
 }
@@ -231,6 +247,7 @@ func (o *Owner) publish(next verdict) {
 		logger.Warn("tiered storage cannot use the bucket; retrying", "err", next.problem)
 	}
 	changed := worked != (next.problem == nil) || (before.verified.Epoch > 0) != (next.verified.Epoch > 0)
+	changed = changed || before.established != next.established
 	if changed && o.config.OnChange != nil {
 		o.config.OnChange()
 	}

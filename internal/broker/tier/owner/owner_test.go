@@ -18,7 +18,10 @@ import (
 )
 
 // renewal is a time in which the claim is renewed once.
-const renewal = testGrace + testInterval
+const renewal = 2 * (testInterval + pollMax)
+
+// settling is a time after a restart in which the probation ends.
+const settling = patienceIntervals*testInterval + probationRenewals*renewal + pollMax
 
 func TestBrokersClaimOnceAndRenewOneAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -64,9 +67,9 @@ func TestSecondClusterIsFencedUntilItClaims(t *testing.T) {
 // Neither cluster has records, which must not let the copy take the renewal for a claim of its own.
 func TestCopyOfAClusterIsFencedByTheNextRenewal(t *testing.T) {
 	run(t, func(t *testing.T, store *objstore.Memory, c *cluster, original *broker) {
-		pass(testGrace / 2)
+		pass(renewal / 2)
 		copied := c.clone().start(1, store)
-		pass(testGrace/2 + 2*testInterval)
+		pass(renewal)
 		original.wantNoAlarm()
 		copied.wantFenced("a copy of this cluster")
 		pass(3 * renewal)
@@ -77,10 +80,9 @@ func TestCopyOfAClusterIsFencedByTheNextRenewal(t *testing.T) {
 
 func TestCopiesThatBothCommitARenewalLeaveOneOwner(t *testing.T) {
 	run(t, func(t *testing.T, store *objstore.Memory, c *cluster, slow *broker) {
-		pass(2 * testInterval)
 		fast := c.clone().start(1, store)
 		slow.failing(objstore.OpCreate)
-		pass(renewal + testInterval)
+		pass((patienceIntervals + 1) * testInterval)
 		if c.owner().Epoch != 2 {
 			t.Fatalf("the slow cluster has not committed a renewal: %+v", c.owner())
 		}
@@ -143,21 +145,10 @@ func TestRenewalIsCompletedAfterACrash(t *testing.T) {
 		b.Stop()
 		next := c.start(2, store)
 		next.wantNoAlarm()
-		pass(3 * renewal)
+		pass(settling)
 		next.wantNoAlarm()
-		if c.owner().Epoch != 3 {
+		if c.owner().Epoch < 3 {
 			t.Errorf("renewals have not resumed: %+v", c.owner())
-		}
-	})
-}
-
-func TestClusterThatNeverRunsForLongRenews(t *testing.T) {
-	run(t, func(t *testing.T, store *objstore.Memory, c *cluster, b *broker) {
-		b.Stop()
-		pass(24 * time.Hour)
-		c.start(1, store).wantNoAlarm()
-		if c.owner().Epoch != 2 {
-			t.Errorf("the owner is %+v", c.owner())
 		}
 	})
 }
@@ -226,7 +217,7 @@ func TestBrokersWithDifferentDirectories(t *testing.T) {
 func TestBrokersWithCopiesOfTheBucket(t *testing.T) {
 	run(t, func(t *testing.T, store *objstore.Memory, c *cluster, first *broker) {
 		c.upload(store, "orders", 3)
-		pass(time.Minute)
+		pass(testInterval)
 		second := c.start(2, copyOf(store))
 		pass(2 * renewal)
 		first.wantNoAlarm()
@@ -259,7 +250,7 @@ func TestUnreachableBucket(t *testing.T) {
 		other := c.start(2, store)
 		b.store.SetHook(func(objstore.Op, string) objstore.Fault { return objstore.Fault{Hang: true} })
 		for range 10 {
-			pass(renewal / 3)
+			pass(2 * renewal)
 			if b.Check() == nil || !b.MayDeleteLocal() {
 				t.Fatalf("Check = %v, MayDeleteLocal = %v", b.Check(), b.MayDeleteLocal())
 			}
@@ -318,6 +309,7 @@ func TestNothingIsClaimedBeforeTheUpgrade(t *testing.T) {
 
 func TestRechecksShareALook(t *testing.T) {
 	run(t, func(t *testing.T, _ *objstore.Memory, _ *cluster, b *broker) {
+		pass(pollMax) // until the first survey has listed the commits
 		b.store.SetHook(func(objstore.Op, string) objstore.Fault { return objstore.Fault{Delay: time.Second} })
 		before := b.store.Count(objstore.OpList)
 		var checking sync.WaitGroup
@@ -379,7 +371,7 @@ func TestFaultsAndRestartsRaiseNoAlarm(t *testing.T) {
 				case 3:
 					store.ApplyLate()
 				}
-				pass(time.Duration(r.Int64N(int64(testGrace / 2))))
+				pass(time.Duration(r.Int64N(int64(2 * renewal))))
 				for _, b := range brokers {
 					if b.alarms.Load() > 0 {
 						t.Fatalf("seed %d: a false alarm: %v", seed, b.Check())

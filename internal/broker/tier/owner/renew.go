@@ -11,9 +11,17 @@ import (
 	"github.com/moldau/moldau/internal/storage/bucket"
 )
 
-// ownersKept is how many owner objects a renewal leaves. With two, a single object is known to be
-// a claim: see claimIfUnused.
-const ownersKept = 2
+const (
+	// ownersKept is how many owner objects a renewal leaves. With two, a single object is known to be
+	// a claim: see claimIfUnused.
+	ownersKept = 2
+	// patienceIntervals is how long a broker waits before it concludes that no other one will renew
+	// the claim. A running cluster does that at every second look.
+	patienceIntervals = 4
+	// keepRenewals is for how many renewals a claim's Keep holds. Leaders act on it at once, and a
+	// conflict that turns up later is one that the operator has not seen.
+	keepRenewals = 10
+)
 
 // renewalState is what a broker remembers between looks.
 type renewalState struct {
@@ -23,42 +31,51 @@ type renewalState struct {
 	proposed metadata.RemoteOwner
 }
 
-// maintain renews the claim on a bucket that is ours, if that is due. It returns the epoch of the
-// newest owner object.
+// maintain renews the claim on a bucket that is ours, if that is due, and updates s.newest.
+//
+// A process that has just started waits, so that if it belongs to a copy of a running cluster, the
+// original renews first and fences it.
 //
 // The broker that has committed a renewal writes its object. Another one does so only after so long
 // that the first must have failed. If each wrote at once, brokers with separate copies of the bucket
 // would keep all of them current, and never find out.
-func (o *Owner) maintain(ctx context.Context, img *metadata.Image, s *sight) (written int64, err error) {
+func (o *Owner) maintain(ctx context.Context, img *metadata.Image, s *sight) error {
 	claim := img.RemoteOwner()
-	age := o.ageOf(claim, s)
+	age := o.ageOf(claim)
+	overdue := age >= patienceIntervals*o.interval
+	joined := o.hasJoined(s)
 	switch {
-	case s.has(claim) && age >= o.config.Grace:
+	case s.has(claim) && (overdue || joined && age >= o.interval*3/2):
 		if claim = o.commitRenewal(ctx, claim); claim.Epoch == 0 {
-			return s.newest.Epoch, nil
+			return nil
 		}
+		o.ageOf(claim) // it ages from now, and not from the next look
 	case s.has(claim):
-		return s.newest.Epoch, nil
-	case claim != o.renewal.proposed && age < 2*(o.config.Grace+o.interval):
-		return s.newest.Epoch, nil
+		return nil
+	case claim != o.renewal.proposed && !overdue:
+		return nil
 	}
-	if err := o.put(ctx, img, claim); err != nil {
-		return s.newest.Epoch, err
+	resumed := s.newest.Resumed
+	if !joined {
+		resumed = s.newest.Epoch
+	}
+	if err := o.put(ctx, img, claim, resumed); err != nil {
+		return err
 	}
 	o.deleteOwners(ctx, s.epochs[:max(0, len(s.epochs)+1-ownersKept)])
-	return claim.Epoch, nil
+	s.newest = bucket.Owner{Epoch: claim.Epoch, Resumed: resumed}
+	return nil
 }
 
-// ageOf returns for how long this process has known a claim. A copy of the cluster that starts later
-// than the original thus renews later, and is the one that is fenced. A claim that was overdue when
-// the process started counts as due, so that a cluster which never runs for long renews too.
-func (o *Owner) ageOf(claim metadata.RemoteOwner, s *sight) time.Duration {
+// hasJoined reports whether the cluster has claimed or renewed a bucket that is ours since this
+// process started. The claim that it started with proves nothing, because a copy has that too.
+func (o *Owner) hasJoined(s *sight) bool { return s.newest.Epoch > o.startEpoch }
+
+// ageOf returns for how long this process has known a claim.
+func (o *Owner) ageOf(claim metadata.RemoteOwner) time.Duration {
 	r := &o.renewal
 	if r.epoch != claim.Epoch {
 		r.since = time.Now()
-		if r.epoch == 0 && time.Since(renewedAt(s)) > 2*(o.config.Grace+o.interval) {
-			r.since = r.since.Add(-o.config.Grace)
-		}
 		r.epoch = claim.Epoch
 	}
 	return time.Since(r.since)
@@ -68,7 +85,10 @@ func (o *Owner) ageOf(claim metadata.RemoteOwner, s *sight) time.Duration {
 // the controller did not respond. The bucket stays ours in both cases.
 func (o *Owner) commitRenewal(ctx context.Context, claim metadata.RemoteOwner) metadata.RemoteOwner {
 	if o.renewal.proposed.Previous != claim.ID {
-		o.renewal.proposed = metadata.RemoteOwner{Epoch: claim.Epoch + 1, ID: ids.NewUUID(), Previous: claim.ID, Claimed: claim.Claimed, Keep: claim.Keep}
+		o.renewal.proposed = metadata.RemoteOwner{Epoch: claim.Epoch + 1, ID: ids.NewUUID(), Previous: claim.ID, Claimed: claim.Claimed}
+		if claim.Epoch < claim.Claimed+keepRenewals {
+			o.renewal.proposed.Keep = claim.Keep
+		}
 	}
 	if err := o.commit(ctx, claim.Epoch, o.renewal.proposed); err != nil {
 		o.config.Logger.Debug("did not renew the claim on the bucket", "err", err)
@@ -83,13 +103,15 @@ func (o *Owner) commit(ctx context.Context, previous int64, claim metadata.Remot
 	return o.config.Controller.CommitOwner(ctx, previous, claim)
 }
 
-// put writes the object of a claim. It fails with errChanged if that epoch has one.
-func (o *Owner) put(ctx context.Context, img *metadata.Image, claim metadata.RemoteOwner) error {
+// put writes the object of a claim. It fails with errChanged if that epoch has one. See
+// bucket.Owner for resumed.
+func (o *Owner) put(ctx context.Context, img *metadata.Image, claim metadata.RemoteOwner, resumed int64) error {
 	err := o.config.Bucket.PutOwner(ctx, bucket.Owner{
 		Epoch:     claim.Epoch,
 		ID:        claim.ID,
 		ClusterID: img.ClusterID(),
 		WrittenMs: time.Now().UnixMilli(),
+		Resumed:   resumed,
 	})
 	if errors.Is(err, fs.ErrExist) {
 		return errChanged
