@@ -77,6 +77,7 @@ func (b *brokerRole) addTieredReplica(report *wire.TieringReport, t *metadata.To
 	}
 	r := describeTiered(p, remote)
 	r.Leader = leads
+	r.MoveWaits = remote.InDoubt() && t.Partitions[number].Moving() && t.Partitions[number].Removing() != nil
 	r.Problem = problem
 	if err := measureTiered(&r, p.Log(), remote); err != nil {
 		r.Bytes = -1

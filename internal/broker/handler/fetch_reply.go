@@ -66,7 +66,7 @@ func (c *fetchCall) appendPartition(body []byte, r *fetchResult) []byte {
 		} else if out.ErrorCode == kerr.OffsetOutOfRange.Code {
 			c.recordRejection(r)
 		}
-		if errors.Is(r.err, partition.ErrMissedTombstones) {
+		if errors.Is(r.err, partition.ErrMissedTombstones) || errors.Is(r.err, partition.ErrShortFollower) {
 			out.HighWatermark = r.res.HighWatermark // signals a refetch: the leader has these offsets
 		}
 		if r.unknown {

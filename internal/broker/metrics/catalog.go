@@ -240,7 +240,7 @@ var (
 				keepLargest()
 
 	remoteBackfilling = ofTiering.gauge("remote_backfilling_partitions", "Partitions that are uploading records from before tiering was turned on.", "topic")
-	remoteHeld        = ofTiering.gauge("remote_held_partitions", "Partitions that keep uploaded segments on disk, because objects are lost or not yet checked after a claim.", "topic")
+	remoteHeld        = ofTiering.gauge("remote_held_partitions", "Partitions that keep uploaded segments on disk, because objects are lost or not yet checked after a claim or for a move.", "topic")
 	remoteFailing     = ofTiering.gauge("remote_failing_replicas", "Replicas, followers included, whose uploads, deletions, compaction, reads or restart from the bucket fail.", "topic")
 
 	remoteCopiedBytes   = ofTiering.counter("remote_copy_bytes_total", "Bytes of records whose upload was committed.").inKafka("BrokerTopicMetrics RemoteCopyBytesPerSec")

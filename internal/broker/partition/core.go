@@ -88,6 +88,9 @@ type Core struct {
 	// promises. Invariant: highWatermark <= end. It only decreases when a follower truncates.
 	highWatermark ids.Offset
 
+	// remoteInDoubt is metadata.RemoteLog.InDoubt.
+	remoteInDoubt bool
+
 	leader  leaderState // valid while this replica is the leader
 	catchUp catchUp     // valid while it is a follower
 }

@@ -43,6 +43,8 @@ type follower struct {
 	hold *purgeHold // nil unless it is behind
 
 	unconfirmed bool // it has not fetched since the leader resumed; see Core.FetchLimit
+
+	refill refillState
 }
 
 // FollowerFetch is what a fetch request reports about the follower that sent it.
@@ -144,7 +146,7 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 func (c *Core) LowWatermark(start ids.Offset) ids.Offset {
 	low := start
 	for i := range c.leader.followers {
-		if f := &c.leader.followers[i]; c.activeBrokerEpoch != nil && c.activeBrokerEpoch(f.node) != NoBrokerEpoch {
+		if f := &c.leader.followers[i]; c.isActive(f.node) {
 			low = min(low, f.start)
 		}
 	}

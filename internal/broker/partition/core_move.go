@@ -63,9 +63,16 @@ func (c *Core) MoveConfirmable() bool {
 	if c.state.Move == nil || !c.IsLeader() || c.leader.pendingISR != nil {
 		return false
 	}
+	if c.remoteInDoubt && slices.ContainsFunc(metadata.Except(c.state.Move.Original, c.state.Move.Target), c.isActive) {
+		return false // the controller would reject it
+	}
 	survivor := c.state.Metadata().Survivor()
 	if survivor == c.node {
 		return !c.CommitNeedsSync() || c.durable >= c.leader.epochStart
 	}
 	return slices.Contains(c.state.ISR, survivor) && c.follower(survivor).end >= c.leader.epochStart
+}
+
+func (c *Core) isActive(node ids.NodeID) bool {
+	return c.activeBrokerEpoch != nil && c.activeBrokerEpoch(node) != NoBrokerEpoch
 }

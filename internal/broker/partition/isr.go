@@ -40,7 +40,8 @@ func (p *Partition) HandleISRResponse(change *ISRChange, result error) (again bo
 	return again
 }
 
-// confirmMove schedules an ISR proposal if a reassignment was waiting for this leader's fsync.
+// confirmMove schedules an ISR proposal if a reassignment was waiting for this leader's fsync, or
+// for its check of the bucket.
 func (p *Partition) confirmMove() {
 	p.mu.RLock()
 	p.progress.Lock()

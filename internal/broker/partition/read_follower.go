@@ -40,6 +40,9 @@ func (p *Partition) readAsFollower(req *FollowerRead) (FetchResult, error) {
 	res, c, err := p.serveFollower(req)
 	p.afterAdvance(c.hw, c.moved, c.invariantErr)
 	p.logStarts.notify()
+	if c.short {
+		p.notifyTiering() // for AlignStart
+	}
 	if c.joins && p.peers.ScheduleISRCheck != nil {
 		p.peers.ScheduleISRCheck(p)
 	}
@@ -52,6 +55,7 @@ type fetchEffects struct {
 	moved        bool
 	invariantErr error
 	joins        bool
+	short        bool // see isShort
 
 	mayCrossPurges bool // see Core.HoldPurges
 }
@@ -103,6 +107,10 @@ func (p *Partition) updateFollowerLocked(req *FollowerRead) (c fetchEffects, err
 	l := p.Log()
 	fetch := FollowerFetch{Node: req.Node, BrokerEpoch: req.BrokerEpoch, From: req.From, Start: req.Start}
 	p.mu.core.Appended(l.EndOffset())
+	c.short = p.isShort(req.Start)
+	if p.mu.core.mustRefill(req.Node, c.short) {
+		return c, ErrShortFollower
+	}
 	c.joins, err = p.mu.core.FollowerFetched(fetch, l.StartOffset(), time.Now())
 	c.hw, c.moved, c.invariantErr = p.advanceLocked()
 	if err == nil {

@@ -64,6 +64,7 @@ func (p *Partition) afterRemoteChange() {
 		p.commitWaiters.Fail(err)
 	}
 	p.syncIfNeeded()
+	p.confirmMove()
 	p.wakeFetches()
 	p.logStarts.notify()
 	p.notifyTiering()

@@ -41,6 +41,7 @@ func (p *Partition) reviewRemoteLocked() {
 		return
 	}
 	c := &p.mu.core
+	c.remoteInDoubt = p.remote.Load().InDoubt()
 	c.Appended(p.Log().EndOffset())
 	if !c.IsLeader() {
 		p.reviewFollowerLocked()

@@ -39,8 +39,8 @@ func (p *Partition) RestartAsFollower(epoch ids.LeaderEpoch, from, leaderStart i
 	})
 }
 
-// RefetchAsFollower empties the log after ErrMissedTombstones. No committed records are lost,
-// because a leader returns that error only if its log covers the fetch offset.
+// RefetchAsFollower empties the log after ErrMissedTombstones or ErrShortFollower. No committed
+// records are lost, because a leader returns these errors only if its log covers the fetch offset.
 func (p *Partition) RefetchAsFollower(epoch ids.LeaderEpoch, from, leaderStart ids.Offset) error {
 	_, err := p.truncate(epoch, from, func(l *log.Log) error { return l.TruncateFullyAndStartAt(leaderStart) })
 	return err

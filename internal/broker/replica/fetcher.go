@@ -106,7 +106,7 @@ type PartitionResponse struct {
 	Diverging *partition.DivergingEpoch
 	Restart   bool // From is out of range; the leader's log starts at LogStart
 	// Refetch is set with Restart if From is in range, but the follower has missed tombstones or
-	// markers.
+	// markers, or lacks the leader's first records.
 	Refetch bool
 	Err     error
 	// Failures is how often the partition has failed or been delayed in a row, including Err.

@@ -154,8 +154,11 @@ func (l *leaderFetcher) truncate(t *partitionUpdate) (err error) {
 	logger := l.logger(t)
 	lost := false
 	if t.Refetch {
-		logger.Warn("the leader has compacted away tombstones or transaction markers that this replica may have missed; fetching the partition anew",
-			"offset", t.From, "logStart", t.LogStart)
+		why := "the leader has compacted away tombstones or transaction markers that this replica may have missed"
+		if r, _ := t.p.Remote(); r.Detached && t.LogStart < t.p.Log().StartOffset() {
+			why = "tiering was turned off, and this replica lacks records that the leader has"
+		}
+		logger.Warn(why+"; fetching the partition anew", "offset", t.From, "logStart", t.LogStart)
 		if r := t.p.Log().Remote(); r.Start < r.End {
 			// It restarts from the manifest, and is rejected again until that has passed the purge.
 			l.mu.Lock()

@@ -25,11 +25,11 @@ func ConfirmUntiering(ctx context.Context, brokers *remote.Brokers, topics []str
 			if _, err := Alter(ctx, client, admin.Resource{Kind: admin.TopicResource, Name: topic}, values, true); err != nil {
 				return err
 			}
-			usage, err := admin.DescribeRemoteUsage(ctx, client, topic)
+			usage, err := admin.DescribeUntiering(ctx, client, topic)
 			if err != nil {
 				return err
 			}
-			if usage != nil {
+			if usage != "" {
 				deletes = true
 				fmt.Fprintf(brokers.Env.Stderr, "warning: turning tiered storage off for topic %q deletes %s\n", topic, usage)
 			}

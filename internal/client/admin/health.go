@@ -189,6 +189,7 @@ func judge(v *Cluster, minISR map[string]int, minFreePercent float64) *Health {
 	h.judgeOffsets(v.Topics)
 	h.warnOfSingleReplicas(v.Topics)
 	h.warnOfBlockedMoves(v)
+	h.warnOfHeldMoves(v.dirs)
 	if h.Brokers+len(h.MissingBrokers) < 2 {
 		h.skipCheck("replicas", "the cluster has one broker, so every topic has one replica")
 	} else {

@@ -130,6 +130,23 @@ func (h *Health) warnOfBlockedMoves(v *Cluster) {
 	}
 }
 
+// warnOfHeldMoves reports the moves whose old replicas may have the last copy of uploaded records.
+func (h *Health) warnOfHeldMoves(all []brokerDirs) {
+	var moves []TopicPartition
+	for _, b := range all {
+		for _, r := range b.tiering.Replicas {
+			if r.Leader && r.MoveWaits {
+				moves = append(moves, TopicPartition{r.Topic, r.Partition})
+			}
+		}
+	}
+	if len(moves) > 0 {
+		slices.SortFunc(moves, TopicPartition.Compare)
+		h.warn(fmt.Sprintf("moving %s waits until the bucket is known to have the records of the old replicas", prose.FirstNames(moves)),
+			"fix the problems of tiered storage, or cancel the moves; moldau partition moves lists them")
+	}
+}
+
 // obstacle says why a broker cannot take a new replica, or is "".
 func (h *Health) obstacle(broker int32) string {
 	its := func(d TroubledDir) bool { return d.Broker == broker }

@@ -178,7 +178,7 @@ func (h *Health) warnOfUploads(led []wire.TieredReplica) {
 		}
 	}
 	if len(held) > 0 {
-		h.warn(some(held, "uploaded segments that must stay on disk, because objects are lost or not yet checked after a claim of the bucket"),
+		h.warn(some(held, "uploaded segments that must stay on disk, because objects are lost or not yet checked after a claim of the bucket or for a move"),
 			"after a claim, wait for the check; otherwise moldau topic describe TOPIC shows what is lost and the ways out")
 	}
 	if len(behind) > 0 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/kafka/wire"
@@ -18,7 +19,7 @@ const TieredConfig = "remote.storage.enable"
 type Tiering struct {
 	State           string   `json:"state" enum:"starting,backfilling,active,paused,stopping"`
 	BackfillPercent *float64 `json:"backfill_percent" doc:"Of the offsets from before tiering was turned on; null unless the state is backfilling."`
-	Held            bool     `json:"held" doc:"Replicas keep their local segments, because objects are lost, or not yet checked after a claim of the bucket."`
+	Held            bool     `json:"held" doc:"Replicas keep their local segments, because objects are lost, or not yet checked after a claim of the bucket or for a move."`
 
 	LocalStartOffset  int64 `json:"local_start_offset" doc:"Records below it are only in the bucket."`
 	UploadedEndOffset int64 `json:"uploaded_end_offset" doc:"The first offset that is not in the bucket."`
@@ -73,6 +74,8 @@ type RemoteUsage struct {
 	// Unreported is the number of partitions that the figures leave out: the leader is down, or is
 	// Apache Kafka, or the caller may not describe the cluster.
 	Unreported int
+
+	topic kmsg.MetadataResponseTopic
 }
 
 // String returns the usage as the object of a sentence.
@@ -113,7 +116,18 @@ func DescribeRemoteUsage(ctx context.Context, client *kgo.Client, topic string) 
 	if !known && usage.Unreported == len(leaders) {
 		return nil, nil
 	}
+	usage.topic = topics[0]
 	return usage, nil
+}
+
+// DescribeUntiering returns what turning tiered storage off deletes of a topic, as the object of a
+// sentence, or "" if it is not tiered.
+func DescribeUntiering(ctx context.Context, client *kgo.Client, topic string) (string, error) {
+	usage, err := DescribeRemoteUsage(ctx, client, topic)
+	if usage == nil {
+		return "", err
+	}
+	return usage.String() + FindShortReplicas(ctx, client, usage.topic).String(), nil
 }
 
 // IsTrue reports whether a broker reads the value of a boolean config as true.

@@ -118,6 +118,8 @@ type topicDetail struct {
 	Internal   bool                  `json:"internal"`
 	Rights     admin.Rights          `json:"rights" nullable:"true" doc:"The caller's operations on the topic; null if unknown."`
 	Partitions []topicPartitionState `json:"partitions"`
+	// ShortReplicas continues the console's sentence about what is in the bucket.
+	ShortReplicas string `json:"short_replicas" doc:"What turning tiered storage off deletes beyond the remote-only offsets, because followers have less on disk; a clause, or empty."`
 	Partial
 }
 
@@ -142,7 +144,18 @@ func getTopic(ctx context.Context, c *call, in *InTopic) (*topicDetail, error) {
 		return nil, err
 	}
 	partitions, err := describePartitions(ctx, c, []kmsg.MetadataResponseTopic{t}, true)
-	return &topicDetail{in.Topic, admin.UUIDText(t.TopicID), t.IsInternal, admin.NewRights(t.AuthorizedOperations), partitions[0], c.partial(err)}, nil
+	detail := &topicDetail{
+		Name:       in.Topic,
+		ID:         admin.UUIDText(t.TopicID),
+		Internal:   t.IsInternal,
+		Rights:     admin.NewRights(t.AuthorizedOperations),
+		Partitions: partitions[0],
+		Partial:    c.partial(err),
+	}
+	if slices.ContainsFunc(detail.Partitions, func(p topicPartitionState) bool { return p.Tiering != nil }) {
+		detail.ShortReplicas = admin.FindShortReplicas(ctx, c.client, t).String()
+	}
+	return detail, nil
 }
 
 // fetchTopic returns the metadata of a topic, with the caller's rights on it.

@@ -111,7 +111,7 @@ func (c *Core) alter(recs []metadata.Record, t *metadata.Topic, p *metadata.Part
 	ch := c.change(t, p)
 	ch.isr = isrNodes(asked.NewEpochISR)
 	if p.Survivor() != ids.NoNode && len(ch.isr) == len(p.ISR) && metadata.Except(ch.isr, p.ISR) == nil {
-		if ch = c.confirmMove(t, p); ch == nil {
+		if ch = c.confirmMove(located{t, int(asked.Partition), p}); ch == nil {
 			answer.ErrorCode = kerr.IneligibleReplica.Code
 			return recs
 		}

@@ -22,14 +22,12 @@ func (c *Core) AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRe
 	}
 	r := reassignment{
 		core: c, factorMayChange: req.Version == 0 || req.AllowReplicationFactorChange,
-		room: c.roomLeft(), decided: map[*metadata.Partition]metadata.Record{},
+		room: c.roomLeft(), decided: map[*metadata.Partition][]metadata.Record{},
 	}
 	resp := answerReassignments(req, r.decide)
 	var recs []metadata.Record
 	for _, p := range r.order {
-		if rec := r.decided[p]; rec != nil {
-			recs = append(recs, rec)
-		}
+		recs = append(recs, r.decided[p]...)
 	}
 	return resp, recs
 }
@@ -84,8 +82,8 @@ type reassignment struct {
 	core            *Core
 	factorMayChange bool
 	room            room
-	decided         map[*metadata.Partition]metadata.Record // nil for no change
-	order           []*metadata.Partition                   // the keys of decided
+	decided         map[*metadata.Partition][]metadata.Record // nil for no change
+	order           []*metadata.Partition                     // the keys of decided
 }
 
 func (r *reassignment) decide(topic string, asked *kmsg.AlterPartitionAssignmentsRequestTopicPartition) *Refusal {
@@ -105,12 +103,10 @@ func (r *reassignment) decide(topic string, asked *kmsg.AlterPartitionAssignment
 	if refusal != nil {
 		return refusal
 	}
-	if r.decided[at.p] = nil; !again {
+	if !again {
 		r.order = append(r.order, at.p)
 	}
-	for _, rec := range ch.appendTo(nil, t, at.index) {
-		r.decided[at.p] = rec
-	}
+	r.decided[at.p] = ch.appendTo(nil, t, at.index)
 	return nil
 }
 
@@ -121,7 +117,7 @@ func (r *reassignment) change(at located, replicas []int32) (*partitionChange, *
 		return nil, refuse(kerr.NoReassignmentInProgress, "partition %d of topic %q is not being reassigned", at.index, at.t.Name)
 	}
 	if replicas == nil {
-		return c.cancelMove(at.t, at.p), nil
+		return c.cancelMove(at), nil
 	}
 	target, refusal := c.assignable(replicas)
 	if refusal != nil {
@@ -138,7 +134,7 @@ func (r *reassignment) change(at located, replicas []int32) (*partitionChange, *
 	if refusal := r.admit(at, added); refusal != nil {
 		return nil, refusal
 	}
-	return c.startMove(at.t, at.p, target, false), nil
+	return c.startMove(at, target, false), nil
 }
 
 // admit checks the brokers that are to get a new replica, and reserves its space.

@@ -94,7 +94,7 @@ func (c *Core) brokersToPlan(leaving []ids.NodeID) []balance.Broker {
 // that has started keeps its turn.
 func (c *Core) queueMove(at located, target []ids.NodeID, pin bool) *partitionChange {
 	if at.p.Moving() {
-		return c.startMove(at.t, at.p, target, true)
+		return c.startMove(at, target, true)
 	}
 	placement := metadata.Placement{Pinned: pin}
 	if !slices.Equal(target, at.p.Replicas) {
@@ -155,7 +155,7 @@ func (c *Core) StartMoves() Decision {
 		brokers := copying(at.p)
 		if !slices.ContainsFunc(brokers, func(id ids.NodeID) bool { return busy[id] >= limit }) && c.blocked(at.p) == "" {
 			count(brokers)
-			recs = c.startMove(at.t, at.p, at.p.Move.Target, true).appendTo(recs, at.t, at.index)
+			recs = c.startMove(at, at.p.Move.Target, true).appendTo(recs, at.t, at.index)
 		}
 	}
 	return Decision{Why: "it is the turn of a planned move", Records: recs}

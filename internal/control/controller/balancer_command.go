@@ -161,7 +161,7 @@ func (c *Core) setFactor(cmd *balance.Command, inScope func(*metadata.Topic) boo
 func (c *Core) cancelPlanned(chosen func(located) bool) (recs []metadata.Record) {
 	for at := range c.moves {
 		if at.p.Move.Planned && chosen(at) {
-			recs = c.cancelMove(at.t, at.p).appendTo(recs, at.t, at.index)
+			recs = c.cancelMove(at).appendTo(recs, at.t, at.index)
 		}
 	}
 	return recs
@@ -174,6 +174,9 @@ func (c *Core) report() *balance.Report {
 		blocked := c.blocked(at.p)
 		if blocked == "" && m.Started && copying(at.p) == nil && !c.mayComplete(at.t, at.p) {
 			blocked = fmt.Sprintf("replicas %v, which stay, are not in sync", metadata.Except(m.Target, at.p.ISR))
+		}
+		if blocked == "" && m.Started {
+			blocked = c.blockedByBucket(at)
 		}
 		remote, _ := c.pending.RemoteLog(at.t.ID, int32(at.index))
 		report.Moves = append(report.Moves, balance.MoveReport{

@@ -25,9 +25,10 @@ func pinned(p *metadata.Partition) bool {
 	return p.Pinned || p.Move != nil && !p.Move.Planned && !slices.Equal(p.Move.Target, p.Move.Original)
 }
 
-// startMove returns the change that starts a move of p to target, in place of any earlier move. If
+// startMove returns the change that starts a move of a partition to target, in place of any earlier move. If
 // there is nothing to wait for, the change completes the move too. To cancel is to move back.
-func (c *Core) startMove(t *metadata.Topic, p *metadata.Partition, target []ids.NodeID, planned bool) *partitionChange {
+func (c *Core) startMove(at located, target []ids.NodeID, planned bool) *partitionChange {
+	t, p := at.t, at.p
 	next := *p
 	next.Pinned = p.Pinned || planned && pinned(p)
 	next.Move = &metadata.Move{Original: originalOf(p), Target: target, Planned: planned, Started: true}
@@ -37,7 +38,10 @@ func (c *Core) startMove(t *metadata.Topic, p *metadata.Partition, target []ids.
 
 	ch := c.change(t, p)
 	next.Directories = ch.directoriesOf(next.Replicas)
-	if next.Survivor() == ids.NoNode && c.mayComplete(t, &next) {
+	if c.dropsCopy(&next) {
+		ch.hold = c.holdRemote(at)
+	}
+	if ch.hold == nil && next.Survivor() == ids.NoNode && c.mayComplete(t, &next) {
 		c.complete(ch, t, &next)
 		return ch
 	}
@@ -86,7 +90,7 @@ func (c *Core) complete(ch *partitionChange, t *metadata.Topic, p *metadata.Part
 func (c *Core) CompleteMoves() Decision {
 	var recs []metadata.Record
 	for at := range c.moves {
-		if at.p.Move.Started && at.p.Survivor() == ids.NoNode && c.mayComplete(at.t, at.p) && len(recs) < recordsMax {
+		if at.p.Move.Started && at.p.Survivor() == ids.NoNode && c.mayComplete(at.t, at.p) && c.blockedByBucket(at) == "" && len(recs) < recordsMax {
 			ch := c.change(at.t, at.p)
 			c.complete(ch, at.t, at.p)
 			recs = ch.appendTo(recs, at.t, at.index)
@@ -100,21 +104,22 @@ func (c *Core) CompleteMoves() Decision {
 // That replica must have its log on disk before the others delete theirs, and only the leader can
 // know when it has. Such a move starts a leader epoch, in which replicas sync before they fetch.
 // The leader confirms it by proposing the ISR as it is (partition.Core.MoveConfirmable).
-func (c *Core) confirmMove(t *metadata.Topic, p *metadata.Partition) *partitionChange {
-	if !c.mayComplete(t, p) {
+func (c *Core) confirmMove(at located) *partitionChange {
+	if !c.mayComplete(at.t, at.p) || c.blockedByBucket(at) != "" {
 		return nil
 	}
-	ch := c.change(t, p)
-	c.complete(ch, t, p)
+	ch := c.change(at.t, at.p)
+	c.complete(ch, at.t, at.p)
 	return ch
 }
 
-// cancelMove returns the change that cancels the move of p.
-func (c *Core) cancelMove(t *metadata.Topic, p *metadata.Partition) *partitionChange {
+// cancelMove returns the change that cancels the move of a partition.
+func (c *Core) cancelMove(at located) *partitionChange {
+	p := at.p
 	if !p.Move.Started {
-		return c.setPlacement(t, p, metadata.Placement{Pinned: p.Pinned})
+		return c.setPlacement(at.t, p, metadata.Placement{Pinned: p.Pinned})
 	}
-	return c.startMove(t, p, p.Move.Original, p.Move.Planned)
+	return c.startMove(at, p.Move.Original, p.Move.Planned)
 }
 
 func (c *Core) setPlacement(t *metadata.Topic, p *metadata.Partition, placement metadata.Placement) *partitionChange {

@@ -27,6 +27,8 @@ type partitionChange struct {
 	replicas    []ids.NodeID        // to be
 	placement   *metadata.Placement // to be, nil for as it is
 
+	hold *metadata.RemoteLogRecord // goes with the change, unless it is nil
+
 	leaving   ids.NodeID  // counts as not available, ids.NoNode for nobody
 	lost      bool        // leaving may have lost records
 	empty     bool        // leaving has none: it is not elected for having led last
@@ -85,7 +87,10 @@ func (ch *partitionChange) directoriesOf(replicas []ids.NodeID) []ids.DirectoryI
 func (ch *partitionChange) appendTo(recs []metadata.Record, t *metadata.Topic, i int) []metadata.Record {
 	if rec := ch.record(); rec != nil {
 		rec.TopicID, rec.PartitionID = t.ID, int32(i)
-		return append(recs, rec)
+		recs = append(recs, rec)
+	}
+	if ch.hold != nil {
+		recs = append(recs, ch.hold)
 	}
 	return recs
 }

@@ -38,7 +38,7 @@ type RemoteCommit struct {
 	// Previous is the generation that Log replaces, or 0 if there is none.
 	Previous int64
 	Log      metadata.RemoteLog
-	// WasHeld is Held of the state that Log was made from. A claim sets Held without a new generation,
+	// WasHeld is Held of the state that Log was made from. A claim or a move sets Held without a new generation,
 	// and a commit that did not know of that leaves it set.
 	WasHeld bool
 }

@@ -42,7 +42,8 @@ type RemoteLog struct {
 	Manifest   ManifestID
 	// Detached is set once tiering is turned off. The record stays, so that generations never repeat.
 	Detached bool
-	// Start is the log start offset. It may exceed End, and then no record is remote.
+	// Start is the log start offset. It may exceed End, and then no record is remote. A detached
+	// log keeps its End, at or below which every replica's local log began.
 	Start, End ids.Offset
 	// LastEpoch is the leader epoch of the batch that ends at End.
 	LastEpoch ids.LeaderEpoch
@@ -64,6 +65,9 @@ type RemoteLog struct {
 
 // HasLoss reports whether retained records are known to be lost from the bucket.
 func (r RemoteLog) HasLoss() bool { return !r.Detached && r.LostEnd > r.Start }
+
+// InDoubt reports whether some replica may have the last copy of uploaded records.
+func (r RemoteLog) InDoubt() bool { return r.Held && r.Start < r.ServedEnd() || r.HasLoss() }
 
 // Holds reports whether a replica whose log begins at localStart must keep its segments.
 func (r RemoteLog) Holds(localStart ids.Offset) bool {

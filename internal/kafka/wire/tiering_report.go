@@ -37,6 +37,8 @@ type TieredReplica struct {
 	Delayed bool `json:"delayed,omitempty"`
 	// Held is set while replicas keep their local segments, because objects are lost or unchecked.
 	Held bool `json:"held,omitempty"`
+	// MoveWaits is set while a move may not remove replicas, for the same reasons.
+	MoveWaits bool `json:"move_waits,omitempty"`
 
 	Start       int64 `json:"start"`
 	LocalStart  int64 `json:"local_start"`

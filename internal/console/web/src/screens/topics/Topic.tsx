@@ -148,7 +148,7 @@ function TopicConfigs({ topic }: { topic: Detail }) {
     api.PATCH("/topics/{topic}/configs", { params: { path: { topic: name } }, body });
   return (
     <Configs
-      owner={{ kind: "topic", name, rights, alter, remoteUsage: remoteUsage(topic) }}
+      owner={{ kind: "topic", name, rights, alter, remoteUsage: remoteUsage(topic) + topic.short_replicas }}
       query={useQuery(topicConfigsQuery(name))}
     />
   );
