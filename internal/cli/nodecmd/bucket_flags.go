@@ -17,7 +17,7 @@ type BucketFlags struct {
 // Add adds the flags to cmd.
 func (f *BucketFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.url, "url", "", "the bucket: s3://BUCKET/PREFIX or file:///PATH; credentials come from AWS_* variables, a profile or a role")
-	cmd.Flags().StringVar(&f.endpoint, "endpoint", "", "URL of an S3 server other than AWS")
+	cmd.Flags().StringVar(&f.endpoint, "endpoint", "", "URL of an S3 server other than AWS; by default AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL")
 	cmd.Flags().StringVar(&f.region, "region", "", "region of the bucket")
 	f.config.add(cmd)
 }
