@@ -20,7 +20,6 @@ import (
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/cli/recordview"
 	"github.com/moldau/moldau/internal/cli/remote"
-	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/kafka/record"
@@ -59,6 +58,7 @@ type consumer struct {
 	stalledSince time.Time            // since when -e has failed to query an unread partition, or zero
 	missingSince map[string]time.Time // of topics that were deleted
 	timestamps   timestampFixer
+	unreadable   map[topicPartition]bool // those that were warned of, and have had no record since
 }
 
 // run prints records until there is a reason to stop.
@@ -96,7 +96,7 @@ func (c *consumer) run(ctx context.Context) error {
 func (c *consumer) options() []kgo.Opt {
 	opts := []kgo.Opt{
 		kgo.KeepControlRecords(), kgo.FetchMaxWait(pollInterval), kgo.FetchIsolationLevel(c.flags.isolationLevel()),
-		kgo.BrokerMaxReadBytes(remote.MaxBatchBytes),
+		kgo.BrokerMaxReadBytes(remote.MaxBatchBytes), kgo.KeepRetryableFetchErrors(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), // the default resumes by timestamp, which can skip records
 	}
 	opts = append(opts, kclient.Consumer()...)
@@ -187,7 +187,7 @@ func (c *consumer) poll(ctx context.Context) error {
 	}
 	if !fetches.Empty() {
 		c.quietSince = time.Now()
-	} else if errors.Is(fetches.Err(), kerr.UnknownTopicID) {
+	} else if kerr.IsRetriable(fetches.Err()) {
 		<-polling.Done() // the client would fetch again without a pause
 	}
 	if c.scanned > scanned {
@@ -211,6 +211,8 @@ func (c *consumer) fetchError(fetches kgo.Fetches) error {
 			errs = append(errs, c.sessionError(session))
 		case topic == "" && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)): // the poll ended
 		case errors.Is(err, kerr.UnknownTopicID): // deleted or recreated: follow finds out which
+		case kerr.IsRetriable(err):
+			c.warnOfUnreadable(topicPartition{topic, partition}, err)
 		case lost && !c.flags.exitAtEnd:
 			c.printer.Marker.Forget()
 			c.warn(fmt.Sprintf("the broker lost records of %s-%d below offset %d; continuing at offset %d", topic, partition, loss.ConsumedTo, loss.ResetTo))
@@ -229,6 +231,7 @@ func (c *consumer) fetchError(fetches kgo.Fetches) error {
 func (c *consumer) print(ctx context.Context, fetches kgo.Fetches) error {
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if len(p.Records) > 0 {
+			delete(c.unreadable, topicPartition{p.Topic, p.Partition})
 			c.skipDeleted(p.Topic, p.Partition, min(p.LogStartOffset, p.Records[0].Offset))
 		}
 	})
@@ -364,5 +367,6 @@ func (c *consumer) skipCompacted(ctx context.Context, topic string, partition in
 	case errors.Is(err, kerr.OffsetNotAvailable):
 		return true, nil // a transaction is open, or a new leader has not caught up
 	}
-	return false, fmt.Errorf("partition %d of topic %q cannot be read now (%s)", partition, topic, admin.ErrorName(err))
+	c.warnOfUnreadable(topicPartition{topic, partition}, err)
+	return false, unreadableError(topicPartition{topic, partition}, err)
 }

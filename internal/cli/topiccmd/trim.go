@@ -68,6 +68,9 @@ func trimTopic(ctx context.Context, f *remote.Brokers, client *kgo.Client, selec
 	defer bar.Clear()
 	bar.Set(0, 2, "reading offsets")
 	plan, err := admin.PlanTrim(ctx, client, selectors, before)
+	if errors.Is(err, context.DeadlineExceeded) { // not wrapped, which would make the outcome unknown
+		return nil, errors.New("the offsets could not be read in time, so nothing was changed; run moldau doctor, or wait longer with --timeout")
+	}
 	if err != nil || !apply {
 		return plan, err
 	}
