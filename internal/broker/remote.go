@@ -156,6 +156,14 @@ func (r *remoteStorage) checkOwner() error {
 	return r.owner.Check()
 }
 
+// recheckOwner is checkOwner with a new look at a bucket that was the cluster's at the last one.
+func (r *remoteStorage) recheckOwner(ctx context.Context) error {
+	if err := r.checkOwner(); err != nil {
+		return err
+	}
+	return r.owner.Recheck(ctx)
+}
+
 // mayDeleteUploaded reports whether local copies of uploaded records may be deleted.
 func (r *remoteStorage) mayDeleteUploaded() bool { return r.owner != nil && r.owner.MayDeleteLocal() }
 
@@ -173,11 +181,12 @@ func (r *remoteStorage) bucketProblem() error {
 	return cmp.Or(r.owner.Check(), r.owner.CleanupProblem(), r.owner.StrayProblem())
 }
 
-// problem returns what is wrong with a tiered partition on this broker, or nil.
+// problem returns what is wrong with a tiered partition on this broker, or nil. A failed read
+// comes last, because it knows only one offset.
 func (r *remoteStorage) problem(topic ids.TopicID, number int32) error {
-	problem := cmp.Or(r.restorer.Problem(topic, number), r.reader.Problem(topic, number), r.tasks.Problem(topic, number))
+	problem := cmp.Or(r.restorer.Problem(topic, number), r.tasks.Problem(topic, number))
 	if problem == nil && r.checker != nil {
-		return r.checker.Problem(topic, number)
+		problem = r.checker.Problem(topic, number)
 	}
-	return problem
+	return cmp.Or(problem, r.reader.Problem(topic, number))
 }

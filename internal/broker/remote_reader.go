@@ -19,6 +19,8 @@ func (b *brokerRole) startRemoteReader() {
 		Dir:            b.remoteCacheDir(),
 		CacheBytes:     b.cfg.Remote.CacheBytes,
 		BytesPerSecond: func() int64 { return b.current.Load().Remote.FetchBytesPerSecond },
+		CheckOwner:     b.remote.recheckOwner,
+		OnLoss:         b.remote.tasks.SuspectLoss,
 		Logger:         b.deps.Logger,
 	})
 	b.remote.reader = reader

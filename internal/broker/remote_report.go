@@ -32,6 +32,9 @@ func (b *brokerRole) tieringReport(ctx context.Context, query wire.TieringQuery,
 		for t := range img.Topics() {
 			for i := range t.Partitions {
 				b.addTieredReplica(&report, t, int32(i), query.Survey)
+				if query.Survey && t.Partitions[i].Leader == ids.NoNode {
+					addLeaderless(&report, img, t, int32(i))
+				}
 			}
 		}
 		return report
@@ -53,8 +56,32 @@ func lastingProblem(err error) string {
 	return err.Error()
 }
 
+// addLeaderless adds a partition without a leader, if it has a remote log.
+func addLeaderless(report *wire.TieringReport, img *metadata.Image, t *metadata.Topic, number int32) {
+	if remote, ok := img.RemoteLog(t.ID, number); ok && !remote.Detached {
+		report.Leaderless = append(report.Leaderless, wire.LeaderlessPartition{
+			Topic:       t.Name,
+			Partition:   number,
+			UploadedEnd: int64(remote.ServedEnd()),
+			RemoteBytes: remote.Bytes,
+		})
+	}
+}
+
+// describeLoss returns what is lost of a remote log, or nil.
+func describeLoss(remote metadata.RemoteLog, replicas []ids.NodeID) *wire.TieredLoss {
+	if !remote.HasLoss() {
+		return nil
+	}
+	loss := &wire.TieredLoss{Base: int64(max(remote.Start, remote.LostBase)), End: int64(remote.LostEnd)}
+	for _, id := range replicas {
+		loss.Replicas = append(loss.Replicas, int32(id))
+	}
+	return loss
+}
+
 // addTieredReplica adds this broker's replica of a partition, if it has one and that is tiered. A
-// survey leaves out followers that have no problem.
+// survey leaves out followers that have no problem, unless records are lost.
 func (b *brokerRole) addTieredReplica(report *wire.TieringReport, t *metadata.Topic, number int32, survey bool) {
 	if !slices.Contains(t.Partitions[number].Replicas, b.cfg.NodeID) {
 		return
@@ -72,13 +99,18 @@ func (b *brokerRole) addTieredReplica(report *wire.TieringReport, t *metadata.To
 	}
 	leads := t.Partitions[number].Leader == b.cfg.NodeID
 	problem := lastingProblem(b.remote.problem(t.ID, number))
-	if survey && !leads && problem == "" {
+	if survey && !leads && problem == "" && !remote.HasLoss() {
 		return
 	}
 	r := describeTiered(p, remote)
 	r.Leader = leads
 	r.MoveWaits = remote.InDoubt() && t.Partitions[number].Moving() && t.Partitions[number].Removing() != nil
+	r.Loss = describeLoss(remote, t.Partitions[number].Replicas)
+	if leads && problem == "" && r.Loss != nil { // an earlier leader has found it
+		problem = fmt.Sprintf("offsets between %d and %d were found lost from the bucket; wait until this leader has checked the objects", r.Loss.Base, r.Loss.End-1)
+	}
 	r.Problem = problem
+	r.Warning = b.remote.tasks.Warning(t.ID, number)
 	if err := measureTiered(&r, p.Log(), remote); err != nil {
 		r.Bytes = -1
 		r.Problem = cmp.Or(problem, fmt.Sprintf("cannot read the local log: %v; check the broker's disks", err))

@@ -37,6 +37,7 @@ func (s remoteSource) RemoteLog() remoteread.Log {
 		Manifest:  bucket.ObjectID(remote.Manifest),
 		Start:     s.p.Log().StartOffset(),
 		End:       remote.ServedEnd(),
+		Unchecked: remote.Held,
 	}
 }
 

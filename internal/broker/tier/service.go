@@ -197,6 +197,7 @@ func (s *Service) run(t *task) {
 	s.mu.steps--
 	t.state = stateIdle
 	t.problem = t.firstProblem()
+	t.warning = t.retentionWarning()
 	switch {
 	case t.ctx.Err() != nil:
 		t.dropPass()

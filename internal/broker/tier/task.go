@@ -40,6 +40,7 @@ type task struct {
 	state   taskState
 	again   bool // take another step after the one that is running
 	problem error
+	warning string
 
 	// The rest belongs to the step that is running, and to Service.mu while there is none.
 

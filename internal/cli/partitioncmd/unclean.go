@@ -124,6 +124,9 @@ func (u *uncleanElections) preview(plan []admin.UncleanElection) error {
 		}
 	}
 	u.say("\nRecords that a replica which is down has beyond the new leader's log end are lost for good. If that replica can return, start it instead.\n")
+	if slices.ContainsFunc(plan, func(e admin.UncleanElection) bool { return e.UploadedEnd > 0 }) {
+		u.say("Records in the bucket are not lost: a new leader that is behind it restarts at its end.\n")
+	}
 	if slices.ContainsFunc(plan, hasDiskFault) {
 		u.say("A broker that is up on an empty, replaced or old disk may have more records on its former one. If that disk exists, stop the broker and mount it instead.\n")
 	}
@@ -148,6 +151,9 @@ func (u *uncleanElections) printCandidates(plan []admin.UncleanElection) error {
 			}
 			tab.Row(e.Topic, e.Partition, c.Broker, state, display.NumberText(c.End), epoch)
 		}
+		if e.UploadedEnd > 0 {
+			tab.Row(e.Topic, e.Partition, "-", "in the bucket", e.UploadedEnd, "-")
+		}
 		for _, r := range e.SetAside {
 			end := "-"
 			if r.EndOffset >= 0 {
@@ -167,6 +173,9 @@ func (u *uncleanElections) report(plan []admin.UncleanElection) {
 	u.say("\n")
 	for _, e := range elected {
 		lost := "the records that it lacks are lost"
+		if e.UploadedEnd > 0 {
+			lost = "the records that both it and the bucket lack are lost"
+		}
 		if e.LostFrom != nil {
 			lost = fmt.Sprintf("any records from offset %d on are lost", *e.LostFrom)
 		}

@@ -41,6 +41,9 @@ func tieringStateText(t *admin.Tiering) string {
 	if t.BackfillPercent != nil {
 		text += fmt.Sprintf(" %.0f%%", math.Floor(*t.BackfillPercent))
 	}
+	if t.Lost {
+		text += ", lost"
+	}
 	if t.Held {
 		text += ", held"
 	}

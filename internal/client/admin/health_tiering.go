@@ -58,23 +58,69 @@ func (h *Health) checkTiering(all []brokerDirs) {
 	}
 	without := urls[""]
 	delete(urls, "")
-	if len(urls) == 0 && len(led) == 0 {
+	leaderless := leaderlessTiered(all)
+	used := len(led)+len(leaderless) > 0
+	if len(urls) == 0 && !used {
 		return
 	}
-	h.judgeURLs(urls, without, len(led) > 0)
+	h.judgeURLs(urls, without, used)
 	h.judgeBuckets(all)
 	h.judgeTieredReplicas(all)
 	h.warnOfUploads(led)
-	h.closeCheck(TieringCheck, tieringSummary(led))
+	h.warnOfRetention(led)
+	h.warnOfLeaderless(leaderless)
+	h.closeCheck(TieringCheck, tieringSummary(led, leaderless))
 }
 
-func tieringSummary(led []wire.TieredReplica) string {
+// leaderlessTiered returns the tiered partitions that a broker finds without a leader, and none leads.
+func leaderlessTiered(all []brokerDirs) map[TopicPartition]wire.LeaderlessPartition {
+	found := make(map[TopicPartition]wire.LeaderlessPartition)
+	for _, b := range all {
+		for _, p := range b.tiering.Leaderless {
+			found[TopicPartition{Topic: p.Topic, Partition: p.Partition}] = p
+		}
+	}
+	for _, b := range all {
+		for _, r := range b.tiering.Replicas {
+			if r.Leader {
+				delete(found, TopicPartition{Topic: r.Topic, Partition: r.Partition})
+			}
+		}
+	}
+	return found
+}
+
+func (h *Health) warnOfLeaderless(leaderless map[TopicPartition]wire.LeaderlessPartition) {
+	var partitions []TroubledPartition
+	for _, p := range sortedPartitions(leaderless) {
+		partitions = append(partitions, TroubledPartition{Topic: p.Topic, Partition: p.Partition})
+	}
+	if len(partitions) > 0 {
+		h.warn(some(partitions, "records in the bucket, and no leader to read or check them"), "start their replicas, which moldau partition ls --leaderless lists")
+	}
+}
+
+// warnOfRetention reports the first warning of each topic's leaders.
+func (h *Health) warnOfRetention(led []wire.TieredReplica) {
+	warned := make(map[string]bool)
+	for _, r := range led {
+		if r.Warning != "" && !warned[r.Topic] && len(warned) < troubledTopicsMax {
+			warned[r.Topic] = true
+			h.report(CheckWarning, nil, tieringProblem(fmt.Sprintf("partition %d of tiered topic %q: ", r.Partition, r.Topic), r.Warning))
+		}
+	}
+}
+
+func tieringSummary(led []wire.TieredReplica, leaderless map[TopicPartition]wire.LeaderlessPartition) string {
 	var remote, waiting int64
+	for _, p := range leaderless {
+		remote += p.RemoteBytes
+	}
 	for _, r := range led {
 		remote += r.RemoteBytes
 		waiting += r.WaitingBytes
 	}
-	return fmt.Sprintf("%s, %s in the bucket, %s waiting", prose.Count(len(led), "partition"), prose.Bytes(remote), prose.Bytes(waiting))
+	return fmt.Sprintf("%s, %s in the bucket, %s waiting", prose.Count(len(led)+len(leaderless), "partition"), prose.Bytes(remote), prose.Bytes(waiting))
 }
 
 // brokersText returns "broker 1" or "brokers 1,2".
@@ -134,16 +180,24 @@ func (h *Health) judgeBuckets(all []brokerDirs) {
 }
 
 // judgeTieredReplicas reports the first problem of each topic that its broker's bucket does not explain.
+// A loss takes precedence.
 func (h *Health) judgeTieredReplicas(all []brokerDirs) {
 	first := make(map[string]Problem)
 	counts := make(map[string]int)
+	hasLoss := make(map[string]bool)
+	reports := make(map[int32]wire.TieringReport)
+	for _, b := range all {
+		reports[b.broker.NodeID] = b.tiering
+	}
 	for _, b := range all {
 		for _, r := range b.tiering.Replicas {
 			if r.Problem == "" || b.tiering.Problem != "" && strings.HasSuffix(r.Problem, b.tiering.Problem) {
 				continue
 			}
-			if counts[r.Topic] == 0 {
-				first[r.Topic] = tieringProblem(fmt.Sprintf("partition %d of tiered topic %q, on broker %d: ", r.Partition, r.Topic, b.broker.NodeID), r.Problem)
+			if lost := r.Leader && r.Loss != nil; counts[r.Topic] == 0 || lost && !hasLoss[r.Topic] {
+				p := tieringProblem(fmt.Sprintf("partition %d of tiered topic %q, on broker %d: ", r.Partition, r.Topic, b.broker.NodeID), r.Problem)
+				first[r.Topic] = withCopies(p, r, lostCopies(r, reports))
+				hasLoss[r.Topic] = lost
 			}
 			counts[r.Topic]++
 		}

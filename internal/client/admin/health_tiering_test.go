@@ -30,6 +30,7 @@ func TestTieringFindings(t *testing.T) {
 		return wire.TieredReplica{Topic: state, Leader: true, State: state, Delayed: delayed, WaitingBytes: behindBytes, WaitingSegments: behindSegments}
 	}
 	sound := wire.TieredReplica{Topic: "t", Leader: true, State: wire.TieringActive}
+	loss := &wire.TieredLoss{Base: 10, End: 20, Replicas: []int32{2, 1, 3}}
 	tests := map[string]struct {
 		reports []wire.TieringReport
 		want    []string // the start of each finding
@@ -65,6 +66,31 @@ func TestTieringFindings(t *testing.T) {
 			reports: []wire.TieringReport{reporting(waiting(wire.TieringActive, false), waiting(wire.TieringActive, true),
 				waiting(wire.TieringPaused, false), waiting(wire.TieringBackfilling, false))},
 			want: []string{"warning: 1 partition has more than 1.0 GiB waiting for upload: active-0"},
+		},
+		"a follower has what the bucket has lost": {
+			reports: []wire.TieringReport{
+				reporting(wire.TieredReplica{Topic: "t", Problem: "a read has failed", LocalStart: 15, Loss: loss}),
+				reporting(wire.TieredReplica{Topic: "t", Leader: true, Problem: "lost; trim", LocalStart: 30, Loss: loss}),
+				reporting(wire.TieredReplica{Topic: "t", LocalStart: 5, Loss: loss}),
+			},
+			want: []string{`problem: partition 0 of tiered topic "t", on broker 2: lost (2 replicas of the topic have a problem) / ` +
+				"the lost offsets from 10 on are still on the disk of broker 3, and a leader that has them uploads them again: " +
+				"run moldau partition move t:0 --to 3,2,1 and then moldau partition leader t:0; only if that fails, trim"},
+		},
+		"no follower has it": {
+			reports: []wire.TieringReport{
+				reporting(wire.TieredReplica{Topic: "t", LocalStart: 20, Loss: loss}),
+				reporting(wire.TieredReplica{Topic: "t", Leader: true, Problem: "lost; trim", LocalStart: 30, Loss: loss}),
+			},
+			want: []string{`problem: partition 0 of tiered topic "t", on broker 2: lost / trim`},
+		},
+		"no leader": {
+			reports: []wire.TieringReport{{URL: url, Leaderless: []wire.LeaderlessPartition{{Topic: "t"}}}},
+			want:    []string{"warning: 1 partition has records in the bucket, and no leader"},
+		},
+		"retention is blocked": {
+			reports: []wire.TieringReport{reporting(wire.TieredReplica{Topic: "t", Leader: true, Warning: "year 9999; check"})},
+			want:    []string{`warning: partition 0 of tiered topic "t": year 9999 / check`},
 		},
 		"held": {
 			reports: []wire.TieringReport{reporting(wire.TieredReplica{Topic: "t", Leader: true, Held: true})},

@@ -20,6 +20,7 @@ type Tiering struct {
 	State           string   `json:"state" enum:"starting,backfilling,active,paused,stopping"`
 	BackfillPercent *float64 `json:"backfill_percent" doc:"Of the offsets from before tiering was turned on; null unless the state is backfilling."`
 	Held            bool     `json:"held" doc:"Replicas keep their local segments, because objects are lost, or not yet checked after a claim of the bucket or for a move."`
+	Lost            bool     `json:"lost" doc:"Objects are lost from the bucket. The problem has the offsets, and the replicas that still have them."`
 
 	LocalStartOffset  int64 `json:"local_start_offset" doc:"Records below it are only in the bucket."`
 	UploadedEndOffset int64 `json:"uploaded_end_offset" doc:"The first offset that is not in the bucket."`
@@ -39,6 +40,7 @@ func newTiering(r wire.TieredReplica) *Tiering {
 	t := &Tiering{
 		State:             r.State,
 		Held:              r.Held,
+		Lost:              r.Loss != nil,
 		LocalStartOffset:  r.LocalStart,
 		UploadedEndOffset: r.UploadedEnd,
 		RemoteOnlyOffsets: max(0, min(r.LocalStart, r.UploadedEnd)-r.Start),

@@ -29,8 +29,11 @@ type UncleanElection struct {
 	// Leader is the replica to elect, or -1 if none is up. Once Elected, it is the one that leads.
 	Leader  int32 `json:"leader"`
 	Elected bool  `json:"elected"`
-	// LostFrom is the end of Leader's log, if that is known. Records from there on are lost.
+	// LostFrom is the end of Leader's log, if that is known, or UploadedEnd if that is later. Records from
+	// there on are lost.
 	LostFrom *int64 `json:"lost_from_offset"`
+	// UploadedEnd is the first offset that is not in the bucket, or 0 if the partition is not tiered.
+	UploadedEnd int64 `json:"uploaded_end_offset,omitempty"`
 	// SetAside are the partition's set-aside replicas on the brokers that are up.
 	SetAside []AsideReplica `json:"set_aside"`
 }
@@ -69,7 +72,8 @@ func PlanUncleanElections(ctx context.Context, client *kgo.Client, broker kmsg.R
 	if err != nil {
 		return nil, err
 	}
-	v.dirs = describeDirs(ctx, client, v.Members, nil)
+	v.dirs = describeDirs(ctx, client, v.Members, &wire.TieringQuery{Survey: true})
+	tiered := leaderlessTiered(v.dirs)
 	setAside, unlisted := collectAside(v.dirs)
 	plan := []UncleanElection{}
 	for _, t := range v.Topics {
@@ -85,6 +89,7 @@ func PlanUncleanElections(ctx context.Context, client *kgo.Client, broker kmsg.R
 		return readLogEnds(ctx, client, b.NodeID, plan)
 	})
 	for i := range plan {
+		plan[i].UploadedEnd = tiered[plan[i].TopicPartition].UploadedEnd
 		plan[i].setLeader(plan[i].best())
 	}
 	return plan, errors.Join(append(unread, unlisted)...)
@@ -95,10 +100,12 @@ func asideOfPartition(all []AsideReplica, t kmsg.MetadataResponseTopic, partitio
 	return slices.DeleteFunc(slices.Clone(all), func(r AsideReplica) bool { return r.TopicID != t.TopicID || r.Partition != partition })
 }
 
-// PassesOver returns the set-aside replicas that may have records which Leader lacks.
+// PassesOver returns the set-aside replicas that may have records which Leader lacks. The bucket does
+// not count here, since no leader has checked it.
 func (e *UncleanElection) PassesOver() []AsideReplica {
+	end := e.leaderEnd()
 	return slices.DeleteFunc(slices.Clone(e.SetAside), func(r AsideReplica) bool {
-		return e.LostFrom != nil && r.EndOffset >= 0 && int64(r.EndOffset) <= *e.LostFrom
+		return end != nil && r.EndOffset >= 0 && int64(r.EndOffset) <= *end
 	})
 }
 
@@ -179,9 +186,17 @@ func (e *UncleanElection) best() int32 {
 
 func (e *UncleanElection) setLeader(broker int32) {
 	e.Leader, e.LostFrom = broker, nil
-	if i := slices.IndexFunc(e.Replicas, func(c Candidate) bool { return c.Broker == broker }); i >= 0 {
-		e.LostFrom = e.Replicas[i].End
+	if end := e.leaderEnd(); end != nil {
+		e.LostFrom = new(max(*end, e.UploadedEnd))
 	}
+}
+
+// leaderEnd returns the end of Leader's log, or nil if it is unknown.
+func (e *UncleanElection) leaderEnd() *int64 {
+	if i := slices.IndexFunc(e.Replicas, func(c Candidate) bool { return c.Broker == e.Leader }); i >= 0 {
+		return e.Replicas[i].End
+	}
+	return nil
 }
 
 // Consequence says what lost records mean in an internal topic, or is "".

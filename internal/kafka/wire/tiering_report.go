@@ -11,7 +11,7 @@ const (
 // A TieringQuery asks for a TieringReport on the partitions that the request names.
 type TieringQuery struct {
 	// Survey asks instead for the partitions that the broker leads, and for its other replicas that
-	// have a problem.
+	// have a problem or whose partition has lost records.
 	Survey bool `json:"survey,omitempty"`
 	// ProbeMs, if it is positive, makes the broker test its access to the bucket for at most that long.
 	ProbeMs int64 `json:"probe_ms,omitempty"`
@@ -25,6 +25,24 @@ type TieringReport struct {
 	// ProbeProblems is what the test that the query asked for has found.
 	ProbeProblems []string        `json:"probe_problems,omitempty"`
 	Replicas      []TieredReplica `json:"replicas,omitempty"`
+	// Leaderless is filled in by a survey, from the metadata, so it is the same on every broker.
+	Leaderless []LeaderlessPartition `json:"leaderless,omitempty"`
+}
+
+// A LeaderlessPartition has a remote log, and no leader to report on it.
+type LeaderlessPartition struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	UploadedEnd int64  `json:"uploaded_end"` // a new leader's log ends no earlier
+	RemoteBytes int64  `json:"remote_bytes"`
+}
+
+// A TieredLoss spans the offsets of a partition whose objects are lost.
+type TieredLoss struct {
+	Base int64 `json:"base"`
+	End  int64 `json:"end"`
+	// Replicas are all of the partition's brokers. Their disks may still have these offsets.
+	Replicas []int32 `json:"replicas"`
 }
 
 // A TieredReplica is a replica of a partition that is tiered, or still has a remote log.
@@ -56,7 +74,10 @@ type TieredReplica struct {
 	WaitingSegments int64 `json:"waiting_segments,omitempty"`
 	WaitingAgeMs    int64 `json:"waiting_age_ms,omitempty"`
 
-	Problem string `json:"problem,omitempty"`
+	Loss    *TieredLoss `json:"loss,omitempty"`
+	Problem string      `json:"problem,omitempty"`
+	// Warning has the form of a problem, but nothing fails.
+	Warning string `json:"warning,omitempty"`
 }
 
 // The states of a TieredReplica.

@@ -71,6 +71,30 @@ func TestProblemEndsWhenItsOffsetIsDeleted(t *testing.T) {
 	})
 }
 
+func TestObjectIsLostOnlyInTheClustersBucket(t *testing.T) {
+	run(t, mib, func(f *fixture) {
+		s := f.newSource(1000).fill(1, 3, 10)
+		f.foreign.Store(true)
+		f.fault(objstore.Fault{Err: syscall.ENOENT})
+		_, err := s.await(s.request("a", 0))
+		if !errors.Is(err, kerr.KafkaStorageError) || !strings.Contains(fmt.Sprint(s.problem()), "has no owner") || f.losses.Load() != 0 {
+			f.Errorf("got %v, the problem %v and %d losses", err, s.problem(), f.losses.Load())
+		}
+		// From here on, no client reads.
+		f.foreign.Store(false)
+		s.commit(func(*bucket.Edit) {})
+		time.Sleep(time.Minute)
+		if !strings.Contains(fmt.Sprint(s.problem()), "restore the object") {
+			f.Errorf("in the cluster's bucket: %v", s.problem())
+		}
+		f.store.SetHook(nil)
+		time.Sleep(time.Minute)
+		if s.problem() != nil {
+			f.Errorf("after the repair: %v", s.problem())
+		}
+	})
+}
+
 func TestOffsetsThatNoBucketHasAreErrors(t *testing.T) {
 	run(t, mib, func(f *fixture) {
 		s := f.newSource(1000).fill(1, 3, 10)

@@ -2,12 +2,15 @@ package remoteread
 
 import (
 	"bytes"
+	"context"
+	"fmt"
 	"log/slog"
 	"math"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -36,6 +39,8 @@ type fixture struct {
 	fs      *vfs.Fault
 	rate    atomic.Int64
 	reader  *Reader
+	foreign atomic.Bool // the bucket is not the cluster's
+	losses  atomic.Int64
 
 	mu     sync.Mutex
 	logged bytes.Buffer
@@ -54,12 +59,21 @@ func run(t *testing.T, cacheBytes int64, test func(*fixture)) {
 			Dir:            cacheDir,
 			CacheBytes:     cacheBytes,
 			BytesPerSecond: f.rate.Load,
+			CheckOwner:     f.checkOwner,
+			OnLoss:         func(bucket.Partition) { f.losses.Add(1) },
 			Logger:         slog.New(slog.NewTextHandler(f, nil)),
 		})
 		defer f.reader.Stop()
 		test(f)
 		f.mustDrain()
 	})
+}
+
+func (f *fixture) checkOwner(context.Context) error {
+	if f.foreign.Load() {
+		return fmt.Errorf("the bucket has no owner: %w", syscall.ENOENT)
+	}
+	return nil
 }
 
 // mustDrain checks that an idle Reader keeps no file, no state and no part of a limit.

@@ -67,14 +67,29 @@ func (j *job) withCurrentLog(f func() error) error {
 	for attempt := 1; ; attempt++ {
 		err := f()
 		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errGap) {
-			return err
+			return j.doubt(err)
 		}
 		before := j.log
 		j.log = j.source.RemoteLog()
 		if j.log == before || attempt == attemptsMax {
-			return err
+			return j.doubt(err)
 		}
 	}
+}
+
+// doubt returns err, unless that means a loss and the bucket is not known to match the metadata. The
+// records may then be intact in another bucket or under a newer manifest, so the failure is temporary.
+func (j *job) doubt(err error) error {
+	if !bucket.IsLost(err) && !errors.Is(err, errGap) {
+		return err
+	}
+	if cause := j.r.cfg.CheckOwner(j.ctx); cause != nil {
+		return errors.New(cause.Error()) // it may wrap the error of a missing owner object
+	}
+	if j.log.Unchecked {
+		return errUnchecked
+	}
+	return err
 }
 
 // metadata returns what get loads from the bucket. It takes one of the principal's requests only if

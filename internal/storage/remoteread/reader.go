@@ -36,7 +36,12 @@ type Config struct {
 	CacheBytes int64
 	// BytesPerSecond returns the current limit on downloads, which is negative if there is none.
 	BytesPerSecond func() int64
-	Logger         *slog.Logger
+	// CheckOwner returns an error unless the bucket is known to be the cluster's. It is called when an
+	// object seems lost, and may make requests.
+	CheckOwner func(context.Context) error
+	// OnLoss is called when records of a partition are found to be lost. It must not block.
+	OnLoss func(bucket.Partition)
+	Logger *slog.Logger
 }
 
 // A Source is a partition whose remote log is read.
@@ -54,6 +59,8 @@ type Log struct {
 	Manifest  bucket.ObjectID
 	// Start is the log start offset, and End the offset below which the bucket serves.
 	Start, End ids.Offset
+	// Unchecked is set from a claim of the bucket until the leader has compared it with this state.
+	Unchecked bool
 }
 
 // A Reader reads the remote logs of one broker. It is safe for concurrent use.

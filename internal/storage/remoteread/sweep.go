@@ -33,9 +33,7 @@ func (r *Reader) sweep() {
 		p.sweepDemands(now)
 		p.streams = slices.DeleteFunc(p.streams, func(s *stream) bool { return now.Sub(s.used) > streamLifetime })
 		maps.DeleteFunc(p.times, func(_ ids.Offset, t *recordTime) bool { return t.expired(now) })
-		if p.problem != nil && now.Sub(p.problem.seen) > problemLifetime {
-			p.problem = nil
-		}
+		r.sweepProblemLocked(p, now)
 		if len(p.blocks)+len(p.demands)+len(p.streams)+len(p.times) == 0 && p.problem == nil {
 			delete(r.mu.partitions, id)
 		}
