@@ -112,12 +112,15 @@ func TestTurningTieringOffSaysWhatIsDeleted(t *testing.T) {
 	}
 	off := []string{"topic", "alter", "t", "-c", "remote.storage.enable=FALSE", "-c", "remote.log.delete.on.disable=true"}
 	wantText(t, c.ok("", append(off, "--dry-run")...).stderr, loss)
+	c.ok("", "config", "set", "topic", "t", "remote.log.delete.on.disable=true")
+	wantText(t, c.run("", "config", "unset", "topic", "t", admin.TieredConfig).stderr, loss, "nothing was changed", "--yes")
 	c.awaitTiering("t", "a report", func(t *admin.Tiering) bool { return t.State == "active" })
-	wantText(t, c.ok("", off...).stderr, loss)
+	wantText(t, c.ok("", append(off, "--yes")...).stderr, loss)
 	wait.Until(t, "tiering to end", func() bool { return !strings.Contains(c.ok("", "topic", "describe", "t").stdout, "Tiered storage") })
 	if out := c.ok("", off...); out.stderr != "" {
 		t.Errorf("for a topic that is not tiered: %s", out.stderr)
 	}
+	wantText(t, c.ok("", "config", "set", "topic", "t", "remote.storage.enable=true").stderr, "has remote.log.delete.on.disable=true")
 }
 
 func TestTieredSizeWithoutAReportIsMarked(t *testing.T) {

@@ -79,10 +79,8 @@ func configAlter(env *command.Env, cmd *cobra.Command, suffix string, parse func
 		if err != nil {
 			return err
 		}
-		if r.Kind == admin.TopicResource {
-			if err := ConfirmUntiering(cmd.Context(), &client, []string{r.Name}, values, !*yes && !dryRun); err != nil {
-				return err
-			}
+		if err := ConfirmTiering(cmd.Context(), &client, []admin.Resource{r}, values, !*yes && !dryRun); err != nil {
+			return err
 		}
 		return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 			changes, err := Alter(ctx, client, r, values, dryRun)

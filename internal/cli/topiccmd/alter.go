@@ -81,7 +81,11 @@ func (f *alterFlags) alter(ctx context.Context, topics []string) error {
 	if err != nil {
 		return err
 	}
-	if err := configcmd.ConfirmUntiering(ctx, &f.Client, topics, values, !f.yes && !f.DryRun); err != nil {
+	var resources []admin.Resource
+	for _, topic := range topics {
+		resources = append(resources, admin.Resource{Kind: admin.TopicResource, Name: topic})
+	}
+	if err := configcmd.ConfirmTiering(ctx, &f.Client, resources, values, !f.yes && !f.DryRun); err != nil {
 		return err
 	}
 	return f.Client.WithClient(ctx, func(ctx context.Context, client *kgo.Client) error {

@@ -64,6 +64,11 @@ long records are kept at all, and local.retention.ms how long they also stay on 
 				if err != nil {
 					return fmt.Errorf("creating topics: %w", err)
 				}
+				for _, t := range created.Sorted() {
+					if t.Err == nil {
+						configcmd.WarnOfLocalRetention(env, t.Topic, admin.IsTrue(configs[admin.TieredConfig]), configs)
+					}
+				}
 				defer warnOfOneReplica(ctx, env, adm, created.Sorted())
 				return printCreated(env, created.Sorted(), &flags, &output)
 			})

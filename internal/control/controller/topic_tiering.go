@@ -1,6 +1,9 @@
 package controller
 
 import (
+	"maps"
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -22,6 +25,33 @@ func (c *Core) checkTiering(topic string, before, after map[string]string) *Refu
 	}
 	if err := c.schema.ValidateTiering(c.pending.ClusterDefaults(), before, after); err != nil {
 		return refuse(kerr.InvalidConfig, "%v", err)
+	}
+	return nil
+}
+
+// checkTieredUnder rejects a log.cleanup.policy, for one broker or all, that gives a tiered topic configs
+// which could not be set on the topic itself. set is everything that would be set for res.
+func (c *Core) checkTieredUnder(res metadata.ConfigResource, set map[string]string) *Refusal {
+	const policy = "log.cleanup.policy"
+	before := c.pending.ClusterDefaults()
+	after := set
+	if res != allBrokers {
+		after = maps.Clone(before)
+		maps.Copy(after, set)
+		maps.Copy(before, c.pending.Config(res))
+	}
+	if before[policy] == after[policy] {
+		return nil
+	}
+	for _, topic := range c.pending.Configured(metadata.ResourceTopic) {
+		configs := c.pending.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic})
+		if !c.schema.Tiered(configs) {
+			continue
+		}
+		err := c.schema.ValidateTiering(after, nil, configs)
+		if known := c.schema.ValidateTiering(before, nil, configs); err != nil && (known == nil || !strings.Contains(known.Error(), err.Error())) {
+			return refuse(kerr.InvalidConfig, "%s would apply to tiered topic %q, unless you first set its own cleanup.policy: %v", policy, topic, err)
+		}
 	}
 	return nil
 }
