@@ -69,13 +69,12 @@ func TestLossNamesTheReplicaThatHasTheRecords(t *testing.T) {
 }
 
 func TestUncleanElectionCountsTheBucket(t *testing.T) {
-	withTieredTopic(t, nil, func(t *testing.T, c *tieredCluster) {
+	withTieredTopic(t, []string{"min.insync.replicas", "1"}, func(t *testing.T, c *tieredCluster) {
 		c.leadWith(1, 2)
 		c.stop(1)
 		c.inSync(0, "t", 1)
-		c.set("min.insync.replicas", "1")
 		c.write(4)
-		c.onlyRemote()
+		wait.Until(t, "all records are uploaded", func() bool { return c.remote().End == 4 })
 		c.stop(0)
 		c.start(1)
 		cl := c.client(1)
