@@ -100,12 +100,10 @@ func asideOfPartition(all []AsideReplica, t kmsg.MetadataResponseTopic, partitio
 	return slices.DeleteFunc(slices.Clone(all), func(r AsideReplica) bool { return r.TopicID != t.TopicID || r.Partition != partition })
 }
 
-// PassesOver returns the set-aside replicas that may have records which Leader lacks. The bucket does
-// not count here, since no leader has checked it.
+// PassesOver returns the set-aside replicas that may have records which Leader lacks.
 func (e *UncleanElection) PassesOver() []AsideReplica {
-	end := e.leaderEnd()
 	return slices.DeleteFunc(slices.Clone(e.SetAside), func(r AsideReplica) bool {
-		return end != nil && r.EndOffset >= 0 && int64(r.EndOffset) <= *end
+		return e.LostFrom != nil && r.EndOffset >= 0 && int64(r.EndOffset) <= *e.LostFrom
 	})
 }
 
@@ -186,17 +184,9 @@ func (e *UncleanElection) best() int32 {
 
 func (e *UncleanElection) setLeader(broker int32) {
 	e.Leader, e.LostFrom = broker, nil
-	if end := e.leaderEnd(); end != nil {
-		e.LostFrom = new(max(*end, e.UploadedEnd))
+	if i := slices.IndexFunc(e.Replicas, func(c Candidate) bool { return c.Broker == broker }); i >= 0 && e.Replicas[i].End != nil {
+		e.LostFrom = new(max(*e.Replicas[i].End, e.UploadedEnd))
 	}
-}
-
-// leaderEnd returns the end of Leader's log, or nil if it is unknown.
-func (e *UncleanElection) leaderEnd() *int64 {
-	if i := slices.IndexFunc(e.Replicas, func(c Candidate) bool { return c.Broker == e.Leader }); i >= 0 {
-		return e.Replicas[i].End
-	}
-	return nil
 }
 
 // Consequence says what lost records mean in an internal topic, or is "".
