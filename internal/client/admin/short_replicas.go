@@ -55,7 +55,7 @@ func FindShortReplicas(ctx context.Context, client *kgo.Client, topic kmsg.Metad
 	)
 	for id, set := range held {
 		asking.Go(func() {
-			found := replicaSizes(ctx, client.Broker(int(id)), set)
+			found, _ := replicaSizes(ctx, client.Broker(int(id)), set)
 			mu.Lock()
 			defer mu.Unlock()
 			sizes[id] = found
