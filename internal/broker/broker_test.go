@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -160,6 +161,9 @@ func contents(t *testing.T, fsys vfs.FS, dir string) map[string]string {
 	for _, name := range names {
 		path := filepath.Join(dir, name)
 		info, err := fsys.Stat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // a running broker has just deleted it
+		}
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -32,9 +32,9 @@ func TestLostObjectIsUploadedAgainFromTheDisk(t *testing.T) {
 	withTieredTopic(t, []string{"local.retention.ms", "3600000"}, func(t *testing.T, c *tieredCluster) {
 		c.write(6)
 		c.uploaded()
-		before := c.remote()
-		c.objects.Remove(c.segmentKeys()[2])
-		wait.Until(t, "the uploads have started over", func() bool { return c.remote().Backfill > before.Backfill })
+		before := c.segmentKeys()
+		c.objects.Remove(before[2])
+		wait.Until(t, "the object is replaced", func() bool { return len(c.segmentKeys()) >= len(before) && !c.remote().HasLoss() })
 		c.set("local.retention.ms", "1")
 		c.onlyRemote()
 		c.mustRead(0)
@@ -58,14 +58,6 @@ func TestEmptiedBucketKeepsTheLastCopy(t *testing.T) {
 		c.set("local.retention.ms", "1")
 		c.write(4)
 		c.claim()
-		c.problemSays(0, "cannot be read from the bucket", "trim t:0 --before 4")
-		time.Sleep(time.Minute)
-		for i := range c.nodes {
-			if l := c.log(i); l.StartOffset() != 0 || l.LocalStartOffset() != 4 {
-				t.Fatalf("node %d starts at %d, and locally at %d", i+1, l.StartOffset(), l.LocalStartOffset())
-			}
-		}
-		c.trim(4)
 		c.onlyRemote()
 		c.problemSays(0, "<nil>")
 		c.mustRead(4)

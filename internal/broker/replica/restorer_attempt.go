@@ -35,8 +35,7 @@ func (r *Restorer) attempt(j *restoreJob) error {
 	r.mu.Unlock()
 	switch {
 	case first && pending.Leads:
-		logger.Error("the partition is unavailable until its leader is restored from the bucket; retrying. "+
-			"If the objects are gone for good, delete its records up to the remote end offset",
+		logger.Error("the partition is unavailable until its leader is restored from the bucket; retrying",
 			"remote_end", pending.Remote.ServedEnd(), "cause", err)
 	case first:
 		logger.Error("the replica cannot follow its leader until it is restored from the bucket; retrying", "cause", err)

@@ -21,6 +21,7 @@ var errBucketAhead = errors.New("the bucket has a commit that the metadata lacks
 func (t *task) compare(claimed int64) error {
 	r := t.remote()
 	t.recorded = 0
+	t.intact = metadata.ManifestID{}
 	latest, err := t.s.cfg.Bucket.LatestGeneration(t.ctx, t.key)
 	if err != nil || latest == 0 || latest < r.Generation {
 		return err

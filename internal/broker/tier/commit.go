@@ -25,10 +25,31 @@ func (t *task) manifest(r metadata.RemoteLog) (*bucket.Manifest, error) {
 	}
 	m, err := t.s.cfg.Bucket.Manifest(t.ctx, t.key, bucket.ObjectID(r.Manifest))
 	if bucket.IsLost(err) {
-		t.suspectLoss()
-		return nil, fmt.Errorf("the manifest is lost: %w", err)
+		return nil, t.manifestLost(err)
 	}
 	return m, err
+}
+
+// manifestLost asks for the sweep that rebuilds the manifest, and returns the error for a job that
+// needs it.
+func (t *task) manifestLost(cause error) error {
+	t.sweepBy(time.Now())
+	return fmt.Errorf("the manifest is lost: %w", cause)
+}
+
+// checkManifest returns an error unless the bucket has the manifest of r.
+func (t *task) checkManifest(r metadata.RemoteLog) error {
+	if r.Manifest == (metadata.ManifestID{}) || r.Manifest == t.intact {
+		return nil
+	}
+	err := t.s.cfg.Bucket.CheckManifest(t.ctx, t.key, bucket.ObjectID(r.Manifest))
+	if err == nil {
+		t.intact = r.Manifest
+	}
+	if bucket.IsLost(err) {
+		return t.manifestLost(err)
+	}
+	return err
 }
 
 // withManifest returns r with the state of m.
@@ -69,6 +90,7 @@ func (t *task) edit(r metadata.RemoteLog, change func(*bucket.Edit) error) (comm
 		t.discard(bucket.Garbage{Incomplete: true})
 		return false, err
 	}
+	t.intact = metadata.ManifestID(m.ID)
 	t.discard(e.Garbage())
 	return true, nil
 }
@@ -83,6 +105,7 @@ func (t *task) commit(r, next metadata.RemoteLog) error {
 		Previous:    r.Generation,
 		Log:         next,
 		WasHeld:     r.Held,
+		WasGiveUp:   r.GiveUp,
 	}
 	for failures := 1; ; failures++ {
 		err := t.s.cfg.Controller.Commit(t.ctx, request)
@@ -147,10 +170,14 @@ func (t *task) sleep(d time.Duration) error {
 }
 
 // record writes the commit object of r, if it may be missing. That must precede the next commit and
-// every deletion, so that a reader without a broker always finds a complete manifest.
+// every deletion, so that a reader without a broker always finds a complete manifest. It fails if
+// the manifest is lost, because the object would hide an older commit that is intact.
 func (t *task) record(r metadata.RemoteLog) error {
 	if t.recorded == r.Generation {
 		return nil
+	}
+	if err := t.checkManifest(r); err != nil {
+		return err
 	}
 	err := t.s.cfg.Bucket.PutCommit(t.ctx, bucket.Commit{
 		Partition:  t.key,

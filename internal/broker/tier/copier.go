@@ -47,7 +47,7 @@ func (c *copier) copy(e *bucket.Edit) error {
 			return fmt.Errorf("reading the producers of the manifest: %w", err)
 		}
 	}
-	if err := c.putSegments(e); err != nil {
+	if err := c.putSegments(e, m.End); err != nil {
 		return err
 	}
 	if len(c.segments) == 0 {
@@ -67,12 +67,12 @@ func (c *copier) copy(e *bucket.Edit) error {
 }
 
 // putSegments writes the objects, while it scans the next one.
-func (c *copier) putSegments(e *bucket.Edit) error {
+func (c *copier) putSegments(e *bucket.Edit, from ids.Offset) error {
 	ctx, fail := context.WithCancelCause(c.task.ctx)
 	defer fail(nil)
 	var puts sync.WaitGroup
 	slots := make(chan struct{}, putsMax)
-	for from := e.Manifest().End; from < c.bound && c.bytes < c.bytesMax && ctx.Err() == nil; {
+	for from < c.bound && c.bytes < c.bytesMax && ctx.Err() == nil {
 		next, err := c.scan(from)
 		if err != nil {
 			fail(err)

@@ -188,7 +188,7 @@ func (t *task) trimAll(r metadata.RemoteLog) error {
 		return nil
 	}
 	next := withManifest(r, bucket.EmptyManifest(t.key, r.Start))
-	next.Held = false
+	next = checked(next)
 	if err := t.commit(r, next); err != nil {
 		return err
 	}

@@ -1,8 +1,9 @@
 package tier
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -22,7 +23,8 @@ type sweeping struct {
 	generation  int64     // that it saw
 	start       ids.Offset
 
-	damage error // what it found unreadable, or nil
+	damage error  // what it found unreadable, or nil
+	logged string // the offsets of the damage that was logged last
 }
 
 // sweepBy makes the next sweep come no later than at the given time.
@@ -34,17 +36,22 @@ func (t *task) sweepBy(at time.Time) {
 }
 
 // suspectLoss asks for a sweep, because an object was missing or damaged.
-func (t *task) suspectLoss() { t.sweepBy(t.sweeping.last.Add(t.settings.Grace)) }
+func (t *task) suspectLoss() {
+	t.sweepBy(t.sweeping.last.Add(max(t.settings.Grace, t.settings.TaskInterval)))
+}
 
-// sweep is the job that deletes orphans and finds lost objects. The first sweep waits for the grace
-// period of the previous leader's garbage, unless replicas wait for its result.
+// sweep is the job that deletes orphans, and finds and repairs lost objects. The first sweep waits for the
+// grace period of the previous leader's garbage, unless replicas wait for its result.
 func (t *task) sweep() (more bool, err error) {
 	r := t.remote()
 	now := time.Now()
 	s := &t.sweeping
-	if s.at.IsZero() {
+	if s.unlistedDue.IsZero() {
 		s.unlistedDue = now.Add(t.settings.Grace)
-		s.at = s.unlistedDue
+		t.sweepBy(s.unlistedDue)
+	}
+	if r.HasLoss() || t.s.cfg.Bucket.HasSuspects(t.key) {
+		t.suspectLoss()
 	}
 	if t.suspected.Swap(false) {
 		t.suspectLoss()
@@ -58,28 +65,54 @@ func (t *task) sweep() (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	s.last = now
-	s.generation = r.Generation
-	s.start = r.Start
-	s.at = now.Add(sweepInterval)
-	if s.unlistedDue.After(now) {
-		t.sweepBy(s.unlistedDue)
-	}
-	if result.Uncommitted {
-		// They may be deleted once their generation is taken, because nothing can commit them then.
-		t.discard(bucket.Garbage{Incomplete: true})
-		if err := t.commit(r, r); err != nil {
-			return false, err
+	result.Unreadable = slices.DeleteFunc(result.Unreadable, func(u bucket.Unreadable) bool { return u.End <= r.Start })
+	if len(result.Unreadable) > 0 {
+		// Replicas must keep their segments from here on, however the repair ends.
+		before := t.remote()
+		if next := withLoss(before, result.Unreadable); next != before {
+			if err := t.commit(before, next); err != nil {
+				return false, err
+			}
+		}
+		if repaired, err := t.repair(result, r.GiveUp && before.GiveUp); repaired || err != nil {
+			s.at = now
+			t.reportDamage(result.Unreadable, err != nil)
+			return true, err
 		}
 	}
-	return true, t.noteDamage(t.remote(), result.Unreadable)
+	return true, t.endSweep(r, result, now)
+}
+
+// endSweep commits the result of a sweep of r that has left nothing to repair.
+func (t *task) endSweep(r metadata.RemoteLog, result bucket.SweepResult, began time.Time) error {
+	before := t.remote()
+	next := withLoss(checked(before), result.Unreadable)
+	if before.Held != r.Held || before.GiveUp != r.GiveUp {
+		return nil // a claim has come meanwhile, and needs a sweep of its own
+	}
+	// Uncommitted objects may be deleted once their generation is taken: nothing can commit them then.
+	if result.Uncommitted || r.HasLoss() && !next.HasLoss() {
+		t.discard(bucket.Garbage{Incomplete: true})
+	}
+	if result.Uncommitted || next != before {
+		if err := t.commit(before, next); err != nil {
+			return err
+		}
+	}
+	s := &t.sweeping
+	s.last = began
+	s.generation = r.Generation
+	s.start = r.Start
+	s.at = began.Add(sweepInterval)
+	if s.unlistedDue.After(began) {
+		t.sweepBy(s.unlistedDue)
+	}
+	t.reportDamage(result.Unreadable, true)
+	return nil
 }
 
 // sweepObjects runs a sweep. If the list of segments is lost, it counts all of them as unreadable.
 func (t *task) sweepObjects(r metadata.RemoteLog, now time.Time) (result bucket.SweepResult, err error) {
-	if err := t.record(r); err != nil {
-		return result, err
-	}
 	waiting := make(map[string]bool, len(t.garbage))
 	for _, o := range t.garbage {
 		waiting[o.key] = true
@@ -87,54 +120,114 @@ func (t *task) sweepObjects(r metadata.RemoteLog, now time.Time) (result bucket.
 	if later := now.Add(t.settings.TaskInterval); !t.s.cfg.MayDelete() && t.sweeping.unlistedDue.Before(later) {
 		t.sweeping.unlistedDue = later
 	}
-	spare := func(key string) bool { return waiting[key] || now.Before(t.sweeping.unlistedDue) }
-	m, err := t.manifest(r)
+	// During a loss, an object that the manifest does not reach may be one that was restored.
+	spare := func(key string) bool { return waiting[key] || now.Before(t.sweeping.unlistedDue) || r.HasLoss() }
+	m, err := t.sweepableManifest(r)
 	if err == nil {
 		result, err = t.s.cfg.Bucket.Sweep(t.ctx, m, r.Generation, spare)
 		t.s.counters.deletedObjects.Add(int64(result.Deleted))
 	}
-	if lost := cmp.Or(err, result.ListLost); bucket.IsLost(lost) {
-		result.Unreadable = bucket.Unreadable{Segments: int(r.Segments), Base: r.Start, End: r.End, Cause: lost}
-		return result, nil
+	if bucket.IsLost(err) {
+		result.ListLost = err
+		err = nil
+	}
+	if result.ListLost != nil {
+		result.Unreadable = []bucket.Unreadable{{Base: r.Start, End: r.End, Cause: result.ListLost}}
 	}
 	return result, err
 }
 
-// noteDamage acts on the segments that a sweep found unreadable. If the local log has everything, the
-// uploads start over. If it has some of their records, replicas keep their segments, which may be the
-// last copy.
-func (t *task) noteDamage(r metadata.RemoteLog, u bucket.Unreadable) error {
-	local := t.p.Log().LocalStartOffset()
-	damaged := u.Cause != nil && u.End > r.Start
-	t.sweeping.damage = nil
-	if damaged && local <= r.Start && bucket.IsLost(u.Cause) && t.p.Log().Config().Tiered {
-		t.logger.Error("objects are missing from the bucket; uploading the partition again. Check the bucket's lifecycle rules", "cause", u.Cause)
-		return t.attach(r)
+// sweepableManifest returns the manifest of r once its object is checked and its commit is recorded.
+func (t *task) sweepableManifest(r metadata.RemoteLog) (*bucket.Manifest, error) {
+	t.intact = metadata.ManifestID{}
+	if err := t.checkManifest(r); err != nil {
+		return nil, err
 	}
-	if damaged {
-		t.sweeping.damage = t.lossError(u.Base, u.End, u.Cause)
-		t.logger.Error("records in the bucket cannot be read", "segments", u.Segments, "cause", t.sweeping.damage)
-		t.suspectLoss()
+	if err := t.record(r); err != nil {
+		return nil, fmt.Errorf("writing the commit object: %v", err) // not wrapped: no records are lost with it
 	}
-	next := r
-	next.Held = false
-	next.GiveUp = false
-	next.LostBase = 0
-	next.LostEnd = 0
-	if damaged {
-		next.LostBase = u.Base
-		next.LostEnd = u.End
+	m, err := t.manifest(r)
+	if err != nil || !r.HasLoss() || !t.sweeping.last.IsZero() {
+		return m, err
 	}
-	if next == r {
-		return nil
+	// The previous leader may have found damage that no listing shows.
+	for s, err := range t.s.cfg.Bucket.Segments(t.ctx, m, r.LostBase) {
+		if err != nil || s.Base >= r.LostEnd {
+			return m, err
+		}
+		if s.Base <= max(r.LostBase, r.Start) || s.End >= r.LostEnd {
+			t.s.cfg.Bucket.Suspect(t.key, s.ID)
+		}
 	}
-	return t.commit(r, next)
+	return m, nil
 }
 
-// lossError describes offsets whose objects cannot be read, and the ways out.
-func (t *task) lossError(from, to ids.Offset, cause error) error {
-	return fmt.Errorf("offsets between %d and %d cannot be read from the bucket: %w; restore the objects and check the bucket's lifecycle rules, "+
-		"or give up the records with %s", from, to-1, cause, t.trimCommand(min(to, t.p.Log().LocalStartOffset())))
+// checked returns r as it is after a check that has found nothing wrong.
+func checked(r metadata.RemoteLog) metadata.RemoteLog {
+	r.Held = false
+	r.GiveUp = false
+	r.LostBase = 0
+	r.LostEnd = 0
+	return r
+}
+
+// withLoss returns r with the span of the unreadable offsets, if there are any.
+func withLoss(r metadata.RemoteLog, unreadable []bucket.Unreadable) metadata.RemoteLog {
+	if len(unreadable) > 0 {
+		r.LostBase = unreadable[0].Base
+		r.LostEnd = unreadable[len(unreadable)-1].End
+	}
+	return r
+}
+
+// reportDamage sets the partition's problem. It logs one that stays, unless it has done so before.
+func (t *task) reportDamage(unreadable []bucket.Unreadable, stays bool) {
+	s := &t.sweeping
+	s.damage = nil
+	if !stays {
+		return
+	}
+	offsets := describeOffsets(unreadable, t.remote().Start)
+	if len(unreadable) > 0 {
+		s.damage = t.lossError(offsets, unreadable)
+	}
+	switch {
+	case offsets == s.logged:
+	case s.damage == nil:
+		t.logger.Info("all records in the bucket can be read again")
+	default:
+		t.logger.Error("records in the bucket cannot be read", "cause", s.damage)
+	}
+	s.logged = offsets
+}
+
+// rangesNamedMax is how many ranges of offsets a message lists.
+const rangesNamedMax = 10
+
+func describeOffsets(unreadable []bucket.Unreadable, start ids.Offset) string {
+	var ranges []string
+	for _, u := range unreadable[:min(len(unreadable), rangesNamedMax)] {
+		ranges = append(ranges, fmt.Sprintf("%d to %d", max(u.Base, start), u.End-1))
+	}
+	if more := len(unreadable) - len(ranges); more > 0 {
+		ranges = append(ranges, fmt.Sprintf("and %d more ranges up to %d", more, unreadable[len(unreadable)-1].End-1))
+	}
+	return strings.Join(ranges, ", ")
+}
+
+// lossError describes offsets whose objects cannot be read, and the ways out, the best one first.
+func (t *task) lossError(offsets string, unreadable []bucket.Unreadable) error {
+	i := slices.IndexFunc(unreadable, func(u bucket.Unreadable) bool { return bucket.IsLost(u.Cause) })
+	if i < 0 {
+		return fmt.Errorf("offsets %s cannot be read from the bucket: %w; restore the objects, and remove the lifecycle rule that archived them",
+			offsets, unreadable[0].Cause)
+	}
+	tp := t.p.TopicPartition()
+	return fmt.Errorf("offsets %s cannot be read from the bucket: %w; restore the objects, and check the bucket's lifecycle rules; "+
+		"or, if another replica has these records on disk, make it the leader with moldau partition move %s:%d --to BROKERS, "+
+		"listing the same brokers with that one first, and moldau partition leader %[3]s:%[4]d; "+
+		"or give up what is lost with moldau cluster claim-bucket --accept-loss",
+		offsets, unreadable[i].Cause, tp.Topic, tp.Partition)
 }
 
 // trimCommand returns the command that deletes the partition's records below an offset. It names the

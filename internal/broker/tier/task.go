@@ -57,6 +57,8 @@ type task struct {
 	skipped int64
 	// recorded is the last generation whose commit object is known to exist.
 	recorded int64
+	// intact is a manifest whose object this task has written or read since it last compared.
+	intact metadata.ManifestID
 	// began is set once this task has attached the partition, so all uploads are from its log.
 	began bool
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -43,15 +44,31 @@ func (r *bucketReader) open(p bucket.Partition) (*remoteLog, error) {
 	if commit.Generation == 0 {
 		return nil, fmt.Errorf("partition %d of the topic %s has just been deleted", p.Number, p.Topic)
 	}
-	l := &remoteLog{commit: commit, manifest: bucket.EmptyManifest(p, commit.Start)}
-	if !commit.Manifest.IsZero() && !commit.Detached {
-		if l.manifest, err = r.Manifest(r.ctx, p, commit.Manifest); err != nil {
-			return nil, fmt.Errorf("%s: %w", l, err)
-		}
+	if commit.Manifest.IsZero() || commit.Detached {
+		return newRemoteLog(commit, bucket.EmptyManifest(p, commit.Start)), nil
 	}
-	l.start = max(commit.Start, l.manifest.Start)
-	l.end = max(l.start, l.manifest.End)
+	m, err := r.Manifest(r.ctx, p, commit.Manifest)
+	if err != nil {
+		return nil, fmt.Errorf("%s:%d: %w", commit.Topic, p.Number, err)
+	}
+	return newRemoteLog(commit, m), nil
+}
+
+// openOlder opens a partition whose newest commit is lost. It returns nil if no other is intact.
+func (r *bucketReader) openOlder(p bucket.Partition) (*remoteLog, error) {
+	commit, m, err := r.IntactCommit(r.ctx, p, math.MaxInt64)
+	if m == nil {
+		return nil, err
+	}
+	l := newRemoteLog(commit, m)
+	r.env.Warn(fmt.Sprintf("the newest commit of %s cannot be read; using the older generation %d, which has offsets %d to %d. "+
+		"It lacks later records, and may have some that were deleted since", l, commit.Generation, l.start, l.end-1))
 	return l, nil
+}
+
+func newRemoteLog(commit bucket.Commit, m *bucket.Manifest) *remoteLog {
+	start := max(commit.Start, m.Start)
+	return &remoteLog{commit: commit, manifest: m, start: start, end: max(start, m.End)}
 }
 
 // eachLog calls visit for the partitions that args select, which is all if there are none. An error
@@ -64,7 +81,11 @@ func (r *bucketReader) eachLog(args []string, visit func(*remoteLog) error) erro
 	var errs []error
 	for _, p := range partitions {
 		l, err := r.open(p)
-		if err == nil {
+		if bucket.IsLost(err) {
+			errs = append(errs, err)
+			l, err = r.openOlder(p)
+		}
+		if l != nil {
 			if err = visit(l); err != nil {
 				err = fmt.Errorf("%s: %w", l, err)
 			}
@@ -180,6 +201,11 @@ func (r *bucketReader) topicNames(all []bucket.Partition) (map[ids.TopicID]strin
 			continue
 		}
 		commit, err := r.LatestCommit(r.ctx, p)
+		if bucket.IsLost(err) {
+			if older, m, _ := r.IntactCommit(r.ctx, p, math.MaxInt64); m != nil {
+				commit, err = older, nil
+			}
+		}
 		switch {
 		case err == nil:
 			names[p.Topic] = commit.Topic

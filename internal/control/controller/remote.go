@@ -21,8 +21,9 @@ type remoteRequest struct {
 	Envelope    []byte          `json:"envelope"`
 	LeaderEpoch ids.LeaderEpoch `json:"leader_epoch"`
 	// Previous is the generation, or the owner epoch, that the record replaces.
-	Previous int64 `json:"previous"`
-	WasHeld  bool  `json:"was_held"` // see RemoteCommit
+	Previous  int64 `json:"previous"`
+	WasHeld   bool  `json:"was_held"` // see RemoteCommit
+	WasGiveUp bool  `json:"was_give_up"`
 	// StartOnly is set if only the start offset of a RemoteLogRecord counts.
 	StartOnly bool `json:"start_only"`
 }
@@ -119,9 +120,13 @@ func (c *Core) commitRemoteLog(from remoteSender, asked *remoteRequest, rec *met
 	if exists && (!stored.Detached || next.Detached) {
 		next.Start = max(next.Start, stored.Start)
 	}
-	next.Held = next.Held || stored.Held && !asked.WasHeld
+	if stored.Held && (!asked.WasHeld || stored.GiveUp != asked.WasGiveUp) {
+		next.Held = true
+		next.GiveUp = stored.GiveUp
+	}
 	repeated := *next
 	repeated.Held = stored.Held
+	repeated.GiveUp = stored.GiveUp
 	switch {
 	case repeated == stored:
 		return nil, nil

@@ -38,9 +38,9 @@ type RemoteCommit struct {
 	// Previous is the generation that Log replaces, or 0 if there is none.
 	Previous int64
 	Log      metadata.RemoteLog
-	// WasHeld is Held of the state that Log was made from. A claim or a move sets Held without a new generation,
-	// and a commit that did not know of that leaves it set.
-	WasHeld bool
+	// WasHeld and WasGiveUp are those of the state that Log was made from. A claim or a move sets them
+	// without a new generation, and a commit that did not know of that leaves them as they are.
+	WasHeld, WasGiveUp bool
 }
 
 // Commit replaces a remote log, if this broker leads the partition in the given epoch and the
@@ -50,7 +50,12 @@ type RemoteCommit struct {
 // accepted. That error is not ErrRemoteRejected, since later manifests may use the commit's objects.
 func (c *RemoteClient) Commit(ctx context.Context, commit RemoteCommit) error {
 	rec := &metadata.RemoteLogRecord{Partition: commit.Partition, Log: commit.Log}
-	return c.request(ctx, rec, remoteRequest{LeaderEpoch: commit.LeaderEpoch, Previous: commit.Previous, WasHeld: commit.WasHeld})
+	return c.request(ctx, rec, remoteRequest{
+		LeaderEpoch: commit.LeaderEpoch,
+		Previous:    commit.Previous,
+		WasHeld:     commit.WasHeld,
+		WasGiveUp:   commit.WasGiveUp,
+	})
 }
 
 // RaiseStart raises the log start offset of an attached partition that this broker leads in the given

@@ -170,6 +170,17 @@ func TestCommitThatMissedAClaimKeepsTheHold(t *testing.T) {
 	claim(2)
 	c.want(granted, c.client(1, 10).Commit(t.Context(), release)) // sent again
 	c.wantLog(held(release.Log))
+
+	// A claim that accepts a loss outlasts the check for an earlier claim, and only its own ends it.
+	c.want(granted, c.client(2, 10).CommitOwner(t.Context(), 2, metadata.RemoteOwner{Epoch: 3, ID: testID(31), Claimed: 3, AcceptLoss: true}))
+	release = RemoteCommit{Partition: remotePartition, Previous: 3, Log: uploaded(4, 1, 0, 20), WasHeld: true}
+	c.want(granted, c.client(1, 10).Commit(t.Context(), release))
+	givingUp := held(release.Log)
+	givingUp.GiveUp = true
+	c.wantLog(givingUp)
+	release = RemoteCommit{Partition: remotePartition, Previous: 4, Log: uploaded(5, 1, 0, 20), WasHeld: true, WasGiveUp: true}
+	c.want(granted, c.client(1, 10).Commit(t.Context(), release))
+	c.wantLog(release.Log)
 }
 
 func TestOneBrokerRenewsTheOwner(t *testing.T) {

@@ -18,6 +18,8 @@ type Bucket struct {
 	store  objstore.Store // nil in the view from Cached
 	cache  *cache
 	cached *Bucket
+
+	suspects suspects
 }
 
 // New returns a Bucket that keeps up to cacheBytes of manifests, pages and indexes in memory.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -83,4 +84,30 @@ func (b *Bucket) LatestCommit(ctx context.Context, p Partition) (Commit, error) 
 		}
 		missing = generation
 	}
+}
+
+// IntactCommit returns the newest commit below a generation that is intact and names an intact manifest,
+// and that manifest. The manifest is nil if there is no such commit.
+func (b *Bucket) IntactCommit(ctx context.Context, p Partition, below int64) (Commit, *Manifest, error) {
+	generations, err := b.listNumbered(ctx, p.CommitsPrefix())
+	if err != nil {
+		return Commit{}, nil, err
+	}
+	for _, generation := range slices.Backward(generations) {
+		if generation >= below {
+			continue
+		}
+		var m *Manifest
+		c, err := b.Commit(ctx, p, generation)
+		if err == nil && c.Manifest.IsZero() {
+			break // what came before was deleted
+		}
+		if err == nil {
+			m, err = b.Manifest(ctx, p, c.Manifest)
+		}
+		if !IsLost(err) {
+			return c, m, err
+		}
+	}
+	return Commit{}, nil, nil
 }

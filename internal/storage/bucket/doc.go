@@ -5,8 +5,10 @@
 // pages. An [Edit] writes the objects of the next manifest. They count only once the controller has
 // committed that manifest, which a [Commit] object then records for readers without a broker.
 //
+// [Bucket.Sweep] finds lost objects. [Bucket.Rebuild] replaces a lost manifest, and [Edit.Salvage] lost segments.
+//
 // No object is ever overwritten, so a [Bucket] caches what it has decoded. Values that it returns are
 // shared, and must not be modified.
 //
-// The package starts no goroutines. The lock of the cache is a leaf, and is not held during a request.
+// The package starts no goroutines. Its locks are leaves, and are not held during a request.
 package bucket

@@ -81,12 +81,16 @@ func (x *Index) validate(s Segment) error {
 
 // Index returns the index of a segment.
 func (b *Bucket) Index(ctx context.Context, p Partition, s Segment) (*Index, error) {
+	if s.Lost {
+		return nil, errUnlisted(s)
+	}
 	key := p.SegmentKey(s)
 	fetch := func() ([]byte, error) {
 		encoded := make([]byte, s.IndexBytes)
 		return encoded, b.store.GetRange(ctx, key, s.Bytes, encoded)
 	}
-	return load(b, key, fetch, func(encoded []byte) (*Index, error) { return decodeIndex(p, s, encoded) })
+	index, err := load(b, key, fetch, func(encoded []byte) (*Index, error) { return decodeIndex(p, s, encoded) })
+	return index, b.noteLost(p, s.ID, err)
 }
 
 func decodeIndex(p Partition, s Segment, encoded []byte) (*Index, error) {
@@ -108,10 +112,10 @@ func decodeIndex(p Partition, s Segment, encoded []byte) (*Index, error) {
 func (b *Bucket) Block(ctx context.Context, p Partition, s Segment, block Block, buf []byte) ([]byte, error) {
 	buf = slices.Grow(buf[:0], int(block.Bytes))[:block.Bytes]
 	if err := b.ReadUnverified(ctx, p, s, block.Position, buf); err != nil {
-		return nil, err
+		return nil, b.noteLost(p, s.ID, err)
 	}
 	if err := p.VerifyBlock(s, block, buf); err != nil {
-		return nil, err
+		return nil, b.noteLost(p, s.ID, err)
 	}
 	return buf, nil
 }

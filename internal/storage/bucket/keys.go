@@ -137,10 +137,17 @@ func (p Partition) parseObjectKey(key string) (id ObjectID, ok bool) {
 	if id.UnmarshalText([]byte(name)) == nil {
 		return id, key == p.ManifestKey(id) || key == p.pageKey(id)
 	}
-	digits, rest, _ := strings.Cut(name, "-")
+	s, ok := p.parseSegmentKey(key)
+	return s.ID, ok
+}
+
+// parseSegmentKey returns the id and the base offset of a segment of p.
+func (p Partition) parseSegmentKey(key string) (s Segment, ok bool) {
+	digits, rest, _ := strings.Cut(strings.TrimSuffix(path.Base(key), SegmentSuffix), "-")
 	base, err := strconv.ParseInt(digits, 10, 64)
-	if err != nil || id.UnmarshalText([]byte(rest)) != nil {
-		return ObjectID{}, false
+	if err != nil || s.ID.UnmarshalText([]byte(rest)) != nil {
+		return Segment{}, false
 	}
-	return id, key == p.SegmentKey(Segment{ID: id, Base: ids.Offset(base)})
+	s.Base = ids.Offset(base)
+	return s, key == p.SegmentKey(s)
 }

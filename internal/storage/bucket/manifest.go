@@ -3,6 +3,7 @@ package bucket
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"iter"
 	"math"
 	"sort"
@@ -58,6 +59,15 @@ type Segment struct {
 	MaxTimestamp   int64 `json:"maxTimestamp"`
 	// UploadedMs is the wall clock time at which the newest of its records was first uploaded.
 	UploadedMs int64 `json:"uploadedMs"`
+
+	// Lost is set if the segment stands for offsets whose objects are unknown. It has no object then,
+	// its sizes are nominal, and ID names the lost manifest or page that listed them.
+	Lost bool `json:"lost,omitempty"`
+}
+
+// errUnlisted is the error for reading a segment that is marked Lost.
+func errUnlisted(s Segment) error {
+	return fmt.Errorf("the manifest or page %s is lost, and no object is known to have its offsets %d to %d: %w", s.ID, s.Base, s.End-1, fs.ErrNotExist)
 }
 
 // ObjectBytes returns the size of the segment's object.
@@ -158,7 +168,14 @@ func validateSegments(segments []Segment, next, end ids.Offset) error {
 func (b *Bucket) Manifest(ctx context.Context, p Partition, id ObjectID) (*Manifest, error) {
 	key := p.ManifestKey(id)
 	fetch := func() ([]byte, error) { return b.store.Get(ctx, key, documentBytesMax) }
-	return load(b, key, fetch, func(encoded []byte) (*Manifest, error) { return decodeManifest(p, id, encoded) })
+	m, err := load(b, key, fetch, func(encoded []byte) (*Manifest, error) { return decodeManifest(p, id, encoded) })
+	return m, b.noteLost(p, id, err)
+}
+
+// CheckManifest returns an error unless the object of a manifest is intact, whatever the cache has.
+func (b *Bucket) CheckManifest(ctx context.Context, p Partition, id ObjectID) error {
+	_, err := New(b.store, 0).Manifest(ctx, p, id)
+	return err
 }
 
 func decodeManifest(p Partition, id ObjectID, encoded []byte) (*Manifest, error) {
@@ -182,7 +199,7 @@ func (b *Bucket) pageSegments(ctx context.Context, p Partition, page Page) ([]Se
 	fetch := func() ([]byte, error) { return b.store.Get(ctx, key, documentBytesMax) }
 	content, err := load(b, key, fetch, func(encoded []byte) (*pageContent, error) { return decodePage(p, page, encoded) })
 	if err != nil {
-		return nil, fmt.Errorf("listing the segments of offsets %d to %d: %w", page.Base, page.End-1, err)
+		return nil, fmt.Errorf("listing the segments of offsets %d to %d: %w", page.Base, page.End-1, b.noteLost(p, page.ID, err))
 	}
 	return content.Segments, nil
 }

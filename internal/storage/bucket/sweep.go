@@ -21,32 +21,25 @@ type SweepResult struct {
 	Uncommitted bool
 	// ListLost is set if the object of the manifest or of a page is missing.
 	ListLost error
-	// Unreadable describes the segments that are missing, archived or of the wrong size.
-	Unreadable Unreadable
+	// Unlisted is set if the manifest has segments that are marked Lost.
+	Unlisted bool
+	// Unreadable has the segments that are missing, archived or damaged, in order.
+	Unreadable []Unreadable
 }
 
-// Unreadable sums up the segments that cannot be read.
+// Unreadable is a run of segments that are all lost, or all archived.
 type Unreadable struct {
-	Segments  int
-	Base, End ids.Offset // from the first of them to the last
-	Cause     error      // of the first
-}
-
-func (u *Unreadable) add(p Partition, s Segment, cause error) {
-	if u.Segments == 0 {
-		u.Base = s.Base
-		u.Cause = fmt.Errorf("%s: %w", p.SegmentKey(s), cause)
-	}
-	u.Segments++
-	u.End = s.End
+	Base, End ids.Offset
+	Cause     error // of the first
 }
 
 // Sweep lists a partition's objects, compares them with m, and deletes those that m does not reach.
 // m must be the manifest of a committed generation, whose commit object must have been written.
 // Objects of later generations stay, as do those for which spare returns true. After an error, the
-// result has only the number of deleted objects.
+// result has only the number of deleted objects. It deletes nothing once it has found an object lost,
+// because a rebuild may need what m does not reach. It verifies the segments that are suspected.
 //
-// Its memory does not grow with the number of segments.
+// Its memory does not grow with the number of intact segments.
 func (b *Bucket) Sweep(ctx context.Context, m *Manifest, generation int64, spare func(key string) bool) (SweepResult, error) {
 	commits, err := b.listNumbered(ctx, m.Partition.CommitsPrefix())
 	if err != nil {
@@ -64,6 +57,10 @@ func (b *Bucket) Sweep(ctx context.Context, m *Manifest, generation int64, spare
 	for _, page := range m.Pages {
 		s.lists[m.Partition.pageKey(page.ID)] = true
 	}
+	s.cleared = map[ObjectID]bool{}
+	for _, id := range b.suspects.of(m.Partition) {
+		s.cleared[id] = true
+	}
 	s.advance()
 	err = b.store.List(ctx, m.Partition.objectsPrefix(), func(o objstore.Object) bool {
 		s.visit(ctx, o)
@@ -76,6 +73,7 @@ func (b *Bucket) Sweep(ctx context.Context, m *Manifest, generation int64, spare
 	if err != nil {
 		return SweepResult{Deleted: s.result.Deleted}, err // what was not listed is not missing
 	}
+	b.suspects.clear(m.Partition, s.cleared)
 	return s.result, nil
 }
 
@@ -109,6 +107,9 @@ type sweep struct {
 	key      string  // its key, or "" after the last
 	previous string  // the last key of the listing
 
+	cleared map[ObjectID]bool // the suspects, which are true unless they were found damaged
+	lost    bool              // a segment is missing or damaged
+
 	garbage []string // not deleted yet
 	result  SweepResult
 	err     error // once it is set, nothing more is deleted
@@ -133,14 +134,14 @@ func (s *sweep) visit(ctx context.Context, o objstore.Object) {
 	}
 	s.previous = o.Key
 	for s.key != "" && s.key < o.Key {
-		s.result.Unreadable.add(s.partition, s.expected, fs.ErrNotExist)
+		s.missing()
 		s.advance()
 	}
 	id, ours := s.partition.parseObjectKey(o.Key)
 	switch {
 	case s.err != nil || !ours:
 	case o.Key == s.key:
-		s.check(o)
+		s.check(ctx, o)
 		s.advance()
 	case s.lists[o.Key]:
 		delete(s.lists, o.Key)
@@ -152,13 +153,42 @@ func (s *sweep) visit(ctx context.Context, o objstore.Object) {
 }
 
 // check compares the object of the expected segment with its entry.
-func (s *sweep) check(o objstore.Object) {
+func (s *sweep) check(ctx context.Context, o objstore.Object) {
 	switch {
 	case o.Archived:
-		s.result.Unreadable.add(s.partition, s.expected, objstore.ErrArchived)
+		s.unreadable(fmt.Errorf("%s: %w", s.key, objstore.ErrArchived))
 	case o.Size != s.expected.ObjectBytes():
-		s.result.Unreadable.add(s.partition, s.expected, objstore.ErrSize)
+		s.unreadable(fmt.Errorf("%s: %w", s.key, objstore.ErrSize))
+	case s.cleared[s.expected.ID]:
+		err := s.bucket.Verify(ctx, s.partition, s.expected)
+		if IsLost(err) {
+			s.cleared[s.expected.ID] = false
+			s.unreadable(err)
+		} else {
+			s.err = err
+		}
 	}
+}
+
+// missing accounts for an expected segment that the listing lacks.
+func (s *sweep) missing() {
+	if s.expected.Lost {
+		s.result.Unlisted = true
+		s.unreadable(errUnlisted(s.expected))
+	} else {
+		s.unreadable(fmt.Errorf("%s: %w", s.key, fs.ErrNotExist))
+	}
+}
+
+// unreadable adds the expected segment to the result.
+func (s *sweep) unreadable(cause error) {
+	s.lost = s.lost || IsLost(cause)
+	runs := s.result.Unreadable
+	if n := len(runs); n > 0 && runs[n-1].End == s.expected.Base && IsLost(runs[n-1].Cause) == IsLost(cause) {
+		runs[n-1].End = s.expected.End
+		return
+	}
+	s.result.Unreadable = append(runs, Unreadable{Base: s.expected.Base, End: s.expected.End, Cause: cause})
 }
 
 func (s *sweep) discard(ctx context.Context, key string) {
@@ -172,6 +202,9 @@ func (s *sweep) discard(ctx context.Context, key string) {
 }
 
 func (s *sweep) flush(ctx context.Context) {
+	if s.lost || s.result.ListLost != nil {
+		s.garbage = nil
+	}
 	if s.err != nil || len(s.garbage) == 0 {
 		return
 	}
@@ -185,7 +218,7 @@ func (s *sweep) flush(ctx context.Context) {
 // finish accounts for what the listing lacked, and deletes the commit objects of earlier generations.
 func (s *sweep) finish(ctx context.Context, commits []int64) {
 	for s.err == nil && s.key != "" {
-		s.result.Unreadable.add(s.partition, s.expected, fs.ErrNotExist)
+		s.missing()
 		s.advance()
 	}
 	for key := range s.lists {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -29,7 +30,7 @@ func TestSweepDeletesOnlyItsOwnGarbage(t *testing.T) {
 	}
 	want := slices.DeleteFunc(l.keys(""), func(key string) bool { return key == orphan })
 	result, err := l.bucket.Sweep(t.Context(), l.manifest, l.generation, func(key string) bool { return key == spared })
-	if err != nil || result != (SweepResult{Deleted: 1, Uncommitted: true}) || !slices.Equal(l.keys(""), want) {
+	if err != nil || !reflect.DeepEqual(result, SweepResult{Deleted: 1, Uncommitted: true}) || !slices.Equal(l.keys(""), want) {
 		t.Fatalf("the sweep gave %+v, %v, and left\n%v, want\n%v", result, err, l.keys(""), want)
 	}
 }
@@ -64,7 +65,7 @@ func TestSweepReportsUnreadableSegments(t *testing.T) {
 		damage(l.memory, l.partition.SegmentKey(segments[3]))
 		damage(l.memory, l.partition.CommitKey(1)) // a lifecycle rule spares nothing
 		result, err := l.sweep()
-		if u := result.Unreadable; err != nil || result.Deleted != 0 || u.Segments != 2 || u.Base != 10 || u.End != 40 || !errors.Is(u.Cause, want) {
+		if u := result.Unreadable; err != nil || result.Deleted != 0 || len(u) != 2 || u[0].Base != 10 || u[0].End != 20 || u[1].Base != 30 || !errors.Is(u[0].Cause, want) {
 			t.Errorf("%v: the sweep gave %+v, %v", want, result, err)
 		}
 	}
@@ -104,7 +105,7 @@ func TestFailedSweepReportsNoLoss(t *testing.T) {
 				return objstore.Fault{}
 			})
 			result, err := l.sweep()
-			if !errors.Is(err, objstore.ErrInjected) || result.ListLost != nil || result.Unreadable.Segments != 0 {
+			if !errors.Is(err, objstore.ErrInjected) || result.ListLost != nil || len(result.Unreadable) != 0 {
 				t.Errorf("%s of %s: the sweep gave %+v, %v", failing, folder, result, err)
 			}
 			l.faulty.SetHook(nil)
@@ -135,7 +136,7 @@ func TestSweepRejectsAnUnorderedListing(t *testing.T) {
 	l := newLeader(t)
 	l.grow(3)
 	l.bucket = New(reversedSegments{l.memory}, 1<<20)
-	if result, err := l.sweep(); err == nil || IsLost(err) || result != (SweepResult{}) {
+	if result, err := l.sweep(); err == nil || IsLost(err) || !reflect.DeepEqual(result, SweepResult{}) {
 		t.Errorf("the sweep gave %+v, %v", result, err)
 	}
 	l.expectOnlyReachable()

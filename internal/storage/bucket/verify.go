@@ -12,6 +12,9 @@ import (
 // Verify downloads a segment, and checks every byte of it: the footer, the checksums of its index,
 // blocks and batches, and that the index and s describe those batches.
 func (b *Bucket) Verify(ctx context.Context, p Partition, s Segment) error {
+	if s.Lost {
+		return errUnlisted(s)
+	}
 	key := p.SegmentKey(s)
 	trailer := make([]byte, s.IndexBytes+footerBytes)
 	if err := b.store.GetRange(ctx, key, s.Bytes, trailer); err != nil {

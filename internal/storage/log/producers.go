@@ -1,6 +1,7 @@
 package log
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -140,6 +141,15 @@ func (l *Log) KnowsProducer(id ids.ProducerID) bool {
 	defer l.mu.Unlock()
 	_, known := l.mu.producers.Lookup(id)
 	return known
+}
+
+// ProducersAt returns the producer snapshot at an offset. It is nil if the segments do not cover that.
+func (l *Log) ProducersAt(o ids.Offset) ([]byte, error) {
+	snapshot, found, err := l.snapshotAt(o)
+	if err == nil && !found && l.LocalStartOffset() <= o && o <= l.EndOffset() {
+		err = fmt.Errorf("%s has changed while its producers at offset %d were read", l.tp, o)
+	}
+	return snapshot.Content, err
 }
 
 // expireProducers removes the producers that have been idle for producer.id.expiration.ms.
