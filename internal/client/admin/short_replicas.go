@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,25 +42,10 @@ func FindShortReplicas(ctx context.Context, client *kgo.Client, topic kmsg.Metad
 	held := make(map[int32]kadm.TopicsSet)
 	for _, p := range topic.Partitions {
 		for _, id := range p.ISR {
-			set := held[id]
-			set.Add(TopicName(topic), p.Partition)
-			held[id] = set
+			addTo(held, id, TopicName(topic), p.Partition)
 		}
 	}
-	var (
-		mu     sync.Mutex // guards sizes
-		sizes  = make(map[int32]map[TopicPartition]Size)
-		asking sync.WaitGroup
-	)
-	for id, set := range held {
-		asking.Go(func() {
-			found, _ := replicaSizes(ctx, client.Broker(int(id)), set)
-			mu.Lock()
-			defer mu.Unlock()
-			sizes[id] = found
-		})
-	}
-	asking.Wait()
+	sizes, _ := askForSizes(ctx, client, held)
 	return countShortReplicas(topic, minISR[TopicName(topic)], sizes)
 }
 

@@ -31,7 +31,11 @@ func PartitionSizes(ctx context.Context, client *kgo.Client, leaders map[TopicPa
 		addTo(led, leader, p.Topic, p.Partition)
 	}
 	delete(led, -1)
-	sizes, reports := askForSizes(ctx, client, led)
+	byLeader, reports := askForSizes(ctx, client, led)
+	sizes := make(map[TopicPartition]Size)
+	for _, found := range byLeader {
+		maps.Copy(sizes, found)
+	}
 	adviseOnLosses(ctx, client, sizes, reports)
 	return sizes
 }
@@ -68,11 +72,11 @@ func adviseOnLosses(ctx context.Context, client *kgo.Client, sizes map[TopicPart
 	}
 }
 
-// askForSizes asks all brokers at once, each for its set of partitions.
-func askForSizes(ctx context.Context, client *kgo.Client, sets map[int32]kadm.TopicsSet) (map[TopicPartition]Size, map[int32]wire.TieringReport) {
+// askForSizes asks all brokers at once, each for its set of partitions. The results are by broker.
+func askForSizes(ctx context.Context, client *kgo.Client, sets map[int32]kadm.TopicsSet) (map[int32]map[TopicPartition]Size, map[int32]wire.TieringReport) {
 	var (
 		mu      sync.Mutex // guards sizes and reports
-		sizes   = make(map[TopicPartition]Size)
+		sizes   = make(map[int32]map[TopicPartition]Size)
 		reports = make(map[int32]wire.TieringReport)
 		asking  sync.WaitGroup
 	)
@@ -81,7 +85,7 @@ func askForSizes(ctx context.Context, client *kgo.Client, sets map[int32]kadm.To
 			found, report := replicaSizes(ctx, client.Broker(int(broker)), set)
 			mu.Lock()
 			defer mu.Unlock()
-			maps.Copy(sizes, found)
+			sizes[broker] = found
 			reports[broker] = report
 		})
 	}
