@@ -98,7 +98,7 @@ func (b *brokerRole) addTieredReplica(report *wire.TieringReport, t *metadata.To
 		return
 	}
 	leads := t.Partitions[number].Leader == b.cfg.NodeID
-	problem := lastingProblem(b.remote.problem(t.ID, number))
+	problem := lastingProblem(cmp.Or(b.remote.problem(t.ID, number), p.Gap()))
 	if survey && !leads && problem == "" && !remote.HasLoss() {
 		return
 	}

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -31,6 +32,10 @@ type restoreState struct {
 	moved    bool // the leader has returned OFFSET_MOVED_TO_TIERED_STORAGE
 	copies   bool // the log is empty, and is filled from the leader without another restore
 	diverged bool // the log reaches the end of the remote log, and has other records there
+
+	// gapSince is when a fetch at gapAt first ended with ErrNotUploaded, or zero.
+	gapSince time.Time
+	gapAt    ids.Offset
 }
 
 // reviewRemoteLocked decides whether this replica must wait for a restore. It suspends or resumes a

@@ -183,9 +183,28 @@ func (p *Partition) MovedToTieredStorage(epoch ids.LeaderEpoch, from ids.Offset)
 		return err
 	}
 	if r := p.Log().Remote(); r.Start >= r.End || from >= r.End {
+		if s := &p.mu.restore; s.gapSince.IsZero() || s.gapAt != from {
+			s.gapSince = time.Now()
+			s.gapAt = from
+		}
 		return ErrNotUploaded
 	}
+	p.mu.restore.gapSince = time.Time{}
 	p.mu.restore.moved = true
 	p.reviewRemoteLocked()
 	return nil
+}
+
+// gapPatience is how long ErrNotUploaded may be due to metadata that is behind the leader's.
+const gapPatience = 5 * time.Second
+
+// Gap returns an error if this replica is a follower that ErrNotUploaded has stopped.
+func (p *Partition) Gap() error {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	s := &p.mu.restore
+	if s.gapSince.IsZero() || time.Since(s.gapSince) < gapPatience || s.gapAt != p.Log().EndOffset() {
+		return nil
+	}
+	return fmt.Errorf("the follower does not replicate from offset %d on: %w; see the leader's problem in moldau doctor", s.gapAt, ErrNotUploaded)
 }

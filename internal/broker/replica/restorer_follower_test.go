@@ -231,10 +231,14 @@ func TestFollowerStopsAtAGap(t *testing.T) {
 		if got := c.tiering.logged.count("the remote log does not have them"); got != 1 {
 			t.Errorf("the gap was logged %d times", got)
 		}
+		if err := c.partition(2, 0).Gap(); !errors.Is(err, partition.ErrNotUploaded) {
+			t.Errorf("the follower reports %v", err)
+		}
 
 		c.changeRemote(0, func(r *metadata.RemoteLog) { r.Start = 8 })
 		c.caughtUp(1, 0)
 		c.wantLocal(2, 8, 10)
+		c.must(c.partition(2, 0).Gap())
 	})
 }
 
