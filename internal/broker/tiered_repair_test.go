@@ -202,3 +202,26 @@ func TestCompactedRangeIsUploadedAgain(t *testing.T) {
 		c.mustReadValues("a b")
 	})
 }
+
+func TestLostMarkerOfAnUploadedTransactionIsWrittenAgain(t *testing.T) {
+	for want, commit := range map[string]kgo.TransactionEndTry{"txn 2": kgo.TryCommit, "2": kgo.TryAbort} {
+		withTieredTopic(t, []string{"local.retention.ms", "3600000"}, func(t *testing.T, c *tieredCluster) {
+			c.move("t", 1)
+			cl := c.client(0, kgo.DefaultProduceTopic("t"), kgo.TransactionalID("x"))
+			c.must(cl.BeginTransaction(), cl.ProduceSync(t.Context(), kgo.StringRecord("txn")).FirstErr())
+			time.Sleep(5 * time.Millisecond)
+			c.must(cl.EndTransaction(t.Context(), commit))
+			cl.Close()
+			wait.Until(t, "all but the marker is uploaded", func() bool { return c.remote().End == 1 })
+			c.loseOnlyReplica()
+			wait.Until(t, "the transaction has ended", func() bool { return c.log(0).LastStableOffset() == 2 })
+			if aborted, err := c.log(0).AbortedTxns(0, 2); err != nil || (len(aborted) == 0) != bool(commit) {
+				t.Errorf("the aborted transactions are %v, %v", aborted, err)
+			}
+			c.written = 2
+			c.write(1)
+			c.uploaded()
+			c.mustReadValues(want)
+		})
+	}
+}

@@ -54,22 +54,29 @@ func TestLostOnlyReplicaRestartsFromTheBucket(t *testing.T) {
 		c.move("t", 1)
 		c.write(10)
 		wait.Until(t, "the sealed segments are uploaded", func() bool { return c.remote().End == 9 })
-		c.stop(0)
-		c.must(c.disks[0].RemoveAll("/data/t-0"))
-		c.start(0)
-		cl := c.client(0)
-		wait.NoError(t, func() error {
-			elect := kmsg.NewPtrElectLeadersRequest()
-			elect.ElectionType = 1
-			elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}
-			resp, err := elect.RequestWith(t.Context(), cl)
-			if err != nil {
-				return err
-			}
-			return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
-		})
+		c.loseOnlyReplica()
 		c.written = 9
 		c.write(2)
 		c.mustRead(0)
+	})
+}
+
+// loseOnlyReplica deletes the replica on the first node, and elects it again.
+func (c *tieredCluster) loseOnlyReplica() {
+	t := c.t
+	t.Helper()
+	c.stop(0)
+	c.must(c.disks[0].RemoveAll("/data/t-0"))
+	c.start(0)
+	cl := c.client(0)
+	wait.NoError(t, func() error {
+		elect := kmsg.NewPtrElectLeadersRequest()
+		elect.ElectionType = 1
+		elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}
+		resp, err := elect.RequestWith(t.Context(), cl)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 	})
 }

@@ -21,6 +21,9 @@ const (
 // upload is the job that appends local segments to the remote log.
 func (t *task) upload() (more bool, err error) {
 	r := t.remote()
+	if err := t.restoreMarkers(r); err != nil {
+		return false, err
+	}
 	policy := t.p.Policy().Upload
 	if r.Detached || policy.Paused || !t.p.Log().Config().Tiered {
 		return false, nil

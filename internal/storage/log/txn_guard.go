@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/producer"
 )
 
 // TxnGuard holds the conditions of a transactional append (KIP-890). The zero value has none.
@@ -25,7 +26,13 @@ type TxnGuard struct {
 	taken       bool
 	end         ids.Offset      // the log end offset when the guard was taken
 	leaderEpoch ids.LeaderEpoch // the epoch at that time; offsets are comparable only within one
+
+	unchanged *producer.Info // see GuardUnchanged
 }
+
+// GuardUnchanged returns the guard for a marker that must end the transaction that p describes, and no
+// batch that the producer has written since.
+func GuardUnchanged(p producer.Info) TxnGuard { return TxnGuard{unchanged: &p} }
 
 // GuardTxn returns the guard for a producer's next batch. open reports whether the producer already
 // has a transaction open in this log and epoch, which makes verification unnecessary.
@@ -45,6 +52,8 @@ func (l *Log) checkGuardLocked(b record.Batch, g TxnGuard) error {
 	id := b.ProducerID()
 	p, known := l.mu.producers.Lookup(id)
 	switch {
+	case g.unchanged != nil && *g.unchanged != p:
+		return fmt.Errorf("%w: producer %d has written since its marker was decided", kerr.ConcurrentTransactions, id)
 	case b.Attributes().Control():
 		// KIP-1228: a marker in the epoch of the open transaction is a late copy of the previous one.
 		if g.EpochPerTxn && known && p.InTxn() && b.ProducerEpoch() <= p.Epoch {
