@@ -174,9 +174,13 @@ func (b *Broker) checkUploaded(l *log.Log, from, end ids.Offset) log.Presence {
 }
 
 // bucketProblem returns what is wrong with the broker's bucket, or nil.
-func (r *remoteStorage) bucketProblem() error {
+// withStrays adds the problems of objects that belong to no tiered partition.
+func (r *remoteStorage) bucketProblem(withStrays bool) error {
 	if r.owner == nil {
 		return nil
+	}
+	if !withStrays {
+		return r.owner.Check()
 	}
 	return cmp.Or(r.owner.Check(), r.owner.CleanupProblem(), r.owner.StrayProblem())
 }

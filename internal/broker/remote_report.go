@@ -25,7 +25,7 @@ func (b *brokerRole) tieringReport(ctx context.Context, query wire.TieringQuery,
 		if query.ProbeMs > 0 {
 			report.ProbeProblems = b.remote.probe.problems(ctx, query.ProbeMs)
 		}
-		report.Problem = lastingProblem(b.remote.bucketProblem())
+		report.Problem = lastingProblem(b.remote.bucketProblem(query.Survey || asked == nil))
 	}
 	img := b.metadata.Image()
 	if query.Survey || asked == nil {

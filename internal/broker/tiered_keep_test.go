@@ -96,7 +96,7 @@ func TestTurningOffGivesEveryReplicaTheStartOfTheWarning(t *testing.T) {
 	withShortFollower(t, func(t *testing.T, c *tieredCluster) {
 		usage, err := admin.DescribeUntiering(t.Context(), c.client(0), "t")
 		c.must(err)
-		if !strings.Contains(usage, "5 more offsets") || !strings.Contains(usage, "broker 3") {
+		if !strings.Contains(usage, "5 offsets") || !strings.Contains(usage, "broker 3") {
 			t.Errorf("the warning is %q", usage)
 		}
 		c.turnOff()

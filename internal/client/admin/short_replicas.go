@@ -25,7 +25,7 @@ type ShortReplicas struct {
 func (s ShortReplicas) String() (text string) {
 	if s.Offsets > 0 {
 		text = fmt.Sprintf(", and the records at %s, which the leader has on disk but an in-sync replica on %s lacks",
-			prose.Count(int(s.Offsets), "more offset"), brokersText(s.Brokers))
+			prose.Count(int(s.Offsets), "offset"), brokersText(s.Brokers))
 	}
 	if s.Unreported > 0 {
 		text += fmt.Sprintf(", and perhaps more of %s whose replicas are not all reachable and in sync", prose.Count(s.Unreported, "partition"))

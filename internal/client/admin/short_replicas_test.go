@@ -16,8 +16,8 @@ func TestShortReplicas(t *testing.T) {
 		isr  []int32
 		want string
 	}{
-		{[]int32{1, 2, 3}, "1990 more offsets, which the leader has on disk but an in-sync replica on broker 2 lacks"},
-		{[]int32{1, 3}, "490 more offsets"},
+		{[]int32{1, 2, 3}, "1990 offsets, which the leader has on disk but an in-sync replica on broker 2 lacks"},
+		{[]int32{1, 3}, "490 offsets"},
 		{[]int32{1, 4}, ""},
 		{[]int32{1, 5}, "perhaps more of 1 partition"},
 		{[]int32{1}, "perhaps more of 1 partition"},

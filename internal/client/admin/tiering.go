@@ -82,7 +82,10 @@ type RemoteUsage struct {
 
 // String returns the usage as the object of a sentence.
 func (u *RemoteUsage) String() string {
-	text := fmt.Sprintf("%s in the bucket, with the only copy of the records at %s", prose.Bytes(u.Bytes), prose.Count(int(u.RemoteOnlyOffsets), "offset"))
+	text := prose.Bytes(u.Bytes) + " in the bucket"
+	if u.RemoteOnlyOffsets > 0 {
+		text += ", with the only copy of the records at " + prose.Count(int(u.RemoteOnlyOffsets), "offset")
+	}
 	switch {
 	case u.Unreported == 0:
 		return text

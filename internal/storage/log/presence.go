@@ -36,4 +36,7 @@ func (l *Log) countPresent(segs segmentList) int {
 }
 
 // isHeld reports whether the metadata says that the log may have the last copy of uploaded records.
-func (l *Log) isHeld(r Remote) bool { return r.Held || l.LocalStartOffset() < r.LostEnd }
+// A short disk does not wait for the leader's check: a move that is to relieve it also sets Held.
+func (l *Log) isHeld(r Remote) bool {
+	return r.Held && !l.DiskShort() || l.LocalStartOffset() < r.LostEnd
+}

@@ -150,6 +150,9 @@ func TestShortDiskKeepsWhatTheBucketHasLost(t *testing.T) {
 		wantStartOffsets(t, logs[0], 0, 0)
 		wantStartOffsets(t, logs[1], 0, 0)
 		presence["old"] = Lost
+		moving := logs[1].Remote()
+		moving.Held = true // which a short disk does not wait for
+		logs[1].SetRemote(moving)
 		s.checkDiskSpace(time.Now())
 		wantStartOffsets(t, logs[0], 0, 0)
 		wantStartOffsets(t, logs[1], 0, 2)
