@@ -94,29 +94,39 @@ func (w *tieredWorld) readEveryTopic(cl *kgo.Client) error {
 
 // readEveryReplica makes each replica of a topic the leader, and reads all of it there.
 func (w *tieredWorld) readEveryReplica(cl *kgo.Client, t *tieredTopic) error {
-	var replicas []int32
-	err := eventually(recoveryMax, "moving "+t.name, func(ctx context.Context) error {
-		p, err := describe(ctx, cl, t)
-		replicas = p.Replicas
-		if err == nil && (len(replicas) != int(t.replicas) || t.era.Load()%2 == 1) {
-			return fmt.Errorf("it has the replicas %v in era %d", replicas, t.era.Load())
-		}
-		return err
-	})
-	for _, id := range replicas {
-		if err != nil {
-			break
-		}
-		err = eventually(recoveryMax, fmt.Sprintf("reading %s from node %d", t.name, id), func(ctx context.Context) error {
-			if err := lead(ctx, cl, t, id); err != nil {
+	read := map[int32]bool{}
+	for done := false; !done; {
+		// The replicas are looked up each time, because a move that has timed out may still take effect.
+		err := eventually(recoveryMax, "reading "+t.name, func(ctx context.Context) error {
+			p, err := describe(ctx, cl, t)
+			if err != nil {
 				return err
 			}
-			_, _, uncommitted := w.readWhole(ctx, cl, t, false)
-			_, _, committed := w.readWhole(ctx, cl, t, true)
-			return errors.Join(uncommitted, committed)
+			if len(p.Replicas) != int(t.replicas) || t.era.Load()%2 == 1 {
+				return fmt.Errorf("it has the replicas %v in era %d", p.Replicas, t.era.Load())
+			}
+			next := slices.IndexFunc(p.Replicas, func(id int32) bool { return !read[id] })
+			if done = next < 0; done {
+				return nil
+			}
+			err = w.readReplica(ctx, cl, t, p.Replicas[next])
+			read[p.Replicas[next]] = err == nil
+			return err
 		})
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
+}
+
+func (w *tieredWorld) readReplica(ctx context.Context, cl *kgo.Client, t *tieredTopic, id int32) error {
+	if err := lead(ctx, cl, t, id); err != nil {
+		return fmt.Errorf("node %d: %w", id, err)
+	}
+	_, _, uncommitted := w.readWhole(ctx, cl, t, false)
+	_, _, committed := w.readWhole(ctx, cl, t, true)
+	return errors.Join(uncommitted, committed)
 }
 
 // readWhole reads a topic from its start, looks up a time, and tells the model that the log ends there.

@@ -230,10 +230,15 @@ func (w *tieredWorld) recreate(faults context.Context, cl *kgo.Client, t *tiered
 	if err := w.create(cl, next, rng); err != nil {
 		return err
 	}
-	// A producer that has once seen the old id would wait for it.
+	// A producer that gets its metadata from a broker that is cut off from the controller would write to
+	// the old topic.
 	err = eventually(2*recoveryMax, "announcing "+t.name, func(ctx context.Context) error {
-		_, err := describe(ctx, cl, next)
-		return err
+		for _, n := range w.brokers() {
+			if _, err := describe(ctx, cl.Broker(n.id), next); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 	w.writing.Go(func() { w.writePlain(faults, next, rng) })
 	return err

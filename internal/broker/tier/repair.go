@@ -71,6 +71,9 @@ func (t *task) rebuild() (committed bool, err error) {
 	if err != nil || !e.Changed() {
 		return false, err
 	}
+	if err := t.s.cfg.Bucket.CheckReads(t.ctx); err != nil {
+		return false, err
+	}
 	// The manifest may reach objects that this task has discarded. A sweep finds the others again.
 	t.garbage = nil
 	t.discard(bucket.Garbage{Incomplete: true})
@@ -157,6 +160,9 @@ func (t *task) replace(l *log.Log, plan replacement) error {
 	_, err := t.edit(t.remote(), func(e *bucket.Edit) (err error) {
 		nowMs := time.Now().UnixMilli()
 		if salvaged, err = e.Salvage(t.ctx, plan.base, plan.local, nowMs); err != nil {
+			return err
+		}
+		if err := t.s.cfg.Bucket.CheckReads(t.ctx); err != nil {
 			return err
 		}
 		uploaded, err := t.uploadAgain(l, e, plan)

@@ -67,6 +67,9 @@ func (t *task) sweep() (more bool, err error) {
 	}
 	result.Unreadable = slices.DeleteFunc(result.Unreadable, func(u bucket.Unreadable) bool { return u.End <= r.Start })
 	if len(result.Unreadable) > 0 {
+		if err := t.s.cfg.Bucket.CheckReads(t.ctx); err != nil {
+			return false, err
+		}
 		// Replicas must keep their segments from here on, however the repair ends.
 		before := t.remote()
 		if next := withLoss(before, result.Unreadable); next != before {

@@ -16,12 +16,13 @@ import (
 // releasePoll is how often a creation that waits for a name is decided again.
 const releasePoll = 5 * time.Millisecond
 
-// A deletedTopic keeps its name until its leaders know of the deletion, or their leases have ended.
-// Producers address topics by name, so a leader that is cut off from the controller would acknowledge
-// writes to the new topic, and delete them with the old one.
+// A deletedTopic keeps its name until its leaders know of the deletion. Producers address topics by
+// name, so a leader that is behind would acknowledge writes that are meant for the new topic, and
+// delete them with the old one. A leader that is silent for a session is not waited for: it cannot be
+// told from a dead one, whose topics must be replaceable.
 type deletedTopic struct {
 	offset  ids.Offset // of the deletion
-	at      time.Time  // when this node applied it; no earlier lease outlasts it by a session
+	at      time.Time  // when this node applied it
 	leaders []ids.NodeID
 }
 
