@@ -155,21 +155,13 @@ func (w *tieredWorld) readWhole(ctx context.Context, cl *kgo.Client, t *tieredTo
 // awaitTidyBucket waits until everything is uploaded and compacted, and the bucket has only what its
 // newest commits reach. No orphan may stay for longer than orphanMax.
 func (w *tieredWorld) awaitTidyBucket(cl *kgo.Client) error {
-	ends := map[*tieredTopic]int64{}
-	for _, t := range w.model.liveTopics() {
-		err := eventually(recoveryMax, "finding the end of "+t.name, func(ctx context.Context) error {
-			v, err := w.visit(ctx, cl, t, false)
-			if err == nil {
-				ends[t] = v.end
-			}
-			return err
-		})
+	var since map[string]time.Time
+	for began := time.Now(); ; time.Sleep(taskInterval) {
+		// A transaction that times out adds a marker even to a partition to which it wrote nothing.
+		ends, err := w.findEnds(cl)
 		if err != nil {
 			return err
 		}
-	}
-	var since map[string]time.Time
-	for began := time.Now(); ; time.Sleep(taskInterval) {
 		orphans, behind := w.surveyBucket(ends)
 		if len(orphans) == 0 && behind == nil {
 			return nil
@@ -187,6 +179,23 @@ func (w *tieredWorld) awaitTidyBucket(cl *kgo.Client) error {
 		}
 		since = orphans
 	}
+}
+
+func (w *tieredWorld) findEnds(cl *kgo.Client) (map[*tieredTopic]int64, error) {
+	ends := map[*tieredTopic]int64{}
+	for _, t := range w.model.liveTopics() {
+		err := eventually(recoveryMax, "finding the end of "+t.name, func(ctx context.Context) error {
+			v, err := w.visit(ctx, cl, t, false)
+			if err == nil {
+				ends[t] = v.end
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return ends, nil
 }
 
 // surveyBucket returns the objects of partitions that nothing reaches, with the present time, and an
