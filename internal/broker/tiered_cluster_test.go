@@ -140,6 +140,7 @@ func (c *tieredCluster) remote() metadata.RemoteLog {
 	return r
 }
 
+// log returns nil while node i replaces a replica that it has set aside.
 func (c *tieredCluster) log(i int) *log.Log {
 	return c.nodes[i].store.Log(ids.TopicPartition{Topic: "t"})
 }
@@ -149,8 +150,15 @@ func (c *tieredCluster) onlyRemote() {
 	c.t.Helper()
 	wait.NoError(c.t, func() error {
 		for i, b := range c.nodes {
-			if b != nil && c.log(i).LocalStartOffset() != ids.Offset(c.written) {
-				return fmt.Errorf("node %d has the records from %d on, and the bucket %+v", i+1, c.log(i).LocalStartOffset(), c.remote())
+			if b == nil {
+				continue
+			}
+			l := c.log(i)
+			if l == nil {
+				return fmt.Errorf("node %d has no log", i+1)
+			}
+			if start := l.LocalStartOffset(); start != ids.Offset(c.written) {
+				return fmt.Errorf("node %d has the records from %d on, and the bucket %+v", i+1, start, c.remote())
 			}
 		}
 		return nil
