@@ -26,7 +26,8 @@
 //
 // Each block is one file in Config.Dir, which is emptied at the start and at the stop. No file is
 // synced. Every read verifies the checksums of its batches. While the disk is nearly full or fails,
-// blocks are kept in a small cache in memory.
+// blocks are kept in a small cache in memory. A long read deletes the files behind it before the kernel
+// writes them out, unless another reader follows.
 //
 // # Concurrency
 //

@@ -147,11 +147,15 @@ func (b *block) abortedIn(slice segment.Slice) (txns []segment.AbortedTxn, err e
 // served records that a slice of a block was returned.
 func (r *Reader) served(req *Request, log Log, b *block, slice segment.Slice) {
 	r.mu.Lock()
-	defer r.mu.Unlock()
+	defer r.unlock()
 	now := time.Now()
 	r.mu.stats.Hits++
 	r.mu.stats.ReadBytes += int64(slice.Len())
 	b.promised = time.Time{}
-	b.touch(slice.NextOffset() >= min(b.End, req.LocalStart), now)
+	finished := slice.NextOffset() >= min(b.End, req.LocalStart)
+	b.touch(finished, now)
 	r.followLocked(r.partitionLocked(log.Partition), req, log, b, slice, now)
+	if finished && b.shelf == r.disk {
+		r.passLocked(b)
+	}
 }

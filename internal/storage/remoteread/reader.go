@@ -83,6 +83,7 @@ type Reader struct {
 		sync.Mutex
 		partitions map[bucket.Partition]*partitionState
 		users      map[string]*user
+		passed     passedBlocks
 		files      uint64    // how many have been named
 		garbage    []string  // files that unlock removes
 		diskErr    error     // why the disk was last given up; nil after it has taken a block again

@@ -67,6 +67,28 @@ func TestOneConsumerReadsAtTwoHundredMegabytesASecond(t *testing.T) {
 	}
 }
 
+func TestLongReadLeavesLittleOnDiskUnlessAnotherFollows(t *testing.T) {
+	for _, followed := range []bool{false, true} {
+		run(t, 1024*mib, func(f *fixture) {
+			const batches, size = 160, mib
+			s := f.newSource(bucket.BlockBytes).fill(4, batches/4, size)
+			if followed {
+				for from := range ids.Offset(2) {
+					req := s.request("slow", from)
+					req.MaxBytes = 1
+					res, err := s.await(req)
+					f.must(err)
+					res.Slice.Release()
+				}
+			}
+			s.consume("fast", 0)
+			if cached := f.reader.Stats().CachedBytes; (cached > passedBytesMax) != followed {
+				f.Errorf("followed: %t, and %d bytes are cached", followed, cached)
+			}
+		})
+	}
+}
+
 // Cold partitions must take turns in the cache, and not evict each other before they are read.
 func TestThousandColdPartitionsShareASmallCache(t *testing.T) {
 	const partitions, blocks, cacheBytes = 1000, 2, 2 * mib

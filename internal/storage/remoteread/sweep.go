@@ -41,6 +41,8 @@ func (r *Reader) sweep() {
 	r.mu.sweeper = nil
 	if len(r.mu.partitions) > 0 {
 		r.armSweeperLocked()
+	} else {
+		r.mu.passed = passedBlocks{}
 	}
 }
 
