@@ -79,7 +79,8 @@ type dataDir struct {
 	highWatermarks checkpointFile
 	cleanedOffsets checkpointFile
 
-	space diskSpace
+	space         diskSpace
+	reliefRetryMs atomic.Int64 // see reliefRetryDelay
 
 	unreadable atomic.Int32 // the number of logs that hit an I/O error while opening
 

@@ -22,6 +22,10 @@ const (
 
 	// shortWarningInterval limits how often a directory warns that it overrides local retention.
 	shortWarningInterval = 10 * time.Minute
+
+	// reliefRetryDelay is how long a directory frees nothing after that has failed. A write that finds
+	// the disk full asks for relief, so an immediate retry would never end.
+	reliefRetryDelay = 2 * time.Second
 )
 
 // shortfall returns how many bytes must be freed for the directory's disk not to be short.
@@ -48,7 +52,7 @@ func (d *dataDir) relieve(now time.Time) bool {
 	for _, l := range logs {
 		d.store.reportTrimError(l, l.removeDropped(now), now)
 	}
-	if len(logs) > 0 && d.env.mayDelete() {
+	if len(logs) > 0 && d.env.mayDelete() && now.UnixMilli() >= d.reliefRetryMs.Load() {
 		d.deleteOldestUploaded(logs, now)
 		notify = d.rollActive(logs, now) || notify
 	}
@@ -56,6 +60,13 @@ func (d *dataDir) relieve(now time.Time) bool {
 		d.store.cfg.OnDiskShort()
 	}
 	return len(logs) > 0
+}
+
+func (d *dataDir) reportReliefError(l *Log, err error, now time.Time) {
+	if err != nil && l.Err() == nil {
+		d.reliefRetryMs.Store(now.Add(reliefRetryDelay).UnixMilli())
+	}
+	d.store.reportTrimError(l, err, now)
 }
 
 // uploadedSegment is a segment that a short disk may delete.
@@ -78,7 +89,7 @@ func (d *dataDir) deleteOldestUploaded(logs []*Log, now time.Time) {
 	for i, l := range logs {
 		lists[i] = *l.segments.Load()
 		found, err := l.listUploaded(i, lists[i], now.UnixMilli())
-		d.store.reportTrimError(l, err, now)
+		d.reportReliefError(l, err, now)
 		all = append(all, found...)
 	}
 	if len(all) > 0 && now.Sub(d.space.shortWarned) >= shortWarningInterval {
@@ -98,7 +109,7 @@ func (d *dataDir) deleteOldestUploaded(logs []*Log, now time.Time) {
 		if err == nil {
 			err = l.removeDropped(now)
 		}
-		d.store.reportTrimError(l, err, now)
+		d.reportReliefError(l, err, now)
 	})
 }
 
@@ -173,7 +184,7 @@ func (d *dataDir) rollActive(logs []*Log, now time.Time) (rolled bool) {
 			continue
 		}
 		err := l.rollForUpload(a, now.UnixMilli())
-		d.store.reportTrimError(l, err, now)
+		d.reportReliefError(l, err, now)
 		rolled = rolled || err == nil
 	}
 	return rolled

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // defaultTieredLog creates an attached log with the default sizes, retention and delays.
@@ -76,6 +78,35 @@ func TestTopicFlowsThroughASmallDisk(t *testing.T) {
 		closedStore(t, s)
 		if n := strings.Count(logged.String(), "disk is nearly full: deleting"); n != 1 {
 			t.Errorf("%d warnings:\n%s", n, &logged)
+		}
+	})
+}
+
+func TestRollThatFindsTheDiskFullIsNotRepeatedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem, cfg := smallDisk(20 << 20)
+		disk := vfs.NewFault(mem)
+		cfg.FS = disk
+		cfg.MayDeleteUploaded = func() bool { return true }
+		s := openedStore(t, cfg)
+		defer killed(s)
+		s.Start()
+		synctest.Wait()
+		l := defaultTieredLog(t, s, "t")
+		offer(l)
+		refused := disk.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpCreate}, Times: 1000, Err: syscall.ENOSPC})
+		free, total, err := mem.Usage("/a")
+		noError(t, err)
+		mem.SetCapacity(int64(total - free))
+		offer(l)
+		time.Sleep(5 * reliefRetryDelay)
+		if hits := refused.Hits(); hits == 0 || hits > 100 {
+			t.Errorf("%d files were refused", hits)
+		}
+		refused.Remove()
+		time.Sleep(2 * reliefRetryDelay)
+		if l.SealedEnd() != l.EndOffset() {
+			t.Error("the log has not rolled")
 		}
 	})
 }
