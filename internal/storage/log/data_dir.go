@@ -79,8 +79,7 @@ type dataDir struct {
 	highWatermarks checkpointFile
 	cleanedOffsets checkpointFile
 
-	space         diskSpace
-	reliefRetryMs atomic.Int64 // see reliefRetryDelay
+	space diskSpace
 
 	unreadable atomic.Int32 // the number of logs that hit an I/O error while opening
 

@@ -23,8 +23,8 @@ const (
 	// shortWarningInterval limits how often a directory warns that it overrides local retention.
 	shortWarningInterval = 10 * time.Minute
 
-	// reliefRetryDelay is how long a directory frees nothing after that has failed. A write that finds
-	// the disk full asks for relief, so an immediate retry would never end.
+	// reliefRetryDelay is how long a directory frees nothing after a write for that has found the
+	// disk full. Such a write asks for relief, so an immediate retry would never end.
 	reliefRetryDelay = 2 * time.Second
 )
 
@@ -49,12 +49,8 @@ func (d *dataDir) relieve(now time.Time) bool {
 	logs := slices.DeleteFunc(d.store.all(d), func(l *Log) bool {
 		return !l.config.Load().Tiered || !l.Remote().Attached || l.Err() != nil
 	})
-	for _, l := range logs {
-		d.store.reportTrimError(l, l.removeDropped(now), now)
-	}
-	if len(logs) > 0 && d.env.mayDelete() && now.UnixMilli() >= d.reliefRetryMs.Load() {
-		d.deleteOldestUploaded(logs, now)
-		notify = d.rollActive(logs, now) || notify
+	if len(logs) > 0 && !now.Before(d.space.reliefRetry) {
+		notify = d.freeUploaded(logs, now) || notify
 	}
 	if notify && d.store.cfg.OnDiskShort != nil {
 		d.store.cfg.OnDiskShort()
@@ -62,11 +58,19 @@ func (d *dataDir) relieve(now time.Time) bool {
 	return len(logs) > 0
 }
 
-func (d *dataDir) reportReliefError(l *Log, err error, now time.Time) {
-	if err != nil && l.Err() == nil {
-		d.reliefRetryMs.Store(now.Add(reliefRetryDelay).UnixMilli())
+// freeUploaded frees what the tiered logs can give up, and reports whether it has rolled any.
+func (d *dataDir) freeUploaded(logs []*Log, now time.Time) (rolled bool) {
+	for _, l := range logs {
+		d.store.reportTrimError(l, l.removeDropped(now), now)
 	}
-	d.store.reportTrimError(l, err, now)
+	if d.env.mayDelete() {
+		d.deleteOldestUploaded(logs, now)
+		rolled = d.rollActive(logs, now)
+	}
+	if d.space.writeErr.Load() != nil {
+		d.space.reliefRetry = now.Add(reliefRetryDelay)
+	}
+	return rolled
 }
 
 // uploadedSegment is a segment that a short disk may delete.
@@ -89,7 +93,7 @@ func (d *dataDir) deleteOldestUploaded(logs []*Log, now time.Time) {
 	for i, l := range logs {
 		lists[i] = *l.segments.Load()
 		found, err := l.listUploaded(i, lists[i], now.UnixMilli())
-		d.reportReliefError(l, err, now)
+		d.store.reportTrimError(l, err, now)
 		all = append(all, found...)
 	}
 	if len(all) > 0 && now.Sub(d.space.shortWarned) >= shortWarningInterval {
@@ -109,7 +113,7 @@ func (d *dataDir) deleteOldestUploaded(logs []*Log, now time.Time) {
 		if err == nil {
 			err = l.removeDropped(now)
 		}
-		d.reportReliefError(l, err, now)
+		d.store.reportTrimError(l, err, now)
 	})
 }
 
@@ -184,7 +188,7 @@ func (d *dataDir) rollActive(logs []*Log, now time.Time) (rolled bool) {
 			continue
 		}
 		err := l.rollForUpload(a, now.UnixMilli())
-		d.reportReliefError(l, err, now)
+		d.store.reportTrimError(l, err, now)
 		rolled = rolled || err == nil
 	}
 	return rolled

@@ -48,6 +48,7 @@ type diskSpace struct {
 	backoff   time.Duration
 
 	shortWarned time.Time // when relieve last warned
+	reliefRetry time.Time // see reliefRetryDelay
 }
 
 // reportNoSpace marks the directory as full after a write ran out of space. It does not block.
