@@ -19,21 +19,15 @@ type Throttle struct {
 	}
 }
 
-// Wait accounts for n bytes and blocks until the rate allows them, or ctx ends. It rereads the rate
-// while it waits. A rate that is not positive is no limit.
+// Wait accounts for n bytes and blocks until the rate allows them, or ctx ends. The bytes of later
+// callers do not delay it. It rereads the rate while it waits. A rate that is not positive is no limit.
 func (p *Throttle) Wait(ctx context.Context, n int64, bytesPerSecond func() float64) error {
-	if n <= 0 {
+	rate := bytesPerSecond()
+	if n <= 0 || !isLimit(rate) {
 		return ctx.Err()
 	}
-	for more := float64(n); ; more = 0 {
-		rate := bytesPerSecond()
-		if !(rate > 0) || rate >= math.MaxInt64 {
-			return ctx.Err()
-		}
-		debt := p.addDebt(more, rate)
-		if debt == 0 {
-			return nil
-		}
+	for debt := p.addDebt(float64(n), rate); debt > 0; {
+		began := time.Now()
 		timer := time.NewTimer(time.Duration(min(debt/rate, recheckInterval.Seconds())*float64(time.Second)) + 1)
 		select {
 		case <-timer.C:
@@ -41,7 +35,16 @@ func (p *Throttle) Wait(ctx context.Context, n int64, bytesPerSecond func() floa
 			timer.Stop()
 			return ctx.Err()
 		}
+		if rate = bytesPerSecond(); !isLimit(rate) {
+			return ctx.Err()
+		}
+		debt -= time.Since(began).Seconds() * rate
 	}
+	return nil
+}
+
+func isLimit(bytesPerSecond float64) bool {
+	return bytesPerSecond > 0 && bytesPerSecond < math.MaxInt64
 }
 
 // addDebt adds bytes to the debt, subtracts what the elapsed time has paid off, and returns the
