@@ -67,6 +67,7 @@ type task struct {
 	trimmed, freed ids.Offset
 
 	oldest   oldestSegment
+	purges   purgeLimit
 	cleaning cleaning
 	garbage  garbageQueue
 	sweeping sweeping

@@ -52,7 +52,7 @@ func newFixture(t *testing.T) *fixture {
 		t:        t,
 		memory:   objstore.NewMemory(),
 		manifest: bucket.EmptyManifest(bucket.Partition{Topic: ids.TopicID{1}}, 0),
-		cfg:      Config{MinCleanableRatio: 0.5, DeleteRetentionMs: 800, MaxCompactionLagMs: never, MapBytes: 1 << 20},
+		cfg:      Config{MinCleanableRatio: 0.5, DeleteRetentionMs: 800, MaxCompactionLagMs: never, PurgeLimit: never, MapBytes: 1 << 20},
 		nowMs:    1_000_000,
 		open:     map[ids.ProducerID][]entry{},
 	}

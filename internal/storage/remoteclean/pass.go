@@ -144,7 +144,7 @@ func (st *step) fillMap(ctx context.Context) error {
 		}
 		r.MapEnd = min(s.End, st.end)
 	}
-	r.PurgeLimit = st.end
+	r.PurgeLimit = min(st.end, st.cfg.PurgeLimit)
 	return nil
 }
 

@@ -139,7 +139,11 @@ func (st *step) retain(b record.Batch, last bool) (record.Batch, error) {
 		st.purges.tombstonePurged()
 	}
 	if retained.AwaitsPurge {
-		st.purges.await(retained.Batch)
+		var notBeforeMs int64
+		if b.NextOffset() > st.cfg.PurgeLimit {
+			notBeforeMs = st.cfg.retryMs(r.NowMs)
+		}
+		st.purges.await(retained.Batch, notBeforeMs)
 	}
 	return retained.Batch, nil
 }
