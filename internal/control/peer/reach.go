@@ -35,10 +35,11 @@ type reach struct {
 }
 
 // open opens a connection, handshake included. It is closed when ctx ends, until stop is called.
-func (r *reach) open(ctx context.Context) (conn net.Conn, stop func() bool, err error) {
+func (r *reach) open(ctx context.Context) (_ net.Conn, stop func() bool, err error) {
 	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	if conn, err = r.dial(dialing, r.to); err != nil {
+	conn, err := r.dial(dialing, r.to)
+	if err != nil {
 		return nil, nil, fmt.Errorf("connecting: %w", err)
 	}
 	// Closing is the only thing that ends a handshake early.
