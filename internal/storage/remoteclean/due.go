@@ -18,7 +18,8 @@ import (
 // min.compaction.lag.ms still protects.
 func DueMs(ctx context.Context, b *bucket.Bucket, m *bucket.Manifest, cfg Config, nowMs int64) (int64, error) {
 	dueMs := int64(math.MaxInt64)
-	if m.PurgeDueMs != 0 && m.Purged < cfg.PurgeLimit {
+	// Markers may await their purge below Purged, so reaching that offset is enough at the clean end.
+	if m.PurgeDueMs != 0 && (m.Purged < cfg.PurgeLimit || m.Cleaned <= cfg.PurgeLimit) {
 		dueMs = m.PurgeDueMs
 	}
 	cleanBytes, err := bytesBelow(ctx, b, m, firstDirty(m))
