@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/objstore"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -30,8 +31,17 @@ func (c *tieredCluster) mustStartLocally(i int, want ids.Offset) {
 func TestLocalRetentionSparesALostObjectsRecords(t *testing.T) {
 	withoutSweeps(t, func(t *testing.T, c *tieredCluster) {
 		c.objects.Remove(c.segmentKeys()[0])
+		// Without listings the leader cannot repair the loss before the follower has met it.
+		c.store.SetHook(func(op objstore.Op, key string) objstore.Fault {
+			if op == objstore.OpList && strings.HasPrefix(key, "topics/") {
+				return objstore.Fault{Err: objstore.ErrInjected}
+			}
+			return objstore.Fault{}
+		})
 		c.set("local.retention.ms", "1")
 		c.problemSays(1, "may be the last copy")
+		c.mustStartLocally(1, 0)
+		c.store.SetHook(nil)
 		c.onlyRemote() // the leader has uploaded it again
 		c.mustRead(0)
 		c.problemSays(1, "<nil>")
