@@ -48,6 +48,8 @@ type Deps struct {
 	OpenS3 config.S3Opener
 	// Bucket, if not nil, replaces the store that remote.storage.url names.
 	Bucket objstore.Store
+	// OtherBucket, if not nil, replaces the stores of other URLs, which a restore reads.
+	OtherBucket func(url string) (objstore.Store, error)
 	// Version is the program's, which the console shows.
 	Version string
 }

@@ -80,7 +80,7 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 	}
 	r.store = objstore.Metered(store)
 	r.probe = newBucketProbe(r.store)
-	r.bucket = bucket.New(r.store, cfg.IndexCacheBytes)
+	r.bucket = bucket.NewWithOptions(r.store, bucket.Options{CacheBytes: cfg.IndexCacheBytes, Key: b.cfg.Backup.Key, Open: b.openOtherBucket})
 	r.checker = tier.NewChecker(tier.CheckerConfig{
 		Bucket: r.bucket,
 		Image:  func() *metadata.Image { return b.metadata.Image() },
@@ -100,6 +100,18 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 		Logger:     b.deps.Logger,
 	})
 	return nil
+}
+
+// openOtherBucket opens a bucket that restored topics borrow from.
+func (b *brokerRole) openOtherBucket(url string) (objstore.Store, error) {
+	if b.deps.OtherBucket != nil {
+		return b.deps.OtherBucket(url)
+	}
+	other, err := b.cfg.RemoteAt(url)
+	if err != nil {
+		return nil, err
+	}
+	return other.Open(b.deps.OpenS3)
 }
 
 func (b *brokerRole) tierSettings() tier.Settings {

@@ -118,6 +118,7 @@ type Broker struct {
 	Audit                         Audit
 	SchemaRegistry                SchemaRegistry
 	Remote                        Remote
+	Backup                        Backup
 
 	// WithoutEffect are the names that were given and do nothing yet, sorted.
 	WithoutEffect []string
@@ -167,7 +168,7 @@ func (b *Broker) with(d Dynamic) *Broker {
 func (b *Broker) resolve() error {
 	b.resolveDynamic()
 	b.resolveStatic()
-	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.resolveRemote(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms()); err != nil {
+	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.resolveRemote(), b.resolveBackup(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms()); err != nil {
 		return err
 	}
 	return b.resolveConsole()
@@ -240,6 +241,7 @@ func (b *Broker) resolveDynamic() {
 	b.Groups.ShareAssignmentIntervalMs = v.bounded("group.share.assignment.interval.ms")
 	b.resolveThrottles()
 	b.resolveRemoteRates()
+	b.resolveBackupTimes()
 	b.VerifyTxnPartitions = v.flag("transaction.partition.verification.enable")
 	b.MaxConnections = int32(v.number("max.connections"))
 	b.MaxConnectionRate = int32(v.number(maxConnectionRate))

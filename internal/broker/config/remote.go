@@ -38,8 +38,8 @@ const defaultIndexCacheBytes = 64 << 20
 
 func (b *Broker) resolveRemote() error {
 	v, r := &b.values, &b.Remote
-	r.Enabled = v.flag(remoteEnable) && b.Roles.Broker
 	r.URL = v.str(remoteURL)
+	r.Enabled = b.tieringEnabled() && b.Roles.Broker
 	r.TaskInterval = milliseconds(v.number("remote.log.manager.task.interval.ms"))
 	r.Copiers = int(v.number("remote.log.manager.copier.thread.pool.size"))
 	r.Grace = milliseconds(v.number("remote.log.delete.grace.ms"))
@@ -54,8 +54,8 @@ func (b *Broker) resolveRemote() error {
 	if err := b.resolveBucket(); err != nil {
 		return err
 	}
-	if r.URL != "" && !v.explicit(remoteEnable) {
-		return b.problem(remoteURL, "it has no effect without %s=true; add that line", remoteEnable)
+	if r.URL != "" && !v.explicit(remoteEnable) && !v.explicit(backupEnable) {
+		return b.problem(remoteURL, "it has no effect without %s=true or %s=true; add one of these lines", remoteEnable, backupEnable)
 	}
 	if !r.Enabled {
 		return nil
@@ -65,6 +65,11 @@ func (b *Broker) resolveRemote() error {
 			"(Kafka's storage plugins and their rsm.config settings are not used)", remoteURL)
 	}
 	return b.checkRemoteDirs()
+}
+
+// tieringEnabled reports whether topics may be tiered. A backup implies that, because restored topics are.
+func (b *Broker) tieringEnabled() bool {
+	return b.values.flag(remoteEnable) || b.values.flag(backupEnable) && b.values.str(remoteURL) != ""
 }
 
 // checkRemoteDirs keeps the bucket's directory, the cache and the data apart. Each has an owner that

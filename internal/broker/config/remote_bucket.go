@@ -36,6 +36,16 @@ func (r *Remote) Open(openS3 S3Opener) (objstore.Store, error) {
 	return openS3(r.s3)
 }
 
+// RemoteAt returns the settings of the bucket at another URL, with the same endpoint and credentials.
+func (b *Broker) RemoteAt(url string) (Remote, error) {
+	other := *b
+	other.Warnings = nil
+	other.Remote.URL = url
+	other.Remote.dir = ""
+	err := other.resolveBucket()
+	return other.Remote, err
+}
+
 // resolveBucket also checks the settings of a node that does not use them, because DescribeConfigs
 // would show credentials in a URL.
 func (b *Broker) resolveBucket() error {

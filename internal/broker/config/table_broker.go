@@ -11,6 +11,7 @@ import (
 // those without effect that Kafka's tools set while brokers run, in the order of the alphabet.
 var brokerSettings = joinTables(
 	authorizerSettings,
+	backupSettings,
 	consoleSettings,
 	firstAdminSettings,
 	generalSettings,

@@ -19,6 +19,10 @@ const minISR = "min.insync.replicas"
 var topicSettings = []Setting{
 	{Name: "ack.durability", Type: String, Default: "auto", Valid: oneOf("auto", "fsync", "os"), Synonyms: []string{"log.ack.durability"}, Ours: true,
 		Doc: "What an acks=all response waits for. fsync: every in-sync replica has synced the records to disk. os: every in-sync replica has written them to the operating system, as in Apache Kafka. auto: like os, but like fsync while only one replica is in sync."},
+	{Name: backupEnable, Type: Boolean, Default: "true", Ours: true,
+		Doc: "Whether restore points have the topic's records, if the cluster is backed up. Otherwise it is restored empty."},
+	{Name: backupEncrypt, Type: Boolean, Default: "false", Ours: true,
+		Doc: "Whether the topic's records are secrets, which a backup encrypts with backup.key.file, or else leaves out. If it is not set, compacted topics with names like connect-configs are."},
 	{Name: "cleanup.policy", Type: List, Default: "delete", Valid: someOf("compact", "delete"), Synonyms: []string{"log.cleanup.policy"},
 		Doc: "The retention policy for old segments. delete removes them by age and size, and compact keeps the latest record of each key. Both can be combined; an empty list keeps everything."},
 	{Name: "compression.gzip.level", Type: Int, Default: "-1", Valid: betweenOr(1, 9, -1), Synonyms: []string{"compression.gzip.level"},

@@ -27,7 +27,7 @@ func (s *Schema) ValidateTiering(defaults, before, after map[string]string) erro
 		return err
 	case was:
 		return checkDisabling(old, next)
-	case is && !broker.flag(remoteEnable):
+	case is && !broker.flag(remoteEnable) && !broker.flag(backupEnable):
 		return fmt.Errorf("%s=true: tiered storage is not set up on the controller, node %d; set %s=true on every node, controllers included, "+
 			"and %s on every broker, and restart them", topicTiered, broker.number("node.id"), remoteEnable, remoteURL)
 	case is:

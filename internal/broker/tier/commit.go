@@ -60,6 +60,7 @@ func withManifest(r metadata.RemoteLog, m *bucket.Manifest) metadata.RemoteLog {
 	r.LastEpoch = m.LastEpoch()
 	r.Purged = m.Purged
 	r.Segments, r.Bytes = m.Size()
+	r.Borrowed = m.BorrowedBytes()
 	return r
 }
 

@@ -16,7 +16,7 @@ const (
 	remoteOutcomeField tagged.Field[remoteOutcome] = 10_035
 )
 
-// remoteRequest asks for one record about tiered storage, and states the conditions for it.
+// remoteRequest asks for a change of tiered storage or of the backup, and states the conditions for it.
 type remoteRequest struct {
 	Envelope    []byte          `json:"envelope"`
 	LeaderEpoch ids.LeaderEpoch `json:"leader_epoch"`
@@ -48,20 +48,22 @@ type remoteSender struct {
 // changeRemote decides on a request of a RemoteClient.
 func (c *Core) changeRemote(req *kmsg.AssignReplicasToDirsRequest, asked *remoteRequest) (*kmsg.AssignReplicasToDirsResponse, []metadata.Record) {
 	resp := kmsg.NewPtrAssignReplicasToDirsResponse()
-	rec, refusal := c.decideRemote(remoteSender{ids.NodeID(req.BrokerID), req.BrokerEpoch}, asked)
+	recs, refusal := c.decideRemote(remoteSender{ids.NodeID(req.BrokerID), req.BrokerEpoch}, asked)
 	var outcome remoteOutcome
 	if refusal != nil {
 		resp.ErrorCode = refusal.Code.Code
 		outcome = remoteOutcome{Message: refusal.Message, Rejected: refusal.Code != errOutcomeUnknown}
 	}
 	remoteOutcomeField.Set(&resp.UnknownTags, outcome)
-	if rec == nil {
-		return resp, nil
-	}
+	return resp, recs
+}
+
+// withConsequences returns a record about tiered storage, and those that must follow it.
+func (c *Core) withConsequences(rec metadata.Record) []metadata.Record {
 	if claim, ok := rec.(*metadata.RemoteOwnerRecord); ok && claim.Owner.Restored {
-		return resp, []metadata.Record{rec, pauseCleanup()}
+		return []metadata.Record{rec, pauseCleanup()}
 	}
-	return resp, append([]metadata.Record{rec}, c.passRemoteEpoch(rec)...)
+	return append([]metadata.Record{rec}, c.passRemoteEpoch(rec)...)
 }
 
 // passRemoteEpoch returns the record that raises a partition's leader epoch beyond those of its remote
@@ -81,8 +83,8 @@ func (c *Core) passRemoteEpoch(rec metadata.Record) []metadata.Record {
 	return []metadata.Record{replacePartition(t, index, p)}
 }
 
-// decideRemote returns neither a record nor a refusal if the metadata already is as requested.
-func (c *Core) decideRemote(from remoteSender, asked *remoteRequest) (metadata.Record, *Refusal) {
+// decideRemote returns neither records nor a refusal if the metadata already is as requested.
+func (c *Core) decideRemote(from remoteSender, asked *remoteRequest) ([]metadata.Record, *Refusal) {
 	if !c.pending.HasTiering() {
 		return nil, refuse(kerr.UnsupportedVersion, "tiered storage needs %s %d; upgrade every node and run moldau cluster upgrade",
 			metadata.VersionFeature, metadata.TieringVersion)
@@ -91,10 +93,24 @@ func (c *Core) decideRemote(from remoteSender, asked *remoteRequest) (metadata.R
 	switch {
 	case err != nil:
 		return nil, refuse(kerr.InvalidRequest, "%v", err)
-	case len(recs) != 1:
+	case len(recs) == 0:
+		return nil, refuse(kerr.InvalidRequest, "the request has no records")
+	}
+	if backup, ok := recs[0].(*metadata.BackupRecord); ok {
+		return c.commitBackup(from, backup, recs[1:])
+	}
+	if len(recs) > 1 {
 		return nil, refuse(kerr.InvalidRequest, "the request has %d records instead of one", len(recs))
 	}
-	switch rec := recs[0].(type) {
+	rec, refusal := c.decideRemoteRecord(from, asked, recs[0])
+	if rec == nil {
+		return nil, refusal
+	}
+	return c.withConsequences(rec), nil
+}
+
+func (c *Core) decideRemoteRecord(from remoteSender, asked *remoteRequest, wanted metadata.Record) (metadata.Record, *Refusal) {
+	switch rec := wanted.(type) {
 	case *metadata.RemoteLogRecord:
 		if asked.StartOnly {
 			return c.raiseRemoteStart(from, asked.LeaderEpoch, rec)
@@ -105,7 +121,7 @@ func (c *Core) decideRemote(from remoteSender, asked *remoteRequest) (metadata.R
 	case *metadata.DeletedRemoteTopicRecord:
 		return c.forgetRemoteTopic(from, rec.TopicID)
 	}
-	return nil, refuse(kerr.InvalidRequest, "a broker cannot ask for a %T", recs[0])
+	return nil, refuse(kerr.InvalidRequest, "a broker cannot ask for a %T", wanted)
 }
 
 // commitRemoteLog looks at the generation before the sender, because an earlier copy of the request

@@ -50,33 +50,33 @@ type RemoteCommit struct {
 // accepted. That error is not ErrRemoteRejected, since later manifests may use the commit's objects.
 func (c *RemoteClient) Commit(ctx context.Context, commit RemoteCommit) error {
 	rec := &metadata.RemoteLogRecord{Partition: commit.Partition, Log: commit.Log}
-	return c.request(ctx, rec, remoteRequest{
+	return c.request(ctx, remoteRequest{
 		LeaderEpoch: commit.LeaderEpoch,
 		Previous:    commit.Previous,
 		WasHeld:     commit.WasHeld,
 		WasGiveUp:   commit.WasGiveUp,
-	})
+	}, rec)
 }
 
 // RaiseStart raises the log start offset of an attached partition that this broker leads in the given
 // epoch. It changes no generation.
 func (c *RemoteClient) RaiseStart(ctx context.Context, p metadata.RemotePartition, epoch ids.LeaderEpoch, start ids.Offset) error {
 	rec := &metadata.RemoteLogRecord{Partition: p, Log: metadata.RemoteLog{Start: start}}
-	return c.request(ctx, rec, remoteRequest{LeaderEpoch: epoch, StartOnly: true})
+	return c.request(ctx, remoteRequest{LeaderEpoch: epoch, StartOnly: true}, rec)
 }
 
 // CommitOwner replaces the cluster's claim on its bucket, if that still has the epoch previous.
 func (c *RemoteClient) CommitOwner(ctx context.Context, previous int64, owner metadata.RemoteOwner) error {
-	return c.request(ctx, &metadata.RemoteOwnerRecord{Owner: owner}, remoteRequest{Previous: previous})
+	return c.request(ctx, remoteRequest{Previous: previous}, &metadata.RemoteOwnerRecord{Owner: owner})
 }
 
 // ForgetTopic removes a deleted remote topic from the metadata, after its objects have been deleted.
 func (c *RemoteClient) ForgetTopic(ctx context.Context, id ids.TopicID) error {
-	return c.request(ctx, &metadata.DeletedRemoteTopicRecord{TopicID: id, Forget: true}, remoteRequest{})
+	return c.request(ctx, remoteRequest{}, &metadata.DeletedRemoteTopicRecord{TopicID: id, Forget: true})
 }
 
-func (c *RemoteClient) request(ctx context.Context, rec metadata.Record, asked remoteRequest) error {
-	asked.Envelope = metadata.AppendEnvelope(nil, []metadata.Record{rec})
+func (c *RemoteClient) request(ctx context.Context, asked remoteRequest, recs ...metadata.Record) error {
+	asked.Envelope = metadata.AppendEnvelope(nil, recs)
 	req := kmsg.NewPtrAssignReplicasToDirsRequest()
 	req.BrokerID = int32(c.node)
 	req.BrokerEpoch = c.brokerEpoch()

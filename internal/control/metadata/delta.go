@@ -22,7 +22,7 @@ type Delta struct {
 	next *Image // owned until Apply hands it out; its trees may still be base's, see the flags
 
 	// Which trees of next are edited copies already.
-	ownTopics, ownBrokers, ownConfigs, ownFeatures, ownDeletedRemote bool
+	ownTopics, ownBrokers, ownConfigs, ownFeatures, ownDeletedRemote, ownBackupTopics bool
 
 	// topics holds what became of every topic that this delta touched, by id. The
 	// topics in it belong to the delta and may be changed in place.
@@ -117,6 +117,10 @@ func (d *Delta) Replay(rec Record) error {
 		err = d.replayRemoteOwner(rec)
 	case *DeletedRemoteTopicRecord:
 		err = d.replayDeletedRemote(rec)
+	case *BackupRecord:
+		err = d.replayBackup(rec)
+	case *BackupTopicRecord:
+		d.replayBackupTopic(rec)
 	case *DisksRecord:
 		if _, ok := d.next.Broker(rec.BrokerID); !ok {
 			return fmt.Errorf("%w: %T: broker %d is not registered", ErrInconsistent, rec, rec.BrokerID)

@@ -32,6 +32,7 @@ type Image struct {
 	timelines      []Position           // the ends of those before the current one, oldest first
 	disks          map[ids.NodeID]Disks // replaced, never changed
 	remoteOwner    RemoteOwner
+	backup         Backup
 
 	// Nodes of these trees are shared between images: see edit.
 	topics     btree.Map[string, *Topic]   // by name
@@ -44,6 +45,7 @@ type Image struct {
 	// Remote logs are kept apart from the topics, so that a commit copies no topic's partitions.
 	remoteLogs    btree.Map[string, *RemoteLogRecord] // by RemotePartition.key
 	deletedRemote btree.Map[string, string]           // topic names by the 16 bytes of the id
+	backupTopics  btree.Map[string, BackupTopic]      // by the 16 bytes of the id
 }
 
 // treeDegree bounds a node of a tree to 31 elements: a change copies one node a level.
@@ -238,7 +240,7 @@ func (img *Image) Configured(resourceType int8) []string {
 func (img *Image) Records() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		_ = img.yieldCluster(yield) && img.yieldBrokers(yield) && img.yieldTopics(yield) && img.yieldConfigs(yield) && img.yieldSecurity(yield) &&
-			img.yieldRemoteOwner(yield) && img.yieldRemoteLogs(yield) && img.yieldDeletedRemote(yield) &&
+			img.yieldRemoteOwner(yield) && img.yieldRemoteLogs(yield) && img.yieldDeletedRemote(yield) && img.yieldBackup(yield) &&
 			img.yieldDisks(yield) && img.yieldTimelines(yield)
 	}
 }

@@ -27,6 +27,8 @@ const (
 	typeRemoteLog        recordType = 18
 	typeRemoteOwner      recordType = 19
 	typeDeletedRemote    recordType = 20
+	typeBackup           recordType = 21
+	typeBackupTopic      recordType = 22
 )
 
 // recordFormat is one version of one record type.
@@ -70,6 +72,8 @@ var recordFormats = []recordFormat{
 	{typeRemoteLog, 0, TieringVersion, newRecord[RemoteLogRecord]},
 	{typeRemoteOwner, 0, TieringVersion, newRecord[RemoteOwnerRecord]},
 	{typeDeletedRemote, 0, TieringVersion, newRecord[DeletedRemoteTopicRecord]},
+	{typeBackup, 0, TieringVersion, newRecord[BackupRecord]},
+	{typeBackupTopic, 0, TieringVersion, newRecord[BackupTopicRecord]},
 }
 
 func newRecord[T any, P interface {

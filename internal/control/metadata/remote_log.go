@@ -54,6 +54,8 @@ type RemoteLog struct {
 	// Purged is the offset below which no tombstone or marker in the remote log awaits removal.
 	Purged          ids.Offset
 	Bytes, Segments int64
+	// Borrowed is the part of Bytes that a restore has left in the backup's objects (ADR 0066).
+	Borrowed int64
 	// Held makes replicas keep their local segments until the leader has checked the objects.
 	Held bool
 	// GiveUp is set with Held by a claim that accepts a loss. That check drops the lost records.
@@ -214,6 +216,7 @@ func (rec *RemoteLogRecord) appendBody(dst []byte) []byte {
 	dst = binary.AppendVarint(dst, int64(log.Purged))
 	dst = binary.AppendVarint(dst, log.Bytes)
 	dst = binary.AppendVarint(dst, log.Segments)
+	dst = binary.AppendVarint(dst, log.Borrowed)
 	dst = appendBool(dst, log.Held)
 	dst = appendBool(dst, log.GiveUp)
 	dst = binary.AppendVarint(dst, int64(log.LostBase))
@@ -236,6 +239,7 @@ func (rec *RemoteLogRecord) readBody(r *reader, _ recordVersion) {
 	log.Purged = ids.Offset(r.varint())
 	log.Bytes = r.varint()
 	log.Segments = r.varint()
+	log.Borrowed = r.varint()
 	log.Held = r.bool()
 	log.GiveUp = r.bool()
 	log.LostBase = ids.Offset(r.varint())

@@ -3,6 +3,7 @@ package metadata
 import (
 	"encoding/binary"
 	"fmt"
+	"iter"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -18,7 +19,9 @@ const (
 
 // AppendSnapshot writes the whole image behind dst, as envelopes of its Records.
 // Offset and Epoch are not in it: who keeps the snapshot knows them.
-func (img *Image) AppendSnapshot(dst []byte) []byte {
+func (img *Image) AppendSnapshot(dst []byte) []byte { return appendSnapshot(dst, img.Records()) }
+
+func appendSnapshot(dst []byte, records iter.Seq[Record]) []byte {
 	dst = append(dst, snapshotFormat)
 	var envelope EnvelopeBuilder
 	var encoded []byte
@@ -28,7 +31,7 @@ func (img *Image) AppendSnapshot(dst []byte) []byte {
 		dst = append(dst, encoded...)
 		envelope.Reset()
 	}
-	for rec := range img.Records() {
+	for rec := range records {
 		envelope.Add([]Record{rec})
 		if envelope.Count() >= snapshotEnvelopeRecords || envelope.SizeBytes() >= snapshotEnvelopeBytes {
 			flush()

@@ -18,14 +18,29 @@ type Bucket struct {
 	store  objstore.Store // nil in the view from Cached
 	cache  *cache
 	cached *Bucket
+	places *places // shared by all areas and views
 
 	suspects suspects
 }
 
 // New returns a Bucket that keeps up to cacheBytes of manifests, pages and indexes in memory.
 func New(store objstore.Store, cacheBytes int64) *Bucket {
-	c := newCache(cacheBytes)
-	return &Bucket{store: store, cache: c, cached: &Bucket{cache: c}}
+	return NewWithOptions(store, Options{CacheBytes: cacheBytes})
+}
+
+// Options are what a Bucket needs for backups and for borrowed segments.
+type Options struct {
+	CacheBytes int64
+	// Key opens the area Secrets, and may be nil.
+	Key *objstore.Key
+	// Open returns the store of another URL without I/O, and may be nil. It is called once for each.
+	Open func(url string) (objstore.Store, error)
+}
+
+// NewWithOptions returns the area Tiered of a store.
+func NewWithOptions(store objstore.Store, o Options) *Bucket {
+	p := &places{root: store, options: o, cache: newCache(o.CacheBytes)}
+	return p.in(Tiered)
 }
 
 // Cached returns a view that never blocks. Only Manifest, Segments, SegmentsSince and Index may be

@@ -24,6 +24,8 @@ const (
 	kindManifest = "moldau.manifest"
 	kindPage     = "moldau.page"
 	kindIndex    = "moldau.index"
+	kindPoint    = "moldau.point"
+	kindPurge    = "moldau.purge"
 )
 
 var (
@@ -36,7 +38,7 @@ var (
 // IsLost reports whether an error means that an object is missing or damaged, so that reading it
 // again will not help until someone restores it.
 func IsLost(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) || errors.Is(err, objstore.ErrSize)
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) || errors.Is(err, objstore.ErrSize) || errors.Is(err, objstore.ErrDecrypt)
 }
 
 func damaged(key string, cause error) error {

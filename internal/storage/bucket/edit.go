@@ -120,7 +120,7 @@ func (e *Edit) Replace(ctx context.Context, with ...Segment) error {
 		}
 		for _, s := range segments[first:after] {
 			if i := firstSegmentAbove(with, s.Base); with[i].ID != s.ID {
-				e.drop(e.next.Partition.SegmentKey(s))
+				e.dropSegment(s)
 			}
 		}
 		return slices.Concat(segments[:first], with, segments[after:]), nil
@@ -266,6 +266,12 @@ func (e *Edit) dropPage(ctx context.Context, page Page) {
 
 func (e *Edit) dropSegments(segments []Segment) {
 	for _, s := range segments {
+		e.dropSegment(s)
+	}
+}
+
+func (e *Edit) dropSegment(s Segment) {
+	if !s.Borrowed() {
 		e.drop(e.next.Partition.SegmentKey(s))
 	}
 }

@@ -84,6 +84,10 @@ func (b *Bucket) Index(ctx context.Context, p Partition, s Segment) (*Index, err
 	if s.Lost {
 		return nil, errUnlisted(s)
 	}
+	b, p, err := b.Home(p, s)
+	if err != nil {
+		return nil, err
+	}
 	key := p.SegmentKey(s)
 	fetch := func() ([]byte, error) {
 		encoded := make([]byte, s.IndexBytes)
@@ -123,6 +127,10 @@ func (b *Bucket) Block(ctx context.Context, p Partition, s Segment, block Block,
 // ReadUnverified fills dst from a position of a segment's object. It serves a reader that guesses
 // where a block is while the index is being downloaded. The bytes must pass VerifyBlock before use.
 func (b *Bucket) ReadUnverified(ctx context.Context, p Partition, s Segment, position int64, dst []byte) error {
+	b, p, err := b.Home(p, s)
+	if err != nil {
+		return err
+	}
 	return b.store.GetRange(ctx, p.SegmentKey(s), position, dst)
 }
 

@@ -63,6 +63,18 @@ type Segment struct {
 	// Lost is set if the segment stands for offsets whose objects are unknown. It has no object then,
 	// its sizes are nominal, and ID names the lost manifest or page that listed them.
 	Lost bool `json:"lost,omitempty"`
+	// Source is set if the segment is borrowed: its object is another log's, and is not deleted with it.
+	Source Source `json:"source,omitzero"`
+}
+
+// Borrowed reports whether the segment's object is another log's.
+func (s Segment) Borrowed() bool { return s.Source != Source{} }
+
+func (s Segment) borrowedBytes() int64 {
+	if s.Borrowed() {
+		return s.Bytes
+	}
+	return 0
 }
 
 // errUnlisted is the error for reading a segment that is marked Lost.
@@ -81,6 +93,7 @@ type Page struct {
 	Segments     int64      `json:"segments"`
 	Bytes        int64      `json:"bytes"`
 	MaxTimestamp int64      `json:"maxTimestamp"`
+	Borrowed     int64      `json:"borrowed,omitempty"` // the part of Bytes in borrowed segments
 }
 
 // pageContent is the document of a Page.
@@ -101,6 +114,7 @@ func summarize(id ObjectID, segments []Segment) Page {
 	}
 	for _, s := range segments {
 		p.Bytes += s.Bytes
+		p.Borrowed += s.borrowedBytes()
 		p.MaxTimestamp = max(p.MaxTimestamp, s.MaxTimestamp)
 	}
 	return p
@@ -117,6 +131,17 @@ func (m *Manifest) Size() (segments, bytes int64) {
 		bytes += s.Bytes
 	}
 	return segments, bytes
+}
+
+// BorrowedBytes returns the bytes of the batches in borrowed segments.
+func (m *Manifest) BorrowedBytes() (bytes int64) {
+	for _, p := range m.Pages {
+		bytes += p.Borrowed
+	}
+	for _, s := range m.Segments {
+		bytes += s.borrowedBytes()
+	}
+	return bytes
 }
 
 // LastEpoch returns the leader epoch of the offset before End, or NoLeaderEpoch if it is unknown.

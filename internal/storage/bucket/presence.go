@@ -25,7 +25,7 @@ func (b *Bucket) CheckPresent(ctx context.Context, m *Manifest, from, end ids.Of
 			pages = pages[1:]
 		}
 		if err == nil {
-			err = b.readByte(ctx, m.Partition.SegmentKey(s), s.ObjectBytes()-1)
+			err = b.checkSegmentPresent(ctx, m.Partition, s)
 		}
 		if err != nil {
 			return err
@@ -38,6 +38,14 @@ func (b *Bucket) CheckPresent(ctx context.Context, m *Manifest, from, end ids.Of
 		}
 	}
 	return nil
+}
+
+func (b *Bucket) checkSegmentPresent(ctx context.Context, p Partition, s Segment) error {
+	home, p, err := b.Home(p, s)
+	if err != nil {
+		return err
+	}
+	return home.readByte(ctx, p.SegmentKey(s), s.ObjectBytes()-1)
 }
 
 func (b *Bucket) readByte(ctx context.Context, key string, position int64) error {

@@ -117,6 +117,9 @@ type sweep struct {
 
 func (s *sweep) advance() {
 	segment, err, ok := s.next()
+	for segment.Borrowed() {
+		segment, err, ok = s.next()
+	}
 	s.expected = segment
 	s.key = ""
 	if err != nil {

@@ -15,6 +15,11 @@ func (b *Bucket) Verify(ctx context.Context, p Partition, s Segment) error {
 	if s.Lost {
 		return errUnlisted(s)
 	}
+	b, p, err := b.Home(p, s)
+	if err != nil {
+		return err
+	}
+	s.Source = Source{}
 	key := p.SegmentKey(s)
 	trailer := make([]byte, s.IndexBytes+footerBytes)
 	if err := b.store.GetRange(ctx, key, s.Bytes, trailer); err != nil {

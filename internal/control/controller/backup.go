@@ -1,0 +1,97 @@
+package controller
+
+import (
+	"context"
+	"reflect"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+)
+
+// CommitBackup replaces the state of the backup, and sets or forgets topics, if the version is still that
+// of next. It returns the state as committed, with the following version. A purge cannot be undone, and a
+// topic that is new to the backup must exist.
+func (c *RemoteClient) CommitBackup(ctx context.Context, next metadata.Backup, topics ...metadata.BackupTopicRecord) (metadata.Backup, error) {
+	next.Version++
+	recs := []metadata.Record{&metadata.BackupRecord{Backup: next}}
+	for i := range topics {
+		recs = append(recs, &topics[i])
+	}
+	return next, c.request(ctx, remoteRequest{}, recs...)
+}
+
+func (c *Core) commitBackup(from remoteSender, rec *metadata.BackupRecord, topics []metadata.Record) ([]metadata.Record, *Refusal) {
+	next, stored := &rec.Backup, c.pending.Backup()
+	switch {
+	case reflect.DeepEqual(*next, stored) && c.hasBackupTopics(topics):
+		return nil, nil
+	case next.Version != stored.Version+1:
+		return nil, refuse(errOutcomeUnknown, "the backup has version %d, not %d", stored.Version, next.Version-1)
+	case next.Oldest.Number < stored.Oldest.Number || next.Latest.Number < stored.Latest.Number || next.Oldest.Number > next.Latest.Number+1:
+		return nil, refuse(kerr.InvalidRequest, "restore points %d to %d cannot follow %d to %d",
+			next.Oldest.Number, next.Latest.Number, stored.Oldest.Number, stored.Latest.Number)
+	}
+	if refusal := c.checkBrokerEpoch(from.node, from.brokerEpoch); refusal != nil {
+		return nil, refusal
+	}
+	for _, topic := range topics {
+		if refusal := c.checkBackupTopic(topic); refusal != nil {
+			return nil, refusal
+		}
+	}
+	return append([]metadata.Record{rec}, topics...), nil
+}
+
+// hasBackupTopics reports whether the records would change nothing.
+func (c *Core) hasBackupTopics(topics []metadata.Record) bool {
+	for _, topic := range topics {
+		rec, ok := topic.(*metadata.BackupTopicRecord)
+		if !ok {
+			return false
+		}
+		if stored, known := c.pending.BackupTopic(rec.Topic.ID); known == rec.Forget || known && stored != rec.Topic {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Core) checkBackupTopic(topic metadata.Record) *Refusal {
+	rec, ok := topic.(*metadata.BackupTopicRecord)
+	if !ok {
+		return refuse(kerr.InvalidRequest, "a change of the backup cannot have a %T", topic)
+	}
+	_, known := c.pending.BackupTopic(rec.Topic.ID)
+	if _, exists := c.pending.TopicByID(rec.Topic.ID); !known && !exists && !rec.Forget {
+		return refuse(kerr.UnknownTopicID, "no topic has id %s", rec.Topic.ID)
+	}
+	return nil
+}
+
+// purgeBackups returns the records that erase topics from all restore points. They raise the version, so
+// that no change which was prepared earlier can undo them.
+func (c *Core) purgeBackups(topics []ids.TopicID) ([]metadata.Record, *Refusal) {
+	next := c.pending.Backup()
+	var recs []metadata.Record
+	for _, id := range topics {
+		t, known := c.pending.BackupTopic(id)
+		if !known || t.Purge {
+			continue
+		}
+		for _, h := range next.Holds {
+			if copied, exists := c.pending.TopicByID(h.Topic); exists && h.Source == id && h.Until == metadata.HoldOpen {
+				return nil, refuse(kerr.PolicyViolation, "topic %q was restored from %q, and still reads its backup; "+
+					"wait until moldau backup status no longer lists it, or delete it too", copied.Name, t.Name)
+			}
+		}
+		t.Purge = true
+		recs = append(recs, &metadata.BackupTopicRecord{Topic: t})
+	}
+	if len(recs) == 0 {
+		return nil, nil
+	}
+	next.Version++
+	return append(recs, &metadata.BackupRecord{Backup: next}), nil
+}
