@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/broker/backup/expire"
 	"github.com/moldau/moldau/internal/broker/replica"
 	"github.com/moldau/moldau/internal/broker/tier"
 	"github.com/moldau/moldau/internal/broker/tier/owner"
@@ -25,12 +26,13 @@ var errNoBucket = errors.New("this broker has no bucket; set remote.log.storage.
 // remoteStorage is a broker's part of tiered storage. A broker without a bucket has one too, because it
 // can be given tiered partitions, whose local records it still serves.
 type remoteStorage struct {
-	// These five are nil if the broker has no bucket.
+	// These six are nil if the broker has no bucket.
 	store   *objstore.Meter
 	bucket  *bucket.Bucket
 	owner   *owner.Owner
 	probe   *bucketProbe
 	checker *tier.Checker
+	expiry  *expire.Service
 
 	client   *controller.RemoteClient
 	tasks    *tier.Service
@@ -59,6 +61,7 @@ func (b *brokerRole) openRemote(context.Context) error {
 		MayDelete:     func() bool { return r.owner != nil && r.owner.MayDelete() },
 		Owner:         func() metadata.RemoteOwner { return b.metadata.Image().RemoteOwner() },
 		HasValidLease: b.hasValidLease,
+		Pins:          r.pins(),
 		Settings:      b.tierSettings,
 		Logger:        b.deps.Logger,
 	})
@@ -99,6 +102,7 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 		OnChange:   func() { r.tasks.Wake() },
 		Logger:     b.deps.Logger,
 	})
+	r.expiry = b.newExpiry(r)
 	return nil
 }
 
@@ -135,6 +139,7 @@ func (b *brokerRole) startRemote(context.Context) error {
 		return nil
 	}
 	r.owner.Start()
+	r.expiry.Start()
 	ctx, cancel := context.WithCancel(context.Background())
 	probed := make(chan struct{})
 	go func() {
@@ -144,6 +149,7 @@ func (b *brokerRole) startRemote(context.Context) error {
 	b.onStop(func(context.Context) error {
 		cancel()
 		<-probed
+		r.expiry.Stop()
 		r.owner.Stop()
 		r.checker.Stop()
 		return nil

@@ -26,14 +26,26 @@ type Config struct {
 	Owner func() metadata.RemoteOwner
 	// HasValidLease reports whether no other broker can lead yet what this one leads.
 	HasValidLease func() bool
-	Settings      func() Settings
-	Logger        *slog.Logger
+	// Pins is nil if the broker has no bucket.
+	Pins     Pins
+	Settings func() Settings
+	Logger   *slog.Logger
 }
 
 // Controller commits changes of remote logs. See controller.RemoteClient.
 type Controller interface {
 	Commit(context.Context, controller.RemoteCommit) error
 	RaiseStart(context.Context, metadata.RemotePartition, ids.LeaderEpoch, ids.Offset) error
+}
+
+// Pins says which objects restore points need (ADR 0066).
+type Pins interface {
+	// Covers reports whether they may need any of a topic. It does not block.
+	Covers(ids.TopicID) bool
+	// Of returns the state of a partition in the oldest point.
+	Of(context.Context, bucket.Partition) (bucket.Pin, error)
+	// Interval is how often it is worth looking for objects that they no longer need.
+	Interval() time.Duration
 }
 
 // Settings are the broker's current settings.

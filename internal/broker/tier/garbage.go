@@ -54,10 +54,14 @@ func (t *task) deleteGarbage() (more bool, err error) {
 	if len(keys) == 0 || !t.s.cfg.MayDelete() {
 		return false, nil
 	}
-	if err := t.s.cfg.Bucket.Delete(t.ctx, keys); err != nil {
-		return false, err
+	due := len(keys)
+	keys = t.withoutPinned(keys)
+	if len(keys) > 0 {
+		if err := t.s.cfg.Bucket.Delete(t.ctx, keys); err != nil {
+			return false, err
+		}
 	}
 	t.s.counters.deletedObjects.Add(int64(len(keys)))
-	t.garbage = slices.Clone(t.garbage[len(keys):])
-	return len(keys) == deletesMax, nil
+	t.garbage = slices.Clone(t.garbage[due:])
+	return due == deletesMax, nil
 }

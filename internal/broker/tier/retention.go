@@ -135,7 +135,7 @@ func (t *task) trim() (more bool, err error) {
 	if r.Detached || r.Start == t.trimmed {
 		return false, nil
 	}
-	if t.writesFail() && t.s.cfg.MayDelete() {
+	if t.writesFail() && t.s.cfg.MayDelete() && !t.pinned() {
 		// If this fails too, the segments are deleted like any others once the manifest is written.
 		_ = t.freeExpired(r)
 	}

@@ -22,6 +22,8 @@ type sweeping struct {
 	last        time.Time // of the last sweep that was completed
 	generation  int64     // that it saw
 	start       ids.Offset
+	// pinnedGarbage is set if the last sweep has left objects for the sake of restore points.
+	pinnedGarbage bool
 
 	damage error  // what it found unreadable, or nil
 	logged string // the offsets of the damage that was logged last
@@ -110,6 +112,9 @@ func (t *task) endSweep(r metadata.RemoteLog, result bucket.SweepResult, began t
 	if s.unlistedDue.After(began) {
 		t.sweepBy(s.unlistedDue)
 	}
+	if s.pinnedGarbage {
+		t.sweepBy(began.Add(t.s.cfg.Pins.Interval()))
+	}
 	t.reportDamage(result.Unreadable, true)
 	return nil
 }
@@ -124,7 +129,10 @@ func (t *task) sweepObjects(r metadata.RemoteLog, now time.Time) (result bucket.
 		t.sweeping.unlistedDue = later
 	}
 	// During a loss, an object that the manifest does not reach may be one that was restored.
-	spare := func(key string) bool { return waiting[key] || now.Before(t.sweeping.unlistedDue) || r.HasLoss() }
+	spare := func(key string) bool {
+		return waiting[key] || now.Before(t.sweeping.unlistedDue) || r.HasLoss() || t.pinKeeps(key)
+	}
+	t.sweeping.pinnedGarbage = false
 	m, err := t.sweepableManifest(r)
 	if err == nil {
 		result, err = t.s.cfg.Bucket.Sweep(t.ctx, m, r.Generation, spare)

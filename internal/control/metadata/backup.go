@@ -41,15 +41,9 @@ type BackupHold struct {
 // HoldOpen is the Until of a hold whose end is not known yet.
 const HoldOpen = math.MaxInt64
 
-// OldestAllowed returns the highest number, up to wanted, that the oldest point may have.
-func (b Backup) OldestAllowed(wanted int64) int64 {
-	for {
-		i := slices.IndexFunc(b.Holds, func(h BackupHold) bool { return h.From < wanted && wanted <= h.Until })
-		if i < 0 {
-			return wanted
-		}
-		wanted = b.Holds[i].From
-	}
+// MayBeOldest reports whether the holds allow all points before the given one to expire.
+func (b Backup) MayBeOldest(number int64) bool {
+	return !slices.ContainsFunc(b.Holds, func(h BackupHold) bool { return h.From < number && number <= h.Until })
 }
 
 // A BackupTopic is a topic whose objects restore points may reach. While the metadata has it, only the
@@ -78,6 +72,12 @@ func (img *Image) Backup() Backup { return img.backup }
 // BackupTopic returns a topic whose objects restore points may reach.
 func (img *Image) BackupTopic(id ids.TopicID) (BackupTopic, bool) {
 	return img.backupTopics.Get(string(id[:]))
+}
+
+// BackupCovers reports whether a restore point, or a restore that is under way, may need objects of a topic.
+func (img *Image) BackupCovers(id ids.TopicID) bool {
+	_, covered := img.BackupTopic(id)
+	return covered || !img.backup.Plan.IsZero()
 }
 
 // BackupTopics returns all such topics, in the order of their ids.

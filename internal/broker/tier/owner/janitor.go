@@ -59,10 +59,13 @@ func (j *janitor) work(ctx context.Context) {
 	img := o.config.Image()
 	maps.DeleteFunc(j.topics, func(id ids.TopicID, _ *deletion) bool {
 		_, listed := img.DeletedRemoteTopic(id)
-		return !listed
+		return !listed || img.BackupCovers(id)
 	})
 	var problem error
 	for id, name := range img.DeletedRemoteTopics() {
+		if img.BackupCovers(id) {
+			continue
+		}
 		d := j.topics[id]
 		if d == nil {
 			d = &deletion{epoch: img.RemoteOwner().Epoch, since: time.Now()}
