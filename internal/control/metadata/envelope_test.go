@@ -65,6 +65,11 @@ func everyRecord() []Record {
 		}},
 		&RemoteOwnerRecord{RemoteOwner{Epoch: 5, ID: ids.UUID{1: 7}, Previous: ids.UUID{1: 8}, Claimed: 2}},
 		&DeletedRemoteTopicRecord{TopicID: testID(1), Name: "t", Forget: true},
+		&BackupRecord{Backup{
+			Version: 9, Oldest: RestorePoint{Number: 2, TimeMs: 1 << 40}, Latest: RestorePoint{Number: 5, TimeMs: 1 << 41},
+			Holds: []BackupHold{{Topic: testID(1), Source: testID(2), From: 3, Until: HoldOpen}}, Plan: testID(3),
+		}},
+		&BackupTopicRecord{Topic: BackupTopic{ID: testID(1), Name: "t", Last: 4, Purge: true}, Forget: true},
 	}
 }
 
