@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/backup/expire"
+	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/coordinator/share"
 	"github.com/moldau/moldau/internal/broker/replica"
 	"github.com/moldau/moldau/internal/broker/tier"
 	"github.com/moldau/moldau/internal/broker/tier/owner"
@@ -47,6 +49,11 @@ func (b *brokerRole) openRemote(context.Context) error {
 		return b.forward.Do(ctx, caller, req)
 	}
 	r.client = controller.NewRemoteClient(b.cfg.NodeID, func() int64 { return b.metadata.epoch.Load() }, send)
+	r.client.Coordinators = map[string]controller.Replication{
+		config.OffsetsTopic:      replicationOf(b.cfg.OffsetsTopicLayout()),
+		config.TransactionsTopic: replicationOf(b.cfg.TransactionsTopicLayout()),
+		share.Topic:              replicationOf(b.cfg.ShareTopicLayout()),
+	}
 	if b.cfg.Remote.Enabled {
 		if err := b.openBucket(r); err != nil {
 			return err
@@ -67,6 +74,10 @@ func (b *brokerRole) openRemote(context.Context) error {
 	})
 	b.remote = r
 	return nil
+}
+
+func replicationOf(t config.InternalTopic) controller.Replication {
+	return controller.Replication{Replicas: int(t.ReplicationFactor), MinISR: t.Configs["min.insync.replicas"]}
 }
 
 func (b *brokerRole) openBucket(r *remoteStorage) error {

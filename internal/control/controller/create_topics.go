@@ -138,7 +138,15 @@ func topicConfigRecords(topic string, configs map[string]string) []metadata.Reco
 	return recs
 }
 
+// checkNewTopic checks the name of a topic that is not restored from a backup.
 func (c *Core) checkNewTopic(name string) *Refusal {
+	if refusal := c.checkNameFree(name); refusal != nil || c.pending.Backup().Plan.IsZero() {
+		return refusal
+	}
+	return refuse(kerr.BrokerNotAvailable, "topic %q cannot be created while the cluster is being restored; try again once it serves", name)
+}
+
+func (c *Core) checkNameFree(name string) *Refusal {
 	if refusal := checkTopicName(name); refusal != nil {
 		return refusal
 	}

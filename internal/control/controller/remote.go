@@ -26,6 +26,8 @@ type remoteRequest struct {
 	WasGiveUp bool  `json:"was_give_up"`
 	// StartOnly is set if only the start offset of a RemoteLogRecord counts.
 	StartOnly bool `json:"start_only"`
+	// Restore is set if the records are the remote logs of a topic that is to be created.
+	Restore *restoreRequest `json:"restore,omitempty"`
 }
 
 // remoteOutcome explains the error code of the response.
@@ -95,6 +97,8 @@ func (c *Core) decideRemote(from remoteSender, asked *remoteRequest) ([]metadata
 		return nil, refuse(kerr.InvalidRequest, "%v", err)
 	case len(recs) == 0:
 		return nil, refuse(kerr.InvalidRequest, "the request has no records")
+	case asked.Restore != nil:
+		return c.restoreTopic(from, asked.Restore, recs)
 	}
 	if backup, ok := recs[0].(*metadata.BackupRecord); ok {
 		return c.commitBackup(from, backup, recs[1:])
@@ -155,6 +159,8 @@ func (c *Core) commitRemoteLog(from remoteSender, asked *remoteRequest, rec *met
 	switch {
 	case next.Detached && !stored.Detached && exists && c.pending.IsTiered(rec.Partition.Topic):
 		return nil, refuse(kerr.InvalidRequest, "remote.storage.enable is set again")
+	case stored.Download && !next.Download && !next.Detached && !c.pending.IsTiered(rec.Partition.Topic):
+		return nil, refuse(kerr.InvalidRequest, "the restored records are not downloaded yet, and would be deleted")
 	case stored.Generation > asked.Previous:
 		return nil, refuse(kerr.InvalidRequest, "the remote log has generation %d, not %d", stored.Generation, asked.Previous)
 	case stored.Generation < asked.Previous:

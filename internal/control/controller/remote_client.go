@@ -20,6 +20,9 @@ var ErrRemoteRejected = errors.New("rejected by the controller")
 // controller has committed, which may be before this broker has applied the change. It is safe for
 // concurrent use, and every request is safe to repeat.
 type RemoteClient struct {
+	// Coordinators replaces the replication of their topics in RestoreTopic. It is set before the first call.
+	Coordinators map[string]Replication
+
 	node        ids.NodeID
 	brokerEpoch func() int64
 	send        func(context.Context, Caller, kmsg.Request) kmsg.Response

@@ -56,6 +56,9 @@ type RemoteLog struct {
 	Bytes, Segments int64
 	// Borrowed is the part of Bytes that a restore has left in the backup's objects (ADR 0066).
 	Borrowed int64
+	// Download is set while the replicas of a restored partition that is not tiered copy all records
+	// to their disks. It is detached only afterwards.
+	Download bool
 	// Held makes replicas keep their local segments until the leader has checked the objects.
 	Held bool
 	// GiveUp is set with Held by a claim that accepts a loss. That check drops the lost records.
@@ -217,6 +220,7 @@ func (rec *RemoteLogRecord) appendBody(dst []byte) []byte {
 	dst = binary.AppendVarint(dst, log.Bytes)
 	dst = binary.AppendVarint(dst, log.Segments)
 	dst = binary.AppendVarint(dst, log.Borrowed)
+	dst = appendBool(dst, log.Download)
 	dst = appendBool(dst, log.Held)
 	dst = appendBool(dst, log.GiveUp)
 	dst = binary.AppendVarint(dst, int64(log.LostBase))
@@ -240,6 +244,7 @@ func (rec *RemoteLogRecord) readBody(r *reader, _ recordVersion) {
 	log.Bytes = r.varint()
 	log.Segments = r.varint()
 	log.Borrowed = r.varint()
+	log.Download = r.bool()
 	log.Held = r.bool()
 	log.GiveUp = r.bool()
 	log.LostBase = ids.Offset(r.varint())
