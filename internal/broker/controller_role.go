@@ -14,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/handler"
+	"github.com/moldau/moldau/internal/broker/restore"
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/control/controller"
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -29,6 +30,7 @@ type controllerRole struct {
 	controller *controller.Controller
 	voter      *quorum.Node      // node.quorum
 	firstAdmin []metadata.Record // of bootstrap.admin.user
+	restored   *restore.Founding // nil unless moldau restore has prepared this node
 
 	aboutToFound atomic.Bool // from prepareFounding to the end of awaitRivals
 }
@@ -46,6 +48,10 @@ func (c *controllerRole) openListeners() error {
 
 // startController starts the controller. It runs before openVoter, which replays the log into it.
 func (c *controllerRole) startController() {
+	var restored [][]metadata.Record
+	if c.restored != nil {
+		restored = c.restored.Entries
+	}
 	c.controller = controller.New(controller.Config{
 		CoreConfig: controller.CoreConfig{
 			NumPartitions:     c.cfg.NumPartitions,
@@ -57,6 +63,7 @@ func (c *controllerRole) startController() {
 			FirstAdmin:        c.firstAdmin,
 		},
 		Founding: c.founding,
+		Restored: restored,
 	}, controller.Deps{
 		Quorum:    c,
 		Quotas:    c.quotas,
@@ -138,12 +145,20 @@ func (c *controllerRole) serveNodes() error {
 
 // storeClusterID waits for the cluster's id and writes it to the data directories.
 func (c *controllerRole) storeClusterID(ctx context.Context) error {
+	if err := c.awaitFounding(ctx); err != nil {
+		return err
+	}
+	return c.store.SetClusterID(c.metadata.Image().ClusterID())
+}
+
+// awaitFounding returns once the metadata has the cluster's id.
+func (c *controllerRole) awaitFounding(ctx context.Context) error {
 	for c.metadata.Image().ClusterID() == "" { // the first decision is on its way
 		if err := c.quorum.ReadIndex(ctx); err != nil {
 			return fmt.Errorf("the metadata quorum has not committed anything: %w", err)
 		}
 	}
-	return c.store.SetClusterID(c.metadata.Image().ClusterID())
+	return nil
 }
 
 // noController stands in for the controller on a node that runs none.

@@ -94,7 +94,8 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 	}
 	r.store = objstore.Metered(store)
 	r.probe = newBucketProbe(r.store)
-	r.bucket = bucket.NewWithOptions(r.store, bucket.Options{CacheBytes: cfg.IndexCacheBytes, Key: b.cfg.Backup.Key, Open: b.openOtherBucket})
+	openOther := func(url string) (objstore.Store, error) { return openOtherBucket(b.cfg, b.deps, url) }
+	r.bucket = bucket.NewWithOptions(r.store, bucket.Options{CacheBytes: cfg.IndexCacheBytes, Key: b.cfg.Backup.Key, Open: openOther})
 	r.checker = tier.NewChecker(tier.CheckerConfig{
 		Bucket: r.bucket,
 		Image:  func() *metadata.Image { return b.metadata.Image() },
@@ -118,15 +119,15 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 }
 
 // openOtherBucket opens a bucket that restored topics borrow from.
-func (b *brokerRole) openOtherBucket(url string) (objstore.Store, error) {
-	if b.deps.OtherBucket != nil {
-		return b.deps.OtherBucket(url)
+func openOtherBucket(cfg *config.Broker, deps Deps, url string) (objstore.Store, error) {
+	if deps.OtherBucket != nil {
+		return deps.OtherBucket(url)
 	}
-	other, err := b.cfg.RemoteAt(url)
+	other, err := cfg.RemoteAt(url)
 	if err != nil {
 		return nil, err
 	}
-	return other.Open(b.deps.OpenS3)
+	return other.Open(deps.OpenS3)
 }
 
 func (b *brokerRole) tierSettings() tier.Settings {

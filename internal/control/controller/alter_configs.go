@@ -300,7 +300,7 @@ func (c *Core) checkAlteredTopic(name string, set map[string]string) *Refusal {
 	if name == "" {
 		return refuse(kerr.InvalidRequest, "the topic name is empty; defaults for all topics are set as broker configs")
 	}
-	if refusal := checkTopicName(name); refusal != nil {
+	if refusal := CheckTopicName(name); refusal != nil {
 		return refusal
 	}
 	if err := c.schema.ValidateTopic(set, &c.hints); err != nil {

@@ -30,6 +30,9 @@ type Config struct {
 	CoreConfig
 	// Founding is asked, by the loop, what goes into the first entry of a new cluster.
 	Founding func() (clusterID string, voters []metadata.Voter)
+	// Restored has the entries with which a restored cluster begins, or is empty. All but the last must be
+	// safe to replay twice, since a controller may fail before it has founded the cluster.
+	Restored [][]metadata.Record
 }
 
 // Deps are what a Controller works with.

@@ -96,6 +96,9 @@ func (c *Core) countPartitions(topics []*kmsg.CreateTopicsRequestTopic) int {
 // describe tells whether the answer shows its configurations.
 func (c *Core) createTopic(t *kmsg.CreateTopicsRequestTopic, placed int, describe bool) (kmsg.CreateTopicsResponseTopic, []metadata.Record, *Refusal) {
 	none := kmsg.CreateTopicsResponseTopic{}
+	if !c.pending.Backup().Plan.IsZero() { // the name may be that of a topic in the plan
+		return none, nil, refuse(kerr.RequestTimedOut, "the cluster is being restored; try again once its brokers serve")
+	}
 	if refusal := c.checkNewTopic(t.Topic); refusal != nil {
 		return none, nil, refusal
 	}
@@ -147,7 +150,7 @@ func (c *Core) checkNewTopic(name string) *Refusal {
 }
 
 func (c *Core) checkNameFree(name string) *Refusal {
-	if refusal := checkTopicName(name); refusal != nil {
+	if refusal := CheckTopicName(name); refusal != nil {
 		return refusal
 	}
 	if _, ok := c.pending.Topic(name); ok {

@@ -110,7 +110,7 @@ func TestSetAsideReplicasOutliveTheController(t *testing.T) {
 
 func TestOnlyAConfirmationEndsThePause(t *testing.T) {
 	c := coreWithFencedBroker(t, metadata.SafetyVersion-1)
-	mustCommit(t, c, []metadata.Record{pauseCleanup()})
+	mustCommit(t, c, []metadata.Record{PauseCleanup()})
 	if defaults := c.committed.Config(allBrokers); len(defaults) > 0 {
 		t.Errorf("a controller of an earlier release would reject or remove the cluster defaults %v", defaults)
 	}

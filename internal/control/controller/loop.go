@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -351,11 +352,31 @@ func (c *Controller) takeLeader(leader bool, epoch ids.LeaderEpoch) {
 	c.mu.Unlock()
 	c.deps.Logger.Info("controller is active", "epoch", epoch, "offset", c.core.committed.Offset)
 	c.core.Lead(time.Now())
-	if err := c.accept(c.core.Bootstrap(c.config.Founding()), "cluster bootstrap"); err == nil {
+	if err := c.bootstrap(); err == nil {
 		c.decideUnasked(c.core.BeginTimeline())
 		c.decideUnasked(c.core.CreateFirstAdmin()) // before any broker registers
 		c.propose()
 	}
+}
+
+// bootstrap founds the cluster, unless that has been done. A restored cluster gets its id with the last of
+// its first entries, so that a later controller begins again if any is missing.
+func (c *Controller) bootstrap() error {
+	recs := c.core.Bootstrap(c.config.Founding())
+	restored := c.config.Restored
+	if len(recs) == 0 || len(restored) == 0 {
+		return c.accept(recs, "cluster bootstrap")
+	}
+	cluster, features := recs[:1], recs[1:]
+	for _, entry := range restored[:len(restored)-1] {
+		if err := c.accept(slices.Concat(features, entry), "cluster restore"); err != nil {
+			return err
+		}
+		if !c.propose() {
+			return refuseNotController()
+		}
+	}
+	return c.accept(slices.Concat(cluster, features, restored[len(restored)-1]), "cluster restore")
 }
 
 // lose drops everything that is not applied yet, and tells whoever waits for it.

@@ -263,7 +263,7 @@ func TestDecisionsCanBeReplayed(t *testing.T) {
 		}
 		moves := 0
 		for topic := range c.pending.Topics() {
-			if checkTopicName(topic.Name) != nil || len(topic.Partitions) == 0 {
+			if CheckTopicName(topic.Name) != nil || len(topic.Partitions) == 0 {
 				t.Fatalf("topic %+v", topic)
 			}
 			for i, p := range topic.Partitions {

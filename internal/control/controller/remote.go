@@ -63,7 +63,7 @@ func (c *Core) changeRemote(req *kmsg.AssignReplicasToDirsRequest, asked *remote
 // withConsequences returns a record about tiered storage, and those that must follow it.
 func (c *Core) withConsequences(rec metadata.Record) []metadata.Record {
 	if claim, ok := rec.(*metadata.RemoteOwnerRecord); ok && claim.Owner.Restored {
-		return []metadata.Record{rec, pauseCleanup()}
+		return []metadata.Record{rec, PauseCleanup()}
 	}
 	return append([]metadata.Record{rec}, c.passRemoteEpoch(rec)...)
 }
@@ -81,7 +81,7 @@ func (c *Core) passRemoteEpoch(rec metadata.Record) []metadata.Record {
 	if committed.Log.LastEpoch <= p.LeaderEpoch {
 		return nil
 	}
-	p.LeaderEpoch = epochBeyond(committed.Log.LastEpoch)
+	p.LeaderEpoch = EpochBeyond(committed.Log.LastEpoch)
 	return []metadata.Record{replacePartition(t, index, p)}
 }
 

@@ -21,7 +21,7 @@ func TestAdoptedEpochsAreNotUsedAgain(t *testing.T) {
 	adopted.LastEpoch = 9
 	for range 2 { // the response may be lost
 		c.want(granted, c.commit(1, 0, 1, adopted))
-		if p := state(); p.LeaderEpoch != epochBeyond(9) || p.Leader != 1 {
+		if p := state(); p.LeaderEpoch != EpochBeyond(9) || p.Leader != 1 {
 			t.Errorf("broker %d leads in epoch %d", p.Leader, p.LeaderEpoch)
 		}
 	}

@@ -103,10 +103,10 @@ func (c *Core) electRestored(t *metadata.Topic, node ids.NodeID, r *custody.Rest
 	p.Leader = node
 	p.ISR = []ids.NodeID{node}
 	p.ELR, p.LastKnownELR = nil, nil
-	p.LeaderEpoch = epochBeyond(max(p.LeaderEpoch, r.LeaderEpoch))
+	p.LeaderEpoch = EpochBeyond(max(p.LeaderEpoch, r.LeaderEpoch))
 	recs = append(recs, replacePartition(t, int(r.Partition), p))
 	if c.pending.NextProducerID() < r.NextProducerID {
-		recs = append(recs, producerIDsBeyond(r.NextProducerID))
+		recs = append(recs, ProducerIDsBeyond(r.NextProducerID))
 	}
 	return recs, nil
 }

@@ -57,8 +57,8 @@ func reportOf(req *kmsg.BrokerRegistrationRequest) (custody.Report, *Refusal) {
 	return *report, nil
 }
 
-// pauseCleanup returns the record that keeps brokers from deleting by configs which may have reverted.
-func pauseCleanup() *metadata.ConfigRecord {
+// PauseCleanup returns the record that keeps brokers from deleting by configs which may have reverted.
+func PauseCleanup() *metadata.ConfigRecord {
 	return &metadata.ConfigRecord{Resource: metadata.RollbackResource, Name: wire.RollbackConfig, Value: new("true")}
 }
 
@@ -78,21 +78,23 @@ func (c *Core) skipLost(report custody.Report) (recs []metadata.Record) {
 	}
 	for at := range c.partitions {
 		if p := *at.p; p.LeaderEpoch <= report.LeaderEpoch {
-			p.LeaderEpoch = epochBeyond(report.LeaderEpoch)
+			p.LeaderEpoch = EpochBeyond(report.LeaderEpoch)
 			recs = append(recs, replacePartition(at.t, at.index, p))
 		}
 	}
 	if c.pending.NextProducerID() <= report.NextProducerID {
-		recs = append(recs, producerIDsBeyond(report.NextProducerID))
+		recs = append(recs, ProducerIDsBeyond(report.NextProducerID))
 	}
-	return append(recs, pauseCleanup())
+	return append(recs, PauseCleanup())
 }
 
-func epochBeyond(e ids.LeaderEpoch) ids.LeaderEpoch {
+// EpochBeyond returns a leader epoch above all that lost decisions may have given out after e.
+func EpochBeyond(e ids.LeaderEpoch) ids.LeaderEpoch {
 	return e + min(lostEpochs, (math.MaxInt32-max(e, 0))/2)
 }
 
-func producerIDsBeyond(next ids.ProducerID) *metadata.ProducerIdsRecord {
+// ProducerIDsBeyond returns the record that skips the producer ids which lost decisions may have given out from next on.
+func ProducerIDsBeyond(next ids.ProducerID) *metadata.ProducerIdsRecord {
 	skipped := min(lostProducerIDs, (math.MaxInt64-next)/2)
 	return &metadata.ProducerIdsRecord{BrokerID: ids.NoNode, BrokerEpoch: -1, NextProducerID: next + skipped}
 }
@@ -125,7 +127,7 @@ func RecoveryRecords(img *metadata.Image, survivor ids.NodeID, voters []ids.Node
 	if img.HasTimelines() {
 		recs = append(recs, img.NextTimeline(timeline))
 	}
-	recs = append(recs, pauseCleanup())
+	recs = append(recs, PauseCleanup())
 	if img.Features()[metadata.VersionFeature] < metadata.ReplicationVersion {
 		return recs
 	}
@@ -137,7 +139,7 @@ func RecoveryRecords(img *metadata.Image, survivor ids.NodeID, voters []ids.Node
 			recs = append(recs, replacePartition(t, i, recovered(img, p, survivor, without(voters, survivor))))
 		}
 	}
-	return append(recs, producerIDsBeyond(img.NextProducerID()))
+	return append(recs, ProducerIDsBeyond(img.NextProducerID()))
 }
 
 func recovered(img *metadata.Image, p metadata.Partition, survivor ids.NodeID, lost []ids.NodeID) metadata.Partition {
@@ -150,7 +152,7 @@ func recovered(img *metadata.Image, p metadata.Partition, survivor ids.NodeID, l
 	p.ELR = slices.Concat(p.ISR, metadata.Except(p.ELR, p.ISR))
 	p.ISR = []ids.NodeID{}
 	p.Leader = ids.NoNode
-	p.LeaderEpoch = epochBeyond(p.LeaderEpoch)
+	p.LeaderEpoch = EpochBeyond(p.LeaderEpoch)
 	if b, ok := img.Broker(survivor); ok && img.Online(b, &p) && slices.Contains(p.ELR, survivor) {
 		p.ELR = metadata.Except(p.ELR, lost)
 		p.LastKnownELR = []ids.NodeID{survivor}

@@ -14,8 +14,8 @@ const (
 	shareTopic = "__share_group_state"
 )
 
-// checkTopicName refuses what cannot name a topic, for it also names a directory.
-func checkTopicName(name string) *Refusal {
+// CheckTopicName refuses what cannot name a topic, for it also names a directory.
+func CheckTopicName(name string) *Refusal {
 	switch {
 	case name == "":
 		return refuse(kerr.InvalidTopicException, "a topic name must not be empty")

@@ -111,3 +111,16 @@ func (b *Bucket) IntactCommit(ctx context.Context, p Partition, below int64) (Co
 	}
 	return Commit{}, nil, nil
 }
+
+// DeleteCommits deletes all commit objects of a partition.
+func (b *Bucket) DeleteCommits(ctx context.Context, p Partition) error {
+	generations, err := b.listNumbered(ctx, p.CommitsPrefix())
+	if err != nil {
+		return err
+	}
+	keys := make([]string, len(generations))
+	for i, generation := range generations {
+		keys[i] = p.CommitKey(generation)
+	}
+	return b.Delete(ctx, keys)
+}

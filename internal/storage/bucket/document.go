@@ -26,6 +26,9 @@ const (
 	kindIndex    = "moldau.index"
 	kindPoint    = "moldau.point"
 	kindPurge    = "moldau.purge"
+
+	kindPlan      = "moldau.plan"
+	kindPlanStart = "moldau.plan.start"
 )
 
 var (

@@ -60,3 +60,12 @@ func (b *Bucket) listNumbered(ctx context.Context, prefix string) ([]int64, erro
 	})
 	return numbers, err
 }
+
+// AnyKey returns the key of some object, or "" if there is none at all.
+func (b *Bucket) AnyKey(ctx context.Context) (key string, err error) {
+	err = b.store.List(ctx, "", func(o objstore.Object) bool {
+		key = o.Key
+		return false
+	})
+	return key, err
+}

@@ -16,6 +16,10 @@ type Owner struct {
 	// Resumed is the last epoch from before the cluster was restarted as a whole, or 0 if it has
 	// claimed the bucket since.
 	Resumed int64 `json:"resumed,omitempty"`
+	// RenewalMs is the time between two renewals while the cluster runs.
+	RenewalMs int64 `json:"renewalMs,omitempty"`
+	// Restore is set in the claim that a restore makes for a new cluster. ID is also that of its plan.
+	Restore bool `json:"restore,omitempty"`
 }
 
 // PutOwner writes an owner object. The error matches fs.ErrExist if its epoch has one.

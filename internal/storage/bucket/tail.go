@@ -44,8 +44,34 @@ func (b *Bucket) Piece(ctx context.Context, topic ids.TopicID, piece Piece, buf 
 	if err := b.store.GetRange(ctx, key, piece.Position, buf); err != nil {
 		return nil, err
 	}
-	if checksum.Of(buf) != piece.CRC {
-		return nil, damaged(key, fmt.Errorf("the piece of offsets %d to %d: %w", piece.Base, piece.End-1, errChecksum))
+	if err := piece.verify(key, buf); err != nil {
+		return nil, err
 	}
 	return buf, nil
+}
+
+// Pieces is Piece with one request for several pieces of one object, which are ordered by position and
+// do not overlap. It also downloads what lies between them. The results share no memory.
+func (b *Bucket) Pieces(ctx context.Context, topic ids.TopicID, pieces []Piece) ([][]byte, error) {
+	first, last := pieces[0], pieces[len(pieces)-1]
+	key := TailKey(topic, first.Object)
+	span := make([]byte, last.Position+last.Bytes-first.Position)
+	if err := b.store.GetRange(ctx, key, first.Position, span); err != nil {
+		return nil, err
+	}
+	contents := make([][]byte, len(pieces))
+	for i, piece := range pieces {
+		contents[i] = slices.Clone(span[piece.Position-first.Position:][:piece.Bytes])
+		if err := piece.verify(key, contents[i]); err != nil {
+			return nil, err
+		}
+	}
+	return contents, nil
+}
+
+func (p Piece) verify(key string, content []byte) error {
+	if checksum.Of(content) != p.CRC {
+		return damaged(key, fmt.Errorf("the piece of offsets %d to %d: %w", p.Base, p.End-1, errChecksum))
+	}
+	return nil
 }

@@ -23,6 +23,9 @@ const (
 	keepRenewals = 10
 )
 
+// RenewalInterval returns the time between two renewals of a running cluster, given its Config.Interval.
+func RenewalInterval(interval time.Duration) time.Duration { return 2 * min(interval, intervalMax) }
+
 // renewalState is what a broker remembers between looks.
 type renewalState struct {
 	epoch int64     // of the claim that it saw last
@@ -112,6 +115,7 @@ func (o *Owner) put(ctx context.Context, img *metadata.Image, claim metadata.Rem
 		ClusterID: img.ClusterID(),
 		WrittenMs: time.Now().UnixMilli(),
 		Resumed:   resumed,
+		RenewalMs: RenewalInterval(o.interval).Milliseconds(),
 	})
 	if errors.Is(err, fs.ErrExist) {
 		return errChanged
