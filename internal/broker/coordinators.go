@@ -53,11 +53,15 @@ func (b *brokerRole) newGroupCoordinator(c *coordinators) *runtime.Runtime {
 		},
 		CommitTimeout: b.cfg.OffsetsCommitTimeout,
 		Send:          c.changeShareState,
+		Restoring:     b.hasPlan,
 		DataLoss: "The offset commits in them are lost: affected groups resume from an earlier commit, or from auto.offset.reset. " +
 			"Check them with moldau group lag, and correct them with moldau group reset",
 		Logger: b.deps.Logger,
 	})
 }
+
+// hasPlan reports whether the topics of a restored cluster are still being created.
+func (b *brokerRole) hasPlan() bool { return !b.metadata.Image().Backup().Plan.IsZero() }
 
 // newTransactionCoordinator sets no DataLoss: without one of its records, a coordinator could abort
 // a transaction that some partitions have committed.

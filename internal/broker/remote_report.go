@@ -142,6 +142,8 @@ func describeTiered(p *partition.Partition, remote metadata.RemoteLog) wire.Tier
 		backfill = min(backfill, l.SealedEnd()) // the active segment is uploaded like any later one
 	}
 	switch {
+	case remote.Download:
+		r.State = wire.TieringDownloading
 	case !l.Config().Tiered:
 		r.State = wire.TieringStopping
 	case policy.Paused:

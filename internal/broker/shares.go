@@ -33,6 +33,7 @@ func (b *brokerRole) newShareCoordinator() *share.Client {
 			return share.New(b.metadata.pendingImage.Load, batchBytesMax)
 		},
 		CommitTimeout: shareCommitTimeout,
+		Restoring:     b.hasPlan,
 		DataLoss: "The acknowledgements in them are lost, and their records are delivered again. " +
 			"If a share group no longer gets records of a partition, set its offset with moldau queue reset",
 		Logger: b.deps.Logger,

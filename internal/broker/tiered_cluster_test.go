@@ -36,6 +36,21 @@ type tieredCluster struct {
 
 // withTieredTopic runs a test on a tieredCluster. configs are NAME, VALUE pairs for the topic.
 func withTieredTopic(t *testing.T, configs []string, test func(*testing.T, *tieredCluster)) {
+	withBucket(t, func(t *testing.T, c *tieredCluster) {
+		all := map[string]*string{"remote.storage.enable": new("true"), "segment.ms": new("1"), "local.retention.ms": new("1")}
+		for pair := range slices.Chunk(configs, 2) {
+			all[pair[0]] = &pair[1]
+		}
+		created, err := c.admin().CreateTopic(t.Context(), 1, 3, all, "t")
+		c.must(err, created.Err)
+		c.inSync(0, "t", 3)
+		c.leadWith(1, 2, 3)
+		test(t, c)
+	})
+}
+
+// withBucket runs a test on a tieredCluster that has no topic yet.
+func withBucket(t *testing.T, test func(*testing.T, *tieredCluster)) {
 	inVirtualTime(t, func(t *testing.T, plain *cluster) {
 		c := &tieredCluster{cluster: plain, objects: objstore.NewMemory()}
 		c.store = objstore.NewFaulty(c.objects)
@@ -54,14 +69,6 @@ func withTieredTopic(t *testing.T, configs []string, test func(*testing.T, *tier
 			"auto.leader.rebalance.enable", "false", "transaction.state.log.num.partitions", "1",
 		}
 		c.start(0, 1, 2)
-		all := map[string]*string{"remote.storage.enable": new("true"), "segment.ms": new("1"), "local.retention.ms": new("1")}
-		for pair := range slices.Chunk(configs, 2) {
-			all[pair[0]] = &pair[1]
-		}
-		created, err := c.admin().CreateTopic(t.Context(), 1, 3, all, "t")
-		c.must(err, created.Err)
-		c.inSync(0, "t", 3)
-		c.leadWith(1, 2, 3)
 		test(t, c)
 	})
 }

@@ -90,6 +90,8 @@ type Core struct {
 
 	// remoteInDoubt is metadata.RemoteLog.InDoubt.
 	remoteInDoubt bool
+	// downloadEnd is the end of the restored records that every replica must have durably, or 0.
+	downloadEnd ids.Offset
 
 	leader  leaderState // valid while this replica is the leader
 	catchUp catchUp     // valid while it is a follower

@@ -91,6 +91,9 @@ func OverlapsLogEnd(batches []byte, start, end ids.Offset) (base ids.Offset, ove
 // fetch as an acknowledgement of all records below it, so if acks=all requires an fsync on every
 // in-sync replica, the follower must complete that first.
 func (c *Core) MayFetch() bool {
+	if c.durable < c.downloadEnd && c.downloadEnd <= c.end {
+		return false // the leader would detach the partition
+	}
 	if c.isAdding() && c.durability() != DurabilityOS {
 		if c.catchUp.lag == lagBehind {
 			return true // a fetch from below the high watermark cannot add it to the ISR

@@ -40,8 +40,8 @@ func (p *Partition) readAsFollower(req *FollowerRead) (FetchResult, error) {
 	res, c, err := p.serveFollower(req)
 	p.afterAdvance(c.hw, c.moved, c.invariantErr)
 	p.logStarts.notify()
-	if c.short {
-		p.notifyTiering() // for AlignStart
+	if c.short || c.downloaded {
+		p.notifyTiering() // for AlignStart and Downloaded
 	}
 	if c.joins && p.peers.ScheduleISRCheck != nil {
 		p.peers.ScheduleISRCheck(p)
@@ -56,6 +56,7 @@ type fetchEffects struct {
 	invariantErr error
 	joins        bool
 	short        bool // see isShort
+	downloaded   bool // see Core.endsDownload
 
 	mayCrossPurges bool // see Core.HoldPurges
 }
@@ -111,6 +112,7 @@ func (p *Partition) updateFollowerLocked(req *FollowerRead) (c fetchEffects, err
 	if p.mu.core.mustRefill(req.Node, c.short) {
 		return c, ErrShortFollower
 	}
+	c.downloaded = p.mu.core.endsDownload(fetch)
 	c.joins, err = p.mu.core.FollowerFetched(fetch, l.StartOffset(), time.Now())
 	c.hw, c.moved, c.invariantErr = p.advanceLocked()
 	if err == nil {

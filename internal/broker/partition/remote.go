@@ -45,6 +45,10 @@ func (p *Partition) setRemote(r metadata.RemoteLog) (accepted bool) {
 		Purged:    r.Purged,
 		Held:      r.Held,
 	}
+	if r.Download {
+		remote.Held = true
+		remote.Purged = 0 // a partial log must keep its tombstones
+	}
 	if r.HasLoss() {
 		remote.LostEnd = r.LostEnd
 	}

@@ -19,6 +19,7 @@ const (
 	restoreBehind     restoreReason = "its log ends below the end of the remote log"
 	restoreDiverged   restoreReason = "its log has other records than the remote log"
 	restoreMoved      restoreReason = "the records that it needs next are only in the bucket"
+	restoreDownload   restoreReason = "its topic was restored from a backup"
 	restoreUnknown    restoreReason = "its log cannot be compared with the remote log"
 )
 
@@ -30,7 +31,7 @@ type restoreState struct {
 	// The remaining fields apply to a follower, for one leader epoch.
 
 	moved    bool // the leader has returned OFFSET_MOVED_TO_TIERED_STORAGE
-	copies   bool // the log is empty, and is filled from the leader without another restore
+	copies   bool // the log is empty or partly downloaded, and is filled from the leader instead
 	diverged bool // the log reaches the end of the remote log, and has other records there
 
 	// gapSince is when a fetch at gapAt first ended with ErrNotUploaded, or zero.
@@ -47,12 +48,13 @@ func (p *Partition) reviewRemoteLocked() {
 	}
 	c := &p.mu.core
 	c.remoteInDoubt = p.remote.Load().InDoubt()
+	c.downloadEnd = downloadEnd(*p.remote.Load())
 	c.Appended(p.Log().EndOffset())
 	if !c.IsLeader() {
 		p.reviewFollowerLocked()
 		return
 	}
-	reason, err := p.leaderRestoreReason()
+	reason, err := p.leaderRestoreReasonLocked()
 	p.mu.restore = restoreState{reason: reason, err: err}
 	if reason != "" {
 		c.Suspend()
@@ -65,10 +67,12 @@ func (p *Partition) reviewRemoteLocked() {
 	p.Log().SetHighWatermark(c.Committed(p.Log().Remote().End))
 }
 
-func (p *Partition) leaderRestoreReason() (restoreReason, error) {
+func (p *Partition) leaderRestoreReasonLocked() (restoreReason, error) {
 	l := p.Log()
 	r := l.Remote()
 	switch {
+	case p.mu.core.downloadEnd > 0:
+		return p.downloadReasonLocked(), nil
 	case r.Start >= r.End && l.EndOffset() < r.Start:
 		return restoreBelowStart, nil
 	case r.Start >= r.End:
@@ -93,6 +97,10 @@ func (p *Partition) reviewFollowerLocked() {
 	l := p.Log()
 	r := l.Remote()
 	s := &p.mu.restore
+	if p.mu.core.downloadEnd > 0 {
+		s.reason = p.downloadReasonLocked()
+		return
+	}
 	served := r.Start < r.End
 	s.moved = s.moved && served && l.EndOffset() < r.End
 	s.copies = s.copies && l.EndOffset() <= firstLocalOffset(l)
@@ -118,6 +126,10 @@ func (p *Partition) reviewFollowerLocked() {
 func (p *Partition) checkRestoredLocked() error {
 	if !p.mu.core.Suspended() {
 		return nil
+	}
+	if p.mu.restore.reason == restoreDownload {
+		return fmt.Errorf("the leader is downloading the restored records, and has reached offset %d of %d: %w",
+			p.Log().EndOffset(), p.mu.core.downloadEnd, kerr.KafkaStorageError)
 	}
 	return fmt.Errorf("the leader is being restored from tiered storage, because %s: %w",
 		p.mu.restore.reason, kerr.KafkaStorageError)

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/epoch"
 )
 
-// A Restore is a pending restart of a replica's log at the end of the remote log.
+// A Restore is a pending restart of a replica's log at the end of the remote log, or a download.
 type Restore struct {
 	Remote metadata.RemoteLog
 	Leads  bool
@@ -115,7 +115,7 @@ func (p *Partition) checkRestoreLocked(r Restore) error {
 	if !p.mu.core.IsLeader() {
 		usable = r.NeedsManifest() && now.Start < end && end <= now.End && p.Log().EndOffset() <= end
 	}
-	if p.mu.restore.reason == "" || !usable {
+	if p.mu.restore.reason == "" || p.mu.restore.reason == restoreDownload || !usable {
 		return ErrStaleRestore
 	}
 	return nil
@@ -142,8 +142,8 @@ func (p *Partition) resumeLocked() {
 	p.startLeadingLocked()
 }
 
-// CopyInstead lets an empty follower fetch the whole partition from the leader, after its restore
-// has failed. It reports false for any other replica. If the leader no longer has all records on
+// CopyInstead lets an empty or downloading follower fetch the partition from the leader, after its
+// restore has failed. It reports false for any other replica. If the leader no longer has all records on
 // its disk, the follower will wait for a restore again.
 func (p *Partition) CopyInstead() (bool, error) {
 	p.mu.Lock()
@@ -152,6 +152,10 @@ func (p *Partition) CopyInstead() (bool, error) {
 		return false, nil
 	}
 	p.reviewRemoteLocked()
+	if p.mu.restore.reason == restoreDownload {
+		p.mu.restore = restoreState{copies: true}
+		return true, nil
+	}
 	if p.mu.restore.reason != restoreEmpty {
 		return false, nil
 	}

@@ -105,7 +105,8 @@ func (p *Partition) truncate(epoch ids.LeaderEpoch, from ids.Offset, shorten fun
 	}
 	err = shorten(p.Log())
 	lost = p.truncatedLocked()
-	p.mu.restore = restoreState{}
+	// A download that has failed would only bring back the records that the leader has rejected.
+	p.mu.restore = restoreState{copies: p.mu.restore.copies && p.mu.core.downloadEnd > 0}
 	p.reviewRemoteLocked()
 	if err != nil {
 		return lost, fmt.Errorf("truncate %s: %w", p.TopicPartition(), err)

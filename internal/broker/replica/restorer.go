@@ -1,10 +1,12 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,9 +30,9 @@ var errNoBucket = errors.New("this broker has no bucket; set remote.log.storage.
 // A Restorer restarts the logs of replicas at the end of their remote logs, with the leader epochs
 // and the producer state from the manifest. It serves leaders that do not continue the remote log,
 // and followers that are empty or too far behind. The partition decides whether it needs that: see
-// partition.Partition.PendingRestore.
+// partition.Partition.PendingRestore. For a restored topic that is not tiered, it downloads the records.
 //
-// Leaders go first, since their partitions are unavailable. A failed restore is retried for as long
+// Leaders go first, since their partitions are unavailable, and long downloads last. A failed restore is retried for as long
 // as the replica waits. The workers exit when nothing is queued.
 type Restorer struct {
 	bucket *bucket.Bucket
@@ -43,6 +45,7 @@ type Restorer struct {
 		jobs       map[PartitionKey]*restoreJob
 		leaders    []*restoreJob // the queues
 		followers  []*restoreJob
+		bulk       []*restoreJob // see isBulk
 		workers    int
 		hung       error     // of the last download that timed out, unless one has succeeded since
 		hungAt     time.Time // when it timed out
@@ -86,7 +89,8 @@ func (r *Restorer) Stop() {
 	r.workers.Wait()
 }
 
-// Problem returns why a replica is still waiting for its restore, or nil if no attempt has failed.
+// Problem returns why a replica is still waiting for its restore. It is nil if no attempt has failed,
+// unless the replica downloads.
 func (r *Restorer) Problem(topic ids.TopicID, number int32) error {
 	r.mu.Lock()
 	var last restoreJob
@@ -94,16 +98,20 @@ func (r *Restorer) Problem(topic ids.TopicID, number int32) error {
 		last = *j
 	}
 	r.mu.Unlock()
-	if last.err == nil {
+	if last.p == nil {
 		return nil
 	}
 	pending, ok := last.p.PendingRestore()
-	if !ok {
+	if !ok || last.err == nil && !pending.Downloads() {
 		return nil
 	}
 	state := "the follower does not replicate"
 	if pending.Leads {
 		state = "the leader serves nothing"
+	}
+	if pending.Downloads() {
+		return fmt.Errorf("%s until it has downloaded the restored records, and is at offset %d of %d: %w",
+			state, max(pending.Remote.Start, last.p.Log().EndOffset()), pending.Remote.End, cmp.Or(last.err, errDownloading))
 	}
 	return fmt.Errorf("%s until it is restored from the bucket, because %s: %w", state, pending.Reason, last.err)
 }
@@ -138,9 +146,12 @@ func (r *Restorer) enqueueLocked(j *restoreJob) {
 	}
 	j.timer = nil
 	j.queuedAt = time.Now()
-	if j.pending.Leads {
+	switch {
+	case isBulk(j.p, j.pending):
+		r.mu.bulk = append(r.mu.bulk, j)
+	case j.pending.Leads:
 		r.mu.leaders = append(r.mu.leaders, j)
-	} else {
+	default:
 		r.mu.followers = append(r.mu.followers, j)
 	}
 	if r.mu.workers < restoresMax {
@@ -163,6 +174,9 @@ func (r *Restorer) next() *restoreJob {
 	if len(*queue) == 0 {
 		queue = &r.mu.followers
 	}
+	if len(*queue) == 0 {
+		queue = &r.mu.bulk
+	}
 	if len(*queue) == 0 || r.mu.stopped {
 		r.mu.workers--
 		return nil
@@ -184,6 +198,10 @@ func (r *Restorer) finish(j *restoreJob, err error) {
 		}
 		return
 	}
+	if errors.Is(err, errTurnEnded) {
+		r.continueLocked(j)
+		return
+	}
 	if !errors.Is(err, partition.ErrStaleRestore) {
 		j.err = err
 	}
@@ -194,4 +212,16 @@ func (r *Restorer) finish(j *restoreJob, err error) {
 		defer r.mu.Unlock()
 		r.enqueueLocked(j)
 	})
+}
+
+// continueLocked queues a download that has made progress. A long one goes ahead of those that have not
+// begun, so that partitions become available one after the other.
+func (r *Restorer) continueLocked(j *restoreJob) {
+	j.err = nil
+	j.failures = 0
+	if isBulk(j.p, j.pending) {
+		r.mu.bulk = slices.Insert(r.mu.bulk, 0, j)
+	} else {
+		r.enqueueLocked(j)
+	}
 }

@@ -21,15 +21,17 @@ func (r *Restorer) attempt(j *restoreJob) error {
 	}
 	logger := r.logger.With("partition", j.p.TopicPartition().String(), "reason", pending.Reason)
 	err := r.restore(j, pending, logger)
-	if err == nil || errors.Is(err, partition.ErrStaleRestore) || r.ctx.Err() != nil {
+	if err == nil || errors.Is(err, partition.ErrStaleRestore) || errors.Is(err, errTurnEnded) || r.ctx.Err() != nil {
 		return err
 	}
-	copies, copyErr := j.p.CopyInstead()
-	if copies {
-		logger.Warn("cannot start the replica from the bucket; copying it from the leader instead", "cause", err)
-		return nil
+	if _, local := errors.AsType[localError](err); !local {
+		copies, copyErr := j.p.CopyInstead()
+		if copies {
+			logger.Warn("cannot start the replica from the bucket; copying it from the leader instead", "cause", err)
+			return nil
+		}
+		err = errors.Join(err, copyErr)
 	}
-	err = errors.Join(err, copyErr)
 	r.mu.Lock()
 	first := j.err == nil
 	r.mu.Unlock()
@@ -44,6 +46,9 @@ func (r *Restorer) attempt(j *restoreJob) error {
 }
 
 func (r *Restorer) restore(j *restoreJob, pending partition.Restore, logger *slog.Logger) error {
+	if pending.Downloads() {
+		return r.download(j, pending, logger)
+	}
 	manifest := new(bucket.Manifest)
 	if pending.NeedsManifest() {
 		var err error
@@ -63,10 +68,11 @@ func (r *Restorer) restore(j *restoreJob, pending partition.Restore, logger *slo
 	if discarded.From < discarded.To {
 		logger = logger.With("discarded_from", discarded.From, "discarded_to", discarded.To-1)
 	}
+	justRestored := discarded.From == discarded.To && j.p.State().PartitionEpoch == 0
 	switch {
 	case discarded.Diverged:
 		logger.Warn("restarted the log at the end of the remote log, and discarded local records that conflict with it")
-	case pending.Leads:
+	case pending.Leads && !justRestored:
 		logger.Warn("restarted the leader's log at the end of the remote log; any records that were not uploaded are lost")
 	default:
 		logger.Info("restarted the log at the end of the remote log")

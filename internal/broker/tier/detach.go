@@ -9,6 +9,9 @@ import (
 func (t *task) detach() (more bool, err error) {
 	r := t.remote()
 	l := t.p.Log()
+	if r.Download {
+		return t.endDownload(r)
+	}
 	if l.Config().Tiered || t.settings.CleanupPaused {
 		return false, nil
 	}

@@ -22,6 +22,15 @@ func (s *Service) Warning(topic ids.TopicID, number int32) string {
 	return ""
 }
 
+// downloadWarning names the followers that keep a restored partition attached, or returns "".
+func (t *task) downloadWarning() string {
+	if _, lacking := t.p.Downloaded(); lacking != nil {
+		return fmt.Sprintf("replicas %v have yet to get the restored records, so the partition still needs the backup; "+
+			"if this lasts, check those brokers", lacking)
+	}
+	return ""
+}
+
 // retentionWarning describes a timestamp that keeps the oldest segment from expiring, or returns "".
 func (t *task) retentionWarning() string {
 	r, cfg, oldest := t.remote(), t.p.Log().Config(), &t.oldest

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -191,13 +192,14 @@ func (s *Service) dispatch(polled bool, stepsMax int) bool {
 // run runs one step of a task.
 func (s *Service) run(t *task) {
 	more := t.step()
+	warning := cmp.Or(t.downloadWarning(), t.retentionWarning())
 	_, wanted := s.needsTask(t.p) // Changed is not called if tiering is turned off before the attachment
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.steps--
 	t.state = stateIdle
 	t.problem = t.firstProblem()
-	t.warning = t.retentionWarning()
+	t.warning = warning
 	switch {
 	case t.ctx.Err() != nil:
 		t.dropPass()

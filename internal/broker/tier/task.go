@@ -123,16 +123,18 @@ const (
 type job struct {
 	doing string // for messages
 	run   func(*task) (more bool, err error)
+	// edits is set if it changes the remote log's records, which it must not do while replicas download them.
+	edits bool
 }
 
 var jobs = [jobCount]job{
 	jobDetach:  {doing: "turning tiering off", run: (*task).detach},
 	jobPrepare: {doing: "using the bucket", run: (*task).prepare},
-	jobRetain:  {doing: "applying retention", run: (*task).retain},
-	jobTrim:    {doing: "dropping deleted records", run: (*task).trim},
+	jobRetain:  {doing: "applying retention", run: (*task).retain, edits: true},
+	jobTrim:    {doing: "dropping deleted records", run: (*task).trim, edits: true},
 	jobDelete:  {doing: "deleting objects", run: (*task).deleteGarbage},
-	jobUpload:  {doing: "uploading", run: (*task).upload},
-	jobClean:   {doing: "compacting", run: (*task).clean},
+	jobUpload:  {doing: "uploading", run: (*task).upload, edits: true},
+	jobClean:   {doing: "compacting", run: (*task).clean, edits: true},
 	jobSweep:   {doing: "checking the objects", run: (*task).sweep},
 }
 
@@ -146,6 +148,9 @@ func (t *task) step() (more bool) {
 	t.sealed = t.p.Log().SealedEnd()
 	t.stable = t.p.Log().LastStableOffset()
 	for id := range jobs {
+		if jobs[id].edits && t.remote().Download {
+			continue
+		}
 		left, ok := t.runJob(id)
 		more = more || left
 		if id == jobPrepare && !ok {

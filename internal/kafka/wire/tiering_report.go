@@ -86,5 +86,6 @@ const (
 	TieringBackfilling = "backfilling" // records from before the attachment are being uploaded
 	TieringActive      = "active"
 	TieringPaused      = "paused"
-	TieringStopping    = "stopping" // tiering is turned off, and the partition is not detached yet
+	TieringDownloading = "downloading" // it was restored and is not tiered, and its replicas copy the records
+	TieringStopping    = "stopping"    // tiering is turned off, and the partition is not detached yet
 )

@@ -20,6 +20,9 @@ const (
 	// loadBytes is the size of each read during a load, and of each loader's buffer.
 	loadBytes = 512 << 10
 
+	// postponeDelay is how often a load looks whether a restore has ended.
+	postponeDelay = 50 * time.Millisecond
+
 	// invalidLoggedMax is how many invalid records are logged individually.
 	invalidLoggedMax = 3
 
@@ -39,6 +42,9 @@ var errCannotSkip = errors.New("the state would be wrong without these records")
 // load replays the log into a new shard and makes it active.
 func (s *activeShard) load() {
 	defer s.runtime.background.Done()
+	if s.postponeLoad() {
+		return
+	}
 	began := time.Now()
 	logger := s.runtime.cfg.Logger.With("partition", s.name, "epoch", s.epoch)
 	ld := loader{owner: s, shard: s.runtime.cfg.NewShard(s.number, s.batchBytesMax)}
@@ -67,6 +73,21 @@ func (s *activeShard) load() {
 	case s.activate(ld.shard, ld.next):
 		logger.Info("coordinator: loaded partition", "records", ld.records, "bytes", ld.bytes, "duration", time.Since(began))
 	}
+}
+
+// postponeLoad schedules another load and returns true while the log or the metadata is incomplete.
+func (s *activeShard) postponeLoad() bool {
+	restoring := s.runtime.cfg.Restoring
+	if !s.partition.AwaitsRecords() && (restoring == nil || !restoring()) {
+		return false
+	}
+	s.enter()
+	defer s.leave()
+	if s.mu.state == loading {
+		s.runtime.background.Add(1)
+		s.mu.timer = time.AfterFunc(postponeDelay, s.load)
+	}
+	return true
 }
 
 // abandon discards a shard that cannot be loaded. It returns false if the shard was already

@@ -32,6 +32,10 @@ type Config struct {
 	// Send delivers one of Effects.Sends and returns its result. It may block, but must return soon
 	// after ctx is done. epoch is the shard's leader epoch. It may be nil if shards send nothing.
 	Send func(ctx context.Context, epoch ids.LeaderEpoch, message any) (result any)
+	// Restoring reports whether a restore has yet to create some topics. No shard is loaded meanwhile,
+	// since it would take them for deleted. It may be nil.
+	Restoring func() bool
+
 	// DataLoss, if set, lets a load skip invalid records and corrupt ones that no replica has. It
 	// is the text that tells the operator the consequences. If it is empty, such a partition stays
 	// unloaded.
