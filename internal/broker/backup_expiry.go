@@ -17,7 +17,7 @@ func (b *brokerRole) newExpiry(r *remoteStorage) *expire.Service {
 		Controller: r.client,
 		CheckOwner: r.owner.Check,
 		MayDelete:  r.owner.MayDelete,
-		OnLoss:     func(p bucket.Partition) {},
+		OnLoss:     func(p bucket.Partition) { b.backup.Invalidate(p) },
 		Settings: func() expire.Settings {
 			cfg := b.current.Load()
 			return expire.Settings{

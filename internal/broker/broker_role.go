@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/internal/broker/backup"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/handler"
 	"github.com/moldau/moldau/internal/broker/partition"
@@ -37,6 +38,7 @@ type brokerRole struct {
 	replication  *replication // nil in a single-node cluster
 	coordinators *coordinators
 	remote       *remoteStorage
+	backup       *backup.Service
 
 	keepsLedger bool        // whatever the feature level; set by assess
 	outdated    custody.Set // the replicas that were found on an old copy of a disk; set by assess
@@ -95,7 +97,9 @@ func (b *brokerRole) startPartitions() {
 	b.onStop(func(context.Context) error { b.remote.restorer.Stop(); return nil })
 	b.startRemoteReader()
 	b.startAssigner(&table)
+	table.Gate = new(partition.Gate)
 	b.table = replica.NewTable(table)
+	b.backup = b.newBackup(table.Gate)
 	if r := b.replication; r != nil {
 		r.isr.Start(b.table)
 	}
@@ -170,6 +174,7 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 	if b.remote.owner != nil {
 		deps.ClaimBucket = b.remote.owner.Do
 	}
+	deps.BackupPeer = b.backup.Serve
 	deps.DiskReport = b.diskReport
 	deps.TieringReport = b.tieringReport
 	deps.Controller, deps.ToController, deps.Groups = b.forward, b.forward.toController, b.coordinators.groups

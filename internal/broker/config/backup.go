@@ -84,8 +84,12 @@ func (b *Broker) TopicBackup(name string, overrides map[string]string) TopicBack
 	r := topicValues{overrides, &b.values}
 	t := TopicBackup{Enabled: r.flag(backupEnable), Encrypted: r.flag(backupEncrypt)}
 	if _, set := overrides[backupEncrypt]; !set {
+		// The records of a tiered topic are in the bucket in the clear anyway.
 		_, compacted := r.policy()
-		t.Encrypted = compacted && connectConfigTopic.MatchString(name)
+		t.Encrypted = compacted && !r.flag(topicTiered) && connectConfigTopic.MatchString(name)
+	}
+	if name == OffsetsTopic || name == TransactionsTopic {
+		return TopicBackup{Enabled: true} // a restore needs them, with or without the key
 	}
 	return t
 }

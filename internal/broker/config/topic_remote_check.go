@@ -74,6 +74,10 @@ func (r topicValues) checkTiered() error {
 	if !r.compactOnly() { // retention.* has no effect there
 		errs = append(errs, r.checkLocalRetention("ms"), r.checkLocalRetention("bytes"))
 	}
+	if r.explicit(backupEncrypt) && r.flag(backupEncrypt) {
+		errs = append(errs, fmt.Errorf("%s=true cannot be combined with %s=true, because tiered storage writes the records to the bucket "+
+			"without encryption; remove one of them", backupEncrypt, topicTiered))
+	}
 	errs = append(errs, r.checkCopyLag("ms"), r.checkCopyLag("bytes"))
 	return inOneLine(errors.Join(errs...))
 }

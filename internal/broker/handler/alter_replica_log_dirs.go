@@ -24,6 +24,11 @@ func alterReplicaLogDirs(h *Handlers, x *server.Exchange) {
 		return
 	}
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
+	// A request for the backup is small and waits briefly, so it is not parked.
+	if _, node := x.Conn.Node(); node && h.BackupPeer != nil && h.BackupPeer(x.Context(), &req.UnknownTags, &resp.UnknownTags) {
+		reply(x, resp)
+		return
+	}
 	denied := h.access(x).checkCluster(acl.Alter)
 	h.alterAside(x, &req, resp, denied)
 	h.claimBucket(x, &req, resp, denied)

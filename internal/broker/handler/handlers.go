@@ -58,6 +58,8 @@ type Deps struct {
 	AlterAside func(context.Context, aside.Command) (advice string, err error)
 	// ClaimBucket previews or makes a claim on the broker's bucket. It is nil if there is no bucket.
 	ClaimBucket func(context.Context, bucketclaim.Command) (bucketclaim.Preview, error)
+	// BackupPeer answers the request of another broker for the backup, and reports whether the tags have one.
+	BackupPeer func(ctx context.Context, in, out *kmsg.Tags) bool
 	// DiskReport returns what the broker knows about its data beyond LogDirs.
 	DiskReport func() wire.DiskReport
 	// TieringReport returns the state of tiered storage for the partitions in asked, or for all if

@@ -15,7 +15,7 @@ const AcksAll int16 = -1
 // AppendAsLeader appends a validated batch in the current leader epoch, stamping its offset and
 // epoch in place. With AcksAll it returns NOT_ENOUGH_REPLICAS if the ISR is too small. To wait for
 // the commit, pass the result to a CommitWait, or its last offset plus one and its epoch to
-// WhenCommitted.
+// WhenCommitted. It waits while the broker's Gate is closed.
 func (p *Partition) AppendAsLeader(b record.Batch, acks int16) (log.Appended, error) {
 	appended, unsynced, err := p.AppendUnsynced(b, acks, log.TxnGuard{})
 	if unsynced {
@@ -27,6 +27,13 @@ func (p *Partition) AppendAsLeader(b record.Batch, acks int16) (log.Appended, er
 // AppendUnsynced is like AppendAsLeader, but also checks guard, and leaves the fsync to the caller.
 // If unsynced is true, the batch cannot be committed until the caller has asked the log to sync.
 func (p *Partition) AppendUnsynced(b record.Batch, acks int16, guard log.TxnGuard) (appended log.Appended, unsynced bool, err error) {
+	p.PassGate()
+	return p.AppendPastGate(b, acks, guard)
+}
+
+// AppendPastGate is AppendUnsynced for a caller that holds a lock. It must have called PassGate
+// before taking that lock, and after it learned whatever the batch depends on.
+func (p *Partition) AppendPastGate(b record.Batch, acks int16, guard log.TxnGuard) (appended log.Appended, unsynced bool, err error) {
 	appended, err = p.append(b, acks, guard)
 	if err != nil {
 		return appended, false, fmt.Errorf("append to %s: %w", p.TopicPartition(), err)

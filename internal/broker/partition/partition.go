@@ -84,6 +84,7 @@ type Partition struct {
 
 	peers   Peers        // set before the first SetState
 	traffic *Traffic     // set before the partition is used
+	gate    *Gate        // likewise; may be nil
 	lag     atomic.Int64 // see Lag
 
 	policy           atomic.Pointer[Policy]

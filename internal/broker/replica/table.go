@@ -59,7 +59,8 @@ type Config struct {
 	Assigner          DirAssigner // nil if directories are not reported to the controller
 	Logger            *slog.Logger
 
-	Restorer *Restorer // may be nil if no partition has a remote log
+	Gate     *partition.Gate // for every partition; may be nil
+	Restorer *Restorer       // may be nil if no partition has a remote log
 	// OnChange, if set, is called after the state, config, remote log or log of a partition has
 	// changed, and after it is closed, if it is tiered or has a remote log. It is called on any
 	// goroutine, and must not block.

@@ -175,6 +175,7 @@ func (t *Table) add(p *partition.Partition, local *metadata.LocalPartition) {
 		peers.ActiveBrokerEpoch = func(n ids.NodeID) int64 { return t.cfg.ActiveBrokerEpoch(key, n) }
 	}
 	p.SetPeers(peers)
+	p.SetGate(t.cfg.Gate)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	known := t.mu.byID[local.TopicID]

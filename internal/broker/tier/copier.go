@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/internal/broker/throttle"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/bucket"
@@ -22,11 +23,11 @@ const (
 	scanBytes = 1 << 20
 )
 
-// A copier uploads a range of a local log within one edit. It reads every batch twice: first to verify
+// A Copier uploads a range of a local log within one edit. It reads every batch twice: first to verify
 // and index it, and then to send it. The store checks that both reads gave the same bytes.
-type copier struct {
-	task     *task
+type Copier struct {
 	log      *log.Log
+	quota    *throttle.Limiter
 	bound    ids.Offset
 	bytesMax int64 // no segment is begun beyond this
 
@@ -37,17 +38,50 @@ type copier struct {
 	segments  []*bucket.Segment // each is filled in by its write
 }
 
-// copy appends the batches from the end of the edit up to the bound.
-func (c *copier) copy(e *bucket.Edit) error {
-	m := e.Manifest()
+// NewCopier returns a copier of the batches below bound, which must be stable. It stops early at about
+// allowed bytes, and at the size of a step.
+func (s *Service) NewCopier(l *log.Log, bound ids.Offset, allowed int32) *Copier {
+	c := &Copier{log: l, quota: s.copying, bound: bound, bytesMax: min(int64(allowed), stepBytesMax)}
 	c.reader.ChunkBytes = scanBytes
+	return c
+}
+
+// AwaitQuota waits until the copy quota allows an upload, and returns how many bytes.
+func (s *Service) AwaitQuota(ctx context.Context) (allowed int32, err error) {
+	for {
+		allowed, wait := s.copying.Allow(time.Now())
+		if wait == 0 {
+			return allowed, nil
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}
+}
+
+// UseQuota counts an upload that no Copier makes.
+func (s *Service) UseQuota(bytes int) { s.copying.Record(bytes) }
+
+// Copied returns the size and the number of the records in the segments that Copy has appended.
+func (c *Copier) Copied() (bytes, records int64) {
+	for _, s := range c.segments {
+		records += s.Records
+	}
+	return c.bytes, records
+}
+
+// Copy appends the batches from the end of the edit on. It may be called once.
+func (c *Copier) Copy(ctx context.Context, e *bucket.Edit) error {
+	m := e.Manifest()
 	c.producers.Reset(m.End)
 	if m.Producers != nil {
 		if err := c.producers.Decode(m.Producers, m.End); err != nil {
 			return fmt.Errorf("reading the producers of the manifest: %w", err)
 		}
 	}
-	if err := c.putSegments(e, m.End); err != nil {
+	if err := c.putSegments(ctx, e, m.End); err != nil {
 		return err
 	}
 	if len(c.segments) == 0 {
@@ -67,8 +101,8 @@ func (c *copier) copy(e *bucket.Edit) error {
 }
 
 // putSegments writes the objects, while it scans the next one.
-func (c *copier) putSegments(e *bucket.Edit, from ids.Offset) error {
-	ctx, fail := context.WithCancelCause(c.task.ctx)
+func (c *Copier) putSegments(ctx context.Context, e *bucket.Edit, from ids.Offset) error {
+	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var puts sync.WaitGroup
 	slots := make(chan struct{}, putsMax)
@@ -82,7 +116,7 @@ func (c *copier) putSegments(e *bucket.Edit, from ids.Offset) error {
 		}
 		from = next.built.End()
 		c.bytes += next.built.Bytes()
-		c.task.s.copying.Record(next.slice.Len())
+		c.quota.Record(next.slice.Len())
 		written := new(bucket.Segment)
 		c.segments = append(c.segments, written)
 		slots <- struct{}{}
@@ -108,28 +142,44 @@ type scanned struct {
 }
 
 // scan reads the batches of the segment that begins at from. It returns nil if there are none.
-func (c *copier) scan(from ids.Offset) (*scanned, error) {
-	// Under a quota, objects are smaller, so that the rate holds over short periods too.
-	bytesMax := min(bucket.SegmentBytes, max(c.bytesMax, bucket.BlockBytes))
-	slice, err := c.log.Read(from, c.bound, int32(bytesMax), true)
+func (c *Copier) scan(from ids.Offset) (*scanned, error) {
+	slice, aborted, err := c.read(from)
 	if err != nil || slice.Len() == 0 {
 		return nil, err
 	}
-	next := &scanned{slice: slice, built: bucket.NewBuilder(from)}
-	err = c.index(slice, next.built)
-	if err == nil {
-		// The bound is at most the last stable offset, so every transaction in the range has ended.
-		next.aborted, err = c.log.AbortedEntries(from, next.built.End())
-	}
-	if err != nil {
+	next := &scanned{slice: slice, built: bucket.NewBuilder(from), aborted: aborted}
+	if err := c.index(slice, next.built); err != nil {
 		slice.Release()
 		return nil, err
 	}
 	return next, nil
 }
 
+// read returns batches, and the aborted transactions among them. No cleaning may come in between, since
+// it removes aborted records together with their entries.
+func (c *Copier) read(from ids.Offset) (segment.Slice, []segment.AbortedTxn, error) {
+	// Under a quota, objects are smaller, so that the rate holds over short periods too.
+	bytesMax := min(bucket.SegmentBytes, max(c.bytesMax, bucket.BlockBytes))
+	for {
+		before := c.log.Changes()
+		slice, err := c.log.Read(from, c.bound, int32(bytesMax), true)
+		if err != nil || slice.Len() == 0 {
+			return segment.Slice{}, nil, err
+		}
+		// The bound is at most the last stable offset, so every transaction in the range has ended.
+		aborted, err := c.log.AbortedEntries(from, slice.NextOffset())
+		if err == nil && c.log.Changes() == before {
+			return slice, aborted, nil
+		}
+		slice.Release()
+		if err != nil {
+			return segment.Slice{}, nil, err
+		}
+	}
+}
+
 // index verifies the batches of a slice, and adds them to a segment and to the producer state.
-func (c *copier) index(slice segment.Slice, built *bucket.Builder) error {
+func (c *Copier) index(slice segment.Slice, built *bucket.Builder) error {
 	size := int64(slice.Len())
 	c.reader.SetFile(io.NewSectionReader(slice, 0, size), size)
 	for built.Bytes() < size {

@@ -187,15 +187,12 @@ func (t *task) replace(l *log.Log, plan replacement) error {
 // uploadAgain writes the segments of the offsets that a plan takes from the local log.
 func (t *task) uploadAgain(l *log.Log, e *bucket.Edit, plan replacement) (segments []bucket.Segment, err error) {
 	for from := plan.local; from < plan.end; from = segments[len(segments)-1].End {
-		allowed, wait := t.s.copying.Allow(time.Now())
-		for ; wait > 0; allowed, wait = t.s.copying.Allow(time.Now()) {
-			if err := t.sleep(wait); err != nil {
-				return nil, err
-			}
+		allowed, err := t.s.AwaitQuota(t.ctx)
+		if err != nil {
+			return nil, err
 		}
-		c := &copier{task: t, log: l, bound: plan.end, bytesMax: min(int64(allowed), stepBytesMax)}
-		c.reader.ChunkBytes = scanBytes
-		if err := c.putSegments(e, from); err != nil {
+		c := t.s.NewCopier(l, plan.end, allowed)
+		if err := c.putSegments(t.ctx, e, from); err != nil {
 			return nil, err
 		}
 		for _, s := range c.segments {

@@ -107,6 +107,17 @@ func (s *Service) SuspectLoss(key bucket.Partition) {
 	}
 }
 
+// UploadUpTo asks for the upload of the records below a stable offset, without waiting for a roll or for
+// remote.copy.lag. A pause still holds. It does not block.
+func (s *Service) UploadUpTo(key bucket.Partition, end ids.Offset) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.mu.tasks[key]; t != nil {
+		t.wanted.Store(int64(end))
+		s.enqueueLocked(t)
+	}
+}
+
 // Problem returns why the remote log of a partition that this broker leads is not kept up, or nil.
 func (s *Service) Problem(topic ids.TopicID, number int32) error {
 	s.mu.Lock()

@@ -35,6 +35,7 @@ type task struct {
 	cancel    context.CancelFunc
 	changed   chan struct{} // has a token if the partition has changed
 	suspected atomic.Bool   // see Service.SuspectLoss
+	wanted    atomic.Int64  // see Service.UploadUpTo
 
 	// These are guarded by Service.mu.
 	state   taskState

@@ -40,6 +40,7 @@ func (t *task) upload() (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	bound = max(bound, min(ids.Offset(t.wanted.Load()), l.LastStableOffset()))
 	if from >= bound {
 		return false, nil
 	}
@@ -48,12 +49,12 @@ func (t *task) upload() (more bool, err error) {
 		t.wakeAt(time.Now().Add(wait))
 		return false, nil
 	}
-	c := &copier{task: t, log: l, bound: bound, bytesMax: min(int64(allowed), stepBytesMax)}
+	c := t.s.NewCopier(l, bound, allowed)
 	more, err = t.edit(r, func(e *bucket.Edit) error {
 		if e.Manifest().End < from {
 			return errNotReady // the trim job has yet to drop what lies below
 		}
-		return c.copy(e)
+		return c.Copy(t.ctx, e)
 	})
 	if more {
 		t.s.counters.copiedBytes.Add(c.bytes)

@@ -16,6 +16,13 @@ func (c *Core) checkTiering(topic string, before, after map[string]string) *Refu
 	if tiered && (topic == offsetsTopic || topic == transactionsTopic || topic == shareTopic) {
 		return refuse(kerr.InvalidConfig, "%s cannot use tiered storage, because its coordinators must be able to start without the bucket", topic)
 	}
+	if topic == offsetsTopic || topic == transactionsTopic {
+		optsOut := strings.EqualFold(strings.TrimSpace(after["backup.enable"]), "false")
+		encrypts := strings.EqualFold(strings.TrimSpace(after["backup.encrypt"]), "true")
+		if optsOut || encrypts {
+			return refuse(kerr.InvalidConfig, "%s cannot have backup.enable=false or backup.encrypt=true, because every restore needs it", topic)
+		}
+	}
 	// An older controller does not know these names, and would reject every later change of the topic.
 	_, lagMs := after["remote.copy.lag.ms"]
 	_, lagBytes := after["remote.copy.lag.bytes"]

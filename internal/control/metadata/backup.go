@@ -69,6 +69,17 @@ type BackupTopicRecord struct {
 // Backup returns the state of the backup.
 func (img *Image) Backup() Backup { return img.backup }
 
+// BackupCoordinator returns the broker that takes restore points and lets them expire. That is the active
+// one with the lowest id, or ids.NoNode.
+func (img *Image) BackupCoordinator() ids.NodeID {
+	for b := range img.Brokers() {
+		if b.Active() {
+			return b.ID
+		}
+	}
+	return ids.NoNode
+}
+
 // BackupTopic returns a topic whose objects restore points may reach.
 func (img *Image) BackupTopic(id ids.TopicID) (BackupTopic, bool) {
 	return img.backupTopics.Get(string(id[:]))

@@ -32,6 +32,8 @@ type purgeState struct {
 	end atomic.Int64
 	// limit is the offset from which nothing may be purged. It is written under mu.
 	limit atomic.Int64
+	// changes is guarded by mu. Its Truncations is not kept up.
+	changes Changes
 }
 
 // raiseLocked records that there may have been purges below end. The caller holds Log.mu.
@@ -77,6 +79,7 @@ func (l *Log) publishCleanedLocked(segs segmentList, r *compact.Retainer) error 
 		return errPurgeHeld
 	}
 	l.purge.raiseLocked(r.PurgedEnd)
+	l.purge.noteCleaningLocked(r.MapEnd, r.PurgedEnd > 0)
 	l.segments.Store(&segs)
 	return nil
 }

@@ -130,6 +130,7 @@ func (l *Log) failPartialTruncation(err error) error {
 // shortened. Otherwise later appends would count as cleaned after a crash, and a tombstone could be
 // removed before the value that it deletes. The caller holds cleaning.
 func (l *Log) lowerCleanedOffset(o ids.Offset) error {
+	l.purge.lowerMapEnd(o)
 	was := l.cleaned.Load()
 	if was <= int64(o) {
 		return nil

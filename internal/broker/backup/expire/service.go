@@ -133,7 +133,7 @@ func (s *Service) work(ctx context.Context) {
 		if img.Backup().Version == 0 || !img.Backup().Plan.IsZero() || s.cfg.CheckOwner() != nil {
 			return
 		}
-		if !job.everyone && !isLowest(img, s.cfg.Node) {
+		if !job.everyone && img.BackupCoordinator() != s.cfg.Node {
 			s.report(i, nil)
 		} else if !time.Now().Before(s.retryAt[i]) {
 			if err := job.run(s, ctx, img); ctx.Err() == nil {
@@ -141,15 +141,6 @@ func (s *Service) work(ctx context.Context) {
 			}
 		}
 	}
-}
-
-func isLowest(img *metadata.Image, node ids.NodeID) bool {
-	for b := range img.Brokers() {
-		if b.Active() {
-			return b.ID == node
-		}
-	}
-	return false
 }
 
 func (s *Service) report(job int, err error) {

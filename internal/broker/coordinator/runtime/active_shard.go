@@ -87,8 +87,14 @@ func newActiveShard(r *Runtime, p *partition.Partition, number int32, epoch ids.
 	return &activeShard{runtime: r, partition: p, number: number, name: r.name(number), epoch: epoch}
 }
 
-// enter begins an event.
+// enter begins an event, once the partition's gate is open.
 func (s *activeShard) enter() {
+	s.partition.PassGate()
+	s.enterAtOnce()
+}
+
+// enterAtOnce begins an event that appends nothing, or nothing that follows from another append.
+func (s *activeShard) enterAtOnce() {
 	s.mu.Lock()
 	s.calls.enter()
 }
@@ -129,9 +135,10 @@ func (s *activeShard) request(req any, alone bool, respond func(response any, er
 	}
 }
 
-// notify passes the shard a request that has no reply, now or once it is loaded.
+// notify passes the shard a request that has no reply, now or once it is loaded. It does not wait at
+// the gate, which would hold up the metadata. A restore point has the metadata from after its cut.
 func (s *activeShard) notify(req any) {
-	s.enter()
+	s.enterAtOnce()
 	defer s.leave()
 	if s.mu.state == loading {
 		s.mu.queued = append(s.mu.queued, req)
@@ -212,7 +219,7 @@ func (s *activeShard) tickLocked() {
 
 // discard unloads the shard permanently, and fails its open calls with NOT_COORDINATOR.
 func (s *activeShard) discard() {
-	s.enter()
+	s.enterAtOnce()
 	defer s.leave()
 	s.discardLocked(nil)
 }

@@ -50,7 +50,7 @@ func (s *activeShard) appendLocked(batch record.Batch, guard log.TxnGuard) (ids.
 	if _, epoch := s.partition.Leader(); epoch > s.epoch {
 		return 0, s.fencedError(epoch)
 	}
-	appended, unsynced, err := s.partition.AppendUnsynced(batch, partition.AcksAll, guard)
+	appended, unsynced, err := s.partition.AppendPastGate(batch, partition.AcksAll, guard)
 	if err != nil {
 		return 0, err
 	}

@@ -32,7 +32,7 @@ func (s *activeShard) stopCommitTimerLocked() {
 // records stay in the log, and may still be committed.
 func (s *activeShard) expire() {
 	defer s.runtime.background.Done()
-	s.enter()
+	s.enterAtOnce()
 	defer s.leave()
 	s.mu.commitTimer = nil
 	now := time.Now()

@@ -20,7 +20,7 @@ func (r *Runtime) Inspect(look func(Shard)) Stats {
 }
 
 func (s *activeShard) inspect(look func(Shard), stats *Stats) {
-	s.enter()
+	s.enterAtOnce()
 	defer s.leave()
 	switch s.mu.state {
 	case active:

@@ -93,7 +93,7 @@ func (s *activeShard) postponeLoad() bool {
 // abandon discards a shard that cannot be loaded. It returns false if the shard was already
 // discarded.
 func (s *activeShard) abandon() bool {
-	s.enter()
+	s.enterAtOnce()
 	defer s.leave()
 	if s.mu.state != loading {
 		return false
@@ -104,7 +104,7 @@ func (s *activeShard) abandon() bool {
 
 // retryLoad schedules another load. It returns false if the shard has been discarded.
 func (s *activeShard) retryLoad() bool {
-	s.enter()
+	s.enterAtOnce()
 	defer s.leave()
 	if s.mu.state != loading {
 		return false

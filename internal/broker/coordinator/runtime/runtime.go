@@ -133,9 +133,9 @@ func (r *Runtime) Resigned(number int32) {
 	}
 }
 
-// Request passes req to the shard of a partition, and returns without waiting for the commit. alone
-// means that the caller has nothing else to do until the response; Request may then sync the log on
-// the calling goroutine.
+// Request passes req to the shard of a partition, and returns without waiting for the commit. It does
+// wait at the partition's gate. alone means that the caller has nothing else to do until the response;
+// Request may then sync the log on the calling goroutine.
 //
 // respond is called exactly once, on this goroutine or another, with the shard's response or an
 // error that wraps a kerr.Error:
