@@ -77,9 +77,10 @@ func (p *part) entry() entry {
 		Tail:        h.tail,
 		Bytes:       h.bytes(),
 	}
-	if p.area == bucket.Tiered {
-		e.State.Generation = p.remote.Generation
-	} else if h.start < p.end {
+	if p.area == bucket.Tiered || p.remote.Detached {
+		e.State.Generation = p.remote.Generation // the objects of a detached log go by it too
+	}
+	if p.area != bucket.Tiered && h.start < p.end {
 		e.State.Cleaned = h.cleaned
 		e.State.BegunMs = h.begunMs
 	}
