@@ -86,6 +86,9 @@ func (d *download) run(ctx context.Context) error {
 			return errTurnEnded
 		}
 		batches, index, err := d.read(ctx)
+		if bucket.IsLost(err) {
+			return fmt.Errorf("reading offset %d: %w; restore the object, or give up what is lost with moldau cluster claim-bucket --accept-loss", d.next(), err)
+		}
 		if err != nil {
 			return fmt.Errorf("reading offset %d: %w", d.next(), err)
 		}

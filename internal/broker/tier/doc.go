@@ -1,6 +1,7 @@
 // Package tier keeps the remote logs of the partitions that this broker leads (ADR 0065). It attaches
 // a partition, uploads its records, applies retention and compaction, and deletes the objects that are
-// no longer needed.
+// no longer needed. After a restore (ADR 0066) it copies the segments that a partition borrows, or
+// detaches it once its replicas have downloaded them.
 //
 // A [Service] has one task for each such partition and leader epoch. A task works in steps of bounded
 // size, each of which runs its jobs once. It keeps no state that its successor needs: everything is in

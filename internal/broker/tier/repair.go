@@ -29,9 +29,9 @@ func (t *task) repair(found bucket.SweepResult, giveUp bool) (repaired bool, err
 		if u.End <= r.Start || !bucket.IsLost(u.Cause) {
 			continue
 		}
-		l, err := t.log()
+		l, local, err := t.repairSource(r)
 		if err != nil {
-			return repaired, errLogNotReady
+			return repaired, err
 		}
 		m, err := t.manifest(r)
 		if err != nil {
@@ -39,7 +39,7 @@ func (t *task) repair(found bucket.SweepResult, giveUp bool) (repaired bool, err
 		}
 		p := planner{
 			remote:    r,
-			local:     max(l.LocalStartOffset(), r.Start),
+			local:     local,
 			compacted: isCompacted(l, r) || m.Cleaned > 0,
 			cleaned:   m.Cleaned,
 			giveUp:    giveUp,
@@ -58,6 +58,18 @@ func (t *task) repair(found bucket.SweepResult, giveUp bool) (repaired bool, err
 		repaired = true
 	}
 	return repaired, nil
+}
+
+// repairSource returns the log, and the offset from which it has the records of r. A log that is still
+// being downloaded has none to give, but must not keep a loss from being accepted.
+func (t *task) repairSource(r metadata.RemoteLog) (l *log.Log, local ids.Offset, err error) {
+	if r.Download && t.p.AwaitsRecords() {
+		return t.p.Log(), r.End, nil
+	}
+	if l, err = t.log(); err != nil {
+		return nil, 0, errLogNotReady
+	}
+	return l, max(l.LocalStartOffset(), r.Start), nil
 }
 
 // rebuild commits a manifest in place of one that is lost, or that has lost a page.

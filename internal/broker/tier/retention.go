@@ -167,7 +167,9 @@ func (t *task) freeExpired(r metadata.RemoteLog) error {
 		if err != nil || s.End > r.Start || len(keys) == deletesMax {
 			break
 		}
-		keys = append(keys, t.key.SegmentKey(s))
+		if !s.Borrowed() {
+			keys = append(keys, t.key.SegmentKey(s))
+		}
 		freed = s.End
 	}
 	if len(keys) == 0 {

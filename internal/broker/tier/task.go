@@ -114,6 +114,7 @@ const (
 	jobTrim
 	jobDelete
 	jobUpload
+	jobCopy
 	jobClean
 	jobSweep
 	jobCount
@@ -135,6 +136,7 @@ var jobs = [jobCount]job{
 	jobTrim:    {doing: "dropping deleted records", run: (*task).trim, edits: true},
 	jobDelete:  {doing: "deleting objects", run: (*task).deleteGarbage},
 	jobUpload:  {doing: "uploading", run: (*task).upload, edits: true},
+	jobCopy:    {doing: "copying restored records from the backup", run: (*task).copyBorrowed, edits: true},
 	jobClean:   {doing: "compacting", run: (*task).clean, edits: true},
 	jobSweep:   {doing: "checking the objects", run: (*task).sweep},
 }
@@ -213,7 +215,7 @@ func (t *task) fail(id int, err error) {
 	if _, shared := errors.AsType[ownerError](err); shared {
 		return // it is logged once for the broker, and not for each partition
 	}
-	if id == jobPrepare || id == jobUpload {
+	if id == jobPrepare || id == jobUpload || id == jobCopy {
 		t.s.counters.copyErrors.Add(1)
 	} else {
 		t.s.counters.deleteErrors.Add(1)

@@ -132,7 +132,7 @@ func (r *bucketReader) eachSegment(args []string, visit func(listedSegment) erro
 				SizeBytes:      s.Bytes,
 				MaxTimestampMs: s.MaxTimestamp,
 				UploadedMs:     s.UploadedMs,
-				Key:            l.commit.Partition.SegmentKey(s),
+				Key:            l.commit.Partition.ObjectName(s),
 			})
 			if err != nil {
 				return err

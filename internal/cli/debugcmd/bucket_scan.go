@@ -55,7 +55,7 @@ func (s *scanner) segment(segment bucket.Segment) error {
 	if err != nil {
 		return err
 	}
-	key := s.partition.SegmentKey(segment)
+	key := s.partition.ObjectName(segment)
 	for _, block := range index.Blocks[index.BlockAt(s.from):] {
 		if block.MaxTimestamp < s.since {
 			continue

@@ -85,7 +85,7 @@ func (p *places) at(url string) (*places, error) {
 	if p.others == nil {
 		p.others = map[string]*places{}
 	}
-	p.others[url] = &places{root: store, options: p.options, cache: p.cache}
+	p.others[url] = &places{root: lender{store}, options: p.options, cache: p.cache}
 	return p.others[url], nil
 }
 

@@ -84,16 +84,16 @@ func (b *Bucket) Index(ctx context.Context, p Partition, s Segment) (*Index, err
 	if s.Lost {
 		return nil, errUnlisted(s)
 	}
-	b, p, err := b.Home(p, s)
+	home, owner, err := b.Home(p, s)
 	if err != nil {
 		return nil, err
 	}
-	key := p.SegmentKey(s)
+	key := owner.SegmentKey(s)
 	fetch := func() ([]byte, error) {
 		encoded := make([]byte, s.IndexBytes)
-		return encoded, b.store.GetRange(ctx, key, s.Bytes, encoded)
+		return encoded, home.store.GetRange(ctx, key, s.Bytes, encoded)
 	}
-	index, err := load(b, key, fetch, func(encoded []byte) (*Index, error) { return decodeIndex(p, s, encoded) })
+	index, err := load(home, key, fetch, func(encoded []byte) (*Index, error) { return decodeIndex(owner, s, encoded) })
 	return index, b.noteLost(p, s.ID, err)
 }
 
@@ -137,7 +137,7 @@ func (b *Bucket) ReadUnverified(ctx context.Context, p Partition, s Segment, pos
 // VerifyBlock checks that data is the content of a block.
 func (p Partition) VerifyBlock(s Segment, block Block, data []byte) error {
 	if int64(len(data)) != block.Bytes || checksum.Of(data) != block.CRC {
-		return damaged(p.SegmentKey(s), fmt.Errorf("the block of offsets %d to %d: %w", block.Base, block.End-1, errChecksum))
+		return damaged(p.ObjectName(s), fmt.Errorf("the block of offsets %d to %d: %w", block.Base, block.End-1, errChecksum))
 	}
 	return nil
 }

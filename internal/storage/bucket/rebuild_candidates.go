@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -57,9 +58,10 @@ func (r *rebuild) survey(ctx context.Context) error {
 	return err
 }
 
-// lacks reports whether the object of a segment is missing or has another size.
+// lacks reports whether the object of a segment is missing or has another size. A sweep finds that
+// out for an object that is elsewhere.
 func (r *rebuild) lacks(s Segment) bool {
-	return r.objects[s.ID] != segmentObject{base: s.Base, size: s.ObjectBytes()}
+	return !r.Partition.isAway(s) && r.objects[s.ID] != segmentObject{base: s.Base, size: s.ObjectBytes()}
 }
 
 // candidates returns the intact segments that have committed records of a lost page's offsets.
@@ -67,11 +69,18 @@ func (r *rebuild) lacks(s Segment) bool {
 // An object that was never committed may have other records, after an unclean election. Two logs that
 // have the same leader epoch at an offset agree up to it, so the last batch decides.
 func (r *rebuild) candidates(ctx context.Context, page Page) (found []Segment, err error) {
-	for id, o := range r.objects {
-		if id.Generation > page.ID.Generation || o.base >= page.End || o.base < page.Base && page.Base > r.Start {
+	objects := maps.Clone(r.objects)
+	for id, s := range r.older.segments {
+		if r.Partition.isAway(s) {
+			objects[id] = segmentObject{base: s.Base}
+		}
+	}
+	for id, o := range objects {
+		s, committed := r.older.segments[id]
+		later := id.Generation > page.ID.Generation && !s.Borrowed() // whose generation is another log's
+		if later || o.base >= page.End || o.base < page.Base && page.Base > r.Start {
 			continue
 		}
-		s, committed := r.older.segments[id]
 		last := r.older.epochs.EpochAt(s.End - 1)
 		if !committed && id.Generation > r.older.generation {
 			s, last, err = r.describe(ctx, id, o)

@@ -61,7 +61,7 @@ func (b *Bucket) Sweep(ctx context.Context, m *Manifest, generation int64, spare
 	for _, id := range b.suspects.of(m.Partition) {
 		s.cleared[id] = true
 	}
-	s.advance()
+	s.advance(ctx)
 	err = b.store.List(ctx, m.Partition.objectsPrefix(), func(o objstore.Object) bool {
 		s.visit(ctx, o)
 		return s.err == nil
@@ -115,9 +115,12 @@ type sweep struct {
 	err     error // once it is set, nothing more is deleted
 }
 
-func (s *sweep) advance() {
+// advance expects the next segment that the listing must have, and checks those before it one by one.
+func (s *sweep) advance(ctx context.Context) {
 	segment, err, ok := s.next()
-	for segment.Borrowed() {
+	for s.partition.isAway(segment) {
+		s.expected = segment
+		s.checkAway(ctx)
 		segment, err, ok = s.next()
 	}
 	s.expected = segment
@@ -138,14 +141,14 @@ func (s *sweep) visit(ctx context.Context, o objstore.Object) {
 	s.previous = o.Key
 	for s.key != "" && s.key < o.Key {
 		s.missing()
-		s.advance()
+		s.advance(ctx)
 	}
 	id, ours := s.partition.parseObjectKey(o.Key)
 	switch {
 	case s.err != nil || !ours:
 	case o.Key == s.key:
 		s.check(ctx, o)
-		s.advance()
+		s.advance(ctx)
 	case s.lists[o.Key]:
 		delete(s.lists, o.Key)
 	case id.Generation > s.generation:
@@ -171,6 +174,31 @@ func (s *sweep) check(ctx context.Context, o objstore.Object) {
 			s.err = err
 		}
 	}
+}
+
+// checkAway looks for the object of an expected segment that is borrowed from elsewhere.
+func (s *sweep) checkAway(ctx context.Context) {
+	if s.err != nil {
+		return
+	}
+	check := s.bucket.checkSegmentPresent
+	_, suspected := s.cleared[s.expected.ID]
+	if suspected {
+		check = s.bucket.Verify
+	}
+	err := check(ctx, s.partition, s.expected)
+	if err == nil {
+		return
+	}
+	err = fmt.Errorf("the restored records are in %s: %w", s.partition.ObjectName(s.expected), err)
+	if !IsLost(err) && !errors.Is(err, objstore.ErrArchived) {
+		s.err = err
+		return
+	}
+	if suspected {
+		s.cleared[s.expected.ID] = false
+	}
+	s.unreadable(err)
 }
 
 // missing accounts for an expected segment that the listing lacks.
@@ -222,7 +250,7 @@ func (s *sweep) flush(ctx context.Context) {
 func (s *sweep) finish(ctx context.Context, commits []int64) {
 	for s.err == nil && s.key != "" {
 		s.missing()
-		s.advance()
+		s.advance(ctx)
 	}
 	for key := range s.lists {
 		s.result.ListLost = fmt.Errorf("%s: %w", key, fs.ErrNotExist)

@@ -39,7 +39,7 @@ func (d *Directory) checkMounted() error {
 	info, err := os.Stat(d.root)
 	switch {
 	case isMissing(err):
-		return fmt.Errorf("the directory %s does not exist; mount its volume, or create it if it is new", d.root)
+		return fmt.Errorf("the directory %s %w; mount its volume, or create it if it is new", d.root, ErrNoStore)
 	case err != nil:
 		return describe(err)
 	case !info.IsDir():

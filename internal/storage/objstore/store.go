@@ -48,6 +48,8 @@ var (
 	ErrArchived = errors.New("the object is archived")
 	// ErrDenied means that the credentials were rejected, or lack a permission.
 	ErrDenied = errors.New("access is denied")
+	// ErrNoStore means that the bucket or the directory itself does not exist.
+	ErrNoStore = errors.New("does not exist")
 	// ErrCredentials is the ErrDenied for credentials that are missing, wrong or expired.
 	ErrCredentials = fmt.Errorf("%w: there are no valid credentials", ErrDenied)
 )

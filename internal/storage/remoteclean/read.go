@@ -33,7 +33,7 @@ func (st *step) read(ctx context.Context, s bucket.Segment, from ids.Offset, txn
 		st.stats.BytesRead += block.Bytes
 		more, err := eachBatch(ctx, st.block, from, each)
 		if err != nil {
-			return fmt.Errorf("compacting %s: %w", partition.SegmentKey(s), err)
+			return fmt.Errorf("compacting %s: %w", partition.ObjectName(s), err)
 		}
 		if !more {
 			break

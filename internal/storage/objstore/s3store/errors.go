@@ -56,6 +56,7 @@ func (s *Store) explain(err error, action string) error {
 	case isFull(e):
 		x.advice = "the bucket is full; raise its quota or add capacity, or lower the retention of tiered topics"
 	case e.Code == minio.NoSuchBucket:
+		x.kind = objstore.ErrNoStore
 		x.advice = "check the endpoint and the bucket's name, or create it: aws s3 mb s3://" + s.bucket
 	case e.Code == "RequestTimeTooSkewed":
 		x.advice = "set the clock of this machine"
