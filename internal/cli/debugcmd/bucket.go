@@ -22,6 +22,8 @@ type BucketFlags interface {
 	Add(*cobra.Command)
 	// Open returns the store and its URL. If the store is an io.Closer, the caller closes it.
 	Open(*command.Env) (_ objstore.Store, url string, _ error)
+	// Borrowing returns what reading the segments of restored topics needs, after Open.
+	Borrowing() bucket.Options
 }
 
 func newBucketCommand(env *command.Env, flags BucketFlags) *cobra.Command {
@@ -60,7 +62,9 @@ func (c *bucketCommands) runs(cmd *cobra.Command, run func(r *bucketReader, args
 		if closer, ok := store.(io.Closer); ok {
 			defer closer.Close()
 		}
-		err = run(&bucketReader{Bucket: bucket.New(store, bucketCacheBytes), ctx: cmd.Context(), env: c.env, url: url}, args)
+		options := c.flags.Borrowing()
+		options.CacheBytes = bucketCacheBytes
+		err = run(&bucketReader{Bucket: bucket.NewWithOptions(store, options), ctx: cmd.Context(), env: c.env, url: url}, args)
 		switch {
 		case err != nil && cmd.Context().Err() != nil:
 			return command.ErrInterrupted

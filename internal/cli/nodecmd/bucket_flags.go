@@ -4,7 +4,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/objstore"
 )
 
@@ -12,6 +14,7 @@ import (
 type BucketFlags struct {
 	config                configFlags
 	url, endpoint, region string
+	opened                *config.Broker // set by Open
 }
 
 // Add adds the flags to cmd.
@@ -45,6 +48,19 @@ func (f *BucketFlags) Open(env *command.Env) (_ objstore.Store, url string, _ er
 	if cfg.Remote.URL == "" {
 		return nil, "", command.Advisedf("no bucket is named; give --url, or --config with a broker's file that sets remote.storage.url")
 	}
+	f.opened = cfg
 	store, err := cfg.Remote.Open(openS3)
 	return store, cfg.Remote.URL, err
+}
+
+// Borrowing returns what reading the segments of restored topics needs. Open must have succeeded.
+func (f *BucketFlags) Borrowing() bucket.Options {
+	open := func(url string) (objstore.Store, error) {
+		other, err := f.opened.RemoteAt(url)
+		if err != nil {
+			return nil, err
+		}
+		return other.Open(openS3)
+	}
+	return bucket.Options{Key: f.opened.Backup.Key, Open: open}
 }
