@@ -32,9 +32,10 @@ type DB struct {
 	cfg      Config
 	instance string
 
-	mu     sync.Mutex
-	lock   locker // nil after Close
-	engine *engine
+	mu      sync.Mutex
+	lock    locker // nil after Close
+	engine  *engine
+	cluster string // whose changelogs the state is from; empty if that is unknown
 }
 
 // locker keeps other processes, and other DBs of this one, out of a directory.
@@ -79,6 +80,7 @@ func (d *DB) load() error {
 		return markerErr
 	}
 	d.instance = m.Instance
+	d.cluster = m.Cluster
 	if _, err := d.fs.Stat(d.fs.PathJoin(d.dir, databaseDirectory)); isNotExist(err) {
 		return d.startEmpty()
 	}
@@ -99,7 +101,7 @@ func (d *DB) startEmpty() error {
 	if d.instance == "" {
 		d.instance = newInstanceID()
 	}
-	if err := writeMarker(d.fs, d.dir, d.instance); err != nil {
+	if err := writeMarker(d.fs, d.dir, d.instance, d.cluster); err != nil {
 		return unusable(d.dir, err)
 	}
 	e, err := openEngine(d.fs, d.dir, d.cfg, false)
@@ -117,6 +119,27 @@ func (d *DB) current() *engine {
 
 // InstanceID returns a random name that is kept in the directory, across restarts and wipes.
 func (d *DB) InstanceID() string { return d.instance }
+
+// Cluster returns the ID of the cluster that the state is from, or "" if that is unknown.
+func (d *DB) Cluster() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.cluster
+}
+
+// SetCluster records the ID of the cluster that the state is from.
+func (d *DB) SetCluster(id string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if id == d.cluster {
+		return nil
+	}
+	if err := writeMarker(d.fs, d.dir, d.instance, id); err != nil {
+		return classify(d.dir, err)
+	}
+	d.cluster = id
+	return nil
+}
 
 // Backend returns one partition of a store, which is empty until its first Apply. The result
 // returns errors once the partition was dropped, or the DB closed or wiped.

@@ -27,6 +27,7 @@ const (
 type marker struct {
 	Version  int    `json:"version"`
 	Instance string `json:"instance"`
+	Cluster  string `json:"cluster,omitempty"`
 }
 
 func newInstanceID() string { return strings.ToLower(rand.Text()) }
@@ -56,8 +57,8 @@ func readMarker(fs vfs.FS, dir string) (marker, error) {
 }
 
 // writeMarker replaces the marker atomically.
-func writeMarker(fs vfs.FS, dir, instance string) error {
-	data, err := json.Marshal(marker{formatVersion, instance})
+func writeMarker(fs vfs.FS, dir, instance, cluster string) error {
+	data, err := json.Marshal(marker{Version: formatVersion, Instance: instance, Cluster: cluster})
 	if err != nil {
 		return err
 	}

@@ -16,16 +16,21 @@ type Local struct {
 	db   *disk.DB
 	pool *resident.Pool
 
-	mu     sync.Mutex
-	memory map[disk.Partition]*state.Memory
-	onDisk map[disk.Partition]*resident.Store
+	mu      sync.Mutex
+	cluster string // the ID of the one that the backends are from, or ""
+	memory  map[disk.Partition]*state.Memory
+	onDisk  map[disk.Partition]*resident.Store
 }
 
 // NewLocal returns the backends in db, and none in memory.
 // Those in db are kept in pool as far as they fit. Without a db and a pool, it serves a global
 // store in memory, and nothing else.
 func NewLocal(db *disk.DB, pool *resident.Pool) *Local {
-	return &Local{db: db, pool: pool, memory: map[disk.Partition]*state.Memory{}, onDisk: map[disk.Partition]*resident.Store{}}
+	l := &Local{db: db, pool: pool, memory: map[disk.Partition]*state.Memory{}, onDisk: map[disk.Partition]*resident.Store{}}
+	if db != nil {
+		l.cluster = db.Cluster()
+	}
+	return l
 }
 
 // Backend returns a partition of a store, which is empty if it is new.
@@ -66,6 +71,34 @@ func (l *Local) Drop(p disk.Partition) error {
 func (l *Local) Wipe() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.wipeLocked()
+}
+
+// UseCluster removes all backends if they are from another cluster, and reports whether they were. One
+// that was restored from a backup has the same topic IDs, but other records at the offsets that follow
+// the restore point. No backend may be in use.
+func (l *Local) UseCluster(id string) (wiped bool, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if id == "" {
+		return false, nil
+	}
+	if wiped = l.cluster != "" && l.cluster != id; wiped {
+		clear(l.memory)
+	}
+	if l.db != nil && wiped {
+		err = l.wipeLocked()
+	}
+	if l.db != nil && err == nil {
+		err = l.db.SetCluster(id)
+	}
+	if err == nil {
+		l.cluster = id
+	}
+	return wiped, err
+}
+
+func (l *Local) wipeLocked() error {
 	err := l.db.Wipe()
 	for _, s := range l.onDisk {
 		s.Discard()

@@ -116,6 +116,9 @@ func (s *session) start() (err error) {
 	if s.layout, err = s.prepare(); err != nil {
 		return err
 	}
+	if err := s.checkCluster(); err != nil {
+		return err
+	}
 	s.spawn(func(ctx context.Context) error {
 		s.restart(s.watchLayout(ctx))
 		return nil
@@ -139,6 +142,19 @@ func (s *session) start() (err error) {
 	})
 	s.spawn(s.member.Run)
 	return nil
+}
+
+// checkCluster removes local state that is from another cluster.
+func (s *session) checkCluster() error {
+	id, err := cluster.ID(s.stop, s.log, s.client)
+	if err != nil {
+		return err
+	}
+	wiped, err := s.local.UseCluster(id)
+	if wiped {
+		s.log.Warn("the local state is from another cluster, as after a restore; rebuilding it from the topics", "cluster", id)
+	}
+	return err
 }
 
 // runProcessors runs one processor after the other, until one cannot be followed by another.
