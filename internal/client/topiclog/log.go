@@ -40,6 +40,7 @@ type Log struct {
 	id       [16]byte        // of the topic that next belongs to; zero before the first fetch
 	next     map[int32]int64 // the offset after the last applied record
 	advanced chan struct{}   // closed and replaced whenever next changes
+	lost     error           // set once the topic has lost records that were applied; nothing is applied afterwards
 }
 
 // Open creates the topic if it is missing, and calls apply for each of its records, on one goroutine.
@@ -87,6 +88,9 @@ func (l *Log) follow(apply func(*kgo.Record) error) {
 		}
 		fetches.EachTopic(l.noteID)
 		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+			if l.noteLoss(&p) {
+				return
+			}
 			if p.Err != nil {
 				l.logger.Warn("cannot read a topic; retrying", "topic", l.topic, "err", kclient.Explain(p.Err))
 			}
@@ -103,6 +107,21 @@ func (l *Log) follow(apply func(*kgo.Record) error) {
 			}
 		})
 	}
+}
+
+// noteLoss reports whether the topic has lost records that were applied. The client goes on with the
+// records that take their offsets, but the state would be a mix of both.
+func (l *Log) noteLoss(p *kgo.FetchTopicPartition) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	next := l.next[p.Partition]
+	cut, truncated := errors.AsType[*kgo.ErrDataLoss](p.Err)
+	if l.lost == nil && (truncated && cut.ResetTo < next || len(p.Records) > 0 && p.Records[0].Offset < next) {
+		l.lost = fmt.Errorf("topic %q has lost records that this process has read, as after a restore or an unclean election; "+
+			"restart this process to read it again", l.topic)
+		l.logger.Error("the state in memory is out of date", "err", l.lost)
+	}
+	return l.lost != nil
 }
 
 func (l *Log) noteID(t kgo.FetchTopic) {
@@ -165,10 +184,10 @@ const gapCheckInterval = 2 * time.Second
 func (l *Log) Await(ctx context.Context, partition int32, end int64) error {
 	for {
 		l.mu.Lock()
-		next, advanced := l.next[partition], l.advanced
+		next, advanced, lost := l.next[partition], l.advanced, l.lost
 		l.mu.Unlock()
-		if next >= end {
-			return nil
+		if next >= end || lost != nil {
+			return lost
 		}
 		select {
 		case <-advanced:
@@ -204,6 +223,9 @@ func (l *Log) skipGap(ctx context.Context, partition int32, next, end int64) err
 
 // Append appends records and waits until they are applied.
 func (l *Log) Append(ctx context.Context, records ...*kgo.Record) error {
+	if err := l.Await(ctx, 0, 0); err != nil { // the records may rest on a state that is lost
+		return err
+	}
 	// The client does not give up a record that it has sent, whatever its context says.
 	written := make(chan error, 1)
 	go func() { written <- l.client.ProduceSync(ctx, records...).FirstErr() }()

@@ -133,6 +133,11 @@ func OpenConfigs(ctx context.Context, t topiclog.Topic, transactionalID string, 
 		c.Close()
 		return nil, err
 	}
+	if described.Configs[encryptConfig] == "false" {
+		if err := markSecret(ctx, t); err != nil {
+			t.Logger.Info("cannot mark the config topic as secret; if the cluster is backed up, set "+encryptConfig+"=true on it", "topic", t.Name, "err", err)
+		}
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.replayed = true

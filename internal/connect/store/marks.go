@@ -23,6 +23,8 @@ type Mark struct {
 	// record before it, or -1.
 	Offset int64
 	Epoch  int32
+	// EpochLimit, of a partition, is one more than its leader epoch when the sink was opened, or 0.
+	EpochLimit int32
 }
 
 // TopicKey returns the key of a topic's own Mark.
@@ -57,6 +59,7 @@ func (m Marks) Read(ctx context.Context) (map[connect.TopicPartition]Mark, error
 			Partitions: int(number(s.Offset["partitions"])),
 			Offset:     number(s.Offset["offset"]),
 			Epoch:      int32(number(s.Offset["epoch"])),
+			EpochLimit: int32(number(s.Offset["epoch_limit"])),
 		}
 	}
 	return marks, err
@@ -77,7 +80,7 @@ func (m Marks) Write(ctx context.Context, marks map[connect.TopicPartition]*Mark
 		case key.Partition == wholeTopic:
 			change.Offset = map[string]any{"version": markVersion, "topic_id": mark.TopicID, "partitions": mark.Partitions}
 		default:
-			change.Offset = map[string]any{"version": markVersion, "topic_id": mark.TopicID, "offset": mark.Offset, "epoch": mark.Epoch}
+			change.Offset = map[string]any{"version": markVersion, "topic_id": mark.TopicID, "offset": mark.Offset, "epoch": mark.Epoch, "epoch_limit": mark.EpochLimit}
 		}
 		changes = append(changes, change)
 	}

@@ -56,6 +56,7 @@ type session struct {
 	// next is the offset after the last record that is processed, and committed what the group has.
 	next, committed map[connect.TopicPartition]int64
 	epochs          map[connect.TopicPartition]int32 // of the record before next, or unknown
+	opened          map[connect.TopicPartition]int32 // the leader epochs at the start, where they are known
 	topics          map[string]connect.TopicInfo
 	marks           map[connect.TopicPartition]store.Mark // as they are stored
 	markedAt        time.Time

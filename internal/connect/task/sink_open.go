@@ -106,7 +106,8 @@ func (s *sink) gather(ctx context.Context, session *session) (_ factsByPartition
 		facts[tp].latest = s.Connector.Consumer["auto.offset.reset"] == "latest"
 	}
 	if len(facts) > 0 { // kadm takes no topics to mean all
-		s.findRanges(ctx, session.topicNames(), facts)
+		session.opened = s.findRanges(ctx, session.topicNames(), facts)
+		s.findRestores(ctx, session, facts)
 		s.findDivergence(ctx, session, facts)
 	}
 	return facts, ctx.Err()
@@ -133,8 +134,8 @@ func (s *session) factsOf(tp connect.TopicPartition) *partitionFacts {
 }
 
 // findRanges leaves the range of a partition without a leader unknown, so that it does not hold up
-// the others. The consumer reports a position outside of it later.
-func (s *sink) findRanges(ctx context.Context, topics []string, facts factsByPartition) {
+// the others. The consumer reports a position outside of it later. It returns the leader epochs that it has learned.
+func (s *sink) findRanges(ctx context.Context, topics []string, facts factsByPartition) map[connect.TopicPartition]int32 {
 	admin := kadm.NewClient(s.client)
 	var starts, ends, stableEnds kadm.ListedOffsets
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
@@ -147,9 +148,14 @@ func (s *sink) findRanges(ctx context.Context, topics []string, facts factsByPar
 	if s.Connector.Consumer["isolation.level"] == "read_uncommitted" {
 		stableEnds = ends
 	}
+	epochs := map[connect.TopicPartition]int32{}
 	for tp, f := range facts {
 		f.start, f.end, f.visibleEnd = listed(starts, tp), listed(ends, tp), listed(stableEnds, tp)
+		if end, found := ends.Lookup(tp.Topic, tp.Partition); found && end.Err == nil && end.LeaderEpoch >= 0 {
+			epochs[tp] = end.LeaderEpoch
+		}
 	}
+	return epochs
 }
 
 func listed(offsets kadm.ListedOffsets, tp connect.TopicPartition) int64 {
@@ -304,7 +310,7 @@ func (s *sink) mark(ctx context.Context, positions map[connect.TopicPartition]in
 		}
 	}
 	for tp, at := range positions {
-		mark := store.Mark{TopicID: session.topics[tp.Topic].ID, Offset: at, Epoch: session.epochs[tp]}
+		mark := store.Mark{TopicID: session.topics[tp.Topic].ID, Offset: at, Epoch: session.epochs[tp], EpochLimit: session.epochLimit(tp)}
 		if old, known := session.marks[tp]; !known || old != mark {
 			changes[tp] = &mark
 		}

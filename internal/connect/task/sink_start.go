@@ -19,6 +19,9 @@ type partitionFacts struct {
 	start, end, visibleEnd int64
 	// diverged is where the log stops being the one that the sink has read, if it was truncated.
 	diverged int64
+	// cut is where the log ended after a restore, if there has been one since the sink last had it.
+	cut      int64
+	restored bool
 	latest   bool // auto.offset.reset
 }
 
@@ -52,6 +55,9 @@ func (f partitionFacts) decide() start {
 	s.at = f.position(written)
 	if f.resumed == unknown && f.committed == unknown && f.marked > max(f.start, 0) {
 		s.notice = f.lostOffsetNotice(s.at)
+	}
+	if f.diverged == unknown && f.restored && f.resumed > f.cut {
+		f.diverged = f.cut
 	}
 	if f.diverged == unknown && f.end != unknown && s.at > f.end {
 		f.diverged = f.end

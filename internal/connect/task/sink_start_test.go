@@ -27,6 +27,8 @@ func TestWhereASinkStarts(t *testing.T) {
 		"added, latest":               {func(f *facts) { f.added, f.latest, f.start = true, true, 0 }, start{at: 0}},
 		"added and trimmed":           {func(f *facts) { f.added = true }, start{at: 10, gap: "offsets 0 to 9", missed: 10}},
 		"beyond the end":              {func(f *facts) { f.committed = 60 }, start{at: 50, gap: "cut back to 50", missed: 10}},
+		"restored and regrown":        {func(f *facts) { f.committed, f.resumed, f.restored, f.cut = 20, 40, true, 25 }, start{at: 25, gap: "cut back to 25", missed: 15, pluginAhead: true}},
+		"restored after the sink":     {func(f *facts) { f.committed, f.resumed, f.restored, f.cut = 20, 25, true, 25 }, start{at: 25}},
 		"truncated and regrown":       {func(f *facts) { f.committed, f.diverged = 40, 25 }, start{at: 25, gap: "cut back to 25", missed: 15}},
 		"truncated under the plugin":  {func(f *facts) { f.resumed, f.diverged = 40, 25 }, start{at: 25, gap: "cut back", missed: 15, pluginAhead: true}},
 		"truncated after the plugin":  {func(f *facts) { f.resumed, f.committed, f.diverged = 20, 40, 25 }, start{at: 20}},

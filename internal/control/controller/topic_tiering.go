@@ -30,6 +30,12 @@ func (c *Core) checkTiering(topic string, before, after map[string]string) *Refu
 		return refuse(kerr.InvalidConfig, "tiered storage needs %s %d; upgrade every node and run moldau cluster upgrade",
 			metadata.VersionFeature, metadata.TieringVersion)
 	}
+	for _, name := range []string{"backup.enable", "backup.encrypt"} {
+		if _, set := after[name]; set && !c.pending.HasTiering() {
+			return refuse(kerr.InvalidConfig, "%s needs %s %d; upgrade every node and run moldau cluster upgrade",
+				name, metadata.VersionFeature, metadata.TieringVersion)
+		}
+	}
 	if err := c.schema.ValidateTiering(c.pending.ClusterDefaults(), before, after); err != nil {
 		return refuse(kerr.InvalidConfig, "%v", err)
 	}
