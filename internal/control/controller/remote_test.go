@@ -240,7 +240,7 @@ func TestRemoteRequestsThatCannotBeServed(t *testing.T) {
 		t.Errorf("below the level: %v", err)
 	}
 	c = newRemoteCluster(t, metadata.TieringVersion)
-	c.want(rejected, c.client(1, 10).request(t.Context(), &metadata.RemoveTopicRecord{TopicID: remotePartition.Topic}, remoteRequest{}))
+	c.want(rejected, c.client(1, 10).request(t.Context(), remoteRequest{}, &metadata.RemoveTopicRecord{TopicID: remotePartition.Topic}))
 	for _, resp := range []kmsg.Response{
 		kmsg.NewPtrAssignReplicasToDirsResponse(), // of a release that ignores the field
 		Reject(kmsg.NewPtrAssignReplicasToDirsRequest(), refuseTimedOut()),
