@@ -28,7 +28,7 @@ func Restore(ctx context.Context, cfg *config.Broker, deps Deps, opts RestoreOpt
 	}
 	from, err := cfg.RemoteAt(opts.From)
 	if err != nil || opts.From == "" {
-		return backupapi.Restore{}, errors.Join(errors.New("--from is not the URL of a bucket"), err)
+		return backupapi.Restore{}, errors.New("--from must be s3://BUCKET/PREFIX or file:///PATH, without credentials or parameters")
 	}
 	inside, outside := from.Contains(&cfg.Remote), cfg.Remote.Contains(&from)
 	if inside != outside {

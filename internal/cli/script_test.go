@@ -26,6 +26,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/nodecmd"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/kclient"
+	"github.com/moldau/moldau/internal/kafka/backupapi"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -134,6 +135,10 @@ func (fakeRuntime) RecoverQuorum(_ context.Context, _ *config.Broker, _ *slog.Lo
 		note("recovered")
 	}
 	return err
+}
+
+func (fakeRuntime) Restore(ctx context.Context, cfg *config.Broker, options broker.RestoreOptions) (backupapi.Restore, error) {
+	return nodecmd.Process{}.Restore(ctx, cfg, options)
 }
 
 func TestMain(m *testing.M) {

@@ -74,6 +74,7 @@ func subcommands(env *command.Env, nodes nodecmd.Runtime) []*cobra.Command {
 		monitorcmd.NewDoctorCommand(env),
 		monitorcmd.NewTopCommand(env),
 		nodecmd.NewDevCommand(env, nodes),
+		nodecmd.NewRestoreCommand(env, nodes),
 		nodecmd.NewSecretCommand(env),
 		nodecmd.NewServerCommand(env, nodes),
 		partitioncmd.NewCommand(env),

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/kafka/backupapi"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -48,6 +49,11 @@ func (Process) AdoptTopics(ctx context.Context, cfg *config.Broker, logger *slog
 // RecoverQuorum implements [Runtime].
 func (Process) RecoverQuorum(ctx context.Context, cfg *config.Broker, logger *slog.Logger, confirm func(broker.Survivor) error) error {
 	return broker.RecoverQuorum(ctx, cfg, systemDeps(logger), confirm)
+}
+
+// Restore implements [Runtime].
+func (Process) Restore(ctx context.Context, cfg *config.Broker, options broker.RestoreOptions) (backupapi.Restore, error) {
+	return broker.Restore(ctx, cfg, systemDeps(slog.New(slog.DiscardHandler)), options)
 }
 
 func systemDeps(logger *slog.Logger) broker.Deps {

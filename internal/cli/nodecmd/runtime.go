@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/kafka/backupapi"
 )
 
 // A Runtime runs a node, or works on the data of a stopped one. [Process] is the real one. Tests
@@ -18,6 +19,8 @@ type Runtime interface {
 	AdoptTopics(ctx context.Context, cfg *config.Broker, logger *slog.Logger, dir string) ([]broker.Adopted, error)
 	// RecoverQuorum makes a stopped controller the only voter of its quorum, if confirm returns nil.
 	RecoverQuorum(ctx context.Context, cfg *config.Broker, logger *slog.Logger, confirm func(broker.Survivor) error) error
+	// Restore prepares a node that has never run as one of a restored cluster.
+	Restore(ctx context.Context, cfg *config.Broker, options broker.RestoreOptions) (backupapi.Restore, error)
 }
 
 // A Broker is a node that is running in this process.
