@@ -236,6 +236,15 @@ groups:
         annotations:
           summary: "Uploaded segments of topic {{ $labels.topic }} cannot leave the disks"
           runbook: docs/operate/runbook.md#moldaulocalsegmentsheld
+  - name: moldau-backup
+    rules:
+      - alert: MoldauBackupOverdue
+        expr: max by (job) (moldau_backup_overdue) == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The backup has no recent restore point, or none at all"
+          runbook: docs/operate/runbook.md#moldaubackupoverdue
   - name: moldau-process
     rules:
       - alert: MoldauFileLimit

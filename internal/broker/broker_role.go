@@ -44,6 +44,8 @@ type brokerRole struct {
 	outdated    custody.Set // the replicas that were found on an old copy of a disk; set by assess
 	altersAside atomic.Bool // a set-aside replica is being restored or discarded
 
+	verifiesBackup atomic.Bool // a restore point is being read back
+
 	ledgerStops chan chan struct{}                        // see announceStop; set by keepLedger
 	stamps      atomic.Pointer[map[ids.DirectoryID]int64] // see publishStamps
 
@@ -171,6 +173,7 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 	deps.RemoteReader = b.remote.reader
 	deps.Faults = b.table.Faults
 	deps.AlterAside = b.alterAside
+	deps.Backup = b.backupCommand
 	if b.remote.owner != nil {
 		deps.ClaimBucket = b.remote.owner.Do
 	}

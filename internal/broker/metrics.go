@@ -82,6 +82,7 @@ func (b *brokerRole) exportBroker(context.Context) error {
 	b.measure(func(ctx context.Context) { metrics.WatchGaps(ctx, parts) })
 	if r := b.monitor.registry; r != nil {
 		r.WatchBroker(parts)
+		r.WatchBackup(b.backup)
 		r.WatchTiering(metrics.Tiering{
 			Report: func() wire.TieringReport {
 				return b.tieringReport(context.Background(), wire.TieringQuery{Survey: true}, nil)

@@ -56,10 +56,10 @@ func startSecured(t *testing.T) *Broker {
 	return b
 }
 
-// startWithTieredTopic returns a node that has uploaded one record, and has deleted its local copy.
+// startWithTieredTopic returns a node with a backup that has uploaded one record, and has deleted its local copy.
 func startWithTieredTopic(t *testing.T) *Broker {
 	h := newHarness(t, slices.Concat(anyHTTPPort, []string{
-		"remote.log.storage.system.enable", "true", "remote.storage.url", "file://" + t.TempDir(), "log.retention.check.interval.ms", "100",
+		"backup.enable", "true", "remote.storage.url", "file://" + t.TempDir(), "log.retention.check.interval.ms", "100",
 	})...)
 	n := h.add(1, inproc.Combined)
 	h.startNodes(n)

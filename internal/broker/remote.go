@@ -94,8 +94,7 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 	}
 	r.store = objstore.Metered(store)
 	r.probe = newBucketProbe(r.store)
-	openOther := func(url string) (objstore.Store, error) { return openOtherBucket(b.cfg, b.deps, url) }
-	r.bucket = bucket.NewWithOptions(r.store, bucket.Options{CacheBytes: cfg.IndexCacheBytes, Key: b.cfg.Backup.Key, Open: openOther})
+	r.bucket = b.newBucket(r.store, cfg.IndexCacheBytes)
 	r.checker = tier.NewChecker(tier.CheckerConfig{
 		Bucket: r.bucket,
 		Image:  func() *metadata.Image { return b.metadata.Image() },
@@ -116,6 +115,12 @@ func (b *brokerRole) openBucket(r *remoteStorage) error {
 	})
 	r.expiry = b.newExpiry(r)
 	return nil
+}
+
+// newBucket returns a view of the broker's store with a cache of its own.
+func (b *brokerRole) newBucket(store objstore.Store, cacheBytes int64) *bucket.Bucket {
+	openOther := func(url string) (objstore.Store, error) { return openOtherBucket(b.cfg, b.deps, url) }
+	return bucket.NewWithOptions(store, bucket.Options{CacheBytes: cacheBytes, Key: b.cfg.Backup.Key, Open: openOther})
 }
 
 // openOtherBucket opens a bucket that restored topics borrow from.

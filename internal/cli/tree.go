@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/cli/backupcmd"
 	"github.com/moldau/moldau/internal/cli/clustercmd"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/configcmd"
@@ -56,6 +57,7 @@ func subcommands(env *command.Env, nodes nodecmd.Runtime) []*cobra.Command {
 	// Three nouns have a subcommand that works on a node's own files instead of through a client.
 	topic := topiccmd.NewCommand(env)
 	topic.AddCommand(nodecmd.NewAdoptCommand(env, nodes))
+	topic.AddCommand(backupcmd.NewRestoreTopicCommand(env))
 	quorum := clustercmd.NewQuorumCommand(env)
 	quorum.AddCommand(nodecmd.NewRecoverCommand(env, nodes))
 	config := configcmd.NewCommand(env)
@@ -65,6 +67,7 @@ func subcommands(env *command.Env, nodes nodecmd.Runtime) []*cobra.Command {
 		topic,
 		quorum,
 		config,
+		backupcmd.NewCommand(env, new(nodecmd.BackupFlags)),
 		clustercmd.NewClusterCommand(env),
 		connectcmd.NewCommand(env),
 		consolecmd.NewCommand(env),

@@ -188,6 +188,7 @@ func movedReplicas(req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplica
 		detail := fmt.Sprintf("url=%s, was=%s, owner=%s, missing_partitions=%d", was.URL, was.State, was.Owner, was.Missing)
 		add(change{"claim-bucket", "cluster", detail, outcome.ErrorCode})
 	}
+	backupChanges(req, resp, add)
 	dirs := make(map[ids.TopicPartition]string)
 	for _, d := range req.Dirs {
 		for _, t := range d.Topics {

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/audit"
-	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 )
@@ -44,9 +43,7 @@ func TestClaimBucketNeedsAlterAndIsAudited(t *testing.T) {
 	if calls.Load() != 0 {
 		t.Fatal("a denied request has reached the bucket")
 	}
-	rule := allowTopic(acl.Alter, "kafka-cluster")
-	rule.Resource = acl.Cluster
-	b.apply(&metadata.ACLRecord{Rule: rule})
+	b.grantOnCluster(acl.Alter)
 	for _, cmd := range []bucketclaim.Command{{}, {Claim: true}} {
 		if outcome := send(cmd); outcome.ErrorCode != 0 || outcome.Preview.Owner != "other" {
 			t.Errorf("%+v: %+v", cmd, outcome)

@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/internal/control/quota"
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/aside"
+	"github.com/moldau/moldau/internal/kafka/backupapi"
 	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
@@ -60,6 +61,8 @@ type Deps struct {
 	ClaimBucket func(context.Context, bucketclaim.Command) (bucketclaim.Preview, error)
 	// BackupPeer answers the request of another broker for the backup, and reports whether the tags have one.
 	BackupPeer func(ctx context.Context, in, out *kmsg.Tags) bool
+	// Backup carries out a command whose rights have been checked. It sets no error in the outcome.
+	Backup func(context.Context, backupapi.Command) (backupapi.Outcome, error)
 	// DiskReport returns what the broker knows about its data beyond LogDirs.
 	DiskReport func() wire.DiskReport
 	// TieringReport returns the state of tiered storage for the partitions in asked, or for all if

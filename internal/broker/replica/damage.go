@@ -33,13 +33,13 @@ func (t *Table) Damaged(tp ids.TopicPartition, cause error) {
 	}
 	if p.Log().Err() == nil && !t.canFailOver(p) {
 		if t.rememberDamaged(damagedLog{log: p.Log(), tp: tp, cause: cause}) {
-			t.cfg.Logger.Error("records are damaged and no other replica can take over; earlier and later records are still served. Restore the directory from a backup, or move consumers past the damaged records",
+			t.cfg.Logger.Error("records are damaged and no other replica can take over; earlier and later records are still served. Restore the directory from a backup (docs/operate/backup.md#damaged-files), or move consumers past the damaged records",
 				"partition", tp.String(), "cause", cause)
 		}
 		return
 	}
 	if p.State().Metadata().OnlyCopy(t.cfg.Node) || t.cfg.Assigner == nil {
-		t.cfg.Logger.Error("partition is offline: its log is damaged and there is no other replica. Restore its directory from a backup, or delete the topic",
+		t.cfg.Logger.Error("partition is offline: its log is damaged and there is no other replica. Restore its directory from a backup (docs/operate/backup.md#damaged-files), or delete the topic",
 			"partition", tp.String(), "cause", cause)
 		return
 	}

@@ -91,7 +91,7 @@ func (t *Table) logDataLoss(local *metadata.LocalPartition, img *metadata.Image)
 		return
 	}
 	logger.Error("the partition is offline, and its records are lost unless the log of its only replica comes back. If a disk is not mounted, stop the broker and mount it; " +
-		"otherwise restore from a backup, or restart it empty with moldau partition leader --unclean and reset the offsets of its consumer groups")
+		"otherwise restore from a backup (docs/operate/backup.md#damaged-files), or restart it empty with moldau partition leader --unclean and reset the offsets of its consumer groups")
 }
 
 // Moved reports the new directory of a replica that has moved.

@@ -33,7 +33,7 @@ func (t *Table) recordFailure(local *metadata.LocalPartition, cause error) {
 	}
 	next := "retrying every few seconds"
 	if errors.Is(cause, segment.ErrCorrupt) {
-		next = "restore its directory from a backup and restart the broker, or delete the topic"
+		next = "restore its directory from a backup and restart the broker (docs/operate/backup.md#damaged-files), or delete the topic"
 	}
 	if !again && !errors.Is(cause, errUnverified) {
 		t.cfg.Logger.Error("partition cannot be opened and is not served; "+next, "partition", local.TP.String(), "err", cause)

@@ -11,6 +11,9 @@ import (
 // closed its sending side, or the server is stopping, it waits for all outstanding responses.
 // Otherwise it writes only those that are ready.
 func (c *Conn) finish(err error) error {
+	if c.stopListening != nil {
+		c.stopListening()
+	}
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && c.stopping(), errors.Is(err, errStopped):
 		c.drain()

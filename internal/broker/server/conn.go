@@ -63,6 +63,9 @@ type Conn struct {
 	unsent      int          // approximate bytes of responses that are not flushed yet
 	ahead       int          // bytes read since the first of those responses
 	unpipelined int          // consecutive requests with nothing else received or outstanding
+	// listening ends when the reader stops reading. Both are nil until DeferWhileConnected.
+	listening     context.Context
+	stopListening context.CancelFunc
 
 	// Written by the reader or the writer, read by the sweeper.
 	phase      atomic.Int32  // connPhase

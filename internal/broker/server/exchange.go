@@ -186,6 +186,18 @@ func (x *Exchange) Defer() {
 	x.Conn.reserveSlot(x)
 }
 
+// DeferWhileConnected calls Defer and FreeBody, for work without a time limit. Unlike Context, the
+// result also ends when the peer disconnects, unless it has sent a further request that must wait.
+func (x *Exchange) DeferWhileConnected() context.Context {
+	c := x.Conn
+	if c.listening == nil {
+		c.listening, c.stopListening = context.WithCancel(c.context())
+	}
+	x.Defer()
+	x.FreeBody()
+	return c.listening
+}
+
 // Sums returns the checksums that were computed while the request was read. They are valid until
 // Serve returns. The result is nil for small requests, and for those without batches.
 func (x *Exchange) Sums() *checksum.Sums { return x.Conn.in.sums }

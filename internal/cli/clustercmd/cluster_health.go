@@ -64,17 +64,17 @@ func printHealth(env *command.Env, h *admin.Health, output *command.OutputFlag) 
 	}
 	fmt.Fprintf(env.Stdout, "%s: %s, brokers up: %d, topics: %d, partitions: %d\n", word, controller, h.Brokers, h.Topics, h.Partitions)
 	display.PrintProblems(env.Stdout, "", h.Problems)
-	var tiering, applications []admin.Problem
+	var storage, applications []admin.Problem
 	for _, f := range h.Findings {
 		switch {
 		case f.Subject == nil || f.Severity != admin.CheckProblem:
-		case f.Check == admin.TieringCheck:
-			tiering = append(tiering, f.Problem)
+		case f.Check == admin.TieringCheck || f.Check == admin.BackupCheck:
+			storage = append(storage, f.Problem)
 		default:
 			applications = append(applications, f.Problem)
 		}
 	}
-	display.PrintProblems(env.Stdout, "Problem: ", tiering)
+	display.PrintProblems(env.Stdout, "Problem: ", storage)
 	display.PrintProblems(env.Stdout, "Application problem: ", applications)
 	display.PrintProblems(env.Stdout, "Warning: ", h.Warnings)
 	return verdict

@@ -3,8 +3,6 @@ package command
 import (
 	"strings"
 	"time"
-
-	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // clockSkewMax is how far a restore point may be ahead of this machine's clock.

@@ -16,7 +16,7 @@ type Finding struct {
 	Problem
 }
 
-// A Subject is an application of the cluster, or a part of tiered storage, that a finding is about.
+// A Subject is an application of the cluster, or a part of tiered storage or the backup, that a finding is about.
 type Subject struct {
 	Kind string `json:"kind" enum:"group,queue,connector,topic,bucket"`
 	Name string `json:"name"`

@@ -36,10 +36,12 @@ type Health struct {
 	Findings []Finding `json:"findings" doc:"All of problems, application_problems and warnings, in that order."`
 
 	// These do not affect Healthy.
-	ApplicationProblems []Problem        `json:"application_problems" doc:"Of groups, queues, connectors and tiered storage."`
+	ApplicationProblems []Problem        `json:"application_problems" doc:"Of groups, queues, connectors, tiered storage and the backup."`
 	Warnings            []Problem        `json:"warnings"`
 	PendingUpgrades     []FeatureUpgrade `json:"pending_upgrades"`
 	SingleReplicaTopics []string         `json:"single_replica_topics"`
+
+	Backup *BackupAge `json:"backup,omitempty" doc:"Absent if the cluster is not backed up, or that is unknown."`
 
 	checks []Check // the findings by check, for Diagnose
 }
@@ -106,6 +108,7 @@ func (e *examiner) checkHealth(ctx context.Context, bootstrap kmsg.Requestor) (*
 		return nil, err
 	}
 	h := judge(v, minISR, e.MinFreePercent)
+	e.checkBackup(ctx, h, v.dirs)
 	e.checkApplications(ctx, h, v)
 	h.rankFindings()
 	return h, nil

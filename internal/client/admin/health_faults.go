@@ -23,11 +23,11 @@ func faultsOf(resp *kmsg.DescribeLogDirsResponse) []aside.Fault {
 var faultKinds = []struct{ kind, severity, what, do string }{
 	{
 		kind: aside.Offline, severity: CheckProblem, what: "has an offline log for",
-		do: "remove the cause, which the broker's log gives for each; for a damaged log, stop the broker and restore the partition's directory from a backup, or delete the topic",
+		do: "remove the cause, which the broker's log gives for each; for a damaged log, stop the broker and restore the partition's directory from a backup (docs/operate/backup.md#damaged-files), or delete the topic",
 	},
 	{
 		kind: aside.Damaged, severity: CheckProblem, what: "has damaged records, and no replica that can take over, in",
-		do: "start another replica, or stop the broker and restore the partition's directory from a backup, or delete the damaged records with moldau topic trim and restart the broker",
+		do: "start another replica, or stop the broker and restore the partition's directory from a backup (docs/operate/backup.md#damaged-files), or delete the damaged records with moldau topic trim and restart the broker",
 	},
 	{
 		kind: aside.Gap, severity: CheckWarning, what: "may have lost a segment, which consumers skip, of",

@@ -98,7 +98,7 @@ func (c *Config) remedy() string {
 	if !c.bootstrapsAlone() {
 		return rejoin + ". The node then rejoins as a new member"
 	}
-	const restore = "restore the whole metadata directory from one backup"
+	const restore = "restore the whole metadata directory from one backup (docs/operate/backup.md#damaged-files)"
 	if joined, _ := c.hasJoined(); !joined {
 		return restore
 	}

@@ -12,7 +12,7 @@ const (
 	CheckpointFile = "leader-epoch-checkpoint"
 
 	checkpointBytesMax = 16 << 20
-	checkpointAdvice   = "restore it from a backup, or remove it and start again"
+	checkpointAdvice   = "restore it from a backup (docs/operate/backup.md#damaged-files), or remove it and start again"
 )
 
 // Cache maps each leader epoch of a log to its start offset. It can be rebuilt from the batch

@@ -46,7 +46,7 @@ func ReadSmallFile(fsys vfs.FS, dir, name string, bytesMax int64) ([]byte, error
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
 	case errors.Is(err, vfs.ErrTooLarge):
-		return nil, Damaged(dir, name, "restore it from a backup", err)
+		return nil, Damaged(dir, name, "restore it from a backup (docs/operate/backup.md#damaged-files)", err)
 	}
 	return content, err
 }

@@ -47,7 +47,7 @@ func readOffsetCheckpoint(fsys vfs.FS, dir, name string) (map[ids.TopicPartition
 
 // checkpointAdvice returns what an operator can do about a damaged checkpoint, and the consequence.
 func checkpointAdvice(name string) string {
-	const remove = "restore it from a backup, or remove it and start again: "
+	const remove = "restore it from a backup (docs/operate/backup.md#damaged-files), or remove it and start again: "
 	switch name {
 	case recoveryPointCheckpoint:
 		return remove + "every log of this directory is then recovered from its start"

@@ -147,7 +147,7 @@ func (w *cleaningWorker) handleFailure(l *Log, stats cleaningStats, err error) {
 		_ = l.ioError("compacting", err) // takes the directory offline, which logs the error
 	default:
 		l.uncleanable.Store(true)
-		advice := "Restore its directory from a backup or another replica"
+		advice := "Restore its directory from a backup or another replica (docs/operate/backup.md#damaged-files)"
 		if errors.Is(err, errSegmentOverflow) {
 			advice = "No data is lost: copy it to a topic with smaller segment.bytes"
 		}

@@ -18,7 +18,7 @@ const (
 	metaPropertiesFile     = "meta.properties"
 	metaPropertiesBytesMax = 64 << 10
 	metaPropertiesVersion  = 1
-	metaPropertiesAdvice   = "restore it from a backup; if the directory holds nothing to keep, empty it and it is formatted again"
+	metaPropertiesAdvice   = "restore it from a backup (docs/operate/backup.md#damaged-files); if the directory holds nothing to keep, empty it and it is formatted again"
 
 	// moldauFormat is the version of the files that Moldau adds to Kafka's in a data directory. A
 	// directory without the moldau.format key was formatted by Apache Kafka.

@@ -63,7 +63,7 @@ func (d *dataDir) checkOwner() error {
 // is a data directory that has lost its meta.properties.
 func (d *dataDir) checkFormattable() error {
 	if d.has(metadataLogName) {
-		return fmt.Errorf("data directory %s holds a cluster's metadata (%s) but no %s: restore that file from a backup, or use an empty directory",
+		return fmt.Errorf("data directory %s holds a cluster's metadata (%s) but no %s: restore that file from a backup (docs/operate/backup.md#damaged-files), or use an empty directory",
 			d.path, metadataLogName, metaPropertiesFile)
 	}
 	dirs := slices.DeleteFunc(slices.Clone(d.foreign), func(name string) bool { return !d.suggestsWrongPath(name) })

@@ -405,7 +405,7 @@ func (d *dataDir) openPartition(tp ids.TopicPartition, opts openOptions) {
 		if !errors.Is(err, segment.ErrCorrupt) {
 			err = fmt.Errorf("%w: %w", segment.ErrCorrupt, err)
 		}
-		s.cfg.Logger.Error("partition is offline: its log is damaged. Restore its directory from a backup or another replica, or delete the topic",
+		s.cfg.Logger.Error("partition is offline: its log is damaged. Restore its directory from a backup or another replica (docs/operate/backup.md#damaged-files), or delete the topic",
 			"dir", dir, "cause", err)
 		s.mu.Lock()
 		s.mu.unopened[tp] = unopenedDir{dir: d, offsets: opts, err: err, id: id}

@@ -108,7 +108,7 @@ check_dashboard() {
 
 find_prometheus
 promtool check rules "$rules"
-promtool test rules "$root/test/e2e/monitoring/tiering_alerts.yml"
+promtool test rules "$root/test/e2e/monitoring/tiering_alerts.yml" "$root/test/e2e/monitoring/backup_alerts.yml"
 build_moldau
 "$kafka" install
 declare -A pids

@@ -64,7 +64,7 @@ func (s *activeShard) load() {
 	case errors.Is(err, errCannotSkip):
 		if s.retryLoad() {
 			logger.Error("coordinator: partition is damaged and stays unloaded. Move its leadership to a replica that is intact, "+
-				"or stop the broker and restore the partition directory from a backup", "err", err)
+				"or stop the broker and restore the partition directory from a backup (docs/operate/backup.md#damaged-files)", "err", err)
 		}
 	case err != nil:
 		if s.retryLoad() {
@@ -210,7 +210,7 @@ func (ld *loader) skipDamage(l *log.Log, damage error) error {
 		return damage // the error was transient; retry the load
 	}
 	if ld.bytes == 0 && resume == l.EndOffset() && errors.Is(damage, syscall.EIO) {
-		return fmt.Errorf("no part of %s can be read, which suggests a disk failure. If this persists, replace the disk and restore the partition directory from a backup: %w", ld.owner.name, damage)
+		return fmt.Errorf("no part of %s can be read, which suggests a disk failure. If this persists, replace the disk and restore the partition directory from a backup (docs/operate/backup.md#damaged-files): %w", ld.owner.name, damage)
 	}
 	if ld.lost == 0 {
 		ld.damage = damage

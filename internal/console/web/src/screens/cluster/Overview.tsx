@@ -114,6 +114,7 @@ function Summary({ health, cluster }: { health: Api["Health"]; cluster?: Api["Cl
           { label: "Partitions", value: count(health.partitions) },
           ...readers.stats,
           { label: "Fullest disk", value: fullest === undefined ? "–" : `${Math.round(fullest * 100)} %` },
+          ...(health.backup ? [backupStat(health.backup)] : []),
         ]}
       />
       {findings.length > 0 && <Attention findings={findings} />}
@@ -131,6 +132,15 @@ function Summary({ health, cluster }: { health: Api["Health"]; cluster?: Api["Cl
       )}
     </>
   );
+}
+
+function backupStat({ age_seconds, overdue }: Api["BackupAge"]): Stat {
+  return {
+    label: "Last backup",
+    value: age_seconds === null ? "None" : duration(age_seconds),
+    note: age_seconds === null ? "yet" : "ago",
+    tone: overdue && "bad",
+  };
 }
 
 interface Finding {
