@@ -81,7 +81,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-small-disk streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-scaling bench-queues bench-streams bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-backup fault-small-disk streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-backup bench-scaling bench-queues bench-streams bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -299,6 +299,9 @@ fault-slips: ## Play the operators' slips of sim-slips on real processes, with N
 fault-tiered: ## Read a tiered topic with three client libraries while brokers and the S3 server are killed for DURATION=10m; needs micromamba, kcat and a JDK
 	test/fault/tiered.sh
 
+fault-backup: ## Destroy three nodes under load, and restore and check POINTS=20 points of their backup
+	test/fault/backup/run.sh
+
 fault-small-disk: ## Write and read a tiered topic of ten times the size of the disk; needs root
 	test/fault/small_disk.sh
 
@@ -336,6 +339,9 @@ bench-move: ## Measure moving 2 GB beside Apache Kafka, a throttle, and producer
 
 bench-tiered: ## Measure uploads, cold reads and moves of tiered topics, beside Apache Kafka; needs jq
 	test/bench/tiered.sh
+
+bench-backup: ## Measure what a backup adds to the CPU time of producing, and how soon a restored cluster serves; needs jq
+	test/bench/backup.sh
 
 bench-scaling: ## Measure throughput as a cluster grows to two and four brokers with capped links; needs root
 	test/bench/scaling.sh

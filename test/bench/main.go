@@ -36,6 +36,7 @@ var commands = []command{
 	{"moves", "print the results of move.sh beside the targets", runMoves},
 	{"offload", "turn tiering on for a topic, and wait until it has left the disk", runOffload},
 	{"cold", "read a tiered topic with one consumer, and time the first record", runCold},
+	{"first", "wait for a broker, and read a record of every partition", runFirst},
 	{"slow-bucket", "serve a directory to S3 clients for reading, with a delay", runSlowBucket},
 	{"linear", "print the results of scaling.sh beside the target", runLinear},
 	{"ready", "start a broker and time its first response", runReady},
