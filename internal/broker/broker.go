@@ -97,7 +97,7 @@ func New(cfg *config.Broker, deps Deps) (*Broker, error) {
 		b.controllerRole = &controllerRole{node: b.node, firstAdmin: firstAdmin}
 	}
 	if cfg.Roles.Broker {
-		b.brokerRole = &brokerRole{node: b.node, colocated: b.controllerRole, news: make(chan struct{}, 1)}
+		b.brokerRole = &brokerRole{node: b.node, colocated: b.controllerRole, news: make(chan struct{}, 1), retainedChanged: make(chan struct{}, 1)}
 	}
 	b.newMetrics()
 	return b, nil
@@ -122,7 +122,7 @@ type step func(context.Context) error
 func (b *Broker) startSteps() []step {
 	steps := []step{b.watchAudit, b.watchDisks, b.warnOfPlaintext, b.loadCertificates, b.startContracts, b.listen, b.serveHTTP, b.openRemote, b.readFounding, b.openStore, b.joinQuorum, b.exportNode, b.openLogs, b.markOpened, b.awaitQuorum, b.settleFounding}
 	if r := b.brokerRole; r != nil {
-		steps = append(steps, r.register, r.startLogMaintenance, r.keepLedger, r.openListeners, r.unfence, r.startRemote, r.finishRestore, b.copyAudit, r.startBackup, r.serveClients, r.exportBroker, r.enableControlledShutdown)
+		steps = append(steps, r.register, r.startLogMaintenance, r.keepRetained, r.keepLedger, r.openListeners, r.unfence, r.startRemote, r.finishRestore, b.copyAudit, r.startBackup, r.serveClients, r.exportBroker, r.enableControlledShutdown)
 	} else {
 		steps = append(steps, b.copyAudit, b.controllerRole.storeClusterID) // a broker does that when it registers
 	}
@@ -195,6 +195,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 		MayDeleteUploaded:             func() bool { return b.brokerRole != nil && b.brokerRole.remote.mayDeleteUploaded() },
 		CheckUploaded:                 b.checkUploaded,
 		OnDiskShort:                   b.diskShort,
+		OnRetainedErased:              b.noteRetainedChange,
 		OnDamage:                      b.logDamaged,
 		Check:                         b.checkDirectory,
 		Outdates:                      custody.Outdates,
@@ -298,7 +299,7 @@ func (b *Broker) joinQuorum(ctx context.Context) error {
 
 // startFollowers starts everything that follows the metadata.
 func (b *Broker) startFollowers() {
-	b.metadata.followers = followers{configs: b, controller: noController{}, brokers: b.brokersChanged, deleted: b.heartbeatNow}
+	b.metadata.followers = followers{configs: b, controller: noController{}, brokers: b.brokersChanged, deleted: b.heartbeatNow, retained: b.noteRetainedChange}
 	if b.brokerRole != nil {
 		b.brokerRole.startPartitions()
 	}

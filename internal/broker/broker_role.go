@@ -49,6 +49,9 @@ type brokerRole struct {
 	ledgerStops chan chan struct{}                        // see announceStop; set by keepLedger
 	stamps      atomic.Pointer[map[ids.DirectoryID]int64] // see publishStamps
 
+	retainedChanged chan struct{}                        // see keepRetained
+	lostCopies      atomic.Pointer[[]custody.LostCopies] // for heartbeats; set by keepRetained
+
 	forward   *forwarder
 	lifecycle *lifecycle
 	// news has a token when a data directory has failed, is full or has space again, or a topic

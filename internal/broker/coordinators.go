@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/internal/broker/config"
@@ -67,6 +68,7 @@ func (b *brokerRole) hasPlan() bool { return !b.metadata.Image().Backup().Plan.I
 // a transaction that some partitions have committed.
 func (b *brokerRole) newTransactionCoordinator(local *markers.Writer) *runtime.Runtime {
 	sender := &markers.Sender{Node: b.cfg.NodeID, Local: local, Image: b.metadata.pendingImage.Load, Logger: b.deps.Logger}
+	sender.RecordOutcome = b.remote.client.RecordOutcome
 	if b.replication != nil {
 		sender.Remote = b.replication.markers.Request
 	}
@@ -110,10 +112,10 @@ func (c *coordinators) Apply(delta *metadata.Delta, _ *metadata.Image) {
 	}
 	c.queues.LeadersChanged()
 	var deleted []group.DeletedTopic
-	for _, gone := range delta.DeletedTopics() {
+	for _, gone := range slices.Concat(delta.DeletedTopics(), delta.ForgottenTopics()) {
 		deleted = append(deleted, group.DeletedTopic{Name: gone.Name, ID: gone.ID})
 	}
-	if len(deleted) > 0 {
+	if len(deleted) > 0 || delta.RetainedChanged() {
 		c.groups.NotifyAll(&group.TopicsDeleted{Topics: deleted})
 		c.shares.Local.NotifyAll(share.TopicsDeleted{})
 	}

@@ -17,7 +17,7 @@ const ledgerPause = 250 * time.Millisecond
 // assess compares the disks with the metadata, before anything is done on its word, and returns what
 // the registration has to report. It makes durable that this process may register.
 func (b *brokerRole) assess() custody.Report {
-	disks := custody.Disks{Node: b.cfg.NodeID, Ledgers: b.readLedgers(), Replicas: b.store.Replicas(), Missing: b.store.Missing()}
+	disks := custody.Disks{Node: b.cfg.NodeID, Ledgers: b.readLedgers(), Replicas: b.store.Replicas(), Retained: b.store.Retained(), Missing: b.store.Missing()}
 	a := custody.Assess(b.metadata.Image(), disks)
 	b.keepsLedger = len(disks.Ledgers) > 0 || a.Report.RolledBack
 	b.rollbackUnrecorded.Store(a.Report.RolledBack)

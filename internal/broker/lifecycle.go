@@ -44,6 +44,8 @@ type lifecycle struct {
 	lost   func(error)                      // told why the node is no broker any more; must not block
 	logger *slog.Logger
 
+	lostCopies func() *[]custody.LostCopies // of retained topics; may return nil
+
 	epoch        int64                     // set by register
 	told         atomic.Int64              // session of the controller that took the latest heartbeat, in ns; 0 where it does not say
 	taken        atomic.Pointer[time.Time] // see counts; nil before the first
@@ -214,6 +216,9 @@ func (l *lifecycle) say(ctx context.Context, wantShutDown bool) *kmsg.BrokerHear
 	}
 	if stamps := l.stamps(); len(stamps) > 0 {
 		custody.StampsField.Set(&req.UnknownTags, stamps)
+	}
+	if lost := l.lostCopies(); lost != nil && len(*lost) > 0 {
+		custody.LostCopiesField.Set(&req.UnknownTags, *lost)
 	}
 	l.usage.attach(req)
 	sent, to := l.now(), l.controller()

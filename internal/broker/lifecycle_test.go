@@ -16,6 +16,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/control/controller"
+	"github.com/moldau/moldau/internal/control/custody"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -68,6 +69,7 @@ func newTestLifecycle(f *fakeRegistrar, lost chan error) *lifecycle {
 		known:      func(context.Context) error { return nil },
 		now:        time.Now,
 		dirs:       func() (offline, full []ids.DirectoryID) { return nil, nil },
+		lostCopies: func() *[]custody.LostCopies { return nil },
 		stamps:     func() map[ids.DirectoryID]int64 { return nil },
 		aside:      func() int { return 0 },
 		silent:     func() bool { return false },

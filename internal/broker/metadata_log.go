@@ -35,7 +35,8 @@ type followers struct {
 	brokers func()                    // which brokers are at work has changed
 	// deleted is called once a deletion of topics is applied. Their names are not given out again
 	// until the controller has heard that.
-	deleted func()
+	deleted  func()
+	retained func() // retained topics have changed
 }
 
 // metadataLog turns committed entries into images. It is the quorum's StateMachine; all
@@ -146,6 +147,9 @@ func (m *metadataLog) publish(delta *metadata.Delta, img *metadata.Image, data [
 	m.followers.controller.Applied(img, data, deleted)
 	if m.caughtUp && len(deleted) > 0 {
 		m.followers.deleted()
+	}
+	if m.caughtUp && delta.RetainedChanged() {
+		m.followers.retained()
 	}
 }
 

@@ -38,6 +38,7 @@ func (b *brokerRole) register(ctx context.Context) error {
 		usage:      usageReporter{measure: b.measureUsage},
 		aside:      func() int { return len(b.store.Aside()) },
 		stamps:     b.durableStamps,
+		lostCopies: b.lostCopies.Load,
 		news:       b.news,
 		silent:     b.silent,
 		lost:       b.fail,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/balance"
+	"github.com/moldau/moldau/internal/kafka/undelete"
 )
 
 // Schema judges and lists configs for the controller. Its methods may be called by
@@ -197,6 +198,11 @@ func (s *Schema) MinISR(defaults, overrides map[string]string) int {
 func (s *Schema) UncleanElection(defaults, overrides map[string]string) bool {
 	enabled, _ := topicValues{overrides, s.under(defaults)}.get("unclean.leader.election.enable")
 	return enabled.b
+}
+
+// DeletedRetentionMs is how long a deleted topic is kept. defaults is what is set for all brokers.
+func (s *Schema) DeletedRetentionMs(defaults map[string]string) int64 {
+	return s.under(defaults).number(undelete.RetentionConfig)
 }
 
 // Balancer returns the balancer's settings. defaults is what is set for all brokers.

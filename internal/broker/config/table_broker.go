@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/kafka/undelete"
 )
 
 // brokerSettings are the settings of a broker that have an effect, those that give topics a default, and
@@ -89,6 +90,8 @@ var generalSettings = []Setting{
 		Doc: "The replication factor of a topic that is created without one."},
 	{Name: "delete.topic.enable", Type: Boolean, Default: "true",
 		Doc: "Whether topics can be deleted."},
+	{Name: undelete.RetentionConfig, Type: Long, Unit: "ms", Default: "0", Valid: atLeast(0), Mode: ClusterWide, Ours: true,
+		Doc: "How long a deleted topic stays on disk, so that moldau topic undelete can bring it back. A change applies to later deletions."},
 	{Name: "fetch.max.bytes", Type: Int, Unit: "bytes", Default: "57671680", Valid: atLeast(1024),
 		Doc: "The maximum size of a fetch response, whatever the client requests."},
 	{Name: "follower.replication.throttled.rate", Type: Long, Unit: "bytes", NoValue: true, Valid: atLeast(0), Mode: ClusterWide, OnlySet: true,

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/aside"
 	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/undelete"
 )
 
 // This file lists the changes of topics, partitions, groups and configs for the audit log.
@@ -75,10 +76,15 @@ func createdTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsRespons
 	if req.ValidateOnly {
 		return
 	}
+	operation := "create"
+	cmd, _ := undelete.CommandField.Get(&req.UnknownTags) // nil if it is not valid
 	asked := detailsByName{}
 	for _, t := range req.Topics {
 		d := asked.of(t.Topic)
-		if t.NumPartitions >= 0 {
+		if cmd != nil {
+			operation = "undelete"
+			d.addf("id=%s", cmd.ID)
+		} else if t.NumPartitions >= 0 {
 			d.addf("partitions=%d", t.NumPartitions)
 		}
 		if t.ReplicationFactor >= 0 {
@@ -89,17 +95,21 @@ func createdTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsRespons
 		}
 	}
 	for _, t := range resp.Topics {
-		add(change{"create", "topic:" + t.Topic, asked.of(t.Topic).String(), t.ErrorCode})
+		add(change{operation, "topic:" + t.Topic, asked.of(t.Topic).String(), t.ErrorCode})
 	}
 }
 
-func deletedTopics(_ *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse, add func(change)) {
+func deletedTopics(req *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse, add func(change)) {
+	operation := "delete"
+	if isPurge(req) {
+		operation = "purge"
+	}
 	for _, t := range resp.Topics {
 		resource := "topic-id:" + ids.UUID(t.TopicID).String()
 		if t.Topic != nil {
 			resource = "topic:" + *t.Topic
 		}
-		add(change{"delete", resource, "", t.ErrorCode})
+		add(change{operation, resource, "", t.ErrorCode})
 	}
 }
 

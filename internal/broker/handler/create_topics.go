@@ -16,12 +16,17 @@ import (
 func init() {
 	register(API{
 		Key: kmsg.CreateTopics, Min: 2, Max: 7, byController: createTopics,
-		Rights: "Create on the cluster or on each topic; DescribeConfigs on a topic to see its configs in the response",
+		Rights: "Create on the cluster or on each topic; DescribeConfigs on a topic to see its configs in the response; for an undelete also Alter on the cluster",
 	})
 }
 
 func createTopics(ctx context.Context, h *Handlers, call *controllerCall) kmsg.Response {
 	req, a := call.req.(*kmsg.CreateTopicsRequest), h.callerAccess(call)
+	if isUndelete(req) {
+		if denial := denyUnlessOperator(a, req); denial != nil {
+			return denial
+		}
+	}
 	if a == nil || h.isBrokersOwn(call, req) {
 		return decide(ctx, h, call)
 	}

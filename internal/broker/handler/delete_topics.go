@@ -18,12 +18,17 @@ import (
 func init() {
 	register(API{
 		Key: kmsg.DeleteTopics, Min: 1, Max: 6, byController: deleteTopics,
-		Rights: "Delete on the cluster or on each topic; Describe on a topic to learn its name, or that it does not exist",
+		Rights: "Delete on the cluster or on each topic; Describe on a topic to learn its name, or that it does not exist; for a purge also Alter on the cluster",
 	})
 }
 
 func deleteTopics(ctx context.Context, h *Handlers, call *controllerCall) kmsg.Response {
 	req, a := call.req.(*kmsg.DeleteTopicsRequest), h.callerAccess(call)
+	if isPurge(req) {
+		if denial := denyUnlessOperator(a, req); denial != nil {
+			return denial
+		}
+	}
 	if a.allowsCluster(acl.Delete) {
 		return decide(ctx, h, call)
 	}

@@ -57,6 +57,7 @@ func describeCluster(h *Handlers, x *server.Exchange) {
 	}
 	h.attachHistory(a, &req.UnknownTags, &resp.UnknownTags)
 	h.attachActivity(a, &req.UnknownTags, &resp.UnknownTags)
+	h.attachDeleted(a, &req.UnknownTags, &resp.UnknownTags)
 	reply(x, resp)
 }
 

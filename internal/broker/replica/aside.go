@@ -142,6 +142,9 @@ func (t *Table) setAside(r log.Replica, reason string) error {
 // assign to this broker. It returns what it did, and must not run concurrently with Apply.
 func (t *Table) Dispose(r log.Replica, img *metadata.Image) (custody.Fate, error) {
 	fate, reason := t.assessment().Fate(img, r)
+	if fate == custody.Retain {
+		return fate, t.retain(r.TopicPartition, r.TopicID, img)
+	}
 	return fate, t.applyFate(r, fate, reason)
 }
 
@@ -152,6 +155,9 @@ func (t *Table) displace(local *metadata.LocalPartition, img *metadata.Image) er
 		return nil
 	}
 	fate, reason := t.assessment().Displaced(img, r)
+	if fate == custody.Retain {
+		return t.retain(r.TopicPartition, r.TopicID, img)
+	}
 	if r.TopicID.IsZero() {
 		fate = custody.Delete // Power was lost before any of it was fsynced. See Logs.Holds.
 	}
@@ -183,6 +189,9 @@ func (t *Table) drop(gone *metadata.LocalPartition, img *metadata.Image) error {
 	_, moved := img.TopicByID(gone.TopicID)
 	if r, ok := t.cfg.Logs.Replica(gone.TP); ok && moved && !r.Empty && t.isUnverified(gone) {
 		return t.applyFate(r, custody.SetAside, "it was moved away before it could be compared with the leader's log")
+	}
+	if _, retained := img.RetainedTopic(gone.TopicID); retained && !t.isUnverified(gone) {
+		return t.retain(gone.TP, gone.TopicID, img)
 	}
 	t.setUnverified(gone.TopicID, gone.TP.Partition, false)
 	return t.cfg.Logs.Delete(gone.TP)

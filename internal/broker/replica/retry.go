@@ -35,7 +35,7 @@ func (t *Table) recordFailure(local *metadata.LocalPartition, cause error) {
 	if errors.Is(cause, segment.ErrCorrupt) {
 		next = "restore its directory from a backup and restart the broker (docs/operate/backup.md#damaged-files), or delete the topic"
 	}
-	if !again && !errors.Is(cause, errUnverified) {
+	if !again && !errors.Is(cause, errUnverified) && !errors.Is(cause, errReviving) {
 		t.cfg.Logger.Error("partition cannot be opened and is not served; "+next, "partition", local.TP.String(), "err", cause)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -28,6 +29,12 @@ type Logs interface {
 	// MovedTo returns the directory that a log has moved to, if that directory is missing.
 	MovedTo(ids.TopicPartition, ids.TopicID) (to ids.DirectoryID, away bool)
 	AnyOffline() bool
+
+	// These are for the logs of deleted topics that may be brought back.
+	Retain(tp ids.TopicPartition, deleted time.Time) error
+	IsRetained(log.Retained) bool
+	Revive(key log.Retained, partitions int32) error
+	EraseRetained(log.Retained)
 }
 
 // Settings returns the log config and the policy of a topic's partitions, according to img.
@@ -87,7 +94,7 @@ type DirAssigner interface {
 // The metadata must include this process's own registration before it is applied. An earlier
 // process may have been the leader with records that this one has lost.
 //
-// Only one of Apply, Retry, Dispose and Swap may run at a time. mu is not held while logs are
+// Only one of Apply, Retry, Dispose, Revive and Swap may run at a time. mu is not held while logs are
 // opened or deleted, so a slow disk does not block lookups. Java: ReplicaManager.
 type Table struct {
 	cfg        Config

@@ -72,7 +72,11 @@ func (t *Table) addTopics(changed []metadata.LocalPartition, img *metadata.Image
 // applyState opens the partition if necessary, sets its state, and starts or stops fetching it. It
 // reports whether this broker has become its leader.
 func (t *Table) applyState(local *metadata.LocalPartition, img *metadata.Image) (led bool) {
-	if err := t.verify(local); err != nil {
+	err := t.verify(local)
+	if err == nil {
+		err = t.endMissedTxns(local, img)
+	}
+	if err != nil {
 		t.recordFailure(local, err)
 		return false
 	}
@@ -121,6 +125,9 @@ func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*part
 	ours := l != nil && t.cfg.Logs.Holds(local.TP, local.TopicID)
 	if ours {
 		l.SetConfig(config) // retention applies even if the log is only kept as the last copy
+	}
+	if err := t.checkRetained(local); err != nil {
+		return nil, err
 	}
 	if err := t.checkMovedDirectory(local, img); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -278,7 +279,7 @@ func (c *Core) checkAltered(res metadata.ConfigResource, set map[string]string) 
 		if _, own := set[minISRConfig]; own && res.Name != "" && c.replicates() {
 			return refuse(kerr.InvalidConfig, "%s cannot be set per broker, because leader eligibility depends on it; set it cluster-wide or per topic", minISRConfig)
 		}
-		return c.checkTieredUnder(res, set)
+		return cmp.Or(c.checkDeletedRetention(res, set), c.checkTieredUnder(res, set))
 	}
 	if len(set) == 0 {
 		return nil

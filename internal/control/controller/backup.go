@@ -81,9 +81,9 @@ func (c *Core) purgeBackups(topics []ids.TopicID) ([]metadata.Record, *Refusal) 
 			continue
 		}
 		for _, h := range next.Holds {
-			if copied, exists := c.pending.TopicByID(h.Topic); exists && h.Source == id && h.Until == metadata.HoldOpen {
+			if copied, exists := c.pending.KeptTopic(h.Topic); exists && h.Source == id && h.Until == metadata.HoldOpen {
 				return nil, refuse(kerr.PolicyViolation, "topic %q was restored from %q, and still reads its backup; "+
-					"wait until moldau backup status no longer lists it, or delete it too", copied.Name, t.Name)
+					"wait until moldau backup status no longer lists it, or purge it first", copied.Name, t.Name)
 			}
 		}
 		t.Purge = true

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,7 +39,7 @@ func (c *Core) BrokerHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) 
 		recs = c.directoriesTold(b, req)
 	}
 	resp.IsFenced, resp.ShouldShutdown = fenced, shutdown
-	return resp, append(recs, c.disksTold(b, req)...)
+	return resp, slices.Concat(recs, c.disksTold(b, req), c.copiesTold(b, req))
 }
 
 // nextState decides what a broker becomes, and whether it may stop.

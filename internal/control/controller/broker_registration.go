@@ -203,7 +203,7 @@ func (c *Core) restarted(rec *metadata.RegisterBrokerRecord, report custody.Repo
 			}
 		}
 	}
-	return recs
+	return c.retainedAfterRestart(recs, rec, report)
 }
 
 // holdsAlone tells whether node leads p, and nobody else is in sync or eligible.

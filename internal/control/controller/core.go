@@ -53,6 +53,8 @@ type ConfigSchema interface {
 	MinISR(defaults, overrides map[string]string) int
 	// UncleanElection is unclean.leader.election.enable of such a topic.
 	UncleanElection(defaults, overrides map[string]string) bool
+	// DeletedRetentionMs is how long a deleted topic is kept. defaults is what is set for all brokers.
+	DeletedRetentionMs(defaults map[string]string) int64
 	// Balancer returns the balancer's settings. defaults is what is set for all brokers.
 	Balancer(defaults map[string]string) balance.Settings
 }

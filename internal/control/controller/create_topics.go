@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/undelete"
 )
 
 // CreateTopics decides on versions 2 to 7.
@@ -21,6 +22,12 @@ import (
 // may collide with each other, as in Kafka. Answers come in the order of the request,
 // duplicates last.
 func (c *Core) CreateTopics(req *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResponse, []metadata.Record) {
+	switch cmd, err := undelete.CommandField.Get(&req.UnknownTags); {
+	case err != nil:
+		return CreateTopicsRefused(req, refuse(kerr.InvalidRequest, "%v", err)), nil
+	case cmd != nil:
+		return c.undeleteTopic(req, cmd)
+	}
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	topics, duplicates := withoutDuplicates(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
 	prohibited := slices.IndexFunc(topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return t.Topic == metadataTopic })
@@ -162,13 +169,13 @@ func (c *Core) checkNameFree(name string) *Refusal {
 	return nil
 }
 
-// newTopicConfigs returns what is set for a new topic. Of a name that is there twice
+// askedConfigs returns the configs of a topic in a request. Of a name that is there twice
 // the last value holds.
-func (c *Core) newTopicConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]string, *Refusal) {
-	configs := make(map[string]string, len(t.Configs))
+func askedConfigs(topic string, asked []kmsg.CreateTopicsRequestTopicConfig) (map[string]string, *Refusal) {
+	configs := make(map[string]string, len(asked))
 	var nulls []string
-	for i := range t.Configs {
-		cfg := &t.Configs[i]
+	for i := range asked {
+		cfg := &asked[i]
 		switch {
 		case cfg.Value == nil:
 			nulls = append(nulls, cfg.Name)
@@ -179,10 +186,16 @@ func (c *Core) newTopicConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]str
 		}
 	}
 	if nulls != nil {
-		return nil, refuse(kerr.InvalidConfig, "topic %q has no value for %s", t.Topic, strings.Join(nulls, ", "))
+		return nil, refuse(kerr.InvalidConfig, "topic %q has no value for %s", topic, strings.Join(nulls, ", "))
 	}
+	return configs, nil
+}
+
+// newTopicConfigs returns what is set for a new topic.
+func (c *Core) newTopicConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]string, *Refusal) {
+	configs, refusal := askedConfigs(t.Topic, t.Configs)
 	if len(configs) == 0 {
-		return nil, nil
+		return nil, refusal
 	}
 	if err := c.schema.ValidateTopic(configs, &c.hints); err != nil {
 		return nil, refuse(kerr.InvalidConfig, "%v", err)

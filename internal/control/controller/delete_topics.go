@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/undelete"
 )
 
 // topicDeletion is one topic that a DeleteTopics asks for, by name or by id.
@@ -53,6 +54,13 @@ func (c *Core) DeleteTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsRe
 		}
 		return DeleteTopicsRefused(req, refuse(code, "delete.topic.enable is false on this cluster")), nil
 	}
+	options, err := undelete.DeletionField.Get(&req.UnknownTags)
+	switch {
+	case err != nil:
+		return DeleteTopicsRefused(req, refuse(kerr.InvalidRequest, "%v", err)), nil
+	case options != nil && options.Purge:
+		return c.purgeTopics(req)
+	}
 	asked := topicDeletions(req)
 	valid, resp := checkDeletions(asked)
 	byID, byName := make(map[ids.TopicID]bool), make(map[string]bool)
@@ -67,6 +75,7 @@ func (c *Core) DeleteTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsRe
 		}
 	}
 	var recs []metadata.Record
+	deleteTopic := c.deleter()
 	for _, d := range valid {
 		t, refusal := c.topicToDelete(d)
 		switch {
@@ -79,7 +88,11 @@ func (c *Core) DeleteTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsRe
 		default:
 			refusal = c.mutations.admit(len(t.Partitions))
 			if resp.add(&t.Name, t.ID, refusal); refusal == nil {
-				recs = append(recs, &metadata.RemoveTopicRecord{TopicID: t.ID})
+				rec, outcome := deleteTopic(t.ID)
+				recs = append(recs, rec)
+				if options != nil {
+					resp.setOutcome(outcome)
+				}
 			}
 		}
 	}
@@ -99,6 +112,11 @@ func (r *deleteTopicsResponse) add(name *string, id ids.TopicID, refusal *Refusa
 	t.Topic, t.TopicID = name, id
 	t.ErrorCode, t.ErrorMessage = r.messages.wire(refusal)
 	r.Topics = append(r.Topics, t)
+}
+
+// setOutcome describes the topic that was added last.
+func (r *deleteTopicsResponse) setOutcome(outcome undelete.Outcome) {
+	undelete.OutcomeField.Set(&r.Topics[len(r.Topics)-1].UnknownTags, outcome)
 }
 
 // checkDeletions returns what is asked for properly, and answers the rest.

@@ -216,7 +216,7 @@ func (a *assignment) place(id ids.TopicID, number int32, dir ids.DirectoryID) *R
 		return refuse(kerr.InvalidRequest, "partition %d of topic %q is named twice", number, t.Name)
 	case p.Directory(a.node) == dir && (dir != metadata.LostDirectory || p.Leader == ids.NoNode):
 		return nil // where somebody leads, what took the place of a damaged one is damaged too: the new epoch has its broker replace that
-	case dir == metadata.GoneDirectory && p.Directory(a.node) != metadata.LostDirectory:
+	case dir == metadata.GoneDirectory && p.Directory(a.node) != metadata.LostDirectory && p.Directory(a.node) != metadata.RetainedDirectory:
 		return nil // late: the broker has another log by now
 	case !dir.Reserved() && p.Leader == ids.NoNode && a.core.anew(p, a.node) && a.core.pending.Elsewhere(p, a.node):
 		// Kept where it was it is not elected, not even uncleanly. Its broker tells again until somebody leads.
@@ -241,6 +241,8 @@ func (c *Core) putInto(t *metadata.Topic, p *metadata.Partition, at int, dir ids
 	ch.directories[at] = dir
 	b, ok := c.pending.Broker(node)
 	switch {
+	case dir == metadata.GoneDirectory && p.Directory(node) == metadata.RetainedDirectory:
+		ch.isr, ch.leaving, ch.lost, ch.empty = without(p.ISR, node), node, true, true
 	case ok && !b.Holds(ch.placed()):
 		ch.isr, ch.leaving = without(p.ISR, node), node
 		ch.lost = dir == metadata.LostDirectory
@@ -253,10 +255,10 @@ func (c *Core) putInto(t *metadata.Topic, p *metadata.Partition, at int, dir ids
 
 // anew tells whether the replica that a broker has now is a new one, with nothing in it: the directory that it was in has not come back. While that one is
 // offline a broker makes none: then the replica has moved before it failed. Nor does it in place of a damaged one before another leads: where that was the
-// last to lead, it has been restored.
+// last to lead, it has been restored. For an undeleted topic it makes none before it has reported GoneDirectory.
 func (c *Core) anew(p *metadata.Partition, node ids.NodeID) bool {
 	b, ok := c.pending.Broker(node)
-	restored := p.Directory(node) == metadata.LostDirectory && slices.Contains(p.LastKnownELR, node)
+	restored := p.Directory(node) == metadata.LostDirectory && slices.Contains(p.LastKnownELR, node) || p.Directory(node) == metadata.RetainedDirectory
 	return ok && !b.Holds(p) && !slices.Contains(b.OfflineDirs, p.Directory(node)) && !restored
 }
 

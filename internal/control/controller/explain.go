@@ -27,6 +27,14 @@ func explain(logger *slog.Logger, before *metadata.Image, recs []metadata.Record
 			if rec.BrokerID == ids.NoNode {
 				logger.Warn("skipping producer ids that the metadata does not know to be in use", "next", int64(rec.NextProducerID), "why", why)
 			}
+		case *metadata.RemoveTopicRecord:
+			if t, ok := before.RetainedTopic(rec.TopicID); ok {
+				logger.Info("a deleted topic is erased, and can no longer be undeleted", "topic", t.Name, "topic_id", t.ID.String(), "why", why)
+			}
+		case *metadata.UndeleteTopicRecord:
+			if t, ok := before.RetainedTopic(rec.TopicID); ok {
+				logger.Info("topic undeleted", "topic", t.Name, "topic_id", t.ID.String(), "lost_partitions", before.LostPartitions(t), "why", why)
+			}
 		case *metadata.PartitionChangeRecord:
 			if t, ok := before.TopicByID(rec.TopicID); ok && !explainMove(logger, t, rec, why) {
 				explainPartition(logger, t, rec, why)

@@ -178,6 +178,10 @@ func (ch *partitionChange) elect(isr, elr, last []ids.NodeID) (leader ids.NodeID
 	if len(isr) == 0 && len(elr) == 0 && len(last) > 0 && ch.available(last[0]) {
 		return last[0], true
 	}
+	awaited := func(id ids.NodeID) bool { return ch.placed().Directory(id) == metadata.RetainedDirectory }
+	if !ch.requested && (slices.ContainsFunc(elr, awaited) || slices.ContainsFunc(last, awaited)) {
+		return ids.NoNode, false // the topic was undeleted, and a better copy is about to be reported
+	}
 	// A replica that a move is still filling has the least. Only an operator elects it, or a restart
 	// during one of the balancer's moves would truncate a partition that had no other replica.
 	filling := slices.DeleteFunc(slices.Clone(candidates), func(id ids.NodeID) bool { return !p.Filling(id) })

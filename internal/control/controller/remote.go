@@ -124,6 +124,8 @@ func (c *Core) decideRemoteRecord(from remoteSender, asked *remoteRequest, wante
 		return c.commitRemoteOwner(from, asked.Previous, rec)
 	case *metadata.DeletedRemoteTopicRecord:
 		return c.forgetRemoteTopic(from, rec.TopicID)
+	case *metadata.TxnOutcomeRecord:
+		return c.recordOutcome(rec)
 	}
 	return nil, refuse(kerr.InvalidRequest, "a broker cannot ask for a %T", wanted)
 }
@@ -230,8 +232,11 @@ func (c *Core) forgetRemoteTopic(from remoteSender, id ids.TopicID) (metadata.Re
 	return &metadata.DeletedRemoteTopicRecord{TopicID: id, Name: name, Forget: true}, nil
 }
 
-// checkNotDeletedRemote refuses to bring back the id of a topic whose objects are being deleted.
+// checkNotDeletedRemote refuses to bring back the id of a topic that is retained, or whose objects are being deleted.
 func (c *Core) checkNotDeletedRemote(id ids.TopicID) *Refusal {
+	if t, retained := c.pending.RetainedTopic(id); retained {
+		return refuse(kerr.TopicAlreadyExists, "id %s belongs to the deleted topic %q, which is still kept; run moldau topic undelete %[2]s --id=%[1]s first", id, t.Name)
+	}
 	name, deleted := c.pending.DeletedRemoteTopic(id)
 	if !deleted {
 		return nil

@@ -134,6 +134,11 @@ func (testSchema) UncleanElection(defaults, overrides map[string]string) bool {
 	return defaults[name] == "true"
 }
 
+func (testSchema) DeletedRetentionMs(defaults map[string]string) int64 {
+	ms, _ := strconv.ParseInt(defaults["delete.topic.retention.ms"], 10, 64)
+	return ms
+}
+
 func (testSchema) Balancer(defaults map[string]string) balance.Settings {
 	s := balance.Settings{Auto: defaults["balancer.enable"] != "false", MovesPerBroker: 2, ReplaceAfter: -1}
 	if after, err := time.ParseDuration(defaults["balancer.replace.after"]); err == nil {

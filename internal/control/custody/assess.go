@@ -14,6 +14,7 @@ type Disks struct {
 	// Ledgers are those of the data directories that are online and have one.
 	Ledgers  map[ids.DirectoryID]*Ledger
 	Replicas []log.Replica
+	Retained []log.Retained
 	// Missing are the partitions that had synced records in a data directory, and have no directory there.
 	Missing map[ids.TopicPartition]ids.DirectoryID
 }
@@ -55,6 +56,7 @@ func Assess(img *metadata.Image, disks Disks) *Assessment {
 	}
 	a.findStale(img, disks)
 	a.findRemoved(img, disks)
+	a.assessRetained(img, disks)
 	return a
 }
 
@@ -164,11 +166,15 @@ func (a *Assessment) findStale(img *metadata.Image, disks Disks) {
 		return
 	}
 	eachReplica(img, disks.Node, func(t *metadata.Topic, number int32) {
-		dir := t.Partitions[number].Directory(disks.Node)
-		if slices.Contains(a.StaleDirs, dir) || dir == metadata.UnassignedDirectory {
+		if a.mayBeStale(t.Partitions[number].Directory(disks.Node)) {
 			a.Report.Incomplete.Add(t.ID, number)
 		}
 	})
+}
+
+// mayBeStale reports whether a replica that the metadata has in dir may be in one of StaleDirs.
+func (a *Assessment) mayBeStale(dir ids.DirectoryID) bool {
+	return slices.Contains(a.StaleDirs, dir) || dir == metadata.UnassignedDirectory || dir == metadata.RetainedDirectory
 }
 
 func eachReplica(img *metadata.Image, node ids.NodeID, visit func(t *metadata.Topic, number int32)) {

@@ -18,6 +18,8 @@ const (
 	SetAside
 	// Delete erases it.
 	Delete
+	// Retain keeps it for an undelete.
+	Retain
 )
 
 // Fate decides on a replica that was on disk when the broker started, and that img does not give
@@ -27,9 +29,12 @@ func (a *Assessment) Fate(img *metadata.Image, r log.Replica) (fate Fate, reason
 	_, topicKnown := img.TopicByID(r.TopicID)
 	p, partitionKnown := partitionOf(img, r)
 	proven := !a.Report.RolledBack && a.superseded.Has(r.TopicID, r.Partition) && !a.Unverified.Has(r.TopicID, r.Partition)
+	_, retained := img.RetainedTopic(r.TopicID)
 	switch {
 	case r.TopicID.IsZero():
 		return Keep, ""
+	case retained && !a.Report.RolledBack && !a.Unverified.Has(r.TopicID, r.Partition):
+		return Retain, ""
 	case proven && partitionKnown && p.Leader == ids.NoNode:
 		return Keep, "" // it may be all that is left of the partition
 	case proven:
@@ -48,7 +53,10 @@ func (a *Assessment) Fate(img *metadata.Image, r log.Replica) (fate Fate, reason
 
 // Displaced is Fate for a replica whose directory name a partition of another topic id needs. It cannot be kept in place.
 func (a *Assessment) Displaced(img *metadata.Image, r log.Replica) (fate Fate, reason string) {
-	if fate, _ := a.Fate(img, r); fate == Delete || r.Empty {
+	switch fate, _ := a.Fate(img, r); {
+	case fate == Retain:
+		return Retain, ""
+	case fate == Delete || r.Empty:
 		return Delete, ""
 	}
 	return SetAside, a.because("the metadata has another topic of its name")

@@ -15,6 +15,9 @@ type Report struct {
 	NextProducerID ids.ProducerID  `json:"next_producer_id"`
 	// Incomplete are the replicas that have fewer records than the broker has acknowledged.
 	Incomplete Set `json:"incomplete"`
+	// Unretained are the copies of retained topics that are not retained logs yet, so that nothing shows whether a
+	// crash has shortened them.
+	Unretained Set `json:"unretained,omitempty"`
 	// Returning says that the broker has been registered before.
 	Returning bool `json:"returning"`
 }
@@ -51,4 +54,6 @@ const (
 	HeaderField tagged.Field[[]byte]     = 10_033
 	// StampsField of a BrokerHeartbeat request has the Ledger.Stamp that is durable in each data directory, if any is.
 	StampsField tagged.Field[map[ids.DirectoryID]int64] = 10_034
+	// LostCopiesField is of a BrokerHeartbeat request.
+	LostCopiesField tagged.Field[[]LostCopies] = 10_203
 )

@@ -25,6 +25,11 @@ func (img *Image) Export(isSecret func(resource ConfigResource, name string) boo
 	img.yieldConfigs(collect)
 	img.yieldSecurity(collect)
 	img.yieldDeletedRemote(collect)
+	for t := range img.RetainedTopics() { // a restored cluster cannot bring them back
+		if len(t.RemoteLogs) > 0 {
+			collect(&DeletedRemoteTopicRecord{TopicID: t.ID, Name: t.Name})
+		}
+	}
 	img.yieldBackup(collect)
 	return appendSnapshot(nil, slices.Values(open)), appendSnapshot(nil, slices.Values(secret))
 }

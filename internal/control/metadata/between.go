@@ -30,6 +30,12 @@ func Between(base, img *Image) *Delta {
 			d.topics[before.ID] = &topicChange{before: before}
 		}
 	}
+	d.ownRetained = base.retained.Len() > 0 || img.retained.Len() > 0
+	for before := range base.RetainedTopics() {
+		if _, still := img.KeptTopic(before.ID); !still {
+			d.forgotten = append(d.forgotten, &before.Topic)
+		}
+	}
 	d.addConfigs(img, base)
 	d.addConfigs(base, img)
 	return d

@@ -22,7 +22,7 @@ type Delta struct {
 	next *Image // owned until Apply hands it out; its trees may still be base's, see the flags
 
 	// Which trees of next are edited copies already.
-	ownTopics, ownBrokers, ownConfigs, ownFeatures, ownDeletedRemote, ownBackupTopics bool
+	ownTopics, ownBrokers, ownConfigs, ownFeatures, ownDeletedRemote, ownBackupTopics, ownRetained bool
 
 	// topics holds what became of every topic that this delta touched, by id. The
 	// topics in it belong to the delta and may be changed in place.
@@ -31,6 +31,8 @@ type Delta struct {
 	configs map[ConfigResource]map[string]string
 	// remoteLogs holds the partitions whose RemoteLog the delta set. It is nil until the tree is edited.
 	remoteLogs map[RemotePartition]struct{}
+	// forgotten holds the retained topics that the delta removed.
+	forgotten []*Topic
 	// others is set if the delta may have changed more than remote logs.
 	others bool
 	// registered are the brokers whose epoch is the offset given to Apply.
@@ -111,16 +113,6 @@ func (d *Delta) Replay(rec Record) error {
 		d.replayScram(rec)
 	case *QuotaRecord:
 		d.next.quotas = d.next.quotas.With(rec)
-	case *RemoteLogRecord:
-		err = d.replayRemoteLog(*rec)
-	case *RemoteOwnerRecord:
-		err = d.replayRemoteOwner(rec)
-	case *DeletedRemoteTopicRecord:
-		err = d.replayDeletedRemote(rec)
-	case *BackupRecord:
-		err = d.replayBackup(rec)
-	case *BackupTopicRecord:
-		d.replayBackupTopic(rec)
 	case *DisksRecord:
 		if _, ok := d.next.Broker(rec.BrokerID); !ok {
 			return fmt.Errorf("%w: %T: broker %d is not registered", ErrInconsistent, rec, rec.BrokerID)
@@ -132,13 +124,39 @@ func (d *Delta) Replay(rec Record) error {
 			err = fmt.Errorf("timeline %d cannot follow timeline %d", rec.Timeline, now.Timeline)
 		}
 	default:
-		err = errors.New("unknown record type")
+		err = d.replayTiering(rec)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %T: %w", ErrInconsistent, rec, err)
 	}
 	d.next.advance(rec)
 	return nil
+}
+
+// replayTiering takes the records of TieringVersion.
+func (d *Delta) replayTiering(rec Record) error {
+	switch rec := rec.(type) {
+	case *RemoteLogRecord:
+		return d.replayRemoteLog(*rec)
+	case *RemoteOwnerRecord:
+		return d.replayRemoteOwner(rec)
+	case *DeletedRemoteTopicRecord:
+		return d.replayDeletedRemote(rec)
+	case *BackupRecord:
+		return d.replayBackup(rec)
+	case *BackupTopicRecord:
+		d.replayBackupTopic(rec)
+		return nil
+	case *RetainTopicRecord:
+		return d.replayRetain(rec)
+	case *UndeleteTopicRecord:
+		return d.replayUndelete(rec)
+	case *LostCopiesRecord:
+		return d.replayLostCopies(rec)
+	case *TxnOutcomeRecord:
+		return d.replayTxnOutcome(rec)
+	}
+	return errors.New("unknown record type")
 }
 
 func (d *Delta) replayCluster(rec *ClusterRecord) error {
@@ -258,14 +276,22 @@ func (d *Delta) replayTopic(rec *TopicRecord) error {
 		return fmt.Errorf("id %s already belongs to topic %q", rec.TopicID, t.Name)
 	}
 	d.editTopics()
-	if _, deleted := d.next.DeletedRemoteTopic(rec.TopicID); deleted || d.topics[rec.TopicID] != nil {
+	_, retained := d.next.RetainedTopic(rec.TopicID)
+	if _, deleted := d.next.DeletedRemoteTopic(rec.TopicID); deleted || retained || d.topics[rec.TopicID] != nil {
 		return fmt.Errorf("id %s belonged to a deleted topic and cannot be reused for %q", rec.TopicID, rec.Name)
 	}
-	t := &Topic{Name: rec.Name, ID: rec.TopicID}
-	d.topics[t.ID] = &topicChange{now: t}
+	d.addTopic(&Topic{Name: rec.Name, ID: rec.TopicID})
+	return nil
+}
+
+// addTopic adds a topic that belongs to the delta from now on.
+func (d *Delta) addTopic(t *Topic) {
 	d.setTopic(t)
 	d.next.unified.Set(unifiedKey(t.Name, t.Name), struct{}{})
-	return nil
+	if d.topics[t.ID] == nil {
+		d.topics[t.ID] = new(topicChange)
+	}
+	d.topics[t.ID].now = t
 }
 
 // editTopic returns the topic of that id as one that may be changed in place.
@@ -277,7 +303,7 @@ func (d *Delta) editTopic(id ids.TopicID) (*Topic, error) {
 	if !ok {
 		return nil, fmt.Errorf("no topic has id %s", id)
 	}
-	now := &Topic{Name: before.Name, ID: before.ID, Partitions: slices.Clone(before.Partitions)}
+	now := &Topic{Name: before.Name, ID: before.ID, Partitions: slices.Clone(before.Partitions), Outcomes: before.Outcomes}
 	d.setTopic(now)
 	d.topics[id] = &topicChange{before: before, now: now}
 	return now, nil
@@ -352,10 +378,22 @@ func orNil[T any](list []T) []T {
 }
 
 func (d *Delta) replayRemoveTopic(rec *RemoveTopicRecord) error {
+	if t, ok := d.next.RetainedTopic(rec.TopicID); ok {
+		d.forget(t)
+		return nil
+	}
 	t, ok := d.next.TopicByID(rec.TopicID)
 	if !ok {
 		return fmt.Errorf("no topic has id %s", rec.TopicID)
 	}
+	if d.removeTopic(t) {
+		d.editDeletedRemote().Set(string(t.ID[:]), t.Name)
+	}
+	return nil
+}
+
+// removeTopic removes a topic with its configs and remote logs, and reports whether it had any of those logs.
+func (d *Delta) removeTopic(t *Topic) (hadRemote bool) {
 	byName, byID := d.editTopics()
 	byName.Delete(t.Name)
 	byID.Delete(string(t.ID[:]))
@@ -369,14 +407,11 @@ func (d *Delta) replayRemoveTopic(rec *RemoveTopicRecord) error {
 	} else {
 		d.topics[t.ID] = &topicChange{before: t}
 	}
-	if d.removeRemoteLogs(t) {
-		d.editDeletedRemote().Set(string(t.ID[:]), t.Name)
-	}
 	r := ConfigResource{ResourceTopic, t.Name}
 	if set := d.next.Config(r); set != nil {
 		d.setConfig(r, nil)
 	}
-	return nil
+	return d.removeRemoteLogs(t)
 }
 
 // setConfig makes values all that is set for r, with values from now on the delta's.

@@ -17,6 +17,10 @@ var GoneDirectory = ids.DirectoryID{15: 99}
 // operator has restored another replica or recovered the quorum. Its broker compares the two before it follows.
 var SupersededDirectory = ids.DirectoryID{15: 98}
 
+// RetainedDirectory stands for the directory of a replica of an undeleted topic, until its broker has found its copy or
+// has reported GoneDirectory.
+var RetainedDirectory = ids.DirectoryID{15: 97}
+
 // Directory returns the directory in which a broker has its replica of p, as far as it has told.
 func (p *Partition) Directory(node ids.NodeID) ids.DirectoryID {
 	if i := slices.Index(p.Replicas, node); i >= 0 && i < len(p.Directories) {
@@ -64,7 +68,8 @@ func (img *Image) Online(b *Broker, p *Partition) bool { return !img.KnowsDirect
 func (img *Image) Elsewhere(p *Partition, node ids.NodeID) bool {
 	return slices.ContainsFunc(p.Replicas, func(id ids.NodeID) bool {
 		b, ok := img.Broker(id)
-		return ok && id != node && (b.Holds(p) || p.Directory(id) == LostDirectory || p.Directory(id) == SupersededDirectory || slices.Contains(b.OfflineDirs, p.Directory(id)))
+		dir := p.Directory(id)
+		return ok && id != node && (b.Holds(p) || dir == LostDirectory || dir == SupersededDirectory || dir == RetainedDirectory || slices.Contains(b.OfflineDirs, dir))
 	})
 }
 

@@ -46,6 +46,10 @@ type Image struct {
 	remoteLogs    btree.Map[string, *RemoteLogRecord] // by RemotePartition.key
 	deletedRemote btree.Map[string, string]           // topic names by the 16 bytes of the id
 	backupTopics  btree.Map[string, BackupTopic]      // by the 16 bytes of the id
+
+	retained btree.Map[string, *RetainedTopic] // by the 16 bytes of the id
+	// lastRetainedMs is at least the DeletedMs of every retained topic.
+	lastRetainedMs int64
 }
 
 // treeDegree bounds a node of a tree to 31 elements: a change copies one node a level.
@@ -66,6 +70,7 @@ type Topic struct {
 	Name       string
 	ID         ids.TopicID
 	Partitions []Partition
+	Outcomes   []TxnOutcome // oldest first
 }
 
 // Partition is one partition.
@@ -239,7 +244,8 @@ func (img *Image) Configured(resourceType int8) []string {
 // img but for Offset and Epoch.
 func (img *Image) Records() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
-		_ = img.yieldCluster(yield) && img.yieldBrokers(yield) && img.yieldTopics(yield) && img.yieldConfigs(yield) && img.yieldSecurity(yield) &&
+		_ = img.yieldCluster(yield) && img.yieldBrokers(yield) && img.yieldRetained(yield) &&
+			img.yieldTopics(yield) && img.yieldConfigs(yield) && img.yieldSecurity(yield) &&
 			img.yieldRemoteOwner(yield) && img.yieldRemoteLogs(yield) && img.yieldDeletedRemote(yield) && img.yieldBackup(yield) &&
 			img.yieldDisks(yield) && img.yieldTimelines(yield)
 	}
@@ -283,13 +289,25 @@ func (b *Broker) Record() *RegisterBrokerRecord {
 
 func (img *Image) yieldTopics(yield func(Record) bool) bool {
 	for t := range img.Topics() {
-		if !yield(&TopicRecord{Name: t.Name, TopicID: t.ID}) {
+		if !t.yield(yield) {
 			return false
 		}
-		for i := range t.Partitions {
-			if !yield(&PartitionRecord{TopicID: t.ID, PartitionID: int32(i), Partition: t.Partitions[i]}) {
-				return false
-			}
+	}
+	return true
+}
+
+func (t *Topic) yield(yield func(Record) bool) bool {
+	if !yield(&TopicRecord{Name: t.Name, TopicID: t.ID}) {
+		return false
+	}
+	for i := range t.Partitions {
+		if !yield(&PartitionRecord{TopicID: t.ID, PartitionID: int32(i), Partition: t.Partitions[i]}) {
+			return false
+		}
+	}
+	for _, o := range t.Outcomes {
+		if !yield(&TxnOutcomeRecord{TopicID: t.ID, Outcome: o}) {
+			return false
 		}
 	}
 	return true
@@ -298,15 +316,19 @@ func (img *Image) yieldTopics(yield func(Record) bool) bool {
 func (img *Image) yieldConfigs(yield func(Record) bool) bool {
 	more := true
 	img.configs.Scan(func(_ string, c *resourceConfig) bool {
-		for _, name := range slices.Sorted(maps.Keys(c.values)) {
-			value := c.values[name]
-			if more = yield(&ConfigRecord{Resource: c.resource, Name: name, Value: &value}); !more {
-				return false
-			}
-		}
-		return true
+		more = yieldConfig(yield, c.resource, c.values)
+		return more
 	})
 	return more
+}
+
+func yieldConfig(yield func(Record) bool, r ConfigResource, values map[string]string) bool {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if !yield(&ConfigRecord{Resource: r, Name: name, Value: new(values[name])}) {
+			return false
+		}
+	}
+	return true
 }
 
 // DefaultMinISR returns min.insync.replicas of a topic that sets none and inherits

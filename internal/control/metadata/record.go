@@ -146,7 +146,7 @@ type PartitionChangeRecord struct {
 	Placement    *Placement
 }
 
-// RemoveTopicRecord deletes a topic with its partitions and its configuration.
+// RemoveTopicRecord deletes a topic with its partitions and its configuration, or forgets a RetainedTopic.
 type RemoveTopicRecord struct {
 	TopicID ids.TopicID
 }

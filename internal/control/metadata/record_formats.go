@@ -29,6 +29,10 @@ const (
 	typeDeletedRemote    recordType = 20
 	typeBackup           recordType = 21
 	typeBackupTopic      recordType = 22
+	typeRetainTopic      recordType = 23
+	typeUndeleteTopic    recordType = 24
+	typeLostCopies       recordType = 25
+	typeTxnOutcome       recordType = 26
 )
 
 // recordFormat is one version of one record type.
@@ -74,6 +78,10 @@ var recordFormats = []recordFormat{
 	{typeDeletedRemote, 0, TieringVersion, newRecord[DeletedRemoteTopicRecord]},
 	{typeBackup, 0, TieringVersion, newRecord[BackupRecord]},
 	{typeBackupTopic, 0, TieringVersion, newRecord[BackupTopicRecord]},
+	{typeRetainTopic, 0, TieringVersion, newRecord[RetainTopicRecord]},
+	{typeUndeleteTopic, 0, TieringVersion, newRecord[UndeleteTopicRecord]},
+	{typeLostCopies, 0, TieringVersion, newRecord[LostCopiesRecord]},
+	{typeTxnOutcome, 0, TieringVersion, newRecord[TxnOutcomeRecord]},
 }
 
 func newRecord[T any, P interface {

@@ -26,9 +26,10 @@ const (
 	QuorumFile        = ".moldau_quorum"       // written by package quorum
 	RemoteCacheDir    = ".moldau_remote_cache" // written by package remoteread
 
-	deleteSuffix = "-delete"
-	straySuffix  = "-stray"
-	futureSuffix = "-future"
+	deleteSuffix   = "-delete"
+	straySuffix    = "-stray"
+	futureSuffix   = "-future"
+	retainedSuffix = "-retained"
 )
 
 // dataDir is one data directory of a Store: an entry of log.dirs, or metadata.log.dir. Its logs are

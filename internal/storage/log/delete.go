@@ -221,20 +221,11 @@ func (s *Store) Forget(tp ids.TopicPartition) (closeFiles func() error, err erro
 	if l == nil {
 		return nil, fmt.Errorf("forgetting %s: %w", tp, ErrUnknownPartition)
 	}
-	recovery := l.lastRecoveryPoint()
+	offsets := l.checkpointedOffsets()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.logs, tp)
-	s.mu.unopened[tp] = unopenedDir{
-		dir: s.dirOf(l),
-		log: l,
-		offsets: openOptions{
-			recoveryPoint: recovery,
-			logStart:      l.storedStart(),
-			highWatermark: l.HighWatermark(),
-			cleaned:       l.CleanedOffset(),
-		},
-	}
+	s.mu.unopened[tp] = unopenedDir{dir: s.dirOf(l), log: l, offsets: offsets}
 	return func() error {
 		// errLogClosed means that another log has taken the name.
 		if err := l.closeClean(); err != nil && !errors.Is(err, errLogClosed) {
@@ -242,4 +233,14 @@ func (s *Store) Forget(tp ids.TopicPartition) (closeFiles func() error, err erro
 		}
 		return nil
 	}, nil
+}
+
+// checkpointedOffsets returns what the checkpoints would record for the log now.
+func (l *Log) checkpointedOffsets() openOptions {
+	return openOptions{
+		recoveryPoint: l.lastRecoveryPoint(),
+		logStart:      l.storedStart(),
+		highWatermark: l.HighWatermark(),
+		cleaned:       l.CleanedOffset(),
+	}
 }

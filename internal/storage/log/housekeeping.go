@@ -170,6 +170,20 @@ func (h *housekeeping) add(r removal) {
 	h.wakeUp()
 }
 
+// takeRemovals takes the removals in a directory off the schedule, except those that have failed before.
+func (h *housekeeping) takeRemovals(d *dataDir) (taken []removal) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.mu.removals = slices.DeleteFunc(h.mu.removals, func(r removal) bool {
+		if r.dir != d || r.failed {
+			return false
+		}
+		taken = append(taken, r)
+		return true
+	})
+	return taken
+}
+
 // removeDue runs the removals that are due. It returns when the next one is due, or the zero time
 // if there is none.
 func (s *Store) removeDue(now time.Time) (next time.Time) {
@@ -223,16 +237,18 @@ func (d *dataDir) removeAll(due []removal) {
 }
 
 // removeDeletedDir removes the directory of a deleted log. It durably removes the moveTargetFile
-// first, because a later start may fall back to a directory that has one, and must not find it
-// partly removed.
+// and the asideFile first, because a later start may use a directory that has one, and must not find
+// it partly removed.
 func (d *dataDir) removeDeletedDir(name string) error {
 	path := filepath.Join(d.path, name)
-	err := d.env.fs.Remove(filepath.Join(path, moveTargetFile))
-	if err == nil {
-		err = d.env.fs.SyncDir(path)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	for _, file := range []string{moveTargetFile, asideFile} {
+		err := d.env.fs.Remove(filepath.Join(path, file))
+		if err == nil {
+			err = d.env.fs.SyncDir(path)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
 	return d.removeLogDir(path)
 }
@@ -333,6 +349,7 @@ func (s *Store) removeDropped(now time.Time) {
 func (s *Store) checkDiskSpace(now time.Time) {
 	full := false
 	for _, d := range s.dirs {
+		d.yieldRetained()
 		if d.err() == nil {
 			d.space.check(d, now)
 			if d.relieve(now) && d.space.full {

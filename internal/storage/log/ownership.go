@@ -25,7 +25,7 @@ var (
 	partitionDirPattern = regexp.MustCompile(`^([a-zA-Z0-9._-]+)-(0|[1-9][0-9]*)$`)
 	// TOPIC-PARTITION.UNIQUE-SUFFIX, as made by suffixedDirName and by Kafka's
 	// LocalLog.logDirNameWithSuffix.
-	suffixedDirPattern = regexp.MustCompile(`^(.+)\.[0-9a-f]{32}(?:` + deleteSuffix + `|` + straySuffix + `|` + futureSuffix + `)$`)
+	suffixedDirPattern = regexp.MustCompile(`^(.+)\.[0-9a-f]{32}(?:` + deleteSuffix + `|` + straySuffix + `|` + futureSuffix + `|` + retainedSuffix + `)$`)
 )
 
 // errNameTaken reports that a foreign entry has the name that a partition's directory needs.
@@ -41,7 +41,7 @@ func parsePartitionDir(name string) (tp ids.TopicPartition, ok bool) {
 	return ids.TopicPartition{Topic: m[1], Partition: int32(n)}, err == nil
 }
 
-// parseSuffixedDir parses the name of a deleted, stray or future log. The topic may be truncated.
+// parseSuffixedDir parses the name of a deleted, stray, retained or future log. The topic may be truncated.
 func parseSuffixedDir(name string) (tp ids.TopicPartition, ok bool) {
 	m := suffixedDirPattern.FindStringSubmatch(name)
 	if m == nil {

@@ -96,10 +96,12 @@ type Store struct {
 
 		// aside holds the set-aside replicas, by directory name.
 		aside map[string]asideDir
+		// retained holds the logs of deleted topics that may be brought back.
+		retained map[Retained]retainedDir
 
 		moves map[ids.TopicPartition]*Move
-		// promoting holds the future replicas that are about to be renamed to their partition's
-		// name. Their checkpoint entries are written before the rename.
+		// promoting holds the future replicas and retained logs that are about to be renamed to their
+		// partition's name. Their checkpoint entries are written before the rename.
 		promoting map[ids.TopicPartition]unopenedDir
 		clusterID string
 		closed    bool

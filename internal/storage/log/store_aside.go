@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// asideFile holds an asideInfo, in the directory of a set-aside replica.
+	// asideFile holds an asideInfo, in the directory of a set-aside replica or a retained log.
 	asideFile         = "set-aside"
 	asideFileBytesMax = 64 << 10
 	asideFileVersion  = 1
@@ -37,8 +37,25 @@ type asideInfo struct {
 	EndOffset     ids.Offset `json:"end_offset"`
 	RecoveryPoint ids.Offset `json:"recovery_point"`
 	HighWatermark ids.Offset `json:"high_watermark"`
+	Cleaned       ids.Offset `json:"cleaned,omitzero"`
 	Time          time.Time  `json:"time"`
 	Reason        string     `json:"reason"`
+}
+
+func (info asideInfo) offsets() openOptions {
+	return openOptions{
+		recoveryPoint: info.RecoveryPoint,
+		logStart:      max(info.StartOffset, 0),
+		highWatermark: info.HighWatermark,
+		cleaned:       info.Cleaned,
+	}
+}
+
+// readAsideInfo reads the asideFile of a directory, and reports whether it is valid.
+func readAsideInfo(fsys vfs.FS, dir string) (info asideInfo, ok bool) {
+	content, err := fileio.ReadSmallFile(fsys, dir, asideFile, asideFileBytesMax)
+	ok = err == nil && json.Unmarshal(content, &info) == nil && info.Version == asideFileVersion
+	return info, ok
 }
 
 // asideDir is a set-aside replica: a directory whose name ends in straySuffix.
@@ -117,11 +134,8 @@ func (d *dataDir) registerAside(name string) {
 		EndOffset:   ids.NoOffset,
 		Reason:      "another topic needed the name of its directory",
 	}
-	if content, err := fileio.ReadSmallFile(d.env.fs, path, asideFile, asideFileBytesMax); err == nil {
-		var read asideInfo
-		if json.Unmarshal(content, &read) == nil && read.Version == asideFileVersion {
-			note = read
-		}
+	if read, ok := readAsideInfo(d.env.fs, path); ok {
+		note = read
 	}
 	id, _, _ := readPartitionMetadata(d.env.fs, path) // zero if it cannot be read
 	found := asideDir{
@@ -138,12 +152,8 @@ func (d *dataDir) registerAside(name string) {
 			Time:        note.Time,
 			Reason:      note.Reason,
 		},
-		dir: d,
-		offsets: openOptions{
-			recoveryPoint: note.RecoveryPoint,
-			logStart:      max(note.StartOffset, 0),
-			highWatermark: note.HighWatermark,
-		},
+		dir:     d,
+		offsets: note.offsets(),
 	}
 	s := d.store
 	s.cfg.Logger.Error("a replica is set aside and not served; list it with moldau partition aside ls, then restore or discard it",
@@ -250,6 +260,11 @@ func (s *Store) RestoreAside(name string) error {
 	if s.Log(tp) == nil {
 		return fmt.Errorf("opening log %s: %w", tp, errors.Join(s.Damaged()[tp], d.err()))
 	}
+	return d.finishReturn(tp)
+}
+
+// finishReturn makes the checkpoints take over from the asideFile of a log that is open again.
+func (d *dataDir) finishReturn(tp ids.TopicPartition) error {
 	if err := d.writeCheckpoints(); err != nil {
 		return err
 	}

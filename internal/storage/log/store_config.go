@@ -76,6 +76,8 @@ type StoreConfig struct {
 	// OnDiskShort is called when Log.DiskShort becomes true for a directory, and whenever segments
 	// have been rolled because of that. It must not block.
 	OnDiskShort func()
+	// OnRetainedErased is called when a short disk has erased retained logs. It must not block.
+	OnRetainedErased func()
 	// OnDamage is called, on a new goroutine, if a log is found to be damaged after Open has
 	// returned. A read that finds damage takes the log offline; the cleaner does not. Store.Damaged
 	// reports the damage that Open found.

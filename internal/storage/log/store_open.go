@@ -54,6 +54,7 @@ func NewStore(cfg StoreConfig) (*Store, error) {
 	s.mu.replaced = make(map[ids.TopicPartition]bool)
 	s.mu.draining = make(map[staleLog]*staleCleanup)
 	s.mu.aside = make(map[string]asideDir)
+	s.mu.retained = make(map[Retained]retainedDir)
 	s.mu.moves = make(map[ids.TopicPartition]*Move)
 	s.mu.promoting = make(map[ids.TopicPartition]unopenedDir)
 	paths := make(map[string]bool)
@@ -294,6 +295,8 @@ func (d *dataDir) classifyEntries(optionsOf func(ids.TopicPartition) openOptions
 			tps = append(tps, tp)
 		case strings.HasSuffix(name, straySuffix):
 			d.registerAside(name)
+		case strings.HasSuffix(name, retainedSuffix):
+			d.registerRetained(name)
 		case strings.HasSuffix(name, deleteSuffix):
 			tp, _ := parseSuffixedDir(name)
 			d.store.housekeeping.removeLater(d, name, tp, d.store.cfg.Config(tp.Topic).FileDeleteDelayMs)

@@ -111,7 +111,7 @@ func (s *Shard) removeOffset(key groupPartition, timestampMs int64) {
 				"group", key.group, "topic_partition", key.tp.String(), "offset", c.offset)
 		}
 	}
-	if c := s.offsetAt(key); c != nil && !c.isOf(presentID(s.image(), key.tp.Topic)) {
+	if c := s.offsetAt(key); c != nil && !c.isOf(presentID(s.image(), key.tp.Topic)) && !isParked(key.tp.Topic) {
 		s.gaps.lost.add(key.group, key.tp.Topic)
 	}
 	s.gaps.forget(key)

@@ -89,6 +89,9 @@ func (c *offsetCommit) partition(t *kmsg.OffsetCommitRequestTopic, p *kmsg.Offse
 	o.gaps = storeGaps(c.shard.gapsToCarry(key, &o))
 	o.added = c.shard.firstAddedToCarry(key)
 	o.epochs = c.shard.epochLimitOf(key.tp, p.LeaderEpoch)
+	for _, parked := range c.shard.park(key, o.topicID) {
+		c.records.add(parked)
+	}
 	c.records.add(offsetRecord(c.group, t.Topic, p.Partition, o))
 	return 0
 }

@@ -20,11 +20,12 @@ func (s *Shard) expiryBytes() int { return min(expiryBytesMax, s.limit()/2) }
 // expiryDue returns when expireOffsets wants to be called next; the zero time while there is nothing that could
 // expire, and where no interval is set. A shard that is empty forgets its rhythm, so that the next group has a whole interval before the first look at it.
 func (s *Shard) expiryDue() time.Time {
-	if len(s.groups) == 0 && len(s.offsets.groups) == 0 || s.cfg().OffsetsCheckIntervalMs <= 0 && len(s.offsets.deleted) == 0 {
+	urgent := len(s.offsets.deleted) > 0 || s.offsets.unsettled && s.offsets.hasParked
+	if len(s.groups) == 0 && len(s.offsets.groups) == 0 || s.cfg().OffsetsCheckIntervalMs <= 0 && !urgent {
 		s.offsets.nextCheck = time.Time{}
 		return time.Time{}
 	}
-	if s.offsets.nextCheck.IsZero() || len(s.offsets.deleted) > 0 {
+	if s.offsets.nextCheck.IsZero() || urgent {
 		return time.UnixMilli(0)
 	}
 	return s.offsets.nextCheck
@@ -37,6 +38,9 @@ func (s *Shard) expireOffsets(now time.Time) []runtime.Record {
 	if len(s.offsets.deleted) > 0 {
 		return s.removeDeleted()
 	}
+	if s.offsets.unsettled && s.offsets.hasParked {
+		return s.settleParked()
+	}
 	cfg := s.cfg()
 	interval := time.Duration(cfg.OffsetsCheckIntervalMs) * time.Millisecond
 	if now.Before(s.offsets.nextCheck) {
@@ -47,6 +51,7 @@ func (s *Shard) expireOffsets(now time.Time) []runtime.Record {
 	if first {
 		return nil
 	}
+	s.offsets.unsettled = true // for those that had to wait for a transaction
 	e := offsetExpiry{nowMs: now.UnixMilli(), retentionMs: cfg.OffsetsRetentionMs, bytesMax: s.expiryBytes()}
 	for _, name := range s.groupNames() {
 		e.group(s, name)
@@ -87,7 +92,7 @@ func (e *offsetExpiry) group(s *Shard, name string) {
 		}
 		var expired []int32
 		for partition, c := range topics[topic] {
-			if e.expired(c, rule) && !s.pending.has(name, topic, partition) { // a tombstone would cancel the pending commit
+			if e.expired(c, rule) && !s.isRetained(c.topicID) && !s.pending.has(name, topic, partition) { // a tombstone would cancel the pending commit
 				expired = append(expired, partition)
 			} else {
 				stays = true

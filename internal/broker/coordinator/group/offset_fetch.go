@@ -69,13 +69,8 @@ func namedOffsets(img *metadata.Image, offsets groupOffsets, asked []kmsg.Offset
 		if id.IsZero() {
 			id = presentID(img, a.Topic)
 		}
-		committed := offsets[a.Topic]
 		for _, partition := range a.Partitions {
-			c := committed[partition]
-			if c != nil && !c.isOf(id) {
-				c = nil
-			}
-			t.Partitions = append(t.Partitions, fetchedOffset(partition, c))
+			t.Partitions = append(t.Partitions, fetchedOffset(partition, offsets.of(a.Topic, id, partition)))
 		}
 		topics = append(topics, t)
 	}

@@ -23,6 +23,8 @@ type offsetStore struct {
 	groups    map[string]groupOffsets  // no entry is empty
 	nextCheck time.Time                // when offsets expire next; zero until expireOffsets says
 	deleted   map[string][]ids.TopicID // topics of which offsets may be left: the ids that were deleted of each name
+	// settleParked may have work to do if both are set.
+	hasParked, unsettled bool
 }
 
 // groupOffsets has the offsets of a group by topic. No entry is empty.
@@ -84,6 +86,7 @@ func (s *offsetStore) put(group, topic string, partition int32, c committedOffse
 	partitions, ok := topics[topic]
 	if !ok {
 		partitions = make(topicOffsets)
+		s.hasParked = s.hasParked || isParked(topic)
 		topics[topic] = partitions
 	}
 	if old, ok := partitions[partition]; ok {
@@ -156,8 +159,9 @@ func (s *Shard) offsetTombstones(group string) []runtime.Record {
 
 // topicsDeleted returns the records that remove the offsets of topics in every group, or as many of them as one batch
 // should have: expireOffsets returns the others, and again what could not be written. An offset that was committed for another
-// life of the topic stays; one that does not say which is taken to be of this one.
+// life of the topic stays; one that does not say which is taken to be of this one. Those of a retained topic stay too.
 func (s *Shard) topicsDeleted(t *TopicsDeleted) []runtime.Record {
+	s.offsets.unsettled = true
 	if s.offsets.deleted == nil {
 		s.offsets.deleted = make(map[string][]ids.TopicID, len(t.Topics))
 	}
@@ -177,8 +181,11 @@ func (s *Shard) removeDeleted() []runtime.Record {
 				if !s.offsets.isDeleted(topic, partitions[partition].topicID) || s.pendingOfLiveTopic(group, topic, partition) {
 					continue
 				}
-				r := offsetTombstone(group, topic, partition)
-				if bytes += len(r.Key) + recordOverheadMax; bytes > bytesMax && len(records) > 0 {
+				r, needed := s.afterDeletion(group, topic, partition)
+				if !needed {
+					continue
+				}
+				if bytes += len(r.Key) + len(r.Value) + recordOverheadMax; bytes > bytesMax && len(records) > 0 {
 					return records
 				}
 				records = append(records, r)
@@ -189,6 +196,19 @@ func (s *Shard) removeDeleted() []runtime.Record {
 		s.offsets.deleted = nil
 	}
 	return records
+}
+
+// afterDeletion returns the record for an offset of a deleted topic. If the topic may come back, the offset only needs its id.
+func (s *Shard) afterDeletion(group, topic string, partition int32) (r runtime.Record, needed bool) {
+	c := *s.offsets.get(group, topic, partition)
+	needed = c.topicID.IsZero()
+	if needed {
+		c.topicID = s.offsets.deleted[topic][0]
+	}
+	if _, kept := s.image().KeptTopic(c.topicID); kept {
+		return offsetRecord(group, topic, partition, c), needed
+	}
+	return offsetTombstone(group, topic, partition), true
 }
 
 // deletedOf returns the names of deleted topics that a group has offsets of, in order. It goes through whichever are fewer, the

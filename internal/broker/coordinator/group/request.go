@@ -44,7 +44,8 @@ func NewListGroups(states, types []string) *ListGroups {
 	return &ListGroups{states: newFilter(states), types: newFilter(types)}
 }
 
-// TopicsDeleted tells a shard that topics are gone: their offsets go too. It has no reply.
+// TopicsDeleted tells a shard that topics are gone: their offsets go too, unless they are retained. It is also
+// sent when retained topics have changed. It has no reply.
 type TopicsDeleted struct {
 	Topics []DeletedTopic
 }

@@ -228,6 +228,7 @@ func (s *Shard) Tick(now time.Time) runtime.Effects {
 func (s *Shard) Loaded(now time.Time) runtime.Effects {
 	ev := &event{now: now}
 	s.loaded = true
+	s.offsets.unsettled = true
 	for _, name := range s.groupNames() {
 		s.groups[name].resume(s, ev)
 	}

@@ -75,7 +75,7 @@ func (g *shareGroup) currentRecord(m *shareMember) runtime.Record {
 	return g.record(shareCurrentType, m.id, append(appendPartitions(kbin.AppendInt8(b, int8(memberStable)), m.assigned), 0))
 }
 
-// statesRecord leaves out topics that have been deleted, whose state goes with them.
+// statesRecord leaves out deleted topics that are not retained, whose state goes with them.
 func (g *shareGroup) statesRecord(states shareStates, img *metadata.Image) runtime.Record {
 	deleting := make(assignment, len(states.deleting))
 	for i, id := range states.deleting {
@@ -84,12 +84,12 @@ func (g *shareGroup) statesRecord(states shareStates, img *metadata.Image) runti
 	b := beginValue()
 	for _, list := range []assignment{states.initializing, states.initialized, deleting} {
 		list = slices.DeleteFunc(slices.Clone(list), func(t topicPartitions) bool {
-			_, exists := img.TopicByID(t.topic)
+			_, exists := img.KeptTopic(t.topic)
 			return !exists
 		})
 		b = kbin.AppendCompactArrayLen(b, len(list))
 		for _, t := range list {
-			topic, _ := img.TopicByID(t.topic)
+			topic, _ := img.KeptTopic(t.topic)
 			if b = kbin.AppendCompactString(append(b, t.topic[:]...), topic.Name); t.partitions != nil {
 				b = appendInts(b, t.partitions)
 			}

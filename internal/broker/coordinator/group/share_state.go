@@ -95,7 +95,7 @@ func (s *Shard) deleteShareState(ev *event, g *shareGroup, topics []ids.TopicID,
 	slices.SortFunc(change.deleted, compareTopics)
 	change.deleted = slices.Compact(change.deleted)
 	for _, id := range change.deleted {
-		if t, ok := s.image().TopicByID(id); ok { // the share coordinator cleans up after deleted topics
+		if t, ok := s.image().KeptTopic(id); ok { // the share coordinator cleans up after deleted topics
 			for p := range t.Partitions {
 				change.Requests = append(change.Requests, share.Request{Op: share.Delete, Key: share.Key{Group: g.name, Topic: id, Partition: int32(p)}})
 			}

@@ -42,7 +42,9 @@ type Sender struct {
 	Image func() *metadata.Image
 	// Remote sends a request to another broker; nil in a single-node cluster.
 	Remote func(ctx context.Context, to ids.NodeID, req kmsg.Request) (kmsg.Response, error)
-	Logger *slog.Logger
+	// RecordOutcome has the controller keep what a partition of a retained topic cannot take as a marker.
+	RecordOutcome func(context.Context, *metadata.TxnOutcomeRecord) error
+	Logger        *slog.Logger
 }
 
 // Send returns when every partition of a transaction has its marker or is gone, or when ctx ends.
@@ -53,8 +55,10 @@ func (s *Sender) Send(ctx context.Context, epoch ids.LeaderEpoch, t *txn.Markers
 	}}
 	left, warned := t.Partitions, time.Now()
 	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
-		failed := s.attempt(ctx, m, left)
+		img := s.Image() // one for both steps, or a deletion in between would escape them
+		failed := s.attempt(ctx, img, m, left)
 		s.dropHopeless(t, failed)
+		s.recordOutcomes(ctx, img, t, left, failed)
 		if len(failed) == 0 {
 			return
 		}
@@ -86,7 +90,7 @@ func (s *Sender) dropHopeless(t *txn.Markers, failed map[ids.TopicPartition]erro
 }
 
 // attempt asks each leader once, and returns why markers are not known to be committed.
-func (s *Sender) attempt(ctx context.Context, m *runtime.Marker, partitions []ids.TopicPartition) map[ids.TopicPartition]error {
+func (s *Sender) attempt(ctx context.Context, img *metadata.Image, m *runtime.Marker, partitions []ids.TopicPartition) map[ids.TopicPartition]error {
 	var (
 		mu     sync.Mutex // guards failed
 		failed = make(map[ids.TopicPartition]error)
@@ -101,7 +105,7 @@ func (s *Sender) attempt(ctx context.Context, m *runtime.Marker, partitions []id
 			}
 		}
 	}
-	byLeader := s.byLeader(partitions)
+	byLeader := groupByLeader(img, partitions)
 	for leader, led := range byLeader {
 		switch {
 		case leader == s.Node:
@@ -118,9 +122,9 @@ func (s *Sender) attempt(ctx context.Context, m *runtime.Marker, partitions []id
 	return failed
 }
 
-// byLeader groups partitions by their leaders, and leaves out those of deleted topics.
-func (s *Sender) byLeader(partitions []ids.TopicPartition) map[ids.NodeID][]ids.TopicPartition {
-	img, byLeader := s.Image(), make(map[ids.NodeID][]ids.TopicPartition)
+// groupByLeader groups partitions by their leaders, and leaves out those of deleted topics.
+func groupByLeader(img *metadata.Image, partitions []ids.TopicPartition) map[ids.NodeID][]ids.TopicPartition {
+	byLeader := make(map[ids.NodeID][]ids.TopicPartition)
 	for _, tp := range partitions {
 		if p, exists := img.Partition(tp); exists {
 			byLeader[p.Leader] = append(byLeader[p.Leader], tp)

@@ -227,13 +227,13 @@ func (s *Shard) Replay(rawKey, rawValue []byte, _ int64) error {
 	return nil
 }
 
-// Loaded finds the states of deleted topics. Initialize checks that a topic is known, and a broker
+// Loaded finds the states of deleted topics that are not retained. Initialize checks that a topic is known, and a broker
 // that leads later has newer metadata, so a missing topic is not one that has yet to arrive.
 func (s *Shard) Loaded(time.Time) runtime.Effects {
 	img := s.image()
 	s.doomed = nil
 	for key := range s.states {
-		if _, ok := img.TopicByID(key.Topic); !ok {
+		if _, ok := img.KeptTopic(key.Topic); !ok {
 			s.doomed = append(s.doomed, key)
 		}
 	}

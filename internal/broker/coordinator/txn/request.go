@@ -92,4 +92,5 @@ type Markers struct {
 	Commit          bool
 	EpochPerTxn     bool                 // Producer.Epoch is above that of the transaction's batches
 	Partitions      []ids.TopicPartition // sorted; not to be changed
+	StartMs         int64                // when the transaction began
 }

@@ -90,6 +90,7 @@ func (ev *event) write(id string, s state) {
 func (ev *event) sendMarkers(id string, s *state) {
 	ev.out.Sends = append(ev.out.Sends, &Markers{
 		TransactionalID: id, Producer: s.producer, Commit: s.status == prepareCommit, EpochPerTxn: s.epochPerTxn, Partitions: s.partitions,
+		StartMs: s.startMs,
 	})
 }
 

@@ -115,7 +115,8 @@ func partitionExists(img *metadata.Image, p bucket.Partition) bool {
 // isAccountedFor reports whether the objects of a partition are in the care of its leader or the janitor.
 func isAccountedFor(img *metadata.Image, p bucket.Partition) bool {
 	_, deleted := img.DeletedRemoteTopic(p.Topic)
-	return deleted || partitionExists(img, p) && img.IsTiered(p.Topic)
+	_, retained := img.RetainedTopic(p.Topic)
+	return deleted || retained || partitionExists(img, p) && img.IsTiered(p.Topic)
 }
 
 // isAhead reports whether the metadata lacks a partition's newest commit object. The image must be from

@@ -1,0 +1,84 @@
+package controller
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/undelete"
+)
+
+// incarnations are the topics that have or had one name.
+type incarnations struct {
+	kept       []ids.TopicID // the one that exists, and those that are retained
+	backedUp   []ids.TopicID
+	partitions int // of the one that exists
+	tiered     bool
+}
+
+// purgeTopics decides on a deletion that erases everything that is kept under its names.
+func (c *Core) purgeTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsResponse, []metadata.Record) {
+	valid, resp := checkDeletions(topicDeletions(req))
+	all := c.incarnationsOf(valid)
+	var recs []metadata.Record
+	var backedUp []ids.TopicID
+	for _, d := range valid {
+		if d.name == nil {
+			resp.add(nil, d.id, refuse(kerr.InvalidRequest, "a purge takes names, not ids"))
+			continue
+		}
+		found := all[*d.name]
+		refusal := c.checkPurge(*d.name, found)
+		resp.add(d.name, ids.ZeroUUID, refusal)
+		if refusal != nil {
+			continue
+		}
+		resp.setOutcome(undelete.Outcome{Backups: len(found.backedUp) > 0, Tiered: found.tiered})
+		for _, id := range found.kept {
+			recs = append(recs, &metadata.RemoveTopicRecord{TopicID: id})
+		}
+		backedUp = append(backedUp, found.backedUp...)
+	}
+	purges, _ := c.purgeBackups(backedUp) // checkPurge has seen any refusal
+	return resp.DeleteTopicsResponse, slices.Concat(recs, purges)
+}
+
+func (c *Core) checkPurge(name string, found *incarnations) *Refusal {
+	if len(found.kept) == 0 && len(found.backedUp) == 0 {
+		return refuse(kerr.UnknownTopicOrPartition, "topic %q does not exist", name)
+	}
+	if _, refusal := c.purgeBackups(found.backedUp); refusal != nil {
+		return refusal
+	}
+	return c.mutations.admit(found.partitions)
+}
+
+// incarnationsOf has an entry for each name that is asked for.
+func (c *Core) incarnationsOf(asked []*topicDeletion) map[string]*incarnations {
+	all := make(map[string]*incarnations)
+	for _, d := range asked {
+		if d.name == nil {
+			continue
+		}
+		found := new(incarnations)
+		if t, ok := c.pending.Topic(*d.name); ok {
+			found = &incarnations{kept: []ids.TopicID{t.ID}, partitions: len(t.Partitions), tiered: c.pending.IsTiered(t.ID)}
+		}
+		all[*d.name] = found
+	}
+	for t := range c.pending.RetainedTopics() {
+		if found := all[t.Name]; found != nil {
+			found.kept = append(found.kept, t.ID)
+			found.tiered = found.tiered || len(t.RemoteLogs) > 0
+		}
+	}
+	for t := range c.pending.BackupTopics() {
+		if found := all[t.Name]; found != nil {
+			found.backedUp = append(found.backedUp, t.ID)
+		}
+	}
+	return all
+}
