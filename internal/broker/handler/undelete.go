@@ -17,7 +17,8 @@ import (
 
 // attachDeleted lists the deleted topics that the client may describe, if the request asks for them.
 func (h *Handlers) attachDeleted(a *access, req, resp *kmsg.Tags) {
-	if asked, _ := undelete.ListField.Get(req); asked == nil {
+	asked, _ := undelete.ListField.Get(req) // nil if it is not valid
+	if asked == nil {
 		return
 	}
 	img := h.Image()
@@ -30,9 +31,9 @@ func (h *Handlers) attachDeleted(a *access, req, resp *kmsg.Tags) {
 	slices.SortFunc(list.Topics, func(a, b undelete.Topic) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), b.Deleted.Compare(a.Deleted))
 	})
-	for t := range img.BackupTopics() {
-		if t.Purge && a.allows(acl.Describe, acl.Topic, t.Name) {
-			list.Purging = append(list.Purging, t.Name)
+	for _, id := range asked.Purging {
+		if _, ok := img.BackupTopic(id); ok && a.allowsCluster(acl.Alter) {
+			list.Purging = append(list.Purging, id)
 		}
 	}
 	undelete.ListField.Set(resp, list)

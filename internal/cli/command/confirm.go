@@ -69,11 +69,14 @@ func (e *Env) AskFirst(cmd *cobra.Command, question func(args []string) string) 
 // AskToDelete is like AskFirst, for a command whose arguments name what it deletes. loss says what
 // else is deleted, and ends the question.
 func (e *Env) AskToDelete(cmd *cobra.Command, noun, loss string) *cobra.Command {
-	return e.AskFirst(cmd, func(names []string) string {
-		what := noun + " " + names[0]
-		if len(names) > 1 {
-			what = fmt.Sprintf("%s (%s)", prose.Count(len(names), noun), strings.Join(names, ", "))
-		}
-		return strings.TrimSpace("Delete "+what+" "+loss) + "?"
-	})
+	return e.AskFirst(cmd, func(names []string) string { return DeleteQuestion(noun, names, loss) })
+}
+
+// DeleteQuestion returns the question of AskToDelete.
+func DeleteQuestion(noun string, names []string, loss string) string {
+	what := noun + " " + names[0]
+	if len(names) > 1 {
+		what = fmt.Sprintf("%s (%s)", prose.Count(len(names), noun), strings.Join(names, ", "))
+	}
+	return strings.TrimSpace("Delete "+what+" "+loss) + "?"
 }

@@ -30,8 +30,8 @@ type listedTopic struct {
 
 // listFlags holds the flags of topic ls.
 type listFlags struct {
-	output         command.OutputFlag
-	internal, size bool
+	output                  command.OutputFlag
+	internal, size, deleted bool
 }
 
 func topicList(env *command.Env) *cobra.Command {
@@ -51,6 +51,9 @@ a shell. Any other matches the names that contain it, in any letter case.`,
 				flags.size = display.TerminalWidth(env.Stdout) > 0 && !flags.output.JSON()
 			}
 			return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+				if flags.deleted {
+					return printDeletedTopics(ctx, env, client, patterns, &flags.output)
+				}
 				list, err := flags.list(ctx, client, patterns)
 				if err != nil {
 					return err
@@ -62,6 +65,7 @@ a shell. Any other matches the names that contain it, in any letter case.`,
 	client.Add(cmd)
 	flags.output.Add(cmd, "table", "json")
 	cmd.ValidArgsFunction = client.CompleteTopics
+	cmd.Flags().BoolVar(&flags.deleted, "deleted", false, "list the deleted topics that moldau topic undelete can bring back")
 	cmd.Flags().BoolVar(&flags.internal, "internal", false, "include internal topics")
 	cmd.Flags().BoolVarP(&flags.size, "size", "s", false, "show the size of one replica of each topic, with its records in the bucket; the default on a terminal")
 	return cmd
@@ -75,6 +79,11 @@ func checkTopicPatterns(patterns []string) error {
 		}
 	}
 	return nil
+}
+
+// matchesAny is true for every name if there are no patterns.
+func matchesAny(patterns []string, name string) bool {
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(pattern string) bool { return matchesTopic(pattern, name) })
 }
 
 func matchesTopic(pattern, name string) bool {
@@ -94,9 +103,7 @@ func (f *listFlags) list(ctx context.Context, client *kgo.Client, patterns []str
 	if !f.internal {
 		topics.FilterInternal()
 	}
-	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool {
-		return len(patterns) > 0 && !slices.ContainsFunc(patterns, func(pattern string) bool { return matchesTopic(pattern, name) })
-	})
+	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return !matchesAny(patterns, name) })
 	moving := describeMoves(ctx, adm, topics)
 	var sizes map[string]*int64
 	if f.size {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -20,8 +19,8 @@ import (
 
 // NewCommand returns the command moldau topic.
 func NewCommand(env *command.Env) *cobra.Command {
-	return command.Group("topic", "List, create, describe, alter, trim, remove and adopt topics",
-		topicList(env), topicCreate(env), topicDescribe(env), topicAlter(env), topicTrim(env), topicRemove(env))
+	return command.Group("topic", "List, create, describe, alter, trim, remove, undelete and adopt topics",
+		topicList(env), topicCreate(env), topicDescribe(env), topicAlter(env), topicTrim(env), topicRemove(env), topicUndelete(env))
 }
 
 // createFlags holds the flags of topic create.
@@ -138,71 +137,6 @@ func printCreated(env *command.Env, topics []kadm.CreateTopicResponse, flags *cr
 				result = "would be created"
 			}
 			tab.Row(t.Name, t.Partitions, t.Replicas, result)
-		}
-		errs = append(errs, tab.Flush())
-	}
-	return errors.Join(errs...)
-}
-
-func topicRemove(env *command.Env) *cobra.Command {
-	client, output, ifExists := remote.Brokers{Env: env}, command.OutputFlag{}, false
-	cmd := &cobra.Command{
-		Use:     "rm NAME...",
-		Aliases: []string{"delete"},
-		Short:   "Delete topics and all their records",
-		Args:    command.Args(1, -1, "at least one topic"),
-		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
-			return client.WithAdmin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
-				deleted, err := adm.DeleteTopics(ctx, names...)
-				if err != nil {
-					return fmt.Errorf("deleting topics: %w", err)
-				}
-				return printDeleted(env, deleted, ifExists, &output)
-			})
-		}),
-	}
-	client.Add(cmd)
-	output.Add(cmd, "table", "json")
-	cmd.ValidArgsFunction = client.CompleteTopics
-	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a topic does not exist")
-	ask := env.AskToDelete(cmd, "topic", "with all records").RunE
-	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if env.Interactive() && !cmd.Flags().Changed("yes") {
-			noteRemoteRecords(cmd.Context(), &client, names)
-		}
-		return ask(cmd, names)
-	}
-	return cmd
-}
-
-// deletedTopic is one element of topic rm -o json.
-type deletedTopic struct {
-	Name    string `json:"name"`
-	Existed bool   `json:"existed"`
-}
-
-func printDeleted(env *command.Env, topics kadm.DeleteTopicResponses, ifExists bool, output *command.OutputFlag) error {
-	var errs []error
-	list := []deletedTopic{}
-	for _, name := range slices.Sorted(maps.Keys(topics)) {
-		t := topics[name]
-		missing := errors.Is(t.Err, kerr.UnknownTopicOrPartition)
-		if t.Err != nil && !(missing && ifExists) {
-			errs = append(errs, admin.TopicError(name, t.Err, t.ErrMessage))
-			continue
-		}
-		list = append(list, deletedTopic{name, !missing})
-	}
-	if output.JSON() {
-		errs = append(errs, display.PrintJSON(env.Stdout, list))
-	} else if len(list) > 0 {
-		tab := display.NewTable(env.Stdout, "NAME", "RESULT")
-		for _, t := range list {
-			result := "deleted"
-			if !t.Existed {
-				result = "does not exist"
-			}
-			tab.Row(t.Name, result)
 		}
 		errs = append(errs, tab.Flush())
 	}

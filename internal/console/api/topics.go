@@ -24,6 +24,8 @@ func (a *API) topicRoutes() {
 	route(a, operation{method: http.MethodDelete, path: "/topics/{topic}", id: "deleteTopic", tag: tag, summary: "Delete a topic and its records"}, deleteTopic)
 	route(a, operation{method: http.MethodPost, path: "/topics/{topic}/partitions", id: "addPartitions", tag: tag, summary: "Add partitions to a topic"}, addPartitions)
 	route(a, operation{method: http.MethodPost, path: "/topics/{topic}/trim", id: "trimTopic", tag: tag, summary: "Delete the records before a position"}, trimTopic)
+	route(a, operation{method: http.MethodGet, path: "/deleted-topics", id: "listDeletedTopics", tag: tag, summary: "List the deleted topics that are still kept"}, listDeletedTopics)
+	route(a, operation{method: http.MethodPost, path: "/topics/{topic}/undelete", id: "undeleteTopic", tag: tag, summary: "Bring a deleted topic back"}, undeleteTopic)
 }
 
 // InTopic is embedded in the input of a route below /topics/{topic}.

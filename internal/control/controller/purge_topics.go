@@ -16,7 +16,7 @@ type incarnations struct {
 	kept       []ids.TopicID // the one that exists, and those that are retained
 	backedUp   []ids.TopicID
 	partitions int // of the one that exists
-	tiered     bool
+	tiered     []ids.TopicID
 }
 
 // purgeTopics decides on a deletion that erases everything that is kept under its names.
@@ -36,7 +36,8 @@ func (c *Core) purgeTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsRes
 		if refusal != nil {
 			continue
 		}
-		resp.setOutcome(undelete.Outcome{Backups: len(found.backedUp) > 0, Tiered: found.tiered})
+		onlyTiered := func(id ids.TopicID) bool { return !slices.Contains(found.backedUp, id) }
+		resp.setOutcome(undelete.Outcome{Backups: found.backedUp, Tiered: slices.ContainsFunc(found.tiered, onlyTiered)})
 		for _, id := range found.kept {
 			recs = append(recs, &metadata.RemoveTopicRecord{TopicID: id})
 		}
@@ -65,14 +66,19 @@ func (c *Core) incarnationsOf(asked []*topicDeletion) map[string]*incarnations {
 		}
 		found := new(incarnations)
 		if t, ok := c.pending.Topic(*d.name); ok {
-			found = &incarnations{kept: []ids.TopicID{t.ID}, partitions: len(t.Partitions), tiered: c.pending.IsTiered(t.ID)}
+			found = &incarnations{kept: []ids.TopicID{t.ID}, partitions: len(t.Partitions)}
+			if c.pending.IsTiered(t.ID) {
+				found.tiered = append(found.tiered, t.ID)
+			}
 		}
 		all[*d.name] = found
 	}
 	for t := range c.pending.RetainedTopics() {
 		if found := all[t.Name]; found != nil {
 			found.kept = append(found.kept, t.ID)
-			found.tiered = found.tiered || len(t.RemoteLogs) > 0
+			if len(t.RemoteLogs) > 0 {
+				found.tiered = append(found.tiered, t.ID)
+			}
 		}
 	}
 	for t := range c.pending.BackupTopics() {

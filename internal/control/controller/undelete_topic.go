@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"fmt"
 	"maps"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -49,7 +48,7 @@ func (c *Core) undeleteRecords(asked *kmsg.CreateTopicsRequestTopic, cmd *undele
 		return nil, refusal
 	}
 	if lost := c.pending.LostPartitions(t); len(lost) > 0 && !cmd.Partial {
-		return nil, refuseLost(t, lost)
+		return nil, refuseLost(lost)
 	}
 	changed, refusal := c.returningConfigs(t, asked.Configs)
 	if refusal == nil {
@@ -61,14 +60,10 @@ func (c *Core) undeleteRecords(asked *kmsg.CreateTopicsRequestTopic, cmd *undele
 	return append([]metadata.Record{&metadata.UndeleteTopicRecord{TopicID: t.ID}}, topicConfigRecords(name, changed)...), nil
 }
 
-func refuseLost(t *metadata.RetainedTopic, lost []int32) *Refusal {
-	var names []string
-	for _, number := range lost {
-		names = append(names, fmt.Sprintf("%s-%d", t.Name, number))
-	}
-	return refuse(kerr.EligibleLeadersNotAvailable, "no complete copy is left of %s: the brokers that were in sync have erased theirs for lack of "+
+func refuseLost(lost []int32) *Refusal {
+	return refuse(kerr.PolicyViolation, "no complete copy is left of partitions %s: the brokers that were in sync have erased theirs for lack of "+
 		"disk space, lost their disks, or were unregistered; use moldau topic restore if there is a backup, or undelete with --partial, "+
-		"which leaves those partitions offline", prose.FirstNames(names))
+		"which leaves those partitions offline", prose.FirstNames(lost))
 }
 
 // returningConfigs checks and returns the configs that an undelete changes.

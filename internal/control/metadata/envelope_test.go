@@ -70,6 +70,10 @@ func everyRecord() []Record {
 			Holds: []BackupHold{{Topic: testID(1), Source: testID(2), From: 3, Until: HoldOpen}}, Plan: testID(3),
 		}},
 		&BackupTopicRecord{Topic: BackupTopic{ID: testID(1), Name: "t", Last: 4, Purge: true}, Forget: true},
+		&RetainTopicRecord{TopicID: testID(1), DeletedMs: 1000, UntilMs: 2000},
+		&UndeleteTopicRecord{TopicID: testID(1)},
+		&LostCopiesRecord{TopicID: testID(1), BrokerID: 2, Partitions: []int32{0, 3}, TailOnly: true},
+		&TxnOutcomeRecord{TopicID: testID(1), Outcome: TxnOutcome{Partition: 1, LeaderEpoch: 2, Producer: 3, Commit: true}},
 	}
 }
 

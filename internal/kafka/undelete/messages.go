@@ -27,8 +27,8 @@ type Topic struct {
 type List struct {
 	// Topics are sorted by name, and those of one name with the newest first.
 	Topics []Topic `json:"topics"`
-	// Purging are the names of the topics that are still being erased from backups.
-	Purging []string `json:"purging"`
+	// Purging are those of the request's Purging that backups still have.
+	Purging []ids.TopicID `json:"purging"`
 }
 
 // Command brings back the deleted topic with an id.
@@ -48,9 +48,10 @@ type Deletion struct {
 type Outcome struct {
 	// Until is when it is erased. It is zero if the topic is not kept.
 	Until time.Time `json:"until,omitzero"`
-	// Backups is set if a purge has restore points to erase it from, and Tiered if it has a remote log.
-	Backups bool `json:"backups"`
-	Tiered  bool `json:"tiered"`
+	// Backups are the topics that a purge is erasing from restore points.
+	Backups []ids.TopicID `json:"backups,omitempty"`
+	// Tiered is set if a purge has a remote log to erase that is not among those.
+	Tiered bool `json:"tiered,omitempty"`
 }
 
 const (

@@ -42,13 +42,18 @@ func (s *Service) isOver(img *metadata.Image, h metadata.BackupHold) bool {
 				return false
 			}
 		}
+		for t := range img.RetainedTopics() {
+			if borrows(img, t.ID) {
+				return false
+			}
+		}
 		return true
 	}
 	if s.holds == nil {
 		s.holds = holds{}
 	}
 	now := time.Now()
-	if _, exists := img.TopicByID(h.Topic); exists {
+	if _, exists := img.KeptTopic(h.Topic); exists {
 		s.holds[h.Topic] = now
 		return !borrows(img, h.Topic)
 	}
@@ -58,8 +63,11 @@ func (s *Service) isOver(img *metadata.Image, h metadata.BackupHold) bool {
 	return now.After(s.holds[h.Topic])
 }
 
-// borrows reports whether a restored topic still reads objects of the backup.
+// borrows reports whether a restored topic still reads objects of the backup, or would after an undelete.
 func borrows(img *metadata.Image, id ids.TopicID) bool {
+	if t, retained := img.RetainedTopic(id); retained {
+		return slices.ContainsFunc(slices.Collect(maps.Values(t.RemoteLogs)), func(log metadata.RemoteLog) bool { return log.Borrowed > 0 })
+	}
 	t, exists := img.TopicByID(id)
 	if !exists {
 		return false

@@ -183,7 +183,7 @@ func TestEndSurvivesFailoverAtEveryStep(t *testing.T) {
 				t.Fatalf("%v became %v", p, next)
 			}
 			h.failOver()
-			want := &Markers{testID, next, end.Commit, end.EpochPerTxn, []ids.TopicPartition{a0, a1, b0}}
+			want := &Markers{testID, next, end.Commit, end.EpochPerTxn, []ids.TopicPartition{a0, a1, b0}, h.now.UnixMilli()}
 			if got := h.writeMarkers(); !reflect.DeepEqual(got, want) {
 				t.Fatalf("markers %+v, want %+v", got, want)
 			}

@@ -40,6 +40,7 @@ export const brokerConfigsQuery = (id: number) =>
 
 export const topicsQuery = (details: boolean) =>
   get(["topics", details], (signal) => api.GET("/topics", { params: { query: { details } }, signal }), slowly);
+export const deletedTopicsQuery = get(["deleted topics"], (signal) => api.GET("/deleted-topics", { signal }), slowly);
 export const topicQuery = (topic: string) =>
   get(["topic", topic], (signal) => api.GET("/topics/{topic}", { params: { path: { topic } }, signal }));
 export const topicConfigsQuery = (topic: string) =>

@@ -14,6 +14,7 @@ import { Loaded } from "../../ui/Loaded";
 import { Page } from "../../ui/Page";
 import { numbers, Table, type Column } from "../../ui/Table";
 import { CreateTopic } from "./changes";
+import { DeletedTopics } from "./Deleted";
 
 type Summary = Api["TopicSummary"];
 
@@ -57,6 +58,7 @@ export function Topics() {
   return (
     <Page title="Topics" actions={<Action kind="primary" icon={Plus} label="Create topic" dialog={<CreateTopic />} />}>
       <Loaded query={detailed.isPending && names.isSuccess ? names : detailed}>{(list) => <List {...list} />}</Loaded>
+      <DeletedTopics />
     </Page>
   );
 }

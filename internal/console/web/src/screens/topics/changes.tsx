@@ -89,7 +89,7 @@ export function DeleteTopic({ topic }: { topic: Api["TopicDetail"] }) {
       run={run}
       command={command("topic rm", [name])}
     >
-      <p>All its records are deleted. This cannot be undone.</p>
+      <p>All its records are deleted. This cannot be undone, unless the cluster has delete.topic.retention.ms set.</p>
       {remoteBytes(topic) !== null && <Notice tone="warn">This includes {remoteUsage(topic)}.</Notice>}
     </Change>
   );
