@@ -30,7 +30,11 @@ const columns: Column<Deleted>[] = [
   numbers("Partitions", 110, (t) => t.partitions, count),
   numbers("Deleted", 210, (t) => t.deleted_ms, timestamp),
   numbers("Kept until", 210, (t) => t.until_ms, timestamp),
-  { title: "Actions", width: 140, cell: (t) => <Action icon={Undo2} label="Undelete" dialog={<Undelete topic={t} />} /> },
+  {
+    title: "Actions",
+    width: 140,
+    cell: (t) => <Action icon={Undo2} label="Undelete" dialog={<Undelete topic={t} />} />,
+  },
 ];
 
 /** The deleted topics that can be brought back, if there are any. */
@@ -56,7 +60,8 @@ function Undelete({ topic: { name, id, lost_partitions, warning } }: { topic: De
     const { offline_partitions } = await body(
       api.POST("/topics/{topic}/undelete", { params: { path: { topic: name } }, body: { id, partial, configs } }),
     );
-    const offline = offline_partitions.length > 0 ? `, with ${plural(offline_partitions.length, "offline partition")}` : "";
+    const offline =
+      offline_partitions.length > 0 ? `, with ${plural(offline_partitions.length, "offline partition")}` : "";
     return `Topic ${name} is back${offline}`;
   };
   return (
