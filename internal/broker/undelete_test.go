@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -53,7 +54,7 @@ func (c undeleteCluster) keepDeleted() {
 }
 
 // remove deletes or purges a topic, and returns once all running nodes have applied that.
-func (c undeleteCluster) remove(name string, purge bool) {
+func (c undeleteCluster) remove(name string, purge bool) *undelete.Outcome {
 	c.t.Helper()
 	cl := c.client(c.anyNode())
 	defer cl.Close()
@@ -61,6 +62,7 @@ func (c undeleteCluster) remove(name string, purge bool) {
 	c.must(err)
 	c.must(deleted[0].Err)
 	time.Sleep(time.Second)
+	return deleted[0].Outcome
 }
 
 func (c undeleteCluster) deleted() []undelete.Topic {
@@ -98,12 +100,15 @@ func (c undeleteCluster) noneAside() {
 }
 
 // retainedDirs returns the directories that node i keeps for undeletes.
-func (c undeleteCluster) retainedDirs(i int) []string {
+func (c undeleteCluster) retainedDirs(i int) []string { return c.dirsWith(i, "-retained") }
+
+// dirsWith returns the entries of node i's data directory whose names contain a text.
+func (c undeleteCluster) dirsWith(i int, text string) []string {
 	c.t.Helper()
 	dir := c.nodes[c.anyNode()].cfg.LogDirs[0]
 	names, err := c.disks[i].List(dir)
 	c.must(err)
-	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, "-retained") })
+	names = slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(name, text) })
 	for n := range names {
 		names[n] = dir + "/" + names[n]
 	}
@@ -120,11 +125,18 @@ func (c undeleteCluster) awaitRetainedDirs(i, want int) {
 	})
 }
 
-// losePower stops node i with only what it has synced.
-func (c undeleteCluster) losePower(i int) {
-	left := c.disks[i].CrashClone(vfs.NoUnsynced, 1)
-	c.stop(i)
-	c.disks[i] = left
+// losePower stops all nodes with only what they have synced. The disks are cut at one instant: a voter that
+// acknowledged entries after its cut would break the quorum's promises.
+func (c undeleteCluster) losePower() {
+	synctest.Wait()
+	var left []*vfs.Mem
+	for _, disk := range c.disks {
+		left = append(left, disk.CrashClone(vfs.NoUnsynced, 1))
+	}
+	c.stopAll()
+	for i := range left {
+		c.disks[i] = left[i]
+	}
 }
 
 func (c undeleteCluster) mustBeOffline() {
@@ -140,9 +152,7 @@ func TestUndeleteAfterPowerLoss(t *testing.T) {
 		c.trim(2)
 		id := c.key().Topic
 		c.remove("t", false)
-		for i := range c.nodes {
-			c.losePower(i)
-		}
+		c.losePower()
 		c.start(0, 1, 2)
 		c.mustReturn(c.deleted()[0], 2, 3)
 		topic, _ := c.nodes[0].metadata.Image().Topic("t")
@@ -154,11 +164,11 @@ func TestUndeleteAfterPowerLoss(t *testing.T) {
 
 func TestUndeleteWithBrokersDown(t *testing.T) {
 	withKeptTopic(t, func(t *testing.T, c undeleteCluster) {
-		c.stop(2) // misses the deletion and a new topic of the name
+		c.stop(2) // misses the deletion
 		c.write(2)
 		c.remove("t", false)
 		old := c.deleted()[0]
-		c.createOn("t", []int32{1, 2, 3})
+		c.createOn("t", []int32{1, 2})
 		c.start(2)
 		c.awaitRetainedDirs(2, 1)
 		if err := c.undelete(old, false); !errors.Is(err, kerr.TopicAlreadyExists) {
@@ -196,7 +206,7 @@ func TestUndeleteWaitsForTheLastCopy(t *testing.T) {
 func TestUndeleteIgnoresACopyThatWasBehind(t *testing.T) {
 	withKeptTopic(t, func(t *testing.T, c undeleteCluster) {
 		c.set("unclean.leader.election.enable", "true", "min.insync.replicas", "1")
-		c.leadWith(1, 3)
+		c.move("t", 1, 3)
 		c.stop(2)
 		c.write(2)
 		c.remove("t", false)
@@ -255,6 +265,7 @@ func TestUndeleteWithAWipedBroker(t *testing.T) {
 		broker := c.add(4, config.Roles{Broker: true})
 		broker.FS = vfs.NewMem()
 		c.startNodes(broker)
+		c.move("t", 4, 1, 2)
 		c.leadWith(4, 1, 2)
 		c.remove("t", false)
 		c.stopNodes(broker)
@@ -413,6 +424,104 @@ func TestUndeleteEndsTransactionsAsDecided(t *testing.T) {
 		c.send(c.producer("t"), "last")
 		if got := c.readUntil("t", "last"); fmt.Sprint(got) != "[0 1 2 3 4 committed open last]" {
 			t.Errorf("read %q", got)
+		}
+	})
+}
+
+func TestUndeleteFromABrokerThatMissedTheDeletion(t *testing.T) {
+	withKeptTopic(t, func(t *testing.T, c undeleteCluster) {
+		c.move("t", 3)
+		c.stop(2)
+		c.remove("t", false)
+		c.start(2)
+		time.Sleep(5 * time.Second)
+		if c.nodes[2].store.RetainedBytes() == 0 {
+			t.Error("the deleted topic holds no bytes")
+		}
+		c.mustReturn(c.deleted()[0], 0, 1)
+		if bytes := c.nodes[2].store.RetainedBytes(); bytes != 0 {
+			t.Errorf("deleted topics hold %d bytes", bytes)
+		}
+
+		c.stop(2) // misses both
+		c.remove("t", false)
+		c.must(c.undelete(c.deleted()[0], false))
+		c.start(2)
+		c.inSync(0, "t", 1)
+		c.mustRead(0)
+	})
+}
+
+func TestPurgeErasesAtOnceAndNamesBrokersThatAreDown(t *testing.T) {
+	withKeptTopic(t, func(t *testing.T, c undeleteCluster) {
+		c.remove("t", false)
+		c.createOn("t", []int32{1, 2, 3}, "file.delete.delay.ms", "3600000")
+		c.send(c.producer("t"), "new")
+		c.stop(2)
+		if down := c.remove("t", true).Down; !slices.Equal(down, []ids.NodeID{3}) {
+			t.Errorf("brokers %v are named as down", down)
+		}
+		for i := range 2 {
+			if left := c.dirsWith(i, "t-0"); len(left) > 0 {
+				t.Errorf("node %d still has %q", i+1, left)
+			}
+		}
+		c.start(2)
+		wait.Until(t, "node 3 has erased its copies", func() bool {
+			time.Sleep(10 * time.Second)
+			return len(c.dirsWith(2, "t-0")) == 0
+		})
+	})
+}
+
+func TestDeletionKeepsNothingByDefault(t *testing.T) {
+	t.Parallel()
+	inVirtualTime(t, func(t *testing.T, plain *cluster) {
+		c := undeleteCluster{&tieredCluster{cluster: plain}}
+		c.start(0, 1, 2)
+		c.createOn("t", []int32{1})
+		c.write(1)
+		if outcome := c.remove("t", false); !outcome.Until.IsZero() || len(c.deleted()) > 0 || len(c.dirsWith(0, "-delete")) != 1 {
+			t.Errorf("outcome %+v, deleted topics %+v, directories %q", outcome, c.deleted(), c.dirsWith(0, "t-0"))
+		}
+	})
+}
+
+func TestUndeleteTheOffsetsTopic(t *testing.T) {
+	withKeptTopic(t, func(t *testing.T, c undeleteCluster) {
+		c.commit("g", 2)
+		c.remove(config.OffsetsTopic, false)
+		c.must(c.undelete(c.deleted()[0], false))
+		c.mustHaveCommitted("g", 2)
+		c.commit("g", 3)
+	})
+}
+
+// The points around the undelete must stay whole while those before it expire.
+func TestUndeletedTopicIsBackedUpAgainAndPurged(t *testing.T) {
+	t.Parallel()
+	withExpiringBackup(t, func(t *testing.T, tiered *tieredCluster) {
+		c := undeleteCluster{tiered}
+		c.keepDeleted()
+		c.writeSegment()
+		key := c.key()
+		c.remove("t", false)
+		time.Sleep(10 * time.Second)
+		c.must(c.undelete(c.deleted()[0], false))
+		c.inSync(0, "t", 3)
+		c.writeSegment()
+		c.trim(3)
+		for range 2 + expiryRetention/(5*time.Second) {
+			time.Sleep(5 * time.Second)
+			c.mustBeRestorable()
+		}
+		c.remove("t", false)
+		if outcome := c.remove("t", true); !slices.Equal(outcome.Backups, []ids.TopicID{key.Topic}) {
+			t.Fatalf("outcome %+v", outcome)
+		}
+		wait.Until(t, "the backup has forgotten the topic", func() bool { return !c.nodes[0].metadata.Image().BackupCovers(key.Topic) })
+		if left := c.recordObjects(key); len(left) > 0 {
+			t.Errorf("%q are left", left)
 		}
 	})
 }

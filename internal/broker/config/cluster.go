@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/undelete"
 )
 
 // Voter is one member of the controller quorum.
@@ -241,6 +242,7 @@ func (b *Broker) resolveCluster() error {
 		}
 	}
 	b.warnOfOneReplica()
+	b.warnOfDeletedRetention()
 	return errors.Join(b.checkControllerListener(), b.checkTimings(), secret)
 }
 
@@ -252,6 +254,13 @@ func (b *Broker) warnOfOneReplica() {
 	if b.Roles.Broker && b.OffsetsTopicReplicationFactor == 1 {
 		b.Warnings = append(b.Warnings, b.problem("offsets.topic.replication.factor", "with 1 replica of "+OffsetsTopic+" consumer groups stall while a broker is down, "+
 			"and lose their offsets if its disk fails; set it to 3 (2 for two brokers) on every broker, and if the topic exists already, run moldau topic alter "+OffsetsTopic+" -r 3").Error())
+	}
+}
+
+// warnOfDeletedRetention is for a file whose value the controller never sees.
+func (b *Broker) warnOfDeletedRetention() {
+	if !b.Roles.Controller && b.values.number(undelete.RetentionConfig) > 0 {
+		b.warn(b.problem(undelete.RetentionConfig, "it has no effect on a broker-only node; set it on the controllers, or with moldau config set cluster"))
 	}
 }
 

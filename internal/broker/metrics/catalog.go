@@ -223,6 +223,7 @@ var (
 	dirSize      = ofDisks.gauge("log_dir_capacity_bytes", "The size of the directory's file system.", "dir")
 	dirAvailable = ofDisks.gauge("log_dir_available_bytes", "The space left on the directory's file system.", "dir")
 	setAside     = ofDisks.gauge("replicas_set_aside", "Replicas that are kept but not served, because the metadata may be older than they are.")
+	deletedBytes = ofDisks.gauge("deleted_topics_bytes", "What deleted topics hold on this broker's disks, so that they can be undeleted.")
 	diskStalled  = ofDisks.gauge("disk_stalled", "1 if a disk has not responded for log.dir.stall.timeout.ms, else 0.")
 )
 

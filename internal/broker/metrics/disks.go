@@ -21,6 +21,7 @@ func (r *Registry) WatchSyncs(disks *vfs.Watch) {
 func (r *Registry) WatchStore(store *log.Store) {
 	r.watch("disks", func(s *samples) {
 		s.add(setAside, float64(len(store.Aside())))
+		s.add(deletedBytes, float64(store.RetainedBytes()))
 		dirs := store.Dirs()
 		if !slices.ContainsFunc(dirs, func(d log.DirInfo) bool { return d.Path == r.cfg.MetadataLogDir }) {
 			dirs = append(dirs, log.DirInfo{Path: r.cfg.MetadataLogDir, Err: store.MetadataErr()})

@@ -21,6 +21,21 @@ func (t *Table) retain(tp ids.TopicPartition, id ids.TopicID, img *metadata.Imag
 	return t.cfg.Logs.Retain(tp, time.UnixMilli(topic.DeletedMs))
 }
 
+// hastenErasure takes the file.delete.delay.ms off those logs that are about to be deleted whose topics are forgotten, as in a purge.
+func (t *Table) hastenErasure(deleted []metadata.LocalPartition, forgotten []*metadata.Topic) {
+	purged := make(map[ids.TopicID]bool, len(forgotten))
+	for _, topic := range forgotten {
+		purged[topic.ID] = true
+	}
+	for i := range deleted {
+		if l := t.cfg.Logs.Log(deleted[i].TP); l != nil && purged[l.TopicID()] {
+			config := l.Config()
+			config.FileDeleteDelayMs = 0
+			l.SetConfig(config)
+		}
+	}
+}
+
 // checkRetained returns an error while no new log may be created for a replica of an undeleted topic. The
 // controller would take an empty one for the broker's copy, so it is first told that there is none.
 func (t *Table) checkRetained(local *metadata.LocalPartition) error {

@@ -16,6 +16,7 @@ import (
 // others: the change is already committed, whatever the state of this broker's disks.
 func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
 	changes := delta.LocalChanges(t.cfg.Node)
+	t.hastenErasure(changes.Deleted, delta.ForgottenTopics())
 	for i := range changes.Deleted {
 		t.remove(&changes.Deleted[i], img)
 	}

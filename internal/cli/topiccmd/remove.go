@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/cli/remote"
@@ -88,8 +89,9 @@ type deletedTopic struct {
 	Until   time.Time `json:"undelete_until,omitzero"`
 	Purged  bool      `json:"purged,omitempty"`
 	// These are what a purge has yet to erase.
-	BackupsPending bool `json:"backups_pending,omitempty"`
-	TieredPending  bool `json:"tiered_pending,omitempty"`
+	BackupsPending bool         `json:"backups_pending,omitempty"`
+	TieredPending  bool         `json:"tiered_pending,omitempty"`
+	BrokersPending []ids.NodeID `json:"brokers_pending,omitempty"`
 }
 
 func (t deletedTopic) result() string {
@@ -99,7 +101,7 @@ func (t deletedTopic) result() string {
 	case t.BackupsPending:
 		return "purge pending: backups still have it; see moldau backup status"
 	case t.TieredPending:
-		return "purged; its objects in the bucket follow within remote.log.delete.grace.ms"
+		return "purged; its objects in the bucket follow in the background"
 	case t.Purged:
 		return "purged"
 	case !t.Until.IsZero():
@@ -123,6 +125,10 @@ func (f *removeFlags) print(env *command.Env, topics []admin.DeletedTopic, pendi
 			d.Purged = f.purge
 			d.BackupsPending = slices.ContainsFunc(o.Backups, func(id ids.TopicID) bool { return slices.Contains(pending, id) })
 			d.TieredPending = o.Tiered
+			d.BrokersPending = o.Down
+			if len(o.Down) > 0 {
+				env.Warn(fmt.Sprintf("topic %q stays on the disks of the brokers that are down until they return: %s", t.Name, prose.FirstNames(o.Down)))
+			}
 		} else if f.purge && !missing {
 			env.Warn(fmt.Sprintf("these brokers cannot purge, so topic %q was only deleted; any backups still have it", t.Name))
 		}

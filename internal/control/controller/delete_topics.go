@@ -61,6 +61,9 @@ func (c *Core) DeleteTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsRe
 	case options != nil && options.Purge:
 		return c.purgeTopics(req)
 	}
+	if refusal := c.checkDeletable(); refusal != nil {
+		return DeleteTopicsRefused(req, refusal), nil
+	}
 	asked := topicDeletions(req)
 	valid, resp := checkDeletions(asked)
 	byID, byName := make(map[ids.TopicID]bool), make(map[string]bool)

@@ -13,10 +13,10 @@ import (
 
 // incarnations are the topics that have or had one name.
 type incarnations struct {
-	kept       []ids.TopicID // the one that exists, and those that are retained
-	backedUp   []ids.TopicID
-	partitions int // of the one that exists
-	tiered     []ids.TopicID
+	live     *metadata.Topic   // nil if none exists
+	kept     []*metadata.Topic // that one, and those that are retained
+	backedUp []ids.TopicID
+	tiered   []ids.TopicID
 }
 
 // purgeTopics decides on a deletion that erases everything that is kept under its names.
@@ -37,14 +37,47 @@ func (c *Core) purgeTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsRes
 			continue
 		}
 		onlyTiered := func(id ids.TopicID) bool { return !slices.Contains(found.backedUp, id) }
-		resp.setOutcome(undelete.Outcome{Backups: found.backedUp, Tiered: slices.ContainsFunc(found.tiered, onlyTiered)})
-		for _, id := range found.kept {
-			recs = append(recs, &metadata.RemoveTopicRecord{TopicID: id})
-		}
+		resp.setOutcome(undelete.Outcome{
+			Backups: found.backedUp,
+			Tiered:  slices.ContainsFunc(found.tiered, onlyTiered),
+			Down:    c.downReplicas(found.kept),
+		})
+		recs = append(recs, c.erasures(found)...)
 		backedUp = append(backedUp, found.backedUp...)
 	}
 	purges, _ := c.purgeBackups(backedUp) // checkPurge has seen any refusal
-	return resp.DeleteTopicsResponse, slices.Concat(recs, purges)
+	recs = append(recs, purges...)
+	if len(recs) > recordsMax {
+		return DeleteTopicsRefused(req, refuseTooMany(len(recs))), nil
+	}
+	return resp.DeleteTopicsResponse, recs
+}
+
+// erasures returns the records that remove the topics. One that exists is retained first: brokers erase a
+// retained topic at once, and any other only after its file.delete.delay.ms.
+func (c *Core) erasures(found *incarnations) (recs []metadata.Record) {
+	if found.live != nil && c.pending.HasTiering() {
+		recs = append(recs, &metadata.RetainTopicRecord{TopicID: found.live.ID})
+	}
+	for _, t := range found.kept {
+		recs = append(recs, &metadata.RemoveTopicRecord{TopicID: t.ID})
+	}
+	return recs
+}
+
+// downReplicas returns the sorted brokers that have replicas of the topics, and are fenced or unregistered.
+func (c *Core) downReplicas(topics []*metadata.Topic) (down []ids.NodeID) {
+	for _, t := range topics {
+		for i := range t.Partitions {
+			for _, node := range t.Partitions[i].Replicas {
+				if b, ok := c.pending.Broker(node); (!ok || b.Fenced) && !slices.Contains(down, node) {
+					down = append(down, node)
+				}
+			}
+		}
+	}
+	slices.Sort(down)
+	return down
 }
 
 func (c *Core) checkPurge(name string, found *incarnations) *Refusal {
@@ -54,7 +87,10 @@ func (c *Core) checkPurge(name string, found *incarnations) *Refusal {
 	if _, refusal := c.purgeBackups(found.backedUp); refusal != nil {
 		return refusal
 	}
-	return c.mutations.admit(found.partitions)
+	if found.live == nil {
+		return nil
+	}
+	return c.mutations.admit(len(found.live.Partitions))
 }
 
 // incarnationsOf has an entry for each name that is asked for.
@@ -66,7 +102,7 @@ func (c *Core) incarnationsOf(asked []*topicDeletion) map[string]*incarnations {
 		}
 		found := new(incarnations)
 		if t, ok := c.pending.Topic(*d.name); ok {
-			found = &incarnations{kept: []ids.TopicID{t.ID}, partitions: len(t.Partitions)}
+			found = &incarnations{live: t, kept: []*metadata.Topic{t}}
 			if c.pending.IsTiered(t.ID) {
 				found.tiered = append(found.tiered, t.ID)
 			}
@@ -75,7 +111,7 @@ func (c *Core) incarnationsOf(asked []*topicDeletion) map[string]*incarnations {
 	}
 	for t := range c.pending.RetainedTopics() {
 		if found := all[t.Name]; found != nil {
-			found.kept = append(found.kept, t.ID)
+			found.kept = append(found.kept, &t.Topic)
 			if len(t.RemoteLogs) > 0 {
 				found.tiered = append(found.tiered, t.ID)
 			}

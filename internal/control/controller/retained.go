@@ -37,8 +37,17 @@ func (c *Core) checkDeletedRetention(res metadata.ConfigResource, set map[string
 	return nil
 }
 
-// deleter returns the function that deletes a topic now. Each deletion is later than all before it, whatever
-// the clocks of earlier controllers said.
+// checkDeletable rejects a deletion that would erase a topic although the controller's file says to keep it.
+func (c *Core) checkDeletable() *Refusal {
+	if c.pending.HasTiering() || c.schema.DeletedRetentionMs(c.pending.Config(allBrokers)) == 0 {
+		return nil
+	}
+	return refuse(kerr.PolicyViolation, "%s is set, but deleted topics can only be kept from %s %d; upgrade every node and run "+
+		"moldau cluster upgrade, or erase the topic with moldau topic rm --purge", undelete.RetentionConfig, metadata.VersionFeature, metadata.TieringVersion)
+}
+
+// deleter returns the function that deletes a topic now, once checkDeletable has passed. Each deletion is later than
+// all before it, whatever the clocks of earlier controllers said.
 func (c *Core) deleter() func(ids.TopicID) (metadata.Record, undelete.Outcome) {
 	keptMs := min(c.schema.DeletedRetentionMs(c.pending.Config(allBrokers)), retainedMsMax)
 	nowMs := c.looked.UnixMilli()
@@ -47,7 +56,7 @@ func (c *Core) deleter() func(ids.TopicID) (metadata.Record, undelete.Outcome) {
 		nowMs = max(nowMs, t.DeletedMs+1)
 	}
 	return func(id ids.TopicID) (metadata.Record, undelete.Outcome) {
-		if keptMs == 0 || !c.pending.HasTiering() {
+		if keptMs == 0 {
 			return &metadata.RemoveTopicRecord{TopicID: id}, undelete.Outcome{}
 		}
 		return &metadata.RetainTopicRecord{TopicID: id, DeletedMs: nowMs, UntilMs: untilMs}, undelete.Outcome{Until: time.UnixMilli(untilMs).UTC()}

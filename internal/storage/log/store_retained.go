@@ -25,6 +25,7 @@ type retainedDir struct {
 	dir    *dataDir
 	name   string
 	info   asideInfo
+	bytes  int64
 	synced bool
 }
 
@@ -67,12 +68,13 @@ func (d *dataDir) retain(l *Log, deleted time.Time) error {
 	if err != nil {
 		return err
 	}
+	kept := retainedDir{dir: d, name: name, info: info, bytes: d.sizeOf(filepath.Join(d.path, name))}
 	s := d.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.logs, l.tp)
 	s.markStaleLocked(l.tp, d) // again: a checkpoint may have listed the log since the rename
-	s.addRetainedLocked(Retained{TopicID: l.TopicID(), Partition: l.tp.Partition}, retainedDir{dir: d, name: name, info: info})
+	s.addRetainedLocked(Retained{TopicID: l.TopicID(), Partition: l.tp.Partition}, kept)
 	return nil
 }
 
@@ -112,9 +114,10 @@ func (d *dataDir) registerRetained(name string) {
 		s.housekeeping.removeLater(d, name, tp, 0)
 		return
 	}
+	kept := retainedDir{dir: d, name: name, info: info, bytes: d.sizeOf(path), synced: d.shutdownEpoch != nil}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.addRetainedLocked(Retained{TopicID: id, Partition: tp.Partition}, retainedDir{dir: d, name: name, info: info, synced: d.shutdownEpoch != nil})
+	s.addRetainedLocked(Retained{TopicID: id, Partition: tp.Partition}, kept)
 }
 
 // Retained returns the retained logs, in no particular order.
@@ -122,6 +125,16 @@ func (s *Store) Retained() []Retained {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return slices.Collect(maps.Keys(s.mu.retained))
+}
+
+// RetainedBytes returns the size of all retained logs. It does no I/O.
+func (s *Store) RetainedBytes() (bytes int64) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, r := range s.mu.retained {
+		bytes += r.bytes
+	}
+	return bytes
 }
 
 // IsRetained reports whether the store has a retained log.
