@@ -67,7 +67,7 @@ func (d *drill) checkAccess(ctx context.Context) error {
 		{what: "a login from after the point", user: future, password: password(future), do: ping, want: kerr.SaslAuthenticationFailed},
 	} {
 		login := kgo.SASL(scram.Auth{User: c.user, Pass: c.password}.AsSha512Mechanism())
-		cl, err := kgo.NewClient(kgo.SeedBrokers(d.Address(1)), kgo.DisableClientMetrics(), login)
+		cl, err := kgo.NewClient(kgo.SeedBrokers(d.Address(1)), kgo.DisableClientMetrics(), kgo.DisableIdempotentWrite(), login)
 		if err != nil {
 			return err
 		}

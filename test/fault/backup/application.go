@@ -34,6 +34,7 @@ func (b balance) after(_ string, l leg) balance {
 
 // keepBooks is the topology. Its repartition topic adds a log from which the application deletes records.
 func keepBooks(b *streams.Builder) {
+	streams.Register(b, streams.JSON[balance]())
 	legs := streams.From(b, streams.NewTopic(legsTopic, streams.String, streams.JSON[leg]()))
 	balances := streams.Aggregate(legs.Repartition("accounts", 4), "totals", balance.after)
 	balances.Stream().To(streams.NewTopic(balancesTopic, streams.String, streams.JSON[balance]()))

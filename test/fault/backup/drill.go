@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/kafka/backupapi"
+	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
 // A drill restores one point and checks it.
@@ -30,6 +31,8 @@ type drill struct {
 	oldState  bool // the application keeps the state directory that it had at the original's end
 
 	state string
+	// nowTiered has the topics that were not tiered, and that the restored cluster reads from the bucket.
+	nowTiered []string
 	// These describe the restored cluster before any check has written to it.
 	ends      map[partition]int64
 	committed logs
@@ -73,6 +76,9 @@ func (d *drill) describe() string {
 	if d.download {
 		words = append(words, "downloaded")
 	}
+	if len(d.nowTiered) > 0 {
+		words = append(words, fmt.Sprint("tiered ", d.nowTiered))
+	}
 	if d.oldState {
 		words = append(words, "old state")
 	}
@@ -98,8 +104,41 @@ func (d *drill) restore(ctx context.Context) error {
 		if result.Point.Number != d.point.Number {
 			return fmt.Errorf("moldau restore has selected point %d for node %d", result.Point.Number, n.ID)
 		}
+		d.nowTiered = nil
+		for _, t := range result.Topics {
+			if !t.Downloads && t.Name != historyTopic {
+				d.nowTiered = append(d.nowTiered, t.Name)
+			}
+		}
 	}
 	return nil
+}
+
+// start also confirms the configs, so that retention and compaction run during the checks.
+func (d *drill) start(ctx context.Context) error {
+	if err := d.launch(); err != nil {
+		return err
+	}
+	err := d.awaitLive(ctx, "the cleanup is reported as paused", func(ctx context.Context) error {
+		described, err := d.admin.DescribeBrokerConfigs(ctx)
+		for _, defaults := range described {
+			if hasConfig(defaults, wire.RollbackConfig, "true") {
+				return nil
+			}
+		}
+		return errors.Join(err, fmt.Errorf("the cluster's configs are %+v", described))
+	})
+	if err != nil {
+		return err
+	}
+	if err := d.ask(ctx, nil, "config", "unset", "cluster", wire.RollbackConfig); err != nil {
+		return err
+	}
+	return d.ready(ctx)
+}
+
+func hasConfig(resource kadm.ResourceConfig, name, value string) bool {
+	return slices.ContainsFunc(resource.Configs, func(c kadm.Config) bool { return c.Key == name && c.MaybeValue() == value })
 }
 
 func (d *drill) check(ctx context.Context) error {
@@ -140,7 +179,7 @@ func (d *drill) checkTopics(ctx context.Context) error {
 	}
 	described, err := d.admin.DescribeTopicConfigs(ctx, topics...)
 	for _, t := range described {
-		if !slices.ContainsFunc(t.Configs, func(c kadm.Config) bool { return c.Key == "retention.ms" && c.MaybeValue() == retentionMs }) {
+		if !hasConfig(t, "retention.ms", retentionMs) {
 			return errors.Join(t.Err, fmt.Errorf("%s has lost its retention.ms", t.Name))
 		}
 	}

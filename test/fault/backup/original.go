@@ -80,7 +80,10 @@ func (o *original) live(ctx context.Context, points int) error {
 }
 
 func (o *original) setUp(ctx context.Context) error {
-	if err := o.start(ctx); err != nil {
+	if err := o.launch(); err != nil {
+		return err
+	}
+	if err := o.ready(ctx); err != nil {
 		return err
 	}
 	for _, topic := range topics {

@@ -63,6 +63,7 @@ func (o *original) restorePoints(ctx context.Context, count int) error {
 		return err
 	}
 	undone := 0
+	legsTiered := false
 	for i, point := range o.choose(all, count) {
 		d := &drill{original: o, point: point, mark: o.markOf(point), download: i%4 >= 2, takesOver: i == count-1, oldState: i == count/2}
 		if after, err := digest(o.bucket); err != nil || after != before {
@@ -72,10 +73,14 @@ func (o *original) restorePoints(ctx context.Context, count int) error {
 			return fmt.Errorf("point %d: %w", point.Number, err)
 		}
 		undone += d.undone
+		legsTiered = legsTiered || slices.Contains(d.nowTiered, legsTopic)
 	}
 	const enough = 10 // points, for the slow teller to be caught at one
 	if count >= enough && undone == 0 {
 		return errors.New("no point has cut through a transaction")
+	}
+	if count >= enough && !legsTiered {
+		return errors.New("no point was large enough for the legs to be read from the bucket")
 	}
 	say("%d of %d points were restored and are right; they cut through %d transactions", count, len(all), undone)
 	return nil

@@ -19,6 +19,8 @@ const (
 	queue = "workers"
 	// releaseEvery is the period of the jobs that fail once, and so leave gaps among the accepted ones.
 	releaseEvery = 7
+	// jobKeyBytes does for jobsTopic what memoBytes does for legsTopic.
+	jobKeyBytes = 6 << 10
 )
 
 func (o *original) submitJobs(ctx context.Context) error {
@@ -29,7 +31,7 @@ func (o *original) submitJobs(ctx context.Context) error {
 	context.AfterFunc(ctx, cl.Close)
 	for n := 0; sleep(ctx, 20*time.Millisecond) == nil; n++ {
 		name := []byte(strconv.Itoa(n))
-		cl.Produce(ctx, &kgo.Record{Topic: jobsTopic, Key: name, Value: name}, func(r *kgo.Record, err error) {
+		cl.Produce(ctx, &kgo.Record{Topic: jobsTopic, Key: []byte(noise(jobKeyBytes)), Value: name}, func(r *kgo.Record, err error) {
 			if err == nil {
 				o.ledger.noteRecord(r)
 			}

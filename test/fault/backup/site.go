@@ -61,7 +61,6 @@ share.coordinator.state.topic.num.partitions=4
 log.roll.ms=5000
 log.cleaner.backoff.ms=1000
 log.retention.check.interval.ms=1000
-log.initial.task.delay.ms=1000
 remote.log.manager.task.interval.ms=1000
 group.initial.rebalance.delay.ms=0
 group.share.assignment.interval.ms=0
@@ -120,8 +119,8 @@ func (s stage) passwordFile() string { return filepath.Join(s.dir, "admin.passwo
 
 func password(user string) string { return user + "-secret" }
 
-// start returns once all brokers are up and the registry serves. The caller must call kill in any case.
-func (t *site) start(ctx context.Context) error {
+// launch starts the nodes, and waits for nothing. The caller must call kill in any case.
+func (t *site) launch() error {
 	for _, n := range t.Nodes {
 		if err := n.Start(); err != nil {
 			return err
@@ -132,6 +131,11 @@ func (t *site) start(ctx context.Context) error {
 		return err
 	}
 	t.admin = kadm.NewClient(cl)
+	return nil
+}
+
+// ready returns once all brokers are up and the registry serves.
+func (t *site) ready(ctx context.Context) error {
 	if err := t.awaitHealth(ctx); err != nil {
 		return err
 	}
@@ -144,15 +148,22 @@ func (t *site) start(ctx context.Context) error {
 	})
 }
 
-func (t *site) awaitHealth(ctx context.Context) error {
+// awaitLive is like await, and fails at once if a node exits.
+func (t *site) awaitLive(ctx context.Context, what string, done func(context.Context) error) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	return await(ctx, "the cluster is healthy", func(ctx context.Context) error {
+	return await(ctx, what, func(ctx context.Context) error {
 		for _, n := range t.Nodes {
 			if n.Ended() {
 				fail(fmt.Errorf("node %d has exited; see %s", n.ID, n.Log))
 			}
 		}
+		return done(ctx)
+	})
+}
+
+func (t *site) awaitHealth(ctx context.Context) error {
+	return t.awaitLive(ctx, "the cluster is healthy", func(ctx context.Context) error {
 		var h nodes.Health
 		err := t.ask(ctx, &h, "cluster", "health", "--timeout", "4s")
 		if err == nil && h.Brokers != len(t.Nodes) {

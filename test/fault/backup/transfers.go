@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,6 +20,8 @@ const (
 	accounts = 64
 	// abortEvery is the period of a teller's transfers that are aborted.
 	abortEvery = 5
+	// memoBytes makes legsTopic outgrow, during a run, the size up to which a restore downloads a topic.
+	memoBytes = 48 << 10
 )
 
 // tellerPauses has each teller's longest pause between two records. The slowest has a transaction open at
@@ -49,6 +52,15 @@ func decodeLeg(r *kgo.Record) (l leg, err error) {
 		return l, fmt.Errorf("%v: %w", positionOf(r), err)
 	}
 	return l, nil
+}
+
+// noise returns text that the producers' compression does not shrink.
+func noise(bytes int) string {
+	var text strings.Builder
+	for text.Len() < bytes {
+		text.WriteString(rand.Text())
+	}
+	return text.String()
 }
 
 func account(n int) string { return fmt.Sprint("account-", n%accounts) }
@@ -83,9 +95,9 @@ func (o *original) transferOnce(ctx context.Context, cl *kgo.Client, id transfer
 	from := mathrand.N(accounts)
 	amount := 1 + mathrand.Int64N(1000)
 	records := []*kgo.Record{
-		leg{Transfer: id, Amount: -amount}.record(legsTopic, account(from)),
+		leg{Transfer: id, Amount: -amount, Memo: noise(memoBytes)}.record(legsTopic, account(from)),
 		leg{Transfer: id, Memo: rand.Text()}.record(historyTopic, account(from)),
-		leg{Transfer: id, Amount: amount}.record(legsTopic, account(from+1+mathrand.N(accounts-1))),
+		leg{Transfer: id, Amount: amount, Memo: noise(memoBytes)}.record(legsTopic, account(from+1+mathrand.N(accounts-1))),
 	}
 	if err := cl.BeginTransaction(); err != nil {
 		return err
