@@ -340,16 +340,8 @@ func (w *world) split(lasting time.Duration) {
 func (w *world) slow(n *node, lasting time.Duration) {
 	delay := time.Duration(1+w.rng.IntN(200)) * time.Millisecond
 	w.trace.add("%s is %v away", n.host, delay)
-	set := func(delay time.Duration) {
-		for _, other := range w.nodes {
-			if other != n {
-				w.net.SetDelay(n.host, other.host, delay)
-				w.net.SetDelay(other.host, n.host, delay)
-			}
-		}
-	}
-	set(delay)
-	time.AfterFunc(lasting, func() { set(w.delay) })
+	w.delayLinks(n, delay)
+	time.AfterFunc(lasting, func() { w.delayLinks(n, w.delay) })
 }
 
 // fill leaves a disk next to no room for a while.

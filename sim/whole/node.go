@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/storage/objstore"
 	"github.com/moldau/moldau/internal/storage/vfs"
 	"github.com/moldau/moldau/sim/machine"
 )
@@ -25,6 +26,8 @@ type node struct {
 	host  string // a loopback address: elsewhere nodes need a secret
 
 	controllerOnly bool // clients cannot use it
+	// distance delays what it exchanges with other nodes.
+	distance time.Duration
 
 	settings []settings.Entry // of the next process
 
@@ -36,6 +39,7 @@ type node struct {
 
 func (n *node) address() string { return n.host + ":9092" }
 func (n *node) control() string { return n.host + ":9093" }
+func (n *node) login() string   { return n.host + ":9094" }
 
 // life is one process of a broker.
 type life struct {
@@ -59,14 +63,19 @@ func (w *world) start(n *node) {
 	if w.mu.closing || n.life != nil {
 		return
 	}
-	l := &life{node: n, process: w.net.Start(n.host), fault: vfs.NewFault(machine.Disk{FS: n.mem}), stop: make(chan struct{}), over: make(chan struct{})}
-	l.ctx, l.end = context.WithCancel(context.Background())
+	l := w.newLifeLocked(n)
 	l.fault.SetHook(func(e vfs.Event) { w.event(n, e) })
 	n.life = l
 	w.mu.starts++
 	w.trace.add("%s: starts", n.host)
 	before, settings := n.before, n.settings
 	w.lives.Go(func() { l.run(before, settings) })
+}
+
+func (w *world) newLifeLocked(n *node) *life {
+	l := &life{node: n, process: w.net.Start(n.host), fault: vfs.NewFault(machine.Disk{FS: n.mem}), stop: make(chan struct{}), over: make(chan struct{})}
+	l.ctx, l.end = context.WithCancel(context.Background())
+	return l
 }
 
 // run is the process, once nothing is left of the one before.
@@ -94,12 +103,7 @@ func (l *life) serve(settings []settings.Entry) error {
 	if err != nil {
 		return err
 	}
-	w := l.node.world
-	deps := broker.Deps{FS: l.fault, Listen: l.process.Listen, Dial: l.process.Dial, Logger: w.trace.logger(l.node.host)}
-	if w.bucketOf != nil {
-		deps.Bucket = w.bucketOf(l)
-	}
-	b, err := broker.New(cfg, deps)
+	b, err := broker.New(cfg, l.deps())
 	if err != nil {
 		return err
 	}
@@ -114,6 +118,18 @@ func (l *life) serve(settings []settings.Entry) error {
 	}
 	l.serving.Store(false)
 	return errors.Join(err, b.Stop(l.ctx))
+}
+
+func (l *life) deps() broker.Deps {
+	w := l.node.world
+	deps := broker.Deps{FS: l.fault, Listen: l.process.Listen, Dial: l.process.Dial, Logger: w.trace.logger(l.node.host)}
+	if w.bucketOf != nil {
+		deps.Bucket = w.bucketOf(l)
+	}
+	if w.otherBucketOf != nil {
+		deps.OtherBucket = func(url string) (objstore.Store, error) { return w.otherBucketOf(l, url) }
+	}
+	return deps
 }
 
 // ended notes the end of a process. It returns false where it was ended from outside.

@@ -4,32 +4,24 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/sim/machine"
+	"github.com/moldau/moldau/internal/storage/objstore"
 )
 
 const (
 	tieredBrokers = 4
 	// tieredFaults is how long a tiered world is disturbed.
 	tieredFaults = 30 * time.Second
-	taskInterval = time.Second
-	grace        = 3 * time.Second
-	// operatorHost is never cut off.
-	operatorHost = "operator"
 )
 
 // tieredWorld is a cluster with tiered topics and a bucket.
 type tieredWorld struct {
-	*world
+	*bucketWorld
 	// unclean is set if topics have few replicas, and the operator elects any that is up.
-	unclean  bool
-	bucket   *faultyBucket
-	model    *model
-	coverage Coverage
-	operator *machine.Process
+	unclean bool
+	model   *model
 	// operating counts the operator's goroutines that end with the faults.
 	operating sync.WaitGroup
 }
@@ -51,58 +43,20 @@ func RunTiered(seed uint64, loud bool) (covered Coverage, events string, err err
 }
 
 func newTieredWorld(seed uint64, loud bool) *tieredWorld {
-	w := &tieredWorld{world: newMachines(seed, loud), unclean: seed%2 == 0, model: &model{}, coverage: newCoverage()}
-	w.supervised = true
-	w.durability = "fsync" // so only an unclean election may lose records
-	w.delay = time.Millisecond
-	w.operator = w.net.Start(operatorHost)
-	w.bucket = newFaultyBucket(w)
-	w.bucketOf = w.bucket.storeOf
-	w.trace.watch = w.coverage.watch
+	w := &tieredWorld{bucketWorld: newBucketWorld(newMachines(seed, loud), objstore.NewMemory(), newTieredCoverage()), unclean: seed%2 == 0, model: &model{}}
+	w.bucket.watched = newBucketWatcher(w, w.bucket.objects)
+	w.trace.watch = func(line string) { w.coverage.watch(tieredPhrases, line) }
 	w.addNodes(tieredBrokers + pick(w.rng, 1, 1, 1, 1, 3))
-	var voters []string
-	for _, n := range w.nodes[tieredBrokers:] {
+	w.voters = w.nodes[tieredBrokers:]
+	for _, n := range w.voters {
 		n.controllerOnly = true
-		voters = append(voters, fmt.Sprintf("%d@%s", n.id, n.control()))
 	}
 	for _, n := range w.nodes {
-		n.settings = parseSettings(tieredSettings(n, strings.Join(voters, ",")))
+		n.settings = parseSettings(w.settings(n, "file:///bucket"))
 		w.net.SetDelay(operatorHost, n.host, w.delay)
 	}
 	w.calm()
 	return w
-}
-
-func tieredSettings(n *node, voters string) []string {
-	role, listener := "broker", "PLAINTEXT://"+n.address()
-	if n.controllerOnly {
-		role, listener = "controller", "CONTROLLER://"+n.control()
-	}
-	return []string{
-		fmt.Sprint("node.id=", n.id),
-		"process.roles=" + role,
-		"listeners=" + listener,
-		"log.dirs=" + dataDir,
-		"controller.quorum.voters=" + voters,
-		"controller.listener.names=CONTROLLER",
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-		"auto.create.topics.enable=false",
-		"auto.leader.rebalance.enable=false",
-		"balancer.enable=false",
-		"log.ack.durability=" + n.world.durability,
-		"transaction.state.log.num.partitions=1",
-		"metadata.log.max.record.bytes.between.snapshots=20000",
-		"replica.lag.time.max.ms=3000",
-		"replica.high.watermark.checkpoint.interval.ms=3000",
-		"log.initial.task.delay.ms=0",
-		"log.retention.check.interval.ms=1000",
-		"log.cleaner.backoff.ms=1000",
-		"log.cleaner.dedupe.buffer.size=1100000",
-		"remote.log.storage.system.enable=true",
-		"remote.storage.url=file:///bucket",
-		fmt.Sprint("remote.log.manager.task.interval.ms=", taskInterval.Milliseconds()),
-		fmt.Sprint("remote.log.delete.grace.ms=", grace.Milliseconds()),
-	}
 }
 
 // play disturbs the cluster under its clients, lets it heal, and judges it.

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/admin"
-	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
@@ -50,39 +49,6 @@ func (w *tieredWorld) disturbTiered(faults context.Context) {
 	default:
 		w.strand(faults, leader, p.Replicas)
 	}
-}
-
-func (w *tieredWorld) drawBucketFault() bucketFault {
-	return pick(w.rng, bucketDown, bucketSlow, bucketHangs, bucketFlaky, bucketMute, bucketLate, bucketCorrupts, bucketReadOnly, bucketNoRanges)
-}
-
-// ambush ends a leader's process or cuts it off from the controllers in the middle of a commit.
-func (w *tieredWorld) ambush(faults context.Context, n *node, lasting time.Duration) {
-	what := w.rng.IntN(3)
-	strike := func() {
-		if faults.Err() != nil {
-			return
-		}
-		switch what {
-		case 0:
-			w.trace.add("%s is killed during a commit", n.host)
-			w.kill(n)
-		case 1:
-			w.trace.add("%s loses its power during a commit", n.host)
-			w.cutPower(n)
-		default:
-			w.trace.add("%s is cut off from the controllers during a commit", n.host)
-			for _, c := range w.nodes[tieredBrokers:] {
-				w.cutFor(lasting, [2]string{n.host, c.host}, [2]string{c.host, n.host})
-			}
-		}
-		w.startAfter(n, lasting)
-	}
-	w.bucket.setAmbush(n, &ambush{
-		suffix: pick(w.rng, bucket.SegmentSuffix, ".manifest", ".json"),
-		after:  between(w.rng, 0, 10*time.Millisecond),
-		strike: strike,
-	})
 }
 
 // strand lets a leader upload without its followers, and then leaves only them.
@@ -143,7 +109,7 @@ func checkDispensable(ctx context.Context, cl *kgo.Client, n *node) error {
 	return err
 }
 
-func (w *tieredWorld) awaitWhole(limit time.Duration) error {
+func (w *world) awaitWhole(limit time.Duration) error {
 	return eventually(limit, "replication", func(context.Context) error {
 		if !w.isWhole() {
 			return errors.New("a node is down, or a replica is out of sync")

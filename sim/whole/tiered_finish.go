@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/storage/bucket"
 )
 
 // orphanMax is how long a healthy cluster may keep an object that nothing reaches. A new leader sweeps
@@ -181,6 +182,15 @@ func (w *tieredWorld) awaitTidyBucket(cl *kgo.Client) error {
 	}
 }
 
+// manifestKeys returns the keys of a manifest and of its pages.
+func manifestKeys(p bucket.Partition, m *bucket.Manifest) []string {
+	keys := []string{p.ManifestKey(m.ID)}
+	for _, page := range m.Pages {
+		keys = append(keys, strings.TrimSuffix(p.ManifestKey(page.ID), ".manifest")+".page")
+	}
+	return keys
+}
+
 func (w *tieredWorld) findEnds(cl *kgo.Client) (map[*tieredTopic]int64, error) {
 	ends := map[*tieredTopic]int64{}
 	for _, t := range w.model.liveTopics() {
@@ -206,14 +216,13 @@ func (w *tieredWorld) surveyBucket(ends map[*tieredTopic]int64) (orphans map[str
 		orphans[o.Key] = time.Now()
 	}
 	for t, end := range ends {
-		r, err := loadRemoteLog(w.bucket.objects, t)
+		r, err := loadRemoteLog(w.bucket.objects, t.key)
 		if err != nil {
 			return nil, err
 		}
 		delete(orphans, t.key.CommitKey(r.commit.Generation))
-		delete(orphans, t.key.ManifestKey(r.manifest.ID))
-		for _, page := range r.manifest.Pages {
-			delete(orphans, strings.TrimSuffix(t.key.ManifestKey(page.ID), ".manifest")+".page")
+		for _, key := range manifestKeys(t.key, r.manifest) {
+			delete(orphans, key)
 		}
 		for _, s := range r.segments {
 			delete(orphans, t.key.SegmentKey(s))
@@ -237,7 +246,7 @@ func (w *tieredWorld) compareBucket(ctx context.Context, cl *kgo.Client, t *tier
 	if err != nil {
 		return err
 	}
-	r, err := loadRemoteLog(w.bucket.objects, t)
+	r, err := loadRemoteLog(w.bucket.objects, t.key)
 	if err != nil {
 		return err
 	}

@@ -16,19 +16,25 @@ const coveringSeeds = 20
 // TestTiered runs the tiered worlds of the seeds from FIRST=1 on. SEEDS says how many. Those of even
 // seeds have unclean elections.
 func TestTiered(t *testing.T) {
-	first, seeds := number(t, "FIRST", 1), number(t, "SEEDS", 6)
+	runCovering(t, number(t, "SEEDS", 6), tieredBrokers, RunTiered)
+}
+
+// runCovering runs worlds that count their events, and requires each kind to occur.
+func runCovering(t *testing.T, seeds, brokers int, run func(seed uint64, loud bool) (Coverage, string, error)) {
+	t.Helper()
+	first := number(t, "FIRST", 1)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a second one mostly looks for work
 	total := map[string]int64{}
 	for seed := first; seed < first+seeds; seed++ {
 		var covered Coverage
 		var events string
 		var err error
-		synctest.Test(t, func(*testing.T) { covered, events, err = RunTiered(uint64(seed), os.Getenv("VERBOSE") != "") })
+		synctest.Test(t, func(*testing.T) { covered, events, err = run(uint64(seed), os.Getenv("VERBOSE") != "") })
 		if err != nil {
 			t.Errorf("seed %d: %v\n%s", seed, err, events)
 			continue
 		}
-		t.Logf("seed %d, %d broker nodes, %v", seed, tieredBrokers, covered)
+		t.Logf("seed %d, %d broker nodes, %v", seed, brokers, covered)
 		for name, count := range covered {
 			total[name] += count.Load()
 		}

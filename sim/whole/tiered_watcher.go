@@ -49,7 +49,7 @@ func (b *bucketWatcher) Create(ctx context.Context, key string, content []byte) 
 }
 
 func (b *bucketWatcher) readNew(t *tieredTopic) error {
-	remote, err := loadRemoteLog(b.Memory, t)
+	remote, err := loadRemoteLog(b.Memory, t.key)
 	if err != nil || remote.commit.Compacted && remote.manifest.End < remote.commit.Backfill {
 		return err // an incomplete backfill does not count
 	}
@@ -76,16 +76,16 @@ type remoteLog struct {
 	segments []bucket.Segment
 }
 
-func loadRemoteLog(objects *objstore.Memory, t *tieredTopic) (*remoteLog, error) {
+func loadRemoteLog(objects *objstore.Memory, key bucket.Partition) (*remoteLog, error) {
 	ctx := context.Background()
 	r := &remoteLog{bucket: bucket.New(objects, 0)}
 	var err error
-	if r.commit, err = r.bucket.LatestCommit(ctx, t.key); err != nil {
+	if r.commit, err = r.bucket.LatestCommit(ctx, key); err != nil {
 		return nil, err
 	}
-	r.manifest = bucket.EmptyManifest(t.key, r.commit.Start)
+	r.manifest = bucket.EmptyManifest(key, r.commit.Start)
 	if !r.commit.Manifest.IsZero() {
-		if r.manifest, err = r.bucket.Manifest(ctx, t.key, r.commit.Manifest); err != nil {
+		if r.manifest, err = r.bucket.Manifest(ctx, key, r.commit.Manifest); err != nil {
 			return nil, err
 		}
 	}

@@ -24,13 +24,17 @@ func (w *tieredWorld) startWriters(faults context.Context) {
 	}
 }
 
-func (w *tieredWorld) producerClient(opts ...kgo.Opt) *kgo.Client {
-	return w.client(w.writers, append(opts,
+func (w *world) producerClient(opts ...kgo.Opt) *kgo.Client {
+	return w.client(w.writers, append(producerOptions(), opts...)...)
+}
+
+func producerOptions() []kgo.Opt {
+	return []kgo.Opt{
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytes(1024), // less than a segment
 		kgo.ProduceRequestTimeout(patience),
 		kgo.UnknownTopicRetries(-1),
-	)...)
+	}
 }
 
 // produce hands a few records to a client, and counts those that fail.

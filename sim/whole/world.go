@@ -71,6 +71,8 @@ type world struct {
 	trap       atomic.Pointer[trap]
 	// bucketOf returns the bucket of a process. It is nil in a world without tiered storage.
 	bucketOf func(*life) objstore.Store
+	// otherBucketOf returns the bucket with another URL. It is nil in a world without restores.
+	otherBucketOf func(l *life, url string) (objstore.Store, error)
 
 	// frail tells that a machine has lost its power lately, and not all has been replicated again.
 	frail    bool
@@ -295,6 +297,19 @@ func (w *world) calm() {
 		}
 		w.net.SetDelay(readerHost, a, max(w.delay, readerDelayMin))
 		w.net.SetDelay(a, readerHost, max(w.delay, readerDelayMin))
+	}
+	for _, n := range w.nodes {
+		w.delayLinks(n, w.delay)
+	}
+}
+
+// delayLinks sets the delay between a node and the others, to which their distances add.
+func (w *world) delayLinks(n *node, delay time.Duration) {
+	for _, other := range w.nodes {
+		if other != n {
+			w.net.SetDelay(n.host, other.host, delay+n.distance+other.distance)
+			w.net.SetDelay(other.host, n.host, delay+n.distance+other.distance)
+		}
 	}
 }
 

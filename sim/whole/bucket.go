@@ -29,11 +29,11 @@ const (
 	bucketNoRanges bucketFault = "fails the reads of segments"
 )
 
-// faultyBucket is the bucket of a tiered world, as each process sees it.
+// faultyBucket is the bucket of a world, as each process sees it.
 type faultyBucket struct {
-	w       *tieredWorld
+	w       *bucketWorld
 	objects *objstore.Memory
-	watched objstore.Store
+	watched objstore.Store // objects, or what stands in front of them
 
 	mu struct {
 		sync.Mutex
@@ -58,9 +58,8 @@ type ambush struct {
 	strike func()
 }
 
-func newFaultyBucket(w *tieredWorld) *faultyBucket {
-	b := &faultyBucket{w: w, objects: objstore.NewMemory()}
-	b.watched = newBucketWatcher(w, b.objects)
+func newFaultyBucket(w *bucketWorld, objects *objstore.Memory) *faultyBucket {
+	b := &faultyBucket{w: w, objects: objects, watched: objects}
 	b.mu.rng = w.random(4)
 	b.mu.faults = map[*node]timedFault{}
 	b.mu.ambushes = map[*node]*ambush{}
