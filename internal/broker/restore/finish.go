@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/tier/owner"
 	"github.com/moldau/moldau/internal/control/controller"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/storage/bucket"
 )
 
 const (
@@ -24,6 +25,8 @@ const (
 	// creationsMax is the number of topics that are created at a time, and creationTimeout bounds each.
 	creationsMax    = 32
 	creationTimeout = time.Minute
+	// planReads is how often a plan is read before it counts as damaged, which may have happened in transit.
+	planReads = 5
 )
 
 // errWaiting is an obstacle that is no failure.
@@ -89,6 +92,9 @@ func (n *Node) loadPlan(ctx context.Context, id ids.UUID) (*plan, error) {
 	}
 	p := new(plan)
 	err := n.Bucket.Plan(ctx, id, p)
+	for reads := 1; reads < planReads && errors.Is(err, bucket.ErrDamaged); reads++ {
+		err = n.Bucket.Plan(ctx, id, p)
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s lacks its plan; give every broker the remote.storage.url that moldau restore had or, if that restore was replaced, "+
 			"empty the directories and run it again: %w", n.Config().Remote.URL, err)
@@ -130,7 +136,7 @@ func (n *Node) carryOut(ctx context.Context, id ids.UUID, p *plan) error {
 	}
 	n.Logger.Info("the cluster is restored", "from", p.From, "point", p.Point.Number, "time", timeText(p.Point.TimeMs), "topics", len(p.Topics))
 	if err := n.Bucket.DeletePlan(ctx, id); err != nil {
-		n.Logger.Warn("cannot delete the plan of the restore, which is no longer needed", "err", err)
+		n.Logger.Warn("cannot delete the plan of the restore, which the expiry of restore points will do", "err", err)
 	}
 	return n.CatchUp(ctx)
 }

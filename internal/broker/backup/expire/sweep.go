@@ -19,6 +19,8 @@ type sweeping struct {
 	swept  *point // that point, if the sweep has left no garbage
 	// purged is when the writes that were under way during a purge have ended, or zero.
 	purged time.Time
+	// plansDeleted stays set, since a cluster has a plan only at its beginning.
+	plansDeleted bool
 }
 
 // sweep is the job that deletes expired points, and what no other point reaches in the areas of copies.
@@ -30,6 +32,9 @@ func (s *Service) sweep(ctx context.Context, img *metadata.Image) error {
 		return nil
 	}
 	if err := s.deletePoints(ctx, b.Oldest.Number); err != nil {
+		return err
+	}
+	if err := s.deletePlans(ctx); err != nil {
 		return err
 	}
 	rule, err := s.newRule(ctx, img)
@@ -63,6 +68,27 @@ func (s *Service) deletePoints(ctx context.Context, below int64) error {
 		return err
 	}
 	return s.cfg.Bucket.DeletePoints(ctx, points)
+}
+
+// deletePlans deletes the plans that restored clusters have started, and failed to delete afterwards.
+func (s *Service) deletePlans(ctx context.Context) error {
+	if s.sweeping.plansDeleted {
+		return nil
+	}
+	starts, err := s.cfg.Bucket.PlanStarts(ctx)
+	if err != nil {
+		return err
+	}
+	for id := range starts {
+		if err := s.cfg.CheckOwner(); err != nil {
+			return err
+		}
+		if err := s.cfg.Bucket.DeletePlan(ctx, id); err != nil {
+			return err
+		}
+	}
+	s.sweeping.plansDeleted = true
+	return nil
 }
 
 // deleteWhere deletes the garbage of a topic in an area, or of all topics if that is zero.
