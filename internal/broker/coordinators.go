@@ -98,7 +98,7 @@ func (b *brokerRole) newTransactionCoordinator(local *markers.Writer) *runtime.R
 
 // Apply follows a change of the metadata, after the table of partitions has. A group may have offsets of any topic,
 // whichever brokers had that.
-func (c *coordinators) Apply(delta *metadata.Delta, _ *metadata.Image) {
+func (c *coordinators) Apply(delta *metadata.Delta, img *metadata.Image) {
 	if delta.OnlyRemoteLogs() {
 		return
 	}
@@ -111,12 +111,15 @@ func (c *coordinators) Apply(delta *metadata.Delta, _ *metadata.Image) {
 		c.resigned(changes.Followers[i].TP)
 	}
 	c.queues.LeadersChanged()
-	var deleted []group.DeletedTopic
+	var deleted group.TopicsDeleted
 	for _, gone := range slices.Concat(delta.DeletedTopics(), delta.ForgottenTopics()) {
-		deleted = append(deleted, group.DeletedTopic{Name: gone.Name, ID: gone.ID})
+		deleted.Topics = append(deleted.Topics, group.DeletedTopic{Name: gone.Name, ID: gone.ID})
+		if _, retained := img.RetainedTopic(gone.ID); retained {
+			deleted.Retained = append(deleted.Retained, gone.ID)
+		}
 	}
-	if len(deleted) > 0 || delta.RetainedChanged() {
-		c.groups.NotifyAll(&group.TopicsDeleted{Topics: deleted})
+	if len(deleted.Topics) > 0 || delta.RetainedChanged() {
+		c.groups.NotifyAll(&deleted)
 		c.shares.Local.NotifyAll(share.TopicsDeleted{})
 	}
 }

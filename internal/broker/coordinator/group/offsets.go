@@ -23,6 +23,7 @@ type offsetStore struct {
 	groups    map[string]groupOffsets  // no entry is empty
 	nextCheck time.Time                // when offsets expire next; zero until expireOffsets says
 	deleted   map[string][]ids.TopicID // topics of which offsets may be left: the ids that were deleted of each name
+	retained  map[ids.TopicID]bool     // those of deleted that were retained at their deletion
 	// settleParked may have work to do if both are set.
 	hasParked, unsettled bool
 }
@@ -164,6 +165,10 @@ func (s *Shard) topicsDeleted(t *TopicsDeleted) []runtime.Record {
 	s.offsets.unsettled = true
 	if s.offsets.deleted == nil {
 		s.offsets.deleted = make(map[string][]ids.TopicID, len(t.Topics))
+		s.offsets.retained = make(map[ids.TopicID]bool, len(t.Retained))
+	}
+	for _, id := range t.Retained {
+		s.offsets.retained[id] = true
 	}
 	for _, gone := range t.Topics {
 		s.offsets.deleted[gone.Name] = append(s.offsets.deleted[gone.Name], gone.ID)
@@ -194,6 +199,7 @@ func (s *Shard) removeDeleted() []runtime.Record {
 	}
 	if len(records) == 0 { // else they may be refused
 		s.offsets.deleted = nil
+		s.offsets.retained = nil
 	}
 	return records
 }
@@ -205,7 +211,7 @@ func (s *Shard) afterDeletion(group, topic string, partition int32) (r runtime.R
 	if needed {
 		c.topicID = s.offsets.deleted[topic][0]
 	}
-	if _, kept := s.image().KeptTopic(c.topicID); kept {
+	if _, kept := s.image().KeptTopic(c.topicID); kept && s.offsets.retained[c.topicID] {
 		return offsetRecord(group, topic, partition, c), needed
 	}
 	return offsetTombstone(group, topic, partition), true

@@ -47,7 +47,8 @@ func NewListGroups(states, types []string) *ListGroups {
 // TopicsDeleted tells a shard that topics are gone: their offsets go too, unless they are retained. It is also
 // sent when retained topics have changed. It has no reply.
 type TopicsDeleted struct {
-	Topics []DeletedTopic
+	Topics   []DeletedTopic
+	Retained []ids.TopicID // those of them that may come back
 }
 
 // DeletedTopic is a topic of TopicsDeleted.
