@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # backup.sh measures backups on one node, with a directory as the bucket: the CPU time that they add to
-# producing, and the time from the start of moldau restore until a record of every partition is served.
+# producing, and the time from the start of moldau restore until the node serves. The last figure,
+# a record of every partition, includes the download of a block of up to 4 MiB for each.
 # A missed target is reported; only a failed run fails the script. It needs jq.
 #   MB=10000 PARTITIONS=1000        the topic that is restored
 #   CPU_MB=2000 CPU_PARTITIONS=12   the topic whose cost is measured
@@ -43,15 +44,21 @@ cost() { # without|with
 }
 
 restore() {
-  local dir=$work/restored began prepared
+  local dir=$work/restored began prepared written first
   BROKER_CONF=$(backed_up "$dir/bucket") moldau_properties "$dir" "$port"
   began=$(date +%s.%N)
   "$moldau" restore --from "file://$work/bucket" --config "$dir/server.properties" --yes >/dev/null
   prepared=$(date +%s.%N)
   spawn_moldau "$dir/server.properties" "$dir/moldau.log"
   started+=("$broker_pid")
+  wait_port "$port" "$broker_pid" "$dir/moldau.log"
+  call spread -duration 0s >/dev/null
+  written=$(date +%s.%N)
+  call first -partitions 1 >/dev/null
+  first=$(date +%s.%N)
   call first -partitions "$partitions" >/dev/null
-  jq -nc "{command_s: ($prepared - $began), served_s: ($(date +%s.%N) - $began)}" >>"$out/restore.jsonl"
+  jq -nc "{command_s: ($prepared - $began), written_s: ($written - $began), first_s: ($first - $began),
+    all_s: ($(date +%s.%N) - $began)}" >>"$out/restore.jsonl"
   discard "$dir"
 }
 
@@ -78,5 +85,7 @@ Medians of $rounds rounds on one node. Cores: $(nproc).
 | The same with a backup, until \`backup now\` returns | $with | |
 | With over without | $(jq -n "$with / $without * 100 | round / 100") | at most 1.25 |
 | \`moldau restore\` of $mb MB in $partitions partitions, seconds | $(median restore .command_s) | |
-| From its start until every partition has served a record, seconds | $(median restore .served_s) | at most 10 |
+| From its start until every partition has acknowledged a write, seconds | $(median restore .written_s) | at most 10 |
+| Until a restored record has been read too, seconds | $(median restore .first_s) | at most 10 |
+| Until a restored record of every partition has been read too, seconds | $(median restore .all_s) | at most 10 |
 END
