@@ -104,7 +104,7 @@ func (w *backupWorld) play() error {
 	if err := s.found(); err != nil {
 		return err
 	}
-	lasting := between(w.rng, 12*time.Second, 24*time.Second)
+	lasting := between(w.rng, 8*time.Second, 18*time.Second)
 	var source *frozenPrefix
 	for i := range pick(w.rng, 1, 1, 2) {
 		if err := s.workUntilDestroyed(lasting, s.disturbSite); err != nil {
@@ -150,7 +150,7 @@ func (w *backupWorld) addSite(nodes int, prefix string) *site {
 	}
 	s.addNodes(nodes)
 	s.voters = s.nodes
-	s.any().distance = between(s.rng, 5*time.Millisecond, 30*time.Millisecond)
+	s.any().distance = between(s.rng, 20*time.Millisecond, 70*time.Millisecond)
 	for _, n := range s.nodes {
 		n.settings = parseSettings(append(s.settings(n, s.url()),
 			"sasl.enabled.mechanisms=SCRAM-SHA-256",

@@ -13,7 +13,9 @@ import (
 )
 
 const (
-	tellers = 2
+	tellers       = 2
+	burstWrites   = 50
+	burstInterval = 12 * time.Millisecond
 	// The records of bulkTopic add up to more than a megabyte.
 	bulkRecords, bulkRecordBytes = 11, 100_000
 )
@@ -79,6 +81,11 @@ func writerOptions(opts ...kgo.Opt) []kgo.Opt {
 
 // write sends entries to random partitions of their topics, and waits for the responses.
 func (s *site) write(ctx context.Context, cl *kgo.Client, rng *rand.Rand, entries ...*entry) error {
+	return s.send(ctx, cl, rng, entries...)()
+}
+
+// send is write without the wait.
+func (s *site) send(ctx context.Context, cl *kgo.Client, rng *rand.Rand, entries ...*entry) (await func() error) {
 	results := make(chan error, len(entries))
 	for _, e := range entries {
 		cl.Produce(ctx, s.journal.add(e, rng.Int32N(e.topic.partitions)), func(r *kgo.Record, err error) {
@@ -92,11 +99,12 @@ func (s *site) write(ctx context.Context, cl *kgo.Client, rng *rand.Rand, entrie
 			results <- err
 		})
 	}
-	var first error
-	for range entries {
-		first = cmp.Or(first, <-results)
+	return func() (first error) {
+		for range entries {
+			first = cmp.Or(first, <-results)
+		}
+		return first
 	}
-	return first
 }
 
 func (s *site) writeBulk() error {
@@ -110,17 +118,33 @@ func (s *site) writeBulk() error {
 	return nil
 }
 
-// writeEvents writes runs of records, each as soon as the one before is acknowledged. A cut that is
-// not taken at one moment has a later one without an earlier one.
+// writeEvents writes runs of records, each as soon as the one before is acknowledged, and some bursts.
 func (s *site) writeEvents(ctx context.Context, rng *rand.Rand) (err error) {
 	cl := s.client(s.writers, writerOptions(kgo.ProducerLinger(0))...)
 	defer closeWith(ctx, cl)()
 	for ; err == nil; err = cmp.Or(err, ctx.Err()) {
 		t := pick(rng, eventsTopic, eventsTopic, eventsTopic, eventsTopic, eventsTopic, eventsTopic, tableTopic, tieredTableTopic)
 		err = s.write(ctx, cl, rng, &entry{topic: t, key: fmt.Sprint(rng.IntN(12)), padding: rng.IntN(60)})
-		if rng.IntN(4) == 0 {
-			sleep(ctx, between(rng, 0, 400*time.Millisecond))
+		if rng.IntN(40) == 0 {
+			err = cmp.Or(err, s.writeBurst(ctx, cl, rng))
 		}
+		if rng.IntN(3) == 0 {
+			sleep(ctx, between(rng, 0, 600*time.Millisecond))
+		}
+	}
+	return err
+}
+
+// writeBurst writes faster than the far node responds. A cut that is not taken at one moment then has a
+// later record without an earlier one.
+func (s *site) writeBurst(ctx context.Context, cl *kgo.Client, rng *rand.Rand) (err error) {
+	var pending []func() error
+	for range burstWrites {
+		pending = append(pending, s.send(ctx, cl, rng, &entry{topic: eventsTopic}))
+		sleep(ctx, burstInterval)
+	}
+	for _, await := range pending {
+		err = cmp.Or(err, await())
 	}
 	return err
 }
