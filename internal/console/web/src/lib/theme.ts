@@ -3,12 +3,14 @@ import { useSyncExternalStore } from "react";
 export type Theme = "light" | "dark";
 
 const storageKey = "moldau.theme";
-const systemDark = matchMedia("(prefers-color-scheme: dark)");
+const darkQuery = matchMedia("(prefers-color-scheme: dark)");
+// Only events change this. Chromium drops the event if `matches` is read between a change and the next frame.
+let systemDark = darkQuery.matches;
 const listeners = new Set<() => void>();
 
 function current(): Theme {
   const chosen = localStorage.getItem(storageKey);
-  return chosen === "light" || chosen === "dark" ? chosen : systemDark.matches ? "dark" : "light";
+  return chosen === "light" || chosen === "dark" ? chosen : systemDark ? "dark" : "light";
 }
 
 function apply(): void {
@@ -23,7 +25,10 @@ function subscribe(listener: () => void): () => void {
 
 /** Applies the theme that the user has chosen, or else that of the system. */
 export function startTheme(): void {
-  systemDark.addEventListener("change", apply);
+  darkQuery.addEventListener("change", (event) => {
+    systemDark = event.matches;
+    apply();
+  });
   apply();
 }
 
