@@ -20,6 +20,16 @@ func (p *Partition) advanceHighWatermark() (needsSync bool) {
 	return needsSync
 }
 
+// advanceAfterReview is advanceHighWatermark after reviewRemoteLocked, which may have raised the high
+// watermark without telling the writes that wait for it. The caller holds transitions.
+func (p *Partition) advanceAfterReview() {
+	hw, moved, _, err := p.updateCore()
+	p.afterAdvance(hw, moved, err)
+	if err == nil {
+		p.commitWaiters.CompleteUpTo(hw)
+	}
+}
+
 // updateCore copies the log's end and durable offsets to the core, and advances the high watermark.
 // It reads the offsets under mu because the log may have been truncated since the caller's append.
 func (p *Partition) updateCore() (hw ids.Offset, moved, needsSync bool, err error) {

@@ -187,7 +187,7 @@ func (p *Partition) SetState(s State) {
 	if !leads {
 		p.commitWaiters.Fail(kerr.NotLeaderForPartition)
 	}
-	p.advanceHighWatermark()
+	p.advanceAfterReview()
 	p.syncIfNeeded()
 	p.confirmMove()
 	p.wakeAllFetches()

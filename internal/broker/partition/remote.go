@@ -60,7 +60,7 @@ func (p *Partition) setRemote(r metadata.RemoteLog) (accepted bool) {
 // afterRemoteChange notifies the requests that the result of reviewRemoteLocked may concern. The
 // caller holds transitions.
 func (p *Partition) afterRemoteChange() {
-	p.advanceHighWatermark()
+	p.advanceAfterReview()
 	p.mu.RLock()
 	err := p.checkRestoredLocked()
 	p.mu.RUnlock()
