@@ -6,10 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/client/kclient"
 )
-
-// restoreEpochsMin is less than the leader epochs that a restore skips, and more than elections use up.
-const restoreEpochsMin = 10_000
 
 // findRestores finds where the partitions were cut that have been restored since the sink last had them.
 // The group's offset and the mark were restored with them, and so do not show that. A position that the
@@ -17,8 +15,13 @@ const restoreEpochsMin = 10_000
 func (s *sink) findRestores(ctx context.Context, session *session, facts factsByPartition) {
 	var req kadm.OffsetForLeaderEpochRequest
 	for tp, f := range facts {
-		if last := session.lastEpoch(tp); !f.recreated && last >= 0 && session.opened[tp]-last > restoreEpochsMin {
-			req.Add(tp.Topic, tp.Partition, last+restoreEpochsMin)
+		last, opened := session.lastEpoch(tp), session.opened[tp]
+		switch {
+		case f.recreated || opened-last <= kclient.RestoreEpochsMin+1:
+		case last >= 0:
+			req.Add(tp.Topic, tp.Partition, last+kclient.RestoreEpochsMin)
+		default: // the sink may have been created after the restore point; this finds the last restore
+			req.Add(tp.Topic, tp.Partition, opened-kclient.RestoreEpochsMin)
 		}
 	}
 	if len(req) == 0 {

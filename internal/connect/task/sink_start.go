@@ -57,7 +57,12 @@ func (f partitionFacts) decide() start {
 		s.notice = f.lostOffsetNotice(s.at)
 	}
 	if f.diverged == unknown && f.restored && f.resumed > f.cut {
-		f.diverged = f.cut
+		if f.committed != unknown || f.marked != unknown {
+			f.diverged = f.cut
+		} else { // the position may just as well be from after the restore
+			s.notice = fmt.Sprintf("the topic was restored up to offset %d, and only the other system knows the sink's position, %d; "+
+				"if that is from before the restore, the sink misses offsets %[1]d to %[3]d", f.cut, f.resumed, f.resumed-1)
+		}
 	}
 	if f.diverged == unknown && f.end != unknown && s.at > f.end {
 		f.diverged = f.end

@@ -29,6 +29,7 @@ func TestWhereASinkStarts(t *testing.T) {
 		"beyond the end":              {func(f *facts) { f.committed = 60 }, start{at: 50, gap: "cut back to 50", missed: 10}},
 		"restored and regrown":        {func(f *facts) { f.committed, f.resumed, f.restored, f.cut = 20, 40, true, 25 }, start{at: 25, gap: "cut back to 25", missed: 15, pluginAhead: true}},
 		"restored after the sink":     {func(f *facts) { f.committed, f.resumed, f.restored, f.cut = 20, 25, true, 25 }, start{at: 25}},
+		"restored, sink unknown":      {func(f *facts) { f.resumed, f.restored, f.cut = 40, true, 25 }, start{at: 40, notice: "misses offsets 25 to 39"}},
 		"truncated and regrown":       {func(f *facts) { f.committed, f.diverged = 40, 25 }, start{at: 25, gap: "cut back to 25", missed: 15}},
 		"truncated under the plugin":  {func(f *facts) { f.resumed, f.diverged = 40, 25 }, start{at: 25, gap: "cut back", missed: 15, pluginAhead: true}},
 		"truncated after the plugin":  {func(f *facts) { f.resumed, f.committed, f.diverged = 20, 40, 25 }, start{at: 20}},

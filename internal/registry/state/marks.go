@@ -3,7 +3,10 @@ package state
 import (
 	"encoding/json"
 	"maps"
+	"math"
 	"slices"
+
+	"github.com/moldau/moldau/internal/schema"
 )
 
 // MarkIDs returns the records that make the highest id of each context survive any deletion.
@@ -39,6 +42,17 @@ func (s *State) MarksAbove(other *State) (marks []Record) {
 		if s.maxIDs[context] > other.maxIDs[context] {
 			marks = append(marks, mark(context, s.maxIDs[context]))
 		}
+	}
+	return marks
+}
+
+// SkipIDs returns records that raise the highest id of each context by count, or by half of what is left.
+func (s *State) SkipIDs(count int) (marks []Record) {
+	highest := map[string]int{schema.DefaultContext: 0}
+	maps.Copy(highest, s.maxIDs)
+	for _, context := range slices.Sorted(maps.Keys(highest)) {
+		id := highest[context]
+		marks = append(marks, mark(context, id+min(count, (math.MaxInt32-id)/2)))
 	}
 	return marks
 }

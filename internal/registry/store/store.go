@@ -40,6 +40,7 @@ type Store struct {
 	current  atomic.Pointer[time.Time]
 	start    atomic.Int64
 	lostIDs  atomic.Int64
+	epochs   epochs
 
 	catching sync.Mutex // held while a round runs
 	mu       sync.Mutex
@@ -80,6 +81,7 @@ func Open(ctx context.Context, topic topiclog.Topic) (_ *Store, err error) {
 
 func (s *Store) apply(r *kgo.Record) error {
 	defer s.applied.Store(r.Offset + 1)
+	s.epochs.note(r)
 	return s.machine.Apply(state.Record{Key: r.Key, Value: r.Value}, r.Timestamp.UnixMilli())
 }
 

@@ -84,6 +84,9 @@ func (s *Store) takeOver(ctx context.Context) (err error) {
 		return err
 	}
 	// Only now is the state current. Marks from an older one would replace higher ones.
+	if err := s.skipRestoredIDs(ctx); err != nil {
+		return err
+	}
 	marks, err := s.alignIDs(ctx)
 	if len(marks) == 0 {
 		return err

@@ -59,7 +59,7 @@ func (o *original) writeEvents(ctx context.Context) error {
 	return nil
 }
 
-// checkSchemas checks the schemas of all records and of the mark, and that a new one takes none of their ids.
+// checkSchemas checks the schemas of all records and of the mark, and that a new one takes no id that was ever given out.
 func (d *drill) checkSchemas(ctx context.Context) error {
 	events := slices.Clone(d.mark.schemas)
 	for _, r := range d.committed.of(eventsTopic) {
@@ -71,8 +71,12 @@ func (d *drill) checkSchemas(ctx context.Context) error {
 			events = append(events, e)
 		}
 	}
-	if _, err := d.register(ctx, 0); err != nil {
+	added, err := d.register(ctx, 0)
+	if err != nil {
 		return fmt.Errorf("a new schema: %w", err)
+	}
+	if slices.ContainsFunc(d.original.ledger.snapshot().schemas, func(e event) bool { return e.schemaID == added.schemaID }) {
+		return fmt.Errorf("a new schema has id %d, which the old cluster has given out", added.schemaID)
 	}
 	for _, e := range events {
 		s, err := d.schemas.SchemaByID(ctx, e.schemaID)
