@@ -79,14 +79,19 @@ type TopicBackup struct {
 // the passwords of its connectors.
 var connectConfigTopic = regexp.MustCompile(`(?i)connect.*[._-]configs?([._-]|$)`)
 
+// impliesSecrets reports whether a topic counts as secret although backup.encrypt is not set.
+func (r topicValues) impliesSecrets(name string) bool {
+	_, set := r.overrides[backupEncrypt]
+	_, compacted := r.policy()
+	return !set && compacted && connectConfigTopic.MatchString(name)
+}
+
 // TopicBackup returns what the configs of a topic say about its backup.
 func (b *Broker) TopicBackup(name string, overrides map[string]string) TopicBackup {
 	r := topicValues{overrides, &b.values}
 	t := TopicBackup{Enabled: r.flag(backupEnable), Encrypted: r.flag(backupEncrypt)}
-	if _, set := overrides[backupEncrypt]; !set {
-		// The records of a tiered topic are in the bucket in the clear anyway.
-		_, compacted := r.policy()
-		t.Encrypted = compacted && !r.flag(topicTiered) && connectConfigTopic.MatchString(name)
+	if r.impliesSecrets(name) && !r.flag(topicTiered) { // a broker's default may make a tiered topic compacted
+		t.Encrypted = true
 	}
 	if name == OffsetsTopic || name == TransactionsTopic {
 		return TopicBackup{Enabled: true} // a restore needs them, with or without the key

@@ -146,7 +146,7 @@ func TestRemoteNeedsBothSettings(t *testing.T) {
 	if controller.Remote.Enabled {
 		t.Error("a controller-only node has a bucket")
 	}
-	if err := NewSchema(func() *Broker { return controller }).ValidateTiering(nil, nil, configs("remote.storage.enable=true")); err != nil {
+	if err := NewSchema(func() *Broker { return controller }).ValidateTiering("t", nil, nil, configs("remote.storage.enable=true")); err != nil {
 		t.Errorf("a controller without a URL rejects a tiered topic: %v", err)
 	}
 }

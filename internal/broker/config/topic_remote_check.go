@@ -14,14 +14,14 @@ func (s *Schema) Tiered(overrides map[string]string) bool {
 // ValidateTiering checks a change of a topic's configs against the rules of tiered storage. before
 // is nil for a new topic, and defaults is what is set for all brokers. Topics that neither are nor
 // were tiered always pass, because releases without tiered storage stored these settings unchecked.
-func (s *Schema) ValidateTiering(defaults, before, after map[string]string) error {
+func (s *Schema) ValidateTiering(topic string, defaults, before, after map[string]string) error {
 	broker := s.under(defaults)
 	old, next := topicValues{before, broker}, topicValues{after, broker}
 	switch was, is := old.flag(topicTiered), next.flag(topicTiered); {
 	case was && is:
 		// A broker default that has changed since must not block unrelated changes of the topic.
-		err := next.checkTiered()
-		if known := old.checkTiered(); err != nil && known != nil && known.Error() == err.Error() {
+		err := next.checkTiered(topic)
+		if known := old.checkTiered(topic); err != nil && known != nil && known.Error() == err.Error() {
 			return nil
 		}
 		return err
@@ -31,7 +31,7 @@ func (s *Schema) ValidateTiering(defaults, before, after map[string]string) erro
 		return fmt.Errorf("%s=true: tiered storage is not set up on the controller, node %d; set %s=true on every node, controllers included, "+
 			"and %s on every broker, and restart them", topicTiered, broker.number("node.id"), remoteEnable, remoteURL)
 	case is:
-		return next.checkTiered()
+		return next.checkTiered(topic)
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ func checkDisabling(old, next topicValues) error {
 }
 
 // checkTiered checks the configs of a tiered topic against each other.
-func (r topicValues) checkTiered() error {
+func (r topicValues) checkTiered(topic string) error {
 	var errs []error
 	if _, compacts := r.policy(); compacts {
 		errs = append(errs, r.checkCompactedUploads())
@@ -77,6 +77,10 @@ func (r topicValues) checkTiered() error {
 	if r.explicit(backupEncrypt) && r.flag(backupEncrypt) {
 		errs = append(errs, fmt.Errorf("%s=true cannot be combined with %s=true, because tiered storage writes the records to the bucket "+
 			"without encryption; remove one of them", backupEncrypt, topicTiered))
+	}
+	if r.impliesSecrets(topic) {
+		errs = append(errs, fmt.Errorf("%s=true writes the records to the bucket without encryption, and a compacted topic with this name usually has "+
+			"the passwords of connectors; leave it untiered, or set %s=false if it has no secrets", topicTiered, backupEncrypt))
 	}
 	errs = append(errs, r.checkCopyLag("ms"), r.checkCopyLag("bytes"))
 	return inOneLine(errors.Join(errs...))

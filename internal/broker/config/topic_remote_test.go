@@ -88,20 +88,28 @@ func TestValidateTiering(t *testing.T) {
 		{"a long delay", hour, "", on + "remote.copy.lag.ms=3600001", "more than the local retention of 3600000 ms"},
 		{"a large delay", "", "", on + "retention.bytes=5 remote.copy.lag.bytes=6", "more than the local retention of 5 bytes"},
 	} {
-		err := s.ValidateTiering(configs(c.defaults), configs(c.before), configs(c.after))
+		err := s.ValidateTiering("t", configs(c.defaults), configs(c.before), configs(c.after))
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: %v\nwant %q", c.rule, err, c.want)
 		}
 	}
 
+	compacted := on + "cleanup.policy=compact "
+	if err := s.ValidateTiering("connect-configs", nil, nil, configs(compacted)); !strings.Contains(fmt.Sprint(err), "passwords") {
+		t.Errorf("a topic of secrets: %v", err)
+	}
+	if err := s.ValidateTiering("connect-configs", nil, nil, configs(compacted+"backup.encrypt=false")); err != nil {
+		t.Errorf("as advised: %v", err)
+	}
+
 	b = newBroker(t, properties(t, "node.id=7"))
-	if err := s.ValidateTiering(nil, nil, configs(on)); !strings.Contains(fmt.Sprint(err), "not set up on the controller, node 7") {
+	if err := s.ValidateTiering("t", nil, nil, configs(on)); !strings.Contains(fmt.Sprint(err), "not set up on the controller, node 7") {
 		t.Errorf("without tiered storage: %v", err)
 	}
-	if err := s.ValidateTiering(nil, configs(on), configs(on+pause)); err != nil {
+	if err := s.ValidateTiering("t", nil, configs(on), configs(on+pause)); err != nil {
 		t.Errorf("a controller that has lost the setting blocks a tiered topic: %v", err)
 	}
-	if err := s.ValidateTiering(nil, configs(on), nil); err == nil {
+	if err := s.ValidateTiering("t", nil, configs(on), nil); err == nil {
 		t.Error("a controller that has lost the setting lets tiering be turned off")
 	}
 }

@@ -69,7 +69,7 @@ func (r rules) configure(t *topic, as destination) error {
 		wanted[tieredConfig] = "true"
 		wanted["local.retention.ms"] = "-2"
 		wanted["local.retention.bytes"] = "-2"
-		if as.tieringRefused = schema.ValidateTiering(r.defaults, nil, wanted); as.tieringRefused == nil {
+		if as.tieringRefused = schema.ValidateTiering(as.name, r.defaults, nil, wanted); as.tieringRefused == nil {
 			as.becomesTiered = true
 			as.configs = wanted
 		}
@@ -81,7 +81,7 @@ func (r rules) configure(t *topic, as destination) error {
 	t.as = as
 	err := schema.ValidateTopic(as.configs, new(1))
 	if err == nil {
-		err = schema.ValidateTiering(r.defaults, nil, as.configs)
+		err = schema.ValidateTiering(as.name, r.defaults, nil, as.configs)
 	}
 	if err != nil {
 		return fmt.Errorf("topic %s cannot be restored with its configs: %w", t.Name, err)

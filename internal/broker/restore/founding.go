@@ -13,11 +13,12 @@ import (
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/storage/fileio"
+	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 const (
-	foundingFile     = ".moldau_restore"
+	foundingFile     = log.RestoreFile
 	foundingVersion  = 1
 	foundingBytesMax = 1 << 30
 )

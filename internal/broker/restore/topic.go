@@ -40,6 +40,11 @@ func (n *Node) RestoreTopic(ctx context.Context, cmd backupapi.Command) (backupa
 		return backupapi.Restore{}, err
 	}
 	t := r.topics[0]
+	namesakes := earlierNamesakes(img, t, points, r.point.Number)
+	if _, lives := img.TopicByID(t.ID); lives && cmd.At.IsZero() && len(namesakes) > 0 {
+		return backupapi.Restore{}, fmt.Errorf("topic %s was deleted and created again; restore the deleted one with --at %s, or the present one with --at %s: %w",
+			t.Name, timeText(namesakes[len(namesakes)-1]), timeText(r.point.TimeMs), kerr.InvalidRequest)
+	}
 	settings := rules{cfg: n.Config(), defaults: img.ClusterDefaults(), download: cmd.Download}
 	as := t.newDestination(name, ids.NewUUID())
 	suspended := settings.suspendCleanup(t, as, time.Now())
@@ -47,7 +52,10 @@ func (n *Node) RestoreTopic(ctx context.Context, cmd backupapi.Command) (backupa
 		return backupapi.Restore{}, fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
 	}
 	report := r.report()
-	report.Notes = slices.Concat(report.Notes, suspended, namesakeNotes(img, t, points, r.point.Number))
+	report.Notes = slices.Concat(report.Notes, suspended)
+	for _, ms := range namesakes {
+		report.Notes = append(report.Notes, fmt.Sprintf("The backup also has an earlier topic of that name; --at %s selects it.", timeText(ms)))
+	}
 	if cmd.DryRun {
 		return report, nil
 	}
@@ -136,9 +144,9 @@ func (n *Node) findTopic(ctx context.Context, img *metadata.Image, name string, 
 		"and those that it leaves out: %w", timeText(points[len(points)-1].TimeMs), name, kerr.UnknownTopicOrPartition)
 }
 
-// namesakeNotes points to the topics that had the same name before the selected point. A client may have
-// created the selected one just after the deletion that is to be undone.
-func namesakeNotes(img *metadata.Image, selected *topic, points []bucket.PointID, number int64) (notes []string) {
+// earlierNamesakes returns the sorted times of the last points of the topics that had the same name before the
+// selected point. A client may have created the selected one just after the deletion that is to be undone.
+func earlierNamesakes(img *metadata.Image, selected *topic, points []bucket.PointID, number int64) (timesMs []int64) {
 	for t := range img.BackupTopics() {
 		if t.Name != selected.Name || t.ID == selected.ID || t.Purge {
 			continue
@@ -146,13 +154,14 @@ func namesakeNotes(img *metadata.Image, selected *topic, points []bucket.PointID
 		for _, id := range slices.Backward(points) {
 			if id.Number <= t.Last && id.Number < number {
 				if t.Last <= number {
-					notes = append(notes, fmt.Sprintf("The backup also has an earlier topic of that name; --at %s selects it.", timeText(id.TimeMs)))
+					timesMs = append(timesMs, id.TimeMs)
 				}
 				break
 			}
 		}
 	}
-	return notes
+	slices.Sort(timesMs)
+	return timesMs
 }
 
 // createTopic holds the point, writes the logs, and has the controller create the topic.

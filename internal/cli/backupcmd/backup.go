@@ -64,14 +64,6 @@ func addTimeFlag(cmd *cobra.Command, value *string, meaning string) {
 	_ = cmd.RegisterFlagCompletionFunc("at", cobra.NoFileCompletions)
 }
 
-// parseTimeFlag parses --at. It refuses an empty value, which is what a script's unset variable gives.
-func parseTimeFlag(cmd *cobra.Command, value string) (time.Time, error) {
-	if value == "" && cmd.Flags().Changed("at") {
-		return time.Time{}, command.Usagef("--at is empty; give a time, or leave the flag out")
-	}
-	return command.ParseRestoreTime(value, time.Now())
-}
-
 // timeText formats a time so that --at with it selects that point.
 func timeText(t time.Time) string { return display.TimeText(t.UnixMilli()) }
 

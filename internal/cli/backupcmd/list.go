@@ -32,7 +32,7 @@ With --from or --config, the command reads the bucket itself, and needs no clust
 		Example: "  moldau backup ls --at -2h\n  moldau backup ls --from s3://example-logs/production",
 		Args:    command.Args(0, 0, "no arguments"),
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
-			at, err := parseTimeFlag(cmd, atFlag)
+			at, err := command.RestoreTimeFlag(cmd, atFlag)
 			if err != nil {
 				return err
 			}

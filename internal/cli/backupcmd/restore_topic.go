@@ -49,7 +49,7 @@ func NewRestoreTopicCommand(env *command.Env) *cobra.Command {
 		Args:    command.Args(1, 1, "one topic"),
 		RunE: command.Run(func(cmd *cobra.Command, args []string) (err error) {
 			r.request.Topic = args[0]
-			if r.request.At, err = parseTimeFlag(cmd, r.at); err != nil {
+			if r.request.At, err = command.RestoreTimeFlag(cmd, r.at); err != nil {
 				return err
 			}
 			return r.run(cmd.Context())

@@ -18,7 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/bucket"
 )
 
-var errUnsound = errors.New("the point cannot be restored in full; restore its objects from earlier versions if the bucket keeps them, " +
+var errUnsound = errors.New("the point cannot be restored in full; if objects are damaged, restore them from earlier versions if the bucket keeps them, " +
 	"or verify another point with --at (docs/operate/backup.md#watching-it)")
 
 // verifyResult is backup verify -o json.
@@ -40,7 +40,7 @@ reads the bucket itself, and needs no cluster. It writes nothing either way.`,
 		Example: "  moldau backup verify\n  moldau backup verify --from s3://example-logs/production --key-file backup.key --at -1d",
 		Args:    command.Args(0, 0, "no arguments"),
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
-			at, err := parseTimeFlag(cmd, atFlag)
+			at, err := command.RestoreTimeFlag(cmd, atFlag)
 			if err != nil {
 				return err
 			}

@@ -3,17 +3,27 @@ package command
 import (
 	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
 )
 
 // clockSkewMax is how far a restore point may be ahead of this machine's clock.
 const clockSkewMax = time.Minute
 
-// ParseRestoreTime parses the value of --at. It returns the zero time, which selects the newest restore
-// point, for "". A time in the future is refused: it would select the newest too, and usually has the wrong zone.
-func ParseRestoreTime(text string, now time.Time) (time.Time, error) {
-	if text == "" {
+// RestoreTimeFlag parses the value of --at. Without the flag it returns the zero time, which selects the newest
+// restore point. It refuses an empty value, which is what a script's unset variable gives.
+func RestoreTimeFlag(cmd *cobra.Command, value string) (time.Time, error) {
+	switch {
+	case !cmd.Flags().Changed("at"):
 		return time.Time{}, nil
+	case value == "":
+		return time.Time{}, Usagef("--at is empty; give a time, or leave the flag out")
 	}
+	return ParseRestoreTime(value, time.Now())
+}
+
+// ParseRestoreTime refuses a time in the future: it would select the newest point, and usually has the wrong zone.
+func ParseRestoreTime(text string, now time.Time) (time.Time, error) {
 	position, err := ParsePosition("--at", "@"+strings.TrimPrefix(text, "@"), now)
 	if err != nil {
 		return time.Time{}, err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -59,7 +58,7 @@ func NewRestoreCommand(env *command.Env, rt Runtime) *cobra.Command {
 			if cmd.Flags().Changed("brokers") && r.options.Brokers < 1 {
 				return command.Usagef("--brokers must be at least 1")
 			}
-			if r.options.At, err = command.ParseRestoreTime(at, time.Now()); err != nil {
+			if r.options.At, err = command.RestoreTimeFlag(cmd, at); err != nil {
 				return err
 			}
 			cfg, err := cfgFlags.load(env, nil)

@@ -47,7 +47,7 @@ named by cluster.secret.file. Anyone who knows the secret can join the cluster a
 			if output.JSON() {
 				return display.PrintJSON(env.Stdout, map[string]string{"file": out})
 			}
-			_, err := fmt.Fprintf(env.Stderr, "The secret is in %s. Copy the file to every node and set:\n  cluster.secret.file=%s\n", out, out)
+			_, err := fmt.Fprintf(env.Stderr, "The secret is in %s. Copy the file to every node and set:\n  cluster.secret.file=%s\nFor the key of a backup, set backup.key.file instead.\n", out, out)
 			return err
 		}),
 	}

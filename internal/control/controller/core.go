@@ -34,7 +34,7 @@ type ConfigSchema interface {
 	Tiered(overrides map[string]string) bool
 	// ValidateTiering checks a change of a topic's configs against the rules of tiered storage.
 	// before is nil for a new topic, and defaults is what is set for all brokers.
-	ValidateTiering(defaults, before, after map[string]string) error
+	ValidateTiering(topic string, defaults, before, after map[string]string) error
 	// ValidateBroker judges everything that is set dynamically for one broker, or for
 	// all of them where clusterDefault is true, as ValidateTopic does.
 	ValidateBroker(clusterDefault bool, overrides map[string]string, hints *int) error

@@ -52,7 +52,7 @@ func (testSchema) Tiered(overrides map[string]string) bool {
 	return overrides["remote.storage.enable"] == "true"
 }
 
-func (s testSchema) ValidateTiering(_, before, after map[string]string) error {
+func (s testSchema) ValidateTiering(_ string, _, before, after map[string]string) error {
 	if s.Tiered(before) && !s.Tiered(after) {
 		return errors.New("tiered storage cannot be turned off")
 	}

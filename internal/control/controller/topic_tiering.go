@@ -36,7 +36,7 @@ func (c *Core) checkTiering(topic string, before, after map[string]string) *Refu
 				name, metadata.VersionFeature, metadata.TieringVersion)
 		}
 	}
-	if err := c.schema.ValidateTiering(c.pending.ClusterDefaults(), before, after); err != nil {
+	if err := c.schema.ValidateTiering(topic, c.pending.ClusterDefaults(), before, after); err != nil {
 		return refuse(kerr.InvalidConfig, "%v", err)
 	}
 	return nil
@@ -61,8 +61,8 @@ func (c *Core) checkTieredUnder(res metadata.ConfigResource, set map[string]stri
 		if !c.schema.Tiered(configs) {
 			continue
 		}
-		err := c.schema.ValidateTiering(after, nil, configs)
-		if known := c.schema.ValidateTiering(before, nil, configs); err != nil && (known == nil || !strings.Contains(known.Error(), err.Error())) {
+		err := c.schema.ValidateTiering(topic, after, nil, configs)
+		if known := c.schema.ValidateTiering(topic, before, nil, configs); err != nil && (known == nil || !strings.Contains(known.Error(), err.Error())) {
 			return refuse(kerr.InvalidConfig, "%s would apply to tiered topic %q, unless you first set its own cleanup.policy: %v", policy, topic, err)
 		}
 	}

@@ -25,6 +25,7 @@ const (
 	reserveFile       = ".moldau_reserve"
 	QuorumFile        = ".moldau_quorum"       // written by package quorum
 	RemoteCacheDir    = ".moldau_remote_cache" // written by package remoteread
+	RestoreFile       = ".moldau_restore"      // written by package restore
 
 	deleteSuffix   = "-delete"
 	straySuffix    = "-stray"

@@ -118,7 +118,7 @@ func (d *dataDir) classify(entries []string) {
 	for i, name := range entries {
 		switch {
 		case name == "lost+found": // expected at the root of a file system
-		case name == RemoteCacheDir:
+		case name == RemoteCacheDir, strings.TrimSuffix(name, tmpSuffix) == RestoreFile:
 		case foreign[i]:
 			d.foreign = append(d.foreign, name)
 		default:
