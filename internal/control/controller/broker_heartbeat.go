@@ -35,11 +35,21 @@ func (c *Core) BrokerHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) 
 		return resp, nil
 	}
 	recs, fenced, shutdown := c.nextState(b, req, resp.IsCaughtUp)
+	if c.leavesAfterFailure(b, req) {
+		recs, fenced, shutdown = nil, false, false
+	}
 	if len(recs) == 0 { // the next heartbeat says it again
 		recs = c.directoriesTold(b, req)
 	}
 	resp.IsFenced, resp.ShouldShutdown = fenced, shutdown
 	return resp, slices.Concat(recs, c.disksTold(b, req), c.copiesTold(b, req))
+}
+
+// leavesAfterFailure reports whether a broker asks to leave before the metadata has a directory that has failed. That must
+// be recorded first: the directory cannot note the shutdown in its ledger, and would later pass for an old copy.
+func (c *Core) leavesAfterFailure(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest) bool {
+	failed := others(among(b.Dirs, req.OfflineLogDirs, nil), b.OfflineDirs)
+	return req.WantShutdown && !req.WantFence && !b.Fenced && len(failed) > 0 && c.pending.KnowsDirectories()
 }
 
 // nextState decides what a broker becomes, and whether it may stop.
