@@ -24,6 +24,8 @@ type Options struct {
 	// Download keeps the topics that were not tiered so. They are served once they are downloaded.
 	Download       bool
 	WithoutSecrets bool
+	// Exclude names topics that are restored without their records.
+	Exclude []string
 	// Replace drops a restore that was prepared with other options, and whose cluster has not started.
 	Replace bool
 	DryRun  bool
@@ -112,6 +114,9 @@ func (c *Cluster) makePlan(ctx context.Context, points *catalog, t *tenancy) (ba
 		}
 	}
 	if err := d.read(ctx); err != nil {
+		if bucket.IsLost(err) {
+			err = fmt.Errorf("%w; to go on without the records of a topic, give --exclude TOPIC", err)
+		}
 		return backupapi.Restore{}, withEarlierPoint(err, points.points, d.point.PointID)
 	}
 	report := d.report()

@@ -106,12 +106,17 @@ func TestLaterRunsReuseThePlan(t *testing.T) {
 	c := w.cluster(newURL, Options{At: pointTime(2), Brokers: 2})
 	first := w.restore(c)
 	prepared := contents(w.new)
-	for _, again := range []*Cluster{c, w.cluster(newURL, Options{})} {
+	for _, again := range []*Cluster{c, w.cluster(newURL, Options{At: pointTime(2)})} {
 		if r := w.restore(again); r.ClusterID != first.ClusterID || !maps.Equal(contents(w.new), prepared) {
 			t.Errorf("a later run has changed the bucket")
 		}
 	}
-	for says, opts := range map[string]Options{"--at 1970-01-01T00:02:00.000Z": {At: pointTime(3)}, "--brokers 2": {Brokers: 3}, "--download=false": {Download: true}} {
+	for says, opts := range map[string]Options{
+		"--at 1970-01-01T00:02:00.000Z;":                  {At: pointTime(3)},
+		"the newest point is of 1970-01-01T00:03:00.000Z": {},
+		"--brokers 2":      {At: pointTime(2), Brokers: 3},
+		"--download=false": {At: pointTime(2), Download: true},
+	} {
 		_, err := w.cluster(newURL, opts).Restore(t.Context())
 		mustSay(t, err, says, "--replace")
 	}

@@ -67,6 +67,9 @@ func (d *draft) read(ctx context.Context) error {
 		return fmt.Errorf("listing the tiered partitions: %w", err)
 	}
 	d.reading = newReading(d.Source, d.point, d.isPurged, d.secrets != nil, func(name string) bool { return name != config.TransactionsTopic })
+	if err := d.exclude(); err != nil {
+		return err
+	}
 	for _, t := range d.reading.topics {
 		if err := d.takeUploads(ctx, t); err != nil {
 			return fmt.Errorf("topic %s: %w", t.Name, err)
@@ -82,8 +85,8 @@ func (d *draft) read(ctx context.Context) error {
 	r := rules{cfg: d.Config.With(config.Dynamic{ClusterDefault: defaults}), defaults: defaults, download: d.Download}
 	for _, t := range d.reading.topics {
 		id := t.ID
-		if t.Omitted == purged {
-			id = ids.NewUUID() // whatever has the old one is erased
+		if t.startsOver() {
+			id = ids.NewUUID() // whatever has the old one is erased, or expires
 		}
 		if err := r.configure(t, t.newDestination(t.Name, id)); err != nil {
 			return err
@@ -92,10 +95,23 @@ func (d *draft) read(ctx context.Context) error {
 	return nil
 }
 
+func (d *draft) exclude() error {
+	for _, name := range d.Exclude {
+		t := d.reading.topic(name)
+		if t == nil {
+			return fmt.Errorf("--exclude %s: %s has no such topic to restore; check the name", name, pointName(d.point.PointID))
+		}
+		if t.Omitted != purged {
+			t.omit(excluded)
+		}
+	}
+	return nil
+}
+
 // takeUploads gives an omitted topic what tiered storage has of it, in all the partitions that it had in
 // the end. Those objects are its only copy, and an empty log would have them deleted.
 func (d *draft) takeUploads(ctx context.Context, t *topic) error {
-	if _, deleted := d.points.known.DeletedRemoteTopic(t.ID); deleted || t.Omitted == "" || t.Omitted == purged {
+	if _, deleted := d.points.known.DeletedRemoteTopic(t.ID); deleted || t.Omitted == "" || t.startsOver() {
 		return nil
 	}
 	var committed []*part
@@ -183,6 +199,7 @@ func (d *draft) write(ctx context.Context) (*plan, error) {
 		Brokers:        d.brokers(),
 		Download:       d.Download,
 		WithoutSecrets: d.WithoutSecrets,
+		Exclude:        d.excluded(),
 		Report:         d.report(),
 	}
 	producerIDs := controller.ProducerIDsBeyond(known.NextProducerID)

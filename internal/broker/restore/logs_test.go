@@ -56,6 +56,25 @@ func TestUnknownOutcomeIsRefused(t *testing.T) {
 	mustSay(t, err, "disagree")
 }
 
+func TestDamagedTopicCanBeExcluded(t *testing.T) {
+	w := newWorld(t)
+	damaged := w.topic("damaged", bucket.Backup, plain("x"))
+	w.damage(w.keyOf("backup/", ".tail", 0))
+	w.point(nil, w.topic("a", bucket.Backup, plain("y")), damaged)
+	_, err := w.cluster(newURL, Options{}).Restore(t.Context())
+	mustSay(t, err, "damaged-0", "--exclude TOPIC")
+	_, err = w.cluster(newURL, Options{Exclude: []string{"damagd"}}).Restore(t.Context())
+	mustSay(t, err, "--exclude damagd", "no such topic")
+
+	r := w.restore(w.cluster(newURL, Options{Exclude: []string{"damaged"}}))
+	r.mustHave("a", "y")
+	if got := r.find("damaged"); got.ID == damaged.ID || got.Partitions[0].Log.Start != 1 || got.Partitions[0].Log.End != 1 {
+		t.Errorf("got %+v", got)
+	}
+	_, err = w.cluster(newURL, Options{}).Restore(t.Context())
+	mustSay(t, err, "--exclude=damaged", "--replace")
+}
+
 func TestManifestAndTailNeedNotBeginAtStart(t *testing.T) {
 	w := newWorld(t)
 	trimmed := plain("0", "1", "2").upload().txn(-1, "3")

@@ -21,7 +21,7 @@ func (r *reading) readGroups(ctx context.Context, now time.Time, use func(p *par
 	}
 	restored := map[string]bool{}
 	for _, t := range r.topics {
-		restored[t.Name] = t.Omitted != purged
+		restored[t.Name] = !t.startsOver()
 	}
 	return forEach(ctx, offsets.parts, func(ctx context.Context, p *part) error {
 		var groups group.Restored

@@ -2,6 +2,8 @@ package restore
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/moldau/moldau/internal/control/controller"
@@ -20,6 +22,7 @@ type plan struct {
 	Brokers        int            `json:"brokers"`
 	Download       bool           `json:"download,omitempty"`
 	WithoutSecrets bool           `json:"withoutSecrets,omitempty"`
+	Exclude        []string       `json:"exclude,omitempty"`
 
 	// Entries has the first entries of the metadata log, apart from the secrets. See Founding.
 	Entries [][]byte                   `json:"entries"`
@@ -30,13 +33,15 @@ type plan struct {
 }
 
 // conflict returns how a plan differs from what is asked for, or "". An option that is not given matches
-// any plan, unless that is to be replaced.
+// any plan, unless that is to be replaced. The point and the exclusions must always match, since the plan may be that of an old rehearsal.
 func (c *Cluster) conflict(p *plan, points *catalog) string {
 	at, _ := points.find(c.At) // a time without a point matches no plan
 	switch {
 	case !c.isSource(p.From):
 		return "--from " + p.From
-	case at != p.Point && (c.Replace || !c.At.IsZero()):
+	case at != p.Point && c.At.IsZero():
+		return fmt.Sprintf("--at %s, although the newest point is of %s", timeText(p.Point.TimeMs), timeText(at.TimeMs))
+	case at != p.Point:
 		return "--at " + timeText(p.Point.TimeMs)
 	case c.brokers() != p.Brokers && (c.Replace || c.Brokers != 0):
 		return fmt.Sprintf("--brokers %d", p.Brokers)
@@ -44,6 +49,8 @@ func (c *Cluster) conflict(p *plan, points *catalog) string {
 		return fmt.Sprintf("--download=%t", p.Download)
 	case c.WithoutSecrets != p.WithoutSecrets && (c.Replace || c.WithoutSecrets):
 		return fmt.Sprintf("--without-secrets=%t", p.WithoutSecrets)
+	case !slices.Equal(c.excluded(), p.Exclude):
+		return fmt.Sprintf("--exclude=%s", strings.Join(p.Exclude, ","))
 	case c.Config.ClusterID != "" && c.Config.ClusterID != p.ClusterID:
 		return "the cluster id " + p.ClusterID
 	}
@@ -51,7 +58,7 @@ func (c *Cluster) conflict(p *plan, points *catalog) string {
 }
 
 func (c *Cluster) errConflict(with string) error {
-	return fmt.Errorf("a restore into %s has been prepared with %s, and all controllers need the same one; "+
+	return fmt.Errorf("a restore into %s has been prepared with %s; all controllers need the same one, so "+
 		"use that, or give --replace and then run the command again for the other controllers", c.Config.Remote.URL, with)
 }
 
@@ -68,6 +75,9 @@ func (c *Cluster) brokers() int {
 	}
 	return max(1, len(c.Config.Voters))
 }
+
+// excluded returns the excluded topics in order, each once.
+func (c *Cluster) excluded() []string { return slices.Compact(slices.Sorted(slices.Values(c.Exclude))) }
 
 // started returns the record of a start of the plan.
 func (p *plan) started(now time.Time) bucket.PlanStart {

@@ -22,6 +22,8 @@ const (
 	listingsMax = 32
 	// purged is the omission of a topic whose records were erased after the point.
 	purged bucket.Omission = "purged"
+	// excluded is that of a topic which the operator has given up.
+	excluded bucket.Omission = "excluded"
 )
 
 // A topic is a topic of a restore point.
@@ -58,6 +60,9 @@ func (t *topic) omit(reason bucket.Omission) {
 		p.empty()
 	}
 }
+
+// startsOver reports whether the topic gets a new id, and so keeps nothing but its name, configs and end offsets.
+func (t *topic) startsOver() bool { return t.Omitted == purged || t.Omitted == excluded }
 
 func (t *topic) bytes() (bytes int64) {
 	for _, p := range t.parts {

@@ -25,6 +25,8 @@ var topicNotes = []struct {
 		"These topics hold secrets, and come back empty without a key: %s."},
 	{func(t *topic) bool { return t.Omitted == purged },
 		"These topics were purged later, and come back empty: %s."},
+	{func(t *topic) bool { return t.Omitted == excluded },
+		"These topics are excluded, and come back empty and without the offsets of groups: %s."},
 }
 
 // report describes the topics, which have been configured.

@@ -76,6 +76,7 @@ func NewRestoreCommand(env *command.Env, rt Runtime) *cobra.Command {
 	flags.IntVar(&r.options.Brokers, "brokers", 0, "how many brokers the cluster waits for before it places its topics; by default as many as it has voters")
 	flags.BoolVar(&r.options.Download, "download", false, "download the topics that were not tiered, instead of tiering them")
 	flags.BoolVar(&r.options.WithoutSecrets, "without-secrets", false, "leave out users and the records of encrypted topics, which need the key")
+	flags.StringSliceVar(&r.options.Exclude, "exclude", nil, "topics to restore without their records, such as those whose objects are lost")
 	flags.BoolVar(&r.options.Replace, "replace", false, "drop a restore that was prepared with other flags, and has not started")
 	flags.BoolVar(&r.options.DryRun, "dry-run", false, "only show what would be restored")
 	flags.BoolVarP(&r.yes, "yes", "y", false, "do not ask for confirmation on a terminal")
