@@ -36,6 +36,7 @@ type agent struct {
 	// These belong to the job that is running. holdings has what is in the bucket as of the point after
 	// follows, and is dropped with it.
 	follows  bucket.PointID
+	number   int64 // of the point that is being taken
 	holdings map[bucket.Partition]*holding
 }
 

@@ -26,6 +26,7 @@ type attempt struct {
 	s       *Service
 	request request // the fields that all steps share
 	brokers []ids.NodeID
+	history history
 }
 
 // attempt takes a point.
@@ -38,7 +39,7 @@ func (s *Service) attempt(ctx context.Context) (bucket.PointID, error) {
 		return bucket.PointID{}, err
 	}
 	latest := a.request.Latest
-	id := bucket.PointID{Number: latest.Number + 1, TimeMs: max(time.Now().UnixMilli(), latest.TimeMs+1)}
+	id := bucket.PointID{Number: a.request.Number, TimeMs: max(time.Now().UnixMilli(), a.history.lastMs+1)}
 	s.setDoing("waiting for the controller")
 	img, err := s.cfg.catchUp(ctx)
 	if err != nil {
@@ -59,7 +60,11 @@ func (s *Service) attempt(ctx context.Context) (bucket.PointID, error) {
 	if err != nil {
 		return id, err
 	}
-	return id, s.publish(ctx, latest, point)
+	if err := s.publish(ctx, a.history, point); err != nil {
+		return id, err
+	}
+	s.history = a.history.after(id)
+	return id, nil
 }
 
 var errRival = voidf("another broker has taken a restore point meanwhile")
@@ -97,10 +102,14 @@ func (s *Service) begin(ctx context.Context) (*attempt, error) {
 	if err := s.cfg.CheckOwner(); err != nil {
 		return nil, err
 	}
-	if img, err = s.listCovered(ctx, img); err != nil {
+	if err := s.readHistory(ctx, img); err != nil {
 		return nil, err
 	}
-	a := &attempt{s: s, request: request{Attempt: rand.Uint64(), Offset: img.Offset, Latest: pointID(img.Backup().Latest)}}
+	if img, err = s.listCovered(ctx, s.cfg.Image()); err != nil {
+		return nil, err
+	}
+	a := &attempt{s: s, history: s.history}
+	a.request = request{Attempt: rand.Uint64(), Offset: img.Offset, Latest: s.history.latest, Number: s.history.next}
 	a.brokers, err = s.participants(img)
 	return a, err
 }

@@ -63,14 +63,14 @@ func (s *Service) listCovered(ctx context.Context, img *metadata.Image) (*metada
 	})
 }
 
-// commitPoint makes a point the latest, unless another has followed latest.
-func (s *Service) commitPoint(ctx context.Context, latest bucket.PointID, point *bucket.Point) error {
+// commitPoint makes a point the latest, unless another has followed h.
+func (s *Service) commitPoint(ctx context.Context, h history, point *bucket.Point) error {
 	_, err := s.commit(ctx, s.cfg.Image(), func(img *metadata.Image) (*change, error) {
 		switch pointID(img.Backup().Latest) {
 		case point.PointID:
 			return nil, nil
-		case latest:
-			return withPoint(img, point)
+		case h.latest:
+			return withPoint(img, h, point)
 		}
 		return nil, errRival
 	})
@@ -80,7 +80,7 @@ func (s *Service) commitPoint(ctx context.Context, latest bucket.PointID, point 
 	return nil
 }
 
-func withPoint(img *metadata.Image, point *bucket.Point) (*change, error) {
+func withPoint(img *metadata.Image, h history, point *bucket.Point) (*change, error) {
 	covered := map[ids.TopicID]bool{}
 	for _, t := range point.Topics {
 		covered[t.ID] = t.Omitted == ""
@@ -93,6 +93,7 @@ func withPoint(img *metadata.Image, point *bucket.Point) (*change, error) {
 	if !img.Backup().HasPoints() {
 		c.next.Oldest = c.next.Latest
 	}
+	h.adopt(&c.next)
 	// Topics beyond the limit end with a later point, which only keeps their objects longer.
 	for t := range img.BackupTopics() {
 		if t.Last == 0 && !covered[t.ID] && len(c.topics) < topicsPerCommit {

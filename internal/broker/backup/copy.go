@@ -73,7 +73,7 @@ func (a *agent) copyStep(ctx context.Context, u upload) (int64, error) {
 
 // edit begins a manifest for the next point.
 func (a *agent) edit(p *part, m *bucket.Manifest) *bucket.Edit {
-	return a.cfg.Bucket.In(p.area).Edit(m, a.follows.Number+1)
+	return a.cfg.Bucket.In(p.area).Edit(m, a.number)
 }
 
 // writeManifest makes m, without the segments below start, the manifest of a copy.

@@ -45,6 +45,8 @@ type request struct {
 	// Offset is that of the metadata which the agent must have, and Latest the point that the attempt follows.
 	Offset ids.Offset     `json:"offset,omitempty"`
 	Latest bucket.PointID `json:"latest,omitzero"`
+	// Number is that of the attempt's point. It is the next one after Latest, unless the metadata has gone back.
+	Number int64 `json:"number,omitempty"`
 	// Skip is the number of entries that the coordinator has received.
 	Skip int `json:"skip,omitempty"`
 

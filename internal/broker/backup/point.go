@@ -76,8 +76,8 @@ func replicationFactor(t *metadata.Topic) (factor int) {
 	return factor
 }
 
-// publish writes a point, and commits it as the successor of latest.
-func (s *Service) publish(ctx context.Context, latest bucket.PointID, point *bucket.Point) error {
+// publish writes a point, and commits it as the next of a history.
+func (s *Service) publish(ctx context.Context, h history, point *bucket.Point) error {
 	if err := s.cfg.CheckOwner(); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (s *Service) publish(ctx context.Context, latest bucket.PointID, point *buc
 		return fmt.Errorf("writing restore point %d: %w", point.Number, err)
 	}
 	s.setDoing("waiting for the controller")
-	if err := s.commitPoint(ctx, latest, point); err != nil {
+	if err := s.commitPoint(ctx, h, point); err != nil {
 		return err
 	}
 	s.points.set(point)

@@ -87,6 +87,7 @@ func (a *agent) gather(sh *share, req request) (err error) {
 	if sh.parts, err = a.listParts(img); err != nil {
 		return err
 	}
+	a.number = req.Number
 	if a.holdings == nil || a.follows != latest.id {
 		a.follows = latest.id
 		a.holdings = map[bucket.Partition]*holding{}

@@ -52,6 +52,7 @@ type Service struct {
 	failures             int // of rounds, in a row
 	logged               loggedFailure
 	lastBegan, lastEnded time.Time
+	history              history
 }
 
 // loggedFailure is the worst that was logged since the last point.

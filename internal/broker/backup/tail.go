@@ -175,7 +175,7 @@ func (w *tailWriter) put(ctx context.Context, o *tailObject) error {
 	size := int64(len(o.content))
 	area := (&bucket.PointPartition{Area: p.area}).TailArea()
 	content := io.NewSectionReader(bytes.NewReader(o.content), 0, size)
-	id, err := a.cfg.Bucket.In(area).PutTail(ctx, p.key.Topic, a.follows.Number+1, content, checksum.Of(o.content))
+	id, err := a.cfg.Bucket.In(area).PutTail(ctx, p.key.Topic, a.number, content, checksum.Of(o.content))
 	if err != nil {
 		return fmt.Errorf("uploading the newest records of topic %q: %w", p.log.TopicPartition().Topic, err)
 	}

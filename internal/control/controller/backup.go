@@ -12,7 +12,7 @@ import (
 
 // CommitBackup replaces the state of the backup, and sets or forgets topics, if the version is still that
 // of next. It returns the state as committed, with the following version. A purge cannot be undone, and a
-// topic that is new to the backup must exist.
+// topic that is newly backed up must exist.
 func (c *RemoteClient) CommitBackup(ctx context.Context, next metadata.Backup, topics ...metadata.BackupTopicRecord) (metadata.Backup, error) {
 	next.Version++
 	recs := []metadata.Record{&metadata.BackupRecord{Backup: next}}
@@ -64,7 +64,7 @@ func (c *Core) checkBackupTopic(topic metadata.Record) *Refusal {
 		return refuse(kerr.InvalidRequest, "a change of the backup cannot have a %T", topic)
 	}
 	_, known := c.pending.BackupTopic(rec.Topic.ID)
-	if _, exists := c.pending.TopicByID(rec.Topic.ID); !known && !exists && !rec.Forget {
+	if _, exists := c.pending.TopicByID(rec.Topic.ID); !known && !exists && !rec.Forget && rec.Topic.Last == 0 {
 		return refuse(kerr.UnknownTopicID, "no topic has id %s", rec.Topic.ID)
 	}
 	return nil

@@ -42,16 +42,18 @@ func (s *Service) newRule(ctx context.Context, img *metadata.Image) (r *rule, er
 	return r, nil
 }
 
-// isGarbage never holds for an object merely because the metadata does not mention its topic.
+// isGarbage also judges the objects of a topic that the metadata has never had. A lost cluster may have written
+// them after its last point.
 func (r *rule) isGarbage(ctx context.Context, area bucket.Area, o bucket.Stored) (bool, error) {
 	topic := o.Partition.Topic
 	_, covered := r.img.BackupTopic(topic)
+	_, exists := r.img.KeptTopic(topic)
 	switch {
 	case r.purged(topic):
 		return true, nil
 	case r.oldest == nil || o.ID.Generation > r.oldest.id.Number:
 		return false, nil
-	case !covered || r.borrowing[topic]:
+	case exists && !covered || r.borrowing[topic]:
 		r.deferred = true
 		return false, nil
 	case o.Tail:

@@ -51,6 +51,9 @@ func (o *Owner) claimIfUnused(ctx context.Context, img *metadata.Image, s *sight
 			return o.checkUnchanged(ctx, claim)
 		}
 	}
+	if other, err := o.otherBackup(ctx, img); err != nil || other != nil {
+		return err
+	}
 	if unowned {
 		next.ID = ids.NewUUID()
 		if err := o.put(ctx, img, next, 0); err != nil {
@@ -96,6 +99,9 @@ func (o *Owner) Do(ctx context.Context, cmd bucketclaim.Command) (bucketclaim.Pr
 			cmd.Keep, bucketclaim.KeepBucket, bucketclaim.KeepLocal, kerr.InvalidRequest)
 	}
 	preview, err := o.preview(ctx)
+	if err == nil && preview.State != bucketclaim.Ours {
+		err = o.checkNoOtherBackup(ctx)
+	}
 	switch {
 	case err != nil || !cmd.Claim:
 		return preview, err

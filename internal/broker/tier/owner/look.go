@@ -164,7 +164,7 @@ func (o *Owner) notOurs(img *metadata.Image, s *sight) error {
 	var cause, advice string
 	switch state := s.state(img); {
 	case state == bucketclaim.Unowned && img.RemoteOwner().Epoch == 0:
-		cause = "has remote logs of an unknown owner"
+		cause = "has remote logs or a backup of an unknown owner"
 		advice = "give this cluster a prefix of its own in remote.storage.url, or, if no other cluster uses this one, " + claim
 	case state == bucketclaim.Unowned:
 		cause = "has no owner object, although this cluster has uploaded records"
@@ -174,7 +174,8 @@ func (o *Owner) notOurs(img *metadata.Image, s *sight) error {
 		advice = "if no other cluster uses it, " + claim
 	case state == bucketclaim.OtherCluster:
 		cause = fmt.Sprintf("belongs to cluster %s, which last renewed its claim at %s", s.newest.ClusterID, renewedAt(s).Format(time.RFC3339))
-		advice = "give this cluster a prefix of its own in remote.storage.url, or, if that cluster is gone for good, " + claim
+		advice = "give this cluster a prefix of its own in remote.storage.url, or, if that cluster is gone for good, " + claim +
+			"; to get it back from its backup instead, see docs/operate/backup.md#a-lost-site"
 	case s.newest.Epoch < img.RemoteOwner().Epoch:
 		cause = fmt.Sprintf("has an old claim of this cluster, of %s: brokers use different buckets, or it was restored from a copy", renewedAt(s).Format(time.RFC3339))
 		advice = "give all brokers the same remote.storage.url, with a directory on a file system that they share; if the problem remains, " + claim
