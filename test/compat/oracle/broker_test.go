@@ -24,6 +24,8 @@ transaction.state.log.replication.factor=1
 transaction.state.log.min.isr=1
 share.coordinator.state.topic.replication.factor=1
 share.coordinator.state.topic.min.isr=1
+# The records have fixed, old timestamps, so retention must not begin during a slow run.
+log.initial.task.delay.ms=3600000
 `
 
 // startBroker starts the broker of this tree in this process, on an empty directory, and returns its address; it ends
