@@ -76,9 +76,18 @@ func (b *brokerRole) verifyPoint(ctx context.Context, at time.Time) (backupapi.V
 	if err != nil {
 		return backupapi.Verification{}, err
 	}
-	verified, err := restore.Verify(ctx, uncached, point, nil)
+	verdict, err := restore.Verify(ctx, uncached, point, nil)
 	if point.Number < b.metadata.Image().Backup().Oldest.Number {
-		return verified, fmt.Errorf("restore point %d has expired; choose a later one from moldau backup ls", point.Number)
+		return verdict.Verification, fmt.Errorf("restore point %d has expired; choose a later one from moldau backup ls", point.Number)
 	}
-	return verified, err
+	if err != nil {
+		return verdict.Verification, err
+	}
+	switch begun, err := b.backup.Repair(ctx, verdict.Damaged); {
+	case err != nil:
+		verdict.Notes = append(verdict.Notes, fmt.Sprintf("Later points may have the same damage, because the repair has not begun; verify again. The cause is: %v.", err))
+	case begun:
+		verdict.Notes = append(verdict.Notes, "The leaders upload what they have of these partitions again. Run moldau backup now, and verify that point.")
+	}
+	return verdict.Verification, nil
 }

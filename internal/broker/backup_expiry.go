@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"context"
+
 	"github.com/moldau/moldau/internal/broker/backup/expire"
 	"github.com/moldau/moldau/internal/broker/tier"
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -15,6 +17,7 @@ func (b *brokerRole) newExpiry(r *remoteStorage) *expire.Service {
 		Bucket:     r.bucket,
 		Image:      func() *metadata.Image { return b.metadata.Image() },
 		Controller: r.client,
+		CatchUp:    func(ctx context.Context) error { return b.quorum.ReadIndex(ctx) },
 		CheckOwner: r.owner.Check,
 		MayDelete:  r.owner.MayDelete,
 		OnLoss:     func(p bucket.Partition) { b.backup.Invalidate(p) },

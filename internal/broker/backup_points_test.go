@@ -81,6 +81,23 @@ func TestPointsOfSlowCutsAreVoid(t *testing.T) {
 	})
 }
 
+func TestPointsAreRepairedAfterAVerification(t *testing.T) {
+	withPoints(t, func(t *testing.T, c *pointsCluster) {
+		c.start(0, 1, 2)
+		c.createOn("t", []int32{2})
+		c.put("t", "k", "v", 0)
+		c.now()
+		time.Sleep(2 * time.Second) // for the check of the objects after a start
+		for _, o := range c.objects.Objects("backup/topics/") {
+			c.objects.Overwrite(o.Key, make([]byte, o.Size))
+		}
+		verified, err := c.running().verifyPoint(t.Context(), time.Time{})
+		c.must(err)
+		c.mustSay(fmt.Sprint(verified.Problems, verified.Notes), "partition t-0", "upload")
+		c.mustHave(c.now(), "t", "v")
+	})
+}
+
 func TestPointsCostNoRequestForIdlePartitions(t *testing.T) {
 	withPoints(t, func(t *testing.T, c *pointsCluster) {
 		c.start(0, 1, 2)

@@ -24,13 +24,14 @@ const (
 
 type op string
 
-// The first five are for an agent, and the others for the coordinator.
+// The first six are for an agent, and the others for the coordinator.
 const (
 	opPrepare op = "prepare"
 	opClose   op = "close"
 	opCut     op = "cut"
 	opWrite   op = "write"
 	opEntries op = "entries"
+	opRepair  op = "repair"
 	opStatus  op = "status"
 	opNow     op = "now"
 )
@@ -49,6 +50,8 @@ type request struct {
 	Number int64 `json:"number,omitempty"`
 	// Skip is the number of entries that the coordinator has received.
 	Skip int `json:"skip,omitempty"`
+	// Damaged has the partitions that are to be uploaded again.
+	Damaged []bucket.Partition `json:"damaged,omitempty"`
 
 	Ticket ticket `json:"ticket,omitzero"`
 }
@@ -115,6 +118,9 @@ func (s *Service) serve(ctx context.Context, req request) (response, error) {
 			describeKey(settings.Key.ID()), req.From, describeKey(req.KeyID))
 	case req.Op == opStatus:
 		return s.serveStatus(), nil
+	case req.Op == opRepair:
+		s.serveRepair(req.Damaged)
+		return response{}, nil
 	case req.Op == opNow:
 		return s.serveNow(req.Ticket)
 	}

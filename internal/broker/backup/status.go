@@ -81,7 +81,7 @@ func (s *Service) Status(ctx context.Context) (backupapi.Status, error) {
 		status.Latest = apiPoint(pointID(state.Latest))
 		status.AgeMs = max(0, time.Since(status.Latest.Time).Milliseconds())
 	}
-	s.listTopics(&status, img)
+	s.listTopics(&status, img, s.latestEntries(ctx, img))
 	if status.Enabled {
 		asking, cancel := context.WithTimeout(ctx, statusTimeout)
 		defer cancel()
@@ -100,7 +100,22 @@ func apiPoint(id bucket.PointID) *backupapi.Point {
 	return &backupapi.Point{Number: id.Number, Time: time.UnixMilli(id.TimeMs).UTC()}
 }
 
-func (s *Service) listTopics(status *backupapi.Status, img *metadata.Image) {
+// latestEntries returns nil if the latest point cannot be read, which the coordinator reports if it lasts.
+func (s *Service) latestEntries(ctx context.Context, img *metadata.Image) map[bucket.Partition]entry {
+	if !s.cfg.Settings().Backup.Enabled {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	latest, err := s.points.get(ctx, img.Backup())
+	if err != nil {
+		return nil
+	}
+	return latest.entries
+}
+
+// listTopics counts a topic as borrowing until the latest point no longer does.
+func (s *Service) listTopics(status *backupapi.Status, img *metadata.Image, latest map[bucket.Partition]entry) {
 	for t := range img.Topics() {
 		if omitted := s.cfg.coverage(img, t).omitted; status.Enabled && omitted != "" {
 			status.Omitted = append(status.Omitted, backupapi.Omitted{Topic: t.Name, Reason: string(omitted)})
@@ -108,7 +123,7 @@ func (s *Service) listTopics(status *backupapi.Status, img *metadata.Image) {
 		borrowing := backupapi.Borrowing{Topic: t.Name}
 		for i := range t.Partitions {
 			if r, _ := img.RemoteLog(t.ID, int32(i)); !r.Detached {
-				borrowing.Bytes += r.Borrowed
+				borrowing.Bytes += max(r.Borrowed, latest[bucket.Partition{Topic: t.ID, Number: int32(i)}].State.Borrowed)
 			}
 		}
 		if borrowing.Bytes > 0 {

@@ -80,6 +80,9 @@ func (p *part) entry() entry {
 	if p.area == bucket.Tiered || p.remote.Detached {
 		e.State.Generation = p.remote.Generation // the objects of a detached log go by it too
 	}
+	if p.area == bucket.Tiered && !h.manifest.IsZero() {
+		e.State.Borrowed = p.remote.Borrowed
+	}
 	if p.area != bucket.Tiered && h.start < p.end {
 		e.State.Cleaned = h.cleaned
 		e.State.BegunMs = h.begunMs

@@ -20,13 +20,22 @@ type verifier struct {
 	progress *counter[int64]
 
 	mu     sync.Mutex // guards result while partitions are worked on
-	result backupapi.Verification
+	result Verdict
+}
+
+// A Verdict is the result of Verify.
+type Verdict struct {
+	backupapi.Verification
+	// Damaged has the partitions whose objects have a problem. One may be listed twice.
+	Damaged []bucket.Partition
 }
 
 // Verify reads every object of a restore point, and reports all that would keep it from being restored.
 // It returns an error only if it could not find out. progress counts bytes, and may be nil.
-func Verify(ctx context.Context, b *bucket.Bucket, point *bucket.Point, progress func(done, total int64)) (backupapi.Verification, error) {
-	v := &verifier{result: backupapi.Verification{Point: describePoint(point.PointID), Topics: len(point.Topics)}}
+func Verify(ctx context.Context, b *bucket.Bucket, point *bucket.Point, progress func(done, total int64)) (Verdict, error) {
+	v := new(verifier)
+	v.result.Point = describePoint(point.PointID)
+	v.result.Topics = len(point.Topics)
 	withSecrets := v.checkMetadata(b, point)
 	isPurged, err := b.Purged(ctx)
 	if err != nil {
@@ -75,6 +84,12 @@ func (v *verifier) addProblem(format string, args ...any) {
 	v.result.Problems = append(v.result.Problems, fmt.Sprintf(format, args...))
 }
 
+func (v *verifier) addDamaged(p *part) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.result.Damaged = append(v.result.Damaged, p.key)
+}
+
 // checkPart goes on after a damaged segment, and gives the partition a problem only if its log is unknown.
 func (v *verifier) checkPart(ctx context.Context, p *part) error {
 	left := p.Bytes
@@ -86,6 +101,7 @@ func (v *verifier) checkPart(ctx context.Context, p *part) error {
 	for _, s := range p.segments {
 		if err := p.source.Verify(ctx, p.key, s); isLasting(err) {
 			v.addProblem("partition %s: offsets %d to %d: %v", p.name(), s.Base, s.End-1, err)
+			v.addDamaged(p)
 		} else if err != nil {
 			return err
 		}
@@ -149,6 +165,7 @@ func (v *verifier) summarize() {
 	for _, p := range v.parts() {
 		if p.problem != nil {
 			v.addProblem("%v", p.problem)
+			v.addDamaged(p)
 		}
 	}
 	slices.Sort(v.result.Problems)

@@ -51,6 +51,9 @@ func send(ctx context.Context, brokers *remote.Brokers, cmd backupapi.Command, d
 	bar := brokers.Env.NewProgressBar()
 	defer bar.Close()
 	bar.Set(0, 0, doing)
+	if cmd.Op == backupapi.OpNow {
+		defer explainWait(ctx, brokers, bar)()
+	}
 	outcome, err := admin.SendBackupCommand(ctx, client.SeedBrokers()[0], cmd)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("no response within %v while %s; moldau doctor may know why, or wait longer with --timeout", brokers.Timeout, doing)

@@ -73,7 +73,7 @@ reads the bucket itself, and needs no cluster. It writes nothing either way.`,
 }
 
 func verifyBucket(ctx context.Context, env *command.Env, from BucketFlags, at time.Time) (*backupapi.Verification, error) {
-	var v backupapi.Verification
+	var v restore.Verdict
 	err := from.With(env, func(b *bucket.Bucket, url string) error {
 		point, err := restore.Select(ctx, b, at)
 		if err != nil {
@@ -86,7 +86,7 @@ func verifyBucket(ctx context.Context, env *command.Env, from BucketFlags, at ti
 		})
 		return err
 	})
-	return &v, err
+	return &v.Verification, err
 }
 
 func printVerification(w io.Writer, r verifyResult) {

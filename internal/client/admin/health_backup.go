@@ -95,7 +95,8 @@ func BackupFindings(s *backupapi.Status) (problems, warnings []Problem) {
 		}
 		warnings = append(warnings, Problem{
 			What: fmt.Sprintf("%s of restored records are still read from the backup that they came from: %s", prose.Bytes(bytes), prose.FirstNames(topics)),
-			Do:   "keep that backup and its restore point until they are copied; moldau backup status shows what is left",
+			Do: "keep that backup and its restore point until they are copied; moldau backup status shows what is left. " +
+				"The points that are taken until then need it too",
 		})
 	}
 	return problems, warnings

@@ -81,6 +81,8 @@ type PointPartition struct {
 	Generation int64   `json:"generation,omitempty"`
 	Tail       []Piece `json:"tail,omitempty"`
 	Bytes      int64   `json:"bytes,omitempty"` // of the manifest's segments and the tail
+	// Borrowed is how many of these bytes are in the backup that the partition was restored from.
+	Borrowed int64 `json:"borrowed,omitempty"`
 
 	// Cleaned is the first dirty offset of the local log when a copy was begun, and BegunMs when that was.
 	Cleaned ids.Offset `json:"cleaned,omitempty"`

@@ -29,6 +29,9 @@ func (s *Service) check(ctx context.Context, img *metadata.Image) error {
 	if !b.HasPoints() || now.Before(s.checking.due) && claimed == s.checking.claimed {
 		return nil
 	}
+	if self, ok := img.Broker(s.cfg.Node); !ok || !self.Active() {
+		return nil // it leads nothing yet, and the check would pass for a day
+	}
 	latest, err := s.load(ctx, b.Latest)
 	if err != nil {
 		return err

@@ -51,6 +51,15 @@ func (s *Service) loadOldest(ctx context.Context, id metadata.RestorePoint) (*po
 	return p, err
 }
 
+func (s *Service) loadCurrentOldest(ctx context.Context) (*point, error) {
+	asking, cancel := context.WithTimeout(ctx, controllerTimeout)
+	defer cancel()
+	if err := s.cfg.CatchUp(asking); err != nil {
+		return nil, err
+	}
+	return s.loadOldest(ctx, s.cfg.Image().Backup().Oldest)
+}
+
 // Covers implements tier.Pins.
 func (s *Service) Covers(topic ids.TopicID) bool { return s.cfg.Image().BackupCovers(topic) }
 
@@ -62,6 +71,9 @@ func (s *Service) Of(ctx context.Context, key bucket.Partition) (bucket.Pin, err
 		return pin, nil
 	}
 	oldest, err := s.loadOldest(ctx, b.Oldest)
+	if bucket.IsLost(err) { // it may have just expired
+		oldest, err = s.loadCurrentOldest(ctx)
+	}
 	if err != nil {
 		return pin, err
 	}

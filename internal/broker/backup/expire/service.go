@@ -23,12 +23,14 @@ const (
 	controllerTimeout  = 10 * time.Second
 )
 
-// Config connects a Service to its broker. Its functions must not block.
+// Config connects a Service to its broker. Functions without a context must not block.
 type Config struct {
 	Node       ids.NodeID
 	Bucket     *bucket.Bucket
 	Image      func() *metadata.Image
 	Controller Controller
+	// CatchUp waits until Image has every change that was committed before the call.
+	CatchUp func(context.Context) error
 	// CheckOwner and MayDelete are those of owner.Owner.
 	CheckOwner func() error
 	MayDelete  func() bool
