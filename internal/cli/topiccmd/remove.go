@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/undelete"
 )
 
 // removeFlags holds the flags of topic rm.
@@ -110,6 +111,16 @@ func (t deletedTopic) result() string {
 	return "deleted"
 }
 
+func warnOfPurge(env *command.Env, topic string, o *undelete.Outcome) {
+	if len(o.Down) > 0 {
+		env.Warn(fmt.Sprintf("topic %q stays on the disks of the brokers that are down until they return: %s", topic, prose.FirstNames(o.Down)))
+	}
+	for _, name := range o.Borrowers {
+		env.Warn(fmt.Sprintf("the restore points from while topic %q was being restored from %q lose its records too; "+
+			"moldau restore needs --exclude %[1]s for them", name, topic))
+	}
+}
+
 func (f *removeFlags) print(env *command.Env, topics []admin.DeletedTopic, pending []ids.TopicID) error {
 	var errs []error
 	list := []deletedTopic{}
@@ -126,9 +137,7 @@ func (f *removeFlags) print(env *command.Env, topics []admin.DeletedTopic, pendi
 			d.BackupsPending = slices.ContainsFunc(o.Backups, func(id ids.TopicID) bool { return slices.Contains(pending, id) })
 			d.TieredPending = o.Tiered
 			d.BrokersPending = o.Down
-			if len(o.Down) > 0 {
-				env.Warn(fmt.Sprintf("topic %q stays on the disks of the brokers that are down until they return: %s", t.Name, prose.FirstNames(o.Down)))
-			}
+			warnOfPurge(env, t.Name, o)
 		} else if f.purge && !missing {
 			env.Warn(fmt.Sprintf("these brokers cannot purge, so topic %q was only deleted; any backups still have it", t.Name))
 		}

@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"reflect"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -70,6 +71,23 @@ func (c *Core) checkBackupTopic(topic metadata.Record) *Refusal {
 	return nil
 }
 
+// stillBorrows reports whether the topic of a hold, or its newest restore point, may need objects of the source.
+func (c *Core) stillBorrows(h metadata.BackupHold) bool {
+	listed, ok := c.pending.BackupTopic(h.Topic)
+	backedUp := ok && listed.Last == 0 && !listed.Purge
+	return h.Until == metadata.HoldOpen || backedUp && c.pending.Backup().Latest.Number <= h.Until
+}
+
+// borrowers returns the topics that older restore points have only with objects of the given ones.
+func (c *Core) borrowers(sources []ids.TopicID) (names []string) {
+	for _, h := range c.pending.Backup().Holds {
+		if t, ok := c.pending.BackupTopic(h.Topic); ok && !t.Purge && slices.Contains(sources, h.Source) && !slices.Contains(sources, h.Topic) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
 // purgeBackups returns the records that erase topics from all restore points. They raise the version, so
 // that no change which was prepared earlier can undo them.
 func (c *Core) purgeBackups(topics []ids.TopicID) ([]metadata.Record, *Refusal) {
@@ -81,9 +99,10 @@ func (c *Core) purgeBackups(topics []ids.TopicID) ([]metadata.Record, *Refusal) 
 			continue
 		}
 		for _, h := range next.Holds {
-			if copied, exists := c.pending.KeptTopic(h.Topic); exists && h.Source == id && h.Until == metadata.HoldOpen {
-				return nil, refuse(kerr.PolicyViolation, "topic %q was restored from %q, and still reads its backup; "+
-					"wait until moldau backup status no longer lists it, or purge it first", copied.Name, t.Name)
+			copied, exists := c.pending.KeptTopic(h.Topic)
+			if exists && h.Source == id && copied.Name != t.Name && c.stillBorrows(h) { // one of the same name is purged too
+				return nil, refuse(kerr.PolicyViolation, "topic %q was restored from %q, and it or the newest restore point still reads that backup; "+
+					"wait until moldau backup status no longer lists it and for two more points, or purge it first", copied.Name, t.Name)
 			}
 		}
 		t.Purge = true

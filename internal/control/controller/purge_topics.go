@@ -38,9 +38,10 @@ func (c *Core) purgeTopics(req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsRes
 		}
 		onlyTiered := func(id ids.TopicID) bool { return !slices.Contains(found.backedUp, id) }
 		resp.setOutcome(undelete.Outcome{
-			Backups: found.backedUp,
-			Tiered:  slices.ContainsFunc(found.tiered, onlyTiered),
-			Down:    c.downReplicas(found.kept),
+			Backups:   found.backedUp,
+			Tiered:    slices.ContainsFunc(found.tiered, onlyTiered),
+			Borrowers: c.borrowers(found.backedUp),
+			Down:      c.downReplicas(found.kept),
 		})
 		recs = append(recs, c.erasures(found)...)
 		backedUp = append(backedUp, found.backedUp...)

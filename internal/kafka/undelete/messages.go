@@ -52,6 +52,8 @@ type Outcome struct {
 	Backups []ids.TopicID `json:"backups,omitempty"`
 	// Tiered is set if a purge has a remote log to erase that is not among those.
 	Tiered bool `json:"tiered,omitempty"`
+	// Borrowers were restored from a purged topic. The points from during that restore lose their records too.
+	Borrowers []string `json:"borrowers,omitempty"`
 	// Down are the brokers that may have copies of a purged topic, and erase them when they return.
 	Down []ids.NodeID `json:"down,omitempty"`
 }
