@@ -48,12 +48,10 @@ func (s *site) requestPoint(ctx context.Context, cl *kgo.Client, n *node) error 
 func (s *site) awaitPoint() error {
 	cl := s.client(s.operator)
 	defer cl.Close()
-	err := eventually(recoveryMax, "taking a point", func(ctx context.Context) error { return s.requestPoint(ctx, cl, s.any()) })
-	if err != nil {
-		outcome, _ := admin.SendBackupCommand(context.Background(), cl.SeedBrokers()[0], backupapi.Command{Op: backupapi.OpStatus})
-		return fmt.Errorf("%w; the status is %+v", err, outcome.Status)
-	}
-	return nil
+	// The request has all of the time, as the command does. With a far controller, two points take longer than patience.
+	ctx, cancel := context.WithTimeout(context.Background(), recoveryMax)
+	defer cancel()
+	return eventually(recoveryMax, "taking a point", func(context.Context) error { return s.requestPoint(ctx, cl, s.any()) })
 }
 
 func (s *site) requestPoints(watching context.Context, rng *rand.Rand) {
