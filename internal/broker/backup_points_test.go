@@ -384,7 +384,8 @@ func TestPointsSurviveAFaultyBucket(t *testing.T) {
 		c.createOn("t", []int32{2})
 		before := c.now()
 		values := c.putMany("t", nil, 3, 500<<10)
-		for _, suffix := range []string{bucket.SegmentSuffix, ".manifest", ".tail", ".json.gz"} {
+		// There is no tail before the manifest is written, since each attempt adds the new records to the segments.
+		for _, suffix := range []string{bucket.SegmentSuffix, ".manifest", ".json.gz", ".tail"} {
 			c.failPuts(suffix, objstore.Fault{Err: objstore.ErrInjected})
 			_, err := c.tryNow(clusterPatience)
 			c.mustSay(fmt.Sprint(err), objstore.ErrInjected.Error())

@@ -27,8 +27,9 @@ func (c *cluster) seeds() kgo.Opt { return kgo.SeedBrokers(c.clients[:]...) }
 // write produces that many records to each partition of a topic, through any node, and fails the test where one is refused.
 func (c *cluster) write(topic string, partitions, count int) {
 	c.t.Helper()
-	cl, err := kgo.NewClient(c.seeds(), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(),
-		kgo.MetadataMinAge(50*time.Millisecond), kgo.RecordRetries(1000))
+	opts := []kgo.Opt{c.seeds(), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(),
+		kgo.MetadataMinAge(50 * time.Millisecond), kgo.RecordRetries(1000)}
+	cl, err := kgo.NewClient(append(opts, c.clientOptions...)...)
 	if err != nil {
 		c.t.Fatal(err)
 	}
