@@ -22,8 +22,10 @@ func TestRestoreComparesPlacesAndPreviews(t *testing.T) {
 		Topics:  []bucket.PointTopic{{ID: ids.NewUUID(), Name: "orders", Replicas: 3, Partitions: make([]bucket.PointPartition, 2)}},
 	}
 	point.Metadata, _ = metadata.NewDelta(nil).Apply(0, 0).Export(config.IsSecret)
-	if err := os.Mkdir(filepath.Join(dir, "old"), 0o755); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"old", "older", "new"} {
+		if err := os.Mkdir(filepath.Join(dir, name), 0o755); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if err := bucket.New(objstore.NewDirectory(filepath.Join(dir, "old")), 0).PutPoint(t.Context(), point); err != nil {
 		t.Fatal(err)
@@ -51,8 +53,9 @@ func TestRestoreComparesPlacesAndPreviews(t *testing.T) {
 	if _, errs := run("/link/drill", 1); !strings.Contains(errs, "one inside the other") {
 		t.Errorf("got %s", errs)
 	}
-	if entries, _ := os.ReadDir(dir); len(entries) != 2 {
-		t.Fatalf("the previews have left %v", entries)
+	entries, _ := os.ReadDir(dir)
+	if objects, _ := os.ReadDir(filepath.Join(dir, "older")); len(entries) != 4 || len(objects) > 0 {
+		t.Fatalf("the previews have left %v and %v", entries, objects)
 	}
 
 	out, errs := run("/new", 0, "-o", "json")

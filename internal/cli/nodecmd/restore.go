@@ -69,6 +69,7 @@ func NewRestoreCommand(env *command.Env, rt Runtime) *cobra.Command {
 		}),
 	}
 	cfgFlags.add(cmd)
+	cmd.ValidArgsFunction = cobra.NoFileCompletions
 	r.output.Add(cmd, "text", "json")
 	flags := cmd.Flags()
 	flags.StringVar(&r.options.From, "from", "", "the backup, which is the old cluster's remote.storage.url")

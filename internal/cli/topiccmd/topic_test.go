@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/internal/cli/clitest"
 	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 func sampleTopic(replicas ...int32) kadm.TopicDetail {
@@ -163,11 +164,11 @@ func TestResultsOfTopics(t *testing.T) {
 		t.Error("a topic that is there already is no error")
 	}
 	out.Reset()
-	deleted := kadm.DeleteTopicResponses{"a": {Topic: "a"}, "b": {Topic: "b", Err: kerr.UnknownTopicOrPartition}}
-	if err := printDeleted(env, deleted, true, &command.OutputFlag{}); err != nil || clitest.Squeeze(out.String()) != "NAME RESULT\na deleted\nb does not exist\n" {
+	deleted := []admin.DeletedTopic{{Name: "a"}, {Name: "b", Err: admin.TopicError("b", kerr.UnknownTopicOrPartition, "")}}
+	if err := (&removeFlags{ifExists: true}).print(env, deleted, nil); err != nil || clitest.Squeeze(out.String()) != "NAME RESULT\na deleted\nb does not exist\n" {
 		t.Errorf("%s %v", out.String(), err)
 	}
-	if err := printDeleted(env, deleted, false, &command.OutputFlag{}); err == nil || !strings.HasPrefix(err.Error(), `topic "b" does not exist; list topics`) {
+	if err := new(removeFlags).print(env, deleted, nil); err == nil || !strings.HasPrefix(err.Error(), `topic "b" does not exist; list topics`) {
 		t.Errorf("%v", err)
 	}
 }

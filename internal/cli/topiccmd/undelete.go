@@ -58,12 +58,21 @@ for the delete.topic.retention.ms that the cluster had at the deletion. moldau t
 	}
 	client.Add(cmd)
 	flags.output.Add(cmd, "table", "json")
+	cmd.ValidArgsFunction = command.FirstArgument(client.CompleteWith(deletedNames))
 	cmd.Flags().StringVar(&id, "id", "", "which of several deleted topics of the name; the default is the newest")
 	cmd.Flags().StringArrayVarP(&configs, "config", "c", nil, "topic config to change, NAME=VALUE; may be repeated")
 	cmd.Flags().BoolVar(&flags.Partial, "partial", false, "accept that partitions without a complete copy come back offline")
 	cmd.Flags().BoolVar(&flags.DryRun, "dry-run", false, "check and warn without changing anything")
 	cmd.Flags().BoolVarP(&flags.yes, "yes", "y", false, "do not ask for confirmation on a terminal after a warning")
 	return cmd
+}
+
+func deletedNames(ctx context.Context, client *kgo.Client) (names []string, err error) {
+	list, err := admin.ListDeleted(ctx, client)
+	for _, t := range list.Topics {
+		names = append(names, t.Name)
+	}
+	return slices.Compact(names), err
 }
 
 func (f *undeleteFlags) run(ctx context.Context, brokers *remote.Brokers, name string) error {
