@@ -134,9 +134,7 @@ func (c undeleteCluster) losePower() {
 		left = append(left, disk.CrashClone(vfs.NoUnsynced, 1))
 	}
 	c.stopAll()
-	for i := range left {
-		c.disks[i] = left[i]
-	}
+	copy(c.disks[:], left)
 }
 
 func (c undeleteCluster) mustBeOffline() {
