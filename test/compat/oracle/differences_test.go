@@ -37,7 +37,8 @@ var differences = []expected{
 	{19, ``, `Configs\{schema\.(key|value)\.validation\}\.$`, "schema contracts exist only in Moldau"},
 	{32, ``, `Configs\{schema\.[a-z.]+\}\.`, "schema contracts exist only in Moldau"},
 	{19, ``, `Configs\{backup\.(enable|encrypt)\}\.$`, "ADR 0066: backups exist only in Moldau"},
-	{32, ``, `(Configs|ConfigSynonyms)\{(backup\.[a-z.]+|delete\.topic\.retention\.ms|log\.initial\.task\.delay\.ms)\}\.`, "ADR 0066 and 0067: backups and undelete exist only in Moldau; this test's broker delays retention"},
+	// The next row also covers the delay of retention that only startBroker sets.
+	{32, ``, `(Configs|ConfigSynonyms)\{(backup\.[a-z.]+|delete\.topic\.retention\.ms|log\.initial\.task\.delay\.ms)\}\.`, "ADR 0066: backups and undelete exist only in Moldau"},
 	{19, ``, `Configs\{remote\.copy\.lag\.(ms|bytes)\}\.$`, "Apache Kafka has remote.copy.lag.* from 4.4 on"},
 	{32, ``, `Configs\{remote\.copy\.lag\.(ms|bytes)\}\.`, "Apache Kafka has remote.copy.lag.* from 4.4 on"},
 	{32, ``, `Configs\{remote\.(storage\.(url|endpoint|region|path|access|secret|session|sse)|log\.(cache|delete\.grace))[a-z.]*\}\.`, "ADR 0065: the settings of the bucket exist only in Moldau"},
