@@ -86,6 +86,9 @@ func (p *Partition) readLocal(req *FetchRequest) (FetchResult, error) {
 		res.Diverging = diverging
 		return res, err
 	}
+	if p.isStale(req.From) {
+		return res, ErrRemoteNeeded
+	}
 	if req.ReadCommitted {
 		res.Slice, res.Aborted, err = p.Log().ReadCommitted(req.From, req.bound(&res), req.MaxBytes, req.AtLeastOne)
 	} else {

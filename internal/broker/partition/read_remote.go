@@ -49,6 +49,18 @@ func (p *Partition) onlyRemote(o ids.Offset) bool {
 	return o < l.LocalStartOffset() && o >= l.StartOffset()
 }
 
+// isStale reports whether a consumer must read an offset from the bucket although it is on this replica's
+// disk; see Log.StaleBelow. Offsets whose objects are lost are served from the disk, which may have
+// their only copy. The replica then keeps its segments, so the consumer finds the tombstones there.
+func (p *Partition) isStale(o ids.Offset) bool {
+	l := p.Log()
+	if o >= l.StaleBelow() || o < l.StartOffset() {
+		return false
+	}
+	r, _ := p.Remote()
+	return o < r.LostBase || o >= r.LostEnd
+}
+
 // bound returns the offset below which a request may read.
 func (req *FetchRequest) bound(res *FetchResult) ids.Offset {
 	end := res.HighWatermark
@@ -58,13 +70,13 @@ func (req *FetchRequest) bound(res *FetchResult) ids.Offset {
 	return min(cmp.Or(req.Until, math.MaxInt64), end)
 }
 
-// readRemote completes the result of a read whose offset is only in the bucket. It runs without mu:
-// those records are committed, so no change of leader can affect them.
+// readRemote completes the result of a read whose offset is stale or only in the bucket. It runs
+// without mu: those records are committed, so no change of leader can affect them.
 func (p *Partition) readRemote(req *FetchRequest, res *FetchResult) error {
 	if req.Remote.Reader == nil {
 		return ErrRemoteNeeded
 	}
-	localStart := p.Log().LocalStartOffset()
+	localStart := max(p.Log().LocalStartOffset(), p.Log().StaleBelow())
 	remote, err := req.Remote.Reader.Read(&remoteread.Request{
 		Source:     remoteSource{p},
 		Principal:  req.Remote.Principal,

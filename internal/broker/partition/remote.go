@@ -42,12 +42,14 @@ func (p *Partition) setRemote(r metadata.RemoteLog) (accepted bool) {
 		Start:     r.Start,
 		End:       r.ServedEnd(),
 		LastEpoch: r.LastEpoch,
+		Compacted: r.CompactedEnd(),
 		Purged:    r.Purged,
 		Held:      r.Held,
 	}
 	if r.Download {
 		remote.Held = true
-		remote.Purged = 0 // a partial log must keep its tombstones
+		remote.Compacted = 0 // the log is a copy of the remote log
+		remote.Purged = 0    // a partial log must keep its tombstones
 	}
 	if r.HasLoss() {
 		remote.LostEnd = r.LostEnd

@@ -103,6 +103,7 @@ func (w writer) writeLog(ctx context.Context, p *part) (metadata.RemoteLog, erro
 	}
 	log.Manifest = metadata.ManifestID(m.ID)
 	log.LastEpoch = m.LastEpoch()
+	log.Cleaned = m.Cleaned
 	log.Purged = m.Purged
 	log.Segments, log.Bytes = m.Size()
 	log.Borrowed = m.BorrowedBytes()

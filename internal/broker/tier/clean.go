@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/control/metadata"
-	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/remoteclean"
@@ -15,11 +14,10 @@ import (
 type cleaning struct {
 	pass *remoteclean.Pass // nil unless one is under way
 
-	// dueMs is when the next pass is due, given that manifest, config and limit.
-	dueMs      int64
-	manifest   metadata.ManifestID
-	cfg        log.Config
-	purgeLimit ids.Offset
+	// dueMs is when the next pass is due, given that manifest and config.
+	dueMs    int64
+	manifest metadata.ManifestID
+	cfg      log.Config
 }
 
 // clean is the job that compacts the remote log, one piece of a pass at a time.
@@ -29,8 +27,6 @@ func (t *task) clean() (more bool, err error) {
 		t.dropPass()
 		return false, nil
 	}
-	l := t.p.Log()
-	t.purges.advance(max(l.CleanedOffset(), l.LocalStartOffset()), time.Now(), l.Config().DeleteRetentionMs)
 	if t.cleaning.pass == nil {
 		if began, err := t.beginPass(r); !began {
 			return false, err
@@ -38,7 +34,7 @@ func (t *task) clean() (more bool, err error) {
 	}
 	done := false
 	_, err = t.edit(r, func(e *bucket.Edit) (err error) {
-		done, err = t.cleaning.pass.Step(t.ctx, e)
+		done, err = t.cleaning.pass.Step(t.ctx, e, time.Now().UnixMilli())
 		if err == nil && !t.mayClean() {
 			return errNotReady // compaction was turned off meanwhile
 		}
@@ -74,7 +70,7 @@ func (t *task) beginPass(r metadata.RemoteLog) (began bool, err error) {
 	c := &t.cleaning
 	cfg := t.p.Log().Config()
 	now := time.Now()
-	if c.manifest != r.Manifest || c.cfg != cfg || c.purgeLimit != t.purges.offset {
+	if c.manifest != r.Manifest || c.cfg != cfg {
 		m, err := t.manifest(r)
 		if err != nil {
 			return false, err
@@ -85,7 +81,6 @@ func (t *task) beginPass(r metadata.RemoteLog) (began bool, err error) {
 		}
 		c.manifest = r.Manifest
 		c.cfg = cfg
-		c.purgeLimit = t.purges.offset
 	}
 	if now.UnixMilli() < c.dueMs {
 		t.wakeAt(time.UnixMilli(min(c.dueMs, t.next.UnixMilli())))
@@ -115,7 +110,6 @@ func (t *task) cleanerConfig(cfg log.Config) remoteclean.Config {
 		DeleteRetentionMs:  cfg.DeleteRetentionMs,
 		MinCompactionLagMs: cfg.MinCompactionLagMs,
 		MaxCompactionLagMs: cfg.MaxCompactionLagMs,
-		PurgeLimit:         t.purges.offset,
 		MapBytes:           cleaner.DedupeBufferBytes / int64(max(1, cleaner.Threads)),
 		Throttle:           t.throttleCleaning,
 	}

@@ -58,6 +58,7 @@ func withManifest(r metadata.RemoteLog, m *bucket.Manifest) metadata.RemoteLog {
 	r.Start = max(r.Start, m.Start)
 	r.End = m.End
 	r.LastEpoch = m.LastEpoch()
+	r.Cleaned = m.Cleaned
 	r.Purged = m.Purged
 	r.Segments, r.Bytes = m.Size()
 	r.Borrowed = m.BorrowedBytes()

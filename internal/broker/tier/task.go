@@ -68,7 +68,6 @@ type task struct {
 	trimmed, freed ids.Offset
 
 	oldest   oldestSegment
-	purges   purgeLimit
 	cleaning cleaning
 	garbage  garbageQueue
 	sweeping sweeping

@@ -63,6 +63,7 @@ func everyRecord() []Record {
 			Generation: 9, Manifest: ManifestID{Generation: 8, Nonce: 1 << 63}, Detached: true, Start: 10, End: 1 << 40,
 			LastEpoch: -1, Backfill: 30, Compacted: true, Purged: 20, Bytes: 1 << 50, Segments: 7,
 		}},
+		&RemoteLogRecord{Partition: RemotePartition{testID(1), 3}, Log: RemoteLog{Generation: 9, End: 30, Cleaned: 25}},
 		&RemoteOwnerRecord{RemoteOwner{Epoch: 5, ID: ids.UUID{1: 7}, Previous: ids.UUID{1: 8}, Claimed: 2}},
 		&DeletedRemoteTopicRecord{TopicID: testID(1), Name: "t", Forget: true},
 		&BackupRecord{Backup{

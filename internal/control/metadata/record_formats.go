@@ -74,6 +74,7 @@ var recordFormats = []recordFormat{
 	{typeTimeline, 0, SafetyVersion, newRecord[TimelineRecord]},
 	{typeDisks, 0, SafetyVersion, newRecord[DisksRecord]},
 	{typeRemoteLog, 0, TieringVersion, newRecord[RemoteLogRecord]},
+	{typeRemoteLog, 1, TieringVersion, newRecord[RemoteLogRecord]},
 	{typeRemoteOwner, 0, TieringVersion, newRecord[RemoteOwnerRecord]},
 	{typeDeletedRemote, 0, TieringVersion, newRecord[DeletedRemoteTopicRecord]},
 	{typeBackup, 0, TieringVersion, newRecord[BackupRecord]},

@@ -51,6 +51,8 @@ type RemoteLog struct {
 	Backfill ids.Offset
 	// Compacted is set if the log had been compacted, or was to be, at the attachment.
 	Compacted bool
+	// Cleaned is the offset below which the remote log is compacted.
+	Cleaned ids.Offset
 	// Purged is the offset below which no tombstone or marker in the remote log awaits removal.
 	Purged          ids.Offset
 	Bytes, Segments int64
@@ -86,6 +88,16 @@ func (r RemoteLog) ServedEnd() ids.Offset {
 		return r.Start
 	}
 	return max(r.Start, r.End)
+}
+
+// CompactedEnd returns the offset below which the bucket may lack a tombstone or marker, now or after
+// its delete horizon. That includes a backfill, which came from the compacted log of one replica.
+func (r RemoteLog) CompactedEnd() ids.Offset {
+	end := r.Cleaned
+	if r.Compacted {
+		end = max(end, r.Backfill)
+	}
+	return min(end, r.ServedEnd())
 }
 
 // RemoteLogRecord replaces the RemoteLog of a partition.
@@ -201,7 +213,9 @@ func (img *Image) yieldRemoteLogs(yield func(Record) bool) bool {
 	return true
 }
 
-func (*RemoteLogRecord) kind() (recordType, recordVersion) { return typeRemoteLog, 0 }
+func (rec *RemoteLogRecord) kind() (recordType, recordVersion) {
+	return typeRemoteLog, versionOneIf(rec.Log.Cleaned != 0)
+}
 
 func (rec *RemoteLogRecord) appendBody(dst []byte) []byte {
 	log := &rec.Log
@@ -224,10 +238,14 @@ func (rec *RemoteLogRecord) appendBody(dst []byte) []byte {
 	dst = appendBool(dst, log.Held)
 	dst = appendBool(dst, log.GiveUp)
 	dst = binary.AppendVarint(dst, int64(log.LostBase))
-	return binary.AppendVarint(dst, int64(log.LostEnd))
+	dst = binary.AppendVarint(dst, int64(log.LostEnd))
+	if log.Cleaned != 0 {
+		dst = binary.AppendVarint(dst, int64(log.Cleaned))
+	}
+	return dst
 }
 
-func (rec *RemoteLogRecord) readBody(r *reader, _ recordVersion) {
+func (rec *RemoteLogRecord) readBody(r *reader, v recordVersion) {
 	log := &rec.Log
 	rec.Partition.Topic = r.uuid()
 	rec.Partition.Partition = int32(r.bounded(math.MinInt32, math.MaxInt32))
@@ -249,4 +267,7 @@ func (rec *RemoteLogRecord) readBody(r *reader, _ recordVersion) {
 	log.GiveUp = r.bool()
 	log.LostBase = ids.Offset(r.varint())
 	log.LostEnd = ids.Offset(r.varint())
+	if v >= 1 {
+		log.Cleaned = ids.Offset(r.varint())
+	}
 }

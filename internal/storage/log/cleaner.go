@@ -106,12 +106,16 @@ func (c *logCleaner) maybeStart(now time.Time) time.Duration {
 	return min(backoff, settingsInterval)
 }
 
-// rollOverdue rolls the active segments that hold records older than max.compaction.lag.ms. They
-// are cleaned once the roll has synced them.
+// rollOverdue rolls the active segments that hold stale records, or records older than
+// max.compaction.lag.ms. They are cleaned once the roll has synced them.
 func (c *logCleaner) rollOverdue(now time.Time) {
 	for l := range c.store.All() {
-		if err := l.rollIfOverdue(now.UnixMilli()); err != nil && l.Err() == nil {
-			c.store.cfg.Logger.Warn("rolling a segment for max.compaction.lag.ms failed; retrying", "partition", l.tp.String(), "cause", err)
+		err := l.rollIfOverdue(now.UnixMilli())
+		if err == nil {
+			err = l.rollIfStale(now.UnixMilli())
+		}
+		if err != nil && l.Err() == nil {
+			c.store.cfg.Logger.Warn("rolling a segment for compaction failed; retrying", "partition", l.tp.String(), "cause", err)
 		}
 	}
 }

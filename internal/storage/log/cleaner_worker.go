@@ -38,6 +38,16 @@ type candidate struct {
 	ratio float64
 }
 
+// cleaningDue reports whether a plan should be carried out, and why. A stale log is due whatever its
+// dirty ratio, because its consumers are served from the bucket meanwhile.
+func (l *Log) cleaningDue(p *compact.Plan) (why string, due bool) {
+	cfg := l.config.Load()
+	if cfg.CompactPolicy && p.DirtyBytes > 0 && l.StaleBelow() > 0 {
+		return "the remote log is compacted further", true
+	}
+	return p.Due(cfg.compaction())
+}
+
 // choose acquires the due log with the highest dirty ratio. It returns nil if there is none.
 func (w *cleaningWorker) choose(now time.Time) *chosenLog {
 	c := w.cleaner
@@ -56,7 +66,7 @@ func (w *cleaningWorker) choose(now time.Time) *chosenLog {
 		if empty {
 			continue
 		}
-		if _, ok := p.Due(l.config.Load().compaction()); ok {
+		if _, ok := l.cleaningDue(&p); ok {
 			due = append(due, candidate{log: l, ratio: p.Ratio()})
 		}
 	}
@@ -77,7 +87,7 @@ func (w *cleaningWorker) begin(l *Log, now time.Time) *chosenLog {
 		return nil
 	}
 	if p, empty, err := l.planCleaning(now); err == nil && !empty {
-		if why, due := p.Due(l.config.Load().compaction()); due {
+		if why, due := l.cleaningDue(&p); due {
 			return &chosenLog{log: l, ctx: ctx, plan: p, why: why, end: end}
 		}
 	}

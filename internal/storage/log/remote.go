@@ -12,6 +12,7 @@ type Remote struct {
 	Start     ids.Offset      // the log start offset
 	End       ids.Offset      // the end of what the remote log serves
 	LastEpoch ids.LeaderEpoch // of the batch that ends at End
+	Compacted ids.Offset      // the remote log is compacted below it; see StaleBelow
 	Purged    ids.Offset      // tombstones and markers below it may be purged
 	Held      bool            // local segments stay, because the remote log may have lost their records
 	LostEnd   ids.Offset      // they also stay while the log has records below it, some of which are lost
@@ -53,6 +54,16 @@ func (l *Log) Remote() Remote {
 // isTiered reports whether the log's records are, or will be, uploaded. They must then neither be
 // deleted by retention nor compacted before that.
 func (l *Log) isTiered() bool { return l.config.Load().Tiered || l.Remote().Attached }
+
+// StaleBelow returns the offset below which the log may have records that compaction has removed from
+// the remote log, or 0 if it has none. Consumers must not get them: they may read on in the remote log,
+// which keeps their tombstones and markers only for delete.retention.ms after its own cleaning.
+func (l *Log) StaleBelow() ids.Offset {
+	if end := l.Remote().Compacted; max(l.CleanedOffset(), l.LocalStartOffset(), l.StartOffset()) < end {
+		return end
+	}
+	return 0
+}
 
 // advanceRemoteStart raises the log start offset above the remote log's until the next SetRemote.
 func (l *Log) advanceRemoteStart(o ids.Offset) {

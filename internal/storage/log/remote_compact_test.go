@@ -76,6 +76,36 @@ func TestTombstoneStaysUntilTheRemoteLogHasPurgedIt(t *testing.T) {
 	})
 }
 
+func TestStaleLogIsCleanedWhateverItsDirtyRatio(t *testing.T) {
+	l := tieredCompactLog(t, kv("a=1"))
+	cfg := l.Config()
+	cfg.MinCleanableRatio = 1
+	l.SetConfig(cfg)
+	mustAppend(t, l, kv("a=-"))
+	l.SetHighWatermark(l.EndOffset())
+	due := func() bool {
+		noError(t, l.rollIfStale(time.Now().UnixMilli()))
+		noError(t, l.Sync())
+		p, _, err := l.planCleaning(time.Now())
+		noError(t, err)
+		_, due := l.cleaningDue(&p)
+		return due
+	}
+	l.SetRemote(Remote{Attached: true, End: 2})
+	if due() || l.StaleBelow() != 0 || l.active().Base() != 1 {
+		t.Fatal("the log is stale, due or rolled before the remote log is compacted")
+	}
+	l.SetRemote(Remote{Attached: true, End: 2, Compacted: 2})
+	if !due() || l.StaleBelow() != 2 {
+		t.Fatalf("the log is not due, or is stale below %d and not 2", l.StaleBelow())
+	}
+	mustClean(t, l)
+	wantVisible(t, l, "1 a=-")
+	if due() || l.StaleBelow() != 0 {
+		t.Fatal("the log is stale or due after its cleaning")
+	}
+}
+
 func TestTieringStopsARunningCleaning(t *testing.T) {
 	for name, turnOn := range map[string]func(*Log){
 		"by config": func(l *Log) {

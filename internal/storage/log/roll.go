@@ -63,6 +63,24 @@ func (l *Log) rollIfOverdue(nowMs int64) error {
 	return nil
 }
 
+// rollIfStale rolls the active segment if it has stale records, so that the cleaner can remove them.
+// A follower that is catching up waits until it has them all.
+func (l *Log) rollIfStale(nowMs int64) error {
+	cfg := l.config.Load()
+	end := l.StaleBelow()
+	if end == 0 || !cfg.CompactPolicy || l.Full() {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	seg := l.active()
+	if l.Err() != nil || seg == nil || seg.Size() == 0 || seg.Base() >= end || l.EndOffset() < end || l.mu.cleanPauses > 0 {
+		return nil
+	}
+	_, err := l.rollLocked(l.EndOffset(), cfg, nowMs)
+	return err
+}
+
 // rollLocked seals the active segment and creates a new one at base. If that fails for lack of
 // resources, the old segment remains active and can still be appended to.
 func (l *Log) rollLocked(base ids.Offset, cfg *Config, nowMs int64) (*logSegment, error) {

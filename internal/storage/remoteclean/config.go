@@ -3,14 +3,11 @@ package remoteclean
 import (
 	"context"
 
-	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/compact"
 )
 
 // horizonsPerRetention is the number of distinct delete horizons in one delete.retention.ms.
 const horizonsPerRetention = 8
-
-const retryMinMs = 100
 
 // Config holds the settings that the compaction of a remote log depends on.
 type Config struct {
@@ -18,9 +15,6 @@ type Config struct {
 	DeleteRetentionMs  int64   // delete.retention.ms
 	MinCompactionLagMs int64   // min.compaction.lag.ms
 	MaxCompactionLagMs int64   // max.compaction.lag.ms
-
-	// PurgeLimit is the offset from which tombstones and markers are kept beyond their delete horizon.
-	PurgeLimit ids.Offset
 
 	// MapBytes bounds the memory of the offset map.
 	MapBytes int64
@@ -40,11 +34,6 @@ func (c *Config) deleteHorizonMs(nowMs int64) int64 {
 	step := max(1, c.DeleteRetentionMs/horizonsPerRetention)
 	horizon := compact.AddMs(nowMs, c.DeleteRetentionMs)
 	return compact.AddMs(horizon, (step-horizon%step)%step)
-}
-
-// retryMs returns when a purge that PurgeLimit has put off is tried again.
-func (c *Config) retryMs(nowMs int64) int64 {
-	return compact.AddMs(nowMs, max(retryMinMs, c.DeleteRetentionMs/horizonsPerRetention))
 }
 
 func (c *Config) throttle(ctx context.Context, bytes int64) error {

@@ -12,14 +12,13 @@ import (
 )
 
 // DueMs returns the time from which a pass over m is due, or math.MaxInt64 if none will be. A pass is
-// due by the dirty ratio, by max.compaction.lag.ms, or when a delete horizon below PurgeLimit passes.
+// due by the dirty ratio, by max.compaction.lag.ms, or when a delete horizon passes.
 //
 // It reads no segment. Of the pages it loads at most the first dirty one, and those that
 // min.compaction.lag.ms still protects.
 func DueMs(ctx context.Context, b *bucket.Bucket, m *bucket.Manifest, cfg Config, nowMs int64) (int64, error) {
 	dueMs := int64(math.MaxInt64)
-	// Markers may await their purge below Purged, so reaching that offset is enough at the clean end.
-	if m.PurgeDueMs != 0 && (m.Purged < cfg.PurgeLimit || m.Cleaned <= cfg.PurgeLimit) {
+	if m.PurgeDueMs != 0 {
 		dueMs = m.PurgeDueMs
 	}
 	cleanBytes, err := bytesBelow(ctx, b, m, firstDirty(m))

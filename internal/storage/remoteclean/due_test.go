@@ -90,19 +90,3 @@ func TestDueMsOfALongLog(t *testing.T) {
 		}
 	}
 }
-
-func TestPurgeLimitKeepsTombstonesWithoutEndlessPasses(t *testing.T) {
-	f := newFixture(t)
-	f.write(noProducer, "a=1", "b=1")
-	f.write(noProducer, "a=")
-	f.write(noProducer, "b=")
-	f.upload()
-	for _, step := range []struct {
-		limit ids.Offset
-		want  string
-	}{{limit: 0, want: "a= b="}, {limit: 3, want: "b="}, {limit: 4, want: ""}} {
-		f.cfg.PurgeLimit = step.limit
-		f.settle()
-		f.expect(step.want)
-	}
-}

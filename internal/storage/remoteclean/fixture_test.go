@@ -52,7 +52,7 @@ func newFixture(t *testing.T) *fixture {
 		t:        t,
 		memory:   objstore.NewMemory(),
 		manifest: bucket.EmptyManifest(bucket.Partition{Topic: ids.TopicID{1}}, 0),
-		cfg:      Config{MinCleanableRatio: 0.5, DeleteRetentionMs: 800, MaxCompactionLagMs: never, PurgeLimit: never, MapBytes: 1 << 20},
+		cfg:      Config{MinCleanableRatio: 0.5, DeleteRetentionMs: 800, MaxCompactionLagMs: never, MapBytes: 1 << 20},
 		nowMs:    1_000_000,
 		open:     map[ids.ProducerID][]entry{},
 	}
@@ -171,7 +171,7 @@ func (f *fixture) commit(e *bucket.Edit) error {
 
 func (f *fixture) step(p *Pass) (done bool, err error) {
 	e := f.edit()
-	done, err = p.Step(f.t.Context(), e)
+	done, err = p.Step(f.t.Context(), e, f.nowMs)
 	if err != nil {
 		return false, err
 	}

@@ -56,12 +56,12 @@ type step struct {
 	out       output
 }
 
-// NewPass returns a pass that takes nowMs for the current time throughout.
+// NewPass returns a pass that takes nowMs for the current time, except for the delete horizons it sets.
 func NewPass(cfg Config, nowMs int64) *Pass {
 	cfg.SegmentBytes = cmp.Or(cfg.SegmentBytes, bucket.SegmentBytes)
 	return &Pass{
 		cfg:      cfg,
-		retainer: compact.Retainer{NowMs: nowMs, DeleteHorizonMs: cfg.deleteHorizonMs(nowMs)},
+		retainer: compact.Retainer{NowMs: nowMs},
 		purges:   newPurges(),
 	}
 }
@@ -76,8 +76,12 @@ func (p *Pass) Stats() Stats {
 // Step reads about two full segments, and applies the result to e. The caller commits e if it has
 // changed. It may append to the log and trim it between steps, but must change it in no other way.
 // After an error, or if the commit fails, both the pass and the edit must be dropped.
-func (p *Pass) Step(ctx context.Context, e *bucket.Edit) (done bool, err error) {
+//
+// Delete horizons count from nowMs, however long the pass has taken: replicas may serve a tombstone's
+// older values from their disks until this step is committed.
+func (p *Pass) Step(ctx context.Context, e *bucket.Edit, nowMs int64) (done bool, err error) {
 	st := &step{Pass: p, edit: e}
+	p.retainer.DeleteHorizonMs = p.cfg.deleteHorizonMs(nowMs)
 	p.retainer.DecodedBytes = 0
 	p.retainer.Start = e.Manifest().Start
 	if p.retainer.Offsets == nil {
@@ -144,7 +148,7 @@ func (st *step) fillMap(ctx context.Context) error {
 		}
 		r.MapEnd = min(s.End, st.end)
 	}
-	r.PurgeLimit = min(st.end, st.cfg.PurgeLimit)
+	r.PurgeLimit = st.end
 	return nil
 }
 

@@ -260,6 +260,20 @@ func TestLargeOutputIsSplit(t *testing.T) {
 	}
 }
 
+func TestDeleteHorizonCountsFromItsStep(t *testing.T) {
+	f := newFixture(t)
+	f.write(noProducer, "a=1")
+	f.write(noProducer, "a=")
+	f.upload()
+	p := NewPass(f.cfg, f.nowMs)
+	f.nowMs += 10 * f.cfg.DeleteRetentionMs
+	_, err := f.step(p)
+	f.must(err)
+	if want := f.nowMs + f.cfg.DeleteRetentionMs; f.manifest.PurgeDueMs != want {
+		t.Errorf("the tombstone is kept until %d, want %d", f.manifest.PurgeDueMs, want)
+	}
+}
+
 func TestPassStopsIfAStepWasNotCommitted(t *testing.T) {
 	f := newFixture(t)
 	f.cfg.SegmentBytes = 30
@@ -268,7 +282,7 @@ func TestPassStopsIfAStepWasNotCommitted(t *testing.T) {
 	f.uploadEach(1, 1)
 	p := NewPass(f.cfg, f.nowMs)
 	for {
-		done, err := p.Step(t.Context(), f.edit())
+		done, err := p.Step(t.Context(), f.edit(), f.nowMs)
 		if errors.Is(err, errStepLost) {
 			return
 		}

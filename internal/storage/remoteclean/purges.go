@@ -19,10 +19,10 @@ func newPurges() purges {
 	return purges{dueMs: math.MaxInt64, tombstone: math.MaxInt64, marker: math.MaxInt64}
 }
 
-// await notes a batch that is kept until its delete horizon, and at least until notBeforeMs.
-func (p *purges) await(b record.Batch, notBeforeMs int64) {
+// await notes a batch that is kept until its delete horizon.
+func (p *purges) await(b record.Batch) {
 	horizonMs, _ := b.DeleteHorizon()
-	p.dueMs = min(p.dueMs, max(1, horizonMs, notBeforeMs))
+	p.dueMs = min(p.dueMs, max(1, horizonMs))
 	if b.Attributes().Control() {
 		p.marker = min(p.marker, b.BaseOffset())
 	} else {

@@ -139,11 +139,7 @@ func (st *step) retain(b record.Batch, last bool) (record.Batch, error) {
 		st.purges.tombstonePurged()
 	}
 	if retained.AwaitsPurge {
-		var notBeforeMs int64
-		if b.NextOffset() > st.cfg.PurgeLimit {
-			notBeforeMs = st.cfg.retryMs(r.NowMs)
-		}
-		st.purges.await(retained.Batch, notBeforeMs)
+		st.purges.await(retained.Batch)
 	}
 	return retained.Batch, nil
 }
