@@ -122,7 +122,7 @@ type step func(context.Context) error
 func (b *Broker) startSteps() []step {
 	steps := []step{b.watchAudit, b.watchDisks, b.warnOfPlaintext, b.loadCertificates, b.startContracts, b.listen, b.serveHTTP, b.openRemote, b.readFounding, b.openStore, b.joinQuorum, b.exportNode, b.openLogs, b.markOpened, b.awaitQuorum, b.settleFounding}
 	if r := b.brokerRole; r != nil {
-		steps = append(steps, r.register, r.startLogMaintenance, r.keepRetained, r.keepLedger, r.openListeners, r.unfence, r.startRemote, r.finishRestore, b.copyAudit, r.startBackup, r.serveClients, r.exportBroker, r.enableControlledShutdown)
+		steps = append(steps, r.register, r.startLogMaintenance, r.keepRetained, r.keepLedger, r.openListeners, r.unfence, r.startRemote, r.finishRestore, b.copyAudit, r.startBackup, r.serveClients, r.startLinks, r.exportBroker, r.enableControlledShutdown)
 	} else {
 		steps = append(steps, b.copyAudit, b.controllerRole.storeClusterID) // a broker does that when it registers
 	}

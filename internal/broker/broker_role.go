@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/backup"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/handler"
+	"github.com/moldau/moldau/internal/broker/link"
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/broker/replica"
 	"github.com/moldau/moldau/internal/broker/server"
@@ -39,6 +40,7 @@ type brokerRole struct {
 	coordinators *coordinators
 	remote       *remoteStorage
 	backup       *backup.Service
+	links        *link.Service
 
 	keepsLedger bool        // whatever the feature level; set by assess
 	outdated    custody.Set // the replicas that were found on an old copy of a disk; set by assess
@@ -105,6 +107,8 @@ func (b *brokerRole) startPartitions() {
 	table.Gate = new(partition.Gate)
 	b.table = replica.NewTable(table)
 	b.backup = b.newBackup(table.Gate)
+	b.links = b.newLinks()
+	b.metadata.followers.links = b.links.Changed
 	if r := b.replication; r != nil {
 		r.isr.Start(b.table)
 	}
@@ -121,6 +125,10 @@ func (b *brokerRole) settings(img *metadata.Image, topic string) (log.Config, pa
 	t := cfg.Topic(overrides)
 	if cfg.RollbackUnconfirmed {
 		t.Log.RetentionMs, t.Log.RetentionBytes = -1, -1
+	}
+	var link *metadata.LinkedTopic
+	if known, ok := img.Topic(topic); ok {
+		link = known.Link
 	}
 	leaderThrottled, followerThrottled := cfg.ThrottledReplicas(overrides)
 	return t.Log, partition.Policy{
@@ -140,8 +148,9 @@ func (b *brokerRole) settings(img *metadata.Image, topic string) (log.Config, pa
 		Level:                t.Level,
 		LeaderThrottled:      leaderThrottled,
 		FollowerThrottled:    followerThrottled,
+		Link:                 link,
 		Upload: partition.UploadPolicy{
-			Paused:   t.Remote.CopyDisabled,
+			Paused:   t.Remote.CopyDisabled || link != nil && link.State == metadata.LinkReversing,
 			LagMs:    t.Remote.CopyLagMs,
 			LagBytes: t.Remote.CopyLagBytes,
 		},
@@ -177,6 +186,7 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 	deps.Faults = b.table.Faults
 	deps.AlterAside = b.alterAside
 	deps.Backup = b.backupCommand
+	deps.Links = b.links
 	if b.remote.owner != nil {
 		deps.ClaimBucket = b.remote.owner.Do
 	}

@@ -37,6 +37,7 @@ type followers struct {
 	// until the controller has heard that.
 	deleted  func()
 	retained func() // retained topics have changed
+	links    func() // anything but remote logs has changed; may be nil
 }
 
 // metadataLog turns committed entries into images. It is the quorum's StateMachine; all
@@ -142,6 +143,9 @@ func (m *metadataLog) publish(delta *metadata.Delta, img *metadata.Image, data [
 	}
 	if delta.BrokersChanged() {
 		m.followers.brokers()
+	}
+	if m.followers.links != nil && !delta.OnlyRemoteLogs() {
+		m.followers.links()
 	}
 	deleted := delta.DeletedTopics()
 	m.followers.controller.Applied(img, data, deleted)

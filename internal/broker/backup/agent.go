@@ -171,7 +171,7 @@ func (a *agent) stepLocked(req request) (response, error) {
 
 // beginLocked ends the current attempt, and begins another.
 func (a *agent) beginLocked(req request) error {
-	if img := a.cfg.Image(); img.Offset >= req.Offset && img.BackupCoordinator() != req.From {
+	if img := a.cfg.Image(); img.Offset >= req.Offset && img.CoordinatingBroker() != req.From {
 		return voidf("broker %d no longer coordinates the backup", req.From)
 	}
 	var before *job

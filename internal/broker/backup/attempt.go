@@ -92,7 +92,7 @@ func (s *Service) begin(ctx context.Context) (*attempt, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case img.BackupCoordinator() != s.cfg.Node:
+	case img.CoordinatingBroker() != s.cfg.Node:
 		return nil, voidf("broker %d no longer coordinates the backup", s.cfg.Node)
 	case !img.HasTiering():
 		return nil, fmt.Errorf("backups need %s %d; upgrade every node and run moldau cluster upgrade", metadata.VersionFeature, metadata.TieringVersion)

@@ -30,7 +30,7 @@ func (s *Service) Now(ctx context.Context) (backupapi.Point, error) {
 	req := request{Op: opNow}
 	obstacle := "the coordinator has not responded"
 	for {
-		resp, err := s.ask(ctx, s.cfg.Image().BackupCoordinator(), req)
+		resp, err := s.ask(ctx, s.cfg.Image().CoordinatingBroker(), req)
 		switch {
 		case err == nil && !resp.Busy:
 			_, _ = s.cfg.catchUp(ctx) // so that this broker lists the point, which exists in any case
@@ -52,7 +52,7 @@ func (s *Service) Now(ctx context.Context) (backupapi.Point, error) {
 
 // serveNow returns the outcome for a ticket, or the ticket with which to ask again.
 func (s *Service) serveNow(t ticket) (response, error) {
-	if s.cfg.Image().BackupCoordinator() != s.cfg.Node {
+	if s.cfg.Image().CoordinatingBroker() != s.cfg.Node {
 		return response{}, voidf("it does not coordinate the backup")
 	}
 	s.mu.Lock()

@@ -27,7 +27,7 @@ func (s *Service) Repair(ctx context.Context, damaged []bucket.Partition) (begun
 		_, err := s.ask(ctx, leader, request{Op: opRepair, Damaged: keys})
 		errs = append(errs, err)
 	}
-	_, err = s.ask(ctx, img.BackupCoordinator(), request{Op: opNow})
+	_, err = s.ask(ctx, img.CoordinatingBroker(), request{Op: opNow})
 	return true, errors.Join(append(errs, err)...)
 }
 

@@ -114,7 +114,7 @@ func (s *Service) untilDue() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case img.BackupCoordinator() != s.cfg.Node:
+	case img.CoordinatingBroker() != s.cfg.Node:
 		s.mu.problem = nil
 		s.failures = 0
 		return lookInterval

@@ -48,7 +48,7 @@ func (s *Service) Stats() Stats {
 		Enabled:       true,
 		Age:           time.Since(s.created),
 		UploadedBytes: s.agent.uploadedBytes.Load(),
-		Coordinator:   img.BackupCoordinator() == s.cfg.Node,
+		Coordinator:   img.CoordinatingBroker() == s.cfg.Node,
 		Points:        s.taken.Load(),
 		Failures:      s.failed.Load(),
 		PendingBytes:  s.pendingBytes.Load(),
@@ -85,7 +85,7 @@ func (s *Service) Status(ctx context.Context) (backupapi.Status, error) {
 	if status.Enabled {
 		asking, cancel := context.WithTimeout(ctx, statusTimeout)
 		defer cancel()
-		resp, err := s.ask(asking, img.BackupCoordinator(), request{Op: opStatus})
+		resp, err := s.ask(asking, img.CoordinatingBroker(), request{Op: opStatus})
 		status.Problem = resp.Problem
 		status.PendingBytes = resp.PendingBytes
 		if err != nil {

@@ -20,7 +20,7 @@ func init() {
 
 func alterReplicaLogDirs(h *Handlers, x *server.Exchange) {
 	var req kmsg.AlterReplicaLogDirsRequest
-	if !decode(x, &req) || h.serveBackup(x, &req) {
+	if !decode(x, &req) || h.serveBackup(x, &req) || h.serveLink(x, &req) {
 		return
 	}
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()

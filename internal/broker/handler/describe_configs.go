@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/acl"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
 
 // DescribeConfigs: v1-v4, for topics, brokers, their loggers and groups
@@ -59,6 +60,9 @@ func describeConfigs(h *Handlers, x *server.Exchange) {
 			if len(asked.ConfigNames) == 0 || slices.Contains(asked.ConfigNames, configs[i].Name) {
 				out.Configs = append(out.Configs, configAnswer(&configs[i], &req))
 			}
+		}
+		if t, ok := h.Image().Topic(resource.Name); ok && err == nil && resource.Type == metadata.ResourceTopic && t.Link != nil {
+			linkapi.LineageField.Set(&out.UnknownTags, t.Link.Lineage())
 		}
 		resp.Resources = append(resp.Resources, out)
 	}

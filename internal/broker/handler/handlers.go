@@ -63,6 +63,7 @@ type Deps struct {
 	BackupPeer func(ctx context.Context, in, out *kmsg.Tags) bool
 	// Backup carries out a command whose rights have been checked. It sets no error in the outcome.
 	Backup func(context.Context, backupapi.Command) (backupapi.Outcome, error)
+	Links  Links // nil on a controller alone
 	// DiskReport returns what the broker knows about its data beyond LogDirs.
 	DiskReport func() wire.DiskReport
 	// TieringReport returns the state of tiered storage for the partitions in asked, or for all if

@@ -53,6 +53,9 @@ func (p *Partition) append(b record.Batch, acks int16, guard log.TxnGuard) (log.
 	if err := p.checkLeaderLocked(ids.NoLeaderEpoch); err != nil {
 		return log.Appended{}, err
 	}
+	if err := p.checkLinkedAppend(b); err != nil {
+		return log.Appended{}, err
+	}
 	if acks == AcksAll {
 		if err := p.mu.core.CheckMinISR(); err != nil {
 			return log.Appended{}, err

@@ -28,7 +28,10 @@ func (e *AttachedError) Error() string {
 // DeleteRecords deletes the records below before, or all committed records if before is -1. It
 // returns the new log start offset, once that is durable, or an *AttachedError.
 func (p *Partition) DeleteRecords(before ids.Offset) (ids.Offset, error) {
-	start, err := p.deleteRecords(before)
+	if link := p.Policy().Link; link.ReadOnly() && !link.OwnRetention {
+		return ids.NoOffset, readOnlyError(link)
+	}
+	start, err := p.deleteRecords(before, false)
 	if err != nil {
 		return ids.NoOffset, fmt.Errorf("delete records of %s: %w", p.TopicPartition(), err)
 	}
@@ -38,14 +41,14 @@ func (p *Partition) DeleteRecords(before ids.Offset) (ids.Offset, error) {
 
 // deleteRecords holds mu throughout, so that the log cannot be replaced or attached meanwhile. It
 // serves a leader that waits for a restore, because deleting the remote records ends that wait.
-func (p *Partition) deleteRecords(before ids.Offset) (ids.Offset, error) {
+func (p *Partition) deleteRecords(before ids.Offset, anyPolicy bool) (ids.Offset, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if err := cmp.Or(p.checkOpenLocked(), p.mu.core.CheckLeader(ids.NoLeaderEpoch)); err != nil {
 		return ids.NoOffset, err
 	}
 	l := p.Log()
-	if cfg := l.Config(); cfg.CompactPolicy && !cfg.DeletePolicy {
+	if cfg := l.Config(); cfg.CompactPolicy && !cfg.DeletePolicy && !anyPolicy {
 		return ids.NoOffset, fmt.Errorf("cleanup.policy does not include delete: %w", kerr.PolicyViolation)
 	}
 	hw := l.HighWatermark()

@@ -3,6 +3,7 @@ package partition
 import (
 	"time"
 
+	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/schema"
 )
@@ -36,6 +37,8 @@ type Policy struct {
 	LeaderThrottled, FollowerThrottled func(partition int32) bool
 
 	Upload UploadPolicy
+
+	Link *metadata.LinkedTopic // nil unless a link copies the topic, or has
 }
 
 // UploadPolicy says when the leader of a tiered partition uploads a sealed segment.

@@ -98,6 +98,9 @@ func (p *Partition) readLocal(req *FetchRequest) (FetchResult, error) {
 	if errors.Is(err, kerr.OffsetOutOfRange) && p.onlyRemote(req.From) {
 		return res, ErrRemoteNeeded
 	}
+	if errors.Is(err, kerr.OffsetOutOfRange) && p.notCopiedYet(req.From) {
+		return res, errNotCopiedYet
+	}
 	if errors.Is(err, segment.ErrCorrupt) && p.mu.core.soleCandidate() {
 		// No other replica can serve these records. Report the corruption, so that the application
 		// can decide to skip them.

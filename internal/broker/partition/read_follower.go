@@ -116,7 +116,7 @@ func (p *Partition) updateFollowerLocked(req *FollowerRead) (c fetchEffects, err
 	c.joins, err = p.mu.core.FollowerFetched(fetch, l.StartOffset(), time.Now())
 	c.hw, c.moved, c.invariantErr = p.advanceLocked()
 	if err == nil {
-		c.mayCrossPurges = p.mu.core.HoldPurges(fetch, l.StartOffset(), l.PurgedEnd())
+		c.mayCrossPurges = p.mu.core.HoldPurges(fetch, l.StartOffset(), l.PurgedEnd()) || p.hasAllPurgedLocked(req)
 		l.SetPurgeLimit(p.mu.core.PurgeLimit())
 	}
 	return c, err

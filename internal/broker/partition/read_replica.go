@@ -48,7 +48,7 @@ func (p *Partition) checkFollowerReadLocked(req *FetchRequest) error {
 	switch {
 	case !slices.Contains(c.state.ISR, c.node) || !req.FollowerLease():
 		return StaleFollowerError{Leader: c.state.Leader}
-	case req.From > l.EndOffset():
+	case req.From > l.EndOffset() && !p.notCopiedYet(req.From):
 		return fmt.Errorf("this follower's log ends at %d: %w", l.EndOffset(), kerr.OffsetOutOfRange)
 	case req.From > l.HighWatermark():
 		return fmt.Errorf("this follower's high watermark is %d: %w", l.HighWatermark(), kerr.OffsetNotAvailable)

@@ -21,6 +21,9 @@ func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
 		t.remove(&changes.Deleted[i], img)
 	}
 	t.applyRemoteLogs(delta, img)
+	for _, linked := range delta.ChangedLinkedTopics() {
+		t.reconfigure(linked.Name, img)
+	}
 	for _, locals := range [][]metadata.LocalPartition{changes.Leaders, changes.Followers} {
 		t.addTopics(locals, img)
 		led := false
@@ -92,6 +95,9 @@ func (t *Table) applyState(local *metadata.LocalPartition, img *metadata.Image) 
 			return false
 		}
 	}
+	if err := p.ApplyCut(); err != nil {
+		t.cfg.Logger.Error("failed to cut the records that a reversed link has saved", "partition", local.TP.String(), "err", err)
+	}
 	t.reportDirectory(p, local, img)
 	_, epoch := p.Leader()
 	p.SetState(partition.State{
@@ -122,6 +128,7 @@ func (t *Table) follow(p *partition.Partition) {
 // name is removed first.
 func (t *Table) open(local *metadata.LocalPartition, img *metadata.Image) (*partition.Partition, error) {
 	config, policy := t.cfg.Settings(img, local.TP.Topic)
+	config = policy.LogConfig(config, local.TP.Partition)
 	l := t.cfg.Logs.Log(local.TP)
 	ours := l != nil && t.cfg.Logs.Holds(local.TP, local.TopicID)
 	if ours {
@@ -251,6 +258,6 @@ func (t *Table) reconfigure(name string, img *metadata.Image) {
 	}
 	config, policy := t.cfg.Settings(img, name)
 	for _, p := range locals {
-		p.Configure(config, policy)
+		p.Configure(policy.LogConfig(config, p.TopicPartition().Partition), policy)
 	}
 }

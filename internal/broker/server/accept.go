@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/moldau/moldau/internal/control/peer"
 )
 
 // The backoff after a failed accept, which usually means that file descriptors have run out.
@@ -104,6 +106,27 @@ func (s *Server) accepted(nc net.Conn, name string, nodeListener bool) {
 	s.mu.Unlock()
 	s.connected(1)
 	go c.run()
+}
+
+// ServeSelf serves a connection that this node has made to itself inside the process. It counts as
+// a node's connection to the given listener, without a handshake.
+func (s *Server) ServeSelf(nc net.Conn, listener string, self peer.Identity) error {
+	s.mu.Lock()
+	if s.mu.stopping {
+		s.mu.Unlock()
+		return ErrStopped
+	}
+	s.mu.nextID++
+	c := newConn(s, nc, s.mu.nextID, listener, true)
+	c.node.Store(&self)
+	s.mu.nodeConns[c] = struct{}{}
+	s.mu.conns[c] = netip.Addr{}
+	s.mu.perListener[listener]++
+	s.running.Add(1)
+	s.mu.Unlock()
+	s.connected(1)
+	go c.run()
+	return nil
 }
 
 // dropUnauthenticatedLocked closes the node-listener connection that has waited longest for its

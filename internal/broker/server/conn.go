@@ -155,17 +155,26 @@ func (c *Conn) handlePanic(p any) {
 	c.close(&closeError{kind: causeBug, err: fmt.Errorf("panic: %v\n%s", p, debug.Stack())})
 }
 
-// serve is the request loop. It returns the reason to close the connection.
-func (c *Conn) serve() error {
+// handshakes runs what precedes the first request. A connection of ServeSelf needs none.
+func (c *Conn) handshakes() error {
+	if _, self := c.Node(); self {
+		return nil
+	}
 	if err := c.startTLS(); err != nil {
-		return c.finish(err)
+		return err
 	}
 	c.requireLogin()
-	defer c.stopLoginDeadline()
 	if c.nodeListener {
-		if err := c.nodeHandshake(); err != nil {
-			return c.finish(err)
-		}
+		return c.nodeHandshake()
+	}
+	return nil
+}
+
+// serve is the request loop. It returns the reason to close the connection.
+func (c *Conn) serve() error {
+	defer c.stopLoginDeadline()
+	if err := c.handshakes(); err != nil {
+		return c.finish(err)
 	}
 	for {
 		frame, policy, err := c.nextFrame()

@@ -41,6 +41,8 @@ func (c *Core) createPartitions(t *kmsg.CreatePartitionsRequestTopic, before int
 	switch {
 	case have == 0:
 		return nil, refuse(kerr.UnknownServerError, "topic %q has no partition to take the replication factor from", t.Topic)
+	case topic.Link.ReadOnly():
+		return nil, refuse(kerr.PolicyViolation, "topic %q is a copy that link %q keeps; add the partitions on the source", t.Topic, topic.Link.Link)
 	case add == 0:
 		return nil, refuse(kerr.InvalidPartitions, "topic %q already has %d partitions", t.Topic, have)
 	case add < 0:

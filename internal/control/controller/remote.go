@@ -16,7 +16,7 @@ const (
 	remoteOutcomeField tagged.Field[remoteOutcome] = 10_035
 )
 
-// remoteRequest asks for a change of tiered storage or of the backup, and states the conditions for it.
+// remoteRequest asks for a change of tiered storage, the backup or a link, and states the conditions for it.
 type remoteRequest struct {
 	Envelope    []byte          `json:"envelope"`
 	LeaderEpoch ids.LeaderEpoch `json:"leader_epoch"`
@@ -28,6 +28,8 @@ type remoteRequest struct {
 	StartOnly bool `json:"start_only"`
 	// Restore is set if the records are the remote logs of a topic that is to be created.
 	Restore *restoreRequest `json:"restore,omitempty"`
+	// Link is set if the records are about links.
+	Link *linkRequest `json:"link,omitempty"`
 }
 
 // remoteOutcome explains the error code of the response.
@@ -99,6 +101,8 @@ func (c *Core) decideRemote(from remoteSender, asked *remoteRequest) ([]metadata
 		return nil, refuse(kerr.InvalidRequest, "the request has no records")
 	case asked.Restore != nil:
 		return c.restoreTopic(from, asked.Restore, recs)
+	case asked.Link != nil:
+		return c.changeLinks(from, asked.Link, recs)
 	}
 	if backup, ok := recs[0].(*metadata.BackupRecord); ok {
 		return c.commitBackup(from, backup, recs[1:])

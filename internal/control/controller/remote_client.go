@@ -16,7 +16,7 @@ import (
 // After any other error it may have taken effect, or may still do so.
 var ErrRemoteRejected = errors.New("rejected by the controller")
 
-// RemoteClient makes a broker's requests about tiered storage (ADR 0065). Each call returns once the
+// RemoteClient makes a broker's requests about tiered storage, backups and links. Each call returns once the
 // controller has committed, which may be before this broker has applied the change. It is safe for
 // concurrent use, and every request is safe to repeat.
 type RemoteClient struct {

@@ -69,9 +69,9 @@ type BackupTopicRecord struct {
 // Backup returns the state of the backup.
 func (img *Image) Backup() Backup { return img.backup }
 
-// BackupCoordinator returns the broker that takes restore points and lets them expire. That is the active
-// one with the lowest id, or ids.NoNode.
-func (img *Image) BackupCoordinator() ids.NodeID {
+// CoordinatingBroker returns the broker that takes restore points, lets them expire and coordinates links. That
+// is the active one with the lowest id, or ids.NoNode.
+func (img *Image) CoordinatingBroker() ids.NodeID {
 	for b := range img.Brokers() {
 		if b.Active() {
 			return b.ID

@@ -13,7 +13,7 @@ func (img *Image) Export(isSecret func(resource ConfigResource, name string) boo
 		case *ConfigRecord:
 			if isSecret(rec.Resource, rec.Name) {
 				secret = append(secret, rec)
-			} else if rec.Resource.Type != ResourceTopic {
+			} else if rec.Resource.Type != ResourceTopic && rec.Resource.Type != resourceLink {
 				open = append(open, rec)
 			}
 		default:

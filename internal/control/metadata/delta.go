@@ -133,7 +133,7 @@ func (d *Delta) Replay(rec Record) error {
 	return nil
 }
 
-// replayTiering takes the records of TieringVersion.
+// replayTiering takes the records of TieringVersion and LinksVersion.
 func (d *Delta) replayTiering(rec Record) error {
 	switch rec := rec.(type) {
 	case *RemoteLogRecord:
@@ -155,6 +155,10 @@ func (d *Delta) replayTiering(rec Record) error {
 		return d.replayLostCopies(rec)
 	case *TxnOutcomeRecord:
 		return d.replayTxnOutcome(rec)
+	case *LinkRecord:
+		return d.replayLink(rec)
+	case *LinkedTopicRecord:
+		return d.replayLinkedTopic(rec)
 	}
 	return errors.New("unknown record type")
 }
@@ -303,7 +307,7 @@ func (d *Delta) editTopic(id ids.TopicID) (*Topic, error) {
 	if !ok {
 		return nil, fmt.Errorf("no topic has id %s", id)
 	}
-	now := &Topic{Name: before.Name, ID: before.ID, Partitions: slices.Clone(before.Partitions), Outcomes: before.Outcomes}
+	now := &Topic{Name: before.Name, ID: before.ID, Partitions: slices.Clone(before.Partitions), Outcomes: before.Outcomes, Link: before.Link}
 	d.setTopic(now)
 	d.topics[id] = &topicChange{before: before, now: now}
 	return now, nil

@@ -33,6 +33,7 @@ type Image struct {
 	disks          map[ids.NodeID]Disks // replaced, never changed
 	remoteOwner    RemoteOwner
 	backup         Backup
+	links          map[string]*Link // by name; replaced, never changed
 
 	// Nodes of these trees are shared between images: see edit.
 	topics     btree.Map[string, *Topic]   // by name
@@ -71,6 +72,7 @@ type Topic struct {
 	ID         ids.TopicID
 	Partitions []Partition
 	Outcomes   []TxnOutcome // oldest first
+	Link       *LinkedTopic // nil unless a link copies the topic, or has
 }
 
 // Partition is one partition.
@@ -247,7 +249,7 @@ func (img *Image) Records() iter.Seq[Record] {
 		_ = img.yieldCluster(yield) && img.yieldBrokers(yield) && img.yieldRetained(yield) &&
 			img.yieldTopics(yield) && img.yieldConfigs(yield) && img.yieldSecurity(yield) &&
 			img.yieldRemoteOwner(yield) && img.yieldRemoteLogs(yield) && img.yieldDeletedRemote(yield) && img.yieldBackup(yield) &&
-			img.yieldDisks(yield) && img.yieldTimelines(yield)
+			img.yieldLinks(yield) && img.yieldDisks(yield) && img.yieldTimelines(yield)
 	}
 }
 
@@ -310,7 +312,7 @@ func (t *Topic) yield(yield func(Record) bool) bool {
 			return false
 		}
 	}
-	return true
+	return t.Link == nil || yield(&LinkedTopicRecord{TopicID: t.ID, Link: *t.Link})
 }
 
 func (img *Image) yieldConfigs(yield func(Record) bool) bool {

@@ -33,6 +33,8 @@ const (
 	typeUndeleteTopic    recordType = 24
 	typeLostCopies       recordType = 25
 	typeTxnOutcome       recordType = 26
+	typeLink             recordType = 27
+	typeLinkedTopic      recordType = 28
 )
 
 // recordFormat is one version of one record type.
@@ -83,6 +85,8 @@ var recordFormats = []recordFormat{
 	{typeUndeleteTopic, 0, TieringVersion, newRecord[UndeleteTopicRecord]},
 	{typeLostCopies, 0, TieringVersion, newRecord[LostCopiesRecord]},
 	{typeTxnOutcome, 0, TieringVersion, newRecord[TxnOutcomeRecord]},
+	{typeLink, 0, LinksVersion, newRecord[LinkRecord]},
+	{typeLinkedTopic, 0, LinksVersion, newRecord[LinkedTopicRecord]},
 }
 
 func newRecord[T any, P interface {

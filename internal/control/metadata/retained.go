@@ -153,7 +153,7 @@ func (d *Delta) replayUndelete(rec *UndeleteTopicRecord) error {
 		return fmt.Errorf("topic %q exists with id %s", kept.Name, other.ID)
 	}
 	d.editRetained().Delete(string(kept.ID[:]))
-	t := &Topic{Name: kept.Name, ID: kept.ID, Outcomes: kept.Outcomes}
+	t := &Topic{Name: kept.Name, ID: kept.ID, Outcomes: kept.Outcomes, Link: kept.Link}
 	for _, p := range kept.Partitions {
 		t.Partitions = append(t.Partitions, d.next.returning(p))
 		d.next.moveCount += moves(&p)

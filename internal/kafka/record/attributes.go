@@ -12,6 +12,8 @@ const (
 	transactionalBit Attributes = 1 << 4
 	controlBit       Attributes = 1 << 5
 	deleteHorizonBit Attributes = 1 << 6
+	// newProducersBit is not Kafka's, whose clients and tools ignore it.
+	newProducersBit Attributes = 1 << 14
 )
 
 // Codec returns what the records are compressed with. The value may be one that
@@ -31,6 +33,10 @@ func (a Attributes) Control() bool { return a&controlBit != 0 }
 // HasDeleteHorizon tells whether the base timestamp is the time from which the log
 // cleaner may drop the batch's tombstones and markers (KIP-534).
 func (a Attributes) HasDeleteHorizon() bool { return a&deleteHorizonBit != 0 }
+
+// NewProducers tells whether the batch is the first that a cluster wrote after those that a link
+// had copied. The same producer id means different producers before it and from it on.
+func (a Attributes) NewProducers() bool { return a&newProducersBit != 0 }
 
 // Codec names a compression of the records of one batch.
 type Codec int8

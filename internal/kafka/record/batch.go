@@ -150,6 +150,14 @@ func (b Batch) SetLeaderEpoch(e ids.LeaderEpoch) {
 	binary.BigEndian.PutUint32(b[leaderEpochAt:], uint32(e))
 }
 
+// SetNewProducers sets or clears Attributes.NewProducers in place. The CRC must have been checked.
+func (b Batch) SetNewProducers(set bool) {
+	if a := b.Attributes(); a.NewProducers() != set {
+		binary.BigEndian.PutUint16(b[attributesAt:], uint16(a^newProducersBit))
+		b.stampCRC()
+	}
+}
+
 // CheckCRC reports whether the stored CRC matches the batch.
 func (b Batch) CheckCRC() bool { return b.CheckCRCBy(nil) }
 

@@ -103,8 +103,8 @@ func (r *Retainer) Retain(b record.Batch, last bool) (Retained, error) {
 	}
 	// The last batch determines the log end offset if its segment becomes the last one. Unlike in
 	// Java it is kept for every segment, so that recovery can distinguish a segment that lost its
-	// end from one that was cleaned.
-	if last || r.isLastOfProducer(b) {
+	// end from one that was cleaned. A new replica needs the batch that begins with new producers.
+	if last || r.isLastOfProducer(b) || b.Attributes().NewProducers() {
 		return Retained{Batch: b.Emptied()}, nil
 	}
 	return Retained{}, nil

@@ -38,6 +38,7 @@ func (l *Log) AppendGuarded(b record.Batch, epoch ids.LeaderEpoch, guard TxnGuar
 	if err := l.Err(); err != nil {
 		return Appended{}, err
 	}
+	l.separateProducersLocked(b)
 	if b.ProducerID() != ids.NoProducerID {
 		dup, isDup, err := l.mu.producers.Check(b, nowMs, true)
 		if err == nil && !isDup {
@@ -93,6 +94,12 @@ func (l *Log) AppendAsFollower(batches []byte, sums *checksum.Sums) (Appended, e
 	if err := checkFollowerBatches(batches, sums, l.EndOffset()); err != nil {
 		return Appended{}, fmt.Errorf("appending to %s: %w", l.tp, err)
 	}
+	return l.appendWhole(batches, true)
+}
+
+// appendWhole appends batches that checkFollowerBatches has accepted. With gapsArePurges, other
+// replicas must not be continued across their gaps; see purgeState.
+func (l *Log) appendWhole(batches []byte, gapsArePurges bool) (Appended, error) {
 	nowMs := time.Now().UnixMilli()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -106,7 +113,9 @@ func (l *Log) AppendAsFollower(batches []byte, sums *checksum.Sums) (Appended, e
 	if first < l.EndOffset() {
 		return Appended{}, fmt.Errorf("appending to %s: %w: offset %d, the log ends at %d", l.tp, ErrOutOfOrder, first, l.EndOffset())
 	}
-	l.noteGapsLocked(batches)
+	if gapsArePurges {
+		l.noteGapsLocked(batches)
+	}
 	for rest := batches; len(rest) > 0; {
 		r := l.cutRunLocked(rest)
 		if err := l.appendRunLocked(&r, nowMs); err != nil {

@@ -76,21 +76,25 @@ func (l *Log) endPause() {
 }
 
 // cleanableEnd returns the offset from which a cleaning must leave the log as it is. Records are
-// uploaded before they are compacted.
+// uploaded before they are compacted, and a linked log is not compacted ahead of its source.
 func (l *Log) cleanableEnd() ids.Offset {
+	end := ids.Offset(math.MaxInt64)
+	if cfg := l.config.Load(); cfg.Linked {
+		end = cfg.LinkCompacted
+	}
 	if !l.isTiered() {
-		return math.MaxInt64
+		return end
 	}
 	if r := l.Remote(); r.hasData() {
-		return r.End
+		return min(end, r.End)
 	}
 	return 0
 }
 
-// limitToUploaded keeps the plan of a tiered log to the segments that have uploaded records, and
-// reports whether any of those records are dirty. The last such segment is cleaned only up to the
-// end of the remote log, so that superseded values need not wait for later uploads.
-func (l *Log) limitToUploaded(st *compact.LogState) (bool, error) {
+// limitToCleanable keeps a plan to the segments that have records below cleanableEnd, and reports
+// whether any of those records are dirty. The last such segment is cleaned only up to that offset,
+// so that superseded values need not wait for later uploads.
+func (l *Log) limitToCleanable(st *compact.LogState) (bool, error) {
 	end := l.cleanableEnd()
 	if end <= max(st.Cleaned, st.Start) {
 		return false, nil
@@ -100,7 +104,7 @@ func (l *Log) limitToUploaded(st *compact.LogState) (bool, error) {
 }
 
 // planCleaning computes what a cleaning would do now. empty is set if the log has no sealed
-// segment, or is tiered and has none that may be cleaned.
+// segment, or is tiered or linked and has none that may be cleaned.
 func (l *Log) planCleaning(now time.Time) (p compact.Plan, empty bool, err error) {
 	segs := *l.segments.Load()
 	cfg := l.config.Load()
@@ -116,8 +120,8 @@ func (l *Log) planCleaning(now time.Time) (p compact.Plan, empty bool, err error
 		Durable:    l.DurableEnd(),
 		NowMs:      now.UnixMilli(),
 	}
-	if l.isTiered() {
-		if cleanable, err := l.limitToUploaded(&st); err != nil || !cleanable {
+	if l.isTiered() || cfg.Linked {
+		if cleanable, err := l.limitToCleanable(&st); err != nil || !cleanable {
 			return p, true, err
 		}
 	}

@@ -3,6 +3,7 @@ package log
 import (
 	"math"
 
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/compact"
 )
 
@@ -25,6 +26,12 @@ type Config struct {
 	Tiered              bool  // remote.storage.enable
 	LocalRetentionMs    int64 // local.retention.ms; -1 for no limit
 	LocalRetentionBytes int64 // local.retention.bytes; -1 for no limit
+
+	// Linked is set while a link keeps the log as a copy. It is then compacted only below LinkCompacted.
+	Linked        bool
+	LinkCompacted ids.Offset
+	// LinkEnd is where this cluster's own batches begin in a log that was linked, or 0.
+	LinkEnd ids.Offset
 
 	DeletePolicy  bool // cleanup.policy includes delete
 	CompactPolicy bool // cleanup.policy includes compact

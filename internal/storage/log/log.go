@@ -207,11 +207,11 @@ func (l *Log) DataDir() string { return l.root }
 func (l *Log) Config() Config { return *l.config.Load() }
 
 // SetConfig replaces the configuration, which takes effect with the next append or retention pass.
-// If it turns compaction off or tiering on, no record is compacted away against that after it
+// If it turns compaction off, or tiering or a link on, no record is compacted away against that after it
 // returns.
 func (l *Log) SetConfig(cfg Config) {
 	old := l.config.Swap(&cfg)
-	if old.CompactPolicy && (!cfg.CompactPolicy || cfg.Tiered && !old.Tiered) {
+	if old.CompactPolicy && (!cfg.CompactPolicy || cfg.Tiered && !old.Tiered || cfg.Linked && !old.Linked) {
 		l.mu.Lock()
 		l.stopCleaningLocked()
 		l.mu.Unlock()

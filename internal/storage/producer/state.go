@@ -103,6 +103,9 @@ func (s *State) SetLastMarker(id ids.ProducerID, offset ids.Offset) {
 func (s *State) Update(b record.Batch, base ids.Offset) (completed *CompletedTxn) {
 	last := base + ids.Offset(b.LastOffsetDelta())
 	s.mapEnd = last + 1
+	if b.Attributes().NewProducers() {
+		s.Forget()
+	}
 	if b.ProducerID() < 0 {
 		return nil
 	}
@@ -208,6 +211,9 @@ func (s *State) CompleteBelow(hw ids.Offset) {
 func (s *State) Expire(nowMs, expirationMs int64) {
 	s.Retain(func(id ids.ProducerID) bool { return nowMs-s.producers[id].seenMs < expirationMs })
 }
+
+// Forget removes all producers that have no open transaction.
+func (s *State) Forget() { s.Retain(func(ids.ProducerID) bool { return false }) }
 
 // Retain removes the producers that keep rejects, except those with an open transaction.
 func (s *State) Retain(keep func(ids.ProducerID) bool) {

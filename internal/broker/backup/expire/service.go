@@ -135,7 +135,7 @@ func (s *Service) work(ctx context.Context) {
 		if img.Backup().Version == 0 || !img.Backup().Plan.IsZero() || s.cfg.CheckOwner() != nil {
 			return
 		}
-		if !job.everyone && img.BackupCoordinator() != s.cfg.Node {
+		if !job.everyone && img.CoordinatingBroker() != s.cfg.Node {
 			s.report(i, nil)
 		} else if !time.Now().Before(s.retryAt[i]) {
 			if err := job.run(s, ctx, img); ctx.Err() == nil {

@@ -57,6 +57,8 @@ func (w *Writer) Write(m *runtime.Marker, partitions []ids.TopicPartition, done 
 			})
 		} else if errs[i] = w.append(wait, m, tp); errs[i] == nil {
 			awaited = append(awaited, i)
+		} else if errors.Is(errs[i], partition.ErrLinkedMarker) {
+			errs[i] = nil
 		}
 	}
 	if wait.Register() {

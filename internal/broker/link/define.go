@@ -1,0 +1,230 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/broker/link/pair"
+	"github.com/moldau/moldau/internal/control/controller"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
+)
+
+// linksMax is far above real use. Every link costs each broker some goroutines and connections.
+const linksMax = 100
+
+func (c *call) create(ctx context.Context) error {
+	if c.cmd.Spec == nil {
+		return invalid("the command has no definition of the link")
+	}
+	if err := c.define(ctx, *c.cmd.Spec); err != nil {
+		return err
+	}
+	return c.surveyAndReport(ctx)
+}
+
+// define commits a new link, after its source has responded.
+func (c *call) define(ctx context.Context, spec linkapi.Spec) error {
+	img := c.cfg.Image()
+	if err := linkapi.CheckName(c.cmd.Name); err != nil {
+		return invalid("%w", err)
+	}
+	if _, exists := img.Link(c.cmd.Name); exists {
+		return fmt.Errorf("link %q exists; change it with moldau link set: %w", c.cmd.Name, kerr.DuplicateResource)
+	}
+	if len(slices.Collect(img.Links())) >= linksMax {
+		return refused("the cluster has %d links, which is the limit; remove those that have ended", linksMax)
+	}
+	p, err := c.open(ctx, "", spec, c.credentials(linkapi.Credentials{}))
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	return c.changeLink(ctx, func(l *metadata.Link) {
+		l.SourceCluster = p.SourceCluster
+		p.Encode(l)
+	})
+}
+
+// open checks a definition and returns its pair, whose source has responded. sourceCluster is "" if any may.
+func (c *call) open(ctx context.Context, sourceCluster string, spec linkapi.Spec, credentials linkapi.Credentials) (*pair.Pair, error) {
+	hints := 1
+	if err := c.cfg.Schema.ValidateTopic(spec.TopicConfigs, &hints); err != nil {
+		return nil, invalid("%w", err)
+	}
+	p, err := pair.New(&c.cfg.Env, c.cmd.Name, sourceCluster, spec, credentials)
+	if err != nil {
+		return nil, invalid("%w", err)
+	}
+	_, err = newFollowers(p)
+	if err == nil {
+		p.SourceCluster, _, err = p.Locate(ctx, []string{})
+	}
+	switch {
+	case err != nil:
+		err = invalid("broker %d cannot use the link: %w", c.cfg.Node, err)
+	case p.SourceCluster == c.cfg.Image().ClusterID():
+		err = invalid("the source is this cluster, or has its id %s, so the link would be a loop; "+
+			"run the command against the cluster that is to receive the copy", p.SourceCluster)
+	default:
+		return p, nil
+	}
+	p.Close()
+	return nil, err
+}
+
+// credentials returns the command's credentials, with the stored ones for the parts that it lacks.
+func (c *call) credentials(stored linkapi.Credentials) linkapi.Credentials {
+	given := c.cmd.Credentials
+	if given == nil {
+		return stored
+	}
+	if len(given.Source) > 0 {
+		stored.Source = given.Source
+	}
+	if given.SourceRegistry != (linkapi.RegistryLogin{}) {
+		stored.SourceRegistry = given.SourceRegistry
+	}
+	if given.TargetRegistry != (linkapi.RegistryLogin{}) {
+		stored.TargetRegistry = given.TargetRegistry
+	}
+	return stored
+}
+
+// changeLink commits a change of the command's link, which need not exist yet.
+func (c *call) changeLink(ctx context.Context, edit func(*metadata.Link)) error {
+	next := metadata.Link{Name: c.cmd.Name}
+	if stored, ok := c.cfg.Image().Link(c.cmd.Name); ok {
+		next = *stored
+	}
+	before := next
+	edit(&next)
+	if next == before {
+		return nil
+	}
+	next.Version++
+	return c.commitLink(ctx, metadata.LinkRecord{Link: next})
+}
+
+func (c *call) commitLink(ctx context.Context, rec metadata.LinkRecord) error {
+	err := c.cfg.Controller.CommitLink(ctx, rec)
+	if err != nil && !controller.IsOutdated(err) {
+		return fmt.Errorf("%s: %w", causeOf(err), kerr.ErrorForCode(codeOf(err)))
+	}
+	if err := c.cfg.CatchUp(ctx); err != nil {
+		return fmt.Errorf("reading the metadata: %w", err)
+	}
+	stored, exists := c.cfg.Image().Link(rec.Link.Name)
+	if err != nil && (exists == rec.Remove || exists && *stored != rec.Link) { // else the request was sent twice
+		return refused("link %q was changed meanwhile; look at moldau link status, and try again", rec.Link.Name)
+	}
+	c.reconcile()
+	return nil
+}
+
+func (c *call) set(ctx context.Context) error {
+	if err := c.redefine(ctx); err != nil {
+		return err
+	}
+	return c.surveyAndReport(ctx)
+}
+
+// redefine commits the command's Spec and Credentials, as far as it has them, for a link that exists.
+func (c *call) redefine(ctx context.Context) error {
+	stored, ok := c.cfg.Image().Link(c.cmd.Name)
+	if !ok {
+		_, err := c.runner(c.cmd.Name)
+		return err
+	}
+	before, kept, _ := pair.Decode(stored) // what cannot be read is replaced
+	spec := before
+	if c.cmd.Spec != nil {
+		spec = *c.cmd.Spec
+	}
+	if err := c.checkChange(before, spec, kept); err != nil {
+		return err
+	}
+	p, err := c.open(ctx, stored.SourceCluster, spec, c.credentials(kept))
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	return c.changeLink(ctx, p.Encode)
+}
+
+// checkChange keeps stored credentials from being sent to a new address, which would show them.
+func (c *call) checkChange(before, after linkapi.Spec, kept linkapi.Credentials) error {
+	given := c.credentials(linkapi.Credentials{})
+	var none linkapi.RegistryLogin
+	newAddress := slices.ContainsFunc(after.Source, func(address string) bool { return !slices.Contains(before.Source, address) })
+	switch {
+	case newAddress && len(kept.Source) > 0 && len(given.Source) == 0:
+		return invalid("stored credentials are not sent to a new address; give the source's security settings again")
+	case after.SourceRegistry != "" && after.SourceRegistry != before.SourceRegistry && kept.SourceRegistry != none && given.SourceRegistry == none,
+		after.TargetRegistry != "" && after.TargetRegistry != before.TargetRegistry && kept.TargetRegistry != none && given.TargetRegistry == none:
+		return invalid("stored credentials are not sent to a new address; give the registry's again")
+	case reflect.DeepEqual(before, linkapi.Spec{}):
+	case after.Prefix != before.Prefix || after.SourcePrefix != before.SourcePrefix:
+		return invalid("the prefix of a link cannot change; create another link")
+	}
+	return nil
+}
+
+// surveyAndReport creates the link's topics at once, so that the command can say what became of each.
+func (c *call) surveyAndReport(ctx context.Context) error {
+	r, err := c.runner(c.cmd.Name)
+	if err != nil {
+		return err
+	}
+	if r.state() == linkapi.LinkActive {
+		release := r.loops.hold()
+		r.survey(ctx)
+		release()
+	}
+	status := c.statusOf(ctx, r, slices.Collect(r.Topics()))
+	c.outcome.Links = []linkapi.Status{status}
+	if len(status.Topics) == 0 && len(status.Skipped) == 0 && status.Problem == "" {
+		c.note("No topic of the source matches yet. A pattern is a regular expression for the whole name, " +
+			"and the link sees only the topics that its user may describe.")
+	}
+	selected, _ := r.Spec.Topics.Compile()
+	for t := range r.Topics() {
+		if t.Link.ReadOnly() && !selected.MatchTopic(t.Link.SourceName) {
+			c.note("Topic %s is no longer selected, but is copied until it is deleted, promoted or failed over.", t.Name)
+		}
+	}
+	return nil
+}
+
+func (c *call) remove(ctx context.Context) error {
+	stored, ok := c.cfg.Image().Link(c.cmd.Name)
+	r, err := c.runner(c.cmd.Name)
+	if !ok {
+		return err
+	}
+	rec := metadata.LinkRecord{Link: *stored, Remove: true}
+	rec.Link.Version++
+	rec.Link.Credentials = ""
+	if r != nil && !slices.ContainsFunc(slices.Collect(r.Topics()), isReadOnly) {
+		defer r.loops.hold()()
+		c.endFollowers(ctx, r)
+	}
+	return c.commitLink(ctx, rec)
+}
+
+func isReadOnly(t *metadata.Topic) bool { return t.Link.ReadOnly() }
+
+// endFollowers must be called while the loops are held.
+func (c *call) endFollowers(ctx context.Context, r *runner) {
+	for _, f := range r.followers {
+		if e, ok := f.follower.(ender); ok {
+			if err := e.End(ctx); err != nil {
+				c.note("The link has not released the %s: %v.", f.what, err)
+			}
+		}
+	}
+}

@@ -1,0 +1,186 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/broker/link/pair"
+	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
+)
+
+// A survey is the result of bringing the topics, their partitions and their configs in line with the source.
+type survey struct {
+	problem  string // why the source's topics could not be read; the rest is then from an earlier survey
+	skipped  []linkapi.SkippedTopic
+	notes    map[string][]string // by the name here
+	problems map[string]string   // likewise
+}
+
+func (r *runner) surveyed() survey {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mu.surveyed
+}
+
+// survey must not run concurrently with itself.
+func (r *runner) survey(ctx context.Context) survey {
+	before := r.surveyed()
+	s := before
+	if _, topics, err := selectTopics(ctx, r.Pair); err != nil {
+		s.problem = err.Error()
+	} else {
+		s = r.carryOut(ctx, makePlan(r.Pair, r.Image(), topics))
+	}
+	if ctx.Err() != nil {
+		return survey{problem: ctx.Err().Error()}
+	}
+	r.logNews(before, s)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.mu.surveyed = s
+	return s
+}
+
+func (r *runner) logNews(before, now survey) {
+	switch {
+	case now.problem != "" && before.problem == "":
+		r.Logger.Warn("a link cannot read the source's topics; retrying", "cause", now.problem)
+	case now.problem == "" && before.problem != "":
+		r.Logger.Info("a link reads the source's topics again")
+	}
+	known := make(map[linkapi.SkippedTopic]bool)
+	for _, t := range before.skipped {
+		known[t] = true
+	}
+	for _, t := range now.skipped {
+		if !known[t] && !t.Loop {
+			r.Logger.Warn("a link does not copy a topic that it selects", "topic", t.SourceName, "cause", t.Cause)
+		}
+	}
+}
+
+func (r *runner) carryOut(ctx context.Context, todo plan) survey {
+	s := survey{skipped: todo.skipped, notes: make(map[string][]string), problems: make(map[string]string)}
+	configs := newTranslator(&r.Spec, r.service.cfg.Schema)
+	for _, source := range todo.create {
+		name := r.Spec.TargetName(source.Name)
+		var err error
+		if s.notes[name], err = r.createTopic(ctx, name, source, configs); err != nil {
+			s.skipped = append(s.skipped, linkapi.SkippedTopic{Name: name, SourceName: source.Name, Cause: "it cannot be created here: " + causeOf(err)})
+		}
+	}
+	for _, c := range todo.follow {
+		var err error
+		if s.notes[c.target.Name], err = r.followTopic(ctx, c, configs); err != nil {
+			s.problems[c.target.Name] = "its partitions and configs do not follow: " + causeOf(err)
+		}
+	}
+	if len(todo.create) > 0 {
+		_ = r.CatchUp(ctx) // if that fails, the next survey may find a topic that exists, and the one after it does not
+	}
+	return s
+}
+
+func (r *runner) createTopic(ctx context.Context, name string, source *pair.SourceTopic, configs *translator) (notes []string, err error) {
+	if len(source.Partitions) == 0 {
+		return nil, errors.New("it has no partitions on the source yet")
+	}
+	link := metadata.LinkedTopic{
+		Link:          r.Name,
+		Version:       1,
+		SinceMs:       time.Now().UnixMilli(),
+		SourceCluster: r.SourceCluster,
+		SourceName:    source.Name,
+		SourceID:      source.ID,
+		Turn:          turnAfter(source),
+		Origins:       origins(r.Pair, source),
+		TombstoneMs:   tombstoneMs(source),
+		OwnRetention:  r.Spec.OwnRetention,
+		Partitions:    make([]metadata.LinkedPartition, len(source.Partitions)),
+	}
+	replicas := replicasFor(r.Pair, source)
+	link.Configs, notes = configs.translate(source, replicas)
+	if err := r.Controller.CreateLinkedTopic(ctx, name, replicas, link); err != nil {
+		return nil, err
+	}
+	r.Logger.Info("a link has created a topic", "topic", name, "partitions", len(source.Partitions), "replicas", replicas)
+	return notes, nil
+}
+
+// replicasFor returns the replication factor of a new copy.
+func replicasFor(p *pair.Pair, source *pair.SourceTopic) int {
+	if p.Spec.Replicas > 0 {
+		return p.Spec.Replicas
+	}
+	img := p.Image()
+	replicas := 0
+	for b := range img.Brokers() {
+		if !slices.Contains(img.Balancer().Draining, b.ID) {
+			replicas++
+		}
+	}
+	for _, partition := range source.Partitions {
+		replicas = min(replicas, partition.Replicas) // one that is being moved has more
+	}
+	return max(1, replicas)
+}
+
+// followTopic makes a copy's partitions and configs those of its source.
+func (r *runner) followTopic(ctx context.Context, c copied, translator *translator) (notes []string, err error) {
+	stored := c.target.Link
+	if c.source.Err != nil || !stored.State.Copies() || !stored.SourceID.IsZero() && c.source.ID != stored.SourceID {
+		return nil, c.source.Err // the leaders stop a topic that was created again
+	}
+	configs, notes := translator.translate(c.source, c.target.Partitions[0].ReplicationFactor())
+	if err := r.alterConfigs(ctx, c.target.Name, stored.Configs, configs); err != nil {
+		notes = append(notes, "the source's changes of configs do not follow: "+causeOf(err))
+		configs = stored.Configs
+	}
+	return notes, r.Update(ctx, []ids.TopicID{c.target.ID}, func(t *metadata.Topic, next *metadata.LinkedTopic) bool {
+		grows := max(0, len(c.source.Partitions)-len(next.Partitions))
+		next.Partitions = append(next.Partitions, make([]metadata.LinkedPartition, grows)...)
+		next.Configs = configs
+		next.Origins = origins(r.Pair, c.source)
+		next.TombstoneMs = tombstoneMs(c.source)
+		next.OwnRetention = r.Spec.OwnRetention
+		same := maps.Equal(next.Configs, t.Link.Configs) && slices.Equal(next.Origins, t.Link.Origins) &&
+			next.TombstoneMs == t.Link.TombstoneMs && next.OwnRetention == t.Link.OwnRetention
+		return next.State.Copies() && (grows > 0 || !same)
+	})
+}
+
+// alterConfigs sets and removes what differs between before and after. It leaves what an operator has set since.
+func (r *runner) alterConfigs(ctx context.Context, topic string, before, after map[string]string) error {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}
+	for name, value := range after {
+		if old, had := before[name]; !had || old != value {
+			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+		}
+	}
+	for name := range before {
+		if _, stays := after[name]; !stays {
+			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
+		}
+	}
+	if len(resource.Configs) == 0 {
+		return nil
+	}
+	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+	for _, result := range r.Decide(ctx, req).(*kmsg.IncrementalAlterConfigsResponse).Resources {
+		if err := kerr.ErrorForCode(result.ErrorCode); err != nil && result.ErrorMessage != nil {
+			return fmt.Errorf("%s: %w", *result.ErrorMessage, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package links tests cluster links between two embedded clusters, through the protocol alone.
+package links
