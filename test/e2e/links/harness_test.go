@@ -151,8 +151,8 @@ func end(t *testing.T, client *kgo.Client, commit kgo.TransactionEndTry) {
 	must(t, client.EndTransaction(t.Context(), commit))
 }
 
-// bounds returns the start and end offset of every partition.
-func (s *site) bounds(topic string) (starts, ends []int64, err error) {
+// bounds returns the start and end offset of every partition, for one isolation level.
+func (s *site) bounds(topic string, committed bool) (starts, ends []int64, err error) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
 	defer cancel()
 	first, err := s.admin.ListStartOffsets(ctx, topic)
@@ -162,7 +162,11 @@ func (s *site) bounds(topic string) (starts, ends []int64, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	last, err := s.admin.ListEndOffsets(ctx, topic)
+	list := s.admin.ListEndOffsets
+	if committed {
+		list = s.admin.ListCommittedOffsets
+	}
+	last, err := list(ctx, topic)
 	if err == nil {
 		err = last.Error()
 	}
@@ -175,7 +179,7 @@ func (s *site) bounds(topic string) (starts, ends []int64, err error) {
 
 // records returns what a consumer reads from each partition.
 func (s *site) records(topic string, committed bool) (all []*kgo.Record, err error) {
-	starts, ends, err := s.bounds(topic)
+	starts, ends, err := s.bounds(topic, committed)
 	for i := 0; i < len(ends) && err == nil; i++ {
 		reader := kclient.Reader{Client: s.client, Topic: topic, Partition: int32(i), Committed: committed, Timeout: 10 * time.Second}
 		err = reader.Read(s.t.Context(), starts[i], ends[i], func(r *kgo.Record) error {
@@ -212,7 +216,7 @@ func (s *site) mustHave(topic string, want ...string) {
 
 // view is all that consumers can tell about a topic.
 func (s *site) view(topic string) (string, error) {
-	starts, ends, err := s.bounds(topic)
+	starts, ends, err := s.bounds(topic, false)
 	text := fmt.Sprintln(starts, ends)
 	for _, committed := range []bool{true, false} {
 		var records []*kgo.Record
