@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/ctxcmd"
 	"github.com/moldau/moldau/internal/cli/debugcmd"
 	"github.com/moldau/moldau/internal/cli/groupcmd"
+	"github.com/moldau/moldau/internal/cli/linkcmd"
 	"github.com/moldau/moldau/internal/cli/monitorcmd"
 	"github.com/moldau/moldau/internal/cli/nodecmd"
 	"github.com/moldau/moldau/internal/cli/partitioncmd"
@@ -74,6 +75,7 @@ func subcommands(env *command.Env, nodes nodecmd.Runtime) []*cobra.Command {
 		ctxcmd.NewCommand(env),
 		debugcmd.NewCommand(env, new(nodecmd.BucketFlags)),
 		groupcmd.NewCommand(env),
+		linkcmd.NewCommand(env),
 		monitorcmd.NewDoctorCommand(env),
 		monitorcmd.NewTopCommand(env),
 		nodecmd.NewDevCommand(env, nodes),

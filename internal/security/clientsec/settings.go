@@ -47,6 +47,11 @@ func settingError(name, format string, args ...any) error {
 // IsTLS reports whether a setting configures TLS.
 func IsTLS(name string) bool { return strings.HasPrefix(name, "ssl.") || name == verifyCertificate }
 
+// IsTrust reports whether a setting says which certificates to trust.
+func IsTrust(name string) bool {
+	return strings.HasPrefix(name, "ssl.truststore.") || strings.HasPrefix(name, "ssl.ca.")
+}
+
 // IsSASL reports whether a setting configures SASL.
 func IsSASL(name string) bool { return strings.HasPrefix(name, "sasl.") }
 
@@ -139,9 +144,7 @@ func (s Settings) Override(own Settings) Settings {
 		func(name string) bool { return IsSASL(name) && IsCredential(name) },
 		func(name string) bool { return IsTLS(name) && IsCredential(name) },
 		func(name string) bool { return name == Mechanism || name == mechanismAlias },
-		func(name string) bool {
-			return strings.HasPrefix(name, "ssl.truststore.") || strings.HasPrefix(name, "ssl.ca.")
-		},
+		IsTrust,
 	} {
 		merged = merged.Without(func(name string) bool { return subject(name) && own.Has(subject) })
 	}
