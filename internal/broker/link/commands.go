@@ -51,6 +51,7 @@ func operationOf(op linkapi.Op) (operation, bool) {
 	o, ok := map[linkapi.Op]operation{
 		linkapi.OpCreate:   {run: (*call).create, changes: true},
 		linkapi.OpSet:      {run: (*call).set, changes: true},
+		linkapi.OpCheck:    {run: (*call).check},
 		linkapi.OpStatus:   {run: (*call).status},
 		linkapi.OpPause:    {run: (*call).pause, changes: true},
 		linkapi.OpResume:   {run: (*call).resume, changes: true},

@@ -140,20 +140,25 @@ func (c *call) redefine(ctx context.Context) error {
 		_, err := c.runner(c.cmd.Name)
 		return err
 	}
+	p, err := c.reopen(ctx, stored)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	return c.changeLink(ctx, p.Encode)
+}
+
+// reopen is open for a link that exists, with the command's Spec and Credentials as far as it has them.
+func (c *call) reopen(ctx context.Context, stored *metadata.Link) (*pair.Pair, error) {
 	before, kept, _ := pair.Decode(stored) // what cannot be read is replaced
 	spec := before
 	if c.cmd.Spec != nil {
 		spec = *c.cmd.Spec
 	}
 	if err := c.checkChange(before, spec, kept); err != nil {
-		return err
+		return nil, err
 	}
-	p, err := c.open(ctx, stored.SourceCluster, spec, c.credentials(kept))
-	if err != nil {
-		return err
-	}
-	defer p.Close()
-	return c.changeLink(ctx, p.Encode)
+	return c.open(ctx, stored.SourceCluster, spec, c.credentials(kept))
 }
 
 // checkChange keeps stored credentials from being sent to a new address, which would show them.

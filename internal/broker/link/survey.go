@@ -121,17 +121,21 @@ func replicasFor(p *pair.Pair, source *pair.SourceTopic) int {
 	if p.Spec.Replicas > 0 {
 		return p.Spec.Replicas
 	}
-	img := p.Image()
-	replicas := 0
-	for b := range img.Brokers() {
-		if !slices.Contains(img.Balancer().Draining, b.ID) {
-			replicas++
-		}
-	}
+	replicas := placeableBrokers(p.Image())
 	for _, partition := range source.Partitions {
 		replicas = min(replicas, partition.Replicas) // one that is being moved has more
 	}
 	return max(1, replicas)
+}
+
+// placeableBrokers counts the brokers that can get new replicas.
+func placeableBrokers(img *metadata.Image) (count int) {
+	for b := range img.Brokers() {
+		if !slices.Contains(img.Balancer().Draining, b.ID) {
+			count++
+		}
+	}
+	return count
 }
 
 // followTopic makes a copy's partitions and configs those of its source.
