@@ -53,6 +53,7 @@ func operationOf(op linkapi.Op) (operation, bool) {
 		linkapi.OpSet:      {run: (*call).set, changes: true},
 		linkapi.OpCheck:    {run: (*call).check},
 		linkapi.OpStatus:   {run: (*call).status},
+		linkapi.OpVerify:   {run: (*call).verify},
 		linkapi.OpPause:    {run: (*call).pause, changes: true},
 		linkapi.OpResume:   {run: (*call).resume, changes: true},
 		linkapi.OpRemove:   {run: (*call).remove, changes: true},
@@ -65,16 +66,21 @@ func operationOf(op linkapi.Op) (operation, bool) {
 func (s *Service) run(ctx context.Context, cmd linkapi.Command) linkapi.Outcome {
 	send, done := s.connect()
 	defer done()
-	timeout := time.Duration(min(cmd.TimeoutMs, 1<<40)) * time.Millisecond
-	if timeout <= 0 {
-		timeout = defaultTimeout
-	}
-	c := &call{Service: s, cmd: cmd, send: send, deadline: time.Now().Add(timeout)}
+	c := &call{Service: s, cmd: cmd, send: send}
+	c.deadline = time.Now().Add(c.timeout())
 	if err := c.dispatch(ctx); err != nil {
 		c.outcome.ErrorCode = codeOf(err)
 		c.outcome.Message = causeOf(err)
 	}
 	return c.outcome
+}
+
+// timeout returns how long the command may wait.
+func (c *call) timeout() time.Duration {
+	if c.cmd.TimeoutMs <= 0 {
+		return defaultTimeout
+	}
+	return time.Duration(min(c.cmd.TimeoutMs, 1<<40)) * time.Millisecond
 }
 
 func (c *call) dispatch(ctx context.Context) error {

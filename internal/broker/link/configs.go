@@ -36,13 +36,7 @@ type translator struct {
 
 func newTranslator(spec *linkapi.Spec, schema *config.Schema) *translator {
 	selected, _ := spec.Configs.Compile() // a pair's Spec has been checked
-	t := &translator{spec: spec, selected: selected, schema: schema, defaults: make(map[string]string)}
-	for _, c := range schema.TopicConfigs(nil) {
-		if c.Value != nil {
-			t.defaults[c.Name] = *c.Value
-		}
-	}
-	return t
+	return &translator{spec: spec, selected: selected, schema: schema, defaults: configValues(schema, nil)}
 }
 
 // follows reports whether the link sets a config from the source.

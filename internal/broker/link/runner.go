@@ -26,6 +26,9 @@ type runner struct {
 	copier    *copier.Copier
 	followers []*following
 	loops     loops // run on the coordinator only
+	// No command holds these, because a comparison that is canceled has to begin again.
+	doubts   loops // on the coordinator only
+	evidence loops // on every broker
 
 	mu struct {
 		sync.Mutex
@@ -49,6 +52,8 @@ func newRunner(s *Service, l *metadata.Link) (*runner, error) {
 		{interval: surveyInterval, round: r.whileActive(func(ctx context.Context) { r.survey(ctx) })},
 		{interval: strayInterval, round: r.countStrays},
 	}
+	r.doubts.tasks = []task{{round: r.resolveDoubts}}
+	r.evidence.tasks = []task{{interval: evidenceInterval, round: r.whileActive(newEvidence(r).round)}}
 	for _, f := range r.followers {
 		r.loops.tasks = append(r.loops.tasks, task{interval: f.interval, round: r.whileActive(func(ctx context.Context) { f.sync(ctx, p) })})
 	}
@@ -63,10 +68,14 @@ func (r *runner) runs(l *metadata.Link) bool {
 func (r *runner) follow(l *metadata.Link, coordinates bool) {
 	r.copier.Follow(l.Paused)
 	r.loops.setEnabled(coordinates)
+	r.doubts.setEnabled(coordinates && !l.Paused)
+	r.evidence.setEnabled(!l.Paused)
 }
 
 func (r *runner) stop() {
 	r.loops.setEnabled(false)
+	r.doubts.setEnabled(false)
+	r.evidence.setEnabled(false)
 	r.copier.Stop()
 	r.Close()
 }

@@ -39,12 +39,13 @@ type SendFunc func(ctx context.Context, to ids.NodeID, req kmsg.Request) (kmsg.R
 
 // Service runs all links on one broker. It is safe for concurrent use.
 type Service struct {
-	cfg     Config
-	ctx     context.Context
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-	changed chan struct{} // has a token if the metadata has changed
-	busy    sync.Map      // the names of the links that a command is changing
+	cfg       Config
+	ctx       context.Context
+	cancel    context.CancelFunc
+	running   sync.WaitGroup
+	changed   chan struct{} // has a token if the metadata has changed
+	busy      sync.Map      // the names of the links that a command is changing
+	verifying chan struct{} // has a token for each partition that a command is comparing
 
 	reconciling sync.Mutex // held while runners are started and stopped
 	mu          struct {
@@ -55,7 +56,7 @@ type Service struct {
 
 // New returns a service that does nothing until Start.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, changed: make(chan struct{}, 1)}
+	s := &Service{cfg: cfg, changed: make(chan struct{}, 1), verifying: make(chan struct{}, verifiedAtOnce)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }

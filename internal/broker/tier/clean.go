@@ -36,7 +36,7 @@ func (t *task) clean() (more bool, err error) {
 	_, err = t.edit(r, func(e *bucket.Edit) (err error) {
 		done, err = t.cleaning.pass.Step(t.ctx, e, time.Now().UnixMilli())
 		if err == nil && !t.mayClean() {
-			return errNotReady // compaction was turned off meanwhile
+			return errNotReady // compaction was turned off or limited meanwhile
 		}
 		return err
 	})
@@ -62,7 +62,11 @@ func (t *task) reportPass(stats remoteclean.Stats) {
 
 func (t *task) mayClean() bool {
 	settings := t.s.cfg.Settings()
-	return t.p.Log().Config().CompactPolicy && settings.Cleaner.Enable && !settings.CleanupPaused
+	cfg, began := t.p.Log().Config(), &t.cleaning.cfg
+	if t.cleaning.pass != nil && cfg.Linked && (!began.Linked || cfg.LinkCompacted < began.LinkCompacted) {
+		return false // a link was reversed, so the pass may be ahead of its source
+	}
+	return cfg.CompactPolicy && settings.Cleaner.Enable && !settings.CleanupPaused
 }
 
 // beginPass begins a pass if one is due, and if fewer than log.cleaner.threads are under way.
@@ -110,6 +114,8 @@ func (t *task) cleanerConfig(cfg log.Config) remoteclean.Config {
 		DeleteRetentionMs:  cfg.DeleteRetentionMs,
 		MinCompactionLagMs: cfg.MinCompactionLagMs,
 		MaxCompactionLagMs: cfg.MaxCompactionLagMs,
+		Linked:             cfg.Linked,
+		LinkCompacted:      cfg.LinkCompacted,
 		MapBytes:           cleaner.DedupeBufferBytes / int64(max(1, cleaner.Threads)),
 		Throttle:           t.throttleCleaning,
 	}

@@ -64,6 +64,8 @@ type Reader struct {
 	// Timeout bounds each fetch with its retries. If it is 0, a fetch is repeated only while
 	// the broker downloads the records, for up to RemoteTimeout.
 	Timeout time.Duration
+	// FetchBytes, unless it is 0, lowers how much one fetch asks for.
+	FetchBytes int32
 }
 
 // Read calls each for the records from one offset up to another, in order, until that fails. each may
@@ -99,6 +101,18 @@ func (r *Reader) First(ctx context.Context, from, to int64) (int64, error) {
 		return to, nil
 	}
 	return to, err
+}
+
+// Fetch returns whole batches that reach beyond an offset, or none if compaction has removed the rest. An offset
+// below the start of the log is a *GapError.
+func (r *Reader) Fetch(ctx context.Context, offset int64) (*Fetched, error) {
+	memory := budget.Memory.Hold(ctx)
+	defer memory.Release()
+	f, err := r.fetch(ctx, offset, memory)
+	if err != nil {
+		return nil, r.errorAt(offset, err)
+	}
+	return f, nil
 }
 
 func (r *Reader) walk(ctx context.Context, from, to int64, each func(record.Batch, *record.Record) error) error {
@@ -228,7 +242,8 @@ func (r *Reader) leader(ctx context.Context) (*kgo.Broker, error) {
 
 func (r *Reader) request(offset int64) *kmsg.FetchRequest {
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = r.Partition, offset, fetchBytes
+	p.Partition, p.FetchOffset = r.Partition, offset
+	p.PartitionMaxBytes = min(cmp.Or(r.FetchBytes, fetchBytes), fetchBytes)
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxBytes = fetchBytes
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic, TopicID: r.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}

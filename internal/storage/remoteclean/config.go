@@ -3,6 +3,7 @@ package remoteclean
 import (
 	"context"
 
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/compact"
 )
 
@@ -15,6 +16,11 @@ type Config struct {
 	DeleteRetentionMs  int64   // delete.retention.ms
 	MinCompactionLagMs int64   // min.compaction.lag.ms
 	MaxCompactionLagMs int64   // max.compaction.lag.ms
+
+	// Linked is set while a link keeps the log as a copy. It is then compacted only below LinkCompacted,
+	// which no batch spans.
+	Linked        bool
+	LinkCompacted ids.Offset
 
 	// MapBytes bounds the memory of the offset map.
 	MapBytes int64

@@ -81,20 +81,24 @@ type dirtyRange struct {
 }
 
 // walkDirty calls each for the dirty ranges below the first open transaction, in order, until it
-// returns false.
+// returns false. The limit of a linked log cuts the last range short.
 func walkDirty(ctx context.Context, b *bucket.Bucket, m *bucket.Manifest, cfg *Config, nowMs int64, each func(dirtyRange) bool) error {
 	stable, err := stableEnd(m)
 	if err != nil {
 		return err
 	}
+	limit := stable
+	if cfg.Linked {
+		limit = min(limit, cfg.LinkCompacted)
+	}
 	dirty := firstDirty(m)
 	pages := m.Pages
-	for next := dirty; next < stable; {
+	for next := dirty; next < limit; {
 		for len(pages) > 0 && pages[0].Base < next {
 			pages = pages[1:]
 		}
 		var r dirtyRange
-		if next > dirty && len(pages) > 0 && pages[0].Base == next && pages[0].End <= stable && cfg.isReady(pages[0], nowMs) {
+		if next > dirty && len(pages) > 0 && pages[0].Base == next && pages[0].End <= limit && cfg.isReady(pages[0], nowMs) {
 			// Its segments were uploaded after the first dirty one, which bounds their lag.
 			r = dirtyRange{end: pages[0].End, bytes: pages[0].Bytes, overdueMs: math.MaxInt64}
 		} else {
@@ -104,7 +108,11 @@ func walkDirty(ctx context.Context, b *bucket.Bucket, m *bucket.Manifest, cfg *C
 			}
 			r = cfg.rangeOf(s)
 		}
-		if r.end > stable || !each(r) {
+		if r.end > stable {
+			break
+		}
+		r.end = min(r.end, limit)
+		if !each(r) {
 			break
 		}
 		next = r.end

@@ -153,6 +153,9 @@ func (st *step) fillMap(ctx context.Context) error {
 }
 
 func (st *step) mapBatch(b record.Batch) (more bool, err error) {
+	if b.BaseOffset() >= st.end {
+		return false, nil
+	}
 	full, err := st.retainer.MapBatch(b, st.dirty, &st.mapTxns)
 	if !full {
 		return true, err

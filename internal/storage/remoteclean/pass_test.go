@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -36,6 +37,25 @@ func TestDeletedKeyLeavesAnIdleLog(t *testing.T) {
 	if f.manifest.Compaction != (bucket.Compaction{Cleaned: 3, Purged: 3}) || f.isStored("alice") {
 		t.Fatalf("got %+v; want everything purged, and the key gone", f.manifest.Compaction)
 	}
+}
+
+func TestLinkedLogIsCompactedOnlyBelowItsLimit(t *testing.T) {
+	f := newFixture(t)
+	f.cfg.Linked = true
+	for _, pair := range []string{"a=1", "b=1", "a=2", "b=2"} {
+		f.write(noProducer, pair)
+	}
+	f.upload()
+	if due := f.dueMs(); due != math.MaxInt64 {
+		t.Fatalf("a pass is due at %d", due)
+	}
+	f.cfg.LinkCompacted = 3
+	f.settle()
+	f.expect("b=1 a=2 b=2")
+	f.cfg.Linked = false
+	f.cfg.MinCleanableRatio = 0
+	f.settle()
+	f.expect("a=2 b=2")
 }
 
 func TestAbandonedPassLeavesThePurgeDue(t *testing.T) {

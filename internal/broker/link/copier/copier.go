@@ -157,5 +157,8 @@ func (c *Copier) Observe(key Key) Observation {
 	return p.observe()
 }
 
+// Limiter returns this broker's share of the link's throttle, for whatever else reads the source's records.
+func (c *Copier) Limiter() *throttle.Limiter { return c.limiter }
+
 // Bytes returns how many bytes have been appended.
 func (c *Copier) Bytes() int64 { return c.bytes.Load() }

@@ -11,13 +11,14 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Bound selects an offset of a partition. The values are those of ListOffsets.
+// Bound selects an offset of a partition. Start and End have the values of ListOffsets.
 type Bound int64
 
-// The bounds of a partition. End is the high watermark.
+// The bounds of a partition. End is the high watermark, and StableEnd the last stable offset.
 const (
-	Start Bound = -2
-	End   Bound = -1
+	Start     Bound = -2
+	End       Bound = -1
+	StableEnd Bound = 0
 )
 
 // Listed is the offset of one partition, or why it is unknown.
@@ -32,6 +33,10 @@ var errNotListed = errors.New("the partition's leader does not respond")
 func ListOffsets(ctx context.Context, client *kgo.Client, partitions []ids.TopicPartition, bound Bound) map[ids.TopicPartition]Listed {
 	listed := make(map[ids.TopicPartition]Listed, len(partitions))
 	req := kmsg.NewPtrListOffsetsRequest()
+	if bound == StableEnd {
+		req.IsolationLevel = 1
+		bound = End
+	}
 	at := make(map[string]int)
 	for _, tp := range partitions {
 		if _, ok := at[tp.Topic]; !ok {
