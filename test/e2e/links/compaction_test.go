@@ -248,5 +248,8 @@ func TestAbortedRecordsAndTombstonesAreCleanedWithoutRepeatedKeys(t *testing.T) 
 	put(t, source.client, "b=")
 	awaitCopied(source, target)
 	source.holdCleaner("0")
-	target.awaitRemoved(source, tombstone)
+	wait.Until(t, "the tombstone is purged here", func() bool { // that takes two cleanings, each with new evidence
+		put(t, source.client, fmt.Sprintf("filler%d=", fillers.Add(1)))
+		return !slices.Contains(target.offsets(), tombstone)
+	})
 }

@@ -25,7 +25,7 @@ func (p *part) apply(f *fetched, resp *kmsg.FetchResponseTopicPartition, sent ti
 	p.work.Lock()
 	defer p.work.Unlock()
 	w := &p.work
-	if w.generation != f.generation {
+	if w.generation != f.generation || !p.active.Load() { // a fetch may have waited since before a pause
 		return 0, nil
 	}
 	start, end := ids.NoOffset, ids.NoOffset
