@@ -18,6 +18,9 @@ type Links interface {
 	Do(context.Context, linkapi.Command) linkapi.Outcome
 	// Peer returns the function that serves another broker's request in the tags, or nil if they have none.
 	Peer(in *kmsg.Tags) func(ctx context.Context, out *kmsg.Tags)
+	// HandOver brings a group's offsets in partitions of read-only topics up to date with the source, and returns
+	// those that are not yet. state is what the group has. It takes a few seconds at most.
+	HandOver(ctx context.Context, group string, state linkapi.GroupState, asked []linkapi.Place) (pending []linkapi.Place)
 }
 
 // serveLink serves a request that has a command for links, or another broker's request about them, and

@@ -141,6 +141,9 @@ func (h *Handlers) fetchOffsets(x *server.Exchange, a *access, g *kmsg.OffsetFet
 		answer(out)
 		return
 	}
+	if h.updateForLink(x, g, answer) {
+		return
+	}
 	byID := x.Version >= topicIDsSince
 	var unknown []kmsg.OffsetFetchResponseGroupTopic
 	if byID && g.Topics != nil {
@@ -151,7 +154,7 @@ func (h *Handlers) fetchOffsets(x *server.Exchange, a *access, g *kmsg.OffsetFet
 	message.Version, message.RequireStable = max(x.Version, manyGroupsSince), stable
 	message.Groups = []kmsg.OffsetFetchRequestGroup{*g}
 	name := g.Group
-	h.askGroup(x, name, message, false, func(response any, err error) {
+	h.askAfterHandOver(x, message, func(response any, err error) {
 		out := kmsg.NewOffsetFetchResponseGroup()
 		out.Group, out.ErrorCode = name, code(err)
 		if fetched, ok := response.(*kmsg.OffsetFetchResponse); ok && err == nil {

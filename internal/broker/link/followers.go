@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/internal/broker/link/groups"
 	"github.com/moldau/moldau/internal/broker/link/pair"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
@@ -40,6 +41,14 @@ type following struct {
 
 // newFollowers returns those that the link's definition does not leave out.
 func newFollowers(p *pair.Pair) (all []*following, err error) {
+	if len(p.Spec.Groups.Include) > 0 {
+		offsets, err := groups.New(p)
+		if err != nil {
+			return nil, err
+		}
+		field := func(s *linkapi.Status) **linkapi.Following { return &s.Groups }
+		all = append(all, &following{follower: offsets, what: "groups", interval: groups.Interval, field: field})
+	}
 	return all, nil
 }
 

@@ -57,6 +57,9 @@ const (
 // Copies reports whether leaders copy in this state, unless the link is paused.
 func (s LinkState) Copies() bool { return s == LinkCopying || s == LinkDraining }
 
+// OffsetsFollow reports whether the link may change groups' offsets in this state.
+func (s LinkState) OffsetsFollow() bool { return s.Copies() || s == LinkPaused }
+
 // LinkedPartition is one partition of a LinkedTopic.
 type LinkedPartition struct {
 	// Compacted is the offset up to which the source is known to have compacted. No replica compacts further.

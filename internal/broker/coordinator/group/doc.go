@@ -13,6 +13,7 @@
 // sending a ShareStateChange. All kinds of groups have one name space and one interface (kinds.go).
 //
 // The records that a consumer group has missed are found from what leaders report, and stored with its offsets (gaps.go).
+// Offsets in the read-only topics of a link follow its source until the group commits its own (linked_offsets.go).
 //
 // The records are Apache Kafka's, key by key and version by version, so that its tools read them.
 //

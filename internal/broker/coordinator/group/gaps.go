@@ -104,7 +104,7 @@ func (s *Shard) storeOffset(key groupPartition, c committedOffset) {
 // offset which is old enough counts as its expiry.
 func (s *Shard) removeOffset(key groupPartition, timestampMs int64) {
 	rule := offsetExpiry{nowMs: timestampMs, retentionMs: s.cfg().OffsetsRetentionMs}
-	if c := s.offsetAt(key); c != nil && c.offset >= 0 && rule.expired(c, offsetRetention{}) {
+	if c := s.offsetAt(key); c != nil && c.offset >= 0 && rule.expired(c, offsetRetention{}) && !s.follows(c) {
 		s.gaps.noteExpiry(key, expiredOffset{topicID: c.topicID, offset: c.offset})
 		if s.loaded {
 			s.logger.Info("committed offset expired; the group's next consumer starts as auto.offset.reset says",
@@ -181,7 +181,9 @@ func (s *Shard) findGaps(logs *LogRanges, now time.Time) []runtime.Record {
 			}
 			for partition, c := range partitions {
 				key := groupPartition{group, ids.TopicPartition{Topic: topic, Partition: partition}}
-				if log, ok := logs.Ranges[key.tp]; ok && sameTopic(c.topicID, log.TopicID) {
+				if s.follows(c) { // the group reads the source, and this offset may be held back to the copy's end
+					s.gaps.forget(key)
+				} else if log, ok := logs.Ranges[key.tp]; ok && sameTopic(c.topicID, log.TopicID) {
 					s.checkOffset(key, c, logs, hasMembers, now.UnixMilli())
 				}
 			}

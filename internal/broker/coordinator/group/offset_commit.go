@@ -81,6 +81,7 @@ func (c *offsetCommit) partition(t *kmsg.OffsetCommitRequestTopic, p *kmsg.Offse
 		expireTimestampMs: c.expireMs,
 		topicID:           t.TopicID,
 		leaderEpoch:       p.LeaderEpoch,
+		mark:              c.shard.markOfCommit(t.Topic),
 	}
 	if p.Metadata != nil {
 		o.metadata = *p.Metadata

@@ -92,7 +92,7 @@ func (e *offsetExpiry) group(s *Shard, name string) {
 		}
 		var expired []int32
 		for partition, c := range topics[topic] {
-			if e.expired(c, rule) && !s.isRetained(c.topicID) && !s.pending.has(name, topic, partition) { // a tombstone would cancel the pending commit
+			if e.expired(c, rule) && !s.keptForLink(c, e) && !s.isRetained(c.topicID) && !s.pending.has(name, topic, partition) { // a tombstone would cancel the pending commit
 				expired = append(expired, partition)
 			} else {
 				stays = true

@@ -24,12 +24,16 @@ const (
 
 	// gapsTag is Moldau's tagged field of an offset's value.
 	gapsTag = 10_030
-	// These have numberVersion and an int32: a firstAdded, and an epochLimit.
+	// These have numberVersion and an int32: a firstAdded, an epochLimit, and a linkMark.
 	firstAddedTag = 10_031
 	epochLimitTag = 10_032
+	linkMarkTag   = 10_033
 	numberVersion = 1
+	numberBytes   = 5
 	// trailerVersion starts what follows a value of expiringOffsetVersion: the topic id and the gaps.
 	trailerVersion = 1
+	// markedTrailerVersion has the field of linkMarkTag between the two.
+	markedTrailerVersion = 2
 )
 
 // errUnknownKey says that a record is of a type which this release does not know.
@@ -85,11 +89,25 @@ func decodeOffsetValue(value []byte) (*kmsg.OffsetCommitValue, error) {
 	}
 	if version != expiringOffsetVersion {
 		v.ExpireTimestamp = noTimestamp
-	} else if trailer := value[min(len(value), len(v.AppendTo(nil))):]; len(trailer) > len(v.TopicID) && trailer[0] == trailerVersion {
-		n := copy(v.TopicID[:], trailer[1:])
-		v.UnknownTags.Set(gapsTag, trailer[1+n:])
+	} else {
+		decodeTrailer(v, value[min(len(value), len(v.AppendTo(nil))):])
 	}
 	return v, nil
+}
+
+// decodeTrailer ignores a trailer that is too short or of another version.
+func decodeTrailer(v *kmsg.OffsetCommitValue, trailer []byte) {
+	gapsAt := 1 + len(v.TopicID)
+	switch {
+	case len(trailer) >= gapsAt && trailer[0] == trailerVersion:
+	case len(trailer) >= gapsAt+numberBytes && trailer[0] == markedTrailerVersion:
+		v.UnknownTags.Set(linkMarkTag, trailer[gapsAt:gapsAt+numberBytes])
+		gapsAt += numberBytes
+	default:
+		return
+	}
+	copy(v.TopicID[:], trailer[1:])
+	v.UnknownTags.Set(gapsTag, trailer[gapsAt:])
 }
 
 func storedField(v *kmsg.OffsetCommitValue, wanted uint32) (field []byte) {
@@ -103,7 +121,7 @@ func storedField(v *kmsg.OffsetCommitValue, wanted uint32) (field []byte) {
 
 // decodeNumber returns 0 for a field that is missing or of another version.
 func decodeNumber(field []byte) int32 {
-	if len(field) < 5 || field[0] != numberVersion {
+	if len(field) < numberBytes || field[0] != numberVersion {
 		return 0
 	}
 	return int32(binary.BigEndian.Uint32(field[1:]))
@@ -153,10 +171,13 @@ func offsetRecord(group, topic string, partition int32, c committedOffset) runti
 	}
 	setNumber(&v, firstAddedTag, int32(c.added))
 	setNumber(&v, epochLimitTag, int32(c.epochs))
+	setNumber(&v, linkMarkTag, int32(c.mark))
 	var trailer []byte
 	if c.expireTimestampMs != noTimestamp {
 		v.Version = expiringOffsetVersion
-		if !c.topicID.IsZero() || c.gaps.String() != "" {
+		if c.mark != unmarked {
+			trailer = slices.Concat([]byte{markedTrailerVersion}, c.topicID[:], storedField(&v, linkMarkTag), []byte(c.gaps.String()))
+		} else if !c.topicID.IsZero() || c.gaps.String() != "" {
 			trailer = slices.Concat([]byte{trailerVersion}, c.topicID[:], []byte(c.gaps.String()))
 		}
 	}

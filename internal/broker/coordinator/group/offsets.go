@@ -46,6 +46,7 @@ type committedOffset struct {
 	leaderEpoch       int32       // noLeaderEpoch where the commit did not say
 	added             firstAdded
 	epochs            epochLimit
+	mark              linkMark
 }
 
 // storedGaps are gaps as wire.EncodeGaps has them. Few offsets have any, so they take one word, where a string takes two.
@@ -133,6 +134,7 @@ func offsetOf(value *kmsg.OffsetCommitValue) committedOffset {
 		gaps:              storeGaps(string(storedField(value, gapsTag))),
 		added:             firstAdded(decodeNumber(storedField(value, firstAddedTag))),
 		epochs:            epochLimit(decodeNumber(storedField(value, epochLimitTag))),
+		mark:              linkMark(decodeNumber(storedField(value, linkMarkTag))),
 		topicID:           value.TopicID,
 		leaderEpoch:       value.LeaderEpoch,
 	}

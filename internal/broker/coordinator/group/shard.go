@@ -98,7 +98,7 @@ func (ev *event) after(f func()) {
 	}
 }
 
-// Handle takes a *Request, a *ListGroups, a *LogRanges, a *TopicsDeleted, a *SharePartitions, or a
+// Handle takes a *Request, a *ListGroups, a *LogRanges, a *TopicsDeleted, a *LinkUpdate, a *SharePartitions, or a
 // *ShareStateChange that has been carried out.
 func (s *Shard) Handle(t runtime.Ticket, req any, now time.Time) runtime.Effects {
 	ev := &event{now: now}
@@ -111,6 +111,8 @@ func (s *Shard) Handle(t runtime.Ticket, req any, now time.Time) runtime.Effects
 		ev.write(s.findGaps(r, now)...)
 	case *TopicsDeleted:
 		ev.write(s.topicsDeleted(r)...)
+	case *LinkUpdate:
+		s.updateForLink(ev, t, r)
 	case *SharePartitions:
 		ev.reply(t, s.sharePartitions(r.Group))
 	case *ShareStateChange:
