@@ -199,6 +199,7 @@ func movedReplicas(req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplica
 		add(change{"claim-bucket", "cluster", detail, outcome.ErrorCode})
 	}
 	backupChanges(req, resp, add)
+	linkChanges(req, resp, add)
 	dirs := make(map[ids.TopicPartition]string)
 	for _, d := range req.Dirs {
 		for _, t := range d.Topics {

@@ -40,7 +40,7 @@ func (h *Handlers) serveBackup(x *server.Exchange, req *kmsg.AlterReplicaLogDirs
 			outcome = backupapi.Outcome{ErrorCode: code(err), Message: *message(err)}
 		}
 		if a != nil {
-			newTopicMask(a, cmd, before, h.Image()).apply(&outcome)
+			newTopicMask(a, cmd.As, before, h.Image()).apply(&outcome)
 		}
 		replyBackup(x, outcome)
 	}()

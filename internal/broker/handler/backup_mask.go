@@ -20,16 +20,17 @@ var (
 	partitionSuffix = regexp.MustCompile(`-\d+$`)
 )
 
-// A topicMask takes the topics that a client may not describe out of the outcome of its backup command.
+// A topicMask takes the topics that a client may not describe out of the outcome of its command.
 type topicMask struct {
 	access *access
-	cmd    *backupapi.Command
+	// chosen is a name that the client has chosen itself, and that is never hidden.
+	chosen string
 	// known has the names that a text may mention: of topics that exist, or that restore points have.
 	known map[string]bool
 }
 
-func newTopicMask(a *access, cmd *backupapi.Command, images ...*metadata.Image) *topicMask {
-	m := &topicMask{access: a, cmd: cmd, known: map[string]bool{}}
+func newTopicMask(a *access, chosen string, images ...*metadata.Image) *topicMask {
+	m := &topicMask{access: a, chosen: chosen, known: map[string]bool{}}
 	for _, img := range slices.Compact(images) {
 		for t := range img.Topics() {
 			m.known[t.Name] = true
@@ -77,7 +78,7 @@ func shown[T any](m *topicMask, items []T, topic func(T) string) (kept []T) {
 }
 
 func (m *topicMask) hides(name string) bool {
-	return m.known[name] && name != m.cmd.As && !m.access.allows(acl.Describe, acl.Topic, name)
+	return m.known[name] && name != m.chosen && !m.access.allows(acl.Describe, acl.Topic, name)
 }
 
 // text replaces each word that is the name of a hidden topic, or of one of its partitions.

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
 
 // DescribeProducers: v0 (KIP-664). Every replica answers, not the leader alone.
@@ -46,6 +47,9 @@ func describeProducers(h *Handlers, x *server.Exchange) {
 				p.ErrorMessage = messages.message(err)
 			}
 			out.Partitions = append(out.Partitions, p)
+		}
+		if link := h.txnLink(t.Topic); link != "" && a.allows(acl.Read, acl.Topic, t.Topic) {
+			linkapi.TxnLinkField.Set(&out.UnknownTags, link)
 		}
 		resp.Topics = append(resp.Topics, out)
 	}

@@ -3,6 +3,7 @@ package handler
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -63,10 +64,29 @@ func (h *Handlers) linkCommand(a *access, req *kmsg.AlterReplicaLogDirsRequest) 
 		err = a.checkCluster(acl.Alter)
 	}
 	return func(ctx context.Context, out *kmsg.Tags) {
-		if err != nil {
-			linkapi.OutcomeField.Set(out, linkapi.Outcome{ErrorCode: code(err), Message: *message(err)})
-			return
+		var outcome linkapi.Outcome
+		if err == nil {
+			outcome, err = h.doLinkCommand(ctx, a, cmd)
 		}
-		linkapi.OutcomeField.Set(out, h.Links.Do(ctx, *cmd))
+		if err != nil {
+			outcome = linkapi.Outcome{ErrorCode: code(err), Message: *message(err)}
+		}
+		linkapi.OutcomeField.Set(out, outcome)
 	}
+}
+
+// doLinkCommand carries out a command that the client has the right to send.
+func (h *Handlers) doLinkCommand(ctx context.Context, a *access, cmd *linkapi.Command) (linkapi.Outcome, error) {
+	if cmd.Op == linkapi.OpStatus && cmd.IfAny && len(slices.Collect(h.Image().Links())) == 0 {
+		return linkapi.Outcome{}, nil
+	}
+	if a.allowsCluster(acl.Alter) {
+		return h.Links.Do(ctx, *cmd), nil
+	}
+	if err := a.checkLinkPatterns(h.Image(), cmd); err != nil {
+		return linkapi.Outcome{}, err
+	}
+	outcome := h.Links.Do(ctx, *cmd)
+	a.maskLinks(h.Image(), &outcome)
+	return outcome, nil
 }

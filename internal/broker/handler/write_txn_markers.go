@@ -25,7 +25,7 @@ func init() {
 		Key: kmsg.WriteTxnMarkers, Min: 1, Max: 2, serve: writeTxnMarkers,
 		// A broker sends these for many producers over one connection.
 		overlap: server.OverlapFromNodes,
-		Remark:  "a request for more than 500,000 markers closes the connection",
+		Remark:  "a request for more than 500,000 markers closes the connection; a client's request that names a linked topic fails with POLICY_VIOLATION",
 		Rights:  "Alter or ClusterAction on the cluster; Describe on the transactional id of a producer whose transaction is running",
 	})
 }
@@ -55,6 +55,9 @@ func writeTxnMarkers(h *Handlers, x *server.Exchange) {
 	}
 	if denied == nil {
 		denied = h.checkMarkedProducers(x, a, &req)
+	}
+	if _, node := x.Conn.Node(); denied == nil && !node {
+		denied = h.checkLinkedMarkers(&req)
 	}
 	x.Defer()
 	x.FreeBody()

@@ -68,7 +68,7 @@ func printHealth(env *command.Env, h *admin.Health, output *command.OutputFlag) 
 	for _, f := range h.Findings {
 		switch {
 		case f.Subject == nil || f.Severity != admin.CheckProblem:
-		case f.Check == admin.TieringCheck || f.Check == admin.BackupCheck:
+		case f.Check == admin.TieringCheck || f.Check == admin.BackupCheck || f.Check == admin.LinksCheck:
 			storage = append(storage, f.Problem)
 		default:
 			applications = append(applications, f.Problem)

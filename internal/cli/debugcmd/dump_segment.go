@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/internal/cli/display"
@@ -181,8 +180,8 @@ func dumpRecords(b record.Batch) ([]dumpedRecord, error) {
 		v := dumpedRecord{Offset: r.Offset}
 		v.TimestampMs = &r.Timestamp
 		v.Key, v.KeyBase64 = records.TextOrBase64(r.Key)
-		if holdsCredentials(r.Value) {
-			v.Value = new("[hidden: SCRAM credentials]")
+		if kind := credentialsIn(r.Value); kind != "" {
+			v.Value = new("[hidden: " + kind + " credentials]")
 		} else {
 			v.Value, v.ValueBase64 = records.TextOrBase64(r.Value)
 		}
@@ -200,17 +199,22 @@ func dumpRecords(b record.Batch) ([]dumpedRecord, error) {
 	return all, nil
 }
 
-// holdsCredentials reports whether value is an entry of the metadata log with a user's keys. It goes
-// by the content, because a file that is sent in for support is no longer in its directory.
-func holdsCredentials(value []byte) bool {
+// credentialsIn names the kind of credentials that value has if it is an entry of the metadata log, or returns "".
+// It goes by the content, because a file that is sent in for support is no longer in its directory.
+func credentialsIn(value []byte) string {
 	if len(value) == 0 {
-		return false
+		return ""
 	}
 	recs, _ := metadata.ReadEnvelope(value[1:]) // after the quorum's kind byte; nil for any other value
-	return slices.ContainsFunc(recs, func(rec metadata.Record) bool {
-		user, ok := rec.(*metadata.ScramRecord)
-		return ok && user.Credential != nil
-	})
+	for _, rec := range recs {
+		if user, ok := rec.(*metadata.ScramRecord); ok && user.Credential != nil {
+			return "SCRAM"
+		}
+		if link, ok := rec.(*metadata.LinkRecord); ok && link.Link.Credentials != "" {
+			return "link"
+		}
+	}
+	return ""
 }
 
 func recordText(r *dumpedRecord, control bool) string {

@@ -28,6 +28,7 @@ type describedTopic struct {
 	Durability string               `json:"durability"`
 	Promises   []promise            `json:"promises"`
 	Compaction *compaction          `json:"compaction,omitempty"`
+	Link       *describedLink       `json:"link,omitempty"`
 }
 
 type describedPartition struct {
@@ -63,6 +64,7 @@ func topicDescribe(env *command.Env) *cobra.Command {
 			return client.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				topics, err := describeTopics(ctx, kadm.NewClient(client), names, all)
 				if len(topics) > 0 {
+					describeLinks(ctx, env, client, topics)
 					measureTopics(ctx, env, client, topics)
 					err = errors.Join(err, printDescribed(env, topics, &output))
 				}
@@ -207,6 +209,7 @@ func printDescribed(env *command.Env, topics []describedTopic, output *command.O
 
 func printDescribedTopic(env *command.Env, t *describedTopic) error {
 	fmt.Fprintf(env.Stdout, "Topic %s, id %s\n\n", t.Name, t.ID)
+	printLink(env, t.Link)
 	tab := display.NewTable(env.Stdout, "PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE")
 	for _, part := range t.Partitions {
 		leader := "none"

@@ -40,10 +40,12 @@ cluster's backups. The topic may be deleted already.`,
 		Args:    command.Args(1, -1, "at least one topic"),
 		RunE: command.Run(func(cmd *cobra.Command, names []string) error {
 			return client.WithClient(cmd.Context(), func(ctx context.Context, cl *kgo.Client) error {
+				linked := linkedBeforeDeletion(ctx, cl, names)
 				deleted, err := admin.DeleteTopics(ctx, cl, names, flags.purge, client.Timeout)
 				if err != nil {
 					return fmt.Errorf("deleting topics: %w", err)
 				}
+				warnOfNewCopies(env, deleted, linked)
 				return flags.print(env, deleted, awaitPurges(ctx, cl, deleted))
 			})
 		}),

@@ -65,6 +65,10 @@ func findHangingTxn(ctx context.Context, client *kgo.Client, at admin.TopicParti
 		return nil, err
 	}
 	open, err := admin.FindOpenTxns(ctx, client, map[admin.TopicPartition]int32{at: leader})
+	if len(open) > 0 && open[0].Link != "" {
+		return nil, fmt.Errorf("nothing was aborted: the transactions in %s are copied by link %s; end them on its source, or run moldau link failover if that is gone",
+			at, open[0].Link)
+	}
 	if err == nil {
 		open, err = admin.FindOwners(ctx, client, slices.DeleteFunc(open, func(t admin.OpenTxn) bool { return t.StartOffset != startOffset }))
 	}

@@ -18,7 +18,7 @@ type Finding struct {
 
 // A Subject is an application of the cluster, or a part of tiered storage or the backup, that a finding is about.
 type Subject struct {
-	Kind string `json:"kind" enum:"group,queue,connector,topic,bucket"`
+	Kind string `json:"kind" enum:"group,queue,connector,topic,bucket,link"`
 	Name string `json:"name"`
 }
 

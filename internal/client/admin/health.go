@@ -109,6 +109,7 @@ func (e *examiner) checkHealth(ctx context.Context, bootstrap kmsg.Requestor) (*
 	}
 	h := judge(v, minISR, e.MinFreePercent)
 	e.checkBackup(ctx, h, v.dirs)
+	e.checkLinks(ctx, h, v)
 	e.checkApplications(ctx, h, v)
 	h.rankFindings()
 	return h, nil

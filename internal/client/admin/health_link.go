@@ -1,11 +1,50 @@
 package admin
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
+
+// LinksCheck names the check of links, which is left out if the cluster has none.
+const LinksCheck = "links"
+
+// linksVersion is the level of VersionFeature from which a cluster can have links.
+const linksVersion = 7
+
+// checkLinks asks a broker that lets the client describe the cluster, and that is Moldau with links. Other
+// brokers might log the request as a denied move.
+func (e *examiner) checkLinks(ctx context.Context, h *Health, v *Cluster) {
+	i := slices.IndexFunc(v.dirs, func(b brokerDirs) bool {
+		return b.err == nil && b.denied == nil && slices.ContainsFunc(v.features, func(f BrokerFeatures) bool {
+			return f.ID == b.broker.NodeID && f.finalized[VersionFeature] >= linksVersion
+		})
+	})
+	if i < 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, e.Timeout)
+	defer cancel()
+	broker := v.dirs[i].broker.NodeID
+	outcome, err := SendLinkCommand(ctx, e.client.Broker(int(broker)), linkapi.Command{Op: linkapi.OpStatus, IfAny: true})
+	if err != nil && !errors.Is(err, ErrNoLinks) {
+		h.warn(fmt.Sprintf("broker %d does not report the state of links: %v", broker, err), "try moldau link ls, which waits longer")
+		h.skipCheck(LinksCheck, "their state is unknown")
+		return
+	}
+	for _, s := range outcome.Links {
+		problems, warnings := LinkFindings(&s)
+		h.report(CheckProblem, &Subject{Kind: "link", Name: s.Name}, problems...)
+		h.report(CheckWarning, nil, warnings...)
+	}
+	if len(outcome.Links) > 0 {
+		h.closeCheck(LinksCheck, prose.Count(len(outcome.Links), "link"))
+	}
+}
 
 // LinkFindings returns what a link fails to copy, and what else an operator should look at. Topics that share
 // a state are one finding, with the cause of the first.

@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,4 +35,29 @@ func SendLinkCommand(ctx context.Context, broker kmsg.Requestor, cmd linkapi.Com
 		return *outcome, errors.New(outcome.Message)
 	}
 	return *outcome, ResponseError(outcome.ErrorCode, &outcome.Message)
+}
+
+// LinkedTopics returns the lineage of those topics that a link copies now, and whose configs the client may describe.
+func LinkedTopics(ctx context.Context, broker kmsg.Requestor, topics []string) (map[string]*linkapi.Lineage, error) {
+	linked := make(map[string]*linkapi.Lineage)
+	for batch := range slices.Chunk(topics, ConfigBatch) {
+		req := kmsg.NewPtrDescribeConfigsRequest()
+		for _, name := range batch {
+			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic,
+				ResourceName: name,
+				ConfigNames:  []string{"cleanup.policy"}, // none would mean all
+			})
+		}
+		resp, err := req.RequestWith(ctx, broker)
+		if err != nil {
+			return nil, fmt.Errorf("cannot tell which topics are linked: %w", err)
+		}
+		for _, r := range resp.Resources {
+			if lineage, _ := linkapi.LineageField.Get(&r.UnknownTags); lineage != nil && !lineage.Ended {
+				linked[r.ResourceName] = lineage
+			}
+		}
+	}
+	return linked, nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
@@ -35,6 +36,7 @@ type OpenTxn struct {
 	Leader           int32                      `json:"-"`
 	CoordinatorEpoch int32                      `json:"-"` // of the producer's last marker, or -1
 	Owner            *kadm.DescribedTransaction `json:"-"` // set by FindOwners; nil if the transaction is hanging
+	Link             string                     `json:"-"` // set if the transaction is one of that link's source
 }
 
 // PartitionLeaders returns the leader of every partition of topics, -1 for none.
@@ -107,6 +109,10 @@ func describeOpenTxns(ctx context.Context, client *kgo.Client, leader int32, par
 		return nil, failed
 	}
 	for _, t := range resp.Topics {
+		var link string
+		if named, _ := linkapi.TxnLinkField.Get(&t.UnknownTags); named != nil {
+			link = *named
+		}
 		for _, p := range t.Partitions {
 			at := TopicPartition{t.Topic, p.Partition}
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
@@ -114,7 +120,7 @@ func describeOpenTxns(ctx context.Context, client *kgo.Client, leader int32, par
 			}
 			for _, a := range p.ActiveProducers {
 				if a.CurrentTxnStartOffset >= 0 {
-					open = append(open, OpenTxn{at, a.CurrentTxnStartOffset, a.ProducerID, int16(a.ProducerEpoch), a.LastTimestamp, leader, a.CoordinatorEpoch, nil})
+					open = append(open, OpenTxn{at, a.CurrentTxnStartOffset, a.ProducerID, int16(a.ProducerEpoch), a.LastTimestamp, leader, a.CoordinatorEpoch, nil, link})
 				}
 			}
 		}
@@ -123,10 +129,11 @@ func describeOpenTxns(ctx context.Context, client *kgo.Client, leader int32, par
 }
 
 // FindOwners sets the owner of each transaction that a coordinator is going to end, and leaves out
-// those that have ended meanwhile. The others are hanging: a coordinator has a partition in a
-// transaction from before its first batch until after its marker, and these were open both before
-// and after the coordinators said that they do not have them. No clock is involved.
+// those that have ended meanwhile or belong to a link's source. The others are hanging: a coordinator has
+// a partition in a transaction from before its first batch until after its marker, and these were open both
+// before and after the coordinators said that they do not have them. No clock is involved.
 func FindOwners(ctx context.Context, client *kgo.Client, open []OpenTxn) ([]OpenTxn, error) {
+	open = slices.DeleteFunc(slices.Clone(open), func(t OpenTxn) bool { return t.Link != "" })
 	if len(open) == 0 {
 		return nil, nil
 	}
@@ -134,7 +141,7 @@ func FindOwners(ctx context.Context, client *kgo.Client, open []OpenTxn) ([]Open
 	if err != nil {
 		return nil, err
 	}
-	open, suspects := slices.Clone(open), make(map[TopicPartition]int32)
+	suspects := make(map[TopicPartition]int32)
 	for i := range open {
 		t := &open[i]
 		if owner := active[t.ProducerID]; owner != nil && owner.Topics.Lookup(t.Topic, t.Partition) {

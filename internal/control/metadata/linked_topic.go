@@ -100,7 +100,7 @@ func (t *LinkedTopic) Partition(number int32) LinkedPartition {
 
 // Lineage returns what other clusters' links may know of the topic.
 func (t *LinkedTopic) Lineage() linkapi.Lineage {
-	l := linkapi.Lineage{SourceCluster: t.SourceCluster, SourceName: t.SourceName, SourceID: t.SourceID, Turn: t.Turn}
+	l := linkapi.Lineage{Link: t.Link, SourceCluster: t.SourceCluster, SourceName: t.SourceName, SourceID: t.SourceID, Turn: t.Turn}
 	if t.ReadOnly() {
 		l.Origins = t.Origins
 		return l

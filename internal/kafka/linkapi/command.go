@@ -6,11 +6,13 @@ import (
 )
 
 // CommandField is of an AlterReplicaLogDirs request, and OutcomeField of its response. LineageField is
-// of a topic in a DescribeConfigs response.
+// of a topic in a DescribeConfigs response. TxnLinkField is of a topic in a DescribeProducers response, and
+// names the link if the producers are those of its source.
 const (
 	CommandField tagged.Field[Command] = 10_210
 	OutcomeField tagged.Field[Outcome] = 10_210
 	LineageField tagged.Field[Lineage] = 10_212
+	TxnLinkField tagged.Field[string]  = 10_212
 )
 
 // Op is what a Command asks for. OpStatus needs the right to describe the cluster, and the others that
@@ -48,6 +50,9 @@ type Command struct {
 	Topics []string `json:"topics,omitempty"`
 	// Partitions asks OpStatus for TopicStatus.Partitions.
 	Partitions bool `json:"partitions,omitempty"`
+	// IfAny lets a broker that knows of no link respond to OpStatus at once, without the controller and the
+	// other brokers. It may then miss a link that has just been created.
+	IfAny bool `json:"if_any,omitempty"`
 
 	// DryRun is for OpPromote, OpFailover and OpReverse, and TimeoutMs bounds what they wait for.
 	DryRun    bool  `json:"dry_run,omitempty"`
@@ -75,6 +80,7 @@ type Outcome struct {
 
 // Lineage says where the records of a topic that is or was linked come from. Other clusters' links read it.
 type Lineage struct {
+	Link          string      `json:"link"` // the name of the link, in the cluster that has the topic
 	SourceCluster string      `json:"source_cluster"`
 	SourceName    string      `json:"source_name"`
 	SourceID      ids.TopicID `json:"source_id"`

@@ -66,7 +66,7 @@ func (p *Pair) Locate(ctx context.Context, names []string) (cluster string, topi
 	}
 	resp, err := req.RequestWith(ctx, p.Source)
 	if err != nil {
-		return "", nil, fmt.Errorf("the source does not respond: %w", err)
+		return "", nil, p.explainSource(err)
 	}
 	if resp.ClusterID == nil || resp.Version < 4 {
 		return "", nil, fmt.Errorf("the source is older than Kafka 0.11, or has no cluster id; use the mirror connector: %w", kerr.UnsupportedVersion)
