@@ -14,7 +14,7 @@ func init() {
 	register(API{
 		Key: kmsg.AlterReplicaLogDirs, Min: 1, Max: 2, serve: alterReplicaLogDirs,
 		Remark: "a move that is interrupted by a shutdown restarts at the next start",
-		Rights: "Alter on the cluster",
+		Rights: "Alter on the cluster; for the status of links, Describe on the cluster, and on each topic and group that it is to show",
 	})
 }
 

@@ -85,7 +85,7 @@ func TestSourceWithSCRAMOverTLS(t *testing.T) {
 	source = source.as(source.ClientOptions("link")...)
 	write(t, source.client, "orders", 0, "a")
 	var log logText
-	logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	logger := slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	target := newSite(t, embedded.Config("audit.changes", "true"), embedded.Logger(logger))
 	right := clientsec.Select(source.ClientProperties("link"))
 	stranger, err := certs.NewAuthority("stranger")
@@ -114,13 +114,13 @@ func TestSourceWithSCRAMOverTLS(t *testing.T) {
 	target.do(linkapi.Command{Op: linkapi.OpFailover, DryRun: true})
 	target.do(linkapi.Command{Op: linkapi.OpPause})
 	wait.For(t, "the audit log has the commands", func() error {
-		if text := log.String(); !strings.Contains(text, "operation=pause") {
+		if text := log.String(); !strings.Contains(text, `"operation":"pause"`) {
 			return fmt.Errorf("the log is:\n%s", text)
 		}
 		return nil
 	})
 	mustSay(t, &log, "link:"+linkName, "credentials=[hidden], source="+source.Addrs()[0])
-	mustNotSay(t, &log, "hunter2", "BEGIN", "operation=fail-over")
+	mustNotSay(t, &log, "hunter2", "BEGIN", `"operation":"fail-over"`)
 }
 
 func TestSourceWithMutualTLS(t *testing.T) {

@@ -153,7 +153,7 @@ function finding({ severity, subject, what, do: advice }: Api["Finding"]): Findi
   const tone = severity === "problem" ? "bad" : "warn";
   const text = sentence(what);
   const [before, ...after] = subject ? text.split(JSON.stringify(subject.name)) : [];
-  if (!subject || subject.kind === "bucket" || after.length === 0)
+  if (!subject || subject.kind === "bucket" || subject.kind === "link" || after.length === 0)
     return { tone, what: text, advice: sentence(advice) };
   const linked = (
     <>
