@@ -24,6 +24,9 @@ func (s *Service) assemble(ctx context.Context, id bucket.PointID, img *metadata
 	for t := range img.Topics() {
 		covered := s.cfg.coverage(img, t)
 		topic := bucket.PointTopic{ID: t.ID, Name: t.Name, Configs: topicConfigs(img, t), Omitted: covered.omitted}
+		if t.Link.ReadOnly() && t.Link.State != metadata.LinkReversing {
+			topic.Link = t.Link.Link
+		}
 		for i, p := range t.Partitions {
 			key := bucket.Partition{Topic: t.ID, Number: int32(i)}
 			e, ok := entries[key]
@@ -36,6 +39,8 @@ func (s *Service) assemble(ctx context.Context, id bucket.PointID, img *metadata
 			case !ok || e.Omitted != "" || e.State.Area != covered.area:
 				return nil, voidf("partition %s-%d was created, or has got another leader or config, during the attempt", t.Name, i)
 			}
+			own := t.Link.Partition(int32(i)).Own
+			e.State.ForeignProducers = topic.Link != "" || own > 0 && e.State.End <= own
 			topic.Partitions = append(topic.Partitions, e.State)
 		}
 		topic.Replicas = replicationFactor(t)

@@ -139,7 +139,7 @@ func (p *part) appendBatches(dst []byte, from ids.Offset, pieceBytes int64) ([]b
 		return dst, err
 	}
 	if slice.Len() == 0 && first { // a compacted log can end in a gap after a truncation
-		return append(dst, bucket.EmptyBatch(p.end, p.lastEpoch)...), nil
+		return append(dst, record.EmptyBatch(p.end, p.lastEpoch)...), nil
 	}
 	defer slice.Release()
 	position := len(dst)

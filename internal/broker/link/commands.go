@@ -59,6 +59,7 @@ func operationOf(op linkapi.Op) (operation, bool) {
 		linkapi.OpRemove:   {run: (*call).remove, changes: true},
 		linkapi.OpPromote:  {run: (*call).promote, changes: true},
 		linkapi.OpFailover: {run: (*call).failover, changes: true},
+		linkapi.OpReverse:  {run: (*call).reverse, changes: true},
 	}[op]
 	return o, ok
 }

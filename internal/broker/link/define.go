@@ -29,15 +29,8 @@ func (c *call) create(ctx context.Context) error {
 
 // define commits a new link, after its source has responded.
 func (c *call) define(ctx context.Context, spec linkapi.Spec) error {
-	img := c.cfg.Image()
-	if err := linkapi.CheckName(c.cmd.Name); err != nil {
-		return invalid("%w", err)
-	}
-	if _, exists := img.Link(c.cmd.Name); exists {
-		return fmt.Errorf("link %q exists; change it with moldau link set: %w", c.cmd.Name, kerr.DuplicateResource)
-	}
-	if len(slices.Collect(img.Links())) >= linksMax {
-		return refused("the cluster has %d links, which is the limit; remove those that have ended", linksMax)
+	if err := c.checkNew(); err != nil {
+		return err
 	}
 	p, err := c.open(ctx, "", spec, c.credentials(linkapi.Credentials{}))
 	if err != nil {
@@ -48,6 +41,21 @@ func (c *call) define(ctx context.Context, spec linkapi.Spec) error {
 		l.SourceCluster = p.SourceCluster
 		p.Encode(l)
 	})
+}
+
+// checkNew checks that a link of the command's name can be added.
+func (c *call) checkNew() error {
+	img := c.cfg.Image()
+	if err := linkapi.CheckName(c.cmd.Name); err != nil {
+		return invalid("%w", err)
+	}
+	if _, exists := img.Link(c.cmd.Name); exists {
+		return fmt.Errorf("link %q exists; change it with moldau link set: %w", c.cmd.Name, kerr.DuplicateResource)
+	}
+	if len(slices.Collect(img.Links())) >= linksMax {
+		return refused("the cluster has %d links, which is the limit; remove those that have ended", linksMax)
+	}
+	return nil
 }
 
 // open checks a definition and returns its pair, whose source has responded. sourceCluster is "" if any may.

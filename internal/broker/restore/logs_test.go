@@ -39,6 +39,21 @@ func TestOpenTransactionsEndAsTheirCoordinatorDecided(t *testing.T) {
 	}
 }
 
+func TestLinkedTopicComesBackAsAfterAFailover(t *testing.T) {
+	w := newWorld(t)
+	// The source's producer 1 is not the one that this cluster's coordinator knows.
+	linked := w.topic("a", bucket.Backup, plain().txn(2, "uploaded").upload().txn(1, "open"))
+	linked.Link = "move"
+	linked.Partitions[0].ForeignProducers = true
+	w.point(nil, w.topic(config.TransactionsTopic, bucket.Backup, plain().state(1, kmsg.TransactionStatePrepareCommit, "a")), linked)
+
+	r := w.restore(w.cluster(newURL, Options{}))
+	if p := r.mustHave("a", "uploaded"); p.producers.Len() > 0 {
+		t.Errorf("the log still knows %d producers of the source", p.producers.Len())
+	}
+	mustSay(t, r.Report.Notes, "were linked")
+}
+
 func TestUnknownOutcomeIsRefused(t *testing.T) {
 	w := newWorld(t)
 	states := w.topic(config.TransactionsTopic, bucket.Backup, plain().state(1, kmsg.TransactionStatePrepareCommit, "a"))

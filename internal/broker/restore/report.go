@@ -17,6 +17,8 @@ var topicNotes = []struct {
 		"These topics become tiered, so that they are served at once, and keep their retention on disk: %s. With --download they stay as they were."},
 	{func(t *topic) bool { return t.as.stopsTiering },
 		"These topics are encrypted in the backup, so they are downloaded and no longer tiered: %s."},
+	{func(t *topic) bool { return t.Link != "" },
+		"These topics were linked, and come back writable and without their link, as after a failover; a transaction may be whole in only some partitions: %s."},
 	{func(t *topic) bool { return t.uploaded },
 		"These tiered topics were not backed up, and get what was last uploaded, which is not consistent with the other topics: %s."},
 	{func(t *topic) bool { return t.Omitted == bucket.OptedOut && !t.uploaded },

@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/coordinator/txn"
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/producer"
 	"github.com/moldau/moldau/internal/storage/segment"
@@ -28,6 +29,9 @@ func (p *part) openTxns() (open []producer.Info) {
 	return open
 }
 
+// coordinated reports whether the point's __transaction_state knows the topic's transactions.
+func (t *topic) coordinated() bool { return !t.uploaded && t.Link == "" }
+
 // endTransactions adds a marker for each transaction that is open at the cut. It commits those that their
 // coordinator had decided to commit, and aborts the others.
 func (r *reading) endTransactions(ctx context.Context) error {
@@ -39,7 +43,7 @@ func (r *reading) endTransactions(ctx context.Context) error {
 			continue
 		}
 		unended = append(unended, p)
-		if p.topic.uploaded {
+		if !p.topic.coordinated() {
 			continue
 		}
 		asking = append(asking, p)
@@ -92,14 +96,14 @@ func (r *reading) inquire(ctx context.Context, inquiry *txn.Inquiry) error {
 
 func (p *part) endTransactions(ctx context.Context, inquiry *txn.Inquiry, atMs int64) error {
 	for _, info := range p.openTxns() {
-		commit := inquiry.Outcome(p.name(), txn.Producer{ID: info.ID, Epoch: info.Epoch}, time.Time{}) == txn.Commit
+		commit := p.topic.coordinated() && inquiry.Outcome(p.name(), txn.Producer{ID: info.ID, Epoch: info.Epoch}, time.Time{}) == txn.Commit
 		if len(p.segments) > 0 && info.CurrentTxnFirstOffset < p.tailFrom {
 			// A segment says which of its transactions are aborted, so a marker must agree with it.
 			uploaded, err := p.uploadedOutcome(ctx, info)
 			if err != nil {
 				return err
 			}
-			if uploaded != commit && !p.topic.uploaded {
+			if uploaded != commit && p.topic.coordinated() {
 				return inconsistent("its segments and %s disagree on whether the transaction at offset %d is committed",
 					config.TransactionsTopic, info.CurrentTxnFirstOffset)
 			}
@@ -120,4 +124,15 @@ func (p *part) uploadedOutcome(ctx context.Context, info producer.Info) (commit 
 	}
 	aborted := index.AbortedIn(last.End, last.End+1)
 	return !slices.ContainsFunc(aborted, func(t segment.AbortedTxn) bool { return t.ProducerID == info.ID }), nil
+}
+
+// forgetProducers ends the log with a batch at which its replicas forget all producers. Every transaction must
+// have ended.
+func (p *part) forgetProducers() {
+	if p.producers.Len() == 0 || p.Start == p.end() {
+		return
+	}
+	b := record.EmptyBatch(p.end()+1, ids.NoLeaderEpoch)
+	b.SetNewProducers(true)
+	p.add(b)
 }

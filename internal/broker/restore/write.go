@@ -63,6 +63,10 @@ func (w writer) write(ctx context.Context, r *reading, progress func(done, total
 }
 
 func (w writer) writeLog(ctx context.Context, p *part) (metadata.RemoteLog, error) {
+	// A replica that downloads the batches learns their producers from them, whatever the manifest says.
+	if p.ForeignProducers || !w.keepProducers && p.topic.as.downloads {
+		p.forgetProducers()
+	}
 	log := metadata.RemoteLog{
 		Generation: w.generation,
 		Start:      p.Start,

@@ -1,10 +1,12 @@
 package tier
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/bucket"
@@ -53,7 +55,9 @@ func (t *task) restoreMarker(l *log.Log, r metadata.RemoteLog, p producer.Info) 
 	}
 	aborted := slices.ContainsFunc(index.AbortedIn(p.LastOffset, p.LastOffset+1), func(a segment.AbortedTxn) bool { return a.ProducerID == p.ID })
 	marker := record.EndTxnMarker{ProducerID: p.ID, ProducerEpoch: p.Epoch, Commit: !aborted, CoordinatorEpoch: max(p.CoordinatorEpoch, 0)}
-	if _, _, err := t.p.AppendUnsynced(marker.Build(time.Now().UnixMilli()), 1, log.GuardUnchanged(p)); err != nil {
+	if _, _, err := t.p.AppendUnsynced(marker.Build(time.Now().UnixMilli()), 1, log.GuardUnchanged(p)); errors.Is(err, partition.ErrLinkedMarker) {
+		return nil // the link copies it again
+	} else if err != nil {
 		return err
 	}
 	l.RequestSync()

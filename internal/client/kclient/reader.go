@@ -75,7 +75,7 @@ func (r *Reader) Read(ctx context.Context, from, to int64, each func(*kgo.Record
 	memory := budget.Memory.Hold(ctx)
 	defer memory.Release()
 	view := kgo.Record{Topic: r.Topic, Partition: r.Partition}
-	return r.walk(ctx, from, to, func(b record.Batch, found *record.Record) error {
+	return r.Walk(ctx, from, to, func(b record.Batch, found *record.Record) error {
 		// The headers are charged before they are decoded: two bytes become a hundred.
 		headers := int64(found.HeaderCount()) * headerOverhead
 		if err := memory.Resize(ctx, 2*headers); err != nil {
@@ -93,7 +93,7 @@ func (r *Reader) Read(ctx context.Context, from, to int64, each func(*kgo.Record
 
 // First returns the offset of the first record from one offset up to another, or to if there is none.
 func (r *Reader) First(ctx context.Context, from, to int64) (int64, error) {
-	err := r.walk(ctx, from, to, func(_ record.Batch, found *record.Record) error {
+	err := r.Walk(ctx, from, to, func(_ record.Batch, found *record.Record) error {
 		to = int64(found.Offset)
 		return errFound
 	})
@@ -115,7 +115,8 @@ func (r *Reader) Fetch(ctx context.Context, offset int64) (*Fetched, error) {
 	return f, nil
 }
 
-func (r *Reader) walk(ctx context.Context, from, to int64, each func(record.Batch, *record.Record) error) error {
+// Walk is Read for records as they are in their batches. Both are valid only during the call of each.
+func (r *Reader) Walk(ctx context.Context, from, to int64, each func(record.Batch, *record.Record) error) error {
 	memory := budget.Memory.Hold(ctx)
 	defer memory.Release()
 	for from < to {

@@ -29,7 +29,8 @@ type remoteRequest struct {
 	// Restore is set if the records are the remote logs of a topic that is to be created.
 	Restore *restoreRequest `json:"restore,omitempty"`
 	// Link is set if the records are about links.
-	Link *linkRequest `json:"link,omitempty"`
+	Link  *linkRequest  `json:"link,omitempty"`
+	Saved *savedRequest `json:"saved,omitempty"`
 }
 
 // remoteOutcome explains the error code of the response.
@@ -103,6 +104,8 @@ func (c *Core) decideRemote(from remoteSender, asked *remoteRequest) ([]metadata
 		return c.restoreTopic(from, asked.Restore, recs)
 	case asked.Link != nil:
 		return c.changeLinks(from, asked.Link, recs)
+	case asked.Saved != nil:
+		return c.createSavedTopic(from, asked.Saved, recs)
 	}
 	if backup, ok := recs[0].(*metadata.BackupRecord); ok {
 		return c.commitBackup(from, backup, recs[1:])

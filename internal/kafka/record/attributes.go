@@ -34,8 +34,8 @@ func (a Attributes) Control() bool { return a&controlBit != 0 }
 // cleaner may drop the batch's tombstones and markers (KIP-534).
 func (a Attributes) HasDeleteHorizon() bool { return a&deleteHorizonBit != 0 }
 
-// NewProducers tells whether the batch is the first that a cluster wrote after those that a link
-// had copied. The same producer id means different producers before it and from it on.
+// NewProducers tells whether the batch is the first after those that a link or a restore has
+// copied. A producer's id and sequence numbers before it say nothing about those from it on.
 func (a Attributes) NewProducers() bool { return a&newProducersBit != 0 }
 
 // Codec names a compression of the records of one batch.

@@ -163,3 +163,11 @@ func varintBytes(v int64) int {
 	}
 	return n
 }
+
+// EmptyBatch returns a batch without records that ends at end.
+func EmptyBatch(end ids.Offset, epoch ids.LeaderEpoch) Batch {
+	b := NewBuilder()
+	b.BaseOffset = end - 1
+	b.LeaderEpoch = epoch
+	return b.Append(NoTimestamp, nil, nil).MustBuild().Emptied()
+}

@@ -102,3 +102,12 @@ func (b Batch) Header() Header {
 		Count:           b.Count(),
 	}
 }
+
+// OldFormat reports whether p begins with an entry of message format v0 or v1.
+func OldFormat(p []byte) (magic int8, old bool) {
+	if len(p) <= magicAt || binary.BigEndian.Uint32(p[lengthAt:]) == 0 {
+		return 0, false
+	}
+	magic = int8(p[magicAt])
+	return magic, magic == 0 || magic == 1
+}

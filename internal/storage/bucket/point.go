@@ -51,6 +51,8 @@ type PointTopic struct {
 	Name     string            `json:"name"`
 	Replicas int               `json:"replicas"`
 	Configs  map[string]string `json:"configs,omitempty"`
+	// Link names the link that kept the topic as a copy, or is empty. Its transactions are another cluster's.
+	Link string `json:"link,omitempty"`
 	// Omitted says why the point has none of the topic's records, or is empty.
 	Omitted    Omission         `json:"omitted,omitempty"`
 	Partitions []PointPartition `json:"partitions"`
@@ -73,6 +75,9 @@ type PointPartition struct {
 	LeaderEpoch ids.LeaderEpoch `json:"leaderEpoch,omitempty"` // of the partition
 	// LastEpoch is the leader epoch of the batch that ends at End.
 	LastEpoch ids.LeaderEpoch `json:"lastEpoch,omitempty"`
+
+	// ForeignProducers is set if its producers are those of a link's source, whose ids this cluster also gives out.
+	ForeignProducers bool `json:"foreignProducers,omitempty"`
 
 	// Area has the manifest. The tail is in the same one, or in Backup if that is Tiered.
 	Area     Area     `json:"area,omitempty"`

@@ -99,19 +99,11 @@ func (v *salvage) skipTo(ctx context.Context, end ids.Offset) error {
 	return err
 }
 
-// EmptyBatch returns a batch without records that ends at end.
-func EmptyBatch(end ids.Offset, epoch ids.LeaderEpoch) record.Batch {
-	b := record.NewBuilder()
-	b.BaseOffset = end - 1
-	b.LeaderEpoch = epoch
-	return b.Append(record.NoTimestamp, nil, nil).MustBuild().Emptied()
-}
-
 // PutEmpty is PutSegment for offsets that have no records. Like one that compaction has emptied, the
 // segment has one empty batch.
 func (e *Edit) PutEmpty(ctx context.Context, base, end ids.Offset, nowMs int64) (Segment, error) {
 	epochs := epochCache(e.next.Epochs)
-	batch := EmptyBatch(end, epochs.EpochAt(end-1))
+	batch := record.EmptyBatch(end, epochs.EpochAt(end-1))
 	built := NewBuilder(base)
 	if err := built.Add(batch); err != nil {
 		return Segment{}, err

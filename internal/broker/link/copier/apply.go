@@ -155,5 +155,5 @@ func (p *part) fitRange(f *fetched, start, end ids.Offset) error {
 		return nil
 	}
 	// Only a batch gives every replica the end offset of a log without records.
-	return p.appendLocked(record.Placeholder(start - 1))
+	return p.appendLocked(record.EmptyBatch(start, p.epoch))
 }

@@ -114,7 +114,7 @@ func New(env *Env, name, sourceCluster string, spec linkapi.Spec, credentials li
 	if p.Source, err = p.NewSourceClient(); err != nil {
 		return nil, err
 	}
-	if p.Target, err = kgo.NewClient(append(p.clientOptions(), env.Own()...)...); err != nil {
+	if p.Target, err = p.NewTargetClient(); err != nil {
 		p.Source.Close()
 		return nil, err
 	}
@@ -135,6 +135,11 @@ func newSecurity(settings clientsec.Settings) (*clientsec.Security, error) {
 func (p *Pair) NewSourceClient() (*kgo.Client, error) {
 	opts := append(p.clientOptions(), kgo.SeedBrokers(p.Spec.Source...))
 	return kgo.NewClient(append(opts, p.security.OptionsWith(p.dial, dialTimeout)...)...)
+}
+
+// NewTargetClient returns another client like Target, with further options. The caller closes it.
+func (p *Pair) NewTargetClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat(p.clientOptions(), p.Own(), opts)...)
 }
 
 func (p *Pair) dial(ctx context.Context, network, address string) (net.Conn, error) {

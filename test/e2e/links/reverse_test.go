@@ -1,0 +1,124 @@
+package links
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
+	"github.com/moldau/moldau/test/harness/wait"
+)
+
+// reverseOf returns the command that makes a site follow the one that has taken over.
+func reverseOf(primary *site) linkapi.Command {
+	spec := specFor(primary)
+	spec.Topics = linkapi.Filter{}
+	return linkapi.Command{Op: linkapi.OpReverse, Spec: spec}
+}
+
+// savedIn returns each record of a topic with saved records as FORMER_OFFSET=VALUE.
+func (s *site) savedIn(topic string) (all []string) {
+	s.t.Helper()
+	records, err := s.records(topic, true)
+	must(s.t, err)
+	for _, r := range records {
+		all = append(all, string(r.Headers[len(r.Headers)-1].Value)+"="+string(r.Value))
+	}
+	return all
+}
+
+func TestReverseSavesWhatFailoverLost(t *testing.T) {
+	t.Parallel()
+	east, west := newSite(t, embedded.Nodes(3), embedded.Topic("orders", 2)), newSite(t)
+	west.link(specFor(east))
+	early, late, never := east.begin("early"), east.begin("late"), east.begin("never")
+	write(t, late, "orders", 0, "committed late")
+	write(t, early, "orders", 0, "committed early")
+	end(t, early, kgo.TryCommit)
+	wait.Until(t, "the marker is written", func() bool {
+		_, ends, err := east.bounds("orders", false)
+		return err == nil && ends[0] == 3
+	})
+	write(t, never, "orders", 0, "aborted")
+	write(t, east.client, "orders", 1, "common")
+	awaitSame(east, west, "orders")
+	west.do(linkapi.Command{Op: linkapi.OpFailover})
+
+	write(t, east.client, "orders", 0, "not copied")
+	end(t, late, kgo.TryCommit)
+	end(t, never, kgo.TryAbort)
+	var offsets kadm.Offsets
+	offsets.AddOffset("orders", 0, 5, -1)
+	must(t, east.admin.CommitAllOffsets(t.Context(), "only-east", offsets))
+	write(t, west.client, "orders", 0, "west 1", "west 2")
+	must(t, east.Stop(3)) // it misses the cut
+
+	reversed := east.do(reverseOf(west)).Reversed
+	if len(reversed) != 1 || reversed[0].Partitions[0].Diverges != 4 || reversed[0].Partitions[1].Diverges != 1 {
+		t.Fatalf("the reversal reports %+v", reversed)
+	}
+	if got := east.savedIn(reversed[0].SavedTopic); !slices.Equal(got, []string{"0=committed late", "4=not copied"}) {
+		t.Fatalf("it has saved %q", got)
+	}
+	awaitSame(west, east, "orders")
+	committed, err := east.admin.FetchOffsets(t.Context(), "only-east")
+	must(t, err)
+	if at, _ := committed.Lookup("orders", 0); at.At != 4 {
+		t.Errorf("the group is at offset %d, want the cut at 4", at.At)
+	}
+
+	must(t, east.Restart(t.Context(), 3))
+	east.awaitFullISR("orders")
+	east.do(linkapi.Command{Op: linkapi.OpPromote})
+	write(t, east.newClient(), "orders", 0, "east again")
+	_, err = east.try(linkapi.Command{Op: linkapi.OpReverse})
+	mustSay(t, err, "it has the newer records")
+	if back := west.do(linkapi.Command{Op: linkapi.OpReverse}).Reversed; len(back) != 1 || back[0].Saved != 0 {
+		t.Fatalf("the second reversal reports %+v", back)
+	}
+	awaitSame(east, west, "orders")
+	for node := 1; node <= 3; node++ { // each replica leads in turn
+		must(t, east.Stop(node))
+		east.mustHave("orders", "0@1=committed early", "0@6=west 1", "0@7=west 2", "0@8=east again", "1@0=common")
+		must(t, east.Restart(t.Context(), node))
+		east.awaitFullISR("orders")
+	}
+}
+
+func (s *site) awaitFullISR(topic string) {
+	s.t.Helper()
+	wait.Until(s.t, "all replicas are in sync", func() bool {
+		topics, err := s.admin.ListTopics(s.t.Context(), topic)
+		return err == nil && topics[topic].Err == nil && !slices.ContainsFunc(topics[topic].Partitions.Sorted(),
+			func(p kadm.PartitionDetail) bool { return len(p.ISR) < len(p.Replicas) })
+	})
+}
+
+func TestReverseRefusesToCutWhatWasCompacted(t *testing.T) {
+	t.Parallel()
+	east := newSite(t, embedded.Config("log.cleaner.backoff.ms", "10"),
+		embedded.Topic("table", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0"))
+	west := newSite(t)
+	write(t, east.client, "table", 0, "key")
+	west.link(specFor(east))
+	awaitSame(east, west, "table")
+	west.do(linkapi.Command{Op: linkapi.OpFailover})
+	wait.Until(t, "the copied record is compacted away", func() bool {
+		write(t, east.client, "table", 0, "key")
+		return east.values("table")[0] != "0@0=key"
+	})
+
+	outcome, err := east.try(reverseOf(west))
+	mustSay(t, err, "compaction has already removed", "delete the topic here")
+	if len(east.savedIn(outcome.Reversed[0].SavedTopic)) == 0 {
+		t.Fatal("nothing is saved")
+	}
+	east.awaitState("table", linkapi.Stopped)
+	_, err = east.admin.DeleteTopic(t.Context(), "table")
+	must(t, err)
+	east.awaitState("table", linkapi.Copying)
+	awaitSame(west, east, "table")
+}
