@@ -75,6 +75,14 @@ func everyRecord() []Record {
 		&UndeleteTopicRecord{TopicID: testID(1)},
 		&LostCopiesRecord{TopicID: testID(1), BrokerID: 2, Partitions: []int32{0, 3}, TailOnly: true},
 		&TxnOutcomeRecord{TopicID: testID(1), Outcome: TxnOutcome{Partition: 1, LeaderEpoch: 2, Producer: 3, Commit: true}},
+		&LinkRecord{Link: Link{Name: "east", Version: 2, SourceCluster: "c", Spec: "{}", Credentials: "{}", Paused: true}, Remove: true},
+		&LinkedTopicRecord{TopicID: testID(1), Link: LinkedTopic{
+			Link: "east", Version: 3, State: LinkFailedOver, SinceMs: 4, Cause: "why", SourceCluster: "c", SourceName: "t", SourceID: testID(2),
+			Turn: 2, Origins: []string{"c", "d"}, Configs: map[string]string{"a": "b"}, TombstoneMs: -1, OwnRetention: true,
+			Partitions: []LinkedPartition{{}, {
+				Compacted: 1, Doubted: 2, Checked: 3, Cut: 4, CutEpoch: 5, End: 6, StableEnd: 7, Aborted: 8, SourceEnd: -1, ContactMs: 9, Own: 10,
+			}},
+		}},
 	}
 }
 

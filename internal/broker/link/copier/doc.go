@@ -6,6 +6,6 @@
 // been truncated, and the topic stops.
 //
 // Goroutines: the router, which asks the source for its leaders; one lane for each connection to a leader; and
-// one that follows the source's log start offsets. Locks: Copier.mu, then part.work, then part.seen and the
-// locks of the partition. Only part.work is held during I/O.
+// one that follows the source's log start offsets. Locks: part.work, then part.seen and the locks of the
+// partition. Copier.mu is taken before the table's lock. Only part.work is held during I/O.
 package copier
