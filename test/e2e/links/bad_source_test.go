@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
-// pausedCopy returns two sites with the records a and b in the topics "bad" and "good", and a paused link.
-func pausedCopy(t *testing.T, opts ...embedded.Option) (source, target *site) {
+// pausedSites returns two sites with the records a and b in the topics "bad" and "good", and a paused link.
+func pausedSites(t *testing.T, opts ...embedded.Option) (source, target *site) {
 	t.Helper()
 	source = newSite(t, append(opts, embedded.Topic("bad", 1), embedded.Topic("good", 1))...)
 	target = newSite(t)
@@ -38,7 +38,7 @@ func mustStopAlone(source, target *site, words ...string) {
 
 func TestRecreatedSourceTopicStops(t *testing.T) {
 	t.Parallel()
-	source, target := pausedCopy(t)
+	source, target := pausedSites(t)
 	_, err := source.admin.DeleteTopic(t.Context(), "bad")
 	must(t, err)
 	wait.NoError(t, func() error {
@@ -56,7 +56,7 @@ func TestRecreatedSourceTopicStops(t *testing.T) {
 
 func TestSourceAheadOfItsRetentionStops(t *testing.T) {
 	t.Parallel()
-	source, target := pausedCopy(t)
+	source, target := pausedSites(t)
 	write(t, source.client, "bad", 0, "c", "d", "e")
 	must(t, source.trim("bad", 0, 4))
 	mustStopAlone(source, target, "deleted offsets 2 to 3 of partition 0")
@@ -137,7 +137,7 @@ func TestLinksDoNotLoop(t *testing.T) {
 
 func TestAnotherClusterAtTheSourcesAddressIsRefused(t *testing.T) {
 	t.Parallel()
-	_, target := pausedCopy(t)
+	_, target := pausedSites(t)
 	_, err := target.try(linkapi.Command{Op: linkapi.OpSet, Spec: specFor(newSite(t, embedded.Topic("bad", 1)))})
 	mustSay(t, err, "but the link copies cluster")
 }
