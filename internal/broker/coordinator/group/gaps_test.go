@@ -21,8 +21,9 @@ type gapRig struct {
 	topic   ids.TopicID
 	written []timedRecord
 
-	partitions int32           // that the next load gives the topic
-	epoch      ids.LeaderEpoch // that it gives the partitions
+	partitions int32                 // that the next load gives the topic
+	epoch      ids.LeaderEpoch       // that it gives the partitions
+	link       *metadata.LinkedTopic // that it gives the topic, or nil
 }
 
 type timedRecord struct {
@@ -47,6 +48,11 @@ func (r *gapRig) load(topic ids.TopicID) {
 	for number := range r.partitions {
 		p := metadata.Partition{Replicas: []ids.NodeID{1}, ISR: []ids.NodeID{1}, Leader: 1, LeaderEpoch: r.epoch}
 		if err := d.Replay(&metadata.PartitionRecord{TopicID: topic, PartitionID: number, Partition: p}); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	if r.link != nil {
+		if err := d.Replay(&metadata.LinkedTopicRecord{TopicID: topic, Link: *r.link}); err != nil {
 			r.t.Fatal(err)
 		}
 	}
