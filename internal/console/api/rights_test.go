@@ -81,6 +81,7 @@ func TestRights(t *testing.T) {
 	for _, path := range []string{
 		"/cluster/health", "/cluster/moves", "/brokers/1/configs", "/topics/secret", "/topics/missing", "/topics/open/configs", "/groups/g",
 		"/groups/missing", "/queues/q", "/queues/q/configs", "/queues/q/dead-letters", "/acls", "/users", "/quotas",
+		"/links", "/links/l", "/links/l/topics/open",
 	} {
 		guest.want(403, "GET "+path, "")
 	}

@@ -310,6 +310,8 @@ var changes = map[string]string{
 	"POST /queues/q/redrive":  "{}",
 	"POST /acls":              aclBody("TOPIC", "t", "User:guest", "ALL"),
 	"POST /acls/delete":       aclBody("TOPIC", "*", "User:root", "ALL"),
+	"POST /links/l/pause":     "{}",
+	"POST /links/l/resume":    "{}",
 	"PUT /users/root":         `{"password": "x"}`,
 	"DELETE /users/root":      "",
 	"PUT /quotas":             `{"entity": {"user": "root"}, "limits": {"producer_byte_rate": 1}}`,

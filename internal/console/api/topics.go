@@ -122,6 +122,8 @@ type topicDetail struct {
 	Partitions []topicPartitionState `json:"partitions"`
 	// ShortReplicas continues the console's sentence about what is in the bucket.
 	ShortReplicas string `json:"short_replicas" doc:"What turning tiered storage off deletes beyond the remote-only offsets, because followers have less on disk; a clause, or empty."`
+
+	Link *topicLink `json:"link" doc:"Null unless the topic is a read-only copy; needs DESCRIBE_CONFIGS on the topic."`
 	Partial
 }
 
@@ -146,13 +148,15 @@ func getTopic(ctx context.Context, c *call, in *InTopic) (*topicDetail, error) {
 		return nil, err
 	}
 	partitions, err := describePartitions(ctx, c, []kmsg.MetadataResponseTopic{t}, true)
+	link, linkErr := findTopicLink(ctx, c, in.Topic)
 	detail := &topicDetail{
 		Name:       in.Topic,
 		ID:         admin.UUIDText(t.TopicID),
 		Internal:   t.IsInternal,
 		Rights:     admin.NewRights(t.AuthorizedOperations),
 		Partitions: partitions[0],
-		Partial:    c.partial(err),
+		Link:       link,
+		Partial:    c.partial(err, linkErr),
 	}
 	if slices.ContainsFunc(detail.Partitions, func(p topicPartitionState) bool { return p.Tiering != nil }) {
 		detail.ShortReplicas = admin.FindShortReplicas(ctx, c.client, t).String()

@@ -40,6 +40,7 @@ export default defineConfig<Options>({
     { name: "secure", testMatch: [...screens, ...specs("login", "rights")], grepInvert: /@plain/ },
     { name: "single", testMatch: specs("empty", "large") },
     { name: "tiered", testMatch: specs("tiered") },
-    { name: "kafka", testMatch: anyKafka },
+    { name: "links", testMatch: specs("links") },
+    { name: "kafka", testMatch: [...anyKafka, ...specs("kafka")] },
   ],
 });

@@ -5,15 +5,16 @@
 #   secure   every screen and dialog on three nodes with TLS, logins and ACLs
 #   single   one node: empty, and then with a 50 MB record and 10,000 topics
 #   tiered   one node with a bucket: a tiered topic
+#   links    two single nodes, one of which copies the other
 #   kafka    the topic, record and group screens on Apache Kafka; needs a JDK
-# The default is plain, secure, single and tiered. PORT (19700) is the first of 60 ports. With FRESH_PAGE=1 the browser
+# The default is plain, secure, single, tiered and links. PORT (19700) is the first of 60 ports. With FRESH_PAGE=1 the browser
 # gets internal/console/dist in place of the page that BROKER_BIN embeds.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-19700}
 suites=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do suites+=("$1"); shift; done
-[ ${#suites[@]} -gt 0 ] || suites=(plain secure single tiered)
+[ ${#suites[@]} -gt 0 ] || suites=(plain secure single tiered links)
 flags=("${@:2}")
 
 serve() { # NAME READY-TEXT ARGUMENT...: starts moldau, and waits until it prints the text
@@ -78,6 +79,14 @@ suite_single() {
 suite_tiered() {
   start_dev http --tiered
   play tiered
+}
+
+suite_links() {
+  start_moldau "$dir/source" $((port + 30))
+  start_dev http
+  start_console --read-only
+  settings+=("SOURCE_BROKERS=127.0.0.1:$((port + 30))" "READ_ONLY_URL=$front")
+  play links
 }
 
 suite_kafka() {

@@ -12,6 +12,8 @@ import { Group } from "./screens/groups/Group";
 import { Groups } from "./screens/groups/Groups";
 import { Queue } from "./screens/groups/Queue";
 import { Queues } from "./screens/groups/Queues";
+import { LinkPage } from "./screens/links/Link";
+import { Links } from "./screens/links/Links";
 import { Subject } from "./screens/schemas/Subject";
 import { Subjects } from "./screens/schemas/Subjects";
 import { Security } from "./screens/security/Security";
@@ -50,6 +52,8 @@ export const router = createRouter({
     screen("/new-connector", NewConnector),
     screen("/brokers", Brokers),
     named("/brokers/$name", Broker),
+    screen("/links", Links),
+    named("/links/$name", LinkPage),
     screen("/transactions", Transactions),
     screen("/security", Security),
   ]),

@@ -81,3 +81,11 @@ export const lettersQuery = (queue: string, filter: string | undefined, include_
       }),
     slowly,
   );
+
+export const linksQuery = get(["links"], (signal) => api.GET("/links", { signal }));
+export const linkQuery = (link: string) =>
+  get(["link", link], (signal) => api.GET("/links/{link}", { params: { path: { link } }, signal }));
+export const linkedTopicQuery = (link: string, topic: string) =>
+  get(["linked topic", link, topic], (signal) =>
+    api.GET("/links/{link}/topics/{topic}", { params: { path: { link, topic } }, signal }),
+  );

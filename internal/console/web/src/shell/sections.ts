@@ -5,6 +5,7 @@ import {
   Gauge,
   Inbox,
   Layers,
+  Link2,
   Server,
   ShieldCheck,
   Users,
@@ -34,6 +35,7 @@ export const sections = [
     heading: "Cluster",
     screens: [
       { title: "Brokers", to: "/brokers", icon: Server },
+      { title: "Links", to: "/links", icon: Link2 },
       { title: "Transactions", to: "/transactions", icon: ArrowLeftRight },
       { title: "Security", to: "/security", icon: ShieldCheck },
     ],

@@ -3,7 +3,7 @@ import type { Search } from "../lib/search";
 import type { Column } from "./Table";
 
 /** What has a screen for each name. */
-export type Kind = "topics" | "groups" | "queues" | "schemas" | "connectors" | "brokers";
+export type Kind = "topics" | "groups" | "queues" | "schemas" | "connectors" | "brokers" | "links";
 
 export function to(kind: Kind, name: string, search: Search = {}) {
   return { to: `/${kind}/$name`, params: { name }, search } as const;

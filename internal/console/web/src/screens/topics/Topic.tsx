@@ -12,6 +12,7 @@ import { FlowMap } from "../cluster/Flow";
 import { Configs } from "../Configs";
 import { GroupTable } from "../groups/Groups";
 import { History } from "../History";
+import { ReadOnlyCopy } from "../links/ReadOnlyCopy";
 import { Produce } from "../records/Produce";
 import { Records } from "../records/Records";
 import { AddPartitions, DeleteTopic, TrimTopic } from "./changes";
@@ -46,13 +47,15 @@ export function Topic({ name }: { name: string }) {
   const actions = topic && (
     <>
       <Action icon={Trash2} label="Delete" needs={["DELETE", topic.rights]} dialog={<DeleteTopic topic={topic} />} />
-      <Action
-        kind="primary"
-        icon={Send}
-        label="Produce"
-        needs={["WRITE", topic.rights]}
-        dialog={<Produce topic={name} />}
-      />
+      {!topic.link && (
+        <Action
+          kind="primary"
+          icon={Send}
+          label="Produce"
+          needs={["WRITE", topic.rights]}
+          dialog={<Produce topic={name} />}
+        />
+      )}
     </>
   );
   return (
@@ -61,6 +64,7 @@ export function Topic({ name }: { name: string }) {
         {(detail) => (
           <>
             <Warnings warnings={detail.warnings} />
+            <ReadOnlyCopy topic={detail} />
             <TieringProblem topic={detail} />
             <Tabs
               tabs={{
@@ -130,7 +134,7 @@ function Partitions({ topic }: { topic: Detail }) {
   return (
     <>
       <History query={useQuery(topicHistoryQuery(topic.name))} show={["records", "bytes"]} />
-      <Card title="Partitions" actions={actions}>
+      <Card title="Partitions" actions={!topic.link && actions}>
         <Table label="Partitions" columns={partitionColumns} rows={topic.partitions} rowKey={(p) => p.partition} />
       </Card>
       <Tiering topic={topic} />
