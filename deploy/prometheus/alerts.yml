@@ -132,7 +132,12 @@ groups:
   - name: moldau-clients
     rules:
       - alert: MoldauConsumerLag
-        expr: max by (job, group, topic) (moldau_group_lag_seconds) > 300
+        # A group without members on a linked topic runs on the source.
+        expr: >-
+          max by (job, group, topic) (moldau_group_lag_seconds) > 300
+          unless on (job, group, topic) (
+            moldau_group_lag_seconds and on (job, topic) moldau_link_lag_seconds and on (job, group) moldau_group_members == 0
+          )
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -245,6 +250,84 @@ groups:
         annotations:
           summary: "The backup has no recent restore point, or none at all"
           runbook: docs/operate/runbook.md#moldaubackupoverdue
+  - name: moldau-links
+    rules:
+      - alert: MoldauLinkSourceUnreachable
+        expr: max by (job, link) (moldau_link_source_reachable) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Link {{ $labels.link }} cannot read its source"
+          runbook: docs/operate/runbook.md#moldaulinksourceunreachable
+      - alert: MoldauLinkTopicStopped
+        expr: max by (job, link) (moldau_link_topics{state="stopped"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Link {{ $labels.link }} has stopped copying {{ $value }} topics"
+          runbook: docs/operate/runbook.md#moldaulinktopicstopped
+      - alert: MoldauLinkTopicFailing
+        expr: >-
+          (
+            sum by (job, link) (moldau_link_failing_partitions) > 0
+            or max by (job, link) (moldau_link_topics{state="failing"}) > 0
+          ) unless on (job, link) moldau_link_source_reachable == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Link {{ $labels.link }} fails to copy some topics"
+          runbook: docs/operate/runbook.md#moldaulinktopicfailing
+      - alert: MoldauLinkLag
+        expr: >-
+          max by (job, link) (
+            moldau_link_lag_seconds > 300 unless on (job, link, topic) moldau_link_halted_partitions > 0
+          ) unless on (job, link) moldau_link_source_reachable == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} is {{ $value | humanizeDuration }} behind its source"
+          runbook: docs/operate/runbook.md#moldaulinklag
+      - alert: MoldauLinkPaused
+        expr: >-
+          max by (job, link) (moldau_link_paused) == 1
+          or max by (job, link) (moldau_link_topics{state="paused"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} or some of its topics have been paused for an hour"
+          runbook: docs/operate/runbook.md#moldaulinkpaused
+      - alert: MoldauLinkCommandUnfinished
+        expr: max by (job, link, state) (moldau_link_topics{state=~"promoting|failing-over|reversing"}) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} topics of link {{ $labels.link }} are still {{ $labels.state }}"
+          runbook: docs/operate/runbook.md#moldaulinkcommandunfinished
+      - alert: MoldauLinkTopicsSkipped
+        expr: max by (job, link) (moldau_link_skipped_topics) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} does not copy {{ $value }} topics that it selects"
+          runbook: docs/operate/runbook.md#moldaulinktopicsskipped
+      - alert: MoldauLinkNotFollowing
+        expr: >-
+          (
+            max by (job, link, kind) (moldau_link_sync_age_seconds) > 300
+            or max by (job, link, kind) (moldau_link_sync_held) > 0
+          ) unless on (job, link) moldau_link_source_reachable == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some {{ $labels.kind }} do not follow the source of link {{ $labels.link }}"
+          runbook: docs/operate/runbook.md#moldaulinknotfollowing
+      - alert: MoldauLinkSourceWritten
+        expr: max by (job, link, topic) (moldau_link_stray_offsets) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The source of {{ $labels.topic }} has {{ $value }} offsets that are not here"
+          runbook: docs/operate/runbook.md#moldaulinksourcewritten
   - name: moldau-process
     rules:
       - alert: MoldauFileLimit

@@ -77,7 +77,7 @@ func (b *brokerRole) exportBroker(context.Context) error {
 	parts := metrics.Broker{
 		Image: b.metadata.Image, Table: b.table, Server: b.server.Load(), Groups: b.coordinators.groups,
 		Transactions: b.coordinators.transactions, Shares: b.coordinators.shares.Local, Queues: b.coordinators.queues,
-		Lease: b.hasValidLease, ListOffsets: listOffsets, QueueLag: b.handlers.QueueLag,
+		Lease: b.hasValidLease, ListOffsets: listOffsets, QueueLag: b.handlers.QueueLag, Links: b.links,
 	}
 	b.measure(func(ctx context.Context) { metrics.WatchGaps(ctx, parts) })
 	if r := b.monitor.registry; r != nil {

@@ -94,7 +94,7 @@ func TestEveryNamedMetricExists(t *testing.T) {
 	_, _ = kadm.NewClient(c.client(0)).DeleteTopic(t.Context(), "missing") // for an error to count
 	awaitSum(t, series{`moldau_group_lag_records{group="g",topic="t"}`: 1}, c.nodes[:]...)
 	live := map[string]bool{}
-	for name := range scrapeAll(t, append(c.nodes[:], startSecured(t), startStuckQueue(t), startWithTieredTopic(t))...) {
+	for name := range scrapeAll(t, append(c.nodes[:], startSecured(t), startStuckQueue(t), startWithTieredTopic(t), startWithStrayRecord(t))...) {
 		name, _, _ = strings.Cut(name, "{")
 		live[name], live[strings.TrimSuffix(name, "_bucket")] = true, true
 	}

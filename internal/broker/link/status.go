@@ -95,20 +95,25 @@ func (c *call) statusOf(ctx context.Context, r *runner, topics []*metadata.Topic
 	return s
 }
 
+// storedState returns a topic's state as far as the metadata has it, so never Failing.
+func storedState(t *metadata.Topic, linkPaused bool) linkapi.TopicState {
+	if linkPaused && t.Link.State == metadata.LinkCopying {
+		return linkapi.Paused
+	}
+	return topicStates[t.Link.State]
+}
+
 func topicStatus(t *metadata.Topic, g *gathered, linkPaused bool) linkapi.TopicStatus {
 	s := linkapi.TopicStatus{
 		Name:           t.Name,
 		SourceName:     t.Link.SourceName,
 		PartitionCount: len(t.Partitions),
-		State:          topicStates[t.Link.State],
+		State:          storedState(t, linkPaused),
 		Since:          time.UnixMilli(t.Link.SinceMs).UTC(),
 		Problem:        t.Link.Cause,
 	}
 	if !t.Link.ReadOnly() {
 		return s
-	}
-	if linkPaused && s.State == linkapi.Copying {
-		s.State = linkapi.Paused
 	}
 	problem := ""
 	for i := range t.Partitions {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/coordinator/runtime"
 	"github.com/moldau/moldau/internal/broker/coordinator/txn"
+	"github.com/moldau/moldau/internal/broker/link"
 	"github.com/moldau/moldau/internal/broker/queue"
 	"github.com/moldau/moldau/internal/broker/replica"
 	"github.com/moldau/moldau/internal/broker/server"
@@ -22,6 +23,7 @@ type Broker struct {
 	Server                       *server.Server
 	Groups, Transactions, Shares *runtime.Runtime
 	Queues                       *queue.Table
+	Links                        *link.Service
 	// Lease reports whether no other broker can lead what this one leads.
 	Lease func() bool
 	// ListOffsets asks a broker, which may be this one.
@@ -30,13 +32,14 @@ type Broker struct {
 	QueueLag func(ctx context.Context, name string) (records int64, topics []string, known bool)
 }
 
-// WatchBroker adds connections, partitions, groups, transactions and queues.
+// WatchBroker adds connections, partitions, groups, transactions, queues and links.
 func (r *Registry) WatchBroker(b Broker) {
 	r.watch("connections", func(s *samples) { collectConnections(s, b.Server) })
 	r.watch("partitions", (&partitions{broker: b, node: r.cfg.NodeID, cfg: r.cfg.HTTP}).collect)
 	r.watch("groups", (&groups{broker: b, cfg: r.cfg.HTTP}).collect)
 	r.watch("transactions", func(s *samples) { collectTransactions(s, b.Transactions) })
 	r.watch("queues", func(s *samples) { collectQueues(s, b, r.cfg.HTTP.SeriesMax) })
+	r.watch("links", func(s *samples) { collectLinks(s, b.Links.Stats(), r.cfg.HTTP.SeriesMax) })
 }
 
 // WatchAuthorizer adds how many operations the node has denied.

@@ -159,12 +159,12 @@ var (
 	bytesIn  = ofTopics.counter("topic_produced_bytes_total", "Bytes appended as the leader.", "topic").inKafka("BrokerTopicMetrics BytesInPerSec")
 	bytesOut = ofTopics.counter("topic_fetched_bytes_total", "Bytes sent to consumers.", "topic").inKafka("BrokerTopicMetrics BytesOutPerSec")
 
-	replicationIn = ofTopics.counter("topic_replication_received_bytes_total", "Bytes appended as a follower, also during moves.", "topic").
+	replicationIn = ofTopics.counter("topic_replication_received_bytes_total", "Bytes appended as a follower, also during moves, or by a link.", "topic").
 			inKafka("BrokerTopicMetrics ReplicationBytesInPerSec")
 	replicationOut = ofTopics.counter("topic_replication_sent_bytes_total", "Bytes sent to followers, also during moves.", "topic").
 			inKafka("BrokerTopicMetrics ReplicationBytesOutPerSec")
 	topicSize   = ofTopics.gauge("topic_size_bytes", "Bytes in the log segments of this broker's replicas.", "topic").inKafka("Log Size")
-	stableStall = ofTopics.gauge("topic_stable_offset_stall_seconds", "The longest time for which scrapes have seen an open transaction hold a led partition's last stable offset in place.", "topic").
+	stableStall = ofTopics.gauge("topic_stable_offset_stall_seconds", "The longest time for which scrapes have seen an open transaction hold a led partition's last stable offset in place. A linked partition counts only while its copy is current.", "topic").
 			inKafka("ReplicaManager PartitionsWithLateTransactionsCount").keepLargest()
 )
 

@@ -79,7 +79,9 @@ func (c *census) countTopic(t *metadata.Topic) {
 		switch state.Leader {
 		case c.node:
 			c.countLed(p, state)
-			stalled = max(stalled, c.stalledFor(p))
+			if !t.Link.ReadOnly() || c.broker.Links.Current(t, int32(i)) { // or the marker may only be uncopied
+				stalled = max(stalled, c.stalledFor(p))
+			}
 		case ids.NoNode:
 		default:
 			c.followerLag = max(c.followerLag, float64(p.Lag()))

@@ -108,7 +108,7 @@ check_dashboard() {
 
 find_prometheus
 promtool check rules "$rules"
-promtool test rules "$root/test/e2e/monitoring/tiering_alerts.yml" "$root/test/e2e/monitoring/backup_alerts.yml"
+promtool test rules "$root"/test/e2e/monitoring/*_alerts.yml
 build_moldau
 "$kafka" install
 declare -A pids
@@ -117,6 +117,9 @@ start_prometheus
 "$moldau" topic create orders -p 3 -r 3 -c remote.storage.enable=true
 "$moldau" topic create scratch -p 3 -r 1 # one partition on each node
 "$moldau" group reset billing orders --to start --create --yes >/dev/null
+start_moldau "$work/source" $((port + 30))
+"$moldau" topic create linked -b "127.0.0.1:$((port + 30))"
+"$moldau" link create standby --source "127.0.0.1:$((port + 30))" --topics linked --replicas 3 >/dev/null
 await "a group without lag has 0 seconds" is moldau_group_lag_seconds 0
 await "no alert fires on a healthy cluster" quiet
 get 1 /debug/pprof/heap >/dev/null
