@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/harness/proxy"
 )
 
 const group = "billing"
@@ -42,7 +43,7 @@ func (c counts) sum() (n int) {
 }
 
 type migration struct {
-	link          *link
+	link          *proxy.Proxy
 	worker        *nodes.Node
 	written, read counts // on the source
 }
@@ -58,10 +59,10 @@ func migrate(ctx context.Context) (err error) {
 		return err
 	}
 	var m migration
-	if m.link, err = newLink(*linkAddr, *linkedAddr); err != nil {
+	if m.link, err = proxy.New(*linkAddr, *linkedAddr); err != nil {
 		return err
 	}
-	defer m.link.listener.Close()
+	defer m.link.Close()
 	if m.worker, err = startWorker("go", "enabled"); err != nil {
 		return err
 	}
@@ -134,8 +135,7 @@ func (m *migration) consume(ctx context.Context, end time.Time) error {
 
 // disturb goes through its faults once during the load, and leaves a delay of 20 ms.
 func (m *migration) disturb(ctx context.Context) (err error) {
-	delay := func(d time.Duration) func() { return func() { m.link.delay.Store(int64(d)) } }
-	cut := func() { m.link.cut.Store(true) }
+	delay := func(d time.Duration) func() { return func() { m.link.Delay(d) } }
 	restart := func() {
 		m.worker.Kill()
 		var next *nodes.Node
@@ -149,17 +149,17 @@ func (m *migration) disturb(ctx context.Context) (err error) {
 		percent time.Duration // of the load, until the next step
 	}{
 		{"delay of 20 ms", delay(20 * time.Millisecond), 12},
-		{"connections are reset", m.link.reset, 5},
-		{"link is cut", cut, 25},
-		{"link is back", m.link.reset, 8},
+		{"connections are reset", m.link.Reset, 5},
+		{"link is cut", m.link.Swallow, 25},
+		{"link is back", m.link.Reset, 8},
 		{"delay of 250 ms", delay(250 * time.Millisecond), 10},
 		{"worker is killed", restart, 20},
-		{"link is cut", cut, 5},
-		{"link is back", m.link.reset, 5},
+		{"link is cut", m.link.Swallow, 5},
+		{"link is back", m.link.Reset, 5},
 		{"delay of 20 ms", delay(20 * time.Millisecond), 0},
 	}
 	for _, step := range steps {
-		log.Printf("%s; it has carried %d KiB", step.name, m.link.carried.Load()>>10)
+		log.Printf("%s; it has carried %d KiB", step.name, m.link.Carried()>>10)
 		if step.do(); err != nil || !sleep(ctx, *duration*step.percent/100) {
 			break
 		}

@@ -59,7 +59,7 @@ func (m *migration) compare(ctx context.Context) error {
 			return fmt.Errorf("the records of partition %d differ in a timestamp, value or header", p)
 		}
 	}
-	if carried := m.link.carried.Load(); m.read.sum() == 0 || carried < 100*int64(m.written.sum()) {
+	if carried := m.link.Carried(); m.read.sum() == 0 || carried < 100*int64(m.written.sum()) {
 		return fmt.Errorf("the run proves nothing: the group read %d of %d records, and the link carried %d bytes", m.read.sum(), m.written.sum(), carried)
 	}
 	log.Printf("ok: the copy equals the source's %d committed records", m.written.sum())
