@@ -72,6 +72,16 @@ func (p *part) setRoute(to route) {
 	}
 }
 
+// runningLane returns the lane of the part's route, or nil if there is none or it has ended.
+func (p *part) runningLane() *lane {
+	p.work.Lock()
+	defer p.work.Unlock()
+	if l := p.work.route.lane; l != nil && l.ctx.Err() == nil {
+		return l
+	}
+	return nil
+}
+
 // rewindLocked has the part compare its last batches with the source's before it appends again.
 func (p *part) rewindLocked() {
 	p.work.positioned = false

@@ -3,6 +3,7 @@ package copier
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -58,8 +59,14 @@ func (c *Copier) route() (complete bool) {
 	parts := c.activeParts()
 	topics, err := c.locate(parts)
 	byLane := make(map[*lane][]*part)
-	complete = true
+	complete = err == nil
+	// One broken broker can fail the request, and must not hold up what the others lead. Lanes report their own failures.
+	keepRoutes := err != nil && !errors.Is(err, pair.ErrOtherCluster)
 	for _, p := range parts {
+		if l := p.runningLane(); l != nil && keepRoutes {
+			byLane[l] = append(byLane[l], p)
+			continue
+		}
 		to, problem := route{}, err
 		if err == nil {
 			to, problem = c.routeOf(p, topics[p.sourceName])

@@ -3,6 +3,7 @@ package pair
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -15,6 +16,9 @@ import (
 
 // describedMax is how many topics one DescribeConfigs request names.
 const describedMax = 200
+
+// ErrOtherCluster means that the source's address leads to another cluster. Its text is the remedy.
+var ErrOtherCluster = errors.New("correct the address with moldau link set")
 
 // SourceTopic is a topic of the source.
 type SourceTopic struct {
@@ -73,8 +77,7 @@ func (p *Pair) Locate(ctx context.Context, names []string) (cluster string, topi
 	}
 	cluster = *resp.ClusterID
 	if p.SourceCluster != "" && cluster != p.SourceCluster {
-		return "", nil, fmt.Errorf("cluster %s responds at the source's address, but the link copies cluster %s; "+
-			"correct the address with moldau link set", cluster, p.SourceCluster)
+		return "", nil, fmt.Errorf("cluster %s responds at the source's address, but the link copies cluster %s; %w", cluster, p.SourceCluster, ErrOtherCluster)
 	}
 	for i := range resp.Topics {
 		if t := &resp.Topics[i]; t.Topic != nil {
