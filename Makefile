@@ -81,7 +81,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered sim-backup fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-backup fault-small-disk streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-backup bench-scaling bench-queues bench-streams bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered sim-backup fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-backup fault-link fault-small-disk streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-backup bench-link bench-scaling bench-queues bench-streams bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -305,6 +305,9 @@ fault-tiered: ## Read a tiered topic with three client libraries while brokers a
 fault-backup: ## Destroy three nodes under load, and restore and check POINTS=20 points of their backup
 	test/fault/backup/run.sh
 
+fault-link: ## Link three nodes to three Apache Kafka brokers under kills and cuts for DURATION=5m, compare both sides, and promote; needs a JDK
+	test/fault/link/run.sh
+
 fault-small-disk: ## Write and read a tiered topic of ten times the size of the disk; needs root
 	test/fault/small_disk.sh
 
@@ -345,6 +348,9 @@ bench-tiered: ## Measure uploads, cold reads and moves of tiered topics, beside 
 
 bench-backup: ## Measure what a backup adds to the CPU time of producing, and how soon a restored cluster serves; needs jq
 	test/bench/backup.sh
+
+bench-link: ## Measure a link's CPU time, its throughput across 100 ms, and promotion; PARTS="cpu promote" selects some; needs a JDK and root
+	test/bench/link.sh
 
 bench-scaling: ## Measure throughput as a cluster grows to two and four brokers with capped links; needs root
 	test/bench/scaling.sh

@@ -38,6 +38,7 @@ var commands = []command{
 	{"cold", "read a tiered topic with one consumer, and time the first record", runCold},
 	{"first", "wait for a broker, and read a record of every partition", runFirst},
 	{"slow-bucket", "serve a directory to S3 clients for reading, with a delay", runSlowBucket},
+	{"far", "return the packets of a TUN device with a delay", runFar},
 	{"linear", "print the results of scaling.sh beside the target", runLinear},
 	{"ready", "start a broker and time its first response", runReady},
 	{"idle", "hold many idle connections open", runIdle},
