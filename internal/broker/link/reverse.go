@@ -84,6 +84,11 @@ func (v *reversal) choose(ctx context.Context) ([]*reversed, error) {
 	if all, err = choose(all, func(t *reversed) string { return t.report.Name }, v.cmd.Topics); err != nil {
 		return nil, err
 	}
+	for _, t := range all {
+		if v.leavesOut(t, img) {
+			v.noteSavedBefore(t.report.Name, img)
+		}
+	}
 	all = slices.DeleteFunc(all, func(t *reversed) bool { return v.leavesOut(t, img) })
 	if len(all) == 0 {
 		v.note("No topic is left to reverse. Each follows already, or the source has not promoted or failed it over.")

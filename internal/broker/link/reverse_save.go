@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -67,7 +68,7 @@ func (v *reversal) save(ctx context.Context, t *reversed, topic *metadata.Topic,
 		return err
 	}
 	// The time is that of the fence, so a command that is run again finds what it has saved.
-	name := topic.Name[:min(len(topic.Name), savedBaseMax)] + ".cut-" + time.UnixMilli(topic.Link.SinceMs).UTC().Format("20060102T150405.000")
+	name := savedPrefix(topic.Name) + time.UnixMilli(topic.Link.SinceMs).UTC().Format("20060102T150405.000")
 	saved, err := v.createSaved(ctx, name, topic)
 	if err == nil {
 		err = v.write(ctx, saved, cuts, t.report.Partitions)
@@ -77,6 +78,18 @@ func (v *reversal) save(ctx context.Context, t *reversed, topic *metadata.Topic,
 	}
 	t.report.SavedTopic = name
 	return nil
+}
+
+func savedPrefix(topic string) string { return topic[:min(len(topic), savedBaseMax)] + ".cut-" }
+
+// noteSavedBefore names the saved topics of one that is left out. The report of the command that has made them may
+// never have arrived.
+func (v *reversal) noteSavedBefore(topic string, img *metadata.Image) {
+	for t := range img.Topics() {
+		if t.Link == nil && strings.HasPrefix(t.Name, savedPrefix(topic)) {
+			v.note("An earlier run has saved records of topic %s in %s.", topic, t.Name)
+		}
+	}
 }
 
 // createSaved creates a topic that keeps any record for ever, and that the readers of another may read.
