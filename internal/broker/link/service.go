@@ -47,7 +47,7 @@ type Service struct {
 	busy      sync.Map      // the names of the links that a command is changing
 	verifying chan struct{} // has a token for each partition that a command is comparing
 
-	reconciling sync.Mutex // held while runners are started and stopped
+	reconciling pair.Turn // held while runners are started and stopped
 	mu          struct {
 		sync.Mutex
 		runners map[string]*runner // replaced, never changed

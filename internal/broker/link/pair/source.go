@@ -68,7 +68,7 @@ func (p *Pair) Locate(ctx context.Context, names []string) (cluster string, topi
 	for i := range names {
 		req.Topics[i].Topic = &names[i]
 	}
-	resp, err := req.RequestWith(ctx, p.Source)
+	resp, err := req.RequestWith(ctx, impatient{p.Source})
 	if err != nil {
 		return "", nil, p.explainSource(err)
 	}
@@ -144,7 +144,7 @@ func (p *Pair) Describe(ctx context.Context, topics []SourceTopic) error {
 		if len(asked) == 0 {
 			continue
 		}
-		resp, err := req.RequestWith(ctx, p.Source)
+		resp, err := req.RequestWith(ctx, impatient{p.Source})
 		if err != nil {
 			return fmt.Errorf("the source does not describe its topics: %w", err)
 		}
