@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/objstore"
+	"github.com/moldau/moldau/sim/machine"
 )
 
 const (
@@ -55,7 +57,7 @@ type backupWorld struct {
 	sites    []*site
 }
 
-// A site is one cluster of a backup world.
+// A site is one cluster of a backup world, or of a world of links.
 type site struct {
 	*bucketWorld
 	prefix  string // in the bucket, with a slash
@@ -133,8 +135,8 @@ func (w *backupWorld) play() error {
 // addSite returns a cluster whose disks are empty. One of its nodes is far from the others, so that
 // the gates close at different moments.
 func (w *backupWorld) addSite(nodes int, prefix string) *site {
-	machines := newMachines(w.seed+uint64(len(w.sites))<<32, false)
-	machines.trace = w.trace
+	seed := w.seed + uint64(len(w.sites))<<32
+	machines := newMachinesIn(machine.NewNetwork(seed), w.trace, seed)
 	s := &site{
 		bucketWorld: newBucketWorld(machines, w.objects, w.coverage),
 		prefix:      prefix,
@@ -152,16 +154,12 @@ func (w *backupWorld) addSite(nodes int, prefix string) *site {
 	s.voters = s.nodes
 	s.any().distance = between(s.rng, 20*time.Millisecond, 70*time.Millisecond)
 	for _, n := range s.nodes {
-		n.settings = parseSettings(append(s.settings(n, s.url()),
+		n.settings = parseSettings(append(slices.Concat(s.settings(n, s.url()), backupSettings(w.keyFile)),
 			"sasl.enabled.mechanisms=SCRAM-SHA-256",
 			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 			"super.users=User:ANONYMOUS", // the clients of the listener without logins
 			"cluster.secret.file="+w.keyFile,
 			"inter.broker.listener.name=PLAINTEXT",
-			"backup.enable=true",
-			"backup.key.file="+w.keyFile,
-			fmt.Sprint("backup.interval.ms=", backupInterval.Milliseconds()),
-			fmt.Sprint("backup.retention.ms=", backupRetention.Milliseconds()),
 			"offsets.topic.num.partitions=2",
 			"group.initial.rebalance.delay.ms=0",
 		))
@@ -170,6 +168,15 @@ func (w *backupWorld) addSite(nodes int, prefix string) *site {
 	s.calm()
 	w.sites = append(w.sites, s)
 	return s
+}
+
+func backupSettings(keyFile string) []string {
+	return []string{
+		"backup.enable=true",
+		"backup.key.file=" + keyFile,
+		fmt.Sprint("backup.interval.ms=", backupInterval.Milliseconds()),
+		fmt.Sprint("backup.retention.ms=", backupRetention.Milliseconds()),
+	}
 }
 
 func (s *site) url() string { return bucketURL + strings.TrimSuffix(s.prefix, "/") }
@@ -181,23 +188,7 @@ func prefixOf(url string) string {
 // found starts the first cluster, and returns once it has a point with all topics.
 func (s *site) found() error {
 	s.journal = &journal{}
-	for _, n := range s.nodes {
-		s.start(n)
-	}
-	if err := s.awaitWhole(recoveryMax); err != nil {
-		return err
-	}
-	cl := s.client(s.operator)
-	defer cl.Close()
-	for _, t := range backupTopics {
-		ctx, cancel := context.WithTimeout(context.Background(), recoveryMax)
-		_, err := kadm.NewClient(cl).CreateTopic(ctx, t.partitions, t.replicas, t.configs(), t.name)
-		cancel()
-		if err != nil {
-			return fmt.Errorf("creating topic %s: %w", t.name, err)
-		}
-	}
-	if err := s.awaitWhole(recoveryMax); err != nil {
+	if err := s.startWith(backupTopics); err != nil {
 		return err
 	}
 	if s.rng.IntN(2) == 0 {
@@ -206,6 +197,27 @@ func (s *site) found() error {
 		}
 	}
 	return s.awaitPoint()
+}
+
+// startWith starts a new cluster, and creates topics in it.
+func (s *site) startWith(topics []*backupTopic) error {
+	for _, n := range s.nodes {
+		s.start(n)
+	}
+	if err := s.awaitWhole(recoveryMax); err != nil {
+		return err
+	}
+	cl := s.client(s.operator)
+	defer cl.Close()
+	for _, t := range topics {
+		ctx, cancel := context.WithTimeout(context.Background(), recoveryMax)
+		_, err := kadm.NewClient(cl).CreateTopic(ctx, t.partitions, t.replicas, t.configs(), t.name)
+		cancel()
+		if err != nil {
+			return fmt.Errorf("creating topic %s: %w", t.name, err)
+		}
+	}
+	return s.awaitWhole(recoveryMax)
 }
 
 // workUntilDestroyed destroys the cluster in the middle of its load and its faults, and checks its backup.

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/bucket"
 )
 
-// backupTopic is a topic of a backup world. Nothing but compaction deletes its records.
+// backupTopic is a topic of a site. It has no retention.
 type backupTopic struct {
 	name              string
 	partitions        int32
@@ -43,7 +43,7 @@ func (t *backupTopic) configs() map[string]*string {
 	set("internal.segment.bytes", t.segmentBytes)
 	set("segment.index.bytes", 1024)
 	set("file.delete.delay.ms", 1000)
-	set("min.insync.replicas", t.replicas-1)
+	set("min.insync.replicas", max(1, t.replicas-1))
 	set("backup.encrypt", t.encrypted)
 	if t.tiered {
 		set("remote.storage.enable", true)
@@ -84,6 +84,7 @@ type entry struct {
 	value   []byte
 	padding int
 	txn     *journalTxn // nil outside transactions
+	term    int         // in a world of links
 	amount  int         // of a transfer
 	copyOf  address     // in the output of a copier
 	sent    time.Time

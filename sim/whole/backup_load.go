@@ -53,11 +53,14 @@ func (s *site) startCopiers(load context.Context) {
 
 // keepRunning restarts an application after each error, until the load ends.
 func (s *site) keepRunning(load context.Context, name string, run func(context.Context) error) {
-	s.writing.Go(func() {
-		for ; load.Err() == nil; sleep(load, recoveryPause) {
-			s.trace.add("%s ends: %v", name, run(load))
-		}
-	})
+	s.writing.Go(func() { s.restart(load, name, run) })
+}
+
+// restart is keepRunning on the caller's goroutine.
+func (s *site) restart(load context.Context, name string, run func(context.Context) error) {
+	for ; load.Err() == nil; sleep(load, recoveryPause) {
+		s.trace.add("%s ends: %v", name, run(load))
+	}
 }
 
 // closeWith closes a client when ctx ends, since nothing else interrupts a write that is in flight.
@@ -179,6 +182,11 @@ func (s *site) transfer(ctx context.Context, cl *kgo.Client, rng *rand.Rand) err
 	if err := s.write(ctx, cl, rng, book(amount, accountsTopic, savingsTopic), book(0, tableTopic, tieredTableTopic)); err != nil {
 		return err
 	}
+	return txn.end(ctx, cl, rng)
+}
+
+// end commits a transaction, aborts it, or rarely leaves it open.
+func (t *journalTxn) end(ctx context.Context, cl *kgo.Client, rng *rand.Rand) error {
 	switch fate := rng.IntN(40); {
 	case fate == 0:
 		sleep(ctx, between(rng, 0, 4*time.Second))
@@ -186,11 +194,11 @@ func (s *site) transfer(ctx context.Context, cl *kgo.Client, rng *rand.Rand) err
 	case fate < 8:
 		return cl.EndTransaction(ctx, kgo.TryAbort)
 	}
-	txn.outcome = txnUnknown
+	t.outcome = txnUnknown
 	if err := cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
 		return err
 	}
-	txn.commit()
+	t.commit()
 	return nil
 }
 

@@ -18,6 +18,9 @@
 // RunBackup is a fourth, in the files backup*.go: a cluster with a backup is destroyed under load, and restored once or twice. Each cluster is a
 // site with its own machines and its own journal of what clients were told. All share the objects of one bucket.
 //
+// RunLinks is a fifth, in the files links*.go: two sites in one network take turns as the primary, by failover or promotion, and the other
+// follows it through a link. They share one journal.
+//
 // The seed decides what happens when, but goroutines run as they like: a seed that failed may have to be run some times before it fails again. It
 // prints its last events.
 //
@@ -26,5 +29,5 @@
 //
 // Goroutines: one drives the world; one for each life of a broker, and for each client. Locks: world.mu (which process runs on which machine;
 // taken by hooks of disks too, so nothing waits with it held) -> machine.Network.mu, the locks of vfs.Mem and vfs.Fault; records.mu and trace.mu, leaves.
-// In a tiered world, bucketWatcher.mu -> model.mu and world.mu, and faultyBucket.mu -> trace.mu. journal.mu is a leaf.
+// In a tiered world, bucketWatcher.mu -> model.mu and world.mu, and faultyBucket.mu -> trace.mu. journal.mu is a leaf, and guards a ledger too.
 package whole

@@ -167,7 +167,7 @@ func (w *world) victim() *node {
 	id := int32(-1)
 	switch w.rng.IntN(3) {
 	case 0:
-		if m, err := w.metadata(ctx, w.any()); err == nil {
+		if m, err := w.metadata(ctx, w.any()); err == nil && len(m.Topics) > 0 {
 			t := m.Topics[w.rng.IntN(len(m.Topics))]
 			id = t.Partitions[w.rng.IntN(len(t.Partitions))].Leader
 		}

@@ -43,7 +43,7 @@ func (w *tieredWorld) disturbTiered(faults context.Context) {
 	case 7:
 		w.trace.add("operator: asks for another leader of %s: %v", t.name, lead(ctx, cl, t, pick(w.rng, p.Replicas...)))
 	case 8, 9:
-		w.move(ctx, cl, t)
+		w.move(ctx, cl, partitionName{topic: t.name}, t.replicas)
 	case 10:
 		w.wipe(cl, leader)
 	default:
@@ -118,22 +118,22 @@ func (w *world) awaitWhole(limit time.Duration) error {
 	})
 }
 
-// move assigns a topic to random brokers.
-func (w *tieredWorld) move(ctx context.Context, cl *kgo.Client, t *tieredTopic) {
+// move assigns a partition to count random brokers.
+func (w *bucketWorld) move(ctx context.Context, cl *kgo.Client, p partitionName, count int16) {
 	var replicas []int32
-	for _, i := range w.rng.Perm(tieredBrokers)[:t.replicas] {
+	for _, i := range w.rng.Perm(len(w.brokers()))[:count] {
 		replicas = append(replicas, int32(i+1))
 	}
-	err := assign(ctx, cl, t, replicas)
-	w.trace.add("operator: moves %s to %v: %v", t.name, replicas, err)
+	err := assign(ctx, cl, p, replicas)
+	w.trace.add("operator: moves %v to %v: %v", p, replicas, err)
 	if err == nil {
 		w.coverage.count(coveredMoves)
 	}
 }
 
-func assign(ctx context.Context, cl *kgo.Client, t *tieredTopic, replicas []int32) error {
+func assign(ctx context.Context, cl *kgo.Client, p partitionName, replicas []int32) error {
 	var req kadm.AlterPartitionAssignmentsReq
-	req.Assign(t.name, 0, replicas)
+	req.Assign(p.topic, p.number, replicas)
 	assigned, err := kadm.NewClient(cl).AlterPartitionAssignments(ctx, req)
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func lead(ctx context.Context, cl *kgo.Client, t *tieredTopic, id int32) error {
 		return fmt.Errorf("%s is being moved", t.name)
 	}
 	others := slices.DeleteFunc(p.Replicas, func(other int32) bool { return other == id })
-	if err := assign(ctx, cl, t, append([]int32{id}, others...)); err != nil {
+	if err := assign(ctx, cl, partitionName{topic: t.name}, append([]int32{id}, others...)); err != nil {
 		return err
 	}
 	var partitions kadm.TopicsSet

@@ -16,11 +16,11 @@ const coveringSeeds = 20
 // TestTiered runs the tiered worlds of the seeds from FIRST=1 on. SEEDS says how many. Those of even
 // seeds have unclean elections.
 func TestTiered(t *testing.T) {
-	runCovering(t, number(t, "SEEDS", 6), tieredBrokers, RunTiered)
+	runCovering(t, number(t, "SEEDS", 6), RunTiered)
 }
 
 // runCovering runs worlds that count their events, and requires each kind to occur.
-func runCovering(t *testing.T, seeds, brokers int, run func(seed uint64, loud bool) (Coverage, string, error)) {
+func runCovering(t *testing.T, seeds int, run func(seed uint64, loud bool) (Coverage, string, error)) {
 	t.Helper()
 	first := number(t, "FIRST", 1)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a second one mostly looks for work
@@ -34,7 +34,7 @@ func runCovering(t *testing.T, seeds, brokers int, run func(seed uint64, loud bo
 			t.Errorf("seed %d: %v\n%s", seed, err, events)
 			continue
 		}
-		t.Logf("seed %d, %d broker nodes, %v", seed, brokers, covered)
+		t.Logf("seed %d, on whole nodes, %v", seed, covered)
 		for name, count := range covered {
 			total[name] += count.Load()
 		}

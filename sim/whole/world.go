@@ -57,6 +57,7 @@ type world struct {
 	rng        *rand.Rand
 	trace      *trace
 	net        *machine.Network
+	subnet     int // tells the hosts of clusters in one network apart
 	nodes      []*node
 	topics     []*topic
 	power      bool          // a world of power, not of faults
@@ -95,7 +96,12 @@ type world struct {
 
 // newMachines returns a world with a network and the hosts of clients, and nothing else.
 func newMachines(seed uint64, loud bool) *world {
-	w := &world{seed: seed, rng: rand.New(rand.NewPCG(seed, 1)), trace: &trace{began: time.Now(), loud: loud}, net: machine.NewNetwork(seed)}
+	return newMachinesIn(machine.NewNetwork(seed), &trace{began: time.Now(), loud: loud}, seed)
+}
+
+// newMachinesIn is newMachines with a network and a trace that other worlds may share.
+func newMachinesIn(net *machine.Network, events *trace, seed uint64) *world {
+	w := &world{seed: seed, rng: rand.New(rand.NewPCG(seed, 1)), trace: events, net: net}
 	w.mu.rng = rand.New(rand.NewPCG(seed, 2))
 	w.writers, w.readers = w.net.Start(writerHost), w.net.Start(readerHost)
 	return w
@@ -103,7 +109,7 @@ func newMachines(seed uint64, loud bool) *world {
 
 func (w *world) addNodes(count int) {
 	for id := range count {
-		w.nodes = append(w.nodes, &node{world: w, id: id + 1, host: fmt.Sprintf("127.0.0.%d", id+1), mem: vfs.NewMem()})
+		w.nodes = append(w.nodes, &node{world: w, id: id + 1, host: fmt.Sprintf("127.0.%d.%d", w.subnet, id+1), mem: vfs.NewMem()})
 	}
 }
 

@@ -5,6 +5,7 @@
 # WORLDS=slips is the same brokers under an operator who makes mistakes; SLIPS="wipe unmount" selects some.
 # WORLDS=tiered is the same brokers with tiered topics and a faulty bucket.
 # WORLDS=backup is the same brokers with a backup in a faulty bucket, destroyed and restored.
+# WORLDS=links is two clusters of the same brokers, which follow each other through a link in turns.
 #   SEED=1 N=200    which seeds; SEED alone: that one
 #   STEPS=5000      how many steps with faults a world of replication has before it heals; a step is one event: something arrives, is due or goes wrong
 #   HOURS=50        of virtual time, in place of N, of whole: a seed takes MINUTES=10 of it, and some seconds of a core
@@ -12,7 +13,7 @@
 #   WORLDS="cluster replication"   which
 #   RESULTS=DIR     one line for each slice of 25 seeds (5 of whole); what has a line there, of the same STEPS or MINUTES and the same last commit to the
 #                   code, is not run again, so an interrupted run goes on. Without it, or with code that is not committed, nothing is kept.
-# A seed that fails is printed with its last events: SEED=... shows it. It fails again, but one of whole, slips, tiered or backup may have to be run some times.
+# A seed that fails is printed with its last events: SEED=... shows it. It fails again, but one of whole, slips, tiered, backup or links may have to be run some times.
 # Status 1 where there is one.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
@@ -59,6 +60,7 @@ for world in $worlds; do
   [ "$world" = slips ] && tags=(-tags synctests,invariants) limit=20m length=$(tr ' ' + <<<"${SLIPS:-all}") package=whole test=TestSlips
   [ "$world" = tiered ] && tags=(-tags synctests,invariants) limit=20m length=all package=whole test=TestTiered
   [ "$world" = backup ] && tags=(-tags synctests,invariants) limit=20m length=all package=whole test=TestBackup
+  [ "$world" = links ] && tags=(-tags synctests,invariants) limit=20m length=all package=whole test=TestLinks
   export limit length test
   (cd "$root" && CGO_ENABLED=0 go test -c -trimpath "${tags[@]}" -o "$scratch/$world.test" "./sim/$package")
   for ((at = first; at < end; at += size)); do
