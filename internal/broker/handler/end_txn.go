@@ -1,6 +1,9 @@
 package handler
 
 import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/coordinator/txn"
@@ -32,8 +35,12 @@ func endTxn(h *Handlers, x *server.Exchange) {
 	}
 	op := txn.End{Commit: req.Commit, EpochPerTxn: x.Version >= endTxnEpochPerTxnSince}
 	result := txn.Result{Producer: txn.NoProducer, Err: h.access(x).check(acl.Write, acl.TransactionalID, req.TransactionalID)}
+	producer := producerOf(req.ProducerID, req.ProducerEpoch)
 	if result.Err == nil {
-		result = h.callTxn(x, req.TransactionalID, producerOf(req.ProducerID, req.ProducerEpoch), op)
+		result = h.callTxn(x, req.TransactionalID, producer, op)
+	}
+	if req.Commit && h.Links != nil && errors.Is(result.Err, kerr.InvalidProducerIDMapping) {
+		result.Err = h.Links.Recommit(x.Context(), req.TransactionalID, producer.ID, producer.Epoch)
 	}
 	resp := kmsg.NewPtrEndTxnResponse()
 	resp.ErrorCode = txnErrorCode(result.Err, x.Version, endTxnFencedSince)

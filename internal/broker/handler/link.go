@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/kafka/acl"
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
 
@@ -22,6 +23,9 @@ type Links interface {
 	// HandOver brings a group's offsets in partitions of read-only topics up to date with the source, and returns
 	// those that are not yet. state is what the group has. It takes a few seconds at most.
 	HandOver(ctx context.Context, group string, state linkapi.GroupState, asked []linkapi.Place) (pending []linkapi.Place)
+	// Recommit returns nil if the source of a link has committed a transaction that this cluster does not know, and
+	// otherwise the producer's error.
+	Recommit(ctx context.Context, transactionalID string, producer ids.ProducerID, epoch ids.ProducerEpoch) error
 }
 
 // serveLink serves a request that has a command for links, or another broker's request about them, and

@@ -47,6 +47,8 @@ type Service struct {
 	busy      sync.Map      // the names of the links that a command is changing
 	verifying chan struct{} // has a token for each partition that a command is comparing
 
+	recommits chan struct{} // has a token for each inquiry of Recommit
+
 	reconciling pair.Turn // held while runners are started and stopped
 	mu          struct {
 		sync.Mutex
@@ -56,7 +58,7 @@ type Service struct {
 
 // New returns a service that does nothing until Start.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, changed: make(chan struct{}, 1), verifying: make(chan struct{}, verifiedAtOnce)}
+	s := &Service{cfg: cfg, changed: make(chan struct{}, 1), recommits: make(chan struct{}, recommitsMax), verifying: make(chan struct{}, verifiedAtOnce)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
