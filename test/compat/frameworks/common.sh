@@ -34,13 +34,13 @@ jdk_bin() { # prints the directory of java and javac
 
 # build_java compiles a program against the dependencies of a POM. It sets java to the command that
 # runs a class of the program.
-build_java() { # POM SOURCE
+build_java() { # POM SOURCE...
   local jars; jars=$cache/jars-$(cksum <"$1" | cut -d' ' -f1)
   if [ ! -f "$jars/.done" ]; then
     mvn -q -B -f "$1" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$jars" >&2
     touch "$jars/.done"
   fi
-  "$(jdk_bin)/javac" -proc:none -d "$work/classes" -cp "$jars/*" "$2"
+  "$(jdk_bin)/javac" -proc:none -d "$work/classes" -cp "$jars/*" "${@:2}"
   java=("$(jdk_bin)/java" "${cheap_jvm[@]}" -Xmx512m -Djava.io.tmpdir="$work"
     -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$work/classes:$jars/*")
 }
@@ -133,6 +133,12 @@ equal_by_key() { # FILE TOPIC
 # events prints lines of key, tab, value, the same every time: 500 keys, and values with a number of their own and an amount.
 events() { # COUNT
   awk -v n="$1" 'BEGIN { x = 1; for (i = 1; i <= n; i++) { x = x * 16807 % 2147483647; printf "k%03d\t%d %d\n", x % 500, i, int(x / 1000) % 1000 } }'
+}
+# word_lines prints lines of key, tab and words, some words far more often than others.
+word_lines() { # LINES WORDS
+  awk -v n="$1" -v words="$2" 'BEGIN { x = 7; for (i = 1; i <= n; i++) { printf "%d\t", i
+    for (w = 1; w <= words; w++) { x = x * 16807 % 2147483647; u = x / 2147483647; printf "%sw%d", (w > 1 ? " " : ""), int(u * u * u * 2000) }
+    print "" } }'
 }
 part() { # FILE FROM TO: its lines from FROM to TO hundredths
   awk -v from="$2" -v to="$3" -v n="$(wc -l <"$1")" 'NR > n * from / 100 && NR <= n * to / 100' "$1"

@@ -32,15 +32,8 @@ check_transaction_tools() {
   grep -q "\"transactionalId\":\"$id\"" "$work/dump" || fail "kafka-dump-log does not decode __transaction_state"
 }
 
-# lines prints lines of key, tab and words, some words far more often than others.
-lines() {
-  awk -v n=$((records / words)) -v words="$words" 'BEGIN { x = 7; for (i = 1; i <= n; i++) { printf "%d\t", i
-    for (w = 1; w <= words; w++) { x = x * 16807 % 2147483647; u = x / 2147483647; printf "%sw%d", (w > 1 ? " " : ""), int(u * u * u * 2000) }
-    print "" } }'
-}
-
 "$(jdk_bin)/javac" -d "$work/classes" -cp "$("$kafka" install)/*" "$here/streams/WordCount.java"
-lines >"$work/lines"
+word_lines $((records / words)) "$words" >"$work/lines"
 start_broker
 create_topic lines 3
 create_topic counts 2
