@@ -8,13 +8,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/link"
 	"github.com/moldau/moldau/internal/broker/link/pair"
 	"github.com/moldau/moldau/internal/broker/partition"
-	"github.com/moldau/moldau/internal/control/controller"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -34,12 +32,10 @@ func (b *brokerRole) newLinks() *link.Service {
 			Image:      b.metadata.Image,
 			CatchUp:    func(ctx context.Context) error { return b.quorum.ReadIndex(ctx) },
 			Controller: b.remote.client,
-			Decide: func(ctx context.Context, req kmsg.Request) kmsg.Response {
-				return b.forward.Do(ctx, controller.Caller{Broker: b.cfg.NodeID}, req)
-			},
-			Dial:   b.deps.Dial,
-			Own:    func() []kgo.Opt { return []kgo.Opt{kgo.SeedBrokers(selfAddress), kgo.Dialer(b.dialOwn)} },
-			Logger: b.deps.Logger,
+			Authorizer: b.cfg.Authorizer,
+			Dial:       b.deps.Dial,
+			Own:        func() []kgo.Opt { return []kgo.Opt{kgo.SeedBrokers(selfAddress), kgo.Dialer(b.dialOwn)} },
+			Logger:     b.deps.Logger,
 		},
 		Schema:    config.NewSchema(b.current.Load),
 		Partition: b.table.ByID,

@@ -8,7 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/acl"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
 
 // DescribeAcls: v1-v3
@@ -46,11 +48,33 @@ func describeACLs(h *Handlers, x *server.Exchange) {
 		return
 	}
 	resp.ErrorMessage = new("")
-	resp.Resources = rulesByPattern(h.Image().ACLs(), acl.Filter{
+	img := h.Image()
+	resp.Resources = rulesByPattern(img.ACLs(), acl.Filter{
 		Resource: req.ResourceType, Pattern: req.ResourcePatternType, Name: req.ResourceName,
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, Permission: req.PermissionType,
 	})
+	if asked, _ := linkapi.AskOriginsField.Get(&req.UnknownTags); asked != nil {
+		markOrigins(img, resp.Resources)
+	}
 	reply(x, resp)
+}
+
+// markOrigins tells another cluster's link which ACLs are copies, so that it does not copy them back.
+func markOrigins(img *metadata.Image, patterns []kmsg.DescribeACLsResponseResource) {
+	for l := range img.Links() {
+		notes := img.Config(metadata.LinkNotes(l.Name))
+		if l.Ended || len(notes) == 0 {
+			continue
+		}
+		for i := range patterns {
+			for j := range patterns[i].ACLs {
+				entry := &patterns[i].ACLs[j]
+				if origins, ok := notes[linkapi.ACLNote(acl.Described(&patterns[i], entry))]; ok {
+					linkapi.OriginsField.Set(&entry.UnknownTags, origins)
+				}
+			}
+		}
+	}
 }
 
 func rulesByPattern(rules *acl.Set, filter acl.Filter) (patterns []kmsg.DescribeACLsResponseResource) {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/internal/broker/link/acls"
 	"github.com/moldau/moldau/internal/broker/link/groups"
 	"github.com/moldau/moldau/internal/broker/link/pair"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
@@ -48,6 +49,10 @@ func newFollowers(p *pair.Pair) (all []*following, err error) {
 		}
 		field := func(s *linkapi.Status) **linkapi.Following { return &s.Groups }
 		all = append(all, &following{follower: offsets, what: "groups", interval: groups.Interval, field: field})
+	}
+	if len(p.Spec.ACLs.Include) > 0 {
+		field := func(s *linkapi.Status) **linkapi.Following { return &s.ACLs }
+		all = append(all, &following{follower: acls.New(p), what: "ACLs", interval: acls.Interval, field: field})
 	}
 	return all, nil
 }

@@ -3,13 +3,9 @@ package link
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/link/pair"
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -145,7 +141,7 @@ func (r *runner) followTopic(ctx context.Context, c copied, translator *translat
 		return nil, c.source.Err // the leaders stop a topic that was created again
 	}
 	configs, notes := translator.translate(c.source, c.target.Partitions[0].ReplicationFactor())
-	if err := r.alterConfigs(ctx, c.target.Name, stored.Configs, configs); err != nil {
+	if err := r.alterConfigs(ctx, c.target.ID, stored.Configs, configs); err != nil {
 		notes = append(notes, "the source's changes of configs do not follow: "+causeOf(err))
 		configs = stored.Configs
 	}
@@ -163,28 +159,20 @@ func (r *runner) followTopic(ctx context.Context, c copied, translator *translat
 }
 
 // alterConfigs sets and removes what differs between before and after. It leaves what an operator has set since.
-func (r *runner) alterConfigs(ctx context.Context, topic string, before, after map[string]string) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}
+func (r *runner) alterConfigs(ctx context.Context, topic ids.TopicID, before, after map[string]string) error {
+	changes := make(map[string]*string)
 	for name, value := range after {
 		if old, had := before[name]; !had || old != value {
-			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+			changes[name] = &value
 		}
 	}
 	for name := range before {
 		if _, stays := after[name]; !stays {
-			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
+			changes[name] = nil
 		}
 	}
-	if len(resource.Configs) == 0 {
+	if len(changes) == 0 {
 		return nil
 	}
-	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	for _, result := range r.Decide(ctx, req).(*kmsg.IncrementalAlterConfigsResponse).Resources {
-		if err := kerr.ErrorForCode(result.ErrorCode); err != nil && result.ErrorMessage != nil {
-			return fmt.Errorf("%s: %w", *result.ErrorMessage, err)
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.Controller.AlterLinkedTopic(ctx, topic, changes)
 }

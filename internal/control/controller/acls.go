@@ -46,13 +46,17 @@ func (c *Core) CreateACLs(req *kmsg.CreateACLsRequest) (*kmsg.CreateACLsResponse
 		case len(recs) == recordsMax:
 			return rejectCreateACLs(req, refuseTooMany(len(req.Creations))), nil
 		case rules.Len()+len(recs) >= rulesMax:
-			refusal = refuse(kerr.PolicyViolation, "the cluster has the maximum of %d ACLs; delete some, or replace them with prefixed ones", rulesMax)
+			refusal = refuseTooManyRules()
 		default:
 			added[rule], recs = true, append(recs, &metadata.ACLRecord{Rule: rule})
 		}
 		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = messages.wire(refusal)
 	}
 	return resp, recs
+}
+
+func refuseTooManyRules() *Refusal {
+	return refuse(kerr.PolicyViolation, "the cluster has the maximum of %d ACLs; delete some, or replace them with prefixed ones", rulesMax)
 }
 
 func checkRule(r acl.Rule) *Refusal {

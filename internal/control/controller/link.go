@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -54,8 +55,25 @@ func (c *RemoteClient) CommitLinkNotes(ctx context.Context, link string, notes m
 
 const notesPerRequest = 1000
 
-// linkRequest marks a remoteRequest about links. Its fields are set if a topic is to be created.
+// CommitLinkACLs commits ACLRecords together with the ConfigRecords of the link's notes about them. It may be repeated.
+func (c *RemoteClient) CommitLinkACLs(ctx context.Context, recs []metadata.Record) error {
+	return c.request(ctx, remoteRequest{Link: new(linkRequest)}, recs...)
+}
+
+// AlterLinkedTopic sets configs of a read-only copy, and removes those that are nil.
+func (c *RemoteClient) AlterLinkedTopic(ctx context.Context, topic ids.TopicID, configs map[string]*string) error {
+	var recs []metadata.Record
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		recs = append(recs, &metadata.ConfigRecord{Name: name, Value: configs[name]})
+	}
+	return c.request(ctx, remoteRequest{Link: &linkRequest{Alter: &topic}}, recs...)
+}
+
+// linkRequest marks a remoteRequest about links.
 type linkRequest struct {
+	// Alter is the topic whose configs the records are.
+	Alter *ids.TopicID `json:"alter,omitempty"`
+	// Topic and Replicas are set if a topic is to be created.
 	Topic    string `json:"topic,omitempty"`
 	Replicas int    `json:"replicas,omitempty"`
 }
@@ -65,7 +83,11 @@ func (c *Core) changeLinks(from remoteSender, asked *linkRequest, wanted []metad
 	if refusal := c.checkBrokerEpoch(from.node, from.brokerEpoch); refusal != nil {
 		return nil, refusal
 	}
+	if asked.Alter != nil {
+		return c.alterLinkedTopic(*asked.Alter, wanted)
+	}
 	var all []metadata.Record
+	rules := make(map[acl.Rule]bool)
 	seen := make(map[ids.TopicID]bool)
 	for _, one := range wanted {
 		recs := []metadata.Record{one}
@@ -77,6 +99,8 @@ func (c *Core) changeLinks(from remoteSender, asked *linkRequest, wanted []metad
 			if _, ok := c.pending.Link(rec.Resource.Name); !ok || rec.Resource != metadata.LinkNotes(rec.Resource.Name) {
 				refusal = refuse(kerr.InvalidRequest, "link %q does not exist", rec.Resource.Name)
 			}
+		case *metadata.ACLRecord:
+			recs, refusal = c.changeLinkedRule(rec, rules)
 		case *metadata.LinkedTopicRecord:
 			switch {
 			case seen[rec.TopicID]:
@@ -96,6 +120,44 @@ func (c *Core) changeLinks(from remoteSender, asked *linkRequest, wanted []metad
 		all = append(all, recs...)
 	}
 	return all, nil
+}
+
+// changeLinkedRule adds the rule to those that the request has changed so far.
+func (c *Core) changeLinkedRule(rec *metadata.ACLRecord, changed map[acl.Rule]bool) ([]metadata.Record, *Refusal) {
+	rules := c.pending.ACLs()
+	if changed[rec.Rule] || rules.Has(rec.Rule) != rec.Remove {
+		return nil, nil
+	}
+	changed[rec.Rule] = true
+	switch refusal := checkRule(rec.Rule); {
+	case rec.Remove:
+	case refusal != nil:
+		return nil, refuse(refusal.Code, "%.200s: %s", rec.Rule, refusal.Message)
+	case rules.Len()+len(changed) > rulesMax:
+		return nil, refuseTooManyRules()
+	}
+	return []metadata.Record{rec}, nil
+}
+
+func (c *Core) alterLinkedTopic(topic ids.TopicID, wanted []metadata.Record) ([]metadata.Record, *Refusal) {
+	t, ok := c.pending.TopicByID(topic)
+	if !ok || !t.Link.ReadOnly() {
+		return nil, refuse(kerr.InvalidRequest, "topic %s is no read-only copy", topic)
+	}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name}
+	for _, one := range wanted {
+		rec, ok := one.(*metadata.ConfigRecord)
+		if !ok {
+			return nil, refuse(kerr.InvalidRequest, "a change of configs cannot have a %T", one)
+		}
+		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: rec.Name, Value: rec.Value, Op: opSet}
+		if rec.Value == nil {
+			change.Op = opDelete
+		}
+		resource.Configs = append(resource.Configs, change)
+	}
+	c.hints = hintsMax
+	return c.alterResource(&resource)
 }
 
 func (c *Core) checkLink(rec *metadata.LinkRecord) *Refusal {

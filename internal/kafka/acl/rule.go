@@ -67,6 +67,19 @@ type Rule struct {
 	Host       string // an IP address, or Wildcard
 }
 
+// Described returns the rule that an entry of a DescribeAcls response stands for.
+func Described(resource *kmsg.DescribeACLsResponseResource, entry *kmsg.DescribeACLsResponseResourceACL) Rule {
+	return Rule{
+		Resource:   resource.ResourceType,
+		Pattern:    resource.ResourcePatternType,
+		Name:       resource.ResourceName,
+		Principal:  entry.Principal,
+		Host:       entry.Host,
+		Operation:  entry.Operation,
+		Permission: entry.PermissionType,
+	}
+}
+
 func (r Rule) String() string {
 	return fmt.Sprintf("%s %s from %s to %s %s %s %q", r.Permission, r.Principal, r.Host, r.Operation, r.Resource, r.Pattern, r.Name)
 }

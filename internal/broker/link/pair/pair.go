@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/control/controller"
 	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 	"github.com/moldau/moldau/internal/security/clientsec"
@@ -38,8 +38,8 @@ type Env struct {
 	// CatchUp returns once Image has everything that was committed before the call.
 	CatchUp    func(context.Context) error
 	Controller *controller.RemoteClient
-	// Decide has the controller decide on an admin request, with all rights. The request needs its version.
-	Decide func(context.Context, kmsg.Request) kmsg.Response
+	// Authorizer is nil if this broker lets every client do everything.
+	Authorizer *acl.Policy
 	// Dial reaches other clusters and registries.
 	Dial clientsec.DialFunc
 	// Own has the options of a client that reaches this cluster as a node.
@@ -59,8 +59,8 @@ type Pair struct {
 
 	// Source is a client with the link's credentials.
 	Source *kgo.Client
-	// Target is a client of this cluster that no ACL or quota limits. Requests for the controller go through
-	// Decide instead.
+	// Target is a client of this cluster that no ACL or quota limits. Changes of the metadata go through
+	// Controller instead: a controller gives an admin request from a node only the rights that everybody has.
 	Target *kgo.Client
 
 	security *clientsec.Security
