@@ -153,6 +153,10 @@ func (c *call) redefine(ctx context.Context) error {
 		return err
 	}
 	defer p.Close()
+	if r := c.runners()[c.cmd.Name]; r != nil && (p.Spec.TargetRegistry != r.Spec.TargetRegistry || len(p.Spec.Subjects.Include) == 0) {
+		defer r.loops.hold()()
+		c.releaseFollowers(ctx, r, releaser.End) // no later runner reaches those subjects
+	}
 	return c.changeLink(ctx, p.Encode)
 }
 
@@ -230,6 +234,19 @@ func (c *call) remove(ctx context.Context) error {
 }
 
 func isReadOnly(t *metadata.Topic) bool { return t.Link.ReadOnly() }
+
+// releaseFollowers calls undo, which is Release or End, for each releaser.
+func (c *call) releaseFollowers(ctx context.Context, r *runner, undo func(releaser, context.Context) error) {
+	for _, f := range r.followers {
+		if e, ok := f.follower.(releaser); ok {
+			resume := r.loops.hold()
+			if err := undo(e, ctx); err != nil {
+				c.note("The link has not released the %s: %v.", f.what, err)
+			}
+			resume()
+		}
+	}
+}
 
 // endFollowers must be called while the loops are held.
 func (c *call) endFollowers(ctx context.Context, r *runner) {

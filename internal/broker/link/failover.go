@@ -48,6 +48,8 @@ func (c *call) failover(ctx context.Context) error {
 	err = c.poll(ctx, func() error { return f.advance(ctx) })
 	if whole {
 		c.endFollowers(ctx, r)
+	} else {
+		c.releaseFollowers(ctx, r, releaser.Release)
 	}
 	f.report(r)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/link/acls"
 	"github.com/moldau/moldau/internal/broker/link/groups"
 	"github.com/moldau/moldau/internal/broker/link/pair"
+	"github.com/moldau/moldau/internal/broker/link/schemas"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
 
@@ -26,6 +27,12 @@ type follower interface {
 // An ender is a follower that has something to undo once the link ends or is removed. End may be repeated.
 type ender interface {
 	End(context.Context) error
+}
+
+// A releaser is an ender that also has something to undo for single topics, once they are writable.
+type releaser interface {
+	ender
+	Release(context.Context) error
 }
 
 // following is a follower and the result of its last round.
@@ -53,6 +60,14 @@ func newFollowers(p *pair.Pair) (all []*following, err error) {
 	if len(p.Spec.ACLs.Include) > 0 {
 		field := func(s *linkapi.Status) **linkapi.Following { return &s.ACLs }
 		all = append(all, &following{follower: acls.New(p), what: "ACLs", interval: acls.Interval, field: field})
+	}
+	if p.Spec.SourceRegistry != "" && len(p.Spec.Subjects.Include) > 0 {
+		f, err := schemas.New(p)
+		if err != nil {
+			return nil, err
+		}
+		field := func(s *linkapi.Status) **linkapi.Following { return &s.Schemas }
+		all = append(all, &following{follower: f, what: "schemas", interval: schemas.Interval, field: field})
 	}
 	return all, nil
 }

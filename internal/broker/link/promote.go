@@ -129,6 +129,7 @@ func (p *promotion) finish(ctx context.Context) error {
 		r.Logger.Info("a linked topic was promoted", "topic", t.Name)
 	}
 	if len(p.cmd.Topics) > 0 {
+		p.releaseFollowers(ctx, r, releaser.Release)
 		return nil
 	}
 	if err := p.changeLink(ctx, func(l *metadata.Link) { l.Ended = true }); err != nil {
