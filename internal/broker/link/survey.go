@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/internal/broker/link/acls"
 	"github.com/moldau/moldau/internal/broker/link/pair"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -67,12 +68,8 @@ func (r *runner) logNews(before, now survey) {
 func (r *runner) carryOut(ctx context.Context, todo plan) survey {
 	s := survey{skipped: todo.skipped, notes: make(map[string][]string), problems: make(map[string]string)}
 	configs := newTranslator(&r.Spec, r.service.cfg.Schema)
-	for _, source := range todo.create {
-		name := r.Spec.TargetName(source.Name)
-		var err error
-		if s.notes[name], err = r.createTopic(ctx, name, source, configs); err != nil {
-			s.skipped = append(s.skipped, linkapi.SkippedTopic{Name: name, SourceName: source.Name, Cause: "it cannot be created here: " + causeOf(err)})
-		}
+	if len(todo.create) > 0 {
+		r.createTopics(ctx, todo.create, configs, &s)
 	}
 	for _, c := range todo.follow {
 		var err error
@@ -80,10 +77,40 @@ func (r *runner) carryOut(ctx context.Context, todo plan) survey {
 			s.problems[c.target.Name] = "its partitions and configs do not follow: " + causeOf(err)
 		}
 	}
-	if len(todo.create) > 0 {
-		_ = r.CatchUp(ctx) // if that fails, the next survey may find a topic that exists, and the one after it does not
-	}
 	return s
+}
+
+// createTopics adds to s what becomes of each topic.
+func (r *runner) createTopics(ctx context.Context, sources []*pair.SourceTopic, configs *translator, s *survey) {
+	done, unprotected := r.protect(ctx, sources)
+	if unprotected == nil {
+		defer done()
+	}
+	for _, source := range sources {
+		name := r.Spec.TargetName(source.Name)
+		err := unprotected
+		if err == nil {
+			s.notes[name], err = r.createTopic(ctx, name, source, configs)
+		}
+		if err != nil {
+			s.skipped = append(s.skipped, linkapi.SkippedTopic{Name: name, SourceName: source.Name, Cause: "it cannot be created here: " + causeOf(err)})
+		}
+	}
+	_ = r.CatchUp(ctx) // if that fails, the next survey may find a topic that exists, and the one after it does not
+}
+
+// protect lets the ACLs of new topics precede them; see acls.Follower.Protect.
+func (r *runner) protect(ctx context.Context, sources []*pair.SourceTopic) (done func(), err error) {
+	var names []string
+	for _, source := range sources {
+		names = append(names, source.Name)
+	}
+	for _, f := range r.followers {
+		if rules, ok := f.follower.(*acls.Follower); ok {
+			return rules.Protect(ctx, names)
+		}
+	}
+	return func() {}, nil
 }
 
 func (r *runner) createTopic(ctx context.Context, name string, source *pair.SourceTopic, configs *translator) (notes []string, err error) {

@@ -155,3 +155,17 @@ func TestACLsThatHaveAnotherEffectHereAreReported(t *testing.T) {
 		mustSay(t, err, want, "--force")
 	}
 }
+
+func TestTopicIsNeverOpenBeforeItsACLsFollow(t *testing.T) {
+	t.Parallel()
+	source := newSecuredSite(t, embedded.Topic("orders", 1), embedded.Allow("alice", "topic:orders", "Read"),
+		embedded.Allow("link", "topic:orders", "Read", "DescribeConfigs"))
+	target := newSecuredSite(t, embedded.Config("allow.everyone.if.no.acl.found", "true"))
+	target.linkAs("link", source, "") // which may not read the ACLs
+	status := target.awaitStatus("the topic is skipped", func(s linkapi.Status) bool { return len(s.Skipped)+len(s.Topics) > 0 })
+	mustSay(t, status.Skipped, "would be open to all")
+
+	target.do(linkapi.Command{Op: linkapi.OpSet, Credentials: source.loginAs("root")})
+	target.awaitState("orders", linkapi.Copying)
+	target.awaitACLs("allow topic orders")
+}

@@ -5,5 +5,5 @@
 // commits a note with each rule that it creates, and removes no rule without one. The rules of a topic become this
 // cluster's own when the topic becomes writable.
 //
-// A Follower keeps nothing between rounds, and has no goroutines or locks.
+// A Follower keeps nothing between rounds, and has no goroutines. Its lock is held during a whole round.
 package acls

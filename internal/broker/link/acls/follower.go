@@ -20,10 +20,11 @@ const (
 	listedMax = 100
 )
 
-// Follower keeps the ACLs of one link. It is safe for concurrent use, but Sync must not run beside itself.
+// Follower keeps the ACLs of one link. It is safe for concurrent use.
 type Follower struct {
 	pair       *pair.Pair
 	principals *linkapi.Matcher
+	changing   pair.Turn // held from reading the source until the rules are committed
 }
 
 // New returns the follower of a link.
@@ -90,11 +91,32 @@ func (f *Follower) compareSettings(ctx context.Context, t *translation, rules []
 
 // Sync runs one round. It changes nothing unless the source has listed its ACLs.
 func (f *Follower) Sync(ctx context.Context) (linkapi.Following, error) {
+	f.changing.Lock()
+	defer f.changing.Unlock()
+	return f.sync(ctx, nil)
+}
+
+// Protect commits the rules of topics that are about to be copied, given by their names on the source, so that no
+// record is readable before them. Rounds wait until done is called, or they would remove those rules. It fails only
+// if the topics would be open to all.
+func (f *Follower) Protect(ctx context.Context, coming []string) (done func(), err error) {
+	if f.pair.Authorizer == nil {
+		return func() {}, nil
+	}
+	f.changing.Lock()
+	if _, err = f.sync(ctx, coming); err != nil && f.pair.Authorizer.AllowUnprotected {
+		f.changing.Unlock()
+		return nil, fmt.Errorf("with %s it would be open to all, because its ACLs cannot follow: %w", allowEveryone, err)
+	}
+	return f.changing.Unlock, nil
+}
+
+func (f *Follower) sync(ctx context.Context, coming []string) (linkapi.Following, error) {
 	if err := f.pair.CatchUp(ctx); err != nil { // an earlier round may have been canceled after a commit
 		return linkapi.Following{}, fmt.Errorf("reading the metadata: %w", err)
 	}
 	img := f.pair.Image()
-	t, err := f.plan(ctx, img, f.copiedTopics(img))
+	t, err := f.plan(ctx, img, append(f.copiedTopics(img), coming...))
 	switch {
 	case errors.Is(err, errNoAuthorizer):
 		return f.withoutAuthorizer(img), nil
