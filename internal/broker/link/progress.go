@@ -25,6 +25,8 @@ type inquiry struct {
 	Abort bool `json:"abort,omitempty"`
 	// Followers asks for the replicas that do not lead, too.
 	Followers bool `json:"followers,omitempty"`
+	// Cuts asks for progress.Reopened. It is by partition, for a single topic.
+	Cuts []ids.Offset `json:"cuts,omitempty"`
 }
 
 // progress is the state of one replica.
@@ -42,6 +44,8 @@ type progress struct {
 	OpenTxns  int32      `json:"open_txns"`
 	// Cleaned is the end of the records in favor of which compaction has removed others.
 	Cleaned ids.Offset `json:"cleaned"`
+	// Reopened has the producers whose transactions would be open after a cut.
+	Reopened []ids.ProducerID `json:"reopened,omitempty"`
 
 	Source copier.Observation `json:"source"`
 }
@@ -71,6 +75,8 @@ func (s *Service) inquire(ctx context.Context, asked inquiry) (all []progress, e
 			}
 			if err := s.readReplica(&p, leads, asked.Abort && t.Link != nil && t.Link.State == metadata.LinkAborting); err != nil {
 				p.Err = causeOf(err)
+			} else if i < len(asked.Cuts) && asked.Cuts[i] < p.End {
+				s.readReopened(&p, asked.Cuts[i])
 			}
 			all = append(all, p)
 		}
@@ -92,6 +98,16 @@ func (s *Service) readReplica(p *progress, leads, aborts bool) error {
 		p.read(replica)
 	}
 	return err
+}
+
+func (s *Service) readReopened(p *progress, cut ids.Offset) {
+	replica, err := s.cfg.Partition(p.Topic, p.Partition)
+	if err == nil {
+		p.Reopened, err = replica.Log().OpenTxnsAt(cut)
+	}
+	if err != nil {
+		p.Err = causeOf(err)
+	}
 }
 
 // read takes the end last, so that equal offsets are no coincidence of an append in between.

@@ -183,6 +183,9 @@ func (v *reversal) reverseTopic(ctx context.Context, t *reversed) error {
 		return err
 	}
 	err = s.checkCuttable(cuts)
+	if err == nil && tombstoneMs(t.source) >= 0 { // only compaction makes replicas differ
+		err = v.checkReopened(ctx, t.id, cuts)
+	}
 	if err == nil && !v.cmd.DryRun {
 		err = v.cut(ctx, t, cuts)
 	}

@@ -41,24 +41,24 @@ func (v *reversal) settle(ctx context.Context, id ids.TopicID) (s still, err err
 		if err != nil {
 			return err
 		}
-		s.cleaned, err = g.cleaned(t)
-		return err
+		s.cleaned = make([]ids.Offset, len(t.Partitions))
+		return g.eachElectable(t, func(p *progress) { s.cleaned[p.Partition] = max(s.cleaned[p.Partition], p.Cleaned) })
 	})
 	return s, err
 }
 
-func (g *gathered) cleaned(t *metadata.Topic) ([]ids.Offset, error) {
-	cleaned := make([]ids.Offset, len(t.Partitions))
+// eachElectable visits the replicas of t that may lead, and fails unless all have responded.
+func (g *gathered) eachElectable(t *metadata.Topic, visit func(*progress)) error {
 	for i, p := range t.Partitions {
 		for _, node := range slices.Concat(p.ISR, p.ELR) {
 			replica, err := g.replica(t, i, node)
 			if err != nil {
-				return nil, err
+				return err
 			}
-			cleaned[i] = max(cleaned[i], replica.Cleaned)
+			visit(replica)
 		}
 	}
-	return cleaned, nil
+	return nil
 }
 
 // findCuts returns, by partition, what the source lacks.
@@ -78,13 +78,13 @@ func (v *reversal) findCuts(ctx context.Context, source *pair.SourceTopic, s sti
 		c := &cuts[i]
 		c.Log = diverge.Log{Client: v.pair.Target, Topic: s.topic.Name, TopicID: s.topic.ID, Partition: int32(i), Start: leader.Start}
 		c.End = leader.StableEnd // the end, unless this is a dry run
-		var copied ids.Offset
 		if l := source.Lineage; i < min(len(l.Ends), len(l.StableEnds)) {
-			copied = ids.Offset(l.Ends[i])
+			c.Copied = ids.Offset(l.Ends[i])
 			c.Unstable = ids.Offset(l.StableEnds[i])
 		}
-		theirs := diverge.Log{Client: v.pair.Source, Topic: source.Name, TopicID: source.ID, Partition: int32(i), Start: start.Offset}
-		c.Diverges, err = diverge.Find(ctx, c.Log, theirs, min(copied, leader.Committed, end.Offset))
+		c.TheirEnd = end.Offset
+		c.Theirs = diverge.Log{Client: v.pair.Source, Topic: source.Name, TopicID: source.ID, Partition: int32(i), Start: start.Offset}
+		c.Diverges, err = diverge.Find(ctx, c.Log, c.Theirs, min(c.Copied, leader.Committed, end.Offset))
 		return err
 	})
 }
@@ -104,10 +104,50 @@ func (s still) checkCuttable(cuts []diverge.Cut) error {
 			why = "later records are already in the bucket"
 		}
 		if why != "" {
-			return fmt.Errorf("partition %d cannot be cut at offset %d, because %s; what the source lacks is saved, so %w", i, c.Diverges, why, errUncuttable)
+			return uncuttable(c, why)
 		}
 	}
 	return nil
+}
+
+func uncuttable(c diverge.Cut, why string) error {
+	return fmt.Errorf("partition %d cannot be cut at offset %d, because %s; what the source lacks is saved, so %w", c.Partition, c.Diverges, why, errUncuttable)
+}
+
+// checkReopened is checkCuttable for the transactions whose markers are cut. The source must have markers of its own
+// for them. It lacks those whose records were compacted away on the replica that it was copying.
+func (v *reversal) checkReopened(ctx context.Context, topic ids.TopicID, cuts []diverge.Cut) error {
+	var reopened [][]ids.ProducerID
+	err := v.poll(ctx, func() (err error) {
+		g := v.gather(ctx, v.send, inquiry{Topics: []ids.TopicID{topic}, Followers: true, Cuts: offsetsOf(cuts)})
+		t, ok := g.img.TopicByID(topic)
+		if !ok {
+			return errors.New("it was deleted")
+		}
+		reopened = make([][]ids.ProducerID, len(t.Partitions))
+		return g.eachElectable(t, func(p *progress) { reopened[p.Partition] = append(reopened[p.Partition], p.Reopened...) })
+	})
+	if err != nil {
+		return err
+	}
+	return inParallel(len(cuts), func(i int) error {
+		c := cuts[i]
+		if len(reopened[i]) == 0 {
+			return nil
+		}
+		ended, err := c.Theirs.Ends(ctx, reopened[i], c.Diverges, c.Copied, c.TheirEnd)
+		if err == nil && !ended {
+			err = uncuttable(c, "a transaction would stay open, which compaction has kept from the source")
+		}
+		return err
+	})
+}
+
+func offsetsOf(cuts []diverge.Cut) (offsets []ids.Offset) {
+	for _, c := range cuts {
+		offsets = append(offsets, c.Diverges)
+	}
+	return offsets
 }
 
 // cut has every replica remove what was saved, and lets the copy begin.
@@ -117,11 +157,7 @@ func (v *reversal) cut(ctx context.Context, t *reversed, cuts []diverge.Cut) err
 		return err
 	}
 	defer r.loops.hold()()
-	var offsets []ids.Offset
-	for _, c := range cuts {
-		offsets = append(offsets, c.Diverges)
-	}
-	if err := groups.Rewind(ctx, v.pair, t.report.Name, offsets); err != nil {
+	if err := groups.Rewind(ctx, v.pair, t.report.Name, offsetsOf(cuts)); err != nil {
 		return fmt.Errorf("lowering the offsets of this cluster's groups: %w", err)
 	}
 	configs := newTranslator(&v.pair.Spec, v.cfg.Schema)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/internal/storage/producer"
 )
 
 // AppendCopied appends whole batches that a link has fetched from another cluster. It keeps their
@@ -31,4 +32,20 @@ func (l *Log) separateProducersLocked(b record.Batch) {
 	if first {
 		l.mu.producers.Forget()
 	}
+}
+
+// OpenTxnsAt returns the producers whose transactions would be open if the log ended at an offset. It is
+// empty if the segments do not cover that.
+func (l *Log) OpenTxnsAt(o ids.Offset) (open []ids.ProducerID, err error) {
+	snapshot, err := l.ProducersAt(o)
+	if err != nil || snapshot == nil {
+		return nil, err
+	}
+	all, err := producer.InspectSnapshot(snapshot)
+	for _, p := range all {
+		if p.InTxn() {
+			open = append(open, p.ID)
+		}
+	}
+	return open, err
 }

@@ -2,8 +2,10 @@ package diverge
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/maphash"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -113,4 +115,25 @@ func sum(seed maphash.Seed, b record.Batch, r *record.Record) uint64 {
 		field(header.Value)
 	}
 	return h.Sum64()
+}
+
+var errPastMarkers = errors.New("past the markers of the failover")
+
+// Ends reports whether a log has a marker for each of the producers, at or after from and no later than the
+// markers that a failover has written at copied. end is the log's end.
+func (l Log) Ends(ctx context.Context, producers []ids.ProducerID, from, copied, end ids.Offset) (bool, error) {
+	open := slices.Clone(producers)
+	err := l.walk(ctx, max(from, l.Start), end, false, func(b record.Batch, r *record.Record) error {
+		if b.Attributes().Control() {
+			open = slices.DeleteFunc(open, func(id ids.ProducerID) bool { return id == b.ProducerID() })
+		}
+		if len(open) == 0 || r.Offset >= copied && !b.Attributes().Control() {
+			return errPastMarkers
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, errPastMarkers) {
+		return false, fmt.Errorf("on the source: %w", err)
+	}
+	return len(open) == 0, nil
 }

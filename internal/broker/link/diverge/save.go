@@ -24,6 +24,10 @@ type Cut struct {
 	// Unstable is at or below the first offset of each transaction that the other side has aborted for want
 	// of its marker.
 	Unstable ids.Offset
+
+	// Theirs is the other side's log. Its copy ended at Copied, and it ends at TheirEnd now.
+	Theirs           Log
+	Copied, TheirEnd ids.Offset
 }
 
 // Lost calls each for the committed records that the other side lacks: those that are cut, and the earlier
