@@ -70,7 +70,14 @@ func (in *inspection) replicasOf(c copied) int {
 func (in *inspection) checkSettings(c copied, configs *translator) {
 	name := in.pair.Spec.TargetName(c.source.Name)
 	replicas := in.replicasOf(c)
-	_, notes := configs.translate(c.source, replicas)
+	translated, notes := configs.translate(c.source, replicas)
+	here := configValues(in.cfg.Schema, translated)
+	if c.target != nil {
+		here = configsOf(in.cfg.Schema, in.cfg.Image(), name)
+	}
+	if how := deletesOnceWritable(&in.pair.Spec, c.source, here); how != "" {
+		notes = append(notes, how)
+	}
 	for _, config := range c.source.Configs {
 		_, overridden := in.pair.Spec.TopicConfigs[config.Name]
 		if config.Own && describesCluster(config.Name) && !overridden {

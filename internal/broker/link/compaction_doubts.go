@@ -264,7 +264,7 @@ func (r *runner) examine(ctx context.Context, e *examination) error {
 		if stuck, err := p.PurgedMarker(ctx, true); err != nil {
 			return err
 		} else if stuck != "" {
-			return stop(stuck, "abort the transaction and end the copy with moldau link failover")
+			return stop(stuck, "abort the transaction and end the copy with moldau link failover --topics TOPIC")
 		}
 	}
 	result, err := p.Compare(ctx, compare.Range{End: e.end, Compacted: true, Copying: true})

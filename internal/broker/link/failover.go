@@ -42,6 +42,9 @@ func (c *call) failover(ctx context.Context) error {
 	}
 	f := &failover{call: c, problems: make(map[ids.TopicID]error)}
 	f.topics = idsOf(slices.DeleteFunc(topics, func(t *metadata.Topic) bool { return t.Link.State == metadata.LinkPromoted }))
+	if r != nil {
+		f.noteDeletions(r)
+	}
 	if c.cmd.DryRun {
 		return f.preview(ctx)
 	}
@@ -161,6 +164,15 @@ func (f *failover) report(r *runner) {
 	for _, t := range r.surveyed().skipped {
 		if !t.Loop {
 			f.note("Topic %s was not copied at all: %s.", t.SourceName, t.Cause)
+		}
+	}
+}
+
+func (f *failover) noteDeletions(r *runner) {
+	deletions := r.surveyed().deletions
+	for t := range topicsOf(f.cfg.Image(), f.topics) {
+		if how := deletions[t.Name]; how != "" {
+			f.note("Topic %s: %s.", t.Name, how)
 		}
 	}
 }

@@ -86,8 +86,11 @@ func whyNotCreated(img *metadata.Image, source *pair.SourceTopic, name string) s
 		return fmt.Sprintf("link %q copies another topic under that name; give one of the links a prefix, or exclude the topic", existing.Link.Link)
 	case copiedLast(source, existing):
 		return "the source's topic was copied from the one here; make this one follow it with moldau link reverse"
+	case existing.Link != nil && existing.Link.SourceName == source.Name && existing.Link.SourceID != source.ID:
+		return "the source's topic was created again, and the one here has the records of the earlier one; exclude the topic from the link"
 	}
-	return "a topic of that name exists here; delete it, give the link a prefix, or exclude the topic"
+	return "a topic of that name exists here, with records that the source does not have; exclude the topic, use a link with a prefix, " +
+		"or delete it here once nothing needs them"
 }
 
 // copiedLast reports whether the source's topic is or was a copy of t, and t has not been one of it since.

@@ -33,8 +33,7 @@ func (c *call) promote(ctx context.Context) error {
 		return err
 	}
 	if c.cmd.DryRun {
-		_, err := p.ready(ctx)
-		return p.failure(err)
+		return p.failure(p.preview(ctx))
 	}
 	defer p.takeBack()
 	err = c.poll(ctx, func() error {
@@ -151,15 +150,9 @@ func (p *promotion) syncRest(ctx context.Context) error {
 	if s.problem != "" {
 		return errors.New(s.problem)
 	}
-	var missing []string
 	if len(p.cmd.Topics) == 0 {
 		if err := p.addNewTopics(); err != nil {
 			return err
-		}
-		for _, t := range s.skipped {
-			if !t.Loop {
-				missing = append(missing, fmt.Sprintf("topic %s is not copied: %s", t.SourceName, t.Cause))
-			}
 		}
 	}
 	for t := range topicsOf(r.Image(), p.topics) {
@@ -167,15 +160,39 @@ func (p *promotion) syncRest(ctx context.Context) error {
 			return fmt.Errorf("topic %s: %s", t.Name, problem)
 		}
 	}
-	for _, f := range r.followers {
-		missing = append(missing, notFollowing(f.what, f.sync(ctx, r.Pair))...)
+	return p.checkRest(s, func(f *following) linkapi.Following { return f.sync(ctx, r.Pair) })
+}
+
+// preview checks the topics now, and the rest as of its last round.
+func (p *promotion) preview(ctx context.Context) error {
+	if _, err := p.ready(ctx); err != nil || p.link.state() != linkapi.LinkActive {
+		return err
+	}
+	return p.checkRest(p.link.surveyed(), func(f *following) linkapi.Following { return *f.status() })
+}
+
+// checkRest fails if something that the link selects does not follow, unless the command forces it.
+func (p *promotion) checkRest(s survey, round func(*following) linkapi.Following) error {
+	var missing []string
+	for _, t := range s.skipped {
+		if !t.Loop && len(p.cmd.Topics) == 0 {
+			missing = append(missing, fmt.Sprintf("topic %s is not copied: %s", t.SourceName, t.Cause))
+		}
+	}
+	for t := range topicsOf(p.link.Image(), p.topics) {
+		if how := s.deletions[t.Name]; how != "" {
+			missing = append(missing, fmt.Sprintf("topic %s: %s", t.Name, how))
+		}
+	}
+	for _, f := range p.link.followers {
+		missing = append(missing, notFollowing(f.what, round(f))...)
 	}
 	if len(missing) > 0 && !p.cmd.Force {
 		p.fatal = fmt.Errorf("%s; deal with that, or promote with --force", strings.Join(missing[:min(len(missing), obstaclesShown)], "; "))
 		return p.fatal
 	}
 	for _, text := range missing {
-		p.note("The promotion went on although %s.", text)
+		p.note("The promotion is forced although %s.", text)
 	}
 	return nil
 }

@@ -57,9 +57,9 @@ func (c *call) reverse(ctx context.Context) error {
 		}
 		c.outcome.Reversed = append(c.outcome.Reversed, t.report)
 	}
+	v.noteOwnTopics(ctx)
 	if r, err := c.runner(p.Name); err == nil && !c.cmd.DryRun {
-		defer r.loops.hold()()
-		r.survey(ctx)
+		v.noteHeld(ctx, r)
 	}
 	return failed
 }
@@ -114,7 +114,7 @@ func (v *reversal) whyNot(source *pair.SourceTopic, t *metadata.Topic) string {
 	case len(t.Partitions) > len(source.Partitions):
 		return fmt.Sprintf("it has %d partitions, and the source's topic only %d; add partitions there first", len(t.Partitions), len(source.Partitions))
 	}
-	return ""
+	return deletesByFollowing(&v.pair.Spec, source, configsOf(v.cfg.Schema, v.cfg.Image(), t.Name))
 }
 
 // checkGroups keeps consumers from reading on past a cut, at offsets that then mean other records.
@@ -182,6 +182,7 @@ func (v *reversal) reverseTopic(ctx context.Context, t *reversed) error {
 	if err != nil {
 		return err
 	}
+	v.noteTrimmed(t.report.Name, cuts)
 	err = s.checkCuttable(cuts)
 	if err == nil && tombstoneMs(t.source) >= 0 { // only compaction makes replicas differ
 		err = v.checkReopened(ctx, t.id, cuts)

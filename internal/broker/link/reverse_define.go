@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"reflect"
 	"regexp"
 	"slices"
 
@@ -41,7 +42,7 @@ func (c *call) openReversed(ctx context.Context) (*pair.Pair, error) {
 	return c.open(ctx, sourceCluster, spec, c.credentials(kept))
 }
 
-// mirrorSelection makes a new link select what the source's link to this cluster selects. If that link cannot
+// mirrorSelection makes a new link copy what the source's link to this cluster has copied. If that link cannot
 // be read, it selects the topics that were copied.
 func (c *call) mirrorSelection(ctx context.Context, spec *linkapi.Spec) error {
 	spec.Topics = linkapi.All()
@@ -53,7 +54,7 @@ func (c *call) mirrorSelection(ctx context.Context, spec *linkapi.Spec) error {
 	if theirs, ok := c.oppositeSpec(ctx, p); ok {
 		spec.Topics = linkapi.Filter{Include: prefixed(theirs.Prefix, theirs.Topics.Include), Exclude: prefixed(theirs.Prefix, theirs.Topics.Exclude)}
 		spec.SourcePrefix = theirs.Prefix
-		return nil
+		return mirrorFilters(spec, &theirs)
 	}
 	copies, err := formerCopies(ctx, p)
 	if err != nil || len(copies) == 0 {
@@ -64,7 +65,27 @@ func (c *call) mirrorSelection(ctx context.Context, spec *linkapi.Spec) error {
 		spec.Topics.Include = append(spec.Topics.Include, regexp.QuoteMeta(t.Name))
 	}
 	c.note("The link selects only the topics that were copied, because the source shows no single link to this cluster; " +
-		"let new topics follow with moldau link set --topics.")
+		"let new topics follow with moldau link set --topics, and name the registries there if schemas are to follow.")
+	return nil
+}
+
+// mirrorFilters gives spec the filters of the opposite link, where it selects everything. It cannot take over the
+// registries, whose addresses and logins may be valid only on the other side.
+func mirrorFilters(spec, theirs *linkapi.Spec) error {
+	inherit := func(own *linkapi.Filter, other linkapi.Filter) {
+		if reflect.DeepEqual(*own, linkapi.All()) {
+			*own = other
+		}
+	}
+	inherit(&spec.Configs, theirs.Configs)
+	inherit(&spec.Groups, theirs.Groups)
+	inherit(&spec.ACLs, theirs.ACLs)
+	inherit(&spec.Subjects, theirs.Subjects)
+	excluded := len(spec.Subjects.Include) == 0 || slices.Contains(spec.Subjects.Exclude, ".*")
+	if theirs.SourceRegistry != "" && spec.SourceRegistry == "" && !excluded {
+		return invalid("the source has copied schemas from here, and its new records may need new ones; add --source-registry (its link calls it %s) "+
+			"and --target-registry (%s), or leave schemas out with --exclude-subjects '.*'", theirs.TargetRegistry, theirs.SourceRegistry)
+	}
 	return nil
 }
 

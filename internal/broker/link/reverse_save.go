@@ -25,6 +25,8 @@ const (
 	partitionsAtOnce = 8
 	// savedBatchBytes is the largest record that can be saved.
 	savedBatchBytes = 64 << 20
+	// savedInfix is between the name of a topic and the time, in the name of the topic with its saved records.
+	savedInfix = ".cut-"
 	// savedBaseMax leaves room for the suffix in a topic's name.
 	savedBaseMax = 220
 )
@@ -80,7 +82,7 @@ func (v *reversal) save(ctx context.Context, t *reversed, topic *metadata.Topic,
 	return nil
 }
 
-func savedPrefix(topic string) string { return topic[:min(len(topic), savedBaseMax)] + ".cut-" }
+func savedPrefix(topic string) string { return topic[:min(len(topic), savedBaseMax)] + savedInfix }
 
 // noteSavedBefore names the saved topics of one that is left out. The report of the command that has made them may
 // never have arrived.

@@ -29,7 +29,7 @@ var topicStates = map[metadata.LinkState]linkapi.TopicState{
 var unfinished = map[linkapi.TopicState]string{
 	linkapi.Promoting:   "promote, or take it back with moldau link resume",
 	linkapi.FailingOver: "failover",
-	linkapi.Reversing:   "reverse, or make the topic writable again with moldau link failover",
+	linkapi.Reversing:   "reverse, or make the topic writable again with moldau link failover --topics TOPIC",
 }
 
 func (c *call) status(ctx context.Context) error {

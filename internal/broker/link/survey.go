@@ -20,6 +20,8 @@ type survey struct {
 	skipped  []linkapi.SkippedTopic
 	notes    map[string][]string // by the name here
 	problems map[string]string   // likewise
+	// deletions says, by the name here, how a topic will delete records once it is writable.
+	deletions map[string]string
 }
 
 func (r *runner) surveyed() survey {
@@ -66,7 +68,7 @@ func (r *runner) logNews(before, now survey) {
 }
 
 func (r *runner) carryOut(ctx context.Context, todo plan) survey {
-	s := survey{skipped: todo.skipped, notes: make(map[string][]string), problems: make(map[string]string)}
+	s := survey{skipped: todo.skipped, notes: make(map[string][]string), problems: make(map[string]string), deletions: make(map[string]string)}
 	configs := newTranslator(&r.Spec, r.service.cfg.Schema)
 	if len(todo.create) > 0 {
 		r.createTopics(ctx, todo.create, configs, &s)
@@ -77,7 +79,24 @@ func (r *runner) carryOut(ctx context.Context, todo plan) survey {
 			s.problems[c.target.Name] = "its partitions and configs do not follow: " + causeOf(err)
 		}
 	}
+	for _, source := range todo.create {
+		r.noteDeletion(&s, r.Spec.TargetName(source.Name), source)
+	}
+	for _, c := range todo.follow {
+		r.noteDeletion(&s, c.target.Name, c.source)
+	}
 	return s
+}
+
+func (r *runner) noteDeletion(s *survey, name string, source *pair.SourceTopic) {
+	img := r.Image()
+	if t, ok := img.Topic(name); !ok || !t.Link.ReadOnly() || source.Err != nil {
+		return
+	}
+	if how := deletesOnceWritable(&r.Spec, source, configsOf(r.service.cfg.Schema, img, name)); how != "" {
+		s.deletions[name] = how
+		s.notes[name] = append(s.notes[name], how)
+	}
 }
 
 // createTopics adds to s what becomes of each topic.

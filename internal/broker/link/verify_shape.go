@@ -95,7 +95,7 @@ func (t *verifiedTopic) compareStart(number int, start, end pair.Listed) {
 
 // configsHere returns the value of every config of a topic here.
 func (v *verification) configsHere(topic string) map[string]string {
-	return configValues(v.cfg.Schema, v.cfg.Image().Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}))
+	return configsOf(v.cfg.Schema, v.cfg.Image(), topic)
 }
 
 // configValues returns the value of every config of a topic that sets the given ones, each in one spelling.

@@ -88,7 +88,7 @@ func millisText(ms int64) string {
 
 func timeText(t time.Time) string {
 	if t.IsZero() {
-		return "never"
+		return "unknown"
 	}
 	return display.TimeText(t.UnixMilli())
 }

@@ -89,3 +89,24 @@ func TestFailoverAbortsWhatIsOpen(t *testing.T) {
 	target.awaitStatus("the link has ended", func(s linkapi.Status) bool { return s.State == linkapi.LinkEnded })
 	write(t, target.client, "payments", 0, "first")
 }
+
+func TestShorterRetentionNeedsConsent(t *testing.T) {
+	t.Parallel()
+	east, west := newSite(t, embedded.Topic("history", 1, "retention.ms=-1")), newSite(t)
+	spec := specFor(east)
+	spec.Configs = linkapi.Filter{}
+	mustSay(t, west.do(linkapi.Command{Op: linkapi.OpCheck, Spec: spec}).Checked.Findings, "retention.ms is 604800000 here and -1 there")
+	west.link(spec)
+	_, err := west.try(linkapi.Command{Op: linkapi.OpPromote})
+	mustSay(t, err, "deletes records that the source keeps", "--force")
+	west.do(linkapi.Command{Op: linkapi.OpPromote, Force: true})
+
+	cmd := reverseOf(west)
+	_, err = east.try(cmd)
+	mustSay(t, err, "would delete records that are kept here", "--own-retention")
+	write(t, east.client, "history", 0, "still writable")
+	cmd.Spec.OwnRetention = true
+	east.do(cmd)
+	east.awaitState("history", linkapi.Copying)
+	east.awaitConfig("history", "retention.ms", "-1")
+}

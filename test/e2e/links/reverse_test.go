@@ -122,3 +122,47 @@ func TestReverseRefusesToCutWhatWasCompacted(t *testing.T) {
 	east.awaitState("table", linkapi.Copying)
 	awaitSame(west, east, "table")
 }
+
+func TestReverseNamesWhatOnlyThisSideHas(t *testing.T) {
+	t.Parallel()
+	east := newSecuredSite(t, embedded.Topic("orders", 1), embedded.Allow("alice", "topic:ord*", "Read"), embedded.Allow("alice", "group:app", "Read"))
+	west := newSecuredSite(t)
+	west.linkAs("root", east, "")
+	west.awaitACLs("allow topic orders", "allow group app")
+	west.do(linkapi.Command{Op: linkapi.OpFailover})
+	west.revoke(rule(true, "alice", "topic orders"))
+	_, err := east.admin.CreateTopic(t.Context(), 1, 1, nil, "late")
+	must(t, err)
+
+	cmd := reverseOf(west)
+	cmd.Credentials = west.loginAs("root")
+	notes := east.do(cmd).Notes
+	mustSay(t, notes, "no copy of 1 topic: late", "only this cluster has it")
+	status := east.awaitState("orders", linkapi.Copying)
+	if len(notes) != 2 || status.Problem != "" {
+		t.Fatalf("the notes are %q, and the topic is %+v", notes, status)
+	}
+	if spec := east.do(linkapi.Command{Op: linkapi.OpStatus}).Links[0].Spec; len(spec.Groups.Include) > 0 {
+		t.Errorf("the link copies the groups %v, which the opposite one left out", spec.Groups)
+	}
+	_, err = east.try(linkapi.Command{Op: linkapi.OpPromote})
+	mustSay(t, err, "may have been revoked", "--force")
+}
+
+func TestReverseDoesNotDropSchemasUnnoticed(t *testing.T) {
+	t.Parallel()
+	east, west := newSite(t, embedded.SchemaRegistry(), embedded.Topic("orders", 1)), newSite(t, embedded.SchemaRegistry())
+	spec := specFor(east)
+	spec.Subjects = linkapi.All()
+	spec.SourceRegistry, spec.TargetRegistry = east.SchemaRegistryURL(), west.SchemaRegistryURL()
+	west.link(spec)
+	west.do(linkapi.Command{Op: linkapi.OpFailover})
+
+	cmd := reverseOf(west)
+	cmd.Spec.Subjects = linkapi.All()
+	_, err := east.try(cmd)
+	mustSay(t, err, "--source-registry", west.SchemaRegistryURL())
+	cmd.Spec.SourceRegistry, cmd.Spec.TargetRegistry = west.SchemaRegistryURL(), east.SchemaRegistryURL()
+	east.do(cmd)
+	east.awaitState("orders", linkapi.Copying)
+}

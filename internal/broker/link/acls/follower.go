@@ -45,10 +45,11 @@ func (f *Follower) copiedTopics(img *metadata.Image) (names []string) {
 
 // plan reads the source, and translates its rules for the topics.
 func (f *Follower) plan(ctx context.Context, img *metadata.Image, topics []string) (*translation, error) {
-	rules, err := f.readSource(ctx)
+	all, err := f.readSource(ctx)
 	if err != nil {
 		return nil, err
 	}
+	rules := slices.DeleteFunc(slices.Clone(all), func(r sourceRule) bool { return r.echo })
 	slices.Sort(topics)
 	t := &translation{spec: &f.pair.Spec, principals: f.principals, topics: topics, here: img.ACLs()}
 	t.translate(rules)
@@ -61,7 +62,7 @@ func (f *Follower) plan(ctx context.Context, img *metadata.Image, topics []strin
 		return t, nil
 	}
 	settings, err := f.compareSettings(ctx, t, rules)
-	t.held = append(settings, t.held...)
+	t.held = slices.Concat(settings, f.leftovers(img, all), t.held)
 	return t, err
 }
 

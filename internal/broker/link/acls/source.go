@@ -27,9 +27,10 @@ var (
 type sourceRule struct {
 	acl.Rule
 	origins string // see linkapi.OriginsField; it begins with the source
+	echo    bool   // a link has brought it there from this cluster
 }
 
-// readSource returns the source's ACLs, without those that a link has brought there from this cluster.
+// readSource returns the source's ACLs.
 func (f *Follower) readSource(ctx context.Context) (rules []sourceRule, err error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType = kmsg.ACLResourceTypeAny
@@ -61,9 +62,8 @@ func (f *Follower) readSource(ctx context.Context) (rules []sourceRule, err erro
 			if earlier != nil {
 				r.origins += " " + *earlier
 			}
-			if !slices.Contains(strings.Fields(r.origins), f.pair.Image().ClusterID()) {
-				rules = append(rules, r)
-			}
+			r.echo = slices.Contains(strings.Fields(r.origins), f.pair.Image().ClusterID())
+			rules = append(rules, r)
 		}
 	}
 	return rules, nil

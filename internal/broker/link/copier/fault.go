@@ -11,7 +11,7 @@ import (
 const suspicionMin = 5 * time.Second
 
 // remedy is what an operator can do about any fault.
-const remedy = "delete the topic here, and the link copies it anew, or keep it as it is with moldau link failover"
+const remedy = "delete the topic here, and the link copies it anew, or keep it as it is with moldau link failover --topics TOPIC"
 
 // A fault is a problem after which a copy cannot go on.
 type fault struct {

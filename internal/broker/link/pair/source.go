@@ -114,7 +114,7 @@ func ExplainTopicError(code int16, right string) error {
 	case kerr.TopicAuthorizationFailed:
 		return explained{fmt.Sprintf("the link's user lacks the %s right for the topic on the source; grant it there", right), err}
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID:
-		return explained{"the source does not have the topic; if it was deleted there, delete the copy too, or keep it with moldau link failover", err}
+		return explained{"the source does not have the topic; if it was deleted there, delete the copy too, or keep it with moldau link failover --topics TOPIC", err}
 	default:
 		return fmt.Errorf("the source responds with %w", err)
 	}

@@ -209,7 +209,8 @@ func (f *Follower) compare(ctx context.Context, p *plan, s *subject) error {
 // conflict returns why a version cannot be here, or "".
 func (f *Follower) conflict(ctx context.Context, p *plan, v *version) (string, error) {
 	if old := p.here.versions[v.key()]; old != nil && old.ID != v.ID {
-		return fmt.Sprintf("its version %d has the id %d here and %d on the source; delete that version here permanently, or exclude the subject",
+		return fmt.Sprintf("its version %d has the id %d here and %d on the source; exclude the subject, or delete that version here permanently "+
+			"once no record needs it, including those that a reversal has saved",
 			v.Number, old.ID, v.ID), nil
 	}
 	holder := p.here.ids[idKey{context: contextOf(v.Subject), id: v.ID}]
