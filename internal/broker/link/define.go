@@ -229,6 +229,11 @@ func (c *call) remove(ctx context.Context) error {
 	if r != nil && !slices.ContainsFunc(slices.Collect(r.Topics()), isReadOnly) {
 		defer r.loops.hold()()
 		c.endFollowers(ctx, r)
+		for t := range r.Topics() {
+			if strays := r.describeStrays(t); strays != "" {
+				c.note("Nothing watches the source of topic %s any more, and %s.", t.Name, strays)
+			}
+		}
 	}
 	return c.commitLink(ctx, rec)
 }

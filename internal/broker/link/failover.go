@@ -161,6 +161,11 @@ func (f *failover) report(r *runner) {
 	if r == nil || len(f.cmd.Topics) > 0 {
 		return
 	}
+	for _, follower := range r.followers {
+		for _, text := range notFollowing(follower.what, linkapi.Following{Held: follower.status().Held}) {
+			f.note("Before the failover, %s.", text)
+		}
+	}
 	for _, t := range r.surveyed().skipped {
 		if !t.Loop {
 			f.note("Topic %s was not copied at all: %s.", t.SourceName, t.Cause)

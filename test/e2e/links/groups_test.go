@@ -239,3 +239,40 @@ func TestOffsetsOfARecreatedTopicDoNotFollow(t *testing.T) {
 	target.awaitOffset("billing", "payments", 1)
 	target.mustBeginAt("billing", "orders", 3)
 }
+
+func (s *site) startQueue(name, topic string, offset int64) {
+	s.t.Helper()
+	req := kmsg.AlterShareGroupOffsetsRequest{GroupID: name, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+		{Topic: topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}}},
+	}}
+	wait.For(s.t, "the queue has a start offset", func() error {
+		resp, err := req.RequestWith(s.t.Context(), s.client)
+		if err != nil || resp.ErrorCode != 0 {
+			return errors.Join(err, errors.New("the request has failed"))
+		}
+		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+	})
+}
+
+func TestPromotionDoesNotPassOverAQueue(t *testing.T) {
+	t.Parallel()
+	source, target := newSite(t, embedded.Topic("jobs", 1)), newSite(t)
+	write(t, source.client, "jobs", 0, "done", "waiting")
+	source.startQueue("workers", "jobs", 1)
+	target.link(specFor(source))
+	_, err := target.try(linkapi.Command{Op: linkapi.OpPromote})
+	mustSay(t, err, "workers does not follow", "jobs-0 from offset 1")
+	target.startQueue("workers", "jobs", 1)
+	target.do(linkapi.Command{Op: linkapi.OpPromote})
+}
+
+func TestPromotionKnowsThatGroupsMayBeHidden(t *testing.T) {
+	t.Parallel()
+	source := newSecuredSite(t, embedded.Topic("orders", 1), embedded.Allow("link", "topic:orders", "Read", "DescribeConfigs"))
+	target := newSite(t)
+	spec := specFor(source)
+	spec.ACLs = linkapi.Filter{}
+	target.do(linkapi.Command{Op: linkapi.OpCreate, Spec: spec, Credentials: source.loginAs("link")})
+	_, err := target.try(linkapi.Command{Op: linkapi.OpPromote})
+	mustSay(t, err, "may not describe", "Describe right for its cluster")
+}

@@ -36,7 +36,7 @@ func (f *Follower) Check(ctx context.Context, topics []pair.SourceTopic) (findin
 	add(true, forbidden, "The link's user lacks the Describe right for these groups on the source: %s. Grant it there, or leave them out.")
 	add(true, failed, "The source does not return the offsets of these groups: %s. Check again once their coordinators respond.")
 	add(false, f.ofKind(c.source, shareType, slices.Sorted(maps.Keys(c.source))),
-		"The progress of share groups does not follow: %s. Let them finish on the source, and set their start offsets here before they move.")
+		"The progress and configs of share groups do not follow: %s. Let them finish on the source, and set their start offsets and configs here before they move.")
 	add(false, f.ofKind(c.source, streamsType, readers),
 		"These groups use the streams protocol, which this cluster lacks: %s. Their offsets follow; set group.protocol=classic when they move.")
 	add(false, f.usedHere(ctx, readers),

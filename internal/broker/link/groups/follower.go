@@ -87,7 +87,9 @@ func (f *Follower) Sync(ctx context.Context) (linkapi.Following, error) {
 			break
 		}
 	}
-	return f.report(ctx, p, c), c.partial
+	following := f.report(ctx, p, c)
+	following.Held = append(following.Held, f.blindSpots(ctx, p, c)...)
+	return following, c.partial
 }
 
 func (p *pass) worthRepeating(g *group) bool {

@@ -79,25 +79,10 @@ func rewindShareGroup(ctx context.Context, p *pair.Pair, name, topic string, cut
 
 // startsBeyond returns the cuts that are below a share group's start offsets.
 func startsBeyond(ctx context.Context, p *pair.Pair, name, topic string, cuts []ids.Offset) (beyond []kmsg.AlterShareGroupOffsetsRequestTopicPartition, err error) {
-	asked := kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: topic}
-	for i := range cuts {
-		asked.Partitions = append(asked.Partitions, int32(i))
-	}
-	group := kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name, Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{asked}}
-	req := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{group}}
-	resp, err := req.RequestWith(ctx, p.Target)
-	if err != nil {
-		return nil, err
-	}
-	for _, g := range resp.Groups {
-		err = cmp.Or(err, kerr.ErrorForCode(g.ErrorCode))
-		for _, t := range g.Topics {
-			for _, found := range t.Partitions {
-				err = cmp.Or(err, kerr.ErrorForCode(found.ErrorCode))
-				if cut := int64(cuts[found.Partition]); found.StartOffset > cut {
-					beyond = append(beyond, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: found.Partition, StartOffset: cut})
-				}
-			}
+	starts, err := shareStarts(ctx, p.Target, name)
+	for i, cut := range cuts {
+		if starts[ids.TopicPartition{Topic: topic, Partition: int32(i)}] > int64(cut) {
+			beyond = append(beyond, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: int32(i), StartOffset: int64(cut)})
 		}
 	}
 	return beyond, err

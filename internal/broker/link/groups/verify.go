@@ -48,6 +48,9 @@ func (f *Follower) Verify(ctx context.Context) (differences []string) {
 	for m := range lasting {
 		differences = append(differences, m.describe(p))
 	}
+	for _, held := range f.blindSpots(ctx, p, c) {
+		differences = append(differences, fmt.Sprintf("The link does not carry over %s: %s.", held.Name, held.Cause))
+	}
 	slices.Sort(differences)
 	return differences
 }
