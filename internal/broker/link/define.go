@@ -157,6 +157,9 @@ func (c *call) redefine(ctx context.Context) error {
 		defer r.loops.hold()()
 		c.releaseFollowers(ctx, r, releaser.End) // no later runner reaches those subjects
 	}
+	if r := c.runners()[c.cmd.Name]; r != nil && len(r.Spec.ACLs.Include) > 0 && len(p.Spec.ACLs.Include) == 0 {
+		c.note("The ACLs that the link has created stay, and revocations no longer follow. To remove them instead, use --acls '.*' --exclude-acls '.*'.")
+	}
 	return c.changeLink(ctx, p.Encode)
 }
 

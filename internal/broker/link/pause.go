@@ -2,9 +2,14 @@ package link
 
 import (
 	"context"
+	"slices"
 
 	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
+
+// startOver is the way back from a failover or promotion that was a drill or a mistake.
+const startOver = "to drop what was written here and be the copy again, remove the link, delete its topics here, and create it again"
 
 func (c *call) pause(ctx context.Context) error {
 	r, topics, err := c.chosen()
@@ -29,6 +34,9 @@ func (c *call) resume(ctx context.Context) error {
 	r, topics, err := c.chosen()
 	if err != nil {
 		return err
+	}
+	if r.state() == linkapi.LinkEnded && !slices.ContainsFunc(topics, isReadOnly) {
+		return refused("link %q has ended, and its topics are writable; %s", r.Name, startOver)
 	}
 	if l, _ := c.cfg.Image().Link(r.Name); l != nil && l.Paused && len(c.cmd.Topics) > 0 {
 		return refused("the whole link %q is paused; resume it without naming topics", r.Name)

@@ -78,8 +78,8 @@ func (v *reversal) choose(ctx context.Context) ([]*reversed, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, refused("no topic of the source was copied from a topic that this cluster has; " +
-			"run the command against the former source, and name the cluster that has taken over as its source")
+		return nil, refused("no topic of the source was copied from a topic that this cluster has; "+
+			"if this cluster has taken over and is to stay in use, run the command against the former source; if it is new or rebuilt, use moldau link create; %s", startOver)
 	}
 	if all, err = choose(all, func(t *reversed) string { return t.report.Name }, v.cmd.Topics); err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func (v *reversal) whyNot(source *pair.SourceTopic, t *metadata.Topic) string {
 	case !source.Lineage.Ended:
 		return "the source still copies it from here; promote or fail it over there first"
 	case !copiedLast(source, t):
-		return "it took over after the source's topic had, so it has the newer records; run the command against the other cluster"
+		return "it took over after the source's topic had; to keep its records, run the command against the other cluster; " + startOver
 	case t.Link.ReadOnly() && t.Link.Link != v.pair.Name:
 		return fmt.Sprintf("link %q copies it from another cluster", t.Link.Link)
 	case len(t.Partitions) > len(source.Partitions):

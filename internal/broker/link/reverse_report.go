@@ -36,7 +36,8 @@ func (v *reversal) noteOwnTopics(ctx context.Context) {
 		}
 	}
 	if len(own) > 0 {
-		v.note("The source has no copy of %s: %s. They stay writable here, and this cluster alone has their records.",
+		v.note("The source has no copy of %s: %s. They stay writable here, and this cluster alone has their records. "+
+			"Delete those that were deleted there on purpose, or a later link brings them back.",
 			prose.Count(len(own), "topic"), prose.FirstNames(own))
 	}
 }

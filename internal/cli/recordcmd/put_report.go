@@ -135,6 +135,8 @@ func (r *putReport) explain(ctx context.Context, client *kgo.Client, result *put
 		return fmt.Errorf("%v: topic %q was deleted while put was writing to it", suspects[0].at, r.topic)
 	case errors.Is(cause, kerr.ClusterAuthorizationFailed): // no producer id for a user who may write nowhere
 		return admin.TopicError(r.topic, kerr.TopicAuthorizationFailed, "")
+	case errors.Is(cause, kerr.PolicyViolation):
+		return fmt.Errorf("topic %q refuses writes (%s); if moldau topic describe says that it is linked, write to its source, or promote it", r.topic, admin.ErrorName(cause))
 	case rejected:
 		return admin.TopicError(r.topic, cause, "")
 	case strings.Contains(cause.Error(), "invalid record partitioning choice"):

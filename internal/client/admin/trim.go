@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -82,6 +83,9 @@ func ApplyTrim(ctx context.Context, adm *kadm.Client, plan []Trim) ([]Trim, erro
 		} else {
 			failed, cause = append(failed, t.TopicPartition), cmp.Or(cause, r.Err, error(kerr.LeaderNotAvailable))
 		}
+	}
+	if errors.Is(cause, kerr.PolicyViolation) {
+		return done, explainf(cause, "%s cannot be trimmed (%s): the topic is only compacted, or a link keeps it as a copy", prose.FirstNames(failed), ErrorName(cause))
 	}
 	if len(failed) > 0 {
 		return done, explainf(cause, "the trim of %s is not confirmed (%s); check moldau topic describe, then run it again", prose.FirstNames(failed), ErrorName(cause))

@@ -86,12 +86,15 @@ func TestSavedTopicGetsTheACLsOfItsOriginal(t *testing.T) {
 		Resource: acl.Topic, Pattern: acl.Literal, Name: "t",
 		Operation: acl.Read, Permission: kmsg.ACLPermissionTypeAllow, Principal: "User:alice", Host: acl.Wildcard,
 	}
-	c.accept(&metadata.ACLRecord{Rule: rule})
+	stranger := rule
+	stranger.Pattern, stranger.Name, stranger.Principal = acl.Prefixed, "t.", "User:frank"
+	c.accept(&metadata.ACLRecord{Rule: rule}, &metadata.ACLRecord{Rule: stranger})
 	for range 2 {
 		c.want(granted, client.CreateSavedTopic(t.Context(), "t.cut", remotePartition.Topic, map[string]string{"retention.ms": "-1"}))
 	}
 	rule.Name = "t.cut"
-	if rules := c.core.pending.ACLs(); !rules.Has(rule) || rules.Len() != 2 {
+	stranger.Pattern, stranger.Name, stranger.Permission = acl.Literal, "t.cut", acl.Deny
+	if rules := c.core.pending.ACLs(); !rules.Has(rule) || !rules.Has(stranger) || rules.Len() != 4 {
 		t.Errorf("the ACLs are %v", slices.Collect(rules.All()))
 	}
 }

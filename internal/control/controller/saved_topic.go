@@ -2,7 +2,7 @@ package controller
 
 import (
 	"context"
-	"strings"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,26 +57,43 @@ func (c *Core) createSavedTopic(from remoteSender, asked *savedRequest, configs 
 	return append(recs, c.sameACLs(like.Name, asked.Name)...), nil
 }
 
-// sameACLs returns the records that apply the ACLs of one topic to another. Without any, everybody might read it.
+// sameACLs returns the records that give a topic the ACLs of another, and deny what only its own name would allow.
 func (c *Core) sameACLs(from, to string) (recs []metadata.Record) {
-	filter := acl.Filter{
-		Resource:   acl.Topic,
-		Pattern:    kmsg.ACLResourcePatternTypeMatch,
-		Operation:  kmsg.ACLOperationAny,
-		Permission: kmsg.ACLPermissionTypeAny,
-		Name:       &from,
-	}
 	rules := c.pending.ACLs()
-	for rule := range c.pending.ACLs().Matching(filter) {
-		if rule.Pattern == acl.Prefixed && strings.HasPrefix(to, rule.Name) || rule.Name == acl.Wildcard {
-			continue
-		}
-		rule.Pattern = acl.Literal
+	wanted, given := grantsFor(rules, from), grantsFor(rules, to)
+	add := func(rule acl.Rule) {
 		rule.Name = to
 		if !rules.Has(rule) {
 			rules = rules.With(rule)
 			recs = append(recs, &metadata.ACLRecord{Rule: rule})
 		}
 	}
+	for _, grant := range wanted {
+		if !slices.Contains(given, grant) {
+			add(grant)
+		}
+	}
+	for _, grant := range given {
+		if grant.Permission == acl.Allow && !slices.Contains(wanted, grant) {
+			grant.Permission = acl.Deny
+			add(grant)
+		}
+	}
 	return recs
+}
+
+// grantsFor returns the rules that apply to a topic, as literal ones without a name.
+func grantsFor(rules *acl.Set, topic string) (grants []acl.Rule) {
+	for rule := range rules.Matching(acl.Filter{
+		Resource:   acl.Topic,
+		Pattern:    kmsg.ACLResourcePatternTypeMatch,
+		Operation:  kmsg.ACLOperationAny,
+		Permission: kmsg.ACLPermissionTypeAny,
+		Name:       &topic,
+	}) {
+		rule.Pattern = acl.Literal
+		rule.Name = ""
+		grants = append(grants, rule)
+	}
+	return grants
 }

@@ -169,3 +169,15 @@ func TestTopicIsNeverOpenBeforeItsACLsFollow(t *testing.T) {
 	target.awaitState("orders", linkapi.Copying)
 	target.awaitACLs("allow topic orders")
 }
+
+func TestRightsForARecreatedTopicDoNotOpenTheOldCopy(t *testing.T) {
+	t.Parallel()
+	source, target := newSecuredSite(t, embedded.Topic("orders", 1), embedded.Topic("other", 1)), newSecuredSite(t)
+	target.linkAs("root", source, "")
+	_, err := source.admin.DeleteTopic(t.Context(), "orders")
+	must(t, err)
+	source.grant(rule(true, "alice", "topic orders"))
+	source.grant(rule(true, "alice", "topic other"))
+	target.awaitRound(aclsOf)
+	target.awaitACLs("allow topic other")
+}

@@ -75,7 +75,7 @@ func TestReverseSavesWhatFailoverLost(t *testing.T) {
 	east.do(linkapi.Command{Op: linkapi.OpPromote})
 	write(t, east.newClient(), "orders", 0, "east again")
 	_, err = east.try(linkapi.Command{Op: linkapi.OpReverse})
-	mustSay(t, err, "it has the newer records")
+	mustSay(t, err, "it took over after")
 	if back := west.do(linkapi.Command{Op: linkapi.OpReverse}).Reversed; len(back) != 1 || back[0].Saved != 0 {
 		t.Fatalf("the second reversal reports %+v", back)
 	}

@@ -126,7 +126,11 @@ func (f *Follower) sync(ctx context.Context, coming []string) (linkapi.Following
 	case f.pair.Authorizer == nil:
 		return linkapi.Following{Held: t.held}, nil
 	}
-	return linkapi.Following{Count: len(t.wanted), Held: bounded(t.held)}, f.apply(ctx, f.compare(img, t.wanted))
+	c := f.compare(img, t.wanted)
+	if err := f.keepOrphansClosed(ctx, img, &c); err != nil {
+		return linkapi.Following{}, err
+	}
+	return linkapi.Following{Count: len(t.wanted), Held: bounded(t.held)}, f.apply(ctx, c)
 }
 
 func (f *Follower) withoutAuthorizer(img *metadata.Image) linkapi.Following {

@@ -18,7 +18,7 @@ import (
 const describedMax = 200
 
 // ErrOtherCluster means that the source's address leads to another cluster. Its text is the remedy.
-var ErrOtherCluster = errors.New("correct the address with moldau link set")
+var ErrOtherCluster = errors.New("correct the address with moldau link set or, if the source was rebuilt, use a link of another name")
 
 // SourceTopic is a topic of the source.
 type SourceTopic struct {
