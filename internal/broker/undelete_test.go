@@ -355,6 +355,12 @@ func TestUndeleteBringsOffsetsBack(t *testing.T) {
 		c.remove("t", false)
 		c.must(c.undelete(next, false))
 		c.inSync(0, "t", 3)
+		for _, b := range c.nodes { // the client asks any of them for the name of an offset's topic
+			wait.Until(t, "every broker knows the topic", func() bool {
+				_, known := b.metadata.Image().TopicByID(next.ID)
+				return known
+			})
+		}
 		c.mustHaveCommitted("idle", -1)
 		c.mustHaveCommitted("busy", 0)
 	})

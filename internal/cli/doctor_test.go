@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
 	"github.com/moldau/moldau/internal/kafka/wire"
 	"github.com/moldau/moldau/internal/storage/vfs"
 	"github.com/moldau/moldau/test/harness/wait"
@@ -144,6 +145,12 @@ func TestDoctorOnlyReads(t *testing.T) {
 	c.ok("", "group", "reset", "g", "t:0=0", "--create", "--yes")
 	checks := c.diagnose(rewriting(func(resp kmsg.Response) {
 		name := kmsg.NameForKey(resp.Key())
+		if carrier, ok := resp.(*kmsg.AlterReplicaLogDirsResponse); ok && len(carrier.Topics) == 0 {
+			// Every other command for links fails without a name.
+			if outcome, _ := linkapi.OutcomeField.Get(&carrier.UnknownTags); outcome != nil && outcome.ErrorCode == 0 {
+				name = "ListLinks"
+			}
+		}
 		if !strings.Contains(name, "Describe") && !strings.HasPrefix(name, "List") && !slices.Contains([]string{"Metadata", "FindCoordinator", "OffsetFetch", "Fetch"}, name) {
 			t.Errorf("doctor sent %s", name)
 		}
