@@ -12,7 +12,9 @@ const (
 	transactionalBit Attributes = 1 << 4
 	controlBit       Attributes = 1 << 5
 	deleteHorizonBit Attributes = 1 << 6
-	// newProducersBit is not Kafka's, whose clients and tools ignore it.
+	// Kafka stores unusedBits as they come, and its clients and tools ignore them. newProducersBit counts only
+	// without the others, so that all other values can be stored here too.
+	unusedBits      Attributes = -1 << 7
 	newProducersBit Attributes = 1 << 14
 )
 
@@ -36,7 +38,7 @@ func (a Attributes) HasDeleteHorizon() bool { return a&deleteHorizonBit != 0 }
 
 // NewProducers tells whether the batch is the first after those that a link or a restore has
 // copied. A producer's id and sequence numbers before it say nothing about those from it on.
-func (a Attributes) NewProducers() bool { return a&newProducersBit != 0 }
+func (a Attributes) NewProducers() bool { return a&unusedBits == newProducersBit }
 
 // Codec names a compression of the records of one batch.
 type Codec int8

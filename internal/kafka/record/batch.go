@@ -152,10 +152,16 @@ func (b Batch) SetLeaderEpoch(e ids.LeaderEpoch) {
 
 // SetNewProducers sets or clears Attributes.NewProducers in place. The CRC must have been checked.
 func (b Batch) SetNewProducers(set bool) {
-	if a := b.Attributes(); a.NewProducers() != set {
-		binary.BigEndian.PutUint16(b[attributesAt:], uint16(a^newProducersBit))
-		b.stampCRC()
+	a := b.Attributes()
+	if a.NewProducers() == set {
+		return
 	}
+	a &^= unusedBits
+	if set {
+		a |= newProducersBit
+	}
+	binary.BigEndian.PutUint16(b[attributesAt:], uint16(a))
+	b.stampCRC()
 }
 
 // CheckCRC reports whether the stored CRC matches the batch.

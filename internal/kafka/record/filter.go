@@ -136,11 +136,12 @@ func (f *Filter) rebase(b Batch, base int64) []byte {
 func (b Batch) Emptied() Batch {
 	e := append(Batch(nil), b[:HeaderBytes]...)
 	binary.BigEndian.PutUint32(e[lengthAt:], HeaderBytes-lengthOverhead)
-	binary.BigEndian.PutUint16(e[attributesAt:], uint16(b.Attributes()&(logAppendTimeBit|transactionalBit|controlBit|newProducersBit)))
+	binary.BigEndian.PutUint16(e[attributesAt:], uint16(b.Attributes()&(logAppendTimeBit|transactionalBit|controlBit)))
 	noTimestamp := NoTimestamp
 	binary.BigEndian.PutUint64(e[baseTimestampAt:], uint64(noTimestamp))
 	binary.BigEndian.PutUint32(e[countAt:], 0)
 	e.stampCRC()
+	e.SetNewProducers(b.Attributes().NewProducers())
 	return e
 }
 
