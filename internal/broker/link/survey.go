@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/moldau/moldau/internal/broker/link/acls"
 	"github.com/moldau/moldau/internal/broker/link/pair"
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -111,11 +113,21 @@ func (r *runner) createTopics(ctx context.Context, sources []*pair.SourceTopic, 
 		if err == nil {
 			s.notes[name], err = r.createTopic(ctx, name, source, configs)
 		}
-		if err != nil {
+		if err != nil && !r.hasCreated(ctx, name, source, err) {
 			s.skipped = append(s.skipped, linkapi.SkippedTopic{Name: name, SourceName: source.Name, Cause: "it cannot be created here: " + causeOf(err)})
 		}
 	}
 	_ = r.CatchUp(ctx) // if that fails, the next survey may find a topic that exists, and the one after it does not
+}
+
+// hasCreated reports whether a topic could not be created because an earlier request has done so. That may be the
+// request of a survey that was canceled, or one whose response was lost.
+func (r *runner) hasCreated(ctx context.Context, name string, source *pair.SourceTopic, err error) bool {
+	if !errors.Is(err, kerr.TopicAlreadyExists) || r.CatchUp(ctx) != nil {
+		return false
+	}
+	t, ok := r.Image().Topic(name)
+	return ok && t.Link.ReadOnly() && t.Link.Link == r.Name && t.Link.SourceName == source.Name
 }
 
 // protect lets the ACLs of new topics precede them; see acls.Follower.Protect.
