@@ -89,7 +89,8 @@ func (s *site) member(group, topic string, opts ...kgo.Opt) (*kgo.Client, *kgo.R
 	client := s.newClient(append(opts, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())...)
 	var records []*kgo.Record
 	wait.Until(s.t, "the member has a record", func() bool {
-		records = client.PollRecords(nil, 1).Records() //nolint:staticcheck // nil polls without waiting
+		//lint:ignore SA1012 a nil context polls without waiting
+		records = client.PollRecords(nil, 1).Records()
 		return len(records) > 0
 	})
 	return client, records[0]
