@@ -138,6 +138,7 @@ func (b *brokerRole) settings(img *metadata.Image, topic string) (log.Config, pa
 		SegmentBytes:         t.Log.SegmentBytes,
 		TimestampBeforeMaxMs: t.TimestampBeforeMaxMs,
 		TimestampAfterMaxMs:  t.TimestampAfterMaxMs,
+		DecompressedBytesMax: t.DecompressedBytesMax,
 		LogAppendTime:        t.LogAppendTime,
 		ReplicaLagMax:        b.cfg.Replication.LagMax,
 		Compact:              t.Log.CompactPolicy,

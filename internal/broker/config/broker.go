@@ -166,8 +166,8 @@ func (b *Broker) with(d Dynamic) *Broker {
 // resolve fills the fields from the values; what several settings say together is
 // judged here.
 func (b *Broker) resolve() error {
-	b.resolveDynamic()
 	b.resolveStatic()
+	b.resolveDynamic() // second, because resolveStatic replaces whole structs
 	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.resolveRemote(), b.resolveBackup(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms()); err != nil {
 		return err
 	}
@@ -224,7 +224,6 @@ func (b *Broker) resolveGroups() {
 
 		ConsumerSessionTimeoutMs:       v.bounded("group.consumer.session.timeout.ms"),
 		ConsumerHeartbeatIntervalMs:    v.bounded("group.consumer.heartbeat.interval.ms"),
-		ConsumerAssignmentIntervalMs:   v.bounded("group.consumer.assignment.interval.ms"),
 		ConsumerRegexRefreshIntervalMs: int32(v.number("group.consumer.regex.refresh.interval.ms")),
 		ConsumerMaxSize:                int32(v.number("group.consumer.max.size")),
 		ConsumerMigrationPolicy:        strings.ToLower(v.str("group.consumer.migration.policy")),

@@ -1,6 +1,6 @@
 package config
 
-// kafkaSettings are the other settings of Apache Kafka 4.3.1 (AbstractKafkaConfig.CONFIG_DEF, DynamicConfig,
+// kafkaSettings are the other settings of Apache Kafka 4.4.0 (AbstractKafkaConfig.CONFIG_DEF, DynamicConfig,
 // JmxReporter), in the order of the alphabet: accepted in a file and described as Kafka does, without effect yet. None can be changed while
 // the broker runs, whatever its Mode. Where Kafka knows no type either, there is none, and the value may be a secret.
 var kafkaSettings = []Setting{
@@ -40,6 +40,7 @@ var kafkaSettings = []Setting{
 	{Name: "group.share.initialize.retry.interval.ms", Type: Int, NoValue: true, OnlySet: true},
 	{Name: "group.share.persister.class.name", Type: String, NoValue: true, OnlySet: true},
 	{Name: "group.streams.assignment.interval.ms", Type: Int, Default: "1000", Mode: ClusterWide},
+	{Name: "group.streams.assignors", Type: List, Default: "sticky"},
 	{Name: "group.streams.heartbeat.interval.ms", Type: Int, Default: "5000"},
 	{Name: "group.streams.initial.rebalance.delay.ms", Type: Int, Default: "3000"},
 	{Name: "group.streams.max.assignment.interval.ms", Type: Int, Default: "15000"},
@@ -51,7 +52,9 @@ var kafkaSettings = []Setting{
 	{Name: "group.streams.min.heartbeat.interval.ms", Type: Int, Default: "5000"},
 	{Name: "group.streams.min.session.timeout.ms", Type: Int, Default: "45000"},
 	{Name: "group.streams.num.standby.replicas", Type: Int, Default: "0"},
+	{Name: "group.streams.rack.aware.assignment.tags", Type: List, Default: ""},
 	{Name: "group.streams.session.timeout.ms", Type: Int, Default: "45000"},
+	{Name: "group.streams.topology.description.plugin.class", Type: Class, NoValue: true},
 	{Name: "initial.broker.registration.timeout.ms", Type: Int, Default: "60000"},
 	{Name: "internal.metadata.delete.delay.millis", Type: Long, NoValue: true, OnlySet: true},
 	{Name: "internal.metadata.log.segment.bytes", Type: Int, NoValue: true, OnlySet: true},
@@ -124,6 +127,8 @@ var kafkaSettings = []Setting{
 	{Name: "sasl.login.retry.backoff.ms", Type: Long, Default: "100"},
 	{Name: "sasl.mechanism.controller.protocol", Type: String, Default: "GSSAPI"},
 	{Name: "sasl.mechanism.inter.broker.protocol", Type: String, Default: "GSSAPI", Mode: ClusterWide},
+	{Name: "sasl.oauthbearer.allow.unverified.audience", Type: Boolean, Default: "false"},
+	{Name: "sasl.oauthbearer.allow.unverified.issuer", Type: Boolean, Default: "false"},
 	{Name: "sasl.oauthbearer.assertion.algorithm", Type: String, Default: "RS256"},
 	{Name: "sasl.oauthbearer.assertion.claim.aud", Type: String, NoValue: true},
 	{Name: "sasl.oauthbearer.assertion.claim.exp.seconds", Type: Int, Default: "300"},

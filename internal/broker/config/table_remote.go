@@ -17,6 +17,10 @@ const (
 
 // remoteSettings are the broker's rows for tiered storage.
 var remoteSettings = []Setting{
+	{Name: "log.remote.copy.lag.bytes", Type: Long, Unit: "bytes", Default: "-1", Valid: atLeast(-1), Mode: ClusterWide,
+		Doc: "Default of the topic setting remote.copy.lag.bytes."},
+	{Name: "log.remote.copy.lag.ms", Type: Long, Unit: "ms", Default: "0", Valid: atLeast(-1), Mode: ClusterWide,
+		Doc: "Default of the topic setting remote.copy.lag.ms."},
 	{Name: "remote.fetch.max.wait.ms", Type: Int, Unit: "ms", Default: "500", Valid: atLeast(1), Mode: ClusterWide, Fixed: true, Lenient: true,
 		Doc: "How long a fetch that has nothing else to return waits for records from the bucket, even if the consumer asks for a shorter wait."},
 	{Name: "remote.list.offsets.request.timeout.ms", Type: Long, Unit: "ms", Default: "30000", Valid: atLeast(1), Mode: ClusterWide, Fixed: true, Lenient: true,

@@ -12,9 +12,10 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 )
 
-// ApiVersions: v0-v4
+// ApiVersions: v0-v5
 //
-//	v3 client software name and version, features (KIP-511, KIP-584); v4 features whose minimum is 0 (KAFKA-17011)
+//	v3 client software name and version, features (KIP-511, KIP-584); v4 features whose minimum is 0 (KAFKA-17011);
+//	v5 the cluster and node that the client expects (KIP-1242)
 //
 // A version that we do not know is answered in the form of v0 with error 35 and the
 // range of ApiVersions alone, and the connection stays.
@@ -27,7 +28,12 @@ func init() {
 	})
 }
 
-const apiVersionsMax = 4
+const (
+	apiVersionsMax = 5
+
+	featureLevel0Since = 4
+	expectedNodeSince  = 5
+)
 
 // softwareName is what KIP-511 allows as a client's software name and version.
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
@@ -65,6 +71,12 @@ func apiVersions(h *Handlers, x *server.Exchange) {
 		}
 		x.Conn.SetSoftware(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	}
+	if err := h.checkExpectedNode(x, &req); err != nil {
+		resp := kmsg.NewPtrApiVersionsResponse()
+		resp.ErrorCode = code(err)
+		reply(x, resp)
+		return
+	}
 	if millis := x.ThrottleMillis(); millis > 0 { // the cached bodies have no throttle time
 		resp := buildApiVersions(h.Image(), x.Version)
 		resp.ThrottleMillis = millis
@@ -73,6 +85,24 @@ func apiVersions(h *Handlers, x *server.Exchange) {
 		return
 	}
 	x.ReplyBody(append(x.Buffer(), h.apiVersionsBody(x.Version)...), nil)
+}
+
+// checkExpectedNode sends a client back to its bootstrap servers if it means to reach another node.
+func (h *Handlers) checkExpectedNode(x *server.Exchange, req *kmsg.ApiVersionsRequest) error {
+	const noNode = -1
+	switch {
+	case x.Version < expectedNodeSince, req.ClusterID == nil && req.NodeID == noNode:
+		return nil
+	case req.ClusterID == nil || req.NodeID == noNode:
+		return kerr.InvalidRequest
+	case *req.ClusterID == h.Image().ClusterID() && req.NodeID == int32(h.Node):
+		return nil
+	}
+	const event = "a client expected another node at this address; if that goes on, check advertised.listeners and any proxy"
+	if !h.logLimiter.Suppress(event) {
+		h.Logger.Warn(event, "peer", x.Conn.RemoteAddr(), "expected_cluster", fmt.Sprintf("%.64s", *req.ClusterID), "expected_node", req.NodeID)
+	}
+	return kerr.RebootstrapRequired
 }
 
 func (h *Handlers) apiVersionsBody(version int16) []byte {
@@ -95,7 +125,7 @@ func buildApiVersions(img *metadata.Image, version int16) *kmsg.ApiVersionsRespo
 		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(a.Key), MinVersion: a.Min, MaxVersion: a.Max})
 	}
 	for _, f := range metadata.SupportedFeatures() {
-		if f.Min == 0 && version < apiVersionsMax {
+		if f.Min == 0 && version < featureLevel0Since {
 			continue
 		}
 		resp.SupportedFeatures = append(resp.SupportedFeatures,

@@ -62,7 +62,7 @@ func changeListerOf(key kmsg.Key) changeLister {
 		return lister(movedReplicas)
 	case kmsg.UpdateFeatures:
 		return lister(updatedFeatures)
-	case kmsg.AddRaftVoter, kmsg.RemoveRaftVoter, kmsg.UnregisterBroker:
+	case kmsg.AddRaftVoter, kmsg.RemoveRaftVoter, kmsg.UnregisterBroker, kmsg.UnregisterController:
 		return changedMember
 	}
 	return nil

@@ -45,7 +45,7 @@ func TestTheControllerLearnsWhoAsks(t *testing.T) {
 	client, node := b.dial(), b.dialControllerListener()
 	defer client.close()
 	alice := controller.Caller{Broker: otherNode, Principal: ids.Principal{Type: "User", Name: "alice"}, Address: netip.MustParseAddr("2001:db8::1"), ClientID: "app"}
-	byQuorum := []kmsg.Key{kmsg.DescribeQuorum, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter}
+	byQuorum := []kmsg.Key{kmsg.DescribeQuorum, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter, kmsg.UnregisterController}
 	for _, a := range APIs() {
 		for version := a.Min; a.byController != nil && version <= a.Max; version++ {
 			req := a.Key.Request()

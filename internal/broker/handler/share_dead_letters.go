@@ -76,6 +76,11 @@ func (h *Handlers) checkLettersWork(ctx context.Context, call *controllerCall, r
 			return fmt.Errorf("topic %q is the dead-letter topic of a share group, and compaction would remove letters; "+
 				"give the group another one first: %w", res.Name, kerr.InvalidConfig)
 		}
+	case res.Type == metadata.ResourceTopic && name == config.DeadLetterEnable && strings.EqualFold(text, "false"):
+		if len(queuesByDeadLetterTopic(img)[res.Name]) > 0 && h.checkTakesLetters(img, res.Name) == nil {
+			return fmt.Errorf("topic %q is the dead-letter topic of a share group, which would stall; "+
+				"give the group another one first: %w", res.Name, kerr.InvalidConfig)
+		}
 	case res.Type != metadata.ResourceGroup || name != config.DeadLetterTopic || text == "" || text == strings.TrimSpace(img.Config(res)[name]):
 	case h.compacted(img, text):
 		return fmt.Errorf("topic %q is compacted, so it refuses dead letters without a key and removes all but the last of each key; "+
@@ -83,6 +88,10 @@ func (h *Handlers) checkLettersWork(ctx context.Context, call *controllerCall, r
 	case h.leadsTo(ctx, img, text, res.Name):
 		return fmt.Errorf("share group %q reads topic %q, itself or through the dead letters of other groups, so its dead letters would go in a circle; "+
 			"choose another topic: %w", res.Name, text, kerr.InvalidConfig)
+	default:
+		if err := h.checkTakesLetters(img, text); err != nil {
+			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
+		}
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# authorization.sh [record] checks the recorded authorization matrix against Apache Kafka 4.3.1, or records it, and then
+# authorization.sh [record] checks the recorded authorization matrix against Apache Kafka 4.4.0, or records it, and then
 # has kafka-acls manage the rules of a Moldau process of this tree. SKIP_KAFKA=1 leaves out the first. About 2 min. PORT: 19952.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"

@@ -35,7 +35,7 @@ func (m *matrix) cases() caseList {
 	m.offsetCases(l)
 	groupCases(l)
 	m.shareCases(l)
-	transactionCases(l)
+	m.transactionCases(l)
 	configCases(l)
 	aclCases(l)
 	clusterCases(l)
@@ -236,7 +236,7 @@ func addToTxn(topics ...string) *kmsg.AddPartitionsToTxnRequest {
 	}
 }
 
-func transactionCases(l caseList) {
+func (m *matrix) transactionCases(l caseList) {
 	l.add("idempotent", &kmsg.InitProducerIDRequest{ProducerID: -1, ProducerEpoch: -1})
 	l.add("invalid timeout", &kmsg.InitProducerIDRequest{TransactionalID: new(absentTxn), TransactionTimeoutMillis: -1, ProducerID: -1, ProducerEpoch: -1})
 	l.add("unknown producer", addToTxn(openTopic, hiddenTopic))
@@ -245,7 +245,7 @@ func transactionCases(l caseList) {
 	l.add("unknown producer", &kmsg.TxnOffsetCommitRequest{
 		TransactionalID: absentTxn, ProducerID: bogusProducer, Group: simpleGroup, Generation: -1,
 		Topics: forTopics(matrixTopics, func(t string) kmsg.TxnOffsetCommitRequestTopic {
-			return kmsg.TxnOffsetCommitRequestTopic{Topic: t, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{LeaderEpoch: -1}}}
+			return kmsg.TxnOffsetCommitRequestTopic{Topic: t, TopicID: m.id(t), Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{LeaderEpoch: -1}}}
 		}),
 	})
 	l.add("absent topic", &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{
@@ -316,7 +316,7 @@ func aclCases(l caseList) {
 }
 
 func clusterCases(l caseList) {
-	l.add("all", &kmsg.ApiVersionsRequest{ClientSoftwareName: "oracle", ClientSoftwareVersion: "1"})
+	l.add("all", &kmsg.ApiVersionsRequest{ClientSoftwareName: "oracle", ClientSoftwareVersion: "1", NodeID: -1})
 	l.add("brokers", &kmsg.DescribeClusterRequest{EndpointType: 1, IncludeClusterAuthorizedOperations: true})
 	l.add("one partition", &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{{Topic: openTopic, Partitions: []int32{0}}}})
 	l.add("unknown directory", &kmsg.AlterReplicaLogDirsRequest{Dirs: []kmsg.AlterReplicaLogDirsRequestDir{
@@ -332,6 +332,7 @@ func clusterCases(l caseList) {
 	}})
 	l.add("unknown feature", &kmsg.UpdateFeaturesRequest{TimeoutMillis: 30_000, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "unknown", MaxVersionLevel: 1, UpgradeType: 1}}})
 	l.add("unknown broker", &kmsg.UnregisterBrokerRequest{BrokerID: 99})
+	l.add("no controller", &kmsg.UnregisterControllerRequest{ControllerID: -1})
 	l.add("another cluster", &kmsg.AddRaftVoterRequest{ClusterID: new("another"), TimeoutMillis: 30_000, VoterID: 99, AckWhenCommitted: true})
 	l.add("another cluster", &kmsg.RemoveRaftVoterRequest{ClusterID: new("another"), VoterID: 99})
 }

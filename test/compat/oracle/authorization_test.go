@@ -48,7 +48,7 @@ func TestAuthorizationMatrix(t *testing.T) {
 	}
 	t.Logf("%d APIs, %d principals, %d requests", len(got), len(m.users), m.requests)
 	checkMatrix(t, got)
-	if !reference { // Kafka 4.3 has no dead letters
+	if !reference { // Kafka asks for no rights on topics here
 		m.checkDeadLetterTopic()
 	}
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# record.sh [check] starts Apache Kafka 4.3.1, as one node and then as three, records its answers into testdata, and
+# record.sh [check] starts Apache Kafka 4.4.0, as one node and then as three, records its answers into testdata, and
 # checks that two more runs get the same ones. With "check" it only compares. About 4 min. PORT: 19942.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"

@@ -26,7 +26,7 @@ type Request struct {
 	// expression that this request has resolved matches only such topics.
 	MayDescribe func(topic string) bool
 
-	// Txn makes an OffsetCommitRequest, of version 9, a TxnOffsetCommit (KIP-447).
+	// Txn makes an OffsetCommitRequest a TxnOffsetCommit (KIP-447): version 9 one up to v5, and version 10 one of v6.
 	Txn *runtime.Txn
 }
 
