@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# streams.sh has Kafka Streams (4.3.1, at least once) count words: a repartition topic, a store with its changelog. A second
+# streams.sh has Kafka Streams (4.4.0, at least once) count words: a repartition topic, a store with its changelog. A second
 # instance joins, the broker is killed, the first instance stops, the second restores its part from the changelog and goes on.
 # Nothing there makes Streams do work twice, so the counts of every word come as 1, 2, 3, ... up to the count of a batch.
 # With GUARANTEE=exactly_once_v2 the first instance is killed instead, and the counts must still come so.
@@ -61,5 +61,5 @@ awk -F'\t' '{ last[$1] = $2 } END { for (w in last) print w "\t" last[w] }' "$wo
 equal "$work/want" "$work/got" || fail "the counts are not those of a batch"
 awk -F'\t' '$2 != ++n[$1] { print "the count " $2 " of " $1 " came as its number " n[$1]; exit 1 }' "$work/counts" >"$work/order" || fail "$(cat "$work/order")"
 [ "$guarantee" = at_least_once ] || check_transaction_tools
-echo "   Streams 4.3.1, $guarantee: $(wc -l <"$work/counts") words in $((records / words)) lines, $(wc -l <"$work/got") counts, each as in a batch," \
+echo "   Streams 4.4.0, $guarantee: $(wc -l <"$work/counts") words in $((records / words)) lines, $(wc -l <"$work/got") counts, each as in a batch," \
   "over a second instance, a kill of the broker and a restore from the changelog"
