@@ -147,8 +147,17 @@ func (a *agent) resume(ctx context.Context, p *part, latest *previous) (*holding
 	if bucket.IsLost(err) || err == nil && !p.continues(m.End, m.LastEpoch()) {
 		return nil, nil
 	}
+	if err != nil {
+		return nil, err
+	}
+	// Segments list the outcomes of their transactions, and a reversed link may have cut the markers.
+	if p.partition.Policy().Link.Partition(p.key.Number).CutEpoch > state.LastEpoch {
+		if open, _, err := p.log.OpenTxnsAt(m.End); err != nil || len(open) > 0 {
+			return nil, err
+		}
+	}
 	h.tail = nil
-	return h, err
+	return h, nil
 }
 
 // dueUpload reports whether the partition has to upload segments before the cut.

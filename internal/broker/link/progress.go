@@ -44,8 +44,9 @@ type progress struct {
 	OpenTxns  int32      `json:"open_txns"`
 	// Cleaned is the end of the records in favor of which compaction has removed others.
 	Cleaned ids.Offset `json:"cleaned"`
-	// Reopened has the producers whose transactions would be open after a cut.
-	Reopened []ids.ProducerID `json:"reopened,omitempty"`
+	// Reopened has the producers whose transactions would be open after a cut. The first of those begins at ReopenedFrom.
+	Reopened     []ids.ProducerID `json:"reopened,omitempty"`
+	ReopenedFrom ids.Offset       `json:"reopened_from,omitempty"`
 
 	Source copier.Observation `json:"source"`
 }
@@ -103,7 +104,7 @@ func (s *Service) readReplica(p *progress, leads, aborts bool) error {
 func (s *Service) readReopened(p *progress, cut ids.Offset) {
 	replica, err := s.cfg.Partition(p.Topic, p.Partition)
 	if err == nil {
-		p.Reopened, err = replica.Log().OpenTxnsAt(cut)
+		p.Reopened, p.ReopenedFrom, err = replica.Log().OpenTxnsAt(cut)
 	}
 	if err != nil {
 		p.Err = causeOf(err)

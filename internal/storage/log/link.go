@@ -34,18 +34,20 @@ func (l *Log) separateProducersLocked(b record.Batch) {
 	}
 }
 
-// OpenTxnsAt returns the producers whose transactions would be open if the log ended at an offset. It is
-// empty if the segments do not cover that.
-func (l *Log) OpenTxnsAt(o ids.Offset) (open []ids.ProducerID, err error) {
+// OpenTxnsAt returns the producers whose transactions would be open if the log ended at an offset, and the
+// last stable offset then. There are none if the segments do not cover that offset.
+func (l *Log) OpenTxnsAt(o ids.Offset) (open []ids.ProducerID, stable ids.Offset, err error) {
+	stable = o
 	snapshot, err := l.ProducersAt(o)
 	if err != nil || snapshot == nil {
-		return nil, err
+		return nil, stable, err
 	}
 	all, err := producer.InspectSnapshot(snapshot)
 	for _, p := range all {
 		if p.InTxn() {
 			open = append(open, p.ID)
+			stable = min(stable, p.CurrentTxnFirstOffset)
 		}
 	}
-	return open, err
+	return open, stable, err
 }
