@@ -130,9 +130,12 @@ func (s *split) write(id int, topic string, partitions int32, records int) {
 
 // Three controllers and three brokers, and a fourth broker that comes and goes: controllers are no brokers, nothing is placed on
 // them, and brokers take any request of an administrator.
-func TestRolesApart(t *testing.T) {
-	t.Parallel()
+func TestRolesApart(t *testing.T) { synctest.Test(t, testRolesApart) }
+
+func testRolesApart(t *testing.T) {
+	host := startHost(t)
 	s := newSplit(t, 3)
+	s.runOn(host)
 	s.start(11, 3, 1, 12, 2, 13)
 	for _, id := range []int{1, 2, 3, 11, 12, 13} {
 		s.sees(id, 11, 12, 13)

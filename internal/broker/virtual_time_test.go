@@ -16,14 +16,25 @@ import (
 // under the race detector, the other tests would be left with one processor.
 func inVirtualTime(t *testing.T, test func(*testing.T, *cluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		host := machine.NewNetwork(1).Start("127.0.0.1")
-		t.Cleanup(host.Kill)
+		host := startHost(t)
 		c := newCluster(t)
-		c.clientOptions = []kgo.Opt{kgo.Dialer(host.Dial)}
-		c.New = func(cfg *config.Broker, env inproc.Env) (*Broker, error) {
-			env.Listen, env.Dial = host.Listen, host.Dial
-			return NewInProcess(cfg, env)
-		}
+		c.runOn(host)
 		test(t, c)
 	})
+}
+
+// startHost returns a machine of a simulated network. It must be started first, so that it ends last.
+func startHost(t *testing.T) *machine.Process {
+	host := machine.NewNetwork(1).Start("127.0.0.1")
+	t.Cleanup(host.Kill)
+	return host
+}
+
+// runOn puts the nodes and clients that start from now on onto a simulated machine.
+func (h *harness) runOn(host *machine.Process) {
+	h.clientOptions = []kgo.Opt{kgo.Dialer(host.Dial)}
+	h.New = func(cfg *config.Broker, env inproc.Env) (*Broker, error) {
+		env.Listen, env.Dial = host.Listen, host.Dial
+		return NewInProcess(cfg, env)
+	}
 }
