@@ -31,6 +31,7 @@ const (
 
 var (
 	overrunCause    = regexp.MustCompile(`^the source has deleted offsets \d+ to (\d+) of partition 0 before they were copied`)
+	goneKeyCause    = regexp.MustCompile(`^partition 0 has a key at offset (\d+) that is live .* a record that the failover lost`)
 	savedNote       = regexp.MustCompile(`(?m)^An earlier run has saved records of topic \S+ in (\S+)\.$`)
 	partitionsCause = regexp.MustCompile(`^it has (\d+) partitions, .* add partitions there first`)
 )
@@ -121,6 +122,10 @@ func (w *linksWorld) tend() error {
 }
 
 func (w *linksWorld) isRealCause(t linkapi.TopicStatus) bool {
+	if found := goneKeyCause.FindStringSubmatch(t.Problem); found != nil {
+		offset, _ := strconv.ParseInt(found[1], 10, 64)
+		return w.ledger.isReplacedByLost(address{partitionName: partitionName{topic: t.Name}, offset: offset})
+	}
 	found := overrunCause.FindStringSubmatch(t.Problem)
 	if found == nil {
 		return false

@@ -77,6 +77,9 @@ func (w *linksWorld) await(what string, attempt func() error) error {
 func (s *linkSite) disturbLinked(faults context.Context) {
 	n := s.any()
 	lasting := between(s.rng, time.Second/2, 4*time.Second)
+	if (s.tiered || s.backedUp) && s.rng.IntN(4) == 0 { // so that uploads arrive after a cut
+		s.bucket.fail(bucketLate, lasting, s.nodes...)
+	}
 	switch kind := s.rng.IntN(8); {
 	case kind < 2 && (s.tiered || s.backedUp):
 		s.disturbSite(faults)

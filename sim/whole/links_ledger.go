@@ -135,6 +135,22 @@ func (l *ledger) promotedPositions() map[groupPartition]int64 {
 	return nil
 }
 
+// isReplacedByLost reports whether the key of a record has a later one that a handover may have lost.
+func (l *ledger) isReplacedByLost(at address) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range l.entries {
+		replaces := func(later *entry) bool {
+			t := l.terms[later.term]
+			return later.at.partitionName == at.partitionName && later.key == e.key && later.at.offset > at.offset && t.from != nil && t.mayLose(later)
+		}
+		if e.at == at && slices.ContainsFunc(l.entries, replaces) {
+			return true
+		}
+	}
+	return false
+}
+
 // see notes the records of a view.
 func (l *ledger) see(p partitionName, v *view) error {
 	for committed, records := range map[bool]map[int64]shown{false: v.uncommitted, true: v.committed} {

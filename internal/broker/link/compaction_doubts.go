@@ -145,6 +145,14 @@ func (e *examination) target() ids.TopicPartition {
 	return ids.TopicPartition{Topic: e.topic.Name, Partition: e.number}
 }
 
+func (e *examination) whyDoubted() string {
+	why := "the link was behind for longer than delete.retention.ms of the source"
+	if stored := e.topic.Link.Partition(e.number); stored.Checked < stored.Cut {
+		why += ", or compaction had replaced the key with a record that the failover lost"
+	}
+	return why
+}
+
 // examineDue starts the examinations that are due, for as long as workers become free within doubtInterval.
 func (d *doubts) examineDue(ctx context.Context) {
 	due := d.due()
@@ -253,8 +261,7 @@ func (r *runner) examine(ctx context.Context, e *examination) error {
 		return r.copier.Limiter(), nil
 	})
 	stop := func(difference, otherwise string) error {
-		cause := fmt.Sprintf("%s; the link was behind for longer than delete.retention.ms of the source; "+
-			"delete the topic here, and the link copies it anew, or %s", difference, otherwise)
+		cause := fmt.Sprintf("%s; %s; delete the topic here, and the link copies it anew, or %s", difference, e.whyDoubted(), otherwise)
 		if err := r.Stop(ctx, e.topic.ID, cause); err != nil {
 			return err
 		}
@@ -270,7 +277,7 @@ func (r *runner) examine(ctx context.Context, e *examination) error {
 	result, err := p.Compare(ctx, compare.Range{End: e.end, Compacted: true, Copying: true})
 	switch {
 	case len(result.Differences) > 0:
-		return stop(result.Differences[0], "keep the deleted keys with moldau link resume --force")
+		return stop(result.Differences[0], "keep the difference with moldau link resume --force")
 	case err == nil && result.Undecided:
 		return errUndecided
 	}

@@ -156,6 +156,9 @@ func (f *failover) report(r *runner) {
 		if slices.ContainsFunc(t.Link.Partitions, func(p metadata.LinkedPartition) bool { return p.Checked < p.Doubted }) {
 			f.note("Topic %s may have keys that the source has deleted: it purged tombstones while the link was behind.", t.Name)
 		}
+		if t.Link.TombstoneMs >= 0 && slices.ContainsFunc(t.Link.Partitions, func(p metadata.LinkedPartition) bool { return p.StableEnd < p.SourceEnd }) {
+			f.note("Topic %s is compacted and was behind. A key whose latest record is missing may have no earlier one here either.", t.Name)
+		}
 	}
 	f.noteLosses()
 	if r == nil || len(f.cmd.Topics) > 0 {

@@ -184,8 +184,8 @@ func (v *reversal) reverseTopic(ctx context.Context, t *reversed) error {
 	}
 	v.noteTrimmed(t.report.Name, cuts)
 	err = s.checkCuttable(cuts)
-	if err == nil && tombstoneMs(t.source) >= 0 { // only compaction makes replicas differ
-		err = v.checkReopened(ctx, t.id, cuts)
+	if err == nil {
+		err = v.checkReopened(ctx, t, s, cuts)
 	}
 	if err == nil && !v.cmd.DryRun {
 		err = v.cut(ctx, t, cuts)

@@ -92,16 +92,13 @@ func (v *reversal) findCuts(ctx context.Context, source *pair.SourceTopic, s sti
 // checkCuttable returns an error that wraps errUncuttable if a cut would not leave what the source has.
 func (s still) checkCuttable(cuts []diverge.Cut) error {
 	for i, c := range cuts {
-		remote, tiered := s.img.RemoteLog(s.topic.ID, int32(i))
 		why := ""
 		switch {
 		case c.Diverges >= s.leaders[i].End:
 		case c.Diverges < c.Start:
 			why = "its records up to there have been deleted"
-		case c.Diverges < s.cleaned[i]:
-			why = "compaction has already removed earlier records in favor of later ones"
-		case tiered && !remote.Detached && c.Diverges < remote.End:
-			why = "later records are already in the bucket"
+		default:
+			why = s.whyFinal(i, c.Diverges)
 		}
 		if why != "" {
 			return uncuttable(c, why)
@@ -110,37 +107,66 @@ func (s still) checkCuttable(cuts []diverge.Cut) error {
 	return nil
 }
 
+// whyFinal returns why the records of a partition from an offset on can be neither removed nor aborted, or "".
+func (s still) whyFinal(partition int, from ids.Offset) string {
+	remote, tiered := s.img.RemoteLog(s.topic.ID, int32(partition))
+	switch {
+	case from < s.cleaned[partition]:
+		return "compaction has already removed earlier records in favor of ones that the source lacks"
+	case tiered && !remote.Detached && from < remote.End:
+		return "records that the source lacks, or the outcomes of their transactions, are already in the bucket"
+	}
+	return ""
+}
+
 func uncuttable(c diverge.Cut, why string) error {
 	return fmt.Errorf("partition %d cannot be cut at offset %d, because %s; what the source lacks is saved, so %w", c.Partition, c.Diverges, why, errUncuttable)
 }
 
-// checkReopened is checkCuttable for the transactions whose markers are cut. The source must have markers of its own
-// for them. It lacks those whose records were compacted away on the replica that it was copying.
-func (v *reversal) checkReopened(ctx context.Context, topic ids.TopicID, cuts []diverge.Cut) error {
-	var reopened [][]ids.ProducerID
-	err := v.poll(ctx, func() (err error) {
-		g := v.gather(ctx, v.send, inquiry{Topics: []ids.TopicID{topic}, Followers: true, Cuts: offsetsOf(cuts)})
-		t, ok := g.img.TopicByID(topic)
-		if !ok {
-			return errors.New("it was deleted")
-		}
-		reopened = make([][]ids.ProducerID, len(t.Partitions))
-		return g.eachElectable(t, func(p *progress) { reopened[p.Partition] = append(reopened[p.Partition], p.Reopened...) })
-	})
+// checkReopened is checkCuttable for the transactions whose markers are cut. Nothing may have relied on their
+// outcomes here, and the source must have markers of its own for them. It lacks those whose records were compacted
+// away on the replica that it was copying.
+func (v *reversal) checkReopened(ctx context.Context, t *reversed, s still, cuts []diverge.Cut) error {
+	reopening, err := v.findReopening(ctx, t.id, cuts)
 	if err != nil {
 		return err
 	}
 	return inParallel(len(cuts), func(i int) error {
 		c := cuts[i]
-		if len(reopened[i]) == 0 {
+		var producers []ids.ProducerID
+		for _, replica := range reopening[i] {
+			if why := s.whyFinal(i, replica.ReopenedFrom); why != "" {
+				return uncuttable(c, why)
+			}
+			producers = append(producers, replica.Reopened...)
+		}
+		if len(producers) == 0 || tombstoneMs(t.source) < 0 { // only compaction makes replicas differ
 			return nil
 		}
-		ended, err := c.Theirs.Ends(ctx, reopened[i], c.Diverges, c.Copied, c.TheirEnd)
+		ended, err := c.Theirs.Ends(ctx, producers, c.Diverges, c.Copied, c.TheirEnd)
 		if err == nil && !ended {
 			err = uncuttable(c, "a transaction would stay open, which compaction has kept from the source")
 		}
 		return err
 	})
+}
+
+// findReopening returns, by partition, the replicas that may lead and in which the cut would reopen a transaction.
+func (v *reversal) findReopening(ctx context.Context, topic ids.TopicID, cuts []diverge.Cut) (reopening [][]*progress, err error) {
+	err = v.poll(ctx, func() (err error) {
+		g := v.gather(ctx, v.send, inquiry{Topics: []ids.TopicID{topic}, Followers: true, Cuts: offsetsOf(cuts)})
+		t, ok := g.img.TopicByID(topic)
+		if !ok {
+			return errors.New("it was deleted")
+		}
+		reopening = make([][]*progress, len(t.Partitions))
+		return g.eachElectable(t, func(p *progress) {
+			if len(p.Reopened) > 0 {
+				reopening[p.Partition] = append(reopening[p.Partition], p)
+			}
+		})
+	})
+	return reopening, err
 }
 
 func offsetsOf(cuts []diverge.Cut) (offsets []ids.Offset) {
@@ -171,6 +197,10 @@ func (v *reversal) cut(ctx context.Context, t *reversed, cuts []diverge.Cut) err
 		maps.DeleteFunc(next.Configs, func(name, _ string) bool { return !configs.follows(name) })
 		for i, c := range cuts {
 			next.Partitions[i] = metadata.LinkedPartition{Cut: c.Diverges, CutEpoch: metadata.NextCutEpoch}
+			if next.TombstoneMs >= 0 && c.Diverges < c.End {
+				// Either side may have got its log from a replica that had compacted beyond the cut, and is gone.
+				next.Partitions[i].Doubted = c.Diverges
+			}
 		}
 		return topic.Link.State == metadata.LinkReversing
 	})

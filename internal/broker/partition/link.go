@@ -163,12 +163,18 @@ func (p *Partition) cut(at ids.Offset, epoch ids.LeaderEpoch) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := p.Log()
-	switch {
-	case l.LatestEpoch() >= epoch || at >= l.EndOffset() || at < l.StartOffset():
+	if l.LatestEpoch() >= epoch || at >= l.EndOffset() || at < l.StartOffset() {
 		return nil
-	case at < l.CleanedOffset(): // only a replica that cannot be elected, as the reversal has checked
+	}
+	undone := at // the records from here on are removed, or lose the outcome of their transaction
+	if l.CleanedOffset() > 0 {
+		if _, undone, err = l.OpenTxnsAt(at); err != nil {
+			return err
+		}
+	}
+	if undone < l.CleanedOffset() { // only a replica that cannot be elected, as the reversal has checked
 		err = l.TruncateFullyAndStartAt(l.StartOffset())
-	default:
+	} else {
 		err = l.TruncateTo(at)
 	}
 	p.truncatedLocked()

@@ -111,8 +111,48 @@ func TestReverseRefusesToCutWhatWasCompacted(t *testing.T) {
 		return east.values("table")[0] != "0@0=key"
 	})
 
+	mustFollowAsNewCopy(t, east, west, "compaction has already removed")
+}
+
+// Only the marker is beyond the cut, but compaction or the bucket has relied on it.
+func TestReverseRefusesToCutAMarkerThatWasReliedOn(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		config, cause string
+		relied        func(*site) bool
+	}{
+		{config: "cleanup.policy=compact", cause: "compaction has already removed", relied: func(s *site) bool {
+			return slices.Equal(s.values("table"), []string{"0@1=key"})
+		}},
+		{config: "remote.storage.enable=true", cause: "already in the bucket", relied: func(s *site) bool {
+			last, err := s.admin.ListLatestRemoteOffsets(s.t.Context(), "table")
+			return err == nil && last["table"][0].Offset == 1
+		}},
+	} {
+		t.Run(c.config, func(t *testing.T) {
+			t.Parallel()
+			east := newSite(t, embedded.TieredStorage(), embedded.Config("log.cleaner.backoff.ms", "10"),
+				embedded.Config("remote.log.manager.task.interval.ms", "50"),
+				embedded.Topic("table", 1, c.config, "segment.ms=1", "min.cleanable.dirty.ratio=0"))
+			west := newSite(t)
+			write(t, east.client, "table", 0, "key")
+			open := east.begin("open")
+			write(t, open, "table", 0, "key")
+			west.link(specFor(east))
+			awaitSame(east, west, "table")
+			west.do(linkapi.Command{Op: linkapi.OpFailover})
+			end(t, open, kgo.TryCommit)
+			wait.Until(t, "the commit is relied on", func() bool { return c.relied(east) })
+			mustFollowAsNewCopy(t, east, west, c.cause)
+		})
+	}
+}
+
+// mustFollowAsNewCopy reverses east, whose topic "table" cannot be cut, and follows the advice.
+func mustFollowAsNewCopy(t *testing.T, east, west *site, cause string) {
+	t.Helper()
 	outcome, err := east.try(reverseOf(west))
-	mustSay(t, err, "compaction has already removed", "delete the topic here")
+	mustSay(t, err, cause, "delete the topic here")
 	if len(east.savedIn(outcome.Reversed[0].SavedTopic)) == 0 {
 		t.Fatal("nothing is saved")
 	}
