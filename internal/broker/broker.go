@@ -186,6 +186,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 		RecoveryCheckpointInterval:    b.cfg.RecoveryCheckpointInterval,
 		StartOffsetCheckpointInterval: b.cfg.StartOffsetCheckpointInterval,
 		ReservedBytes:                 b.reservedBytes(),
+		Cordoned:                      func(dir string) bool { return b.current.Load().Cordoned(dir) },
 		KeepManifests:                 b.keepsManifests,
 		Cleaner:                       func() log.CleanerConfig { return b.current.Load().Cleaner },
 		Config:                        b.unconfiguredLog,

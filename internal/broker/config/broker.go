@@ -240,6 +240,8 @@ func (b *Broker) resolveDynamic() {
 	b.Groups.ShareAssignmentIntervalMs = v.bounded("group.share.assignment.interval.ms")
 	b.resolveThrottles()
 	b.resolveRemoteRates()
+	b.Remote.FetchMaxWait = milliseconds(v.number("remote.fetch.max.wait.ms"))
+	b.Remote.ListOffsetsTimeout = milliseconds(v.number("remote.list.offsets.request.timeout.ms"))
 	b.resolveBackupTimes()
 	b.VerifyTxnPartitions = v.flag("transaction.partition.verification.enable")
 	b.MaxConnections = int32(v.number("max.connections"))
@@ -268,6 +270,7 @@ var together = [...]struct {
 	{(*Broker).checkGroups, []string{"group.consumer.assignment.interval.ms"}},
 	{(*Broker).checkCleaner, []string{"log.cleaner.dedupe.buffer.size", "log.cleaner.threads"}},
 	{(*Broker).checkCompactionLag, []string{"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"}},
+	{(*Broker).checkCordon, []string{cordonedDirs}},
 	{(*Broker).checkConnections, []string{"max.connections.per.ip", "max.connections.per.ip.overrides"}},
 }
 

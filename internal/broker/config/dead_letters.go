@@ -15,9 +15,9 @@ const (
 
 // deadLetterSettings are the broker's rows for the dead letters of share groups (KIP-1191).
 var deadLetterSettings = []Setting{
-	{Name: deadLetterCreate, Type: Boolean, Default: "false", Mode: ClusterWide,
+	{Name: deadLetterCreate, Type: Boolean, Default: "false", Mode: ClusterWide, Since: kafka44Level,
 		Doc: "Whether a share group's dead-letter topic is created when a letter is due and the topic does not exist."},
-	{Name: deadLetterPrefix, Type: String, Default: "", Mode: ClusterWide,
+	{Name: deadLetterPrefix, Type: String, Default: "", Mode: ClusterWide, Since: kafka44Level,
 		Doc: "What the name of a share group's dead-letter topic must begin with."},
 }
 

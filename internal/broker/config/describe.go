@@ -150,7 +150,11 @@ func (b *Broker) DescribeClusterDefault() []Described {
 }
 
 func (s *Setting) describe() Described {
-	return Described{Name: s.Name, Type: s.Type, Sensitive: s.sensitive(), Doc: cmp.Or(s.Doc, "An Apache Kafka setting that has no effect yet.")}
+	d := Described{Name: s.Name, Type: s.Type, Sensitive: s.sensitive(), Doc: cmp.Or(s.Doc, "An Apache Kafka setting that has no effect in Moldau.")}
+	if s.NoEffect {
+		d.Doc += " It has no effect in Moldau."
+	}
+	return d
 }
 
 // sensitive tells whether values are never shown; what has no type may be a secret (Java: KafkaConfig.maybeSensitive).

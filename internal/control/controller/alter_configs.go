@@ -267,6 +267,16 @@ func subtract(list []string, change string) []string {
 	})
 }
 
+// checkLevels rejects configs that a node of an older release may still be there to ignore.
+func (c *Core) checkLevels(resourceType int8, set map[string]string) *Refusal {
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		if since := c.schema.Since(resourceType, name); since > c.pending.Features()[metadata.VersionFeature] {
+			return refuse(kerr.InvalidConfig, "%s needs %s %d; upgrade every node and run moldau cluster upgrade", name, metadata.VersionFeature, since)
+		}
+	}
+	return nil
+}
+
 // checkAltered judges everything that would be set for a resource.
 func (c *Core) checkAltered(res metadata.ConfigResource, set map[string]string) *Refusal {
 	switch res.Type {
@@ -279,7 +289,7 @@ func (c *Core) checkAltered(res metadata.ConfigResource, set map[string]string) 
 		if _, own := set[minISRConfig]; own && res.Name != "" && c.replicates() {
 			return refuse(kerr.InvalidConfig, "%s cannot be set per broker, because leader eligibility depends on it; set it cluster-wide or per topic", minISRConfig)
 		}
-		return cmp.Or(c.checkDeletedRetention(res, set), c.checkTieredUnder(res, set))
+		return cmp.Or(c.checkLevels(res.Type, set), c.checkDeletedRetention(res, set), c.checkTieredUnder(res, set))
 	}
 	if len(set) == 0 {
 		return nil
@@ -311,7 +321,7 @@ func (c *Core) checkAlteredTopic(name string, set map[string]string) *Refusal {
 		return refuse(kerr.UnknownTopicOrPartition, "topic %q does not exist", name)
 	}
 	before := c.pending.Config(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: name})
-	return c.checkTiering(name, before, set)
+	return cmp.Or(c.checkLevels(metadata.ResourceTopic, set), c.checkTiering(name, before, set))
 }
 
 // configRecords turns set into next. A broker's configuration that is set to what it

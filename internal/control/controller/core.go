@@ -42,6 +42,8 @@ type ConfigSchema interface {
 	ValidateGroup(overrides map[string]string) error
 	// TopicConfigs lists every configuration of a topic for which overrides is set.
 	TopicConfigs(overrides map[string]string) []TopicConfig
+	// Since returns the level of moldau.version that a config needs, 0 for any.
+	Since(resourceType int8, name string) int16
 	// IsList tells whether a configuration is a list that can be appended to, and
 	// whether the name is known at all.
 	IsList(resourceType int8, name string) (list, known bool)
