@@ -6,7 +6,7 @@ source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-19962}
 cd "$root"
 
-mvn -q -B -f test/harness/kafka/pom.xml dependency:copy -Dartifact=org.apache.kafka:kafka-storage:4.4.0:jar:test -DoutputDirectory="$work/plugin" >&2
+mvn -q -B -f test/harness/kafka/pom.xml dependency:copy -Dartifact=org.apache.kafka:kafka-storage:4.4.0:jar:test-fixtures -DoutputDirectory="$work/plugin" >&2
 mkdir "$work/bucket"
 settings="$(cat test/compat/oracle/testdata/tiered/server.properties)
 remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage
