@@ -81,6 +81,7 @@ type Broker struct {
 	OffsetsCommitTimeout          time.Duration // of whatever a group coordinator writes
 	Groups                        group.Config
 	ConsumerProtocol              bool // group.coordinator.rebalance.protocols has consumer
+	StreamsProtocol               bool // and streams
 
 	ShareSessionsMax int
 
@@ -231,11 +232,13 @@ func (b *Broker) resolveGroups() {
 	b.Groups.ConsumerAssignors = assignorNames(v.list("group.consumer.assignors"))
 	protocols, _ := v.get("group.coordinator.rebalance.protocols")
 	b.ConsumerProtocol = slices.Contains(protocols.list, "consumer")
+	b.StreamsProtocol = slices.Contains(protocols.list, "streams")
 }
 
 // resolveDynamic fills the fields that can change while the broker runs.
 func (b *Broker) resolveDynamic() {
 	v := &b.values
+	b.Groups.Streams = v
 	b.Groups.ConsumerAssignmentIntervalMs = v.bounded("group.consumer.assignment.interval.ms")
 	b.Groups.ShareAssignmentIntervalMs = v.bounded("group.share.assignment.interval.ms")
 	b.resolveThrottles()

@@ -107,6 +107,9 @@ func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
 		row := &groupSettings[i]
 		d := row.describe()
 		text, own := overrides[row.Name]
+		if row.OnlySet && !own {
+			continue
+		}
 		if !own {
 			text = row.Default
 		}

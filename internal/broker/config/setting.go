@@ -66,7 +66,7 @@ type Setting struct {
 	NoEffect bool // accepted, stored and shown, but nothing follows from it yet
 	Fixed    bool // Kafka changes it while running (Mode says how), this broker does not yet
 	Internal bool // not in the documentation, and shown only where it is set
-	OnlySet  bool // shown only where it is set: to Apache Kafka it is a quota
+	OnlySet  bool // shown only where it is set: to Apache Kafka it is a quota or internal
 	Ours     bool // Kafka has no such name
 
 	// Since is the level of moldau.version from which the setting may be stored in the metadata. Nodes

@@ -36,6 +36,7 @@ func (m *matrix) cases() caseList {
 	groupCases(l)
 	m.shareCases(l)
 	m.transactionCases(l)
+	streamsCases(l)
 	configCases(l)
 	aclCases(l)
 	clusterCases(l)
@@ -169,6 +170,15 @@ func groupCases(l caseList) {
 	beat.Group, beat.MemberID, beat.MemberEpoch, beat.SubscribedTopicNames = consumerGroup, "nobody", 5, []string{openTopic}
 	l.add("unknown member", beat)
 	l.add("named", &kmsg.ConsumerGroupDescribeRequest{Groups: []string{consumerGroup, "other"}, IncludeAuthorizedOperations: true})
+}
+
+// streamsCases send their topologies without a member id, so that nobody joins.
+func streamsCases(l caseList) {
+	l.add("unknown member", &streamsBeat{Group: streamsGroup, MemberID: "nobody", MemberEpoch: 5})
+	l.add("a topology", joinStreams(streamsGroup, "", subtopology{SourceTopics: []string{openTopic}}))
+	l.add("a hidden changelog", joinStreams(streamsGroup, "", subtopology{SourceTopics: []string{openTopic}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: hiddenTopic}}}))
+	l.add("named", &kmsg.StreamsGroupDescribeRequest{Groups: []string{streamsGroup, "other"}, IncludeAuthorizedOperations: true})
+	l.add("unknown member", &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: streamsGroup, MemberID: "nobody"})
 }
 
 func (m *matrix) shareCases(l caseList) {

@@ -50,6 +50,7 @@ func TestAuthorizationMatrix(t *testing.T) {
 	checkMatrix(t, got)
 	if !reference { // Kafka asks for no rights on topics here
 		m.checkDeadLetterTopic()
+		m.checkInternalTopics()
 	}
 }
 
@@ -263,6 +264,9 @@ func (m *matrix) outcome(resp kmsg.Response) string {
 				reset.Topics[i].TopicID = [16]byte{}
 			}
 		}
+	}
+	if update, ok := resp.(*kmsg.StreamsGroupTopologyDescriptionUpdateResponse); ok && reference && update.ErrorCode == kerr.UnsupportedVersion.Code {
+		update.ErrorCode = kerr.UnknownMemberID.Code // Kafka has authorized it, and needs a plugin to go on
 	}
 	var parts []string
 	deniedBelow := "\x00"

@@ -145,6 +145,9 @@ func (d *dumper) key(v reflect.Value, i int) string {
 	if m, ok := v.Interface().(kmsg.ShareGroupDescribeResponseGroupMember); ok {
 		return m.MemberID
 	}
+	if m, ok := v.Interface().(kmsg.StreamsGroupDescribeResponseGroupMember); ok {
+		return m.MemberID
+	}
 	if key, ok := quotaKey(v.Interface()); ok {
 		return key
 	}
@@ -233,7 +236,7 @@ func (d *dumper) text(name, v string, parent reflect.Value) string {
 		return ""
 	}
 	switch name {
-	case "ErrorMessage", "AcknowledgeErrorMessage", "Documentation":
+	case "ErrorMessage", "AcknowledgeErrorMessage", "StatusDetail", "Documentation":
 		return "<text>"
 	case "ClusterID":
 		return "<id>"

@@ -106,6 +106,7 @@ func (s *suite) run() {
 	s.consumerGroups()
 	s.txnOffsets()
 	s.shareGroups()
+	s.streamsGroups()
 	s.truncated()
 	s.unknown()
 }

@@ -15,8 +15,9 @@ import (
 // OffsetCommitRequest, OffsetFetchRequest (always in the form of version 8: Groups of length one; the topic names are filled in
 // where the client gave ids), DescribeGroupsRequest, DeleteGroupsRequest, OffsetDeleteRequest, ConsumerGroupHeartbeatRequest,
 // ConsumerGroupDescribeRequest, ShareGroupHeartbeatRequest, ShareGroupDescribeRequest, AlterShareGroupOffsetsRequest,
-// DeleteShareGroupOffsetsRequest. The reply is the kmsg
-// response of the same version; for OffsetFetch a response with Groups of length one.
+// DeleteShareGroupOffsetsRequest, and the three requests of streams groups. The reply is the kmsg
+// response of the same version; for OffsetFetch a response with Groups of length one, and for StreamsGroupHeartbeat a
+// *StreamsHeartbeatReply.
 type Request struct {
 	ClientID   string
 	ClientHost string // as Kafka prints it: "/127.0.0.1"
@@ -79,6 +80,8 @@ type Config struct {
 	ShareHeartbeatIntervalMs  Bounded // group.share.heartbeat.interval.ms
 	ShareAssignmentIntervalMs Bounded // group.share.assignment.interval.ms
 	ShareMaxSize              int32   // group.share.max.size
+
+	Streams StreamsSettings // group.streams.*
 }
 
 // Bounded is a setting that a group may change for itself, within bounds of the broker.

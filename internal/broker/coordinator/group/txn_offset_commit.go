@@ -37,7 +37,7 @@ func (s *Shard) checkTxnOffsetCommit(m *kmsg.OffsetCommitRequest) error {
 	if m.Generation < 0 && m.MemberID == "" && m.InstanceID == nil {
 		return nil
 	}
-	if g := s.consumer(m.Group); g != nil {
+	if g, ok := s.groups[m.Group].(epochGroup); ok {
 		err := g.checkCommit(m, s.image())
 		if errors.Is(err, kerr.StaleMemberEpoch) && m.Version < txnCommitExactErrors {
 			return kerr.IllegalGeneration
