@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/security/auth"
+	"github.com/moldau/moldau/internal/security/kerberos"
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
@@ -61,6 +62,7 @@ type Broker struct {
 	TLS          map[string]*TLS
 	TLSMigration TLSMigration
 	SASL         map[string]auth.Config // of those Listeners that have SASL, by name
+	replays      *kerberos.ReplayCache  // shared by those with GSSAPI
 	FirstAdmin   FirstAdmin
 
 	// As filepath.Clean has them.

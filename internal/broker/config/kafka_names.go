@@ -92,7 +92,6 @@ var kafkaSettings = []Setting{
 	{Name: "sasl.client.callback.handler.class", Type: Class, NoValue: true},
 	{Name: "sasl.kerberos.kinit.cmd", Type: String, Default: "/usr/bin/kinit", Mode: ClusterWide},
 	{Name: "sasl.kerberos.min.time.before.relogin", Type: Long, Default: "60000", Mode: ClusterWide},
-	{Name: "sasl.kerberos.principal.to.local.rules", Type: List, Default: "DEFAULT", Mode: ClusterWide},
 	{Name: "sasl.kerberos.service.name", Type: String, NoValue: true, Mode: ClusterWide},
 	{Name: "sasl.kerberos.ticket.renew.jitter", Type: Double, Default: "0.05", Mode: ClusterWide},
 	{Name: "sasl.kerberos.ticket.renew.window.factor", Type: Double, Default: "0.8", Mode: ClusterWide},

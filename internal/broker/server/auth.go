@@ -142,6 +142,9 @@ func (c *Conn) stepLogin(token []byte) (reply []byte, ok bool) {
 	}
 	if failure != nil {
 		c.failLogin(failure)
+		if failure.Retriable {
+			c.close(errLoginFailed)
+		}
 		return []byte(failure.Message), failure.Challenge
 	}
 	if result.User != "" {
