@@ -81,7 +81,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered sim-backup sim-links fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks links-migration queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients kerberos groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-backup fault-link fault-small-disk streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-backup bench-link bench-scaling bench-queues bench-streams bench-streams-groups bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered sim-backup sim-links fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks links-migration queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients security-tools kerberos groups crash cluster cluster-tools monitoring fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-backup fault-link fault-small-disk streams-fire connect-fire queues-fire connect-mirror weight quotas bench-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-backup bench-link bench-scaling bench-queues bench-streams bench-streams-groups bench-connect bench-capture bench-s3 bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -270,6 +270,9 @@ security-clients: ## Log in with Java, librdkafka, franz-go, sarama and KafkaJS 
 kerberos: ## Log in against an MIT KDC with Java, librdkafka, our commands, Connect, a link and the HDFS sink; needs Debian, a JDK and Maven
 	test/compat/security/kerberos/run.sh
 	test/connect/objects/run.sh kerberos
+
+security-tools: ## Run Kafka's tools with delegation tokens and --bootstrap-controller on three nodes; needs a JDK
+	test/compat/security/tools.sh
 
 badinput: ## Check that each kind of bad input gets one clear error message
 	test/e2e/badinput/run.sh

@@ -156,10 +156,10 @@ func (b *Broker) Addr() string {
 // listen opens the ports for nodes and finds out whether those for clients are free. These stay closed until the node is about to serve: an open port would
 // tell a client, a load balancer or an orchestrator that it does, while it checks its logs or waits for the quorum (as Kafka).
 func (b *Broker) listen(ctx context.Context) error {
+	if err := b.prepareSASL(ctx); err != nil {
+		return err
+	}
 	if b.brokerRole != nil {
-		if err := b.brokerRole.prepareSASL(ctx); err != nil {
-			return err
-		}
 		if err := b.brokerRole.checkListeners(); err != nil {
 			return err
 		}

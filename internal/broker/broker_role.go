@@ -18,7 +18,6 @@ import (
 	"github.com/moldau/moldau/internal/control/custody"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
-	"github.com/moldau/moldau/internal/security/auth"
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
@@ -31,7 +30,6 @@ type brokerRole struct {
 	server          atomic.Pointer[server.Server] // nil until clients are served
 	serve           sync.WaitGroup                // one for each listener and periodic task
 	connectionsByIP connectionsByIP               // of node.current
-	sasl            map[string]*auth.Listener     // by listener name
 
 	table        *replica.Table
 	mover        *replica.Mover
@@ -174,14 +172,7 @@ func (b *brokerRole) startLogMaintenance(context.Context) error {
 
 // addHandlerDeps gives the handlers the partitions, the coordinators and the way to the active controller.
 func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
-	b.forward = &forwarder{
-		authorizes: b.cfg.Authorizer != nil,
-		node:       b.cfg.NodeID, local: b.localController(), image: b.metadata.Image, leader: func() ids.NodeID { return b.quorum.Status().Leader },
-		seen: b.quorum.ReadIndex, logger: b.deps.Logger,
-	}
-	if b.nodes != nil {
-		b.forward.ask = b.nodes.requests.Request
-	}
+	b.forward = b.newForwarder(b.localController())
 	deps.Partitions, deps.LogDirs, deps.MoveReplica = located{b.table, b.metadata.Image}, b.store, b.mover.Move
 	deps.RemoteReader = b.remote.reader
 	deps.Faults = b.table.Faults

@@ -92,6 +92,7 @@ func subcommands(env *command.Env, nodes nodecmd.Runtime) []*cobra.Command {
 		schemacmd.NewRegistryCommand(env),
 		securitycmd.NewACLCommand(env),
 		securitycmd.NewQuotaCommand(env),
+		securitycmd.NewTokenCommand(env),
 		securitycmd.NewUserCommand(env),
 		streamscmd.NewCommand(env),
 		txncmd.NewCommand(env),

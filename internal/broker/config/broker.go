@@ -61,7 +61,7 @@ type Broker struct {
 	// TLS has the listeners with TLS that this node opens or connects to, by name.
 	TLS          map[string]*TLS
 	TLSMigration TLSMigration
-	SASL         map[string]auth.Config // of those Listeners that have SASL, by name
+	SASL         map[string]auth.Config // of the listeners on which clients log in, by name
 	replays      *kerberos.ReplayCache  // shared by those with GSSAPI
 	FirstAdmin   FirstAdmin
 
@@ -171,7 +171,7 @@ func (b *Broker) with(d Dynamic) *Broker {
 func (b *Broker) resolve() error {
 	b.resolveStatic()
 	b.resolveDynamic() // second, because resolveStatic replaces whole structs
-	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.resolveRemote(), b.resolveBackup(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkListenerForms()); err != nil {
+	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.resolveRemote(), b.resolveBackup(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkControllerClients(), b.checkListenerForms()); err != nil {
 		return err
 	}
 	return b.resolveConsole()

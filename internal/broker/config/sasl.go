@@ -40,13 +40,13 @@ type FirstAdmin struct{ User, Password string }
 // String keeps the password out of logs.
 func (a FirstAdmin) String() string { return a.User }
 
-// resolveSASL follows resolveListeners. Controller listeners need nothing, whatever their protocol:
-// nodes authenticate with the cluster secret.
+// resolveSASL follows resolveListeners. A controller listener without clients needs nothing, whatever
+// its protocol: nodes authenticate with the cluster secret.
 func (b *Broker) resolveSASL() error {
 	b.SASL = make(map[string]auth.Config)
 	b.replays = kerberos.NewReplayCache(filepath.Join(b.MetadataLogDir, log.ReplayFile))
 	errs := []error{b.resolveFirstAdmin()}
-	for _, l := range b.Listeners {
+	for _, l := range b.clientListeners() {
 		if _, done := b.SASL[l.Name]; done || !b.Protocol(l.Name).SASL() {
 			continue
 		}
@@ -62,13 +62,14 @@ func (b *Broker) checkMechanismsApply() error {
 	given := func(name string) bool {
 		return b.values.explicit(name) && strings.TrimSpace(b.values.merged[name]) != ""
 	}
-	for _, l := range b.Listeners {
+	for _, l := range b.clientListeners() {
 		if name := ownName(l.Name, enabledMechanisms); given(name) && !b.Protocol(l.Name).SASL() {
 			return b.problem(name, "the listener %s uses %s, so clients would not log in; use SASL_SSL or SASL_PLAINTEXT, or delete the line", l.Name, b.Protocol(l.Name))
 		}
 	}
+	hasSASL := func(l Listener) bool { return b.Protocol(l.Name).SASL() }
 	switch {
-	case len(b.SASL) > 0 || len(b.Listeners) == 0 || !given(enabledMechanisms):
+	case slices.ContainsFunc(b.Listeners, hasSASL) || len(b.Listeners) == 0 || !given(enabledMechanisms):
 	case b.Protocol(b.ControllerListenerName()).SASL(): // Kafka needs the setting for that listener
 		b.warn(b.problem(enabledMechanisms, "no listener for clients uses SASL_SSL or SASL_PLAINTEXT, so they do not log in"))
 	default:

@@ -14,6 +14,8 @@ var brokerSettings = joinTables(
 	authorizerSettings,
 	backupSettings,
 	consoleSettings,
+	controllerClientSettings,
+	lenient(tokenSettings),
 	deadLetterSettings,
 	firstAdminSettings,
 	generalSettings,

@@ -77,8 +77,12 @@ func apiVersions(h *Handlers, x *server.Exchange) {
 		reply(x, resp)
 		return
 	}
-	if millis := x.ThrottleMillis(); millis > 0 { // the cached bodies have no throttle time
-		resp := buildApiVersions(h.Image(), x.Version)
+	apis := &brokerAPIs
+	if x.Conn.IsAdminClient() {
+		apis = &controllerAPIs
+	}
+	if millis := x.ThrottleMillis(); millis > 0 || apis != &brokerAPIs { // the cached bodies are a broker's, without a throttle time
+		resp := buildApiVersions(apis, h.Image(), x.Version)
 		resp.ThrottleMillis = millis
 		x.DropMeter()
 		reply(x, resp)
@@ -111,17 +115,17 @@ func (h *Handlers) apiVersionsBody(version int16) []byte {
 	if c == nil || c.image != img {
 		c = &apiVersionsBodies{image: img}
 		for v := range c.bodies {
-			c.bodies[v] = buildApiVersions(img, int16(v)).AppendTo(nil)
+			c.bodies[v] = buildApiVersions(&brokerAPIs, img, int16(v)).AppendTo(nil)
 		}
 		h.apiVersions.current.Store(c)
 	}
 	return c.bodies[version]
 }
 
-func buildApiVersions(img *metadata.Image, version int16) *kmsg.ApiVersionsResponse {
+func buildApiVersions(apis *apiTable, img *metadata.Image, version int16) *kmsg.ApiVersionsResponse {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.Version = version
-	for _, a := range APIs() {
+	for _, a := range apis.advertised() {
 		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(a.Key), MinVersion: a.Min, MaxVersion: a.Max})
 	}
 	for _, f := range metadata.SupportedFeatures() {

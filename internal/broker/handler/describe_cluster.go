@@ -19,8 +19,8 @@ import (
 func init() {
 	register(API{
 		Key: kmsg.DescribeCluster, Min: 0, Max: 2, serve: describeCluster,
-		Remark: "brokers only; controller listeners do not accept clients",
-		Rights: "none; Describe on the cluster to see the authorized operations and the broker's clock and file limit",
+		Remark: "describes the controllers on a controller listener, if `controller.listener.clients` opens that",
+		Rights: "none; Describe on the cluster to see the authorized operations and the broker's clock and file limit; Alter on the cluster on a controller listener",
 	})
 }
 

@@ -23,8 +23,9 @@ import (
 func init() {
 	register(API{
 		Key: kmsg.DescribeConfigs, Min: 1, Max: 4, serve: describeConfigs,
-		Remark: "topics, brokers, broker loggers and groups",
-		Rights: "DescribeConfigs on each topic or group, and on the cluster for brokers and log levels",
+		Remark:    "topics, brokers, broker loggers and groups",
+		Rights:    "DescribeConfigs on each topic or group, and on the cluster for brokers and log levels",
+		listeners: brokerListeners | controllerListeners,
 	})
 }
 

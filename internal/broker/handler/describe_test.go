@@ -85,7 +85,7 @@ func TestUnservedCloses(t *testing.T) {
 	}
 	c := b.dial()
 	defer c.close()
-	c.send(kmsg.NewPtrCreateDelegationTokenRequest())
+	c.send(kmsg.NewPtrLeaderAndISRRequest())
 	c.wantClosed()
 }
 

@@ -28,7 +28,7 @@ func init() {
 func unregisterController(ctx context.Context, h *Handlers, call *controllerCall) kmsg.Response {
 	err := h.callerAccess(call).checkCluster(acl.Alter)
 	if err == nil {
-		err = h.checkNotVoter(ctx, call.req.(*kmsg.UnregisterControllerRequest).ControllerID)
+		err = h.checkNotVoter(ctx, call.caller, call.req.(*kmsg.UnregisterControllerRequest).ControllerID)
 	}
 	resp := kmsg.NewPtrUnregisterControllerResponse()
 	if err != nil {
@@ -37,13 +37,14 @@ func unregisterController(ctx context.Context, h *Handlers, call *controllerCall
 	return resp
 }
 
-func (h *Handlers) checkNotVoter(ctx context.Context, node int32) error {
+// checkNotVoter asks as the client: with an authorizer, the leader denies a request that has no principal.
+func (h *Handlers) checkNotVoter(ctx context.Context, caller controller.Caller, node int32) error {
 	if node < 0 {
 		return fmt.Errorf("%d is not a node id: %w", node, kerr.ControllerIDNotRegistered)
 	}
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: metadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	own := &controllerCall{req: req, caller: controller.Caller{Broker: h.Node}}
+	own := &controllerCall{req: req, caller: caller}
 	topics := h.leadersQuorum(ctx, own).(*kmsg.DescribeQuorumResponse).Topics
 	if len(topics) == 0 || len(topics[0].Partitions) == 0 || topics[0].Partitions[0].ErrorCode != 0 {
 		return fmt.Errorf("no leader of the metadata quorum responded; check that a majority of the voters is running: %w", kerr.RequestTimedOut)

@@ -46,6 +46,7 @@ type Conn struct {
 	nodeListener bool                          // accepted by ServeNodes
 	node         atomic.Pointer[peer.Identity] // set once, by the reader
 	identity     atomic.Pointer[Identity]      // replaced by the reader
+	token        atomic.Pointer[tokenSession]  // replaced by the reader; nil without a delegation token
 	tlsTransport atomic.Pointer[tlsTransport]  // the same as io, once a TLS handshake has succeeded
 
 	mutedUntil atomic.Int64 // Server.uptime before which no request starts; 0 if it never was muted
@@ -163,10 +164,10 @@ func (c *Conn) handshakes() error {
 	if err := c.startTLS(); err != nil {
 		return err
 	}
-	c.requireLogin()
 	if c.nodeListener {
 		return c.nodeHandshake()
 	}
+	c.requireLogin()
 	return nil
 }
 

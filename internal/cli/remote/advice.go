@@ -56,6 +56,8 @@ func (f *Brokers) explainLogin(ctx context.Context, seed string, err error) erro
 		return fmt.Errorf("%s rejected the Kerberos ticket of %s; the broker's log has the cause, such as its keytab, its principal rules or the clocks", seed, f.security.Kerberos())
 	case errors.Is(err, kerr.SaslAuthenticationFailed) && user == "":
 		return fmt.Errorf("%s rejected the token; check its expiry, issuer and audience, or see the broker's log", seed)
+	case errors.Is(err, kerr.SaslAuthenticationFailed) && f.security.Delegated():
+		return fmt.Errorf("%s rejected the delegation token %q: %v", seed, user, err)
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return fmt.Errorf("%s rejected the login of user %q by %s; check the name, the password and --sasl-mechanism", seed, user, mechanisms)
 	case errors.Is(err, kerr.IllegalSaslState):

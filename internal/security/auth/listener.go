@@ -35,6 +35,8 @@ type Users interface {
 	Credential(user string, m scram.Mechanism) *scram.Credential
 	// Sample returns some credential, the same on every broker, or nil if there is none.
 	Sample(preferred scram.Mechanism) *scram.Credential
+	// Delegation returns the valid delegation token with an id. The client may know the error.
+	Delegation(ctx context.Context, id string, m scram.Mechanism) (*Delegation, error)
 }
 
 // Listener starts the logins of one listener. It is safe for concurrent use.
@@ -79,6 +81,9 @@ type Result struct {
 	Token   []byte    // for the client
 	User    string    // "" while more steps are needed
 	Expires time.Time // of the credential; zero if it does not expire
+
+	ScramUser  bool        // the password was checked against one of Users
+	Delegation *Delegation // the delegation token that stood in for the password, or nil
 }
 
 // Failure is a rejected login.

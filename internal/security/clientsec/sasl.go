@@ -136,6 +136,8 @@ func (l *login) setPassword(s Settings, options map[string]string) error {
 	switch {
 	case l.user == "" || password == "" && file == "":
 		return settingError(JAASConfig, "%s needs a user and a password; give username and password here, or set %s and %s", l.mechanisms[0], Username, Password)
+	case l.delegated && l.mechanisms[0] == Plain:
+		return settingError(Mechanism, "a delegation token (tokenauth=true) needs %s or %s", Scram512, Scram256)
 	case password != "" && file != "":
 		return settingError(PasswordFile, "%s is set too; keep one of them", Password)
 	case file != "":
@@ -203,6 +205,9 @@ func (l *login) franz() (mechanisms []sasl.Mechanism) {
 	return mechanisms
 }
 
+// Delegated reports whether the client logs in with a delegation token.
+func (s *Security) Delegated() bool { return s.login != nil && s.login.delegated }
+
 // Authorization returns the client's credentials as the value of HTTP's Authorization header.
 func (s *Security) Authorization(ctx context.Context) (string, error) {
 	if s.login == nil {
@@ -217,6 +222,8 @@ func (s *Security) Authorization(ctx context.Context) (string, error) {
 		return "", err
 	case s.login.user == "":
 		return "Bearer " + strings.TrimSpace(secret), nil
+	case s.login.delegated:
+		return "", errors.New("a delegation token works only with the Kafka protocol; use a password or an OAuth token for HTTP")
 	case strings.Contains(s.login.user, ":"):
 		return "", errors.New("HTTP cannot carry a user name with a colon; use another user, or a token")
 	}

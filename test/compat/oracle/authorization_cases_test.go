@@ -39,6 +39,7 @@ func (m *matrix) cases() caseList {
 	streamsCases(l)
 	configCases(l)
 	aclCases(l)
+	m.tokenCases(l)
 	clusterCases(l)
 	return l
 }

@@ -82,6 +82,9 @@ func matrixRules() map[string][]kmsg.CreateACLsRequestCreation {
 			add("except-"+suffix, acl.Deny, op, r.resource, acl.Literal, r.names...)
 		}
 	}
+	for _, r := range tokenRules {
+		add(r.user, r.permission, r.op, r.resource, r.pattern, r.name)
+	}
 	return rules
 }
 

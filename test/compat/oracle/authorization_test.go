@@ -252,7 +252,7 @@ var denialCodes = []string{"29", "30", "31", "53"}
 // outcomeFields are compared in the parts of a response that are not denied.
 var outcomeFields = []string{
 	"ErrorCode", "ConfigErrorCode", "AuthorizedOperations", "ClusterAuthorizedOperations", "NumPartitions",
-	"Topic", "TopicID", "Group", "TransactionalID", "ResourceName", "Principal",
+	"Topic", "TopicID", "Group", "TransactionalID", "ResourceName", "Principal", "TokenID",
 }
 
 // outcome returns what authorization decides of a response: error codes, authorized operations, the

@@ -45,6 +45,7 @@ var differences = []expected{
 	{32, ``, `Configs\{cluster\.secret\.file\}\.`, "ADR 0015: cluster.secret.file exists only in Moldau"},
 	{32, ``, `Configs\{controller\.(listener\.enable|quorum\.join)\}\.`, "ADR 0035: controller.listener.enable and controller.quorum.join exist only in Moldau"},
 	{32, ``, `Configs\{(ssl\.(key|certificate)\.location|controller\.tls\.migration)\}\.`, "ADR 0038: separate PEM files and controller.tls.migration exist only in Moldau"},
+	{32, ``, `Configs\{controller\.listener\.clients\}\.`, "ADR 0073: controller.listener.clients exists only in Moldau"},
 	{80, ` valid: `, `ErrorCode$`, "ADR 0035: every quorum can change its voters; Apache Kafka returns UNSUPPORTED_VERSION if controller.quorum.voters is set"},
 	{94, `not registered`, `Error(Code|Message)$`, "ADR 0035: only voters are recorded, so any other controller counts as unregistered"},
 	{81, ` valid: `, `ErrorCode$`, "ADR 0035: every quorum can change its voters; Apache Kafka returns UNSUPPORTED_VERSION if controller.quorum.voters is set"},

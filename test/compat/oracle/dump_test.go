@@ -238,7 +238,7 @@ func (d *dumper) text(name, v string, parent reflect.Value) string {
 	switch name {
 	case "ErrorMessage", "AcknowledgeErrorMessage", "StatusDetail", "Documentation":
 		return "<text>"
-	case "ClusterID":
+	case "ClusterID", "TokenID":
 		return "<id>"
 	case "Dir":
 		return "<dir>"

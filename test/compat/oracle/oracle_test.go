@@ -88,6 +88,7 @@ func (s *suite) run() {
 	s.acls()
 	s.saslWithoutSASL()
 	s.scramUsers()
+	s.tokensWithoutLogin()
 	s.createPartitions()
 	s.listReassignments()
 	s.electLeaders()
