@@ -34,6 +34,7 @@ var differences = []expected{
 	{19, ``, `Configs\{ack\.durability\}\.$`, "ADR 0003: ack.durability exists only in Moldau"},
 	{32, ``, `Configs\{ack\.durability\}\.|ConfigSynonyms\{log\.ack\.durability\}\.|Configs\{log\.ack\.durability\}\.`, "ADR 0003: ack.durability exists only in Moldau"},
 	{32, ``, `Configs\{(bootstrap\.admin\.[a-z.]+|sasl\.plain\.scram\.users\.enable)\}\.`, "ADR 0039: the first admin user and PLAIN for SCRAM users exist only in Moldau"},
+	{32, ``, `Configs\{sasl\.(jaas\.file|kerberos\.(config\.file|enable))\}\.`, "ADR 0071: these settings for JAAS files and Kerberos exist only in Moldau"},
 	{19, ``, `Configs\{schema\.(key|value)\.validation\}\.$`, "schema contracts exist only in Moldau"},
 	{32, ``, `Configs\{schema\.[a-z.]+\}\.`, "schema contracts exist only in Moldau"},
 	{19, ``, `Configs\{backup\.(enable|encrypt)\}\.$`, "ADR 0066: backups exist only in Moldau"},
