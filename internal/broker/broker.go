@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/handler"
+	"github.com/moldau/moldau/internal/broker/telemetry"
 	"github.com/moldau/moldau/internal/control/controller"
 	"github.com/moldau/moldau/internal/control/custody"
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -100,6 +101,9 @@ func New(cfg *config.Broker, deps Deps) (*Broker, error) {
 		b.brokerRole = &brokerRole{node: b.node, colocated: b.controllerRole, news: make(chan struct{}, 1), retainedChanged: make(chan struct{}, 1)}
 	}
 	b.newMetrics()
+	if cfg.Roles.Broker {
+		b.brokerRole.telemetry = telemetry.New(cfg.Telemetry, b.deps.Logger)
+	}
 	return b, nil
 }
 

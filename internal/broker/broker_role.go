@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/broker/replica"
 	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/broker/telemetry"
 	"github.com/moldau/moldau/internal/control/custody"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -39,6 +40,7 @@ type brokerRole struct {
 	remote       *remoteStorage
 	backup       *backup.Service
 	links        *link.Service
+	telemetry    *telemetry.Receiver
 
 	keepsLedger bool        // whatever the feature level; set by assess
 	outdated    custody.Set // the replicas that were found on an old copy of a disk; set by assess
@@ -179,6 +181,8 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 	deps.AlterAside = b.alterAside
 	deps.Backup = b.backupCommand
 	deps.Links = b.links
+	deps.Telemetry = b.telemetry
+	deps.ClientConns = func() []*server.Conn { return b.server.Load().Clients() }
 	if b.remote.owner != nil {
 		deps.ClaimBucket = b.remote.owner.Do
 	}

@@ -119,6 +119,7 @@ type Broker struct {
 	HTTP                          HTTP
 	Console                       Console
 	Audit                         Audit
+	Telemetry                     Telemetry
 	SchemaRegistry                SchemaRegistry
 	Remote                        Remote
 	Backup                        Backup
@@ -171,7 +172,7 @@ func (b *Broker) with(d Dynamic) *Broker {
 func (b *Broker) resolve() error {
 	b.resolveStatic()
 	b.resolveDynamic() // second, because resolveStatic replaces whole structs
-	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveSchemaRegistry(), b.resolveRemote(), b.resolveBackup(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkControllerClients(), b.checkListenerForms()); err != nil {
+	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveTelemetry(), b.resolveSchemaRegistry(), b.resolveRemote(), b.resolveBackup(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkControllerClients(), b.checkListenerForms()); err != nil {
 		return err
 	}
 	return b.resolveConsole()

@@ -18,6 +18,7 @@ const (
 	SourceStatic         int8 = 4
 	SourceDefault        int8 = 5
 	SourceLogger         int8 = 6
+	SourceSubscription   int8 = 7
 	SourceGroup          int8 = 8
 )
 

@@ -150,7 +150,6 @@ var kafkaSettings = []Setting{
 	{Name: "ssl.provider", Type: String, NoValue: true, Mode: ClusterWide},
 	{Name: "ssl.secure.random.implementation", Type: String, NoValue: true, Mode: ClusterWide},
 	{Name: "ssl.trustmanager.algorithm", Type: String, Default: "PKIX", Mode: ClusterWide},
-	{Name: "telemetry.max.bytes", Type: Int, Default: "1048576"},
 	{Name: "transaction.abort.timed.out.transaction.cleanup.interval.ms", Type: Int, Default: "10000"},
 	{Name: "transaction.remove.expired.transaction.cleanup.interval.ms", Type: Int, Default: "3600000"},
 	{Name: "transaction.state.log.load.buffer.size", Type: Int, Default: "5242880"},

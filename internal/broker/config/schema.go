@@ -176,6 +176,8 @@ func rowOf(resourceType int8, name string) *Setting {
 		return brokerByName[name]
 	case metadata.ResourceGroup:
 		return groupByName[name]
+	case metadata.ResourceClientMetrics:
+		return subscriptionByName[name]
 	}
 	return nil
 }

@@ -14,11 +14,8 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Resource types that Kafka lets a client configure but that have no configurations in the metadata.
-const (
-	resourceBrokerLogger  = 8
-	resourceClientMetrics = 16
-)
+// resourceBrokerLogger is a type that clients can configure, but that has no configurations in the metadata.
+const resourceBrokerLogger = 8
 
 // What an alteration does to a value (KIP-339).
 const (
@@ -136,7 +133,7 @@ func (c *Core) checkResource(node ids.NodeID, r *kmsg.IncrementalAlterConfigsReq
 		return c.checkBrokerResource(node, r)
 	case resourceBrokerLogger:
 		return refuse(kerr.InvalidRequest, "loggers can only be altered on their own broker, with IncrementalAlterConfigs")
-	case metadata.ResourceTopic, metadata.ResourceGroup, resourceClientMetrics:
+	case metadata.ResourceTopic, metadata.ResourceGroup, metadata.ResourceClientMetrics:
 		return nil
 	}
 	return refuse(kerr.InvalidRequest, "unknown resource type %d", r.ResourceType)
@@ -282,6 +279,8 @@ func (c *Core) checkAltered(res metadata.ConfigResource, set map[string]string) 
 	switch res.Type {
 	case metadata.ResourceTopic:
 		return c.checkAlteredTopic(res.Name, set)
+	case metadata.ResourceClientMetrics:
+		return c.checkSubscription(res.Name, set)
 	case metadata.ResourceBroker:
 		if err := c.schema.ValidateBroker(res.Name == "", set, &c.hints); err != nil {
 			return refuse(kerr.InvalidRequest, "%v", err)

@@ -8,7 +8,8 @@ settings=$(cat "$root/test/compat/oracle/testdata/authorization.properties")
 cd "$root"
 
 if [ -z "${SKIP_KAFKA:-}" ]; then
-  KAFKA_CONF=$settings start_kafka "$work/kafka" "$port"
+  source test/compat/oracle/reporter.sh
+  KAFKA_CONF=$settings$'\n'$reporter start_kafka "$work/kafka" "$port"
   flags=()
   [ "${1:-}" != record ] || flags=(-record)
   ORACLE_REFERENCE=1 MOLDAU_SECURED_BOOTSTRAP=127.0.0.1:$port go test -count=1 -v ./test/compat/oracle -run AuthorizationMatrix "${flags[@]}"

@@ -276,6 +276,7 @@ func configCases(l caseList) {
 		{kmsg.ConfigResourceTypeBroker, "broker", "1", "log.retention.ms", "-1"},
 		{kmsg.ConfigResourceTypeBrokerLogger, "logger", "1", "root", "ERROR"},
 		{kmsg.ConfigResourceTypeGroupConfig, "group", simpleGroup, "consumer.session.timeout.ms", "50000"},
+		{subscriptionKind, "subscription", "s", "interval.ms", "50000"},
 	} {
 		l.add(r.title, &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: r.kind, ResourceName: r.name, ConfigNames: []string{r.key}}}})
 		l.add(r.title, &kmsg.IncrementalAlterConfigsRequest{ValidateOnly: true, Resources: []kmsg.IncrementalAlterConfigsRequestResource{
@@ -288,6 +289,8 @@ func configCases(l caseList) {
 		}
 	}
 	l.add("brokers", &kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(kmsg.ConfigResourceTypeBroker)}})
+	l.add("a new instance", &kmsg.GetTelemetrySubscriptionsRequest{})
+	l.add("no instance", &kmsg.PushTelemetryRequest{})
 	l.add("all", kmsg.NewPtrDescribeClientQuotasRequest())
 	l.add("validation", &kmsg.AlterClientQuotasRequest{ValidateOnly: true, Entries: []kmsg.AlterClientQuotasRequestEntry{{
 		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: new("nobody")}},

@@ -43,6 +43,7 @@ var differences = []expected{
 	{32, ``, `Configs\{remote\.(storage\.(url|endpoint|region|path|access|secret|session|sse)|log\.(cache|delete\.grace))[a-z.]*\}\.`, "ADR 0065: the settings of the bucket exist only in Moldau"},
 	{32, ``, `Configs\{console\.[a-z.]+\}\.`, "the settings of the web console exist only in Moldau"},
 	{32, ``, `Configs\{audit\.[a-z]+\}\.`, "the settings of the audit log exist only in Moldau"},
+	{32, ``, `Configs\{(telemetry\.(max\.series|otlp\.[a-z]+)|metric\.reporters)\}\.`, "ADR 0070: Moldau has settings for client metrics where Apache Kafka has a plugin"},
 	{32, ``, `Configs\{cluster\.secret\.file\}\.`, "ADR 0015: cluster.secret.file exists only in Moldau"},
 	{32, ``, `Configs\{controller\.(listener\.enable|quorum\.join)\}\.`, "ADR 0035: controller.listener.enable and controller.quorum.join exist only in Moldau"},
 	{32, ``, `Configs\{(ssl\.(key|certificate)\.location|controller\.tls\.migration)\}\.`, "ADR 0038: separate PEM files and controller.tls.migration exist only in Moldau"},

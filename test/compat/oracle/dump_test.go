@@ -289,7 +289,7 @@ func (d *dumper) number(name string, n int64, parent reflect.Value) string {
 		return "<time>"
 	case name == "Port":
 		return "<port>"
-	case name == "SessionID":
+	case name == "SessionID" || name == "SubscriptionID":
 		return "<id>"
 	case name == "FinalizedFeaturesEpoch" && n > 0:
 		return "<epoch>"

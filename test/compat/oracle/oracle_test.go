@@ -85,6 +85,7 @@ func (s *suite) run() {
 	s.loggers()
 	s.quotas()
 	s.listConfigResources()
+	s.telemetry()
 	s.acls()
 	s.saslWithoutSASL()
 	s.scramUsers()
