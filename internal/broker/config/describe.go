@@ -18,7 +18,6 @@ const (
 	SourceStatic         int8 = 4
 	SourceDefault        int8 = 5
 	SourceLogger         int8 = 6
-	SourceSubscription   int8 = 7
 	SourceGroup          int8 = 8
 )
 
@@ -108,9 +107,6 @@ func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
 		row := &groupSettings[i]
 		d := row.describe()
 		text, own := overrides[row.Name]
-		if row.OnlySet && !own {
-			continue
-		}
 		if !own {
 			text = row.Default
 		}
@@ -154,11 +150,7 @@ func (b *Broker) DescribeClusterDefault() []Described {
 }
 
 func (s *Setting) describe() Described {
-	d := Described{Name: s.Name, Type: s.Type, Sensitive: s.sensitive(), Doc: cmp.Or(s.Doc, "An Apache Kafka setting that has no effect in Moldau.")}
-	if s.NoEffect {
-		d.Doc += " It has no effect in Moldau."
-	}
-	return d
+	return Described{Name: s.Name, Type: s.Type, Sensitive: s.sensitive(), Doc: cmp.Or(s.Doc, "An Apache Kafka setting that has no effect yet.")}
 }
 
 // sensitive tells whether values are never shown; what has no type may be a secret (Java: KafkaConfig.maybeSensitive).

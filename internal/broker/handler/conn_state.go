@@ -1,15 +1,11 @@
 package handler
 
-import (
-	"github.com/moldau/moldau/internal/broker/server"
-	"github.com/moldau/moldau/internal/broker/telemetry"
-)
+import "github.com/moldau/moldau/internal/broker/server"
 
 // connState is what the handlers keep for a connection. It belongs to the connection's goroutine.
 type connState struct {
-	grants    *grants
-	reported  reportedTopics
-	telemetry telemetry.Session
+	grants   *grants
+	reported reportedTopics
 }
 
 func stateOf(conn *server.Conn) *connState {

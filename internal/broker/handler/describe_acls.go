@@ -17,10 +17,7 @@ import (
 //
 //	v1 pattern types (KIP-290); v3 users as resources (KIP-373)
 func init() {
-	register(API{
-		Key: kmsg.DescribeACLs, Min: 1, Max: 3, serve: describeACLs, Rights: "Describe on the cluster",
-		listeners: brokerListeners | controllerListeners,
-	})
+	register(API{Key: kmsg.DescribeACLs, Min: 1, Max: 3, serve: describeACLs, Rights: "Describe on the cluster"})
 }
 
 // noAuthorizer is the message of SECURITY_DISABLED.

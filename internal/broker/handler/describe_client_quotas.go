@@ -17,10 +17,7 @@ import (
 
 // DescribeClientQuotas: v0-v1 (KIP-546)
 func init() {
-	register(API{
-		Key: kmsg.DescribeClientQuotas, Min: 0, Max: 1, serve: describeClientQuotas, Rights: "DescribeConfigs on the cluster",
-		listeners: brokerListeners | controllerListeners,
-	})
+	register(API{Key: kmsg.DescribeClientQuotas, Min: 0, Max: 1, serve: describeClientQuotas, Rights: "DescribeConfigs on the cluster"})
 }
 
 func describeClientQuotas(h *Handlers, x *server.Exchange) {

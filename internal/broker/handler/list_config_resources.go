@@ -15,9 +15,12 @@ import (
 // ListConfigResources: v0-v1
 //
 //	v0 client metrics (KIP-714); v1 every type (KIP-1142)
+//
+// Gaps: client metrics have no configs until they are built.
 func init() {
 	register(API{
 		Key: kmsg.ListConfigResources, Min: 0, Max: 1, serve: listConfigResources,
+		Remark: "no client metrics resources are listed",
 		Rights: "DescribeConfigs on the cluster",
 	})
 }
@@ -29,7 +32,7 @@ var configResourceTypes = []kmsg.ConfigResourceType{
 }
 
 // listConfigResources answers with every topic and broker, whether or not anything is configured for it, and with the
-// groups and subscriptions that have configs.
+// groups that have configs.
 func listConfigResources(h *Handlers, x *server.Exchange) {
 	var req kmsg.ListConfigResourcesRequest
 	if !decode(x, &req) {
@@ -48,10 +51,9 @@ func listConfigResources(h *Handlers, x *server.Exchange) {
 			return
 		}
 	}
-	if x.Version == 0 {
-		req.ResourceTypes = []int8{metadata.ResourceClientMetrics}
+	if x.Version > 0 {
+		h.addConfigResources(x.Conn.Listener(), req.ResourceTypes, resp)
 	}
-	h.addConfigResources(x.Conn.Listener(), req.ResourceTypes, resp)
 	reply(x, resp)
 }
 
@@ -79,12 +81,9 @@ func (h *Handlers) addConfigResources(listener string, types []int8, resp *kmsg.
 			add(kmsg.ConfigResourceTypeTopic, t.Name)
 		}
 	}
-	for _, t := range []kmsg.ConfigResourceType{kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigResourceTypeClientMetrics} {
-		if !asked(t) {
-			continue
-		}
-		for _, name := range img.Configured(int8(t)) {
-			add(t, name)
+	if asked(kmsg.ConfigResourceTypeGroupConfig) {
+		for _, name := range img.Configured(metadata.ResourceGroup) {
+			add(kmsg.ConfigResourceTypeGroupConfig, name)
 		}
 	}
 }

@@ -10,10 +10,7 @@ import (
 //
 //	v1 session lifetime (KIP-368); v2 flexible
 func init() {
-	register(API{
-		Key: kmsg.SASLAuthenticate, Min: 0, Max: 2, serve: saslAuthenticate, Rights: "none",
-		listeners: brokerListeners | controllerListeners,
-	})
+	register(API{Key: kmsg.SASLAuthenticate, Min: 0, Max: 2, serve: saslAuthenticate, Rights: "none"})
 }
 
 func saslAuthenticate(_ *Handlers, x *server.Exchange) {

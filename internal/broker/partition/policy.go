@@ -18,9 +18,8 @@ type Policy struct {
 	SegmentBytes         int32
 	TimestampBeforeMaxMs int64
 	TimestampAfterMaxMs  int64
-	DecompressedBytesMax int32 // of one record; 0 for no limit
-	LogAppendTime        bool  // message.timestamp.type
-	Compact              bool  // cleanup.policy includes compact, so every record needs a key
+	LogAppendTime        bool // message.timestamp.type
+	Compact              bool // cleanup.policy includes compact, so every record needs a key
 	Contract             schema.Contract
 
 	// KeepCommitted forbids a follower to truncate committed records that its leader lacks. See

@@ -59,7 +59,6 @@ func New(cfg Config) *API {
 	a.groupRoutes()
 	a.queueRoutes()
 	a.transactionRoutes()
-	a.connectedRoutes()
 	a.linkRoutes()
 	a.aclRoutes()
 	a.userRoutes()

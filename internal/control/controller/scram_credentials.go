@@ -40,8 +40,7 @@ func (c *Core) AlterUserScramCredentials(req *kmsg.AlterUserSCRAMCredentialsRequ
 	for _, u := range req.Upsertions {
 		add(u.Name, c.upsertCredential(u))
 	}
-	resp, recs := credentialResults(changes)
-	return resp, append(recs, c.revokeTokensOfDeleted(changes)...)
+	return credentialResults(changes)
 }
 
 func credentialResults(changes map[string]credentialChange) (*kmsg.AlterUserSCRAMCredentialsResponse, []metadata.Record) {

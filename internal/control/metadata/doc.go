@@ -9,5 +9,6 @@
 // between goroutines freely; a Delta belongs to one.
 //
 // The bytes are described in docs/develop/format/metadata.md. Kafka counterpart:
-// org.apache.kafka.image and the records of the metadata module.
+// org.apache.kafka.image and the records of the metadata module. Left out: ACLs,
+// quotas, SCRAM credentials, delegation tokens and reassignments.
 package metadata

@@ -385,7 +385,12 @@ func (r *valueReader) partitions(epochs bool) assignment {
 	b := newAssignmentBuilder()
 	for n := r.CompactArrayLen(); n > 0 && r.Ok(); n-- {
 		topic, partitions := ids.TopicID(r.Uuid()), r.ints()
-		given := r.assignmentEpochs()
+		var given []int32
+		r.tags(func(tag uint32, field *valueReader) {
+			if tag == tagAssignmentEpochs {
+				given = field.ints()
+			}
+		})
 		for i, p := range partitions {
 			var epoch int32
 			if i < len(given) {
@@ -401,16 +406,6 @@ func (r *valueReader) partitions(epochs bool) assignment {
 		}
 	}
 	return a
-}
-
-// assignmentEpochs reads the tagged fields after a list of partitions.
-func (r *valueReader) assignmentEpochs() (given []int32) {
-	r.tags(func(tag uint32, field *valueReader) {
-		if tag == tagAssignmentEpochs {
-			given = field.ints()
-		}
-	})
-	return given
 }
 
 func (r *valueReader) classicMetadata() *classicMetadata {

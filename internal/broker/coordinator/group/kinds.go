@@ -5,14 +5,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/moldau/moldau/internal/broker/coordinator/runtime"
-	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
-// anyGroup is a classic group, a consumer group, a share group or a streams group.
+// anyGroup is a classic group, a consumer group or a share group.
 type anyGroup interface {
 	status() groupStatus
 	lastRebalance() *wire.Rebalance
@@ -30,12 +27,6 @@ type anyGroup interface {
 	expire(*Shard, *event, timerKey)
 }
 
-// epochGroup is a consumer group or a streams group: one whose members use offsets under epochs of their own.
-type epochGroup interface {
-	checkCommit(*kmsg.OffsetCommitRequest, *metadata.Image) error
-	checkFetch(memberID *string, epoch int32) error
-}
-
 // groupStatus is what listings and metrics show of a group.
 type groupStatus struct {
 	kind    string // the type in ListGroups
@@ -44,11 +35,10 @@ type groupStatus struct {
 	epoch   int32 // the generation of a classic group
 }
 
-// classic, consumer, share and streams return the group of a name if it is of that kind, and otherwise nil.
+// classic, consumer and share return the group of a name if it is of that kind, and otherwise nil.
 func (s *Shard) classic(name string) *classicGroup   { return ofKind[classicGroup](s.groups[name]) }
 func (s *Shard) consumer(name string) *consumerGroup { return ofKind[consumerGroup](s.groups[name]) }
 func (s *Shard) share(name string) *shareGroup       { return ofKind[shareGroup](s.groups[name]) }
-func (s *Shard) streams(name string) *streamsGroup   { return ofKind[streamsGroup](s.groups[name]) }
 
 func ofKind[G any](g any) *G {
 	found, _ := g.(*G)

@@ -43,7 +43,7 @@ func (s *Shard) fetchGroup(m *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResp
 
 // checkOffsetFetch lets a member read as long as it is one. Java: OffsetMetadataManager.validateOffsetFetch.
 func (s *Shard) checkOffsetFetch(m *kmsg.OffsetFetchRequestGroup) error {
-	if g, ok := s.groups[m.Group].(epochGroup); ok {
+	if g := s.consumer(m.Group); g != nil {
 		return g.checkFetch(m.MemberID, m.MemberEpoch)
 	}
 	return nil

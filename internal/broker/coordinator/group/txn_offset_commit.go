@@ -12,10 +12,6 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// txnCommitExactErrors is the version of OffsetCommit that stands for TxnOffsetCommit v6. Older producers
-// know neither STALE_MEMBER_EPOCH nor GROUP_ID_NOT_FOUND (KIP-1319).
-const txnCommitExactErrors = 10
-
 // txnOffsetCommit writes offsets as part of a transaction. They stay pending until its marker.
 // Java: OffsetMetadataManager.commitTransactionalOffset.
 func (s *Shard) txnOffsetCommit(ev *event, m *kmsg.OffsetCommitRequest, txn *runtime.Txn) *kmsg.OffsetCommitResponse {
@@ -37,9 +33,9 @@ func (s *Shard) checkTxnOffsetCommit(m *kmsg.OffsetCommitRequest) error {
 	if m.Generation < 0 && m.MemberID == "" && m.InstanceID == nil {
 		return nil
 	}
-	if g, ok := s.groups[m.Group].(epochGroup); ok {
+	if g := s.consumer(m.Group); g != nil {
 		err := g.checkCommit(m, s.image())
-		if errors.Is(err, kerr.StaleMemberEpoch) && m.Version < txnCommitExactErrors {
+		if errors.Is(err, kerr.StaleMemberEpoch) { // which producers do not know
 			return kerr.IllegalGeneration
 		}
 		return err
@@ -49,8 +45,6 @@ func (s *Shard) checkTxnOffsetCommit(m *kmsg.OffsetCommitRequest) error {
 	switch {
 	case m.Generation < 0 && (!ok || g.state == stateEmpty):
 		return nil
-	case !ok && m.Version >= txnCommitExactErrors:
-		return kerr.GroupIDNotFound
 	case !ok:
 		return kerr.IllegalGeneration
 	}
