@@ -1,9 +1,6 @@
 package group
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -80,13 +77,14 @@ func namedOffsets(img *metadata.Image, offsets groupOffsets, asked []kmsg.Offset
 // allOffsets answers by name, in order; the topics have no ids, for the caller knows the current ones.
 func allOffsets(img *metadata.Image, offsets groupOffsets) []kmsg.OffsetFetchResponseGroupTopic {
 	topics := make([]kmsg.OffsetFetchResponseGroupTopic, 0, len(offsets))
-	for _, name := range slices.Sorted(maps.Keys(offsets)) {
+	for _, name := range offsets.topicNames() {
 		t := kmsg.NewOffsetFetchResponseGroupTopic()
 		t.Topic = name
-		id, committed := presentID(img, name), offsets[name]
+		id := presentID(img, name)
+		committed := offsets.partitions(name, id)
 		t.Partitions = make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(committed))
-		for _, partition := range slices.Sorted(maps.Keys(committed)) {
-			if c := committed[partition]; c.isOf(id) {
+		for _, partition := range committed {
+			if c := offsets.of(name, id, partition); c != nil {
 				t.Partitions = append(t.Partitions, fetchedOffset(partition, c))
 			}
 		}

@@ -28,6 +28,25 @@ func (g groupOffsets) of(topic string, id ids.TopicID, partition int32) *committ
 	return g[parkedName(topic, id)][partition]
 }
 
+// topicNames returns, in order, the topics that have offsets, parked or not.
+func (g groupOffsets) topicNames() []string {
+	names := make([]string, 0, len(g))
+	for name := range g {
+		topic, _, _ := strings.Cut(name, parkedSeparator)
+		names = append(names, topic)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// partitions returns, in order, the partitions of a topic that may have an offset, parked or not.
+func (g groupOffsets) partitions(topic string, id ids.TopicID) []int32 {
+	numbers := slices.Collect(maps.Keys(g[topic]))
+	numbers = slices.AppendSeq(numbers, maps.Keys(g[parkedName(topic, id)]))
+	slices.Sort(numbers)
+	return slices.Compact(numbers)
+}
+
 func (s *Shard) isRetained(id ids.TopicID) bool {
 	_, retained := s.image().RetainedTopic(id)
 	return retained
