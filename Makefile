@@ -81,7 +81,7 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered sim-backup sim-links fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks links-migration queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients security-tools kerberos groups crash cluster cluster-tools monitoring client-metrics fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-backup fault-link fault-small-disk streams-fire connect-fire tables-fire tables-postgres tables-writers tables-types tables-guide queues-fire connect-mirror weight quotas bench-metrics bench-client-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-backup bench-link bench-scaling bench-queues bench-streams bench-streams-groups bench-connect bench-capture bench-s3 bench-iceberg bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered sim-backup sim-links fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks links-migration queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients security-tools kerberos groups crash cluster cluster-tools monitoring client-metrics fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-backup fault-link fault-small-disk streams-fire connect-fire tables-fire tables-postgres tables-writers tables-types tables-guide queues-fire connect-mirror weight quotas bench-metrics bench-client-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-backup bench-link bench-scaling bench-queues bench-streams bench-streams-groups bench-connect bench-capture bench-capture-mysql bench-s3 bench-iceberg bench-mirror bench ## Run every suite and benchmark below; takes hours
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
@@ -133,6 +133,12 @@ streams-oracle: ## Check the recorded outputs that the streams package must matc
 
 connect-oracle: ## Compare Connect's converters and transforms with Kafka's on generated records; needs a JDK
 	test/connect/oracle/run.sh
+
+connectors-takeover: ## Take over MySQL and MariaDB change capture from a running Debezium; needs micromamba, a JDK and Maven
+	test/connect/mysql/run.sh -run RunningDebezium -debezium
+
+connectors-mysql: ## Test MySQL and MariaDB change capture against servers, which it installs
+	test/connect/mysql/run.sh
 
 connectors-postgres: ## Test PostgreSQL change capture against a server, which it installs, and against Debezium's recorded events
 	test/connect/postgres/run.sh
@@ -198,7 +204,7 @@ cluster-tools: ## Run Apache Kafka's admin tools against three nodes, one of whi
 
 ##@ Connectors
 
-connectors: $(shell sed -nE 's/^(connectors-[a-z0-9]+):.*/\1/p' $(MAKEFILE_LIST)) ## Run every connectors-* target
+connectors: $(shell sed -nE 's/^(connectors-[a-z0-9-]+):.*/\1/p' $(MAKEFILE_LIST)) ## Run every connectors-* target
 
 connectors-replica: ## Check a copy kept by change capture and the SQL sink under pgbench, with worker, broker and databases killed
 	test/connect/replica/run.sh
@@ -208,6 +214,12 @@ connectors-verify: ## Have connect verify find three wrong rows among a million 
 
 connectors-seeds: ## Copy generated databases through DDL, kills and snapshots, for 200 seeds; SEED=7 replays one, RESULTS=DIR makes the run resumable
 	test/connect/copy/run.sh seeds
+
+connectors-seeds-mysql: ## The same from MySQL and from MariaDB, with a failover in each seed, and verify their copies; needs micromamba
+	SOURCE=mysql test/connect/copy/run.sh mysql
+	SOURCE=mariadb test/connect/copy/run.sh mysql
+	SOURCE=mysql test/connect/copy/run.sh seeds
+	SOURCE=mariadb test/connect/copy/run.sh seeds
 
 connectors-s3: ## Test the S3 sink and source against SeaweedFS, with workers killed; needs micromamba and Python
 	test/connect/objects/run.sh s3
@@ -224,13 +236,13 @@ connectors-memory: ## Check the Parquet sink's memory with 1,000 partitions; nee
 connectors-pipeline: ## Follow the README of the example from PostgreSQL to Parquet; needs micromamba and Python
 	test/connect/objects/run.sh pipeline
 
-connectors-published: ## Run published connector configs, also those for PostgreSQL and MariaDB, which it installs
+connectors-published: ## Run published connector configs, also those for databases, which it installs; needs micromamba
 	test/connect/published/run.sh
 
 connectors-copy: ## Follow the page "Copy a database"; needs micromamba and Python
 	test/connect/objects/run.sh copy
 
-connectors-sql: ## Test the SQL sink against PostgreSQL and MariaDB, which it installs as root if they are missing
+connectors-sql: ## Test the SQL sink and source against PostgreSQL and MariaDB, which it installs as root if they are missing
 	test/connect/sql/run.sh
 
 ##@ Schemas and the console
@@ -403,6 +415,9 @@ bench-connect: ## Compare the file connectors' CPU time and memory with Kafka Co
 
 bench-capture: ## Compare the CPU time and memory of PostgreSQL change capture with Debezium's; needs a JDK and Maven
 	test/connect/replica/run.sh -bench
+
+bench-capture-mysql: ## Compare the CPU time and memory of MySQL change capture with Debezium's; needs micromamba, a JDK and Maven
+	test/connect/replica/run.sh -bench-mysql
 
 bench-snapshot: ## Measure how fast PostgreSQL change capture streams, alone and during a snapshot
 	test/connect/replica/run.sh -snapshot

@@ -171,6 +171,23 @@ func TestTruncationBeforeTheTableExistsIsHeld(t *testing.T) {
 	b.has("v", "b")
 }
 
+func TestTruncationFromMySQLIsOrderedWithoutAnLSN(t *testing.T) {
+	b := newBench(t, 3, upserting)
+	event := func(partition int, op string, row any, made int64) {
+		source := object{"connector": "mysql", "server_id": int64(1), "ts_ms": int64(1000)}
+		b.produce(partition, row, object{"op": op, "before": nil, "after": row, "source": source, "ts_ns": made})
+	}
+	event(1, "c", object{"id": "written before"}, 1)
+	event(2, "c", object{"id": "read late"}, 2)
+	event(0, "t", nil, 3)
+	event(1, "c", object{"id": "a"}, 4)
+	event(2, "c", object{"id": "b"}, 5)
+	for _, partition := range []int{1, 0, 2} {
+		b.open(partition).catchUp()
+	}
+	b.has("id", "a", "b")
+}
+
 func TestTruncationThatCannotBeOrderedStops(t *testing.T) {
 	b := newBench(t, 2, upserting, byID, metadataSetting+"=false")
 	b.event(1, "c", "a", nil, object{"id": "a"})

@@ -2,21 +2,21 @@ package postgres
 
 import (
 	"context"
-	"slices"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc/ledger"
+	"github.com/moldau/moldau/connect/internal/cdc/transforms"
 	"github.com/moldau/moldau/connect/postgres/internal/capture"
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 	"github.com/moldau/moldau/connect/postgres/internal/position"
-	"github.com/moldau/moldau/connect/postgres/internal/transforms"
 )
 
 // Source writes a snapshot of a database's tables, and then their changes, to one topic per table.
 var Source = connect.Plugin{
 	Class:       "io.debezium.connector.postgresql.PostgresConnector",
 	Doc:         "Writes a snapshot of PostgreSQL tables, and then their changes, as Debezium's events.",
-	Settings:    slices.Concat(settings, formerSettings),
-	Ignored:     ignored(),
+	Settings:    settings,
+	Ignored:     foreign.Ignored(),
 	MaxTasks:    1,
 	ExactlyOnce: true,
 	NewSource: func(_ context.Context, task *connect.SourceTask) (connect.Source, error) {
@@ -29,7 +29,7 @@ var Source = connect.Plugin{
 	},
 	Validate: validate,
 	ValidateOffset: func(_ connect.Config, offset connect.SourceOffset) error {
-		if _, ofTable := incremental.Owner(offset.Partition); ofTable {
+		if _, ofTable := ledger.Owner(offset.Partition); ofTable {
 			_, err := incremental.Parse(offset.Offset)
 			return err
 		}

@@ -3,17 +3,18 @@ package sqlsink
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/jdbc"
 	"github.com/moldau/moldau/connect/internal/unchanged"
 )
 
 type config struct {
-	*address
+	*jdbc.Address
+	dialect                   *dialect
 	tableFormat, offsetsTable tableName
 	mode                      operation
 	keyMode                   string
@@ -54,7 +55,7 @@ func loadConfig(connector *connect.Connector) (*config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c, c.loadFiles(connector)
+	return c, c.LoadFiles(connector)
 }
 
 func parseConfig(raw connect.Config) (*config, error) {
@@ -71,23 +72,24 @@ func parseConfig(raw connect.Config) (*config, error) {
 		deletes: raw.Bool("delete.enabled"), truncates: raw.Bool("truncate.enabled"),
 		create: raw.Bool("auto.create"), evolve: raw.Bool("auto.evolve"), useDefaults: raw.Bool("replace.null.with.default"),
 	}
-	errs := append(checkUnsupported(raw, unsupported), c.parseKey())
+	errs := []error{jdbc.CheckUnsupported(raw, unsupported), c.parseKey()}
 	if c.debezium {
 		errs = append(errs, c.parseFieldLists(raw))
-		errs = append(errs, checkUnsupported(raw, debeziumUnsupported)...)
+		errs = append(errs, jdbc.CheckUnsupported(raw, debeziumUnsupported))
 	}
 	var err error
 	if c.placeholder, err = unchanged.NewPlaceholder(raw["unavailable.value.placeholder"]); err != nil {
 		errs = append(errs, &connect.SettingError{Name: "unavailable.value.placeholder", Err: err})
 	}
-	if c.zone, err = time.LoadLocation(raw["db.timezone"]); err != nil || c.zone == time.Local {
-		errs = append(errs, settingError("db.timezone", "%q is not a known time zone; use a name such as UTC or Europe/Prague", raw["db.timezone"]))
+	if c.zone, err = jdbc.Zone(raw); err != nil {
+		errs = append(errs, err)
 	}
-	if c.address, err = parseAddress(raw); err != nil {
+	if c.Address, err = jdbc.ParseAddress(raw); err != nil {
 		return nil, errors.Join(append(errs, err)...)
 	}
-	if name := raw["dialect.name"]; name != "" && name != c.dialect.name {
-		errs = append(errs, settingError("dialect.name", "%s does not agree with %s; remove it", name, urlSetting))
+	c.dialect = mysqlDialect
+	if c.Postgres {
+		c.dialect = postgresDialect
 	}
 	c.foldNames = raw["quote.sql.identifiers"] == "never" && c.dialect == postgresDialect
 	if c.tableFormat, err = c.parseTableName(raw[tableSetting]); err != nil {
@@ -100,21 +102,6 @@ func parseConfig(raw connect.Config) (*config, error) {
 		errs = append(errs, &connect.SettingError{Name: offsetsSetting, Err: err})
 	}
 	return c, errors.Join(errs...)
-}
-
-func checkUnsupported(raw connect.Config, unsupported map[string][]string) (errs []error) {
-	for _, name := range slices.Sorted(maps.Keys(unsupported)) {
-		for _, value := range raw.List(name) {
-			if !containsFold(unsupported[name], value) {
-				errs = append(errs, settingError(name, "%q is not supported by this connector; remove the setting", value))
-			}
-		}
-	}
-	return errs
-}
-
-func containsFold(list []string, s string) bool {
-	return slices.ContainsFunc(list, func(element string) bool { return strings.EqualFold(element, s) })
 }
 
 func (c *config) parseKey() error {

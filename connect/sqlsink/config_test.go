@@ -64,8 +64,8 @@ func TestAcceptedSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.host != "::1" || c.port != 5432 || c.user != "app" || c.password != "a&b" || c.searchPath != "s" {
-		t.Errorf("got %+v", *c.address)
+	if c.Host != "::1" || c.Port != 5432 || c.User != "app" || c.Password != "a&b" || c.SearchPath != "s" {
+		t.Errorf("got %+v", *c.Address)
 	}
 	if name, err := c.tableFor("A.b"); name != (tableName{"raw", "in_a.b"}) {
 		t.Errorf("got table %v, %v", name, err)
@@ -82,7 +82,7 @@ func TestDebeziumSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.user != "dbz" || c.keyMode != "record_key" || !c.create || !c.evolve || c.zone.String() != "Europe/Prague" {
+	if c.User != "dbz" || c.keyMode != "record_key" || !c.create || !c.evolve || c.zone.String() != "Europe/Prague" {
 		t.Errorf("got %+v", *c)
 	}
 	if c.selects("t", "secret") || c.selects("a.B", "note") || !c.selects("t", "note") {
@@ -116,7 +116,7 @@ func TestSecurity(t *testing.T) {
 		"useSSL=false&sslMode=VERIFY_IDENTITY": tlsconfig.VerifyFull,
 	} {
 		c, err := parse(connect.Config{urlSetting: "jdbc:mysql://db.invalid/shop?" + query})
-		if err != nil || c.security != want || want == tlsconfig.VerifyFull && c.tlsConfig().InsecureSkipVerify {
+		if err != nil || c.Security != want || want == tlsconfig.VerifyFull && c.TLSConfig().InsecureSkipVerify {
 			t.Errorf("%q: got %+v, %v; want %v", query, c, err, want)
 		}
 	}

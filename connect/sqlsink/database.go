@@ -14,9 +14,6 @@ import (
 
 // A dialect is what is known of a kind of database before there is a connection.
 type dialect struct {
-	name        string // as in the setting dialect.name
-	port        string
-	timeoutUnit time.Duration // of the URL parameter connectTimeout
 	quoteMark   string
 	shareLock   string // ends a SELECT that keeps its rows from being changed
 	checkLimits func(identifier string) error
@@ -97,19 +94,16 @@ func lockError(err error, view string) error {
 	return connect.Retriable(fmt.Errorf("waiting for a lock that another session holds, which %s shows: %w", view, err))
 }
 
-// errLogin marks credentials that the server does not accept.
-var errLogin = errors.New("the login failed")
-
-func (a *address) open(ctx context.Context) (db database, err error) {
-	ctx, cancel := context.WithTimeout(ctx, a.connectTimeout)
+func (c *config) open(ctx context.Context) (db database, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.ConnectTimeout)
 	defer cancel()
-	if a.dialect == postgresDialect {
-		db, err = openPostgres(ctx, a)
+	if c.Postgres {
+		db, err = openPostgres(ctx, c.Address)
 	} else {
-		db, err = openMySQL(ctx, a)
+		db, err = openMySQL(ctx, c.Address)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("connecting to database %q at %s, port %d: %w", a.database, a.host, a.port, err)
+		return nil, fmt.Errorf("connecting to database %q at %s, port %d: %w", c.Database, c.Host, c.Port, err)
 	}
 	return db, nil
 }

@@ -48,6 +48,8 @@ func (e encoder) append(b []byte, c *column, s *connect.Schema, v any) ([]byte, 
 		return nil, errors.New("the value is not a number from 1901 to 2155")
 	case kindBytes:
 		return appendBytes(b, c, s, v)
+	case kindGeometry:
+		return appendGeometry(b, c, s, v)
 	case kindBits:
 		return appendBits(b, c, v)
 	case kindDate, kindTimestamp, kindInstant:
@@ -134,6 +136,16 @@ func appendBytes(b []byte, c *column, s *connect.Schema, v any) (_ []byte, err e
 		return hex.AppendEncode(append(b, `\x`...), raw), nil
 	}
 	return append(b, raw...), nil
+}
+
+// appendGeometry writes MySQL's stored form, the SRID and then well-known binary, from that or from Debezium's struct.
+func appendGeometry(b []byte, c *column, s *connect.Schema, v any) ([]byte, error) {
+	if !debezium.HasFields(v) {
+		return appendBytes(b, c, s, v)
+	}
+	srid, _ := values.Int(fieldOf(v, "srid").value)
+	wkb := fieldOf(v, "wkb")
+	return appendBytes(binary.LittleEndian.AppendUint32(b, uint32(srid)), c, wkb.schema, wkb.value)
 }
 
 func appendBits(b []byte, c *column, v any) ([]byte, error) {

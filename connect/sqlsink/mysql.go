@@ -6,21 +6,18 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	driver "github.com/go-sql-driver/mysql"
 
-	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/connect/internal/tlsconfig"
+	"github.com/moldau/moldau/connect/internal/jdbc"
 )
 
 var mysqlDialect = &dialect{
-	name: "MySqlDatabaseDialect", port: "3306", timeoutUnit: time.Millisecond, quoteMark: "`", shareLock: " LOCK IN SHARE MODE",
+	quoteMark: "`", shareLock: " LOCK IN SHARE MODE",
 	checkLimits: func(name string) error {
 		if n := utf8.RuneCountInString(name); n > 64 {
 			return fmt.Errorf("the name %.100q has %d characters, and MySQL allows 64", name, n)
@@ -47,27 +44,22 @@ type mysql struct {
 	replica   bool
 }
 
-func openMySQL(ctx context.Context, a *address) (database, error) {
-	// The driver's defaults stay: no local files, no cleartext passwords, one statement in a query,
-	// and parameters that are sent apart from the statement.
-	cfg := driver.NewConfig()
-	cfg.Net, cfg.Addr = "tcp", net.JoinHostPort(a.host, strconv.Itoa(int(a.port)))
-	cfg.DBName, cfg.User, cfg.Passwd = a.database, a.user, a.password
-	cfg.TLS, cfg.AllowFallbackToPlaintext = a.tlsConfig(), a.security == tlsconfig.Prefer
-	cfg.ClientFoundRows, cfg.MaxAllowedPacket, cfg.Logger = true, 0, &driver.NopLogger{}
+func openMySQL(ctx context.Context, a *jdbc.Address) (database, error) {
+	cfg, err := a.MySQLConfig()
+	if err != nil {
+		return nil, err
+	}
+	cfg.ClientFoundRows, cfg.MaxAllowedPacket = true, 0
 	cfg.Params = map[string]string{
 		"sql_mode": "'" + mysqlMode + "'", "time_zone": "'+00:00'", "autocommit": "1",
 		"innodb_lock_wait_timeout": fmt.Sprint(lockTimeout.Seconds()), "lock_wait_timeout": fmt.Sprint(lockTimeout.Seconds()),
 		"wait_timeout": fmt.Sprint(abandonTimeout.Seconds()),
 	}
-	if err := cfg.Apply(driver.Charset("utf8mb4", "")); err != nil {
-		return nil, err
-	}
 	connector, err := driver.NewConnector(cfg)
 	if err != nil {
 		return nil, err
 	}
-	m := &mysql{pool: sql.OpenDB(connector), schema: a.database}
+	m := &mysql{pool: sql.OpenDB(connector), schema: a.Database}
 	if m.conn, err = m.pool.Conn(ctx); err == nil {
 		err = m.conn.QueryRowContext(ctx, "SELECT CURRENT_USER(), VERSION() LIKE '%MariaDB%', @@max_allowed_packet, @@lower_case_table_names <> 0").
 			Scan(&m.account, &m.mariaDB, &m.maxPacket, &m.foldsCase)
@@ -168,9 +160,15 @@ func (m *mysql) query(ctx context.Context, statement string, cells ...cell) (res
 }
 
 func (*mysql) parameter(_ int, compared *column) string {
-	if compared != nil && (compared.kind == kindInteger || compared.kind == kindDecimal) {
+	switch {
+	case compared == nil:
+	case compared.kind == kindInteger, compared.kind == kindDecimal:
 		// A number and a string would be compared as floats, and match neighbouring keys.
 		return fmt.Sprintf("CAST(? AS DECIMAL(65, %d))", compared.scale)
+	case compared.kind == kindBits: // its bytes would be read as digits
+		return "CAST(CONV(HEX(?), 16, 10) AS UNSIGNED)"
+	case compared.kind == kindFloat32: // the double that is nearest to 0.1 is not the float
+		return "CAST(? AS FLOAT)"
 	}
 	return "?"
 }
@@ -206,27 +204,18 @@ func sameKey(key []*column) string {
 // otherRowGuard is the largest unsigned BIGINT.
 const otherRowGuard = "18446744073709551615"
 
-// Error numbers whose SQLSTATE does not tell their class.
-var (
-	// Disk full, too many connections, a node that is not ready, a full table, a
-	// failed commit, limits of the user, a read-only server, an interrupted query, a killed connection.
-	mysqlRetriable = []uint16{1021, 1040, 1047, 1114, 1180, 1203, 1226, 1290, 1836, 1317, 1927}
-	// Names and sizes of new columns and keys, invalid values, missing defaults, check constraints.
-	mysqlRejected = []uint16{1060, 1071, 1103, 1117, 1118, 1166, 1265, 1267, 1300, 1364, 1366, 3819, 3988}
-)
+// mysqlRejected has errors whose SQLSTATE does not tell their class: names and sizes of new columns
+// and keys, invalid values, missing defaults, check constraints.
+var mysqlRejected = []uint16{1060, 1071, 1103, 1117, 1118, 1166, 1265, 1267, 1300, 1364, 1366, 3819, 3988}
 
 func mysqlError(err error) error {
 	e, ok := errors.AsType[*driver.MySQLError](err)
 	if !ok {
-		return connect.Retriable(err)
+		return jdbc.MySQLError(err)
 	}
 	switch class := string(e.SQLState[:2]); {
-	case class == "28" || e.Number == 1044:
-		return fmt.Errorf("%w: %w", errLogin, e)
 	case e.Number == 1205:
 		return lockError(err, "SHOW PROCESSLIST")
-	case class == "08" || class == "40" || slices.Contains(mysqlRetriable, e.Number):
-		return connect.Retriable(err)
 	case e.Number == 1690 && strings.Contains(e.Message, otherRowGuard):
 		return &rejection{violates: uniqueConstraint, error: errors.New("a row with another key has the same value in a unique column, " +
 			"or one that the column's collation or the index's prefix takes for the same; to tell keys apart by case, accents and spaces, " +
@@ -236,7 +225,7 @@ func mysqlError(err error) error {
 	case class == "22" || class == "23" || class == "45" || slices.Contains(mysqlRejected, e.Number):
 		return &rejection{error: err}
 	}
-	return err
+	return jdbc.MySQLError(err)
 }
 
 var mysqlTypes = map[kind]string{

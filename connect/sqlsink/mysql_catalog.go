@@ -15,7 +15,7 @@ const (
 	mysqlTable = `SELECT engine, engine IN (SELECT engine FROM information_schema.engines WHERE transactions = 'YES')
 FROM information_schema.tables WHERE table_schema = ? AND table_name = ?`
 	mysqlColumns = `SELECT column_name, column_type, generation_expression <> '', is_nullable, data_type,
-	coalesce(numeric_scale, datetime_precision), character_maximum_length, character_octet_length, collation_name
+	coalesce(numeric_scale, datetime_precision), IF(data_type = 'bit', numeric_precision, character_maximum_length), character_octet_length, collation_name
 FROM information_schema.columns WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position`
 	mysqlUniqueKeys = `SELECT index_name, column_name, sub_part IS NOT NULL
 FROM information_schema.statistics WHERE table_schema = ? AND table_name = ? AND non_unique = 0`
@@ -73,6 +73,8 @@ var mysqlKinds = map[string]kind{
 	"year": kindYear, "decimal": kindDecimal, "float": kindFloat32, "double": kindFloat64, "bit": kindBits, "json": kindJSON,
 	"binary": kindBytes, "varbinary": kindBytes, "tinyblob": kindBytes, "blob": kindBytes, "mediumblob": kindBytes, "longblob": kindBytes,
 	"date": kindDate, "time": kindTime, "datetime": kindTimestamp, "timestamp": kindInstant, "enum": kindEnum, "set": kindEnum,
+	"geometry": kindGeometry, "point": kindGeometry, "linestring": kindGeometry, "polygon": kindGeometry, "multipoint": kindGeometry,
+	"multilinestring": kindGeometry, "multipolygon": kindGeometry, "geometrycollection": kindGeometry, "geomcollection": kindGeometry,
 }
 
 func mysqlColumn(typeName, scale, characters, bytes string) *column {
@@ -83,6 +85,8 @@ func mysqlColumn(typeName, scale, characters, bytes string) *column {
 	switch {
 	case typeName == "char", typeName == "varchar":
 		c.maxCharacters, _ = strconv.Atoi(characters)
+	case c.kind == kindBits:
+		c.precision, _ = strconv.Atoi(characters)
 	case c.kind != kindEnum:
 		c.maxBytes, _ = strconv.Atoi(bytes)
 	}

@@ -38,7 +38,7 @@ func (c *config) parseTableName(text string) (tableName, error) {
 		parts = append(parts, rest[:len(part)])
 		rest = strings.TrimPrefix(rest[len(part):], ".")
 	}
-	if len(parts) == 3 && parts[0] == c.database {
+	if len(parts) == 3 && parts[0] == c.Database {
 		parts = parts[1:]
 	}
 	if len(parts) > 2 || slices.Contains(parts, "") || strings.Contains(masked, "${") {

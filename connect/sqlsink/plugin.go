@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/jdbc"
 )
 
 // Sink writes records to tables, exactly once.
@@ -29,17 +30,12 @@ var tuning = []string{
 var keyModes = []string{"none", "kafka", "record_key", "record_value"}
 
 const (
-	urlSetting     = "connection.url"
+	urlSetting     = jdbc.URLSetting
 	tableSetting   = "table.name.format"
 	offsetsSetting = "offsets.table.name"
 )
 
-var settings = append(connect.Settings{
-	{Name: urlSetting, Required: true, Doc: "`jdbc:postgresql://HOST:PORT/DATABASE`, or the same with `mysql` or `mariadb`."},
-	{Name: "connection.user", Doc: "The user. It is required, here or in the URL."},
-	{Name: "connection.password", Type: connect.SettingPassword, Doc: "The user's password."},
-	{Name: "connection.*", Doc: "Further parameters of the URL."},
-	{Name: "dialect.name", OneOf: []string{postgresDialect.name, mysqlDialect.name}, Doc: "If it is set, it must agree with the URL."},
+var settings = slices.Concat(jdbc.Settings, connect.Settings{
 	{Name: tableSetting, Default: "${topic}", Doc: "`TABLE` or `SCHEMA.TABLE`, in which `${topic}` stands for the record's topic, and `${source.db}`, `${source.schema}` and `${source.table}` for those of a change event."},
 	{Name: "insert.mode", OneOf: []string{"insert", "upsert", "update"}, Default: "insert", Doc: "How a record is written. `upsert` and `update` need a key."},
 	{Name: "pk.mode", OneOf: keyModes, Default: "none",
@@ -63,4 +59,4 @@ var settings = append(connect.Settings{
 		Doc: "Write a field's default in place of null. It does not apply to change events."},
 	{Name: "unavailable.value.placeholder", Default: "__debezium_unavailable_value", Doc: "The value that marks a column as unchanged; empty for none."},
 	{Name: offsetsSetting, Default: "moldau_sink_offsets", Doc: "`TABLE` or `SCHEMA.TABLE` for the offsets. It is created if it is missing, and connectors can share it."},
-}, debeziumSettings...)
+}, debeziumSettings)

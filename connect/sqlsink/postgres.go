@@ -16,11 +16,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/connect/internal/tlsconfig"
+	"github.com/moldau/moldau/connect/internal/jdbc"
 )
 
 var postgresDialect = &dialect{
-	name: "PostgreSqlDatabaseDialect", port: "5432", timeoutUnit: time.Second, quoteMark: `"`, shareLock: " FOR SHARE",
+	quoteMark: `"`, shareLock: " FOR SHARE",
 	checkLimits: func(name string) error {
 		if len(name) > 63 { // the server would cut it short
 			return fmt.Errorf("the name %.100q has %d bytes, and PostgreSQL allows 63", name, len(name))
@@ -39,24 +39,10 @@ type postgres struct {
 	alwaysReplica bool
 }
 
-func openPostgres(ctx context.Context, a *address) (database, error) {
-	// The driver takes what is not given from the worker's environment and home directory. Those
-	// credentials are not the connector's to use.
-	cfg, err := pgconn.ParseConfig("host=localhost port=5432 user=none password=none sslmode=disable sslrootcert='' " +
-		"sslnegotiation=postgres target_session_attrs=any")
+func openPostgres(ctx context.Context, a *jdbc.Address) (database, error) {
+	cfg, err := a.PostgresConfig()
 	if err != nil {
 		return nil, err
-	}
-	cfg.Host, cfg.Port, cfg.Database, cfg.User, cfg.Password = a.host, a.port, a.database, a.user, a.password
-	if cfg.TLSConfig = a.tlsConfig(); a.security == tlsconfig.Prefer {
-		cfg.Fallbacks = []*pgconn.FallbackConfig{{Host: a.host, Port: a.port}}
-	}
-	cfg.RuntimeParams = map[string]string{"application_name": a.application, "client_encoding": "UTF8"}
-	if a.searchPath != "" {
-		cfg.RuntimeParams["search_path"] = a.searchPath
-	}
-	if a.options != "" {
-		cfg.RuntimeParams["options"] = a.options
 	}
 	conn, err := pgconn.ConnectConfig(ctx, cfg)
 	if err != nil {
@@ -206,13 +192,8 @@ func postgresError(err error) error {
 		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(e.Code, prefix) })
 	}
 	switch {
-	case is("28"):
-		return fmt.Errorf("%w: %w", errLogin, e)
 	case is("55P03"):
 		return lockError(err, "pg_stat_activity")
-	// The connection, a deadlock, resources, a shutdown, I/O, a standby, and an abandoned transaction.
-	case is("08", "40", "53", "57", "58", "25006", "25P03"):
-		return connect.Retriable(err)
 	// A key twice in one upsert, a value, a constraint, a limit, a trigger, and a reserved column name.
 	case is("21", "22", "23", "54", "P0001", "42701"):
 		r := &rejection{error: e, violates: postgresConstraints[e.Code], badValue: is("22")}
@@ -224,7 +205,7 @@ func postgresError(err error) error {
 		}
 		return r
 	}
-	return err
+	return jdbc.PostgresError(err)
 }
 
 var postgresTypes = map[kind]string{

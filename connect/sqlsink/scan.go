@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"cmp"
 	"context"
+	"fmt"
 )
 
 // A scanner is a database from which whole tables can be read, in PostgreSQL's text form.
@@ -60,7 +61,9 @@ func (m *mysql) prepareScans(ctx context.Context) error {
 
 func (*mysql) textOf(c *column) string {
 	switch c.kind {
-	case kindBytes:
+	case kindBits:
+		return fmt.Sprintf("LPAD(BIN(%s + 0), %d, '0')", c.quoted, c.precision)
+	case kindBytes, kindGeometry:
 		return "CONCAT(CHAR(92 USING ascii), 'x', LOWER(HEX(" + c.quoted + ")))"
 	case kindFloat32: // the server would send six digits
 		return c.quoted + " + 0e0"

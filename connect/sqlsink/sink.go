@@ -66,7 +66,7 @@ func openSink(task *connect.SinkTask) (*sink, error) {
 		catalog:     catalog{config: c, logger: task.Logger, tables: map[destination]*table{}},
 		task:        task,
 		offsets:     newOffsets(c, task.Name),
-		patience:    c.callTimeout,
+		patience:    c.CallTimeout,
 		rejected:    map[connect.Origin]bool{},
 		batch:       batch{encoder: encoder{c.zone}},
 		routes:      map[route]*target{},
@@ -98,12 +98,12 @@ func (s *sink) connected(ctx context.Context, f func(context.Context) error) (er
 	err = f(limited)
 	s.used = time.Now()
 	if err == nil {
-		s.patience = s.callTimeout
+		s.patience = s.CallTimeout
 		return nil
 	}
 	s.disconnect()
 	if connect.IsRetriable(err) && limited.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("the database at %s, port %d has not finished within %s, and gets twice as long next: %w", s.host, s.port, s.patience, err)
+		err = fmt.Errorf("the database at %s, port %d has not finished within %s, and gets twice as long next: %w", s.Host, s.Port, s.patience, err)
 		s.patience *= 2
 	}
 	return err

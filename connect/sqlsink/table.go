@@ -33,7 +33,7 @@ type column struct {
 	element      *column // of kindArray
 
 	scale                   int  // the digits after the point of a number or of seconds, or anyScale
-	precision               int  // the most digits of a decimal, or 0 if the database names the column in an overflow
+	precision               int  // the most digits of a decimal or of MySQL's BIT, or 0 if the database names the column in an overflow
 	maxCharacters, maxBytes int  // 0 if there is no limit
 	padded                  bool // values must have exactly the maximum length
 	replacesNull            bool // NULL would become the current time

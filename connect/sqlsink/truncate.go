@@ -134,8 +134,8 @@ func (s *sink) truncate(ctx context.Context, r *connect.Record) error {
 	if err := s.read(r, &s.row); err != nil {
 		return err
 	}
-	if s.row.position.LSN == 0 {
-		return unordered(topic, errors.New("it has no source.lsn"))
+	if err := s.row.position.Check(); err != nil {
+		return unordered(topic, err)
 	}
 	event := truncation{position: s.row.position, Source: s.row.source}
 	if _, err := s.admit(ctx, r); err != nil {
@@ -210,7 +210,7 @@ func (s *sink) superseded(r *connect.Record) (bool, error) {
 		return s.ordered(topic), nil
 	}
 	latest := &s.offsets.stored[r.Origin.TopicPartition].Truncation
-	if latest.LSN == 0 {
+	if latest.position == (position{}) {
 		return false, nil
 	}
 	before, err := s.row.position.Before(latest.position)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/jdbc"
 )
 
 func validate(ctx context.Context, connector *connect.Connector) error {
@@ -17,7 +18,7 @@ func validate(ctx context.Context, connector *connect.Connector) error {
 	}
 	warnOfDebeziumSettings(connector)
 	db, err := c.open(ctx)
-	if errors.Is(err, errLogin) {
+	if errors.Is(err, jdbc.ErrLogin) {
 		return settingError("connection.password", "%w; check connection.user and connection.password, and that the user may connect to this database from the worker's host", err)
 	} else if err != nil {
 		return settingError(urlSetting, "%w; check the host, the port and the database, and that the server is running", err)
@@ -123,7 +124,7 @@ func (c *catalog) warnOfGrant(ctx context.Context, topics []string, grant string
 	}
 	if len(found) > 0 {
 		c.logger.Warn(fmt.Sprintf("a copy of change events must turn off foreign keys and triggers (%s), and user %q may not; "+
-			"set %s=enforce to keep them, or as a superuser, run: %s", names(slices.Compact(found)), c.user, constraintsSetting, grant))
+			"set %s=enforce to keep them, or as a superuser, run: %s", names(slices.Compact(found)), c.User, constraintsSetting, grant))
 	}
 	return nil
 }
@@ -242,7 +243,7 @@ func (c *catalog) checkPrivileges(ctx context.Context, t *table, privileges ...s
 		}
 	}
 	if len(grants) > 0 {
-		return fmt.Errorf("user %q lacks a privilege for table %s; run: %s", c.user, t.quoted, strings.Join(grants, "; "))
+		return fmt.Errorf("user %q lacks a privilege for table %s; run: %s", c.User, t.quoted, strings.Join(grants, "; "))
 	}
 	return nil
 }

@@ -38,6 +38,7 @@ const (
 	kindHstore
 	kindEnum
 	kindYear
+	kindGeometry // of MySQL
 )
 
 // A valueType is what decides the type of a new column.

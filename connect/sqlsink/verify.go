@@ -2,6 +2,7 @@ package sqlsink
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -94,16 +95,13 @@ var comparedKinds = map[kind]verify.Kind{
 	kindFloat32: verify.Float32, kindFloat64: verify.Float64, kindBytes: verify.Bytes, kindBits: verify.Bits,
 	kindDate: verify.Date, kindTime: verify.Time, kindZonedTime: verify.ZonedTime, kindTimestamp: verify.Timestamp,
 	kindInstant: verify.Instant, kindInterval: verify.Interval, kindJSON: verify.JSON,
-	kindArray: verify.Array, kindPoint: verify.Point, kindHstore: verify.Hstore,
+	kindArray: verify.Array, kindPoint: verify.Point, kindHstore: verify.Hstore, kindGeometry: verify.Bytes,
 }
 
 func comparedType(c *column) verify.Type {
 	t := verify.Type{Name: c.declared, Kind: comparedKinds[c.kind], Padded: c.trimmed}
-	switch {
-	case c.kind == kindArray:
+	if c.kind == kindArray {
 		t.Element = new(comparedType(c.element))
-	case c.kind == kindBits && c.dialect == mysqlDialect:
-		t.Kind = verify.Unreadable
 	}
 	return t
 }
@@ -144,15 +142,30 @@ func (w *waitingRow) keyTexts(t *table) map[string]string {
 	return texts
 }
 
+// cellText returns the form of package verify, which differs where MySQL takes bytes.
 func cellText(c *column, value cell) string {
-	if isRaw(c) {
+	switch {
+	case c.dialect != mysqlDialect:
+	case c.kind == kindBytes:
 		return `\x` + hex.EncodeToString(value)
+	case c.kind == kindBits && len(value) == 8:
+		return fmt.Sprintf("%0*b", c.precision, binary.BigEndian.Uint64(value))
 	}
 	return string(value)
 }
 
-// isRaw reports whether a column's cells are bytes, which package verify has in hexadecimal.
-func isRaw(c *column) bool { return c.kind == kindBytes && c.dialect == mysqlDialect }
+// textCell is the inverse of cellText, for a text that a table has given.
+func textCell(c *column, text string) cell {
+	value := cell(text)
+	switch {
+	case c.dialect != mysqlDialect:
+	case c.kind == kindBytes:
+		value, _ = hex.DecodeString(strings.TrimPrefix(text, `\x`))
+	case c.kind == kindBits:
+		value, _ = appendBits(nil, c, text)
+	}
+	return value
+}
 
 func (c *copies) reader(t *table) verify.Reader {
 	return func(ctx context.Context, q verify.Query, each func(row [][]byte) error) error {
@@ -184,9 +197,7 @@ func (c *copies) selectRows(s *statement, t *table, q verify.Query) {
 	for _, key := range q.Keys {
 		cells := make([]cell, len(key))
 		for i, text := range key {
-			if cells[i] = cell(text); isRaw(columns[i]) {
-				cells[i], _ = hex.DecodeString(strings.TrimPrefix(text, `\x`)) // a table has given this text
-			}
+			cells[i] = textCell(columns[i], text)
 		}
 		lookups = append(lookups, change{columns: columns, cells: cells, keys: len(key)})
 	}

@@ -8,7 +8,7 @@ var groups = []group{
 	{
 		name:      "tests",
 		packages:  []string{"test/...", "sim/...", "internal/arch"},
-		mayImport: []string{"checker", "embedded", "broker", "streams", "control", "client", "storage", "kafka", "base"},
+		mayImport: []string{"checker", "embedded", "connectors", "connect SDK", "broker", "streams", "control", "client", "storage", "kafka", "base"},
 	},
 	// The checker shares no code with the broker or with the clients that it checks.
 	{

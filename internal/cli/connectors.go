@@ -7,10 +7,12 @@ import (
 	"github.com/moldau/moldau/connect/hdfs"
 	"github.com/moldau/moldau/connect/iceberg"
 	"github.com/moldau/moldau/connect/mirror"
+	"github.com/moldau/moldau/connect/mysql"
 	"github.com/moldau/moldau/connect/postgres"
 	"github.com/moldau/moldau/connect/s3"
 	"github.com/moldau/moldau/connect/search"
 	"github.com/moldau/moldau/connect/sqlsink"
+	"github.com/moldau/moldau/connect/sqlsource"
 	"github.com/moldau/moldau/connect/web"
 )
 
@@ -24,6 +26,8 @@ func BuiltinConnectors() []connect.Plugin {
 		hdfs.Sink,
 		iceberg.Sink,
 		mirror.Source,
+		mysql.MariaDBSource,
+		mysql.Source,
 		postgres.Outbox,
 		postgres.Router,
 		postgres.Source,
@@ -34,5 +38,6 @@ func BuiltinConnectors() []connect.Plugin {
 		web.Sink,
 		web.Webhook,
 		sqlsink.Sink,
+		sqlsource.Source,
 	}
 }

@@ -22,10 +22,10 @@ import (
 	"github.com/moldau/moldau/internal/connect/verify"
 )
 
-const connectVerifyHelp = `Compare the tables that a PostgreSQL source captures with the copies that a SQL sink keeps, while both
+const connectVerifyHelp = `Compare the tables that a source of changes captures with the copies that a SQL sink keeps, while both
 run, and name the rows that are changed, missing or extra in the copy. A worker reads both databases.
-A row that the source changes all the time is undecided. Name tables as SCHEMA.TABLE; by default all
-are compared.
+A row that the source changes all the time is undecided. Name tables as SCHEMA.TABLE, or for MySQL
+as DATABASE.TABLE; by default all are compared.
 
 The exit status is 0 if all is equal, 1 if rows differ or the command fails, and 3 if no row is known
 to differ but some rows, columns or tables could not be compared.`

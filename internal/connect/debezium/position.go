@@ -18,6 +18,21 @@ type Position struct {
 	Incremental bool `json:"incremental,omitempty"`
 	// MadeNanos is when capture made the event, by its worker's clock; 0 if the event does not say.
 	MadeNanos int64 `json:"made_ns,omitempty"`
+	// Binlog marks a truncation from MySQL or MariaDB. Their files and positions start anew with a
+	// failover, and GTIDs of different servers have no order, so only MadeNanos places it. Our capture
+	// keeps that rising across restarts.
+	Binlog bool `json:"binlog,omitempty"`
+}
+
+// Check fails if events cannot be ordered around the truncation at p.
+func (p Position) Check() error {
+	switch {
+	case p.Binlog && p.MadeNanos == 0:
+		return errors.New("it has no ts_ns")
+	case !p.Binlog && p.LSN == 0:
+		return errors.New("it has no source.lsn")
+	}
+	return nil
 }
 
 // clockTolerance allows for the times of a snapshot's events, which come from the worker's clock.
@@ -30,9 +45,9 @@ func (p Position) Before(t Position) (bool, error) {
 	switch {
 	case t.Incremental && p.LSN > t.LSN && gap >= 0:
 		return false, nil
-	case (p.Incremental || t.Incremental) && p.MadeNanos != 0 && t.MadeNanos != 0:
+	case (p.Incremental || t.Incremental || t.Binlog) && p.MadeNanos != 0 && t.MadeNanos != 0:
 		return p.MadeNanos < t.MadeNanos, nil
-	case t.Incremental:
+	case t.Incremental, t.Binlog && !timed:
 		return false, errors.New("it has no ts_ns")
 	case p.LSN == 0 && timed:
 		return gap < 0, nil
@@ -51,6 +66,7 @@ func PositionOf(envelope any) (p Position) {
 	p.Millis, _ = values.Int(Field(source, "ts_ms"))
 	marker := Field(source, "snapshot")
 	p.Incremental = marker == "incremental" || marker == "true" && Field(envelope, "op") == "t"
+	p.Binlog = p.LSN == 0 && Field(envelope, "op") == "t" && Field(source, "server_id") != nil
 	if source != nil {
 		p.MadeNanos, _ = values.Int(Field(envelope, "ts_ns"))
 	}

@@ -53,3 +53,23 @@ func TestTransactionThatSpansTheStartOfANewSnapshotFollowsItsTruncation(t *testi
 		t.Errorf("with a TRUNCATE: got %v, %v", before, err)
 	}
 }
+
+func TestBinlogEventsAreOrderedAcrossAFailover(t *testing.T) {
+	event := func(op, file string, made int64) Position {
+		return PositionOf(map[string]any{"op": op, "ts_ns": made, "source": map[string]any{"server_id": int64(1), "file": file, "ts_ms": int64(1000)}})
+	}
+	truncated := event("t", "binlog.000005", 50)
+	if truncated.Check() != nil || event("t", "binlog.000005", 0).Check() == nil {
+		t.Error("a truncation needs ts_ns, and nothing else")
+	}
+	for p, want := range map[Position]string{
+		event("c", "binlog.000009", 49): "before",
+		event("c", "binlog.000001", 51): "after",
+		event("c", "binlog.000005", 0):  "unknown",
+		truncated:                       "after",
+	} {
+		if before, err := p.Before(truncated); (err != nil) != (want == "unknown") || before != (want == "before") {
+			t.Errorf("%+v: got %v, %v; want %s", p, before, err, want)
+		}
+	}
+}

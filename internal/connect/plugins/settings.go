@@ -47,7 +47,7 @@ var ErrorSettings = connect.Settings{
 	{Name: "errors.deadletterqueue.context.headers.enable", Type: connect.SettingBoolean, Default: "false",
 		Doc: "Add headers, named `__connect.errors.*`, that say where and why the record failed."},
 	{Name: MissedRecordsSetting, OneOf: []string{"fail", "warn"}, Default: "fail",
-		Doc: "Whether the task fails, or reports it and goes on, if records were deleted before a sink wrote them, or a source's topic was created again."},
+		Doc: "Whether the task fails, or reports it and goes on, if records were deleted before a sink wrote them, a source's topic was created again, or the SQL source finds rows behind its offset."},
 	{Name: "errors.restart.enable", Type: connect.SettingBoolean, Default: "true", Doc: "Restart a failed task."},
 	{Name: "errors.restart.delay.max.ms", Type: connect.SettingLong, Default: "60000", Check: connect.AtLeast(1),
 		Doc: "The longest pause before a restart. Pauses start at a second and double."},

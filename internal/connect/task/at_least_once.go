@@ -67,6 +67,7 @@ func (c *atLeastOnce) finish() {
 func (c *atLeastOnce) run() error {
 	tick := time.NewTicker(c.s.flushInterval())
 	defer tick.Stop()
+	first := true
 	for {
 		select {
 		case <-tick.C:
@@ -81,7 +82,10 @@ func (c *atLeastOnce) run() error {
 			}
 			c.unacknowledged.Add(-1)
 			c.s.Monitor.healthy(f.written)
-			if c.append(f); len(c.offsets) > 0 && len(c.flights) < unsettledMax {
+			// A source may start with only its position, and wait until that is stored.
+			awaited := first && f.done != nil && len(f.receipts) == 0
+			first = false
+			if c.append(f); !awaited && len(c.offsets) > 0 && len(c.flights) < unsettledMax {
 				continue
 			}
 		}

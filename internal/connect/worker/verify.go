@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,9 +17,13 @@ import (
 )
 
 // The connectors that can be verified. No other is opened to ask, because opening may change something.
-const (
-	verifiedSource = "io.debezium.connector.postgresql.PostgresConnector"
-	verifiedSink   = "moldau.SqlSinkConnector"
+var (
+	verifiedSources = []string{
+		"io.debezium.connector.postgresql.PostgresConnector",
+		"io.debezium.connector.mysql.MySqlConnector",
+		"io.debezium.connector.mariadb.MariaDbConnector",
+	}
+	verifiedSinks = []string{"moldau.SqlSinkConnector"}
 )
 
 // verifications bounds the memory and the database connections of comparisons. One user gets half.
@@ -34,10 +39,10 @@ type Verification struct {
 // NewVerification checks that two connectors can be compared. The caller must call Close.
 func (w *Worker) NewVerification(ctx context.Context, source, sink string) (_ *Verification, err error) {
 	v := &Verification{w: w}
-	if v.source, err = w.loadVerified(ctx, source, verifiedSource); err != nil {
+	if v.source, err = w.loadVerified(ctx, source, verifiedSources); err != nil {
 		return nil, err
 	}
-	if v.sink, err = w.loadVerified(ctx, sink, verifiedSink); err != nil {
+	if v.sink, err = w.loadVerified(ctx, sink, verifiedSinks); err != nil {
 		return nil, err
 	}
 	if v.slot, err = verifications.Take(ctx, 1); err != nil {
@@ -46,7 +51,7 @@ func (w *Worker) NewVerification(ctx context.Context, source, sink string) (_ *V
 	return v, nil
 }
 
-func (w *Worker) loadVerified(ctx context.Context, name, class string) (*plugins.Connector, error) {
+func (w *Worker) loadVerified(ctx context.Context, name string, classes []string) (*plugins.Connector, error) {
 	stored, err := w.find(ctx, name)
 	if err != nil {
 		return nil, err
@@ -55,8 +60,8 @@ func (w *Worker) loadVerified(ctx context.Context, name, class string) (*plugins
 	if err := c.Err(); err != nil {
 		return nil, fmt.Errorf("this worker cannot load connector %s: %w", name, err)
 	}
-	if c.Plugin.Class != class {
-		return nil, errorf(ErrInvalid, "connector %s is not a %s; name a PostgreSQL source first, and then a SQL sink", name, class)
+	if !slices.Contains(classes, c.Plugin.Class) {
+		return nil, errorf(ErrInvalid, "connector %s is a %s; name a PostgreSQL source first, or one for MySQL or MariaDB, and then a SQL sink", name, c.Plugin.Class)
 	}
 	return c, nil
 }

@@ -31,6 +31,16 @@ func isJKS(data []byte) bool { return bytes.HasPrefix(data, []byte{0xfe, 0xed, 0
 // isDER reports whether data begins with a long ASN.1 sequence, which no text does.
 func isDER(data []byte) bool { return len(data) > 1 && data[0] == 0x30 && data[1]&0xf8 == 0x80 }
 
+// ReadKeyPair reads a key store in PEM, PKCS12 or JKS format, whose key has the same password.
+func ReadKeyPair(data []byte, password string) (*tls.Certificate, error) {
+	store, err := readKeystore(data, password, password)
+	if err != nil {
+		return nil, err
+	}
+	pair, _, err := store.certificate()
+	return pair, err
+}
+
 // readKeystore reads a store with a private key.
 func readKeystore(data []byte, password, keyPassword string) (contents, error) {
 	switch {

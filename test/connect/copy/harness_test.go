@@ -28,6 +28,8 @@ var (
 	moldau = flag.String("moldau", "", "the binary of the broker, the worker and the commands")
 	dir    = flag.String("dir", "", "the directory for the workers' settings and logs")
 	port   = flag.Int("port", 0, "the port of a running broker; workers listen from 10 higher")
+
+	sourceProduct = flag.String("source", "postgres", "what is copied: postgres, mariadb, or mysql with its programs in MYSQL_BIN")
 )
 
 // patience is how long a test waits for what must happen.

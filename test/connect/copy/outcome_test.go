@@ -3,7 +3,6 @@
 package copy
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,7 +25,7 @@ func (r *trial) awaitOutcome() (outcome, cause string) {
 	admin, err := kadm.NewOptClient(kgo.SeedBrokers(brokerAddress()), kgo.MetadataMinAge(10*time.Millisecond))
 	check(r.t, err)
 	defer admin.Close()
-	end := r.source.run("SELECT pg_logical_emit_message(true, 'end', '')")[0]
+	stored := r.product.markEnd()
 	var failingSince time.Time
 	wait.For(r.t, "an equal copy", func() error {
 		failure, states := r.failure()
@@ -37,7 +36,7 @@ func (r *trial) awaitOutcome() (outcome, cause string) {
 			outcome, cause = stopped, failure
 			return nil
 		}
-		err := r.checkIdle(admin, end)
+		err := r.checkIdle(admin, stored)
 		if err == nil {
 			err = r.compareAll()
 		}
@@ -73,9 +72,8 @@ func (r *trial) failure() (cause, states string) {
 }
 
 // checkIdle returns what the connectors have yet to do with the changes up to a place in the log.
-func (r *trial) checkIdle(admin *kadm.Client, end string) error {
-	err := expectValue(r.source, fmt.Sprintf("SELECT confirmed_flush_lsn >= '%s' FROM pg_replication_slots WHERE slot_name = '%s'", end, r.name), "t")
-	if err != nil {
+func (r *trial) checkIdle(admin *kadm.Client, stored func() error) error {
+	if err := stored(); err != nil {
 		return err
 	}
 	var snapshots []struct{ Table, State string }
@@ -97,8 +95,8 @@ func (r *trial) checkIdle(admin *kadm.Client, end string) error {
 }
 
 func (r *trial) compareAll() (errs error) {
-	for _, t := range r.copiedTables() {
-		want, got := r.rowsOf(r.source, t), r.rowsOf(r.target, t)
+	for _, t := range r.product.copiedTables() {
+		want, got := r.product.rows(t)
 		if !slices.Equal(got, want) {
 			errs = errors.Join(errs, fmt.Errorf("%s (%s) has %d rows for %d\n  only in the source: %.700s\n  only in the copy:   %.700s",
 				t, columnNames(t.writable()), len(got), len(want), firstNotIn(want, got), firstNotIn(got, want)))
@@ -114,31 +112,10 @@ func firstNotIn(rows, others []string) string {
 	return ""
 }
 
-// rowsOf returns a table's rows as sorted texts, all made by the server. The sink creates a table for
-// its first row and a column for its first field, so what is missing counts as empty or NULL.
-func (r *trial) rowsOf(d *database, t *table) []string {
-	present := d.run(fmt.Sprintf("SELECT attname FROM pg_attribute WHERE attrelid = to_regclass(%s)", literal(t.String())))
-	if len(present) == 0 {
-		return nil
-	}
-	var values []string
-	for _, c := range t.writable() {
-		value := "NULL"
-		if slices.Contains(present, c.name) {
-			shown := strings.ReplaceAll(cmp.Or(c.show, "@"), "@", quote(c.name))
-			value = fmt.Sprintf("CASE WHEN num_nulls(%s) = 0 THEN concat(%s) END", quote(c.name), shown)
-		}
-		values = append(values, fmt.Sprintf("(SELECT CASE WHEN length(v) > 200 THEN md5(v) ELSE v END FROM (SELECT %s::text) s (v))", value))
-	}
-	rows := d.run(fmt.Sprintf("SELECT to_json(ARRAY[%s]) FROM %s", strings.Join(values, ", "), t))
-	slices.Sort(rows)
-	return rows
-}
-
 // crossCheck has moldau connect verify look at a copy that is known to be equal.
 func (r *trial) crossCheck() {
 	args := list(r.name, r.name+"-public")
-	for _, t := range r.copiedTables() {
+	for _, t := range r.product.copiedTables() {
 		if t.schema == "public" {
 			args = append(args, "public."+t.name)
 		}
@@ -146,7 +123,8 @@ func (r *trial) crossCheck() {
 	_, reports := r.worker.verify(args...)
 	for _, report := range reports {
 		unexpected := slices.DeleteFunc(report.NotCompared, func(reason string) bool {
-			return strings.HasSuffix(reason, "the copy has no such column") || strings.Contains(reason, "does not read its topic")
+			return strings.HasSuffix(reason, "the copy has no such column") || strings.Contains(reason, "does not read its topic") ||
+				!r.restored && strings.Contains(reason, "its type geometry cannot be compared") // the sink makes it JSON
 		})
 		if report.Result == "different" || len(report.Rows) > 0 || len(unexpected) > 0 {
 			r.t.Errorf("verify disagrees about %s: %s %.1000s %q", report.Table, report.Result, fmt.Sprint(report.Rows), unexpected)

@@ -32,6 +32,7 @@ type table struct {
 	keys         int // the columns at the start that are the key
 	partitioning string
 	partitions   []string // in the same schema
+	linked       bool     // a foreign key leads to or from it
 	bounds       int      // how many ranges have had a partition
 }
 
@@ -82,28 +83,32 @@ func (g *generator) newColumn() *column {
 	if array, ok := t.array(); ok && g.oneIn(5) {
 		t = array
 	}
+	return g.columnOf(t)
+}
+
+func (g *generator) columnOf(t sqlType) *column {
 	c := &column{sqlType: t, name: g.newName("c"), plain: true}
 	nullable := !g.oneIn(4)
 	if g.oneIn(4) {
-		c.constraints = "DEFAULT " + literal(pick(g, t.values[:min(len(t.values), 3)]))
+		c.constraints = "DEFAULT " + t.constant(pick(g, t.values[:min(len(t.values), 3)]))
 	}
 	if !nullable {
-		c.constraints = "NOT NULL DEFAULT " + literal(t.values[0])
+		c.constraints = "NOT NULL DEFAULT " + t.constant(t.values[0])
 	}
 	c.value = func() string {
 		switch {
 		case nullable && g.oneIn(5):
 			return "NULL"
 		case g.awkward && t.awkward != nil && g.oneIn(30):
-			return literal(pick(g, t.awkward))
+			return t.constant(pick(g, t.awkward))
 		}
-		return literal(pick(g, t.values))
+		return t.constant(pick(g, t.values))
 	}
 	return c
 }
 
 func (g *generator) newKeyColumn(k keyType) *column {
-	return &column{sqlType: k.sqlType, name: g.newName("k"), constraints: "NOT NULL", value: func() string { return literal(k.nth(g.IntN(keySpace))) }}
+	return &column{sqlType: k.sqlType, name: g.newName("k"), constraints: "NOT NULL", value: func() string { return k.constant(k.nth(g.IntN(keySpace))) }}
 }
 
 // newTable returns a table and the statements that create it.

@@ -29,7 +29,7 @@ const (
 
 func TestSeeds(t *testing.T) {
 	check(t, os.MkdirAll(*results, 0o755))
-	server := startPostgres(t)
+	begin := startServers(t)
 	ports := make(chan int, *jobs)
 	for n := range *jobs {
 		ports <- n
@@ -43,7 +43,7 @@ func TestSeeds(t *testing.T) {
 				t.Parallel()
 				n := <-ports
 				t.Cleanup(func() { ports <- n })
-				outcome, cause := newTrial(t, server, seed, n).run()
+				outcome, cause := begin(t, seed, n).run()
 				if !t.Failed() {
 					check(t, os.WriteFile(resultFile(seed), []byte(outcome+" "+cause), 0o644))
 				}
@@ -53,7 +53,31 @@ func TestSeeds(t *testing.T) {
 	summarize(t)
 }
 
-func resultFile(seed int) string { return filepath.Join(*results, fmt.Sprint("copy-", seed)) }
+// startServers returns what begins a trial on them. One trial runs at a time for each job.
+func startServers(t *testing.T) func(t *testing.T, seed, job int) *trial {
+	if *sourceProduct == "postgres" {
+		server := startPostgres(t)
+		return func(t *testing.T, seed, job int) *trial { return newPostgresTrial(t, server, seed, job) }
+	}
+	target := startMySQL(t, false, t.Cleanup)
+	pairs, atEnd := make([]*replicated, *jobs), t.Cleanup
+	return func(t *testing.T, seed, job int) *trial {
+		if pairs[job] == nil {
+			pairs[job] = startReplicated(t, atEnd)
+		}
+		t.Cleanup(func() {
+			if t.Failed() { // the servers may be in any state
+				pairs[job].abandon(t)
+				pairs[job] = nil
+			}
+		})
+		return newMySQLTrial(t, pairs[job], target, seed, job)
+	}
+}
+
+func resultFile(seed int) string {
+	return filepath.Join(*results, fmt.Sprint(*sourceProduct, "-", seed))
+}
 
 // summarize prints the share of each outcome. Refusing everything would be safe, but of no use.
 func summarize(t *testing.T) {

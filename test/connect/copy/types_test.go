@@ -3,6 +3,7 @@
 package copy
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -16,6 +17,14 @@ type sqlType struct {
 	// show is an expression of @ whose text is the same for equal values, in a column of this type and
 	// in the one that the sink creates for it. If it is empty, the value's own text is.
 	show string
+	// written is the expression for a value, in which @ is its quoted text. If it is empty, that is.
+	written string
+	// converted is a type that changes some values when a column is given it, or is empty.
+	converted string
+}
+
+func (t sqlType) constant(text string) string {
+	return strings.ReplaceAll(cmp.Or(t.written, "@"), "@", literal(text))
 }
 
 const (

@@ -11,7 +11,7 @@ import (
 // A step is one transaction in the source. If it violates a constraint, it has no effect.
 type step struct {
 	sql string
-	// restored is what the owner of a copy made by pg_dump runs there, if the step succeeds.
+	// restored is what the owner of a restored copy runs there, if the step succeeds.
 	restored string
 	// done brings the generator's tables up to date, if the step succeeds.
 	done func()
@@ -86,8 +86,9 @@ func (g *generator) plainColumn(t *table) *column {
 	return pick(g, plain)
 }
 
-func (g *generator) addColumn(t *table) step {
-	c := g.newColumn()
+func (g *generator) addColumn(t *table) step { return g.add(t, g.newColumn()) }
+
+func (g *generator) add(t *table, c *column) step {
 	if t.keys == 0 && c.constraints != "" && !g.awkward {
 		return step{}
 	}

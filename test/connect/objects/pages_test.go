@@ -67,6 +67,11 @@ func awaitOutput(t *testing.T, script, want string) {
 // Each script of the page must succeed, or in time print the text that follows it.
 func TestCopyADatabase(t *testing.T) {
 	startForPage(t)
+	mariaDB := must(servers.StartMariaDB(servers.MariaDBBinlog...))
+	t.Cleanup(mariaDB.Close)
+	t.Setenv("MYSQL_TCP_PORT", fmt.Sprint(mariaDB.Port))
+	t.Setenv("MYSQL_USER", servers.MariaDBUser)
+	t.Setenv("MYSQL_PWD", servers.MariaDBPassword)
 	page := string(must(os.ReadFile("../../../docs/use/connect/copy-a-database.md")))
 	steps := regexp.MustCompile("(?s)```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?").FindAllStringSubmatch(page, -1)
 	if len(steps) == 0 {

@@ -59,7 +59,7 @@ case $suite in
   hdfs) install_python pyspark==4.0.0; start_hdfs; tests=^TestHDFS ;;
   kerberos) start_secured_hdfs; tests=^TestKerberos ;;
   pipeline) "$here/../servers/install.sh" postgres; start_s3; tests=^TestPipeline ;;
-  copy) "$here/../servers/install.sh" postgres; start_s3; tests=^TestCopyADatabase ;;
+  copy) "$here/../servers/install.sh" postgres mariadb; start_s3; tests=^TestCopyADatabase ;;
   schemas) "$here/../servers/install.sh" postgres; start_s3; tests=. here=$root/test/schemas/pipeline ;;
   upgrade) start_s3; "$root/test/e2e/upgrade/run.sh" "${@:2}" "${flags[@]}"; exit ;;
   *) die "unknown suite $suite" ;;

@@ -3,6 +3,7 @@
 package postgres
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os/exec"
@@ -10,10 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/connect/debezium"
 	"github.com/moldau/moldau/test/connect/servers"
 )
 
@@ -24,24 +24,26 @@ func TestConfigOfThePage(t *testing.T) {
 	}
 	d := newDatabase(t, shared, block("sql")+"INSERT INTO orders VALUES (1, 'tea')")
 	var cfg map[string]string
-	decode(t, []byte(block("json")), &cfg)
+	if err := json.Unmarshal([]byte(block("json")), &cfg); err != nil {
+		t.Fatal(err)
+	}
 	cfg["database.port"], cfg["database.dbname"] = fmt.Sprint(shared.Port), d.name
 	for line := range strings.FieldsSeq(block("properties")) {
 		name, value, _ := strings.Cut(line, "=")
 		cfg[name] = value
 	}
 	broker := embedded.Start(t)
-	n := startWorker(t, broker)
-	n.do("PUT", "/connectors/shop/config", cfg)
+	n := debezium.StartMoldau(t, broker, plugins...)
+	n.Do("PUT", "/connectors/shop/config", cfg)
 	read := func(count int) (rows []string) {
-		for _, m := range consume(t, broker, `^shop\.public\.orders$`, func(*kgo.Record) {}, func(all []message) bool { return len(all) >= count }) {
+		for _, m := range debezium.Consume(t, broker, `^shop\.public\.orders$`, func(all []debezium.Message) bool { return len(all) >= count }) {
 			value, _ := m.Value.(map[string]any)
 			rows = append(rows, fmt.Sprint(value["payload"]))
 		}
 		return rows
 	}
 	read(1)
-	n.do("POST", "/connectors/shop/tasks/0/restart", nil)
+	n.Do("POST", "/connectors/shop/tasks/0/restart", nil)
 	d.exec("UPDATE orders SET item = 'coffee'; DELETE FROM orders")
 	want := "[map[__op:r __table:orders id:1 item:tea] map[__op:u __table:orders id:1 item:coffee] <nil>]"
 	if got := fmt.Sprint(read(3)); got != want {

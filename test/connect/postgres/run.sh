@@ -11,6 +11,6 @@ if [ -n "${PG_VERSION:-}" ]; then
 fi
 flags=("$@")
 if [ "${1:-}" = -record ]; then
-  flags=(-run Debezium -record "$(./debezium.sh)" "${@:2}")
+  flags=(-run Debezium -record "${@:2}")
 fi
 CGO_ENABLED=0 exec go test -trimpath -tags invariants,manual -timeout 20m -count=1 -parallel 6 . "${flags[@]}"

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/connect/debezium"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -43,10 +44,10 @@ func TestCopyHasOddValues(t *testing.T) {
 	}
 	source := newDatabase(t, shared, create+"INSERT INTO large VALUES (1"+values+"); INSERT INTO large VALUES (2)")
 	target := newDatabase(t, shared, create)
-	n := startWorker(t, embedded.Start(t))
-	n.keepCopy("odd", source, target, []string{"column.as.text.list", `public\.large\.t_.*`, "interval.handling.mode", "string"})
+	n := debezium.StartMoldau(t, embedded.Start(t), plugins...)
+	keepCopy(n, "odd", source, target, []string{"column.as.text.list", `public\.large\.t_.*`, "interval.handling.mode", "string"})
 	source.exec("INSERT INTO large VALUES (3" + values + ")")
-	wait.Until(t, "the copy", func() bool { n.expectNoFailure(); return target.text("SELECT count(*) FROM large") == "3" })
+	wait.Until(t, "the copy", func() bool { n.ExpectNoFailure(); return target.text("SELECT count(*) FROM large") == "3" })
 	const rows = "SELECT string_agg(large::text, E'\\n' ORDER BY id) FROM large"
 	if got, want := target.text(rows), source.text(rows); got != want {
 		t.Errorf("the copy has\n%s, and the source\n%s", got, want)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/connect/debezium"
 	"github.com/moldau/moldau/test/connect/servers"
 	"github.com/moldau/moldau/test/harness/wait"
 )
@@ -52,7 +53,7 @@ func TestCopyKeepsUnchangedValuesOfEveryType(t *testing.T) {
 	t.Parallel()
 	create, values := largeTable()
 	source := newDatabase(t, shared, create+"INSERT INTO large SELECT i, 0"+values+" FROM generate_series(1, 3) i; CREATE PUBLICATION dbz_publication FOR TABLE large")
-	n := startWorker(t, embedded.Start(t))
+	n := debezium.StartMoldau(t, embedded.Start(t), plugins...)
 	copies := map[string]*database{}
 	for name, settings := range map[string][]string{
 		"default": nil,
@@ -63,7 +64,7 @@ func TestCopyKeepsUnchangedValuesOfEveryType(t *testing.T) {
 		"none":   {"unavailable.value.placeholder", ""},
 	} {
 		copies[name] = newDatabase(t, shared, create)
-		n.keepCopy(name, source, copies[name], settings)
+		keepCopy(n, name, source, copies[name], settings)
 	}
 	const rows = "SELECT string_agg(large::text, E'\\n' ORDER BY id) FROM large"
 	for _, change := range []string{"", "UPDATE large SET n = 1", "UPDATE large SET id = 4 WHERE id = 1",
@@ -76,7 +77,7 @@ func TestCopyKeepsUnchangedValuesOfEveryType(t *testing.T) {
 		for name, d := range copies {
 			// The first column of a row changes with all others, so a wrong copy need not be waited for.
 			const keys = "SELECT string_agg(id || ':' || n, ' ' ORDER BY id) FROM large"
-			wait.Until(t, "copy "+name+" after "+change, func() bool { n.expectNoFailure(); return d.text(keys) == source.text(keys) })
+			wait.Until(t, "copy "+name+" after "+change, func() bool { n.ExpectNoFailure(); return d.text(keys) == source.text(keys) })
 			if got := d.text(rows); got != want {
 				at := 0
 				for at < min(len(got), len(want)) && got[at] == want[at] {
@@ -89,10 +90,10 @@ func TestCopyKeepsUnchangedValuesOfEveryType(t *testing.T) {
 }
 
 // keepCopy starts a source with the given settings, and a sink for its table large.
-func (n *node) keepCopy(name string, from, to *database, settings []string) {
+func keepCopy(n *debezium.Worker, name string, from, to *database, settings []string) {
 	source := from.config(append(settings, "topic.prefix", name, "slot.name", from.name+name,
 		"topic.creation.default.partitions", "1", "topic.creation.default.replication.factor", "1")...)
-	n.do("PUT", "/connectors/"+name+"-source/config", source)
+	n.Do("PUT", "/connectors/"+name+"-source/config", source)
 	sink := map[string]string{
 		"connector.class": "moldau.SqlSinkConnector", "topics": name + ".public.large", "table.name.format": "large",
 		"connection.url":  fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/%s", to.server.Port, to.name),
@@ -102,17 +103,11 @@ func (n *node) keepCopy(name string, from, to *database, settings []string) {
 	if placeholder, set := source["unavailable.value.placeholder"]; set {
 		sink["unavailable.value.placeholder"] = placeholder
 	}
-	wait.Until(n.t, "the snapshot of "+name, func() bool {
-		n.expectNoFailure()
-		return strings.Contains(n.do("GET", "/connectors/"+name+"-source/offsets", nil), "lsn")
+	wait.Until(from.t, "the snapshot of "+name, func() bool {
+		n.ExpectNoFailure()
+		return strings.Contains(n.Do("GET", "/connectors/"+name+"-source/offsets", nil), "lsn")
 	})
-	n.do("PUT", "/connectors/"+name+"-sink/config", sink)
-}
-
-func (n *node) expectNoFailure() {
-	if status := n.do("GET", "/connectors?expand=status", nil); strings.Contains(status, "FAILED") {
-		n.t.Fatal(status)
-	}
+	n.Do("PUT", "/connectors/"+name+"-sink/config", sink)
 }
 
 // flags has a column whose type has no placeholder, with a value that is stored outside its row.

@@ -1,4 +1,4 @@
-// Package published runs thirty connector configs of the kind that people publish. Each has the
+// Package published runs forty connector configs of the kind that people publish. Each has the
 // settings of one from a public repository, with names of our own; only hosts, credentials and paths
 // are replaced. They were taken in the order of search results before any was tried, so do not
 // replace or simplify one that fails.
@@ -10,5 +10,5 @@
 //	Refuses...  it is refused with the cause
 //
 // An accepted config may cause no warning, except for entries that the original connector does not
-// know either. `go test` runs those that need no database, and run.sh runs all.
+// know either, or where its test says so. `go test` runs those that need no database, and run.sh runs all.
 package published

@@ -23,10 +23,12 @@ import (
 	"github.com/moldau/moldau/connect/datagen"
 	"github.com/moldau/moldau/connect/file"
 	"github.com/moldau/moldau/connect/mirror"
+	"github.com/moldau/moldau/connect/mysql"
 	"github.com/moldau/moldau/connect/postgres"
 	"github.com/moldau/moldau/connect/s3"
 	"github.com/moldau/moldau/connect/search"
 	"github.com/moldau/moldau/connect/sqlsink"
+	"github.com/moldau/moldau/connect/sqlsource"
 	"github.com/moldau/moldau/connect/web"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/embedded"
@@ -69,7 +71,7 @@ func startNow(t *testing.T, settings ...string) *rig {
 	cfg := worker.Config{
 		Plugins: []connect.Plugin{
 			datagen.Quickstart, file.Sink, file.Source, hdfsWithoutServer(), mirror.Source, postgres.Outbox, postgres.Source, postgres.Unwrap,
-			s3.Sink, s3.Source, search.Sink, sqlsink.Sink, web.Sink,
+			mysql.MariaDBSource, mysql.Source, s3.Sink, s3.Source, search.Sink, sqlsink.Sink, sqlsource.Source, web.Sink,
 		},
 		Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 		Settings: r.parse(`
@@ -152,7 +154,7 @@ func (r *rig) accepts(config string, unknown ...string) {
 	}
 	warned := map[string]bool{}
 	for _, warning := range info.Warnings {
-		names := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(warning, ",", " ")), func(word string) bool { _, set := parsed[word]; return !set })
+		names := slices.DeleteFunc(strings.Fields(strings.NewReplacer(",", " ", ":", " ").Replace(warning)), func(word string) bool { _, set := parsed[word]; return !set })
 		for _, name := range names {
 			warned[name] = true
 		}

@@ -1,7 +1,10 @@
 #!/usr/bin/env bash
-# run.sh [go test flags] installs PostgreSQL and MariaDB and runs all the published configs.
+# run.sh [go test flags] installs PostgreSQL, MariaDB and MySQL and runs all the published configs.
+# MySQL comes from conda-forge, which needs micromamba, unless MYSQL_BIN names installed programs.
 set -euo pipefail
 cd "$(dirname "$0")"
 ../servers/install.sh postgres
 ../servers/install.sh mariadb
+MYSQL_BIN=${MYSQL_BIN:-$(../servers/mysql-bin.sh 8.4)}
+export MYSQL_BIN
 CGO_ENABLED=0 exec go test -trimpath -tags invariants,manual -timeout 20m -count=1 -parallel 4 . "$@"

@@ -12,13 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/test/connect/debezium"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
-var (
-	debezium = flag.String("debezium", "", "the plugin `directory` with Debezium's connector")
-	rows     = flag.Int("rows", 200_000, "the rows of each phase of the benchmark, a multiple of 10")
-)
+var rows = flag.Int("rows", 200_000, "the rows of each phase of the benchmark, a multiple of 10")
 
 var phases = [...]string{"start and snapshot", "inserts", "updates"}
 
@@ -28,14 +26,38 @@ type cost struct {
 	peakMiB int
 }
 
-// TestCost prints the figures. A missed target does not fail it; a lost or repeated row does.
-func TestCost(t *testing.T) {
-	startBroker(t)
+// A workload is the same for both workers.
+type workload struct {
+	connector string // as debezium.Install names it
+	table     string // with its schema or database
+	run       func(sql string)
+	capture   func(prefix string) settings
+	// fill makes the table anew, with the rows for the snapshot.
+	fill             []string
+	inserts, updates string
+}
+
+func TestCostOnPostgres(t *testing.T) {
 	d := startDatabase(t)
 	d.run("CREATE PUBLICATION dbz_publication FOR ALL TABLES")
+	compareCosts(t, workload{
+		connector: "postgres",
+		table:     "public.orders",
+		run:       func(sql string) { d.run(sql) },
+		capture:   d.capture,
+		fill:      []string{"DROP TABLE IF EXISTS orders", createOrders, fmt.Sprintf(insert, fmt.Sprint(-*rows), "-1")},
+		inserts:   inTens(fmt.Sprintf(insert, "n", "n + 9")),
+		updates:   inTens(update),
+	})
+}
+
+// compareCosts prints the figures. A missed target does not fail the test; a lost or repeated row does.
+func compareCosts(t *testing.T, w workload) {
+	plugins := settings{"plugin.path": debezium.Install(t, w.connector), "plugin.discovery": "service_load"}
+	startBroker(t)
 	t.Setenv("KAFKA_HEAP", "1G")
-	ours := measure(t, d, "moldau", nil, *moldau, "connect", "worker", "-c")
-	theirs := measure(t, d, "debezium", settings{"plugin.path": *debezium, "plugin.discovery": "service_load"}, "../../harness/kafka/kafka.sh", "connect-distributed")
+	ours := measure(t, w, "moldau", nil, *moldau, "connect", "worker", "-c")
+	theirs := measure(t, w, "debezium", plugins, "../../harness/kafka/kafka.sh", "connect-distributed")
 	line := func(name string, n int, ours, theirs float64) {
 		fmt.Printf("%-20s %9.0f %9.0f %6.1f\n", name, float64(n)/ours, float64(n)/theirs, theirs/ours)
 	}
@@ -52,6 +74,7 @@ func TestCost(t *testing.T) {
 const (
 	createOrders = "CREATE TABLE orders (id bigint PRIMARY KEY, customer text, amount numeric(12,2), paid boolean, created timestamptz);"
 	insert       = "INSERT INTO orders SELECT i, 'customer-' || i, i / 100.0, i %% 2 = 0, now() FROM generate_series(%s, %s) i"
+	update       = "UPDATE orders SET paid = NOT paid WHERE id BETWEEN n AND n + 9"
 )
 
 // inTens runs a statement for n from 1 to rows in steps of 10, each in a transaction of its own.
@@ -59,17 +82,19 @@ func inTens(statement string) string {
 	return fmt.Sprintf("DO $$ BEGIN FOR n IN 1..%d BY 10 LOOP %s; COMMIT; END LOOP; END $$", *rows, statement)
 }
 
-func measure(t *testing.T, d *database, name string, more settings, command ...string) (c cost) {
-	d.run("DROP TABLE IF EXISTS orders;" + createOrders + fmt.Sprintf(insert, fmt.Sprint(-*rows), "-1"))
+func measure(t *testing.T, w workload, name string, more settings, command ...string) (c cost) {
+	for _, statement := range w.fill {
+		w.run(statement)
+	}
 	worker := startWorker(t, name, more, command...)
 	defer worker.Kill()
-	createConnector(t, name, d.capture(name))
+	createConnector(t, name, w.capture(name))
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokerAddress()))
 	check(t, err)
 	defer client.Close()
-	for i, load := range []string{"SELECT 1", inTens(fmt.Sprintf(insert, "n", "n + 9")), inTens("UPDATE orders SET paid = NOT paid WHERE id BETWEEN n AND n + 9")} {
-		d.run(load)
-		awaitRecords(t, kadm.NewClient(client), name+".public.orders", (i+1)**rows)
+	for i, load := range []string{"SELECT 1", w.inserts, w.updates} {
+		w.run(load)
+		awaitRecords(t, kadm.NewClient(client), name+"."+w.table, (i+1)**rows)
 		c.seconds[i], c.peakMiB = usage(t, worker.Pid())
 	}
 	return c

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # run.sh [go test flags] keeps a copy of a database under pgbench while its processes are killed.
 # run.sh -bench [go test flags] compares change capture with Debezium, which needs a JDK and Maven.
+# run.sh -bench-mysql [go test flags] does so for MySQL 8.4, which needs micromamba too, or MYSQL_BIN.
 # run.sh -snapshot [go test flags] measures the rate of changes during a snapshot.
 # All install PostgreSQL and need Linux. After a failure the logs and the broker's data are kept.
 #   DURATION=90s   how long processes are killed
@@ -16,7 +17,12 @@ if [ "${1:-}" = -bench ]; then
   shift
   need_room 4 -rows 200000
   "$kafka" install
-  flags=(-run Cost -debezium "$(../postgres/debezium.sh)") durability=log.ack.durability=os
+  flags=(-run CostOnPostgres) durability=log.ack.durability=os
+elif [ "${1:-}" = -bench-mysql ]; then
+  shift
+  need_room 4 -rows 200000
+  "$kafka" install
+  flags=(-run CostOnMySQL -mysql "${MYSQL_BIN:-$(../servers/mysql-bin.sh 8.4)}") durability=log.ack.durability=os
 elif [ "${1:-}" = -snapshot ]; then
   shift
   need_room 8 -rows 200000

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -71,20 +72,26 @@ func (m *MariaDB) command(program string, args ...string) (*exec.Cmd, error) {
 	cmd := exec.Command(program, append([]string{"--no-defaults", "--datadir=" + filepath.Join(m.dir, "data"),
 		"--skip-name-resolve", logSize, "--innodb-flush-log-at-trx-commit=2"}, args...)...)
 	cmd.Dir = m.dir
+	cmd.Env = append(os.Environ(), "TMPDIR="+m.dir) // a server that starts deletes the temporary tables there
 	return cmd, runAs(cmd, "nobody", m.dir)
 }
 
 func (m *MariaDB) initialize() error {
-	account := fmt.Sprintf("CREATE USER IF NOT EXISTS %[1]s@'127.0.0.1' IDENTIFIED BY '%[2]s';\nGRANT ALL ON *.* TO %[1]s@'127.0.0.1' WITH GRANT OPTION;\n",
+	account := fmt.Sprintf("SET sql_log_bin = 0;\nCREATE USER IF NOT EXISTS %[1]s@'127.0.0.1' IDENTIFIED BY '%[2]s';\nGRANT ALL ON *.* TO %[1]s@'127.0.0.1' WITH GRANT OPTION;\n",
 		MariaDBUser, MariaDBPassword)
 	if err := os.WriteFile(filepath.Join(m.dir, "init.sql"), []byte(account), 0o644); err != nil {
 		return err
 	}
-	option := "--skip-test-db"
+	options := []string{"--skip-test-db"}
 	if m.mysqlBin != "" {
-		option = "--initialize-insecure"
+		options = []string{"--initialize-insecure"}
 	}
-	cmd, err := m.command("mariadb-install-db", option)
+	for _, option := range m.options {
+		if strings.HasPrefix(option, "--lower-case-table-names") { // MySQL cannot change it later
+			options = append(options, option)
+		}
+	}
+	cmd, err := m.command("mariadb-install-db", options...)
 	if err != nil {
 		return err
 	}
@@ -109,8 +116,7 @@ func (m *MariaDB) Start() error {
 	m.server, m.exited = cmd, exited
 	go func() { _ = cmd.Wait(); close(exited) }()
 	if err := m.awaitLogin(); err != nil {
-		output, _ := os.ReadFile(log)
-		return fmt.Errorf("%w\n%s", err, output)
+		return fmt.Errorf("%w\n%s", err, m.Log())
 	}
 	return nil
 }
@@ -135,6 +141,12 @@ func (m *MariaDB) awaitLogin() error {
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
+}
+
+// Log returns the server's error log.
+func (m *MariaDB) Log() string {
+	text, _ := os.ReadFile(filepath.Join(m.dir, "log.err"))
+	return string(text)
 }
 
 // Crash kills the server, so that Start runs crash recovery.

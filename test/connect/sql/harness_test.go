@@ -31,7 +31,7 @@ var (
 
 func TestMain(m *testing.M) {
 	var err error
-	if postgres, err = servers.StartPostgres("timezone=UTC", "array_nulls=off"); err != nil {
+	if postgres, err = servers.StartPostgres("timezone=UTC", "array_nulls=off", "max_prepared_transactions=2"); err != nil {
 		log.Panic(err)
 	}
 	defer postgres.Close()

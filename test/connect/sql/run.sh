@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh [go test flags] installs PostgreSQL and MariaDB and tests the SQL sink against both.
+# run.sh [go test flags] installs PostgreSQL and MariaDB and tests the SQL sink and source against both.
 # PG_VERSION=18 takes that version from conda-forge, and MYSQL_VERSION=9 adds MySQL from there; both need
 # micromamba. PG_BIN and MYSQL_BIN name installed programs.
 # With "-run '^$' -bench Inserts" it compares the sink's inserts with COPY instead.

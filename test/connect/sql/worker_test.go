@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/sqlsink"
+	"github.com/moldau/moldau/connect/sqlsource"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/test/harness/wait"
@@ -36,8 +38,8 @@ func startWorker(t *testing.T, broker *embedded.Cluster) string {
 	done := make(chan error, 1)
 	go func() {
 		done <- worker.Run(t.Context(), worker.Config{
-			Plugins: []connect.Plugin{sqlsink.Sink}, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
-			Settings: settings{"bootstrap.servers": broker.Addrs()[0], "group.id": "workers", "listeners": url,
+			Plugins: []connect.Plugin{sqlsink.Sink, sqlsource.Source}, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+			Settings: settings{"bootstrap.servers": broker.Addrs()[0], "group.id": "workers", "listeners": url, "exactly.once.source.support": "enabled",
 				"config.storage.topic": "configs", "offset.storage.topic": "offsets", "status.storage.topic": "statuses"},
 		})
 	}()
@@ -53,9 +55,9 @@ func startWorker(t *testing.T, broker *embedded.Cluster) string {
 	return url
 }
 
-// createDocumented creates the connector of the manual's first JSON block, with the test's connection.
-func createDocumented(t *testing.T, url string, d *target) {
-	page, err := os.ReadFile("../../../docs/use/connect/sql.md")
+// createDocumented creates the connector of a page's first JSON block, with the test's connection.
+func createDocumented(t *testing.T, url, name string, d *target) {
+	page, err := os.ReadFile("../../../docs/use/connect/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,6 +70,7 @@ func createDocumented(t *testing.T, url string, d *target) {
 		t.Fatal(err)
 	}
 	connector.Config = with(connector.Config, d.config(settings{"topics": connector.Config["topics"]}))
+	maps.DeleteFunc(connector.Config, func(_, value string) bool { return value == "" })
 	body, _ := json.Marshal(connector)
 	response, err := http.Post(url+"/connectors", "application/json", bytes.NewReader(body))
 	if err != nil {
@@ -93,7 +96,7 @@ func TestDocumentedConfig(t *testing.T) {
 			kgo.KeyStringRecord("c", `{"count": 2.5}`), &kgo.Record{Key: []byte("b")}, kgo.KeyStringRecord("a", `{"count": 3, "note": "x"}`)).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		createDocumented(t, startWorker(t, broker), d)
+		createDocumented(t, startWorker(t, broker), "sql.md", d)
 		wait.Until(t, "the rows", func() bool {
 			rows, _ := d.query(ctx, "SELECT * FROM orders")
 			return slices.Equal(rows, []string{"a|3|x"})
@@ -102,5 +105,40 @@ func TestDocumentedConfig(t *testing.T) {
 		if len(letters) != 1 || !slices.ContainsFunc(letters[0].Headers, func(h kgo.RecordHeader) bool { return hasParts(string(h.Value), `field "count"...rounded`) }) {
 			t.Errorf("got dead letters %v, want one that names the field", letters)
 		}
+	})
+}
+
+func TestSourceInAWorker(t *testing.T) {
+	onAll(t, func(t *testing.T, d *target) {
+		d.run("CREATE TABLE orders (id int PRIMARY KEY, updated_at timestamp NOT NULL)")
+		d.run("INSERT INTO orders VALUES (1, '2020-01-01')")
+		broker := embedded.Start(t, embedded.Topic("shop-orders", 1))
+		url := startWorker(t, broker)
+		createDocumented(t, url, "sql-source.md", d)
+		client, err := kgo.NewClient(kgo.SeedBrokers(broker.Addrs()...), kgo.ConsumeTopics("shop-orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		if got := client.PollFetches(ctx).Records(); len(got) != 1 || !hasParts(string(got[0].Value), `{"id":1,"updated_at":1577836800000}`) {
+			t.Fatalf("got %v", got)
+		}
+		shows := func(path, text string) {
+			wait.UntilState(t, text, func() (bool, any) {
+				response, err := http.Get(url + "/connectors/orders-from-sql/" + path)
+				if err != nil {
+					return false, err
+				}
+				defer response.Body.Close()
+				body, _ := io.ReadAll(response.Body)
+				return hasParts(string(body), text), string(body)
+			})
+		}
+		shows("status", `"notice":...can be missed`)
+		d.run("INSERT INTO orders VALUES (2, '2019-01-01')")
+		shows("status", "1 row appeared behind the offset")
+		shows("offsets", `missed\":1`)
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/connect/postgres/internal/position"
@@ -69,11 +70,11 @@ func (s *stream) change(ctx context.Context, message pglogrepl.Message) error {
 		if err := s.signalFromTable(ctx, m); err != nil {
 			return err
 		}
-		return s.rowChange(ctx, event.Create, m.RelationID, nil, m.Tuple)
+		return s.rowChange(ctx, cdc.Create, m.RelationID, nil, m.Tuple)
 	case *pglogrepl.UpdateMessage:
-		return s.rowChange(ctx, event.Update, m.RelationID, m.OldTuple, m.NewTuple)
+		return s.rowChange(ctx, cdc.Update, m.RelationID, m.OldTuple, m.NewTuple)
 	case *pglogrepl.DeleteMessage:
-		return s.rowChange(ctx, event.Delete, m.RelationID, m.OldTuple, nil)
+		return s.rowChange(ctx, cdc.Delete, m.RelationID, m.OldTuple, nil)
 	case *pglogrepl.TruncateMessage:
 		for _, id := range m.RelationIDs {
 			if r := s.relations[id]; r != nil && r.events != nil {
@@ -85,15 +86,15 @@ func (s *stream) change(ctx context.Context, message pglogrepl.Message) error {
 }
 
 func (s *stream) truncate(r *relation) {
-	if s.Events.Skips(event.Truncate) {
-		s.report(r.name(), "it was truncated", "a copy keeps rows that a table has lost, because skipped.operations leaves out truncations; set it to none")
+	if s.Events.Skips(cdc.Truncate) {
+		s.repairs.SkippedTruncation(r.name())
 		return
 	}
 	s.precede(r)
 	var deliver bool
 	if s.position, deliver = s.position.Truncate(r.RelationID, s.commit); deliver {
 		first := len(s.records)
-		s.records = s.transaction.Number(append(s.records, r.events.Truncate(s.truncationOrigin(r))), first, r.events)
+		s.records = s.transaction.Number(append(s.records, r.events.Truncate(s.truncationOrigin(r))), first, r.events.Table)
 	}
 }
 
@@ -102,12 +103,12 @@ func (s *stream) truncate(r *relation) {
 func (s *stream) truncationOrigin(r *relation) event.Origin {
 	origin := s.origin
 	if parts := s.position.Parts; s.position.Repeats(r.RelationID, s.commit) {
-		origin.LSN, origin.Time, origin.Snapshot = parts[len(parts)-1].LSN, time.Now(), event.InSnapshot
+		origin.LSN, origin.Time, origin.Snapshot = parts[len(parts)-1].LSN, time.Now(), cdc.InSnapshot
 	}
 	return origin
 }
 
-func (s *stream) rowChange(ctx context.Context, op event.Op, id uint32, oldTuple, newTuple *pglogrepl.TupleData) (err error) {
+func (s *stream) rowChange(ctx context.Context, op cdc.Op, id uint32, oldTuple, newTuple *pglogrepl.TupleData) (err error) {
 	r := s.relations[id]
 	switch {
 	case r == nil:
@@ -128,10 +129,10 @@ func (s *stream) rowChange(ctx context.Context, op event.Op, id uint32, oldTuple
 	if after, err = s.unlessInSnapshot(ctx, r, after); err != nil || before == nil && after == nil {
 		return err
 	}
-	if op == event.Update && after == nil {
-		op = event.Delete
-	} else if op == event.Update && before == nil && oldTuple != nil {
-		op = event.Create
+	if op == cdc.Update && after == nil {
+		op = cdc.Delete
+	} else if op == cdc.Update && before == nil && oldTuple != nil {
+		op = cdc.Create
 	}
 	if err := s.emit(ctx, r, op, before, after); err != nil {
 		return fmt.Errorf("the change of table %s.%s at %s: %w", r.Namespace, r.RelationName, s.origin.LSN, err)
@@ -140,15 +141,15 @@ func (s *stream) rowChange(ctx context.Context, op event.Op, id uint32, oldTuple
 }
 
 // keepUnchanged fills the large values that an update has left alone from the old row, if it has them.
-func keepUnchanged(before, after event.Row) {
+func keepUnchanged(before, after cdc.Row) {
 	for i := range min(len(before), len(after)) {
-		if after[i].State == event.Unchanged && before[i].State == event.Present {
+		if after[i].State == cdc.Unchanged && before[i].State == cdc.Present {
 			after[i] = before[i]
 		}
 	}
 }
 
-func (s *stream) emit(ctx context.Context, r *relation, op event.Op, before, after event.Row) (err error) {
+func (s *stream) emit(ctx context.Context, r *relation, op cdc.Op, before, after cdc.Row) (err error) {
 	if s.commit < r.readAt {
 		s.supersede(r)
 	}
@@ -166,26 +167,26 @@ func (s *stream) emit(ctx context.Context, r *relation, op event.Op, before, aft
 	if s.records, err = r.events.Change(s.records, op, before, after, s.origin); err != nil {
 		return err
 	}
-	s.records = s.transaction.Number(s.records, first, r.events)
+	s.records = s.transaction.Number(s.records, first, r.events.Table)
 	return nil
 }
 
 // row converts a tuple. An old one has only the columns of the replica identity.
-func (r *relation) row(tuple *pglogrepl.TupleData, old bool) event.Row {
+func (r *relation) row(tuple *pglogrepl.TupleData, old bool) cdc.Row {
 	if tuple == nil {
 		return nil
 	}
-	row := make(event.Row, len(tuple.Columns))
+	row := make(cdc.Row, len(tuple.Columns))
 	for i, c := range tuple.Columns {
 		switch {
 		case c.DataType == pglogrepl.TupleDataTypeText:
 			row[i].Text = string(c.Data)
 		case c.DataType == pglogrepl.TupleDataTypeToast:
-			row[i].State = event.Unchanged
+			row[i].State = cdc.Unchanged
 		case old && !catalog.InIdentity(r.Columns[i]):
-			row[i].State = event.Absent
+			row[i].State = cdc.Absent
 		default:
-			row[i].State = event.Null
+			row[i].State = cdc.Null
 		}
 	}
 	return row
@@ -194,13 +195,13 @@ func (r *relation) row(tuple *pglogrepl.TupleData, old bool) event.Row {
 // unlessInSnapshot returns nil if the snapshot contains the change to row. The server compares the
 // keys, because only it knows their order. That is needed only for the table in which a snapshot was
 // interrupted, and only for the changes up to its resumption.
-func (s *stream) unlessInSnapshot(ctx context.Context, r *relation, row event.Row) (event.Row, error) {
+func (s *stream) unlessInSnapshot(ctx context.Context, r *relation, row cdc.Row) (cdc.Row, error) {
 	if row == nil {
 		return nil, nil
 	}
 	contained, err := s.position.InParts(r.RelationID, s.commit, func(part position.Part) (within bool, _ error) {
 		keys := catalog.Indexes(r.columns, part.Columns)
-		if keys == nil || slices.ContainsFunc(keys, func(i int) bool { return row[i].State != event.Present }) {
+		if keys == nil || slices.ContainsFunc(keys, func(i int) bool { return row[i].State != cdc.Present }) {
 			return true, nil // the key has changed; repeating a change is safer than losing it
 		}
 		var args []any

@@ -10,14 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/ledger"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 )
 
 const (
-	// firstLimit bounds the rows of a table's first chunk, before their size is known.
-	firstLimit = 32
 	// beginChunk waits only briefly for a lock, because the stream stands still meanwhile.
 	beginChunk = beginSnapshot + "; SET LOCAL lock_timeout = '100ms'"
 
@@ -55,9 +55,9 @@ func (s *stream) readChunk(ctx context.Context, table catalog.Table, a *attempt)
 		window: a.window,
 		events: a.layout.events,
 		step:   incremental.Step{Until: moment.Inserted},
-		origin: event.Origin{Time: time.Now(), Transaction: int64(moment.View.Next), Snapshot: event.Incremental},
+		origin: event.Origin{Time: time.Now(), Transaction: int64(moment.View.Next), Snapshot: cdc.Incremental},
 	}
-	limit := min(a.limit, s.ChunkSize)
+	limit := min(a.pace.Limit(), s.ChunkSize)
 	if len(h.job.Keys) > 0 {
 		err = h.lookUp(ctx, s.db, a.layout, h.job.Keys[:min(limit, len(h.job.Keys))])
 	} else {
@@ -66,10 +66,9 @@ func (s *stream) readChunk(ctx context.Context, table catalog.Table, a *attempt)
 	if err != nil {
 		return nil, err
 	}
-	// The next chunk is to fill three quarters of its bytes, so that few rows are read in vain.
-	a.limit = max(1, min(8*limit, (len(h.findings)+1)*(batchBytes*3/4/1024)/(h.size/1024+1)))
+	a.pace.Measure(limit, len(h.findings), h.size)
 	a.window.Hold(moment.View, moment.Readable)
-	s.ledger.Note(name, incremental.Note{Estimate: estimate})
+	s.ledger.Note(name, ledger.Note{Estimate: estimate})
 	return h, nil
 }
 
@@ -113,8 +112,8 @@ func (h *heldChunk) scan(ctx context.Context, db catalog.DB, l *layout, limit in
 	}
 	rows := db.PgConn().ExecParams(ctx, fmt.Sprint(l.query(condition, after != nil), " LIMIT ", limit), after, nil, nil, nil)
 	defer rows.Close()
-	row := make(event.Row, len(l.columns))
-	for h.size < batchBytes && rows.NextRow() {
+	row := make(cdc.Row, len(l.columns))
+	for h.size < ledger.ChunkBytes && rows.NextRow() {
 		if l.sortKey == nil {
 			return errNoKey
 		}
@@ -123,16 +122,16 @@ func (h *heldChunk) scan(ctx context.Context, db catalog.DB, l *layout, limit in
 			return err
 		}
 	}
-	if len(h.findings) == limit || h.size >= batchBytes {
+	if len(h.findings) == limit || h.size >= ledger.ChunkBytes {
 		h.step.Columns, h.step.After = l.sortKey, l.sortValues(row)
 	}
 	_, err = rows.Close()
 	return err
 }
 
-func (h *heldChunk) add(row event.Row, missing bool) error {
+func (h *heldChunk) add(row cdc.Row, missing bool) error {
 	image, err := h.events.Image(row)
-	h.findings = append(h.findings, event.Finding{Image: image, Missing: missing})
+	h.findings = append(h.findings, cdc.Finding{Image: image, Missing: missing})
 	if !missing {
 		h.step.Rows++
 	}
@@ -149,14 +148,14 @@ func (h *heldChunk) lookUp(ctx context.Context, db catalog.DB, l *layout, keys [
 	}
 	rows := db.PgConn().ExecParams(ctx, query, args, nil, nil, nil)
 	defer rows.Close()
-	row, asked := make(event.Row, len(l.columns)), make(event.Row, len(l.columns))
+	row, asked := make(cdc.Row, len(l.columns)), make(cdc.Row, len(l.columns))
 	for i := range asked {
-		asked[i].State = event.Absent
+		asked[i].State = cdc.Absent
 	}
 	for number := ""; rows.NextRow(); {
 		values := rows.Values()
 		first := string(values[0]) != number
-		if first && h.size >= batchBytes {
+		if first && h.size >= ledger.ChunkBytes {
 			break
 		}
 		if first {
@@ -165,7 +164,7 @@ func (h *heldChunk) lookUp(ctx context.Context, db catalog.DB, l *layout, keys [
 		}
 		h.size += fillRow(row, values[1+len(places):])
 		for n, i := range places {
-			asked[i] = event.Cell{Text: string(values[1+n])}
+			asked[i] = cdc.Cell{Text: string(values[1+n])}
 		}
 		if err := h.addLookedUp(asked, row, first); err != nil {
 			return err
@@ -176,14 +175,14 @@ func (h *heldChunk) lookUp(ctx context.Context, db catalog.DB, l *layout, keys [
 }
 
 // addLookedUp adds a row that was found for a key. All of its cells are null if none was.
-func (h *heldChunk) addLookedUp(asked, row event.Row, first bool) error {
+func (h *heldChunk) addLookedUp(asked, row cdc.Row, first bool) error {
 	places := h.events.KeyColumns()
 	if first && slices.ContainsFunc(places, func(i int) bool { return asked[i] != row[i] }) {
 		if err := h.add(asked, true); err != nil {
 			return err
 		}
 	}
-	if row[places[0]].State == event.Null {
+	if row[places[0]].State == cdc.Null {
 		return nil
 	}
 	return h.add(row, false)

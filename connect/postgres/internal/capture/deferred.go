@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 )
@@ -62,7 +63,7 @@ func (s *stream) checkDeferred(ctx context.Context, message pglogrepl.Message) e
 
 // note records a change. shared reports that the old row's key is known to hold another row. vacated
 // reports that the row has left a key that it got in this transaction, where another may remain.
-func (w *writtenKeys) note(r *relation, before, after event.Row) (shared, vacated bool) {
+func (w *writtenKeys) note(r *relation, before, after cdc.Row) (shared, vacated bool) {
 	var oldKey, newKey uint64
 	if after != nil {
 		newKey = w.hashKey(r, after)
@@ -85,7 +86,7 @@ func (w *writtenKeys) note(r *relation, before, after event.Row) (shared, vacate
 	return false, vacated
 }
 
-func (w *writtenKeys) hashKey(r *relation, row event.Row) uint64 {
+func (w *writtenKeys) hashKey(r *relation, row cdc.Row) uint64 {
 	var h maphash.Hash
 	h.SetSeed(w.seed)
 	maphash.WriteComparable(&h, r.RelationID)
@@ -95,7 +96,7 @@ func (w *writtenKeys) hashKey(r *relation, row event.Row) uint64 {
 	return h.Sum64()
 }
 
-func (w *writtenKeys) hashRow(r *relation, row event.Row) uint64 {
+func (w *writtenKeys) hashRow(r *relation, row cdc.Row) uint64 {
 	var h maphash.Hash
 	h.SetSeed(w.seed)
 	for i, c := range r.Columns {
@@ -108,7 +109,7 @@ func (w *writtenKeys) hashRow(r *relation, row event.Row) uint64 {
 
 // hasRow reports whether the table has a row with the key of row now. If it has none, a row that
 // remained there has since been moved or deleted, and that change is yet to come.
-func (s *stream) hasRow(ctx context.Context, r *relation, row event.Row) (found bool, err error) {
+func (s *stream) hasRow(ctx context.Context, r *relation, row cdc.Row) (found bool, err error) {
 	keys := r.events.KeyColumns()
 	lookup := catalog.Lookup{Table: r.RelationID, Columns: r.columns, Keys: keys, Wanted: keys}
 	for _, i := range keys {

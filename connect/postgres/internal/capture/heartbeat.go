@@ -9,14 +9,6 @@ import (
 // heartbeatTimeout bounds the heartbeat's statement, for which the stream stands still.
 const heartbeatTimeout = 10 * time.Second
 
-// Heartbeat says how a task shows that it is streaming. It does not if Interval is zero.
-type Heartbeat struct {
-	Interval time.Duration
-	Topic    string
-	// Query is the user's statement that runs with each heartbeat, or is empty.
-	Query string
-}
-
 func (s *stream) beat(ctx context.Context) error {
 	if s.Heartbeat.Interval == 0 || time.Since(s.beatAt) < s.Heartbeat.Interval {
 		return nil

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
-	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 )
 
@@ -107,7 +107,7 @@ func (s *stream) notice(ctx context.Context, r *relation) error {
 			return fmt.Errorf("reading the definition of table %s: %w", r.name(), err)
 		}
 	}
-	if t := s.ledger.Get(r.name()); t.Predates(r.RelationID, s.xid()) && !s.Events.Skips(event.Truncate) {
+	if t := s.ledger.Get(r.name()); t.Predates(r.RelationID, s.xid()) && !s.Events.Skips(cdc.Truncate) {
 		s.ledger.Stage(r.name(), t.Scan(t.Job.Reason, true))
 	}
 	if t := s.ledger.Get(r.name()); t.Shape.OID == r.RelationID {
@@ -133,7 +133,7 @@ func (s *stream) supersede(r *relation) {
 
 // needed returns the unchanged values of after for which no placeholder can stand. That is all of
 // them while the topic may lack the row.
-func (s *stream) needed(ctx context.Context, r *relation, op event.Op, before, after event.Row) ([]int, error) {
+func (s *stream) needed(ctx context.Context, r *relation, op cdc.Op, before, after cdc.Row) ([]int, error) {
 	unsent := r.events.Unsent(after)
 	if unsent == nil {
 		return nil, nil
@@ -149,10 +149,10 @@ func (s *stream) needed(ctx context.Context, r *relation, op event.Op, before, a
 
 // reread has a row read again whose event lacks a value because a column has been renamed or
 // retyped. A row that is only gone needs nothing, because its deletion follows.
-func (s *stream) reread(r *relation, row event.Row) {
+func (s *stream) reread(r *relation, row cdc.Row) {
 	const reason = "a large value could not be read"
 	t := s.ledger.Get(r.name())
-	unavailable := slices.ContainsFunc(row, func(c event.Cell) bool { return c.State == event.Unavailable })
+	unavailable := slices.ContainsFunc(row, func(c cdc.Cell) bool { return c.State == cdc.Unavailable })
 	altered := slices.ContainsFunc(r.columns, func(sent catalog.Column) bool {
 		return !slices.ContainsFunc(t.Shape.Columns, func(c incremental.Column) bool { return c.Name == sent.Name && c.Type == sent.TypeOID })
 	})
@@ -161,7 +161,7 @@ func (s *stream) reread(r *relation, row event.Row) {
 	}
 	var key []string
 	for _, i := range r.events.KeyColumns() {
-		if row[i].State == event.Present {
+		if row[i].State == cdc.Present {
 			key = append(key, row[i].Text)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/ledger"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
@@ -17,10 +19,6 @@ const (
 	commitWait = time.Second
 	// writerWait is the same for a transaction that may not even be committing.
 	writerWait = 50 * time.Millisecond
-	// A table's pause after an attempt without a chunk doubles from pauseMin to pauseMax.
-	pauseMin, pauseMax = 50 * time.Millisecond, 5 * time.Second
-	// obstaclePatience is how long an obstacle lasts before it is logged.
-	obstaclePatience = time.Second
 )
 
 // An attempt is the stream's work on a table's snapshot. It does not outlast the connection.
@@ -28,11 +26,7 @@ type attempt struct {
 	window *incremental.Window // nil until the first chunk is due
 	layout *layout
 	shape  incremental.Shape // that layout describes
-	limit  int               // the rows to ask for
-
-	pause     time.Duration
-	notBefore time.Time
-	logged    string // the obstacle that was last logged
+	pace   ledger.Pace
 }
 
 // A heldChunk is a chunk that has been read, and waits for its place among the changes.
@@ -41,7 +35,7 @@ type heldChunk struct {
 	job      *incremental.Job // the chunk is void if the table has another by now
 	window   *incremental.Window
 	events   *event.Table
-	findings []event.Finding
+	findings []cdc.Finding
 	size     int
 	step     incremental.Step
 	origin   event.Origin
@@ -66,21 +60,21 @@ func (s *stream) advanceSnapshots(ctx context.Context) error {
 	}
 	a := s.attempts[name]
 	if a == nil {
-		a = &attempt{limit: firstLimit}
+		a = &attempt{}
 		s.attempts[name] = a
 	}
 	start := time.Now()
 	err := s.query(ctx, func() error { return s.fetch(ctx, name, a) })
 	switch {
 	case err == nil:
-		a.pause, a.logged = 0, ""
+		a.pace.Succeed()
 	case s.db.IsClosed() || ctx.Err() != nil:
 		return err
 	case errors.Is(err, errNoKey) && s.Automatic:
 		return fmt.Errorf("table %s must be read again (%s), but %w; to go on without that, exclude the table or set incremental.snapshot.automatic=false",
 			name, s.ledger.Get(name).Job.Reason, err)
 	default:
-		s.postpone(name, a, time.Since(start), err)
+		s.ledger.Postpone(name, &a.pace, time.Since(start), err, s.logger)
 	}
 	return nil
 }
@@ -92,28 +86,16 @@ func (s *stream) nextTable(at time.Time) (incremental.Name, bool) {
 		return incremental.Name{}, false
 	}
 	return s.ledger.Next(func(name incremental.Name) bool {
-		return s.attempts[name] == nil || !at.Before(s.attempts[name].notBefore)
+		return s.attempts[name] == nil || s.attempts[name].pace.Due(at)
 	})
 }
 
 // patience returns how long the stream waits for changes before it turns to a snapshot again.
 func (s *stream) patience() time.Duration {
 	if _, soon := s.nextTable(time.Now().Add(pollWait)); soon {
-		return pauseMin
+		return ledger.PauseMin
 	}
 	return pollWait
-}
-
-// postpone leaves the stream and the other tables at least as much time as the attempt has taken.
-func (s *stream) postpone(name incremental.Name, a *attempt, taken time.Duration, obstacle error) {
-	a.pause = min(max(2*a.pause, pauseMin), pauseMax)
-	a.notBefore = time.Now().Add(max(a.pause, taken))
-	s.ledger.Note(name, incremental.Note{Estimate: -1, Obstacle: obstacle.Error()})
-	if a.logged != obstacle.Error() && a.pause >= obstaclePatience {
-		a.logged = obstacle.Error()
-		s.logger.Warn("a table's snapshot cannot go on, and is tried again until it is cancelled",
-			"table", name.String(), "reason", s.ledger.Get(name).Job.Reason, "error", obstacle)
-	}
 }
 
 // fetch reads and holds the next chunk of a table.

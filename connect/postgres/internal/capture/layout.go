@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 )
@@ -70,7 +71,7 @@ func (l *layout) query(condition string, resumed bool) string {
 	return query
 }
 
-func (l *layout) sortValues(row event.Row) (values []string) {
+func (l *layout) sortValues(row cdc.Row) (values []string) {
 	for _, i := range l.keys {
 		values = append(values, row[i].Text)
 	}
@@ -85,10 +86,10 @@ func parameters(values []string) (args [][]byte) {
 }
 
 // fillRow copies the text of a query's values, and returns its size.
-func fillRow(row event.Row, values [][]byte) (size int) {
+func fillRow(row cdc.Row, values [][]byte) (size int) {
 	for i, text := range values {
-		if row[i] = (event.Cell{Text: string(text)}); text == nil {
-			row[i].State = event.Null
+		if row[i] = (cdc.Cell{Text: string(text)}); text == nil {
+			row[i].State = cdc.Null
 		}
 		size += len(text)
 	}

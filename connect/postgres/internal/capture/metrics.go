@@ -16,7 +16,7 @@ import (
 const measureTimeout = 30 * time.Second
 
 func (k *tracker) registerMetrics(metrics prometheus.Registerer) error {
-	k.unrepaired = prometheus.NewCounter(prometheus.CounterOpts{
+	k.repairs.Unrepaired = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "moldau_connect_postgres_unrepaired_changes_total",
 		Help: "Changes of tables that have no events and that no snapshot repairs. The log names each.",
 	})
@@ -28,7 +28,7 @@ func (k *tracker) registerMetrics(metrics prometheus.Registerer) error {
 		Name: "moldau_connect_postgres_findings",
 		Help: "Findings about the config and the tables as they are now, such as a table that is not published. The log names each.",
 	})
-	return errors.Join(metrics.Register(k.surveys.findings), metrics.Register(k.unrepaired), metrics.Register(obstructed))
+	return errors.Join(metrics.Register(k.surveys.findings), metrics.Register(k.repairs.Unrepaired), metrics.Register(obstructed))
 }
 
 // slotWatch measures the slot on a connection of its own, because the lag matters most when the task

@@ -2,7 +2,6 @@ package capture
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -10,8 +9,6 @@ import (
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 )
-
-const requested = "requested"
 
 var _ connect.Snapshotter = (*source)(nil)
 
@@ -33,12 +30,7 @@ func (s *source) Snapshot(ctx context.Context, request connect.SnapshotRequest) 
 	if err := s.checkRequest(ctx, db, table, request.Keys); err != nil {
 		return fmt.Errorf("table %s: %w", table, err)
 	}
-	return s.ledger.Request(nameOf(table), func(t incremental.Table) (incremental.Table, error) {
-		if len(request.Keys) > 0 {
-			return t.Read(requested, request.Keys)
-		}
-		return t.Scan(requested, false), nil
-	})
+	return s.ledger.Accept(nameOf(table), request.Keys)
 }
 
 // spells reports whether text is a table's name, plain or with both parts in quotes.
@@ -47,15 +39,10 @@ func spells(text string, name incremental.Name) bool {
 }
 
 func (s *source) cancel(text string) error {
-	names := slices.DeleteFunc(s.ledger.Names(), func(name incremental.Name) bool { return !spells(text, name) })
-	if len(names) == 0 {
+	if !s.ledger.Cancel(func(name incremental.Name) bool { return spells(text, name) }) {
 		return fmt.Errorf("table %q is not captured; write its name as SCHEMA.TABLE", text)
 	}
-	var errs error
-	for _, name := range names {
-		errs = errors.Join(errs, s.ledger.Request(name, func(t incremental.Table) (incremental.Table, error) { return t.Cancel(), nil }))
-	}
-	return errs
+	return nil
 }
 
 func (s *source) find(ctx context.Context, db catalog.DB, text string) (catalog.Table, error) {

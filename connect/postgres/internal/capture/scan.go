@@ -6,21 +6,21 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
-	"github.com/moldau/moldau/connect/postgres/internal/event"
 )
 
 // A scan reads one table of a snapshot. The rows come from the socket as they are asked for.
 type scan struct {
 	*layout
 	rows  *pgconn.ResultReader
-	row   event.Row
+	row   cdc.Row
 	begun bool
 }
 
 type scannedRow struct {
 	scan  *scan
-	image event.Image
+	image cdc.Image
 	key   []string
 	size  int
 	first bool
@@ -31,7 +31,7 @@ func (s *snapshot) openScan(table catalog.Table) (*scan, error) {
 	if err != nil {
 		return nil, err
 	}
-	sc := &scan{layout: l, row: make(event.Row, len(l.columns))}
+	sc := &scan{layout: l, row: make(cdc.Row, len(l.columns))}
 	if sc.sortKey == nil || !sc.carried {
 		sc.sortKey, sc.keys = nil, nil
 		s.logger.Warn("a table has no primary key to resume by; with exactly-once, its snapshot must fit in producer.override.transaction.timeout.ms",

@@ -12,6 +12,8 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/ledger"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/connect/postgres/internal/position"
@@ -86,10 +88,10 @@ func openSnapshot(ctx context.Context, k *tracker, db catalog.DB, from position.
 // void makes the events that remove the tables' rows from copies, because deletes may have been lost.
 func (s *snapshot) void(ctx context.Context) error {
 	origin := s.origin
-	origin.Snapshot = event.InSnapshot
+	origin.Snapshot = cdc.InSnapshot
 	for _, table := range s.tables {
-		if s.Events.Skips(event.Truncate) {
-			s.report(nameOf(table), "changes are lost", mayKeepRows)
+		if s.Events.Skips(cdc.Truncate) {
+			s.repairs.Report(nameOf(table), "changes are lost", ledger.MayKeepRows)
 			continue
 		}
 		l, err := s.describeTable(ctx, s.db, table)
@@ -175,18 +177,18 @@ func (s *snapshot) read(ctx context.Context) (c chunk, err error) {
 	return c, nil
 }
 
-func (s *snapshot) marker(row *scannedRow) event.Marker {
+func (s *snapshot) marker(row *scannedRow) cdc.Marker {
 	switch {
 	case s.ahead == nil:
-		return event.Last
+		return cdc.Last
 	case !s.begun:
-		return event.First
+		return cdc.First
 	case s.ahead.scan != row.scan:
-		return event.LastInTable
+		return cdc.LastInTable
 	case row.first:
-		return event.FirstInTable
+		return cdc.FirstInTable
 	}
-	return event.InSnapshot
+	return cdc.InSnapshot
 }
 
 // next returns the next row of any table, or nil after the last.

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/ledger"
+	"github.com/moldau/moldau/connect/internal/cdc/signals"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
@@ -33,8 +36,8 @@ type Config struct {
 	Automatic bool
 	// Always says that each start of the task takes a new snapshot.
 	Always    bool
-	Heartbeat Heartbeat
-	Signals   Signals
+	Heartbeat cdc.Heartbeat
+	Signals   signals.Config
 	// StatusInterval is how often an idle slot is advanced and its lag is measured.
 	StatusInterval time.Duration
 	// Transactional promises that no record after the stored offset has become visible. Only then
@@ -80,12 +83,13 @@ type source struct {
 
 // New returns a task. It connects in its first Poll.
 func New(cfg *Config, task *connect.SourceTask) (connect.Source, error) {
-	ledger, err := incremental.Load(cfg.Events.Prefix, task.Offsets)
+	tables, err := incremental.Load(cfg.Events.Prefix, task.Offsets)
 	if err != nil {
 		return nil, err
 	}
+	repairs := ledger.Repairer{Automatic: cfg.Automatic, Truncates: !cfg.Events.Skips(cdc.Truncate), Logger: task.Logger}
 	s := &source{
-		tracker:     &tracker{Config: cfg, ledger: ledger, logger: task.Logger},
+		tracker:     &tracker{Config: cfg, ledger: tables, repairs: repairs, logger: task.Logger},
 		dryRun:      task.DryRun,
 		partition:   map[string]any{"server": cfg.Events.Prefix},
 		again:       cfg.Always,

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/jackc/pglogrepl"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/signals"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
@@ -34,10 +35,8 @@ type stream struct {
 	attempts  map[incremental.Name]*attempt
 	held      *heldChunk // nil if there is none
 
-	beatAt         time.Time
-	signalClient   *kgo.Client // nil while the signal topic is not read
-	signalFailedAt time.Time
-	signalError    string // the last that was logged
+	beatAt       time.Time
+	subscription signals.Subscription
 
 	position position.Position // after records
 	records  []connect.Record
@@ -53,13 +52,13 @@ type stream struct {
 	changes     int64
 	visible     pglogrepl.LSN // equals commit once queries are known to see the transaction
 	written     writtenKeys
-	transaction *event.Transaction
+	transaction *cdc.Transaction
 	// startRecords and startSize are len(records) and size without this transaction.
 	startRecords, startSize int
 }
 
 func openStream(ctx context.Context, k *tracker, db catalog.DB, from position.Position, stored *atomic.Uint64) (*stream, error) {
-	if !from.Tracked && k.ledger.Blank() {
+	if !from.Tracked && incremental.Blank(k.ledger) {
 		tables, err := k.captured(ctx, db)
 		if err != nil {
 			return nil, err
@@ -84,12 +83,13 @@ func openStream(ctx context.Context, k *tracker, db catalog.DB, from position.Po
 	}
 	k.logger.Info("streaming changes", "slot", k.Slot, "lsn", from.LSN.String())
 	return &stream{
-		tracker:   k,
-		wire:      w,
-		db:        db,
-		relations: map[uint32]*relation{},
-		attempts:  map[incremental.Name]*attempt{},
-		position:  from,
+		tracker:      k,
+		wire:         w,
+		db:           db,
+		relations:    map[uint32]*relation{},
+		attempts:     map[incremental.Name]*attempt{},
+		position:     from,
+		subscription: signals.Subscription{Config: k.Signals, Key: k.Events.Prefix, Logger: k.logger},
 	}, nil
 }
 
@@ -206,7 +206,7 @@ func (s *stream) apply(ctx context.Context, message pglogrepl.Message, size int)
 	switch m := message.(type) {
 	case *pglogrepl.BeginMessage:
 		s.commit, s.changes, s.startRecords, s.startSize = m.FinalLSN, 0, len(s.records), s.size
-		s.origin = event.Origin{Time: m.CommitTime, Transaction: int64(m.Xid), Previous: s.origin.Previous, Snapshot: event.Streamed}
+		s.origin = event.Origin{Time: m.CommitTime, Transaction: int64(m.Xid), Previous: s.origin.Previous, Snapshot: cdc.Streamed}
 		s.transaction = s.Events.Begin(s.origin, s.commit, s.position.CountsOf(s.commit))
 	case *pglogrepl.OriginMessage:
 		s.origin.Node, s.origin.NodeLSN = m.Name, m.CommitLSN
@@ -234,7 +234,7 @@ func (s *stream) apply(ctx context.Context, message pglogrepl.Message, size int)
 }
 
 func (s *stream) close() {
-	s.closeSignals()
+	s.subscription.Close()
 	s.wire.close()
 	catalog.Close(s.db)
 }

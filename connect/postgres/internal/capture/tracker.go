@@ -8,24 +8,20 @@ import (
 	"strings"
 
 	"github.com/jackc/pglogrepl"
-	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/moldau/moldau/connect/internal/cdc/ledger"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
-	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/connect/postgres/internal/incremental"
 )
-
-const mayKeepRows = "a copy may keep rows that a table has lost; empty the copy's table and run moldau connect snapshot. " +
-	"With skipped.operations=none and automatic snapshots, a truncate event does that"
 
 // A tracker compares the catalog with what is stored of each table. It starts a snapshot when rows
 // have come or changed without events, and reports what a snapshot will not repair.
 type tracker struct {
 	*Config
-	ledger     *incremental.Ledger
-	logger     *slog.Logger
-	unrepaired prometheus.Counter
-	surveys    surveys
+	ledger  *incremental.Ledger
+	logger  *slog.Logger
+	repairs ledger.Repairer
+	surveys surveys
 	// listed is the last result of captured. published has the tables before they were filtered, and
 	// says of each whether it has been captured since it was created. It is nil before the first.
 	listed    []catalog.Table
@@ -147,37 +143,16 @@ func (k *tracker) compare(name incremental.Name, now incremental.Shape) {
 		k.ledger.Stage(name, t.Reshape(now))
 	case now.OID != 0 && (t.Gone || !reflect.DeepEqual(t.Shape, now)):
 		if !t.Gone && now.OmitsMore(t.Shape) {
-			k.report(name, "publish leaves out "+now.Omitted, "the publication has stopped sending some changes of a table, so a copy differs until it sends them again")
+			k.repairs.Report(name, "publish leaves out "+now.Omitted, "the publication has stopped sending some changes of a table, so a copy differs until it sends them again")
 		}
 		k.repair(name, t.Reshape(now), t.Compare(now))
 	case now.OID == 0 && (!t.Gone || t.Job != nil):
-		k.report(name, "it was dropped, renamed, or taken out of the publication or the config",
-			"a table is not captured any more, and no event removes its rows from a copy")
+		k.repairs.Left(name, "it was dropped, renamed, or taken out of the publication or the config")
 		k.ledger.Stage(name, t.Leave())
 	}
 }
 
 // repair stages a table with the snapshot that a change calls for.
 func (k *tracker) repair(name incremental.Name, t incremental.Table, c incremental.Change) {
-	truncates := k.Automatic && !k.Events.Skips(event.Truncate)
-	switch repaired := t.Repair(c, truncates); {
-	case repaired.Job == t.Job:
-	case k.Automatic || t.Job != nil && t.Job.Scan:
-		k.logger.Warn("a table is read again, because its rows have changed without events; a copy differs until that is done",
-			"table", name.String(), "reason", c.Reason())
-		t = repaired
-	default:
-		k.report(name, c.Reason(), "a table's rows have changed without events, and automatic snapshots are off; "+
-			"to bring a copy up to date, run moldau connect snapshot")
-	}
-	if c.Removed && !truncates {
-		k.report(name, c.Reason(), mayKeepRows)
-	}
-	k.ledger.Stage(name, t)
-}
-
-// report says that a copy of a table may stay wrong.
-func (k *tracker) report(name incremental.Name, reason, message string) {
-	k.logger.Error(message, "table", name.String(), "reason", reason)
-	k.unrepaired.Inc()
+	k.ledger.Stage(name, t.With(k.repairs.Repair(name, t.Work, c)))
 }

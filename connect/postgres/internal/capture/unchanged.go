@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
-	"github.com/moldau/moldau/connect/postgres/internal/event"
 )
 
 // visibleWait is how long a poll waits for a transaction to become visible before it reconnects.
@@ -18,12 +18,12 @@ var errInvisible = errors.New("the transaction is not visible yet; its commit ma
 //
 // The table can be ahead of the stream. A value that is too new is harmless to a copy, because the
 // change that wrote it is yet to come. So is a row that is gone, because its deletion is.
-func (s *stream) complete(ctx context.Context, r *relation, row event.Row, wanted []int) error {
+func (s *stream) complete(ctx context.Context, r *relation, row cdc.Row, wanted []int) error {
 	lookup := catalog.Lookup{Table: r.RelationID, Columns: r.columns, Wanted: wanted}
 	known := true
 	for _, i := range r.identifying() {
 		lookup.Keys, lookup.Key = append(lookup.Keys, i), append(lookup.Key, []byte(row[i].Text))
-		known = known && row[i].State == event.Present
+		known = known && row[i].State == cdc.Present
 	}
 	var values map[int][]byte
 	if known && lookup.Keys != nil {
@@ -40,11 +40,11 @@ func (s *stream) complete(ctx context.Context, r *relation, row event.Row, wante
 	for _, i := range wanted {
 		switch text, found := values[i]; {
 		case !found:
-			row[i].State = event.Unavailable
+			row[i].State = cdc.Unavailable
 		case text == nil:
-			row[i].State = event.Null
+			row[i].State = cdc.Null
 		default:
-			row[i] = event.Cell{Text: string(text)}
+			row[i] = cdc.Cell{Text: string(text)}
 			s.size += len(text)
 		}
 	}

@@ -8,19 +8,20 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/types"
 )
 
 func plainOptions() *Options {
-	return &Options{
+	return &Options{Options: cdc.Options{
 		Prefix:         "p",
 		IncludesColumn: func(string) bool { return true },
 		KeyColumns:     func(string, []string) ([]string, error) { return nil, nil },
 		AsText:         func(string) bool { return false },
-		Mask:           func(string) *Mask { return nil },
+		Mask:           func(string) *cdc.Mask { return nil },
 		Logger:         slog.New(slog.DiscardHandler),
-	}
+	}}
 }
 
 // tableOf makes a table of columns that are given as "NAME TYPE". All are NOT NULL, and the first is the key.
@@ -40,11 +41,11 @@ func insert(t *testing.T, o *Options, columns []string, values ...string) (strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	var row Row
+	var row cdc.Row
 	for _, text := range values {
-		row = append(row, Cell{Text: text})
+		row = append(row, cdc.Cell{Text: text})
 	}
-	records, err := table.Change(nil, Create, nil, row, Origin{})
+	records, err := table.Change(nil, cdc.Create, nil, row, Origin{})
 	if err != nil {
 		return "", err
 	}
@@ -63,37 +64,22 @@ func TestRowThatCannotBeConverted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	good, bad := Row{{Text: "1"}, {Text: "2"}, {Text: "x"}}, Row{{Text: "1"}, {Text: "NaN"}, {Text: "x"}}
-	records, err := table.Change(nil, Update, good, bad, Origin{})
+	good, bad := cdc.Row{{Text: "1"}, {Text: "2"}, {Text: "x"}}, cdc.Row{{Text: "1"}, {Text: "NaN"}, {Text: "x"}}
+	records, err := table.Change(nil, cdc.Update, good, bad, Origin{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	failed, ok := records[0].Value.Value.(*unconverted)
+	failed, ok := records[0].Value.Value.(interface {
+		error
+		Unconverted() map[string]any
+	})
 	if !ok || fmt.Sprint(failed.Unconverted()) != "map[id:1 price:NaN]" || !strings.Contains(failed.Error(), "s.t: column price") {
 		t.Errorf("got %+v", records[0].Value.Value)
 	}
 	// The changes that take the value away are not left out.
-	for op, after := range map[Op]Row{Update: good, Delete: nil} {
+	for op, after := range map[cdc.Op]cdc.Row{cdc.Update: good, cdc.Delete: nil} {
 		if records, err = table.Change(nil, op, bad, after, Origin{}); err != nil || records[0].Value.Validate() != nil || records[0].Key.Value == nil {
 			t.Errorf("%s: got %+v, %v", op, records, err)
-		}
-	}
-}
-
-func TestNames(t *testing.T) {
-	for _, c := range []struct {
-		naming                  Naming
-		table, topic, namespace string
-	}{
-		{Naming{}, "order_items", "my-db.s.order_items", "my-db.s.order_items"},
-		{Naming{}, "да.1", "my-db.s.__.1", "my-db.s.__.1"},
-		{Naming{Schemas: "avro"}, "1 a", "my-db.s.1_a", "my_db.s._1_a"},
-		{Naming{Schemas: "avro_unicode"}, "д_", "my-db.s.__", "my_u002ddb.s._u0434_u005f"},
-		{Naming{EscapeTopics: true}, "д._😀", "my-db.s._u0434_u002e_u005f_ud83d_ude00", "my-db.s._u0434_u002e_u005f_ud83d_ude00"},
-	} {
-		o := Options{Prefix: "my-db", Naming: c.naming}
-		if topic, namespace := o.Topic("s", c.table), o.namespace("s", c.table); topic != c.topic || namespace != c.namespace {
-			t.Errorf("%+v: got %s and %s", c, topic, namespace)
 		}
 	}
 }
@@ -106,7 +92,7 @@ func TestColumnsCannotShareAField(t *testing.T) {
 	}
 	o.Naming.Fields = "avro_unicode"
 	table, err := tableOf(o, "id int4", "я text", "1_ int4")
-	if err != nil || fmt.Sprint(table.fields) != "[id _u044f _u0031_u005f]" {
+	if err != nil || fmt.Sprint([]string{table.Field(0), table.Field(1), table.Field(2)}) != "[id _u044f _u0031_u005f]" {
 		t.Errorf("got %v, %v", table, err)
 	}
 }
@@ -114,9 +100,9 @@ func TestColumnsCannotShareAField(t *testing.T) {
 // The snapshot converts a row before it has written the one before.
 func TestNullInARequiredColumnStaysNull(t *testing.T) {
 	table, _ := tableOf(plainOptions(), "id int4", "n int4")
-	first, _ := table.Image(Row{{Text: "1"}, {Text: "5"}})
-	second, _ := table.Image(Row{{Text: "2"}, {State: Null}})
-	for want, image := range map[any]Image{int32(5): first, nil: second} {
+	first, _ := table.Image(cdc.Row{{Text: "1"}, {Text: "5"}})
+	second, _ := table.Image(cdc.Row{{Text: "2"}, {State: cdc.Null}})
+	for want, image := range map[any]cdc.Image{int32(5): first, nil: second} {
 		value := table.Read(image, Origin{}).Value
 		if got := value.Value.(*connect.Struct).Get("after").(*connect.Struct).Get("n"); got != want || value.Validate() != nil {
 			t.Errorf("got %v, want %v: %v", got, want, value.Validate())
@@ -155,12 +141,12 @@ func TestLossFailsUntilASettingDecides(t *testing.T) {
 }
 
 func TestMasksLeaveTheKeyAlone(t *testing.T) {
-	masks := map[string]*Mask{
+	masks := map[string]*cdc.Mask{
 		"s.t.id": {Length: 2}, "s.t.pin": {Length: 3}, "s.t.mail": {Hash: sha256.New, Salt: "a"},
 		"s.t.note": {Truncate: true, Length: 2}, "s.t.doc": {Truncate: true, Length: 2},
 	}
 	o := plainOptions()
-	o.Mask = func(name string) *Mask { return masks[name] }
+	o.Mask = func(name string) *cdc.Mask { return masks[name] }
 	got, err := insert(t, o, []string{"id text", "pin int4", "mail text", "note text", "doc json"}, "k", "1234", "bc", "жук", "[1,2]")
 	if want := "[k] [** *** ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad жу [1,2]]"; got != want {
 		t.Errorf("got %s, %v", got, err)
@@ -169,7 +155,7 @@ func TestMasksLeaveTheKeyAlone(t *testing.T) {
 
 func TestDeleteWithoutItsKeyFails(t *testing.T) {
 	table, _ := tableOf(plainOptions(), "id int4", "code text")
-	if _, err := table.Change(nil, Delete, Row{{State: Absent}, {Text: "a"}}, nil, Origin{}); err != errDeleteWithoutKey {
+	if _, err := table.Change(nil, cdc.Delete, cdc.Row{{State: cdc.Absent}, {Text: "a"}}, nil, Origin{}); err != errDeleteWithoutKey {
 		t.Errorf("got %v", err)
 	}
 }

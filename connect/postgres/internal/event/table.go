@@ -1,135 +1,62 @@
 package event
 
 import (
-	"fmt"
-	"log/slog"
 	"slices"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/types"
 )
 
+// EscapingStrategy is the value of topic.naming.strategy that sets [cdc.Naming.EscapeTopics].
+const EscapingStrategy = "io.debezium.schema.SchemaUnicodeTopicNamingStrategy"
+
 // Options are the settings that shape events.
 type Options struct {
-	Prefix, Database string
-	Types            types.Options
-	Tombstones       bool
-	Skipped          []string // operations
-	// IncludesColumn reports whether a column, given as schema.table.column, is in the value.
-	IncludesColumn func(name string) bool
-	// KeyColumns returns the columns that replace the primary key of schema.table, or nil.
-	KeyColumns func(table string, columns []string) ([]string, error)
-	// AsText reports whether a column is left as PostgreSQL's text, and Mask returns its mask, or nil.
-	AsText func(name string) bool
-	Mask   func(name string) *Mask
-	Naming Naming
-	// TransactionTopic gets the BEGIN and END records of transactions. If it is empty, there are none.
-	TransactionTopic string
-	// AcceptLoss has a value that its field cannot hold exactly logged, where it would be an error.
-	AcceptLoss bool
-	// Tolerant has a row that cannot be converted passed to the worker, where it would be an error.
-	Tolerant bool
-	Logger   *slog.Logger
+	cdc.Options
+	Database string
+	Types    types.Options
 }
-
-// Skips reports whether an operation is left out of the stream.
-func (o *Options) Skips(op Op) bool { return slices.Contains(o.Skipped, string(op)) }
 
 // A Table makes the events of a table with fixed columns. It is not safe for concurrent use.
 type Table struct {
-	options      *Options
-	schema, name string
-	topic        string
-	columns      []catalog.Column
-
-	mappings           []*types.Mapping // by column; nil for one that is in neither key nor value
-	fields             []string         // by column
-	masks              []*Mask          // by column
-	lossLogged         []bool           // by column
-	keyed, valued      []int            // the columns of the key and of the value
-	customKey          bool
-	key, row, envelope *connect.Schema // key is nil if the table has none
-	snapshotSources    map[Marker]*connect.Struct
+	*cdc.Table
+	options         *Options
+	columns         []catalog.Column
+	snapshotSources map[cdc.Marker]*connect.Struct
 }
 
 // NewTable returns a table whose rows have the given columns.
 func NewTable(o *Options, schema, name string, columns []catalog.Column) (*Table, error) {
-	t := &Table{
-		options: o, schema: schema, name: name, topic: o.Topic(schema, name), columns: slices.Clone(columns),
-		mappings: make([]*types.Mapping, len(columns)), masks: make([]*Mask, len(columns)), lossLogged: make([]bool, len(columns)),
-		snapshotSources: map[Marker]*connect.Struct{},
+	mapped := make([]cdc.Column, len(columns))
+	for i, c := range columns {
+		mapped[i] = cdc.Column{Name: c.Name, Key: c.Key, NotNull: c.NotNull, Map: func(form cdc.Form) *cdc.Mapping { return o.mapping(c, form) }}
 	}
-	if len(t.topic) > topicLengthMax {
-		return nil, fmt.Errorf("the topic of table %s would have %d characters, and %d are allowed; shorten topic.prefix or the table's name, or exclude the table",
-			t, len(t.topic), topicLengthMax)
-	}
-	if err := t.findKey(); err != nil {
+	t, err := cdc.NewTable(&o.Options, cdc.Name{Schema: schema, Table: name}, sourceSchema, mapped)
+	if err != nil {
 		return nil, err
 	}
-	for i := range columns {
-		included := o.IncludesColumn(t.qualified(i))
-		if included {
-			t.valued = append(t.valued, i)
-			t.masks[i] = o.Mask(t.qualified(i))
-		}
-		if included || slices.Contains(t.keyed, i) {
-			t.mapColumn(i)
-		}
-	}
-	if err := t.nameFields(); err != nil {
-		return nil, err
-	}
-	t.buildSchemas()
-	return t, nil
+	return &Table{Table: t, options: o, columns: slices.Clone(columns), snapshotSources: map[cdc.Marker]*connect.Struct{}}, nil
 }
 
-func (t *Table) String() string { return t.schema + "." + t.name }
-
-func (t *Table) qualified(column int) string { return t.String() + "." + t.columns[column].Name }
-
-// mapColumn gives no default to an optional field, because converters would write it in place of NULL.
-func (t *Table) mapColumn(i int) {
-	c := t.columns[i]
-	m := t.options.Types.Map(c.Type)
-	if t.options.AsText(t.qualified(i)) || t.masks[i].hides() || c.Dimensions > 1 && m.Schema.Type == connect.TypeArray {
-		m = t.options.Types.Text()
+// mapping gives no default to an optional field, because converters would write it in place of NULL.
+func (o *Options) mapping(c catalog.Column, form cdc.Form) *cdc.Mapping {
+	m := o.Types.Map(c.Type)
+	if form.Text || c.Dimensions > 1 && m.Schema.Type == connect.TypeArray {
+		m = o.Types.Text()
 	}
-	m.Schema.Optional = !c.NotNull || m.Schema.Optional && c.Key == 0
-	if !m.Schema.Optional && !t.masks[i].hides() {
+	m.Schema.Optional = form.Optional || m.Schema.Optional && c.Key == 0
+	if !m.Schema.Optional && !form.Hidden {
 		m.Schema.Default = m.Default(c.Default)
 	}
-	t.mappings[i] = m
+	return &cdc.Mapping{
+		Schema: m.Schema, Parse: m.Parse, Zero: m.Zero, Placeholder: m.Placeholder,
+		Characters: c.Type.Characters(), Numeric: c.Type.Name == "numeric" || c.Type.Name == "money",
+	}
 }
 
-func (t *Table) buildSchemas() {
-	namespace := t.options.namespace(t.schema, t.name)
-	structOf := func(name string, columns []int) *connect.Schema {
-		s := &connect.Schema{Type: connect.TypeStruct, Name: namespace + "." + name}
-		for _, i := range columns {
-			s.Fields = append(s.Fields, connect.Field{Name: t.fields[i], Schema: t.mappings[i].Schema})
-		}
-		return s
-	}
-	if t.keyed != nil {
-		t.key = structOf("Key", t.keyed)
-	}
-	t.row = structOf("Value", t.valued)
-	t.row.Optional = true
-	t.envelope = envelopeSchema(namespace, t.row)
-}
-
-// admitNulls makes the fields optional that have no value in the rows. The catalog says NOT NULL as
-// of now, and a change can be older than the constraint.
-func (t *Table) admitNulls(rows ...Row) {
-	for _, row := range rows {
-		for i, cell := range row {
-			m := t.mappings[i]
-			if m != nil && !m.Schema.Optional && (cell.State == Null || cell.State == Unavailable || cell.State == Unchanged && m.Placeholder == nil) {
-				t.columns[i].NotNull = false
-				t.mapColumn(i)
-				t.buildSchemas()
-			}
-		}
-	}
+// SharedTopic returns the error for two tables whose topics cannot be told apart.
+func SharedTopic(a, b catalog.Table, topic string) error {
+	return cdc.SharedTopic(catalog.Quote(a.Schema, a.Name), catalog.Quote(b.Schema, b.Name), topic, EscapingStrategy)
 }

@@ -1,10 +1,11 @@
 package incremental
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/connect/internal/cdc/ledger"
 )
 
 // A Shape is what the catalog says of a captured table, as far as that shows changes of its rows
@@ -59,55 +60,25 @@ type Column struct {
 	Labels []int32 `json:"l,omitempty"`
 }
 
-// A Change is what has happened to a table's rows without events.
-type Change struct {
-	Reasons []string
-	// Stale says that any row may be missing from the topic, or differ.
-	Stale bool
-	// Removed says that the topic may have keys that the table has not.
-	Removed bool
-	// Added says that the table is seen for the first time.
-	Added bool
-	// Partitions are new, and may have come with rows.
-	Partitions []uint32
-}
-
-// Reason returns the reasons as one text, which is empty if nothing has happened.
-func (c Change) Reason() string { return strings.Join(c.Reasons, ", ") }
-
-func (c *Change) stale(format string, args ...any) {
-	c.Stale = true
-	c.Reasons = append(c.Reasons, fmt.Sprintf(format, args...))
-}
-
-func (c *Change) removed(reason string) {
-	c.Removed = true
-	c.Reasons = append(c.Reasons, reason)
-}
-
-func replaced(reason string) Change {
-	return Change{Reasons: []string{reason}, Stale: true, Removed: true}
-}
-
 // Compare returns what has happened to a table that now has the given shape.
 func (t Table) Compare(now Shape) (c Change) {
 	switch was := t.Shape; {
 	case was.OID == 0:
-		c.stale("the table was added")
+		c.MarkStale("the table was added")
 		c.Added = true
 		return c
 	case was.OID != now.OID:
-		return replaced("the table was replaced by another of its name")
+		return ledger.Replaced("the table was replaced by another of its name")
 	case t.Gone:
-		return replaced("the table was added again")
+		return ledger.Replaced("the table was added again")
 	case was.Membership != now.Membership:
-		return replaced("the table's entry in the publication has changed")
+		return ledger.Replaced("the table's entry in the publication has changed")
 	case was.OmitsMore(now):
-		return replaced("the publication has left out operations for a while")
+		return ledger.Replaced("the publication has left out operations for a while")
 	case was.reattached(now):
-		return replaced("a partition was detached and attached again")
+		return ledger.Replaced("a partition was detached and attached again")
 	case !slices.Equal(was.Key, now.Key):
-		return replaced("the table's key has changed")
+		return ledger.Replaced("the table's key has changed")
 	}
 	rewritten := t.Shape.compareFiles(now, &c)
 	for _, column := range now.Columns {
@@ -141,10 +112,10 @@ func (s Shape) compareFiles(now Shape, c *Change) (rewritten bool) {
 	_, plain := s.Files[s.OID]
 	switch {
 	case lost:
-		c.removed("a partition was detached or dropped")
+		c.MarkRemoved("a partition was detached or dropped")
 	case rewritten && !plain:
 		// The truncation of a partition is not sent if changes are published as the parent's.
-		c.removed("a partition was truncated or rewritten")
+		c.MarkRemoved("a partition was truncated or rewritten")
 	}
 	for _, oid := range slices.Sorted(maps.Keys(now.Files)) {
 		if _, known := s.Files[oid]; !known {
@@ -162,20 +133,20 @@ func (t Table) compareColumn(now Column, rewritten bool, c *Change) {
 	if !known {
 		switch {
 		case now.Number <= t.Shape.Numbers:
-			c.stale("column %s was included", now.Name)
+			c.MarkStale("column %s was included", now.Name)
 		case now.Filled || rewritten:
-			c.stale("column %s was added with values", now.Name)
+			c.MarkStale("column %s was added with values", now.Name)
 		case t.knows(now.Name):
-			c.stale("column %s was added again", now.Name)
+			c.MarkStale("column %s was added again", now.Name)
 		}
 		return
 	}
 	switch {
 	case was.converted(now, rewritten):
-		c.stale("the values of column %s were converted", now.Name)
+		c.MarkStale("the values of column %s were converted", now.Name)
 		c.Removed = c.Removed || slices.Contains(t.Shape.Key, now.Number)
 	case was.Name != now.Name:
-		c.stale("column %s was renamed to %s", was.Name, now.Name)
+		c.MarkStale("column %s was renamed to %s", was.Name, now.Name)
 	}
 }
 
@@ -216,7 +187,7 @@ func (t Table) Sent(names []string) (_ Table, c Change) {
 	lacks := func(column Column) bool { return !slices.Contains(names, column.Name) }
 	if len(unknown) > 0 && slices.ContainsFunc(t.Shape.Columns, lacks) {
 		t.Former = slices.Concat(t.Former, unknown)
-		c.stale("a column was named %s for a while", unknown[0])
+		c.MarkStale("a column was named %s for a while", unknown[0])
 	}
 	return t, c
 }

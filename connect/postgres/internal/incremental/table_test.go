@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc/ledger"
 )
 
 func plainShape() Shape {
@@ -89,7 +90,7 @@ func TestColumnThatWasRenamedAndRenamedBack(t *testing.T) {
 }
 
 func TestKeysAreBounded(t *testing.T) {
-	if _, err := (Table{}).Read("", [][]string{{strings.Repeat("k", keyBytesMax)}}); !errors.Is(err, ErrTooManyKeys) {
+	if _, err := (Table{}).Read("", [][]string{{strings.Repeat("k", ledger.KeyBytesMax)}}); !errors.Is(err, ledger.ErrTooManyKeys) {
 		t.Error(err)
 	}
 }
@@ -120,7 +121,7 @@ func TestStoredForm(t *testing.T) {
 		Partition: map[string]any{"server": "p", "schema": "s", "table": "t"},
 		Offset:    map[string]any{"format": int64(1), "state": storedState},
 	}
-	if got := table.offset("p", modelName); err != nil || !reflect.DeepEqual(got, want) {
+	if got := ledger.Offset("p", modelName, table); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %v", got, err)
 	}
 	for _, offset := range []map[string]any{{"format": int64(2), "state": "{}"}, {"format": int64(1)}, {"format": int64(1), "state": `{"job":{"after":["1"]}}`}} {
@@ -138,7 +139,7 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		table = table.Repair(table.Compare(plainShape()), true).Advance(Step{})
-		again, err := Parse(table.offset("p", modelName).Offset)
+		again, err := Parse(ledger.Offset("p", modelName, table).Offset)
 		first, _ := json.Marshal(table)
 		if second, _ := json.Marshal(again); err != nil || string(first) != string(second) {
 			t.Errorf("%s became %s, %v", first, second, err)

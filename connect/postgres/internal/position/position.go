@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/jackc/pglogrepl"
+
+	"github.com/moldau/moldau/connect/internal/cdc/signals"
 )
 
 // format is the version of the stored form.
@@ -33,7 +35,7 @@ type Position struct {
 	Tracked bool
 	// Timeline is the log in which the LSNs are.
 	Timeline Timeline
-	Signals  Signals
+	Signals  signals.Position
 }
 
 // A Part is the range of rows that one database snapshot has delivered.
@@ -184,7 +186,7 @@ func Parse(offset map[string]any) (p Position, err error) {
 		number, _ := offset["timeline"].(int64)
 		p.Timeline = Timeline{System: system, Number: int32(number)}
 	}
-	if signals, set := offset["signals"].(string); set && json.Unmarshal([]byte(signals), &p.Signals) != nil {
+	if text, set := offset["signals"].(string); set && json.Unmarshal([]byte(text), &p.Signals) != nil {
 		return p, errors.New(`the offset's "signals" is not as the connector wrote it; remove it to act on all signals again`)
 	}
 	if changes, set := offset["changes"]; set {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pglogrepl"
+
+	"github.com/moldau/moldau/connect/internal/cdc/signals"
 )
 
 var interrupted = Position{LSN: 100, Commit: 120, Changes: 7, Parts: []Part{
@@ -90,15 +92,15 @@ func TestCheckHistory(t *testing.T) {
 }
 
 func TestSignalsAndTimelineAreStored(t *testing.T) {
-	signals, _ := Signals{}.Pass("t 01", 0, 4)
-	p := Position{LSN: 1, Tracked: true, Timeline: Timeline{System: "7", Number: 2}, Signals: signals}
+	passed, _ := signals.Position{}.Pass("t 01", 0, 4)
+	p := Position{LSN: 1, Tracked: true, Timeline: Timeline{System: "7", Number: 2}, Signals: passed}
 	const want = `{"format":1,"lsn":"0/1","signals":"{\"topic\":\"t 01\",\"next\":{\"0\":5}}","system":"7","timeline":2,"tracked":true}`
 	got, _ := json.Marshal(p.Offset())
 	if parsed, err := Parse(p.Offset()); string(got) != want || err != nil || !reflect.DeepEqual(parsed, p) {
 		t.Errorf("got %s, and from that %+v, %v", got, parsed, err)
 	}
-	_, again := signals.Pass("t 01", 0, 4)
-	if _, ofNewTopic := signals.Pass("t 02", 0, 0); again || !ofNewTopic {
+	_, again := passed.Pass("t 01", 0, 4)
+	if _, ofNewTopic := passed.Pass("t 02", 0, 0); again || !ofNewTopic {
 		t.Error("a signal is followed twice, or one of a new topic is not followed")
 	}
 }

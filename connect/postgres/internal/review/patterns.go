@@ -3,6 +3,8 @@ package review
 import (
 	"slices"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/findings"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 )
 
@@ -12,24 +14,18 @@ func (r *review) checkPatterns() {
 		switch {
 		case p.Setting == "table.include.list":
 			r.checkIncluded(p)
-		case slices.ContainsFunc(r.Tables.All, func(d *catalog.Definition) bool { return r.matches(p, d) }):
-		case p.Hides:
-			r.reject(p.Setting, "%q matches no column, so it hides nothing; write it as %s, or remove it", p.Text, p.Of)
-		default:
-			r.warn(p.Setting, "%q matches nothing in the database; it must match a whole name of the form %s", p.Text, p.Of)
+		case !slices.ContainsFunc(r.Tables.All, func(d *catalog.Definition) bool { return r.matches(p, d) }):
+			r.Unmatched(p)
 		}
 	}
 }
 
-// matches reports whether a pattern matches a table, its schema or one of its columns.
-func (r *review) matches(p Pattern, d *catalog.Definition) bool {
-	switch p.Of {
-	case Schemas:
-		return p.Regexp.MatchString(d.Schema)
-	case Tables:
-		return p.Regexp.MatchString(d.String())
+func (r *review) matches(p findings.Pattern, d *catalog.Definition) bool {
+	var columns []string
+	if p.Of == findings.Columns {
+		columns = r.columnNames(d)
 	}
-	return slices.ContainsFunc(r.columnNames(d), func(name string) bool { return p.Regexp.MatchString(d.String() + "." + name) })
+	return p.Matches(cdc.Name{Schema: d.Schema, Table: d.Name}, columns)
 }
 
 func (r *review) columnNames(d *catalog.Definition) []string {
@@ -41,7 +37,7 @@ func (r *review) columnNames(d *catalog.Definition) []string {
 }
 
 // checkIncluded rejects a pattern of table.include.list that matches no captured table, and says why.
-func (r *review) checkIncluded(p Pattern) {
+func (r *review) checkIncluded(p findings.Pattern) {
 	var unpublished []catalog.Table
 	var other *catalog.Definition
 	for _, d := range r.Tables.All {
@@ -57,17 +53,17 @@ func (r *review) checkIncluded(p Pattern) {
 	}
 	switch {
 	case unpublished != nil:
-		r.reject(p.Setting, "%q matches no table of the publication; run ALTER PUBLICATION %s ADD TABLE %s;", p.Text, r.publication(), catalog.List(unpublished))
+		r.Reject(p.Setting, "%q matches no table of the publication; run ALTER PUBLICATION %s ADD TABLE %s;", p.Text, r.publication(), catalog.List(unpublished))
 	case other == nil:
-		r.reject(p.Setting, "%q matches no table; write it as SCHEMA.TABLE, or create the table first", p.Text)
+		r.Reject(p.Setting, "%q matches no table; write it as SCHEMA.TABLE, or create the table first", p.Text)
 	case !other.Logged:
-		r.reject(p.Setting, "%q matches only %s, whose changes are not logged; if it is unlogged, run ALTER TABLE %s SET LOGGED;", p.Text, other, other.SQL())
+		r.Reject(p.Setting, "%q matches only %s, whose changes are not logged; if it is unlogged, run ALTER TABLE %s SET LOGGED;", p.Text, other, other.SQL())
 	case r.Plan.ViaRoot:
-		r.reject(p.Setting, "%q matches only %s, whose changes are published under the name of a table above or below it; match that name", p.Text, other)
+		r.Reject(p.Setting, "%q matches only %s, whose changes are published under the name of a table above or below it; match that name", p.Text, other)
 	case slices.ContainsFunc(r.Tables.Leaves(other), r.includes):
 		// Other patterns name the partitions.
 	default:
-		r.reject(p.Setting, "%q matches only the partitioned table %s, whose changes are published under the names of its partitions; "+
+		r.Reject(p.Setting, "%q matches only the partitioned table %s, whose changes are published under the names of its partitions; "+
 			"set publish.via.partition.root=true, or match the partitions too", p.Text, other)
 	}
 }

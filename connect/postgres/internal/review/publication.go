@@ -3,8 +3,9 @@ package review
 import (
 	"slices"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/findings"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
-	"github.com/moldau/moldau/connect/postgres/internal/event"
 )
 
 func (r *review) checkIdentityRules() {
@@ -14,7 +15,7 @@ func (r *review) checkIdentityRules() {
 	}
 	for _, change := range changes {
 		if !change.Table.Owned {
-			r.reject("replica.identity.autoset.values", "the user does not own table %s; as its owner, run %s;", change.Table, change.Statement)
+			r.Reject("replica.identity.autoset.values", "the user does not own table %s; as its owner, run %s;", change.Table, change.Statement)
 		}
 	}
 }
@@ -22,7 +23,7 @@ func (r *review) checkIdentityRules() {
 // checkApplication finds the tables on which PostgreSQL will reject UPDATE and DELETE once the
 // connector has published them. A captured one may be a table that is only appended to.
 func (r *review) checkApplication() {
-	if slices.Contains(r.Plan.Omitted, string(event.Update)) && slices.Contains(r.Plan.Omitted, string(event.Delete)) {
+	if slices.Contains(r.Plan.Omitted, string(cdc.Update)) && slices.Contains(r.Plan.Omitted, string(cdc.Delete)) {
 		return
 	}
 	for _, added := range r.Plan.Added {
@@ -34,10 +35,10 @@ func (r *review) checkApplication() {
 			switch cause, fix := r.whyUpdatesFail(leaf); {
 			case cause == "" || !leaf.Logged:
 			case r.captured[d.OID] || r.captured[leaf.OID]:
-				r.warn("publication.autocreate.mode", "PostgreSQL rejects UPDATE and DELETE on table %s once it is published, because %s; "+
+				r.Warn("publication.autocreate.mode", "PostgreSQL rejects UPDATE and DELETE on table %s once it is published, because %s; "+
 					"unless it is only appended to, %s", leaf, cause, fix)
 			default:
-				r.reject("publication.autocreate.mode", "the publication would include table %s, which is not captured, and PostgreSQL would then reject "+
+				r.Reject("publication.autocreate.mode", "the publication would include table %s, which is not captured, and PostgreSQL would then reject "+
 					"UPDATE and DELETE on it, because %s; set this to filtered, or %s", leaf, cause, fix)
 			}
 		}
@@ -65,13 +66,13 @@ var operationNames = map[string]string{"c": "inserts", "u": "updates", "d": "del
 
 func (r *review) checkPublication() {
 	for _, op := range r.Plan.Omitted {
-		if !r.Events.Skips(event.Op(op)) {
-			r.warn("publication.name", "publication %s leaves out %s; add %s to skipped.operations to confirm that, or run "+
+		if !r.Events.Skips(cdc.Op(op)) {
+			r.Warn("publication.name", "publication %s leaves out %s; add %s to skipped.operations to confirm that, or run "+
 				"ALTER PUBLICATION %[1]s SET (publish = 'insert, update, delete, truncate');", r.publication(), operationNames[op], op)
 		}
 	}
 	if r.Capture.ViaRoot && !r.Plan.ViaRoot {
-		r.reject("publish.via.partition.root", "publication %s exists, and publishes partitions under their own names; "+
+		r.Reject("publish.via.partition.root", "publication %s exists, and publishes partitions under their own names; "+
 			"run ALTER PUBLICATION %[1]s SET (publish_via_partition_root = true);", r.publication())
 	}
 }
@@ -82,16 +83,16 @@ func (r *review) checkCoverage(d *catalog.Definition) {
 	capturedAbove := slices.ContainsFunc(r.Tables.Ancestors(d), func(a *catalog.Definition) bool { return r.captured[a.OID] })
 	switch {
 	case !d.Logged && !d.Partitioned && (r.includes(d) || capturedAbove):
-		r.warn("table.exclude.list", "the changes of table %s are not captured, because it is unlogged or foreign; "+
+		r.Warn("table.exclude.list", "the changes of table %s are not captured, because it is unlogged or foreign; "+
 			"exclude it to confirm that, or run ALTER TABLE %s SET LOGGED;", d, d.SQL())
 	case r.captured[d.OID] || capturedAbove:
 	case d.Partitioned && r.capturesPartitionOf(d) && !r.publishesLaterPartitions(d):
-		r.warn("publication.name", "table %s is published partition by partition, so the first changes of a new partition are not; "+
+		r.Warn("publication.name", "table %s is published partition by partition, so the first changes of a new partition are not; "+
 			"if all partitions have a replica identity, run ALTER PUBLICATION %s ADD TABLE %s;", d, r.publication(), d.SQL())
 	case r.includes(d) && r.named(d) && r.couldBeAdded(d):
-		r.warn("table.include.list", "table %s matches, but is not in the publication; run ALTER PUBLICATION %s ADD TABLE %s;", d, r.publication(), d.Table().SQL())
+		r.Warn("table.include.list", "table %s matches, but is not in the publication; run ALTER PUBLICATION %s ADD TABLE %s;", d, r.publication(), d.Table().SQL())
 	case parent != nil && !d.Partition && r.captured[parent.OID]:
-		r.warn("table.include.list", "table %s inherits from %s and is not captured, so the topic of %[2]s lacks rows that a query of it returns; "+
+		r.Warn("table.include.list", "table %s inherits from %s and is not captured, so the topic of %[2]s lacks rows that a query of it returns; "+
 			"include and publish it, for a topic of its own", d, parent)
 	}
 }
@@ -109,5 +110,5 @@ func (r *review) publishesLaterPartitions(d *catalog.Definition) bool {
 
 // named reports whether table.include.list selects a table. Without that list, the publication selects.
 func (r *review) named(d *catalog.Definition) bool {
-	return slices.ContainsFunc(r.Patterns, func(p Pattern) bool { return p.Setting == "table.include.list" && r.matches(p, d) })
+	return slices.ContainsFunc(r.Patterns, func(p findings.Pattern) bool { return p.Setting == "table.include.list" && r.matches(p, d) })
 }

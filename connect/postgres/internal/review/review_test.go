@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/findings"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 	"github.com/moldau/moldau/connect/postgres/internal/types"
@@ -22,13 +24,13 @@ type scene struct {
 func newScene() *scene {
 	s := &scene{Database: Database{Columns: map[uint32][]catalog.Column{}}}
 	s.Capture = &catalog.Capture{Includes: func(_, table string) bool { return table != "other" }}
-	s.Events = &event.Options{
+	s.Events = &event.Options{Options: cdc.Options{
 		Prefix:         "p",
 		IncludesColumn: func(string) bool { return true },
 		KeyColumns:     func(string, []string) ([]string, error) { return nil, nil },
 		AsText:         func(string) bool { return false },
-		Mask:           func(string) *event.Mask { return nil },
-	}
+		Mask:           func(string) *cdc.Mask { return nil },
+	}}
 	return s
 }
 
@@ -45,7 +47,7 @@ func (s *scene) add(name string) *catalog.Definition {
 	return d
 }
 
-func (s *scene) judge() Findings {
+func (s *scene) judge() findings.Findings {
 	s.Tables = catalog.NewForest(s.all)
 	return s.Judge(&s.Database)
 }
@@ -61,7 +63,7 @@ func TestWhatWouldBeWrongIsRejected(t *testing.T) {
 		},
 		"s.other, which is not captured": func(s *scene, _ *catalog.Definition) { s.add("other").Keys = nil },
 		"hides nothing": func(s *scene, _ *catalog.Definition) {
-			s.Patterns = []Pattern{{Setting: "column.exclude.list", Regexp: regexp.MustCompile("^t_1.v$"), Of: Columns, Hides: true}}
+			s.Patterns = []findings.Pattern{{Setting: "column.exclude.list", Regexp: regexp.MustCompile("^t_1.v$"), Of: findings.Columns, Hides: true}}
 		},
 	} {
 		s := newScene()
@@ -78,10 +80,10 @@ func TestWhatWouldBeWrongIsRejected(t *testing.T) {
 
 func TestFindingsOfAKindAreBounded(t *testing.T) {
 	s := newScene()
-	for i := range 3 * repeatsMax {
+	for i := range 3 * findings.RepeatsMax {
 		s.add(fmt.Sprint("t", i)).Identity = "n"
 	}
-	if got := s.judge().Warnings; len(got) != repeatsMax || !strings.HasSuffix(got[repeatsMax-1].Error(), "(further cases are not shown)") {
+	if got := s.judge().Warnings; len(got) != findings.RepeatsMax || !strings.HasSuffix(got[findings.RepeatsMax-1].Error(), "(further cases are not shown)") {
 		t.Errorf("got %q", got)
 	}
 }

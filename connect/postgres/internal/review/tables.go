@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
 )
@@ -15,7 +16,7 @@ func (r *review) checkTopics() {
 		topic := r.Events.Topic(table.Schema, table.Name)
 		folded := strings.ReplaceAll(topic, ".", "_")
 		if owner, taken := owners[folded]; taken {
-			r.reject("topic.naming.strategy", "%w", event.SharedTopic(owner, table, topic))
+			r.Reject("topic.naming.strategy", "%w", event.SharedTopic(owner, table, topic))
 		}
 		owners[folded] = table
 	}
@@ -27,7 +28,7 @@ func (r *review) checkTable(table catalog.Table) {
 	columns := r.sentColumns(table, d)
 	events, err := event.NewTable(r.Events, d.Schema, d.Name, columns)
 	if err != nil {
-		r.reject("table.include.list", "%w", err)
+		r.Reject("table.include.list", "%w", err)
 		return
 	}
 	r.checkColumns(d, columns, events.KeyNames())
@@ -50,17 +51,17 @@ func (r *review) checkColumns(d *catalog.Definition, sent []catalog.Column, key 
 	included := func(column string) bool { return r.Events.IncludesColumn(d.String() + "." + column) }
 	for _, name := range slices.Concat(d.Stored, d.Virtual) {
 		if included(name) && catalog.Indexes(sent, []string{name}) == nil {
-			r.warn("column.exclude.list", "the generated column %s.%s is not in the events; replication sends only stored ones, and only on PostgreSQL 18 "+
+			r.Warn("column.exclude.list", "the generated column %s.%s is not in the events; replication sends only stored ones, and only on PostgreSQL 18 "+
 				"with the publication's publish_generated_columns. Exclude the column to confirm that", d, name)
 		}
 	}
 	for _, name := range key {
 		if mask := r.Events.Mask(d.String() + "." + name); !included(name) || mask != nil {
-			r.warn("message.key.columns", "column %s.%s is excluded or masked in the value, but the key has it as it is; name other columns here to hide it", d, name)
+			r.Warn("message.key.columns", "column %s.%s is excluded or masked in the value, but the key has it as it is; name other columns here to hide it", d, name)
 		}
 	}
 	if len(sent) > 0 && !slices.ContainsFunc(r.columnNames(d), included) {
-		r.warn("column.include.list", "no column of table %s is included, so its events have empty rows; include some, or exclude the table", d)
+		r.Warn("column.include.list", "no column of table %s is included, so its events have empty rows; include some, or exclude the table", d)
 	}
 	r.checkHiddenInPartition(d, sent)
 }
@@ -77,7 +78,7 @@ func (r *review) checkHiddenInPartition(d *catalog.Definition, sent []catalog.Co
 			hidden := func(d *catalog.Definition) bool { return p.Regexp.MatchString(d.String() + "." + c.Name) }
 			name := d.String() + "." + c.Name
 			if p.Hides && r.Events.IncludesColumn(name) && r.Events.Mask(name) == nil && slices.ContainsFunc(relatives, hidden) {
-				r.reject(p.Setting, "%q does not hide column %s, because those rows are captured under the name %s; match that name too", p.Text, c.Name, d)
+				r.Reject(p.Setting, "%q does not hide column %s, because those rows are captured under the name %s; match that name too", p.Text, c.Name, d)
 			}
 		}
 	}
@@ -85,24 +86,24 @@ func (r *review) checkHiddenInPartition(d *catalog.Definition, sent []catalog.Co
 
 func (r *review) checkKey(d *catalog.Definition, events *event.Table) {
 	key, primary := events.KeyNames(), d.PrimaryKey()
-	changes := r.streams(event.Update) || r.streams(event.Delete)
+	changes := r.streams(cdc.Update) || r.streams(cdc.Delete)
 	switch missing := events.MissingFromKey(d); {
 	case missing != nil:
-		r.reject("message.key.columns", "%w", event.CutKey(d, missing[0]))
+		r.Reject("message.key.columns", "%w", event.CutKey(d, missing[0]))
 	case key == nil && primary.Columns != nil && d.Identity == "d" && changes:
-		r.reject("message.key.columns", "%w", event.CutKey(d, primary.Columns[0]))
+		r.Reject("message.key.columns", "%w", event.CutKey(d, primary.Columns[0]))
 	case key == nil && d.Identity == "i" && d.HasIdentity():
-		r.warn("message.key.columns", "table %s has no primary key, so its events have no key; to key them by its replica identity, add %[1]s:%s",
+		r.Warn("message.key.columns", "table %s has no primary key, so its events have no key; to key them by its replica identity, add %[1]s:%s",
 			d, strings.Join(d.IdentityKey().Columns, ","))
 	case events.Deferrable() && changes:
-		r.reject("message.key.columns", "the primary key of table %s is deferrable, so two rows can have the same key for a while, "+
+		r.Reject("message.key.columns", "the primary key of table %s is deferrable, so two rows can have the same key for a while, "+
 			"and a copy would lose one; %s", d, event.FixForDeferrable)
 	case key != nil && changes:
 		r.checkKeyInIdentity(d, key, events.CustomKey())
 	}
 	unique := func(k catalog.Key) bool { return !k.Deferrable && containsAll(key, k.Columns) }
 	if events.CustomKey() && d.Keys != nil && !slices.ContainsFunc(d.Keys, unique) {
-		r.warn("message.key.columns", "no unique index of table %s guarantees that the key (%s) is unique; "+
+		r.Warn("message.key.columns", "no unique index of table %s guarantees that the key (%s) is unique; "+
 			"a compacted topic or a copy by key keeps one row for each key", d, strings.Join(key, ", "))
 	}
 }
@@ -117,9 +118,9 @@ func (r *review) checkKeyInIdentity(d *catalog.Definition, key []string, custom 
 		if identity == nil || containsAll(identity, key) {
 			continue
 		}
-		report := r.reject
+		report := r.Reject
 		if custom {
-			report = r.warn
+			report = r.Warn
 		}
 		report("message.key.columns", format, d, holder.SQL(), strings.Join(identity, ", "))
 		return
@@ -131,14 +132,14 @@ func (r *review) checkKeyInIdentity(d *catalog.Definition, key []string, custom 
 func (r *review) checkFullPartitions(d *catalog.Definition) {
 	for _, leaf := range r.Tables.Leaves(d) {
 		if leaf.IdentityKey().Columns != nil {
-			r.reject("publish.via.partition.root", "table %s has REPLICA IDENTITY FULL and a partition has not, so old rows would have false nulls; "+
+			r.Reject("publish.via.partition.root", "table %s has REPLICA IDENTITY FULL and a partition has not, so old rows would have false nulls; "+
 				"run ALTER TABLE %s REPLICA IDENTITY FULL;", d, leaf.SQL())
 		}
 	}
 }
 
 // streams reports whether an operation reaches the topics.
-func (r *review) streams(op event.Op) bool {
+func (r *review) streams(op cdc.Op) bool {
 	return !r.Events.Skips(op) && !slices.Contains(r.Plan.Omitted, string(op))
 }
 

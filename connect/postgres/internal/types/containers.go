@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/internal/unchanged"
 )
 
@@ -27,7 +28,7 @@ func (o *Options) array(of *Type) *Mapping {
 				return nil, err
 			}
 			if len(array.Dims) > 1 {
-				return nil, errors.New("the array has several dimensions, but its schema has one; " + asText)
+				return nil, errors.New("the array has several dimensions, but its schema has one; " + cdc.AsText)
 			}
 			elements := make([]any, len(array.Elements))
 			for i, e := range array.Elements {
@@ -94,7 +95,7 @@ func hstoreJSON(h pgtype.Hstore) any {
 }
 
 func point() *Mapping {
-	s, coordinate := named(connect.TypeStruct, "data.geometry.Point"), &connect.Schema{Type: connect.TypeFloat64}
+	s, coordinate := cdc.Named(connect.TypeStruct, "data.geometry.Point"), &connect.Schema{Type: connect.TypeFloat64}
 	s.Doc = "Geometry (POINT)"
 	s.Fields = []connect.Field{{Name: "x", Schema: coordinate}, {Name: "y", Schema: coordinate},
 		{Name: "wkb", Schema: &connect.Schema{Type: connect.TypeBytes, Optional: true}}, {Name: "srid", Schema: &connect.Schema{Type: connect.TypeInt32, Optional: true}}}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/internal/connect/values"
 )
 
@@ -62,7 +63,7 @@ func (o *Options) numeric(modifier int32) *Mapping {
 	}
 	switch {
 	case o.Decimal == "double":
-		return &Mapping{Schema: &connect.Schema{Type: connect.TypeFloat64}, Zero: float64(0), Parse: parseDouble}
+		return &Mapping{Schema: &connect.Schema{Type: connect.TypeFloat64}, Zero: float64(0), Parse: cdc.ParseDouble}
 	case o.Decimal == "string":
 		m := o.text("")
 		m.Zero = connect.Decimal{Scale: scale}.String()
@@ -81,34 +82,11 @@ func (o *Options) numeric(modifier int32) *Mapping {
 	return m
 }
 
-// exactDigits is the number of decimal digits that every double keeps.
-const exactDigits = 15
-
-func parseDouble(text string) (any, error) {
-	f, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return nil, fmt.Errorf("a double cannot hold %.20s...; set decimal.handling.mode to precise or string", text)
-	}
-	if strings.Contains(text, ".") {
-		text = strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
-	}
-	return lossy(f, len(text) > exactDigits && text != strconv.FormatFloat(f, 'f', -1, 64), lossOfDigits)
-}
-
 var specialNumbers = map[string]string{"NaN": "NAN", "Infinity": "POSITIVE_INFINITY", "-Infinity": "NEGATIVE_INFINITY"}
-
-func parseDecimal(text string) (connect.Decimal, error) {
-	whole, fraction, _ := strings.Cut(text, ".")
-	unscaled, ok := new(big.Int).SetString(whole+fraction, 10)
-	if !ok {
-		return connect.Decimal{}, fmt.Errorf("a decimal cannot hold %.20s; set decimal.handling.mode to string or double", text)
-	}
-	return connect.Decimal{Unscaled: unscaled, Scale: len(fraction)}, nil
-}
 
 func decimal(scale int) *Mapping {
 	return &Mapping{Schema: connect.DecimalSchema(scale), Zero: connect.Decimal{Unscaled: new(big.Int), Scale: scale}, Parse: func(text string) (any, error) {
-		d, err := parseDecimal(text)
+		d, err := cdc.ParseDecimal(text)
 		d, exact := values.Rescale(d, scale)
 		if !exact {
 			err = fmt.Errorf("the number has more than %d digits after the point", scale)
@@ -118,14 +96,14 @@ func decimal(scale int) *Mapping {
 }
 
 func variableScale() *Mapping {
-	s := named(connect.TypeStruct, "data.VariableScaleDecimal")
+	s := cdc.Named(connect.TypeStruct, "data.VariableScaleDecimal")
 	s.Doc = "Variable scaled decimal"
 	s.Fields = []connect.Field{{Name: "scale", Schema: &connect.Schema{Type: connect.TypeInt32}}, {Name: "value", Schema: &connect.Schema{Type: connect.TypeBytes}}}
 	return &Mapping{Schema: s, Zero: &connect.Struct{Schema: s, Values: []any{int32(0), []byte{0}}}, Parse: func(text string) (any, error) {
 		if strings.Contains(text, ".") {
 			text = strings.TrimRight(text, "0")
 		}
-		d, err := parseDecimal(text)
+		d, err := cdc.ParseDecimal(text)
 		if err != nil {
 			return nil, err
 		}
@@ -144,7 +122,7 @@ func (o *Options) money(serverScale int) *Mapping {
 		if serverScale >= 0 && serverScale != o.MoneyScale {
 			return nil, fmt.Errorf("the server's money has %d digits after the point; set money.fraction.digits=%[1]d", serverScale)
 		}
-		d, err := parseDecimal(strings.Map(func(r rune) rune {
+		d, err := cdc.ParseDecimal(strings.Map(func(r rune) rune {
 			if r < '0' || r > '9' {
 				return -1
 			}
@@ -167,12 +145,12 @@ func (o *Options) bits(t *Type) *Mapping {
 	length := int(t.Modifier)
 	if length == 1 {
 		m := boolean("1")
-		m.Parse = func(text string) (any, error) { return lossy(text == "1", text == "", lossOfLength) }
+		m.Parse = func(text string) (any, error) { return cdc.Lossy(text == "1", text == "", lossOfLength) }
 		return m
 	} else if length < 0 {
 		length = math.MaxInt32
 	}
-	s := named(connect.TypeBytes, "data.Bits")
+	s := cdc.Named(connect.TypeBytes, "data.Bits")
 	s.Parameters = map[string]string{"length": strconv.Itoa(length)}
 	return &Mapping{Schema: s, Zero: []byte{}, Placeholder: []byte(o.Placeholder), Parse: func(text string) (any, error) {
 		n, ok := new(big.Int).SetString("0"+text, 2)
@@ -185,6 +163,6 @@ func (o *Options) bits(t *Type) *Mapping {
 		if t.Modifier < 0 {
 			read = max(n.BitLen(), 1)
 		}
-		return lossy(b, len(text) != read, lossOfLength)
+		return cdc.Lossy(b, len(text) != read, lossOfLength)
 	}}
 }

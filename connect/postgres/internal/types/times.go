@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
 )
 
 const (
@@ -47,7 +48,7 @@ func checked[T any, P scanner[T]](convert func(T) (any, error)) func(string) (an
 	return func(text string) (any, error) {
 		var value T
 		if err := P(&value).Scan(text); err != nil {
-			return nil, fmt.Errorf("%w; %s", err, asText)
+			return nil, fmt.Errorf("%w; %s", err, cdc.AsText)
 		}
 		return convert(value)
 	}
@@ -70,7 +71,7 @@ func (o *Options) temporal(t *Type) *Mapping {
 	case "timestamptz":
 		return zonedTimestamp()
 	case "timetz":
-		return &Mapping{Schema: named(connect.TypeString, "time.ZonedTime"), Zero: "00:00:00Z", Parse: parseZonedTime}
+		return &Mapping{Schema: cdc.Named(connect.TypeString, "time.ZonedTime"), Zero: "00:00:00Z", Parse: parseZonedTime}
 	case "interval":
 		return o.interval()
 	}
@@ -84,19 +85,19 @@ func (o *Options) date() *Mapping {
 	if o.Time == "connect" {
 		return &Mapping{Schema: connect.DateSchema(), Zero: epoch, Parse: scanned(func(d pgtype.Date) any { return time.Unix(days(d)*secondsPerDay, 0).UTC() })}
 	}
-	return &Mapping{Schema: named(connect.TypeInt32, "time.Date"), Zero: int32(0), Parse: scanned(func(d pgtype.Date) any { return int32(days(d)) })}
+	return &Mapping{Schema: cdc.Named(connect.TypeInt32, "time.Date"), Zero: int32(0), Parse: scanned(func(d pgtype.Date) any { return int32(days(d)) })}
 }
 
 func (o *Options) timeOfDay(millis bool) *Mapping {
 	switch {
 	case o.Time == "connect":
 		return &Mapping{Schema: connect.TimeSchema(), Zero: epoch, Parse: checked(func(t pgtype.Time) (any, error) {
-			return lossy(time.UnixMilli(t.Microseconds/1000).UTC(), t.Microseconds%1000 != 0, lossOfMicros)
+			return cdc.Lossy(time.UnixMilli(t.Microseconds/1000).UTC(), t.Microseconds%1000 != 0, cdc.LossOfMicros)
 		})}
 	case o.Time == "adaptive" && millis:
-		return &Mapping{Schema: named(connect.TypeInt32, "time.Time"), Zero: int32(0), Parse: scanned(func(t pgtype.Time) any { return int32(t.Microseconds / 1000) })}
+		return &Mapping{Schema: cdc.Named(connect.TypeInt32, "time.Time"), Zero: int32(0), Parse: scanned(func(t pgtype.Time) any { return int32(t.Microseconds / 1000) })}
 	}
-	return &Mapping{Schema: named(connect.TypeInt64, "time.MicroTime"), Zero: int64(0), Parse: scanned(func(t pgtype.Time) any { return t.Microseconds })}
+	return &Mapping{Schema: cdc.Named(connect.TypeInt64, "time.MicroTime"), Zero: int64(0), Parse: scanned(func(t pgtype.Time) any { return t.Microseconds })}
 }
 
 func (o *Options) timestamp(millis bool) *Mapping {
@@ -107,14 +108,14 @@ func (o *Options) timestamp(millis bool) *Mapping {
 	switch {
 	case o.Time == "connect":
 		return &Mapping{Schema: connect.TimestampSchema(), Zero: epoch, Parse: checked(func(t pgtype.Timestamp) (any, error) {
-			return lossy(time.UnixMilli(inMillis(t)).UTC(), t.Time.Nanosecond()%1e6 != 0, lossOfMicros)
+			return cdc.Lossy(time.UnixMilli(inMillis(t)).UTC(), t.Time.Nanosecond()%1e6 != 0, cdc.LossOfMicros)
 		})}
 	case millis:
-		return &Mapping{Schema: named(connect.TypeInt64, "time.Timestamp"), Zero: int64(0), Parse: scanned(func(t pgtype.Timestamp) any { return inMillis(t) })}
+		return &Mapping{Schema: cdc.Named(connect.TypeInt64, "time.Timestamp"), Zero: int64(0), Parse: scanned(func(t pgtype.Timestamp) any { return inMillis(t) })}
 	}
-	return &Mapping{Schema: named(connect.TypeInt64, "time.MicroTimestamp"), Zero: int64(0), Parse: checked(func(t pgtype.Timestamp) (any, error) {
+	return &Mapping{Schema: cdc.Named(connect.TypeInt64, "time.MicroTimestamp"), Zero: int64(0), Parse: checked(func(t pgtype.Timestamp) (any, error) {
 		if !t.Time.Before(time.UnixMicro(driverInfinity)) {
-			return nil, errors.New("the timestamp is too late to count in microseconds; set time.precision.mode=connect, or " + asText)
+			return nil, errors.New("the timestamp is too late to count in microseconds; set time.precision.mode=connect, or " + cdc.AsText)
 		}
 		return infinity(t.InfinityModifier, math.MinInt64, t.Time.UnixMicro(), math.MaxInt64), nil
 	})}
@@ -122,7 +123,7 @@ func (o *Options) timestamp(millis bool) *Mapping {
 
 func zonedTimestamp() *Mapping {
 	const layout = "2006-01-02T15:04:05.000000Z"
-	return &Mapping{Schema: named(connect.TypeString, "time.ZonedTimestamp"), Zero: epoch.Format(time.RFC3339), computed: epoch.Format(layout),
+	return &Mapping{Schema: cdc.Named(connect.TypeString, "time.ZonedTimestamp"), Zero: epoch.Format(time.RFC3339), computed: epoch.Format(layout),
 		Parse: scanned(func(t pgtype.Timestamptz) any {
 			text := t.Time.UTC().Format(layout)
 			if t.Time.UTC().Year() > 9999 {
@@ -149,10 +150,10 @@ func parseZonedTime(text string) (any, error) {
 }
 
 func (o *Options) interval() *Mapping {
-	m := &Mapping{Schema: named(connect.TypeInt64, "time.MicroDuration"), Zero: int64(0)}
+	m := &Mapping{Schema: cdc.Named(connect.TypeInt64, "time.MicroDuration"), Zero: int64(0)}
 	finite := checked(intervalMicros)
 	if o.Interval == "string" {
-		m = &Mapping{Schema: named(connect.TypeString, "time.Interval"), Zero: "P0Y0M0DT0H0M0S"}
+		m = &Mapping{Schema: cdc.Named(connect.TypeString, "time.Interval"), Zero: "P0Y0M0DT0H0M0S"}
 		finite = scanned(intervalText)
 	}
 	m.Parse = func(text string) (any, error) {
@@ -173,7 +174,7 @@ func intervalMicros(i pgtype.Interval) (any, error) {
 	if math.Abs(float64(i.Months)*microsPerMonth+float64(i.Days)*microsPerDay+float64(i.Microseconds)) >= math.MaxInt64 {
 		return nil, errLongInterval
 	}
-	return lossy(int64(i.Months)*microsPerMonth+int64(i.Days)*microsPerDay+i.Microseconds, i.Months != 0, lossOfMonths)
+	return cdc.Lossy(int64(i.Months)*microsPerMonth+int64(i.Days)*microsPerDay+i.Microseconds, i.Months != 0, lossOfMonths)
 }
 
 func intervalText(i pgtype.Interval) any {

@@ -1,13 +1,13 @@
 package types
 
 import (
-	"encoding/base64"
 	"encoding/hex"
 	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
 )
 
 // A Type is the type of a column. A domain is described by its base type.
@@ -43,7 +43,7 @@ type Mapping struct {
 	// Schema may be changed until it is used. It is optional only for a type that Debezium leaves out,
 	// so that the field can join the schema of a topic that lacked it.
 	Schema *connect.Schema
-	// Parse can return a value together with a [Loss].
+	// Parse can return a value together with a [cdc.Loss].
 	Parse func(text string) (any, error)
 	// Zero fills a required field whose value PostgreSQL does not send.
 	Zero any
@@ -120,24 +120,17 @@ func (o *Options) known(t *Type) *Mapping {
 	return o.temporal(t)
 }
 
-// named returns a schema with one of Debezium's logical types.
-func named(t connect.Type, name string) *connect.Schema {
-	return &connect.Schema{Type: t, Name: "io.debezium." + name, Version: 1}
-}
-
 func (o *Options) text(name string) *Mapping {
 	m := &Mapping{Schema: &connect.Schema{Type: connect.TypeString}, Zero: "", Placeholder: o.Placeholder,
 		Parse: func(text string) (any, error) { return text, nil }}
 	if name != "" {
-		m.Schema = named(connect.TypeString, "data."+name)
+		m.Schema = cdc.Named(connect.TypeString, "data."+name)
 	}
 	return m
 }
 
 func (o *Options) binary(decode func(string) ([]byte, error)) *Mapping {
-	encode := map[string]func([]byte) string{
-		"base64": base64.StdEncoding.EncodeToString, "base64-url-safe": base64.URLEncoding.EncodeToString, "hex": hex.EncodeToString,
-	}[o.Binary]
+	encode := cdc.BinaryEncoder(o.Binary)
 	if encode == nil {
 		return &Mapping{Schema: &connect.Schema{Type: connect.TypeBytes}, Zero: []byte{}, Placeholder: []byte(o.Placeholder),
 			Parse: func(text string) (any, error) { return decode(text) }}
@@ -166,7 +159,7 @@ func (m *Mapping) Default(expression string) any {
 		return m.Zero
 	}
 	value, err := m.Parse(strings.ReplaceAll(strings.Join(match[1:], ""), "''", "'"))
-	if err != nil && !IsLoss(err) {
+	if err != nil && !cdc.IsLoss(err) {
 		return nil
 	}
 	return value

@@ -112,8 +112,8 @@ func (b *Batch) Truncate(topic string) {
 
 // TruncateBefore deletes the rows of a topic that precede a position in the source's log.
 func (b *Batch) TruncateBefore(topic string, at debezium.Position) error {
-	if at.LSN == 0 {
-		return unordered(topic, errors.New("it has no source.lsn"))
+	if err := at.Check(); err != nil {
+		return unordered(topic, err)
 	}
 	return b.truncations.advance(topic, at)
 }

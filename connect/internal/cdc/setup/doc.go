@@ -1,0 +1,2 @@
+// Package setup declares and reads the settings that Debezium's connectors have in common.
+package setup

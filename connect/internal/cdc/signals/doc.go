@@ -1,0 +1,2 @@
+// Package signals reads Debezium's signals about snapshots, and applies them to a ledger.
+package signals

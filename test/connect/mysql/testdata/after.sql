@@ -1,0 +1,25 @@
+DELETE FROM numbers;
+DELETE FROM times;
+DELETE FROM odd_times;
+DELETE FROM strings;
+UPDATE bytes SET b4 = 'b';
+DELETE FROM shapes;
+INSERT INTO presets (made, seen, nullable) VALUES (@a, @a, NULL);
+
+BEGIN;
+INSERT INTO op_keyed VALUES (4, 'd', 'four'), (5, 'e', NULL);
+INSERT INTO op_keyless VALUES (1, 'one');
+UPDATE op_keyed SET v = 'changed' WHERE a = 1;
+COMMIT;
+UPDATE op_keyed SET a = 6 WHERE a = 2;
+REPLACE INTO op_keyed VALUES (3, 'c', 'replaced');
+DELETE FROM op_keyed WHERE a = 4;
+UPDATE op_keyless SET a = 2;
+DELETE FROM op_keyless;
+INSERT INTO op_unique VALUES (1, 'one');
+INSERT INTO op_unique_nullable VALUES (1, 'one');
+TRUNCATE op_keyed;
+ALTER TABLE op_keyed ADD added BIGINT;
+INSERT INTO op_keyed VALUES (7, 'g', 'seven', 7);
+CREATE TABLE younger (id SERIAL, flag BOOLEAN, r REAL);
+INSERT INTO younger VALUES (1, TRUE, 0.5);
