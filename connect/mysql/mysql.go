@@ -3,9 +3,11 @@ package mysql
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc/findings"
 	"github.com/moldau/moldau/connect/internal/cdc/ledger"
 	"github.com/moldau/moldau/connect/internal/cdc/setup"
 	"github.com/moldau/moldau/connect/internal/jdbc"
@@ -58,6 +60,9 @@ func validate(ctx context.Context, c *connect.Connector, flavor *capture.Flavor)
 	}
 	if c.Config.Bool("include.schema.changes") {
 		c.Logger.Warn("include.schema.changes: no topic of DDL statements is written; the events of rows have the new schemas")
+	}
+	if cfg.IncludeQuery && slices.ContainsFunc(cfg.Patterns, func(p findings.Pattern) bool { return p.Hides }) {
+		c.Logger.Warn("include.query: statements disclose the values of the columns that the config masks or excludes; set it to false")
 	}
 	found, err := cfg.Review(ctx)
 	switch {

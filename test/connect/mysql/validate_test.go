@@ -62,6 +62,14 @@ func TestRefusedConfigs(t *testing.T) {
 	})
 }
 
+func TestQueriesThatDiscloseHiddenColumns(t *testing.T) {
+	onBoth(t, twoRows, func(k *task) {
+		k.set("include.query", "true", "column.exclude.list", "$db.t.v")
+		check(k.t, k.validate())
+		k.mentions(&k.log, "statements disclose the values")
+	})
+}
+
 func TestTableHiddenByGrants(t *testing.T) {
 	setup := twoRows + "CREATE TABLE hidden LIKE t; INSERT INTO hidden SELECT * FROM t; REVOKE SELECT, LOCK TABLES ON $db.* FROM $db; GRANT SELECT ON t TO $db"
 	onBoth(t, setup, func(k *task) {
