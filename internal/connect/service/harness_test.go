@@ -47,6 +47,7 @@ type cluster struct {
 	held     map[connect.TopicPartition]int64
 	resume   map[connect.TopicPartition]int64
 	partial  bool // of the source's batches
+	anchor   bool // the source's next batch has its offsets even without records
 	alter    func(map[connect.TopicPartition]int64) error
 	opened   func(connect.Task) error // called when a source or sink is opened
 }
@@ -142,11 +143,12 @@ func (s *numbers) Poll(context.Context) (batch connect.Batch, err error) {
 			batch.Records = append(batch.Records, connect.Record{Topic: s.task.Config["topic"], Value: connect.Data{Value: value}})
 			s.next[p]++
 		}
-		if s.next[p] > next {
+		if s.next[p] > next || s.c.anchor {
 			batch.Offsets = append(batch.Offsets, connect.SourceOffset{Partition: map[string]any{"p": p}, Offset: map[string]any{"next": s.next[p]}})
 			batch.Done = func(r connect.Receipt) { s.c.with(func() { s.c.receipts = append(s.c.receipts, r) }) }
 		}
 	}
+	s.c.anchor = false
 	return batch, nil
 }
 

@@ -219,3 +219,11 @@ func TestNoOffsetIsStoredBeforeItsRecords(t *testing.T) {
 		}
 	})
 }
+
+func TestFirstPositionDoesNotWaitForTheFlushInterval(t *testing.T) {
+	c := newCluster(t)
+	c.anchor = true
+	n := c.start("offset.flush.interval.ms", "3600000")
+	n.do(201, "PUT", "/connectors/n/config", source())
+	n.awaitBody("/connectors/n/offsets", `{"offsets":[{"partition":{"p":0},"offset":{"next":0}}]}`)
+}
