@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # run.sh [go test flags] installs MariaDB and MySQL, and tests change capture against both.
 # MySQL comes from conda-forge, which needs micromamba: version 8.4, or MYSQL_VERSION. MYSQL_BIN names installed programs.
+# A last flag -run TESTS/mariadb needs no MySQL.
 # -short leaves out the tests that start further servers.
 # -run EqualDebeziums -record first runs Debezium, which needs a JDK and Maven, and rewrites its recordings.
 set -euo pipefail
 cd "$(dirname "$0")"
 ../servers/install.sh mariadb
-MYSQL_BIN=${MYSQL_BIN:-$(../servers/mysql-bin.sh "${MYSQL_VERSION:-8.4}")}
+[[ $* == */mariadb ]] || MYSQL_BIN=${MYSQL_BIN:-$(../servers/mysql-bin.sh "${MYSQL_VERSION:-8.4}")}
 export MYSQL_BIN
 if [ $# = 0 ]; then
   CGO_ENABLED=0 go test -trimpath -tags invariants,manual -count=1 ../../../connect/mysql/internal/types
