@@ -32,7 +32,7 @@ var groups = []group{
 		name:     "cli",
 		packages: []string{"internal/cli/..."},
 		mayImport: []string{
-			"broker", "connectors", "plain connectors", "connect", "connect SDK", "registry", "console", "streams",
+			"broker", "connectors", "plain connectors", "connect", "connect SDK", "registry", "console", "apply", "streams",
 			"control", "client", "storage", "serde", "security", "schema", "kafka", "base",
 		},
 	},
@@ -77,6 +77,11 @@ var groups = []group{
 	{
 		name:      "console",
 		packages:  []string{"internal/console/..."},
+		mayImport: []string{"client", "serde", "security", "schema", "kafka", "base"},
+	},
+	{
+		name:      "apply",
+		packages:  []string{"internal/apply/..."},
 		mayImport: []string{"client", "serde", "security", "schema", "kafka", "base"},
 	},
 	// Streams is linked into users' programs, so it takes nothing else of this module with it.
