@@ -18,14 +18,14 @@ RACE_PACKAGES = $$(go list ./... | grep -vE '^github.com/moldau/moldau/($(NO_RAC
 # make test runs them without it, and make race-long with it.
 RACE_LONG_ONLY := TestPowerCutsDuringCompaction|TestPowerCutsAfterAnOvertakenCleaning|TestEverySyncOfACompactionIsNeeded|TestPowerLossKeepsWhatWasSynced|TestUncheckedRanges
 
-.PHONY: $(shell sed -nE 's/^([a-z][a-z-]*):.*/\1/p' $(MAKEFILE_LIST))
+.PHONY: $(shell sed -nE 's/^([a-z][a-z0-9-]*):.*/\1/p' $(MAKEFILE_LIST))
 
 all: build
 
 ##@ Everyday
 
 help: ## List the targets
-	@awk -F':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## Build bin/moldau
 	CGO_ENABLED=0 go build -trimpath -o $(BIN) ./cmd/moldau
@@ -81,7 +81,9 @@ packages: ## Install and run the packages, and start the nodes of the Compose fi
 
 ##@ Long forms
 
-full: test-long race-long lint-full lint-python lint-web docs-test packages upgrade transactions sim sim-whole sim-slips sim-tiered sim-backup sim-links fuzz oracle oracle-authorization streams-oracle connect-oracle connect-migration connect-contract connectors stores-s3 streams-model streams-examples behaviour cli-kafka conformance conformance-cluster suites suites-cluster frameworks links-migration queues-java schemas-avro schemas-clients schemas-pipeline schemas-fire schemas-start console-test console-kafka files compaction badinput api-fuzz api-kafka pki security-clients security-tools kerberos groups crash cluster cluster-tools monitoring client-metrics fault fault-random fault-rolling fault-transactions fault-growth fault-sites fault-slips fault-tiered fault-backup fault-link fault-small-disk streams-fire connect-fire tables-fire tables-postgres tables-writers tables-types tables-guide queues-fire connect-mirror weight quotas bench-metrics bench-client-metrics bench-tls bench-failover bench-cluster bench-scale bench-move bench-tiered bench-backup bench-link bench-scaling bench-queues bench-streams bench-streams-groups bench-connect bench-capture bench-capture-mysql bench-s3 bench-iceberg bench-mirror bench ## Run every suite and benchmark below; takes hours
+full: ## Run every suite and benchmark (test/full/parts.txt) that has not passed yet; takes hours; FULL=-h lists the options
+	CGO_ENABLED=0 go build -trimpath -o bin/full ./test/full
+	set -f; exec bin/full $(FULL)
 
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
