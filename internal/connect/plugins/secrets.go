@@ -19,11 +19,21 @@ func HasMask(value string) bool { return strings.Contains(value, mask) }
 
 var (
 	// secretName matches the names of secrets among entries that no setting defines.
-	secretName = regexp.MustCompile(`(?i)password|passwd|secret|token|credential|passphrase|key\.pem|(jaas|oauthbearer)\.config|user\.info|authorization|(api|private|access|keystore)[._-]?key`)
-	// embeddedSecret matches a secret in a URL or a connection string, as the one group that matches: a
-	// password, a token in the place of the user, or a parameter with a name that secrets have.
-	embeddedSecret = regexp.MustCompile(`(?i)://[^:/@\s]*:([^/\s]+)@|https?://([^:/@\s]+)@|password=([^&;\s]+)|` +
-		`[?&;](?:[\w.-]*(?:token|secret|key|signature|credentials?|passwd|passphrase|pwd)|sig|code|auth|authorization|jwt|pass)=([^&;#\s]+)`)
+	secretName = regexp.MustCompile(`(?i)password|passwd|secret|token|credential|passphrase|key\.pem|(jaas|oauthbearer)\.config|user\.info|authorization|` +
+		`(api|private|access|keystore|account|shared|sas|license|encryption|signing|customer)[._-]?key|keyfile|(^|[._-])(pwd|pass|cookie)$|` +
+		`(^|(https?|request|sensitive|extra|custom)[._-])headers$`)
+	// embeddedSecret matches a secret inside a value, as the one group that matches.
+	embeddedSecret = regexp.MustCompile(`(?i)` + strings.Join([]string{
+		`://[^:/@\s]*:([^/\s]+)@`,
+		`https?://([^:/@\s]+)@`, // a token in the place of the user
+		`jdbc:oracle:\w+:[^/@\s]+/(\S+)@`,
+		`(?:password|secret|token|private_key|api[_-]?key)"?\s*[=:]\s*"((?:[^"\\]|\\.)*)"`, // JAAS and JSON
+		`password\s*=\s*'((?:[^'\\]|\\.)*)'`,
+		`password=(\{[^}]*\}+|[^&;\s]+)`,
+		`[?&;](?:[\w.-]*(?:token|secret|key|signature|credentials?|passwd|passphrase|pwd)|sig|code|auth|authorization|jwt|pass)=([^&;#\s]+)`,
+		`authorization"?\s*[=:]\s*"?\w+ ([^\s,|"]+)`,
+		`(?:hooks\.slack\.com/services/|discord(?:app)?\.com/api/webhooks/|api\.telegram\.org/bot|webhook\.office\.com/)([^?\s]+)`,
+	}, "|"))
 	// onlyVariable matches a value that says where a secret is, and so is none itself, and the
 	// placeholders for a record's key and topic.
 	onlyVariable = regexp.MustCompile(`^\s*\$\{([^:}]+:[^}]*|key|topic)\}\s*$`)
@@ -37,12 +47,17 @@ func (c *Connector) isSecret(name string) bool {
 }
 
 // secretsIn returns the start and end of each secret in the value of a setting.
-func (c *Connector) secretsIn(name, value string) (spans [][2]int) {
-	if c.isSecret(name) {
+func (c *Connector) secretsIn(name, value string) [][2]int {
+	return secretSpans(value, c.isSecret(name))
+}
+
+func secretSpans(value string, whole bool) (spans [][2]int) {
+	if whole {
 		spans = [][2]int{{0, len(value)}}
 	} else {
 		for _, m := range embeddedSecret.FindAllStringSubmatchIndex(value, -1) {
-			spans = append(spans, [2]int{max(m[2], m[4], m[6], m[8]), max(m[3], m[5], m[7], m[9])})
+			group := slices.DeleteFunc(m[2:], func(at int) bool { return at < 0 })
+			spans = append(spans, [2]int(group))
 		}
 	}
 	return slices.DeleteFunc(spans, func(s [2]int) bool { return s[0] == s[1] || onlyVariable.MatchString(value[s[0]:s[1]]) })
@@ -50,7 +65,20 @@ func (c *Connector) secretsIn(name, value string) (spans [][2]int) {
 
 // Mask returns the value of a setting as responses show it.
 func (c *Connector) Mask(name, value string) string {
-	for _, s := range slices.Backward(c.secretsIn(name, value)) {
+	return maskSpans(value, c.secretsIn(name, value))
+}
+
+// MaskUnknown is Connector.Mask without a plugin's definitions, so it goes by the name and the value.
+func MaskUnknown(name, value string) string { return new(Connector).Mask(name, value) }
+
+// MaskPassword is Connector.Mask for a setting that is known to be a secret.
+func MaskPassword(value string) string { return maskSpans(value, secretSpans(value, true)) }
+
+// AroundMasks returns the parts of a masked value before, between and after its secrets.
+func AroundMasks(value string) []string { return strings.Split(value, mask) }
+
+func maskSpans(value string, spans [][2]int) string {
+	for _, s := range slices.Backward(spans) {
 		value = value[:s[0]] + mask + value[s[1]:]
 	}
 	return value

@@ -37,6 +37,7 @@ func (a *api) connectorRoutes() {
 	})
 	route(a, "PUT", "/connectors/{connector}/config", 200, "Create a connector or replace its config", putConfig)
 	route(a, "PATCH", "/connectors/{connector}/config", 200, "Change some of a connector's config", patchConfig)
+	route(a, "POST", "/connectors/{connector}/config/compare", 200, "Compare settings, such as secrets, with those of a connector", compareConfig)
 	route(a, "GET", "/connectors/{connector}/tasks", 200, "List a connector's tasks", listTasks)
 	a.targetRoute("pause", 202, store.Paused, "Pause a connector")
 	a.targetRoute("resume", 202, store.Started, "Resume a paused or stopped connector")
@@ -67,7 +68,7 @@ func storedInfo(c worker.Connector) ConnectorInfo {
 }
 
 type listRequest struct {
-	Expand []string `query:"expand,explode" doc:"With status or info, the response is an object with these for each connector"`
+	Expand []string `query:"expand,explode" doc:"With status, info or target, the response is an object with these for each connector"`
 }
 
 func listConnectors(ctx context.Context, w *worker.Worker, in *listRequest) (*reply[any], error) {
@@ -84,6 +85,9 @@ func listConnectors(ctx context.Context, w *worker.Worker, in *listRequest) (*re
 		}
 		if slices.Contains(in.Expand, "info") {
 			e.Info = new(infoOf(c))
+		}
+		if slices.Contains(in.Expand, "target") {
+			e.Target = &Target{State: cmp.Or(c.Target, store.Started), Reason: c.StopReason}
 		}
 		names, expanded[c.Name] = append(names, c.Name), e
 	}
@@ -135,6 +139,15 @@ func patchConfig(ctx context.Context, w *worker.Worker, in *namedWithBody) (*rep
 	}
 	c, err := w.Patch(ctx, in.Name, patch)
 	return ok(storedInfo(c), err)
+}
+
+func compareConfig(ctx context.Context, w *worker.Worker, in *namedWithBody) (*reply[Comparison], error) {
+	var config Config
+	if err := in.decode(&config); err != nil {
+		return nil, err
+	}
+	different, err := w.Compare(ctx, in.Name, config.Values())
+	return ok(Comparison{Different: different}, err)
 }
 
 func listTasks(ctx context.Context, w *worker.Worker, in *named) (*reply[[]TaskInfo], error) {

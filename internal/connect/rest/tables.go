@@ -51,6 +51,7 @@ func (a *api) tableRoutes(s *tables.Service) {
 		return ok(v.List(ctx, in.Topic))
 	}))
 	route(a, "POST", "/tables", 201, "Keep a topic as a table", withView(s, createTable))
+	route(a, "POST", "/tables/validate", 204, "Check a request for a table", withView(s, validateTable))
 	route(a, "GET", "/tables/{table}", 200, "Describe a table", withView(s, func(ctx context.Context, v *tables.View, in tableRequest) (*reply[tables.Info], error) {
 		return ok(v.Describe(ctx, in.Name))
 	}))
@@ -69,17 +70,32 @@ func withView[In interface{ baseURL() string }, Out any](s *tables.Service, hand
 	}
 }
 
-// createTable refuses unknown fields, since a misspelt choice would be made automatically.
-func createTable(ctx context.Context, v *tables.View, in createTableRequest) (*reply[tables.Created], error) {
+// request refuses unknown fields, since a misspelt choice would be made automatically.
+func (in createTableRequest) request() (request tables.Request, _ error) {
 	var body json.RawMessage
 	if err := in.decode(&body); err != nil {
-		return nil, err
+		return request, err
 	}
-	var request tables.Request
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&request); err != nil {
-		return nil, failure(http.StatusBadRequest, "cannot parse the request body: %v", err)
+		return request, failure(http.StatusBadRequest, "cannot parse the request body: %v", err)
+	}
+	return request, nil
+}
+
+func createTable(ctx context.Context, v *tables.View, in createTableRequest) (*reply[tables.Created], error) {
+	request, err := in.request()
+	if err != nil {
+		return nil, err
 	}
 	return ok(v.Create(ctx, request))
+}
+
+func validateTable(ctx context.Context, v *tables.View, in createTableRequest) (*struct{}, error) {
+	request, err := in.request()
+	if err != nil {
+		return nil, err
+	}
+	return noBody(v.Validate(ctx, request))
 }

@@ -64,6 +64,19 @@ type TaskStatus struct {
 type Expanded struct {
 	Status *ConnectorStatus `json:"status,omitempty"`
 	Info   *ConnectorInfo   `json:"info,omitempty"`
+	Target *Target          `json:"target,omitempty"`
+}
+
+// Target is the state that a connector is meant to have, which its status shows only once it is reached.
+type Target struct {
+	State store.Target `json:"state"`
+	// Reason is set if a worker, and not a user, has stopped the connector.
+	Reason string `json:"reason,omitempty"`
+}
+
+// Comparison names the settings whose stored values differ from those of a request.
+type Comparison struct {
+	Different []string `json:"different"`
 }
 
 // Topics are the topics that a connector has used.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/connect/iceberg/table"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/worker"
@@ -17,29 +18,59 @@ import (
 
 // Create makes the connector of a topic's table. The sink makes the table at its first record.
 func (v *View) Create(ctx context.Context, r Request) (Created, error) {
-	if err := r.Check(); err != nil {
-		return Created{}, refusal(http.StatusBadRequest, "%v", err)
-	}
-	if err := v.require(ctx, kmsg.ACLOperationRead, "make a table of it", r.Topic); err != nil {
-		return Created{}, err
-	}
-	e, err := v.entry(ctx, r.tableName())
+	e, err := v.freeEntry(ctx, r)
 	if err != nil {
-		return Created{}, err
-	}
-	if err := v.checkFree(ctx, e, r.Topic); err != nil {
 		return Created{}, err
 	}
 	reasons, err := v.choose(ctx, &r, e)
 	if err != nil {
 		return Created{}, err
 	}
-	r.IntervalMs = cmp.Or(r.IntervalMs, v.env.Worker.Millis(worker.TableIntervalSetting).Milliseconds())
-	if err := v.createSink(ctx, e, r.config()); err != nil {
+	if err := v.createSink(ctx, e, v.sinkConfig(r)); err != nil {
 		return Created{}, err
 	}
 	info, err := v.describe(ctx, e)
 	return Created{Info: info, Chosen: reasons}, err
+}
+
+// Validate returns the error that Create would. The topic need not exist yet, if r has the format of
+// its values and the mode.
+func (v *View) Validate(ctx context.Context, r Request) error {
+	e, err := v.freeEntry(ctx, r)
+	if err != nil {
+		return err
+	}
+	_, err = v.choose(ctx, &r, e)
+	if refused, ok := errors.AsType[*httpserver.Error](err); ok && refused.Code == http.StatusNotFound && r.ValueFormat != "" && r.Mode != "" {
+		err = chooseWithoutTopic(&r, e)
+	}
+	if err != nil {
+		return err
+	}
+	return checkSink(v.worker.Validate(ctx, v.sinkConfig(r)))
+}
+
+func chooseWithoutTopic(r *Request, e *entry) (err error) {
+	if e.stored != nil {
+		_, err = continueTable(r, e, table.Topic{Name: r.Topic})
+	}
+	r.KeyFormat = cmp.Or(r.KeyFormat, Bytes)
+	return err
+}
+
+// freeEntry returns the entry of the table that r asks for, if the caller may create or continue it.
+func (v *View) freeEntry(ctx context.Context, r Request) (*entry, error) {
+	if err := r.Check(); err != nil {
+		return nil, refusal(http.StatusBadRequest, "%v", err)
+	}
+	if err := v.require(ctx, kmsg.ACLOperationRead, "make a table of it", r.Topic); err != nil {
+		return nil, err
+	}
+	e, err := v.entry(ctx, r.tableName())
+	if err != nil {
+		return nil, err
+	}
+	return e, v.checkFree(ctx, e, r.Topic)
 }
 
 // checkFree returns an error unless nothing writes the table, and it has no rows of another topic.
@@ -96,9 +127,7 @@ func continueTable(r *Request, e *entry, topic table.Topic) ([]Reason, error) {
 		return nil, refusal(http.StatusConflict, conflict, e.name, "and was not made by moldau table create")
 	case !slices.Contains(e.stored.topics, topic):
 		return nil, refusal(http.StatusConflict, conflict, e.name, "with the records of an earlier topic of this name")
-	case cmp.Or(c.Mode, before.Mode) != before.Mode || cmp.Or(c.KeyFormat, before.KeyFormat) != before.KeyFormat,
-		cmp.Or(c.PartitionBy, before.PartitionBy) != before.PartitionBy,
-		len(c.IDColumns) > 0 && !slices.Equal(c.IDColumns, before.IDColumns):
+	case c.changeRows(before.Choices):
 		return nil, refusal(http.StatusConflict, conflict, e.name, "with another mode, key format, partitioning or id columns")
 	case before.Transforms != "" && !hasTransforms: // they may have masked fields
 		return nil, refusal(http.StatusBadRequest, "table %s was written with the transforms %s; give them again with --set, or --set transforms= for none", e.name, before.Transforms)
@@ -109,16 +138,37 @@ func continueTable(r *Request, e *entry, topic table.Topic) ([]Reason, error) {
 	return c.explain(why, why, why), nil
 }
 
-func (v *View) createSink(ctx context.Context, e *entry, config map[string]string) error {
+// changeRows reports whether the choices that c makes would give the rows of a table another meaning.
+func (c Choices) changeRows(before Choices) bool {
+	return cmp.Or(c.Mode, before.Mode) != before.Mode || cmp.Or(c.KeyFormat, before.KeyFormat) != before.KeyFormat ||
+		cmp.Or(c.PartitionBy, before.PartitionBy) != before.PartitionBy ||
+		len(c.IDColumns) > 0 && !slices.Equal(c.IDColumns, before.IDColumns)
+}
+
+// sinkConfig is r.config with what depends on the worker's settings.
+func (v *View) sinkConfig(r Request) map[string]string {
+	r.IntervalMs = cmp.Or(r.IntervalMs, v.env.Worker.Millis(worker.TableIntervalSetting).Milliseconds())
+	config := r.config()
 	if v.env.Worker["consumer.auto.offset.reset"] == "latest" {
-		config["consumer.override.auto.offset.reset"] = cmp.Or(config["consumer.override.auto.offset.reset"], "earliest")
+		config[offsetResetSetting] = cmp.Or(config[offsetResetSetting], "earliest")
 	}
-	sink := v.worker.Load(config)
+	return config
+}
+
+func checkSink(sink *plugins.Connector) error {
 	if err := sink.Err(); err != nil {
 		return refusal(http.StatusBadRequest, "%v", err)
 	}
 	if unused := sink.Unused(); len(unused) > 0 {
 		return refusal(http.StatusBadRequest, "the Iceberg sink has no setting %s; check the spelling", strings.Join(unused, ", "))
+	}
+	return nil
+}
+
+func (v *View) createSink(ctx context.Context, e *entry, config map[string]string) error {
+	sink := v.worker.Load(config)
+	if err := checkSink(sink); err != nil {
+		return err
 	}
 	if e.stored == nil { // offsets of an earlier table would leave a gap in this one
 		if err := v.worker.ForgetSink(ctx, sink); err != nil {

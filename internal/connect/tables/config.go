@@ -18,6 +18,8 @@ const (
 	upsertSetting      = "iceberg.tables.upsert-mode-enabled"
 	idColumnsSetting   = "iceberg.tables.default-id-columns"
 	deadLettersSetting = "errors.deadletterqueue.topic.name"
+	intervalSetting    = "iceberg.control.commit.interval-ms"
+	offsetResetSetting = "consumer.override.auto.offset.reset"
 
 	choicesSetting = "iceberg.tables.auto-create-props." + plugins.TableChoicesProperty
 	choicesVersion = 1
@@ -99,7 +101,7 @@ func (r *Request) config() map[string]string {
 		"iceberg.tables.auto-create-enabled":   "true",
 		"iceberg.tables.evolve-schema-enabled": "true",
 		"iceberg.tables.default-partition-by":  r.PartitionBy,
-		"iceberg.control.commit.interval-ms":   strconv.FormatInt(r.IntervalMs, 10),
+		intervalSetting:                        strconv.FormatInt(r.IntervalMs, 10),
 
 		upsertSetting:    strconv.FormatBool(r.Mode == Upsert),
 		idColumnsSetting: strings.Join(r.IDColumns, ","),

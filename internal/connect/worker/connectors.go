@@ -21,7 +21,8 @@ type Connector struct {
 	Target store.Target
 	Tasks  int
 
-	Warnings []string // about the config, and what else is not the fault of a task
+	StopReason string   // set if a worker, and not a user, has stopped it
+	Warnings   []string // about the config, and what else is not the fault of a task
 }
 
 func (w *Worker) describe(name string, stored store.Connector) Connector {
@@ -30,7 +31,7 @@ func (w *Worker) describe(name string, stored store.Connector) Connector {
 	if stored.StopReason != "" {
 		warnings = append(warnings, stored.StopReason)
 	}
-	return Connector{Name: name, Kind: c.Kind(), Config: c.Masked(), Target: stored.Target, Tasks: w.taskCount(stored), Warnings: warnings}
+	return Connector{Name: name, Kind: c.Kind(), Config: c.Masked(), Target: stored.Target, Tasks: w.taskCount(stored), StopReason: stored.StopReason, Warnings: warnings}
 }
 
 // Connectors returns all connectors, by name.

@@ -35,6 +35,7 @@ type Worker struct {
 	offsets   *store.Offsets
 	member    *group.Member
 	snapshots snapshotInbox
+	comparing chan struct{} // holds a token while Compare runs
 
 	storage map[string]connect.TopicInfo // the worker's topics when it opened them
 	risks   atomic.Pointer[[]string]     // see storageRisks
@@ -55,7 +56,7 @@ type Worker struct {
 func Open(ctx context.Context, env *Environment, id string) (*Worker, error) {
 	w := &Worker{
 		Environment: env, ID: id, supervise: make(chan struct{}, 1), report: make(chan struct{}, 1),
-		units: map[store.ID]*unit{}, used: map[store.TopicUse]int{},
+		units: map[store.ID]*unit{}, used: map[store.TopicUse]int{}, comparing: make(chan struct{}, 1),
 	}
 	w.snapshots.answered = func() { signal(w.report) }
 	w.snapshots.expected = map[string]chan<- store.SnapshotAnswer{}
