@@ -30,7 +30,7 @@ func linkChanges(req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLo
 	if cmd == nil || outcome == nil || linkOperations[cmd.Op] == "" {
 		return
 	}
-	if cmd.DryRun && (cmd.Op == linkapi.OpPromote || cmd.Op == linkapi.OpFailover || cmd.Op == linkapi.OpReverse) {
+	if cmd.DryRun && slices.Contains([]linkapi.Op{linkapi.OpCreate, linkapi.OpSet, linkapi.OpPromote, linkapi.OpFailover, linkapi.OpReverse}, cmd.Op) {
 		return
 	}
 	var d details

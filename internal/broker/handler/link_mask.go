@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
+	"github.com/moldau/moldau/internal/schema"
 )
 
 // checkLinkPatterns rejects a pattern that matches only hidden topics as it does one that matches none, so
@@ -65,6 +66,11 @@ func (m *topicMask) maskLink(s *linkapi.Status) {
 	s.Spec.Topics = maskFilter(s.Spec.Topics, showsTopic)
 	s.Spec.Groups = maskFilter(s.Spec.Groups, showsGroup)
 	s.Spec.Subjects = maskFilter(s.Spec.Subjects, showsSubject)
+	if s.Stored != nil { // which is made for each command
+		s.Stored.Subjects = slices.DeleteFunc(s.Stored.Subjects, func(subject string) bool {
+			return !m.access.allows(acl.Describe, acl.Topic, schema.GuardingTopic(subject))
+		})
+	}
 }
 
 func (m *topicMask) following(f *linkapi.Following, shows func(name string) bool) *linkapi.Following {
@@ -86,7 +92,7 @@ func maskFilter(f linkapi.Filter, shows func(name string) bool) linkapi.Filter {
 	mask := func(patterns []string) (masked []string) {
 		for _, pattern := range patterns {
 			if pattern != ".*" && !shows(pattern) {
-				pattern = hiddenTopic
+				pattern = linkapi.Hidden
 			}
 			masked = append(masked, pattern)
 		}

@@ -52,6 +52,7 @@ func operationOf(op linkapi.Op) (operation, bool) {
 		linkapi.OpCreate:   {run: (*call).create, changes: true},
 		linkapi.OpSet:      {run: (*call).set, changes: true},
 		linkapi.OpCheck:    {run: (*call).check},
+		linkapi.OpCompare:  {run: (*call).compareCredentials},
 		linkapi.OpStatus:   {run: (*call).status},
 		linkapi.OpVerify:   {run: (*call).verify},
 		linkapi.OpPause:    {run: (*call).pause, changes: true},

@@ -21,10 +21,31 @@ func (c *call) create(ctx context.Context) error {
 	if c.cmd.Spec == nil {
 		return invalid("the command has no definition of the link")
 	}
+	if c.cmd.DryRun {
+		if err := c.checkNew(); err != nil {
+			return err
+		}
+		return c.rehearse(ctx)
+	}
 	if err := c.define(ctx, *c.cmd.Spec); err != nil {
 		return err
 	}
 	return c.surveyAndReport(ctx)
+}
+
+// rehearse is the dry run of create and set.
+func (c *call) rehearse(ctx context.Context) error {
+	p, err := c.openChecked(ctx)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	status := linkapi.Status{Name: p.Name, SourceCluster: p.SourceCluster, Spec: p.Spec}
+	for t := range p.Topics() {
+		status.Topics = append(status.Topics, linkapi.TopicStatus{Name: t.Name, SourceName: t.Link.SourceName, State: storedState(t, false)})
+	}
+	c.outcome.Links = []linkapi.Status{status}
+	return nil
 }
 
 // define commits a new link, after its source has responded.
@@ -135,6 +156,9 @@ func (c *call) commitLink(ctx context.Context, rec metadata.LinkRecord) error {
 }
 
 func (c *call) set(ctx context.Context) error {
+	if c.cmd.DryRun {
+		return c.rehearse(ctx)
+	}
 	if err := c.redefine(ctx); err != nil {
 		return err
 	}
@@ -166,6 +190,9 @@ func (c *call) redefine(ctx context.Context) error {
 // reopen is open for a link that exists, with the command's Spec and Credentials as far as it has them.
 func (c *call) reopen(ctx context.Context, stored *metadata.Link) (*pair.Pair, error) {
 	before, kept, _ := pair.Decode(stored) // what cannot be read is replaced
+	if c.cmd.AllCredentials {
+		kept = linkapi.Credentials{}
+	}
 	spec := before
 	if c.cmd.Spec != nil {
 		spec = *c.cmd.Spec

@@ -62,6 +62,9 @@ func (c *call) statusOf(ctx context.Context, r *runner, topics []*metadata.Topic
 		Security:      r.Security(),
 		Topics:        []linkapi.TopicStatus{},
 	}
+	if c.cmd.Stored {
+		s.Stored = storedOf(r.Pair)
+	}
 	surveyed := r.surveyed()
 	if s.State != linkapi.LinkEnded {
 		s.Skipped = surveyed.skipped

@@ -32,6 +32,7 @@ const (
 	OpPromote  Op = "promote"  // Ended
 	OpFailover Op = "failover" // Ended
 	OpReverse  Op = "reverse"  // Reversed
+	OpCompare  Op = "compare"  // Different
 )
 
 // Command is for any broker of the cluster that has the link.
@@ -45,16 +46,21 @@ type Command struct {
 	// neither if the link exists, and chooses Topics and the prefixes itself if Topics is empty.
 	Spec        *Spec        `json:"spec,omitempty"`
 	Credentials *Credentials `json:"credentials,omitempty"`
+	// AllCredentials makes OpSet remove the parts that Credentials lacks. OpCompare compares all parts.
+	AllCredentials bool `json:"all_credentials,omitempty"`
 
 	// Topics has patterns for the names here. Each must match a topic of the link. None means all topics.
 	Topics []string `json:"topics,omitempty"`
 	// Partitions asks OpStatus for TopicStatus.Partitions.
 	Partitions bool `json:"partitions,omitempty"`
+	// Stored asks OpStatus for Status.Stored.
+	Stored bool `json:"stored,omitempty"`
 	// IfAny lets a broker that knows of no link respond to OpStatus at once, without the controller and the
 	// other brokers. It may then miss a link that has just been created.
 	IfAny bool `json:"if_any,omitempty"`
 
-	// DryRun is for OpPromote, OpFailover and OpReverse, and TimeoutMs bounds what they wait for.
+	// DryRun is for OpPromote, OpFailover and OpReverse, and TimeoutMs bounds what they wait for. With
+	// DryRun, OpCreate and OpSet report only the topics that a link of this name and source has or had.
 	DryRun    bool  `json:"dry_run,omitempty"`
 	TimeoutMs int64 `json:"timeout_ms,omitempty"`
 	// QuietMs is how long nothing must have been written to the source before OpPromote goes on.
@@ -74,6 +80,8 @@ type Outcome struct {
 	Verified *Verification   `json:"verified,omitempty"`
 	Ended    []EndedTopic    `json:"ended,omitempty"`
 	Reversed []ReversedTopic `json:"reversed,omitempty"`
+	// Different has the JSON names of the parts of Credentials that are not as stored.
+	Different []string `json:"different,omitempty"`
 	// Notes are whole sentences about what the operator should know or do next.
 	Notes []string `json:"notes,omitempty"`
 }

@@ -21,7 +21,20 @@ type Status struct {
 	Groups  *Following `json:"groups,omitempty"`
 	ACLs    *Following `json:"acls,omitempty"`
 	Schemas *Following `json:"schemas,omitempty"`
+
+	Stored *Stored `json:"stored,omitempty"`
 }
+
+// Stored is what the cluster keeps of a link besides its Spec.
+type Stored struct {
+	// Credentials has Hidden for each value that is set, except for the protocol and the mechanism.
+	Credentials Credentials `json:"credentials"`
+	// Subjects are those that the link keeps read-only.
+	Subjects []string `json:"subjects,omitempty"`
+}
+
+// Hidden stands for a secret, or for a pattern that the caller may not see.
+const Hidden = "[hidden]"
 
 // LinkState is the state of a whole link.
 type LinkState string

@@ -55,6 +55,7 @@ func routes() (all []route) {
 		add("PUT /mode"+scope, writes, (*request).setMode)
 		add("DELETE /mode"+scope, writes, (*request).deleteMode)
 	}
+	add("GET /settings", checks, (*request).listSettings)
 	add("GET /contexts", reads, (*request).listContexts)
 	add("DELETE /contexts/{context}", writes, (*request).deleteContext)
 	add("GET /", reads, constant(struct{}{}))

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"encoding/json"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -109,6 +110,30 @@ func (r *request) deleteMode() (any, error) {
 		d.Mode, r.records, err = r.state.DeleteMode(scope, r.flag("recursive"))
 	}
 	return d, err
+}
+
+// listSettings is not in Confluent's API, which cannot list the scopes that have settings and no versions.
+// Partial tells a caller that this list, and that of the schemas, lack what they may not see.
+func (r *request) listSettings() (any, error) {
+	var d struct {
+		state.Settings
+		Partial bool `json:"partial"`
+	}
+	d.Settings = r.state.Settings()
+	all := r.state.WithPrefix(state.AnyContext)
+	visible, err := r.visible(all)
+	if err != nil {
+		return nil, err
+	}
+	d.Partial = len(visible) < len(all)
+	for _, scope := range slices.AppendSeq(slices.Collect(maps.Keys(d.Configs)), maps.Keys(d.Modes)) {
+		if r.allowSeeing(scope) != nil {
+			d.Partial = true
+			delete(d.Configs, scope)
+			delete(d.Modes, scope)
+		}
+	}
+	return d, nil
 }
 
 func (r *request) listContexts() (any, error) {

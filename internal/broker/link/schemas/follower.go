@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/broker/link/pair"
+	"github.com/moldau/moldau/internal/client/schemalist"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
@@ -72,9 +73,9 @@ func (f *Follower) closeIdle() {
 	f.target.client.CloseIdleConnections()
 }
 
-func (f *Follower) readIndexes(ctx context.Context) (source, here index, err error) {
-	if source, err = f.source.readIndex(ctx); err == nil {
-		here, err = f.target.readIndex(ctx)
+func (f *Follower) readIndexes(ctx context.Context) (source, here schemalist.Index, err error) {
+	if source, err = f.source.lister().ReadIndex(ctx); err == nil {
+		here, err = f.target.lister().ReadIndex(ctx)
 	}
 	return source, here, err
 }

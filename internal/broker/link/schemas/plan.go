@@ -1,8 +1,6 @@
 package schemas
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -11,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/broker/link/pair"
+	"github.com/moldau/moldau/internal/client/schemalist"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 	"github.com/moldau/moldau/internal/schema"
@@ -84,7 +83,7 @@ type plan struct {
 	left         []linkapi.Held // selected, but not the link's to copy
 }
 
-func (f *Follower) plan(ctx context.Context, n naming, source, here index) (p *plan, err error) {
+func (f *Follower) plan(ctx context.Context, n naming, source, here schemalist.Index) (p *plan, err error) {
 	if err := f.checkIdentities(ctx); err != nil {
 		return nil, err
 	}
@@ -176,13 +175,13 @@ func (f *Follower) compare(ctx context.Context, p *plan, s *subject) error {
 		if s.problem, err = f.conflict(ctx, p, v); s.problem != "" || err != nil {
 			return err
 		}
-		old := p.here.versions[v.key()]
+		old := p.here.versions[keyOf(v)]
 		if old == nil {
 			missing = append(missing, v)
-		} else if old.deleted() && !v.deleted() {
+		} else if old.IsDeleted() && !v.IsDeleted() {
 			revived = append(revived, v)
 		}
-		if v.deleted() && (old == nil || !old.deleted()) {
+		if v.IsDeleted() && (old == nil || !old.IsDeleted()) {
 			deleted = append(deleted, v)
 		}
 	}
@@ -192,7 +191,7 @@ func (f *Follower) compare(ctx context.Context, p *plan, s *subject) error {
 	}
 	for _, old := range p.here.subjects[s.name] {
 		switch {
-		case old.deleted() || p.source.versions[versionKey{subject: s.source, number: old.Number}] != nil:
+		case old.IsDeleted() || p.source.versions[versionKey{subject: s.source, number: old.Number}] != nil:
 		case noted:
 			deleted = append(deleted, old) // the source has deleted it permanently
 		default:
@@ -208,26 +207,20 @@ func (f *Follower) compare(ctx context.Context, p *plan, s *subject) error {
 
 // conflict returns why a version cannot be here, or "".
 func (f *Follower) conflict(ctx context.Context, p *plan, v *version) (string, error) {
-	if old := p.here.versions[v.key()]; old != nil && old.ID != v.ID {
+	if old := p.here.versions[keyOf(v)]; old != nil && old.ID != v.ID {
 		return fmt.Sprintf("its version %d has the id %d here and %d on the source; exclude the subject, or delete that version here permanently "+
 			"once no record needs it, including those that a reversal has saved",
 			v.Number, old.ID, v.ID), nil
 	}
 	holder := p.here.ids[idKey{context: contextOf(v.Subject), id: v.ID}]
-	if holder == nil || holder.equal(&v.content) {
+	if holder == nil || holder.Equal(&v.Content) {
 		return "", nil
 	}
 	var found version // the registry knows which differences of the text matter
-	err := f.target.do(ctx, http.MethodPost, subjectPath(holder.Subject)+"?deleted=true", v.content, &found)
+	err := f.target.do(ctx, http.MethodPost, schemalist.SubjectPath(holder.Subject)+"?deleted=true", v.Content, &found)
 	if err == nil && found.ID == v.ID || err != nil && !isAboutSubject(err) {
 		return "", err
 	}
 	return fmt.Sprintf("the id %d of its version %d means another schema here, that of subject %s, so its records would be misread; "+
 		"give the link a registry that has not used the source's ids", v.ID, v.Number, holder.Subject), nil
-}
-
-func (c *content) equal(other *content) bool {
-	const avro = string(schema.Avro)
-	return cmp.Or(c.Type, avro) == cmp.Or(other.Type, avro) && c.Text == other.Text && slices.Equal(c.References, other.References) &&
-		bytes.Equal(c.Metadata, other.Metadata) && bytes.Equal(c.RuleSet, other.RuleSet)
 }

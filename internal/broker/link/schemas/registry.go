@@ -122,12 +122,6 @@ func (r *registry) do(ctx context.Context, method, path string, body, result any
 	return nil
 }
 
-func subjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
-
-func versionPath(subject string, number int) string {
-	return fmt.Sprintf("%s/versions/%d", subjectPath(subject), number)
-}
-
 // The modes that a link sets. inherited stands for none, also in notes.
 const (
 	importing = "IMPORT"

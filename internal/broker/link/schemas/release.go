@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"context"
+	"slices"
 	"strings"
 )
 
@@ -22,12 +23,7 @@ func (f *Follower) Release(ctx context.Context) error {
 func (f *Follower) release(ctx context.Context, chosen func(name string) bool) (failed error) {
 	defer f.closeIdle()
 	notes := f.pair.Notes()
-	var names []string
-	for note := range notes {
-		if name, ok := strings.CutPrefix(note, notePrefix); ok && chosen(name) {
-			names = append(names, name)
-		}
-	}
+	names := slices.DeleteFunc(Kept(notes), func(name string) bool { return !chosen(name) })
 	done := make(map[string]*string)
 	for i, err := range forEach(names, func(name string) error { return f.target.setMode(ctx, name, notes[notePrefix+name]) }) {
 		if err != nil {
@@ -40,4 +36,15 @@ func (f *Follower) release(ctx context.Context, chosen func(name string) bool) (
 		return err
 	}
 	return failed
+}
+
+// Kept returns the subjects that a link with these notes keeps read-only, sorted.
+func Kept(notes map[string]string) (names []string) {
+	for note := range notes {
+		if name, ok := strings.CutPrefix(note, notePrefix); ok {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/moldau/moldau/internal/client/schemalist"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/schema"
 )
@@ -22,7 +23,7 @@ const (
 
 // importRequest is the body of a registration with an id.
 type importRequest struct {
-	content
+	schemalist.Content
 	ID      int `json:"id"`
 	Version int `json:"version,omitempty"`
 }
@@ -49,7 +50,7 @@ func (f *Follower) write(ctx context.Context, p *plan) error {
 		deleted = append(deleted, s.deleted...)
 	}
 	for _, v := range missing {
-		w.pending[v.key()] = v
+		w.pending[keyOf(v)] = v
 	}
 	for context := range contexts {
 		if err := w.reserve(ctx, context); err != nil {
@@ -66,7 +67,7 @@ func (f *Follower) write(ctx context.Context, p *plan) error {
 	}
 	slices.SortFunc(deleted, func(a, b *version) int { return cmp.Compare(b.ID, a.ID) }) // referrers first
 	for _, v := range deleted {
-		if err := w.change(ctx, v, http.MethodDelete, versionPath(v.Subject, v.Number), nil); err != nil {
+		if err := w.change(ctx, v, http.MethodDelete, schemalist.VersionPath(v.Subject, v.Number), nil); err != nil {
 			return err
 		}
 	}
@@ -87,15 +88,15 @@ func (w *writer) reserve(ctx context.Context, context string) error {
 		if err := w.target.setMode(ctx, name, importing); err != nil {
 			return err
 		}
-		placeholder := importRequest{content: content{Text: `{"type":"fixed","name":"Reserved","size":1}`}, ID: int(id)}
-		if err := w.target.do(ctx, http.MethodPost, subjectPath(name)+"/versions", placeholder, nil); err != nil {
+		placeholder := importRequest{Content: schemalist.Content{Text: `{"type":"fixed","name":"Reserved","size":1}`}, ID: int(id)}
+		if err := w.target.do(ctx, http.MethodPost, schemalist.SubjectPath(name)+"/versions", placeholder, nil); err != nil {
 			return err
 		}
 	} else if w.plan.here.subjects[name] == nil {
 		return nil
 	}
 	for _, query := range []string{"", "?permanent=true"} {
-		if err := w.target.do(ctx, http.MethodDelete, subjectPath(name)+query, nil, nil); err != nil && !isNotFound(err) {
+		if err := w.target.do(ctx, http.MethodDelete, schemalist.SubjectPath(name)+query, nil, nil); err != nil && !isNotFound(err) {
 			return err
 		}
 	}
@@ -132,10 +133,10 @@ func (w *writer) notedElsewhere(name string) bool {
 
 // register imports a version that is pending, after those that it refers to.
 func (w *writer) register(ctx context.Context, v *version) error {
-	if w.pending[v.key()] == nil {
+	if w.pending[keyOf(v)] == nil {
 		return nil
 	}
-	delete(w.pending, v.key())
+	delete(w.pending, keyOf(v))
 	s := w.byName[v.Subject]
 	original := w.plan.source.versions[versionKey{subject: s.source, number: v.Number}]
 	for i, ref := range v.References {
@@ -152,7 +153,7 @@ func (w *writer) register(ctx context.Context, v *version) error {
 			return nil
 		}
 	}
-	return w.change(ctx, v, http.MethodPost, subjectPath(v.Subject)+"/versions", importRequest{content: v.content, ID: v.ID, Version: v.Number})
+	return w.change(ctx, v, http.MethodPost, schemalist.SubjectPath(v.Subject)+"/versions", importRequest{Content: v.Content, ID: v.ID, Version: v.Number})
 }
 
 // inConflict reports whether the subject of that name here is not what the source has.
