@@ -77,10 +77,11 @@ type Step struct {
 // it. The steps of one stage run in the order in which they were added.
 type Stage int
 
-// The stages. No client has a right in between that it has neither before nor after, and a topic
+// The stages. Denials come before grants and go after them, so no right appears in between. A topic
 // gets its own configs before a default changes, and gives them up only afterwards.
 const (
-	AddDenials Stage = iota
+	AddClusterRules Stage = iota
+	AddDenials
 	AddGrants
 	SetQuotas
 	SetUsers

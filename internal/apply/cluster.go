@@ -26,7 +26,7 @@ type Cluster struct {
 	Registry *sr.Client
 	Connect  func(ctx context.Context, method, path string, body, result any) error
 
-	// User is the name with which Client logs in by password, or "".
+	// User is the name by which the brokers know Client, or "" if only they can tell.
 	User string
 	// LogIn tries a SCRAM password on a connection of its own. It is nil without SASL.
 	LogIn func(ctx context.Context, mechanism, user, password string) error
@@ -34,7 +34,9 @@ type Cluster struct {
 	Secrets *Secrets
 	// KeepSecrets leaves the secrets that exist alone: they are not resolved, compared or set.
 	KeepSecrets bool
-	Scope       Scope
+	// Preview says that the plan is only shown, to a caller who may lack the rights and secrets for it.
+	Preview bool
+	Scope   Scope
 
 	files  *Files
 	owners map[string]string // by topic

@@ -2,10 +2,13 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/base/prose"
 )
@@ -13,18 +16,32 @@ import (
 // settlePause is the first pause between two readings of a cluster that lags. It doubles.
 const settlePause = 50 * time.Millisecond
 
-// Check asks the servers whether they would accept each step. It changes nothing.
+// Check asks the servers whether they would accept each step. It changes nothing. Servers validate a
+// change only for those who may make it, so a preview for a reader has a warning instead.
 func (p *Plan) Check(ctx context.Context) error {
 	var found problems
+	denied := 0
 	for _, step := range p.steps {
-		if step.Check != nil && !found.full() {
-			found.add(step.explain(step.Check(ctx)))
+		if step.Check == nil || found.full() {
+			continue
 		}
-		if err := ctx.Err(); err != nil {
-			return err
+		switch err := step.Check(ctx); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case p.cluster.Preview && isDenied(err):
+			denied += len(step.Changes)
+		default:
+			found.add(step.explain(err))
 		}
 	}
+	if denied > 0 {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s could not be validated, for lack of the right to make changes", prose.Count(denied, "change")))
+	}
 	return p.cluster.Secrets.redact(found.err())
+}
+
+func isDenied(err error) bool {
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
 }
 
 // Execute makes the changes, and tells progress how many are done. It stops at the first step that

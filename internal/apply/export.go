@@ -10,7 +10,7 @@ import (
 func Export(ctx context.Context, c *Cluster, sections []Section) (manifest.Object, Report, error) {
 	cluster := *c
 	if len(cluster.Scope) == 0 {
-		cluster.Scope = everything(sections)
+		cluster.Scope = Everything(sections...)
 	}
 	var report Report
 	live, err := cluster.read(ctx, &Files{sections: sections}, &report)

@@ -38,7 +38,7 @@ func (p *Planner) Refuse(err error) { p.plan.refusals.add(err) }
 // NewPlan reads the cluster and compares it with files. What c.Scope selects and the files lack is
 // to be deleted.
 func NewPlan(ctx context.Context, c *Cluster, files *Files) (plan *Plan, err error) {
-	if err := files.CheckPruning(c.Scope); err != nil {
+	if err := files.checkPruning(c.Scope); err != nil {
 		return nil, err
 	}
 	plan = &Plan{cluster: c, files: files}
@@ -62,8 +62,8 @@ func NewPlan(ctx context.Context, c *Cluster, files *Files) (plan *Plan, err err
 	return plan, nil
 }
 
-// CheckPruning refuses to prune by files that look like the wrong ones, or like a failed checkout.
-func (f *Files) CheckPruning(scope Scope) error {
+// checkPruning refuses to prune by files that look like the wrong ones, or like a failed checkout.
+func (f *Files) checkPruning(scope Scope) error {
 	var found problems
 	for _, s := range scope {
 		found.add(f.refuseEmpty())

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -40,7 +41,8 @@ func ParseScope(sections []Section, texts []string) (Scope, error) {
 	return scope, nil
 }
 
-func everything(sections []Section) (scope Scope) {
+// Everything returns the scope of whole sections.
+func Everything(sections ...Section) (scope Scope) {
 	for _, s := range sections {
 		scope = append(scope, selector{section: s.name()})
 	}
@@ -60,6 +62,16 @@ func (s Scope) names(section string) bool {
 // Has reports whether s selects a resource by any of its names.
 func (s Scope) Has(section string, names ...string) bool {
 	return slices.ContainsFunc(s, func(one selector) bool { return one.has(section, names) })
+}
+
+// Patterns returns the patterns for a section, with * for all of it.
+func (s Scope) Patterns(section string) (patterns []string) {
+	for _, one := range s {
+		if _, pattern, _ := strings.Cut(one.text, ":"); one.section == section {
+			patterns = append(patterns, cmp.Or(pattern, "*"))
+		}
+	}
+	return patterns
 }
 
 func (s selector) has(section string, names []string) bool {

@@ -18,16 +18,16 @@ var referencePattern = regexp.MustCompile(`\$\{(env|file|directory):[^}]*\}`)
 func IsReference(text string) bool { return referencePattern.MatchString(text) }
 
 var (
-	plainName = regexp.MustCompile(`^[a-z0-9]+$`)
+	plainName = regexp.MustCompile(`^[a-z0-9]+(-[a-z0-9]+)*$`)
 	plainKey  = regexp.MustCompile(`^[a-z0-9]+(\.[a-z0-9]+)*$`)
-	notInEnv  = regexp.MustCompile(`[^A-Z0-9]+`)
+	notInEnv  = regexp.MustCompile(`[^A-Z0-9_]+`)
 )
 
 // SecretReference returns what an export has in place of a secret, such as
-// ${env:USER_ALICE_PASSWORD}. Where the variable cannot spell the name and key, it ends in their
-// hash, so that a-b and a.b do not share a password.
+// ${env:USER_ALICE_PASSWORD}. A hyphen in the name becomes two underscores. With any other odd
+// character the variable ends in a hash, so that a_b and a.b do not share a password.
 func SecretReference(noun, name, key string) string {
-	variable := notInEnv.ReplaceAllString(strings.ToUpper(noun+"_"+name+"_"+key), "_")
+	variable := notInEnv.ReplaceAllString(strings.ToUpper(noun+"_"+strings.ReplaceAll(name, "-", "__")+"_"+key), "_")
 	if !plainName.MatchString(name) || !plainKey.MatchString(key) {
 		hash := sha256.Sum256([]byte(name + "\x00" + key))
 		variable += fmt.Sprintf("_%X", hash[:3])

@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/cli/applycmd"
 	"github.com/moldau/moldau/internal/cli/backupcmd"
 	"github.com/moldau/moldau/internal/cli/clientscmd"
 	"github.com/moldau/moldau/internal/cli/clustercmd"
@@ -70,6 +71,9 @@ func subcommands(env *command.Env, nodes nodecmd.Runtime) []*cobra.Command {
 		topic,
 		quorum,
 		config,
+		applycmd.NewApplyCommand(env),
+		applycmd.NewDiffCommand(env),
+		applycmd.NewExportCommand(env),
 		backupcmd.NewCommand(env, new(nodecmd.BackupFlags)),
 		clientscmd.NewCommand(env),
 		clustercmd.NewClusterCommand(env),

@@ -160,7 +160,7 @@ func scalar(p Position, f field, v reflect.Value) error {
 		}
 		v.SetInt(n)
 	case f.enum != nil:
-		i := slices.IndexFunc(f.enum, func(choice string) bool { return SameWord(choice, text) })
+		i := slices.IndexFunc(f.enum, func(choice string) bool { return sameWord(choice, text) })
 		if i < 0 {
 			return p.Errorf("%s cannot be %q; the choices are %s", f.name, text, strings.Join(f.enum, ", "))
 		}
@@ -173,8 +173,8 @@ func scalar(p Position, f field, v reflect.Value) error {
 
 var separators = strings.NewReplacer("-", "", "_", "")
 
-// SameWord reports whether a and b differ only as DescribeConfigs, DESCRIBE_CONFIGS and
+// sameWord reports whether a and b differ only as DescribeConfigs, DESCRIBE_CONFIGS and
 // describe-configs do.
-func SameWord(a, b string) bool {
+func sameWord(a, b string) bool {
 	return strings.EqualFold(separators.Replace(a), separators.Replace(b))
 }

@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/cli/command"
@@ -52,21 +50,8 @@ func setSubscription(ctx context.Context, client *kgo.Client, name string, confi
 	return admin.AlterConfigs(ctx, client, admin.Resource{Kind: admin.SubscriptionResource, Name: name}, values, false)
 }
 
-func subscriptionNames(ctx context.Context, client *kgo.Client) (names []string, _ error) {
-	req := kmsg.NewPtrListConfigResourcesRequest()
-	req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeClientMetrics)}
-	resp, err := req.RequestWith(ctx, client)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("listing subscriptions: %w", err)
-	}
-	for _, r := range resp.ConfigResources {
-		names = append(names, r.Name)
-	}
-	slices.Sort(names)
-	return names, nil
+func subscriptionNames(ctx context.Context, client *kgo.Client) ([]string, error) {
+	return admin.ListConfigResources(ctx, client, admin.SubscriptionResource)
 }
 
 func readSubscriptions(ctx context.Context, client *kgo.Client) ([]subscription, error) {

@@ -15,7 +15,8 @@ const (
 	StatusOK         = 0
 	StatusError      = 1
 	StatusUsage      = 2
-	StatusIncomplete = 3   // connect verify could not compare everything
+	StatusIncomplete = 3   // a comparison or an export could not cover everything
+	StatusDiffers    = 4   // diff found a difference
 	StatusPipe       = 141 // what a shell reports for a process that SIGPIPE ended
 )
 
@@ -34,6 +35,8 @@ func ExitStatus(ctx context.Context, cmd *cobra.Command, err error) (status int,
 		return StatusOK, ""
 	case errors.Is(err, ErrSilent):
 		return StatusError, ""
+	case errors.Is(err, ErrDiffers):
+		return StatusDiffers, ""
 	case errors.Is(err, ErrIncomplete):
 		return StatusIncomplete, err.Error()
 	case failed && ctx.Err() != nil:
@@ -100,6 +103,9 @@ var ErrSilent = errors.New("already reported")
 // ErrIncomplete exits with status 3: a comparison found no difference, but could not cover
 // everything.
 var ErrIncomplete = errors.New("could not be compared in full")
+
+// ErrDiffers exits with status 4 and no message: diff has printed a difference.
+var ErrDiffers = errors.New("the cluster differs from the files")
 
 // ErrInterrupted reports that a command was interrupted before it had finished its work.
 var ErrInterrupted = errors.New("interrupted before completion")

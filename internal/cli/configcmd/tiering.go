@@ -80,7 +80,7 @@ func (v *tieringReview) topic(ctx context.Context, client *kgo.Client, r admin.R
 		return err
 	}
 	change := newTopicChange(configs, r.Kind, v.values)
-	was, is := change.before.tiered(), change.after.tiered()
+	was, is := change.before.Tiered(), change.after.Tiered()
 	WarnOfLocalRetention(v.env, r.Name, is, v.values)
 	if is && !was && admin.IsTrue(new(change.after[deleteOnDisable])) {
 		v.warn("topic %q has %s=true, so any client that turns tiered storage off deletes its records in the bucket; unset that config", r.Name, deleteOnDisable)

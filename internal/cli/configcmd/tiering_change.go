@@ -1,17 +1,13 @@
 package configcmd
 
 import (
-	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/client/admin"
 )
@@ -32,30 +28,12 @@ var topicLevels = []struct {
 	{kind: admin.ClusterResource, source: kmsg.ConfigSourceDynamicDefaultBrokerConfig, prefix: "log."},
 }
 
-// effective has the values of a topic's configs that are in effect.
-type effective map[string]string
-
-func (e effective) tiered() bool { return admin.IsTrue(new(e[admin.TieredConfig])) }
-
-func (e effective) hasPolicy(policy string) bool {
-	return strings.Contains(e["cleanup.policy"], policy)
-}
-
-// limit returns the retention.ms or retention.bytes that deletes records, or math.MaxInt64.
-func (e effective) limit(name string) int64 {
-	n, err := strconv.ParseInt(strings.TrimSpace(e[name]), 10, 64)
-	if err != nil || n < 0 || !e.hasPolicy("delete") {
-		return math.MaxInt64
-	}
-	return n
-}
-
 // A topicChange is the effect of a change of configs on one topic.
-type topicChange struct{ before, after effective }
+type topicChange struct{ before, after admin.Retention }
 
 // newTopicChange applies values, which are set or unset on a resource of that kind, to a topic's configs.
 func newTopicChange(configs []admin.Config, kind admin.ResourceKind, values map[string]*string) topicChange {
-	change := topicChange{before: effective{}, after: effective{}}
+	change := topicChange{before: admin.Retention{}, after: admin.Retention{}}
 	for _, c := range configs {
 		if c.Value != nil {
 			change.before[c.Name] = *c.Value
@@ -99,18 +77,9 @@ func inheritedValue(c admin.Config) string {
 }
 
 // losses says what the change newly deletes, if the topic is and stays tiered.
-func (c topicChange) losses() (losses []string) {
-	if !c.before.tiered() || !c.after.tiered() {
+func (c topicChange) losses() []string {
+	if !c.before.Tiered() || !c.after.Tiered() {
 		return nil
 	}
-	if c.after.hasPolicy("compact") && !c.before.hasPolicy("compact") {
-		losses = append(losses, "compaction deletes every record without a key, and all but the last of each key")
-	}
-	if ms := c.after.limit("retention.ms"); ms < c.before.limit("retention.ms") {
-		losses = append(losses, fmt.Sprintf("retention.ms=%d deletes the records older than %s", ms, prose.Duration(Millis(strconv.FormatInt(ms, 10)))))
-	}
-	if size := c.after.limit("retention.bytes"); size < c.before.limit("retention.bytes") {
-		losses = append(losses, fmt.Sprintf("retention.bytes=%d deletes all but the last %s of each partition", size, prose.Bytes(size)))
-	}
-	return losses
+	return c.before.Losses(c.after)
 }

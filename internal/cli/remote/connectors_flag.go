@@ -21,6 +21,17 @@ func (c *ConnectorsFlag) Add(cmd *cobra.Command) {
 // Reader returns a function that fetches the worker's connectors, or nil if no worker is named: the
 // default address of moldau connect may belong to another cluster. brokers must have been resolved.
 func (c *ConnectorsFlag) Reader(brokers *Brokers) func(context.Context) (admin.Connectors, error) {
+	worker := c.worker(brokers)
+	if worker == nil {
+		return nil
+	}
+	return func(ctx context.Context) (connectors admin.Connectors, err error) {
+		err = worker.Call(ctx, http.MethodGet, admin.ConnectorsPath, nil, &connectors)
+		return connectors, err
+	}
+}
+
+func (c *ConnectorsFlag) worker(brokers *Brokers) *REST {
 	fromEnv, _ := brokers.Env.Getenv(ConnectURLEnv)
 	if c.url == "" && brokers.connectURL == "" && (fromEnv == "" || brokers.SecurityFlags.noEnv) {
 		return nil
@@ -36,8 +47,5 @@ func (c *ConnectorsFlag) Reader(brokers *Brokers) func(context.Context) (admin.C
 	}
 	worker.service.flag = "connect-url"
 	worker.secFlags.NoPrompt = true
-	return func(ctx context.Context) (connectors admin.Connectors, err error) {
-		err = worker.Call(ctx, http.MethodGet, admin.ConnectorsPath, nil, &connectors)
-		return connectors, err
-	}
+	return worker
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/kafka/acl"
+	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
 
 // ACL is an acl.Rule with JSON names. Its values are Kafka's, such as TOPIC, PREFIXED and READ.
@@ -33,23 +34,34 @@ func (a ACL) Covers(resource acl.ResourceType, name string) bool {
 
 // ListACLs returns all rules, sorted by principal and then by resource.
 func ListACLs(ctx context.Context, broker kmsg.Requestor) ([]ACL, error) {
+	rules, _, err := ListLinkedACLs(ctx, broker)
+	return rules, err
+}
+
+// ListLinkedACLs is ListACLs, and also says which of the rules a link keeps.
+func ListLinkedACLs(ctx context.Context, broker kmsg.Requestor) (rules []ACL, linked map[ACL]bool, err error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
+	linkapi.AskOriginsField.Set(&req.UnknownTags, true)
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
-		return nil, fmt.Errorf("listing ACLs: %w", err)
+		return nil, nil, fmt.Errorf("listing ACLs: %w", err)
 	}
 	if err := securityResponseError("listing ACLs", "Describe", resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var rules []ACL
+	linked = make(map[ACL]bool)
 	for _, r := range resp.Resources {
 		for _, a := range r.ACLs {
-			rules = append(rules, ACL{r.ResourceType, r.ResourcePatternType, a.Operation, a.PermissionType, r.ResourceName, a.Principal, a.Host})
+			rule := ACL(acl.Described(&r, &a))
+			rules = append(rules, rule)
+			if origins, _ := linkapi.OriginsField.Get(&a.UnknownTags); origins != nil {
+				linked[rule] = true
+			}
 		}
 	}
-	return sortedACLs(rules), nil
+	return sortedACLs(rules), linked, nil
 }
 
 func aclSet(rules []ACL) (set *acl.Set) {

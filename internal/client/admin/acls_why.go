@@ -74,6 +74,14 @@ func ExplainAccess(ctx context.Context, broker kmsg.Requestor, id int32, a Acces
 	return v, nil
 }
 
+// CautiousPolicy returns a broker's policy for judging who could lose access. Where the broker does not
+// reveal a setting, nobody is a super user, and resources without rules are open to all.
+func CautiousPolicy(ctx context.Context, broker kmsg.Requestor, id int32) acl.Policy {
+	policy, hidden := readPolicy(ctx, broker, id)
+	policy.AllowUnprotected = policy.AllowUnprotected || slices.Contains(hidden, unprotectedSetting)
+	return policy
+}
+
 // readPolicy also returns the settings that it cannot read. Apache Kafka treats both as secrets.
 func readPolicy(ctx context.Context, broker kmsg.Requestor, id int32) (policy acl.Policy, hidden []string) {
 	configs, err := describeConfigsAt(ctx, broker, Resource{Kind: BrokerResource, Name: strconv.Itoa(int(id))})

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,3 +32,24 @@ func (s scanner) scan(ctx context.Context, p TopicPartition, r Range, each func(
 	s.ids[p.Topic] = reader.TopicID
 	return err
 }
+
+// FirstRecord returns the first record of the first partition of a topic that has one, or nil.
+func FirstRecord(ctx context.Context, client *kgo.Client, topic string, timeout time.Duration) (first *kgo.Record, err error) {
+	partitions, err := SelectPartitions(ctx, client, []TopicPartition{{Topic: topic, Partition: AllPartitions}})
+	if err != nil {
+		return nil, err
+	}
+	ranges, err := ListRanges(ctx, client, partitions)
+	for i := 0; i < len(partitions) && err == nil; i++ {
+		err = newScanner(client, timeout).scan(ctx, partitions[i], ranges[partitions[i]], func(r *kgo.Record) error {
+			first = r
+			return errFound
+		})
+	}
+	if first != nil {
+		return first, nil
+	}
+	return nil, err
+}
+
+var errFound = errors.New("found")

@@ -34,7 +34,7 @@ func findStreamsApps(topics map[string]float64, groups []*Group) streamsApps {
 	}
 	var found []string
 	for topic := range topics {
-		if isStreamsInternal(topic) {
+		if IsStreamsInternal(topic) {
 			found = append(found, longestPrefix(topic, func(name string) bool { return stopped[name] || apps.names[name] }))
 		}
 	}
@@ -54,14 +54,15 @@ func producerOfMember(clientID string) string {
 	return clientID
 }
 
-func isStreamsInternal(topic string) bool {
+// IsStreamsInternal reports whether a topic is named like one that a Streams application creates.
+func IsStreamsInternal(topic string) bool {
 	return hasAnySuffix(topic, "-changelog", "-repartition", StreamsManifestSuffix, "-subscription-registration-topic", "-subscription-response-topic") ||
 		strings.Contains(topic, "-KTABLE-FK-JOIN-SUBSCRIPTION-")
 }
 
 // ownerOfTopic returns the application of an internal topic, or "".
 func (a streamsApps) ownerOfTopic(topic string) string {
-	if !isStreamsInternal(topic) {
+	if !IsStreamsInternal(topic) {
 		return ""
 	}
 	return longestPrefix(topic, a.has)

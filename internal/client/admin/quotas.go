@@ -98,6 +98,15 @@ func RemoveQuota(ctx context.Context, broker kmsg.Requestor, entity QuotaEntity,
 
 // AlterQuota sets limits of an entity, and removes those that are nil.
 func AlterQuota(ctx context.Context, broker kmsg.Requestor, entity QuotaEntity, limits map[string]*float64) error {
+	return alterQuota(ctx, broker, entity, limits, false)
+}
+
+// ValidateQuota returns the error that AlterQuota would, and changes nothing.
+func ValidateQuota(ctx context.Context, broker kmsg.Requestor, entity QuotaEntity, limits map[string]*float64) error {
+	return alterQuota(ctx, broker, entity, limits, true)
+}
+
+func alterQuota(ctx context.Context, broker kmsg.Requestor, entity QuotaEntity, limits map[string]*float64, validateOnly bool) error {
 	var entry kmsg.AlterClientQuotasRequestEntry
 	for kind, name := range entity {
 		entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind, Name: name})
@@ -107,6 +116,7 @@ func AlterQuota(ctx context.Context, broker kmsg.Requestor, entity QuotaEntity, 
 	}
 	req, doing := kmsg.NewPtrAlterClientQuotasRequest(), "changing the quota of "+entity.String()
 	req.Entries = append(req.Entries, entry)
+	req.ValidateOnly = validateOnly
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
 		return fmt.Errorf("%s: %w", doing, err)

@@ -1,0 +1,108 @@
+package kafkakinds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/apply"
+	"github.com/moldau/moldau/internal/client/admin"
+)
+
+// internalPrefix starts the names of the topics that brokers and their tools keep for themselves.
+const internalPrefix = "__"
+
+// The owners of topics, as messages name them.
+const (
+	ownedByBrokers  = "the brokers and their tools"
+	ownedByRegistry = "a schema registry"
+	ownedByConnect  = "Connect"
+	ownedByStreams  = "Streams applications"
+	ownedByLink     = "a link"
+)
+
+// connectStorage matches the word by which the names of a Connect cluster's three topics differ.
+var connectStorage = regexp.MustCompile(`(?i)^(.*)(config|offset|status)(?:s|es)?(.*)$`)
+
+// claimServiceTopics claims the topics in which a service keeps its state. The service may be stopped
+// or unknown to this run, so they are recognized by the topics themselves.
+func claimServiceTopics(ctx context.Context, c *apply.Cluster, v *topicView) error {
+	siblings := make(map[string]int)
+	for _, name := range v.names {
+		siblings[connectStem(name)]++
+	}
+	for name, t := range v.topics {
+		if owner := ownerByName(name, t, siblings); owner != "" {
+			c.Claim(name, owner)
+		}
+	}
+	return claimAuditTopic(ctx, c)
+}
+
+// connectStem returns what a name would share with the other topics of its Connect cluster, or "".
+func connectStem(name string) string {
+	if parts := connectStorage.FindStringSubmatch(name); parts != nil {
+		return parts[1] + "*" + parts[3]
+	}
+	return ""
+}
+
+func (t *liveTopic) compacted() bool {
+	return overlay(t.Inherited, t.Values)["cleanup.policy"] == "compact"
+}
+
+func ownerByName(name string, t *liveTopic, siblings map[string]int) string {
+	switch stem := connectStem(name); {
+	case t.Linked:
+		return ownedByLink
+	case strings.HasPrefix(name, "_schemas"):
+		return ownedByRegistry
+	case t.compacted() && stem != "" && siblings[stem] >= 3:
+		return ownedByConnect
+	case strings.HasPrefix(name, internalPrefix) || strings.HasPrefix(name, "_confluent"):
+		return ownedByBrokers
+	case admin.IsStreamsInternal(name) && strings.Count(name, "-") >= 2: // APPLICATION-STORE-changelog
+		return ownedByStreams
+	}
+	return ""
+}
+
+func claimAuditTopic(ctx context.Context, c *apply.Cluster) error {
+	const setting = "audit.topic"
+	up, _, err := listBrokers(ctx, c)
+	if err != nil {
+		return err
+	}
+	brokers, err := admin.DescribeOverrides(ctx, c.Client, admin.BrokerResource, up[:1], setting)
+	if topic := brokers[up[0]].Inherited[setting]; topic != "" {
+		c.Keep(topic, "the audit log")
+	}
+	return err
+}
+
+// serviceKeys matches the keys that each service writes.
+var serviceKeys = map[string]*regexp.Regexp{
+	ownedByRegistry: regexp.MustCompile(`^\{.*"keytype":`),
+	ownedByConnect:  regexp.MustCompile(`^(session-key$|(connector|target-state|status-(connector|task|topic))-|\[".*",\{)`),
+}
+
+// checkNoServiceState is the last guard before a compacted topic is deleted: a service's topics can
+// have any name. A caller who may not read the topic goes without it.
+func checkNoServiceState(ctx context.Context, c *apply.Cluster, topic string) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	first, err := admin.FirstRecord(ctx, c.Client, topic, c.Timeout)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return fmt.Errorf("cannot tell whether a service keeps its state in topic %q: %v; try again, or use moldau topic rm", topic, err)
+	}
+	for owner, keys := range serviceKeys {
+		if first != nil && keys.Match(first.Key) {
+			return fmt.Errorf("topic %q has the records of %s, so it is not pruned; narrow --scope, export it into the files, or use moldau topic rm", topic, owner)
+		}
+	}
+	return nil
+}
