@@ -379,6 +379,9 @@ bench-cluster: ## Make the same comparison with three brokers and three replicas
 bench-tls: ## Compare one broker with Apache Kafka, both with TLS; needs openssl
 	TLS=1 test/bench/run.sh
 
+bench-sustained: ## Measure p99 against throughput in a steady state, beside Apache Kafka; SCENARIOS="p100 cold" selects some
+	test/bench/sustained.sh
+
 bench-failover: ## Measure how long writes stall when a broker is killed or paused, beside Apache Kafka
 	test/bench/failover.sh
 

@@ -27,6 +27,8 @@ var commands = []command{
 	{"queues", "print the results of queues.sh beside the targets", runQueues},
 	{"partitions", "create many partitions and write to each", runPartitions},
 	{"reqs", "send pipelined raw requests with prepared batches", runReqs},
+	{"sustain", "offer prepared batches at a fixed rate, and follow each to a consumer", runSustain},
+	{"curves", "print the results of sustain beside the targets, and draw them", runCurves},
 	{"failover", "start a cluster, kill or pause brokers, and time each partition's next acknowledged write", runFailover},
 	{"stalls", "print the results of failover beside the targets", runStalls},
 	{"spread", "repeatedly write one record to every partition at once", runSpread},

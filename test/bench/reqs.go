@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"iter"
 	"net"
 	"slices"
 	"sync"
@@ -358,22 +359,32 @@ const (
 	batchCRC         = 17
 	batchAttributes  = 21
 	batchLastDelta   = 23
+	batchFirstTime   = 27
+	batchMaxTime     = 35
 	batchCount       = 57
 	batchHeader      = 61
 )
 
 // walkBatches returns the offset behind the last whole batch and how many records the whole ones hold.
 func walkBatches(b []byte) (next int64, records int) {
-	for len(b) >= batchHeader {
-		n := batchAfterLength + int(binary.BigEndian.Uint32(b[batchLength:]))
-		if n > len(b) {
-			break
-		}
-		next = int64(binary.BigEndian.Uint64(b)) + int64(binary.BigEndian.Uint32(b[batchLastDelta:])) + 1
-		records += int(binary.BigEndian.Uint32(b[batchCount:]))
-		b = b[n:]
+	for batch := range wholeBatches(b) {
+		next = int64(binary.BigEndian.Uint64(batch)) + int64(binary.BigEndian.Uint32(batch[batchLastDelta:])) + 1
+		records += int(binary.BigEndian.Uint32(batch[batchCount:]))
 	}
 	return next, records
+}
+
+// wholeBatches yields the batches of a fetch response, without a last one that is cut off.
+func wholeBatches(b []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for rest := b; len(rest) >= batchHeader; {
+			n := batchAfterLength + int(binary.BigEndian.Uint32(rest[batchLength:]))
+			if n > len(rest) || !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
 }
 
 // newBatch encodes an uncompressed record batch.
@@ -477,7 +488,7 @@ func (s *stream) receiver(example kmsg.Request) func(flight) error {
 		}
 		n := int(binary.BigEndian.Uint32(length[:]))
 		if cap(body) < n {
-			body = make([]byte, n)
+			body = make([]byte, max(n, 2*cap(body)))
 		}
 		if body = body[:n]; n < head {
 			return fmt.Errorf("an answer of %d bytes", n)

@@ -28,6 +28,7 @@ fi
 
 source "$here/../harness/lib.sh"
 source "$here/loads.sh"
+source "$here/tls.sh"
 build_moldau
 bench=$root/bin/bench port=${PORT:-19292} rounds=${ROUNDS:-3} warmup_limit=${WARMUP_LIMIT:-300}
 RF=${NODES:-1} SECONDS_PER_RUN=${SECONDS_PER_RUN:-4} DISK=$work
@@ -46,19 +47,8 @@ esac
 tls_conf=
 if [ -n "${TLS:-}" ]; then
   [ "$RF" = 1 ] || die "TLS=1 measures one broker; unset NODES"
-  out=$here/results/tls target_flags=(-tls) loads="pipelined raw-64k raw-1m produce fetch" CA_FILE=$work/certificate.pem
-  openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=bench -addext subjectAltName=IP:127.0.0.1 \
-    -keyout "$work/key.pem" -out "$CA_FILE" 2>/dev/null
-  cat "$work/key.pem" "$CA_FILE" >"$work/keystore.pem"
-  # Both sides get the suite that Moldau negotiates. Kafka's default is AES-256, which is slower.
-  tls_conf="
-listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SSL
-inter.broker.listener.name=PLAINTEXT
-ssl.cipher.suites=TLS_AES_128_GCM_SHA256
-ssl.keystore.type=PEM
-ssl.keystore.location=$work/keystore.pem
-ssl.truststore.type=PEM
-ssl.truststore.location=$CA_FILE"
+  out=$here/results/tls target_flags=(-tls) loads="pipelined raw-64k raw-1m produce fetch"
+  prepare_tls
 fi
 loads=${LOADS:-$loads}
 need_room $((20 + SECONDS_PER_RUN * 3)) SECONDS_PER_RUN "$SECONDS_PER_RUN"

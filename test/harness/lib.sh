@@ -71,10 +71,10 @@ spawn_moldau() { # PROPERTIES LOG; sets broker_pid
   broker_pid=$!
 }
 
-cluster_properties() { # DIR PORT
-  local id
+cluster_properties() { # DIR PORT; @ID@ in BROKER_CONF stands for the node's id
+  local id lines=${BROKER_CONF:-}
   mkdir -p "$1"
-  for id in 1 2 3; do KAFKA_CONF="${BROKER_CONF:-}" "$kafka" properties "$1" "$2" 3 "$id" >"$1/node$id.properties"; done
+  for id in 1 2 3; do KAFKA_CONF="${lines//@ID@/$id}" "$kafka" properties "$1" "$2" 3 "$id" >"$1/node$id.properties"; done
 }
 
 start_moldau() { # DIR PORT
