@@ -52,7 +52,7 @@ console: ## Rebuild the console's bundle, which is committed; needs Node.js
 	cd internal/console/web && npm ci --no-audit --no-fund --ignore-scripts && npm run types && npm run format && npm run build
 
 docs: ## Regenerate the pages that come from tables in the code
-	go generate ./internal/cli ./internal/broker/config ./internal/broker/handler ./internal/broker/metrics
+	go generate ./internal/cli ./internal/cli/applycmd ./internal/broker/config ./internal/broker/handler ./internal/broker/metrics
 
 docs-test: ## Run the commands of the README and of every guide; needs kcat, curl, jq and openssl
 	CGO_ENABLED=0 go test -trimpath -tags invariants,manual -timeout 30m -parallel $$(($(CORES) + 2)) -count=1 ./test/e2e/docs
@@ -393,6 +393,9 @@ bench-move: ## Measure moving 2 GB beside Apache Kafka, a throttle, and producer
 
 bench-tiered: ## Measure uploads, cold reads and moves of tiered topics, beside Apache Kafka; needs jq
 	test/bench/tiered.sh
+
+bench-apply: ## Time apply, diff and export of 5,000 topics and 10,000 ACLs; needs a JDK unless SERVERS=moldau
+	test/bench/apply.sh
 
 bench-backup: ## Measure what a backup adds to the CPU time of producing, and how soon a restored cluster serves; needs jq
 	test/bench/backup.sh
