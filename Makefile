@@ -270,6 +270,9 @@ schemas-fire: ## Check that two registry instances reuse and lose no id under ki
 schemas-start: ## Measure the start and the memory of a registry with 10,000 schemas
 	test/schemas/fire/run.sh -start
 
+apply-kafka: ## Apply, export and prune queues and connectors on Apache Kafka and its Connect; needs a JDK and curl
+	test/e2e/apply/kafka.sh
+
 api-kafka: ## Run the HTTP API's tests against Apache Kafka; needs a JDK
 	test/e2e/api/kafka.sh
 

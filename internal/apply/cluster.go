@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/internal/client/admin"
 )
@@ -23,8 +22,8 @@ type Cluster struct {
 	Broker  kmsg.Requestor // one broker, so that what is read comes from one view of the metadata
 	Timeout time.Duration  // of one request
 	// Registry and Connect are nil if no such server is known.
-	Registry *sr.Client
-	Connect  func(ctx context.Context, method, path string, body, result any) error
+	Registry Call
+	Connect  Call
 
 	// User is the name by which the brokers know Client, or "" if only they can tell.
 	User string
@@ -124,4 +123,16 @@ func (c *Cluster) identify(ctx context.Context, pins []clusterPin) (id string, e
 		}
 	}
 	return id, nil
+}
+
+// ErrOtherCluster is wrapped by an error of CheckServer.
+var ErrOtherCluster = errors.New("belongs to another cluster")
+
+// CheckServer returns an error unless the cluster id that a server reports is "" or that of the brokers.
+func (c *Cluster) CheckServer(ctx context.Context, server, itsCluster string) error {
+	id, err := c.identify(ctx, nil)
+	if err == nil && itsCluster != "" && itsCluster != id {
+		return fmt.Errorf("%s %w (%s) than the brokers (%s)", server, ErrOtherCluster, itsCluster, id)
+	}
+	return err
 }

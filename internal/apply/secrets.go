@@ -80,6 +80,11 @@ func (s *Secrets) redact(err error) error {
 	if err == nil || s == nil {
 		return err
 	}
+	return admin.Explain(err, s.Redact(err.Error()))
+}
+
+// Redact removes the resolved values from a server's message.
+func (s *Secrets) Redact(message string) string {
 	var forms []string
 	for _, value := range s.values {
 		quoted := strconv.Quote(value)
@@ -90,5 +95,8 @@ func (s *Secrets) redact(err error) error {
 	for _, form := range forms {
 		pairs = append(pairs, form, Hidden)
 	}
-	return admin.Explain(err, strings.NewReplacer(pairs...).Replace(err.Error()))
+	return strings.NewReplacer(pairs...).Replace(message)
 }
+
+// NotValidated is the warning of a change whose secrets a preview has left unresolved.
+const NotValidated = "not validated, because --keep-secrets leaves its secrets unread"

@@ -50,6 +50,11 @@ var groups = []group{
 		mayImport: []string{"console", "control", "client", "storage", "serde", "security", "schema", "kafka", "base"},
 	},
 	{
+		name:      "apply",
+		packages:  []string{"internal/apply/..."},
+		mayImport: []string{"connect", "registry", "client", "serde", "security", "schema", "kafka", "base"},
+	},
+	{
 		name:      "connectors",
 		packages:  []string{"connect/..."},
 		mayImport: []string{"connect", "connect SDK", "client", "security", "base"},
@@ -77,11 +82,6 @@ var groups = []group{
 	{
 		name:      "console",
 		packages:  []string{"internal/console/..."},
-		mayImport: []string{"client", "serde", "security", "schema", "kafka", "base"},
-	},
-	{
-		name:      "apply",
-		packages:  []string{"internal/apply/..."},
 		mayImport: []string{"client", "serde", "security", "schema", "kafka", "base"},
 	},
 	// Streams is linked into users' programs, so it takes nothing else of this module with it.

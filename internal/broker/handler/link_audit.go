@@ -40,7 +40,7 @@ func linkChanges(req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLo
 	if cmd.Force {
 		d.addf("force")
 	}
-	if c := cmd.Credentials; c != nil && (len(c.Source) > 0 || c.SourceRegistry != linkapi.RegistryLogin{} || c.TargetRegistry != linkapi.RegistryLogin{}) {
+	if c := cmd.Credentials; c != nil && !c.IsZero() {
 		d.addf("credentials=[hidden]")
 	}
 	if cmd.Spec != nil && outcome.ErrorCode == 0 { // one that is rejected may have a password in an address

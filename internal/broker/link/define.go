@@ -40,7 +40,15 @@ func (c *call) rehearse(ctx context.Context) error {
 		return err
 	}
 	defer p.Close()
-	status := linkapi.Status{Name: p.Name, SourceCluster: p.SourceCluster, Spec: p.Spec}
+	_, topics, err := selectTopics(ctx, p)
+	if err != nil {
+		return err
+	}
+	planned := makePlan(p, c.cfg.Image(), topics)
+	status := linkapi.Status{Name: p.Name, State: linkapi.LinkActive, SourceCluster: p.SourceCluster, Spec: p.Spec, Skipped: planned.skipped}
+	for _, t := range planned.create {
+		status.Topics = append(status.Topics, linkapi.TopicStatus{Name: p.Spec.TargetName(t.Name), SourceName: t.Name})
+	}
 	for t := range p.Topics() {
 		status.Topics = append(status.Topics, linkapi.TopicStatus{Name: t.Name, SourceName: t.Link.SourceName, State: storedState(t, false)})
 	}

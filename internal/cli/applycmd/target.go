@@ -45,8 +45,12 @@ func (t *target) withCluster(ctx context.Context, scope apply.Scope, do func(*ap
 	}
 	defer client.Close()
 	c := &apply.Cluster{Client: client, Broker: retrying{client.SeedBrokers()[0]}, Timeout: t.brokers.Timeout, Secrets: new(apply.Secrets), Scope: scope}
-	if c.Registry, err = t.services.Registry(ctx, &t.brokers); err != nil {
+	registry, err := t.services.Registry(ctx, &t.brokers)
+	if err != nil {
 		return err
+	}
+	if registry != nil {
+		c.Registry = registry.CallRegistry
 	}
 	if worker := t.services.Worker(ctx, &t.brokers); worker != nil {
 		c.Connect = worker.Call

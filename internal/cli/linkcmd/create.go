@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
@@ -80,36 +78,8 @@ func (v *invocation) define(ctx context.Context, doing, done string) error {
 		fmt.Fprintf(w, "%s link %s.\n\n", done, v.request.Name)
 		printStatus(w, s)
 	}))
-	for _, warning := range omissions(s) {
+	for _, warning := range s.Omissions() {
 		v.env.Warn(warning)
 	}
 	return err
-}
-
-// omissions says what a link does not copy although its definition asks for it.
-func omissions(s *linkapi.Status) (warnings []string) {
-	if s.Problem != "" {
-		return []string{"the link cannot read the source's topics: " + s.Problem}
-	}
-	var seen, skipped []string
-	for _, t := range s.Topics {
-		seen = append(seen, t.SourceName)
-	}
-	for _, t := range s.Skipped {
-		seen = append(seen, t.SourceName)
-		if !t.Loop {
-			skipped = append(skipped, t.SourceName)
-		}
-	}
-	for _, pattern := range s.Spec.Topics.Include {
-		one, err := linkapi.Filter{Include: []string{pattern}}.Compile()
-		if err == nil && s.State == linkapi.LinkActive && !slices.ContainsFunc(seen, one.Match) {
-			warnings = append(warnings, fmt.Sprintf("the pattern %s selects NO topic of the source so far", pattern))
-		}
-	}
-	if len(skipped) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the link does NOT copy %s that it selects: %s; moldau link status %s says why",
-			prose.Count(len(skipped), "topic"), prose.FirstNames(skipped), s.Name))
-	}
-	return warnings
 }

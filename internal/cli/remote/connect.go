@@ -42,6 +42,17 @@ type ResponseError struct {
 
 func (e *ResponseError) Error() string { return e.Message }
 
+// HTTPStatus returns the status of the response.
+func (e *ResponseError) HTTPStatus() int { return e.Code }
+
+// A statusError has the status of a response that is no ResponseError.
+type statusError struct {
+	error
+	status int
+}
+
+func (e statusError) HTTPStatus() int { return e.status }
+
 // HasStatus reports whether err is a ResponseError with the given HTTP status.
 func HasStatus(err error, status int) bool {
 	e, ok := errors.AsType[*ResponseError](err)
@@ -57,11 +68,7 @@ func IsWorkerRebalancing(err error) bool {
 // Call sends a request to a Connect worker, with body as JSON unless it is nil, and decodes the
 // response into result unless that is nil. It logs in if the worker requires it.
 func (f *REST) Call(ctx context.Context, method, path string, body, result any) error {
-	err := f.resolve()
-	var payload []byte
-	if err == nil && body != nil {
-		payload, err = json.Marshal(body)
-	}
+	payload, err := f.prepare(body)
 	if err != nil {
 		return err
 	}
@@ -72,6 +79,14 @@ func (f *REST) Call(ctx context.Context, method, path string, body, result any) 
 		}
 	}
 	return err
+}
+
+// prepare resolves the server, and encodes a body unless it is nil.
+func (f *REST) prepare(body any) ([]byte, error) {
+	if err := f.resolve(); err != nil || body == nil {
+		return nil, err
+	}
+	return json.Marshal(body)
 }
 
 // exchange repeats a request for as long as the worker is rebalancing.
@@ -106,7 +121,8 @@ func decodeResponse(where string, resp *http.Response, text []byte, result any) 
 		if e := new(ResponseError); json.Unmarshal(text, e) == nil && e.Code != 0 && !strings.HasPrefix(e.Message, "HTTP 404") {
 			return e
 		}
-		return fmt.Errorf("%s responded %s; check that --url names a Connect worker whose version supports this request", where, resp.Status)
+		err := fmt.Errorf("%s responded %s; check that --url names a Connect worker whose version supports this request", where, resp.Status)
+		return statusError{error: err, status: resp.StatusCode}
 	}
 	if result == nil {
 		return nil

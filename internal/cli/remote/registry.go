@@ -42,6 +42,19 @@ func AddRegistryFlag(cmd *cobra.Command, value *string) {
 // another cluster mean other schemas there, so the default applies only to the brokers of moldau
 // dev.
 func (f *Brokers) Registry(flag string) (client *sr.Client, named bool, err error) {
+	rest, named, err := f.registry(flag)
+	if rest == nil {
+		return nil, false, err
+	}
+	base, err := RegistryService.ParseURL(rest.url)
+	if err != nil {
+		return nil, false, err
+	}
+	client, err = newRegistryClient(rest, base)
+	return client, named, err
+}
+
+func (f *Brokers) registry(flag string) (_ *REST, named bool, _ error) {
 	seeds, err := f.Seeds()
 	if err != nil {
 		return nil, false, err
@@ -53,13 +66,8 @@ func (f *Brokers) Registry(flag string) (client *sr.Client, named bool, err erro
 		}
 		text = DevAddress(DevRegistryPort)
 	}
-	base, err := RegistryService.ParseURL(text)
-	if err != nil {
-		return nil, false, err
-	}
 	rest := &REST{Env: f.Env, service: RegistryService, url: text, Timeout: f.Timeout, context: f.context, secFlags: f.SecurityFlags, brokers: f}
-	client, err = newRegistryClient(rest, base)
-	return client, named, err
+	return rest, named, nil
 }
 
 // NoRegistryError returns the usage error for a flag, named by what, that needs a registry when
@@ -74,6 +82,32 @@ func (f *REST) Registry() (*sr.Client, error) {
 		return nil, err
 	}
 	return newRegistryClient(f, f.server)
+}
+
+// CallRegistry is Call for a registry, and for the routes and parameters that its client lacks.
+func (f *REST) CallRegistry(ctx context.Context, method, path string, body, result any) error {
+	payload, err := f.prepare(body)
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, method, f.server.String()+path, bytes.NewReader(payload))
+	if err != nil {
+		return fmt.Errorf("%s is not a valid path", path) // err quotes the URL with its password
+	}
+	resp, err := (&registryTransport{flags: f}).RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode >= http.StatusBadRequest {
+		failure := new(ResponseError)
+		_ = json.NewDecoder(resp.Body).Decode(failure) // RoundTrip has decoded it too
+		return statusError{error: failure, status: resp.StatusCode}
+	}
+	if result == nil {
+		return nil
+	}
+	return json.NewDecoder(resp.Body).Decode(result)
 }
 
 func newRegistryClient(f *REST, base *url.URL) (*sr.Client, error) {
@@ -142,7 +176,8 @@ func (t *registryTransport) exchange(req *http.Request, payload []byte) (*http.R
 	case resp.StatusCode < http.StatusMultipleChoices && json.Valid(text):
 	case resp.StatusCode >= http.StatusBadRequest && json.Unmarshal(text, &failure) == nil && failure.Code != 0 && failure.Code != http.StatusNotFound:
 	default:
-		return nil, fmt.Errorf("%s responded %s, and not as a schema registry does; name one with --registry", f.server.Redacted(), resp.Status)
+		err := fmt.Errorf("%s responded %s, and not as a schema registry does; name one with --registry", f.server.Redacted(), resp.Status)
+		return nil, statusError{error: err, status: resp.StatusCode}
 	}
 	resp.Body = io.NopCloser(bytes.NewReader(text))
 	return resp, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/sr"
 )
 
 // ServiceFlags name the registry and the Connect worker for a command that uses them if there are
@@ -22,11 +21,12 @@ func (s *ServiceFlags) Add(cmd *cobra.Command) {
 }
 
 // Registry returns a client of the registry, or nil.
-func (s *ServiceFlags) Registry(ctx context.Context, brokers *Brokers) (*sr.Client, error) {
-	client, named, err := brokers.Registry(s.registry)
+func (s *ServiceFlags) Registry(ctx context.Context, brokers *Brokers) (*REST, error) {
+	client, named, err := brokers.registry(s.registry)
 	if err != nil || !named && !brokers.hasDevService(ctx, RegistryService) {
 		return nil, err
 	}
+	client.Timeout = max(client.Timeout, restTimeout)
 	return client, nil
 }
 

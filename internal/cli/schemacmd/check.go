@@ -112,7 +112,7 @@ func (f *schemaCheckFlags) run(ctx context.Context, r *schemaRun, args []string)
 
 // checkTargets reads [SUBJECT=]FILE..., or SUBJECT FILE as schema put takes them.
 func checkTargets(args []string) (targets []schemaVerdict) {
-	if len(args) == 2 && !IsFile(args[0]) && !hasSchemaExtension(args[0]) && !strings.Contains(args[0], "=") {
+	if len(args) == 2 && !IsFile(args[0]) && !schema.HasExtension(args[0]) && !strings.Contains(args[0], "=") {
 		return []schemaVerdict{{Subject: args[0], File: args[1]}}
 	}
 	for _, arg := range args {

@@ -2,14 +2,11 @@ package schemacmd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -21,19 +18,11 @@ import (
 	"github.com/moldau/moldau/internal/schema/formats"
 )
 
-// schemaExtensions are the extensions of schema files, with their format if they have only one.
-var schemaExtensions = map[string]schema.Format{".avsc": schema.Avro, ".avro": schema.Avro, ".proto": schema.Protobuf, ".json": "", ".jsonschema": schema.JSON}
-
 // A File is a schema as a user has saved it.
 type File struct {
 	name   string
 	format schema.Format
 	text   string // in UTF-8 with LF, so that the same schema is sent from every system
-}
-
-func hasSchemaExtension(name string) bool {
-	_, ok := schemaExtensions[strings.ToLower(filepath.Ext(name))]
-	return ok
 }
 
 // IsFile reports whether an argument that can be a subject or a file is the latter. Subjects
@@ -85,43 +74,15 @@ func ReadFile(ctx context.Context, env *command.Env, path, format string) (file 
 	if file.name, file.text, err = env.ReadText(ctx, path); err != nil {
 		return file, err
 	}
-	file.text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(file.text)
-	if file.format = cmp.Or(file.format, schemaExtensions[strings.ToLower(filepath.Ext(path))]); file.format == "" {
-		if file.format, err = detectFormat(file.text); err != nil {
-			err = fmt.Errorf("%s: %w", file.name, err)
-		}
+	if file.text = schema.WithLF(file.text); file.format != "" {
+		return file, nil
 	}
-	return file, err
-}
-
-var errUnknownFormat = errors.New("cannot tell whether this is Avro, Protobuf or JSON Schema; give --format, or name the file .avsc, .proto or .jsonschema")
-
-// detectFormat does not guess: {"type":"string"} is both Avro and JSON Schema.
-func detectFormat(text string) (schema.Format, error) {
-	if !strings.ContainsAny(strings.TrimSpace(text)[:1], `{["`) {
-		if regexp.MustCompile(`\b(syntax|edition)\s*=|\b(message|enum)\s+\w+\s*\{`).MatchString(text) {
-			return schema.Protobuf, nil
-		}
-		return "", errUnknownFormat
+	if file.format, err = schema.DetectFormat(path, file.text); errors.Is(err, schema.ErrUnknownFormat) {
+		return file, fmt.Errorf("%s: %w; give --format, or name the file .avsc, .proto or .jsonschema", file.name, err)
+	} else if err != nil {
+		return file, fmt.Errorf("%s: %w", file.name, err)
 	}
-	var top any
-	if err := json.Unmarshal([]byte(text), &top); err != nil {
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			return "", fmt.Errorf("line %d: invalid JSON: %w", 1+strings.Count(text[:max(0, syntax.Offset-1)], "\n"), err)
-		}
-		return "", err
-	}
-	object, ok := top.(map[string]any)
-	kind, _ := object["type"].(string)
-	has := func(name string) bool { return object[name] != nil }
-	switch {
-	case !ok, slices.Contains(strings.Fields("record error enum fixed map int long float double bytes"), kind), has("logicalType"):
-		return schema.Avro, nil
-	case slices.Contains(strings.Fields("object integer number"), kind),
-		slices.ContainsFunc(strings.Fields("$schema $id $ref $defs definitions properties allOf anyOf oneOf enum const"), has):
-		return schema.JSON, nil
-	}
-	return "", errUnknownFormat
+	return file, nil
 }
 
 func (f File) request(references []sr.SchemaReference) sr.Schema {

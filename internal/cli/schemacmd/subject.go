@@ -111,7 +111,7 @@ func checkContext(ctx context.Context, client *sr.Client, subject string, found 
 // step.
 func (v SubjectVersion) Explain(err error) error {
 	switch {
-	case hasRegistryCode(err, codeNoSubject) && hasSchemaExtension(v.Subject):
+	case hasRegistryCode(err, codeNoSubject) && schema.HasExtension(v.Subject):
 		return fmt.Errorf("there is neither a file nor a subject %q; check the path, or list subjects with moldau schema ls", v.Subject)
 	case hasRegistryCode(err, codeNoSubject):
 		return fmt.Errorf("subject %q does not exist; list subjects with moldau schema ls", v.Subject)

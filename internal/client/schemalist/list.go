@@ -177,3 +177,12 @@ func SubjectPath(subject string) string { return "/subjects/" + url.PathEscape(s
 func VersionPath(subject string, number int) string {
 	return fmt.Sprintf("%s/versions/%d", SubjectPath(subject), number)
 }
+
+// Identity returns the ids of the registry's Kafka cluster and of its group there, or "" if it does not tell.
+func (r Registry) Identity(ctx context.Context) (cluster, group string) {
+	var d struct {
+		Scope struct{ Clusters map[string]string }
+	}
+	_ = r.Get(ctx, "/v1/metadata/id", &d) // the next request reports a registry that is down
+	return d.Scope.Clusters["kafka-cluster"], d.Scope.Clusters["schema-registry-cluster"]
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -90,12 +91,19 @@ func (c *Connector) Unused() (names []string) {
 }
 
 // Warnings returns what is valid in the config, but probably not meant.
-func (c *Connector) Warnings() []string {
+func (c *Connector) Warnings() (all []string) {
 	if unused := c.Unused(); c.Plugin != nil && len(unused) > 0 {
-		return append([]string{"these settings have no effect; check their spelling: " + strings.Join(unused, ", ")}, c.warnings...)
+		all = append(all, "these settings have no effect; check their spelling: "+strings.Join(unused, ", "))
 	}
-	return c.warnings
+	literal := slices.DeleteFunc(slices.Sorted(maps.Keys(c.raw)), func(name string) bool { return !usualVariable.MatchString(c.Config[name]) })
+	if len(literal) > 0 {
+		all = append(all, "these settings have a ${...} that is taken literally, because the worker's config.providers lacks its provider: "+strings.Join(literal, ", "))
+	}
+	return append(all, c.warnings...)
 }
+
+// usualVariable matches what can only have been meant as a variable.
+var usualVariable = regexp.MustCompile(`\$\{(env|file|directory|apply):`)
 
 // WithWarnings returns a copy of c that also has the warnings of its plugin's Validate.
 func (c *Connector) WithWarnings(warnings []string) *Connector {

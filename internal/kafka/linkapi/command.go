@@ -60,7 +60,8 @@ type Command struct {
 	IfAny bool `json:"if_any,omitempty"`
 
 	// DryRun is for OpPromote, OpFailover and OpReverse, and TimeoutMs bounds what they wait for. With
-	// DryRun, OpCreate and OpSet report only the topics that a link of this name and source has or had.
+	// DryRun, OpCreate and OpSet report only the topics that a link of this name and source has or had,
+	// and without a State those that it would create.
 	DryRun    bool  `json:"dry_run,omitempty"`
 	TimeoutMs int64 `json:"timeout_ms,omitempty"`
 	// QuietMs is how long nothing must have been written to the source before OpPromote goes on.

@@ -56,6 +56,11 @@ type Credentials struct {
 	TargetRegistry RegistryLogin `json:"target_registry,omitzero"`
 }
 
+// IsZero reports whether no part is set.
+func (c Credentials) IsZero() bool {
+	return len(c.Source) == 0 && c.SourceRegistry == RegistryLogin{} && c.TargetRegistry == RegistryLogin{}
+}
+
 // RegistryLogin is how a link reaches a schema registry.
 type RegistryLogin struct {
 	User     string `json:"user,omitempty"`

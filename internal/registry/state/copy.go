@@ -1,6 +1,10 @@
 package state
 
-import "maps"
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
 
 // Settings are the configs and the modes that scopes have of their own.
 type Settings struct {
@@ -43,3 +47,21 @@ func (c Copy) Apply(records []Record) error {
 
 // Own returns the config and the mode that a scope has of its own.
 func (s *State) Own(scope string) (Config, Mode) { return s.configs[scope], s.modes[scope] }
+
+// Find returns the last of a subject's versions that has a content, or nil. Metadata and rules that
+// the content leaves out are not compared, because the version may have inherited them.
+func (s *State) Find(subject string, content Content, versions []*Version) *Version {
+	given, err := s.candidate(subject, Request{Content: content})
+	if err != nil {
+		return nil
+	}
+	for _, v := range slices.Backward(versions) {
+		c := *given
+		c.Metadata = cmp.Or(c.Metadata, v.Metadata)
+		c.RuleSet = cmp.Or(c.RuleSet, v.RuleSet)
+		if one := []*Version{v}; s.find(&c, one) != nil || s.find(s.inherit(&c), one) != nil {
+			return v
+		}
+	}
+	return nil
+}

@@ -21,7 +21,8 @@ const (
 	Forward Mode = "FORWARD"
 )
 
-func (m Mode) imports() bool { return m == Import || m == Forward }
+// Imports reports whether new versions must bring their ids.
+func (m Mode) Imports() bool { return m == Import || m == Forward }
 
 // Mode returns the mode of a scope. Unless inherit is set, it is an error if a subject or a named
 // context has none of its own.
@@ -44,7 +45,7 @@ func (s *State) effectiveMode(scope string) (mode Mode) {
 }
 
 func (s *State) checkWritable(scope string) error {
-	if mode := s.effectiveMode(scope); mode != ReadWrite && !mode.imports() {
+	if mode := s.effectiveMode(scope); mode != ReadWrite && !mode.Imports() {
 		return NotPermitted.Errorf("%s is in read-only mode (%s)", describe(scope), mode)
 	}
 	return nil

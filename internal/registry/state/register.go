@@ -11,7 +11,7 @@ import (
 // Register returns the version of a subject that has the schema of a request. If there is none yet, it
 // also returns the records that add it.
 func (s *State) Register(subject string, r Request) (*Version, []Record, error) {
-	importing := s.effectiveMode(subject).imports()
+	importing := s.effectiveMode(subject).Imports()
 	if r.ID != nil && (*r.ID < 0 || *r.ID == 0 && !importing) { // how clients say "none"
 		r.ID = nil
 	}
@@ -80,7 +80,7 @@ func (s *State) checkMode(subject string, r Request) error {
 	if err := s.checkWritable(subject); err != nil {
 		return err
 	}
-	switch importing := s.effectiveMode(subject).imports(); {
+	switch importing := s.effectiveMode(subject).Imports(); {
 	case importing && r.ID == nil:
 		return NotPermitted.Errorf("subject %q is in import mode, which needs an id; give one, or set the mode READWRITE", subject)
 	case !importing && r.ID != nil:

@@ -108,8 +108,8 @@ func (f *Follower) plan(ctx context.Context, n naming, source, here schemalist.I
 
 // checkIdentities keeps the link from making the source's own subjects read-only.
 func (f *Follower) checkIdentities(ctx context.Context) error {
-	sourceCluster, sourceGroup := f.source.identity(ctx)
-	cluster, group := f.target.identity(ctx)
+	sourceCluster, sourceGroup := f.source.lister().Identity(ctx)
+	cluster, group := f.target.lister().Identity(ctx)
 	switch {
 	case cluster != "" && cluster == sourceCluster && group == sourceGroup:
 		return errSameRegistry

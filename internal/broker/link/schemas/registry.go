@@ -152,12 +152,3 @@ func (r *registry) setMode(ctx context.Context, subject, mode string) error {
 	}
 	return nil
 }
-
-// identity returns the ids of the registry's Kafka cluster and of its group there, or "" if it does not tell.
-func (r *registry) identity(ctx context.Context) (cluster, group string) {
-	var d struct {
-		Scope struct{ Clusters map[string]string }
-	}
-	_ = r.get(ctx, "/v1/metadata/id", &d) // the next request reports a registry that is down
-	return d.Scope.Clusters["kafka-cluster"], d.Scope.Clusters["schema-registry-cluster"]
-}
