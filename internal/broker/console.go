@@ -34,6 +34,8 @@ func (b *brokerRole) newConsole() (*console.Console, error) {
 		Dial:    b.consoleDialer(own),
 		UseTLS:  protocol.TLS(),
 		Login:   protocol.SASL(),
+
+		UserClaim: b.cfg.SASL[cfg.Listener].OAuth.SubjectClaim,
 	}
 	for _, mechanism := range []string{auth.ScramSHA512, auth.ScramSHA256, auth.Plain} {
 		if slices.Contains(b.cfg.SASL[cfg.Listener].Mechanisms, mechanism) {
@@ -47,7 +49,7 @@ func (b *brokerRole) newConsole() (*console.Console, error) {
 	}
 	return console.New(console.Config{
 		ConsoleOptions: cfg.ConsoleOptions, RegistryURLs: b.cfg.SchemaRegistry.URLs, RegistryCAFile: b.cfg.SchemaRegistry.CAFile, OwnHosts: hosts,
-		Version: b.deps.Version, Logger: b.deps.Logger, Cluster: cluster,
+		Version: b.deps.Version, Logger: b.deps.Logger, Cluster: cluster, MaskingFile: cfg.MaskingFile,
 	})
 }
 

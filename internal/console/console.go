@@ -16,12 +16,17 @@ import (
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/console/api"
+	"github.com/moldau/moldau/internal/console/mask"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
 // Config configures a Console.
 type Config struct {
 	settings.ConsoleOptions
+	// Name is that of the cluster in a Fleet, and else "". It must need no escaping in a URL or a cookie.
+	Name string
+	// MaskingFile, if set, has the masking rules.
+	MaskingFile  string
 	RegistryURLs []string
 	// RegistryCAFile, if set, has further authorities for the registry's and Connect's certificates.
 	RegistryCAFile string
@@ -48,6 +53,8 @@ type Cluster struct {
 	// Login makes visitors log in by SASL. A password is tried with each of PasswordMechanisms.
 	Login              bool
 	PasswordMechanisms []string
+	// UserClaim is the claim of a token that the brokers take the user from, or "" if that is unknown.
+	UserClaim string
 	// Shared is the SASL login, without TLS, of all visitors if Login is not set. Nil means none.
 	Shared *clientsec.Security
 }
@@ -56,6 +63,8 @@ type Cluster struct {
 type Console struct {
 	cfg      Config
 	hosts    []string
+	fleet    []string    // the names of all clusters, if this one has a name
+	rules    *mask.Rules // nil without a rules file
 	services *services
 	auth     *httpserver.Authenticator // nil without a login
 	oidc     *oidcLogin                // nil unless configured
@@ -69,10 +78,20 @@ type Console struct {
 
 	mu  sync.Mutex // also orders the start of a request and Close
 	api *api.API   // nil until it is needed
+	// maskingCheckedAt is when the last check of the rules began, unless it has failed.
+	maskingCheckedAt time.Time
 }
 
 // New returns a console. It does not connect.
-func New(cfg Config) (c *Console, err error) {
+func New(cfg Config) (*Console, error) {
+	rules, err := loadRules(&cfg)
+	if err != nil {
+		return nil, err
+	}
+	return newConsole(cfg, nil, rules)
+}
+
+func newConsole(cfg Config, fleet []string, rules *mask.Rules) (c *Console, err error) {
 	if cfg.NameOf == nil {
 		cfg.NameOf = func(setting string) string { return setting }
 	}
@@ -80,7 +99,12 @@ func New(cfg Config) (c *Console, err error) {
 		cfg.Cluster.Dial = new(net.Dialer).DialContext
 	}
 	cfg.Version = cmp.Or(cfg.Version, "unknown")
-	c = &Console{cfg: cfg, hosts: slices.Concat(cfg.AllowedHosts, cfg.OwnHosts), recheckInterval: 10 * time.Second}
+	c = &Console{cfg: cfg, fleet: fleet, hosts: slices.Concat(cfg.AllowedHosts, cfg.OwnHosts), recheckInterval: 10 * time.Second}
+	if rules != nil {
+		if c.rules, err = rules.In(cfg.Name, fleet); err != nil {
+			return nil, err
+		}
+	}
 	if c.services, err = newServices(&c.cfg); err != nil {
 		return nil, err
 	}
@@ -113,10 +137,18 @@ func (c *Console) WarnIfExposed(address net.Addr, https bool) {
 	}
 }
 
-func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// admit sets the headers of every response, and responds itself to a request that the guard rejects.
+func (c *Console) admit(w http.ResponseWriter, r *http.Request) bool {
 	setSecurityHeaders(w.Header())
-	if problem := c.guard(r); problem != "" {
+	problem := c.guard(r)
+	if problem != "" {
 		httpserver.WriteError(w, http.StatusForbidden, problem)
+	}
+	return problem == ""
+}
+
+func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !c.admit(w, r) {
 		return
 	}
 	switch path := r.URL.Path; {
@@ -164,6 +196,9 @@ func (c *Console) serveAPI(w http.ResponseWriter, r *http.Request) {
 		httpserver.WriteError(w, refusal.Code, refusal.Message)
 		return
 	}
+	if c.claimMaskingCheck() {
+		c.work.Go(func() { c.checkMasking(c.ctx, v) })
+	}
 	ctx, stop := c.watch(v.context(r.Context()), v)
 	defer stop()
 	c.routes().ServeHTTP(w, r.WithContext(api.WithCaller(ctx, c.caller(v))))
@@ -176,6 +211,7 @@ func (c *Console) routes() *api.API {
 	if c.api == nil {
 		c.api = api.New(api.Config{
 			Version: c.cfg.Version, ReadOnly: c.cfg.ReadOnly, RegistryURLs: c.cfg.RegistryURLs, ConnectURL: c.cfg.ConnectURL,
+			Masking: c.rules, Base: c.base(),
 		})
 		c.sessionRoutes(c.api.Huma())
 	}
@@ -185,7 +221,7 @@ func (c *Console) routes() *api.API {
 func (c *Console) caller(v *visitor) *api.Caller {
 	cluster := &c.cfg.Cluster
 	return &api.Caller{
-		Key: v.key, Name: v.name,
+		Key: v.key, Name: v.name, Masking: c.policy(v),
 		Kafka:     append(v.login.Options(), kgo.SeedBrokers(cluster.Brokers()...), kgo.Dialer(cluster.dialBroker)),
 		Anonymous: c.services.as(new(clientsec.Security)), Transport: c.services.as(v.login),
 	}

@@ -38,6 +38,9 @@ func (c *Console) cookieName(r *http.Request, kind cookieKind) string {
 	if _, port, _ := net.SplitHostPort(r.Host); port != "" {
 		name += "_" + port
 	}
+	if c.cfg.Name != "" {
+		name += "." + c.cfg.Name
+	}
 	if c.usesHTTPS(r) {
 		name = "__Host-" + name
 	}

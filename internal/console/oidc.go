@@ -97,6 +97,9 @@ func (c *Console) startOIDC(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	state, nonce, verifier := rand.Text(), rand.Text(), oauth2.GenerateVerifier()
+	if c.cfg.Name != "" {
+		state = c.cfg.Name + stateSeparator + state
+	}
 	flow := url.Values{"state": {state}, "nonce": {nonce}, "verifier": {verifier}, "next": {localPath(r.URL.Query().Get("next"))}}
 	c.setCookie(w, r, oidcCookie, flow.Encode())
 	parameters := []oauth2.AuthCodeOption{oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier)}
@@ -158,8 +161,8 @@ func (c *Console) redeem(r *http.Request, flow url.Values) (_ *visitor, failure 
 		return nil, failedBrokers, err
 	}
 	v := newVisitor(name, rand.Text(), nil)
-	tokens := newTokenSource(oidc.ClientContext(c.ctx, c.oidc.client), client, token, v.end)
-	v.login = new(clientsec.Security).AsBearerOf(tokens.access)
+	v.tokens = newTokenSource(oidc.ClientContext(c.ctx, c.oidc.client), client, token, v.end)
+	v.login = new(clientsec.Security).AsBearerOf(v.tokens.access)
 	if caller.Name != httpserver.OpaqueToken {
 		subject = caller.Name // as when the same user sends the access token itself
 	}
@@ -206,6 +209,9 @@ func sameSecret(want, got string) bool {
 func localPath(next string) string {
 	u, err := url.Parse(next)
 	if err != nil || len(next) > nextBytesMax || !strings.HasPrefix(next, "/") || strings.HasPrefix(next, "//") || strings.Contains(next, `\`) {
+		return "/"
+	}
+	if slices.Contains(strings.Split(u.Path, "/"), "..") { // it would leave a cluster of a Fleet
 		return "/"
 	}
 	if clean := path.Clean(u.Path); within(clean, "/api") || within(clean, "/auth") {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -24,7 +25,8 @@ type tokenSource struct {
 	// ctx is not that of a request: an interrupted refresh could lose a token that rotates.
 	ctx    context.Context
 	client *oauth2.Config
-	end    func() // ends the session
+	end    func()                 // ends the session
+	newest atomic.Pointer[string] // the access token
 
 	mu        sync.Mutex
 	token     *oauth2.Token
@@ -42,7 +44,11 @@ func (s *tokenSource) set(token *oauth2.Token) {
 		token.Expiry = clientsec.TokenExpiry(token.AccessToken)
 	}
 	s.token, s.refreshAt = token, time.Now().Add(time.Until(token.Expiry)/4*3)
+	s.newest.Store(&token.AccessToken)
 }
+
+// latest returns the last access token, without waiting for a refresh.
+func (s *tokenSource) latest() string { return *s.newest.Load() }
 
 // access returns a token that has not expired.
 func (s *tokenSource) access(context.Context) (string, error) {

@@ -26,6 +26,11 @@ type consoleSession struct {
 	Brokers       string   `json:"brokers,omitempty" doc:"The bootstrap addresses, separated by commas. Absent before the login."`
 	RegistryURL   string   `json:"registry_url,omitempty" doc:"Of one instance. Absent before the login."`
 	ConnectURL    string   `json:"connect_url,omitempty" doc:"Absent before the login."`
+
+	Cluster  string   `json:"cluster,omitempty" doc:"The name of this cluster, in a console for several."`
+	Clusters []string `json:"clusters,omitempty" doc:"The names of all. Each has its page and its API below /clusters/NAME."`
+	Masking  bool     `json:"masking,omitempty" doc:"Whether the console has masking rules. Absent before the login."`
+	Masked   bool     `json:"masked,omitempty" doc:"Whether any of them applies to this visitor."`
 }
 
 type consoleLogin struct {
@@ -72,6 +77,7 @@ func (c *Console) describe(v *visitor) *sessionResponse {
 	s := consoleSession{
 		Version: c.cfg.Version, LoginRequired: c.auth != nil, LoginMethods: []string{},
 		ReadOnly: c.cfg.ReadOnly, Registry: len(c.cfg.RegistryURLs) > 0, Connect: c.cfg.ConnectURL != "",
+		Cluster: c.cfg.Name, Clusters: c.fleet,
 	}
 	if c.takesPasswords() {
 		s.LoginMethods = append(s.LoginMethods, "password")
@@ -80,6 +86,7 @@ func (c *Console) describe(v *visitor) *sessionResponse {
 		s.LoginMethods = append(s.LoginMethods, "oidc")
 	}
 	if v != nil {
+		s.Masking, s.Masked = c.rules != nil, len(c.policy(v)) > 0
 		if s.Brokers = strings.Join(c.cfg.Cluster.Brokers(), ","); v.name != "" {
 			s.User = &v.name
 		}

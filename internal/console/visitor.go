@@ -19,9 +19,10 @@ const recheckWait = 2 * time.Second
 
 // A visitor is who requests come from: the owner of a session, or the sender of a single request.
 type visitor struct {
-	name  string // "" without a login
-	key   string // as api.Caller.Key
-	login *clientsec.Security
+	name   string // "" without a login
+	key    string // as api.Caller.Key
+	login  *clientsec.Security
+	tokens *tokenSource // nil unless the login is by OIDC
 	// principal is the same for all logins of a user. It has no name if the console has no login.
 	principal budget.Principal
 
@@ -67,8 +68,7 @@ func (v *visitor) hasEnded() bool {
 // header, which may be meant for a proxy. Errors are for httpserver.LoginError.
 func (c *Console) identify(r *http.Request) (*visitor, error) {
 	if c.auth == nil {
-		shared := cmp.Or(c.cfg.Cluster.Shared, new(clientsec.Security))
-		return newVisitor(shared.User(), "", shared), nil
+		return c.sharedVisitor(), nil
 	}
 	if v := c.sessions.use(c.cookie(r, sessionCookie)); v != nil {
 		if c.recheck(r.Context(), v); !v.hasEnded() {
@@ -80,6 +80,12 @@ func (c *Console) identify(r *http.Request) (*visitor, error) {
 		return nil, err
 	}
 	return visitorOf(caller), nil
+}
+
+// sharedVisitor is every visitor of a console without a login.
+func (c *Console) sharedVisitor() *visitor {
+	shared := cmp.Or(c.cfg.Cluster.Shared, new(clientsec.Security))
+	return newVisitor(shared.User(), "", shared)
 }
 
 // recheck ends a visitor whom the brokers no longer accept. It asks them once in recheckInterval.

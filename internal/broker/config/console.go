@@ -15,6 +15,7 @@ const (
 	consoleEnable       = "console.enable"
 	consoleListener     = "console.listener.name"
 	consoleClientConfig = "console.client.config"
+	consoleMaskingFile  = "console.masking.file"
 )
 
 var consoleSettings = []Setting{
@@ -30,6 +31,8 @@ var consoleSettings = []Setting{
 		Doc: "Whether a broker serves the web console at / of http.listener, and the HTTP API under /api/v1."},
 	{Name: consoleListener, Type: String, NoValue: true, Ours: true,
 		Doc: "The listener through which the console reaches the brokers. By default it is a SASL listener, with which visitors must log in, and else the inter-broker listener. Naming a listener without SASL gives every visitor its rights."},
+	{Name: consoleMaskingFile, Type: String, NoValue: true, Ours: true,
+		Doc: "A YAML file that says which fields of records the console and its API mask, and for whom. It is read at the start. Give every broker that serves the console the same."},
 	{Name: settings.OIDCAudience, Type: String, NoValue: true, Ours: true,
 		Doc: "The audience parameter of a login. Providers such as Auth0 need it to issue an access token that the brokers accept."},
 	{Name: settings.OIDCClientID, Type: String, NoValue: true, Ours: true,
@@ -53,6 +56,8 @@ type Console struct {
 	Listener string
 	// Client has the TLS settings of console.client.config, and is nil without any.
 	Client *clientsec.Security
+	// MaskingFile has the masking rules, or is "".
+	MaskingFile string
 }
 
 // ConsoleIsOpen reports whether there is a console that other machines can use without a login.
@@ -72,6 +77,7 @@ func (b *Broker) resolveConsole() error {
 		return nil
 	}
 	c := &b.Console
+	c.MaskingFile = v.str(consoleMaskingFile)
 	c.ConsoleOptions = settings.ConsoleOptions{
 		ReadOnly: v.flag("console.read.only"), AllowedHosts: v.list(settings.ConsoleAllowedHosts),
 		ConnectURL: v.str(settings.ConsoleConnectURL), PlaintextCredentials: v.flag(settings.ConsolePlaintextCredentials),

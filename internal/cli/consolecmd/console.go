@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 
@@ -29,6 +30,9 @@ type consoleFlags struct {
 	listen       string
 	https        httpserver.Config
 	asMe         bool
+	maskingFile  string
+
+	clusters, readOnlyClusters []string
 }
 
 // NewCommand returns the command moldau console.
@@ -42,10 +46,14 @@ func NewCommand(env *command.Env) *cobra.Command {
 If the cluster uses SASL, each visitor logs in and acts with their own rights. Say that it does by
 writing the brokers as SASL_SSL://HOST:PORT or SASL_PLAINTEXT://HOST:PORT, or with a context or a
 client properties file. The credentials in those are used only with --as-me, which makes a personal
-console without a login, and only on loopback.`,
+console without a login, and only on loopback.
+
+With --clusters, one console serves several contexts of moldau ctx, each below /clusters/NAME and
+with its own login, schema registry and Connect.`,
 		Example: `  moldau console -b kafka-1:9092
   moldau console -b SASL_SSL://kafka-1:9093 --tls-ca ca.pem --read-only
-  moldau console --context prod --as-me`,
+  moldau console --context prod --as-me
+  moldau console --clusters staging,prod --masking-file masking.yaml`,
 		Args: command.Args(0, 0, "no arguments; give the brokers with -b"),
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), env) }),
 	}
@@ -58,6 +66,12 @@ func (f *consoleFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.listen, "listen", "127.0.0.1:8080", "`HOST:PORT` to serve on; an empty host means all interfaces")
 	flags.BoolVar(&f.asMe, "as-me", false, "have no login, and act with this command's credentials; needs --listen on loopback")
 	flags.BoolVar(&o.ReadOnly, "read-only", false, "reject every change")
+	flags.StringSliceVar(&f.clusters, "clusters", nil, "serve these `contexts` of moldau ctx, each written as CONTEXT or NAME=CONTEXT")
+	flags.StringSliceVar(&f.readOnlyClusters, "read-only-clusters", nil, "reject every change to the clusters with these `names`")
+	for _, name := range []string{"clusters", "read-only-clusters"} {
+		_ = cmd.RegisterFlagCompletionFunc(name, remote.CompleteContexts(f.client.Env))
+	}
+	flags.StringVar(&f.maskingFile, "masking-file", "", "YAML `file` that says which fields of records are masked, and for whom")
 	flags.StringSliceVar(&o.AllowedHosts, "allowed-hosts", nil, "host `names` to serve under, besides IP addresses, localhost and that of --listen")
 	flags.StringVar(&o.ConnectURL, "connect-url", "", "`URL` of a Connect worker")
 	flags.StringSliceVar(&f.registryURLs, "schema-registry-url", nil, "`URLs` of a schema registry")
@@ -87,31 +101,40 @@ func (f *consoleFlags) run(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	cfg, err := f.config(env, logger)
+	targets, err := f.targets(env)
 	if err != nil {
 		return err
 	}
-	handler, err := console.New(cfg)
+	configs, err := f.configs(env, logger, targets)
 	if err != nil {
 		return err
 	}
-	defer handler.Close()
+	fleet, err := console.NewFleet(configs)
+	if err != nil {
+		return err
+	}
+	defer fleet.Close()
 	l, err := f.openListener()
 	if err != nil {
 		return err
 	}
 	f.https.Logger = logger
-	server, err := httpserver.Start(l, handler, f.https)
+	server, err := httpserver.Start(l, fleet, f.https)
 	if err != nil {
 		return err
 	}
-	handler.WarnIfExposed(l.Addr(), f.https.CertFile != "")
+	for _, c := range fleet {
+		c.WarnIfExposed(l.Addr(), f.https.CertFile != "")
+	}
 	fmt.Fprintln(env.Stdout, server.URL())
 
 	ctx, cancel := context.WithCancel(ctx)
 	var probing sync.WaitGroup
-	if !cfg.Cluster.Login {
-		probing.Go(func() { f.probe(ctx, logger) })
+	for i, cfg := range configs {
+		if !cfg.Cluster.Login {
+			probing.Go(func() { probe(ctx, targets[i].client, cfg.Logger) })
+		}
+		probing.Go(func() { fleet[i].CheckMasking(ctx) })
 	}
 	select {
 	case <-ctx.Done():
@@ -122,7 +145,33 @@ func (f *consoleFlags) run(ctx context.Context, env *command.Env) error {
 	return cmp.Or(err, server.Stop(context.WithoutCancel(ctx)))
 }
 
-func (f *consoleFlags) config(env *command.Env, logger *slog.Logger) (cfg console.Config, err error) {
+// configs returns the config of each target.
+func (f *consoleFlags) configs(env *command.Env, logger *slog.Logger, targets []target) (configs []console.Config, _ error) {
+	shared, err := f.sharedConfig(env, logger)
+	if err != nil {
+		return nil, err
+	}
+	oidc := shared.OIDC.IssuerURL != ""
+	for _, t := range targets {
+		cfg, err := f.configFor(t, shared)
+		if err != nil {
+			return nil, err
+		}
+		if !oidc && cfg.Cluster.Login && len(cfg.Cluster.PasswordMechanisms) == 0 {
+			cfg.Logger.Warn("with OAUTHBEARER alone only the API can be used, with a token; for browsers add --oidc-issuer-url")
+		}
+		configs = append(configs, cfg)
+	}
+	if oidc && !slices.ContainsFunc(configs, func(cfg console.Config) bool { return cfg.Cluster.Login }) {
+		return nil, command.Advisedf("--oidc-issuer-url needs a console with a login; write the brokers as SASL_SSL://HOST:PORT, and leave out --as-me")
+	}
+	return configs, nil
+}
+
+func (f *consoleFlags) sharedConfig(env *command.Env, logger *slog.Logger) (cfg console.Config, _ error) {
+	if f.client.Flags.Changed("masking-file") && f.maskingFile == "" { // as from an unset shell variable
+		return cfg, command.Usagef("--masking-file is empty; give a file, or leave the flag out")
+	}
 	if f.options.OIDC.IssuerURL != "" {
 		f.options.OIDC.ClientSecret, _ = env.Getenv(oidcSecretEnv)
 	}
@@ -136,33 +185,24 @@ func (f *consoleFlags) config(env *command.Env, logger *slog.Logger) (cfg consol
 			return cfg, command.Usagef("--schema-registry-url: %v", err)
 		}
 	}
-	cfg = console.Config{ConsoleOptions: f.options, RegistryURLs: f.registryURLs, NameOf: consoleFlag, Version: env.Version, Logger: logger}
+	cfg = console.Config{ConsoleOptions: f.options, MaskingFile: f.maskingFile, NameOf: consoleFlag, Version: env.Version, Logger: logger}
 	if host, _, err := net.SplitHostPort(f.listen); err != nil {
 		return cfg, command.Usagef("--listen %s: write it as HOST:PORT, for example 127.0.0.1:8080", f.listen)
 	} else if host != "" {
 		cfg.OwnHosts = []string{host}
 	}
-	if cfg.Cluster, err = f.cluster(env, logger); err != nil {
-		return cfg, err
-	}
-	switch oidc := cfg.OIDC.IssuerURL != ""; {
-	case oidc && !cfg.Cluster.Login:
-		return cfg, command.Advisedf("--oidc-issuer-url needs a console with a login; write the brokers as SASL_SSL://HOST:PORT, and leave out --as-me")
-	case !oidc && cfg.Cluster.Login && len(cfg.Cluster.PasswordMechanisms) == 0:
-		logger.Warn("with OAUTHBEARER alone only the API can be used, with a token; for browsers add --oidc-issuer-url")
-	}
 	return cfg, nil
 }
 
 // cluster decides who visitors are to the brokers. It is the operator only with --as-me.
-func (f *consoleFlags) cluster(env *command.Env, logger *slog.Logger) (c console.Cluster, err error) {
-	seeds, err := f.client.Seeds()
+func (f *consoleFlags) cluster(client *remote.Brokers, logger *slog.Logger) (c console.Cluster, err error) {
+	seeds, err := client.Seeds()
 	if err != nil {
 		return c, err
 	}
-	settings := f.client.Settings
+	settings := client.Settings
 	protocol := cmp.Or(settings[clientsec.Protocol], "PLAINTEXT")
-	c = console.Cluster{Brokers: func() []string { return seeds }, Dial: env.Dial, UseTLS: strings.HasSuffix(protocol, "SSL")}
+	c = console.Cluster{Brokers: func() []string { return seeds }, Dial: client.Env.Dial, UseTLS: strings.HasSuffix(protocol, "SSL")}
 	var security *clientsec.Security
 	if c.Login = strings.HasPrefix(protocol, "SASL") && !f.asMe; c.Login {
 		if remote.HasLogin(settings) {
@@ -172,7 +212,7 @@ func (f *consoleFlags) cluster(env *command.Env, logger *slog.Logger) (c console
 		transport := settings.Without(clientsec.IsSASL)
 		transport[clientsec.Protocol] = clientsec.ProtocolOf(c.UseTLS, false)
 		security, err = clientsec.New(transport)
-	} else if _, security, err = f.client.Connection(); err == nil {
+	} else if _, security, err = client.Connection(); err == nil {
 		c.Shared = security.WithoutTLS()
 	}
 	if err != nil || !c.UseTLS {
@@ -200,9 +240,9 @@ func (f *consoleFlags) openListener() (net.Listener, error) {
 }
 
 // probe explains brokers that cannot be used. That is no reason to exit: they may be starting.
-func (f *consoleFlags) probe(ctx context.Context, logger *slog.Logger) {
-	seeds, _ := f.client.Seeds() // resolved before
-	client, err := f.client.DialAny(ctx, seeds, nil)
+func probe(ctx context.Context, brokers *remote.Brokers, logger *slog.Logger) {
+	seeds, _ := brokers.Seeds() // resolved before
+	client, err := brokers.DialAny(ctx, seeds, nil)
 	if err == nil {
 		client.Close()
 	} else if ctx.Err() == nil {

@@ -47,7 +47,8 @@ func letterHeader(r *kgo.Record, name string) string {
 	return ""
 }
 
-func newLetter(r *kgo.Record) *Letter {
+// NewLetter reads the headers of a record of a dead-letter topic.
+func NewLetter(r *kgo.Record) *Letter {
 	number := func(name string, bits int) int64 {
 		n, err := strconv.ParseUint(letterHeader(r, name), 10, bits)
 		if err != nil {
@@ -180,7 +181,7 @@ func (d *DeadLetters) Each(ctx context.Context, each func(*Letter) error) error 
 					return err
 				}
 			}
-			return each(newLetter(r))
+			return each(NewLetter(r))
 		})
 		if err != nil {
 			return err

@@ -38,7 +38,8 @@ func refusef(format string, args ...any) error { return refusal{fmt.Errorf(forma
 
 var errUnverified = refusef("nothing proves that a broker wrote it; if you trust everybody who may write to the dead-letter topic, add --allow-unverified")
 
-func (l *Letter) marked() bool { return l.ProducerEpoch == int16(record.DeadLetterEpoch) }
+// ByBroker reports whether the letter has the mark that only a Moldau broker can give it.
+func (l *Letter) ByBroker() bool { return l.ProducerEpoch == int16(record.DeadLetterEpoch) }
 
 // bare reports whether the letter has no copy of its record.
 func (l *Letter) bare() bool { return l.Key == nil && l.Value == nil && len(ownHeaders(l.Record)) == 0 }
@@ -105,7 +106,7 @@ func (r *redrive) readSource(ctx context.Context, l *Letter, source *redriveTopi
 
 // needsComparison reports whether a letter is redriven only if it equals its record, or refuses it.
 func (r *redrive) needsComparison(ctx context.Context, l *Letter) (_ bool, err error) {
-	if l.marked() {
+	if l.ByBroker() {
 		return false, nil
 	}
 	if r.unmarked == unmarkedUndecided {
@@ -164,7 +165,7 @@ func (t *redriveTopic) mayHave(l *Letter) bool {
 // source returns the topic that a letter is from, or a refusal.
 func (r *redrive) source(ctx context.Context, l *Letter) (*redriveTopic, error) {
 	name := l.Source.Topic
-	if l.Source.Partition < 0 || !l.marked() && !slices.Contains(r.read, name) {
+	if l.Source.Partition < 0 || !l.ByBroker() && !slices.Contains(r.read, name) {
 		return nil, refusef("it names partition %d of topic %q, which the queue does not read", l.Source.Partition, name)
 	}
 	if r.sources[name] == nil {

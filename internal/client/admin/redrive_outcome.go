@@ -19,7 +19,7 @@ const allowAbortedAdvice = "to write it anyway, for all consumers to read, add -
 // checkOutcome refuses a letter whose record may not have been committed.
 func (r *redrive) checkOutcome(ctx context.Context, l *Letter, source *redriveTopic) error {
 	transactional := letterHeader(l.Record, "transactional") != ""
-	if r.AllowAborted || l.marked() && !transactional {
+	if r.AllowAborted || l.ByBroker() && !transactional {
 		return nil
 	}
 	outcome, err := r.outcome(ctx, l, source)

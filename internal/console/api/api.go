@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/httpserver"
+	"github.com/moldau/moldau/internal/console/mask"
 )
 
 // Prefix starts the path of every route.
@@ -27,6 +28,10 @@ type Config struct {
 	// are optional.
 	RegistryURLs []string
 	ConnectURL   string
+	// Masking has the rules for all callers, and is nil without a rules file.
+	Masking *mask.Rules
+	// Base is the path that clients put before Prefix, or "".
+	Base string
 }
 
 // An API serves the routes under Prefix. It is safe for concurrent use.
@@ -50,6 +55,9 @@ func New(cfg Config) *API {
 	a.gated = httpserver.NewGate().Guard(a.mux)
 	a.clients.limit = budget.NewLimit(clientsMax, "logins that were used in the last minute", 0)
 	a.huma = humago.New(a.mux, humaConfig(cfg.Version))
+	if cfg.Base != "" {
+		a.huma.OpenAPI().Servers = []*huma.Server{{URL: cfg.Base}}
+	}
 	a.mux.Handle("GET "+Prefix+"/openapi.json", a.documentHandler())
 
 	a.clusterRoutes()
@@ -64,6 +72,7 @@ func New(cfg Config) *API {
 	a.aclRoutes()
 	a.userRoutes()
 	a.quotaRoutes()
+	a.maskingRoutes()
 	a.forwardRoutes()
 	a.historyRoutes()
 	a.flowRoutes()
@@ -89,6 +98,10 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// stranger could use the share of an administrator's address.
 	if CallerOf(r.Context()) == nil {
 		a.mux.ServeHTTP(w, r)
+		return
+	}
+	if err := a.checkExposure(r); err != nil {
+		writeStatusError(w, err)
 		return
 	}
 	a.gated.ServeHTTP(w, r)

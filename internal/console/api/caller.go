@@ -5,6 +5,8 @@ import (
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/console/mask"
 )
 
 // A Caller is the identity with which the API works for a request.
@@ -19,6 +21,8 @@ type Caller struct {
 	// Anonymous sends requests to the schema registry and to Connect, and Transport does so with the
 	// caller's credentials.
 	Anonymous, Transport http.RoundTripper
+	// Masking has the rules that apply to the caller.
+	Masking mask.Policy
 }
 
 type callerKey struct{}

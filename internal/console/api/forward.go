@@ -107,11 +107,10 @@ func (a *API) forward(w http.ResponseWriter, r *http.Request, s *service, req fo
 			return nil, err
 		}
 	}
-	resp, err := s.do(r.Context(), c, req)
-	if err == nil && s == a.connect && a.cfg.ReadOnly && resp.status < http.StatusMultipleChoices {
-		resp.body, err = maskConnectorConfigs(template, resp.body)
+	if s == a.connect {
+		return a.askConnect(r.Context(), c, req, template)
 	}
-	return resp, err
+	return s.do(r.Context(), c, req)
 }
 
 // setTarget builds the path from the route's template, so that a name stays one segment.
@@ -125,6 +124,9 @@ func (req *forwarded) setTarget(r *http.Request, template string) error {
 		parts, err := pathParts(name)
 		if err != nil {
 			return err
+		}
+		if len(parts) > 1 && len(policyOf(r.Context())) > 0 && strings.HasPrefix(template, "/connector") { // x/offsets could become that route
+			return errAroundMasks
 		}
 		if len(parts) > 1 && req.method != http.MethodGet { // the lookup of x/versions could become a registration
 			req.kind = changes
@@ -163,7 +165,7 @@ func readForwardedBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 // connectGet decodes Connect's response to a GET of path, which may have a query. The caller needs
 // the same rights as for /connect, but configs are not masked: they must not reach a response.
 func (a *API) connectGet(ctx context.Context, c *call, path string, into any) error {
-	resp, err := a.connect.do(ctx, c, forwarded{kind: reads, method: http.MethodGet, target: path})
+	resp, err := a.askConnect(ctx, c, forwarded{kind: reads, method: http.MethodGet, target: path}, "")
 	if err != nil {
 		return err
 	}

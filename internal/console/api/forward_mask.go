@@ -11,8 +11,8 @@ import (
 // secretMask is what Moldau's worker shows for a secret. Apache Kafka's shows the secret.
 const secretMask = "********"
 
-// plainSettings are those that the read-only mode shows. A list of what is secret would miss the
-// passwords in URLs, and the settings of plugins that nobody here has heard of.
+// plainSettings are those that the read-only mode and masked callers see. A list of what is secret would
+// miss the passwords in URLs, and the settings of plugins that nobody here has heard of.
 var plainSettings = []string{
 	"name", "connector.class", "task.class", "tasks.max", "topics", "topics.regex", "topic", "kafka.topic", "topic.prefix",
 	"key.converter", "value.converter", "header.converter", "key.converter.schemas.enable", "value.converter.schemas.enable",
@@ -26,9 +26,6 @@ func isPlainSetting(name string) bool {
 
 // maskConnectorConfigs masks the values of settings in a successful response of Connect to a route.
 func maskConnectorConfigs(template string, body []byte) ([]byte, error) {
-	if len(body) == 0 {
-		return body, nil
-	}
 	var doc any
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.UseNumber()

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/filter"
+	"github.com/moldau/moldau/internal/client/admin/records"
 )
 
 const (
@@ -28,9 +29,11 @@ type letterScan struct {
 	*admin.DeadLetters // nil if the queue has no dead-letter topic
 	queue              admin.Queue
 	client             *kgo.Client
+	lens               *lens
 
 	filterErrors int
 	firstError   error
+	withheld     int // letters that a masked caller may not redrive
 }
 
 // openLetters returns a scan, whose client the caller must close. expression may be empty.
@@ -41,7 +44,7 @@ func openLetters(ctx context.Context, c *call, queue, expression string) (_ *let
 			return nil, statusErrorf(http.StatusUnprocessableEntity, "filter: %v", err)
 		}
 	}
-	s := &letterScan{}
+	s := &letterScan{lens: newLens(ctx, c.schemas, RecordFormatParams{KeyFormat: records.Text, ValueFormat: records.Text})}
 	if s.queue.Group, err = findGroup(ctx, c, admin.DescribeShareGroups, queue); err != nil {
 		return nil, err
 	}
@@ -65,7 +68,7 @@ func openLetters(ctx context.Context, c *call, queue, expression string) (_ *let
 }
 
 func (s *letterScan) matches(ctx context.Context, f *filter.Filter, r *kgo.Record) bool {
-	match, err := f.MatchContext(ctx, r)
+	match, err := s.lens.match(ctx, f, r)
 	if err != nil {
 		if s.filterErrors++; s.firstError == nil {
 			s.firstError = fmt.Errorf("offset %d of partition %d: %w", r.Offset, r.Partition, err)
@@ -80,6 +83,36 @@ func (s *letterScan) filterWarning() error {
 		return nil
 	}
 	return fmt.Errorf("the filter could not evaluate %s, first at %w", prose.Count(s.filterErrors, "letter"), s.firstError)
+}
+
+// keepMasks narrows a masked caller's redrive to the letters that stay masked. A record loses the headers
+// that name its earlier topics, and a forged letter could test a guess against a stored record.
+func (s *letterScan) keepMasks() {
+	policy, selects := s.lens.policy, s.Select
+	if len(policy) == 0 {
+		return
+	}
+	s.Select = func(r *kgo.Record) (bool, error) {
+		if selects != nil {
+			if selected, err := selects(r); !selected {
+				return false, err
+			}
+		}
+		l := admin.NewLetter(r)
+		keeps := l.ByBroker() && len(policy.Of(l.Source.Topic, r.Headers)) == len(policy.Of(l.Source.Topic, nil))
+		if !keeps {
+			s.withheld++
+		}
+		return keeps, nil
+	}
+}
+
+func (s *letterScan) withheldWarning() error {
+	if s.withheld == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s stayed dead, because records are masked for you: only others can redrive a letter that a client may have written, "+
+		"or whose record would lose its mask", prose.Count(s.withheld, "letter"))
 }
 
 type listLettersInput struct {
@@ -108,6 +141,7 @@ type deadLetter struct {
 	Key             *string `json:"key" doc:"The first 4 KiB as text; null if the letter has no copy of it."`
 	Value           *string `json:"value" doc:"Like key. The routes for records return all of it, decoded."`
 	Truncated       bool    `json:"truncated" doc:"The key or the value is longer."`
+	Masked          bool    `json:"masked,omitempty" doc:"Something in the letter is masked for the caller."`
 }
 
 var errEnoughLetters = errors.New("the limit is reached")
@@ -135,7 +169,11 @@ func (a *API) listDeadLetters(ctx context.Context, c *call, in *listLettersInput
 		if len(list.Letters) == in.Limit {
 			return errEnoughLetters
 		}
-		list.Letters = append(list.Letters, newDeadLetter(l))
+		visible, err := scan.lens.show(ctx, l.Record)
+		if err != nil {
+			return err
+		}
+		list.Letters = append(list.Letters, newDeadLetter(visible))
 		return nil
 	})
 	switch list.More = err != nil; {
@@ -150,11 +188,12 @@ func (a *API) listDeadLetters(ctx context.Context, c *call, in *listLettersInput
 	return list, nil
 }
 
-func newDeadLetter(l *admin.Letter) deadLetter {
+func newDeadLetter(r visibleRecord) deadLetter {
+	l := admin.NewLetter(r.Record)
 	d := deadLetter{
 		Partition: l.Partition, Offset: l.Offset, TimestampMs: l.Timestamp.UnixMilli(),
 		SourceTopic: *letterText([]byte(l.Source.Topic)), Reason: *letterText([]byte(l.Reason)),
-		Truncated: max(len(l.Key), len(l.Value)) > letterTextBytesMax,
+		Truncated: max(len(l.Key), len(l.Value)) > letterTextBytesMax, Masked: r.isMasked(),
 	}
 	if l.Key != nil {
 		d.Key = letterText(l.Key)
@@ -231,6 +270,7 @@ func (a *API) redrive(ctx context.Context, c *call, in *redriveInput) (*redriveR
 	scan.AllowUnverified = in.Body.AllowUnverified
 	scan.AllowAborted = in.Body.AllowAborted
 	scan.AllowStale = in.Body.AllowStale
+	scan.keepMasks()
 	done, err := scan.Redrive(ctx, in.dryRun())
 	if errors.Is(err, admin.ErrReplaced) { // another request would not repair that
 		return nil, statusErrorf(http.StatusConflict, "the redrive has stopped after writing some letters: %v", err)
@@ -238,7 +278,7 @@ func (a *API) redrive(ctx context.Context, c *call, in *redriveInput) (*redriveR
 	if err != nil && len(done.Topics) == 0 {
 		return nil, err
 	}
-	result := &redriveResult{done, err != nil, c.partial(scan.filterWarning())}
+	result := &redriveResult{done, err != nil, c.partial(scan.filterWarning(), scan.withheldWarning())}
 	result.Warnings = append(result.Warnings, done.Doubts...)
 	if err != nil {
 		result.Warnings = append(result.Warnings, "the redrive ended early: "+err.Error())

@@ -42,6 +42,7 @@ type probe struct {
 	address string
 	done    chan struct{} // closed when the fields below are set
 	members []kmsg.DescribeClusterResponseBroker
+	cluster string // its id
 	err     error
 }
 
@@ -115,7 +116,7 @@ func (s *peerSet) run(p *probe, peer *peer, broker *kgo.Broker) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if peer.running, p.err = nil, err; err == nil {
-		peer.silent, p.members = false, resp.Brokers
+		peer.silent, p.members, p.cluster = false, resp.Brokers, resp.ClusterID
 	}
 }
 

@@ -59,7 +59,13 @@ func (rr *recordRoutes) copy(ctx context.Context, w http.ResponseWriter, req *co
 		if (transaction == records.Aborted || transaction == records.Pending) && !in.AllowAborted {
 			return statusErrorf(http.StatusConflict, `the record's transaction is %s, and all consumers would read a copy; to write it anyway, send "allow_aborted":true`, transaction)
 		}
+		if err := in.checkMasked(ctx, c, original); err != nil {
+			return err
+		}
 		r, err := in.apply(ctx, c, original)
+		if err == nil && in.changesContent() {
+			err = rr.api.checkUnmasked(r)
+		}
 		if err != nil {
 			return statusErrorf(prepareStatus(err), "%v; nothing was written", err)
 		}
@@ -84,6 +90,20 @@ func parseCopyInput(body []byte) (*copyInput, error) {
 		return nil, statusErrorf(http.StatusUnprocessableEntity, "%v", err)
 	}
 	return in, nil
+}
+
+func (in *copyInput) changesContent() bool {
+	return in.Key != nil || in.KeyBase64 != nil || in.Value != nil || in.ValueBase64 != nil || in.Headers != nil
+}
+
+// checkMasked allows only an exact copy of a masked record. An edit would lose what the caller cannot
+// see, and with other headers the same bytes could get another schema or other rules.
+func (in *copyInput) checkMasked(ctx context.Context, c *call, original *kgo.Record) error {
+	visible, err := newLens(ctx, c.schemas, RecordFormatParams{}).show(ctx, original)
+	if err == nil && visible.isMasked() && in.changesContent() {
+		return statusErrorf(http.StatusForbidden, "the record is masked for you, so a copy cannot have another key, value or headers; send {} for an exact copy")
+	}
+	return err
 }
 
 // A partChange is what a copyInput says of the key or the value.

@@ -63,9 +63,9 @@ func (rr *recordRoutes) export(ctx context.Context, w http.ResponseWriter, in *e
 	ctx, cancel := httpserver.StreamContext(ctx)
 	defer cancel()
 	return rr.withCall(ctx, rr.exports, exportTimeout, func(ctx context.Context, c *call) error {
-		e := &exporter{out: bufio.NewWriterSize(streamWriter{w}, 64<<10), decoder: in.configure(c.recordDecoder()), strict: in.Strict, left: in.Limit}
+		e := &exporter{out: bufio.NewWriterSize(streamWriter{w}, 64<<10), lens: newLens(ctx, c.schemas, in.RecordFormatParams), strict: in.Strict, left: in.Limit}
 		e.marks = in.Format != "csv" || in.isolationGiven && in.Isolation == "uncommitted"
-		if e.scan, err = s.open(ctx, c, e.decoder); err != nil {
+		if e.scan, err = s.open(ctx, c, e.lens); err != nil {
 			return err
 		}
 		defer e.scan.Close()
@@ -95,23 +95,27 @@ func (rr *recordRoutes) export(ctx context.Context, w http.ResponseWriter, in *e
 }
 
 type exporter struct {
-	scan    *records.Scan
-	decoder *records.Decoder
-	out     *bufio.Writer // remembers its first error
-	strict  bool
-	left    int // of the limit
+	scan   *records.Scan
+	lens   *lens
+	out    *bufio.Writer // remembers its first error
+	strict bool
+	left   int // of the limit
 	// marks says that the file has a place for a record's transaction. Without one, aborted records are left out.
 	marks bool
 }
 
-func (e *exporter) run(ctx context.Context, r *kgo.Record, write func(context.Context, *kgo.Record) error) (err error) {
+func (e *exporter) run(ctx context.Context, r *kgo.Record, write func(context.Context, visibleRecord) error) error {
 	memory := budget.Memory.Hold(ctx)
 	defer memory.Release()
 	for r != nil {
-		if err = memory.Resize(ctx, lineCost(r)); err != nil {
+		visible, err := e.lens.show(ctx, r)
+		if err == nil {
+			err = memory.Resize(ctx, lineCost(visible.Record))
+		}
+		if err != nil {
 			return fmt.Errorf("offset %d of partition %d: %w", r.Offset, r.Partition, err)
 		}
-		if err = write(ctx, r); err != nil {
+		if err = write(ctx, visible); err != nil {
 			return err
 		}
 		if r, err = e.next(ctx); err != nil {
@@ -146,8 +150,8 @@ func (e *exporter) next(ctx context.Context) (*kgo.Record, error) {
 		return nil, statusErrorf(http.StatusGatewayTimeout, "the export took more than %v; narrow it, or use moldau cat", exportTimeout)
 	case err == nil && len(e.scan.Warnings()) > 0:
 		return nil, errUnread(e.scan)
-	case err == nil && e.decoder.Outage() != nil && e.scan.Tally().Errors > 0:
-		return nil, fmt.Errorf("the filter cannot see the fields of some records: %w", e.decoder.Outage())
+	case err == nil && e.lens.decoder.Outage() != nil && e.scan.Tally().Errors > 0:
+		return nil, fmt.Errorf("the filter cannot see the fields of some records: %w", e.lens.decoder.Outage())
 	case err == nil && e.strict && e.scan.Tally().Errors > 0:
 		return nil, statusErrorf(http.StatusUnprocessableEntity, "the filter fails at %s", e.scan.Tally().FirstError)
 	}
@@ -164,8 +168,15 @@ func (e *exporter) nextWithinLimit(ctx context.Context) (*kgo.Record, error) {
 	return r, err
 }
 
-func (e *exporter) writeLine(ctx context.Context, r *kgo.Record) error {
-	line, _ := e.decoder.Line(ctx, r) // what cannot be decoded is there as bytes
+func (e *exporter) writeLine(ctx context.Context, r visibleRecord) error {
+	line, _ := e.lens.decoderOf(r).Line(ctx, r.Record) // what cannot be decoded is there as bytes
+	line.Masked = r.isMasked()
+	if r.key.schemaID > 0 {
+		line.KeySchemaID, line.KeyDecoded = r.key.schemaID, r.Key
+	}
+	if r.value.schemaID > 0 {
+		line.ValueSchemaID, line.ValueDecoded = r.value.schemaID, r.Value
+	}
 	if t := e.scan.Transaction(); t != records.Committed {
 		line.Transaction = t
 	}
@@ -185,7 +196,7 @@ func (e *exporter) lastCell(text string) string {
 	return "," + text
 }
 
-func (e *exporter) writeRow(ctx context.Context, r *kgo.Record) error {
+func (e *exporter) writeRow(ctx context.Context, r visibleRecord) error {
 	key, keyFormat := e.cell(ctx, r, records.Key)
 	value, valueFormat := e.cell(ctx, r, records.Value)
 	var headers []byte
@@ -205,16 +216,20 @@ func csvTime(t time.Time) string {
 	return t.UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-func (e *exporter) cell(ctx context.Context, r *kgo.Record, p records.Part) (text, format string) {
-	data := *p.Of(r)
+func (e *exporter) cell(ctx context.Context, r visibleRecord, p records.Part) (text, format string) {
+	data := *p.Of(r.Record)
 	if data == nil {
 		return "", "null"
 	}
+	if r.cover(p).masked != "" {
+		return string(data), "masked"
+	}
+	decoder := e.lens.decoderOf(r)
 	var decoded *records.Decoded
-	if d, ok := e.decoder.Decode(ctx, r, p); ok {
+	if d, ok := decoder.Decode(ctx, r.Record, p); ok {
 		decoded = &d
 	}
-	format, plain := asText(data, e.decoder.Format(p), decoded)
+	format, plain := asText(data, decoder.Format(p), decoded)
 	if format == formatBinary {
 		return base64.StdEncoding.EncodeToString(data), "base64"
 	}

@@ -106,7 +106,7 @@ func (rr *recordRoutes) produceRoute() {
 
 func (rr *recordRoutes) produce(ctx context.Context, w http.ResponseWriter, in *produceRequest) error {
 	return rr.withCall(ctx, rr.writes, requestTimeout, func(ctx context.Context, c *call) error {
-		all, err := prepareRecords(ctx, c, in)
+		all, err := rr.prepareRecords(ctx, c, in)
 		if err != nil {
 			return err
 		}
@@ -145,7 +145,7 @@ func respondWithOutcomes(w http.ResponseWriter, outcomes []records.Outcome) erro
 }
 
 // prepareRecords parses and encodes all records of a request.
-func prepareRecords(ctx context.Context, c *call, in *produceRequest) ([]*kgo.Record, error) {
+func (rr *recordRoutes) prepareRecords(ctx context.Context, c *call, in *produceRequest) ([]*kgo.Record, error) {
 	raws, err := splitRecords(in.RawBody)
 	if err != nil {
 		return nil, err
@@ -158,7 +158,10 @@ func prepareRecords(ctx context.Context, c *call, in *produceRequest) ([]*kgo.Re
 	defer func() { context.AfterFunc(ctx, memory.Release) }()
 	all, size := make([]*kgo.Record, len(raws)), 0
 	for i, raw := range raws {
-		if all[i], err = p.prepare(ctx, raw); err != nil {
+		if all[i], err = p.prepare(ctx, raw); err == nil {
+			err = rr.api.checkUnmasked(all[i])
+		}
+		if err != nil {
 			return nil, statusErrorf(prepareStatus(err), "record %d: %v; nothing was written", i+1, err)
 		}
 		if size += records.Size(all[i]); size > produceBytesMax {

@@ -74,9 +74,9 @@ func (p *RecordScanParams) selection(cursor string, limit int, budget time.Durat
 }
 
 // open starts the scan. ctx must last as long as that is used.
-func (s selection) open(ctx context.Context, c *call, decoder *records.Decoder) (*records.Scan, error) {
+func (s selection) open(ctx context.Context, c *call, l *lens) (*records.Scan, error) {
 	if s.filter != nil {
-		s.query.Match = func(r *kgo.Record) (bool, error) { return decoder.Match(ctx, s.filter, r) }
+		s.query.Match = func(r *kgo.Record) (bool, error) { return l.match(ctx, s.filter, r) }
 	}
 	opening, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -87,19 +87,21 @@ func (s selection) open(ctx context.Context, c *call, decoder *records.Decoder) 
 type ScanResult struct {
 	Records          []Record `json:"records"`
 	ScannedRecords   int64    `json:"scanned_records" doc:"Matching or not. Over the pages of a cursor, each record counts once."`
-	ScannedBytes     int64    `json:"scanned_bytes"`
+	ScannedBytes     int64    `json:"scanned_bytes" doc:"0 for a caller to whom a masking rule applies"`
 	FilterErrors     int64    `json:"filter_errors" doc:"Records that were skipped because the filter cannot be evaluated for them"`
 	FirstFilterError string   `json:"first_filter_error"`
 	Warnings         []string `json:"warnings" doc:"What could not be read"`
 
 	Search           string `json:"search,omitempty" doc:"The text that the filter was taken for, unless it is an expression"`
 	ApproximateOrder bool   `json:"approximate_order,omitempty" doc:"Time ran out before all partitions were read, so the records are in order only within each partition"`
+
+	Masked []string `json:"masked,omitempty" doc:"What is masked in this topic for the caller. The filter does not see it either."`
 }
 
 // page scans until the limit, the budget or the size of a page is reached.
-func (s selection) page(ctx context.Context, c *call, decoder *records.Decoder, v RecordViewParams) (*records.Scan, ScanResult, error) {
-	result := ScanResult{Records: []Record{}}
-	scan, err := s.open(ctx, c, decoder)
+func (s selection) page(ctx context.Context, c *call, l *lens, v RecordViewParams) (*records.Scan, ScanResult, error) {
+	result := ScanResult{Records: []Record{}, Masked: l.policy.Of(s.query.Topic, nil).Targets()}
+	scan, err := s.open(ctx, c, l)
 	if err != nil {
 		return nil, result, err
 	}
@@ -113,7 +115,11 @@ func (s selection) page(ctx context.Context, c *call, decoder *records.Decoder, 
 		} else if r == nil {
 			break
 		}
-		shown, n := v.view(ctx, decoder, r, scan.Transaction())
+		visible, err := l.show(ctx, r)
+		if err != nil {
+			return nil, result, err
+		}
+		shown, n := v.view(ctx, l, visible, scan.Transaction())
 		result.Records, size = append(result.Records, shown), size+n
 		if err := memory.Grow(ctx, int64(n)); err != nil {
 			return nil, result, err
@@ -124,6 +130,9 @@ func (s selection) page(ctx context.Context, c *call, decoder *records.Decoder, 
 	}
 	tally := scan.Tally()
 	result.ScannedRecords, result.ScannedBytes, result.FilterErrors, result.FirstFilterError = tally.Records, tally.Bytes, tally.Errors, tally.FirstError
+	if len(l.policy) > 0 { // a page of one record would tell the length of what is masked
+		result.ScannedBytes = 0
+	}
 	result.Warnings = scan.Warnings()
 	if warning := cmp.Or(s.warning, scan.Doubt()); warning != "" {
 		result.Warnings = append(result.Warnings, warning)
@@ -154,7 +163,7 @@ func (rr *recordRoutes) list(ctx context.Context, c *call, in *listRecordsInput)
 		return nil, err
 	}
 	defer slot.Release()
-	scan, result, err := s.page(ctx, c, in.configure(c.recordDecoder()), in.RecordViewParams)
+	scan, result, err := s.page(ctx, c, newLens(ctx, c.schemas, in.RecordFormatParams), in.RecordViewParams)
 	switch {
 	case err != nil:
 		return nil, err
@@ -214,7 +223,12 @@ func (rr *recordRoutes) get(ctx context.Context, c *call, in *getRecordInput) (*
 	if err != nil {
 		return nil, err
 	}
-	shown, _ := in.view(ctx, in.configure(c.recordDecoder()), r, transaction)
+	l := newLens(ctx, c.schemas, in.RecordFormatParams)
+	visible, err := l.show(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	shown, _ := in.view(ctx, l, visible, transaction)
 	return &shown, nil
 }
 
@@ -225,7 +239,14 @@ func (rr *recordRoutes) download(part records.Part) func(context.Context, http.R
 			if err != nil {
 				return err
 			}
-			data := *part.Of(r)
+			visible, err := newLens(ctx, c.schemas, RecordFormatParams{}).show(ctx, r)
+			if err != nil {
+				return err
+			}
+			if visible.cover(part).masked != "" {
+				return statusErrorf(http.StatusForbidden, "the %s is masked for you, so its bytes cannot be downloaded; read or export the record", part)
+			}
+			data := *part.Of(visible.Record)
 			if data == nil {
 				w.WriteHeader(http.StatusNoContent)
 				return nil

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/budget"
-	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/internal/client/httpserver"
 )
 
@@ -46,7 +45,7 @@ type follower struct {
 	routes    *recordRoutes
 	selection selection
 	view      RecordViewParams
-	decoder   records.Decoder
+	lens      *lens
 	caughtUp  time.Time
 	warnings  []string // of the last event
 }
@@ -67,8 +66,7 @@ func (rr *recordRoutes) tail(ctx context.Context, w http.ResponseWriter, in *tai
 	defer slot.Release()
 	ctx, cancel := httpserver.StreamContext(ctx)
 	defer cancel()
-	f := &follower{routes: rr, selection: s, view: in.RecordViewParams, decoder: records.Decoder{BytesMax: decodeBytesMax}, caughtUp: time.Now()}
-	in.configure(&f.decoder)
+	f := &follower{routes: rr, selection: s, view: in.RecordViewParams, lens: newLens(ctx, nil, in.RecordFormatParams), caughtUp: time.Now()}
 	event, err := f.read(ctx)
 	if err != nil {
 		return err
@@ -140,8 +138,8 @@ func (f *follower) readOrWarn(ctx context.Context) (*TailEvent, error) {
 // read returns the next page, and moves the cursor past it.
 func (f *follower) read(ctx context.Context) (event *TailEvent, err error) {
 	err = f.routes.withCall(ctx, f.routes.tailReads, requestTimeout, func(ctx context.Context, c *call) error {
-		f.decoder.Registry = c.schemas
-		scan, result, err := f.selection.page(ctx, c, &f.decoder, f.view)
+		f.lens.decoder.Registry = c.schemas
+		scan, result, err := f.selection.page(ctx, c, f.lens, f.view)
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/internal/client/admin/records"
@@ -29,6 +28,8 @@ type Payload struct {
 	Truncated bool   `json:"truncated" doc:"Whether text or base64 was cut at value_bytes_max"`
 	SchemaID  *int   `json:"schema_id"`
 	Error     string `json:"error" doc:"Why the data could not be read with its schema, or in the format that was asked for; else empty"`
+
+	Masked string `json:"masked,omitempty" enum:"fields,whole,bytes" doc:"What masking withholds: some fields, all of it, or only the stored bytes. base64 is then empty, and size is that of the text."`
 }
 
 // A Record is a record as the API shows it.
@@ -68,12 +69,6 @@ type RecordFormatParams struct {
 	ValueFormat records.Format `query:"value_format" default:"auto" enum:"auto,text,binary,int16,int32,int64,float32,float64" doc:"As key_format"`
 }
 
-// configure returns d with the formats.
-func (p RecordFormatParams) configure(d *records.Decoder) *records.Decoder {
-	d.KeyFormat, d.ValueFormat = p.KeyFormat, p.ValueFormat
-	return d
-}
-
 // RecordViewParams say how records are shown. Huma finds parameters only in exported embedded types.
 type RecordViewParams struct {
 	ValueBytesMax int  `query:"value_bytes_max" default:"65536" minimum:"0" maximum:"1048576" doc:"Where keys and values are truncated"`
@@ -81,20 +76,21 @@ type RecordViewParams struct {
 }
 
 // view returns a record for a response, and about how many bytes it takes there.
-func (v RecordViewParams) view(ctx context.Context, decoder *records.Decoder, r *kgo.Record, t records.Transaction) (Record, int) {
+func (v RecordViewParams) view(ctx context.Context, l *lens, r visibleRecord, t records.Transaction) (Record, int) {
+	decoder := l.decoderOf(r)
 	part := func(p records.Part) *Payload {
-		if decoded, ok := decoder.Decode(ctx, r, p); ok {
-			return v.payload(*p.Of(r), decoder.Format(p), &decoded)
+		if decoded, ok := decoder.Decode(ctx, r.Record, p); ok {
+			return v.payload(*p.Of(r.Record), decoder.Format(p), &decoded)
 		}
-		return v.payload(*p.Of(r), decoder.Format(p), nil)
+		return r.cover(p).mark(v.payload(*p.Of(r.Record), decoder.Format(p), nil))
 	}
 	shown := Record{
 		Partition: r.Partition, Offset: r.Offset, TimestampMs: r.Timestamp.UnixMilli(), Key: part(records.Key), Value: part(records.Value),
 		Headers: []RecordHeader{}, HeadersOmitted: max(0, len(r.Headers)-headersShownMax), Transaction: t,
 	}
 	size := shown.Key.responseBytes() + shown.Value.responseBytes()
-	for _, h := range r.Headers[:len(r.Headers)-shown.HeadersOmitted] {
-		header := newRecordHeader(h.Key, v.payload(h.Value, records.Auto, nil))
+	for i, h := range r.Headers[:len(r.Headers)-shown.HeadersOmitted] {
+		header := newRecordHeader(h.Key, r.headers[i].mark(v.payload(h.Value, records.Auto, nil)))
 		v.ValueBytesMax = max(0, v.ValueBytesMax-len(h.Value))
 		shown.Headers, size = append(shown.Headers, header), size+len(header.Name)+len(header.NameBase64)+header.Value.responseBytes()
 	}

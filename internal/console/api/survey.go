@@ -113,6 +113,9 @@ func (r *surveyRun) result() (*survey, error) {
 		}
 		return nil, statusErrorf(http.StatusServiceUnavailable, "no broker responds: %v", cause)
 	}
+	if err := r.checkOneCluster(); err != nil {
+		return nil, err
+	}
 	s := &survey{down: map[int32]string{}}
 	var live []string
 	for _, m := range r.first.members {
@@ -132,6 +135,17 @@ func (r *surveyRun) result() (*survey, error) {
 	}
 	r.peers.remember(live)
 	return s, nil
+}
+
+// checkOneCluster fails if an address leads to another cluster, where a part of the requests would go.
+func (r *surveyRun) checkOneCluster() error {
+	for _, p := range r.probes {
+		if p != nil && p.cluster != "" && r.first.cluster != "" && p.cluster != r.first.cluster {
+			return statusErrorf(http.StatusBadGateway, "%s is in cluster %s, but %s is in cluster %s; correct the bootstrap addresses, or advertised.listeners",
+				r.first.address, r.first.cluster, p.address, p.cluster)
+		}
+	}
+	return nil
 }
 
 func addressOf(m kmsg.DescribeClusterResponseBroker) string {

@@ -41,6 +41,7 @@ export default defineConfig<Options>({
     { name: "single", testMatch: specs("empty", "large") },
     { name: "tiered", testMatch: specs("tiered") },
     { name: "links", testMatch: specs("links") },
+    { name: "team", testMatch: specs("team") },
     { name: "kafka", testMatch: [...anyKafka, ...specs("kafka")] },
   ],
 });

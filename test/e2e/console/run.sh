@@ -6,15 +6,16 @@
 #   single   one node: empty, and then with a 50 MB record and 10,000 topics
 #   tiered   one node with a bucket: a tiered topic
 #   links    two single nodes, one of which copies the other
+#   team     one console for three clusters: one open, one with a login and masking, and one that is down
 #   kafka    the topic, record and group screens on Apache Kafka; needs a JDK
-# The default is plain, secure, single, tiered and links. PORT (19700) is the first of 60 ports. With FRESH_PAGE=1 the browser
+# The default is plain, secure, single, tiered, links and team. PORT (19700) is the first of 60 ports. With FRESH_PAGE=1 the browser
 # gets internal/console/dist in place of the page that BROKER_BIN embeds.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-19700}
 suites=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do suites+=("$1"); shift; done
-[ ${#suites[@]} -gt 0 ] || suites=(plain secure single tiered links)
+[ ${#suites[@]} -gt 0 ] || suites=(plain secure single tiered links team)
 flags=("${@:2}")
 
 serve() { # NAME READY-TEXT ARGUMENT...: starts moldau, and waits until it prints the text
@@ -87,6 +88,19 @@ suite_links() {
   start_console --read-only
   settings+=("SOURCE_BROKERS=127.0.0.1:$((port + 30))" "READ_ONLY_URL=$front")
   play links
+}
+
+suite_team() {
+  start_moldau "$dir/staging" $((port + 30))
+  start_dev https --secure
+  local -x XDG_CONFIG_HOME=$dir
+  "$moldau" ctx add staging -b "127.0.0.1:$((port + 30))"
+  "$moldau" ctx add prod --command-config "$dir/data/security/client.properties"
+  "$moldau" ctx add down -b "127.0.0.1:$((port + 50))"
+  front=http://127.0.0.1:$((port + 20))
+  serve console "$front" console --clusters staging,prod,down --masking-file masking.yaml --listen "${front#http://}"
+  settings=("CONSOLE_URL=$front" "MOLDAU_BROKERS=$brokers" "PROD_PASSWORD=$(cat "$dir/data/security/admin.password")")
+  play team
 }
 
 suite_kafka() {

@@ -86,6 +86,7 @@ type Input struct {
 	ValueBase64 *string         `json:"value_base64"`
 	Headers     []inputHeader   `json:"headers"`
 	Transaction Transaction     `json:"transaction"`
+	Masked      bool            `json:"masked"`
 
 	// What a Line has beside the bytes is ignored.
 	KeySchemaID   int             `json:"key_schema_id"`
@@ -121,6 +122,9 @@ func (in *Input) Record(compact bool) (*kgo.Record, error) {
 	r := &kgo.Record{Partition: NoPartition}
 	if in.KeyDecoded != nil && in.KeyBase64 == nil && in.Key == nil || in.ValueDecoded != nil && in.ValueBase64 == nil && in.Value == nil {
 		return nil, errors.New("key_decoded and value_decoded are not written; give the JSON as key or value, and name its schema")
+	}
+	if in.Masked {
+		return nil, errors.New("it is from a masked export, and is not the record that was stored; have it exported by somebody who sees all of it")
 	}
 	const advice = `export committed records only (cat --isolation committed), or remove its field "transaction" to write it anyway`
 	switch in.Transaction {

@@ -24,6 +24,8 @@ type Line struct {
 	Headers     []LineHeader `json:"headers,omitempty"`
 	// Transaction is set in an export and by cat, if it is Aborted or Pending.
 	Transaction Transaction `json:"transaction,omitempty"`
+	// Masked is set in an export that lacks some of the stored record. Such a line cannot be written back.
+	Masked bool `json:"masked,omitempty"`
 
 	// These are set by Decoder.Line, beside the bytes, so that a line can always be written back.
 	KeySchemaID   int             `json:"key_schema_id,omitempty"`

@@ -1,5 +1,6 @@
 import { createRootRoute, createRoute, createRouter, useParams } from "@tanstack/react-router";
 import type { ComponentType, ReactNode } from "react";
+import { base } from "./lib/cluster";
 import { parseSearch, stringifySearch, type Search } from "./lib/search";
 import { Broker, Brokers } from "./screens/cluster/Brokers";
 import { Flow } from "./screens/cluster/Flow";
@@ -59,6 +60,7 @@ export const router = createRouter({
     screen("/transactions", Transactions),
     screen("/security", Security),
   ]),
+basepath: base || "/",
   parseSearch,
   stringifySearch,
   defaultNotFoundComponent: NotFound,

@@ -1,13 +1,14 @@
 import { QueryCache, QueryClient } from "@tanstack/react-query";
 import createClient from "openapi-fetch";
+import { base } from "../lib/cluster";
 import type { components, paths } from "./schema";
 
-export const prefix = "/api/v1";
+export const prefix = `${base}/api/v1`;
 
 /** The types of the OpenAPI document. */
 export type Api = components["schemas"];
 
-type Paths = { [P in keyof paths as P extends `${typeof prefix}${infer Rest}` ? Rest : never]: paths[P] };
+type Paths = { [P in keyof paths as P extends `/api/v1${infer Rest}` ? Rest : never]: paths[P] };
 
 class ResponseError extends Error {
   status = 0;

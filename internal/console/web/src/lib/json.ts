@@ -1,10 +1,13 @@
 export interface Token {
-  kind: "name" | "string" | "literal" | "mark";
+  kind: "name" | "string" | "literal" | "mark" | "masked";
   text: string;
 }
 
 const pattern = /"[^"\\]*(?:\\.[^"\\]*)*"?|[{}[\],:]|[^\s"{}[\],:]+/g;
 const indentMax = 40;
+
+/** What the server puts in place of a masked value. */
+const maskedValue = `"***MASKED***"`;
 
 /**
  * Splits JSON into tokens, with line breaks and indentation if pretty is set. It works on the text,
@@ -25,7 +28,9 @@ export function tokenize(json: string, pretty: boolean): Token[] {
       tokens.push({ kind: "mark", text: parts[i - 1] === "{" || parts[i - 1] === "[" ? text : newline() + text });
     } else if (text === "," || text === ":") {
       tokens.push({ kind: "mark", text: text + ((text === "," && newline()) || " ") });
-    } else {
+} else if (text === maskedValue) {
+tokens.push({ kind: "masked", text });
+} else {
       tokens.push({ kind: next === ":" ? "name" : text.startsWith('"') ? "string" : "literal", text });
     }
   }

@@ -2,10 +2,12 @@ import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { request } from "../api/client";
 import type { Session } from "../api/session";
+import { base, cluster } from "../lib/cluster";
 import { sentence } from "../lib/format";
 import { useAddress } from "../lib/search";
 import { Notice } from "../ui/basics";
 import { Button, TextField } from "../ui/controls";
+import { Clusters } from "./Clusters";
 import logo from "./logo.svg";
 
 /** The address carries only a code, so that a link cannot put words on this page. */
@@ -20,23 +22,24 @@ const loginErrors = new Map([
 
 export function Login({ session }: { session: Session }) {
   const [{ login_error }] = useAddress();
-  const here = login_error ? "/" : location.pathname + location.search;
+  const here = login_error ? "/" : location.pathname.slice(base.length) + location.search;
   return (
     <main className="login">
       <div className="card stack">
         <img src={logo} alt="" width={40} height={40} />
         <div>
-          <h1>Log in to Moldau</h1>
+          <h1>Log in to {cluster ?? "Moldau"}</h1>
           <p className="muted">You see and change what your ACLs allow.</p>
         </div>
-        {login_error && (
+<Clusters session={session} />
+{login_error && (
           <Notice tone="bad">
             {loginErrors.get(login_error) ?? "The login has failed. The console's log has the cause."}
           </Notice>
         )}
         {session.login_methods.includes("password") && <PasswordForm next={here} />}
         {session.login_methods.includes("oidc") && (
-          <a className="button" href={`/auth/oidc/login?${new URLSearchParams({ next: here })}`}>
+          <a className="button" href={`${base}/auth/oidc/login?${new URLSearchParams({ next: here })}`}>
             Log in with single sign-on
           </a>
         )}
@@ -51,7 +54,7 @@ function PasswordForm({ next }: { next: string }) {
   const login = useMutation({
     mutationFn: () => request("POST", "/session", { user, password }),
     // A fresh page has no data of an earlier user. The origin keeps a path such as //host on this site.
-    onSuccess: () => location.replace(location.origin + next),
+    onSuccess: () => location.replace(location.origin + base + next),
   });
   return (
     <form

@@ -4,6 +4,7 @@ import { Bug, LogOut, Moon, Search, SearchX, Sun, User } from "lucide-react";
 import { Fragment, useEffect } from "react";
 import { prefix, request } from "../api/client";
 import { SessionContext, sessionQuery, useSession } from "../api/session";
+import { base } from "../lib/cluster";
 import { setTheme, useTheme } from "../lib/theme";
 import { Badge, Card, Empty } from "../ui/basics";
 import { Button } from "../ui/controls";
@@ -11,6 +12,7 @@ import { Dialogs, useDialog } from "../ui/Dialog";
 import { Failure } from "../ui/Loaded";
 import { Page } from "../ui/Page";
 import { Toasts } from "../ui/Toasts";
+import { Clusters } from "./Clusters";
 import { Login } from "./Login";
 import logo from "./logo.svg";
 import { Palette } from "./Palette";
@@ -39,6 +41,7 @@ export function Shell() {
 }
 
 function Sidebar() {
+const session = useSession();
   return (
     <aside className="sidebar">
       <a className="button skip" href="#main">
@@ -48,7 +51,8 @@ function Sidebar() {
         <img src={logo} alt="" width={28} height={28} />
         Moldau
       </Link>
-      <SearchButton />
+<Clusters session={session} />
+<SearchButton />
       <nav aria-label="Screens">
         {sections.map(({ heading, screens }) => (
           <Fragment key={heading}>
@@ -97,18 +101,16 @@ function SearchButton() {
 
 async function logOut(): Promise<void> {
   await request("DELETE", "/session");
-  location.assign("/"); // a fresh page has none of the user's data
+  location.assign(`${base}/`); // a fresh page has none of the user's data
 }
 
 function Footer() {
-  const { user, version, read_only } = useSession();
+  const { user, version, read_only, masked } = useSession();
   const dark = useTheme() === "dark";
   return (
     <footer>
-      {read_only && (
-        <div>
-          <Badge tone="warn">Read-only</Badge>
-        </div>
+      {(read_only || masked) && (<div className="row wrap">{read_only && <Badge tone="warn">Read-only</Badge>}
+{masked && <Badge tone="violet">Masked view</Badge>}</div>
       )}
       {user !== null && (
         <div className="row">

@@ -2,6 +2,7 @@ import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { X } from "lucide-react";
 import { createContext, use, useEffect, useRef, useState, type ReactNode } from "react";
 import { useSession } from "../api/session";
+import { cluster } from "../lib/cluster";
 import { sentence } from "../lib/format";
 import { Notice } from "./basics";
 import { Command } from "./Code";
@@ -117,6 +118,7 @@ export function Change({ title, verb, command, run, danger, confirm, disabled, w
           <h2 className="grow">{title}</h2>
           <Button kind="quiet" icon={X} label="Close" onClick={close} />
         </header>
+{cluster && <Notice tone={danger ? "warn" : "neutral"} title={`In cluster ${cluster}`} />}
         {children}
         {confirm !== undefined && <TextField label={`Type ${confirm} to confirm`} value={typed} onChange={setTyped} />}
         <Command text={command} />

@@ -1,6 +1,7 @@
 import { Link, type LinkProps } from "@tanstack/react-router";
 import { ChevronLeft } from "lucide-react";
 import { useEffect, type ReactNode } from "react";
+import { cluster } from "../lib/cluster";
 import { useAddress } from "../lib/search";
 
 interface PageProps {
@@ -14,7 +15,7 @@ interface PageProps {
 
 export function Page({ title, subtitle, badges, parent, actions, children }: PageProps) {
   useEffect(() => {
-    document.title = `${title} · Moldau`;
+    document.title = cluster ? `${cluster} · ${title}` : `${title} · Moldau`;
   }, [title]);
   return (
     <div className="page stack">

@@ -7,7 +7,7 @@ import { lettersQuery } from "../../api/queries";
 import { useCommand } from "../../api/session";
 import { count, plural, sentence, timestamp } from "../../lib/format";
 import { useAddress } from "../../lib/search";
-import { Card, Empty, Facts, Notice, Warnings } from "../../ui/basics";
+import { Badge, Card, Empty, Facts, Notice, Warnings } from "../../ui/basics";
 import { Command } from "../../ui/Code";
 import { Checkbox } from "../../ui/controls";
 import { Action, Change } from "../../ui/Dialog";
@@ -47,7 +47,7 @@ function columns(topic: string): Column<Api["DeadLetter"]>[] {
     texts("From", (l) => `${l.source_topic}:${l.source_partition ?? "?"} at ${l.source_offset ?? "?"}`, 200),
     numbers("Deliveries", 100, (l) => l.deliveries, count),
     texts("Reason", (l) => l.reason),
-    { title: "Value", cell: (l) => <code>{l.value ?? "null"}</code> },
+    { title: "Value", cell: (l) => <>{l.masked && <Badge tone="violet">Masked</Badge>} <code>{l.value ?? "null"}</code></> },
   ];
 }
 

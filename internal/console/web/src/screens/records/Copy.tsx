@@ -8,7 +8,7 @@ import { Notice } from "../../ui/basics";
 import { Checkbox, Pairs, SelectField, TextArea, TextField, type Option, type Pair } from "../../ui/controls";
 import { Change } from "../../ui/Dialog";
 import { fields, plainEncodings, wrote, type Draft } from "./Produce";
-import { recordsURL, type Row } from "./reading";
+import { isMasked, recordsURL, type Row } from "./reading";
 
 type Payload = Api["Payload"];
 type Header = Api["RecordHeader"];
@@ -99,7 +99,8 @@ export function Copy({ topic, original }: { topic: string; original: Row }) {
   const [partition, setPartition] = useState("");
   const [revives, setRevives] = useState(false);
   const aborted = original.transaction === "aborted" || original.transaction === "pending";
-  const wholeHeaders =
+const masked = isMasked(original);
+  const wholeHeaders = !masked &&
     !original.headers_omitted && original.headers.every((h) => !h.name_truncated && !h.value?.truncated);
   const pairs = edited ?? original.headers.map(pairOf);
   const headers = pairs.map((pair) => (pair.header ? storedHeader(pair.header) : { name: pair[0], value: pair[1] }));
@@ -141,14 +142,14 @@ export function Copy({ topic, original }: { topic: string; original: Row }) {
       run={run}
       command={spelled}
     >
-      <p className="muted">What you do not edit is copied byte for byte.</p>
+      <p className="muted">{masked ? "The record is masked for you, so it cannot be edited. The server copies it as it is stored." : "What you do not edit is copied byte for byte."}</p>
       {aborted && (
         <Notice tone="warn" title="The original's transaction was not committed">
           <Checkbox label="Write it anyway, for all consumers to read" checked={revives} onChange={setRevives} />
         </Notice>
       )}
-      <PartFields label="Key" payload={original.key} draft={key} onChange={setKey} />
-      <PartFields label="Value" payload={original.value} draft={value} onChange={setValue} />
+      {!masked && <PartFields label="Key" payload={original.key} draft={key} onChange={setKey} />}
+      {!masked && <PartFields label="Value" payload={original.value} draft={value} onChange={setValue} />}
       <TextField
         label="Partition"
         type="number"
@@ -163,7 +164,7 @@ export function Copy({ topic, original }: { topic: string; original: Row }) {
       {wholeHeaders ? (
         <Pairs noun="header" unnamed pairs={pairs} onChange={setEdited} />
       ) : (
-        <p className="muted">The headers are too large to edit, and are copied as they are.</p>
+        !masked && <p className="muted">The headers are too large to edit, and are copied as they are.</p>
       )}
     </Change>
   );
