@@ -49,8 +49,13 @@ func scriptGet(ts *testscript.TestScript, _ bool, args []string) {
 // startConsole runs moldau console until the test ends, and returns its URL.
 func startConsole(t *testing.T, args ...string) string {
 	t.Helper()
+	return startConsoleIn(t, nil, args...)
+}
+
+func startConsoleIn(t *testing.T, environ []string, args ...string) string {
+	t.Helper()
 	var stdout, stderr clitest.Buffer
-	p := &Program{Stdout: &stdout, Stderr: &stderr}
+	p := &Program{Stdout: &stdout, Stderr: &stderr, Environ: environ}
 	ctx, cancel := context.WithCancel(t.Context())
 	var status int
 	exited, exit := context.WithCancel(context.Background())
@@ -110,5 +115,44 @@ func TestConsoleDoesNotShareAClientCertificate(t *testing.T) {
 	got := startCluster(t).run("", "console", "--listen", "127.0.0.1:0", "--tls-cert", file, "--tls-key", file)
 	if got.status != command.StatusUsage || !strings.Contains(got.stderr, "every visitor would act with the client certificate") {
 		t.Errorf("status %d: %s", got.status, got.stderr)
+	}
+}
+
+func TestConsoleServesContexts(t *testing.T) {
+	t.Parallel()
+	open, secured := embedded.Start(t, embedded.Topic("opens", 1)), embedded.Start(t, embedded.User("ops", "ops-secret"))
+	home := t.TempDir()
+	environ := []string{"XDG_CONFIG_HOME=" + home, "MOLDAU_SASL_PASSWORD=ops-secret"}
+	run := func(args ...string) string {
+		var out clitest.Buffer
+		status := (&Program{Stdout: &out, Stderr: &out, Environ: environ}).Main(t.Context(), args)
+		return fmt.Sprint(status, " ", out.String())
+	}
+	run("ctx", "add", "eu/test", "-b", open.Addrs()[0], "--connect-url", "http://connect.invalid")
+	run("ctx", "add", "prod", "-b", "SASL_PLAINTEXT://"+secured.Addrs()[0])
+	url := startConsoleIn(t, environ, "--clusters", "test=eu/test,prod", "--read-only-clusters", "prod")
+	for path, want := range map[string]string{
+		"/api/v1/topics":                "opens",
+		"/clusters/test/api/v1/session": `"read_only":false,"registry":false,"connect":true`,
+		"/clusters/prod/api/v1/session": `"read_only":true,"registry":false,"connect":false`,
+		"/clusters/prod/api/v1/topics":  "401 ",
+	} {
+		if got, err := getText(url+path, ""); !strings.Contains(got, want) {
+			t.Errorf("%s: %s, %v; want %s", path, got, err, want)
+		}
+	}
+	for args, want := range map[string]string{
+		"prod,prod":                      "twice",
+		"eu/test":                        "NAME=CONTEXT",
+		"prdo":                           `context "prdo" does not exist`,
+		"prod --sasl-user ops":           "cannot be used with --clusters",
+		"prod --as-me":                   "has no login",
+		"prod --read-only-clusters prdo": "not one of --clusters",
+		"prod --masking-file=":           "is empty",
+		"prod --masking-file none.yaml":  "cannot read the masking rules",
+	} {
+		if got := run(strings.Fields("console --listen 127.0.0.1:0 --clusters " + args)...); !strings.Contains(got, want) {
+			t.Errorf("--clusters %s: %s; want %s", args, got, want)
+		}
 	}
 }

@@ -93,7 +93,7 @@ func (f Fleet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		first.ServeHTTP(w, r)
 		return
 	}
-	if r.Header.Get("Sec-Fetch-Site") != "" { // a browser, and a proxy for it, sends the same credentials to every path
+	if fromPage(r) { // a browser, and a proxy for it, sends the same credentials to every path
 		r = r.Clone(r.Context())
 		r.Header.Del("Authorization")
 	}
@@ -111,6 +111,10 @@ func (f Fleet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		redirect(w, first.base()+r.URL.RequestURI())
 	}
 }
+
+// fromPage differs from fromBrowser in not counting PowerShell, which calls itself Mozilla. Over plain
+// HTTP, only the Referer gives a page away.
+func fromPage(r *http.Request) bool { return r.Header.Get("Sec-Fetch-Site") != "" || r.Referer() != "" }
 
 func (f Fleet) serveCluster(w http.ResponseWriter, r *http.Request, name string) {
 	i := slices.Index(f[0].fleet, name)

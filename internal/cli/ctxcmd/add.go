@@ -112,6 +112,11 @@ func (f *contextAddFlags) complete(s clientsec.Settings) error {
 	if err != nil {
 		return err
 	}
+	if protocol := s[clientsec.Protocol]; strings.HasPrefix(protocol, "SASL") && !remote.HasLogin(s) && !s.UsesKerberos() {
+		// Each command, or each visitor of a console, brings a login.
+		s = s.Without(clientsec.IsSASL)
+		s[clientsec.Protocol] = clientsec.ProtocolOf(strings.HasSuffix(protocol, "SSL"), false)
+	}
 	if !complete {
 		s = s.Override(clientsec.Settings{clientsec.Username: s[clientsec.Username], clientsec.Password: "asked for later"})
 	}

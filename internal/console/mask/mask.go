@@ -42,26 +42,26 @@ func (m Mask) IsZero() bool { return len(m.paths)+len(m.headers) == 0 && !m.hide
 
 // A Part masks the key or the value of a record.
 type Part struct {
-	paths []path
-	hide  bool
+	root place
+	hide bool
 	// plain says that text and numbers are usual here, and are not taken for documents of an unknown format.
 	plain bool
 }
 
 // Key returns the mask of the key.
-func (m Mask) Key() Part { return Part{paths: m.paths, hide: m.hideKey, plain: true} }
+func (m Mask) Key() Part { return Part{root: rootOf(m.paths), hide: m.hideKey, plain: true} }
 
 // Value returns the mask of the value.
-func (m Mask) Value() Part { return Part{paths: m.paths, hide: m.hideValue} }
+func (m Mask) Value() Part { return Part{root: rootOf(m.paths), hide: m.hideValue} }
 
 // Header returns the mask of the value of a header.
 func (m Mask) Header(name string) Part {
 	if m.IsZero() {
 		return Part{}
 	}
-	folded := fold(name)
+	folded, root := fold(name), rootOf(m.paths).below(name)
 	named := slices.ContainsFunc(m.headers, func(g glob) bool { return g.matches(folded) })
-	return Part{paths: m.paths, hide: named || quotesRecord(folded) || rootOf(m.paths).below(name).selected, plain: true}
+	return Part{root: root, hide: named || quotesRecord(folded) || root.selected, plain: true}
 }
 
 // quotesRecord reports whether a header has the error that Connect, Streams or Spring adds to a dead letter.
@@ -70,7 +70,7 @@ func quotesRecord(folded string) bool {
 }
 
 // Reads reports whether Apply looks into the data, which must then be decoded with its schema first.
-func (p Part) Reads() bool { return len(p.paths) > 0 && !p.hide }
+func (p Part) Reads() bool { return len(p.root.paths) > 0 && !p.hide }
 
 // Apply returns what may be shown of data, which it does not change. Null stays null.
 func (p Part) Apply(data []byte) ([]byte, Outcome) {
@@ -80,15 +80,15 @@ func (p Part) Apply(data []byte) ([]byte, Outcome) {
 	case len(data) == 0 || !p.Reads():
 		return data, Unchanged
 	}
-	text, root := string(data), rootOf(p.paths)
+	text := string(data)
 	if v, ok := parseJSON(text); ok && (p.plain || v.Kind == jsontree.Object || v.Kind == jsontree.Array) {
-		if maskTree(v, root, 0) {
+		if maskTree(v, p.root, 0) {
 			return v.Append(nil), Fields
 		}
 		return data, Unchanged
 	}
 	if p.plain && (isText(data) || isNumber(data)) {
-		if _, changed := maskText(text, root, 0); !changed {
+		if _, changed := maskText(text, p.root, 0); !changed {
 			return data, Unchanged
 		}
 	}

@@ -82,6 +82,9 @@ func TestKeysAndHeaders(t *testing.T) {
 			t.Errorf("header %s is %q", name, got)
 		}
 	}
+	if got := apply(maskOf(t, "fields: card.no").Header("card"), `{"no":1}`); got != `{"no":"#"}` {
+		t.Errorf("below the name of a header: %s", got)
+	}
 	m = maskOf(t, "hide: key")
 	if null, _ := m.Key().Apply(nil); null != nil || apply(m.Key(), "k") != "#" || apply(m.Value(), "text") != "text" {
 		t.Error("hide must replace the key, unless that is null, and nothing else")

@@ -60,7 +60,7 @@ export const router = createRouter({
     screen("/transactions", Transactions),
     screen("/security", Security),
   ]),
-basepath: base || "/",
+  basepath: base || "/",
   parseSearch,
   stringifySearch,
   defaultNotFoundComponent: NotFound,

@@ -14,10 +14,10 @@ export interface Session {
   brokers?: string;
   registry_url?: string;
   connect_url?: string;
-cluster?: string;
-clusters?: string[];
-masking?: boolean;
-masked?: boolean;
+  cluster?: string;
+  clusters?: string[];
+  masking?: boolean;
+  masked?: boolean;
 }
 
 export const sessionQuery = queryOptions({ queryKey: ["session"], queryFn: () => request<Session>("GET", "/session") });

@@ -28,9 +28,9 @@ export function tokenize(json: string, pretty: boolean): Token[] {
       tokens.push({ kind: "mark", text: parts[i - 1] === "{" || parts[i - 1] === "[" ? text : newline() + text });
     } else if (text === "," || text === ":") {
       tokens.push({ kind: "mark", text: text + ((text === "," && newline()) || " ") });
-} else if (text === maskedValue) {
-tokens.push({ kind: "masked", text });
-} else {
+    } else if (text === maskedValue) {
+      tokens.push({ kind: "masked", text });
+    } else {
       tokens.push({ kind: next === ":" ? "name" : text.startsWith('"') ? "string" : "literal", text });
     }
   }

@@ -31,8 +31,8 @@ export function Login({ session }: { session: Session }) {
           <h1>Log in to {cluster ?? "Moldau"}</h1>
           <p className="muted">You see and change what your ACLs allow.</p>
         </div>
-<Clusters session={session} />
-{login_error && (
+        <Clusters session={session} />
+        {login_error && (
           <Notice tone="bad">
             {loginErrors.get(login_error) ?? "The login has failed. The console's log has the cause."}
           </Notice>

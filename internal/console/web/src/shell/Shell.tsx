@@ -41,7 +41,7 @@ export function Shell() {
 }
 
 function Sidebar() {
-const session = useSession();
+  const session = useSession();
   return (
     <aside className="sidebar">
       <a className="button skip" href="#main">
@@ -51,8 +51,8 @@ const session = useSession();
         <img src={logo} alt="" width={28} height={28} />
         Moldau
       </Link>
-<Clusters session={session} />
-<SearchButton />
+      <Clusters session={session} />
+      <SearchButton />
       <nav aria-label="Screens">
         {sections.map(({ heading, screens }) => (
           <Fragment key={heading}>
@@ -109,8 +109,11 @@ function Footer() {
   const dark = useTheme() === "dark";
   return (
     <footer>
-      {(read_only || masked) && (<div className="row wrap">{read_only && <Badge tone="warn">Read-only</Badge>}
-{masked && <Badge tone="violet">Masked view</Badge>}</div>
+      {(read_only || masked) && (
+        <div className="row wrap">
+          {read_only && <Badge tone="warn">Read-only</Badge>}
+          {masked && <Badge tone="violet">Masked view</Badge>}
+        </div>
       )}
       {user !== null && (
         <div className="row">

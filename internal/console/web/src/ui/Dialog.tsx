@@ -118,7 +118,7 @@ export function Change({ title, verb, command, run, danger, confirm, disabled, w
           <h2 className="grow">{title}</h2>
           <Button kind="quiet" icon={X} label="Close" onClick={close} />
         </header>
-{cluster && <Notice tone={danger ? "warn" : "neutral"} title={`In cluster ${cluster}`} />}
+        {cluster && <Notice tone={danger ? "warn" : "neutral"} title={`In cluster ${cluster}`} />}
         {children}
         {confirm !== undefined && <TextField label={`Type ${confirm} to confirm`} value={typed} onChange={setTyped} />}
         <Command text={command} />

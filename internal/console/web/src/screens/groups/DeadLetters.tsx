@@ -47,7 +47,14 @@ function columns(topic: string): Column<Api["DeadLetter"]>[] {
     texts("From", (l) => `${l.source_topic}:${l.source_partition ?? "?"} at ${l.source_offset ?? "?"}`, 200),
     numbers("Deliveries", 100, (l) => l.deliveries, count),
     texts("Reason", (l) => l.reason),
-    { title: "Value", cell: (l) => <>{l.masked && <Badge tone="violet">Masked</Badge>} <code>{l.value ?? "null"}</code></> },
+    {
+      title: "Value",
+      cell: (l) => (
+        <>
+          {l.masked && <Badge tone="violet">Masked</Badge>} <code>{l.value ?? "null"}</code>
+        </>
+      ),
+    },
   ];
 }
 

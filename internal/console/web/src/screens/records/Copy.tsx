@@ -99,9 +99,9 @@ export function Copy({ topic, original }: { topic: string; original: Row }) {
   const [partition, setPartition] = useState("");
   const [revives, setRevives] = useState(false);
   const aborted = original.transaction === "aborted" || original.transaction === "pending";
-const masked = isMasked(original);
-  const wholeHeaders = !masked &&
-    !original.headers_omitted && original.headers.every((h) => !h.name_truncated && !h.value?.truncated);
+  const masked = isMasked(original);
+  const wholeHeaders =
+    !masked && !original.headers_omitted && original.headers.every((h) => !h.name_truncated && !h.value?.truncated);
   const pairs = edited ?? original.headers.map(pairOf);
   const headers = pairs.map((pair) => (pair.header ? storedHeader(pair.header) : { name: pair[0], value: pair[1] }));
   const changes = {
@@ -142,7 +142,11 @@ const masked = isMasked(original);
       run={run}
       command={spelled}
     >
-      <p className="muted">{masked ? "The record is masked for you, so it cannot be edited. The server copies it as it is stored." : "What you do not edit is copied byte for byte."}</p>
+      <p className="muted">
+        {masked
+          ? "The record is masked for you, so it cannot be edited. The server copies it as it is stored."
+          : "What you do not edit is copied byte for byte."}
+      </p>
       {aborted && (
         <Notice tone="warn" title="The original's transaction was not committed">
           <Checkbox label="Write it anyway, for all consumers to read" checked={revives} onChange={setRevives} />

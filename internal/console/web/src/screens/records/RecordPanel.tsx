@@ -101,7 +101,7 @@ function headerName({ name, name_base64, name_truncated }: Api["RecordHeader"]):
 
 function HeaderValue({ value }: { value: Payload | null }) {
   if (value === null || value.size === 0) return <i className="muted">{value ? "empty" : "null"}</i>;
-if (value.masked === "whole") return <Badge tone="violet">Masked</Badge>;
+  if (value.masked === "whole") return <Badge tone="violet">Masked</Badge>;
   const binary = value.format === "binary";
   return (
     <>
@@ -136,13 +136,18 @@ const maskedNames = { fields: "Fields masked", whole: "Masked", bytes: "Bytes wi
 
 /** A key or value whose stored bytes the server withholds, so there is no other view and no download. */
 function MaskedPart({ title, payload, masked }: { title: string; payload: Payload; masked: keyof typeof maskedNames }) {
-return (<section><div className="row wrap"><h3>{title}</h3>
-{masked !== "whole" && <Badge>{formatNames[payload.format]}</Badge>}
-<Badge tone="violet">{maskedNames[masked]}</Badge></div>
-{payload.error && <Notice tone="warn">{sentence(payload.error)}</Notice>}
-{masked !== "whole" && <Code label={title} text={payload.text} as="json" />}
-{payload.truncated && <p className="muted">This is only the start. An export has the rest.</p>}
-</section>);
+  return (
+    <section>
+      <div className="row wrap">
+        <h3>{title}</h3>
+        {masked !== "whole" && <Badge>{formatNames[payload.format]}</Badge>}
+        <Badge tone="violet">{maskedNames[masked]}</Badge>
+      </div>
+      {payload.error && <Notice tone="warn">{sentence(payload.error)}</Notice>}
+      {masked !== "whole" && <Code label={title} text={payload.text} as="json" />}
+      {payload.truncated && <p className="muted">This is only the start. An export has the rest.</p>}
+    </section>
+  );
 }
 
 function Part({ title, payload, url }: { title: string; payload: Payload | null; url: string }) {
@@ -156,7 +161,7 @@ function Part({ title, payload, url }: { title: string; payload: Payload | null;
       </section>
     );
   }
-if (payload.masked) return <MaskedPart title={title} payload={payload} masked={payload.masked} />;
+  if (payload.masked) return <MaskedPart title={title} payload={payload} masked={payload.masked} />;
   const text = view === "JSON" ? payload.text : view === "Hex" ? hexDump(payload.base64) : utf8(payload.base64);
   const exact = view !== "Text" || isUtf8(payload.base64);
   return (

@@ -99,7 +99,7 @@ const previewChars = 240;
 
 function Preview({ payload }: { payload: Api["Payload"] | null }) {
   if (payload === null) return <i className="muted">null</i>;
-if (payload.masked === "whole") return <Badge tone="violet">Masked</Badge>;
+  if (payload.masked === "whole") return <Badge tone="violet">Masked</Badge>;
   if (payload.size === 0) return <i className="muted">empty</i>;
   if (payload.format === "binary")
     return <code className="muted">{hex(atob(payload.base64).slice(0, hexPreviewBytes))}</code>;
@@ -166,14 +166,17 @@ function RecordTable({
   ];
   const shown = plural(records.length, "record");
   const tally = filtered ? `${shown} shown of ${count(scanned)} scanned` : shown;
-  const notices = masked.length > 0 || warnings.length > 0 || filterErrors > 0 || approximateOrder || (error && records.length > 0);
+  const notices =
+    masked.length > 0 || warnings.length > 0 || filterErrors > 0 || approximateOrder || (error && records.length > 0);
   return (
     <>
       {notices && (
         <div className="card-body stack">
           <Warnings warnings={warnings} />
-{masked.length > 0 && <Notice tone="neutral">Masked for you, also in searches and exports: {masked.join(", ")}.</Notice>}
-{approximateOrder && (
+          {masked.length > 0 && (
+            <Notice tone="neutral">Masked for you, also in searches and exports: {masked.join(", ")}.</Notice>
+          )}
+          {approximateOrder && (
             <Notice tone="neutral">
               Some partitions took longer to read, so the records are in order only within each partition.
             </Notice>

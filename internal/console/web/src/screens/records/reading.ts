@@ -7,7 +7,7 @@ import { stringifySearch, type Search } from "../../lib/search";
 export type Row = Api["Record"];
 
 export function isMasked({ key, value, headers }: Row): boolean {
-return [key, value, ...headers.map((h) => h.value)].some((payload) => payload?.masked);
+  return [key, value, ...headers.map((h) => h.value)].some((payload) => payload?.masked);
 }
 
 /** Which records to read, as the API spells it. */
@@ -49,8 +49,8 @@ export interface Reading {
   /** The text that the filter looks for, unless that is an expression. */
   search: string;
   approximateOrder: boolean;
-/** What the server masks in the topic. */
-masked: string[];
+  /** What the server masks in the topic. */
+  masked: string[];
 }
 
 const pageRecords = 50;
@@ -71,7 +71,7 @@ function merge(records: Row[], results: Api["RecordPage" | "TailEvent"][]): Read
     warnings: [...new Set(results.flatMap((r) => r.warnings))],
     search: results[0]?.search ?? "",
     approximateOrder: results.some((r) => r.approximate_order),
-masked: results[0]?.masked ?? [],
+    masked: results[0]?.masked ?? [],
   };
 }
 

@@ -9,11 +9,16 @@ import { Users } from "./Users";
 
 export function Security() {
   const rights = useQuery(clusterQuery).data?.rights;
-const { masking } = useSession();
+  const { masking } = useSession();
   return (
     <Page title="Security">
       <Tabs
-        tabs={{ Users: <Users rights={rights} />, ACLs: <Acls rights={rights} />, Quotas: <Quotas rights={rights} />, ...(masking && { Masking: <Masking /> }) }}
+        tabs={{
+          Users: <Users rights={rights} />,
+          ACLs: <Acls rights={rights} />,
+          Quotas: <Quotas rights={rights} />,
+          ...(masking && { Masking: <Masking /> }),
+        }}
       />
     </Page>
   );
