@@ -68,6 +68,11 @@ func (p *parser) document(content []byte) (root *yaml.Node, _ error) {
 // syntaxError finds the line for the errors to which the library gives none.
 func (p *parser) syntaxError(text string, err error) error {
 	const advice = "indent with spaces, and put quotes around a pattern that starts with *"
+	for _, pasted := range [][2]string{{"```", "a Markdown fence; remove it"}, {"\u00a0", "a no-break space; type a plain one"}} {
+		if before, _, found := strings.Cut(text, pasted[0]); found {
+			return fmt.Errorf("%s:%d: the line has %s", p.file, 1+strings.Count(before, "\n"), pasted[1])
+		}
+	}
 	message := strings.TrimPrefix(err.Error(), "yaml: ")
 	if located, ok := strings.CutPrefix(message, "line "); ok {
 		return fmt.Errorf("%s:%s; %s", p.file, located, advice)

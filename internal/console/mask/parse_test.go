@@ -36,6 +36,7 @@ func TestBadFiles(t *testing.T) {
 		{goodFile, "version: 1\nrules: []", "1: the file has no list"},
 		{"version: 1", "version: 2", "1: this release reads"},
 		{"version: 1", "", "2: the version is missing"},
+		{"version: 1", "version:\u00a01", "1: the line has a no-break space"},
 		{"except", "exept", `5: "exept" is unknown`},
 		{"  - topics: users", "    topics: users", "6: topics is given twice"},
 		{"topics: users", "hide: key", "6: the rule has no topics"},
