@@ -55,6 +55,9 @@ type SourceTask struct {
 	Task
 	// Offsets are the connector's stored offsets at the time when the task is opened.
 	Offsets []SourceOffset
+	// WasReset says that a user has at some time deleted offsets of the connector. Its topics may then
+	// have records of a source partition that has no offset.
+	WasReset bool
 	// Transactional says that the worker writes records and offsets in transactions, so that no record
 	// after Offsets has become visible. Otherwise some may have.
 	Transactional bool

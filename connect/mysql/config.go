@@ -36,7 +36,7 @@ func load(c *connect.Connector, flavor *capture.Flavor) (*capture.Config, error)
 	return &capture.Config{
 		Address: address,
 		Flavor:  flavor,
-		Includes: func(name cdc.Name) bool {
+		Matches: func(name cdc.Name) bool {
 			return !catalog.IsSystem(name.Schema) && (databases(name.Schema) && tables(name.String()) || name.String() == channels.Table)
 		},
 		Patterns:       product.Patterns(cfg),
@@ -56,7 +56,7 @@ func load(c *connect.Connector, flavor *capture.Flavor) (*capture.Config, error)
 		Heartbeat:      heartbeat,
 		Signals:        channels,
 		StatusInterval: cfg.Millis("status.update.interval.ms"),
-		Hides:          setup.Hides(cfg, &events),
+		Secrecy:        product.Secrecy(cfg, &events),
 	}, nil
 }
 

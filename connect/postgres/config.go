@@ -51,7 +51,7 @@ func load(c *connect.Connector) (*capture.Config, error) {
 		Heartbeat:      heartbeat,
 		Signals:        signals,
 		StatusInterval: cfg.Millis("status.update.interval.ms"),
-		Hides:          setup.Hides(cfg, &events.Options),
+		Secrecy:        product.Secrecy(cfg, &events.Options),
 	}
 	loaded.Survey = review.Config{Capture: &loaded.Capture, Events: &loaded.Events, Patterns: reviewedPatterns(cfg)}.Survey
 	return loaded, nil

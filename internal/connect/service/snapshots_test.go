@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/connect/store"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -35,6 +36,9 @@ func (c *cluster) tablesPlugin() connect.Plugin {
 		},
 		NewSource: func(_ context.Context, task *connect.SourceTask) (connect.Source, error) {
 			state, _ := task.Offset(map[string]any{"table": "t"})["state"].(string)
+			if task.WasReset {
+				task.Logger.Error("the offsets were reset")
+			}
 			return &tableSource{c: c, state: state}, c.open(task.Task)
 		},
 	}
@@ -169,4 +173,23 @@ func TestASinkKnowsItsTopicsAndFollowsChangesOfOffsets(t *testing.T) {
 			t.Errorf("AlterOffsets was called with %s", got)
 		}
 	})
+}
+
+func TestACaptureThatStartsOverIsNotSilent(t *testing.T) {
+	c := newCluster(t, embedded.Topic("rows", 1))
+	c.limit = 1
+	n := c.start()
+	n.produce("rows", "of another connector")
+	n.do(201, "PUT", "/connectors/db/config", map[string]string{"connector.class": "TablesSource"})
+	n.awaitNotice("db", "already has records")
+	n.do(202, "POST", "/connectors/db/snapshots", `{"table": "t"}`)
+	n.do(204, "PUT", "/connectors/db/stop", nil)
+	n.do(200, "DELETE", "/connectors/db/offsets", nil)
+	n.do(202, "PUT", "/connectors/db/resume", nil)
+	n.awaitNotice("db", "the offsets were reset")
+
+	c.consume("rows", atLeast(3))
+	n.do(202, "POST", "/connectors/db/snapshots", `{"table": "t"}`)
+	c.recreate("rows")
+	n.awaitFailure("db", "moldau connect snapshot db")
 }

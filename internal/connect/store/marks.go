@@ -109,3 +109,17 @@ func (m Marks) Clear(ctx context.Context) error {
 	}
 	return m.Write(ctx, deleted)
 }
+
+func (m Marks) resetOwner() string { return "\treset" + m.owner }
+
+// NoteReset records that a user deletes offsets of the connector. Clear leaves that.
+func (m Marks) NoteReset(ctx context.Context) error {
+	note := connect.SourceOffset{Partition: map[string]any{"reset": true}, Offset: map[string]any{"version": markVersion}}
+	return m.offsets.Write(ctx, m.resetOwner(), []connect.SourceOffset{note})
+}
+
+// WasReset reports whether NoteReset was ever called.
+func (m Marks) WasReset(ctx context.Context) (bool, error) {
+	notes, err := Read(ctx, m.resetOwner(), m.offsets)
+	return len(notes) > 0, err
+}

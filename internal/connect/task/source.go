@@ -102,7 +102,12 @@ func (s *source) open() (plugin connect.Source, err error) {
 	}
 	s.Monitor.wait("")
 	err = s.retry(s.ctx, "opening the source", func() (err error) {
-		plugin, err = s.Connector.Plugin.NewSource(s.ctx, &connect.SourceTask{Task: s.view(), Offsets: offsets, Transactional: s.TransactionalID != ""})
+		plugin, err = s.Connector.Plugin.NewSource(s.ctx, &connect.SourceTask{
+			Task:          s.view(),
+			Offsets:       offsets,
+			WasReset:      s.targets.wasReset,
+			Transactional: s.TransactionalID != "",
+		})
 		return err
 	})
 	return plugin, err

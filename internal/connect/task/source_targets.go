@@ -1,10 +1,14 @@
 package task
 
 import (
+	"context"
 	"fmt"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/store"
 )
@@ -16,6 +20,8 @@ type targets struct {
 	marks map[connect.TopicPartition]store.Mark
 	// resumed says that the source had offsets when it was opened.
 	resumed bool
+	// wasReset is [connect.SourceTask.WasReset].
+	wasReset bool
 }
 
 // openTargets checks the topics of earlier attempts. One that is only deleted may be obsolete, so it
@@ -23,6 +29,9 @@ type targets struct {
 func openTargets(s *source, resumed bool) (_ *targets, err error) {
 	t := &targets{s: s, resumed: resumed}
 	if t.marks, err = s.Marks.Read(s.ctx); err != nil {
+		return nil, err
+	}
+	if t.wasReset, err = s.Marks.WasReset(s.ctx); err != nil {
 		return nil, err
 	}
 	var names []string
@@ -55,15 +64,38 @@ func (t *targets) use(name string, topic connect.TopicInfo) error {
 	if known && t.resumed && old.TopicID != topic.ID && old.TopicID != "" && topic.ID != "" {
 		gap := fmt.Sprintf("topic %q was deleted and created again, so it lacks the records that the source has sent before", name)
 		if !t.s.acceptsGaps() {
-			return fmt.Errorf("%s\nTo send all records again, %s\nTo go on without them, set %s=warn", gap, OffsetsAdvice(t.s.Connector.Name, "--reset"), plugins.MissedRecordsSetting)
+			return fmt.Errorf("%s\nTo send all records again, %s\nTo go on without them, set %s=warn\n"+
+				"For change capture, the latter keeps the changes of other tables; then fill the topic with: moldau connect snapshot %s TABLE",
+				gap, OffsetsAdvice(t.s.Connector.Name, "--reset"), plugins.MissedRecordsSetting, prose.ShellWord(t.s.Connector.Name))
 		}
 		t.s.notice(gap, 0)
+	}
+	if !known && !t.resumed && !t.wasReset && t.s.snapshots.plugin != nil {
+		t.noticeRecords(name)
 	}
 	t.s.watch.note(name, topic)
 	if known && old.TopicID == topic.ID && (old.Partitions == topic.Partitions || !t.usesAddedPartitions()) {
 		return nil
 	}
 	return t.store(name, &store.Mark{TopicID: topic.ID, Partitions: topic.Partitions})
+}
+
+// noticeRecords tells users if a new capture writes to a topic that has had records. They may be those of
+// another shard, so nothing is removed.
+func (t *targets) noticeRecords(name string) {
+	ctx, cancel := context.WithTimeout(t.s.ctx, brokerTimeout)
+	defer cancel()
+	ends, err := kadm.NewClient(t.s.client).ListEndOffsets(ctx, name)
+	if err != nil {
+		t.s.Logger.Warn("cannot check whether a topic has records", "topic", name, "err", err)
+	}
+	for _, end := range ends[name] {
+		if end.Offset > 0 {
+			t.s.notice(fmt.Sprintf("topic %q already has records; if an earlier capture of the same table wrote them, "+
+				"a copy may keep rows that were deleted since, which moldau connect verify finds", name), 0)
+			return
+		}
+	}
 }
 
 func (t *targets) usesAddedPartitions() bool {

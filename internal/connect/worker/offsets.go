@@ -150,6 +150,11 @@ func (w *Worker) changeSourceOffsets(ctx context.Context, c *plugins.Connector, 
 				changes = append(changes, connect.SourceOffset{Partition: offset.Partition})
 			}
 		}
+		if slices.ContainsFunc(changes, func(o connect.SourceOffset) bool { return o.Offset == nil }) {
+			if err := w.marksOf(c).NoteReset(ctx); err != nil {
+				return err
+			}
+		}
 		if err := topic.Write(ctx, c.Name, changes); err != nil {
 			return err
 		}

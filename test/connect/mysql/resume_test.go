@@ -27,6 +27,10 @@ func (d *database) lastFile() string {
 // purge starts a new file of the log, and removes the others.
 func (d *database) purge() {
 	d.exec("FLUSH LOCAL BINARY LOGS")
+	d.purgeOlder()
+}
+
+func (d *database) purgeOlder() {
 	wait.Until(d.t, "the purge", func() bool {
 		d.exec("PURGE BINARY LOGS TO '" + d.lastFile() + "'")
 		return len(d.rows("SHOW BINARY LOGS")) == 1
@@ -56,6 +60,7 @@ func (k *task) recovers(cause string) {
 	k.set("snapshot.mode", "when_needed")
 	k.pollSome()
 	k.expectOnce("t")
+	k.mentions(&k.log, `level=ERROR msg="changes are lost`)
 	k.set("snapshot.mode", "initial")
 }
 
@@ -101,6 +106,60 @@ func TestServerThatReusesGTIDs(t *testing.T) {
 	})
 }
 
+func TestStopOutlastsAPurge(t *testing.T) {
+	onBoth(t, twoRows, func(k *task) {
+		k.reset()
+		k.exec("UPDATE t SET v = 'x' WHERE id = 1")
+		k.catchUp()
+		k.crash()
+		k.reset()
+		k.exec("DELETE FROM t WHERE id = 2")
+		k.stops("reset or restored")
+		k.purge()
+		k.recovers("reset or restored")
+	})
+}
+
+func TestStopOutlastsTheOptionThatCausedIt(t *testing.T) {
+	server := another(t, func() (*servers.MariaDB, error) { return mariaDB.start() })
+	k := mariaDB.databaseOn(t, server, twoRows).task()
+	restart := func(options ...string) {
+		k.crash()
+		k.Crash()
+		check(t, k.StartWith(options...))
+		k.database = k.session()
+	}
+	k.catchUp()
+	restart("--binlog-ignore-db=" + k.name)
+	k.exec("DELETE FROM t WHERE id = 1; FLUSH LOCAL ENGINE LOGS")
+	k.stops("binlog-ignore-db")
+	restart()
+	k.pollSome()
+	k.expectOnce("t")
+
+	restart("--skip-log-bin")
+	k.exec("UPDATE t SET v = 'x'; FLUSH LOCAL ENGINE LOGS")
+	k.stops("log_bin")
+	restart()
+	k.recovers("without a binary log")
+}
+
+func TestSnapshotAfterTheOffsetsAreReset(t *testing.T) {
+	onBoth(t, twoRows, func(k *task) {
+		k.settle()
+		k.crash()
+		k.exec("DELETE FROM t WHERE id = 1")
+		k.offsets, k.wasReset = nil, true
+		k.expect("t", "r[2 b]")
+		k.crash()
+		k.expect()
+		k.set("skipped.operations", "t")
+		k.offsets = nil
+		k.expect("r[2 b]")
+		k.mentions(&k.log, "may keep rows")
+	})
+}
+
 func TestResetWhileStreaming(t *testing.T) {
 	k := mySQL.database(t, twoRows).task()
 	k.reset()
@@ -128,11 +187,26 @@ func TestServerRestoredFromItsFiles(t *testing.T) {
 		k.catchUp()
 		k.exec("INSERT INTO t VALUES (3, 'before a plain crash')")
 		restartAfterCopy(data, backup)
-		k.exec("UPDATE t SET v = 'x' WHERE id = 1; DO SLEEP(1)") // a file's time has whole seconds
+		k.exec("UPDATE t SET v = 'x' WHERE id = 1; DO SLEEP(2)") // a file's time and the uptime have whole seconds
 		k.expectOnce("t")
+		late := k.task()
+		late.catchUp()
+		late.crash()
 		restartAfterCopy(backup, data)
-		k.exec("UPDATE t SET v = 'y' WHERE id = 1; DELETE FROM t WHERE id = 2")
+		k.exec("UPDATE t SET v = 'y' WHERE id = 1")
+		k.stops("reset or restored")
+		k.purge()
+		k.exec("DELETE FROM t WHERE id = 2")
 		k.recovers("reset or restored")
+		late.database = k.database
+		late.recovers("reset or restored")
+
+		t.Log("a plain restart, after which the file of the offset is purged")
+		k.exec("DO SLEEP(1)")
+		restartAfterCopy(data, backup)
+		k.purgeOlder()
+		k.exec("DELETE FROM t WHERE id = 3")
+		k.expectOnce("t")
 	})
 }
 

@@ -158,6 +158,7 @@ func TestSavepoints(t *testing.T) {
 		k.mentions(k.rows("SHOW BINLOG EVENTS IN '"+k.lastFile()+"'"), k.Pick("SAVEPOINT", "ROLLBACK TO"))
 		k.exec("BEGIN; INSERT INTO m VALUES (NULL); INSERT INTO t VALUES (6, 'undone'); " + lasting + "; ROLLBACK")
 		k.exec("BEGIN; SAVEPOINT a; INSERT INTO t VALUES (7, 'undone'); " + lasting + "; ROLLBACK TO a; INSERT INTO t VALUES (8, 'kept'); COMMIT")
+		k.exec("BEGIN; INSERT INTO t VALUES (9, 'kept'); SAVEPOINT `é`; INSERT INTO t VALUES (10, 'undone'); " + lasting + "; ROLLBACK TO E; COMMIT")
 		k.expectOnce("t", "m")
 	})
 }

@@ -21,6 +21,7 @@ import (
 // A task runs the source as a worker with exactly-once does, one poll at a time.
 type task struct {
 	*database
+	wasReset    bool
 	cfg         map[string]string
 	atLeastOnce bool
 	source      connect.Source
@@ -71,7 +72,7 @@ func (k *task) crash() {
 func (k *task) try() (batch connect.Batch, err error) {
 	if k.source == nil {
 		k.metrics = prometheus.NewRegistry()
-		view := &connect.SourceTask{Task: connect.Task{Connector: *k.connector(), Count: 1, Metrics: k.metrics}, Offsets: k.offsets, Transactional: !k.atLeastOnce}
+		view := &connect.SourceTask{Task: connect.Task{Connector: *k.connector(), Count: 1, Metrics: k.metrics}, Offsets: k.offsets, WasReset: k.wasReset, Transactional: !k.atLeastOnce}
 		if k.source, err = k.product.plugin.NewSource(k.t.Context(), view); err != nil {
 			return batch, err
 		}

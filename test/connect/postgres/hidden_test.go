@@ -35,3 +35,46 @@ func TestARenameDoesNotDiscloseAHiddenColumn(t *testing.T) {
 		})
 	}
 }
+
+const (
+	mask      = "column.mask.with.3.chars"
+	oneSecret = "CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'pin');"
+)
+
+func TestMaskMovesWhileTheLogLags(t *testing.T) {
+	for name, c := range map[string]struct{ rename, now string }{
+		"column": {"RENAME v TO w", "public.t.w"},
+		"reused": {"RENAME v TO w; ALTER TABLE t ADD v int", "public.t.w"},
+		"table":  {"RENAME TO u", "public.u.v"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newTask(t, oneSecret, mask, "public.t.v")
+			k.catchUp()
+			k.stop()
+			k.exec("INSERT INTO t VALUES (2, 'pin'); ALTER TABLE t " + c.rename)
+			k.cfg[mask] = c.now
+			k.expectStoredFailure("(public.t.v)?")
+			k.cfg[mask] += ",(public.t.v)?"
+			k.settle()
+			if got := fmt.Sprint(events(k.stored)); strings.Contains(got, "pin") || !strings.Contains(got, "c[2 ***]") {
+				t.Errorf("got the events %s", got)
+			}
+		})
+	}
+}
+
+func TestMaskedTableIsCopied(t *testing.T) {
+	for name, afterwards := range map[string]string{"kept": "", "dropped": "DROP TABLE bak"} {
+		t.Run(name, func(t *testing.T) {
+			k := newTask(t, oneSecret+"CREATE TABLE other (n int PRIMARY KEY, v int)", mask, "public.t.v", "incremental.snapshot.automatic", "false")
+			k.catchUp()
+			k.stop()
+			k.exec("CREATE TABLE sibling (LIKE other INCLUDING ALL); INSERT INTO sibling VALUES (8, 9)")
+			k.expect("c[8 9]")
+			k.exec("CREATE TABLE bak AS SELECT * FROM t;" + afterwards)
+			k.expectStoredFailure("(public.bak.v)?")
+			k.cfg[mask] += ",(public.bak.v)?"
+			k.expect("c[1 ***]")
+		})
+	}
+}

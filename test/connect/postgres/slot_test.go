@@ -53,6 +53,34 @@ func TestSnapshotWhenNeededRemovesTheRowsThatWereDeleted(t *testing.T) {
 	}
 }
 
+func TestSnapshotAfterTheOffsetsAreReset(t *testing.T) {
+	k := newTask(t, fourRows, "skipped.operations", "none")
+	k.catchUp()
+	k.stop()
+	k.exec(dropSlot + "DELETE FROM t WHERE id > 10")
+	k.offsets, k.wasReset = nil, true
+	k.expect("t", "r[10 0]")
+	k.stop()
+	k.expect()
+}
+
+func TestStopOutlastsTheGrowthOfARestoredLog(t *testing.T) {
+	k := newTask(t, fourRows+"DELETE FROM t WHERE id > 10", "skipped.operations", "none")
+	k.catchUp()
+	k.stop()
+	setLSN := func(lsn string) {
+		k.offsets[0].Offset = maps.Clone(k.offsets[0].Offset)
+		k.offsets[0].Offset["lsn"] = lsn
+	}
+	setLSN("FF/0")
+	k.expectStoredFailure("was restored")
+	setLSN(k.text("pg_current_wal_lsn()::text")) // as if the log had reached the offset
+	k.expectStoredFailure("was restored")
+	k.cfg["snapshot.mode"] = "when_needed"
+	k.poll()
+	k.expect("t", "r[10 0]")
+}
+
 func TestSnapshotAlways(t *testing.T) {
 	k := newTask(t, fourRows+"DELETE FROM t WHERE id > 10", "snapshot.mode", "always")
 	k.expect("r[10 0]")

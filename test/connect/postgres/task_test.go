@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,10 +22,11 @@ import (
 // A task runs the source as a worker with exactly-once does, one poll at a time.
 type task struct {
 	*database
-	cfg     map[string]string
-	dryRun  bool
-	source  connect.Source
-	metrics *prometheus.Registry
+	wasReset bool
+	cfg      map[string]string
+	dryRun   bool
+	source   connect.Source
+	metrics  *prometheus.Registry
 
 	atLeastOnce bool
 
@@ -65,7 +67,7 @@ func (k *task) crash() {
 func (k *task) read() (batch connect.Batch, err error) {
 	if k.source == nil {
 		k.metrics = prometheus.NewRegistry()
-		view := &connect.SourceTask{Task: connect.Task{Connector: *k.connector(k.cfg), Count: 1, Metrics: k.metrics}, Offsets: k.offsets, DryRun: k.dryRun, Transactional: !k.atLeastOnce}
+		view := &connect.SourceTask{Task: connect.Task{Connector: *k.connector(k.cfg), Count: 1, Metrics: k.metrics}, Offsets: k.offsets, WasReset: k.wasReset, DryRun: k.dryRun, Transactional: !k.atLeastOnce}
 		view.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(k.t.Output(), &k.log), nil))
 		if k.source, err = postgres.Source.NewSource(k.t.Context(), view); err != nil {
 			return batch, err
@@ -130,6 +132,24 @@ func (k *task) failure() (err error) {
 	wait.Until(k.t, "an error", func() bool { _, err = k.read(); return err != nil })
 	k.crash()
 	return err
+}
+
+// expectStoredFailure stores the batches that precede an error, which must have a text.
+func (k *task) expectStoredFailure(part string) {
+	k.t.Helper()
+	var err error
+	wait.Until(k.t, "an error", func() bool {
+		var batch connect.Batch
+		if batch, err = k.read(); err == nil {
+			k.stored = append(k.stored, batch.Records...)
+			k.store(batch.Offsets)
+		}
+		return err != nil
+	})
+	k.crash()
+	if !strings.Contains(err.Error(), part) {
+		k.t.Fatalf("got %v, want %s", err, part)
+	}
 }
 
 // events describes records by their operation and row, without tombstones.

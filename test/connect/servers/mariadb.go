@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -102,10 +103,13 @@ func (m *MariaDB) initialize() error {
 }
 
 // Start starts the server again after Crash, on the same port, and waits until it accepts logins.
-func (m *MariaDB) Start() error {
+func (m *MariaDB) Start() error { return m.StartWith() }
+
+// StartWith is Start with further options, which last until the next Crash.
+func (m *MariaDB) StartWith(options ...string) error {
 	log := filepath.Join(m.dir, "log.err")
 	cmd, err := m.command("mariadbd", append([]string{"--bind-address=127.0.0.1", fmt.Sprint("--port=", m.Port), "--log-error=" + log,
-		"--socket=" + filepath.Join(m.dir, "socket"), "--init-file=" + filepath.Join(m.dir, "init.sql")}, m.options...)...)
+		"--socket=" + filepath.Join(m.dir, "socket"), "--init-file=" + filepath.Join(m.dir, "init.sql")}, slices.Concat(m.options, options)...)...)
 	if err == nil {
 		err = cmd.Start()
 	}

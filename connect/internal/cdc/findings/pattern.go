@@ -3,6 +3,7 @@ package findings
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/moldau/moldau/connect/internal/cdc"
 )
@@ -39,11 +40,14 @@ func (p Pattern) Matches(table cdc.Name, columns []string) bool {
 	return slices.ContainsFunc(columns, func(name string) bool { return p.Regexp.MatchString(table.String() + "." + name) })
 }
 
-// Unmatched adds the finding for a pattern that matches nothing.
+// Unmatched adds the finding for a pattern that matches nothing. One of the form (NAME)? need not match.
 func (f *Findings) Unmatched(p Pattern) {
-	if p.Hides {
-		f.Reject(p.Setting, "%q matches no column, so it hides nothing; write it as %s, or remove it", p.Text, p.Form)
-	} else {
+	switch {
+	case strings.HasPrefix(p.Text, "(") && strings.HasSuffix(p.Text, ")?") && p.Regexp.MatchString(""):
+	case p.Hides:
+		f.Reject(p.Setting, "%q matches no column, so it hides nothing; write it as %s, or remove it. "+
+			"If a column had that name or will have it, write (%s)?", p.Text, p.Form, p.Text)
+	default:
 		f.Warn(p.Setting, "%q matches nothing in the database; it must match a whole name of the form %s", p.Text, p.Form)
 	}
 }

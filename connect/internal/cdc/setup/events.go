@@ -3,9 +3,12 @@ package setup
 import (
 	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/findings"
+	"github.com/moldau/moldau/connect/internal/cdc/secrecy"
 )
 
 // Events reads the settings that shape events.
@@ -42,8 +45,17 @@ func fieldMode(cfg connect.Config) string {
 	return cfg["field.name.adjustment.mode"]
 }
 
-// Hides returns the test whether a column, with its table's name, is masked or in column.exclude.list.
-func Hides(cfg connect.Config, events *cdc.Options) func(column string) bool {
-	excluded := AnyOf(cfg["column.exclude.list"])
-	return func(column string) bool { return excluded(column) || events.Mask(column) != nil }
+// Secrecy returns the rules of a config that [Product.Events] has accepted.
+func (p Product) Secrecy(cfg connect.Config, events *cdc.Options) *secrecy.Rules {
+	hiding := slices.DeleteFunc(p.Patterns(cfg), func(p findings.Pattern) bool { return !p.Hides })
+	secret := func(column string) bool {
+		return slices.ContainsFunc(hiding, func(p findings.Pattern) bool { return p.Regexp.MatchString(column) })
+	}
+	return &secrecy.Rules{
+		Any:      len(hiding) > 0,
+		Secret:   secret,
+		Hides:    func(column string) bool { return secret(column) || events.Mask(column) != nil },
+		Included: events.IncludesColumn,
+		Unmasked: AnyOf(cfg[secrecy.UnmaskedSetting]),
+	}
 }

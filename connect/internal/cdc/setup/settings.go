@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc/secrecy"
 )
 
 // A Product is a kind of database, as far as the common settings differ by it.
@@ -61,6 +62,7 @@ func (p Product) FilterSettings() connect.Settings {
 		patterns("table.exclude.list", "the tables to leave out"),
 		patterns("column.include.list", "the columns of the value, as `"+p.tableForm()+".COLUMN`"),
 		patterns("column.exclude.list", "the columns to leave out of the value"),
+		patterns(secrecy.UnmaskedSetting, "the columns that may be published although they look like a renamed or copied hidden column, or are masked and in the key. It lifts no mask"),
 		patterns("column.as.text.list", "the columns to write as strings, in "+p.Name+"'s text form, which keeps every value exactly"),
 		{Name: "column.mask.*", Doc: "`column.mask.with.N.chars` lists columns whose values become N asterisks, and `column.mask.hash.v2.ALGORITHM.with.salt.SALT` those whose values become a hash."},
 		{Name: "column.truncate.*", Doc: "`column.truncate.to.N.chars` lists columns whose strings or bytes are cut to N."},

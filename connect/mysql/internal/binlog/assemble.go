@@ -7,9 +7,11 @@ import (
 	"hash/maphash"
 	"slices"
 	"time"
+	"unicode"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/google/uuid"
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/moldau/moldau/connect/mysql/internal/position"
 )
@@ -58,7 +60,15 @@ type savepoint struct {
 var savepointSeed = maphash.MakeSeed()
 
 func savepointName(quoted []byte) uint64 {
-	return maphash.Bytes(savepointSeed, bytes.ToLower(bytes.Trim(quoted, "`\"")))
+	return maphash.Bytes(savepointSeed, bytes.ToLower(bytes.Map(withoutAccent, bytes.Trim(quoted, "`\""))))
+}
+
+// withoutAccent maps a Latin letter as the server does when it compares the names of savepoints.
+func withoutAccent(r rune) rune {
+	if base := rune(norm.NFD.String(string(r))[0]); base <= unicode.MaxASCII && unicode.IsLetter(base) {
+		return base
+	}
+	return r
 }
 
 // add takes the next event of a file.

@@ -16,6 +16,8 @@ import (
 type Head struct {
 	// Created is in seconds since 1970.
 	Created uint32
+	// AtStartup says that the server began the file when it started.
+	AtStartup bool
 	// Previous has the transactions of earlier files.
 	Previous position.Set
 }
@@ -28,23 +30,24 @@ func ReadHead(ctx context.Context, db *catalog.DB, file string) (Head, error) {
 	}
 	defer r.Close()
 	defer r.Watch(ctx)()
-	created := r.mark.Created
+	head := Head{Created: r.mark.Created, AtStartup: r.atStartup}
 	for r.previous == nil {
 		if err := r.step(); err != nil {
 			return Head{}, err
 		}
 	}
-	return Head{Created: created, Previous: *r.previous}, nil
+	head.Previous = *r.previous
+	return head, nil
 }
 
-// CheckSkipped looks at the files between two marks of a MySQL server, which it has skipped because they
+// CheckSkipped looks at the files from one mark of a MySQL server up to another, which it has skipped because they
 // have no new GTID. A change of gtid_mode starts a file, so the first events of each tell enough.
 func CheckSkipped(ctx context.Context, db *catalog.DB, from, to position.Mark) error {
 	if db.MariaDB || from.Server != to.Server || from.File == to.File {
 		return nil
 	}
 	files, err := db.Files(ctx)
-	for i := indexOf(files, from.File) + 1; i < indexOf(files, to.File); i++ {
+	for i := max(indexOf(files, from.File), 0); i < indexOf(files, to.File); i++ {
 		events, err := db.Strings(ctx, "SHOW BINLOG EVENTS IN ? LIMIT 3", files[i].Name)
 		if err != nil {
 			return err

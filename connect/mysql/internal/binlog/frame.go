@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/moldau/moldau/connect/internal/cdc"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 	bufferBytesKept = 1 << 20
 )
 
-var errDamaged = errors.New("an event is damaged; capture another server that has the same transactions, or delete the connector's offsets to take a new snapshot")
+var errDamaged = errors.New("an event is damaged; capture another server that has the same transactions, or " + cdc.ResetAdvice)
 
 // A frame is an event's header and body.
 type frame []byte

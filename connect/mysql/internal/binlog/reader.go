@@ -20,6 +20,9 @@ import (
 // eventsPerClock is how many events are read between two looks at the clock.
 const eventsPerClock = 256
 
+// startupTimeAt is the place in a format description, after two versions, of a time that only the first file after a start has.
+const startupTimeAt = 2 + 50
+
 // ErrReplaced says that the server's files have changed under a reader. The next connection tells whether changes are lost.
 var ErrReplaced = connect.Retriable(errors.New("the file of the log that was being read is gone"))
 
@@ -31,12 +34,13 @@ type Reader struct {
 	unpacker  unpacker
 	buffer    frame
 
-	nextFile string
-	mark     position.Mark // after the last transaction, or at the start of a later file
-	sent     int64         // the offset in that file up to which the server has sent or skipped events
-	summed   bool          // the file's events have checksums
-	previous *position.Set // the transactions before the first file; nil until they are known
-	idle     bool
+	nextFile  string
+	mark      position.Mark // after the last transaction, or at the start of a later file
+	sent      int64         // the offset in that file up to which the server has sent or skipped events
+	atStartup bool          // the server began the file when it started
+	summed    bool          // the file's events have checksums
+	previous  *position.Set // the transactions before the first file; nil until they are known
+	idle      bool
 }
 
 // Open reads the transactions that a set lacks, from the server of db. The reader uses db during Next.
@@ -195,6 +199,7 @@ func (r *Reader) beginFile(f frame) error {
 	}
 	r.sent = 0
 	r.mark = position.Mark{Server: r.db.Server, File: r.nextFile, Created: f.seconds(), Offset: firstOffset}
+	r.atStartup = le.Uint32(f.body()[startupTimeAt:]) != 0
 	r.summed = f[len(f)-checksumSize-1] == byte(replication.BINLOG_CHECKSUM_ALG_CRC32)
 	return nil
 }

@@ -26,7 +26,7 @@ var (
 	errDropped = errors.New("the table does not exist")
 	errNoTable = errors.New("it is not a table")
 	errNoKey   = errors.New("the table cannot be read in chunks; give it a primary key of whole columns in ascending order, " +
-		"or delete the connector's offsets to take a new snapshot of all tables")
+		"or " + cdc.ResetAdvice)
 )
 
 // An attempt is the stream's work on a table's snapshot. It does not outlast the connection.

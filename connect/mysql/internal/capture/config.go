@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/internal/cdc/findings"
+	"github.com/moldau/moldau/connect/internal/cdc/secrecy"
 	"github.com/moldau/moldau/connect/internal/cdc/signals"
 	"github.com/moldau/moldau/connect/internal/jdbc"
 	"github.com/moldau/moldau/connect/mysql/internal/types"
@@ -15,9 +16,10 @@ const EscapingStrategy = "io.debezium.schema.DefaultUnicodeTopicNamingStrategy"
 
 // Config is what a task runs with.
 type Config struct {
-	Address  *jdbc.Address
-	Flavor   *Flavor
-	Includes func(cdc.Name) bool
+	Address *jdbc.Address
+	Flavor  *Flavor
+	// Matches reports whether the lists of databases and tables admit a table. See [Config.Includes].
+	Matches  func(cdc.Name) bool
 	Patterns []findings.Pattern
 	Events   cdc.Options
 	Types    types.Options
@@ -45,8 +47,7 @@ type Config struct {
 	// Transactional promises that no record after the stored offset has become visible. Only then can
 	// the stream leave out what a resumed snapshot contains.
 	Transactional bool
-	// Hides reports whether a column, given as DATABASE.TABLE.COLUMN, is masked or in column.exclude.list.
-	Hides func(name string) bool
+	Secrecy       *secrecy.Rules
 }
 
 // A Handling is a setting with its value: fail, snapshot or warn.

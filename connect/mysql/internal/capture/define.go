@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -61,6 +62,8 @@ func (s *stream) follows(name cdc.Name) bool { return s.Includes(name) && !s.inS
 
 func (s *stream) defineTable(ctx context.Context, kind statement.Kind, e statement.Effect) error {
 	switch t := s.tables.Get(e.Name); {
+	case kind == statement.Create && s.passesOver(e.Name):
+		s.logger.Warn(fmt.Sprintf(workingTable, e.Name))
 	case !s.follows(e.Name):
 	case e.Dropped:
 		s.leave(e.Name, "it was dropped")

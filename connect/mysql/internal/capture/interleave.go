@@ -64,6 +64,9 @@ func (s *stream) precede(r *relation, before, after cdc.Row) error {
 		return nil
 	}
 	r.noticed = true
+	if err := s.Secrecy.CheckLogged(r.layout.names(), r.current, s.tables.Get(r.name).Hidden); err != nil {
+		return err
+	}
 	return s.notice(r.layout)
 }
 

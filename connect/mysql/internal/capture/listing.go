@@ -42,7 +42,7 @@ func (s *stream) followConfig(ctx context.Context) error {
 			}
 			now, change := t.Sent(shape)
 			now.Altered = t.Altered
-			s.repair(name, now, change)
+			s.repair(name, s.withHidden(name, now), change)
 		}
 	}
 	if err := s.list(ctx); err != nil {
@@ -50,7 +50,7 @@ func (s *stream) followConfig(ctx context.Context) error {
 	}
 	if !s.position.Tracked { // without a snapshot, or after Debezium, the topics are taken to be complete
 		for _, name := range s.listing.unknown {
-			s.tables.Stage(name, tracked.Table{State: tracked.Live, Work: s.tables.Get(name).Work})
+			s.tables.Stage(name, tracked.Table{State: tracked.Live, Accepted: true, Work: s.tables.Get(name).Work})
 		}
 		s.listing.unknown, s.position.Tracked = nil, true
 	}

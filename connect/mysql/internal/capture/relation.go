@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"github.com/moldau/moldau/connect/internal/cdc"
+	"github.com/moldau/moldau/connect/internal/cdc/secrecy"
 	"github.com/moldau/moldau/connect/mysql/internal/binlog"
 	"github.com/moldau/moldau/connect/mysql/internal/catalog"
 	"github.com/moldau/moldau/connect/mysql/internal/types"
@@ -25,7 +26,8 @@ type relation struct {
 	layout        *layout
 	before, after cdc.Row // reused for each row
 	cascades      []cascade
-	noticed       bool // the ledger has the layout
+	current       secrecy.Table // as the catalog has it
+	noticed       bool          // the ledger has the layout
 }
 
 type relations struct {
@@ -90,6 +92,7 @@ func (s *stream) describe(ctx context.Context, e *binlog.Event) (*relation, erro
 	if r.decoder, err = s.db.types.NewDecoder(ctx, s.db, m, current); err != nil {
 		return nil, fmt.Errorf("table %s: %w", name, err)
 	}
+	r.current = secrecy.Table{Name: name, Columns: columnNames(current)}
 	columns := r.decoder.Columns()
 	r.before, r.after = make(cdc.Row, len(columns)), make(cdc.Row, len(columns))
 	r.cascades = s.cascadesOf(name, columns)

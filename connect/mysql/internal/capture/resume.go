@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/mysql/internal/binlog"
 	"github.com/moldau/moldau/connect/mysql/internal/catalog"
 	"github.com/moldau/moldau/connect/mysql/internal/position"
@@ -44,9 +45,21 @@ func beforeLog(ctx context.Context, db *catalog.DB) (position.Set, error) {
 	return head.Previous, err
 }
 
+// resume checks that the stream can go on at the position.
+func (s *source) resume(ctx context.Context, db *catalog.DB) error {
+	if err := s.position.Lost.Err(s.address()); err != nil {
+		return lostError{err}
+	}
+	if err := s.checkResume(ctx, db, s.position); err != nil {
+		return err
+	}
+	s.position.Lost = cdc.Verdict{}
+	return nil
+}
+
 // checkResume fails unless the server has what was delivered, and its log has all the rest. MySQL
 // itself would serve a replica that is ahead of it in the transactions of other servers.
-func checkResume(ctx context.Context, db *catalog.DB, p position.Position) error {
+func (s *source) checkResume(ctx context.Context, db *catalog.DB, p position.Position) error {
 	purged, err := beforeLog(ctx, db)
 	if err != nil {
 		return err
@@ -57,13 +70,43 @@ func checkResume(ctx context.Context, db *catalog.DB, p position.Position) error
 	if p.Mark.Server != db.Server {
 		return checkHeld(ctx, db, p)
 	}
-	// The mark's file may be gone in the ordinary way, and then so is all that was delivered.
 	intact, err := hasMark(ctx, db, p.Mark)
-	if err != nil || intact || p.HeldBy(purged) {
+	if err == nil && !intact && p.HeldBy(purged) { // as it is if the mark's file is gone in the ordinary way
+		intact, err = s.continues(ctx, db, p.Mark)
+	}
+	if err != nil || intact {
 		return err
 	}
 	return lostf("the server was reset or restored, or has lost the end of its log, so it gives GTIDs that were read to other transactions: "+
 		"it lacks the %d bytes of %s from %s", p.Mark.Offset, p.Mark.File, time.Unix(int64(p.Mark.Created), 0).UTC().Format(time.RFC3339))
+}
+
+// continues reports whether the log can be the sequel of a mark whose file it lacks. A restore takes a
+// restart, and each start begins a file, whose number must be higher than the mark's.
+func (s *source) continues(ctx context.Context, db *catalog.DB, mark position.Mark) (bool, error) {
+	files, err := db.Files(ctx)
+	if err != nil {
+		return false, err
+	}
+	distance, known := mark.FilesTo(files[0].Name)
+	if known && distance < 1 {
+		return false, nil
+	}
+	started, err := db.Started(ctx)
+	if err != nil || started <= int64(mark.Created) {
+		return true, err
+	}
+	if distance != 1 {
+		s.logger.Error("the server was restarted, and has purged the files that would show whether it was restored; " +
+			"if it was, copies are wrong: " + cdc.ResetAdvice)
+		return true, nil
+	}
+	for _, file := range files {
+		if head, err := binlog.ReadHead(ctx, db, file.Name); err != nil || head.AtStartup {
+			return true, err
+		}
+	}
+	return false, nil
 }
 
 func reaches(files []catalog.File, mark position.Mark) bool {

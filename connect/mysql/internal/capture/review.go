@@ -83,6 +83,9 @@ func (r *review) checkTables(ctx context.Context) error {
 	signalled := r.Signals.Table == ""
 	for _, t := range r.all {
 		signalled = signalled || t.String() == r.Signals.Table
+		if r.passesOver(t.Name) {
+			r.Warn("table.include.list", workingTable, t)
+		}
 		if !r.Includes(t.Name) {
 			continue
 		}
@@ -112,6 +115,7 @@ func (r *review) checkTable(ctx context.Context, t catalog.Table) error {
 		return err
 	}
 	r.columns[t.Name] = columnNames(l.columns)
+	r.checkKey(l)
 	switch keyless := l.events.KeyColumns() == nil; {
 	case r.Initial && !t.Transactional() && keyless:
 		return fmt.Errorf("table %s has no key and the engine %s, so a row that is written during the snapshot would be there twice; "+
@@ -122,6 +126,18 @@ func (r *review) checkTable(ctx context.Context, t catalog.Table) error {
 		r.Warn("message.key.columns", "table %s has no primary key, so its events have no key, and it cannot be read again while changes stream", t)
 	}
 	return nil
+}
+
+func (r *review) checkKey(l *layout) {
+	if err := r.checkMaskedKey(l); err != nil {
+		r.Reject("message.key.columns", "%w", err)
+		return
+	}
+	for _, column := range l.events.KeyNames() {
+		if name := l.name.String() + "." + column; !r.Secrecy.Exposes(name) && !r.Secrecy.Unmasked(name) {
+			r.Warn("message.key.columns", "column %s is excluded or truncated in the value, but the key has it as it is; name other columns here to hide it", name)
+		}
+	}
 }
 
 func columnNames(columns []types.Column) (names []string) {

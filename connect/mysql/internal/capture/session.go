@@ -49,10 +49,16 @@ func (s *session) checkServer(ctx context.Context, f *findings.Findings) (catalo
 // prepare repeats the checks that a restart or a failover of the server can change the result of.
 func (s *session) prepare(ctx context.Context) error {
 	var f findings.Findings
-	if _, err := s.checkServer(ctx, &f); err != nil || f.Err() != nil {
-		return cmp.Or(err, f.Err())
+	if _, err := s.checkServer(ctx, &f); err != nil {
+		return err
 	}
-	return s.admitAll(ctx)
+	if f.Err() == nil {
+		return s.admitAll(ctx)
+	}
+	if row, err := s.Row(ctx, "SELECT @@global.log_bin + 0"); err == nil && row[0] == "0" {
+		return unloggedError{f.Err()}
+	}
+	return f.Err()
 }
 
 func (s *session) admitAll(ctx context.Context) error {
@@ -65,11 +71,24 @@ func (s *session) admitAll(ctx context.Context) error {
 	return err
 }
 
+// A filteredError says that the server does not log a captured table.
+type filteredError struct {
+	table  cdc.Name
+	status catalog.Status
+}
+
+func (e filteredError) Error() string {
+	return fmt.Sprintf("the server's binlog-do-db or binlog-ignore-db keeps the changes of table %s out of its log; exclude the table, "+
+		"or restart the server without that option, after which the table needs a new snapshot", e.table)
+}
+
+// An unloggedError says that the server runs without a binary log.
+type unloggedError struct{ error }
+
 // admit fails if a table's changes would be missing, or mixed with those of another table.
 func (s *session) admit(ctx context.Context, t catalog.Table) error {
 	if !s.status.Logs(t.Schema) {
-		return fmt.Errorf("the server's binlog-do-db or binlog-ignore-db keeps the changes of table %s out of its log; exclude the table, "+
-			"or restart the server without that option and take a new snapshot", t)
+		return filteredError{table: t.Name, status: s.status}
 	}
 	topic := s.cfg.Events.Topic(t.Schema, t.Table)
 	if other, taken := s.topics[topic]; taken && other != t.Name {

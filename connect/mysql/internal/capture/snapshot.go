@@ -28,9 +28,9 @@ type snapshot struct {
 
 	tables []*layout // those that are not begun
 	scan   *scan     // nil between tables
-// locked has the tables that the view has read on MariaDB. All are probed at probeAt.
-locked []cdc.Name
-probeAt time.Time
+	// locked has the tables that the view has read on MariaDB. All are probed at probeAt.
+	locked  []cdc.Name
+	probeAt time.Time
 	// ahead is the next row. A row's event says whether it is the last, so one is read in advance.
 	ahead *scannedRow
 	// failed is the error of reading ahead. It is returned after the rows before it.
@@ -91,6 +91,9 @@ func (s *snapshot) start(ctx context.Context) error {
 	if err := s.db.checkMasks(ctx, s.tables); err != nil {
 		return err
 	}
+	if err := s.checkExposures(names); err != nil {
+		return err
+	}
 	if err := s.beginView(ctx, names); err != nil {
 		return err
 	}
@@ -127,7 +130,7 @@ func (s *snapshot) void() {
 	s.leaveOthers(s.tables)
 	for _, l := range s.tables {
 		if s.Events.Skips(cdc.Truncate) {
-			s.report(l.name, "changes are lost", ledger.MayKeepRows)
+			s.report(l.name, "changes may be lost", ledger.MayKeepRows)
 		} else {
 			s.truncations = append(s.truncations, l.events.Truncate(s.sourceBlock(l.name, s.origin)))
 		}

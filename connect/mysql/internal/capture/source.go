@@ -3,7 +3,6 @@ package capture
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,7 +10,6 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/internal/cdc/ledger"
-	"github.com/moldau/moldau/connect/mysql/internal/binlog"
 	"github.com/moldau/moldau/connect/mysql/internal/position"
 	"github.com/moldau/moldau/connect/mysql/internal/tracked"
 )
@@ -48,6 +46,7 @@ type source struct {
 	position  position.Position // after the last batch that was not partial
 	partial   bool              // the last batch was
 	previewed bool
+	stopped   error         // what the next Poll fails with, or nil
 	stored    chan struct{} // closed once an awaited position is; nil while none is
 	afterGap  bool          // the position was given up, so the next snapshot replaces what the topics have
 }
@@ -74,6 +73,12 @@ func New(cfg *Config, task *connect.SourceTask) (_ connect.Source, err error) {
 	if task.Offset(s.partition) != nil && (cfg.Always || !s.position.Begun) {
 		s.startOver()
 	}
+	if task.WasReset && task.Offset(s.partition) == nil {
+		s.afterGap = cfg.Initial
+		if !cfg.Initial {
+			s.logger.Error("the offsets were reset and snapshot.mode takes no snapshot, so copies may lack changes; empty them and run moldau connect snapshot")
+		}
+	}
 	return s, s.register(task.Metrics, s.tables)
 }
 
@@ -83,13 +88,16 @@ func (s *source) startOver() {
 }
 
 func (s *source) Poll(ctx context.Context) (batch connect.Batch, err error) {
+	if s.stopped != nil {
+		return batch, s.stopped
+	}
 	if !s.ready(ctx) {
 		return batch, nil
 	}
 	if s.reader == nil {
 		if s.reader, err = s.open(ctx); err != nil {
 			s.reader = nil
-			return batch, s.failure(err)
+			return s.fail(err)
 		}
 	}
 	c, err := s.reader.read(ctx)
@@ -97,7 +105,7 @@ func (s *source) Poll(ctx context.Context) (batch connect.Batch, err error) {
 		s.closeReader()
 	}
 	if err != nil {
-		return batch, s.failure(err)
+		return s.fail(err)
 	}
 	s.previewed = c.last
 	batch = s.batch(c)
@@ -151,26 +159,6 @@ func (s *source) batch(c chunk) connect.Batch {
 	}
 }
 
-// failure lets the worker poll again, which reconnects, if the error may pass. After a partial batch
-// the task must fail instead, so that the worker aborts what it has written of the table.
-func (s *source) failure(err error) error {
-	s.tables.Rollback()
-	_, lost := errors.AsType[lostError](err)
-	lost = lost || errors.Is(err, binlog.ErrNoGTID)
-	switch {
-	case s.partial:
-		return errors.New(err.Error())
-	case lost && s.WhenNeeded:
-		s.logger.Warn("changes are lost, so all tables are read again", "cause", err)
-		s.startOver()
-		return nil
-	case lost:
-		return fmt.Errorf("%w. Capture a server that has the changes, or set snapshot.mode=when_needed to read all tables again; "+
-			"with skipped.operations=none, that also empties copies first", err)
-	}
-	return err
-}
-
 func (s *source) open(ctx context.Context) (r reader, err error) {
 	db, err := s.connect(ctx)
 	if err != nil {
@@ -186,7 +174,7 @@ func (s *source) open(ctx context.Context) (r reader, err error) {
 	}
 	switch {
 	case s.position.Begun:
-		err = checkResume(ctx, db.DB, s.position)
+		err = s.resume(ctx, db.DB)
 	case !s.Initial && s.afterGap:
 		err = errors.New("the offset is from the middle of Debezium's snapshot; set snapshot.mode=initial to take that again")
 	case !s.Initial:

@@ -59,6 +59,9 @@ type transaction struct {
 	handled            []unloggedChange
 	handover           *handover // nil unless Debezium has delivered a part
 	defines            bool      // it has DDL
+	// postponed is a statement that begins the next batch, or nil. If it renames a hidden column and so stops
+	// the task, the changes under the old name are delivered, whatever the user then does to the config.
+	postponed *binlog.Event
 	// startRecords and startSize are those of the batch without this transaction.
 	startRecords, startSize int
 }
@@ -170,6 +173,9 @@ func (s *stream) maintain(ctx context.Context) error {
 
 // full reports whether the batch must end here.
 func (s *stream) full() bool {
+	if s.tx.postponed != nil {
+		return len(s.records) > 0
+	}
 	if s.within() {
 		return len(s.records)-s.tx.startRecords > s.BatchSize || s.size-s.tx.startSize > batchBytes
 	}
@@ -236,6 +242,10 @@ func (s *stream) step(ctx context.Context) error {
 	if len(s.tx.rows.data) > 0 {
 		return s.nextRow(ctx)
 	}
+	if e := s.tx.postponed; e != nil {
+		s.tx.postponed = nil
+		return s.statement(ctx, e)
+	}
 	if gap := s.tx.Gap; gap != "" {
 		s.tx.Gap = ""
 		return s.unloggedAnywhere(ctx, gap)
@@ -255,7 +265,11 @@ func (s *stream) step(ctx context.Context) error {
 	case binlog.Rows:
 		err = s.beginRows(e)
 	case binlog.Statement:
-		err = s.statement(ctx, e)
+		if s.Secrecy.Any && len(s.tx.tallies) == 0 && len(s.records) == s.tx.startRecords {
+			s.tx.postponed = e
+		} else {
+			err = s.statement(ctx, e)
+		}
 	case binlog.Annotation:
 		s.tx.origin.query = strings.ToValidUTF8(string(e.Data), "\uFFFD")
 	}

@@ -1,7 +1,6 @@
 package capture
 
 import (
-	"fmt"
 	"log/slog"
 	"reflect"
 	"slices"
@@ -59,7 +58,8 @@ func (k *tracker) leave(name cdc.Name, reason string) {
 // adopt notes a table of which the first snapshot is about to read all rows.
 func (k *tracker) adopt(l *layout) {
 	t, _ := k.tables.Get(l.name).Create().Sent(k.shapeOf(l))
-	k.tables.Stage(l.name, t)
+	t.Accepted = true
+	k.tables.Stage(l.name, k.withHidden(l.name, t))
 }
 
 // leaveOthers notes the tables that a new snapshot of all has not found.
@@ -72,30 +72,13 @@ func (k *tracker) leaveOthers(found []*layout) {
 }
 
 // notice is called before events with a layout are written.
-func (k *tracker) notice(l *layout) error {
-	t, now := k.tables.Get(l.name), k.shapeOf(l)
-	if !t.Altered { // as after an online migration, any new column can be a renamed one
-		for _, from := range t.Shape.Missing(now) {
-			for _, to := range now.Missing(t.Shape) {
-				if err := k.checkHidden(l.name, from, l.name, to); err != nil {
-					return err
-				}
-			}
-		}
+func (s *stream) notice(l *layout) error {
+	if err := s.checkExposure(l, s.listing.unknown); err != nil {
+		return err
 	}
-	t, change := t.Sent(now)
-	k.repair(l.name, t, change)
-	return nil
-}
-
-// checkHidden fails if a column that the config excludes or masks has a new name, or its table has,
-// under which its values would reach a topic.
-func (c *Config) checkHidden(table cdc.Name, column string, newTable cdc.Name, newColumn string) error {
-	was, now := table.String()+"."+column, newTable.String()+"."+newColumn
-	if c.Includes(newTable) && c.Hides(was) && !c.Hides(now) && c.Events.IncludesColumn(now) {
-		return fmt.Errorf("column %s, which the config excludes or masks, may now be %s, so its values would be disclosed; "+
-			"put the new name in that setting, or take the old one out", was, now)
-	}
+	t, change := s.tables.Get(l.name).Sent(s.shapeOf(l))
+	t.Accepted, t.Hidden = true, nil
+	s.repair(l.name, s.withHidden(l.name, t), change)
 	return nil
 }
 

@@ -101,3 +101,18 @@ func (db *DB) Await(ctx context.Context, g position.GTID) error {
 	}
 	return db.Exec(ctx, "DO WAIT_FOR_EXECUTED_GTID_SET('"+g.String()+"')")
 }
+
+// Started returns a time, in seconds since 1970, that is not after the start of the server, and just before it.
+func (db *DB) Started(ctx context.Context) (int64, error) {
+	row, err := db.Row(ctx, "SELECT UNIX_TIMESTAMP()")
+	if err != nil {
+		return 0, err
+	}
+	status, err := db.pairs(ctx, "SHOW GLOBAL STATUS LIKE 'Uptime'")
+	if err != nil {
+		return 0, err
+	}
+	now, nowErr := strconv.ParseInt(row[0], 10, 64)
+	uptime, uptimeErr := strconv.ParseInt(status["uptime"], 10, 64)
+	return now - uptime, errors.Join(nowErr, uptimeErr)
+}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/moldau/moldau/connect/internal/cdc"
 )
 
 // format is the version of the stored form.
@@ -24,6 +26,9 @@ func (p Position) Offset() map[string]any {
 	}
 	if len(p.Parts) > 0 {
 		offset["snapshot"] = asJSON(p.Parts)
+	}
+	if p.Lost != (cdc.Verdict{}) {
+		offset["lost"] = asJSON(p.Lost)
 	}
 	if p.Tracked {
 		offset["tracked"] = true
@@ -56,7 +61,7 @@ func Parse(offset map[string]any) (p Position, err error) {
 	p.GTIDs, err = parseGTIDs(offset)
 	err = errors.Join(err, fromJSON(offset, "debezium", &p.Inherited),
 		fromJSON(offset, "log", &p.Mark), fromJSON(offset, "pieces", &p.Pieces), fromJSON(offset, "snapshot", &p.Parts),
-		fromJSON(offset, "signals", &p.Signals), fromJSON(offset, "made_ns", &p.Made))
+		fromJSON(offset, "signals", &p.Signals), fromJSON(offset, "made_ns", &p.Made), fromJSON(offset, "lost", &p.Lost))
 	return p, err
 }
 
@@ -64,14 +69,14 @@ func parseGTIDs(offset map[string]any) (Set, error) {
 	text, set := offset["gtids"].(string)
 	if !set {
 		return Set{}, errors.New(`the offset has no "gtids", and a file and position do not suffice; set it to the transactions that are delivered ` +
-			"(on MariaDB: SELECT BINLOG_GTID_POS(file, pos)), or delete the connector's offsets to take a new snapshot")
+			"(on MariaDB: SELECT BINLOG_GTID_POS(file, pos)), or " + cdc.ResetAdvice)
 	}
 	return ParseSet(text)
 }
 
 func fromJSON(offset map[string]any, name string, into any) error {
 	if text, _ := offset[name].(string); offset[name] != nil && json.Unmarshal([]byte(text), into) != nil {
-		return fmt.Errorf("the offset's %q is not as the connector wrote it; restore it, or delete the connector's offsets to take a new snapshot", name)
+		return fmt.Errorf("the offset's %q is not as the connector wrote it; restore it, or %s", name, cdc.ResetAdvice)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/moldau/moldau/connect/internal/cdc"
@@ -23,6 +24,8 @@ type Position struct {
 	Parts []Part
 	// Mark is zero if no server is known.
 	Mark Mark
+	// Lost is zero unless the stream cannot go on from here.
+	Lost cdc.Verdict
 	// Tracked says that each table that is known has an offset, so that one without is new.
 	Tracked bool
 	Signals signals.Position
@@ -71,6 +74,17 @@ func (m Mark) Advance(next Mark) Mark {
 		next.Offset = max(next.Offset, m.Offset)
 	}
 	return next
+}
+
+// FilesTo returns by how much a file's number exceeds that of the mark's, or 0 and false if it is of another series.
+func (m Mark) FilesTo(file string) (distance int, known bool) {
+	series := strings.TrimRight(m.File, "0123456789")
+	from, fromErr := strconv.Atoi(strings.TrimPrefix(m.File, series))
+	to, toErr := strconv.Atoi(strings.TrimPrefix(file, series))
+	if fromErr != nil || toErr != nil {
+		return 0, false
+	}
+	return to - from, true
 }
 
 // A Part is the range of rows that one view of the database has delivered.

@@ -105,7 +105,9 @@ func (t Type) fits(to statement.Type) bool {
 	case "char", "varchar", "text", "mediumtext", "longtext":
 		larger := slices.Index(texts, now.Name) > max(slices.Index(texts, t.Name), 0) && now.Size == 0
 		return larger || t == now || t.Size > 0 && t.Size <= now.Size && (now.Name == t.Name || now.Name == "varchar")
-	case "decimal", "datetime", "time", "varbinary":
+	case "datetime": // whose events count milliseconds up to three digits, and microseconds beyond
+		return now.Name == t.Name && t.Size <= now.Size && (t.Size > 3 || now.Size <= 3)
+	case "decimal", "time", "varbinary":
 		return now.Name == t.Name && t.Size <= now.Size
 	case "date", "year", "json", "blob", "mediumblob", "longblob":
 		return now.Name == t.Name

@@ -29,6 +29,10 @@ type Table struct {
 	Altered bool `json:"altered,omitempty"`
 	// Former has the names of dropped and renamed columns. A copy may still have values under them.
 	Former []string `json:"former,omitempty"`
+	// Accepted says that the table was there at the first start or has had events, and so is not checked as a new one.
+	Accepted bool `json:"accepted,omitempty"`
+	// Hidden has the columns, as DATABASE.TABLE.COLUMN, that a config has masked or excluded at or since the last events.
+	Hidden []string `json:"hidden,omitempty"`
 	ledger.Work
 }
 

@@ -39,11 +39,11 @@ func TestAlter(t *testing.T) {
 	for want, all := range map[string][]string{
 		"kept": {
 			"ADD c int", "ADD IF NOT EXISTS n int DEFAULT 1", "DROP n", "ADD INDEX (n)", "MODIFY n bigint NOT NULL", "MODIFY v varchar(10)", "MODIFY v text",
-			"MODIFY x longtext", "MODIFY d decimal(12,3)", "MODIFY e enum('a','b','c')", "MODIFY at datetime(6)", "MODIFY secret text", "MODIFY id varchar(20)",
+			"MODIFY x longtext", "MODIFY d decimal(12,3)", "MODIFY e enum('a','b','c')", "MODIFY at datetime(3)", "MODIFY secret text", "MODIFY id varchar(20)",
 		},
 		"read": {
 			"ADD c int DEFAULT 1", "ADD FORMER int", "ADD n int, DROP n", "RENAME COLUMN n TO m", "MODIFY N int", "MODIFY n text", "MODIFY v varchar(8)",
-			"MODIFY v char(9)", "MODIFY x varchar(9)", "MODIFY d decimal(12)", "MODIFY e enum('A','b')", "MODIFY at datetime", "MODIFY b binary(3)",
+			"MODIFY v char(9)", "MODIFY x varchar(9)", "MODIFY d decimal(12)", "MODIFY e enum('A','b')", "MODIFY at datetime", "MODIFY at datetime(6)", "MODIFY b binary(3)",
 		},
 		"emptied": {"MODIFY id int", "DROP id", "RENAME COLUMN ID TO k", "DROP PARTITION p"},
 	} {

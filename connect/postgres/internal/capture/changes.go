@@ -21,6 +21,7 @@ type relation struct {
 	events  *event.Table // nil if the table is not captured
 	// inspected says that the table has been compared with the catalog since the message was made.
 	inspected bool
+	checked   bool          // its events disclose no hidden column
 	readAt    pglogrepl.LSN // the table's, when the message came
 }
 
@@ -128,6 +129,12 @@ func (s *stream) rowChange(ctx context.Context, op cdc.Op, id uint32, oldTuple, 
 	}
 	if after, err = s.unlessInSnapshot(ctx, r, after); err != nil || before == nil && after == nil {
 		return err
+	}
+	if !r.checked {
+		if err := s.checkLogged(ctx, r); err != nil {
+			return err
+		}
+		r.checked = true
 	}
 	if op == cdc.Update && after == nil {
 		op = cdc.Delete

@@ -28,7 +28,7 @@ var (
 	errAltered = errors.New("the table has just been altered")
 	errLocked  = errors.New("another session has locked the table")
 	errNoKey   = errors.New("the table cannot be read in chunks; give it a primary key whose type's operators are on the search path, " +
-		"or delete the connector's offsets to take a new snapshot of all tables")
+		"or " + cdc.ResetAdvice)
 )
 
 // readChunk reads in a transaction of its own. The lock precedes the transaction's view, so the view

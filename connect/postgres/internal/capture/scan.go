@@ -40,7 +40,7 @@ func (s *snapshot) openScan(table catalog.Table) (*scan, error) {
 	var after [][]byte
 	if n := len(s.from.Parts); n > 0 && s.from.Parts[n-1].Table == table.OID {
 		if !slices.Equal(s.from.Parts[n-1].Columns, sc.sortKey) {
-			return nil, errors.New("its primary key has changed since the snapshot was interrupted; delete the connector's offsets to take a new snapshot")
+			return nil, errors.New("its primary key has changed since the snapshot was interrupted; " + cdc.ResetAdvice)
 		}
 		after, sc.begun = parameters(s.from.Parts[n-1].Key), true
 	}

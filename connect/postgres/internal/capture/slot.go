@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/position"
 )
@@ -26,7 +27,7 @@ func (s *source) prepare(ctx context.Context, db catalog.DB) (from position.Posi
 	}
 	s.again = false
 	from, fresh = s.position, s.position.LSN == 0
-	from.Timeline = timeline
+	from.Timeline, from.Lost = timeline, cdc.Verdict{}
 	created, err := db.EnsurePublication(ctx, &s.Capture, !fresh)
 	if err == nil && fresh {
 		from.LSN, err = s.begin(ctx, db, created)
@@ -42,8 +43,8 @@ func (s *source) resume(ctx context.Context, db catalog.DB, timeline position.Ti
 	err := s.checkResume(ctx, db, timeline, history)
 	gap, lost := errors.AsType[catalog.Gap](err)
 	switch {
-	case lost && s.WhenNeeded:
-		s.logger.Warn("changes are lost, so a new snapshot is taken", "cause", gap.Cause)
+	case lost && s.WhenNeeded && !errors.Is(gap.Cause, catalog.ErrShortLog): // which is stored first
+		s.logger.Error("changes are lost, so a new snapshot is taken", "cause", gap.Cause)
 		s.afterGap = true
 	case err != nil || !s.again || s.position.InSnapshot():
 		return err
@@ -54,6 +55,9 @@ func (s *source) resume(ctx context.Context, db catalog.DB, timeline position.Ti
 }
 
 func (s *source) checkResume(ctx context.Context, db catalog.DB, timeline position.Timeline, history string) error {
+	if cause := s.position.Lost.Err(s.address()); cause != nil {
+		return catalog.Gap{Cause: cause}
+	}
 	switch stored := s.position.Timeline; {
 	case stored.System == "" || stored == timeline:
 	case stored.System != timeline.System:

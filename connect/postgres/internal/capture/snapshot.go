@@ -72,6 +72,9 @@ func openSnapshot(ctx context.Context, k *tracker, db catalog.DB, from position.
 	if n := len(from.Parts); n > 0 {
 		last := from.Parts[n-1]
 		s.tables = slices.DeleteFunc(s.tables, func(t catalog.Table) bool { return t.OID < last.Table || t.OID == last.Table && len(last.Key) == 0 })
+		if _, err := k.shapes(ctx, db, s.tables); err != nil { // a hidden column may have been renamed or copied since
+			return nil, err
+		}
 	} else {
 		s.from.Tracked = true
 		if err := k.adopt(ctx, db, s.tables, s.origin.LSN); err != nil {
@@ -91,7 +94,7 @@ func (s *snapshot) void(ctx context.Context) error {
 	origin.Snapshot = cdc.InSnapshot
 	for _, table := range s.tables {
 		if s.Events.Skips(cdc.Truncate) {
-			s.repairs.Report(nameOf(table), "changes are lost", ledger.MayKeepRows)
+			s.repairs.Report(nameOf(table), "changes may be lost", ledger.MayKeepRows)
 			continue
 		}
 		l, err := s.describeTable(ctx, s.db, table)

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/internal/cdc/ledger"
+	"github.com/moldau/moldau/connect/internal/cdc/secrecy"
 	"github.com/moldau/moldau/connect/internal/cdc/signals"
 	"github.com/moldau/moldau/connect/postgres/internal/catalog"
 	"github.com/moldau/moldau/connect/postgres/internal/event"
@@ -44,8 +45,7 @@ type Config struct {
 	// can the stream leave out what a resumed snapshot contains. Otherwise a row may have been written
 	// just before a crash and deleted before the snapshot resumed, and only the stream has the delete.
 	Transactional bool
-	// Hides reports whether a column, given as SCHEMA.TABLE.COLUMN, is masked or in column.exclude.list.
-	Hides func(name string) bool
+	Secrecy       *secrecy.Rules
 	// Survey returns what is not captured, or not captured rightly, of the database as it is now.
 	// Problems would have the config rejected.
 	Survey func(context.Context, catalog.DB) (problems, warnings []error, _ error)
@@ -102,6 +102,7 @@ func New(cfg *Config, task *connect.SourceTask) (connect.Source, error) {
 	if s.dryRun {
 		return s, nil
 	}
+	s.afterGap = task.WasReset && s.position.LSN == 0
 	if err := s.registerMetrics(task.Metrics); err != nil {
 		return nil, err
 	}
@@ -122,7 +123,7 @@ func (s *source) Poll(ctx context.Context) (batch connect.Batch, err error) {
 	if s.reader == nil {
 		if s.reader, err = s.open(ctx); err != nil {
 			s.reader = nil
-			return batch, s.failure(err)
+			return s.failToOpen(err)
 		}
 	}
 	c, err := s.reader.read(ctx)
@@ -162,6 +163,17 @@ func (s *source) batch(c chunk) connect.Batch {
 		},
 	}
 }
+
+// failToOpen first stores a gap whose evidence will pass. The next Poll then fails with that.
+func (s *source) failToOpen(err error) (connect.Batch, error) {
+	if gap, lost := errors.AsType[catalog.Gap](err); lost && errors.Is(gap.Cause, catalog.ErrShortLog) {
+		s.position.Lost = cdc.Verdict{Address: s.address(), Cause: gap.Cause.Error()}
+		return connect.Batch{Offsets: []connect.SourceOffset{{Partition: s.partition, Offset: s.position.Offset()}}}, nil
+	}
+	return connect.Batch{}, s.failure(err)
+}
+
+func (c *Config) address() string { return fmt.Sprintf("%s:%d", c.Server.Host, c.Server.Port) }
 
 // failure has the worker poll again, which reconnects, if the error may pass. After a partial batch
 // the task must fail instead, so that the worker aborts what it has written of the table.

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"reflect"
@@ -81,7 +82,7 @@ func (k *tracker) shapes(ctx context.Context, db catalog.DB, tables []catalog.Ta
 			shapes[shaped.Name] = shaped
 		}
 	}
-	return shapes, k.checkHidden(shapes)
+	return shapes, cmp.Or(k.checkHidden(shapes), k.checkNew(shapes))
 }
 
 // narrow applies the config's choice of columns and key.
@@ -91,7 +92,7 @@ func (k *tracker) narrow(t catalog.Shaped) incremental.Shape {
 	numbers := map[string]int{}
 	for _, c := range shape.Columns {
 		numbers[c.Name] = c.Number
-		if name := t.Name.String() + "." + c.Name; k.Hides(name) {
+		if name := t.Name.String() + "." + c.Name; k.Secrecy.Hides(name) {
 			shape.Hidden = append(shape.Hidden, incremental.Hidden{Number: c.Number, Name: name})
 		}
 	}

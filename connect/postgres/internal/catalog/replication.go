@@ -2,12 +2,15 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5"
+
+	"github.com/moldau/moldau/connect/internal/cdc"
 )
 
 // A Capture says what a connector reads, and through which slot and publication.
@@ -72,6 +75,9 @@ func (g Gap) Error() string {
 	return g.Cause.Error() + "; set snapshot.mode=when_needed to take a new snapshot, with skipped.operations=none to remove deleted rows from copies"
 }
 
+// ErrShortLog is the cause of a Gap that no longer shows once the server has written more.
+var ErrShortLog = errors.New("the server's log ends before the stored offset")
+
 // CheckResume returns an error unless the slot still has every change from lsn on.
 func (db DB) CheckResume(ctx context.Context, name string, lsn pglogrepl.LSN) error {
 	slot, err := db.Slot(ctx, name)
@@ -86,7 +92,7 @@ func (db DB) CheckResume(ctx context.Context, name string, lsn pglogrepl.LSN) er
 		return Gap{fmt.Errorf("slot %s is at %s, beyond the stored offset %s: it was created again, or has another reader, which needs a slot of its own",
 			name, slot.Confirmed, lsn)}
 	case slot.Confirmed+pglogrepl.LSN(slot.Lag) < lsn:
-		return Gap{fmt.Errorf("the server's log ends before the stored offset %s: it is another server, or was restored", lsn)}
+		return Gap{fmt.Errorf("%w %s: it is another server, or was restored", ErrShortLog, lsn)}
 	}
 	return nil
 }
@@ -135,7 +141,7 @@ func (db DB) EnsurePublication(ctx context.Context, c *Capture, resuming bool) (
 	case err != nil || p.Statement == "":
 		return false, err
 	case !p.Exists && resuming:
-		return false, fmt.Errorf("publication %s does not exist any more; correct publication.name, or delete the connector's offsets to take a new snapshot", Quote(c.Publication))
+		return false, fmt.Errorf("publication %s does not exist any more; correct publication.name, or %s", Quote(c.Publication), cdc.ResetAdvice)
 	case c.Autocreate == "disabled":
 		return false, missingPublication(c, p)
 	}

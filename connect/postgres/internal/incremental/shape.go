@@ -213,6 +213,9 @@ func (t Table) Reshape(now Shape) Table {
 			t.Former = append(slices.Clip(t.Former), c.Name)
 		}
 	}
+	t.Unhidden = slices.DeleteFunc(t.EverHidden(), func(name string) bool {
+		return slices.ContainsFunc(now.Hidden, func(h Hidden) bool { return h.Name == name })
+	})
 	t.Shape, t.Gone = now, false
 	return t
 }

@@ -38,6 +38,8 @@ type Table struct {
 	Shape Shape `json:"shape"`
 	// Former has the names that columns once had. A copy may still have values under them.
 	Former []string `json:"former,omitempty"`
+	// Unhidden has the names that have left Shape.Hidden. The log may still have changes under them.
+	Unhidden []string `json:"unhidden,omitempty"`
 	// Gone says that the table is not captured any more.
 	Gone bool `json:"gone,omitempty"`
 	ledger.Work
@@ -51,6 +53,15 @@ type Table struct {
 // needs all values. That outlasts the job: a row that the last chunk lacks, because it was deleted,
 // can still have earlier updates in the stream.
 func (t Table) Incomplete(commit pglogrepl.LSN) bool { return t.Job != nil || commit < t.Until }
+
+// EverHidden returns the names of Shape.Hidden and Unhidden.
+func (t Table) EverHidden() []string {
+	names := slices.Clone(t.Unhidden)
+	for _, h := range t.Shape.Hidden {
+		names = append(names, h.Name)
+	}
+	return names
+}
 
 // Leave returns the table once it is not captured any more.
 func (t Table) Leave() Table {

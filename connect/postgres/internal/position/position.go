@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/moldau/moldau/connect/internal/cdc"
 	"github.com/moldau/moldau/connect/internal/cdc/signals"
 )
 
@@ -31,6 +32,8 @@ type Position struct {
 	Counts map[string]int64
 	// Parts describes the snapshot, until the stream has passed the LSN of every part.
 	Parts []Part
+	// Lost is zero unless the stream cannot go on from here.
+	Lost cdc.Verdict
 	// Tracked says that each table that is known has an offset, so that one without is new.
 	Tracked bool
 	// Timeline is the log in which the LSNs are.
@@ -156,6 +159,10 @@ func (p Position) Offset() map[string]any {
 		text, _ := json.Marshal(p.Parts) // numbers and strings cannot fail
 		offset["snapshot"] = string(text)
 	}
+	if p.Lost != (cdc.Verdict{}) {
+		text, _ := json.Marshal(p.Lost) // strings cannot fail
+		offset["lost"] = string(text)
+	}
 	if p.Tracked {
 		offset["tracked"] = true
 	}
@@ -188,6 +195,9 @@ func Parse(offset map[string]any) (p Position, err error) {
 	}
 	if text, set := offset["signals"].(string); set && json.Unmarshal([]byte(text), &p.Signals) != nil {
 		return p, errors.New(`the offset's "signals" is not as the connector wrote it; remove it to act on all signals again`)
+	}
+	if text, set := offset["lost"].(string); set && json.Unmarshal([]byte(text), &p.Lost) != nil {
+		return p, errors.New(`the offset's "lost" is not as the connector wrote it; remove it`)
 	}
 	if changes, set := offset["changes"]; set {
 		if p.Changes, _ = changes.(int64); p.Changes <= 0 {
