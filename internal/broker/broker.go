@@ -177,6 +177,9 @@ func (b *Broker) listen(ctx context.Context) error {
 // openStore takes the data directories, whose logs follow in openLogs.
 func (b *Broker) openStore(ctx context.Context) error {
 	defer close(b.opened)
+	if err := b.checkExpectedDirs(); err != nil {
+		return err
+	}
 	store, err := log.NewStore(log.StoreConfig{
 		FS:                            b.deps.FS,
 		Dirs:                          b.cfg.LogDirs,
@@ -270,12 +273,16 @@ func (b *Broker) logDamaged(tp ids.TopicPartition, cause error) {
 func (b *Broker) joinQuorum(ctx context.Context) error {
 	b.configure(b.cfg)
 	b.metadata = newMetadataLog(b.cfg.NodeID, b.deps.Logger)
+	b.metadata.expectedCluster = b.cfg.ExpectedCluster
 	if !b.cfg.Lone() {
 		if b.cfg.Secret.IsZero() {
 			b.deps.Logger.Info("cluster.secret.file is not set, so nodes do not authenticate each other")
 		}
 		b.nodes = b.newNodes()
 		b.onStop(func(context.Context) error { b.nodes.close(); return nil })
+		if err := b.findExpectedCluster(ctx); err != nil {
+			return err
+		}
 		if err := b.checkJoin(ctx); err != nil {
 			return err
 		}

@@ -108,6 +108,11 @@ func (c *controllerRole) founding() (clusterID string, voters []metadata.Voter) 
 	if err != nil {
 		return "", nil // the quorum has stopped
 	}
+	existing := cmp.Or(c.metadata.Image().ClusterID(), d.ClusterID)
+	if err := c.checkFoundingExpected(); err != nil && existing != c.cfg.ExpectedCluster {
+		c.fail(err) // an earlier start has begun an empty log
+		return "", nil
+	}
 	for _, v := range d.Voters {
 		voters = append(voters, metadata.Voter{NodeID: v.Node, DirectoryID: v.Directory})
 	}

@@ -29,11 +29,11 @@ func (c *controllerRole) prepareFounding() error {
 	return c.checkFounding()
 }
 
-// checkFounding returns an error if the data directories show that a cluster exists already.
+// checkFounding returns an error if the data directories or the settings show that a cluster exists already.
 func (c *controllerRole) checkFounding() error {
 	dir, cluster := c.store.ClusterDir()
 	if dir == "" {
-		return nil
+		return c.checkFoundingExpected()
 	}
 	return fmt.Errorf("%s holds replicas of cluster %s, but metadata.log.dir (%s) has no metadata, so this node would found a second cluster. "+
 		"Mount or restore that directory, or start with --join if another controller has the metadata. If it is lost for good, remove meta.properties and "+

@@ -46,6 +46,8 @@ type metadataLog struct {
 	applying  sync.Mutex // held while partitions and coordinators follow
 	image     atomic.Pointer[metadata.Image]
 	followers followers
+	// expectedCluster is expected.cluster.id, or "". It is set before the first entry.
+	expectedCluster string
 	// node and incarnation are how this process registers.
 	node        ids.NodeID
 	incarnation ids.UUID
@@ -103,7 +105,21 @@ func (m *metadataLog) Apply(offset ids.Offset, epoch ids.LeaderEpoch, data []byt
 			}
 		}
 	}
-	m.publish(delta, delta.Apply(offset, epoch), data)
+	img := delta.Apply(offset, epoch)
+	if err := m.checkCluster(img); err != nil {
+		return err
+	}
+	m.publish(delta, img, data)
+	return nil
+}
+
+// checkCluster keeps the metadata of an unexpected cluster from everything that follows it. A handshake
+// cannot: the other node may have had no cluster then.
+func (m *metadataLog) checkCluster(img *metadata.Image) error {
+	if have, want := img.ClusterID(), m.expectedCluster; have != "" && want != "" && have != want {
+		return fmt.Errorf("the metadata is that of cluster %s, but expected.cluster.id is %s; "+
+			"check the addresses of the controllers and the disks that they have mounted, or correct expected.cluster.id", have, want)
+	}
 	return nil
 }
 
@@ -112,6 +128,9 @@ func (m *metadataLog) Restore(offset ids.Offset, epoch ids.LeaderEpoch, snapshot
 	img, err := metadata.ReadSnapshot(snapshot, offset, epoch)
 	if err != nil {
 		return fmt.Errorf("metadata snapshot of offset %d: %w", offset, err)
+	}
+	if err := m.checkCluster(img); err != nil {
+		return err
 	}
 	if m.caughtUp && img.Lineage(m.image.Load().Position()) == metadata.Diverged {
 		return fmt.Errorf("%w; restart this node, which then keeps whatever is newer", errRolledBack)

@@ -115,14 +115,19 @@ func timeShare(ctx context.Context, parts int) (context.Context, context.CancelF
 
 // greet completes a handshake with the node at an address, and hangs up. A negative id accepts any node.
 func (n *nodes) greet(ctx context.Context, to route, node ids.NodeID, channel peer.Channel) error {
+	_, err := n.identify(ctx, to, node, channel)
+	return err
+}
+
+// identify is greet, and returns who has responded.
+func (n *nodes) identify(ctx context.Context, to route, node ids.NodeID, channel peer.Channel) (peer.Identity, error) {
 	conn, err := n.connect(ctx, to)
 	if err != nil {
-		return err
+		return peer.Identity{}, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	_, err = peer.Dial(conn, n.local(), node, channel)
-	return err
+	return peer.Dial(conn, n.local(), node, channel)
 }
 
 // Admit implements server.Peers. A node that is refused comes back several times a second: one line says why, now and then.
@@ -151,7 +156,7 @@ func (n *nodes) admit(nc net.Conn, hello []byte) (from peer.Identity, served boo
 func (n *node) identity() peer.Local {
 	cluster := n.metadata.Image().ClusterID()
 	if cluster == "" {
-		cluster = cmp.Or(n.store.ClusterID(), n.cfg.ClusterID)
+		cluster = cmp.Or(n.store.ClusterID(), n.cfg.ExpectedCluster, n.cfg.ClusterID)
 	}
 	return peer.Local{
 		Identity: peer.Identity{Cluster: cluster, Node: n.cfg.NodeID, Directory: n.store.MetadataDirectory(), Epoch: n.metadata.epoch.Load()},

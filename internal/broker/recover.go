@@ -59,6 +59,7 @@ func (b *Broker) recoverQuorum(ctx context.Context, confirm func(Survivor) error
 
 func (c *controllerRole) becomeSoleVoter(ctx context.Context, confirm func(Survivor) error) (err error) {
 	c.metadata = newMetadataLog(c.cfg.NodeID, c.deps.Logger)
+	c.metadata.expectedCluster = c.cfg.ExpectedCluster
 	c.metadata.followers = followers{configs: offline{}, controller: noController{}, brokers: func() {}}
 	c.nodes = c.newNodes()
 	defer c.nodes.close()

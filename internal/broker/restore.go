@@ -22,6 +22,10 @@ type RestoreOptions = restore.Options
 // Restore prepares a node that has never run as one of a cluster that is restored from a backup (ADR 0066).
 // It must be called for each founding controller, and may be called again until the cluster starts.
 func Restore(ctx context.Context, cfg *config.Broker, deps Deps, opts RestoreOptions) (backupapi.Restore, error) {
+	if cfg.ExpectedCluster != "" {
+		return backupapi.Restore{}, fmt.Errorf("expected.cluster.id is %s, but a restore founds a new cluster; "+
+			"remove the setting from every node, restore and start them, and then set it to the new cluster's id", cfg.ExpectedCluster)
+	}
 	if cfg.Remote.URL == "" || cfg.Roles.Broker && !cfg.Remote.Enabled {
 		return backupapi.Restore{}, errors.New("a restored cluster needs a bucket; set remote.storage.url and backup.enable=true on every node, " +
 			"with the URL of --from if the old cluster is gone for good, and with an empty prefix otherwise")
@@ -73,6 +77,10 @@ func (b *Broker) readFounding(context.Context) error {
 	}
 	if want := b.cfg.ClusterID; want != "" && want != founding.ClusterID {
 		return fmt.Errorf("moldau restore has prepared %s for cluster %s, but CLUSTER_ID is %s; set CLUSTER_ID to %[2]s, or restore again with that one",
+			b.cfg.MetadataLogDir, founding.ClusterID, want)
+	}
+	if want := b.cfg.ExpectedCluster; want != "" && want != founding.ClusterID {
+		return fmt.Errorf("moldau restore has prepared %s for the new cluster %s, but expected.cluster.id is %s; to run the restored cluster, set expected.cluster.id=%[2]s on every node",
 			b.cfg.MetadataLogDir, founding.ClusterID, want)
 	}
 	b.controllerRole.restored = founding

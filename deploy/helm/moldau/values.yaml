@@ -16,6 +16,10 @@ initialVoters: 3
 # existing cluster, instead of founding another.
 joinOnly: false
 
+# Set this after the installation, to the cluster_id of moldau cluster health -o json. Then no pod
+# uses the volume of another cluster, and pods that have lost their volumes found no empty one.
+expectedClusterId: ""
+
 # Settings for every node, by Kafka's names. default.replication.factor is 3 unless initialVoters is 1.
 config: {}
 #  num.partitions: 6

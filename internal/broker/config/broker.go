@@ -43,6 +43,8 @@ type Broker struct {
 	Roles  Roles
 
 	ClusterID string // CLUSTER_ID in a container; "" accepts any cluster, and founds one with a random id
+	// ExpectedCluster is expected.cluster.id, or "". Unlike ClusterID, it is never given to a new cluster.
+	ExpectedCluster string
 
 	Listeners           []Listener // to open, those of controllers not among them; none of a controller alone
 	Advertised          []Listener // in the order of Listeners
@@ -172,7 +174,7 @@ func (b *Broker) with(d Dynamic) *Broker {
 func (b *Broker) resolve() error {
 	b.resolveStatic()
 	b.resolveDynamic() // second, because resolveStatic replaces whole structs
-	if err := errors.Join(b.resolveNode(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveTelemetry(), b.resolveSchemaRegistry(), b.resolveRemote(), b.resolveBackup(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkControllerClients(), b.checkListenerForms()); err != nil {
+	if err := errors.Join(b.resolveNode(), b.resolveExpectedCluster(), b.resolveDirs(), b.resolveAuthorizer(), b.resolveListeners(), b.resolveAudit(), b.resolveTelemetry(), b.resolveSchemaRegistry(), b.resolveRemote(), b.resolveBackup(), b.checkSoleController(), b.resolveCluster(), b.resolveTLS(), b.checkOverrides(), b.checkReplication(), b.checkTogether(), b.resolveHTTP(), b.resolveSASL(), b.checkControllerClients(), b.checkListenerForms()); err != nil {
 		return err
 	}
 	return b.resolveConsole()

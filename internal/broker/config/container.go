@@ -61,6 +61,9 @@ func newInContainer(environ []string, isDir func(string) bool, file []settings.E
 		return nil, errors.Join(idErr, err)
 	}
 	b.ClusterID = clusterID
+	if err := b.checkClusterIDs(); err != nil {
+		return nil, err
+	}
 	return b, nil
 }
 

@@ -87,6 +87,8 @@ func unknownBroker(name string, known []string) error {
 		kind, row = "group", groupByName[plainName(name)]
 	}
 	switch {
+	case name == "cluster.id":
+		return fmt.Errorf("unknown broker config name %s: to tie the node to a cluster that exists already, set %s", name, ExpectedClusterSetting)
 	case row == nil || brokerByName[row.Name] != nil:
 		return unknown("broker", name, known)
 	case len(row.Synonyms) == 0:

@@ -100,6 +100,8 @@ var generalSettings = []Setting{
 		Doc: "Whether topics can be deleted."},
 	{Name: undelete.RetentionConfig, Type: Long, Unit: "ms", Default: "0", Valid: atLeast(0), Mode: ClusterWide, Ours: true,
 		Doc: "How long a deleted topic stays on disk, so that moldau topic undelete can bring it back. With 0 it is erased. A change applies to later deletions. In a file, the controllers' value applies."},
+	{Name: ExpectedClusterSetting, Type: String, NoValue: true, Ours: true,
+		Doc: "The id of the existing cluster that this node belongs to; moldau server --expected-cluster-id sets it. The node refuses the directories and controllers of any other cluster, and never founds one."},
 	{Name: "fetch.max.bytes", Type: Int, Unit: "bytes", Default: "57671680", Valid: atLeast(1024),
 		Doc: "The maximum size of a fetch response, whatever the client requests."},
 	{Name: "follower.replication.throttled.rate", Type: Long, Unit: "bytes", NoValue: true, Valid: atLeast(0), Mode: ClusterWide, OnlySet: true,

@@ -31,13 +31,24 @@ type configFlags struct {
 	file      string
 	overrides []string
 	kafkaEnv  bool
+	expected  []settings.Entry // of --expected-cluster-id
 }
 
 func (f *configFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&f.file, "config", "c", "", "configuration file: Kafka's server.properties, or YAML (.yaml, .yml)")
 	_ = cmd.MarkFlagFilename("config", "properties", "yaml", "yml")
 	cmd.Flags().BoolVar(&f.kafkaEnv, "kafka-env", false, "read KAFKA_* variables and CLUSTER_ID, with the defaults of the apache/kafka container image")
+	cmd.Flags().Func("expected-cluster-id", "`id` of the existing cluster that this node belongs to; it joins no other, and founds none", f.expectCluster)
 	f.addOverrides(cmd)
+}
+
+// expectCluster rejects an empty id, with which a script's unset variable would turn the check off.
+func (f *configFlags) expectCluster(id string) error {
+	if strings.TrimSpace(id) == "" {
+		return errors.New("give the cluster_id that moldau cluster health -o json prints, or leave the flag out")
+	}
+	f.expected = []settings.Entry{{Name: config.ExpectedClusterSetting, Value: id, Where: "--expected-cluster-id"}}
+	return nil
 }
 
 func (f *configFlags) addOverrides(cmd *cobra.Command) {
@@ -57,9 +68,9 @@ func (f *configFlags) load(env *command.Env, given []settings.Entry) (*config.Br
 	}
 	var cfg *config.Broker
 	if fromEnv := config.ReadEnviron(env.Environ, reservedEnv()...); f.kafkaEnv {
-		cfg, err = config.NewInContainer(env.Environ, fromFile, fromEnv, given, overrides)
+		cfg, err = config.NewInContainer(env.Environ, fromFile, fromEnv, given, f.expected, overrides)
 	} else {
-		cfg, err = config.New(config.ReadJVMOptions(env.Environ), fromFile, fromEnv, given, overrides)
+		cfg, err = config.New(config.ReadJVMOptions(env.Environ), fromFile, fromEnv, given, f.expected, overrides)
 	}
 	if err != nil {
 		return nil, command.SettingsError(err)

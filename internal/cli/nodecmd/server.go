@@ -38,7 +38,10 @@ With --kafka-env, which the container image passes, KAFKA_LOG_DIRS sets log.dirs
 needs no secret. Without that flag, KAFKA_* variables have no effect.
 
 With --join, the node becomes part of an existing cluster, whose cluster.secret.file it needs. A node
-with the controller role has no vote until you run moldau quorum add. Keep the flag on later starts.`,
+with the controller role has no vote until you run moldau quorum add. Keep the flag on later starts.
+
+With --expected-cluster-id, the node refuses the data and the controllers of any other cluster, and
+does not found a new one on empty disks. Set it once the cluster exists.`,
 		Example: "  moldau server --config server.properties --override log.dirs=/data\n  moldau server --config node2.properties --join one.example.org:9093",
 		Args:    command.Args(0, 0, "no arguments"),
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {

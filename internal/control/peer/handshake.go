@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -23,6 +24,11 @@ var (
 	// ErrRefused says that the other node has refused; its reason follows. Nothing proves that it is the other node's.
 	ErrRefused = errors.New("rejected by the other node")
 )
+
+// IsOtherCluster reports whether either side has ended a handshake with ErrCluster. A refusal carries only text.
+func IsOtherCluster(err error) bool {
+	return errors.Is(err, ErrCluster) || errors.Is(err, ErrRefused) && strings.Contains(err.Error(), ErrCluster.Error())
+}
 
 // Local is this node's side of every handshake.
 type Local struct {

@@ -193,3 +193,13 @@ func appendEscapedRune(b []byte, r rune) []byte {
 	}
 	return fmt.Appendf(b, `\u%04X`, r)
 }
+
+// ClusterOf returns the cluster that a data directory belongs to, without changing it. The result is
+// "" if there is none, or if meta.properties cannot be read, which NewStore reports.
+func ClusterOf(fsys vfs.FS, dir string) string {
+	meta, _, err := readMetaProperties(fsys, dir)
+	if err != nil {
+		return ""
+	}
+	return meta.ClusterID
+}

@@ -215,9 +215,12 @@ func TestChartGrowsFromOnePod(t *testing.T) {
 
 func TestChartValues(t *testing.T) {
 	output(t, "helm", "lint", "--strict", chart)
-	r := install(t, `existingSecret=mine,config.log\.retention\.ms=604800000,config.default\.replication\.factor=2`)
+	r := install(t, `expectedClusterId=shop,existingSecret=mine,config.log\.retention\.ms=604800000,config.default\.replication\.factor=2`)
 	if _, generated := r.objects["Secret/moldau"]; generated || r.podSpec().Volumes[1].Secret.SecretName != "mine" {
 		t.Error("existingSecret is not used")
+	}
+	if id := r.setting("expected.cluster.id"); id != "shop" {
+		t.Errorf("expected.cluster.id is %q", id)
 	}
 	if retention, factor := r.setting("log.retention.ms"), r.setting("default.replication.factor"); retention != "604800000" || factor != "2" {
 		t.Errorf("log.retention.ms is %s and default.replication.factor %s", retention, factor)

@@ -47,6 +47,9 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
   "http.listener" ":8080"
   "cluster.secret.file" "/etc/moldau/secret/cluster.secret"
   "log.dirs" "/var/lib/kafka/data" -}}
+{{- with .Values.expectedClusterId -}}
+{{- $_ := set $settings "expected.cluster.id" . -}}
+{{- end -}}
 {{- range $name, $value := .Values.config -}}
 {{- if or (hasKey $settings $name) (has $name (list "node.id" "broker.id" "advertised.listeners" "controller.quorum.voters" "controller.quorum.join")) -}}
 {{- fail (printf "config: the chart sets %s itself; remove it from your values" $name) -}}
