@@ -102,3 +102,14 @@ func (a *addressBook) certain(node ids.NodeID) (string, bool) {
 	}
 	return addresses[0], true
 }
+
+// voters returns the voters that this node knows of. The settings
+// count only until it has learned the voters, because they may name some that were removed.
+func (a *addressBook) voters() []ids.NodeID {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.mu.learned.Voters) == 0 {
+		return slices.DeleteFunc(slices.Clone(a.contacts), func(id ids.NodeID) bool { return id < 0 })
+	}
+	return slices.Collect(maps.Keys(a.mu.learned.Voters))
+}

@@ -45,6 +45,9 @@ type Deps struct {
 	// Profiles serves /debug/pprof/ for http.pprof.enable. It is given by the program, because importing
 	// net/http/pprof would add those routes to the default mux of every program that embeds a node.
 	Profiles http.Handler
+	// OwnsProcess says that the node is what the process is for. Only then does a debug bundle get the
+	// process's profiles, and metrics without http.listener.
+	OwnsProcess bool
 	// OpenS3 is nil in a program without an S3 client.
 	OpenS3 config.S3Opener
 	// Bucket, if not nil, replaces the store that remote.storage.url names.
@@ -343,6 +346,9 @@ func (b *Broker) createHandlers() {
 		Contracts:       b.contracts,
 		Logger:          b.deps.Logger,
 		LogLevel:        b.deps.LogLevel,
+	}
+	if b.cfg.DebugBundle() {
+		deps.Diagnose = b.newDiagnostics().Collect
 	}
 	if b.nodes != nil {
 		deps.CaughtUp = b.quorum.ReadIndex

@@ -12,10 +12,10 @@ import (
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
-// monitor is what a node keeps for its HTTP listener.
+// monitor is what a node keeps for its HTTP listener and for debug bundles.
 type monitor struct {
-	registry *metrics.Registry // nil without http.listener
-	hooks    metrics.Hooks     // zero without http.listener
+	registry *metrics.Registry // nil if neither can read it
+	hooks    metrics.Hooks     // zero without a registry
 	history  *metrics.History  // nil without http.listener, and on a controller-only node
 	url      string
 
@@ -25,16 +25,22 @@ type monitor struct {
 
 // newMetrics is called by New, before the logger and the disks are in use.
 func (b *Broker) newMetrics() {
-	if b.cfg.HTTP.Address == "" {
+	listens := b.cfg.HTTP.Address != ""
+	bundles := b.deps.OwnsProcess && b.cfg.DebugBundle()
+	if !listens && !bundles {
 		return
 	}
 	r := metrics.New(b.cfg, b.deps.Logger)
-	b.monitor.registry, b.monitor.hooks, b.deps.Logger = r, r.Hooks, r.Logger()
-	if b.cfg.Roles.Broker {
+	b.monitor.registry, b.deps.Logger = r, r.Logger()
+	r.WatchHealth(b.health)
+	if !listens {
+		r.Hooks.Request = nil // it would slow down every request for a rare reader
+	}
+	b.monitor.hooks = r.Hooks
+	if listens && b.cfg.Roles.Broker {
 		b.monitor.history = metrics.NewHistory()
 	}
 	r.WatchSyncs(b.disks)
-	r.WatchHealth(b.health)
 }
 
 func (b *Broker) health() metrics.Health {
@@ -93,7 +99,9 @@ func (b *brokerRole) exportBroker(context.Context) error {
 			Reader: b.remote.reader,
 			Store:  b.remote.store,
 		})
-		b.measure(func(ctx context.Context) { r.RecordHistory(ctx, b.monitor.history, parts) })
+		if history := b.monitor.history; history != nil {
+			b.measure(func(ctx context.Context) { r.RecordHistory(ctx, history, parts) })
+		}
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/audit"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/contract"
+	"github.com/moldau/moldau/internal/broker/diagnostics"
 	"github.com/moldau/moldau/internal/broker/handler"
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/control/quota"
@@ -31,6 +32,7 @@ type node struct {
 	current atomic.Pointer[config.Broker] // cfg with the dynamic configs of the image; stored by the metadata log
 	deps    Deps
 	monitor monitor
+	recent  *diagnostics.Log // of deps.Logger; empty without debug.bundle.enable
 	audit   *audit.Log
 	quotas  *quota.Accounts
 
@@ -62,7 +64,11 @@ type node struct {
 func newNode(cfg *config.Broker, deps Deps) *node {
 	disks := vfs.NewWatch(deps.FS, append(slices.Clone(cfg.LogDirs), cfg.MetadataLogDir))
 	deps.FS = disks
-	return &node{cfg: cfg, deps: deps, audit: audit.New(deps.Logger, cfg.NodeID), quotas: quota.NewAccounts(cfg.QuotaWindows()), disks: disks, newCluster: cmp.Or(cfg.ClusterID, ids.NewUUID().String()), opened: make(chan struct{}), failed: make(chan error, 1)}
+	recent := new(diagnostics.Log)
+	if cfg.DebugBundle() {
+		deps.Logger = recent.Tee(deps.Logger)
+	}
+	return &node{cfg: cfg, deps: deps, recent: recent, audit: audit.New(deps.Logger, cfg.NodeID), quotas: quota.NewAccounts(cfg.QuotaWindows()), disks: disks, newCluster: cmp.Or(cfg.ClusterID, ids.NewUUID().String()), opened: make(chan struct{}), failed: make(chan error, 1)}
 }
 
 func (n *node) onStop(f func(context.Context) error) { n.stop = append(n.stop, f) }

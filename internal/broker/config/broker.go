@@ -133,8 +133,9 @@ type Broker struct {
 	// Ignored are sentences about dynamic configs that do not count, as they fit neither each other nor the static ones.
 	Ignored []string
 
-	values values
-	where  map[string]string // where each static name was given
+	values   values
+	provided []string          // the static names whose values have a part from a config provider
+	where    map[string]string // where each static name was given
 
 	protocols map[string]Protocol // by listener name
 

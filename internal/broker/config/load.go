@@ -45,6 +45,7 @@ func New(layers ...[]settings.Entry) (*Broker, error) {
 }
 
 func (l *loader) load() (*Broker, error) {
+	written := maps.Clone(l.entries)
 	vars, err := settings.ResolveVariables(l.entries)
 	if err != nil {
 		return nil, err
@@ -57,6 +58,7 @@ func (l *loader) load() (*Broker, error) {
 		}
 		return nil, err
 	}
+	b.provided = changedNames(written, l.entries)
 	for i, warning := range b.Warnings {
 		b.Warnings[i] = vars.Redact(warning)
 	}

@@ -94,6 +94,8 @@ var generalSettings = []Setting{
 		Doc: "The voters that found the controller quorum, as ID@HOST:PORT: one, three or five, the same on every node. Afterwards the quorum keeps its own list, and these are only the first nodes to contact. A controller must be listed unless it joins, and is the only voter if this is not set. A broker-only node must not be listed."},
 	{Name: cordonedDirs, Type: List, Default: "", Mode: PerBroker, Since: kafka44Level,
 		Doc: "Those of log.dirs that get no new replicas while another one is online. Their replicas stay. At least one directory must be left out."},
+	{Name: debugBundleSetting, Type: Boolean, Default: "true", Ours: true,
+		Doc: "Whether the node keeps its recent log in memory, and gives it to moldau debug bundle with its settings, metrics and profiles. The client needs Alter on the cluster."},
 	{Name: "default.replication.factor", Type: Int, Default: "1",
 		Doc: "The replication factor of a topic that is created without one."},
 	{Name: "delete.topic.enable", Type: Boolean, Default: "true",

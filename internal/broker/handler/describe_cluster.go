@@ -20,7 +20,7 @@ func init() {
 	register(API{
 		Key: kmsg.DescribeCluster, Min: 0, Max: 2, serve: describeCluster,
 		Remark: "describes the controllers on a controller listener, if `controller.listener.clients` opens that",
-		Rights: "none; Describe on the cluster to see the authorized operations and the broker's clock, file limit and clients; Alter on the cluster on a controller listener",
+		Rights: "none; Describe on the cluster to see the authorized operations and the broker's clock, file limit and clients; Alter on the cluster for a debug bundle, and on a controller listener",
 	})
 }
 
@@ -32,7 +32,7 @@ const (
 
 func describeCluster(h *Handlers, x *server.Exchange) {
 	var req kmsg.DescribeClusterRequest
-	if !decode(x, &req) {
+	if !decode(x, &req) || h.serveDiagnostics(x, &req) {
 		return
 	}
 	resp := kmsg.NewPtrDescribeClusterResponse()

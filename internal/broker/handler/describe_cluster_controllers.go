@@ -23,7 +23,7 @@ func init() {
 
 func describeControllers(h *Handlers, x *server.Exchange) {
 	var req kmsg.DescribeClusterRequest
-	if !decode(x, &req) {
+	if !decode(x, &req) || h.serveDiagnostics(x, &req) {
 		return
 	}
 	resp := kmsg.NewPtrDescribeClusterResponse()

@@ -26,6 +26,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/aside"
 	"github.com/moldau/moldau/internal/kafka/backupapi"
 	"github.com/moldau/moldau/internal/kafka/bucketclaim"
+	"github.com/moldau/moldau/internal/kafka/debugapi"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
 	"github.com/moldau/moldau/internal/storage/remoteread"
@@ -69,6 +70,9 @@ type Deps struct {
 	// on a controller-only node.
 	Telemetry   *telemetry.Receiver
 	ClientConns func() []*server.Conn
+	// Diagnose collects a part of a debug bundle, from this node or through it, for a request whose rights
+	// have been checked. It is nil without debug.bundle.enable.
+	Diagnose func(context.Context, debugapi.Request) (debugapi.Response, error)
 	// DiskReport returns what the broker knows about its data beyond LogDirs.
 	DiskReport func() wire.DiskReport
 	// TieringReport returns the state of tiered storage for the partitions in asked, or for all if

@@ -3,6 +3,7 @@ package metrics
 import (
 	"cmp"
 	"context"
+	"io"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/prometheus/common/expfmt"
 
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/server"
@@ -78,6 +80,17 @@ func (r *Registry) Handler() http.Handler {
 		ErrorHandling:       promhttp.ContinueOnError,
 		MaxRequestsInFlight: scrapesMax,
 	})
+}
+
+// WriteText writes the metrics in Prometheus's text format. If some cannot be read, it writes the others.
+func (r *Registry) WriteText(w io.Writer) error {
+	families, unread := r.registry.Gather()
+	for _, family := range families {
+		if _, err := expfmt.MetricFamilyToText(w, family); err != nil {
+			return err
+		}
+	}
+	return unread
 }
 
 // Health is what a node can report from its first moment on.

@@ -23,7 +23,7 @@ const wholeFileBytesMax = 256 << 20
 
 // NewCommand returns the command moldau debug.
 func NewCommand(env *command.Env, bucket BucketFlags) *cobra.Command {
-	return command.Group("debug", "Inspect a broker's files and its bucket offline", dumpLog(env), newBucketCommand(env, bucket))
+	return command.Group("debug", "Collect diagnostics, and inspect a broker's files and its bucket offline", newBundleCommand(env), dumpLog(env), newBucketCommand(env, bucket))
 }
 
 func dumpLog(env *command.Env) *cobra.Command {

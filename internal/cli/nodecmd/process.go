@@ -30,6 +30,7 @@ func (p Process) StartBroker(ctx context.Context, cfg *config.Broker, logger *sl
 	deps := systemDeps(logger)
 	deps.LogLevel = level
 	deps.Profiles = profiles()
+	deps.OwnsProcess = true
 	deps.Version = p.Version
 	b, err := broker.New(cfg, deps)
 	if err != nil {

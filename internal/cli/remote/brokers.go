@@ -168,16 +168,21 @@ func (f *Brokers) DialAny(ctx context.Context, seeds []string, opts []kgo.Opt) (
 	return f.dialOne(ctx, seed, opts...)
 }
 
-// dialOne connects to a broker and waits for a response, so that a wrong address is reported once
-// and clearly instead of as a timeout later.
-func (f *Brokers) dialOne(ctx context.Context, seed string, opts ...kgo.Opt) (*kgo.Client, error) {
+// NewClient returns a client of one address that has not connected yet. The connection must have been resolved.
+func (f *Brokers) NewClient(seed string, opts ...kgo.Opt) (*kgo.Client, error) {
 	opts = append([]kgo.Opt{
 		kgo.SeedBrokers(seed), kgo.ClientID("moldau"), kgo.SoftwareNameAndVersion("moldau", softwareVersion(f.Env.Version)),
 		kgo.DialTimeout(f.Timeout), kgo.RetryTimeout(f.Timeout), kgo.MetadataMinAge(100 * time.Millisecond), kgo.WithHooks(&f.dials),
 		kgo.OnRebootstrapRequired(f.dials.onMisrouted),
 		kgo.DisableClientMetrics(), // Close would wait for a last push
 	}, opts...)
-	client, err := kgo.NewClient(append(opts, f.security.OptionsWith(f.Env.Dial, f.Timeout)...)...)
+	return kgo.NewClient(append(opts, f.security.OptionsWith(f.Env.Dial, f.Timeout)...)...)
+}
+
+// dialOne connects to a broker and waits for a response, so that a wrong address is reported once
+// and clearly instead of as a timeout later.
+func (f *Brokers) dialOne(ctx context.Context, seed string, opts ...kgo.Opt) (*kgo.Client, error) {
+	client, err := f.NewClient(seed, opts...)
 	if err != nil {
 		return nil, err
 	}

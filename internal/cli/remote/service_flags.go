@@ -32,9 +32,9 @@ func (s *ServiceFlags) Registry(ctx context.Context, brokers *Brokers) (*REST, e
 
 // Worker returns a client of the Connect worker, or nil. brokers must have been resolved.
 func (s *ServiceFlags) Worker(ctx context.Context, brokers *Brokers) *REST {
-	worker := s.connect.worker(brokers)
+	worker := s.connect.Worker(brokers)
 	if worker == nil && brokers.hasDevService(ctx, ConnectService) {
-		worker = (&ConnectorsFlag{url: ConnectService.devURL()}).worker(brokers)
+		worker = (&ConnectorsFlag{url: ConnectService.devURL()}).Worker(brokers)
 	}
 	if worker != nil {
 		worker.Timeout = max(worker.Timeout, restTimeout)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/redact"
 	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
@@ -37,8 +38,8 @@ type Connector struct {
 	raw      map[string]string
 	ignored  []string // names of settings that are known and have no effect; one can end in *
 	warnings []string // of the plugin's Validate
-	secrets  secretForms
-	provided secretForms // what providers have supplied for the settings that are not secrets
+	secrets  redact.Secrets
+	provided redact.Secrets // what providers have supplied for the settings that are not secrets
 }
 
 // A Definition is a setting under its full name, in a group for display.

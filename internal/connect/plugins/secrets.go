@@ -9,10 +9,11 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/redact"
 )
 
 // mask stands for a secret in responses and logs.
-const mask = "********"
+const mask = redact.Mask
 
 // HasMask reports whether a value is one that a response has masked.
 func HasMask(value string) bool { return strings.Contains(value, mask) }
@@ -108,7 +109,7 @@ func (c *Connector) findSecrets(supplied map[string][]string) {
 			}
 		}
 	}
-	c.secrets, c.provided = formsOf(all), formsOf(provided)
+	c.secrets, c.provided = redact.NewSecrets(all), redact.NewSecrets(provided)
 }
 
 // RedactLog returns a logger that masks the config's secrets.
