@@ -122,6 +122,13 @@ groups:
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           runbook: docs/operate/runbook.md#moldaudiskspacelow
+      - alert: MoldauDiskFilling
+        expr: moldau_log_dir_time_until_full_seconds < 24 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
+          runbook: docs/operate/runbook.md#moldaudiskfilling
       - alert: MoldauSlowFsync
         expr: histogram_quantile(0.99, rate(moldau_fsync_duration_seconds_bucket[5m])) > 1
         for: 10m

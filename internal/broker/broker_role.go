@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/backup"
 	"github.com/moldau/moldau/internal/broker/config"
+	"github.com/moldau/moldau/internal/broker/disks"
 	"github.com/moldau/moldau/internal/broker/handler"
 	"github.com/moldau/moldau/internal/broker/link"
 	"github.com/moldau/moldau/internal/broker/partition"
@@ -34,6 +35,7 @@ type brokerRole struct {
 
 	table        *replica.Table
 	mover        *replica.Mover
+	diskKeeper   *disks.Keeper
 	assigner     *replica.Assigner
 	replication  *replication // nil in a single-node cluster
 	coordinators *coordinators
@@ -112,8 +114,7 @@ func (b *brokerRole) startPartitions() {
 	if r := b.replication; r != nil {
 		r.isr.Start(b.table)
 	}
-	b.mover = replica.NewMover(b.table, b.store, b.deps.Logger)
-	b.onStop(func(context.Context) error { b.mover.Stop(); return nil })
+	b.startMover()
 	b.coordinators = b.newCoordinators()
 	b.onStop(func(context.Context) error { b.coordinators.stop(); return nil })
 	b.metadata.followers.partitions, b.metadata.followers.coordinators = b.table, b.coordinators
@@ -168,7 +169,7 @@ var durabilities = map[config.Durability]partition.Durability{
 func (b *brokerRole) startLogMaintenance(context.Context) error {
 	b.settleStrays()
 	b.store.Start()
-	b.mover.Resume()
+	b.keepDisks()
 	return nil
 }
 
@@ -187,6 +188,7 @@ func (b *brokerRole) addHandlerDeps(deps *handler.Deps) {
 		deps.ClaimBucket = b.remote.owner.Do
 	}
 	deps.BackupPeer = b.backup.Serve
+	deps.DirReports = b.diskKeeper.Report
 	deps.DiskReport = b.diskReport
 	deps.TieringReport = b.tieringReport
 	deps.Controller, deps.ToController, deps.Groups = b.forward, b.forward.toController, b.coordinators.groups

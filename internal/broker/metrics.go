@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/metrics"
+	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
 	"github.com/moldau/moldau/internal/storage/log"
@@ -89,6 +90,7 @@ func (b *brokerRole) exportBroker(context.Context) error {
 	b.measure(b.telemetry.Export)
 	if r := b.monitor.registry; r != nil {
 		r.WatchBroker(parts)
+		r.WatchDirs(func() []balance.DirReport { return b.diskKeeper.Report(context.Background(), balance.DirsQuery{}) })
 		r.WatchBackup(b.backup)
 		r.WatchTelemetry(b.telemetry)
 		r.WatchTiering(metrics.Tiering{

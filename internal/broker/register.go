@@ -35,7 +35,7 @@ func (b *brokerRole) register(ctx context.Context) error {
 		now:        b.deps.LeaseClock,
 		known:      b.quorum.ReadIndex,
 		dirs:       b.troubledDirs,
-		usage:      usageReporter{measure: b.measureUsage},
+		usage:      usageReporter{measure: b.measureUsage, keeper: b.diskKeeper},
 		aside:      func() int { return len(b.store.Aside()) },
 		stamps:     b.durableStamps,
 		lostCopies: b.lostCopies.Load,

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/broker/disks"
 	"github.com/moldau/moldau/internal/control/controller"
 )
 
@@ -12,12 +13,16 @@ import (
 // measures in the background, because a slow disk must not delay heartbeats.
 type usageReporter struct {
 	measure   func() *controller.Usage // nil: nothing is reported
+	keeper    *disks.Keeper            // nil: the controller is never asked for help
 	measuring atomic.Bool
 	measured  atomic.Pointer[controller.Usage] // until a heartbeat takes it
 }
 
 // attach adds the last measurement to a heartbeat, once.
 func (r *usageReporter) attach(req *kmsg.BrokerHeartbeatRequest) {
+	if r.keeper != nil {
+		r.keeper.Attach(req)
+	}
 	if usage := r.measured.Swap(nil); usage != nil {
 		controller.SetUsage(req, *usage)
 	}
@@ -25,6 +30,9 @@ func (r *usageReporter) attach(req *kmsg.BrokerHeartbeatRequest) {
 
 // answered starts a measurement if the controller asks for one.
 func (r *usageReporter) answered(resp *kmsg.BrokerHeartbeatResponse) {
+	if r.keeper != nil {
+		r.keeper.Answered(resp)
+	}
 	if r.measure != nil && controller.UsageWanted(resp) && r.measuring.CompareAndSwap(false, true) {
 		go func() {
 			defer r.measuring.Store(false)
@@ -34,7 +42,7 @@ func (r *usageReporter) answered(resp *kmsg.BrokerHeartbeatResponse) {
 }
 
 func (b *brokerRole) measureUsage() *controller.Usage {
-	usage := &controller.Usage{FreeBytes: -1, Sizes: map[controller.PartitionID]int64{}, Uploaded: map[controller.PartitionID]int64{}}
+	usage := &controller.Usage{Sizes: map[controller.PartitionID]int64{}, Uploaded: map[controller.PartitionID]int64{}}
 	for l := range b.store.All() {
 		size := l.SizeBytes()
 		if size == 0 {
@@ -48,17 +56,6 @@ func (b *brokerRole) measureUsage() *controller.Usage {
 			}
 		}
 	}
-	// Directories that report the same total and nearly the same free space are taken to share a volume.
-	seen := map[[2]int64]bool{}
-	for _, d := range b.store.Dirs() {
-		if d.Err != nil {
-			continue
-		}
-		total, usable := b.store.Volume(d.Path)
-		if volume := [2]int64{total, usable >> 26}; usable >= 0 && !seen[volume] {
-			seen[volume] = true
-			usage.FreeBytes = max(usage.FreeBytes, 0) + usable
-		}
-	}
+	usage.Disks, usage.FreeBytes = b.diskKeeper.Offers()
 	return usage
 }

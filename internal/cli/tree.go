@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/cli/consolecmd"
 	"github.com/moldau/moldau/internal/cli/ctxcmd"
 	"github.com/moldau/moldau/internal/cli/debugcmd"
+	"github.com/moldau/moldau/internal/cli/diskcmd"
 	"github.com/moldau/moldau/internal/cli/groupcmd"
 	"github.com/moldau/moldau/internal/cli/linkcmd"
 	"github.com/moldau/moldau/internal/cli/monitorcmd"
@@ -81,6 +82,7 @@ func subcommands(env *command.Env, nodes nodecmd.Runtime) []*cobra.Command {
 		consolecmd.NewCommand(env),
 		ctxcmd.NewCommand(env),
 		debugcmd.NewCommand(env, new(nodecmd.BucketFlags)),
+		diskcmd.NewCommand(env),
 		groupcmd.NewCommand(env),
 		linkcmd.NewCommand(env),
 		monitorcmd.NewDoctorCommand(env),

@@ -117,6 +117,7 @@ type Broker struct {
 	Cleaner                       log.CleanerConfig
 	RollbackUnconfirmed           bool // retention and compaction are paused
 	Replication                   Replication
+	Disks                         Disks
 	Throttles                     Throttles
 	HTTP                          HTTP
 	Console                       Console
@@ -260,6 +261,7 @@ func (b *Broker) resolveDynamic() {
 	b.ProducerIDExpirationMs = v.number("producer.id.expiration.ms")
 	const rollback = "metadata.rollback.unconfirmed"
 	b.RollbackUnconfirmed = v.flag(rollback) || v.dynamic.ClusterDefault[rollback] == "true" // no broker can opt out
+	b.Disks = Disks{Balance: v.flag("balancer.enable"), UsedPercentMax: v.number("balancer.disk.max.used.percent")}
 	b.Cleaner = log.CleanerConfig{
 		Enable:            v.flag("log.cleaner.enable") && !b.RollbackUnconfirmed,
 		Threads:           int(v.number("log.cleaner.threads")),
@@ -280,6 +282,7 @@ var together = [...]struct {
 	{(*Broker).checkCleaner, []string{"log.cleaner.dedupe.buffer.size", "log.cleaner.threads"}},
 	{(*Broker).checkCompactionLag, []string{"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"}},
 	{(*Broker).checkCordon, []string{cordonedDirs}},
+	{(*Broker).checkDrain, []string{drainedDirs}},
 	{(*Broker).checkConnections, []string{"max.connections.per.ip", "max.connections.per.ip.overrides"}},
 }
 

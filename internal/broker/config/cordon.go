@@ -3,11 +3,33 @@ package config
 import (
 	"path/filepath"
 	"slices"
+
+	"github.com/moldau/moldau/internal/kafka/balance"
 )
 
-const cordonedDirs = "cordoned.log.dirs"
+const (
+	cordonedDirs = "cordoned.log.dirs"
+	drainedDirs  = balance.DrainedDirsConfig
+)
 
-// Cordoned reports whether a data directory is to get no new replicas (KIP-1066).
+// disksLevel is the Since of the balancer's settings for disks.
+const disksLevel = 7
+
+// Disks says when a broker moves replicas off its disks. It is dynamic.
+type Disks struct {
+	Balance        bool  // balancer.enable
+	UsedPercentMax int64 // balancer.disk.max.used.percent
+}
+
+// Closed reports whether a data directory is to get no new replicas.
+func (b *Broker) Closed(dir string) bool { return b.Cordoned(dir) || b.Drained(dir) }
+
+// Drained reports whether a data directory is to be kept empty.
+func (b *Broker) Drained(dir string) bool {
+	return containsDir(b.values.list(drainedDirs), dir)
+}
+
+// Cordoned reports whether a data directory is one of cordoned.log.dirs (KIP-1066).
 func (b *Broker) Cordoned(dir string) bool {
 	return containsDir(b.values.list(cordonedDirs), dir)
 }
@@ -25,6 +47,26 @@ func (b *Broker) checkCordon() error {
 	for _, dir := range cordoned {
 		if !containsDir(b.LogDirs, dir) {
 			return b.problem(cordonedDirs, "%q is not one of log.dirs, which are %q", dir, b.LogDirs)
+		}
+	}
+	return nil
+}
+
+// checkDrain leaves a directory for the replicas to go to. It accepts one that is not in log.dirs,
+// because taking it out of there is what a drain is for.
+func (b *Broker) checkDrain() error {
+	open := func(dir string) bool { return !b.Closed(dir) }
+	if b.Roles.Broker && slices.ContainsFunc(b.LogDirs, b.Drained) && !slices.ContainsFunc(b.LogDirs, open) {
+		return b.problem(drainedDirs, "one of log.dirs must be neither drained nor cordoned; to take the whole broker out of use, run moldau cluster drain %d", b.NodeID)
+	}
+	return nil
+}
+
+// checkNewDrains rejects a misspelt directory among those that were not drained before.
+func (b *Broker) checkNewDrains(before *Broker) error {
+	for _, dir := range b.values.list(drainedDirs) {
+		if !before.Drained(dir) && !containsDir(b.LogDirs, dir) {
+			return b.problem(drainedDirs, "%q is not one of log.dirs, which are %q", dir, b.LogDirs)
 		}
 	}
 	return nil

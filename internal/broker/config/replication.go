@@ -32,6 +32,15 @@ type Throttles struct {
 	Leader   int64 // leader.replication.throttled.rate
 	Follower int64 // follower.replication.throttled.rate
 	Balancer int64 // balancer.throttle.bytes.per.second
+	Dirs     int64 // replica.alter.log.dirs.io.max.bytes.per.second
+}
+
+// PlannedDirs returns the limit on the balancer's moves between the directories of a broker.
+func (t Throttles) PlannedDirs() int64 {
+	if t.Dirs >= 0 {
+		return t.Dirs
+	}
+	return t.Balancer
 }
 
 func (b *Broker) resolveThrottles() {
@@ -45,6 +54,7 @@ func (b *Broker) resolveThrottles() {
 		Leader:   rate("leader.replication.throttled.rate"),
 		Follower: rate("follower.replication.throttled.rate"),
 		Balancer: rate("balancer.throttle.bytes.per.second"),
+		Dirs:     rate("replica.alter.log.dirs.io.max.bytes.per.second"),
 	}
 }
 

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -84,7 +85,8 @@ func (b *Broker) CheckAltered(clusterDefault bool, alter func(set map[string]str
 	maps.Copy(set, *layer)
 	alter(set)
 	*layer = set
-	return inOneLine(b.with(d).checkTogether())
+	after := b.with(d)
+	return inOneLine(cmp.Or(after.checkTogether(), after.checkNewDrains(b)))
 }
 
 func checkDynamic(clusterDefault bool, name, text string, known []string) error {
@@ -224,6 +226,7 @@ func (s *Schema) Balancer(defaults map[string]string) balance.Settings {
 		Auto:           v.flag("balancer.enable"),
 		MovesPerBroker: int(v.number("balancer.max.moves.per.broker")),
 		ReplaceAfter:   time.Duration(replaceAfter) * time.Millisecond,
+		CopyRate:       v.number("balancer.throttle.bytes.per.second"),
 		LeaderRacks:    v.list("preferred.leader.racks"),
 	}
 }

@@ -37,7 +37,7 @@ func alterReplicaLogDirs(h *Handlers, x *server.Exchange) {
 	for i := range req.Dirs {
 		d := &req.Dirs[i]
 		refused := denied
-		if refused == nil && h.Config().Cordoned(d.Dir) {
+		if refused == nil && h.Config().Closed(d.Dir) {
 			refused = kerr.InvalidReplicaAssignment
 		}
 		for j := range d.Topics {

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/aside"
+	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/wire"
 	"github.com/moldau/moldau/internal/storage/log"
@@ -57,6 +58,9 @@ func describeLogDirs(h *Handlers, x *server.Exchange) {
 	if query, _ := wire.DiskReportField.Get(&req.UnknownTags); query != nil {
 		wire.DiskReportField.Set(&resp.UnknownTags, h.DiskReport())
 	}
+	if query, _ := balance.DirsQueryField.Get(&req.UnknownTags); query != nil {
+		balance.DirsField.Set(&resp.UnknownTags, h.DirReports(x.Context(), *query))
+	}
 	asked := askedOf(&req)
 	if query, _ := wire.TieringQueryField.Get(&req.UnknownTags); query != nil {
 		wire.TieringReportField.Set(&resp.UnknownTags, h.TieringReport(x.Context(), *query, asked))
@@ -65,7 +69,7 @@ func describeLogDirs(h *Handlers, x *server.Exchange) {
 	for _, d := range h.LogDirs.Dirs() {
 		out := kmsg.NewDescribeLogDirsResponseDir()
 		out.Dir, out.ErrorCode = d.Path, code(d.Err)
-		out.IsCordoned = h.Config().Cordoned(d.Path)
+		out.IsCordoned = h.Config().Closed(d.Path)
 		if path, err := filepath.Abs(d.Path); err == nil {
 			out.Dir = path
 		}

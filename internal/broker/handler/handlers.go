@@ -25,6 +25,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/aside"
 	"github.com/moldau/moldau/internal/kafka/backupapi"
+	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/kafka/debugapi"
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -55,6 +56,8 @@ type Deps struct {
 	RemoteReader *remoteread.Reader
 	// Faults returns the problems that keep replicas from being fully served. It may be nil.
 	Faults func() []aside.Fault
+	// DirReports says how the data directories grow, and what moves between them.
+	DirReports func(context.Context, balance.DirsQuery) []balance.DirReport
 	// MoveReplica starts moving a replica to a data directory, unless it is already there.
 	MoveReplica func(tp ids.TopicPartition, dir string) error
 	// AlterAside restores or discards a set-aside replica, and returns what is left for the operator to do.

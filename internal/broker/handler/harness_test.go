@@ -121,7 +121,8 @@ func startBrokerOn(t testing.TB, fs vfs.FS, dirs string, pairs ...string) *broke
 			BrokerID: testNode, IncarnationID: ids.NewUUID(), BrokerEpoch: metadata.EpochOfEntry,
 			Endpoints: []metadata.Endpoint{{Listener: testListener, Host: testHost, Port: testPort}},
 		})
-	b.mover = replica.NewMover(b.table, b.store, discard)
+	unlimited := func() int64 { return -1 }
+	b.mover = replica.NewMover(b.table, b.store, replica.MoveRates{Requested: unlimited, Planned: unlimited}, discard)
 	b.handlers = New(Deps{
 		Telemetry: telemetry.New(cfg.Telemetry, discard),
 		Quotas:    quota.NewAccounts(cfg.QuotaWindows()),

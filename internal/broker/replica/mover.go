@@ -2,12 +2,17 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/broker/partition"
+	"github.com/moldau/moldau/internal/broker/throttle"
+	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
 )
@@ -27,20 +32,63 @@ type Mover struct {
 	table  *Table
 	moves  Moves
 	logger *slog.Logger
+	// requested limits all moves together. If it has no rate, planned limits the balancer's.
+	requested, planned *throttle.Limiter
 
 	mu struct {
-		sync.Mutex                        // leaf
-		waiting    map[string][]*log.Move // by destination; a key exists while its goroutine runs
+		sync.Mutex                             // leaf
+		waiting    map[string][]*job           // by destination; a key exists while its goroutine runs
+		latest     map[ids.TopicPartition]*job // unfinished, or failed within failureMemory
 		stopped    bool
 	}
 	workers sync.WaitGroup
 }
 
+// failureMemory is how long States reports a failed move.
+const failureMemory = time.Minute
+
+// MoveRates return throttles in bytes per second, as throttle.NewLimiter takes them.
+type MoveRates struct {
+	Requested func() int64 // replica.alter.log.dirs.io.max.bytes.per.second
+	Planned   func() int64 // balancer.throttle.bytes.per.second
+}
+
+// MoveState describes the latest move of a partition.
+type MoveState struct {
+	Reason balance.Reason
+	Err    error // nil while it is under way
+	Failed time.Time
+}
+
+// A job is a move with its throttle. Mover.mu guards state.Err and state.Failed.
+type job struct {
+	*log.Move
+	state MoveState
+	pace  pace
+}
+
 // NewMover returns a Mover for the partitions of t.
-func NewMover(t *Table, moves Moves, logger *slog.Logger) *Mover {
+func NewMover(t *Table, moves Moves, rates MoveRates, logger *slog.Logger) *Mover {
 	m := &Mover{table: t, moves: moves, logger: logger}
-	m.mu.waiting = make(map[string][]*log.Move)
+	m.requested = throttle.NewLimiter(rates.Requested)
+	m.planned = throttle.NewLimiter(rates.Planned)
+	m.mu.waiting = make(map[string][]*job)
+	m.mu.latest = make(map[ids.TopicPartition]*job)
 	return m
+}
+
+// States returns the moves that are under way or have failed lately.
+func (m *Mover) States() map[ids.TopicPartition]MoveState {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.mu.latest, func(_ ids.TopicPartition, j *job) bool {
+		return j.state.Err != nil && time.Since(j.state.Failed) > failureMemory
+	})
+	states := make(map[ids.TopicPartition]MoveState, len(m.mu.latest))
+	for tp, j := range m.mu.latest {
+		states[tp] = j.state
+	}
+	return states
 }
 
 // Move starts moving a replica to a data directory. If the replica is already there, any move to
@@ -48,6 +96,27 @@ func NewMover(t *Table, moves Moves, logger *slog.Logger) *Mover {
 // KAFKA_STORAGE_ERROR if dir or the replica is offline, UNKNOWN_TOPIC_OR_PARTITION if there is no
 // such partition, and REPLICA_NOT_AVAILABLE if this broker has no replica of it.
 func (m *Mover) Move(tp ids.TopicPartition, dir string) error {
+	return m.begin(tp, dir, balance.Requested)
+}
+
+// Start is Move for the balancer, which learns of a failure from States.
+func (m *Mover) Start(tp ids.TopicPartition, dir string, reason balance.Reason) {
+	_, err := m.table.ByName([]byte(tp.Topic), tp.Partition) // only a replica that is served can switch logs
+	if err == nil {
+		err = m.begin(tp, dir, reason)
+	}
+	if err != nil {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.mu.latest[tp] = &job{state: MoveState{Reason: reason, Err: moveError(tp, dir, err), Failed: time.Now()}}
+	}
+}
+
+func moveError(tp ids.TopicPartition, dir string, cause error) error {
+	return fmt.Errorf("the move of %s to %s has failed: %w", tp, dir, cause)
+}
+
+func (m *Mover) begin(tp ids.TopicPartition, dir string, reason balance.Reason) error {
 	move, err := m.moves.BeginMove(tp, dir)
 	if errors.Is(err, log.ErrUnknownPartition) {
 		_, known := m.table.ByName([]byte(tp.Topic), tp.Partition)
@@ -61,14 +130,15 @@ func (m *Mover) Move(tp ids.TopicPartition, dir string) error {
 	if err != nil || move == nil {
 		return err
 	}
-	m.logger.Info("moving a replica to another data directory", "partition", tp.String(), "dir", dir)
+	m.logger.Info("moving a replica to another data directory", "partition", tp.String(), "dir", dir, "reason", string(reason))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.stopped {
 		return kerr.KafkaStorageError
 	}
 	queue, working := m.mu.waiting[dir]
-	m.mu.waiting[dir] = append(queue, move)
+	m.mu.latest[tp] = &job{Move: move, state: MoveState{Reason: reason}}
+	m.mu.waiting[dir] = append(queue, m.mu.latest[tp])
 	if !working {
 		m.workers.Go(func() { m.work(dir) })
 	}
@@ -77,9 +147,9 @@ func (m *Mover) Move(tp ids.TopicPartition, dir string) error {
 
 // Resume restarts the moves that were interrupted when the process last exited. It must be called
 // once, after the table has opened its partitions.
-func (m *Mover) Resume() {
+func (m *Mover) Resume(reason func(ids.TopicPartition) balance.Reason) {
 	for tp, dir := range m.moves.Interrupted() {
-		if err := m.Move(tp, dir); err != nil {
+		if err := m.begin(tp, dir, reason(tp)); err != nil {
 			m.logger.Warn("abandoned an interrupted replica move",
 				"partition", tp.String(), "dir", dir, "cause", err)
 		}
@@ -101,25 +171,43 @@ func (m *Mover) work(dir string) {
 		if !ok {
 			return
 		}
-		if err := m.run(move); err != nil {
-			m.abort(move, dir, err)
+		err := m.run(move)
+		if err != nil {
+			err = m.abort(move, dir, err)
 		}
+		m.ended(move, err)
 	}
 }
 
-// abort cancels a failed move. It logs the failure, unless the move was canceled or the partition
+// abort cancels a failed move. It returns the failure, unless the move was canceled or the partition
 // deleted.
-func (m *Mover) abort(move *log.Move, dir string, cause error) {
+func (m *Mover) abort(move *job, dir string, cause error) error {
 	move.Cancel()
 	tp := move.TopicPartition()
 	if _, err := m.table.ByName([]byte(tp.Topic), tp.Partition); err != nil || errors.Is(cause, log.ErrMoveEnded) {
-		return
+		return nil
 	}
-	m.logger.Error("failed to move a replica to another data directory; request the move again to retry",
-		"partition", tp.String(), "dir", dir, "cause", cause)
+	return moveError(tp, dir, cause)
 }
 
-func (m *Mover) next(dir string) (move *log.Move, ok bool) {
+// ended forgets a move, or keeps its failure for States.
+func (m *Mover) ended(move *job, failure error) {
+	tp := move.TopicPartition()
+	if failure != nil {
+		m.logger.Error("failed to move a replica to another data directory; only the balancer's moves are retried without a new request",
+			"partition", tp.String(), "cause", failure)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if failure != nil {
+		move.state.Err = failure
+		move.state.Failed = time.Now()
+	} else if m.mu.latest[tp] == move {
+		delete(m.mu.latest, tp)
+	}
+}
+
+func (m *Mover) next(dir string) (move *job, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	queue := m.mu.waiting[dir]
@@ -133,7 +221,7 @@ func (m *Mover) next(dir string) (move *log.Move, ok bool) {
 
 // run copies the log, and switches the partition to the copy. It returns early if the mover stops
 // or the move is canceled.
-func (m *Mover) run(move *log.Move) error {
+func (m *Mover) run(move *job) error {
 	p, err := m.copyAndSwitch(move)
 	for errors.Is(err, log.ErrCopyOutdated) {
 		p, err = m.copyAndSwitch(move)
@@ -154,7 +242,7 @@ const moveSyncsMax = 5
 // copyAndSwitch copies a log, switches its partition to the copy, and returns the partition, or nil
 // if the mover stops. The switch blocks the partition while the remainder is copied and fsynced,
 // and an fsync can take seconds. So it first repeats both steps until the remainder is small.
-func (m *Mover) copyAndSwitch(move *log.Move) (*partition.Partition, error) {
+func (m *Mover) copyAndSwitch(move *job) (*partition.Partition, error) {
 	for syncs := 0; ; syncs++ {
 		pieces, err := m.copyAll(move)
 		if pieces == 0 || err != nil {
@@ -176,10 +264,10 @@ func (m *Mover) copyAndSwitch(move *log.Move) (*partition.Partition, error) {
 
 // copyAll copies until the copy has caught up. It returns the number of pieces copied, or 0 if the
 // mover stops.
-func (m *Mover) copyAll(move *log.Move) (pieces int, err error) {
+func (m *Mover) copyAll(move *job) (pieces int, err error) {
 	for caughtUp := false; !caughtUp; pieces++ {
-		if m.isStopped() {
-			return 0, nil
+		if goOn, err := m.awaitTurn(move); !goOn {
+			return 0, err
 		}
 		caughtUp, err = move.Copy()
 		if err != nil {
@@ -187,6 +275,26 @@ func (m *Mover) copyAll(move *log.Move) (pieces int, err error) {
 		}
 	}
 	return pieces, nil
+}
+
+// awaitTurn waits until the throttle allows a step. It returns false if the move fails or the mover stops.
+func (m *Mover) awaitTurn(move *job) (bool, error) {
+	for !m.isStopped() {
+		copied, left, err := move.Progress()
+		if err != nil {
+			return false, err
+		}
+		move.pace.limiter = m.requested
+		if !m.requested.Limits() && move.state.Reason != balance.Requested {
+			move.pace.limiter = m.planned
+		}
+		wait, err := move.pace.next(time.Now(), copied, left)
+		if wait == 0 {
+			return err == nil, err
+		}
+		time.Sleep(wait) // a fraction of a second
+	}
+	return false, nil
 }
 
 func (m *Mover) isStopped() bool {

@@ -16,12 +16,16 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
-func (f *fixture) mover() *Mover { return NewMover(f.Table, f.store, slog.New(slog.DiscardHandler)) }
+func (f *fixture) mover() *Mover {
+	unlimited := func() int64 { return -1 }
+	return NewMover(f.Table, f.store, MoveRates{Requested: unlimited, Planned: unlimited}, slog.New(slog.DiscardHandler))
+}
 
 // otherDir is the directory that a partition is not in.
 func otherDir(p *partition.Partition) string {
@@ -153,7 +157,7 @@ func TestMoveResumes(t *testing.T) {
 	p := f.partition("t", 0)
 	watch := partition.NewWatch()
 	p.Watch(watch, 0)
-	m.Resume()
+	m.Resume(func(ids.TopicPartition) balance.Reason { return balance.Resumed })
 	for p.Log().DataDir() == from {
 		<-watch.C
 	}

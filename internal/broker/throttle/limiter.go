@@ -32,6 +32,9 @@ func NewLimiter(rate func() int64) *Limiter { return &Limiter{rate: rate} }
 // Limits reports whether a rate is set.
 func (l *Limiter) Limits() bool { return l.rate() >= 0 }
 
+// Paused reports whether the rate is 0.
+func (l *Limiter) Paused() bool { return l.rate() == 0 }
+
 // Allow returns how many bytes may be transferred now, or else how long to wait before asking again.
 func (l *Limiter) Allow(now time.Time) (bytes int32, wait time.Duration) {
 	rate := float64(l.rate())

@@ -223,6 +223,9 @@ func partitionMoves(env *command.Env) *cobra.Command {
 					return err
 				}
 				admin.MeasureMoves(ctx, m.Kafka, moves)
+				if count := admin.CountDirMoves(ctx, m.Kafka); count > 0 {
+					fmt.Fprintf(env.Stderr, "not listed here: %s between the disks of one broker; see moldau disk ls\n", prose.Count(count, "move"))
+				}
 				return printMoves(env, moves, &output)
 			})
 		}),
@@ -263,6 +266,9 @@ func printMoves(env *command.Env, moves []admin.Move, output *command.OutputFlag
 		by, state := "operator", "copying"
 		if m.Planned {
 			by = "balancer"
+		}
+		if m.Reason != "" {
+			by += " (" + m.Reason + ")"
 		}
 		if m.Blocked != "" {
 			state = "blocked: " + m.Blocked

@@ -45,7 +45,7 @@ func CommandBalancer(ctx context.Context, broker kmsg.Requestor, cmd balance.Com
 	for _, r := range report.Moves {
 		from, to := ConvertIDs[int32](r.From), ConvertIDs[int32](r.To)
 		bytes := r.Bytes * int64(len(Except(to, from)))
-		moves = append(moves, Move{Topic: r.Topic, Partition: r.Partition, From: from, To: to,
+		moves = append(moves, Move{Topic: r.Topic, Partition: r.Partition, From: from, To: to, Reason: string(r.Reason),
 			Planned: r.Planned, Started: r.Started, Blocked: r.Blocked, Bytes: bytes, BytesLeft: bytes, tiered: r.Tiered})
 	}
 	return moves, ConvertIDs[int32](report.Draining), nil

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/kafka/aside"
+	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
@@ -25,8 +28,9 @@ type brokerDirs struct {
 	broker  kmsg.DescribeClusterResponseBroker
 	dirs    []kmsg.DescribeLogDirsResponseDir
 	aside   []aside.Replica
-	report  wire.DiskReport    // zero from Apache Kafka and older releases
-	tiering wire.TieringReport // zero from those too, and if it was not asked for
+	report  wire.DiskReport     // zero from Apache Kafka and older releases
+	tiering wire.TieringReport  // zero from those too, and if it was not asked for
+	details []balance.DirReport // empty from those too
 	faults  []aside.Fault
 	err     error
 	denied  error // of the whole response
@@ -53,6 +57,7 @@ func describeDirs(ctx context.Context, client *kgo.Client, members []kmsg.Descri
 		req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // none; nil stands for all
 		aside.ListField.Set(&req.UnknownTags, nil)
 		wire.DiskReportField.Set(&req.UnknownTags, wire.DiskReport{})
+		balance.DirsQueryField.Set(&req.UnknownTags, balance.DirsQuery{})
 		if tiering != nil {
 			wire.TieringQueryField.Set(&req.UnknownTags, *tiering)
 		}
@@ -63,36 +68,50 @@ func describeDirs(ctx context.Context, client *kgo.Client, members []kmsg.Descri
 		list, err := asideOf(resp)
 		report, reportErr := wire.DiskReportField.Get(&resp.UnknownTags)
 		tiered, tieredErr := wire.TieringReportField.Get(&resp.UnknownTags)
+		details, detailsErr := balance.DirsField.Get(&resp.UnknownTags)
 		return brokerDirs{
+			details: orZero(details),
 			broker:  b,
 			dirs:    resp.Dirs,
 			aside:   list,
 			faults:  faultsOf(resp),
 			report:  orZero(report),
 			tiering: orZero(tiered),
-			err:     errors.Join(err, reportErr, tieredErr),
+			err:     errors.Join(err, reportErr, tieredErr, detailsErr),
 			denied:  kerr.ErrorForCode(resp.ErrorCode),
 		}
 	})
 }
 
 // Disk is the space of the volumes that hold a broker's data directories, in bytes.
-type Disk struct{ Used, Total int64 }
+type Disk struct {
+	Used, Total int64
+	FullIn      *time.Duration // of the first that will be, if that is known
+}
 
-// DescribeDisks returns the disks of the brokers that report them. Directories with equal figures are
-// taken to share a volume.
+// DescribeDisks returns the disks of the brokers that report them. Unless a broker says which directories
+// share a volume, those with equal figures are taken to.
 func DescribeDisks(ctx context.Context, client *kgo.Client, members []kmsg.DescribeClusterResponseBroker) map[int32]Disk {
 	disks := make(map[int32]Disk)
 	for _, b := range describeDirs(ctx, client, members, nil) {
-		counted := make(map[Disk]bool)
-		for _, d := range b.dirs {
-			if volume := (Disk{d.TotalBytes - d.UsableBytes, d.TotalBytes}); d.ErrorCode == 0 && d.TotalBytes > 0 && !counted[volume] {
-				sum := disks[b.broker.NodeID]
-				disks[b.broker.NodeID], counted[volume] = Disk{sum.Used + volume.Used, sum.Total + volume.Total}, true
+		sum := Disk{FullIn: firstFull(b.details)}
+		for i, d := range b.dirs {
+			counted := slices.ContainsFunc(b.dirs[:i], func(other kmsg.DescribeLogDirsResponseDir) bool { return b.shareVolume(d, other) })
+			if d.ErrorCode == 0 && d.TotalBytes > 0 && !counted {
+				sum.Used += d.TotalBytes - d.UsableBytes
+				sum.Total += d.TotalBytes
+				disks[b.broker.NodeID] = sum
 			}
 		}
 	}
 	return disks
+}
+
+func (b *brokerDirs) shareVolume(d, other kmsg.DescribeLogDirsResponseDir) bool {
+	if len(b.details) > 0 {
+		return slices.Contains(reportOf(b.details, d.Dir).SharesDisk, other.Dir)
+	}
+	return d.TotalBytes == other.TotalBytes && d.UsableBytes == other.UsableBytes
 }
 
 // readDirs is describeDirs with the largest topics, for the advice on a disk that is low on space.
@@ -100,7 +119,7 @@ func (e *examiner) readDirs(ctx context.Context, members []kmsg.DescribeClusterR
 	all := describeDirs(ctx, e.client, members, e.tieringQuery(ctx))
 	for i, b := range all {
 		for _, d := range b.dirs {
-			if isFull(d) || freePercent(d) < e.MinFreePercent {
+			if isFull(d) || freePercent(d) < e.MinFreePercent || fillsSoon(reportOf(b.details, d.Dir)) {
 				all[i].largest = largestTopics(ctx, e.client, b.broker.NodeID)
 				break
 			}
@@ -144,7 +163,10 @@ func freePercent(d kmsg.DescribeLogDirsResponseDir) float64 {
 
 func (h *Health) checkDisks(v *Cluster, minFreePercent float64) {
 	lowest := math.Inf(1)
+	var details []balance.DirReport
 	for _, b := range v.dirs {
+		details = append(details, b.details...)
+		h.judgeDrains(b)
 		for _, d := range b.dirs {
 			h.judgeDir(v, b, d, minFreePercent)
 			lowest = min(lowest, freePercent(d))
@@ -152,20 +174,26 @@ func (h *Health) checkDisks(v *Cluster, minFreePercent float64) {
 	}
 	if math.IsInf(lowest, 1) {
 		h.skipCheck("disks", "no broker reports its free space")
-	} else {
-		h.closeCheck("disks", fmt.Sprintf("the fullest has %.0f%% free", math.Floor(lowest)))
+		return
 	}
+	summary := fmt.Sprintf("the fullest has %.0f%% free", math.Floor(lowest))
+	if left := firstFull(details); left != nil {
+		summary += ", and the first will be full in " + prose.Duration(*left)
+	}
+	h.closeCheck("disks", summary)
 }
 
 func (h *Health) judgeDir(v *Cluster, b brokerDirs, d kmsg.DescribeLogDirsResponseDir, minFreePercent float64) {
 	at := fmt.Sprintf("the data directory %s of broker %d", d.Dir, b.broker.NodeID)
-	switch {
+	switch details := reportOf(b.details, d.Dir); {
 	case d.ErrorCode != 0:
 		h.FailedDirs = append(h.FailedDirs, TroubledDir{b.broker.NodeID, d.Dir, -1})
 		h.wrong(fmt.Sprintf("%s has failed (%s)", at, ErrorName(kerr.ErrorForCode(d.ErrorCode))), "check the broker's log for the cause, repair the disk, and restart the broker")
 	case isFull(d):
 		h.FullDirs = append(h.FullDirs, TroubledDir{b.broker.NodeID, d.Dir, d.UsableBytes})
 		h.wrong(fmt.Sprintf("%s has %d MiB left: writes are rejected when a disk is full", at, d.UsableBytes>>20), v.freeSpace(b.largest[d.Dir]))
+	case fillsSoon(details):
+		h.warn(at+" "+growthText(details), v.freeSpace(b.largest[d.Dir]))
 	case freePercent(d) < minFreePercent:
 		h.warn(fmt.Sprintf("%s has %s free, %.1f%% of its disk", at, prose.Bytes(d.UsableBytes), freePercent(d)), v.freeSpace(b.largest[d.Dir]))
 	}

@@ -20,6 +20,7 @@ type Move struct {
 	From      []int32 `json:"from"`
 	To        []int32 `json:"to"`
 	Planned   bool    `json:"planned" doc:"By the balancer."`
+	Reason    string  `json:"reason,omitempty" doc:"Set if the balancer makes it to relieve a disk."`
 	Started   bool    `json:"started" doc:"False while a planned move waits its turn."`
 	Blocked   string  `json:"blocked" doc:"Why it cannot make progress, or empty."`
 	Bytes     int64   `json:"bytes" doc:"To copy, for all new replicas together."`

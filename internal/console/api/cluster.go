@@ -38,8 +38,9 @@ type cluster struct {
 
 type clusterBroker struct {
 	admin.Broker
-	DiskUsedBytes  *int64 `json:"disk_used_bytes" doc:"Of the volumes that hold its data directories."`
-	DiskTotalBytes *int64 `json:"disk_total_bytes"`
+	DiskUsedBytes     *int64   `json:"disk_used_bytes" doc:"Of the volumes that hold its data directories."`
+	DiskTotalBytes    *int64   `json:"disk_total_bytes"`
+	DiskFullInSeconds *float64 `json:"disk_full_in_seconds" doc:"When its first disk will be full at the current growth; null if none is known to fill."`
 }
 
 func getCluster(ctx context.Context, c *call, _ *struct{}) (*cluster, error) {
@@ -82,6 +83,9 @@ func (c *call) brokersOf(v *admin.Cluster, disks map[int32]admin.Disk) []cluster
 		broker := clusterBroker{Broker: *b}
 		if disk, ok := disks[b.ID]; ok {
 			broker.DiskUsedBytes, broker.DiskTotalBytes = &disk.Used, &disk.Total
+			if disk.FullIn != nil {
+				broker.DiskFullInSeconds = new(disk.FullIn.Seconds())
+			}
 		}
 		brokers = append(brokers, broker)
 	}

@@ -183,6 +183,7 @@ func (c *Core) report() *balance.Report {
 			Topic: at.t.Name, Partition: int32(at.index), From: m.Original, To: m.Target,
 			Tiered: remote.Start < remote.ServedEnd(),
 			Bytes:  c.bytesToCopy(at), Planned: m.Planned, Started: m.Started, Blocked: blocked,
+			Reason: c.relief.moves[at.id()].reason,
 		})
 	}
 	return report

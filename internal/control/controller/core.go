@@ -115,6 +115,8 @@ type Core struct {
 	nextPlan time.Time               // before which AutoBalance does not plan
 	reviewed time.Time               // when Review last had; zero where it is due
 
+	relief relief
+
 	tokensSwept time.Time // when sweepTokens last looked
 }
 

@@ -203,6 +203,7 @@ func (c *Controller) moveReplicas(now time.Time) {
 		c.deps.Logger.Warn("the balancer found no plan and will try again", "err", err)
 	}
 	c.decideUnasked(plan)
+	c.decideUnasked(c.core.RelieveDisks(now))
 	c.decideUnasked(c.core.CompleteMoves())
 	c.decideUnasked(c.core.StartMoves())
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -26,6 +27,9 @@ type session struct {
 	usage    Usage
 	reported time.Time // when usage came, or zero
 	asked    time.Time // since when a plan has been waiting for usage, or zero
+
+	pressure balance.Reason    // see balance.PressureField
+	stuck    map[string]string // see balance.StuckField
 }
 
 func (s *session) hear(now time.Time, offset ids.Offset) {
@@ -69,6 +73,7 @@ func (c *Core) session(id ids.NodeID, now time.Time) *session {
 // Lead begins the sessions anew: this node decides from now on.
 func (c *Core) Lead(now time.Time) {
 	clear(c.sessions)
+	c.relief = relief{}
 	c.timeline = ids.ZeroUUID
 	c.looked, c.balanced, c.reviewed = now, now, time.Time{}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -35,12 +36,14 @@ type PartitionID struct {
 
 // Usage is what a broker has on its disks.
 type Usage struct {
-	// FreeBytes is the usable space of its online log directories, or -1 if that is not known.
+	// FreeBytes is the usable space of the log directories that take replicas, or -1 if that is not known.
 	FreeBytes int64
 	// Sizes has the bytes of the replicas that are not empty.
 	Sizes map[PartitionID]int64
 	// Uploaded has the part of each size that is in tiered storage, which a new replica does not copy.
 	Uploaded map[PartitionID]int64
+	// Disks is empty from a broker of an earlier release.
+	Disks []balance.DiskOffer
 }
 
 // UsageWanted reports whether the controller asks for the broker's Usage.
@@ -51,6 +54,9 @@ func UsageWanted(resp *kmsg.BrokerHeartbeatResponse) bool {
 // SetUsage adds u to a heartbeat.
 func SetUsage(req *kmsg.BrokerHeartbeatRequest, u Usage) {
 	req.UnknownTags.Set(usageTag, appendSizes(kbin.AppendInt64(nil, u.FreeBytes), u.Sizes))
+	if len(u.Disks) > 0 {
+		balance.OffersField.Set(&req.UnknownTags, u.Disks)
+	}
 	if len(u.Uploaded) > 0 {
 		req.UnknownTags.Set(uploadedTag, appendSizes(nil, u.Uploaded))
 	}
@@ -81,6 +87,9 @@ func usageOf(req *kmsg.BrokerHeartbeatRequest) (Usage, bool) {
 	r := kbin.Reader{Src: data}
 	uploaded := kbin.Reader{Src: taggedBytes(&req.UnknownTags, uploadedTag)}
 	u := Usage{FreeBytes: r.Int64(), Sizes: readSizes(&r), Uploaded: readSizes(&uploaded)}
+	if disks, _ := balance.OffersField.Get(&req.UnknownTags); disks != nil { // nil if it is not valid
+		u.Disks = *disks
+	}
 	return u, r.Ok() && uploaded.Ok()
 }
 
@@ -95,6 +104,7 @@ func taggedBytes(tags *kmsg.Tags, tag uint32) (value []byte) {
 
 // exchangeUsage takes the Usage of a heartbeat, and asks for the next if one is due.
 func (c *Core) exchangeUsage(s *session, req *kmsg.BrokerHeartbeatRequest, resp *kmsg.BrokerHeartbeatResponse, now time.Time) {
+	c.exchangePressure(s, req, resp)
 	if u, ok := usageOf(req); ok {
 		s.usage, s.reported, s.asked = u, now, time.Time{}
 	}
@@ -121,7 +131,7 @@ func (c *Core) UsageReady(now time.Time) bool {
 // sizeOn returns the bytes that a broker has reported for a partition.
 func (c *Core) sizeOn(id ids.NodeID, at located) int64 {
 	if s := c.sessions[id]; s != nil {
-		return s.usage.Sizes[PartitionID{at.t.ID, int32(at.index)}]
+		return s.usage.Sizes[at.id()]
 	}
 	return 0
 }
@@ -139,7 +149,7 @@ func (c *Core) sizeOf(at located) (size int64) {
 func (c *Core) bytesToCopy(at located) (size int64) {
 	for _, id := range at.p.Replicas {
 		if s := c.sessions[id]; s != nil {
-			size = max(size, c.sizeOn(id, at)-s.usage.Uploaded[PartitionID{at.t.ID, int32(at.index)}])
+			size = max(size, c.sizeOn(id, at)-s.usage.Uploaded[at.id()])
 		}
 	}
 	return size

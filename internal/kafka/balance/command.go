@@ -15,6 +15,7 @@ type Settings struct {
 	Auto           bool          // balancer.enable
 	MovesPerBroker int           // balancer.max.moves.per.broker
 	ReplaceAfter   time.Duration // balancer.replace.down.broker.after.ms; negative for never
+	CopyRate       int64         // balancer.throttle.bytes.per.second
 	LeaderRacks    []string      // preferred.leader.racks
 }
 
@@ -74,6 +75,8 @@ type MoveReport struct {
 	Tiered  bool `json:"tiered,omitempty"`
 	Planned bool `json:"planned,omitempty"`
 	Started bool `json:"started,omitempty"`
+	// Reason is set if the move relieves a disk, unless the controller has changed since.
+	Reason Reason `json:"reason,omitempty"`
 	// Blocked says why the move cannot make progress, or is empty.
 	Blocked string `json:"blocked,omitempty"`
 }

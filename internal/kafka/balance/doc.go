@@ -12,5 +12,8 @@
 //
 // Steps 2 to 4 run only when the whole cluster is balanced, and skip pinned partitions.
 //
+// [PlanDisks] is a second planner, which goes by the space on disks. Each broker calls it for its own
+// disks, and the controller for what a broker cannot solve alone.
+//
 // The package also has the messages with which the command line drives the balancer: see [Command].
 package balance

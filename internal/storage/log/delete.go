@@ -67,7 +67,7 @@ func (s *Store) Replace(tp ids.TopicPartition) error {
 
 // deleteLog implements Delete, and reports whether the log was in an online directory.
 func (s *Store) deleteLog(tp ids.TopicPartition) (found bool, err error) {
-	s.cancelMove(tp)
+	s.CancelMove(tp)
 	s.mu.Lock()
 	l := s.mu.logs[tp]
 	left := s.mu.unopened[tp]

@@ -49,6 +49,7 @@ type housekeeping struct {
 	mu struct {
 		sync.Mutex // leaf
 		removals   []removal
+		running    []removal // those that removeDue has taken off the schedule
 	}
 	wake    chan struct{} // signaled when a removal is added, or a disk is full or short
 	quit    chan struct{} // nil before Start
@@ -202,10 +203,14 @@ func (s *Store) removeDue(now time.Time) (next time.Time) {
 		}
 	}
 	h.mu.removals = kept
+	h.mu.running = due
 	h.mu.Unlock()
 	for _, d := range s.dirs {
 		d.removeAll(slices.DeleteFunc(slices.Clone(due), func(r removal) bool { return r.dir != d }))
 	}
+	h.mu.Lock()
+	h.mu.running = nil
+	h.mu.Unlock()
 	return next
 }
 

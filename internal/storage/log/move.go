@@ -16,8 +16,11 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 )
 
-// moveStepBytes is how much a move copies in one step, unless a single batch is larger.
-const moveStepBytes = 1 << 20
+// MoveStepBytes is how much a move copies in one step, unless a single batch is larger.
+const MoveStepBytes = 1 << 20
+
+// moveReserves is how many times the size of the reserve a move leaves free on its target.
+const moveReserves = 2
 
 // switchWaitMax limits how long a promoted future replica waits for a file descriptor. Meanwhile
 // the partition is unavailable and metadata is not applied, and the other controllers consider a
@@ -139,7 +142,7 @@ func (l *Log) createEmptyDir() error {
 // TopicPartition returns the partition that is being moved.
 func (m *Move) TopicPartition() ids.TopicPartition { return m.from.tp }
 
-// Copy copies up to moveStepBytes, and reports whether the future replica has reached the end
+// Copy copies up to MoveStepBytes, and reports whether the future replica has reached the end
 // offset that the source had when the call began.
 func (m *Move) Copy() (caughtUp bool, err error) {
 	m.mu.Lock()
@@ -149,6 +152,27 @@ func (m *Move) Copy() (caughtUp bool, err error) {
 		return false, fmt.Errorf("copying %s to %s: %w", m.from.tp, m.to.path, err)
 	}
 	return m.future.EndOffset() >= end && m.matchesSourceLocked(), nil
+}
+
+// Progress returns the size of the future replica, and how many bytes it lacks. It returns an error
+// if the move has ended, or if going on would soon make the target reject writes to its other logs.
+func (m *Move) Progress() (copied, left int64, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.ended {
+		return 0, 0, ErrMoveEnded
+	}
+	if err := m.future.Err(); err != nil {
+		return 0, 0, err
+	}
+	left, err = m.from.BytesFrom(m.future.EndOffset())
+	if err != nil {
+		return 0, 0, err
+	}
+	if _, free := m.store.Volume(m.to.path); left > 0 && free >= 0 && free < moveReserves*m.store.cfg.ReservedBytes {
+		return 0, 0, fmt.Errorf("the disk of %s is nearly full", m.to.path)
+	}
+	return m.future.SizeBytes(), left, nil
 }
 
 // matchesSourceLocked reports whether the source has not been truncated since copying began.
@@ -185,7 +209,7 @@ func (m *Move) stepLocked() error {
 	if from >= end {
 		return m.restartAtLocked(from)
 	}
-	s, err := m.from.Read(from, end, moveStepBytes, true)
+	s, err := m.from.Read(from, end, MoveStepBytes, true)
 	if errors.Is(err, kerr.OffsetOutOfRange) && from < m.from.LocalStartOffset() {
 		return nil // the log start offset has just advanced
 	}
@@ -552,7 +576,8 @@ func (s *Store) futureLogsIn(d *dataDir) []*Log {
 	return copies
 }
 
-func (s *Store) cancelMove(tp ids.TopicPartition) {
+// CancelMove cancels the move of a partition, if it has one.
+func (s *Store) CancelMove(tp ids.TopicPartition) {
 	s.mu.RLock()
 	m := s.mu.moves[tp]
 	s.mu.RUnlock()

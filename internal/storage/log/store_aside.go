@@ -69,7 +69,7 @@ type asideDir struct {
 // until RestoreAside or Discard is called. partitions is the topic's partition count, or 0 if that
 // is unknown.
 func (s *Store) SetAside(tp ids.TopicPartition, partitions int32, reason string) error {
-	s.cancelMove(tp)
+	s.CancelMove(tp)
 	end := ids.NoOffset
 	if l := s.Log(tp); l != nil {
 		end = l.EndOffset()

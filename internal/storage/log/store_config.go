@@ -52,6 +52,8 @@ type StoreConfig struct {
 	// Cordoned reports whether a directory is to get no new logs. It is called with the store's lock
 	// held. Nil means never.
 	Cordoned func(dir string) bool
+	// Avoid is like Cordoned for a directory that has too little space for the given log. It weighs less.
+	Avoid func(dir string, tp ids.TopicPartition) bool
 
 	// KeepManifests reports whether logs may have manifests and hints, which an earlier release would
 	// not keep up to date. It is called with a log's lock held. Nil means never.

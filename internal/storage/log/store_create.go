@@ -37,7 +37,7 @@ func (s *Store) Create(tp ids.TopicPartition, id ids.TopicID, cfg Config) (*Log,
 	if l := s.mu.logs[tp]; l != nil {
 		return l, nil // created concurrently
 	}
-	d := s.leastLoadedDirLocked()
+	d := s.leastLoadedDirLocked(tp)
 	if d == nil {
 		return nil, fmt.Errorf("creating log %s: every data directory is offline: %w", tp, kerr.KafkaStorageError)
 	}
@@ -165,9 +165,9 @@ func (s *Store) setStrayAside(tp ids.TopicPartition, table map[ids.TopicPartitio
 }
 
 // leastLoadedDirLocked returns the online directory with the fewest logs, preferring directories
-// that are not cordoned, and then those that are not full. Ties go to the first in log.dirs.
-// It returns nil if all are offline.
-func (s *Store) leastLoadedDirLocked() *dataDir {
+// that are not cordoned, then those that are not full, and then those that have space to spare.
+// Ties go to the first in log.dirs. It returns nil if all are offline.
+func (s *Store) leastLoadedDirLocked(tp ids.TopicPartition) *dataDir {
 	counts := make(map[string]int, len(s.dirs))
 	if len(s.cfg.Dirs) > 1 {
 		for _, l := range s.mu.logs {
@@ -180,7 +180,7 @@ func (s *Store) leastLoadedDirLocked() *dataDir {
 		if d.err() != nil {
 			continue
 		}
-		rank := s.placementRank(d)
+		rank := s.placementRank(d, tp)
 		if best == nil || rank < bestRank || rank == bestRank && counts[d.path] < counts[best.path] {
 			best, bestRank = d, rank
 		}
@@ -189,11 +189,13 @@ func (s *Store) leastLoadedDirLocked() *dataDir {
 }
 
 // placementRank is lower for a directory that is fitter for a new log.
-func (s *Store) placementRank(d *dataDir) int {
+func (s *Store) placementRank(d *dataDir, tp ids.TopicPartition) int {
 	switch {
 	case s.cfg.Cordoned != nil && s.cfg.Cordoned(d.path):
-		return 2
+		return 3
 	case d.env.full.Load():
+		return 2
+	case s.cfg.Avoid != nil && s.cfg.Avoid(d.path, tp):
 		return 1
 	}
 	return 0

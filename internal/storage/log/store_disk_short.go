@@ -28,13 +28,18 @@ const (
 	reliefRetryDelay = 2 * time.Second
 )
 
+// shortAt returns the free bytes below which a disk of the given size is short.
+func (s *Store) shortAt(total uint64) uint64 {
+	return max(min(total/shortShare, shortBytesMax), shortReserves*uint64(max(0, s.cfg.ReservedBytes)))
+}
+
 // shortfall returns how many bytes must be freed for the directory's disk not to be short.
 func (d *dataDir) shortfall() int64 {
 	free, total, err := d.env.fs.Usage(d.path)
 	if err != nil {
 		return 0
 	}
-	wanted := max(min(total/shortShare, shortBytesMax), shortReserves*uint64(max(0, d.store.cfg.ReservedBytes)))
+	wanted := d.store.shortAt(total)
 	return int64(wanted - min(free, wanted))
 }
 

@@ -37,7 +37,7 @@ func (r retainedDir) removal(key Retained) removal {
 // EraseRetained or a short disk. It does not wait for a sync; see SyncRetained. A log that is damaged, or
 // whose disk is full, is deleted. deleted is the time of the topic's deletion.
 func (s *Store) Retain(tp ids.TopicPartition, deleted time.Time) error {
-	s.cancelMove(tp)
+	s.CancelMove(tp)
 	l := s.Log(tp)
 	if l == nil || l.Err() != nil {
 		return s.Delete(tp)

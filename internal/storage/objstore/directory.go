@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // Directory is a [Store] whose objects are files below one directory. Several processes may share
@@ -45,7 +47,7 @@ func (d *Directory) checkMounted() error {
 	case !info.IsDir():
 		return fmt.Errorf("%s is not a directory", d.root)
 	}
-	device, known := deviceOf(info), d.device.Load()
+	device, known := vfs.DeviceOf(info), d.device.Load()
 	if known != nil && *known == device {
 		return nil
 	}

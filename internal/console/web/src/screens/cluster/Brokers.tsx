@@ -61,6 +61,13 @@ const brokerColumns: Column<Api["ClusterBroker"]>[] = [
     ),
   },
   { title: "Disk", width: 230, end: true, sort: (b) => b.disk_used_bytes, cell: (b) => <Disk broker={b} /> },
+  {
+    title: "Full in",
+    width: 90,
+    end: true,
+    sort: (b) => b.disk_full_in_seconds,
+    cell: (b) => duration(b.disk_full_in_seconds),
+  },
 ];
 
 export function Brokers() {
@@ -215,6 +222,7 @@ export function Broker({ name }: { name: string }) {
               tone: broker.in_sync < broker.replicas && "warn",
             },
             { label: "Disk used", value: bytes(broker.disk_used_bytes), note: `of ${bytes(broker.disk_total_bytes)}` },
+            { label: "Disk full in", value: duration(broker.disk_full_in_seconds), note: "at the current growth" },
             { label: "Rack", value: broker.rack || "–" },
           ]}
         />
