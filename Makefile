@@ -344,6 +344,9 @@ fault-link: ## Link three nodes to three Apache Kafka brokers under kills and cu
 fault-small-disk: ## Write and read a tiered topic of ten times the size of the disk; needs root
 	test/fault/small_disk.sh
 
+fault-filling-disk: ## Fill one of three small disks, of one broker and of three; no write may fail; needs root
+	test/fault/filling_disk.sh
+
 connect-mirror: ## Mirror Apache Kafka into Moldau over a link that is cut and delayed, and move a group over
 	test/connect/mirror/run.sh
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -18,6 +19,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/broker"
+	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/cli/remote"
 )
@@ -54,6 +57,18 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 	"node": func(ts *testscript.TestScript, _ bool, args []string) {
 		_, err := startScriptCluster(ts.Setenv, ts.Defer, embedded.DataDir(ts.MkAbs(args[0])))
 		ts.Check(err)
+	},
+
+	// disks DIR,DIR... starts one node with those log.dirs in memory, and sets $MOLDAU_BROKERS.
+	"disks": func(ts *testscript.TestScript, _ bool, args []string) {
+		cluster := &inproc.Cluster[*broker.Broker]{New: broker.NewInProcess, Logger: slog.New(slog.DiscardHandler), Disposable: true}
+		cluster.Settings = inproc.Settings("delete.topic.retention.ms", "3600000")
+		ts.Defer(func() { cluster.Close() })
+		node, err := cluster.Add(1, inproc.Combined)
+		ts.Check(err)
+		node.Dir = args[0]
+		ts.Check(node.Start(context.Background()))
+		ts.Setenv(remote.BrokersEnv, node.Addr)
 	},
 
 	// registry starts a node with a schema registry, and sets $MOLDAU_BROKERS and $MOLDAU_REGISTRY_URL.

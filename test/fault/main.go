@@ -22,6 +22,7 @@
 //
 // With -tiered a topic is read from the bucket while brokers and the S3 server are killed (tiered.sh).
 // With -small-disk one node takes a tiered topic of ten times the size of its disk (small_disk.sh).
+// With -filling-disk one of three small disks fills up (filling_disk.sh).
 //
 // With -slips an operator's slips happen to clusters of up to six nodes (slips.sh).
 //
@@ -43,6 +44,7 @@ import (
 // options are the flags that choose what is run.
 type options struct {
 	isolated, growth, sites, smallDisk      bool
+	fillingDisk                             int
 	seed                                    uint64
 	seconds, schedules, rounds, slipSeeds   int
 	only, results                           string
@@ -73,6 +75,7 @@ func optionsFromFlags() *options {
 	flag.DurationVar(&o.tiered, "tiered", 0, "kill brokers and the S3 server for this long under the readers of -with, and run no scenario; extends -limit; S3-COMMAND...")
 	flag.BoolVar(&o.tieredReader, "tiered-reader", false, "be the franz-go reader of -tiered; BOOTSTRAP TOPIC")
 	flag.BoolVar(&o.smallDisk, "small-disk", false, "write ten times the size of node 1's file system to a tiered topic, and run no scenario")
+	flag.IntVar(&o.fillingDisk, "filling-disk", 0, "on so many brokers, fill one of three disks with what the argument names, records or file, and run no scenario")
 	flag.Func("with", "one more application, NAME=COMMAND", func(c string) error {
 		o.with = append(o.with, c)
 		return nil
@@ -118,6 +121,8 @@ func (s *stage) runSuite(o *options) {
 	case o.tiered > 0:
 		exitOn(s.tiered(ctx, o.seed, o.tiered, o.with, flag.Args()))
 		fmt.Println("ok: every client read what was committed, once and in order")
+	case o.fillingDisk > 0:
+		exitOn(s.fillingDisk(ctx, o.fillingDisk, flag.Arg(0) == "file"))
 	case o.smallDisk:
 		exitOn(s.smallDisk(ctx))
 	case o.sites:

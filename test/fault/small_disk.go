@@ -47,7 +47,7 @@ func (s *stage) smallDisk(ctx context.Context) error {
 		return err
 	}
 	begun = time.Now()
-	if err := r.readFlood(ctx, perPartition); err != nil {
+	if err := r.readFlood(ctx, partitions, perPartition); err != nil {
 		return fmt.Errorf("reading: %w", err)
 	}
 	fmt.Printf("ok     read it back after a kill, once and in order, in %v\n", time.Since(begun).Round(time.Second))
@@ -86,15 +86,16 @@ func (r *run) flood(ctx context.Context, count int64) error {
 	return errors.Join(cl.Flush(ctx), context.Cause(ctx))
 }
 
-// readFlood checks the records of flood as they arrive, because they do not fit into memory.
-func (r *run) readFlood(ctx context.Context, count int64) error {
+// readFlood checks the records of flood as they arrive, because they do not fit into memory. It
+// expects count records in each of so many partitions.
+func (r *run) readFlood(ctx context.Context, written, count int64) error {
 	cl, err := r.load.Client(kgo.ConsumeTopics(topic))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	var next [partitions]int64
-	for left := count * partitions; left > 0; {
+	next := map[int32]int64{}
+	for left := count * written; left > 0; {
 		polling, cancel := context.WithTimeout(ctx, recoveryMax)
 		fetches := cl.PollFetches(polling)
 		cancel()

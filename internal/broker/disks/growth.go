@@ -75,8 +75,11 @@ func (s *series) ahead(rate, lately float64) float64 {
 	if s.bound.bytes >= 0 {
 		most = max(float64(s.bound.bytes-s.size)+slack, 0)
 	}
-	// Growth far beyond retention.ms shows that it does not work, as with timestamps in the future.
-	if kept := rate*float64(s.bound.ms)/1000 + slack; s.bound.ms >= 0 && lately < 2*kept {
+	switch kept := rate*float64(s.bound.ms)/1000 + slack; {
+	case s.bound.ms < 0 || lately >= 2*kept: // retention.ms does not work, as with timestamps in the future
+	case float64(s.size) <= 2*kept:
+		most = min(most, max(kept-float64(s.size), 0))
+	default: // it was written faster before, and nothing of that may have expired yet
 		most = min(most, max(kept-lately, 0))
 	}
 	return most

@@ -21,6 +21,7 @@ const (
 // move is no growth, and the forecasts of both disks are right as soon as it ends.
 type history struct {
 	clock    clock
+	recorded time.Time                         // when the sizes were last taken
 	replicas map[replica.PartitionKey]*tracked // those that are not empty
 	others   map[string]*series                // by the first directory of a disk
 }
@@ -40,6 +41,7 @@ func keyOf(l *log.Log) replica.PartitionKey {
 
 // record adds the sizes of a view. retentionCheck is log.retention.check.interval.ms.
 func (h *history) record(v *view, retentionCheck time.Duration, inSync func(replica.PartitionKey) bool) {
+	h.recorded = v.at
 	scales := h.clock.advance(v.at)
 	for _, r := range v.replicas {
 		key := keyOf(r.log)
@@ -118,7 +120,7 @@ func (h *history) project(d *disk, now time.Time) {
 	if other := h.others[d.name()]; other != nil {
 		all = append(all, other)
 	}
-	trends := h.clock.trends(now, all, d.Headroom())
+	trends := h.clock.trends(h.recorded, all, d.Headroom())
 	d.forecast = forecast(trends)
 	chosen := forPlans(trends)
 	d.Horizon = chosen.horizon()

@@ -123,6 +123,9 @@ func (n *Node[B]) watch(r *run[B]) {
 	select {
 	case <-r.ended:
 	case err := <-r.broker.Failed():
+		if r.crashed.Load() {
+			return // Crash ends it, and to wait for its lock would stop virtual time
+		}
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.run.Load() == r {

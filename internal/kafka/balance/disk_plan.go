@@ -348,6 +348,8 @@ func (p *diskPlanner) whyStuck(from int) string {
 		return fmt.Sprintf("every available broker already has %s", name)
 	case nearest == wrongRack:
 		return fmt.Sprintf("%s would be in fewer racks", name)
+	case nearest == noObstacle && p.Disks[from].Filling():
+		return fmt.Sprintf("no other %s would last much longer with %s", place, name)
 	case nearest == isPinned:
 		return fmt.Sprintf("%s is pinned until moldau cluster balance --unpin", name)
 	case nearest == outrunsThrottle:

@@ -169,7 +169,8 @@ func (m *Move) Progress() (copied, left int64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	if _, free := m.store.Volume(m.to.path); left > 0 && free >= 0 && free < moveReserves*m.store.cfg.ReservedBytes {
+	keepFree := moveReserves*m.store.cfg.ReservedBytes + MoveStepBytes
+	if _, free := m.store.Volume(m.to.path); left > 0 && free >= 0 && free < keepFree {
 		return 0, 0, fmt.Errorf("the disk of %s is nearly full", m.to.path)
 	}
 	return m.future.SizeBytes(), left, nil
