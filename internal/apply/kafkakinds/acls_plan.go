@@ -3,6 +3,7 @@ package kafkakinds
 import (
 	"context"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -50,6 +51,8 @@ func (s *aclState) Plan(p *apply.Planner, wanted []ACL) {
 	s.addSteps(p, changes)
 }
 
+var principalType = regexp.MustCompile(`^\w+$`)
+
 // checkMatches refuses a new rule that brokers would store and never apply. As a DENY, it would leave
 // open what it seems to close.
 func checkMatches(a ACL, r admin.ACL) error {
@@ -57,12 +60,16 @@ func checkMatches(a ACL, r admin.ACL) error {
 	_, notAddress := netip.ParseAddr(r.Host)
 	all := r.Pattern == acl.Literal && r.Name == acl.Wildcard
 	switch {
-	case kind != "User" && strings.EqualFold(kind, "User") || name != strings.TrimSpace(name):
-		return a.Of("principal").Errorf("the principal %q matches nobody; write User:%s", r.Principal, strings.TrimSpace(name))
+	case kind != "User" && strings.EqualFold(kind, "User"), name != strings.TrimSpace(name), !principalType.MatchString(kind):
+		return a.Of("principal").Errorf("the principal %q matches nobody; write it like User:alice", r.Principal)
+	case strings.HasSuffix(name, acl.Wildcard) && name != acl.Wildcard:
+		return a.Of("principal").Errorf("in the principal %q, * is no wildcard; name each user, or write User:* for all", r.Principal)
 	case r.Host != acl.Wildcard && notAddress != nil:
 		return a.Of("host").Errorf(`the host %q matches no client; write one IP address, or "*"`, r.Host)
 	case !all && strings.Contains(r.Name, acl.Wildcard) && (r.Resource == acl.Topic || a.Pattern == ""):
 		return a.Of("name").Errorf(`in the name %q, * is no wildcard; write the start of the names with pattern: prefixed, or only "*" for all`, r.Name)
+	case !all && r.Resource == acl.Topic && !topicName.MatchString(r.Name):
+		return a.Of("name").Errorf("no topic can have the name %+q; write one name in each rule", r.Name)
 	}
 	return nil
 }

@@ -66,3 +66,20 @@ func TestLockout(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesThatNeverMatchAreRefused(t *testing.T) {
+	for _, a := range []ACL{
+		{Principal: "user:a", Name: "t"},
+		{Principal: "User: a", Name: "t"},
+		{Principal: "“User:a”", Name: "t"},
+		{Principal: "User:shop-*", Name: "t"},
+		{Principal: "User:a", Name: "t,u"},
+		{Principal: "User:a", Name: "*", Pattern: "prefixed"},
+		{Principal: "User:a", Name: "t", Host: new("192.0.2.0/24")},
+	} {
+		a.Resource = "topic"
+		if rule := a.rule("read"); checkMatches(a, rule) == nil {
+			t.Errorf("%s is accepted", ruleText(rule))
+		}
+	}
+}

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/apply"
@@ -40,6 +43,7 @@ func claimServiceTopics(ctx context.Context, c *apply.Cluster, v *topicView) err
 			c.Claim(name, owner)
 		}
 	}
+	claimStreamsTopics(ctx, c, v)
 	return claimAuditTopic(ctx, c)
 }
 
@@ -65,10 +69,32 @@ func ownerByName(name string, t *liveTopic, siblings map[string]int) string {
 		return ownedByConnect
 	case strings.HasPrefix(name, internalPrefix) || strings.HasPrefix(name, "_confluent"):
 		return ownedByBrokers
-	case admin.IsStreamsInternal(name) && strings.Count(name, "-") >= 2: // APPLICATION-STORE-changelog
-		return ownedByStreams
 	}
 	return ""
+}
+
+// claimStreamsTopics claims a topic such as APP-STORE-changelog if APP has a group or a manifest.
+// Without one it may be a user's, or of an application whose group has expired, so it is only kept.
+func claimStreamsTopics(ctx context.Context, c *apply.Cluster, v *topicView) {
+	apps := sync.OnceValue(func() []string {
+		groups, _ := kadm.NewClient(c.Client).ListGroups(ctx) // a group that is missed leaves its topics kept
+		apps := groups.Groups()
+		for _, name := range v.names {
+			if app, ok := strings.CutSuffix(name, admin.StreamsManifestSuffix); ok {
+				apps = append(apps, app)
+			}
+		}
+		return apps
+	})
+	for name := range v.topics {
+		switch {
+		case !admin.IsStreamsInternal(name) || strings.Count(name, "-") < 2:
+		case slices.ContainsFunc(apps(), func(app string) bool { return strings.HasPrefix(name, app+"-") }):
+			c.Claim(name, ownedByStreams)
+		default:
+			c.Keep(name, "its name suggests that a Streams application")
+		}
+	}
 }
 
 func claimAuditTopic(ctx context.Context, c *apply.Cluster) error {

@@ -2,7 +2,6 @@ package manifest
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"regexp"
 	"slices"
@@ -81,6 +80,19 @@ var (
 	anchorPattern = regexp.MustCompile(`^unknown anchor '(.*)' referenced`)
 )
 
+// mistakes are common causes of syntax errors that the library does not name.
+var mistakes = []struct {
+	pattern *regexp.Regexp
+	advice  string
+}{
+	{regexp.MustCompile(`^ *\t`), "a tab; indent with spaces"},
+	{regexp.MustCompile(`^[^#]*\x{a0}`), "a no-break space; replace it with a space"},
+	{regexp.MustCompile("^```"), "a Markdown fence; delete it"},
+	{regexp.MustCompile(`^<{7} `), "the marker of a merge conflict; resolve that"},
+	{regexp.MustCompile(`: \*\s*([,}]|$)`), `a bare *; write "*"`},
+	{regexp.MustCompile(`\{.*: \$\{`), "a reference inside braces; put it in quotes"},
+}
+
 // syntaxError rewrites an error of the YAML library, which has a line for most problems.
 func syntaxError(s Source, err error) error {
 	parts := syntaxPattern.FindStringSubmatch(err.Error())
@@ -89,9 +101,13 @@ func syntaxError(s Source, err error) error {
 		before, _, _ := strings.Cut(s.Text, "*"+anchor[1])
 		line = 1 + strings.Count(before, "\n")
 	}
-	place := s.Name
-	if line > 0 {
-		place = Position{File: s.Name, Line: line}.Place()
+	at := Position{File: s.Name, Line: max(line, 1)}
+	for i, text := range strings.Split(s.Text, "\n") {
+		for _, m := range mistakes {
+			if i+2 >= at.Line && m.pattern.MatchString(text) { // the library may notice it a line late
+				return at.Errorf("invalid YAML: %s; line %d has %s", parts[2], i+1, m.advice)
+			}
+		}
 	}
-	return fmt.Errorf("%s: invalid YAML here or below: %s; indent with spaces, and put quotes around * and ${...}", place, parts[2])
+	return at.Errorf("invalid YAML here or below: %s; check the indentation and the quotes", parts[2])
 }

@@ -36,7 +36,7 @@ var badFiles = []struct{ text, want string }{
 	{own + "topics:\n- name: заказы", "f:3: "},
 	{own + "topics:\n- name: !Ref a", "f:3: YAML tags are not supported"},
 	{own + "topics:\n- name: {{ .Name }}", "f:3: name must be a single value"},
-	{own + "topics:\n\t- name: a", "f:3: invalid YAML"},
+	{own + "topics:\n\t- name: a", "f:3: invalid YAML: found character that cannot start any token; line 3 has a tab"},
 	{own + "topics:\n- *small", "f:3: invalid YAML"},
 	{own + "topics:\n- &a {<<: *a}", "f:3: the alias *a is inside"},
 	{own + "configs:\n- {type: broker, name: 1, configs: {}}\n- {type: broker, name: 01, configs: {}}", `f:4: configs: "broker:1" is already defined`},
