@@ -85,9 +85,10 @@ func (s *ConfigSet) prepare() error {
 }
 
 type configState struct {
-	c      *apply.Cluster
-	live   map[admin.Resource]admin.Overrides
-	unseen []string // what is in scope and could not be listed
+	c        *apply.Cluster
+	live     map[admin.Resource]admin.Overrides
+	unseen   []string                 // what is in scope and could not be listed
+	settings []admin.DocumentedConfig // all of one broker, if the files set any
 
 	// These are read only if a default changes that deletes records.
 	defaults []defaults
@@ -112,7 +113,16 @@ func readConfigs(ctx context.Context, c *apply.Cluster, wanted []ConfigSet) (app
 			return nil, err
 		}
 	}
+	if slices.ContainsFunc(wanted, func(w ConfigSet) bool { return ofBrokers(w.resource()) }) {
+		if s.settings, err = admin.DocumentConfigs(ctx, c.Client, admin.Resource{Kind: admin.BrokerResource, Name: up[0]}); err != nil {
+			return nil, err
+		}
+	}
 	return s, s.readHeirs(ctx)
+}
+
+func ofBrokers(r admin.Resource) bool {
+	return r.Kind == admin.ClusterResource || r.Kind == admin.BrokerResource
 }
 
 func (s *configState) listInScope(ctx context.Context, brokers []string) (map[admin.ResourceKind][]string, error) {
@@ -165,7 +175,7 @@ func (s *configState) describe(ctx context.Context, kind admin.ResourceKind, nam
 func (s *configState) readHeirs(ctx context.Context) error {
 	changes := false
 	for r, live := range s.live {
-		if live.Err == nil && (r.Kind == admin.ClusterResource || r.Kind == admin.BrokerResource) {
+		if live.Err == nil && ofBrokers(r) {
 			changes = changes || changesRetention(diffValues(live.Types, live.Values, valuesAfter(s.c, r, live.Values)))
 		}
 	}

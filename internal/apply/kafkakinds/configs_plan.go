@@ -67,11 +67,28 @@ func (s *configState) planSet(p *apply.Planner, set ConfigSet) error {
 		change.Fields = append(change.Fields, f)
 	}
 	stage := apply.SetGroups
-	if r.Kind == admin.ClusterResource || r.Kind == admin.BrokerResource {
+	if ofBrokers(r) {
+		change.Warning = s.unknownSettings(fields)
 		stage = apply.SetDefaults
 	}
 	p.Add(alterStep(s.c, stage, r, change, fields))
 	return nil
+}
+
+// unknownSettings warns of misspellings, which Apache Kafka stores in case a plugin reads them.
+func (s *configState) unknownSettings(fields []apply.Field) string {
+	var unknown []string
+	for _, f := range fields {
+		known := slices.ContainsFunc(s.settings, func(c admin.DocumentedConfig) bool { return c.Name == f.Name })
+		// Brokers list those of listeners and throttles only once they are set.
+		if f.From == nil && !known && !strings.HasPrefix(f.Name, "listener.name.") && !isOperational(admin.BrokerResource, f.Name) {
+			unknown = append(unknown, f.Name)
+		}
+	}
+	if len(unknown) == 0 {
+		return ""
+	}
+	return "the brokers list no setting " + prose.FirstNames(unknown) + "; check the spelling"
 }
 
 // resolve returns the values to send. A secret that is to be kept gets its live value.

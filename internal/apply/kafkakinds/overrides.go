@@ -53,7 +53,7 @@ func numberText(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 // what an operator is doing, so it is left alone unless a file sets it.
 func isOperational(kind admin.ResourceKind, name string) bool {
 	return kind != admin.ClusterResource && (strings.Contains(name, "replication.throttled.") ||
-		name == "replica.alter.log.dirs.io.max.bytes.per.second" || name == "cordoned.log.dirs")
+		name == "replica.alter.log.dirs.io.max.bytes.per.second" || name == "cordoned.log.dirs" || name == "drained.log.dirs")
 }
 
 // managedValues returns the overrides that the sections topics and configs are in charge of.
