@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/control/custody"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/objstore"
 	"github.com/moldau/moldau/internal/storage/vfs"
@@ -335,6 +336,7 @@ func (b *Broker) Reconfigure(img *metadata.Image) {
 // createHandlers makes what answers requests, of clients and of nodes.
 func (b *Broker) createHandlers() {
 	deps := handler.Deps{
+		Process:         maintenance.Process(b.metadata.incarnation.String()),
 		Node:            b.cfg.NodeID,
 		Image:           b.metadata.Image,
 		PendingImage:    b.metadata.pendingImage.Load,
@@ -353,6 +355,7 @@ func (b *Broker) createHandlers() {
 	}
 	if b.nodes != nil {
 		deps.CaughtUp = b.quorum.ReadIndex
+		deps.ControllerProcesses = b.nodes.controllerProcesses
 	}
 	if b.controllerRole != nil {
 		b.controllerRole.addHandlerDeps(&deps)

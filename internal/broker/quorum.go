@@ -62,6 +62,7 @@ func (c *controllerRole) quorumConfig(directory ids.DirectoryID) quorum.Config {
 	}
 	if c.metadata != nil {
 		cfg.Cluster, cfg.MayFound = c.clusterState, c.checkFounding
+		cfg.InMaintenance = func(node ids.NodeID) bool { return c.metadata.Image().InMaintenance(node) }
 	}
 	if c.nodes != nil {
 		cfg.AddressesChanged = c.nodes.book.learn

@@ -61,6 +61,9 @@ func (b *brokerRole) register(ctx context.Context) error {
 	if slices.Contains(b.metadata.Image().Balancer().Draining, b.cfg.NodeID) {
 		b.deps.Logger.Warn(fmt.Sprintf("this broker was drained or removed, and gets no replicas; to use it again, run moldau cluster drain %d --cancel, and then moldau cluster balance", b.cfg.NodeID))
 	}
+	if slices.Contains(b.metadata.Image().Maintenance().ByOperator, b.cfg.NodeID) {
+		b.deps.Logger.Warn(fmt.Sprintf("this broker is in maintenance mode; to let it lead again, run moldau cluster maintenance off %d", b.cfg.NodeID))
+	}
 	b.store.SetBrokerEpoch(b.lifecycle.epoch)
 	return b.store.SetClusterID(b.metadata.Image().ClusterID())
 }

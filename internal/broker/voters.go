@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/control/quorum"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 )
 
 // voterPatience is how long a voter has to say what it supports: whoever raises a feature waits for it, and is told who did not.
@@ -53,15 +54,8 @@ func (c *controllerRole) isVoter(ctx context.Context, node ids.NodeID) (bool, er
 
 // supported asks another controller which features it supports.
 func (c *controllerRole) supported(ctx context.Context, node ids.NodeID) ([]metadata.FeatureRange, error) {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.Version = 4 // the first that tells of features whose lowest level is 0
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "moldau", "1"
-	resp, err := c.nodes.requests.Request(ctx, node, req)
+	versions, err := c.nodes.askVersions(ctx, node)
 	if err != nil {
-		return nil, err
-	}
-	versions := resp.(*kmsg.ApiVersionsResponse)
-	if err := kerr.ErrorForCode(versions.ErrorCode); err != nil {
 		return nil, err
 	}
 	ranges := make([]metadata.FeatureRange, len(versions.SupportedFeatures))
@@ -69,4 +63,18 @@ func (c *controllerRole) supported(ctx context.Context, node ids.NodeID) ([]meta
 		ranges[i] = metadata.FeatureRange{Name: f.Name, Min: f.MinVersion, Max: f.MaxVersion}
 	}
 	return ranges, nil
+}
+
+// askVersions asks another controller about its release and its process.
+func (n *nodes) askVersions(ctx context.Context, node ids.NodeID) (*kmsg.ApiVersionsResponse, error) {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.Version = 4 // the first that tells of features whose lowest level is 0
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "moldau", "1"
+	maintenance.ProcessField.Set(&req.UnknownTags, maintenance.Unknown)
+	resp, err := n.requests.Request(ctx, node, req)
+	if err != nil {
+		return nil, err
+	}
+	versions := resp.(*kmsg.ApiVersionsResponse)
+	return versions, kerr.ErrorForCode(versions.ErrorCode)
 }

@@ -161,6 +161,9 @@ func (j *judge) changed(number int, before, after *metadata.Image, asked bool) {
 	now, _ := after.Partition(tp)
 	j.world.tracef("controller: at %d partition %d has leader %d, epoch %d.%d, in sync %v, eligible %v, last %v, replicas %v, move %v", after.Offset, number, now.Leader, now.LeaderEpoch, now.PartitionEpoch, now.ISR, now.ELR, now.LastKnownELR, now.Replicas, now.Move)
 	j.dropped(number, was, now)
+	if now.Leader != was.Leader {
+		j.leadsOfNecessity(number, now, after)
+	}
 	if now.PartitionEpoch <= was.PartitionEpoch || now.LeaderEpoch < was.LeaderEpoch || now.Leader != was.Leader && now.LeaderEpoch == was.LeaderEpoch {
 		j.fail("partition %d: leader %d of epoch %d.%d comes after leader %d of epoch %d.%d", number, now.Leader, now.LeaderEpoch, now.PartitionEpoch, was.Leader, was.LeaderEpoch, was.PartitionEpoch)
 	}

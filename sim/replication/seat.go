@@ -257,6 +257,8 @@ func (s *seat) look() {
 	s.expire(p)
 	if s.mayServe() {
 		s.accept(p, s.core.Review(now).Records, false)
+		s.accept(p, s.core.Demote().Records, false)
+		s.world.judge.demoted(s.core.Pending())
 		s.accept(p, s.core.Balance(now).Records, false)
 		s.accept(p, s.core.CompleteMoves().Records, false)
 		s.accept(p, s.core.StartMoves().Records, false)

@@ -150,6 +150,9 @@ func (w *world) found() {
 	if w.rng.IntN(3) > 0 {
 		w.at(w.rng.IntN(second), w.moveReplicas)
 	}
+	if w.rng.IntN(2) > 0 {
+		w.at(w.rng.IntN(second), w.maintain)
+	}
 }
 
 // partition is what is decided of one.

@@ -10,7 +10,7 @@ import (
 //
 //	v1 the replication factor may be held fixed (KIP-860)
 //
-// The request may carry a balance.Command.
+// The request may carry a balance.Command or a maintenance.Command.
 func init() {
 	register(API{
 		Key: kmsg.AlterPartitionAssignments, Min: 0, Max: 1, byController: onCluster(acl.Alter, decide),

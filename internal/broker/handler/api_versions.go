@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 )
 
 // ApiVersions: v0-v5
@@ -74,6 +75,12 @@ func apiVersions(h *Handlers, x *server.Exchange) {
 	if err := h.checkExpectedNode(x, &req); err != nil {
 		resp := kmsg.NewPtrApiVersionsResponse()
 		resp.ErrorCode = code(err)
+		reply(x, resp)
+		return
+	}
+	if asksForProcess(x, &req) {
+		resp := buildApiVersions(&brokerAPIs, h.Image(), x.Version)
+		maintenance.ProcessField.Set(&resp.UnknownTags, h.Process)
 		reply(x, resp)
 		return
 	}

@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/broker/audit"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/kafka/aside"
 	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 	"github.com/moldau/moldau/internal/kafka/undelete"
 )
 
@@ -147,6 +149,10 @@ func deletedRecords(req *kmsg.DeleteRecordsRequest, resp *kmsg.DeleteRecordsResp
 }
 
 func reassignedPartitions(req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse, add func(change)) {
+	if cmd, _ := maintenance.CommandField.Get(&req.UnknownTags); cmd != nil {
+		add(maintenanceChange(cmd, resp.ErrorCode))
+		return
+	}
 	codes := make(map[ids.TopicPartition]int16)
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
@@ -165,6 +171,17 @@ func reassignedPartitions(req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg
 		}
 		changes.list("reassign", "topic:"+t.Topic, add)
 	}
+}
+
+func maintenanceChange(cmd *maintenance.Command, code int16) change {
+	c := change{operation: "maintenance-off", resource: "cluster", detail: "nodes " + prose.FirstNames(cmd.Nodes), code: code}
+	if cmd.On {
+		c.operation = "maintenance-on"
+	}
+	if cmd.ForRoll {
+		c.detail += ", for a roll"
+	}
+	return c
 }
 
 func electedLeaders(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse, add func(change)) {

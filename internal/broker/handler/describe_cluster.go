@@ -55,6 +55,7 @@ func describeCluster(h *Handlers, x *server.Exchange) {
 	if wire.HostReportAsked(&req.UnknownTags) && a.allowsCluster(acl.Describe) {
 		wire.HostReport{Node: int32(h.Node), TimeMs: time.Now().UnixMilli(), OpenFilesMax: int64(vfs.OpenFilesMax())}.Attach(&resp.UnknownTags)
 	}
+	h.attachMaintenance(x, &req.UnknownTags, &resp.UnknownTags)
 	h.attachHistory(a, &req.UnknownTags, &resp.UnknownTags)
 	h.attachActivity(a, &req.UnknownTags, &resp.UnknownTags)
 	h.attachClients(a, &req.UnknownTags, &resp.UnknownTags)

@@ -27,6 +27,8 @@ func (h *Handlers) routeByRack(x *server.Exchange, rack string) rackRoute {
 	switch {
 	case rack == "":
 		return rackRoute{}
+	case rack == h.Config().Rack && h.Image().InMaintenance(h.Node):
+		return rackRoute{followerLease: func() bool { return false }} // which sends the consumer to the leader
 	case rack == h.Config().Rack:
 		return rackRoute{followerLease: h.lease()}
 	case !h.Config().Replication.RackAware || !h.lease()():
@@ -35,7 +37,7 @@ func (h *Handlers) routeByRack(x *server.Exchange, rack string) rackRoute {
 	listener := x.Conn.Listener()
 	return rackRoute{inRack: func(node ids.NodeID) bool {
 		b, _, err := reachable(h.Image(), node, listener)
-		return err == nil && b.Rack != nil && *b.Rack == rack
+		return err == nil && b.Rack != nil && *b.Rack == rack && !h.Image().InMaintenance(node)
 	}}
 }
 

@@ -29,6 +29,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/bucketclaim"
 	"github.com/moldau/moldau/internal/kafka/debugapi"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 	"github.com/moldau/moldau/internal/kafka/wire"
 	"github.com/moldau/moldau/internal/storage/remoteread"
 )
@@ -101,6 +102,10 @@ type Deps struct {
 	// nil in a single-node cluster.
 	CaughtUp func(context.Context) error
 	Quorum   Quorum
+	// Process identifies this run of the node. ControllerProcesses asks controllers for theirs, and is
+	// nil in a single-node cluster.
+	Process             maintenance.Process
+	ControllerProcesses func(context.Context, []int32) map[int32]maintenance.Process
 	// MetadataLog is served on controller listeners; nil on a broker-only node.
 	MetadataLog ReadableLog
 	// ChangeVoters changes the voters through this node's quorum member; nil on a broker-only node.

@@ -76,6 +76,8 @@ var (
 				inKafka("KafkaController OfflinePartitionsCount")
 	movingPartitions = ofCluster.gauge("cluster_moving_partitions", "Partitions with a reassignment that is running or queued.").
 				inKafka("ReplicaManager ReassigningPartitions")
+	maintenanceNodes   = ofCluster.gauge("cluster_maintenance_nodes", "Nodes in maintenance mode.")
+	maintenanceLeaders = ofCluster.gauge("cluster_maintenance_leaders", "Partitions that are led by a broker in maintenance mode, because no other is in sync.")
 )
 
 var (

@@ -40,7 +40,7 @@ func (r *Registry) WatchMetadata(m Metadata) {
 }
 
 func collectCluster(s *samples, img *metadata.Image) {
-	var active, fenced, leaving, offline float64
+	var active, fenced, leaving, offline, ledInMaintenance float64
 	for b := range img.Brokers() {
 		switch {
 		case b.Fenced:
@@ -54,6 +54,7 @@ func collectCluster(s *samples, img *metadata.Image) {
 	for t := range img.Topics() {
 		for i := range t.Partitions {
 			offline += oneIf(t.Partitions[i].Leader == ids.NoNode)
+			ledInMaintenance += oneIf(img.InMaintenance(t.Partitions[i].Leader))
 		}
 	}
 	s.add(clusterBrokers, active, "active")
@@ -63,6 +64,8 @@ func collectCluster(s *samples, img *metadata.Image) {
 	s.add(clusterPartitions, float64(img.PartitionCount()))
 	s.add(offlinePartitions, offline)
 	s.add(movingPartitions, float64(img.MoveCount()))
+	s.add(maintenanceNodes, float64(img.MaintenanceCount()))
+	s.add(maintenanceLeaders, ledInMaintenance)
 }
 
 // countEntries returns Hooks.MetadataEntry.

@@ -131,6 +131,10 @@ func (r *reassignment) change(at located, replicas []int32) (*partitionChange, *
 	if !c.pending.CanGrow() && (added != nil || len(target) != len(at.p.Replicas)) {
 		return nil, c.refuseMoves()
 	}
+	if c.forcesLeader(at.p, target) {
+		return nil, refuse(kerr.InvalidReplicaAssignment, "broker %d is in maintenance mode, and would have to lead partition %d of topic %q; "+
+			"choose another broker, or run moldau cluster maintenance off %[1]d", target[0], at.index, at.t.Name)
+	}
 	if refusal := r.admit(at, added); refusal != nil {
 		return nil, refusal
 	}

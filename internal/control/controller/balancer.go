@@ -75,6 +75,7 @@ func (c *Core) brokersToPlan(leaving []ids.NodeID) []balance.Broker {
 	leaving = slices.Concat(leaving, metadata.Except(c.pending.Balancer().Draining, leaving))
 	for b := range c.pending.Brokers() {
 		planned := balance.Broker{ID: b.ID, Rack: rackOf(b), FreeBytes: left[b.ID], PreferLeaders: slices.Contains(racks, rackOf(b))}
+		planned.InMaintenance = c.pending.InMaintenance(b.ID)
 		if slices.Contains(leaving, b.ID) {
 			planned.State = balance.Leaving
 		} else if !b.Active() || len(b.OfflineDirs) > 0 {
@@ -107,6 +108,9 @@ func (c *Core) queueMove(at located, target []ids.NodeID, pin bool) *partitionCh
 func (c *Core) blocked(p *metadata.Partition) string {
 	if p.Leader == ids.NoNode {
 		return "the partition has no leader"
+	}
+	if !p.Move.Started && c.forcesLeader(p, p.Move.Target) {
+		return fmt.Sprintf("broker %d is in maintenance mode, and would have to lead", p.Move.Target[0])
 	}
 	for _, id := range metadata.Except(p.Move.Target, slices.Concat(p.Move.Original, p.ISR)) {
 		if b, ok := c.pending.Broker(id); !ok || !b.Active() {

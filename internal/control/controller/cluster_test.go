@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 )
 
 // runCluster runs the commands that several brokers and the clock need:
@@ -25,6 +27,7 @@ import (
 //	gone       lines of a broker, epoch=N
 //	lead       another controller begins
 //	alter      by=N epoch=N, lines of TOPIC-PARTITION isr=1,2:EPOCH leader-epoch=N partition-epoch=N recovering
+//	maintenance  lines of a maintenance.Command as JSON
 //	show       prints brokers and partitions
 func (s *script) runCluster(t *testing.T, d *datadriven.TestData, lines []string) bool {
 	switch d.Cmd {
@@ -57,12 +60,27 @@ func (s *script) runCluster(t *testing.T, d *datadriven.TestData, lines []string
 		s.place(t, d, lines)
 	case "alter":
 		s.alter(t, d, lines)
+	case "maintenance":
+		s.maintenance(t, lines)
 	case "show":
 		s.show()
 	default:
 		return false
 	}
 	return true
+}
+
+func (s *script) maintenance(t *testing.T, lines []string) {
+	for _, line := range lines {
+		var cmd maintenance.Command
+		if err := json.Unmarshal([]byte(line), &cmd); err != nil {
+			t.Fatal(err)
+		}
+		recs, refusal := s.core.SetMaintenance(&cmd, nil)
+		code, message := refusal.wire()
+		s.result("maintenance", code, message)
+		s.accept(recs)
+	}
 }
 
 func duration(t *testing.T, d *datadriven.TestData) time.Duration {
@@ -165,6 +183,9 @@ func (s *script) look() {
 		}
 		if len(d.Records) == 0 {
 			d = s.core.Review(s.now)
+		}
+		if len(d.Records) == 0 {
+			d = s.core.Demote()
 		}
 		if len(d.Records) == 0 {
 			d = s.core.Balance(s.now)

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 )
 
 // decideAs runs decide on the loop as operation o and waits until its records are applied.
@@ -42,8 +43,14 @@ func inLoop[Req, Resp any](method func(*Core, Req) (*Resp, []metadata.Record)) d
 	return inLoopForBroker(func(core *Core, _ ids.NodeID, req Req) (*Resp, []metadata.Record) { return method(core, req) })
 }
 
-// decideReassignments moves replicas, or runs the balancer command that the request carries.
+// decideReassignments moves replicas, or runs the command that the request carries.
 func decideReassignments(ctx context.Context, c *Controller, caller Caller, req *kmsg.AlterPartitionAssignmentsRequest) (*kmsg.AlterPartitionAssignmentsResponse, *Refusal) {
+	switch cmd, err := maintenance.CommandField.Get(&req.UnknownTags); {
+	case err != nil:
+		return nil, refuse(kerr.InvalidRequest, "%v", err)
+	case cmd != nil:
+		return decideMaintenance(ctx, c, caller, req, cmd)
+	}
 	cmd, err := balance.Attached[balance.Command](&req.UnknownTags)
 	switch {
 	case err != nil:

@@ -90,6 +90,9 @@ func (e *election) elect(t *metadata.Topic, number int32) *Refusal {
 	if !e.unclean && p.Leader == preferred || e.unclean && p.Leader != ids.NoNode || e.decided[p] {
 		return refuse(kerr.ElectionNotNeeded, "partition %d of topic %q does not need an election", number, t.Name)
 	}
+	if !e.unclean && e.core.pending.InMaintenance(preferred) {
+		return refuse(kerr.PreferredLeaderNotAvailable, "broker %d, preferred for partition %d of topic %q, is in maintenance mode", preferred, number, t.Name)
+	}
 	ch := e.core.change(t, p)
 	ch.preferred, ch.unclean, ch.requested = !e.unclean, e.unclean, true
 	ch.chosen = e.chosen

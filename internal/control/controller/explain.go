@@ -27,6 +27,8 @@ func explain(logger *slog.Logger, before *metadata.Image, recs []metadata.Record
 			logger.Info("delegation tokens removed", "count", len(rec.IDs), "first", firstOrZero(rec.IDs), "why", why)
 		case *metadata.BalancerRecord:
 			logger.Info("balancer state changed", "joined", rec.Joined, "draining", rec.Draining, "why", why)
+		case *metadata.MaintenanceRecord:
+			logger.Info("the nodes in maintenance mode changed", "by_operator", rec.ByOperator, "by_roll", rec.ByRoll, "why", why)
 		case *metadata.ProducerIdsRecord:
 			if rec.BrokerID == ids.NoNode {
 				logger.Warn("skipping producer ids that the metadata does not know to be in use", "next", int64(rec.NextProducerID), "why", why)

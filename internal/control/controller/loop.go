@@ -190,6 +190,7 @@ func (c *Controller) look() {
 		c.decideUnasked(c.core.Review(now))
 		c.decideUnasked(c.core.ExpireRetained(now))
 		c.decideUnasked(c.core.sweepTokens(now))
+		c.decideUnasked(c.core.Demote())
 		c.decideUnasked(c.core.Balance(now))
 		c.moveReplicas(now)
 	}

@@ -16,7 +16,8 @@ import (
 // have lost records or the high watermark moves on. A leader is, in this order, in sync;
 // eligible, where nobody is in sync; the last that led, where nobody is eligible either;
 // and any replica at all where unclean elections are allowed. The last two may lose
-// records. While anybody is in sync somebody leads.
+// records. While anybody is in sync somebody leads. Within each of those ranks, brokers in
+// maintenance mode come last.
 type partitionChange struct {
 	core   *Core
 	before *metadata.Partition
@@ -166,10 +167,12 @@ func (ch *partitionChange) elect(isr, elr, last []ids.NodeID) (leader ids.NodeID
 		return p.Leader, false
 	}
 	candidates := ch.core.byPreference(ch.replicas, ch.core.settings().LeaderRacks)
-	if !valid(candidates[0]) && valid(p.Leader) {
-		return p.Leader, false
-	}
+	first := candidates[0]
+	candidates = ch.core.maintenanceLast(candidates)
 	if i := slices.IndexFunc(candidates, valid); i >= 0 {
+		if valid(p.Leader) && !ch.displaces(candidates[i], first) {
+			return p.Leader, false
+		}
 		return candidates[i], false
 	}
 	if p.Leader != ch.leaving && slices.Contains(isr, p.Leader) {
@@ -195,6 +198,12 @@ func (ch *partitionChange) elect(isr, elr, last []ids.NodeID) (leader ids.NodeID
 		return candidates[i], true
 	}
 	return ids.NoNode, false
+}
+
+// displaces reports whether the best candidate takes over from a leader that could go on.
+func (ch *partitionChange) displaces(best, preferred ids.NodeID) bool {
+	img := ch.core.pending
+	return !img.InMaintenance(best) && (best == preferred || img.InMaintenance(ch.before.Leader))
 }
 
 func (ch *partitionChange) available(id ids.NodeID) bool {

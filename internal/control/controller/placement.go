@@ -16,6 +16,7 @@ import (
 // round, so that no two brokers share all their partitions. Replicas of a partition are
 // in as many racks as there are. Brokers without room, and then those that are not at work, get
 // replicas only where the others do not suffice. Brokers that are being drained get none.
+// Those in maintenance mode get their share, but not all replicas of a partition.
 func (c *Core) place(count int, factor int16, placed int) ([]metadata.Partition, *Refusal) {
 	var live, full, fenced []*metadata.Broker
 	var drained []ids.NodeID
@@ -51,11 +52,12 @@ func (c *Core) place(count int, factor int16, placed int) ([]metadata.Partition,
 	leaderRacks := c.settings().LeaderRacks
 	parts := make([]metadata.Partition, count)
 	for i := range parts {
-		var s spread
-		s.over(live, placed+i, int(factor))
-		s.over(full, placed+i, int(factor))
-		s.over(fenced, placed+i, int(factor))
-		parts[i] = c.newPartition(s.replicas, leaderRacks)
+		replicas := spreadOver(placed+i, int(factor), live, full, fenced)
+		if c.allInMaintenance(replicas) {
+			leading, resting := c.splitByMaintenance(live)
+			replicas = spreadOver(placed+i, int(factor), leading, resting, full, fenced)
+		}
+		parts[i] = c.newPartition(replicas, leaderRacks)
 	}
 	return parts, nil
 }
@@ -102,6 +104,15 @@ type spread struct {
 	racks    []string // that have as many replicas as any
 }
 
+// spreadOver returns the replicas of the i-th partition. It uses up each rank of brokers before the next.
+func spreadOver(i, factor int, ranks ...[]*metadata.Broker) []ids.NodeID {
+	var s spread
+	for _, brokers := range ranks {
+		s.over(brokers, i, factor)
+	}
+	return s.replicas
+}
+
 // over adds replicas on brokers for the i-th partition, up to factor in all: first one
 // in each rack that has fewer than others.
 func (s *spread) over(brokers []*metadata.Broker, i, factor int) {
@@ -138,7 +149,7 @@ func (c *Core) newPartition(replicas []ids.NodeID, leaderRacks []string) metadat
 	}
 	p.Leader = ids.NoNode
 	if len(p.ISR) > 0 {
-		p.Leader = c.byPreference(p.ISR, leaderRacks)[0]
+		p.Leader = c.maintenanceLast(c.byPreference(p.ISR, leaderRacks))[0]
 	}
 	return p
 }

@@ -27,7 +27,7 @@ func (c *Core) UnregisterBroker(req *kmsg.UnregisterBrokerRequest) (*kmsg.Unregi
 		return UnregisterBrokerRefused(req, refusal), nil
 	}
 	// One that registered and never came to work may still lead what it held alone.
-	recs := c.withdrawAll(c.forgotten(id), id)
+	recs := c.withdrawAll(append(c.forgotten(id), c.endMaintenance(id)...), id)
 	return kmsg.NewPtrUnregisterBrokerResponse(), append(recs, &metadata.UnregisterBrokerRecord{BrokerID: id, BrokerEpoch: b.Epoch})
 }
 

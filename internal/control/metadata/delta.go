@@ -107,6 +107,8 @@ func (d *Delta) Replay(rec Record) error {
 		err = d.replayProducerIDs(rec)
 	case *BalancerRecord:
 		d.next.balancer = BalancerRecord{orNil(rec.Joined), orNil(rec.Draining)}
+	case *MaintenanceRecord:
+		d.replayMaintenance(rec)
 	case *ACLRecord:
 		err = d.replayACL(rec)
 	case *ScramRecord:

@@ -56,6 +56,7 @@ func everyRecord() []Record {
 		&ScramRecord{User: "a", Mechanism: 1, Credential: &ScramCredential{Salt: []byte("s"), StoredKey: []byte("k"), ServerKey: []byte("l"), Iterations: 4096}},
 		&ScramRecord{User: "a", Mechanism: 2},
 		&TokenRecord{Token{ID: "t", Digest: [32]byte{1, 31: 2}, Owner: ids.User("a"), Requester: ids.User("b"), Renewers: []ids.Principal{ids.User("c")}, IssuedMs: 1, ExpiresMs: 2, MaxMs: 3}},
+		&MaintenanceRecord{ByOperator: []ids.NodeID{1, 2}, ByRoll: []ids.NodeID{2}},
 		&RemoveTokensRecord{IDs: []string{"t"}},
 		&QuotaRecord{Entity: QuotaEntity{User: QuotaName{QuotaNamed, "a"}, ClientID: QuotaName{Kind: QuotaDefault}}, Key: "producer_byte_rate", Value: new(1e6)},
 		&QuotaRecord{Entity: QuotaEntity{IP: QuotaName{Kind: QuotaDefault}}, Key: "connection_creation_rate"},

@@ -25,6 +25,7 @@ type Image struct {
 	partitionCount int
 	moveCount      int
 	balancer       BalancerRecord
+	maintenance    *MaintenanceRecord // nil for no node; replaced, never changed
 	acls           *acl.Set
 	quotas         *Quotas
 	hadScramUsers  bool
@@ -264,6 +265,9 @@ func (img *Image) yieldCluster(yield func(Record) bool) bool {
 		}
 	}
 	if !img.balancer.empty() && !yield(new(img.balancer)) {
+		return false
+	}
+	if img.maintenance != nil && !yield(img.maintenance) {
 		return false
 	}
 	if img.nextProducerID == 0 {

@@ -37,6 +37,7 @@ const (
 	typeLinkedTopic      recordType = 28
 	typeToken            recordType = 29
 	typeRemoveTokens     recordType = 30
+	typeMaintenance      recordType = 31
 )
 
 // recordFormat is one version of one record type.
@@ -91,6 +92,7 @@ var recordFormats = []recordFormat{
 	{typeLinkedTopic, 0, LinksVersion, newRecord[LinkedTopicRecord]},
 	{typeToken, 0, TokensVersion, newRecord[TokenRecord]},
 	{typeRemoveTokens, 0, TokensVersion, newRecord[RemoveTokensRecord]},
+	{typeMaintenance, 0, MaintenanceVersion, newRecord[MaintenanceRecord]},
 }
 
 func newRecord[T any, P interface {

@@ -43,6 +43,8 @@ type trio struct {
 	ids      [3]ids.DirectoryID
 	machines [3]*machine
 	nodes    [3]*Node
+
+	maintenance [3]atomic.Bool
 }
 
 func newTrio(t *testing.T) *trio {
@@ -62,6 +64,7 @@ func (tr *trio) config(i int) Config {
 	return Config{
 		NodeID: ids.NodeID(i), Voters: []ids.NodeID{0, 1, 2}, FS: tr.disks[i], Dir: testDir,
 		DirectoryID: tr.ids[i], ClusterID: "trio", Endpoint: fmt.Sprintf("host%d:9093", i), SnapshotBytes: 1500, SegmentBytes: 500,
+		InMaintenance: func(node ids.NodeID) bool { return tr.maintenance[node].Load() },
 	}
 }
 

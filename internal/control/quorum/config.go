@@ -40,6 +40,8 @@ type Config struct {
 	// MayFound returns an error if this empty directory must not bootstrap a quorum of several
 	// voters. It may be nil.
 	MayFound func() error
+	// InMaintenance reports whether a node should lead only if no other can. It may be nil.
+	InMaintenance func(ids.NodeID) bool
 	// AddressesChanged is called, on the member's goroutine, with each new set of addresses. It may be nil.
 	AddressesChanged func(Addresses)
 
@@ -75,6 +77,9 @@ func (c *Config) validate() error {
 	}
 	if c.MayFound == nil {
 		c.MayFound = func() error { return nil }
+	}
+	if c.InMaintenance == nil {
+		c.InMaintenance = func(ids.NodeID) bool { return false }
 	}
 	if c.AddressesChanged == nil {
 		c.AddressesChanged = func(Addresses) {}

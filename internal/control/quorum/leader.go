@@ -26,6 +26,7 @@ type leaderState struct {
 	progress         map[uint64]replicaProgress[uint64] // in ticks, by Raft id
 
 	learners map[Identity]learner
+	handover handover
 }
 
 // setLeading reports a change of leadership to the state machine; term is 0 if this member is not

@@ -122,6 +122,7 @@ func (m *Member) Tick() {
 			m.ticksWithoutLeader = 0
 		}
 	}
+	m.tickHandover()
 	m.tickProbes()
 }
 

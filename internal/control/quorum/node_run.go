@@ -158,6 +158,9 @@ func (n *Node) work(r *readRound) error {
 }
 
 func (n *Node) takeProposals() error {
+	if n.member.handingOver() {
+		return nil // each tick comes back here
+	}
 	n.mu.Lock()
 	queue := n.mu.queue
 	n.mu.queue = nil

@@ -30,6 +30,8 @@ type Broker struct {
 	FreeBytes int64
 	// PreferLeaders says that the broker is in one of preferred.leader.racks.
 	PreferLeaders bool
+	// InMaintenance says that the broker should lead nothing, and so get no only replica.
+	InMaintenance bool
 }
 
 // Partition is a partition as the planner sees it.
@@ -205,9 +207,12 @@ func (p *partition) inRack(rack int, except *broker) (n int) {
 	return n
 }
 
+// forcesToLead reports whether a replica of p would have a broker lead in spite of maintenance mode.
+func (p *partition) forcesToLead(b *broker) bool { return b.InMaintenance && p.Factor == 1 }
+
 // mayMove reports whether the replica on from can go to to, and leave p spread over racks no worse.
 func (p *partition) mayMove(from, to *broker) bool {
-	return p.fits(to) && p.inRack(to.rack, from) <= p.inRack(from.rack, from)
+	return p.fits(to) && !p.forcesToLead(to) && p.inRack(to.rack, from) <= p.inRack(from.rack, from)
 }
 
 func (p *partition) changed() bool {

@@ -3,6 +3,7 @@ package balance
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 )
 
@@ -93,7 +94,11 @@ func (c *cluster) destination(p *partition, from *broker) (*broker, error) {
 			full = full || !slices.Contains(p.on, b)
 			continue
 		}
-		if n := p.inRack(b.rack, from); best == nil || cmp.Or(cmp.Compare(n, bestInRack), byLoad(b, best)) < 0 {
+		n := p.inRack(b.rack, from)
+		if p.forcesToLead(b) {
+			n = math.MaxInt // the last resort
+		}
+		if best == nil || cmp.Or(cmp.Compare(n, bestInRack), byLoad(b, best)) < 0 {
 			best, bestInRack = b, n
 		}
 	}
