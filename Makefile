@@ -320,6 +320,9 @@ fault-random: ## Run SCHEDULES=100 random one-minute fault schedules; LIMIT=9m s
 fault-rolling: ## Check that Java, librdkafka and franz-go clients see no errors in a rolling restart
 	test/fault/rolling.sh
 
+fault-roll: ## Check the same for moldau cluster roll of five nodes, and for the drain of a disk
+	test/fault/roll.sh
+
 fault-transactions: ## Check exactly-once processing while brokers and processors are killed for DURATION=10m
 	test/fault/transactions.sh
 

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 )
 
 // lastSource records which broker a client last read a batch from.
@@ -56,4 +58,30 @@ func TestConsumersReadFromTheirRack(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAFollowerInMaintenanceSendsItsConsumersToTheLeader(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.settings = []string{"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}
+	c.Nodes[1].Settings = inproc.Settings("broker.rack", "b")
+	c.start(0, 1, 2)
+	c.createOn("t", []int32{1})
+	c.move("t", 1, 2, 3)
+	var source lastSource
+	producer := c.producer("t")
+	consumer := c.client(0, kgo.ConsumeTopics("t"), kgo.Rack("b"), kgo.WithHooks(&source))
+	awaitSource := func(node int32) {
+		ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
+		defer cancel()
+		for source.node.Load() != node {
+			c.send(producer, "record")
+			c.must(consumer.PollFetches(ctx).Err())
+		}
+	}
+	awaitSource(2)
+	c.must(admin.SetMaintenance(t.Context(), producer, maintenance.Command{Nodes: []int32{2}, On: true}))
+	awaitSource(1)
+	c.must(admin.SetMaintenance(t.Context(), producer, maintenance.Command{Nodes: []int32{2}}))
+	awaitSource(2)
 }

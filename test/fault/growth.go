@@ -153,9 +153,7 @@ func (g *growth) recovered(ctx context.Context) error {
 	}
 	probes := []func() error{g.pipeline.Probe()}
 	for _, a := range g.started {
-		a.heard.Lock()
-		clear(a.heard.of)
-		a.heard.Unlock()
+		a.forget()
 		probes = append(probes, func() error { return a.hasAll(ctx) })
 	}
 	for begun := time.Now(); ; {

@@ -14,6 +14,7 @@
 // its data. A schedule that fails is noted in FILE, and leaves its data beside FILE.
 //
 // With -rounds brokers are restarted in turn under applications of several clients (rolling.sh), which say what they are told.
+// With -roll they run while moldau cluster roll restarts five nodes, and a disk is drained (roll.sh).
 //
 // With -transactions a read-process-write pipeline runs while brokers and processors are killed (transactions.sh).
 // With -growth it runs beside the applications while one node grows to five and shrinks to three (growth.sh).
@@ -43,15 +44,15 @@ import (
 
 // options are the flags that choose what is run.
 type options struct {
-	isolated, growth, sites, smallDisk      bool
-	fillingDisk                             int
-	seed                                    uint64
-	seconds, schedules, rounds, slipSeeds   int
-	only, results                           string
-	between, transactions, tiered, limit    time.Duration
-	with                                    []string
-	application, rackConsumer, tieredReader bool
-	processor                               int
+	isolated, growth, roll, sites, smallDisk bool
+	fillingDisk                              int
+	seed                                     uint64
+	seconds, schedules, rounds, slipSeeds    int
+	only, results                            string
+	between, transactions, tiered, limit     time.Duration
+	with                                     []string
+	application, rackConsumer, tieredReader  bool
+	processor                                int
 }
 
 // optionsFromFlags returns options that flag.Parse fills.
@@ -68,6 +69,7 @@ func optionsFromFlags() *options {
 	flag.BoolVar(&o.application, "application", false, "be an application of franz-go; BOOTSTRAP TOPIC PARTITIONS RATE")
 	flag.DurationVar(&o.transactions, "transactions", 0, "kill brokers and transactional processors for this long, and run no scenario; extends -limit")
 	flag.BoolVar(&o.growth, "growth", false, "add and remove nodes under the transactional pipeline and the applications, and run no scenario")
+	flag.BoolVar(&o.roll, "roll", false, "roll five nodes and drain a disk under the applications, and run no scenario")
 	flag.BoolVar(&o.sites, "sites", false, "lose each of three distant sites, with the consumers of -with, and run no scenario")
 	flag.IntVar(&o.slipSeeds, "slips", 0, "play the operator's slips of so many seeds, and run no scenario; -scenarios selects slips")
 	flag.BoolVar(&o.rackConsumer, "rack-consumer", false, "be the franz-go consumer of -sites; BOOTSTRAP TOPIC RACK")
@@ -127,6 +129,10 @@ func (s *stage) runSuite(o *options) {
 		exitOn(s.smallDisk(ctx))
 	case o.sites:
 		exitOn(s.sites(ctx, o.seed, o.with))
+	case o.roll:
+		apps, err := applications(o.with)
+		exitOn(err)
+		os.Exit(s.rollAndDrain(ctx, apps))
 	case o.rounds > 0:
 		apps, err := applications(o.with)
 		exitOn(err)

@@ -108,6 +108,13 @@ func (a *application) listen(from io.Reader, to io.Writer) error {
 	return errors.Join(lines.Err(), w.Flush())
 }
 
+// forget has hasAll wait for news.
+func (a *application) forget() {
+	a.heard.Lock()
+	clear(a.heard.of)
+	a.heard.Unlock()
+}
+
 // hasAll wants that both halves have been told something of every partition.
 func (a *application) hasAll(context.Context) error {
 	a.heard.Lock()
@@ -142,22 +149,37 @@ func (a *application) kill() {
 	}
 }
 
-// rolling restarts all brokers in turn, rounds times and so far apart, under applications, and judges what these were told. It returns the
-// status to end with.
+// rolling restarts all brokers in turn, rounds times and so far apart, under applications. It returns the status to end with.
 func (s *stage) rolling(ctx context.Context, rounds int, between time.Duration, apps []*application) int {
 	r := s.newRun(0)
+	what := fmt.Sprintf("each of %d brokers restarted %d times", nodes.Count, rounds)
+	return r.judgeUnder(ctx, what, apps, applicationStallMax, func(ctx context.Context) error {
+		for ; r.struck < rounds*nodes.Count; r.struck++ {
+			if err := restartInTurn(ctx, r); err != nil {
+				return err
+			}
+			if err := pause(ctx, between); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// judgeUnder does something under applications, and judges what these were told. It returns the status to end with.
+func (r *run) judgeUnder(ctx context.Context, what string, apps []*application, stallMax time.Duration, do action) int {
 	for _, a := range apps {
 		defer a.kill()
 	}
-	took, err := r.restartUnder(ctx, rounds, between, apps)
+	took, err := r.doUnder(ctx, apps, do)
 	if err != nil {
-		fmt.Printf("FAILED rolling restart: %v\n", err)
+		fmt.Printf("FAILED %s: %v\n", what, err)
 		return 1
 	}
-	fmt.Printf("ok     each of %d brokers restarted %d times, in %v\n", nodes.Count, rounds, took.Round(time.Millisecond))
+	fmt.Printf("ok     %s, in %v\n", what, took.Round(time.Millisecond))
 	status := 0
 	for _, a := range apps {
-		note, err := r.judgeApplication(a, applicationStallMax)
+		note, err := r.judgeApplication(a, stallMax)
 		if err != nil {
 			fmt.Printf("FAILED %s: %s: %v\n", a.name, note, err)
 			status = 1
@@ -168,8 +190,8 @@ func (s *stage) rolling(ctx context.Context, rounds int, between time.Duration, 
 	return status
 }
 
-// restartUnder returns how long the restarts took, and leaves the histories of the applications.
-func (r *run) restartUnder(ctx context.Context, rounds int, between time.Duration, apps []*application) (time.Duration, error) {
+// doUnder returns how long the action took, and leaves the histories of the applications.
+func (r *run) doUnder(ctx context.Context, apps []*application, do action) (time.Duration, error) {
 	tearDown, err := r.setUp(func(need) bool { return false })
 	if err != nil {
 		return 0, err
@@ -196,13 +218,8 @@ func (r *run) restartUnder(ctx context.Context, rounds int, between time.Duratio
 		}
 	}
 	begun := time.Now()
-	for ; r.struck < rounds*nodes.Count; r.struck++ {
-		if err := restartInTurn(ctx, r); err != nil {
-			return 0, err
-		}
-		if err := pause(ctx, between); err != nil {
-			return 0, err
-		}
+	if err := do(ctx); err != nil {
+		return 0, err
 	}
 	if err := r.cluster.Await(ctx, "the cluster is well", r.cluster.Well); err != nil {
 		return 0, err

@@ -17,8 +17,9 @@ import (
 
 // NewClusterCommand returns the command moldau cluster.
 func NewClusterCommand(env *command.Env) *cobra.Command {
-	return command.Group("cluster", "Check, balance, resize and upgrade a cluster", clusterHealth(env), clusterBrokers(env), clusterUpgrade(env),
-		clusterBalance(env), clusterDrain(env), clusterUnregister(env), clusterReplicate(env), clusterRestartCheck(env), clusterClaimBucket(env))
+	return command.Group("cluster", "Check, balance, resize, restart and upgrade a cluster", clusterHealth(env), clusterBrokers(env), clusterUpgrade(env),
+		clusterBalance(env), clusterDrain(env), clusterUnregister(env), clusterReplicate(env), clusterRestartCheck(env),
+		clusterMaintenance(env), clusterRoll(env), clusterClaimBucket(env))
 }
 
 func clusterBrokers(env *command.Env) *cobra.Command {
@@ -63,6 +64,11 @@ func printBrokers(env *command.Env, v *admin.Cluster, output *command.OutputFlag
 			state += ", draining"
 		} else if b.Draining {
 			state += ", drained"
+		}
+		if b.Maintenance && b.Leads > 0 {
+			state += ", maintenance (still leads)"
+		} else if b.Maintenance {
+			state += ", maintenance"
 		}
 		if b.Controller {
 			state += ", controller"

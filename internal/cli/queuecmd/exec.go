@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -34,27 +32,8 @@ type jobCommand struct {
 
 // check finds a syntax error or a missing program before any record is taken.
 func (j *jobCommand) check(ctx context.Context) error {
-	shell := func(args ...string) ([]byte, error) {
-		cmd := exec.CommandContext(ctx, "sh", args...)
-		cmd.Env = j.env.Environ
-		return cmd.CombinedOutput()
-	}
-	if said, err := shell("-n", "-c", "--", j.text); err != nil {
-		return fmt.Errorf("--exec: sh cannot run the command (%w): %s", err, bytes.TrimSpace(said))
-	}
-	// Only a plain first word is known to be a program without running the command.
-	first := regexp.MustCompile(`^\s*([\w./][\w./+-]*)(\s+[^\s(]|\s*$)`).FindStringSubmatch(j.text)
-	if first == nil {
-		return nil
-	}
-	var err error
-	if strings.Contains(first[1], "/") {
-		_, err = exec.LookPath(first[1])
-	} else {
-		_, err = shell("-c", `command -v "$1"`, "sh", first[1])
-	}
-	if err != nil {
-		return fmt.Errorf("--exec: %s is not found or not executable; no record was taken", first[1])
+	if err := j.env.CheckExec(ctx, j.text); err != nil {
+		return fmt.Errorf("%w; no record was taken", err)
 	}
 	return nil
 }

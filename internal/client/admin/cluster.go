@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 	"github.com/moldau/moldau/internal/kafka/wire"
 )
 
@@ -28,11 +29,14 @@ type Cluster struct {
 	LeaderErr error                                // why the leader of the quorum, a broker, could not be asked
 	Topics    []kmsg.MetadataResponseTopic
 
+	maintenance maintenance.Report
+
 	// Only the checks that need these fill them in.
-	adding   Additions
-	dirs     []brokerDirs
-	features []BrokerFeatures
-	txns     clusterTxns
+	adding    Additions
+	dirs      []brokerDirs
+	features  []BrokerFeatures
+	txns      clusterTxns
+	processes map[int32]maintenance.Process
 }
 
 // DescribeCluster asks the leader of the quorum where that is a broker and can be reached from here, as another may have been cut off
@@ -66,7 +70,20 @@ func (v *Cluster) ask(ctx context.Context, broker kmsg.Requestor) error {
 		return fmt.Errorf("reading metadata: %w", err)
 	}
 	v.ID, v.Members, v.Topics = members.ClusterID, members.Brokers, resp.Topics
+	v.maintenance = maintenanceReport(members)
 	return nil
+}
+
+// partitions yields the partitions of all topics.
+func (v *Cluster) partitions(yield func(TopicPartition, *kmsg.MetadataResponseTopicPartition) bool) {
+	for _, t := range v.Topics {
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			if !yield(TopicPartition{Topic: TopicName(t), Partition: p.Partition}, p) {
+				return
+			}
+		}
+	}
 }
 
 // askAdditions finds out which replicas are being added, if any replica is out of sync.
@@ -88,6 +105,7 @@ func DescribeMembers(ctx context.Context, broker kmsg.Requestor) (*kmsg.Describe
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
 	wire.AskDraining(&req.UnknownTags)
+	maintenance.QueryField.Set(&req.UnknownTags, maintenance.Query{})
 	resp, err := req.RequestWith(ctx, broker)
 	if err == nil {
 		err = ResponseError(resp.ErrorCode, resp.ErrorMessage)
@@ -113,15 +131,16 @@ func askLiveBrokers[T any](members []kmsg.DescribeClusterResponseBroker, ask fun
 
 // Broker is a broker with its state and its share of the replicas.
 type Broker struct {
-	ID         int32  `json:"id"`
-	Address    string `json:"address" doc:"Empty if the broker is not registered."`
-	Rack       string `json:"rack"`
-	State      string `json:"state" enum:"up,fenced,missing,unreachable" doc:"Fenced has missed heartbeats, missing has replicas but is not registered, and unreachable is not fenced but does not respond."`
-	Draining   bool   `json:"draining" doc:"It gives up its replicas and gets no new ones, since moldau cluster drain."`
-	Controller bool   `json:"controller" doc:"It leads the quorum."`
-	Leads      int    `json:"leads" doc:"The number of partitions that it leads."`
-	Replicas   int    `json:"replicas" doc:"The number of replicas that it holds."`
-	InSync     int    `json:"in_sync" doc:"How many of those are in sync."`
+	ID          int32  `json:"id"`
+	Address     string `json:"address" doc:"Empty if the broker is not registered."`
+	Rack        string `json:"rack"`
+	State       string `json:"state" enum:"up,fenced,missing,unreachable" doc:"Fenced has missed heartbeats, missing has replicas but is not registered, and unreachable is not fenced but does not respond."`
+	Draining    bool   `json:"draining" doc:"It gives up its replicas and gets no new ones, since moldau cluster drain."`
+	Maintenance bool   `json:"maintenance" doc:"It is in maintenance mode, and leads only what no other broker can."`
+	Controller  bool   `json:"controller" doc:"It leads the quorum."`
+	Leads       int    `json:"leads" doc:"The number of partitions that it leads."`
+	Replicas    int    `json:"replicas" doc:"The number of replicas that it holds."`
+	InSync      int    `json:"in_sync" doc:"How many of those are in sync."`
 }
 
 // The states of a broker.
@@ -146,6 +165,7 @@ func (v *Cluster) Brokers() []*Broker {
 		} else if !v.HasController() && slices.ContainsFunc(v.dirs, func(d brokerDirs) bool { return d.broker.NodeID == m.NodeID && d.err != nil }) {
 			b.State = BrokerUnreachable
 		}
+		b.Maintenance = slices.Contains(v.NodesInMaintenance(), m.NodeID)
 		b.Draining = wire.IsDraining(&m.UnknownTags)
 		byID[m.NodeID] = b
 	}

@@ -184,6 +184,7 @@ func judge(v *Cluster, minISR map[string]int, minFreePercent float64) *Health {
 	h.judgeFaults(v)
 	h.judgeAvailability(v, minISR)
 	h.warnOfDrains(v)
+	h.warnOfMaintenance(v)
 	h.warnOfUpgrade(PlanUpgrade(v.Members, v.features))
 	h.closeCheck("cluster", fmt.Sprintf("%s up, %s", prose.Count(h.Brokers, "broker"), prose.Count(h.Partitions, "partition")))
 

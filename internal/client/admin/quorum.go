@@ -59,6 +59,13 @@ func (q *Quorum) silent() []int32 {
 	return list
 }
 
+// keepsUpWithin is how recently a controller must have had the whole log for others to rely on it.
+const keepsUpWithin = 1500 * time.Millisecond
+
+func (q *Quorum) keepsUp(n QuorumNode) bool {
+	return q.Newest()-n.CaughtUpMs <= keepsUpWithin.Milliseconds()
+}
+
 // DescribeQuorum asks all brokers at once, in half of the time that is left: one may not know who leads, or not be let through
 // to it, or stand still. It asks over connections of its own, as an answer that does not come holds up those behind it.
 func DescribeQuorum(ctx context.Context, client *kgo.Client, members *kmsg.DescribeClusterResponse) (*Quorum, error) {

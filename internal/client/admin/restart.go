@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/prose"
+	"github.com/moldau/moldau/internal/kafka/maintenance"
 )
 
 // RestartCheck is the result of CheckRestart. The partitions are shown as they are now.
@@ -21,6 +22,14 @@ type RestartCheck struct {
 	Problems      []Problem           `json:"problems"`
 }
 
+// riskFilter selects risks. A lasting one exists even while everything is up and in sync; it is also
+// a passing one while something else is missing, which would make the outage worse.
+type riskFilter func(lasting, degraded bool) bool
+
+func allRisks(_, _ bool) bool                  { return true }
+func lastingRisks(lasting, _ bool) bool        { return lasting }
+func passingRisks(lasting, degraded bool) bool { return !lasting || degraded }
+
 // CheckRestart reports whether nodes can be stopped now, all at once.
 func CheckRestart(ctx context.Context, client *kgo.Client, bootstrap kmsg.Requestor, nodes []int32) (*RestartCheck, error) {
 	v, minISR, err := inspect(ctx, client, bootstrap)
@@ -28,6 +37,11 @@ func CheckRestart(ctx context.Context, client *kgo.Client, bootstrap kmsg.Reques
 		return nil, err
 	}
 	v.dirs = describeDirs(ctx, client, v.Members, nil)
+	if v.HasController() {
+		if v.processes, err = v.askProcesses(ctx, client); err != nil {
+			return nil, err
+		}
+	}
 	return checkRestart(v, minISR, nodes)
 }
 
@@ -50,14 +64,24 @@ func checkRestart(v *Cluster, minISR map[string]int, nodes []int32) (*RestartChe
 			gone = append(gone, b.broker.NodeID)
 		}
 	}
-	c := &RestartCheck{Nodes: nodes, WithoutLeader: []TroubledPartition{}, UnderMinISR: []TroubledPartition{}, Problems: []Problem{}}
-	c.checkQuorum(v, gone)
-	c.checkPartitions(v, minISR, gone)
-	c.Safe = len(c.Problems) == 0
-	return c, nil
+	for id, process := range v.processes {
+		if process == maintenance.Down {
+			gone = append(gone, id)
+		}
+	}
+	return assessRestart(v, minISR, nodes, gone, allRisks), nil
 }
 
-func (c *RestartCheck) checkQuorum(v *Cluster, gone []int32) {
+// assessRestart takes in gone the nodes that would be down, which include nodes.
+func assessRestart(v *Cluster, minISR map[string]int, nodes, gone []int32, wanted riskFilter) *RestartCheck {
+	c := &RestartCheck{Nodes: nodes, WithoutLeader: []TroubledPartition{}, UnderMinISR: []TroubledPartition{}, Problems: []Problem{}}
+	c.checkQuorum(v, gone, wanted)
+	c.checkPartitions(v, minISR, gone, wanted)
+	c.Safe = len(c.Problems) == 0
+	return c
+}
+
+func (c *RestartCheck) checkQuorum(v *Cluster, gone []int32, wanted riskFilter) {
 	if v.Quorum == nil || v.Quorum.Leader < 0 {
 		c.Problems = append(c.Problems, Problem{"there is no active controller, so leaders cannot fail over", "run moldau cluster health"})
 		return
@@ -67,10 +91,15 @@ func (c *RestartCheck) checkQuorum(v *Cluster, gone []int32) {
 		voters = append(voters, n.ID)
 	}
 	left, majority := Except(voters, slices.Concat(gone, v.Quorum.silent())), len(voters)/2+1
-	if c.LosesQuorum = Overlap(voters, c.Nodes) && len(left) < majority; !c.LosesQuorum {
+	others := len(Except(voters, c.Nodes))
+	c.LosesQuorum = Overlap(voters, c.Nodes) && len(left) < majority && wanted(others < majority, len(left) < others)
+	if !c.LosesQuorum {
 		return
 	}
-	do := "stop fewer voters at a time; a quorum needs three voters to outlast the loss of one"
+	do := "a quorum needs three voters to outlast the loss of one"
+	if len(c.Nodes) > 1 {
+		do = "stop fewer voters at a time; " + do
+	}
 	if down := Except(voters, slices.Concat(left, c.Nodes)); len(down) > 0 {
 		do = "first start the voters that are down: " + prose.Nodes(down)
 	}
@@ -78,7 +107,7 @@ func (c *RestartCheck) checkQuorum(v *Cluster, gone []int32) {
 	c.Problems = append(c.Problems, Problem{what, do})
 }
 
-func (c *RestartCheck) checkPartitions(v *Cluster, minISR map[string]int, gone []int32) {
+func (c *RestartCheck) checkPartitions(v *Cluster, minISR map[string]int, gone []int32, wanted riskFilter) {
 	waitingHelps := true
 	for _, t := range v.Topics {
 		for _, p := range t.Partitions {
@@ -89,16 +118,23 @@ func (c *RestartCheck) checkPartitions(v *Cluster, minISR map[string]int, gone [
 			if !Overlap(p.ISR, c.Nodes) || left >= need {
 				continue
 			}
+			others := len(Except(p.Replicas, c.Nodes))
+			if !wanted(others < need, left < others) {
+				continue
+			}
 			list := &c.UnderMinISR
 			if left == 0 {
 				list = &c.WithoutLeader
 			}
 			*list = append(*list, TroubledPartition{name, p.Partition, p.Leader, p.Replicas, p.ISR, need})
-			waitingHelps = waitingHelps && len(Except(p.Replicas, c.Nodes)) >= need
+			waitingHelps = waitingHelps && others >= need
 		}
 	}
 	do := "wait until the other replicas are in sync; moldau cluster health says what they are waiting for"
 	if !waitingHelps {
+		do = "add replicas with moldau topic alter TOPIC -r N, or lower min.insync.replicas"
+	}
+	if !waitingHelps && len(c.Nodes) > 1 {
 		do = "stop fewer brokers at a time, or add replicas with moldau topic alter TOPIC -r N"
 	}
 	if list := c.WithoutLeader; len(list) > 0 {

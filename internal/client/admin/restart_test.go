@@ -43,3 +43,27 @@ func TestRestartCheck(t *testing.T) {
 		t.Error("an unknown node is accepted")
 	}
 }
+
+// A roll may accept a lasting risk, and must wait out a passing one.
+func TestRestartRisksPassOrLast(t *testing.T) {
+	for _, tt := range []struct {
+		name             string
+		replicas, isr    []int32
+		passing, lasting int
+	}{
+		{"one replica", []int32{1}, []int32{1}, 0, 1},
+		{"as many as min.insync.replicas", []int32{1, 2}, []int32{1, 2}, 0, 1},
+		{"and the other is behind", []int32{1, 2}, []int32{1}, 1, 1},
+		{"one of three is behind", []int32{1, 2, 3}, []int32{1, 2}, 1, 0},
+	} {
+		v := threeBrokers()
+		v.Topics[0].Partitions[0].Replicas = tt.replicas
+		v.Topics[0].Partitions[0].ISR = tt.isr
+		count := func(wanted riskFilter) int {
+			return len(assessRestart(v, map[string]int{"t": 2}, []int32{1}, []int32{1}, wanted).Problems)
+		}
+		if passing, lasting := count(passingRisks), count(lastingRisks); passing != tt.passing || lasting != tt.lasting {
+			t.Errorf("%s: %d passing and %d lasting risks, want %d and %d", tt.name, passing, lasting, tt.passing, tt.lasting)
+		}
+	}
+}

@@ -46,6 +46,32 @@ func testRollingUpgrade(t *testing.T, released string, how shutdown) {
 	c.mustRun(released, "cluster", "health")
 }
 
+// TestUpgradeByRoll upgrades with moldau cluster roll, for which the release has neither maintenance mode
+// nor process ids. The long form first restarts the release as it is, and also goes back to it.
+func TestUpgradeByRoll(t *testing.T) {
+	released := latestRelease().binary(t)
+	binaries := []string{released, current, released, current}
+	if testing.Short() {
+		binaries = []string{current}
+	}
+	c := startCluster(t, nodes.Count, released)
+	l := c.startLoad()
+	for _, binary := range binaries {
+		l.awaitProgress()
+		restart := func(n *nodes.Node) error {
+			if err := n.Stop(); err != nil {
+				return err
+			}
+			n.Moldau = binary
+			return n.Start()
+		}
+		must(t, c.Roll(c.ctx, current, restart, func(line string) { t.Log(line) }, "--pause", "0s", "--timeout", "1m"))
+	}
+	c.mustRun(current, "cluster", "upgrade")
+	l.awaitProgress()
+	l.stopAndCheck()
+}
+
 // runningLoad is clients that record what they send and what is acknowledged.
 type runningLoad struct {
 	load.Load

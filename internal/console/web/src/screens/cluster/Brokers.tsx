@@ -37,12 +37,13 @@ const brokerColumns: Column<Api["ClusterBroker"]>[] = [
   },
   {
     title: "State",
-    width: 200,
+    width: 250,
     sort: (b) => b.state,
     cell: (b) => (
       <div className="row">
         <State state={b.state} />
         {b.draining && <Badge tone="warn">{b.replicas > 0 ? "Draining" : "Drained"}</Badge>}
+        {b.maintenance && <Badge tone="warn">{b.leads > 0 ? "Maintenance, still leads" : "Maintenance"}</Badge>}
       </div>
     ),
   },
