@@ -29,7 +29,7 @@ var (
 	lastingErrors = []error{
 		errLockLost, errUnreadable, errOtherCluster,
 		kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed,
-		kerr.InvalidSessionTimeout, kerr.OffsetMetadataTooLarge, kerr.BrokerIDNotRegistered,
+		kerr.InvalidSessionTimeout, kerr.OffsetMetadataTooLarge,
 	}
 )
 

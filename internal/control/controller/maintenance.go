@@ -60,7 +60,9 @@ func (c *Core) SetMaintenance(cmd *maintenance.Command, voters []int32) ([]metad
 	next := c.pending.Maintenance()
 	for _, node := range cmd.Nodes {
 		id := ids.NodeID(node)
-		if _, registered := c.pending.Broker(id); !registered && !slices.Contains(voters, node) && !c.pending.InMaintenance(id) {
+		_, registered := c.pending.Broker(id)
+		known := registered || slices.Contains(voters, node) || c.pending.InMaintenance(id)
+		if !known && !cmd.ForRoll { // a roll also takes controllers that have no vote
 			return nil, refuse(kerr.BrokerIDNotRegistered, "node %d is neither a broker nor a voter; moldau cluster brokers and moldau quorum status list them", id)
 		}
 		if !cmd.ForRoll {
