@@ -84,10 +84,8 @@ func TestRollJournalHasOneWriter(t *testing.T) {
 	defer first.Close()
 	defer second.Close()
 	wait.Until(t, "the first lock", func() bool { return first.Lock(ctx) == nil })
-	for range 2 { // a join takes two requests
-		if second.Lock(ctx) == nil {
-			t.Fatal("two rolls have the lock")
-		}
+	if err := second.Lock(ctx); !strings.Contains(fmt.Sprint(err), "another roll has the lock") {
+		t.Fatalf("the second lock: %v", err)
 	}
 	if err := first.Save(ctx, &roll.State{Version: 1, Pending: []int32{7}}); err != nil {
 		t.Fatal(err)

@@ -22,6 +22,8 @@ const (
 	// lockSession is how long the lock outlasts its last heartbeat.
 	lockSession    = 20 * time.Second
 	heartbeatEvery = lockSession / 10
+	// joinDelay is the default of group.initial.rebalance.delay.ms, for which a join waits.
+	joinDelay = 3 * time.Second
 )
 
 // journalPartition exists wherever a group does.
@@ -50,8 +52,7 @@ func NewGroupJournal(dial Dialer, timeout time.Duration) *GroupJournal {
 	byTopicName := func(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 		return dial(ctx, append(opts, kgo.MaxVersions(kversion.V3_5_0()))...)
 	}
-	// A join waits for group.initial.rebalance.delay.ms, up to its rebalance timeout.
-	return &GroupJournal{conn: Connection{Dial: byTopicName, Timeout: timeout + heartbeatEvery}, protocol: rand.Text()}
+	return &GroupJournal{conn: Connection{Dial: byTopicName, Timeout: timeout + joinDelay}, protocol: rand.Text()}
 }
 
 // Close ends the journal's connections.
@@ -70,7 +71,11 @@ func (j *GroupJournal) do(ctx context.Context, call func(context.Context, *kgo.C
 
 // Lock implements Journal.
 func (j *GroupJournal) Lock(ctx context.Context) error {
-	switch err := j.do(ctx, j.join); {
+	err := j.do(ctx, j.join)
+	if errors.Is(err, kerr.MemberIDRequired) {
+		err = j.do(ctx, j.join)
+	}
+	switch {
 	case errors.Is(err, kerr.InconsistentGroupProtocol):
 		return errLocked
 	case errors.Is(err, kerr.UnknownMemberID):
@@ -89,7 +94,7 @@ func (j *GroupJournal) join(ctx context.Context, client *kgo.Client) error {
 	join.Group = journalGroup
 	join.MemberID = j.member
 	join.SessionTimeoutMillis = int32(lockSession.Milliseconds())
-	join.RebalanceTimeoutMillis = int32(heartbeatEvery.Milliseconds())
+	join.RebalanceTimeoutMillis = int32(joinDelay.Milliseconds())
 	join.ProtocolType = journalGroup
 	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: j.protocol}}
 	joined, err := join.RequestWith(ctx, client)

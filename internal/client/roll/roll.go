@@ -120,7 +120,7 @@ func (r *Roll) warnOfOldReleases() {
 		}
 	}
 	if len(old) > 0 {
-		r.report(StepWarning, "these nodes run an older release than this command: %s", prose.Nodes(old))
+		r.report(StepWarning, "some nodes run an older release than this command, among them %s", prose.Nodes(old))
 	}
 }
 
