@@ -35,7 +35,11 @@ func (r *Roll) runCommand(ctx context.Context, before *admin.Survey) error {
 		ended.Store(true)
 	}()
 	err = r.await(watching, func(s *admin.Survey) (string, error) {
-		return a.awaited(s, ended.Load()), checkBystanders(before, s, a.Node)
+		waiting := a.awaited(s, ended.Load())
+		if waiting != "" {
+			waiting += describeLosses(before, s, a.Node)
+		}
+		return waiting, checkBystanders(before, s, a.Node)
 	})
 	if err == nil {
 		return nil
@@ -79,6 +83,16 @@ func (r *Roll) leaveCommand(ctx context.Context, cmd Command, cause error) error
 		return fmt.Errorf("%w; the command was killed", cause)
 	}
 	return fmt.Errorf("%w; the command for node %d is left running, as process %d", cause, a.Node, cmd.Pid())
+}
+
+// describeLosses names the other nodes that have gone down, which the command may have stopped by mistake.
+func describeLosses(before, now *admin.Survey, id int32) (text string) {
+	for _, was := range before.Nodes {
+		if n := now.Node(was.ID); n.ID != id && was.Up() && !n.Up() {
+			text += fmt.Sprintf("; node %d, whose turn it is not, %s", n.ID, n.Trouble)
+		}
+	}
+	return text
 }
 
 // checkBystanders fails if a node has restarted whose turn it is not.

@@ -30,6 +30,10 @@ func TestACommandThatDoesNotDoItsJobStopsTheRoll(t *testing.T) {
 		{"node 1 has not restarted; the command was killed", func(*world) error { return hang() }, 1, again},
 		{"has not ended; the command for node 1 is left running", func(w *world) error { return errors.Join(w.restart(1), hang()) }, 0, again[1:]},
 		{"exit status 255", func(w *world) error { return errors.Join(w.restart(1), errors.New("exit status 255")) }, 0, again[1:]},
+		{"node 3, whose turn it is not, is fenced", func(w *world) error {
+			w.locked(func() { w.nodes[3].upAt = time.Now().Add(64 * time.Second) })
+			return nil
+		}, 0, again},
 		{"node 1 is fenced", func(w *world) error {
 			w.locked(func() { w.nodes[1].restarts, w.nodes[1].upAt = 1, time.Now().Add(100*time.Second) })
 			return nil

@@ -2,8 +2,9 @@ package quorum
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 func TestALeaderInMaintenanceHandsOverOnceAnotherVoterCanLead(t *testing.T) {
