@@ -168,9 +168,20 @@ func (e *edit) check(change *apply.Change) func(context.Context) error {
 	}
 	return func(ctx context.Context) error {
 		warnings, err := e.worker.validate(ctx, e.where.Of("config"), e.config)
+		if exposed := e.exposed(); len(exposed) > 0 {
+			warnings = append(warnings, "the worker and an export will show the values of "+strings.Join(exposed, ", ")+"; for a secret there, use a provider of the worker")
+		}
 		change.Warning = cmp.Or(e.worker.cluster.Secrets.Redact(strings.Join(warnings, "; ")), change.Warning)
 		return err
 	}
+}
+
+// exposed returns the changed settings in which a variable stands for something that is not recognized as a secret.
+func (e *edit) exposed() []string {
+	return slices.DeleteFunc(slices.Clone(e.different), func(name string) bool {
+		masked := e.worker.mask(e.config, name)
+		return !ownVariable.MatchString(e.written[name]) || e.worker.cluster.Secrets.Redact(masked) == masked
+	})
 }
 
 // update lets neither config run in a state that was meant for the other.

@@ -8,6 +8,9 @@ build_moldau
 export KAFKA_HEAP=384M
 KAFKA_CONF='offsets.topic.num.partitions=1' start_kafka "$work/kafka" "$port"
 cd "$work"
+mkdir -p classes/META-INF/services
+javac -proc:none -cp "$("$kafka" install)/*" -d classes "$root/test/e2e/apply/IdleSink.java"
+echo IdleSink > classes/META-INF/services/org.apache.kafka.connect.sink.SinkConnector
 cat > worker.properties <<EOF
 bootstrap.servers=127.0.0.1:$port
 listeners=$url
@@ -19,7 +22,7 @@ EOF
 for store in config offset status; do
   printf '%s\n' "$store.storage.topic=connect-$store" "$store.storage.replication.factor=1" "$store.storage.partitions=1"
 done >> worker.properties
-"$kafka" connect-distributed worker.properties > worker.log 2>&1 &
+CP=$work/classes "$kafka" connect-distributed worker.properties > worker.log 2>&1 &
 started+=($!)
 curl -fsS -o /dev/null --retry 300 --retry-delay 1 --retry-all-errors "$url/health" 2> /dev/null || die "the worker has not started"
 
@@ -39,12 +42,12 @@ connectors:
   - name: lines
     state: paused
     config:
-      connector.class: FileStreamSink
+      connector.class: IdleSink
       topics: t
       tasks.max: 1
       db.url: postgres://u:${apply:env:PASSWORD}@db/${topic}
       db.password: ${vault:db:password}
-      http.headers: ${apply:env:PASSWORD}
+      pin: ${apply:env:PASSWORD}
 EOF
 export PASSWORD=hunter2-one
 sed 's/tasks.max: 1/tasks.max: none/' c.yaml > bad.yaml
@@ -61,7 +64,7 @@ cp out export.yaml
 echo '{version: 1, queues: [], connectors: []}' > none.yaml
 expect 0 apply -f none.yaml --prune --scope queues --scope connectors
 expect 4 diff -f c.yaml
-CONNECTOR_LINES_DB_URL=$PASSWORD CONNECTOR_LINES_HTTP_HEADERS=$PASSWORD expect 0 apply -f export.yaml
+CONNECTOR_LINES_DB_URL=$PASSWORD CONNECTOR_LINES_PIN=$PASSWORD expect 0 apply -f export.yaml
 expect 0 diff -f c.yaml
 [ "$(stored)" = "$before" ] || die "the connector has another config than before the export"
 
