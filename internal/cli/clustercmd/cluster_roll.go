@@ -141,6 +141,11 @@ func (f *rollFlags) dialer(ctx context.Context) (roll.Dialer, error) {
 		return nil
 	})
 	return func(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
-		return f.client.DialAny(ctx, seeds, opts)
+		client, err := f.client.DialAny(ctx, seeds, opts)
+		if err != nil {
+			cause, _, _ := strings.Cut(err.Error(), "; ") // the rest advises on an address that has worked before
+			return nil, admin.Explain(err, cause)
+		}
+		return client, nil
 	}, err
 }

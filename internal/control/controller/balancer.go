@@ -109,7 +109,7 @@ func (c *Core) blocked(p *metadata.Partition) string {
 	if p.Leader == ids.NoNode {
 		return "the partition has no leader"
 	}
-	if !p.Move.Started && c.forcesLeader(p, p.Move.Target) {
+	if c.waitsForMaintenance(p) {
 		return fmt.Sprintf("broker %d is in maintenance mode, and would have to lead", p.Move.Target[0])
 	}
 	for _, id := range metadata.Except(p.Move.Target, slices.Concat(p.Move.Original, p.ISR)) {

@@ -139,6 +139,13 @@ func (c *Core) forcesLeader(p *metadata.Partition, target []ids.NodeID) bool {
 	return c.allInMaintenance(target) && !c.allInMaintenance(originalOf(p))
 }
 
+// waitsForMaintenance reports whether the queued move of p must not start yet. One that leaves a broker
+// which is running out of space starts all the same: availability comes first.
+func (c *Core) waitsForMaintenance(p *metadata.Partition) bool {
+	short := func(id ids.NodeID) bool { return c.sessions[id] != nil && c.sessions[id].pressure != "" }
+	return !p.Move.Started && c.forcesLeader(p, p.Move.Target) && !slices.ContainsFunc(p.Move.Original, short)
+}
+
 // splitByMaintenance keeps the order of the brokers.
 func (c *Core) splitByMaintenance(brokers []*metadata.Broker) (others, inMaintenance []*metadata.Broker) {
 	for _, b := range brokers {
