@@ -30,6 +30,7 @@ type series struct {
 	grown    int64                // the sum of all growth
 	marks    [len(steps)][3]int64 // grown, at the times of the clock
 	bound    bound
+	trimmed  bool // retention has begun to delete
 }
 
 // bound is what retention allows a series. The zero value is no limit.
@@ -59,6 +60,15 @@ func (s *series) review(now time.Time, memory time.Duration) {
 	}
 }
 
+// trim notes that retention is at work. The growth until it began says nothing of what follows.
+func (s *series) trim() {
+	if !s.trimmed {
+		s.trimmed = true
+		s.grown = 0
+		clear(s.marks[:])
+	}
+}
+
 func (s *series) mark(scales []int) {
 	for _, i := range scales {
 		s.marks[i] = [3]int64{s.marks[i][1], s.marks[i][2], s.grown}
@@ -77,9 +87,9 @@ func (s *series) ahead(rate, lately float64) float64 {
 	}
 	switch kept := rate*float64(s.bound.ms)/1000 + slack; {
 	case s.bound.ms < 0 || lately >= 2*kept: // retention.ms does not work, as with timestamps in the future
-	case float64(s.size) <= 2*kept:
+	case !s.trimmed && float64(s.size) <= 2*kept:
 		most = min(most, max(kept-float64(s.size), 0))
-	default: // it was written faster before, and nothing of that may have expired yet
+	default: // the growth comes on top of what it has
 		most = min(most, max(kept-lately, 0))
 	}
 	return most

@@ -17,6 +17,9 @@ func watch(limit bound, seconds int64, size func(second int64) int64) (all []*ba
 	s := &series{bound: limit, reviewed: start}
 	for second := range seconds {
 		now := start.Add(time.Duration(second) * time.Second)
+		if size(second)*megabyte < s.size {
+			s.trim()
+		}
 		s.observe(size(second)*megabyte, second > 0)
 		s.review(now, otherMemory)
 		s.mark(c.advance(now))
@@ -54,7 +57,9 @@ func TestForecasts(t *testing.T) {
 		"retention does not work":  {limit: bound{limited: true, bytes: -1, ms: 60_000}, size: steady, want: 6000},
 		"a rising sawtooth":        {size: func(s int64) int64 { return s + 10*(s%20) }, want: 6000},
 		"below an old peak":        {size: func(s int64) int64 { return max(s, 9000-1000*s) }, want: 6000},
-		"a sudden flood":           {size: func(s int64) int64 { return max(s-3990, 0) * 100 }, want: 90},
+		"traffic doubles under retention": {limit: bound{limited: true, bytes: -1, ms: 7_000_000}, want: 2500,
+			size: func(s int64) int64 { return 7000 - min(s, 1) + max(s-3500, 0) }},
+		"a sudden flood": {size: func(s int64) int64 { return max(s-3990, 0) * 100 }, want: 90},
 	} {
 		f := watch(c.limit, 4001, c.size)[4000]
 		if !f.Firm {

@@ -91,6 +91,9 @@ func (h *history) track(r *held, now time.Time, retentionCheck time.Duration) *t
 		t.dir = r.dir.Path
 		t.moved = now
 	}
+	if r.log.LocalStartOffset() > 0 {
+		t.trim()
+	}
 	t.seen = now
 	return t
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/cli/command"
@@ -26,6 +27,9 @@ import (
 
 // pollInterval is the time between two looks at a directory that is draining.
 const pollInterval = 500 * time.Millisecond
+
+// drainLevel is the moldau.version from which drained.log.dirs can be set.
+const drainLevel = 7
 
 var errNoSuchDir = errors.New("it is not one of the broker's log.dirs")
 
@@ -116,8 +120,24 @@ func (d *drain) plan(ctx context.Context) (admin.DataDir, error) {
 		err = errOffline
 	case dir.NoRoom:
 		err = fmt.Errorf("%s; make room there, add a directory to log.dirs, or send replicas to other brokers with moldau partition move", dir.Stuck)
+	default:
+		err = d.checkLevel(ctx)
 	}
 	return dir, err
+}
+
+// checkLevel gives the cause in place of a controller of an earlier release, which does not know the config.
+func (d *drain) checkLevel(ctx context.Context) error {
+	members, err := admin.DescribeMembers(ctx, d.Kafka)
+	if err != nil {
+		return err
+	}
+	own := slices.DeleteFunc(members.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID != d.broker })
+	levels, _ := admin.FinalizedFeatures(admin.DescribeFeatures(ctx, d.Kafka, own))
+	if level, known := levels[admin.VersionFeature]; known && level < drainLevel {
+		return fmt.Errorf("that needs %s %d, and the cluster has %d; upgrade every node, and run moldau cluster upgrade", admin.VersionFeature, drainLevel, level)
+	}
+	return nil
 }
 
 var errOffline = errors.New("the directory has failed, so its replicas cannot be read; see docs/operate/recovery.md#disk-failures")
