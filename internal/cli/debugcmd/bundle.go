@@ -36,8 +36,7 @@ const standardOutput = "-"
 type bundleCommand struct {
 	env      *command.Env
 	opts     bundle.Options
-	connect  remote.ConnectorsFlag
-	registry string
+	services remote.ServiceFlags
 	maxTime  time.Duration
 	output   command.OutputFlag
 }
@@ -59,8 +58,7 @@ func newBundleCommand(env *command.Env) *cobra.Command {
 		}),
 	}
 	b.opts.Brokers.Add(cmd)
-	b.connect.Add(cmd)
-	remote.AddRegistryFlag(cmd, &b.registry)
+	b.services.Add(cmd)
 	b.output.Add(cmd, "text", "json")
 	cmd.Flags().Int32SliceVar(&b.opts.Nodes, "nodes", nil, "collect only the nodes with these `ids`")
 	cmd.Flags().DurationVar(&b.opts.CPUProfile, "cpu-profile", 5*time.Second, "how long to profile each node's CPU; 0 for no profile")
@@ -70,7 +68,7 @@ func newBundleCommand(env *command.Env) *cobra.Command {
 }
 
 // prepare checks the flags, and asks for a password if one is needed.
-func (b *bundleCommand) prepare(file string) error {
+func (b *bundleCommand) prepare(ctx context.Context, file string) error {
 	switch {
 	case b.opts.CPUProfile < 0 || b.opts.CPUProfile > debugapi.CPUProfileMax:
 		return command.Usagef("--cpu-profile must be from 0 to %v", debugapi.CPUProfileMax)
@@ -82,16 +80,19 @@ func (b *bundleCommand) prepare(file string) error {
 	if _, _, err := b.opts.Brokers.Connection(); err != nil {
 		return err
 	}
-	b.opts.Connect = b.connect.Worker(b.opts.Brokers)
-	registry, named, err := b.opts.Brokers.Registry(b.registry)
-	if named {
-		b.opts.Registry = registry
+	b.opts.Connect = b.services.Worker(ctx, b.opts.Brokers)
+	if b.opts.Connect != nil {
+		b.opts.Connect.Timeout = b.opts.Brokers.Timeout // the checks of health wait for it
+	}
+	registry, err := b.services.Registry(ctx, b.opts.Brokers)
+	if registry != nil {
+		b.opts.Registry, err = registry.Registry()
 	}
 	return err
 }
 
 func (b *bundleCommand) run(ctx context.Context, file string) error {
-	if err := b.prepare(file); err != nil {
+	if err := b.prepare(ctx, file); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, b.maxTime, fmt.Errorf("the --max-time of %v has passed", b.maxTime))

@@ -21,7 +21,7 @@ func (c *ConnectorsFlag) Add(cmd *cobra.Command) {
 // Reader returns a function that fetches the worker's connectors, or nil if no worker is named: the
 // default address of moldau connect may belong to another cluster. brokers must have been resolved.
 func (c *ConnectorsFlag) Reader(brokers *Brokers) func(context.Context) (admin.Connectors, error) {
-	worker := c.Worker(brokers)
+	worker := c.worker(brokers)
 	if worker == nil {
 		return nil
 	}
@@ -31,8 +31,7 @@ func (c *ConnectorsFlag) Reader(brokers *Brokers) func(context.Context) (admin.C
 	}
 }
 
-// Worker returns the client that Reader uses, or nil.
-func (c *ConnectorsFlag) Worker(brokers *Brokers) *REST {
+func (c *ConnectorsFlag) worker(brokers *Brokers) *REST {
 	fromEnv, _ := brokers.Env.Getenv(ConnectURLEnv)
 	if c.url == "" && brokers.connectURL == "" && (fromEnv == "" || brokers.SecurityFlags.noEnv) {
 		return nil

@@ -32,9 +32,9 @@ func (s *ServiceFlags) Registry(ctx context.Context, brokers *Brokers) (*REST, e
 
 // Worker returns a client of the Connect worker, or nil. brokers must have been resolved.
 func (s *ServiceFlags) Worker(ctx context.Context, brokers *Brokers) *REST {
-	worker := s.connect.Worker(brokers)
+	worker := s.connect.worker(brokers)
 	if worker == nil && brokers.hasDevService(ctx, ConnectService) {
-		worker = (&ConnectorsFlag{url: ConnectService.devURL()}).Worker(brokers)
+		worker = (&ConnectorsFlag{url: ConnectService.devURL()}).worker(brokers)
 	}
 	if worker != nil {
 		worker.Timeout = max(worker.Timeout, restTimeout)
