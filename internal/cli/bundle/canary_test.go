@@ -84,11 +84,12 @@ func serveCarelessly(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, plant(body))
 }
 
+// secretSettings never has the bare canary as a secret. A node would then mask it everywhere, also in records.
 func secretSettings(t *testing.T, server string) []string {
 	return append(strings.Fields(plant(`
 		bootstrap.admin.user=first bootstrap.admin.password=~-first delegation.token.secret.key=~~~-tokens
-		ssl.key.password=~ ssl.keystore.key=~ ssl.truststore.password=~ listener.name.plaintext.ssl.keystore.password=~
-		remote.storage.access.key.id=~ remote.storage.secret.access.key=~-s3 remote.storage.session.token=~-session
+		ssl.key.password=~-key ssl.keystore.key=~-b ssl.truststore.password=~-c listener.name.plaintext.ssl.keystore.password=~-d
+		remote.storage.access.key.id=~-id remote.storage.secret.access.key=~-s3 remote.storage.session.token=~-session
 		console.oidc.client.secret=~-oidc schema.registry.basic.auth.user.info=me:~-registry telemetry.otlp.headers=X-Key=~-otlp
 		config.providers=file offsets.topic.replication.factor=1 offsets.topic.num.partitions=1 group.initial.rebalance.delay.ms=0`)),
 		clusterSecret(t),
