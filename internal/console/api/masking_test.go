@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/console/api"
 	"github.com/moldau/moldau/internal/console/mask"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 const secret = "xyzzy-plugh"
@@ -194,7 +195,7 @@ func TestMaskedCallersAndConnect(t *testing.T) {
 		status, _ := plain.send(names.ReplaceAllString(route, "1"), "")
 		masked.want(status, names.ReplaceAllString(route, "1"), "").omits(secret)
 	}
-	plain.get("/cluster/health").says(secret)
+	wait.Until(t, "the trace in the health", func() bool { return hasSecret(plain.text("/cluster/health")) })
 	masked.get("/connect/connectors").has("trace/status/connector/state", `"FAILED"`)
 	for _, route := range append([]string{"GET /connect/connectors/a%2Foffsets"}, api.RoutesAroundMasks...) {
 		masked.want(403, names.ReplaceAllString(route, "1"), "{}").says("masked for you")

@@ -63,7 +63,7 @@ test("masked fields are marked, are not found, and are copied as stored", async 
   await expect(ui.dialog).not.toContainText("MASKED");
   await ui.submit("Produce");
   await expect(ui.rows("Records")).toContainText("MASKED");
-  expect(await moldau("cat", topic, "--from", "2", "--context", "prod")).toContain(value.email);
+  expect(await moldau("cat", topic, "-e", "--from", "2", "--context", "prod")).toContain(value.email);
 
   await ui.visit(`/clusters/prod/topics/${topic}?filter=xyzzy`);
   await expect(ui.main).toContainText("No record matches");
