@@ -246,8 +246,8 @@ func (t *taskStatus) notes(now time.Time) (notes []string) {
 	if progress.Waiting != "" {
 		notes = append(notes, "is waiting: "+progress.Waiting)
 	}
-	if progress.Notice != "" {
-		notes = append(notes, fmt.Sprintf("went on %s after this: %s", agoText(progress.NoticeAt, now), progress.Notice))
+	for _, n := range progress.Notices() {
+		notes = append(notes, fmt.Sprintf("went on %s after this: %s", agoText(n.At, now), n.Text))
 	}
 	if progress.MissedRecords > 0 {
 		notes = append(notes, "has missed "+prose.Count(int(progress.MissedRecords), "offset"))

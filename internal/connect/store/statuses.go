@@ -69,7 +69,7 @@ func (s Status) Unassigned() Status {
 		State:          StateUnassigned,
 		WorkerID:       s.WorkerID,
 		Generation:     s.Generation,
-		Progress:       Progress{Notice: s.Progress.Notice, NoticeAt: s.Progress.NoticeAt},
+		Progress:       Progress{}.WithNotices(s.Progress.Notices()),
 		NoticeRevision: s.NoticeRevision,
 	}
 }
@@ -90,12 +90,39 @@ type Progress struct {
 	LastFailureAt int64  `json:"last_failure_at,omitempty"`
 	RestartAt     int64  `json:"restart_at,omitempty" doc:"When a failed task is restarted"`
 
-	MissedRecords int64    `json:"missed_records,omitempty" doc:"Offsets that a sink has passed under errors.missed.records=warn"`
-	Notice        string   `json:"notice,omitempty" doc:"The last thing in 3 days that the task has gone on after, such as missed records"`
-	NoticeAt      int64    `json:"notice_at,omitempty"`
-	MissingTopics []string `json:"missing_topics,omitempty" doc:"The topics of a sink that do not exist, or its pattern if none matches"`
+	MissedRecords  int64    `json:"missed_records,omitempty" doc:"Offsets that a sink has passed under errors.missed.records=warn"`
+	Notice         string   `json:"notice,omitempty" doc:"The last thing in 3 days that the task has gone on after, such as missed records"`
+	NoticeAt       int64    `json:"notice_at,omitempty"`
+	EarlierNotices []Notice `json:"earlier_notices,omitempty" doc:"Up to 9 other notices of those days, the latest first"`
+	MissingTopics  []string `json:"missing_topics,omitempty" doc:"The topics of a sink that do not exist, or its pattern if none matches"`
 
 	Snapshots []TableSnapshot `json:"snapshots,omitzero" doc:"Present while a source runs that takes snapshots on request"`
+}
+
+// A Notice is something that a task has gone on after.
+type Notice struct {
+	Text string `json:"text"`
+	At   int64  `json:"at"`
+}
+
+// Notices returns the last notice and the earlier ones in a new slice.
+func (p Progress) Notices() []Notice {
+	if p.Notice == "" {
+		return nil
+	}
+	return append([]Notice{{Text: p.Notice, At: p.NoticeAt}}, p.EarlierNotices...)
+}
+
+// WithNotices is the inverse of Notices.
+func (p Progress) WithNotices(all []Notice) Progress {
+	p.Notice, p.NoticeAt, p.EarlierNotices = "", 0, nil
+	if len(all) > 0 {
+		p.Notice, p.NoticeAt = all[0].Text, all[0].At
+	}
+	if len(all) > 1 {
+		p.EarlierNotices = all[1:]
+	}
+	return p
 }
 
 // The prefixes of keys.

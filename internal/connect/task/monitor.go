@@ -3,6 +3,7 @@ package task
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,7 @@ const (
 	slowCall = 10 * time.Second
 	// noticeTime is how long a notice is shown, as long as what a consumer group has missed.
 	noticeTime = 3 * 24 * time.Hour
+	noticesMax = 10
 	// missingTopicsMax bounds the topics that a status names.
 	missingTopicsMax = 20
 )
@@ -65,11 +67,11 @@ func NewMonitor(changed func()) *Monitor {
 	return &Monitor{changed: changed, state: store.StateUnassigned}
 }
 
-// Recall takes over the notice of a status that was stored before the task came to this worker.
+// Recall takes over the notices of a status that was stored before the task came to this worker.
 func (m *Monitor) Recall(earlier store.Progress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.progress.Notice, m.progress.NoticeAt = earlier.Notice, earlier.NoticeAt
+	m.progress = m.progress.WithNotices(earlier.Notices())
 }
 
 // Status returns the state, the trace and the progress.
@@ -80,9 +82,8 @@ func (m *Monitor) Status() store.Status {
 	p.Records, p.FailedRecords = m.Written.Load(), m.Failed.Load()
 	p.Stalled = m.state == store.StateRunning && m.stallTimeout > 0 && time.Since(m.healthyAt) > m.stallTimeout
 	p.Waiting = m.waitingLocked(p.Stalled)
-	if time.Since(time.UnixMilli(p.NoticeAt)) > noticeTime {
-		p.Notice, p.NoticeAt = "", 0
-	}
+	expired := func(n store.Notice) bool { return time.Since(time.UnixMilli(n.At)) > noticeTime }
+	p = p.WithNotices(slices.DeleteFunc(p.Notices(), expired))
 	return store.Status{State: m.state, Trace: m.trace, Progress: p, Opened: m.opened}
 }
 
@@ -179,7 +180,10 @@ func (m *Monitor) lack(topics []string) {
 func (m *Monitor) notice(text string, missed int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.progress.Notice, m.progress.NoticeAt = cut(text, summaryBytesMax), time.Now().UnixMilli()
+	latest := store.Notice{Text: cut(text, summaryBytesMax), At: time.Now().UnixMilli()}
+	all := slices.DeleteFunc(m.progress.Notices(), func(n store.Notice) bool { return n.Text == latest.Text })
+	all = slices.Insert(all, 0, latest)
+	m.progress = m.progress.WithNotices(all[:min(len(all), noticesMax)])
 	m.progress.MissedRecords += missed
 	m.Notices.Add(1)
 	m.changed()
