@@ -86,7 +86,12 @@ func (c *config) parseFields(raw connect.Config) (err error) {
 	return err
 }
 
-var limitClause = regexp.MustCompile(`(?i)^(LIMIT\s+\d+|FETCH\s+(FIRST|NEXT)\s+\d+\s+ROWS?\s+ONLY)$`)
+var (
+	limitClause = regexp.MustCompile(`(?i)^(LIMIT\s+\d+|FETCH\s+(FIRST|NEXT)\s+\d+\s+ROWS?\s+ONLY)$`)
+	// outerLimit matches a limit on a whole query. innerLimit leaves out that of one row, which lookups have.
+	outerLimit = regexp.MustCompile(`(?i)\b(LIMIT|FETCH\s+(FIRST|NEXT))\s+\d[\w\s,]*(--.*)?$`)
+	innerLimit = regexp.MustCompile(`(?i)\b(LIMIT|FETCH\s+(FIRST|NEXT))\s+([2-9]|\d[\d,])`)
+)
 
 func (c *config) parseQuery(raw connect.Config, found *findings.Findings) {
 	const end = "; \t\r\n"
@@ -99,6 +104,8 @@ func (c *config) parseQuery(raw connect.Config, found *findings.Findings) {
 	case c.query == "":
 	case raw["query"] != "" && raw["query.masked"] != "":
 		found.Reject("query.masked", "query is set too; set only one of them")
+	case !c.bulk() && outerLimit.MatchString(c.query):
+		found.Reject("query", "no poll would get past its LIMIT; remove that, since rows are streamed in batches of batch.max.rows")
 	case len(c.included)+len(c.excluded) > 0:
 		found.Reject("query", "a connector reads a query or tables; remove the query or the lists of tables")
 	case len(c.timeColumns.rules)+len(c.numberColumns.rules) > 0:

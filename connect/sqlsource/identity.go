@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math/big"
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/connect/sqlsource/internal/db"
@@ -65,8 +66,43 @@ func (v *visit) checkStorage(ctx context.Context, suspicious bool) (rebuilt bool
 	return rebuilt, nil
 }
 
-func (v *visit) checkNumbers(ctx context.Context) error {
+// rowAtOffset returns the last row before the position. Of several with one number, as a join has them,
+// it prefers the one that was sampled.
+func (v *visit) rowAtOffset(ctx context.Context) (db.Row, error) {
+	was := v.position.Last
 	row, err := db.One(ctx, v.session, v.sorted("DESC", v.before(v.position.At))+" LIMIT 1")
+	if is := v.sample(row, was.Width); err != nil || is == was || is.Number != was.Number {
+		return row, err
+	}
+	err = v.session.Scan(ctx, v.sorted("DESC", v.compare(0, "=", was.Number)), func(tied db.Row) error {
+		if v.sample(tied, was.Width) == was {
+			row = slices.Clone(tied)
+		}
+		return nil
+	})
+	return row, err
+}
+
+// startJitterSeconds covers the error of a start that is computed from the server's uptime.
+const startJitterSeconds = 5
+
+// restarted reports whether the sample is from another run of a server. A restore and a failover both
+// bring one, and then a changed row may be another under the same number.
+func (v *visit) restarted() bool {
+	shift := v.session.Server().Start - v.position.ServerStart
+	return max(shift, -shift) > startJitterSeconds
+}
+
+func (v *visit) takeSample(row db.Row) {
+	v.position.Last = v.sample(row, len(row))
+	v.position.ServerStart = v.session.Server().Start
+}
+
+func (v *visit) checkNumbers(ctx context.Context) error {
+	if v.position.Replaced != "" {
+		return v.replaced(v.position.Replaced)
+	}
+	row, err := v.rowAtOffset(ctx)
 	if err != nil {
 		return err
 	}
@@ -77,19 +113,24 @@ func (v *visit) checkNumbers(ctx context.Context) error {
 		return err
 	}
 	reached, counter := v.position.At[0], v.Columns[v.order[0].columns[0]].Counter
+	rowDiffers := is.Number != was.Number || is.Columns == was.Columns
 	switch {
 	case is.Number != reached && less(counter, reached):
-		return v.replaced(fmt.Sprintf("its counter is back at %s", counter))
+		return v.replaced(fmt.Sprintf("its counter was back at %s", counter))
 	case row == nil && rebuilt:
 		v.notice("it was emptied, and is read on after number %s", reached)
+	case is == was && rebuilt:
+		v.notice("it was rebuilt or replaced, and is read on after number %s; if it has other rows before that, stop the connector and reset its offsets", reached)
 	case row == nil, is == was, was == sample{}:
-	case rebuilt && (is.Number != was.Number || is.Columns == was.Columns):
+	case rebuilt && rowDiffers:
 		return v.replaced("it has other rows than before")
+	case v.restarted() && rowDiffers:
+		return v.replaced(fmt.Sprintf("row %s differs since the server was restarted or replaced", was.Number))
 	default:
 		v.notice("row %s has changed or gone since it was read, which mode incrementing does not send; "+
 			"if the table was restored or filled anew, stop the connector and reset its offsets", was.Number)
 	}
-	v.position.Last = v.sample(row, len(row))
+	v.takeSample(row)
 	return nil
 }
 
@@ -101,9 +142,12 @@ func less(a, b string) bool {
 }
 
 func (v *visit) replaced(evidence string) error {
-	cause := fmt.Sprintf("it was truncated, created again or restored: %s, and rows up to number %s would be skipped", evidence, v.position.At[0])
+	cause := fmt.Sprintf("it seems truncated, created again or restored: %s, and rows up to number %s would be skipped", evidence, v.position.At[0])
 	if !v.cfg.tolerateMissed {
-		return fmt.Errorf("%s; stop the connector and alter or reset its offsets, or set errors.missed.records=warn to read such a table from its start", cause)
+		v.position.Replaced = evidence
+		v.queue(nil)
+		return fmt.Errorf("%s; set errors.missed.records=warn to read such a table from its start, "+
+			"or stop the connector and store the number to go on after, without the offset's field %q", cause, ownField)
 	}
 	v.task.Logger.Error(title(v.name) + ": " + cause + ", so it is read from its start")
 	v.startOver()

@@ -38,10 +38,14 @@ type position struct {
 	Rows int64 `json:"rows"`
 	// Missed is the number of missed rows for which the task has stopped.
 	Missed int64 `json:"missed,omitempty"`
+	// Replaced is the evidence for which the task has stopped. Later rows can make that vanish from the table.
+	Replaced string `json:"replaced,omitempty"`
 
 	Query   uint32 `json:"query,omitempty"` // a checksum
 	Storage string `json:"storage,omitempty"`
 	Last    sample `json:"last,omitzero"`
+	// ServerStart is when the server that had Last was started, in seconds since 1970.
+	ServerStart int64 `json:"server_start,omitempty"`
 
 	Bulk bool `json:"bulk,omitempty"`
 	// Finished is when the last bulk poll ended, in milliseconds since 1970, or 0 during one.

@@ -115,7 +115,9 @@ func (r *reader) round(ctx context.Context) error {
 	}
 	next := time.Now().Add(r.cfg.pollInterval) // one time for all, so that they share the next fence
 	for _, t := range due {
-		t.due = next
+		if !t.locked {
+			t.due = next
+		}
 	}
 	return r.reportRecovery(ctx)
 }

@@ -120,7 +120,7 @@ func (s *scan) advance(to place) {
 	}
 	s.unstored = 0
 	if s.cfg.byNumber && !s.cfg.byTime {
-		s.position.Last = s.sample(s.last, len(s.last))
+		s.takeSample(s.last)
 	}
 	s.queue(s.take())
 }

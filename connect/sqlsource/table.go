@@ -22,6 +22,8 @@ type table struct {
 	converter *fields.Converter
 
 	due time.Time
+	// locked says that the last visit was given up, so the table stays due.
+	locked bool
 	// mark is how far this round may read after its fence, or nil if nothing is new.
 	mark place
 
@@ -64,16 +66,30 @@ func (r *reader) visitAll(ctx context.Context, tables []*table, work func(*visit
 			}
 			return work(v, ctx)
 		})
-		if errors.Is(err, db.ErrNoTable) && r.cfg.query == "" && !r.partial {
-			v.notice("it was dropped or renamed; its offset is kept")
-			t.mark = nil
-		} else if err != nil {
+		if err := v.passOver(err); err != nil {
 			return err
 		}
 		if err := r.flush(ctx); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// passOver lets the task's other tables go on if this one is gone or locked. It returns any other error.
+func (v *visit) passOver(err error) error {
+	v.locked = errors.Is(err, db.ErrLocked)
+	switch {
+	case v.partial:
+		return err
+	case errors.Is(err, db.ErrNoTable) && v.cfg.query == "":
+		v.notice("it was dropped or renamed; its offset is kept")
+	case v.locked && len(v.tables) > 1:
+		v.notice("another session has locked it, so its rows wait until that ends")
+	default:
+		return err
+	}
+	v.mark = nil
 	return nil
 }
 

@@ -103,8 +103,14 @@ func (c *config) reviewRisks(server db.Server, l *layout, found *findings.Findin
 	if c.query != "" && !c.Postgres && server.ZoneOffset != 0 {
 		found.Warn("query", "it runs in UTC, which is not the server's zone; if it uses the time of day, convert that with CONVERT_TZ")
 	}
+	if l.Filtered {
+		found.Warn("connection.user", "%s: row-level security hides rows from the user; to read all, give it BYPASSRLS", title(l.table))
+	}
 	if c.bulk() {
 		return
+	}
+	if innerLimit.MatchString(c.query) {
+		found.Warn("query", "it has a LIMIT, which applies before a poll selects the new rows; remove it unless the rows beyond it are unwanted")
 	}
 	if l.order[0].kind == db.WallClock && !c.hasZoneOf(server) {
 		found.Warn("db.timezone", "it is %s, but the server's clocks differ from UTC by %s; unless %s has its times in %[1]s, "+

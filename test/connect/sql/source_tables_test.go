@@ -4,6 +4,8 @@ package sql
 
 import (
 	"fmt"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/connect"
@@ -35,6 +37,8 @@ func TestSourceStopsAtAReplacedTable(t *testing.T) {
 				p.restart(nil)
 				replace(d)
 				p.stops("truncated, created again or restored...up to number 3")
+				d.addEvents("later", "later") // which take the counter past the offset again
+				p.stops("truncated, created again or restored...up to number 3")
 				p.restart(settings{"errors.missed.records": "warn"})
 				want := d.run("SELECT id FROM t ORDER BY id")
 				p.settle(len(want))
@@ -44,6 +48,87 @@ func TestSourceStopsAtAReplacedTable(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSourceStopsAtAnotherRowAfterAServerRestart(t *testing.T) {
+	onAll(t, func(_ *testing.T, d *target) {
+		d.createEvents()
+		d.addEvents("a", "b")
+		p := d.poller("incrementing", nil)
+		p.reads(1, 2)
+		d.run("UPDATE t SET v = 'updated'")
+		p.reads()
+		p.notices("row 2 has changed")
+		p.restart(nil)
+		for _, o := range p.offsets { // as if an earlier run of the server had had the row
+			o.Offset["moldau"] = regexp.MustCompile(`"server_start":\d+`).ReplaceAllString(o.Offset["moldau"].(string), `"server_start":1`)
+		}
+		d.run("UPDATE t SET v = 'another'")
+		d.addEvents("c")
+		p.stops("row 2 differs since the server was restarted")
+		for _, o := range p.offsets {
+			delete(o.Offset, "moldau")
+		}
+		p.reads(3)
+	})
+}
+
+func TestSourceReportsASwappedTable(t *testing.T) {
+	onAll(t, func(_ *testing.T, d *target) {
+		d.run("CREATE TABLE t (id int PRIMARY KEY, v int)")
+		d.run("INSERT INTO t VALUES (1, 1), (2, 2)")
+		p := d.poller("incrementing", nil)
+		p.reads(1, 2)
+		p.restart(nil)
+		d.run("DROP TABLE t")
+		d.run("CREATE TABLE t (id int PRIMARY KEY, v int)")
+		d.run("INSERT INTO t VALUES (1, 9), (2, 2), (3, 3)")
+		p.reads(3)
+		p.notices("rebuilt or replaced")
+	})
+}
+
+func TestSourceSeesNoChangeInTheTiesOfAJoin(t *testing.T) {
+	onAll(t, func(t *testing.T, d *target) {
+		d.createEvents()
+		d.addEvents("a", "b", "c")
+		p := d.poller("incrementing", settings{"query": "SELECT a.id, b.v FROM t a, t b WHERE a.id = 1", "topic.prefix": "q"})
+		p.reads(1, 1, 1)
+		if strings.Contains(p.log.String(), "has changed") {
+			t.Error(&p.log)
+		}
+	})
+}
+
+func TestSourceReadsPastALockedTable(t *testing.T) {
+	alone(t, func(_ *testing.T, d *target) {
+		d.createEvents()
+		d.addEvents("a")
+		d.run("CREATE TABLE a (id int PRIMARY KEY)")
+		d.run("INSERT INTO a VALUES (7)")
+		p := d.poller("incrementing", nil)
+		locker := p.session()
+		locker("BEGIN", d.pick("LOCK TABLE a", "LOCK TABLES a WRITE"))
+		p.reads(1)
+		p.notices("another session has locked it")
+		locker(d.pick("COMMIT", "UNLOCK TABLES"))
+		p.reads(7)
+	})
+}
+
+func TestSourceWarnsOfRowsThatItCannotSee(t *testing.T) {
+	onAll(t, func(_ *testing.T, d *target) {
+		d.createEvents()
+		d.poller("incrementing", settings{"query": "SELECT * FROM t ORDER BY id LIMIT 2 OFFSET 0;", "topic.prefix": "q"}).validates("refused: query...past its LIMIT")
+		d.poller("incrementing", settings{"query": "SELECT * FROM (SELECT * FROM t LIMIT 100) s", "topic.prefix": "q"}).validates("it has a LIMIT")
+		d.run("ALTER TABLE t ALTER at SET DEFAULT " + d.pick("date_trunc('minute', now())", "(now() - INTERVAL 1 HOUR)"))
+		d.poller("timestamp", nil).validates("can be missed")
+		if d.postgres {
+			d.run("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
+			login, _ := d.reader()
+			d.poller("bulk", login).validates("row-level security")
+		}
+	})
 }
 
 func TestSourceFollowsATruncationByTime(t *testing.T) {
@@ -69,7 +154,7 @@ func TestSourceFollowsChangedColumnsAndRebuilds(t *testing.T) {
 		d.run("ALTER TABLE t ADD n int DEFAULT 7")
 		d.run(d.pick("VACUUM FULL t", "OPTIMIZE TABLE t"))
 		d.addEvents("b")
-		if got := field(p.reads(2)[0], "n"); got != int32(7) || p.log.String() != "" {
+		if got := field(p.reads(2)[0], "n"); got != int32(7) || strings.Contains(p.log.String(), "has changed") {
 			t.Errorf("got %#v and notices %s", got, &p.log)
 		}
 		d.run("ALTER TABLE t DROP at, " + d.pick("ALTER n TYPE bigint", "MODIFY n bigint DEFAULT 7"))

@@ -1,6 +1,9 @@
 package db
 
-import "time"
+import (
+	"regexp"
+	"time"
+)
 
 // A Table is a table or a view. Schema is MySQL's database.
 type Table struct {
@@ -56,6 +59,16 @@ type Column struct {
 	Counter string
 }
 
+var (
+	readsClock = regexp.MustCompile(`(?i)now\(|_timestamp|localtimestamp`)
+	movesTime  = regexp.MustCompile(`(?i)date_trunc\('(minute|hour|day|week|month|quarter|year)|date_bin|date_format|interval|\bdate\b| [-+] `)
+)
+
+// stamps reports whether a column's default is the server's clock, neither shifted nor cut by more than a second.
+func stamps(definition string) bool {
+	return readsClock.MatchString(definition) && !movesTime.MatchString(definition)
+}
+
 // Whole reports whether the column's values are whole numbers.
 func (c Column) Whole() bool {
 	return c.Kind >= Int8 && c.Kind <= Int64 || (c.Kind == Numeric || c.Kind == Decimal) && c.Precision > 0 && c.Scale == 0
@@ -68,12 +81,16 @@ type Description struct {
 	Key []int
 	// Version changes with most statements that change the result of [Session.Storage].
 	Version string
+	// Filtered says that row-level security applies to the user.
+	Filtered bool
 }
 
 // Server has what a session finds out when it begins.
 type Server struct {
 	// Blind, unless it is empty, says why the transactions that write the tables cannot be seen.
 	Blind string
+	// Start is about when the server was started, in seconds since 1970.
+	Start int64
 	// ZoneOffset is how far the server's default time zone is ahead of UTC at the time Opened.
 	ZoneOffset time.Duration
 	Opened     time.Time

@@ -13,6 +13,7 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/jdbc"
 )
 
@@ -20,6 +21,7 @@ import (
 const (
 	unknownDatabase  = 1049
 	unknownTable     = 1146
+	lockTimeout      = 1205
 	missingPrivilege = 1227
 )
 
@@ -52,6 +54,9 @@ func openMySQL(ctx context.Context, a *jdbc.Address, timeout time.Duration) (Ses
 	if err = m.configure(ctx); err == nil {
 		err = m.findBlindness(ctx)
 	}
+	if err == nil {
+		err = m.findStart(ctx)
+	}
 	if err != nil {
 		m.Close()
 		return nil, err
@@ -70,9 +75,8 @@ func (m *mysql) configure(ctx context.Context) error {
 	modes := slices.DeleteFunc(strings.Split(row[2].Text+",ALLOW_INVALID_DATES", ","), func(mode string) bool {
 		return mode == "" || mode == "TRADITIONAL" || strings.HasPrefix(mode, "NO_ZERO_")
 	})
-	// The limit on locks ends a statement that the session has given up.
 	set := fmt.Sprintf("SET sql_mode = '%s', time_zone = '+00:00', autocommit = 1, sql_select_limit = 18446744073709551615, "+
-		"net_write_timeout = 600, lock_wait_timeout = %d", strings.Join(modes, ","), int(m.timeout.Seconds())+1)
+		"net_write_timeout = 600, lock_wait_timeout = %s", strings.Join(modes, ","), lockWaitSeconds)
 	if !m.mariaDB {
 		set += " /*!80003 , information_schema_stats_expiry = 0 */"
 	}
@@ -80,6 +84,16 @@ func (m *mysql) configure(ctx context.Context) error {
 		return err
 	}
 	return m.Exec(ctx, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+}
+
+func (m *mysql) findStart(ctx context.Context) error {
+	uptime, err := One(ctx, m, "SHOW GLOBAL STATUS LIKE 'Uptime'")
+	if uptime == nil {
+		return err
+	}
+	now, err := m.Now(ctx)
+	m.server.Start = now.Unix() - uptime[1].Int()
+	return err
 }
 
 func (m *mysql) Server() Server { return m.server }
@@ -130,6 +144,8 @@ func (m *mysql) query(ctx context.Context, query string, each func(Row) error) (
 	})
 	if hasNumber(err, unknownTable, unknownDatabase) {
 		err = fmt.Errorf("%w: %w", ErrNoTable, err)
+	} else if hasNumber(err, lockTimeout) {
+		err = connect.Retriable(fmt.Errorf("%w: %w", ErrLocked, err))
 	}
 	return types, err
 }

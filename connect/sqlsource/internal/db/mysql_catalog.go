@@ -64,8 +64,7 @@ func (m *mysql) addDefaults(ctx context.Context, d *Description, where string) e
 			return nil
 		}
 		c := &d.Columns[i]
-		definition := strings.ToLower(row[1].Text + row[2].Text)
-		c.Stamped = strings.Contains(definition, "_timestamp") || strings.Contains(definition, "now(")
+		c.Stamped = stamps(row[1].Text + " " + row[2].Text)
 		if c.Serial = strings.Contains(row[1].Text, "auto_increment"); c.Serial {
 			c.Counter = table[1].Text
 		}

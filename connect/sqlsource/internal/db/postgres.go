@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/jdbc"
 )
 
@@ -32,14 +33,15 @@ func openPostgres(ctx context.Context, a *jdbc.Address, timeout time.Duration) (
 	if p.conn, err = pgconn.ConnectConfig(ctx, cfg); err != nil {
 		return nil, jdbc.PostgresError(err)
 	}
-	row, err := One(ctx, p, `SELECT pg_is_in_recovery(), extract(timezone FROM now())::int,
+	row, err := One(ctx, p, `SELECT pg_is_in_recovery(), extract(timezone FROM now())::int, extract(epoch FROM pg_postmaster_start_time())::bigint,
 		set_config('DateStyle', 'ISO', false), set_config('bytea_output', 'hex', false), set_config('extra_float_digits', '3', false),
-		set_config('default_transaction_isolation', 'read committed', false)`)
+		set_config('default_transaction_isolation', 'read committed', false), set_config('lock_timeout', '`+lockWaitSeconds+`s', false)`)
 	if err != nil {
 		p.Close()
 		return nil, err
 	}
 	p.server.ZoneOffset = time.Duration(row[1].Int()) * time.Second
+	p.server.Start = row[2].Int()
 	if row[0].True() {
 		p.server.Blind = "the server is a replica, which does not show the open transactions of its primary"
 	}
@@ -88,6 +90,8 @@ func (p *postgres) query(ctx context.Context, query string, each func(Row) error
 	})
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42P01" {
 		err = fmt.Errorf("%w: %w", ErrNoTable, err)
+	} else if ok && e.Code == "55P03" {
+		err = connect.Retriable(fmt.Errorf("%w: %w", ErrLocked, err))
 	}
 	return fields, err
 }

@@ -46,10 +46,11 @@ func postgresColumn(f pgconn.FieldDescription) Column {
 // subscribed table are numbered and stamped by another server.
 const postgresOrigins = `SELECT f.place, t.typtype = 'e', a.attnotnull OR (SELECT typnotnull FROM pg_type WHERE oid = a.atttypid),
 		s.seqrelid IS NOT NULL, s.seqcache > 1 OR s.seqcycle OR s.seqincrement < 0,
-		pg_get_expr(d.adbin, d.adrelid) ~* 'now\(\)|_timestamp|localtimestamp',
+		pg_get_expr(d.adbin, d.adrelid),
 		CASE WHEN has_sequence_privilege(s.seqrelid, 'SELECT, USAGE') AND NOT pg_is_in_recovery() THEN pg_sequence_last_value(s.seqrelid) END,
 		EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = f.relation),
-		(SELECT concat(oid, '/', CASE relkind WHEN 'r' THEN relfilenode END) FROM pg_class WHERE oid = f.relation)
+		(SELECT concat(oid, '/', CASE relkind WHEN 'r' THEN relfilenode END) FROM pg_class WHERE oid = f.relation),
+		row_security_active(f.relation)
 	FROM (VALUES %s) f (place, type, relation, number)
 	JOIN pg_type t ON t.oid = f.type
 	LEFT JOIN pg_attribute a ON a.attrelid = f.relation AND a.attnum = f.number
@@ -80,6 +81,7 @@ func (p *postgres) Describe(ctx context.Context, from string, t Table) (d Descri
 	rows, err := All(ctx, p, fmt.Sprintf(postgresOrigins, strings.Join(origins, ", ")))
 	for _, row := range rows {
 		d.Columns[row[0].Int()].addOrigin(row)
+		d.Filtered = d.Filtered || row[9].True()
 	}
 	if err != nil || t == (Table{}) {
 		return d, err
@@ -101,7 +103,7 @@ func (c *Column) addOrigin(row Row) {
 	}
 	c.Serial = row[3].True()
 	c.Unordered = row[4].True()
-	c.Stamped = row[5].True()
+	c.Stamped = stamps(row[5].Text)
 	c.Counter = row[6].Text
 }
 

@@ -15,9 +15,13 @@ import (
 var (
 	// ErrSilent marks a call that was given up, because the server sent nothing.
 	ErrSilent = errors.New("the database has not answered")
+	// ErrLocked marks a statement that has waited lockWaitSeconds for a table.
+	ErrLocked = errors.New("another session has locked it")
 	// ErrNoTable marks a statement on a table that does not exist.
 	ErrNoTable = errors.New("the table does not exist")
 )
+
+const lockWaitSeconds = "2"
 
 // A Cell is a value in the server's text form.
 type Cell struct {
