@@ -1,5 +1,11 @@
 package config
 
+import (
+	"strings"
+
+	"github.com/moldau/moldau/internal/base/settings"
+)
+
 // ExpectedClusterSetting names the existing cluster that a node belongs to. It is not called
 // cluster.id, because Compose files set KAFKA_CLUSTER_ID for clusters that are yet to be founded.
 const ExpectedClusterSetting = "expected.cluster.id"
@@ -18,4 +24,9 @@ func (b *Broker) checkClusterIDs() error {
 		return b.problem(ExpectedClusterSetting, "it is %s, but %s is %s; make them equal, or unset %[2]s", b.ExpectedCluster, clusterIDEnv, b.ClusterID)
 	}
 	return nil
+}
+
+// clearsExpectedCluster reports whether e would replace an id with nothing, as a template's unset variable does.
+func (l *loader) clearsExpectedCluster(e settings.Entry) bool {
+	return e.Name == ExpectedClusterSetting && strings.TrimSpace(e.Value) == "" && strings.TrimSpace(l.entries[e.Name].Value) != ""
 }

@@ -10,6 +10,7 @@ func TestExpectedClusterInAContainer(t *testing.T) {
 	for _, tt := range []struct{ environ, expected, problem string }{
 		{environ: "CLUSTER_ID=a KAFKA_CLUSTER_ID=b"}, // as Compose files found a cluster
 		{environ: "MOLDAU_EXPECTED_CLUSTER_ID="},
+		{environ: "KAFKA_EXPECTED_CLUSTER_ID=a MOLDAU_EXPECTED_CLUSTER_ID=", expected: "a"},
 		{environ: "MOLDAU_EXPECTED_CLUSTER_ID=a", expected: "a"},
 		{environ: "CLUSTER_ID=a KAFKA_EXPECTED_CLUSTER_ID=a", expected: "a"},
 		{environ: "CLUSTER_ID=a MOLDAU_EXPECTED_CLUSTER_ID=b", problem: "it is b, but CLUSTER_ID is a"},

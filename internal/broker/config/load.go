@@ -100,6 +100,10 @@ func (l *loader) add(layer []settings.Entry) {
 	}
 	seen := make(map[string]string)
 	for _, e := range layer {
+		if l.clearsExpectedCluster(e) {
+			l.warnings = append(l.warnings, fmt.Sprintf("%s: %s is empty, so the value of %s stays in effect", e.Where, e.Name, l.entries[e.Name].Where))
+			continue
+		}
 		if first, twice := seen[e.Name]; twice {
 			l.warnings = append(l.warnings, fmt.Sprintf("%s: %s was already set at %s; the later value takes precedence", e.Where, e.Name, first))
 		}
