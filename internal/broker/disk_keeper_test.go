@@ -194,6 +194,23 @@ func TestBalancerOffMovesNothingButForecasts(t *testing.T) {
 	})
 }
 
+// Deleted segments stay on the disk for a while, and must not pass for a foreign file that grows.
+func TestRetentionRaisesNoAlarm(t *testing.T) {
+	onSmallDisks(t, 1, func(t *testing.T, s *smallDisks) {
+		s.set("balancer.enable", "false")
+		s.set("log.segment.bytes", "1048576")
+		s.set("log.roll.ms", "1500")
+		s.set("log.retention.bytes", "200000")
+		s.set("log.segment.delete.delay.ms", "25000")
+		for second := range 90 {
+			s.write(1)
+			if left, firm := admin.FullIn(s.dirs()[1].Forecast); firm {
+				t.Fatalf("after %d s, the disk will be full in %v", second, left)
+			}
+		}
+	})
+}
+
 func TestDrainSurvivesACrashAndFreesTheDirectory(t *testing.T) {
 	onSmallDisks(t, 1, func(t *testing.T, s *smallDisks) {
 		s.set("balancer.enable", "false")

@@ -11,7 +11,7 @@ import (
 const (
 	// logMemory is how long the peak of a replica is remembered: longer than the cycle of a day.
 	logMemory = 25 * time.Hour
-	// otherMemory is the same for other files. They include the segments that retention has just deleted.
+	// otherMemory is the same for other files.
 	otherMemory = 15 * time.Minute
 	// restTime is how long after a move, an operator's too, a replica does not move to even out disks.
 	restTime = 24 * time.Hour
@@ -23,8 +23,18 @@ type history struct {
 	clock    clock
 	recorded time.Time                         // when the sizes were last taken
 	replicas map[replica.PartitionKey]*tracked // those that are not empty
-	others   map[string]*series                // by the first directory of a disk
+	others   map[string]*otherFiles            // by the first directory of a disk
 }
+
+// otherFiles follows what a disk holds beside records. That includes indexes and snapshots, which stop
+// growing when their logs do. So up to one overheadShare of the logs' growth does not count.
+type otherFiles struct {
+	series
+	logsFirst int64 // the bytes of all logs on the disk when it was first seen
+	logsGrown int64 // the most by which they have exceeded that
+}
+
+const overheadShare = 8
 
 type tracked struct {
 	series
@@ -57,13 +67,15 @@ func (h *history) record(v *view, retentionCheck time.Duration, inSync func(repl
 	}
 	maps.DeleteFunc(h.replicas, func(_ replica.PartitionKey, t *tracked) bool { return !t.seen.Equal(v.at) })
 
-	others := make(map[string]*series, len(v.disks))
+	others := make(map[string]*otherFiles, len(v.disks))
 	for _, d := range v.disks {
+		logBytes := d.Total - d.Free - d.otherBytes
 		s, known := h.others[d.name()]
 		if !known {
-			s = &series{peak: d.otherBytes, reviewed: v.at}
+			s = &otherFiles{series: series{peak: d.otherBytes, reviewed: v.at}, logsFirst: logBytes}
 		}
-		s.observe(d.otherBytes, true)
+		s.logsGrown = max(s.logsGrown, logBytes-s.logsFirst)
+		s.observe(d.otherBytes-s.logsGrown/overheadShare, true)
 		s.review(v.at, otherMemory)
 		s.mark(scales)
 		others[d.name()] = s
@@ -121,9 +133,9 @@ func (h *history) project(d *disk, now time.Time) {
 		}
 	}
 	if other := h.others[d.name()]; other != nil {
-		all = append(all, other)
+		all = append(all, &other.series)
 	}
-	trends := h.clock.trends(h.recorded, all, d.Headroom())
+	trends := h.clock.trends(h.recorded, all, d.Headroom()+d.droppedBytes) // bound.lag allows for those
 	d.forecast = forecast(trends)
 	chosen := forPlans(trends)
 	d.Horizon = chosen.horizon()

@@ -35,11 +35,12 @@ type view struct {
 // A disk is a file system. Once the view is planned, Disk has all moves counted in.
 type disk struct {
 	balance.Disk
-	dirs       []*dir
-	replicas   []*held
-	otherBytes int64 // in use, but not by logs
-	forecast   *balance.Forecast
-	stuck      string // see balance.DiskPlan
+	dirs         []*dir
+	replicas     []*held
+	otherBytes   int64 // in use, but not by logs
+	droppedBytes int64 // see log.Log.DroppedBytes
+	forecast     *balance.Forecast
+	stuck        string // see balance.DiskPlan
 }
 
 func (d *disk) name() string { return d.dirs[0].Path }
@@ -116,7 +117,9 @@ func (d *disk) add(in *dir) {
 		r.Bytes = l.SizeBytes()
 		r.Uploaded = min(l.UploadedBytes(), r.Bytes)
 		d.Freeing += r.Uploaded
-		d.otherBytes -= r.Bytes
+		dropped := l.DroppedBytes()
+		d.droppedBytes += dropped
+		d.otherBytes -= r.Bytes + dropped
 		d.replicas = append(d.replicas, r)
 	}
 }

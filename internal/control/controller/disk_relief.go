@@ -174,7 +174,7 @@ func (c *Core) gatherDisks() *reliefInput {
 				disk = disk.Gaining(arriving[b.ID], 0)
 			}
 			disk.Broker = b.ID
-			disk.Closed = disk.Closed || b.State != balance.Active || b.FreeBytes < 0
+			disk.Closed = disk.Closed || b.State != balance.Active || b.InMaintenance || b.FreeBytes < 0
 			in.Disks = append(in.Disks, disk)
 			in.dirs = append(in.dirs, offer.Dir)
 			for _, r := range offer.Replicas {

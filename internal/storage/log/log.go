@@ -123,6 +123,8 @@ type Log struct {
 	// recorded the new directory. It mirrors the existence of assignmentPendingFile.
 	dirAssignmentPending atomic.Bool
 
+	droppedBytes atomic.Int64 // of the dropped segments whose files still exist
+
 	// These two are set while the log is opened, and are constant afterwards.
 	gap    Gap  // see noteGap
 	idLost bool // partition.metadata is missing, although the log was synced or is Kafka's

@@ -26,10 +26,14 @@ func (l *Log) dropLocked(segs segmentList, nowMs int64) error {
 			err = errors.Join(err, l.renameDeleted(s.Path(suffix)))
 		}
 		l.mu.dropped = append(l.mu.dropped, &droppedFiles{logSegment: s, sinceMs: nowMs})
+		l.droppedBytes.Add(s.Size())
 	}
 	l.mu.namesDirty = l.mu.namesDirty || len(segs) > 0
 	return err
 }
+
+// DroppedBytes returns the size of the segments that have left the log, but not yet the disk.
+func (l *Log) DroppedBytes() int64 { return l.droppedBytes.Load() }
 
 // renameDeleted adds the .deleted suffix to a file if it exists. If that fails, for example because
 // the directory has no space for the longer name, it removes the file.
@@ -64,6 +68,7 @@ func (l *Log) removeDroppedFor(delayMs int64, now time.Time) error {
 			l.mu.Unlock()
 			return l.ioError("removing old segments", err)
 		}
+		l.droppedBytes.Add(-d.Size())
 	}
 	if segs := *l.segments.Load(); len(segs) > 0 {
 		if err := producer.RemoveSnapshots(l.env.fs, l.dir, 0, segs[0].Base()); err != nil {
