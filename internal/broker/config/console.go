@@ -78,6 +78,9 @@ func (b *Broker) resolveConsole() error {
 	}
 	c := &b.Console
 	c.MaskingFile = v.str(consoleMaskingFile)
+	if _, set := v.get(consoleMaskingFile); set && c.MaskingFile == "" { // as from a template's unset variable
+		return b.problem(consoleMaskingFile, "it is empty, so nothing would be masked; name a file, or remove the setting")
+	}
 	c.ConsoleOptions = settings.ConsoleOptions{
 		ReadOnly: v.flag("console.read.only"), AllowedHosts: v.list(settings.ConsoleAllowedHosts),
 		ConnectURL: v.str(settings.ConsoleConnectURL), PlaintextCredentials: v.flag(settings.ConsolePlaintextCredentials),

@@ -52,6 +52,7 @@ func TestConsoleListener(t *testing.T) {
 		{"", "PLAINTEXT", ""},
 		{"console.enable=false;console.listener.name=none", "", ""},
 		{"http.listener=", "", ""},
+		{"console.masking.file=", "", "nothing would be masked"},
 		{two("PLAINTEXT", "SSL"), "IN", ""},
 		{two("PLAINTEXT", "SASL_SSL") + anonymousRoot + "console.client.config=DIR/trust.properties", "OUT", ""},
 		{two("SASL_SSL", "PLAINTEXT"), "IN", ""},

@@ -10,7 +10,7 @@ import (
 )
 
 // connectProse are the members of Connect's responses with the text of an error, which can quote a record.
-var connectProse = []string{"trace", "last_failure", "waiting", "notice", "cause", "warnings", "error"}
+var connectProse = []string{"trace", "last_failure", "waiting", "notice", "text", "reason", "cause", "warnings", "error"}
 
 // askConnect sends a request to Connect. A masked caller gets neither the errors of connectors nor
 // their configs, which can have the password of the system that the records are from.

@@ -178,7 +178,8 @@ func checkMaskedWrites(plain, masked *session) {
 func TestMaskedCallersAndConnect(t *testing.T) {
 	t.Parallel()
 	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body := `{"connector":{"state":"FAILED","trace":"?"},"warnings":["?"],"cause":"?","tasks":[{"progress":{"notice":"?","waiting":"?","last_failure":"?"}}]}`
+		body := `{"connector":{"state":"FAILED","trace":"?"},"warnings":["?"],"cause":"?","tasks":[{"progress":{"notice":"?","waiting":"?","last_failure":"?",` +
+			`"earlier_notices":[{"text":"?"}],"snapshots":[{"reason":"?"}]}}]}`
 		switch r.URL.Path {
 		case "/connectors":
 			body = `{"trace":{"info":{"config":{"password":"?"}},"status":` + body + `}}`

@@ -22,6 +22,8 @@ export interface Task extends Status {
     last_failure_at?: number;
     notice?: string;
     notice_at?: number;
+    /** The latest first. */
+    earlier_notices?: { text: string; at: number }[];
     missing_topics?: string[];
     /** Present while a source runs that takes snapshots on request. */
     snapshots?: Snapshot[];

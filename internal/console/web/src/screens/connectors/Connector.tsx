@@ -88,6 +88,11 @@ function Tasks({ status: { name, connector, tasks, warnings } }: { status: Conne
           progress?.notice && (
             <Notice key={id} tone="warn" title={`Task ${id} went on ${ago(progress.notice_at)} after this`}>
               {sentence(progress.notice)}
+              {progress.earlier_notices?.map(({ text, at }, i) => (
+                <p key={i}>
+                  Earlier, {ago(at)}: {text}
+                </p>
+              ))}
             </Notice>
           ),
       )}
