@@ -41,6 +41,7 @@ type Node struct {
 	Trouble    string
 	CaughtUpMs int64            // with the metadata log, by Survey.QuorumMs; only with ControllerRole
 	Behind     []TopicPartition // its replicas that have a leader to catch up with
+	Offline    []TopicPartition // its replicas that have none
 	Led        *TopicPartition  // one that it leads as the first replica, if there is any
 }
 
@@ -150,9 +151,12 @@ func (v *Cluster) addBrokerRole(n *Node, b kmsg.DescribeClusterResponseBroker) {
 	}
 	for name, p := range v.partitions {
 		switch {
+		case !slices.Contains(p.Replicas, n.ID):
+		case p.Leader < 0:
+			n.Offline = append(n.Offline, name)
 		case p.Leader == n.ID && slices.Index(p.Replicas, n.ID) == 0 && n.Led == nil:
 			n.Led = new(name)
-		case p.Leader >= 0 && slices.Contains(p.Replicas, n.ID) && !slices.Contains(p.ISR, n.ID) && !slices.Contains(v.adding.Of(name.Topic, name.Partition), n.ID):
+		case !slices.Contains(p.ISR, n.ID) && !slices.Contains(v.adding.Of(name.Topic, name.Partition), n.ID):
 			n.Behind = append(n.Behind, name)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 func TestTheActiveControllerIsLastEvenIfItChanges(t *testing.T) {
@@ -53,6 +55,18 @@ func TestACommandThatDoesNotDoItsJobStopsTheRoll(t *testing.T) {
 			w.expect(w.run(w.restart, Options{Resume: true}), "", tt.resumed...)
 		})
 	}
+}
+
+func TestAPartitionThatStaysOfflineStopsTheRoll(t *testing.T) {
+	inWorld(t, func(w *world) {
+		lost := []admin.TopicPartition{{Topic: "t"}}
+		w.nodes[1].offline = lost // which is not the roll's doing
+		loseDisk := func(id int32) error {
+			w.locked(func() { w.nodes[id].offline = lost })
+			return w.restart(id)
+		}
+		w.expect(w.run(loseDisk, Options{}), "node 3 is back, but these of its partitions have no leader: t-0", 1, 3)
+	})
 }
 
 func TestBeingDownForAWhileIsNoRestart(t *testing.T) {

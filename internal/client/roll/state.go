@@ -43,6 +43,8 @@ func (s *State) next(survey *admin.Survey) int32 {
 type Attempt struct {
 	Node   int32               `json:"node"`
 	Before maintenance.Process `json:"before"`
+	// Offline counts the node's partitions that had no leader even before.
+	Offline int `json:"offline,omitempty"`
 	// Started is zero once the command is known to have no further effect.
 	Started time.Time `json:"started,omitzero"`
 
@@ -56,7 +58,15 @@ type Attempt struct {
 
 func newAttempt(s *admin.Survey, id int32) *Attempt {
 	n := s.Node(id)
-	a := &Attempt{Node: id, Before: n.Process, Started: time.Now(), Led: n.Led, WasController: n.Controller, QuorumEpoch: s.QuorumEpoch}
+	a := &Attempt{
+		Node:          id,
+		Before:        n.Process,
+		Offline:       len(n.Offline),
+		Started:       time.Now(),
+		Led:           n.Led,
+		WasController: n.Controller,
+		QuorumEpoch:   s.QuorumEpoch,
+	}
 	if n.Led != nil {
 		a.LedEpoch = s.LeaderEpochs[*n.Led]
 	}

@@ -144,6 +144,8 @@ func (r *Roll) awaitCaughtUp(ctx context.Context, before *admin.Survey, id int32
 		switch n := s.Node(id); {
 		case !n.Up():
 			return describeDown(n), nil
+		case len(n.Offline) > r.state.Attempt.Offline:
+			return fmt.Sprintf("node %d is back, but these of its partitions have no leader: %s (check its disks, and moldau cluster health)", id, prose.FirstNames(n.Offline)), nil
 		case len(n.Behind) > 0:
 			return fmt.Sprintf("node %d is not in sync for %s: %s", id, prose.Count(len(n.Behind), "partition"), prose.FirstNames(n.Behind)), nil
 		case n.ControllerRole && n.CaughtUpMs < first.QuorumMs:

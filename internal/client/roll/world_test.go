@@ -41,6 +41,7 @@ type world struct {
 
 type fakeNode struct {
 	restarts int
+	offline  []admin.TopicPartition
 	upAt     time.Time
 	heldAt   time.Time // zero unless a roll holds it
 }
@@ -140,6 +141,7 @@ func (w *world) survey() *admin.Survey {
 		f := w.nodes[id]
 		n := admin.Node{BrokerRole: true, Process: maintenance.Process(fmt.Sprint("run", f.restarts)), Led: &admin.TopicPartition{Partition: id}}
 		n.MaintenanceStatus = admin.MaintenanceStatus{ID: id, Controller: id == w.controller, ByRoll: !f.heldAt.IsZero(), HandingOver: time.Since(f.heldAt) < handoverFor}
+		n.Offline = f.offline
 		s.LeaderEpochs[*n.Led] = int32(f.restarts)
 		if w.old {
 			n.Process = maintenance.Unidentified
