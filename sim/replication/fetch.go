@@ -204,6 +204,9 @@ func (h *host) inSession(from ids.NodeID, req *kmsg.FetchRequest) (*fetch, int16
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			if known := f.parts[p.Partition]; known != nil {
+				if p.CurrentLeaderEpoch > known.CurrentLeaderEpoch {
+					known.highWatermark = -1 // as in package handler: the follower may have dropped the last answer
+				}
 				known.FetchRequestTopicPartition = p
 			} else {
 				f.parts[p.Partition] = &asked{p, -1, -1}

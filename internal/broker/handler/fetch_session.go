@@ -170,6 +170,9 @@ func (s *fetchSession) set(h *Handlers, k partitionKey, requested *kmsg.FetchReq
 	p.from = ids.Offset(requested.FetchOffset)
 	p.start = ids.Offset(requested.LogStartOffset)
 	p.maxBytes = requested.PartitionMaxBytes
+	if s.follower != ids.NoNode && ids.LeaderEpoch(requested.CurrentLeaderEpoch) > p.currentEpoch {
+		p.sentHighWatermark = ids.NoOffset // a follower drops a response of the epoch before
+	}
 	p.currentEpoch = max(ids.LeaderEpoch(requested.CurrentLeaderEpoch), ids.NoLeaderEpoch)
 	p.lastFetchedEpoch = max(ids.LeaderEpoch(requested.LastFetchedEpoch), ids.NoLeaderEpoch)
 	s.enqueue(p)

@@ -622,3 +622,19 @@ func TestFetchSessionEpochWraps(t *testing.T) {
 		}
 	}
 }
+
+func TestAFollowerGetsTheHighWatermarkAgainInANewEpoch(t *testing.T) {
+	s, key := newFetchSession(false, 2), partitionKey{topic: "t"}
+	var unchanged fetchResult
+	for i, step := range []struct {
+		epoch int32
+		want  bool
+	}{{4, true}, {4, false}, {5, true}, {5, false}} {
+		s.set(nil, key, &kmsg.FetchRequestTopicPartition{CurrentLeaderEpoch: step.epoch})
+		p := s.partitions[key]
+		if got := p.mustRespond(&unchanged); got != step.want {
+			t.Errorf("request %d, in epoch %d: the response has the partition: %v", i, step.epoch, got)
+		}
+		p.recordSent(&unchanged)
+	}
+}
