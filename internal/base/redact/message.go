@@ -9,8 +9,8 @@ var (
 	// foreignTail matches where a message goes on, to its end, with text that others chose: what a record
 	// violates, a client's reason for a rebalance, and the body of an HTTP response.
 	foreignTail = regexp.MustCompile(`(?s)(\brecord \d+: |client reason: |\b[45]\d\d [A-Z][A-Za-z -]+: ).*`)
-	// quoted matches a quoted text, which may be cut off, and the word before it.
-	quoted = regexp.MustCompile(`(?s)([A-Za-z]+:? )?"(?:\\.|[^"])*"?`)
+	// quoted matches a quoted text or a list of them, which may be cut off, and the word before it.
+	quoted = regexp.MustCompile(`(?s)([A-Za-z]+:? )?"(?:\\.|[^"])*(?:", "(?:\\.|[^"])*)*"?`)
 	// nameWord matches the words after which a quoted text is a name, a URL, or another node's message.
 	nameWord = regexp.MustCompile(`^(topic|group|queue|link|connector|subject|table|listener|member|client|application|transaction|node:|Get|Head|Post|Put|Delete) "`)
 	// frameArguments matches the arguments in a stack trace, which are words of memory.

@@ -9,6 +9,7 @@ import (
 func TestMessage(t *testing.T) {
 	for text, want := range map[string]string{
 		`topic "orders": value "a \" b" is wrong`:       `topic "orders": value "#" is wrong`,
+		`group "a", "b": values "c", "d"`:               `group "a", "b": values "#"`,
 		`status 500: "cut off`:                          `status 500: "#"`,
 		"acks=0 failed: record 3: the value\nhas 4111":  "acks=0 failed: record 3: #",
 		"member m left; client reason: bad key 7":       "member m left; client reason: #",

@@ -274,11 +274,13 @@ func (f *groupFailures) add(group string, err error) bool {
 }
 
 func (f *groupFailures) err(verb string) error {
-	explain := func(names []string, cause error) error {
+	explain := func(names []string, cause error, advice string) error {
 		if len(names) == 0 {
 			return nil
 		}
-		return explainf(cause, "cannot %s group %s (%s); try again, or run moldau cluster health", verb, prose.FirstNames(names), ErrorName(cause))
+		return explainf(cause, "cannot %s group %s (%s); %s", verb, prose.FirstNames(names), ErrorName(cause), advice)
 	}
-	return errors.Join(explain(f.names, f.cause), explain(f.forbidden, kerr.GroupAuthorizationFailed))
+	return errors.Join(
+		explain(f.names, f.cause, "try again, or run moldau cluster health"),
+		explain(f.forbidden, kerr.GroupAuthorizationFailed, "the user lacks the right"))
 }
