@@ -112,10 +112,8 @@ func ruleText(r admin.ACL) string {
 	return strings.Join(words, " ")
 }
 
-// ruleInScope lets a pattern select a rule by its principal or by its resource.
-func ruleInScope(r *apply.Reporter, rule admin.ACL) bool {
-	return r.InScope(rule.Principal, word(rule.Resource)+":"+rule.Name)
-}
+// ruleNames lets a pattern select a rule by its principal or by its resource.
+func ruleNames(r admin.ACL) []string { return []string{r.Principal, word(r.Resource) + ":" + r.Name} }
 
 type aclState struct {
 	c      *apply.Cluster
@@ -140,7 +138,7 @@ func (s *aclState) Export(r *apply.Reporter) (elements []ACL) {
 	index := make(map[admin.ACL]int) // by the rule without its operation
 	linked := 0
 	for _, rule := range s.rules {
-		if !ruleInScope(r, rule) {
+		if !r.InScope(ruleNames(rule)...) {
 			continue
 		} else if s.linked[rule] {
 			linked++

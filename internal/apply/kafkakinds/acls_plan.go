@@ -32,7 +32,7 @@ func (s *aclState) Plan(p *apply.Planner, wanted []ACL) {
 		for _, operation := range a.Operations {
 			r := a.rule(operation)
 			if !live[r] && !declared[r] {
-				ruleInScope(&p.Reporter, r) // so its pattern does not count as idle
+				p.InScope(ruleNames(r)...) // so its pattern does not count as idle
 				p.Refuse(checkMatches(a, r))
 				changes = append(changes, ruleChange{rule: r, change: apply.Change{Name: ruleText(r), Action: apply.Create, Where: a.Position}})
 			}
@@ -47,11 +47,17 @@ func (s *aclState) Plan(p *apply.Planner, wanted []ACL) {
 	p.Refuse(access.checkLockout(s.c.User))
 	for i, c := range changes {
 		changes[i].change.Warning = access.sideEffect(c.rule)
+		if c.change.Action == apply.Create && spacedSubject.MatchString(c.rule.Principal) {
+			p.Warnf("%s: %q matches no certificate; brokers write a subject without spaces, as in CN=a,O=b", c.change.Where.Place(), c.rule.Principal)
+		}
 	}
 	s.addSteps(p, changes)
 }
 
-var principalType = regexp.MustCompile(`^\w+$`)
+var (
+	principalType = regexp.MustCompile(`^\w+$`)
+	spacedSubject = regexp.MustCompile(`[^\\], [A-Z]+=|[A-Z] = `) // as openssl prints it
+)
 
 // checkMatches refuses a new rule that brokers would store and never apply. As a DENY, it would leave
 // open what it seems to close.
@@ -84,7 +90,7 @@ func (s *aclState) pruned(p *apply.Planner, declared map[admin.ACL]bool) (change
 	caller := principalOf(s.c.User)
 	var staying, own []string
 	for _, r := range s.rules {
-		switch inScope := ruleInScope(&p.Reporter, r); {
+		switch inScope := p.InScope(ruleNames(r)...); {
 		case declared[r] || s.linked[r]:
 		case inScope && r.Principal == caller && r.Permission == acl.Allow && !slices.Contains(s.policy.SuperUsers, caller):
 			own = append(own, ruleText(r))

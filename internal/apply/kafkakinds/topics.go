@@ -61,10 +61,8 @@ func readTopicState(ctx context.Context, c *apply.Cluster, wanted []Topic) (_ *t
 	if s.topicView, err = readTopics(ctx, c, names, c.Scope); err != nil {
 		return nil, err
 	}
-	if c.Scope.Covers(apply.TopicsSection) {
-		if err := claimServiceTopics(ctx, c, s.topicView); err != nil {
-			return nil, err
-		}
+	if err := s.findOwners(ctx, wanted); err != nil {
+		return nil, err
 	}
 	if c.Scope.Covers(apply.TopicsSection) || slices.ContainsFunc(wanted, s.replicasDiffer) {
 		if err := s.readMoves(ctx, c); err != nil {

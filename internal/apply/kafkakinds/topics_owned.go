@@ -31,6 +31,59 @@ const (
 // connectStorage matches the word by which the names of a Connect cluster's three topics differ.
 var connectStorage = regexp.MustCompile(`(?i)^(.*)(config|offset|status)(?:s|es)?(.*)$`)
 
+// findOwners claims the topics of services if any topic may be pruned, exported or reshaped.
+func (s *topicState) findOwners(ctx context.Context, wanted []Topic) error {
+	reshaped := slices.DeleteFunc(slices.Clone(wanted), func(t Topic) bool { return s.reshapes(t) == "" })
+	if !s.c.Scope.Covers(apply.TopicsSection) {
+		if len(reshaped) == 0 {
+			return nil
+		}
+		var all topicView
+		if err := all.list(ctx, s.c, nil); err != nil {
+			return err
+		}
+		s.names = all.names
+	}
+	for _, t := range reshaped {
+		if owner, err := s.ownerByRecord(ctx, t.Name); err != nil {
+			return err
+		} else if owner != "" {
+			s.c.Claim(t.Name, owner)
+		}
+	}
+	return claimServiceTopics(ctx, s.c, s.topicView)
+}
+
+// reshapes names a field whose change would break a service that owns the topic, or expose or drop its
+// state in backups. It returns "" if none changes.
+func (s *topicState) reshapes(t Topic) string {
+	live := s.topics[t.Name]
+	if live == nil {
+		return ""
+	}
+	if int(t.Partitions) > len(live.replicas) {
+		return "partitions"
+	}
+	for _, f := range s.configFields(t) {
+		if f.Name == "cleanup.policy" || strings.HasPrefix(f.Name, "backup.") {
+			return f.Name
+		}
+	}
+	return ""
+}
+
+func (s *topicState) checkOwner(t Topic) error {
+	owner, _ := s.c.Claims(t.Name)
+	if owner == "" {
+		return nil
+	}
+	if field := s.reshapes(t); field != "" {
+		return t.Of(field).Errorf("topic %q belongs to %s, so apply does not change or remove its %s; "+
+			"take the topic out of the files, or write the value that moldau topic describe shows", t.Name, owner, field)
+	}
+	return nil
+}
+
 // claimServiceTopics claims the topics in which a service keeps its state. The service may be stopped
 // or unknown to this run, so they are recognized by the topics themselves.
 func claimServiceTopics(ctx context.Context, c *apply.Cluster, v *topicView) error {
@@ -116,19 +169,22 @@ var serviceKeys = map[string]*regexp.Regexp{
 	ownedByConnect:  regexp.MustCompile(`^(session-key$|(connector|target-state|status-(connector|task|topic))-|\[".*",\{)`),
 }
 
-// checkNoServiceState is the last guard before a compacted topic is deleted: a service's topics can
-// have any name. A caller who may not read the topic goes without it.
-func checkNoServiceState(ctx context.Context, c *apply.Cluster, topic string) error {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+// ownerByRecord recognizes a service's topic of any name, if the caller may read it. It takes several
+// requests, so it is only for topics that are about to be deleted or reshaped.
+func (s *topicState) ownerByRecord(ctx context.Context, topic string) (string, error) {
+	if !s.topics[topic].compacted() {
+		return "", nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.c.Timeout)
 	defer cancel()
-	first, err := admin.FirstRecord(ctx, c.Client, topic, c.Timeout)
+	first, err := admin.FirstRecord(ctx, s.c.Client, topic, s.c.Timeout)
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return fmt.Errorf("cannot tell whether a service keeps its state in topic %q: %v; try again, or use moldau topic rm", topic, err)
+		return "", fmt.Errorf("cannot tell whether a service keeps its state in topic %q: %v; try again, or use moldau topic", topic, err)
 	}
 	for owner, keys := range serviceKeys {
 		if first != nil && keys.Match(first.Key) {
-			return fmt.Errorf("topic %q has the records of %s, so it is not pruned; narrow --scope, export it into the files, or use moldau topic rm", topic, owner)
+			return owner, nil
 		}
 	}
-	return nil
+	return "", nil
 }

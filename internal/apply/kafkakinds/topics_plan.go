@@ -29,6 +29,7 @@ func (s *topicState) Plan(p *apply.Planner, wanted []Topic) {
 		case live == nil:
 			missing = append(missing, t)
 		default:
+			p.Refuse(s.checkOwner(t))
 			s.planConfigs(p, t, live)
 			s.planPartitions(p, t, live)
 			s.planReplicas(p, t, live)
@@ -93,6 +94,11 @@ func (s *topicState) planConfigs(p *apply.Planner, t Topic, live *liveTopic) {
 	}
 	stage, loss := judgeOverrides(live.Overrides, t.Configs, s.defaults)
 	change := apply.Change{Name: t.Name, Action: apply.Update, Where: t.Position, Fields: fields, Loss: loss}
+	if admin.IsTrue(new(live.Values["backup.encrypt"])) && !admin.IsTrue(new(t.Configs["backup.encrypt"])) {
+		change.Warning = "backups may no longer encrypt the topic's records"
+	} else if live.Linked {
+		change.Warning = "a link copies this topic, whose configs may then differ from its source's"
+	}
 	p.Add(alterStep(s.c, stage, admin.Resource{Kind: admin.TopicResource, Name: t.Name}, change, fields))
 }
 
@@ -177,11 +183,10 @@ func (s *topicState) planPruning(p *apply.Planner) {
 
 func (s *topicState) checkDeletion(ctx context.Context, names []string) error {
 	for _, name := range names {
-		if !s.topics[name].compacted() {
-			continue
-		}
-		if err := checkNoServiceState(ctx, s.c, name); err != nil {
+		if owner, err := s.ownerByRecord(ctx, name); err != nil {
 			return err
+		} else if owner != "" {
+			return fmt.Errorf("topic %q has the records of %s, so it is not pruned; narrow --scope, export it into the files, or use moldau topic rm", name, owner)
 		}
 	}
 	return mayDeleteTopics(ctx, s.c, names)

@@ -38,6 +38,10 @@ type User struct {
 	Password   string   `yaml:"password,omitempty" doc:"A reference such as ${env:NAME}. Without it the user must exist, and keeps the password."`
 	Mechanisms []string `yaml:"mechanisms,omitempty" enum:"SCRAM-SHA-256,SCRAM-SHA-512" doc:"With a password, the default is both."`
 	Iterations int32    `yaml:"iterations,omitempty" min:"4096" doc:"Of the password's hash, up to 16384. The default for a new password is 8192."`
+
+	// Completes is set by a converter, in place of all other fields. It says that the files have every
+	// password, rule and quota of the users with these names.
+	Completes []string
 }
 
 // ID implements apply.Resource.
@@ -46,6 +50,7 @@ func (u User) ID() string { return u.Name }
 func (u *User) prepare() error {
 	_, hasPassword := u.Field("password")
 	switch {
+	case u.Completes != nil:
 	case u.Name == "":
 		return u.Of("name").Errorf("the user's name is empty")
 	case hasPassword && !apply.IsReference(u.Password):
@@ -90,9 +95,10 @@ func (u liveUser) iterations() (distinct []int32) {
 }
 
 type userState struct {
-	c      *apply.Cluster
-	users  map[string]liveUser
-	policy acl.Policy
+	c         *apply.Cluster
+	users     map[string]liveUser
+	policy    acl.Policy
+	leftovers map[string][]leftover // read only for User.Completes
 }
 
 func readUsers(ctx context.Context, c *apply.Cluster, wanted []User) (apply.State[User], error) {
@@ -106,6 +112,11 @@ func readUsers(ctx context.Context, c *apply.Cluster, wanted []User) (apply.Stat
 	}
 	if s.policy, err = readPolicy(ctx, c); err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(wanted, func(u User) bool { return u.Completes != nil }) {
+		if s.leftovers, err = s.readLeftovers(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if c.KeepSecrets || c.LogIn == nil {
 		return s, nil

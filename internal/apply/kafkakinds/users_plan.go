@@ -15,7 +15,11 @@ import (
 
 func (s *userState) Plan(p *apply.Planner, wanted []User) {
 	for _, u := range wanted {
-		p.Refuse(s.planUser(p, u))
+		if u.Completes != nil {
+			s.reportLeftovers(p, u)
+		} else {
+			p.Refuse(s.planUser(p, u))
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.users)) {
 		switch {

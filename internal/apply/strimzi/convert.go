@@ -3,7 +3,9 @@ package strimzi
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/moldau/moldau/internal/apply"
@@ -125,10 +127,22 @@ func (c *converter) name(metadata manifest.Position) (string, error) {
 	return name, nil
 }
 
+// wholeNumber rewrites 6.048e+08, which is how Helm renders 604800000, unless it may have been rounded.
+func wholeNumber(value string) string {
+	n, err := strconv.ParseFloat(value, 64)
+	if err != nil || !strings.Contains(value, "e+") || n != math.Trunc(n) || math.Abs(n) >= 1<<53 {
+		return value
+	}
+	return strconv.FormatInt(int64(n), 10)
+}
+
 func (c *converter) topic(p manifest.Position) error {
 	var o object[topicSpec]
 	if err := manifest.Decode(p, "KafkaTopic", &o); err != nil {
 		return err
+	}
+	for key, value := range o.Spec.Config {
+		o.Spec.Config[key] = wholeNumber(value)
 	}
 	name, err := c.name(o.Metadata)
 	c.resources = append(c.resources, kafkakinds.Topic{

@@ -63,7 +63,10 @@ func (c *converter) user(p manifest.Position) error {
 	if err != nil {
 		return err
 	}
-	name = c.login(cmp.Or(o.Spec.UserName, name), o.Spec.Authentication)
+	name = cmp.Or(o.Spec.UserName, name)
+	// Its type of authentication may have changed, and with it the name.
+	c.resources = append(c.resources, kafkakinds.User{Position: p, Completes: []string{name, "CN=" + name}})
+	name = c.login(name, o.Spec.Authentication)
 	if first, twice := c.users[name]; twice {
 		return p.Errorf("the KafkaUser %q is already defined at %s; delete one of the two", name, first.Place())
 	}

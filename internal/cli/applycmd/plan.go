@@ -99,7 +99,7 @@ func (f *planFlags) plan(ctx context.Context, c *apply.Cluster, files *apply.Fil
 // refused puts each of several problems on a line of its own, where editors and CI systems find its place.
 func refused(err error) error {
 	if strings.Contains(err.Error(), "\n") {
-		return fmt.Errorf("there are several problems, and nothing was changed:\n%w", err)
+		return fmt.Errorf("nothing was changed, because of the following:\n%w", err)
 	}
 	return err
 }
