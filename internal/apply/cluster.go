@@ -57,6 +57,16 @@ func (c *Cluster) Declares(section, id string) bool {
 	return ok
 }
 
+// PrunesTopics reports whether the run can delete topics. An export has a scope too, but no files.
+func (c *Cluster) PrunesTopics() bool {
+	return c.files.resources != nil && c.Scope.Covers(TopicsSection)
+}
+
+// LeavesAlone reports whether a resource is neither in the files nor pruned. Its first name is its ID.
+func (c *Cluster) LeavesAlone(section string, names ...string) bool {
+	return !c.Declares(section, names[0]) && !c.Scope.Has(section, names...)
+}
+
 // Declared returns the resources of the files that are of type R.
 func Declared[R Resource](c *Cluster) (declared []R) {
 	for _, s := range c.files.sections {
@@ -89,11 +99,13 @@ func (c Cluster) read(ctx context.Context, files *Files, report *Report) ([]live
 		wanted := files.resources[s.name()]
 		needed := len(wanted) > 0 || c.Scope.names(s.name())
 		concerned := needed || c.Scope.Covers(s.name())
-		if !concerned && !(s.claimsTopics() && c.Scope.Covers(TopicsSection)) {
+		if !concerned && !(s.keepsTopics() && c.PrunesTopics()) {
 			continue
 		}
 		live, err := s.read(ctx, &c, wanted)
 		switch {
+		case err != nil && !concerned && !errors.Is(err, ErrAbsent):
+			report.Warnings = append(report.Warnings, fmt.Sprintf("cannot tell whether %s need the topics that are pruned: %v", s.name(), err))
 		case err != nil && (needed || !errors.Is(err, ErrAbsent)):
 			return nil, fmt.Errorf("%s: %w", s.name(), err)
 		case !concerned:

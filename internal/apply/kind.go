@@ -27,8 +27,8 @@ type Kind[R Resource] struct {
 	// Read returns the live state. It must cover wanted, and what c.Scope has of this section.
 	Read func(ctx context.Context, c *Cluster, wanted []R) (State[R], error)
 
-	// ClaimsTopics has Read called whenever topics are pruned or exported, for Cluster.Claim.
-	ClaimsTopics bool
+	// KeepsTopics has Read called whenever topics are pruned, for Cluster.Keep.
+	KeepsTopics bool
 	// OwnsConfig reports whether a config is how the cluster stores this kind. Other sections then
 	// neither set, remove nor export it. It can be nil.
 	OwnsConfig func(of admin.ResourceKind, name string) bool
@@ -55,7 +55,7 @@ type Section interface {
 	holds(r Resource) bool
 	prepare(r Resource) (Resource, error)
 	read(ctx context.Context, c *Cluster, wanted []Resource) (liveSection, error)
-	claimsTopics() bool
+	keepsTopics() bool
 	ownsConfig(of admin.ResourceKind, name string) bool
 }
 
@@ -109,7 +109,7 @@ func (k Kind[R]) read(ctx context.Context, c *Cluster, resources []Resource) (li
 	}, err
 }
 
-func (k Kind[R]) claimsTopics() bool { return k.ClaimsTopics }
+func (k Kind[R]) keepsTopics() bool { return k.KeepsTopics }
 
 func (k Kind[R]) ownsConfig(of admin.ResourceKind, name string) bool {
 	return k.OwnsConfig != nil && k.OwnsConfig(of, name)

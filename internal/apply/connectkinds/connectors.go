@@ -18,10 +18,11 @@ const connectorsSection = "connectors"
 
 // Connectors is the section connectors.
 var Connectors = apply.Kind[Connector]{
-	Name:    connectorsSection,
-	Doc:     "The connectors of a Connect cluster.",
-	Prepare: (*Connector).prepare,
-	Read:    readConnectors,
+	Name:        connectorsSection,
+	Doc:         "The connectors of a Connect cluster.",
+	Prepare:     (*Connector).prepare,
+	Read:        readConnectors,
+	KeepsTopics: true, // those of tables too
 }
 
 // A Connector is an element of the section connectors.
@@ -69,13 +70,26 @@ func readConnectors(ctx context.Context, c *apply.Cluster, wanted []Connector) (
 			return nil, want.Errorf("%w", err)
 		}
 		s.edits = append(s.edits, e)
-		for _, setting := range topicSettings {
-			for _, topic := range settings.SplitList(want.Config[setting]) {
-				c.Keep(topic, fmt.Sprintf("connector %q", want.Name))
-			}
+		s.keepTopics(fmt.Sprintf("connector %q", want.Name), want.Config)
+	}
+	for _, name := range w.names() {
+		config := w.connectors[name].config
+		switch table, isTable := tables.RequestOf(config); {
+		case isTable && c.LeavesAlone(tablesSection, table.ShortName(), table.Name):
+			s.keepTopics(fmt.Sprintf("table %q", table.ShortName()), config)
+		case !isTable && c.LeavesAlone(connectorsSection, name):
+			s.keepTopics(fmt.Sprintf("connector %q", name), config)
 		}
 	}
 	return s, nil
+}
+
+func (s *connectorState) keepTopics(user string, config map[string]string) {
+	for _, setting := range topicSettings {
+		for _, topic := range settings.SplitList(config[setting]) {
+			s.cluster.Keep(topic, user)
+		}
+	}
 }
 
 func (s *connectorState) Plan(p *apply.Planner, _ []Connector) {

@@ -69,7 +69,7 @@ func (e *edit) resolve() error {
 		written := e.written[name]
 		old, set := e.oldConfig()[name]
 		if c := e.worker.cluster; c.KeepSecrets && ownVariable.MatchString(written) {
-			if set && (couldResolveTo(written, old) || couldMask(old, written)) {
+			if set && couldBeShownAs(written, old) {
 				e.config[name] = old
 				continue
 			}
@@ -108,8 +108,8 @@ func (e *edit) fields(names []string) (fields []apply.Field) {
 		f := apply.Field{Name: name}
 		if _, set := e.oldConfig()[name]; set {
 			f.From = e.show(e.old.config, name)
-			if ownVariable.MatchString(e.written[name]) && !plugins.HasMask(e.worker.mask(e.old.config, name)) {
-				f.From = new(apply.Hidden) // a secret that no rule has recognized
+			if mayHaveBeenSecret(e.old.config[name], e.written[name]) {
+				f.From = new(apply.Hidden)
 			}
 		}
 		if _, set := e.written[name]; set {

@@ -57,6 +57,23 @@ func couldMask(masked, value string) bool {
 	return couldResolveTo(strings.Join(plugins.AroundMasks(masked), ownPrefix+"env:}"), value)
 }
 
+// couldBeShownAs reports whether a worker could show a value with variables as it does. It may have masked
+// some of the variables, and some of the text between them.
+func couldBeShownAs(written, shown string) bool {
+	return couldResolveTo(written, shown) || couldMask(shown, written) || couldResolveTo(plugins.MaskUnknown("", written), shown)
+}
+
+var (
+	anyVariable = regexp.MustCompile(`\$\{[^:}]+:`)
+	urlWithPath = regexp.MustCompile(`https?://[^/?]*[/?].`)
+)
+
+// mayHaveBeenSecret reports whether an old value can have a secret that no mask covers. Nothing records
+// where an earlier file had variables, so it goes by the present file, and suspects the paths of URLs.
+func mayHaveBeenSecret(old, written string) bool {
+	return anyVariable.MatchString(written) || urlWithPath.MatchString(old)
+}
+
 // withReferences returns a masked config with a variable in the place of each mask.
 func withReferences(noun, resource string, masked map[string]string) manifest.Configs {
 	config := make(manifest.Configs)

@@ -19,10 +19,11 @@ const queuesSection = "queues"
 
 // Queues is the section queues. It has their configs; like a group's offsets, their progress is data.
 var Queues = apply.Kind[Queue]{
-	Name:    queuesSection,
-	Doc:     "The configs of queues (share groups).",
-	Prepare: (*Queue).prepare,
-	Read:    readQueues,
+	Name:        queuesSection,
+	Doc:         "The configs of queues (share groups).",
+	Prepare:     (*Queue).prepare,
+	Read:        readQueues,
+	KeepsTopics: true,
 	OwnsConfig: func(of admin.ResourceKind, name string) bool {
 		return of == admin.GroupResource && admin.IsQueueConfig(name)
 	},
@@ -64,7 +65,7 @@ type queueState struct {
 func readQueues(ctx context.Context, c *apply.Cluster, wanted []Queue) (_ apply.State[Queue], err error) {
 	s := &queueState{c: c, missing: make(map[string]bool)}
 	var names []string
-	if c.Scope.Covers(queuesSection) {
+	if c.Scope.Covers(queuesSection) || c.PrunesTopics() {
 		if names, s.unseen = admin.ListConfigResources(ctx, c.Broker, admin.GroupResource); s.unseen != nil && !errors.Is(s.unseen, admin.ErrCannotList) {
 			return nil, s.unseen
 		}
@@ -76,7 +77,10 @@ func readQueues(ctx context.Context, c *apply.Cluster, wanted []Queue) (_ apply.
 	if s.live, err = admin.DescribeOverrides(ctx, c.Broker, admin.GroupResource, slices.Compact(names)); err != nil {
 		return nil, err
 	}
-	for _, live := range s.live {
+	for queue, live := range s.live {
+		if c.LeavesAlone(queuesSection, queue) {
+			c.Keep(deadLetterTopic(live.Values), fmt.Sprintf("queue %q", queue))
+		}
 		maps.DeleteFunc(live.Values, func(name, _ string) bool { return !admin.IsQueueConfig(name) })
 	}
 	return s, s.findDeadLetterTopics(ctx, wanted)
@@ -134,7 +138,7 @@ func (s *queueState) planQueue(p *apply.Planner, stage apply.Stage, q Queue) {
 
 // Export returns the queues in scope that have configs and are in no file.
 func (s *queueState) Export(r *apply.Reporter) (all []Queue) {
-	if s.unseen != nil {
+	if s.unseen != nil && s.c.Scope.Covers(queuesSection) {
 		r.Incompletef("queues: %v", s.unseen)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.live)) {

@@ -101,11 +101,25 @@ func (e *edit) planUpdate(p *apply.Planner) {
 	for _, step := range steps {
 		p.Add(step)
 	}
+	if left := e.unselected(); len(left) > 0 {
+		p.Warnf("%s: link %s goes on copying %s, which the file does not select; to end that, promote, fail over or delete each", e.want.Place(), e.want.Name, prose.FirstNames(left))
+	}
 	if len(steps) == 0 {
 		for _, warning := range e.old.Omissions() {
 			p.Warnf("link %s: %s", e.want.Name, warning)
 		}
 	}
+}
+
+// unselected returns the topics that the link copies although the file's patterns leave them out.
+func (e *edit) unselected() (names []string) {
+	selected, _ := e.want.spec.Topics.Compile() // prepare has checked it
+	for _, t := range e.old.Topics {
+		if t.State != linkapi.Promoted && t.State != linkapi.FailedOver && !selected.MatchTopic(t.SourceName) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
 }
 
 func (e *edit) difference() apply.Change {

@@ -20,7 +20,7 @@ func (r *registry) readContracts(ctx context.Context) error {
 	var staying []kmsg.MetadataResponseTopic // and not in the files
 	for _, scope := range r.scopes {
 		topic := schema.GuardingTopic(scope)
-		if topic != "" && !c.Declares(apply.TopicsSection, topic) && !c.Scope.Has(apply.TopicsSection, topic) {
+		if topic != "" && c.LeavesAlone(apply.TopicsSection, topic) {
 			staying = append(staying, kmsg.MetadataResponseTopic{Topic: &topic})
 		}
 	}

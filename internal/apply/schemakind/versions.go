@@ -198,7 +198,8 @@ func (p *planner) deleteVersion(e *edit, v *state.Version) error {
 	return nil
 }
 
-// checkVersions says why a version was not deleted, and warns if the file's last one is not the latest.
+// checkVersions says why a version was not deleted, and keeps a run from succeeding if the file's last one
+// is not the latest, as after a revert.
 func (p *planner) checkVersions(e *edit) error {
 	if left := p.doomed(e); len(left) > 0 {
 		return fmt.Errorf("version %d cannot be deleted: %w", left[0].Number, p.deleteVersion(e, left[0]))
@@ -208,7 +209,7 @@ func (p *planner) checkVersions(e *edit) error {
 			continue
 		}
 		if latest := p.at(e.scope, state.Latest); latest != nil && latest.Number != e.placed[i] {
-			p.Warnf("%s: this is version %d of subject %s, but the latest is %d, which stays; add it to the file, or delete it with moldau schema rm", v.Place(), e.placed[i], e.Name, latest.Number)
+			p.Incompletef("%s: this is version %d of subject %s, but the latest is %d, which stays; add it to the file, with deleted: true to take it back", v.Place(), e.placed[i], e.Name, latest.Number)
 		}
 		break
 	}

@@ -26,7 +26,6 @@ func (s *ServiceFlags) Registry(ctx context.Context, brokers *Brokers) (*REST, e
 	if err != nil || !named && !brokers.hasDevService(ctx, RegistryService) {
 		return nil, err
 	}
-	client.Timeout = max(client.Timeout, restTimeout)
 	return client, nil
 }
 
@@ -36,7 +35,7 @@ func (s *ServiceFlags) Worker(ctx context.Context, brokers *Brokers) *REST {
 	if worker == nil && brokers.hasDevService(ctx, ConnectService) {
 		worker = (&ConnectorsFlag{url: ConnectService.devURL()}).worker(brokers)
 	}
-	if worker != nil {
+	if worker != nil && !brokers.Flags.Changed("timeout") {
 		worker.Timeout = max(worker.Timeout, restTimeout)
 	}
 	return worker

@@ -3,6 +3,7 @@ package tables
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"strconv"
 	"strings"
@@ -45,7 +46,10 @@ func (r Request) ConfigAfter(before Request) (map[string]string, error) {
 	if r.Topic != before.Topic || r.changeRows(before.Choices) {
 		return nil, errors.New("the topic, mode, key format, partitioning and id columns of a table cannot change; choose another name, or erase it with moldau table rm --purge")
 	}
-	before.ValueFormat = cmp.Or(r.ValueFormat, before.ValueFormat)
+	if r.ValueFormat != "" && r.ValueFormat != before.ValueFormat {
+		return nil, fmt.Errorf("it reads values as %s, and would fail on those as %s; once it has read the last of them, run moldau table rm, which keeps its rows, and apply again",
+			before.ValueFormat, r.ValueFormat)
+	}
 	r.Choices = before.Choices
 	r.IntervalMs = cmp.Or(r.IntervalMs, before.IntervalMs)
 	config := r.config()

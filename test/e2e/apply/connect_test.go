@@ -42,6 +42,12 @@ connectors:
 	stored().has(secret + "-two").lacks("tasks.max")
 	s.apply(file("${env:ONE}", ""), "--keep-secrets")
 	stored().has("token=${env:ONE}")
+
+	// One secret that the worker masks, and one that it does not.
+	s.apply(file("x&to=${apply:env:ONE}", ""))
+	s.with("diff", 0, file("x&to=${apply:env:UNSET}", ""), "--keep-secrets")
+	s.with("diff", differs, file("x&to=${apply:env:TWO}", ""), "-o", "json")
+	s.with("diff", 0, "topics: []", "--prune", "--scope", "topics").has(`connector "a/hook" needs it`)
 	s.apply(strings.Replace(file("x", ""), "state: stopped", "", 1)).has("running")
 }
 
@@ -58,6 +64,9 @@ func TestTables(t *testing.T) {
 	s.with("diff", 0, "tables: [{topic: t}]")
 	s.apply(table + ", interval: 5m, tasks: 2, state: stopped}]")
 	s.refuses("tables: [{topic: t, mode: upsert}]").has("cannot change")
+	s.refuses("tables: [{topic: t, value_format: text}]").has("reads values as json")
+	s.with("diff", 0, "topics: []", "--prune", "--scope", "topics").has(`table "t" needs it`)
+	s.with("diff", differs, "topics: []\ntables: []", "--prune", "--scope", "topics", "--scope", "tables").has("- topics: t")
 	s.apply("connectors: []", "--prune", "--scope", "connectors")
 	s.run(0, "connect", "config", "table-t").has("300000")
 	s.apply("tables: []", "--prune", "--scope", "tables").has("rows stay")

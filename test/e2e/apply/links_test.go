@@ -30,6 +30,7 @@ func TestOldFileDoesNotUndoAFailover(t *testing.T) {
 	link := linkFrom(newSite(t, embedded.Topic("a", 1), embedded.Topic("b", 1)))
 	s.with("diff", differs, link+"\ntopics: [{name: a, partitions: 1}]").has("will NOT copy a")
 	s.apply(link + "own_retention: true")
+	s.with("diff", differs, strings.Replace(link, "[a, b]", "[a]", 1)).has("goes on copying b")
 	s.refuses(link).has("--allow-data-loss")
 	s.refuses(link + "prefix: x.").has("prefix of a link cannot change")
 	s.refuses("links: []", "--prune", "--scope", "links", "--allow-data-loss").has("still copies 2 topics")

@@ -1,8 +1,15 @@
 package apply
 
 import (
+	"io"
 	"net/http"
+	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/remote"
 )
 
 func TestSchemasAreCheckedTogether(t *testing.T) {
@@ -25,7 +32,10 @@ schemas:
 	s.refuses(file+`    config: {normalise: true}`).has("c.yaml:9:", "normalise")
 	s.apply(file)
 	s.apply(file + "      - schema: '\"boolean\"'\n    compatibility: none")
-	s.apply(file).has("the latest is 3")
+	s.with("apply", incomplete, file)
+	s.with("diff", incomplete, file).has("the latest is 3")
+	s.apply(file + `      - {schema: '"boolean"', deleted: true}`)
+	s.with("diff", 0, file)
 	s.refuses(`schemas: [{subject: n, compatibility: none, versions: [{schema: '"float"'}, {schema: '"long"'}]}]`).has("would become the latest")
 }
 
@@ -76,4 +86,30 @@ func TestRegistryThatCannotListSettings(t *testing.T) {
 	})
 	s.apply(`schemas: [{subject: a, config: {normalize: true}, mode: readonly, versions: [{version: 1, id: 5, schema: '"int"'}]}]`, "--prune", "--scope", "schemas")
 	s.run(0, "export", "--scope", "schemas").has("id: 5", "readonly", "normalize: true", "cannot list aliases")
+}
+
+func TestRegistryThatHangs(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.registry = proxy(t, s.registry, func(*http.Response) error {
+		<-t.Context().Done()
+		return nil
+	})
+	rest, err := s.registryClient("--timeout=50ms")
+	must(t, err)
+	if err := rest.CallRegistry(t.Context(), "GET", "/subjects", nil, nil); err == nil || !strings.Contains(err.Error(), s.registry+" did not respond within 50ms") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// registryClient returns the one that apply would use. A whole command would give the brokers the short timeout too.
+func (s *site) registryClient(flags ...string) (*remote.REST, error) {
+	brokers := remote.Brokers{Env: &command.Env{Environ: s.environ(), Stderr: io.Discard}}
+	var services remote.ServiceFlags
+	cmd := new(cobra.Command)
+	brokers.Add(cmd)
+	services.Add(cmd)
+	must(s.t, cmd.ParseFlags(s.args()))
+	must(s.t, cmd.ParseFlags(flags))
+	return services.Registry(s.t.Context(), &brokers)
 }
