@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/balance"
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/vfs"
 	"github.com/moldau/moldau/test/harness/wait"
@@ -236,6 +237,28 @@ func TestDrainSurvivesACrashAndFreesTheDirectory(t *testing.T) {
 		s.Nodes[0].Dir = "/data,/third"
 		s.startNodes(s.Nodes...)
 		s.set(dirThrottle, "1", 1) // the leftover drained.log.dirs does not block other changes
+		s.readAll()
+	})
+}
+
+func TestDrainLeavesTheStandInsOfAnUnmountedDisk(t *testing.T) {
+	onSmallDisks(t, 1, func(t *testing.T, s *smallDisks) {
+		restartWith := func(second vfs.FS) {
+			s.stopNodes(s.Nodes...)
+			s.Nodes[0].FS = mounts{"/data": s.disks[0], "/second": second, "/third": s.disks[2]}
+			s.startNodes(s.Nodes...)
+		}
+		s.write(1)
+		restartWith(vfs.NewMem())
+		s.set(balance.DrainedDirsConfig, "/second", 1)
+		s.awaitStuck("not mounted")
+		b, _ := s.Nodes[0].Broker()
+		if err := b.brokerRole.mover.Move(ids.TopicPartition{Topic: "t", Partition: s.hot[0]}, "/third"); err == nil {
+			t.Error("an operator can move a stand-in")
+		}
+		time.Sleep(10 * time.Second)
+		restartWith(s.disks[1])
+		s.awaitDrained()
 		s.readAll()
 	})
 }

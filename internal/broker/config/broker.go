@@ -282,7 +282,6 @@ var together = [...]struct {
 	{(*Broker).checkCleaner, []string{"log.cleaner.dedupe.buffer.size", "log.cleaner.threads"}},
 	{(*Broker).checkCompactionLag, []string{"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"}},
 	{(*Broker).checkCordon, []string{cordonedDirs}},
-	{(*Broker).checkDrain, []string{drainedDirs}},
 	{(*Broker).checkConnections, []string{"max.connections.per.ip", "max.connections.per.ip.overrides"}},
 }
 

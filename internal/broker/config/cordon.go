@@ -52,24 +52,22 @@ func (b *Broker) checkCordon() error {
 	return nil
 }
 
-// checkDrain leaves a directory for the replicas to go to. It accepts one that is not in log.dirs,
-// because taking it out of there is what a drain is for.
-func (b *Broker) checkDrain() error {
-	open := func(dir string) bool { return !b.Closed(dir) }
-	if b.Roles.Broker && slices.ContainsFunc(b.LogDirs, b.Drained) && !slices.ContainsFunc(b.LogDirs, open) {
+// checkNewDrains rejects a change that closes the last directory, or drains a misspelt one. What is
+// stored is never rejected: a drained directory may have left log.dirs, and the others stay drained.
+func (b *Broker) checkNewDrains(before *Broker) error {
+	if before.hasOpenDir() && !b.hasOpenDir() {
 		return b.problem(drainedDirs, "one of log.dirs must be neither drained nor cordoned; to take the whole broker out of use, run moldau cluster drain %d", b.NodeID)
 	}
-	return nil
-}
-
-// checkNewDrains rejects a misspelt directory among those that were not drained before.
-func (b *Broker) checkNewDrains(before *Broker) error {
 	for _, dir := range b.values.list(drainedDirs) {
 		if !before.Drained(dir) && !containsDir(b.LogDirs, dir) {
 			return b.problem(drainedDirs, "%q is not one of log.dirs, which are %q", dir, b.LogDirs)
 		}
 	}
 	return nil
+}
+
+func (b *Broker) hasOpenDir() bool {
+	return slices.ContainsFunc(b.LogDirs, func(dir string) bool { return !b.Closed(dir) })
 }
 
 // containsDir compares absolute paths, which are what DescribeLogDirs shows.

@@ -16,6 +16,8 @@ const (
 	reachSteps = 60
 	// horizonMax is how long before a disk is full its growth makes replicas move.
 	horizonMax = 3 * time.Hour
+	// burstTime is longer than a build or a download takes.
+	burstTime = 4 * time.Hour
 	// forecastMax is the time beyond which a disk counts as not filling.
 	forecastMax = 365 * 24 * time.Hour
 )
@@ -31,6 +33,8 @@ type series struct {
 	marks    [len(steps)][3]int64 // grown, at the times of the clock
 	bound    bound
 	trimmed  bool // retention has begun to delete
+	// foreign is set for other files, and bursty if their growth must last for burstTime to count.
+	foreign, bursty bool
 }
 
 // bound is what retention allows a series. The zero value is no limit.
@@ -126,13 +130,15 @@ func (c *clock) trends(now time.Time, all []*series, headroom int64) (trends []t
 		}
 		var earlier, later float64
 		for _, s := range all {
-			earlier += float64(s.marks[scale][1] - s.marks[scale][0])
-			later += float64(s.grown - s.marks[scale][1])
+			first, second := c.growth(now, s, scale)
+			earlier += first
+			later += second
 		}
 		t := trend{reach: reachSteps * steps[scale]}
 		t.rate = min(earlier/at[1].Sub(at[0]).Seconds(), later/now.Sub(at[1]).Seconds())
 		for i := 0; i < len(all) && t.rate > 0; i++ {
-			lately := float64(all[i].grown - all[i].marks[scale][0])
+			first, second := c.growth(now, all[i], scale)
+			lately := first + second
 			rate := t.rate * lately / (earlier + later)
 			t.rates = append(t.rates, rate)
 			t.ahead = append(t.ahead, all[i].ahead(rate, lately))
@@ -141,6 +147,17 @@ func (c *clock) trends(now time.Time, all []*series, headroom int64) (trends []t
 		trends = append(trends, t)
 	}
 	return trends
+}
+
+// growth returns the bytes by which a series has grown in the older step of a scale, and since.
+func (c *clock) growth(now time.Time, s *series, scale int) (earlier, later float64) {
+	rate := func(scale int) float64 { return float64(s.grown-s.marks[scale][0]) / now.Sub(c[scale][0]).Seconds() }
+	// One file that is written across a mark shows in both steps, but soon no longer on the scale below.
+	ended := s.foreign && scale > 0 && rate(scale-1) < rate(scale)/10
+	if ended || s.bursty && steps[scale] < burstTime {
+		return 0, 0
+	}
+	return float64(s.marks[scale][1] - s.marks[scale][0]), float64(s.grown - s.marks[scale][1])
 }
 
 // secondsToGrow solves for the time by Newton's method. Growth only ever slows down, as series reach

@@ -11,10 +11,14 @@ import (
 const megabyte = 1 << 20
 
 // watch follows a series of the given megabytes on a disk of 10,000, and returns the forecast of each second.
-func watch(limit bound, seconds int64, size func(second int64) int64) (all []*balance.Forecast) {
+func watch(limit bound, seconds int64, size func(second int64) int64) []*balance.Forecast {
+	return watchSeries(&series{bound: limit}, seconds, size)
+}
+
+func watchSeries(s *series, seconds int64, size func(second int64) int64) (all []*balance.Forecast) {
 	var c clock
 	start := time.Unix(1e9, 0)
-	s := &series{bound: limit, reviewed: start}
+	s.reviewed = start
 	for second := range seconds {
 		now := start.Add(time.Duration(second) * time.Second)
 		if size(second)*megabyte < s.size {
@@ -31,10 +35,12 @@ func watch(limit bound, seconds int64, size func(second int64) int64) (all []*ba
 func TestNoFalseAlarms(t *testing.T) {
 	sawtooth := func(s int64) int64 { return min(10*s, 6000+10*(s%300)) }
 	for name, forecasts := range map[string][]*balance.Forecast{
-		"retention.bytes": watch(bound{limited: true, bytes: 6000 * megabyte, ms: -1, lag: 5 * time.Minute}, 8000, sawtooth),
-		"retention.ms":    watch(bound{limited: true, bytes: -1, ms: 600_000, lag: 5 * time.Minute}, 8000, sawtooth),
-		"compaction":      watch(bound{}, 8000, func(s int64) int64 { return 6000 + 10*((s+299)%300) }),
-		"one large file":  watch(bound{}, 8000, func(s int64) int64 { return 9000 * min(s/1000, 1) }),
+		"retention.bytes":            watch(bound{limited: true, bytes: 6000 * megabyte, ms: -1, lag: 5 * time.Minute}, 8000, sawtooth),
+		"retention.ms":               watch(bound{limited: true, bytes: -1, ms: 600_000, lag: 5 * time.Minute}, 8000, sawtooth),
+		"compaction":                 watch(bound{}, 8000, func(s int64) int64 { return 6000 + 10*((s+299)%300) }),
+		"a build":                    watchSeries(&series{foreign: true, bursty: true}, 900, func(s int64) int64 { return 10 * s }),
+		"after a file across a mark": watchSeries(&series{foreign: true}, 900, func(s int64) int64 { return 4000 * min(max(s-99, 0), 2) })[110:],
+		"one large file":             watch(bound{}, 8000, func(s int64) int64 { return 9000 * min(s/1000, 1) }),
 	} {
 		for second, f := range forecasts {
 			if f != nil && f.Firm {

@@ -13,6 +13,8 @@ const (
 	logMemory = 25 * time.Hour
 	// otherMemory is the same for other files.
 	otherMemory = 15 * time.Minute
+	// burstBytes is the free space above which a borrowed disk can take the bursts of other programs.
+	burstBytes = 5 << 30
 	// restTime is how long after a move, an operator's too, a replica does not move to even out disks.
 	restTime = 24 * time.Hour
 )
@@ -69,13 +71,13 @@ func (h *history) record(v *view, retentionCheck time.Duration, inSync func(repl
 
 	others := make(map[string]*otherFiles, len(v.disks))
 	for _, d := range v.disks {
-		logBytes := d.Total - d.Free - d.otherBytes
 		s, known := h.others[d.name()]
 		if !known {
-			s = &otherFiles{series: series{peak: d.otherBytes, reviewed: v.at}, logsFirst: logBytes}
+			s = &otherFiles{series: series{foreign: true, peak: d.otherBytes, reviewed: v.at}, logsFirst: d.logBytes()}
 		}
-		s.logsGrown = max(s.logsGrown, logBytes-s.logsFirst)
+		s.logsGrown = max(s.logsGrown, d.logBytes()-s.logsFirst)
 		s.observe(d.otherBytes-s.logsGrown/overheadShare, true)
+		s.bursty = d.borrowed() && d.Free > burstBytes
 		s.review(v.at, otherMemory)
 		s.mark(scales)
 		others[d.name()] = s

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/replica"
 	"github.com/moldau/moldau/internal/kafka/balance"
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
 )
 
@@ -38,7 +39,9 @@ type Deps struct {
 	Config func() *config.Broker
 	// InSync reports whether this broker's replica of a partition is in the ISR.
 	InSync func(replica.PartitionKey) bool
-	Logger *slog.Logger
+	// StandsIn reports whether a replica takes the place of one that a leaderless partition waits for.
+	StandsIn func(ids.TopicPartition) bool
+	Logger   *slog.Logger
 }
 
 // A Keeper looks after the disks of one broker. It is safe for concurrent use.
@@ -110,6 +113,9 @@ func (k *Keeper) look(ctx context.Context, alsoDrain string, record bool) *view 
 		k.history.project(d, v.at)
 	}
 	v.countMoves(k.deps.Mover.States())
+	if i := slices.IndexFunc(v.replicas, func(r *held) bool { return k.deps.StandsIn(r.name()) }); i >= 0 {
+		v.standIn = v.replicas[i]
+	}
 	v.plan()
 	return v
 }
@@ -119,7 +125,7 @@ func (k *Keeper) cancelMoves(v *view) {
 	for _, r := range v.moving {
 		undrained := r.reason == balance.Drained && !r.dir.drained
 		dispensable := r.reason == balance.Uneven && (!v.cfg.Disks.Balance || len(v.planned) > 0 || r.to.disk.Pressed())
-		if r.to.drained || undrained || dispensable {
+		if v.standIn != nil && r.reason != balance.Requested || r.to.drained || undrained || dispensable {
 			k.deps.Logger.Info("cancelling a move to another data directory", "partition", r.name().String(), "dir", r.to.Path)
 			k.deps.Store.CancelMove(r.name())
 		}

@@ -27,6 +27,7 @@ func (v *view) reports(moves []*held, refusals map[string]string) []balance.DirR
 			Settling: d.Removing.Count + len(d.Copies),
 			Stuck:    v.whyStuck(d, refusals[d.disk.name()]),
 			NoRoom:   v.lacksRoom(d),
+			Halted:   v.standIn != nil,
 			Other:    balance.Remains{MetadataLog: d.MetadataLog, Deleted: d.Retained.Count, SetAside: d.Aside, Unopened: d.Unopened},
 		}
 		for _, l := range d.Logs {
@@ -65,6 +66,8 @@ func (v *view) whyStuck(d *dir, refusal string) string {
 	leaves := func(r *held) bool { return r.dir == d }
 	planned := func(r *held) bool { return r.dir == d && r.reason != balance.Requested }
 	switch {
+	case v.standIn != nil && (d.drained || d.disk.needsHelp()):
+		return fmt.Sprintf("the broker moves nothing while %s waits for a disk that is not mounted, replaced or out of date; see moldau cluster health", v.standIn.name())
 	case v.lacksRoom(d):
 		return v.whyStranded(d)
 	case d.failure != nil:
@@ -73,7 +76,7 @@ func (v *view) whyStuck(d *dir, refusal string) string {
 		return "moves are paused, because replica.alter.log.dirs.io.max.bytes.per.second is 0"
 	case v.cfg.Throttles.PlannedDirs() == 0 && slices.ContainsFunc(v.moving, planned):
 		return "moves are paused, because balancer.throttle.bytes.per.second is 0"
-	case d.drained || len(d.Logs) == 0 || !d.disk.Pressed():
+	case d.drained || len(d.Logs) == 0 || !d.disk.needsHelp():
 		return ""
 	case !v.cfg.Disks.Balance:
 		return "balancer.enable is false"
@@ -105,7 +108,7 @@ func byRoom(a, b *disk) int { return cmp.Compare(a.Room(), b.Room()) }
 // pressure returns the value of balance.PressureField, or "".
 func (v *view) pressure() (reason balance.Reason) {
 	for _, d := range v.disks {
-		if d.stuck == "" || len(d.replicas) == 0 {
+		if d.stuck == "" || len(d.replicas) == 0 || !d.needsHelp() {
 			continue
 		}
 		if d.Filling() {
@@ -119,7 +122,7 @@ func (v *view) pressure() (reason balance.Reason) {
 // offers describes the disks to the controller.
 func (v *view) offers() (offers []balance.DiskOffer) {
 	var receiver *disk
-	if all := v.receivers(); len(all) > 0 {
+	if all := v.receivers(); len(all) > 0 && v.standIn == nil {
 		receiver = slices.MinFunc(all, byRoom)
 	}
 	for _, d := range v.disks {
@@ -128,7 +131,7 @@ func (v *view) offers() (offers []balance.DiskOffer) {
 		}
 		offer := balance.DiskOffer{Dir: d.name(), Disk: d.Disk}
 		offer.Closed = d != receiver
-		if d.stuck != "" {
+		if d.stuck != "" && d.needsHelp() {
 			offer.Replicas = d.heaviest()
 		}
 		offers = append(offers, offer)

@@ -30,6 +30,9 @@ type view struct {
 	replicas []*held
 	moving   []*held // those whose move has begun
 	planned  []*held // those whose move has not, in the order of the plan
+	// standIn is a replica for which Deps.StandsIn holds. A disk is then not mounted, or is not what it
+	// was, and putting the right one back would hide whatever had moved there. So nothing moves.
+	standIn *held
 }
 
 // A disk is a file system. Once the view is planned, Disk has all moves counted in.
@@ -46,6 +49,14 @@ type disk struct {
 func (d *disk) name() string { return d.dirs[0].Path }
 
 func (d *disk) measured() bool { return d.Total != unknownBytes }
+
+// borrowed reports whether the broker is a minor user of the disk, as on a developer's machine.
+func (d *disk) borrowed() bool { return d.logBytes() < d.Total/100 }
+
+func (d *disk) logBytes() int64 { return d.Total - d.Free - d.otherBytes }
+
+// needsHelp reports whether the disk is pressed, and moving its replicas would be worth it.
+func (d *disk) needsHelp() bool { return d.Filling() || d.Pressed() && !d.borrowed() }
 
 type dir struct {
 	log.DirSurvey
@@ -145,6 +156,9 @@ func (v *view) countMoves(states map[ids.TopicPartition]replica.MoveState) {
 
 // plan decides on the next moves.
 func (v *view) plan() {
+	if v.standIn != nil {
+		return
+	}
 	// A disk of unknown size would seem to be the best place for everything.
 	auto := v.cfg.Disks.Balance && !slices.ContainsFunc(v.disks, func(d *disk) bool { return !d.measured() })
 	in := balance.DiskInput{CopyRate: v.cfg.Throttles.PlannedDirs(), Relieve: auto, Even: auto && len(v.moving) == 0}

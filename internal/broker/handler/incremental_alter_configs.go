@@ -3,7 +3,9 @@ package handler
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,12 +53,7 @@ func incrementalAlterConfigs(ctx context.Context, h *Handlers, call *controllerC
 		}
 		err = h.checkAltered(call, r.ResourceType, r.ResourceName, func(set map[string]string) {
 			for _, c := range r.Configs {
-				switch {
-				case c.Op == kmsg.IncrementalAlterConfigOpDelete:
-					delete(set, c.Name)
-				case c.Op == kmsg.IncrementalAlterConfigOpSet && c.Value != nil:
-					set[c.Name] = *c.Value
-				}
+				applyConfigOp(set, c)
 			}
 		})
 		if err == nil {
@@ -76,6 +73,24 @@ func incrementalAlterConfigs(ctx context.Context, h *Handlers, call *controllerC
 		return decide(ctx, h, call).(*kmsg.IncrementalAlterConfigsResponse).Resources
 	})
 	return resp
+}
+
+// applyConfigOp changes a layer of dynamic configs as the controller will, for checkAltered.
+func applyConfigOp(set map[string]string, c kmsg.IncrementalAlterConfigsRequestResourceConfig) {
+	switch {
+	case c.Op == kmsg.IncrementalAlterConfigOpDelete:
+		delete(set, c.Name)
+	case c.Value == nil:
+	case c.Op == kmsg.IncrementalAlterConfigOpSet:
+		set[c.Name] = *c.Value
+	case strings.HasSuffix(c.Name, ".log.dirs"): // the only lists that are judged together with other configs
+		named := strings.Split(*c.Value, ",")
+		dirs := slices.DeleteFunc(strings.Split(set[c.Name], ","), func(dir string) bool { return dir == "" || slices.Contains(named, strings.TrimSpace(dir)) })
+		if c.Op == kmsg.IncrementalAlterConfigOpAppend {
+			dirs = append(dirs, named...)
+		}
+		set[c.Name] = strings.Join(dirs, ",")
+	}
 }
 
 // resourcesMax is how many resources one request alters: the controller decides nothing else meanwhile.

@@ -118,6 +118,8 @@ func (d *drain) plan(ctx context.Context) (admin.DataDir, error) {
 		err = fmt.Errorf("it is the broker's only directory; add another one to log.dirs, or empty the broker with moldau cluster drain %d", d.broker)
 	case dir.State == admin.DirOffline:
 		err = errOffline
+	case dir.Halted:
+		err = errors.New(dir.Stuck)
 	case dir.NoRoom:
 		err = fmt.Errorf("%s; make room there, add a directory to log.dirs, or send replicas to other brokers with moldau partition move", dir.Stuck)
 	default:
@@ -193,6 +195,8 @@ func (d *drain) await(ctx context.Context, totalBytes int64) (dir admin.DataDir,
 			return dir, errOffline
 		case dir.Emptied():
 			return dir, nil
+		case dir.Drain && dir.Halted:
+			return dir, errors.New(dir.Stuck)
 		case dir.NoRoom && len(dir.Moves) == 0:
 			return dir, fmt.Errorf("%s; it goes on once there is room, or end it with %s", dir.Stuck, d.cancelCommand())
 		case dir.Drain:

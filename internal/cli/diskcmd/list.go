@@ -82,6 +82,7 @@ func printDirs(w io.Writer, dirs []admin.DataDir) error {
 	if err := tab.Flush(); err != nil {
 		return err
 	}
+	notes = append(notes, haltedBrokers(dirs)...)
 	if len(notes) > 0 {
 		fmt.Fprintf(w, "\n%s\n", strings.Join(notes, "\n"))
 	}
@@ -120,6 +121,15 @@ func notesOn(d admin.DataDir) (notes []string) {
 		}
 	}
 	return notes
+}
+
+func haltedBrokers(dirs []admin.DataDir) (notes []string) {
+	for _, d := range dirs {
+		if d.Halted {
+			notes = append(notes, fmt.Sprintf("Broker %d: a disk is not mounted, replaced or out of date; see moldau cluster health.", d.Broker))
+		}
+	}
+	return slices.Compact(notes)
 }
 
 func printMoves(w io.Writer, dirs ...admin.DataDir) error {

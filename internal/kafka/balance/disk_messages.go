@@ -62,13 +62,15 @@ type DirReport struct {
 	// Settling counts the copies here that are about to become replicas or to be removed.
 	Settling int `json:"settling,omitempty"`
 	// Stuck says why replicas that should leave do not. NoRoom is set if a drain lacks space.
-	Stuck  string  `json:"stuck,omitempty"`
-	NoRoom bool    `json:"no_room,omitempty"`
+	Stuck  string `json:"stuck,omitempty"`
+	NoRoom bool   `json:"no_room,omitempty"`
+	// Halted is set while the broker moves nothing, because one of its disks is not the one that it had.
+	Halted bool    `json:"halted,omitempty"`
 	Other  Remains `json:"other"`
 }
 
 // Emptied reports whether a drain of the directory has finished.
-func (r *DirReport) Emptied() bool { return r.Drain && r.Replicas == 0 && r.Settling == 0 }
+func (r *DirReport) Emptied() bool { return r.Drain && r.Replicas == 0 && r.Settling == 0 && !r.Halted }
 
 // Forecast says how a disk grows, apart from moves and the ups and downs of retention.
 type Forecast struct {
