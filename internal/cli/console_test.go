@@ -143,6 +143,7 @@ func TestConsoleServesContexts(t *testing.T) {
 	}
 	for args, want := range map[string]string{
 		"prod,prod":                      "twice",
+		"prod,live=prod":                 "the same brokers",
 		"eu/test":                        "NAME=CONTEXT",
 		"prdo":                           `context "prdo" does not exist`,
 		"prod --sasl-user ops":           "cannot be used with --clusters",

@@ -68,6 +68,9 @@ func (f *consoleFlags) contextTargets(env *command.Env) (targets []target, _ err
 		if slices.ContainsFunc(targets, func(other target) bool { return strings.EqualFold(other.name, t.name) }) {
 			return nil, command.Usagef("--clusters has %q twice", t.name)
 		}
+		if i := slices.IndexFunc(targets, func(other target) bool { return other.client.Addrs == t.client.Addrs }); i >= 0 {
+			return nil, command.Usagef("--clusters: %s and %s have the same brokers, so what restricts one could be done in the other; serve only one", targets[i].name, t.name)
+		}
 		targets = append(targets, t)
 	}
 	return targets, nil

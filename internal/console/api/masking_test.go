@@ -82,8 +82,8 @@ const personCount = 7
 // and in a Protobuf field that its schema lacks.
 func (s *session) writePeople() {
 	for i, schema := range [][2]string{
-		{"AVRO", `{"type":"record","name":"P","fields":[{"name":"n","type":"int"},{"name":"home",` +
-			`"type":["null",{"type":"record","name":"H","fields":[{"name":"eMail","type":["null","string"]}]}]}]}`},
+		{"AVRO", `{"type":"record","name":"P","fields":[{"name":"n","type":"int"},{"name":"to","aliases":["email"],"type":"string"},` +
+			`{"name":"home","type":["null",{"type":"record","name":"H","fields":[{"name":"eMail","type":["null","string"]}]}]}]}`},
 		{"PROTOBUF", `syntax = "proto3"; message P { int32 n = 1; string e_mail = 2 [json_name = "contact"]; }`},
 		{"JSON", `{"type":"object"}`},
 		{"PROTOBUF", `syntax = "proto3"; message P { int32 n = 1; }`},
@@ -92,7 +92,7 @@ func (s *session) writePeople() {
 	}
 	s.want(200, "POST /topics/people/records", strings.ReplaceAll(`
 		{"key":{"email":"?"},"value":{"n":0,"email":"?"},"headers":[{"name":"Token","value":"?"},{"name":"h","value":{"email":"?"}}]}
-		{"key":"k","value":{"n":1,"home":{"eMail":"?"}},"value_schema":{"id":1}}
+		{"key":"k","value":{"n":1,"to":"?","home":{"eMail":"?"}},"value_schema":{"id":1}}
 		{"value":{"n":2,"e_mail":"?"},"value_schema":{"id":2}}
 		{"value":{"n":3,"email":"?"},"value_schema":{"id":3}}
 		{"value":"? wrote"}
@@ -158,6 +158,7 @@ func checkMaskedFilters(plain, masked *session) {
 
 func checkMaskedWrites(plain, masked *session) {
 	const first = "POST /topics/people/partitions/0/records/0/copy"
+	masked.want(422, first, `{"topic":"dead"}`)
 	masked.want(403, first, `{"value":{"n":9}}`)
 	masked.want(403, "POST /topics/dead/partitions/0/records/0/copy", `{"headers":[]}`)
 	plain.want(422, first, `{"key":"`+mask.Text+`"}`)

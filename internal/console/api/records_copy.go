@@ -52,6 +52,9 @@ func (rr *recordRoutes) copy(ctx context.Context, w http.ResponseWriter, req *co
 		if err != nil {
 			return err
 		}
+		if in.Topic != "" && in.Topic != req.Topic {
+			return statusErrorf(http.StatusUnprocessableEntity, "a copy stays in the topic of its original; leave out topic")
+		}
 		original, transaction, err := req.read(ctx, c)
 		if err != nil {
 			return err

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/client/admin/filter"
@@ -26,6 +28,7 @@ type lens struct {
 	policy  mask.Policy
 	formats RecordFormatParams
 	decoder *records.Decoder // its formats are set for each use
+	aliases map[*serde.Schema]mask.Aliases
 }
 
 func newLens(ctx context.Context, schemas *serde.Registry, formats RecordFormatParams) *lens {
@@ -111,6 +114,13 @@ func (l *lens) maskPart(ctx context.Context, r *kgo.Record, p records.Part, m ma
 	case decoded.Err != nil:
 		return unreadable("its schema cannot be read, or does not fit it")
 	}
+	if decoded.Type == sr.TypeAvro {
+		aliases, ok := l.aliasesOf(ctx, r, p)
+		if !ok {
+			return unreadable("its schema cannot be read")
+		}
+		m = m.With(aliases)
+	}
 	text, c, err := maskData(ctx, decoded.JSON, m)
 	if c.masked == "" {
 		c.masked = maskedBytes
@@ -120,6 +130,34 @@ func (l *lens) maskPart(ctx context.Context, r *kgo.Record, p records.Part, m ma
 		c.schemaID = decoded.SchemaID
 	}
 	return text, c, err
+}
+
+// aliasesOf takes a part that has just been decoded as Avro, so the registry has its schema cached.
+func (l *lens) aliasesOf(ctx context.Context, r *kgo.Record, p records.Part) (mask.Aliases, bool) {
+	const schemasMax = 64
+	open := l.decoder.Registry.OpenValue
+	if p == records.Key {
+		open = l.decoder.Registry.OpenKey
+	}
+	s, _, err := open(ctx, r)
+	if err != nil {
+		return nil, false
+	}
+	if known, ok := l.aliases[s]; ok {
+		return known, true
+	}
+	aliases := mask.Aliases{}
+	text, references := s.Source()
+	for _, source := range append(slices.Collect(maps.Values(references)), text) {
+		if !aliases.AddAvro(source) {
+			return nil, false
+		}
+	}
+	if l.aliases == nil || len(l.aliases) == schemasMax {
+		l.aliases = map[*serde.Schema]mask.Aliases{}
+	}
+	l.aliases[s] = aliases
+	return aliases, true
 }
 
 func maskData(ctx context.Context, data []byte, m mask.Part) ([]byte, cover, error) {

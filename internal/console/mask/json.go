@@ -2,6 +2,7 @@ package mask
 
 import (
 	"encoding/base64"
+	"net/url"
 	"strings"
 	"unicode"
 
@@ -30,6 +31,9 @@ func maskTree(v *jsontree.Value, at place, layer int) (changed bool) {
 		return true
 	case v.Kind == jsontree.String:
 		v.Text, changed = maskText(v.Text, at, layer+1)
+	case v.Kind == jsontree.Array && len(v.Items) == 2: // it may be a name and a value
+		changed = maskTree(&v.Items[1], at.namedBy(&v.Items[0]), layer)
+		changed = maskTree(&v.Items[0], at, layer) || changed
 	case v.Kind == jsontree.Array:
 		for i := range v.Items {
 			changed = maskTree(&v.Items[i], at, layer) || changed
@@ -38,29 +42,13 @@ func maskTree(v *jsontree.Value, at place, layer int) (changed bool) {
 		ofValue := valuePlace(v, at)
 		for i := range v.Items {
 			member, above := &v.Items[i], at
-			if strings.EqualFold(member.Key, "value") {
+			if carriesValue(member.Key) {
 				above = ofValue
 			}
 			changed = maskTree(member, above.below(member.Key), layer) || changed
 		}
 	}
 	return changed
-}
-
-// valuePlace returns the place above an object's member "value". That can have its name beside it, as
-// in {"name":"email","value":"..."}, or be a Protobuf Any whose type the schema lacks.
-func valuePlace(object *jsontree.Value, at place) place {
-	for i := range object.Items {
-		switch member := &object.Items[i]; {
-		case member.Kind != jsontree.String:
-		case strings.EqualFold(member.Key, "name"), strings.EqualFold(member.Key, "key"):
-			at = at.below(member.Text)
-		case member.Key == "@type" && len(object.Items) == 2:
-			_, packed := object.GetString("value")
-			at.selected = at.selected || packed
-		}
-	}
-	return at
 }
 
 // maskText masks the JSON in a text. Other text is replaced whole if it seems to have a selected field.
@@ -82,18 +70,25 @@ func maskText(text string, at place, layer int) (_ string, changed bool) {
 	return text, false
 }
 
-// labelsField reports whether a selected name comes before a colon or an equals sign, or starts a
-// tag, as in JSON that was cut off, a log line, a query or XML.
+// labelsField reports whether a selected name comes before a colon, an equals sign or a bracket, or
+// starts a tag, as in JSON that was cut off, a log line, a URL, SQL or XML.
 func labelsField(text string, at place) bool {
 	inName := func(r rune) bool {
 		return unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r) || strings.ContainsRune("_-.", r)
 	}
+	ends := ":=<>({"
+	if strings.Contains(text, "(") && strings.Contains(strings.ToLower(text), "values") { // the columns of an INSERT
+		ends += ",)"
+	}
+	if unescaped, err := url.PathUnescape(text); err == nil {
+		text = unescaped
+	}
 	for !at.selected {
-		end := strings.IndexAny(text, ":=<>")
+		end := strings.IndexAny(text, ends)
 		if end < 0 {
 			return false
 		}
-		before := strings.TrimRight(text[:end], " \t\r\n\"'\\]")
+		before := strings.TrimRight(text[:end], " \t\r\n\"'`\\]")
 		if word := before[len(strings.TrimRightFunc(before, inName)):]; word != "" {
 			at = at.below(word)
 			if quoted := before[strings.LastIndexAny(before, `"'`)+1:]; quoted != word { // it may have spaces

@@ -24,11 +24,13 @@ func (g glob) matches(name string) bool {
 	return ok && strings.HasSuffix(rest, g[len(g)-1])
 }
 
+// separators join names, as in user[email], ns:email and /user/email, or mark one, as in $email.
+const separators = "./:[]$@#"
+
 // fold returns what the spellings of a name have in common, such as card_number, cardNumber and CARD-NUMBER.
-// The name of a Protobuf extension is in brackets.
 func fold(name string) string {
 	return strings.Map(func(r rune) rune {
-		if r == '_' || r == '-' || r == '.' || r == '[' || r == ']' || unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) {
+		if r == '_' || r == '-' || strings.ContainsRune(separators, r) || unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) {
 			return -1
 		}
 		return unicode.ToLower(unicode.ToUpper(r))
@@ -47,7 +49,7 @@ func newPaths(field string) []path {
 	for step := range strings.SplitSeq(field, ".") {
 		steps = append(steps, fold(step))
 	}
-	for len(steps) > 1 && steps[len(steps)-1] == "*" {
+	for len(steps) > 1 && isElement(steps[len(steps)-1]) {
 		steps = steps[:len(steps)-1]
 	}
 	last := steps[len(steps)-1]
@@ -64,8 +66,11 @@ func newPaths(field string) []path {
 // isEnvelope reports whether a step names one of several places that have the same data: what is
 // "after" in one change event is "before" in the next, and may be in its key.
 func isEnvelope(step string) bool {
-	return slices.Contains([]string{"before", "after", "payload", "key", "value", "*"}, step)
+	return slices.Contains([]string{"before", "after", "payload", "key", "value"}, step) || isElement(step)
 }
+
+// isElement reports whether a step may stand for an element of an array. All elements are treated alike.
+func isElement(step string) bool { return step == "*" || strings.Trim(step, "0123456789") == "" }
 
 func newPath(steps []string) path {
 	p := make(path, len(steps))
@@ -94,14 +99,18 @@ type place struct {
 	paths    []path
 	done     []int // by path; shared between places, and never changed
 	selected bool  // a path is complete
+	aliases  Aliases
 }
 
 func rootOf(paths []path) place { return place{paths: paths, done: make([]int, len(paths))} }
 
-// below returns the place of a member. A name with dots counts both as one name and as several.
+// below returns the place of a member. A name with separators counts both as one name and as several.
 func (p place) below(name string) place {
-	if strings.Contains(name, ".") {
-		for step := range strings.SplitSeq(name, ".") {
+	for _, alias := range p.aliases[name] {
+		p = p.step(fold(alias))
+	}
+	if strings.ContainsAny(name, separators) {
+		for step := range strings.FieldsFuncSeq(name, func(r rune) bool { return strings.ContainsRune(separators, r) }) {
 			p = p.step(fold(step))
 		}
 	}

@@ -258,13 +258,16 @@ func checkName(name string) string {
 }
 
 func checkField(field string) string {
+	if problem := checkName(field); problem != "" {
+		return problem
+	}
 	switch steps := strings.Split(field, "."); {
 	case len(steps) > stepsMax:
 		return fmt.Sprintf("it has more than %d names; leave out some of the first", stepsMax)
 	case slices.ContainsFunc(steps, func(step string) bool { return fold(step) == "" }):
 		return "a name is missing beside a dot; for any characters, write * alone"
 	}
-	return checkName(field)
+	return ""
 }
 
 func checkPart(part string) string {
