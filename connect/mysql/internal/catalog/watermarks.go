@@ -48,7 +48,25 @@ func (db *DB) committedTo(ctx context.Context, end File) (bool, error) {
 	status, err := db.pairs(ctx, "SHOW SESSION STATUS LIKE 'binlog_snapshot_%'")
 	file := status["binlog_snapshot_file"]
 	offset, _ := strconv.ParseInt(status["binlog_snapshot_position"], 10, 64)
-	return cmp.Or(cmp.Compare(len(file), len(end.Name)), cmp.Compare(file, end.Name), cmp.Compare(offset, end.Size)) >= 0, err
+	order := cmp.Or(cmp.Compare(len(file), len(end.Name)), cmp.Compare(file, end.Name))
+	if err != nil || order != 0 || offset >= end.Size {
+		return order >= 0, err
+	}
+	events, err := db.Strings(ctx, "SHOW BINLOG EVENTS IN ? FROM ? LIMIT 8", file, offset)
+	return pastCheckpoints(offset, events) >= end.Size, err
+}
+
+// pastCheckpoints returns the end of the checkpoints with which the events at an offset start. A commit
+// can set MariaDB's committed place back behind one, where it stays until the next commit.
+func pastCheckpoints(offset int64, events [][]string) int64 {
+	for _, e := range events {
+		kind, end := e[2], e[4]
+		if kind != "Binlog_checkpoint" {
+			break
+		}
+		offset, _ = strconv.ParseInt(end, 10, 64)
+	}
+	return offset
 }
 
 // owner follows each GTID in gtid_owned.
