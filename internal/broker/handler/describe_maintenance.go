@@ -1,10 +1,14 @@
 package handler
 
 import (
+	"context"
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/kafka/acl"
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/maintenance"
 )
 
@@ -34,8 +38,27 @@ func (h *Handlers) attachMaintenance(x *server.Exchange, in, out *kmsg.Tags) {
 			report.Processes = h.ControllerProcesses(x.Context(), query.Controllers)
 		}
 		report.Processes[int32(h.Node)] = h.Process
+		if query.Peer != nil {
+			report.PeerError = h.contactPeer(x.Context(), ids.NodeID(*query.Peer))
+		}
 	}
 	maintenance.ReportField.Set(out, report)
+}
+
+// peerPatience is how long another broker has to respond to contactPeer.
+const peerPatience = 2 * time.Second
+
+// contactPeer returns why a registered broker does not respond at its inter-broker listener, or "".
+func (h *Handlers) contactPeer(ctx context.Context, peer ids.NodeID) string {
+	if _, registered := h.Image().Broker(peer); !registered || peer == h.Node || h.ToBroker == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerPatience)
+	defer cancel()
+	if _, err := h.ToBroker(ctx, peer, kmsg.NewPtrApiVersionsRequest()); err != nil {
+		return err.Error()
+	}
+	return ""
 }
 
 // asksForProcess reports whether another node wants this node's process in the ApiVersions response.

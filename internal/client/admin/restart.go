@@ -36,12 +36,12 @@ func CheckRestart(ctx context.Context, client *kgo.Client, bootstrap kmsg.Reques
 	if err != nil {
 		return nil, err
 	}
-	v.dirs = describeDirs(ctx, client, v.Members, nil)
 	if v.HasController() {
 		if v.processes, err = v.askProcesses(ctx, client); err != nil {
 			return nil, err
 		}
 	}
+	v.dirs = describeDirs(ctx, client, v.Members, nil) // last: a broker that hangs uses up all the time
 	return checkRestart(v, minISR, nodes)
 }
 

@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -96,6 +98,25 @@ func SurveyCluster(ctx context.Context, client *kgo.Client, bootstrap kmsg.Reque
 		return assessRestart(v, minISR, nodes, gone, passingRisks).Problems, assessRestart(v, minISR, nodes, gone, lastingRisks).Problems
 	}
 	return s, nil
+}
+
+// CheckPeers fails if another broker says that it cannot reach a broker. Being in sync does not show
+// that, because a follower only makes connections and takes none.
+func CheckPeers(ctx context.Context, client *kgo.Client, bootstrap kmsg.Requestor, id int32) error {
+	members, err := DescribeMembers(ctx, bootstrap)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(askLiveBrokers(members.Brokers, func(b kmsg.DescribeClusterResponseBroker) error {
+		report, err := requestReport(ctx, client.Broker(int(b.NodeID)), maintenance.Query{Restart: true, Peer: &id})
+		if err != nil {
+			return fmt.Errorf("asking broker %d whether it reaches broker %d: %w", b.NodeID, id, err)
+		}
+		if report.PeerError != "" {
+			return fmt.Errorf("broker %d cannot reach broker %d: %s (check its inter-broker listener in advertised.listeners)", b.NodeID, id, report.PeerError)
+		}
+		return nil
+	})...)
 }
 
 // controllers returns the nodes with that role. Among the observers, only they have an address.

@@ -77,7 +77,7 @@ func (a *Attempt) awaited(s *admin.Survey, ended bool) string {
 // between stopping and starting the node, or be the parent of the new process.
 func (r *Roll) leaveCommand(ctx context.Context, cmd Command, cause error) error {
 	a := r.state.Attempt
-	if errors.Is(cause, errTimeout) && r.survey(ctx) == nil && !a.restarted(r.latest) && r.latest.Node(a.Node).Up() {
+	if errors.Is(cause, errTimeout) && r.isUntouched(ctx, a) {
 		cmd.Kill()
 		a.Started = time.Time{}
 		return fmt.Errorf("%w; the command was killed", cause)

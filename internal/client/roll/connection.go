@@ -64,6 +64,13 @@ func (c *Connection) Hold(ctx context.Context, node int32, on bool) error {
 	})
 }
 
+// CheckPeers implements Cluster.
+func (c *Connection) CheckPeers(ctx context.Context, node int32) error {
+	return c.do(ctx, func(ctx context.Context, client *kgo.Client) error {
+		return admin.CheckPeers(ctx, client, client.SeedBrokers()[0], node)
+	})
+}
+
 // ReturnLeaders implements Cluster.
 func (c *Connection) ReturnLeaders(ctx context.Context, node int32) error {
 	return c.do(ctx, func(ctx context.Context, client *kgo.Client) error {

@@ -82,6 +82,21 @@ func (r *Roll) chooseNodes() (order []int32, err error) {
 	return order, nil
 }
 
+// skipRemoved takes the nodes out of a resumed roll that have left the cluster meanwhile.
+func (r *Roll) skipRemoved() {
+	for _, id := range slices.Concat(r.state.Done, r.state.Pending) {
+		if n := r.latest.Node(id); n.BrokerRole || n.ControllerRole {
+			continue
+		}
+		r.state.Done = admin.Except(r.state.Done, []int32{id})
+		r.state.Pending = admin.Except(r.state.Pending, []int32{id})
+		if a := r.state.Attempt; a != nil && a.Node == id {
+			r.state.Attempt = nil
+		}
+		r.report(StepWarning, "node %d is no longer part of the cluster, and is skipped", id)
+	}
+}
+
 // rank orders nodes. Only a broker of this release can prove the restart of a controller-only node, so
 // such a node comes after the brokers in an upgrade, and before them on the way back.
 func rank(n admin.Node) int {
@@ -138,6 +153,7 @@ func (r *Roll) DryRun(ctx context.Context) (turns []Turn, err error) {
 	if r.state, err = r.plan(ctx); err != nil {
 		return nil, err
 	}
+	r.skipRemoved()
 	for _, id := range r.state.Pending {
 		_, lasting := r.latest.Risks(id)
 		turns = append(turns, Turn{Node: r.latest.Node(id), WaitsFor: r.obstacle(r.latest, id), Downtime: describeProblems(lasting)})

@@ -15,6 +15,8 @@ type Cluster interface {
 	Survey(context.Context) (*admin.Survey, error)
 	// Hold turns a roll's own maintenance mode on or off.
 	Hold(ctx context.Context, node int32, on bool) error
+	// CheckPeers fails if the other brokers could not replicate from the node.
+	CheckPeers(ctx context.Context, node int32) error
 	ReturnLeaders(ctx context.Context, node int32) error
 }
 
@@ -91,6 +93,7 @@ func (r *Roll) Run(ctx context.Context) error {
 }
 
 func (r *Roll) restartAll(ctx context.Context) error {
+	r.skipRemoved()
 	if err := r.save(ctx, r.state); err != nil {
 		return err
 	}
@@ -133,11 +136,9 @@ func (r *Roll) stop(ctx context.Context, cause error) error {
 	}
 	releasing, cancel := cleanupContext(ctx)
 	defer cancel()
-	if r.current != nil {
-		if err := r.release(releasing, *r.current); err != nil {
-			advice = fmt.Sprintf("Node %d may still be in maintenance mode (%v).\n%s", *r.current, err, advice)
-			kept = r.state
-		}
+	if note := r.leaveNode(releasing); note != "" {
+		advice = note + "\n" + advice
+		kept = r.state
 	}
 	saving, cancel := cleanupContext(ctx)
 	defer cancel()
@@ -145,6 +146,33 @@ func (r *Roll) stop(ctx context.Context, cause error) error {
 		advice = "No node was restarted."
 	}
 	return fmt.Errorf("%w\n%s", cause, advice)
+}
+
+// leaveNode releases the node of a failed turn only if the command has left it as it was. One that is
+// broken, or about to stop, must not lead. The result is what the operator has to know, or "".
+func (r *Roll) leaveNode(ctx context.Context) string {
+	if r.current == nil {
+		return ""
+	}
+	id := *r.current
+	if a := r.state.Attempt; a == nil || a.Started.IsZero() && r.isUntouched(ctx, a) {
+		if err := r.release(ctx, id); err != nil {
+			return fmt.Sprintf("Node %d may still be in maintenance mode (%v).", id, err)
+		}
+		return ""
+	}
+	if !r.latest.HasMaintenanceMode {
+		return ""
+	}
+	if err := r.retry(ctx, func() error { return r.Cluster.Hold(ctx, id, true) }); err != nil {
+		return fmt.Sprintf("Node %d may still be in maintenance mode (%v).", id, err)
+	}
+	return fmt.Sprintf("Node %d stays in maintenance mode, because it is not known to work.", id)
+}
+
+// isUntouched reports whether a new survey shows the node of an attempt up in its old process.
+func (r *Roll) isUntouched(ctx context.Context, a *Attempt) bool {
+	return r.survey(ctx) == nil && !a.restarted(r.latest) && r.latest.Node(a.Node).Up()
 }
 
 // Abort forgets an unfinished roll, and ends the maintenance mode that it has begun.
@@ -213,6 +241,10 @@ func (r *Roll) release(ctx context.Context, id int32) error {
 func (r *Roll) releaseAll(ctx context.Context) error {
 	for _, n := range r.latest.Nodes {
 		if !n.ByRoll {
+			continue
+		}
+		if !n.Up() || r.Cluster.CheckPeers(ctx, n.ID) != nil {
+			r.report(StepWarning, "node %d is not known to work, and stays in maintenance mode; once it works, run moldau cluster maintenance off %[1]d", n.ID)
 			continue
 		}
 		if err := r.release(ctx, n.ID); err != nil {

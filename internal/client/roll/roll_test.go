@@ -69,6 +69,15 @@ func TestAPartitionThatStaysOfflineStopsTheRoll(t *testing.T) {
 	})
 }
 
+func TestABrokenNodeStaysInMaintenanceAndIsSkippedOnceRemoved(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.nodes[3].cutOff = true
+		w.expect(w.run(w.restart, Options{}), "its peers cannot reach it\nNode 3 stays in maintenance mode", 1, 3)
+		delete(w.nodes, 3)
+		w.expect(w.run(w.restart, Options{Resume: true}), "", 1, 3, 4, 2)
+	})
+}
+
 func TestBeingDownForAWhileIsNoRestart(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		inWorld(t, func(w *world) {

@@ -151,7 +151,7 @@ func (r *Roll) awaitCaughtUp(ctx context.Context, before *admin.Survey, id int32
 		case n.ControllerRole && n.CaughtUpMs < first.QuorumMs:
 			return fmt.Sprintf("node %d has not caught up with the metadata log", id), nil
 		}
-		return "", nil
+		return sortError(r.Cluster.CheckPeers(ctx, id))
 	})
 }
 

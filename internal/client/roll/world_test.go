@@ -40,6 +40,7 @@ type world struct {
 }
 
 type fakeNode struct {
+	cutOff   bool // from its followers
 	restarts int
 	offline  []admin.TopicPartition
 	upAt     time.Time
@@ -75,7 +76,7 @@ func (w *world) restartLater(id int32) error {
 	return nil
 }
 
-// expect checks the commands so far, and that no node is left in maintenance mode.
+// expect checks the commands so far, and that no node is left in maintenance mode in silence.
 func (w *world) expect(err error, text string, commands ...int32) {
 	w.t.Helper()
 	w.mu.Lock()
@@ -84,8 +85,9 @@ func (w *world) expect(err error, text string, commands ...int32) {
 		w.t.Errorf("commands for %v, and %v; want %v, and %q", w.commands, err, commands, text)
 	}
 	for id, n := range w.nodes {
-		if !n.heldAt.IsZero() {
-			w.t.Errorf("node %d is left in maintenance mode", id)
+		told := strings.Contains(fmt.Sprint(err), fmt.Sprintf("Node %d stays in maintenance mode", id))
+		if held := !n.heldAt.IsZero(); held != told && !strings.Contains(text, "unfinished") {
+			w.t.Errorf("node %d is left in maintenance mode: %v, after %v", id, held, err)
 		}
 	}
 }
@@ -139,6 +141,9 @@ func (w *world) survey() *admin.Survey {
 	s := &admin.Survey{HasMaintenanceMode: !w.old, LeaderEpochs: map[admin.TopicPartition]int32{journalPartition: 0}}
 	for id := int32(1); id <= 4; id++ {
 		f := w.nodes[id]
+		if f == nil {
+			continue
+		}
 		n := admin.Node{BrokerRole: true, Process: maintenance.Process(fmt.Sprint("run", f.restarts)), Led: &admin.TopicPartition{Partition: id}}
 		n.MaintenanceStatus = admin.MaintenanceStatus{ID: id, Controller: id == w.controller, ByRoll: !f.heldAt.IsZero(), HandingOver: time.Since(f.heldAt) < handoverFor}
 		n.Offline = f.offline
@@ -174,6 +179,15 @@ func (p *runner) Hold(_ context.Context, id int32, on bool) error {
 		}
 		if p.w.nodes[id].heldAt = (time.Time{}); on {
 			p.w.nodes[id].heldAt = time.Now()
+		}
+		return nil
+	})
+}
+
+func (p *runner) CheckPeers(_ context.Context, id int32) error {
+	return p.call(func() error {
+		if p.w.nodes[id].cutOff {
+			return errors.New("its peers cannot reach it")
 		}
 		return nil
 	})

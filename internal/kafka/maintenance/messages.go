@@ -26,10 +26,12 @@ type Command struct {
 
 // Query asks a broker for a Report.
 type Query struct {
-	// Restart asks for what only a restart needs: Processes and HiddenTopics.
+	// Restart asks for what only a restart needs.
 	Restart bool `json:"restart,omitempty"`
 	// Controllers are the nodes, beside the broker, whose process is wanted.
 	Controllers []int32 `json:"controllers,omitempty"`
+	// Peer is another broker, which the broker is to contact as a follower would.
+	Peer *int32 `json:"peer,omitempty"`
 }
 
 // Report is what a broker knows. Its zero value stands for a release without maintenance mode.
@@ -45,6 +47,8 @@ type Report struct {
 	Processes map[int32]Process `json:"processes,omitempty"`
 	// HiddenTopics says that the client may not describe some topic or its configs.
 	HiddenTopics bool `json:"hidden_topics,omitempty"`
+	// PeerError says why Query.Peer has not responded.
+	PeerError string `json:"peer_error,omitempty"`
 }
 
 // Process identifies one run of a node. It is a random id, or one of the constants.
