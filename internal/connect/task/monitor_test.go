@@ -3,8 +3,9 @@ package task
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 func TestNoticesDoNotHideEachOther(t *testing.T) {

@@ -3,14 +3,10 @@ package api
 import (
 	"context"
 	"net/http"
-	"slices"
 
 	"github.com/moldau/moldau/internal/console/mask"
 	"github.com/moldau/moldau/internal/schema/jsontree"
 )
-
-// connectProse are the members of Connect's responses with the text of an error, which can quote a record.
-var connectProse = []string{"trace", "last_failure", "waiting", "notice", "text", "reason", "cause", "warnings", "error"}
 
 // askConnect sends a request to Connect. A masked caller gets neither the errors of connectors nor
 // their configs, which can have the password of the system that the records are from.
@@ -49,6 +45,6 @@ func maskProse(v *jsontree.Value, isProse bool) {
 	}
 	for i := range v.Items {
 		item := &v.Items[i]
-		maskProse(item, isProse && v.Kind == jsontree.Array || slices.Contains(connectProse, item.Key))
+		maskProse(item, isProse && v.Kind == jsontree.Array || mask.IsConnectProse(item.Key))
 	}
 }

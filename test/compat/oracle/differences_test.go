@@ -42,6 +42,8 @@ var differences = []expected{
 	{32, ``, `(Configs|ConfigSynonyms)\{(backup\.[a-z.]+|delete\.topic\.retention\.ms|log\.initial\.task\.delay\.ms)\}\.`, "ADR 0066: backups and undelete exist only in Moldau"},
 	{32, ``, `Configs\{remote\.(storage\.(url|endpoint|region|path|access|secret|session|sse)|log\.(cache|delete\.grace))[a-z.]*\}\.`, "ADR 0065: the settings of the bucket exist only in Moldau"},
 	{32, ``, `Configs\{console\.[a-z.]+\}\.`, "the settings of the web console exist only in Moldau"},
+	{32, ``, `Configs\{drained\.log\.dirs\}\.`, "ADR 0081: drains of directories exist only in Moldau"},
+	{32, ``, `Configs\{(debug\.bundle\.enable|expected\.cluster\.id)\}\.`, "ADR 0083: debug bundles and the expected cluster id exist only in Moldau"},
 	{32, ``, `Configs\{audit\.[a-z]+\}\.`, "the settings of the audit log exist only in Moldau"},
 	{32, ``, `Configs\{(telemetry\.(max\.series|otlp\.[a-z]+)|metric\.reporters)\}\.`, "ADR 0070: Moldau has settings for client metrics where Apache Kafka has a plugin"},
 	{32, ``, `Configs\{cluster\.secret\.file\}\.`, "ADR 0015: cluster.secret.file exists only in Moldau"},

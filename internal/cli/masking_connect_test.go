@@ -1,4 +1,4 @@
-package api
+package cli
 
 import (
 	"reflect"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/connect/rest"
 	"github.com/moldau/moldau/internal/connect/tables"
+	"github.com/moldau/moldau/internal/console/mask"
 )
 
 // connectNames are the strings of a status or a table that cannot quote a record.
@@ -16,6 +17,7 @@ var connectNames = []string{
 	"topics", "connectors", "mode", "location", "catalog_url", "duckdb", "pyiceberg", "spark",
 }
 
+// A test of the console must not import Connect, or users of package embedded get its modules.
 func TestEveryStringOfConnectIsClassifiedForMasking(t *testing.T) {
 	var check func(member string, of reflect.Type)
 	check = func(member string, of reflect.Type) {
@@ -28,10 +30,10 @@ func TestEveryStringOfConnectIsClassifiedForMasking(t *testing.T) {
 				check(name, field.Type)
 			}
 		case reflect.Map, reflect.Interface:
-			t.Errorf("%q can have any members, which maskProse does not mask", member)
+			t.Errorf("%q can have any members, which the console does not mask", member)
 		case reflect.String:
-			if slices.Contains(connectProse, member) == slices.Contains(connectNames, member) {
-				t.Errorf("list %q in connectProse if it can quote a record, and else in connectNames", member)
+			if mask.IsConnectProse(member) == slices.Contains(connectNames, member) {
+				t.Errorf("list %q in mask.IsConnectProse if it can quote a record, and else in connectNames", member)
 			}
 		}
 	}
