@@ -107,6 +107,9 @@ fuzz: ## Run each fuzz target for FUZZTIME=60s
 sim: ## Simulate the quorum and replication with 200 seeds; SEED=7 replays one, RESULTS=DIR makes the run resumable
 	test/fault/sim/run.sh
 
+sim-scale: ## Measure simulated clusters of up to 200 brokers and a million partitions; needs 4 GB of memory
+	CGO_ENABLED=0 GOMEMLIMIT=3500MiB go test -trimpath -count=1 -timeout 1h -v ./sim/scale -large
+
 sim-whole: ## Simulate whole brokers and clients for HOURS=50 of virtual time (about one core-hour)
 	WORLDS=whole HOURS=$(or $(HOURS),50) test/fault/sim/run.sh
 
