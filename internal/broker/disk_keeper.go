@@ -58,7 +58,7 @@ func (b *brokerRole) standsIn(tp ids.TopicPartition) bool {
 	if !registered || !ok || int(tp.Partition) >= len(t.Partitions) || tp.Partition < 0 {
 		return false
 	}
-	p := &t.Partitions[tp.Partition]
+	p := t.Partitions[tp.Partition]
 	gone := p.Leader == ids.NoNode && p.Directory(self.ID) == metadata.GoneDirectory
 	return gone || b.diskFault(self, t, tp.Partition) != ""
 }

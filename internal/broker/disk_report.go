@@ -29,7 +29,7 @@ func (b *brokerRole) diskReport() wire.DiskReport {
 
 // diskFault returns wire.IncompleteReplica.Disk for a partition, or "".
 func (b *brokerRole) diskFault(self *metadata.Broker, t *metadata.Topic, number int32) string {
-	p := &t.Partitions[number]
+	p := t.Partitions[number]
 	if p.Leader != ids.NoNode || !slices.Contains(p.Replicas, self.ID) {
 		return ""
 	}

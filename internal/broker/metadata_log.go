@@ -82,7 +82,7 @@ func (m *metadataLog) activeBrokerEpoch(key replica.PartitionKey, node ids.NodeI
 		return partition.NoBrokerEpoch
 	}
 	t, ok := img.TopicByID(key.Topic)
-	if ok && int(key.Partition) < len(t.Partitions) && !img.MayJoin(b, &t.Partitions[key.Partition]) {
+	if ok && int(key.Partition) < len(t.Partitions) && !img.MayJoin(b, t.Partitions[key.Partition]) {
 		return partition.NoBrokerEpoch
 	}
 	return b.Epoch

@@ -88,7 +88,7 @@ func (b *Broker) servingStatus(inSync bool) (status, message string) {
 func catchingUp(img *metadata.Image, node ids.NodeID) (n int) {
 	for t := range img.Topics() {
 		for i := range t.Partitions {
-			p := &t.Partitions[i]
+			p := t.Partitions[i]
 			if p.Leader != ids.NoNode && slices.Contains(p.Replicas, node) && !slices.Contains(p.ISR, node) && !p.Filling(node) {
 				n++
 			}

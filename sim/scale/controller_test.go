@@ -93,8 +93,8 @@ func (l life) idle(row string) {
 func (l life) expectAll(what string, holds func(*metadata.Partition) bool) {
 	l.t.Helper()
 	for t := range l.image().Topics() {
-		for i := range t.Partitions {
-			if p := &t.Partitions[i]; !holds(p) {
+		for i, p := range t.Partitions {
+			if !holds(p) {
 				l.t.Fatalf("partition %d of %s is not %s: %+v", i, t.Name, what, *p)
 			}
 		}
@@ -156,7 +156,7 @@ func (l life) smallChanges() {
 type isrChanges map[ids.NodeID][]kmsg.AlterPartitionRequestTopic
 
 func (c isrChanges) add(t *metadata.Topic, i int, isr []ids.NodeID) {
-	p := &t.Partitions[i]
+	p := t.Partitions[i]
 	change := kmsg.AlterPartitionRequestTopicPartition{Partition: int32(i), LeaderEpoch: int32(p.LeaderEpoch), PartitionEpoch: p.PartitionEpoch}
 	for _, id := range isr {
 		change.NewEpochISR = append(change.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: int32(id), BrokerEpoch: -1})

@@ -65,7 +65,7 @@ func leadersEntries(img *metadata.Image, sent []contribution) (map[bucket.Partit
 		if !exists || int(c.Key.Number) >= len(t.Partitions) {
 			continue
 		}
-		if p := &t.Partitions[c.Key.Number]; c.Omitted != "" || p.Leader == c.from && p.LeaderEpoch == c.State.LeaderEpoch {
+		if p := t.Partitions[c.Key.Number]; c.Omitted != "" || p.Leader == c.from && p.LeaderEpoch == c.State.LeaderEpoch {
 			entries[c.Key] = c.entry
 		}
 	}
@@ -75,7 +75,7 @@ func leadersEntries(img *metadata.Image, sent []contribution) (map[bucket.Partit
 // replicationFactor does not count the replicas that a move has yet to remove.
 func replicationFactor(t *metadata.Topic) (factor int) {
 	for i := range t.Partitions {
-		p := &t.Partitions[i]
+		p := t.Partitions[i]
 		factor = max(factor, len(p.Replicas)-len(p.Removing()))
 	}
 	return factor

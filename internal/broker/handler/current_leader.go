@@ -26,7 +26,7 @@ func (n *leaderHints) leaderOf(h *Handlers, x *server.Exchange, code int16, name
 	if !known || number < 0 || int(number) >= len(t.Partitions) || t.Partitions[number].Leader == ids.NoNode {
 		return wire.LeaderIDAndEpoch{}
 	}
-	p := &t.Partitions[number]
+	p := t.Partitions[number]
 	if p.Leader == h.Node && code == kerr.NotLeaderForPartition.Code && h.lease().Check() != nil {
 		return wire.LeaderIDAndEpoch{}
 	}

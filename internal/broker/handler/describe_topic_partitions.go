@@ -124,7 +124,7 @@ func (p *topicPage) add(img *metadata.Image, t *metadata.Topic) bool {
 	out.Topic, out.TopicID, out.AuthorizedOperations = &t.Name, t.ID, p.access.operations(true, acl.Topic, t.Name)
 	out.IsInternal = isInternal(t.Name)
 	for i := start; i < end; i++ {
-		out.Partitions = append(out.Partitions, p.describe(img, int32(i), &t.Partitions[i]))
+		out.Partitions = append(out.Partitions, p.describe(img, int32(i), t.Partitions[i]))
 	}
 	p.resp.Topics = append(p.resp.Topics, out)
 	if end < len(t.Partitions) {

@@ -60,7 +60,7 @@ func listPartitionReassignments(h *Handlers, x *server.Exchange) {
 // reassignmentsOf lists the started moves of all partitions of t, or of those in sorted.
 func reassignmentsOf(t *metadata.Topic, all bool, sorted []int32) (moving []kmsg.ListPartitionReassignmentsResponseTopicPartition) {
 	for i := range t.Partitions {
-		p := &t.Partitions[i]
+		p := t.Partitions[i]
 		if _, named := slices.BinarySearch(sorted, int32(i)); p.Moving() && (all || named) {
 			moving = append(moving, kmsg.ListPartitionReassignmentsResponseTopicPartition{
 				Partition: int32(i), Replicas: nodes(p.Replicas), AddingReplicas: nodes(p.Adding()), RemovingReplicas: nodes(p.Removing()),

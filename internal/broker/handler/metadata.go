@@ -182,7 +182,7 @@ func describeTopic(x *server.Exchange, a *access, img *metadata.Image, t *metada
 	out.AuthorizedOperations = a.operations(withOperations, acl.Topic, t.Name)
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions))
 	for i := range t.Partitions {
-		p := &t.Partitions[i]
+		p := t.Partitions[i]
 		leader, err := reachableLeader(img, p, x.Conn.Listener())
 		if err == kerr.ListenerNotFound && x.Version < 6 {
 			err = kerr.LeaderNotAvailable

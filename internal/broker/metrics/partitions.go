@@ -62,7 +62,7 @@ func (c *census) countTopic(t *metadata.Topic) {
 	var size int64
 	var stalled time.Duration
 	for i := range t.Partitions {
-		state := &t.Partitions[i]
+		state := t.Partitions[i]
 		if !slices.Contains(state.Replicas, c.node) {
 			continue
 		}

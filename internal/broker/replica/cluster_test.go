@@ -154,7 +154,7 @@ func deltaTo(t *testing.T, before, now *metadata.Image) *metadata.Delta {
 			}
 		}
 		for i := range topic.Partitions {
-			if err := d.Replay(&metadata.PartitionRecord{TopicID: topic.ID, PartitionID: int32(i), Partition: topic.Partitions[i]}); err != nil {
+			if err := d.Replay(&metadata.PartitionRecord{TopicID: topic.ID, PartitionID: int32(i), Partition: *topic.Partitions[i]}); err != nil {
 				t.Error(err)
 			}
 		}
@@ -224,7 +224,7 @@ func (m *member) AlterPartition(_ context.Context, req *kmsg.AlterPartitionReque
 		for _, p := range t.Partitions {
 			said := kmsg.NewAlterPartitionResponseTopicPartition()
 			said.Partition = p.Partition
-			now := &topic.Partitions[p.Partition]
+			now := topic.Partitions[p.Partition]
 			if now.Leader != m.node || now.PartitionEpoch != p.PartitionEpoch {
 				said.ErrorCode = kerr.InvalidUpdateVersion.Code
 			} else {

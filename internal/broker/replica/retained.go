@@ -71,7 +71,7 @@ func (t *Table) Revive(key log.Retained, img *metadata.Image) (led []metadata.Lo
 	local := metadata.LocalPartition{
 		TP:        ids.TopicPartition{Topic: topic.Name, Partition: key.Partition},
 		TopicID:   topic.ID,
-		Partition: topic.Partitions[key.Partition],
+		Partition: *topic.Partitions[key.Partition],
 	}
 	if !slices.Contains(local.Replicas, t.cfg.Node) || t.hasLogOf(&local) {
 		if local.Leader != ids.NoNode { // or else it may be all that is left of the partition

@@ -87,7 +87,7 @@ func (t *Table) unopened(img *metadata.Image) (out []metadata.LocalPartition) {
 				TP: ids.TopicPartition{
 					Topic:     now.Name,
 					Partition: number,
-				}, TopicID: id, Partition: now.Partitions[number],
+				}, TopicID: id, Partition: *now.Partitions[number],
 			})
 		}
 	}

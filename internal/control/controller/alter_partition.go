@@ -56,7 +56,7 @@ func (c *Core) alterable(leader ids.NodeID, id ids.TopicID, asked *kmsg.AlterPar
 	if asked.Partition < 0 || int(asked.Partition) >= len(t.Partitions) {
 		return nil, nil, refuse(kerr.UnknownTopicOrPartition, "topic %q has no partition %d", t.Name, asked.Partition)
 	}
-	p := &t.Partitions[asked.Partition]
+	p := t.Partitions[asked.Partition]
 	epoch := ids.LeaderEpoch(asked.LeaderEpoch)
 	switch {
 	case epoch > p.LeaderEpoch || asked.PartitionEpoch > p.PartitionEpoch:

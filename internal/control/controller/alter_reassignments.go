@@ -94,7 +94,7 @@ func (r *reassignment) decide(topic string, asked *kmsg.AlterPartitionAssignment
 	if asked.Partition < 0 || int(asked.Partition) >= len(t.Partitions) {
 		return refuse(kerr.UnknownTopicOrPartition, "topic %q has no partition %d", topic, asked.Partition)
 	}
-	at := located{t, int(asked.Partition), &t.Partitions[asked.Partition]}
+	at := located{t, int(asked.Partition), t.Partitions[asked.Partition]}
 	_, again := r.decided[at.p]
 	if !again && len(r.order) >= recordsMax {
 		return refuseTooMany(len(r.order) + 1)

@@ -21,8 +21,7 @@ func (c *Core) Balance(now time.Time) Decision {
 	var recs []metadata.Record
 	leaderRacks := c.settings().LeaderRacks
 	for t := range c.pending.Topics() {
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
+		for i, p := range t.Partitions {
 			if preferred := c.byPreference(p.Replicas, leaderRacks)[0]; p.Leader == preferred || !slices.Contains(p.ISR, preferred) {
 				continue
 			}

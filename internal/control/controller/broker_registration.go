@@ -189,8 +189,7 @@ func (c *Core) restarted(rec *metadata.RegisterBrokerRecord, report custody.Repo
 	recs, node, clean := append([]metadata.Record{rec}, c.skipLost(report)...), rec.BrokerID, rec.CleanShutdown
 	now := &metadata.Broker{ID: node, Dirs: rec.LogDirs}
 	for t := range c.pending.Topics() {
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
+		for i, p := range t.Partitions {
 			switch {
 			case report.Incomplete.Has(t.ID, int32(i)) && c.replicates():
 				recs = c.disqualify(recs, t, i, node)

@@ -333,7 +333,7 @@ func (s *script) show() {
 	}
 	for topic := range s.core.pending.Topics() {
 		for i := range topic.Partitions {
-			s.printf("%s-%d %s\n", topic.Name, i, partitionText(&topic.Partitions[i]))
+			s.printf("%s-%d %s\n", topic.Name, i, partitionText(topic.Partitions[i]))
 		}
 	}
 }

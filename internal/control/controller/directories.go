@@ -79,8 +79,8 @@ func (c *Core) directoriesTold(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequ
 		OfflineDirs: now.OfflineDirs, FullDirs: now.FullDirs,
 	}}
 	for t := range c.pending.Topics() {
-		for i := range t.Partitions {
-			if p := &t.Partitions[i]; slices.Contains(p.Replicas, b.ID) && (!now.Holds(p) || now.Full(p) && c.roomElsewhere(p, b.ID)) {
+		for i, p := range t.Partitions {
+			if slices.Contains(p.Replicas, b.ID) && (!now.Holds(p) || now.Full(p) && c.roomElsewhere(p, b.ID)) {
 				recs = c.withdraw(recs, t, i, b.ID, false)
 			}
 		}
@@ -144,8 +144,8 @@ func (c *Core) Relieve() Decision {
 			continue
 		}
 		for t := range c.pending.Topics() {
-			for i := range t.Partitions {
-				if p := &t.Partitions[i]; slices.Contains(p.ISR, b.ID) && b.Full(p) && c.roomElsewhere(p, b.ID) {
+			for i, p := range t.Partitions {
+				if slices.Contains(p.ISR, b.ID) && b.Full(p) && c.roomElsewhere(p, b.ID) {
 					recs = c.withdraw(recs, t, i, b.ID, false)
 				}
 			}
@@ -207,7 +207,7 @@ func (a *assignment) place(id ids.TopicID, number int32, dir ids.DirectoryID) *R
 	if number < 0 || int(number) >= len(t.Partitions) {
 		return refuse(kerr.UnknownTopicOrPartition, "topic %q has no partition %d", t.Name, number)
 	}
-	p := &t.Partitions[number]
+	p := t.Partitions[number]
 	at := slices.Index(p.Replicas, a.node)
 	switch {
 	case at < 0:
@@ -273,8 +273,7 @@ func (ch *partitionChange) acceptEmpty() {
 // from which on directories count, and they would be offline.
 func (c *Core) forgetDirectories(recs []metadata.Record) []metadata.Record {
 	for t := range c.pending.Topics() {
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
+		for i, p := range t.Partitions {
 			dirs := slices.Clone(p.Directories)
 			for at := range dirs {
 				if b, ok := c.pending.Broker(p.Replicas[at]); ok && !slices.Contains(b.Dirs, dirs[at]) {

@@ -95,7 +95,7 @@ func (c *Core) locateByID(id PartitionID) (located, bool) {
 	if !ok || id.Partition < 0 || int(id.Partition) >= len(t.Partitions) {
 		return located{}, false
 	}
-	return located{t: t, p: &t.Partitions[id.Partition], index: int(id.Partition)}, true
+	return located{t: t, p: t.Partitions[id.Partition], index: int(id.Partition)}, true
 }
 
 // settledReplicas returns the replicas that a partition has without its move.

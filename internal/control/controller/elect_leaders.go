@@ -85,7 +85,7 @@ func (e *election) named(topic string, number int32) *Refusal {
 
 // elect decides on one partition that exists.
 func (e *election) elect(t *metadata.Topic, number int32) *Refusal {
-	p := &t.Partitions[number]
+	p := t.Partitions[number]
 	preferred := e.core.byPreference(p.Replicas, e.core.settings().LeaderRacks)[0]
 	if !e.unclean && p.Leader == preferred || e.unclean && p.Leader != ids.NoNode || e.decided[p] {
 		return refuse(kerr.ElectionNotNeeded, "partition %d of topic %q does not need an election", number, t.Name)

@@ -129,7 +129,7 @@ func TestLeaderThatIsNotInSync(t *testing.T) {
 	_, recs := c.CreateTopics(&kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{newTopic("a", 1, 3)}})
 	mustAccept(t, c, recs)
 	topic, _ := c.pending.Topic("a")
-	p := &topic.Partitions[0]
+	p := topic.Partitions[0]
 	for _, isr := range [][]ids.NodeID{{2, 3}, {2}, {3}} {
 		ch := c.change(topic, p)
 		ch.isr = isr
@@ -151,9 +151,9 @@ func TestStartingHolderKeepsThePartition(t *testing.T) {
 		&metadata.BrokerChangeRecord{BrokerID: 1, BrokerEpoch: b.Epoch, Fenced: true},
 	})
 	topic, _ = c.pending.Topic("a")
-	ch := c.change(topic, &topic.Partitions[0])
+	ch := c.change(topic, topic.Partitions[0])
 	ch.unclean = true
 	if rec := ch.record(); rec != nil {
-		t.Errorf("%s becomes %+v", partitionText(&topic.Partitions[0]), rec)
+		t.Errorf("%s becomes %+v", partitionText(topic.Partitions[0]), rec)
 	}
 }

@@ -65,7 +65,7 @@ func explainBroker(logger *slog.Logger, rec *metadata.BrokerChangeRecord, why st
 
 // explainMove logs rec and returns true, if rec changes the move of a partition.
 func explainMove(logger *slog.Logger, t *metadata.Topic, rec *metadata.PartitionChangeRecord, why string) bool {
-	p := &t.Partitions[rec.PartitionID]
+	p := t.Partitions[rec.PartitionID]
 	attrs := []any{"topic", t.Name, "partition", rec.PartitionID, "from", originalOf(p), "why", why}
 	switch {
 	case rec.Placement == nil:
@@ -92,7 +92,7 @@ func onlyCopy(p *metadata.Partition, node ids.NodeID) bool {
 }
 
 func explainPartition(logger *slog.Logger, t *metadata.Topic, rec *metadata.PartitionChangeRecord, why string) {
-	p := &t.Partitions[rec.PartitionID]
+	p := t.Partitions[rec.PartitionID]
 	isr, elr := p.ISR, p.ELR
 	if rec.ISR != nil {
 		isr = rec.ISR

@@ -23,7 +23,7 @@ func TestWarningOfLossDuringAMove(t *testing.T) {
 		p := metadata.Partition{Replicas: both, Leader: ids.NoNode, LastKnownELR: c.lastInSync}
 		p.Move = &metadata.Move{Original: c.original, Target: both, Started: true}
 		var log strings.Builder
-		topic := &metadata.Topic{Name: "t", Partitions: []metadata.Partition{p}}
+		topic := &metadata.Topic{Name: "t", Partitions: []*metadata.Partition{&p}}
 		explainPartition(slog.New(slog.NewTextHandler(&log, nil)), topic, &metadata.PartitionChangeRecord{Leader: 1, ISR: one}, "heartbeat")
 		if strings.Contains(log.String(), "records may be lost") != c.warns {
 			t.Errorf("%s: %s", name, &log)

@@ -185,7 +185,7 @@ func TestDirectoriesFromBefore(t *testing.T) {
 	_, recs = c.UpdateFeatures(&kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{u}}, nil)
 	accept(recs)
 	for topic := range c.pending.Topics() {
-		p := &topic.Partitions[0]
+		p := topic.Partitions[0]
 		for _, node := range p.Replicas {
 			if b, _ := c.pending.Broker(node); !c.pending.Online(b, p) {
 				t.Errorf("%s %s: the replica of broker %d, in %s, counts as offline", topic.Name, partitionText(p), node, p.Directory(node))

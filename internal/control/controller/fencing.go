@@ -79,8 +79,7 @@ func (c *Core) fence(b *metadata.Broker) []metadata.Record {
 func (c *Core) unfence(b *metadata.Broker) []metadata.Record {
 	recs := []metadata.Record{&metadata.BrokerChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch}}
 	for t := range c.pending.Topics() {
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
+		for i, p := range t.Partitions {
 			if p.Leader != ids.NoNode || !slices.Contains(p.Replicas, b.ID) {
 				continue
 			}
@@ -110,7 +109,7 @@ func (c *Core) withdrawAll(recs []metadata.Record, node ids.NodeID) []metadata.R
 // withdraw takes a broker out of the ISR of one partition; lost tells that it may have
 // lost records, so that it is not eligible either.
 func (c *Core) withdraw(recs []metadata.Record, t *metadata.Topic, i int, node ids.NodeID, lost bool) []metadata.Record {
-	p := &t.Partitions[i]
+	p := t.Partitions[i]
 	if p.Leader != node && !slices.Contains(p.ISR, node) && !(lost && slices.Contains(p.ELR, node)) {
 		return recs
 	}

@@ -144,17 +144,19 @@ type located struct {
 func (c *Core) partitions(yield func(located) bool) {
 	for t := range c.pending.Topics() {
 		for i := range t.Partitions {
-			if !yield(located{t, i, &t.Partitions[i]}) {
+			if !yield(located{t, i, t.Partitions[i]}) {
 				return
 			}
 		}
 	}
 }
 
-// moves yields the partitions that have a move. It costs nothing when there are none.
+// moves yields the partitions that have a move, in the same order.
 func (c *Core) moves(yield func(located) bool) {
-	if c.pending.MoveCount() > 0 {
-		c.partitions(func(at located) bool { return at.p.Move == nil || yield(at) })
+	for t, i := range c.pending.Moves() {
+		if !yield(located{t, i, t.Partitions[i]}) {
+			return
+		}
 	}
 }
 

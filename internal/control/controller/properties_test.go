@@ -271,7 +271,7 @@ func TestDecisionsCanBeReplayed(t *testing.T) {
 					len(p.ISR) == 0 != (p.Leader == ids.NoNode) || len(p.ISR) > 0 && !slices.Contains(p.ISR, p.Leader) {
 					t.Fatalf("partition %d of topic %s: %+v", i, topic.Name, p)
 				}
-				if metadata.Except(slices.Concat(p.ISR, p.ELR, p.Target(), originalOf(&p)), p.Replicas) != nil {
+				if metadata.Except(slices.Concat(p.ISR, p.ELR, p.Target(), originalOf(p)), p.Replicas) != nil {
 					t.Fatalf("partition %d of topic %s relies on a broker that has no replica: %+v, %+v", i, topic.Name, p, p.Move)
 				}
 				if p.Move != nil {

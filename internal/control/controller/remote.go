@@ -80,7 +80,7 @@ func (c *Core) passRemoteEpoch(rec metadata.Record) []metadata.Record {
 	}
 	t, _ := c.pending.TopicByID(committed.Partition.Topic)
 	index := int(committed.Partition.Partition)
-	p := t.Partitions[index]
+	p := *t.Partitions[index]
 	if committed.Log.LastEpoch <= p.LeaderEpoch {
 		return nil
 	}
@@ -202,7 +202,7 @@ func (c *Core) checkRemoteLeader(from remoteSender, at metadata.RemotePartition,
 	if at.Partition < 0 || int(at.Partition) >= len(t.Partitions) {
 		return refuse(kerr.UnknownTopicOrPartition, "topic %q has no partition %d", t.Name, at.Partition)
 	}
-	switch p := &t.Partitions[at.Partition]; {
+	switch p := t.Partitions[at.Partition]; {
 	case epoch > p.LeaderEpoch:
 		return refuse(errOutcomeUnknown, "partition %d of topic %q has not reached leader epoch %d", at.Partition, t.Name, epoch)
 	case epoch < p.LeaderEpoch:

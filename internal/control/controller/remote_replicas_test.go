@@ -11,7 +11,7 @@ func TestAdoptedEpochsAreNotUsedAgain(t *testing.T) {
 	c := newRemoteCluster(t, metadata.TieringVersion)
 	state := func() metadata.Partition {
 		topic, _ := c.core.pending.TopicByID(remotePartition.Topic)
-		return topic.Partitions[0]
+		return *topic.Partitions[0]
 	}
 	c.want(granted, c.commit(1, 0, 0, uploaded(1, 1, 0, 10)))
 	if p := state(); p.LeaderEpoch != 0 {

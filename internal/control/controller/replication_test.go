@@ -225,7 +225,7 @@ func (w *world) alter() {
 		return
 	}
 	n := rapid.IntRange(0, len(topic.Partitions)-1).Draw(w.t, "partition")
-	p := &topic.Partitions[n]
+	p := topic.Partitions[n]
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version, req.BrokerID = 3, int32(p.Leader)
 	if b, ok := w.core.committed.Broker(p.Leader); ok {
@@ -262,7 +262,7 @@ func (w *world) alter() {
 func (w *world) produce() {
 	for topic := range w.core.committed.Topics() {
 		for i := range topic.Partitions {
-			p := &topic.Partitions[i]
+			p := topic.Partitions[i]
 			leader, ok := w.core.committed.Broker(p.Leader)
 			if !ok || leader.Fenced || len(p.ISR) < w.minISR(topic, p) || len(p.ELR) > 0 {
 				continue
@@ -304,7 +304,7 @@ func (w *world) accept(recs []metadata.Record) {
 		for i := range topic.Partitions {
 			w.checkPartition(topic, i)
 			if was != nil && i < len(was.Partitions) {
-				w.checkTransition(topic, i, &was.Partitions[i], unclean)
+				w.checkTransition(topic, i, was.Partitions[i], unclean)
 			}
 		}
 	}
@@ -319,7 +319,7 @@ func (w *world) checkBrokers(before *metadata.Image) {
 }
 
 func (w *world) checkPartition(topic *metadata.Topic, i int) {
-	p := &topic.Partitions[i]
+	p := topic.Partitions[i]
 	fail := func(rule string) {
 		w.t.Helper()
 		w.t.Fatalf("%s-%d %s: %s; brokers %v", topic.Name, i, partitionText(p), rule, w.brokers())
@@ -373,7 +373,7 @@ func (w *world) brokers() (out []string) {
 }
 
 func (w *world) checkTransition(topic *metadata.Topic, i int, was *metadata.Partition, unclean bool) {
-	p := &topic.Partitions[i]
+	p := topic.Partitions[i]
 	fail := func(rule string) {
 		w.t.Helper()
 		w.t.Fatalf("%s-%d %s became %s: %s; replicas have %v", topic.Name, i, partitionText(was), partitionText(p), rule, w.replicas)

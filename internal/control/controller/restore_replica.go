@@ -74,7 +74,7 @@ func (c *Core) makeRoom(recs []metadata.Record, t *metadata.Topic, count int, no
 	if int(r.Partition) >= len(t.Partitions) {
 		return recs, nil
 	}
-	before := &t.Partitions[r.Partition]
+	before := t.Partitions[r.Partition]
 	others := without(before.Replicas, node)
 	p := metadata.Partition{
 		Replicas:       append([]ids.NodeID{node}, others...),
@@ -90,7 +90,7 @@ func (c *Core) makeRoom(recs []metadata.Record, t *metadata.Topic, count int, no
 
 // electRestored makes node the leader, in an epoch beyond those of its log.
 func (c *Core) electRestored(t *metadata.Topic, node ids.NodeID, r *custody.Restore) (recs []metadata.Record, refusal *Refusal) {
-	p := t.Partitions[r.Partition]
+	p := *t.Partitions[r.Partition]
 	b, registered := c.pending.Broker(node)
 	switch {
 	case !registered || !b.Active() || !slices.Contains(p.Replicas, node):

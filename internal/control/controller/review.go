@@ -36,8 +36,8 @@ const review = "cluster-wide config change"
 // min.insync.replicas the high watermark moves on without those that were eligible, and an unclean election may be
 // allowed now.
 func (c *Core) reconfigured(recs []metadata.Record, t *metadata.Topic, set map[string]string) []metadata.Record {
-	for i := range t.Partitions {
-		if p := &t.Partitions[i]; p.Leader == ids.NoNode || len(p.ELR) > 0 {
+	for i, p := range t.Partitions {
+		if p.Leader == ids.NoNode || len(p.ELR) > 0 {
 			recs = c.changeUnder(set, p).appendTo(recs, t, i)
 		}
 	}

@@ -109,7 +109,7 @@ func replacePartition(t *metadata.Topic, index int, p metadata.Partition) *metad
 // disqualify takes a replica that lacks acknowledged records out of every list from which leaders
 // are elected. Without another replica the partition stays offline until an unclean election.
 func (c *Core) disqualify(recs []metadata.Record, t *metadata.Topic, i int, node ids.NodeID) []metadata.Record {
-	p := &t.Partitions[i]
+	p := t.Partitions[i]
 	ch := c.change(t, p)
 	ch.isr = without(p.ISR, node)
 	ch.leaving = node
@@ -138,7 +138,7 @@ func RecoveryRecords(img *metadata.Image, survivor ids.NodeID, voters []ids.Node
 	}
 	for t := range img.Topics() {
 		for i, p := range t.Partitions {
-			recs = append(recs, replacePartition(t, i, recovered(img, p, survivor, without(voters, survivor))))
+			recs = append(recs, replacePartition(t, i, recovered(img, *p, survivor, without(voters, survivor))))
 		}
 	}
 	return append(recs, ProducerIDsBeyond(img.NextProducerID()))

@@ -38,7 +38,7 @@ func countChanges(decisions []acceptance) (s EntryStats) {
 				continue
 			}
 			if t, ok := d.before.TopicByID(change.TopicID); ok && int(change.PartitionID) < len(t.Partitions) {
-				s.count(&t.Partitions[change.PartitionID], change)
+				s.count(t.Partitions[change.PartitionID], change)
 			}
 		}
 	}

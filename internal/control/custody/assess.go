@@ -192,7 +192,7 @@ func partitionOf(img *metadata.Image, r log.Replica) (*metadata.Partition, bool)
 	if !ok || int(r.Partition) >= len(t.Partitions) {
 		return nil, false
 	}
-	return &t.Partitions[r.Partition], true
+	return t.Partitions[r.Partition], true
 }
 
 // Partitions returns how many partitions a topic had when the broker last ran, or 0 if that is not known.

@@ -83,8 +83,7 @@ func NewLedger(img *metadata.Image, node ids.NodeID, incarnation ids.UUID, unver
 		Unverified:     unverified,
 	}
 	for t := range img.Topics() {
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
+		for i, p := range t.Partitions {
 			l.LeaderEpoch = max(l.LeaderEpoch, p.LeaderEpoch)
 			if slices.Contains(p.Replicas, node) {
 				l.Replicas.Add(t.ID, int32(i))

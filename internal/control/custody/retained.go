@@ -46,8 +46,8 @@ func (a *Assessment) assessRetained(img *metadata.Image, disks Disks) {
 		return
 	}
 	for t := range img.RetainedTopics() {
-		for i := range t.Partitions {
-			if p := &t.Partitions[i]; p.Keeps(disks.Node) && a.mayBeStale(p.Directory(disks.Node)) {
+		for i, p := range t.Partitions {
+			if p.Keeps(disks.Node) && a.mayBeStale(p.Directory(disks.Node)) {
 				a.Report.Incomplete.Add(t.ID, int32(i))
 			}
 		}

@@ -25,7 +25,7 @@ type Delta struct {
 	ownTopics, ownBrokers, ownConfigs, ownFeatures, ownDeletedRemote, ownBackupTopics, ownRetained bool
 
 	// topics holds what became of every topic that this delta touched, by id. The
-	// topics in it belong to the delta and may be changed in place.
+	// topics in it belong to the delta and may be changed in place, but their partitions only replaced.
 	topics map[ids.TopicID]*topicChange
 	// configs holds the value maps that belong to the delta.
 	configs map[ConfigResource]map[string]string
@@ -328,14 +328,22 @@ func (d *Delta) replayPartition(rec *PartitionRecord) error {
 	case rec.PartitionID < 0 || int64(rec.PartitionID) > n:
 		return fmt.Errorf("partition %d is out of range for topic %q with %d partitions", rec.PartitionID, t.Name, n)
 	case int64(rec.PartitionID) == n:
-		t.Partitions = append(t.Partitions, rec.Partition)
-		d.next.partitionCount++
+		d.appendPartition(t, rec.Partition)
 	default:
-		d.next.moveCount -= moves(&t.Partitions[rec.PartitionID])
-		t.Partitions[rec.PartitionID] = rec.Partition
+		d.replacePartition(t, int(rec.PartitionID), rec.Partition)
 	}
-	d.next.moveCount += moves(&rec.Partition)
 	return nil
+}
+
+func (d *Delta) appendPartition(t *Topic, p Partition) {
+	d.noteMove(t, len(t.Partitions), nil, p.Move)
+	t.Partitions = append(t.Partitions, &p)
+	d.next.partitionCount++
+}
+
+func (d *Delta) replacePartition(t *Topic, i int, p Partition) {
+	d.noteMove(t, i, t.Partitions[i].Move, p.Move)
+	t.Partitions[i] = &p
 }
 
 func (d *Delta) replayPartitionChange(rec *PartitionChangeRecord) error {
@@ -346,10 +354,9 @@ func (d *Delta) replayPartitionChange(rec *PartitionChangeRecord) error {
 	if rec.PartitionID < 0 || int(rec.PartitionID) >= len(t.Partitions) {
 		return fmt.Errorf("partition %d is out of range for topic %q with %d partitions", rec.PartitionID, t.Name, len(t.Partitions))
 	}
-	p := &t.Partitions[rec.PartitionID]
-	d.next.moveCount -= moves(p)
+	p := *t.Partitions[rec.PartitionID]
 	p.change(rec)
-	d.next.moveCount += moves(p)
+	d.replacePartition(t, int(rec.PartitionID), p)
 	return nil
 }
 
@@ -409,8 +416,8 @@ func (d *Delta) removeTopic(t *Topic) (hadRemote bool) {
 	byID.Delete(string(t.ID[:]))
 	d.next.unified.Delete(unifiedKey(t.Name, t.Name))
 	d.next.partitionCount -= len(t.Partitions)
-	for i := range t.Partitions {
-		d.next.moveCount -= moves(&t.Partitions[i])
+	for i, p := range t.Partitions {
+		d.noteMove(t, i, p.Move, nil)
 	}
 	if c := d.topics[t.ID]; c != nil {
 		c.now = nil

@@ -23,7 +23,6 @@ type Image struct {
 	features       map[string]int16
 	nextProducerID ids.ProducerID
 	partitionCount int
-	moveCount      int
 	balancer       BalancerRecord
 	maintenance    *MaintenanceRecord // nil for no node; replaced, never changed
 	acls           *acl.Set
@@ -37,9 +36,10 @@ type Image struct {
 	links          map[string]*Link // by name; replaced, never changed
 
 	// Nodes of these trees are shared between images: see edit.
-	topics     btree.Map[string, *Topic]   // by name
-	topicsByID btree.Map[string, *Topic]   // by the 16 bytes of the id
-	unified    btree.Map[string, struct{}] // the unifiedKey of every topic
+	topics     btree.Map[string, *Topic]              // by name
+	topicsByID btree.Map[string, *Topic]              // by the 16 bytes of the id
+	unified    btree.Map[string, struct{}]            // the unifiedKey of every topic
+	moving     *btree.Map[string, ids.TopicPartition] // the partitions that have a move, by moveKey; see movingTree
 	brokers    btree.Map[ids.NodeID, *Broker]
 	configs    btree.Map[string, *resourceConfig]           // by ConfigResource.key
 	scram      btree.Map[string, map[int8]*ScramCredential] // by user and mechanism
@@ -72,7 +72,7 @@ func edit[K ids.NodeID | string, V any](m *btree.Map[K, V]) *btree.Map[K, V] {
 type Topic struct {
 	Name       string
 	ID         ids.TopicID
-	Partitions []Partition
+	Partitions []*Partition // those that an entry does not change are shared with the image before
 	Outcomes   []TxnOutcome // oldest first
 	Link       *LinkedTopic // nil unless a link copies the topic, or has
 }
@@ -202,7 +202,7 @@ func (img *Image) Partition(tp ids.TopicPartition) (*Partition, bool) {
 	if !ok || tp.Partition < 0 || int(tp.Partition) >= len(t.Partitions) {
 		return nil, false
 	}
-	return &t.Partitions[tp.Partition], true
+	return t.Partitions[tp.Partition], true
 }
 
 // Broker returns a registered broker.
@@ -308,7 +308,7 @@ func (t *Topic) yield(yield func(Record) bool) bool {
 		return false
 	}
 	for i := range t.Partitions {
-		if !yield(&PartitionRecord{TopicID: t.ID, PartitionID: int32(i), Partition: t.Partitions[i]}) {
+		if !yield(&PartitionRecord{TopicID: t.ID, PartitionID: int32(i), Partition: *t.Partitions[i]}) {
 			return false
 		}
 	}

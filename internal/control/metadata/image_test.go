@@ -95,13 +95,16 @@ func (m *model) replay(rec Record, offset ids.Offset) {
 		m.topics[r.Name] = &Topic{Name: r.Name, ID: r.TopicID}
 	case *PartitionRecord:
 		t := m.topic(r.TopicID)
-		t.Partitions = append(t.Partitions, r.Partition)
+		t.Partitions = append(t.Partitions, new(r.Partition))
 	case *PartitionChangeRecord:
-		p := &m.topic(r.TopicID).Partitions[r.PartitionID]
+		p := m.topic(r.TopicID).Partitions[r.PartitionID]
 		p.PartitionEpoch++
 		if r.Leader != NoLeaderChange {
 			p.Leader = r.Leader
 			p.LeaderEpoch++
+		}
+		if r.Placement != nil {
+			p.Placement = *r.Placement
 		}
 		if r.ISR != nil {
 			p.ISR = r.ISR
@@ -154,6 +157,7 @@ func (m *model) check(t *rapid.T, img *Image) {
 		t.Fatalf("topics %v, want %v; %d topics, %d ids, %d partitions, want %d",
 			names, want, img.TopicCount(), img.topicsByID.Len(), img.PartitionCount(), partitions)
 	}
+	checkMoves(t, img)
 	brokers := map[ids.NodeID]Broker{}
 	for b := range img.Brokers() {
 		brokers[b.ID] = *b
@@ -168,6 +172,21 @@ func (m *model) check(t *rapid.T, img *Image) {
 		if !maps.Equal(img.Config(r), want) {
 			t.Fatalf("config of %v is %v, want %v", r, img.Config(r), want)
 		}
+	}
+}
+
+// checkMoves compares the index of moves with a scan.
+func checkMoves(t *rapid.T, img *Image) {
+	var indexed, scanned []*Partition
+	for topic, i := range img.Moves() {
+		indexed = append(indexed, topic.Partitions[i])
+	}
+	for topic := range img.Topics() {
+		scanned = append(scanned, topic.Partitions...)
+	}
+	scanned = slices.DeleteFunc(scanned, func(p *Partition) bool { return p.Move == nil })
+	if !slices.Equal(indexed, scanned) || img.MoveCount() != len(scanned) {
+		t.Fatalf("%d moves %v, want %v", img.MoveCount(), indexed, scanned)
 	}
 }
 
@@ -216,8 +235,9 @@ func genRecord(t *rapid.T, m *model, fresh *int) Record {
 	case "change":
 		if topic := pick(); len(topic.Partitions) > 0 {
 			return &PartitionChangeRecord{TopicID: topic.ID, PartitionID: rapid.Int32Range(0, int32(len(topic.Partitions)-1)).Draw(t, "partition"),
-				Leader: rapid.SampledFrom([]ids.NodeID{NoLeaderChange, ids.NoNode, 1}).Draw(t, "leader"),
-				ELR:    rapid.SampledFrom([][]ids.NodeID{nil, {}, {1}, {2, 1}}).Draw(t, "elr"), LastKnownELR: rapid.SampledFrom([][]ids.NodeID{nil, {}, {1}}).Draw(t, "last known")}
+				Placement: rapid.SampledFrom([]*Placement{nil, {}, {Move: &Move{Original: []ids.NodeID{1}, Target: []ids.NodeID{2}}}}).Draw(t, "placement"),
+				Leader:    rapid.SampledFrom([]ids.NodeID{NoLeaderChange, ids.NoNode, 1}).Draw(t, "leader"),
+				ELR:       rapid.SampledFrom([][]ids.NodeID{nil, {}, {1}, {2, 1}}).Draw(t, "elr"), LastKnownELR: rapid.SampledFrom([][]ids.NodeID{nil, {}, {1}}).Draw(t, "last known")}
 		}
 	case "remove":
 		return &RemoveTopicRecord{TopicID: pick().ID}
@@ -263,6 +283,7 @@ func TestImageEqualsModel(t *testing.T) {
 			olds = append(olds, frozen{img, deepRecords(t, img)})
 		}
 		for _, old := range olds {
+			checkMoves(t, old.img)
 			if got := slices.Collect(old.img.Records()); !reflect.DeepEqual(got, old.records) {
 				t.Fatalf("image of offset %d changed: %v, was %v", old.img.Offset, got, old.records)
 			}

@@ -44,16 +44,17 @@ func (d *Delta) LocalChanges(node ids.NodeID) LocalChanges {
 }
 
 func (c *LocalChanges) add(change *topicChange, node ids.NodeID) {
-	var before, now []Partition
+	var before, now []*Partition
 	if change.before != nil {
 		before = change.before.Partitions
 	}
 	if change.now != nil {
 		now = change.now.Partitions
 	}
-	for i := range now {
-		p := &now[i]
+	for i, p := range now {
 		switch {
+		case i < len(before) && before[i] == p:
+			// Shared, which tells without reading it.
 		case !slices.Contains(p.Replicas, node):
 			if i < len(before) && slices.Contains(before[i].Replicas, node) {
 				c.Deleted = append(c.Deleted, localPartition(change.before, i))
@@ -77,7 +78,7 @@ func localPartition(t *Topic, i int) LocalPartition {
 	return LocalPartition{
 		TP:        ids.TopicPartition{Topic: t.Name, Partition: int32(i)},
 		TopicID:   t.ID,
-		Partition: t.Partitions[i],
+		Partition: *t.Partitions[i],
 	}
 }
 

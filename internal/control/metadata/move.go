@@ -2,7 +2,10 @@ package metadata
 
 import (
 	"encoding/binary"
+	"iter"
 	"slices"
+
+	"github.com/tidwall/btree"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -100,13 +103,46 @@ func Except(nodes, others []ids.NodeID) (rest []ids.NodeID) {
 func (img *Image) CanGrow() bool { return img.features[VersionFeature] >= GrowthVersion }
 
 // MoveCount returns the number of partitions that have a move, started or not.
-func (img *Image) MoveCount() int { return img.moveCount }
+func (img *Image) MoveCount() int { return img.movingTree().Len() }
 
-func moves(p *Partition) int {
-	if p.Move != nil {
-		return 1
+// Moves returns those partitions, by topic name and number.
+func (img *Image) Moves() iter.Seq2[*Topic, int] {
+	return func(yield func(*Topic, int) bool) {
+		var t *Topic
+		img.movingTree().Scan(func(_ string, tp ids.TopicPartition) bool {
+			if t == nil || t.Name != tp.Topic {
+				t, _ = img.Topic(tp.Topic)
+			}
+			return yield(t, int(tp.Partition))
+		})
 	}
-	return 0
+}
+
+// movingTree is behind a pointer, because every entry copies the Image and few change a move.
+func (img *Image) movingTree() *btree.Map[string, ids.TopicPartition] {
+	if img.moving == nil {
+		return new(btree.Map[string, ids.TopicPartition])
+	}
+	return img.moving
+}
+
+func moveKey(topic string, partition int) string {
+	return string(binary.BigEndian.AppendUint32(append([]byte(topic), 0), uint32(partition)))
+}
+
+// noteMove keeps Image.moving up to date for partition i of t.
+func (d *Delta) noteMove(t *Topic, i int, before, now *Move) {
+	if (before == nil) == (now == nil) {
+		return
+	}
+	if d.next.moving == d.base.moving {
+		d.next.moving = edit(d.base.movingTree())
+	}
+	if now == nil {
+		d.next.moving.Delete(moveKey(t.Name, i))
+		return
+	}
+	d.next.moving.Set(moveKey(t.Name, i), ids.TopicPartition{Topic: t.Name, Partition: int32(i)})
 }
 
 // BalancerRecord replaces what the balancer must remember across controller failovers.

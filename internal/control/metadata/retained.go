@@ -77,8 +77,8 @@ func (img *Image) KeptTopic(id ids.TopicID) (*Topic, bool) {
 
 // LostPartitions returns the partitions of which no registered broker has a copy that may lead.
 func (img *Image) LostPartitions(t *RetainedTopic) (lost []int32) {
-	for i := range t.Partitions {
-		if p := &t.Partitions[i]; img.registered(p.ELR) == nil && img.registered(p.LastKnownELR) == nil {
+	for i, p := range t.Partitions {
+		if img.registered(p.ELR) == nil && img.registered(p.LastKnownELR) == nil {
 			lost = append(lost, int32(i))
 		}
 	}
@@ -120,7 +120,8 @@ func (d *Delta) replayRetain(rec *RetainTopicRecord) error {
 		RemoteLogs: make(map[int32]RemoteLog),
 	}
 	kept.Partitions = slices.Clone(t.Partitions)
-	for i := range kept.Partitions {
+	for i, p := range t.Partitions {
+		kept.Partitions[i] = new(*p)
 		kept.Partitions[i].retire()
 		if log, ok := d.next.RemoteLog(t.ID, int32(i)); ok {
 			kept.RemoteLogs[int32(i)] = log
@@ -155,10 +156,8 @@ func (d *Delta) replayUndelete(rec *UndeleteTopicRecord) error {
 	d.editRetained().Delete(string(kept.ID[:]))
 	t := &Topic{Name: kept.Name, ID: kept.ID, Outcomes: kept.Outcomes, Link: kept.Link}
 	for _, p := range kept.Partitions {
-		t.Partitions = append(t.Partitions, d.next.returning(p))
-		d.next.moveCount += moves(&p)
+		d.appendPartition(t, d.next.returning(*p))
 	}
-	d.next.partitionCount += len(t.Partitions)
 	d.addTopic(t)
 	d.setConfig(ConfigResource{ResourceTopic, t.Name}, maps.Clone(kept.Configs))
 	for number, log := range kept.RemoteLogs {
@@ -208,7 +207,8 @@ func (d *Delta) replayLostCopies(rec *LostCopiesRecord) error {
 		if int(number) >= len(t.Partitions) {
 			return fmt.Errorf("partition %d is out of range for topic %q with %d partitions", number, t.Name, len(t.Partitions))
 		}
-		p := &t.Partitions[number]
+		p := new(*t.Partitions[number])
+		t.Partitions[number] = p
 		p.ELR = orNil(Except(p.ELR, node))
 		if !rec.TailOnly {
 			p.LastKnownELR = orNil(Except(p.LastKnownELR, node))

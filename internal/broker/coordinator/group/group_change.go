@@ -228,7 +228,7 @@ func (h *topicHashes) of(t *metadata.Topic, img *metadata.Image) uint64 {
 		if h.racks == "" {
 			break
 		}
-		for _, rack := range replicaRacks(&t.Partitions[i], img) {
+		for _, rack := range replicaRacks(t.Partitions[i], img) {
 			_, _ = sum.Write([]byte(rack + "\x00"))
 		}
 		writeInt(sum, uint64(i))

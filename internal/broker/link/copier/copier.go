@@ -100,7 +100,7 @@ func (c *Copier) Follow(paused bool) {
 		}
 		copies := t.Link.State.Copies() && !paused
 		for i := range t.Partitions {
-			state := &t.Partitions[i]
+			state := t.Partitions[i]
 			if copies {
 				leaders[state.Leader] = true
 			}
