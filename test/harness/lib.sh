@@ -15,6 +15,11 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 kafka=$root/test/harness/kafka/kafka.sh
 work=$(mktemp -d "${TMPDIR:-/tmp}/moldau-test.XXXXXX")
 started=()
+# Go caches builds with and without -trimpath apart, and the Makefile builds with it.
+if command -v go >/dev/null; then
+  GOFLAGS="$(go env GOFLAGS) -trimpath"
+  export GOFLAGS
+fi
 
 say() { printf '%s\n' "$*" >&2; }
 die() { say "$(basename "$0"): $*"; exit 1; }

@@ -19,7 +19,7 @@ fi
 first=${FIRST:-1} seeds=${SEEDS:-200} omit_seeds=${OMIT_SEEDS:-20} jobs=${JOBS:-2}
 mkdir -p "$results"
 binary=$results/sim.test
-(cd "$root" && go test -c -o "$binary" ./sim)
+(cd "$root" && go test -trimpath -c -o "$binary" ./sim)
 cd "$root/sim"
 
 # once FILE NAME COMMAND... writes the line of one run. A process that dies counts as a failure that names its last words.
@@ -64,7 +64,7 @@ by_the_log_alone() { # SYNC
   esac
   local passed='^--- PASS'
   case $name in */*) passed='^ \+--- PASS' ;; esac # the test passes where it has no such part
-  (cd "$root" && go test -count=1 -v -run "$name" ./internal/storage/log) | grep -q -e "$passed" && echo "noticed by package log: $1"
+  (cd "$root" && go test -trimpath -count=1 -v -run "$name" ./internal/storage/log) | grep -q -e "$passed" && echo "noticed by package log: $1"
 }
 omit() {
   export file=$results/omit.$(printf %s "$1" | tr -c 'A-Za-z0-9\n' _)

@@ -15,4 +15,4 @@ if [ ! -f "$jars/.done" ]; then
   touch "$jars/.done"
 fi
 cd "$here"
-go test -tags invariants -count=1 -v . -classpath "$jars/*" -pairs "${PAIRS:-50000}" -rewrite="$rewrite"
+go test -trimpath -tags invariants -count=1 -v . -classpath "$jars/*" -pairs "${PAIRS:-50000}" -rewrite="$rewrite"

@@ -155,7 +155,6 @@ listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT
 inter.broker.listener.name=PLAINTEXT
 sasl.kerberos.service.name=kafka
 sasl.kerberos.principal.to.local.rules=$rules" start_kafka "$work/kafka" $((port + 7))
-  wait_port $((port + 7)) "$broker_pid" kafka/node1.log
   as carol topic create legacy
   as alice put legacy from-kafka
   "$moldau" link create old --source "$at" --source-config alice.properties --topics legacy -b "$target"
