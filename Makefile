@@ -20,6 +20,9 @@ RACE_LONG_ONLY := TestPowerCutsDuringCompaction|TestPowerCutsAfterAnOvertakenCle
 
 .PHONY: $(shell sed -nE 's/^([a-z][a-z0-9-]*):.*/\1/p' $(MAKEFILE_LIST))
 
+# The steps of a suite share its ports.
+.NOTPARALLEL:
+
 all: build
 
 ##@ Everyday
@@ -101,7 +104,7 @@ upgrade: ## Open every release's data, compare its Go API, and upgrade a cluster
 	test/connect/objects/run.sh upgrade
 
 FUZZTIME ?= 60s
-fuzz: ## Run each fuzz target for FUZZTIME=60s
+fuzz: ## Run each fuzz target for FUZZTIME=60s, or resume a run; TARGETS=REGEX selects some
 	./.ci/fuzz $(FUZZTIME)
 
 sim: ## Simulate the quorum and replication with 200 seeds; SEED=7 replays one, RESULTS=DIR makes the run resumable
@@ -148,11 +151,26 @@ connectors-mysql: ## Test MySQL and MariaDB change capture against servers, whic
 connectors-postgres: ## Test PostgreSQL change capture against a server, which it installs, and against Debezium's recorded events
 	test/connect/postgres/run.sh
 
-connectors-versions: ## Test change capture and the SQL sink on PostgreSQL 13, 15 and 18; needs micromamba
-	for version in 13 15 18; do \
-		bin=$$(test/connect/servers/postgres-bin.sh $$version) && \
-		PG_BIN=$$bin test/connect/postgres/run.sh && PG_BIN=$$bin test/connect/sql/run.sh || exit; \
-	done
+connectors-versions: connectors-pg13 connectors-pg15 connectors-pg18 connectors-sql-pg13 connectors-sql-pg15 connectors-sql-pg18 ## Test change capture and the SQL sink on PostgreSQL 13, 15 and 18; needs micromamba
+
+connectors-pg13:
+	PG_VERSION=13 test/connect/postgres/run.sh
+
+connectors-pg15:
+	PG_VERSION=15 test/connect/postgres/run.sh
+
+connectors-pg18:
+	PG_VERSION=18 test/connect/postgres/run.sh
+
+# MariaDB's tests do not depend on the version of PostgreSQL, so only one of these runs them.
+connectors-sql-pg13:
+	PG_VERSION=13 test/connect/sql/run.sh -skip /^mariadb
+
+connectors-sql-pg15:
+	PG_VERSION=15 test/connect/sql/run.sh
+
+connectors-sql-pg18:
+	PG_VERSION=18 test/connect/sql/run.sh -skip /^mariadb
 
 connect-contract: ## Compare Connect's REST API with that of Kafka's worker; RECORD=true records its responses; needs a JDK
 	test/harness/kafka/kafka.sh install
@@ -200,8 +218,12 @@ files: ## Check that Apache Kafka's tools read Moldau's files, and that Moldau r
 compaction: ## Compare the result of compaction with Apache Kafka's; RECORDS=50000 shortens it
 	test/compat/compaction/run.sh
 
-cli-kafka: ## Run the command line's protocol-only scripts against Apache Kafka, and compare lag with its tool; SCRIPTS=REGEX selects some
+cli-kafka: cli-kafka-scripts cli-kafka-lag ## Run the command line's protocol-only scripts against Apache Kafka, and compare lag with its tool; SCRIPTS=REGEX selects some
+
+cli-kafka-scripts:
 	test/compat/cli/kafka.sh
+
+cli-kafka-lag:
 	test/compat/cli/lag.sh
 
 cluster-tools: ## Run Apache Kafka's admin tools against three nodes, one of which is killed
@@ -220,10 +242,18 @@ connectors-verify: ## Have connect verify find three wrong rows among a million 
 connectors-seeds: ## Copy generated databases through DDL, kills and snapshots, for 200 seeds; SEED=7 replays one, RESULTS=DIR makes the run resumable
 	test/connect/copy/run.sh seeds
 
-connectors-seeds-mysql: ## The same from MySQL and from MariaDB, with a failover in each seed, and verify their copies; needs micromamba
+connectors-seeds-mysql: connectors-mysql-verify connectors-mariadb-verify connectors-mysql-copies connectors-mariadb-copies ## The same from MySQL and from MariaDB, with a failover in each seed, and verify their copies; needs micromamba
+
+connectors-mysql-verify:
 	SOURCE=mysql test/connect/copy/run.sh mysql
+
+connectors-mariadb-verify:
 	SOURCE=mariadb test/connect/copy/run.sh mysql
+
+connectors-mysql-copies:
 	SOURCE=mysql test/connect/copy/run.sh seeds
+
+connectors-mariadb-copies:
 	SOURCE=mariadb test/connect/copy/run.sh seeds
 
 connectors-s3: ## Test the S3 sink and source against SeaweedFS, with workers killed; needs micromamba and Python
@@ -287,8 +317,12 @@ api-fuzz: ## Check with schemathesis that the HTTP API never responds with 5xx, 
 security-clients: ## Log in with Java, librdkafka, franz-go, sarama and KafkaJS by TLS and each SASL mechanism, against an OIDC server too
 	test/compat/security/clients/run.sh
 
-kerberos: ## Log in against an MIT KDC with Java, librdkafka, our commands, Connect, a link and the HDFS sink; needs Debian, a JDK and Maven
+kerberos: kerberos-clients kerberos-hdfs ## Log in against an MIT KDC with Java, librdkafka, our commands, Connect, a link and the HDFS sink; needs Debian, a JDK and Maven
+
+kerberos-clients:
 	test/compat/security/kerberos/run.sh
+
+kerberos-hdfs:
 	test/connect/objects/run.sh kerberos
 
 security-tools: ## Run Kafka's tools with delegation tokens and --bootstrap-controller on three nodes; needs a JDK
@@ -300,8 +334,12 @@ badinput: ## Check that each kind of bad input gets one clear error message
 pki: ## Serve TLS from stores made by keytool and openssl, to Java and librdkafka; needs a JDK, openssl and kcat
 	test/compat/pki/run.sh
 
-crash: ## Kill a broker with SIGKILL under load, and simulate power loss
+crash: crash-kill crash-power ## Kill a broker with SIGKILL under load, and simulate power loss
+
+crash-kill:
 	test/fault/crash/run.sh
+
+crash-power:
 	test/fault/crash/powerloss.sh
 
 cluster: ## Run three node processes through startup, failures, recovery and misconfiguration
@@ -456,6 +494,9 @@ bench-client-metrics: ## Measure a broker's CPU time while 1,000 clients push me
 
 bench-metrics: ## Measure the CPU share of metrics, and scrapes of 10,000 partitions
 	test/e2e/monitoring/cost.sh
+
+zerocopy: ## Check with strace that a fetch leaves the broker without a copy; needs Python and the right to trace
+	test/bench/zerocopy.sh
 
 weight: ## Measure startup time and memory with many idle partitions and connections
 	test/bench/weight.sh
