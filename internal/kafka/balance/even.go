@@ -16,7 +16,25 @@ const (
 	slackBytes = 256 << 20
 )
 
-type pair struct{ from, to *broker }
+// pairs is a set of givers and takers, by the index of the taker and then of the giver.
+type pairs [][]bool
+
+func (c *cluster) noPairs() pairs {
+	set := make(pairs, c.brokerCount)
+	for i := range set {
+		set[i] = make([]bool, c.brokerCount)
+	}
+	return set
+}
+
+// resort is a stable sort by load that is quick where only two brokers have changed.
+func resort(brokers []*broker) {
+	for i, b := range brokers {
+		for ; i > 0 && byLoad(b, brokers[i-1]) < 0; i-- {
+			brokers[i], brokers[i-1] = brokers[i-1], b
+		}
+	}
+}
 
 // mean returns what an active broker has on average.
 func (c *cluster) mean() (count float64, bytes int64) {
@@ -33,9 +51,9 @@ func (c *cluster) mean() (count float64, bytes int64) {
 func (c *cluster) evenCounts() {
 	meanCount, meanBytes := c.mean()
 	brokers := slices.Clone(c.active)
-	blocked := map[pair]bool{}
+	blocked := c.noPairs()
 	for {
-		slices.SortStableFunc(brokers, byLoad)
+		resort(brokers)
 		from, to := nextPair(brokers, blocked, func(from, to *broker) bool { return from.count > to.count+1 })
 		if from == nil {
 			return
@@ -46,17 +64,17 @@ func (c *cluster) evenCounts() {
 		if p := c.choose(from, to, int64(max((give+take)/2, 0))); p != nil {
 			p.move(from, to)
 		} else {
-			blocked[pair{from, to}] = true
+			blocked[to.index][from.index] = true
 		}
 	}
 }
 
 // nextPair returns the first broker of sorted that can take something, and the last that can give
 // it something.
-func nextPair(sorted []*broker, blocked map[pair]bool, uneven func(from, to *broker) bool) (from, to *broker) {
+func nextPair(sorted []*broker, blocked pairs, uneven func(from, to *broker) bool) (from, to *broker) {
 	for _, to := range sorted {
 		for i := len(sorted) - 1; i >= 0 && uneven(sorted[i], to); i-- {
-			if !blocked[pair{sorted[i], to}] {
+			if !blocked[to.index][sorted[i].index] {
 				return sorted[i], to
 			}
 		}
@@ -73,18 +91,23 @@ func (c *cluster) choose(from, to *broker, size int64) (best *partition) {
 	var bestScore [3]int64
 	step := max(size/4, sameSizeBytes)
 	start := c.rng.IntN(len(from.movable))
+	if !from.mayGive(to.rack) {
+		return nil
+	}
 	// Neighbours tend to be of one topic. A prime stride larger than the list visits each once.
 	const stride = 1_000_000_007
 	for i, seen := 0, 0; i < len(from.movable) && seen < sampleSize; i++ {
-		p := from.movable[(int64(start)+int64(i)*stride)%int64(len(from.movable))]
+		at := int((int64(start) + int64(i)*stride) % int64(len(from.movable)))
+		p := from.movable[at]
 		if !p.mayMove(from, to) {
 			continue
 		}
 		seen++
-		surplus := int64(from.byTopic[p.topic] - to.byTopic[p.topic])
+		surplus := p.topic.surplus(from, to)
 		score := [3]int64{min(surplus, 1), -max(p.Bytes-size, size-p.Bytes) / step, surplus}
 		if best == nil || slices.Compare(score[:], bestScore[:]) > 0 {
 			best, bestScore = p, score
+			from.chosen = at
 		}
 	}
 	return best
@@ -96,7 +119,7 @@ func (c *cluster) evenBytes() {
 	_, mean := c.mean()
 	slack := max(mean/10, slackBytes)
 	brokers := slices.Clone(c.active)
-	blocked := map[pair]bool{}
+	blocked := c.noPairs()
 	for {
 		slices.SortStableFunc(brokers, func(a, b *broker) int { return cmp.Compare(a.bytes, b.bytes) })
 		from, to := nextPair(brokers, blocked, func(from, to *broker) bool {
@@ -106,7 +129,7 @@ func (c *cluster) evenBytes() {
 			return
 		}
 		if !exchange(from, to, min(from.bytes-mean, mean-to.bytes)) {
-			blocked[pair{from, to}] = true
+			blocked[to.index][from.index] = true
 		}
 	}
 }
@@ -114,6 +137,9 @@ func (c *cluster) evenBytes() {
 // exchange gives heavy the smallest replica of light, in return for the one that shifts closest
 // to want bytes. It reports false if none brings the two brokers closer by enough to be worth it.
 func exchange(heavy, light *broker, want int64) bool {
+	if !light.mayGive(heavy.rack) {
+		return false
+	}
 	var small, large *partition
 	for _, p := range light.movable {
 		if (small == nil || p.Bytes < small.Bytes) && p.mayMove(light, heavy) {

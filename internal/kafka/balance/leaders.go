@@ -69,7 +69,7 @@ func (c *cluster) shiftAlongChains(free []*partition) {
 				from = b
 			}
 		}
-		if from == nil {
+		if from == nil || !slices.ContainsFunc(c.active, func(b *broker) bool { return b.leaders+1 < from.leaders }) {
 			return
 		}
 		to, via := findChain(from, led, len(c.active))

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -99,19 +100,23 @@ func Plan(in Input) ([]Move, error) {
 
 // cluster is a plan under way.
 type cluster struct {
-	partitions []partition
-	active     []*broker // in the order of the input
-	rng        *rand.Rand
+	partitions  []partition
+	active      []*broker // in the order of the input
+	brokerCount int       // in any state
+	rng         *rand.Rand
 }
 
 type broker struct {
 	Broker
+	index   int // numbers the brokers
 	rack    int // numbers the racks, to compare them quickly
 	count   int
 	bytes   int64
-	byTopic map[int]int  // replicas
 	movable []*partition // its replicas that are not pinned, in no order
 	leaders int
+
+	chosen int   // where in movable the replica probably is that it loses next
+	barred []int // racks that none of movable may move to; see mayGive
 }
 
 // partition has all that choosing a move reads in one place. A plan samples millions of them at
@@ -120,16 +125,16 @@ type partition struct {
 	on     []*broker
 	inline [3]*broker // backs on, for the usual replication factors
 	Bytes  int64
-	topic  int
+	topic  *topic
 	*Partition
 }
 
 func newCluster(in Input) *cluster {
 	c := &cluster{partitions: make([]partition, len(in.Partitions)), rng: rand.New(rand.NewPCG(1, 1))}
-	racks, topics := numbering{}, numbering{}
+	racks, topics := numbering{}, map[string]*topic{}
 	brokers := map[ids.NodeID]*broker{}
 	add := func(b Broker) *broker {
-		brokers[b.ID] = &broker{Broker: b, rack: racks.of(b.Rack), byTopic: map[int]int{}}
+		brokers[b.ID] = &broker{Broker: b, rack: racks.of(b.Rack), index: len(brokers)}
 		return brokers[b.ID]
 	}
 	for _, b := range in.Brokers {
@@ -139,7 +144,12 @@ func newCluster(in Input) *cluster {
 	}
 	for i := range in.Partitions {
 		p := &c.partitions[i]
-		p.Partition, p.topic = &in.Partitions[i], topics.of(in.Partitions[i].Name.Topic)
+		p.Partition = &in.Partitions[i]
+		if p.topic = topics[p.Name.Topic]; p.topic == nil {
+			p.topic = new(topic)
+			topics[p.Name.Topic] = p.topic
+		}
+		p.topic.partitions = append(p.topic.partitions, p)
 		p.on, p.Bytes = p.inline[:0], p.Partition.Bytes
 		for _, id := range p.Replicas {
 			if brokers[id] == nil {
@@ -148,6 +158,10 @@ func newCluster(in Input) *cluster {
 			p.on = append(p.on, brokers[id])
 			brokers[id].gain(p)
 		}
+	}
+	c.brokerCount = len(brokers)
+	for _, t := range topics {
+		t.startCounting(c.brokerCount)
 	}
 	return c
 }
@@ -164,7 +178,7 @@ func (n numbering) of(name string) int {
 func (b *broker) gain(p *partition) {
 	b.count++
 	b.bytes += p.Bytes
-	b.byTopic[p.topic]++
+	p.topic.count(b, 1)
 	if !p.Pinned && b.State == Active {
 		b.movable = append(b.movable, p)
 	}
@@ -174,8 +188,12 @@ func (b *broker) gain(p *partition) {
 func (b *broker) lose(p *partition) {
 	b.count--
 	b.bytes -= p.Bytes
-	b.byTopic[p.topic]--
-	if i := slices.Index(b.movable, p); i >= 0 {
+	p.topic.count(b, -1)
+	i := b.chosen
+	if i >= len(b.movable) || b.movable[i] != p {
+		i = slices.Index(b.movable, p)
+	}
+	if i >= 0 {
 		last := len(b.movable) - 1
 		b.movable[i], b.movable = b.movable[last], b.movable[:last]
 	}
@@ -183,7 +201,10 @@ func (b *broker) lose(p *partition) {
 
 // byLoad orders brokers from the emptiest to the fullest.
 func byLoad(a, b *broker) int {
-	return cmp.Or(cmp.Compare(a.count, b.count), cmp.Compare(a.bytes, b.bytes))
+	if a.count != b.count {
+		return a.count - b.count
+	}
+	return cmp.Compare(a.bytes, b.bytes)
 }
 
 // move puts the replica that from has on to, at the same place in the order.
@@ -192,6 +213,9 @@ func (p *partition) move(from, to *broker) {
 	from.lose(p)
 	to.gain(p)
 	to.FreeBytes -= p.Bytes
+	for _, b := range p.on {
+		b.barred = slices.DeleteFunc(b.barred, func(rack int) bool { return p.racksAllow(b, rack) })
+	}
 }
 
 // fits reports whether b can take a replica of p, whatever its rack.
@@ -212,7 +236,28 @@ func (p *partition) forcesToLead(b *broker) bool { return b.InMaintenance && p.F
 
 // mayMove reports whether the replica on from can go to to, and leave p spread over racks no worse.
 func (p *partition) mayMove(from, to *broker) bool {
-	return p.fits(to) && !p.forcesToLead(to) && p.inRack(to.rack, from) <= p.inRack(from.rack, from)
+	return p.fits(to) && !p.forcesToLead(to) && p.racksAllow(from, to.rack)
+}
+
+func (p *partition) racksAllow(from *broker, rack int) bool {
+	return p.inRack(rack, from) <= p.inRack(from.rack, from)
+}
+
+// mayGive reports whether racks allow any replica of b to move to a rack. Where there are as many
+// racks as replicas none may, which is remembered: finding it out reads them all.
+func (b *broker) mayGive(rack int) bool {
+	allowed := func(p *partition) bool { return p.racksAllow(b, rack) }
+	if slices.Contains(b.barred, rack) {
+		if invariant.Enabled {
+			_ = invariant.Check(!slices.ContainsFunc(b.movable, allowed), "broker %d has a replica for a barred rack", b.ID)
+		}
+		return false
+	}
+	if slices.ContainsFunc(b.movable, allowed) {
+		return true
+	}
+	b.barred = append(b.barred, rack)
+	return false
 }
 
 func (p *partition) changed() bool {

@@ -279,3 +279,31 @@ func BenchmarkPlan(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkPlanForOneRack adds ten brokers to one of three racks, so that most pairs of brokers can
+// exchange nothing.
+func BenchmarkPlanForOneRack(b *testing.B) {
+	in := Input{Brokers: brokers(100, 3), Partitions: partitions(100_000, 4, 3, 90, equalSize), Even: true}
+	for i := 90; i < len(in.Brokers); i++ {
+		in.Brokers[i].Rack = in.Brokers[0].Rack
+	}
+	for b.Loop() {
+		if _, err := Plan(in); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+func TestTopicCountersFollowTheMoves(t *testing.T) {
+	c := newCluster(Input{Brokers: brokers(9, 4), Partitions: partitions(200, 20, 3, 5, equalSize)})
+	c.evenCounts()
+	for i := range c.partitions {
+		counted := c.partitions[i].topic
+		plain := topic{partitions: counted.partitions}
+		for _, b := range c.active {
+			if got, want := counted.surplus(b, c.active[0]), plain.surplus(b, c.active[0]); got != want || counted.replicas == nil {
+				t.Fatalf("broker %d has a surplus of %d by the counters %v, want %d", b.ID, got, counted.replicas, want)
+			}
+		}
+	}
+}
