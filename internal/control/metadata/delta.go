@@ -258,21 +258,21 @@ func (d *Delta) registeredBroker(id ids.NodeID, epoch int64) (*Broker, error) {
 	return b, nil
 }
 
-func (d *Delta) editTopics() (byName, byID *btree.Map[string, *Topic]) {
+func (d *Delta) editTopics() (byName *btree.Map[string, *Topic], byID *btree.BTreeG[topicByID]) {
 	if !d.ownTopics {
 		d.ownTopics = true
 		d.next.topics = *edit(&d.base.topics)
-		d.next.topicsByID = *edit(&d.base.topicsByID)
+		d.next.topicsByID = editByID(d.base.topicsByID)
 		d.next.unified = *edit(&d.base.unified)
 		d.topics = make(map[ids.TopicID]*topicChange)
 	}
-	return &d.next.topics, &d.next.topicsByID
+	return &d.next.topics, d.next.topicsByID
 }
 
 func (d *Delta) setTopic(t *Topic) {
 	byName, byID := d.editTopics()
 	byName.Set(t.Name, t)
-	byID.Set(string(t.ID[:]), t)
+	byID.Set(byTopicID(t.ID, t))
 }
 
 func (d *Delta) replayTopic(rec *TopicRecord) error {
@@ -413,7 +413,7 @@ func (d *Delta) replayRemoveTopic(rec *RemoveTopicRecord) error {
 func (d *Delta) removeTopic(t *Topic) (hadRemote bool) {
 	byName, byID := d.editTopics()
 	byName.Delete(t.Name)
-	byID.Delete(string(t.ID[:]))
+	byID.Delete(byTopicID(t.ID, nil))
 	d.next.unified.Delete(unifiedKey(t.Name, t.Name))
 	d.next.partitionCount -= len(t.Partitions)
 	for i, p := range t.Partitions {

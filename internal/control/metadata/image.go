@@ -37,7 +37,7 @@ type Image struct {
 
 	// Nodes of these trees are shared between images: see edit.
 	topics     btree.Map[string, *Topic]              // by name
-	topicsByID btree.Map[string, *Topic]              // by the 16 bytes of the id
+	topicsByID *btree.BTreeG[topicByID]               // nil before the first topic
 	unified    btree.Map[string, struct{}]            // the unifiedKey of every topic
 	moving     *btree.Map[string, ids.TopicPartition] // the partitions that have a move, by moveKey; see movingTree
 	brokers    btree.Map[ids.NodeID, *Broker]
@@ -158,11 +158,6 @@ func (img *Image) NextProducerID() ids.ProducerID { return img.nextProducerID }
 
 // Topic returns the topic of that name.
 func (img *Image) Topic(name string) (*Topic, bool) { return img.topics.Get(name) }
-
-// TopicByID returns the topic of that id.
-func (img *Image) TopicByID(id ids.TopicID) (*Topic, bool) {
-	return img.topicsByID.Get(string(id[:]))
-}
 
 // CollidingTopic returns a topic whose name equals name once '.' and '_' are the same, as they are in names of metrics.
 func (img *Image) CollidingTopic(name string) (found string, ok bool) {

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
@@ -118,12 +119,11 @@ func (img *Image) Moves() iter.Seq2[*Topic, int] {
 	}
 }
 
+var noMoves btree.Map[string, ids.TopicPartition]
+
 // movingTree is behind a pointer, because every entry copies the Image and few change a move.
 func (img *Image) movingTree() *btree.Map[string, ids.TopicPartition] {
-	if img.moving == nil {
-		return new(btree.Map[string, ids.TopicPartition])
-	}
-	return img.moving
+	return cmp.Or(img.moving, &noMoves)
 }
 
 func moveKey(topic string, partition int) string {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -19,7 +20,11 @@ const (
 
 // AppendSnapshot writes the whole image behind dst, as envelopes of its Records.
 // Offset and Epoch are not in it: who keeps the snapshot knows them.
-func (img *Image) AppendSnapshot(dst []byte) []byte { return appendSnapshot(dst, img.Records()) }
+func (img *Image) AppendSnapshot(dst []byte) []byte {
+	const partitionBytes, topicBytes = 96, 64 // typical, with three replicas
+	dst = slices.Grow(dst, partitionBytes*img.PartitionCount()+topicBytes*img.TopicCount())
+	return appendSnapshot(dst, img.Records())
+}
 
 func appendSnapshot(dst []byte, records iter.Seq[Record]) []byte {
 	dst = append(dst, snapshotFormat)
