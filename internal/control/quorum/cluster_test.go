@@ -44,7 +44,8 @@ type trio struct {
 	machines [3]*machine
 	nodes    [3]*Node
 
-	maintenance [3]atomic.Bool
+	maintenance  [3]atomic.Bool
+	coldSnapshot atomic.Bool
 }
 
 func newTrio(t *testing.T) *trio {
@@ -78,7 +79,7 @@ func (tr *trio) start(i int) {
 			time.Sleep(time.Duration(tr.syncs[i].Load()))
 		}
 	})
-	cfg.FS = tr.faults[i]
+	cfg.FS = coldDisk{FS: tr.faults[i], cold: &tr.coldSnapshot}
 	n, err := Open(cfg, tr.machines[i], end{tr.exchange, ids.NodeID(i)})
 	if err != nil {
 		tr.t.Fatal(err)

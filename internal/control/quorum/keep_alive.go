@@ -25,6 +25,10 @@ func (m *Member) KeepAlives() []Message {
 	if m.core == nil || m.effects == nil && !m.core.raw.HasReady() {
 		return nil
 	}
+	return m.keepAliveMessages()
+}
+
+func (m *Member) keepAliveMessages() []Message {
 	var all []Message
 	for _, r := range m.core.keepAlives(m.members.Conf) {
 		if to := m.routeTo(r.GetTo()); to != ids.NoNode {

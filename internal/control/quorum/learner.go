@@ -77,10 +77,7 @@ func (m *Member) handleFetchResult(a *ProbeResponse) {
 	case a.Leader == ids.NoNode && a.Tail.Commit <= m.hard.Commit: // it is a learner, or partitioned
 		f.unanswered = unansweredMax
 	}
-	if f.tail == nil {
-		f.tail = a.Tail
-		f.stage = 0
-	}
+	f.offer(a.Tail)
 }
 
 // workAsLearner is Work for a member that has no Raft id.

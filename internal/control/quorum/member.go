@@ -60,6 +60,8 @@ type Member struct {
 	ticks              uint64
 	leaderContactTick  uint64 // when the leader's last message arrived
 
+	snapshotsSent map[snapshotRequest]uint64 // the tick until which each counts as on its way
+
 	addresses  Addresses
 	change     *pendingChange // nil if no change is pending
 	needsPeers bool           // the log named another voter when it was opened

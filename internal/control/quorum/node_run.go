@@ -117,7 +117,7 @@ func (n *Node) tick(ticks int, r *readRound) {
 // receive processes msg and the messages queued behind it, so that one sync covers them all.
 func (n *Node) receive(msg Message) error {
 	for range receiveBatchMax {
-		if err := n.member.Receive(msg); err != nil {
+		if err := n.receiveOne(msg); err != nil {
 			return err
 		}
 		select {
@@ -125,6 +125,15 @@ func (n *Node) receive(msg Message) error {
 		default:
 			return nil
 		}
+	}
+	return n.receiveOne(msg)
+}
+
+// receiveOne sends keep-alives during a learner's fetch, which may read a whole snapshot.
+func (n *Node) receiveOne(msg Message) error {
+	if msg.Probe != nil && msg.Probe.Next > 0 && n.member.core != nil {
+		n.keepAlive.begin(n.member.keepAliveMessages())
+		defer n.keepAlive.end()
 	}
 	return n.member.Receive(msg)
 }

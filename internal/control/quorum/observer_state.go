@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -222,6 +223,7 @@ func (p *observerState) handleSnapshot(resp *kmsg.FetchSnapshotResponse) (fetchR
 	case a.Size > snapshotFileBytesMax || a.Position != int64(len(s.content)) || len(a.Bytes) == 0 || a.Position+int64(len(a.Bytes)) > a.Size:
 		return fetchResult{}, fmt.Errorf("%w: bytes %d to %d of %d of a snapshot, of which %d are here", errUnusableResponse, a.Position, a.Position+int64(len(a.Bytes)), a.Size, len(s.content))
 	}
+	s.content = slices.Grow(s.content, int(a.Size-a.Position))
 	s.content = append(s.content, a.Bytes...)
 	if int64(len(s.content)) < a.Size {
 		return fetchResult{responder: p.target()}, nil

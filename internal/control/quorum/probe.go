@@ -78,7 +78,7 @@ func (m *Member) handleProbe(who Identity, req *Probe) error {
 	}
 	// A former voter may be the only contact that a node has. Its log leads to the current voters.
 	if req.Next > 0 && (m.core != nil || m.dynamic()) {
-		tail, err := m.committedView().read(req.Next)
+		tail, err := m.tailFor(who, req.Next)
 		if isExhausted(err) {
 			return nil // the learner retries
 		}
@@ -116,6 +116,8 @@ func (m *Member) handleProbeResponse(from Identity, a *ProbeResponse) error {
 		}
 	case from.Node == f.source || f.source < ids.NoNode:
 		m.handleFetchResult(a)
+	case a.Tail != nil && a.Tail.Snapshot != nil: // it took so long that another node was asked
+		f.offer(a.Tail)
 	}
 	return nil
 }
