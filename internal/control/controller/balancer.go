@@ -29,16 +29,15 @@ type goal struct {
 
 func (c *Core) settings() balance.Settings { return c.schema.Balancer(c.pending.Config(allBrokers)) }
 
-// plan returns the records that queue the moves towards g. It plans from where the existing moves
-// lead, so a later plan builds on an earlier one.
-func (c *Core) plan(g goal) ([]metadata.Record, *Refusal) {
+// findMoves runs the planner. It is called on a frozen Core.
+func (c *Core) findMoves(g goal) ([]plannedMove, *Refusal) {
 	in := balance.Input{Brokers: c.brokersToPlan(g.leaving), Even: g.even, FewerRacks: g.fewerRacks}
 	all := slices.AppendSeq(make([]located, 0, c.pending.PartitionCount()), c.partitions)
 	in.Partitions = make([]balance.Partition, len(all))
 	for i, at := range all {
 		target := at.p.Target()
 		in.Partitions[i] = balance.Partition{
-			Name: ids.TopicPartition{Topic: at.t.Name, Partition: int32(at.index)}, Replicas: target, Factor: len(target),
+			Name: at.name(), Replicas: target, Factor: len(target),
 			Lagging: metadata.Except(target, at.p.ISR), Bytes: c.sizeOf(at), Pinned: pinned(at.p) && !(g.unpin && at.p.Move == nil),
 		}
 		if g.factor != nil {
@@ -56,17 +55,17 @@ func (c *Core) plan(g goal) ([]metadata.Record, *Refusal) {
 	case err != nil:
 		return nil, refuse(kerr.InvalidReplicaAssignment, "%v", err)
 	}
-	var recs []metadata.Record
+	var planned []plannedMove
 	for i, at := range all {
 		target, moved := at.p.Target(), len(moves) > 0 && moves[0].Partition == i
 		if moved {
 			target, moves = moves[0].Target, moves[1:]
 		}
 		if keep := in.Partitions[i].Pinned; moved || at.p.Pinned && !keep {
-			recs = c.queueMove(at, target, keep).appendTo(recs, at.t, at.index)
+			planned = append(planned, plannedMove{partition: at.id(), target: target, pinned: keep})
 		}
 	}
-	return recs, nil
+	return planned, nil
 }
 
 func (c *Core) brokersToPlan(leaving []ids.NodeID) []balance.Broker {
@@ -200,8 +199,7 @@ func (c *Core) AutoBalance(now time.Time) (Decision, error) {
 	if !c.pending.CanGrow() || now.Before(c.nextPlan) {
 		return Decision{}, nil
 	}
-	state := c.pending.Balancer()
-	arrived := slices.DeleteFunc(slices.Clone(state.Joined), func(id ids.NodeID) bool {
+	arrived := slices.DeleteFunc(slices.Clone(c.pending.Balancer().Joined), func(id ids.NodeID) bool {
 		b, ok := c.pending.Broker(id)
 		return !ok || !b.Active()
 	})
@@ -215,10 +213,13 @@ func (c *Core) AutoBalance(now time.Time) (Decision, error) {
 		why = fmt.Sprintf("brokers %v have been down for longer than balancer.replace.down.broker.after.ms", lost)
 	}
 	recs, refusal := c.plan(goal{even: len(arrived) > 0, leaving: lost})
-	if refusal != nil && len(arrived) > 0 && len(lost) > 0 {
+	if refusal != nil && refusal.Code != kerr.NotController && len(arrived) > 0 && len(lost) > 0 {
 		// That the lost brokers cannot be replaced is no reason to leave the new ones empty.
 		lost = nil
 		recs, refusal = c.plan(goal{even: true})
+	}
+	if refusal != nil && refusal.Code == kerr.NotController {
+		return Decision{}, nil
 	}
 	if refusal != nil {
 		c.nextPlan = now.Add(planRetry)
@@ -228,6 +229,7 @@ func (c *Core) AutoBalance(now time.Time) (Decision, error) {
 		c.nextPlan = now.Add(planRetry)
 		return Decision{Why: why, Records: recs[:plannedAtOnce]}, nil
 	}
+	state := c.pending.Balancer() // more brokers may have joined during the plan
 	// A broker that is replaced gets its share again if it comes back.
 	state.Joined = slices.Concat(metadata.Except(state.Joined, slices.Concat(arrived, lost)), lost)
 	return Decision{Why: why, Records: append(recs, &state)}, nil
@@ -249,14 +251,4 @@ func (c *Core) lostBrokers(after time.Duration, now time.Time) (lost []ids.NodeI
 		}
 	}
 	return lost
-}
-
-// isTarget reports whether a broker has a replica when all moves are complete.
-func (c *Core) isTarget(id ids.NodeID) bool {
-	for at := range c.partitions {
-		if slices.Contains(at.p.Target(), id) {
-			return true
-		}
-	}
-	return false
 }

@@ -118,15 +118,16 @@ func (c *Core) drain(cmd *balance.Command) ([]metadata.Record, *Refusal) {
 			return nil, refuse(kerr.BrokerIDNotRegistered, "broker %d is not registered and has no replicas", id)
 		}
 	}
-	state.Draining = slices.Concat(metadata.Except(state.Draining, cmd.Brokers), cmd.Brokers)
 	staying := false
 	for b := range c.pending.Brokers() {
-		staying = staying || !slices.Contains(state.Draining, b.ID)
+		staying = staying || !slices.Contains(state.Draining, b.ID) && !slices.Contains(cmd.Brokers, b.ID)
 	}
 	if !staying {
 		return nil, refuse(kerr.InvalidRequest, "no broker would be left; add one first")
 	}
 	recs, refusal := c.plan(goal{leaving: cmd.Brokers, fewerRacks: cmd.FewerRacks})
+	state = c.pending.Balancer() // brokers may have registered during the plan
+	state.Draining = slices.Concat(metadata.Except(state.Draining, cmd.Brokers), cmd.Brokers)
 	return append(recs, &state), refusal
 }
 

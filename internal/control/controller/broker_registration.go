@@ -44,6 +44,9 @@ func (c *Core) BrokerRegistration(req *kmsg.BrokerRegistrationRequest, now time.
 		rec.LogDirs, rec.OfflineDirs, rec.FullDirs = before.Dirs, before.OfflineDirs, before.FullDirs // heartbeats tell of them
 		return []metadata.Record{rec}, nil
 	}
+	if len(c.skipLostEpochs(report)) == skippedAtOnce {
+		return c.skipLost(report), refusalStillSkipping
+	}
 	c.sessions[id] = &session{heard: now, spoken: true, offset: ids.NoOffset}
 	rec.Fenced = c.replicates()
 	if known {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/control/quota"
-	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/deferred"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -59,8 +58,8 @@ type Deps struct {
 type Controller struct {
 	deps       Deps
 	config     Config
-	planner    planner
 	requests   chan *operation
+	reports    chan *operation
 	heartbeats chan *operation
 	wake       chan struct{} // has an element while mu.events has some
 	stopping   chan struct{} // closed by Stop
@@ -81,17 +80,18 @@ func New(config Config, deps Deps) *Controller {
 	c := &Controller{
 		deps:       deps,
 		config:     config,
-		planner:    balance.Plan,
 		requests:   make(chan *operation),
+		reports:    make(chan *operation),
 		heartbeats: make(chan *operation),
 		wake:       make(chan struct{}, 1),
 		stopping:   make(chan struct{}),
 		stopped:    make(chan struct{}),
 	}
+	c.moreSilent = make(chan struct{}, 1)
 	c.changed = make(map[ids.NodeID]ids.Offset)
 	c.mu.ready = make(chan struct{})
 	c.core = NewCore(config.CoreConfig, deps.Schema, ids.NewUUID)
-	c.core.planner = c.planBesideHeartbeats
+	c.core.beside = c.runBeside
 	return c
 }
 
@@ -145,8 +145,13 @@ func (c *Controller) tell(e event) {
 	c.mu.Lock()
 	c.mu.events = append(c.mu.events, e)
 	c.mu.Unlock()
+	signal(c.wake)
+}
+
+// signal leaves an element in a channel of capacity 1.
+func signal(ch chan<- struct{}) {
 	select {
-	case c.wake <- struct{}{}:
+	case ch <- struct{}{}:
 	default:
 	}
 }
@@ -177,6 +182,9 @@ type operation struct {
 	// heartbeatOf is the broker whose heartbeat it is, nil where it is none. However much is in flight a heartbeat is taken, and told as soon as
 	// what has changed the broker is committed.
 	heartbeatOf *ids.NodeID
+	// report marks a broker's request that does not wait for a plan. It must not create or delete a
+	// partition, nor change its target: see runBeside.
+	report bool
 
 	taken   atomic.Bool   // by the loop, which will decide, or by a caller who went away
 	decided chan struct{} // closed when decide has returned
@@ -197,6 +205,8 @@ func (c *Controller) do(ctx context.Context, o *operation) *Refusal {
 	requests := c.requests
 	if o.heartbeatOf != nil {
 		requests = c.heartbeats
+	} else if o.report {
+		requests = c.reports
 	}
 	select {
 	case requests <- o:

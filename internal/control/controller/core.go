@@ -95,10 +95,15 @@ type Core struct {
 	newID  func() ids.UUID // makes the ids of topics, timelines and tokens
 
 	planner planner
+	// beside runs work that does not touch the Core, which may make other decisions meanwhile. It
+	// reports whether the decisions that were pending still stand.
+	beside func(work func()) (stands bool)
+	resets int // counts the calls of Reset
 
 	// committed is the image that this node has applied, pending the one after every
 	// record accepted since. Each decision is made on pending.
 	committed, pending *metadata.Image
+	scans              scans // of pending
 
 	// placed counts the partitions placed so far, the state of the round robin.
 	placed int
@@ -122,7 +127,7 @@ type Core struct {
 
 // NewCore returns a Core that knows an empty image. newID makes the ids of topics.
 func NewCore(config CoreConfig, schema ConfigSchema, newID func() ids.UUID) *Core {
-	c := &Core{config: config, schema: schema, newID: newID, planner: balance.Plan, sessions: make(map[ids.NodeID]*session)}
+	c := &Core{config: config, schema: schema, newID: newID, planner: balance.Plan, beside: runInline, sessions: make(map[ids.NodeID]*session)}
 	c.deleted = make(map[string]deletedTopic)
 	c.Reset(metadata.NewDelta(nil).Apply(0, 0))
 	return c
@@ -131,6 +136,8 @@ func NewCore(config CoreConfig, schema ConfigSchema, newID func() ids.UUID) *Cor
 // Reset drops every decision that img does not hold.
 func (c *Core) Reset(img *metadata.Image) {
 	c.committed, c.pending = img, img
+	c.scans = scans{}
+	c.resets++
 	c.reviewed = time.Time{}
 	c.placed = img.PartitionCount()
 	for _, s := range c.sessions {
@@ -183,6 +190,7 @@ func (c *Core) Accept(recs []metadata.Record, offset ids.Offset, epoch ids.Leade
 		if need, level := metadata.Level(rec), max(d.Level(), 1); need > level {
 			return fmt.Errorf("%T needs %s %d, the cluster has %d", rec, metadata.VersionFeature, need, level)
 		}
+		c.scans.outdate(rec)
 		switch rec := rec.(type) {
 		case *metadata.PartitionRecord:
 			c.placed++

@@ -90,7 +90,7 @@ func decideUnregistration(ctx context.Context, c *Controller, caller Caller, req
 }
 
 func decideProducerIDs(ctx context.Context, c *Controller, _ Caller, req *kmsg.AllocateProducerIDsRequest) (*kmsg.AllocateProducerIDsResponse, *Refusal) {
-	return decideAs(ctx, c, &operation{}, func(core *Core) (*kmsg.AllocateProducerIDsResponse, []metadata.Record) {
+	return decideAs(ctx, c, &operation{report: true}, func(core *Core) (*kmsg.AllocateProducerIDsResponse, []metadata.Record) {
 		first, count, recs, refusal := core.AllocateProducerIDs(ids.NodeID(req.BrokerID), req.BrokerEpoch)
 		if refusal != nil {
 			return allocateProducerIDsRefused(req, refusal), nil
@@ -105,11 +105,20 @@ func allocateProducerIDsRefused(_ *kmsg.AllocateProducerIDsRequest, refusal *Ref
 
 // decideRegistration admits a broker. Its epoch is known only once the registration is committed.
 func decideRegistration(ctx context.Context, c *Controller, _ Caller, req *kmsg.BrokerRegistrationRequest) (*kmsg.BrokerRegistrationResponse, *Refusal) {
+	for {
+		if resp, refusal := c.register(ctx, req); refusal != refusalStillSkipping {
+			return resp, refusal
+		}
+	}
+}
+
+func (c *Controller) register(ctx context.Context, req *kmsg.BrokerRegistrationRequest) (*kmsg.BrokerRegistrationResponse, *Refusal) {
 	var refused *Refusal
 	resp := kmsg.NewPtrBrokerRegistrationResponse()
 	id, incarnation := ids.NodeID(req.BrokerID), ids.UUID(req.IncarnationID)
 	refusal := c.do(ctx, &operation{
-		why: fmt.Sprintf("broker %d restarted", id),
+		why:    fmt.Sprintf("broker %d restarted", id),
+		report: true,
 		decide: func(core *Core) (recs []metadata.Record) {
 			recs, refused = core.BrokerRegistration(req, time.Now())
 			return recs
@@ -126,6 +135,9 @@ func decideRegistration(ctx context.Context, c *Controller, _ Caller, req *kmsg.
 			resp.BrokerEpoch = now.Epoch
 		},
 	})
+	if refusal == nil && refused == refusalStillSkipping {
+		return nil, refused
+	}
 	if refusal == nil && refused != nil {
 		refusal = refused
 		c.deps.Logger.Warn("broker registration rejected", "broker", int32(id), "incarnation", incarnation.String(), "err", refused)
@@ -146,7 +158,7 @@ func decideHeartbeat(ctx context.Context, c *Controller, _ Caller, req *kmsg.Bro
 
 func decideISRChange(ctx context.Context, c *Controller, _ Caller, req *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, *Refusal) {
 	why := fmt.Sprintf("leader %d reported followers that caught up or lagged for longer than replica.lag.time.max.ms", req.BrokerID)
-	return decideAs(ctx, c, &operation{why: why}, func(core *Core) (*kmsg.AlterPartitionResponse, []metadata.Record) {
+	return decideAs(ctx, c, &operation{why: why, report: true}, func(core *Core) (*kmsg.AlterPartitionResponse, []metadata.Record) {
 		return core.AlterPartition(req)
 	})
 }
@@ -169,7 +181,7 @@ func decideDirectories(ctx context.Context, c *Controller, _ Caller, req *kmsg.A
 			return core.RestoreReplica(req, restore)
 		})
 	}
-	return decideAs(ctx, c, &operation{why: assignWhy(req)}, func(core *Core) (*kmsg.AssignReplicasToDirsResponse, []metadata.Record) {
+	return decideAs(ctx, c, &operation{why: assignWhy(req), report: true}, func(core *Core) (*kmsg.AssignReplicasToDirsResponse, []metadata.Record) {
 		return core.AssignReplicasToDirs(req)
 	})
 }

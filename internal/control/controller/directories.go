@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -137,24 +138,34 @@ func (c *Core) roomElsewhere(p *metadata.Partition, node ids.NodeID) bool {
 
 // Relieve decides on replicas in full directories that are in sync: they leave the ISR as soon as one with room is in it, so that a
 // partition is written on. Where none has room nothing changes: who is in sync serves what there is.
-func (c *Core) Relieve() Decision {
-	var recs []metadata.Record
+func (c *Core) Relieve() Decision { return unlessFruitless(&c.scans.nothingToRelieve, c.relieve) }
+
+func (c *Core) relieve() Decision {
+	full := map[ids.NodeID]*metadata.Broker{}
 	for b := range c.pending.Brokers() {
-		if len(b.FullDirs) == 0 {
-			continue
-		}
-		for t := range c.pending.Topics() {
-			for i, p := range t.Partitions {
-				if slices.Contains(p.ISR, b.ID) && b.Full(p) && c.roomElsewhere(p, b.ID) {
-					recs = c.withdraw(recs, t, i, b.ID, false)
-				}
-			}
-		}
-		if len(recs) > 0 { // of one broker: each partition changes once in a decision
-			return Decision{Why: fmt.Sprintf("the disk of broker %d is full", b.ID), Records: recs}
+		if len(b.FullDirs) > 0 {
+			full[b.ID] = b
 		}
 	}
-	return Decision{}
+	if len(full) == 0 {
+		return Decision{}
+	}
+	var d Decision
+	lowest := ids.NodeID(math.MaxInt32) // d is for that broker alone: each partition changes once in a decision
+	for at := range c.partitions {
+		for _, id := range at.p.ISR {
+			b := full[id]
+			if b == nil || id > lowest || !b.Full(at.p) || !c.roomElsewhere(at.p, id) {
+				continue
+			}
+			if id < lowest || d.Why == "" {
+				lowest = id
+				d = Decision{Why: fmt.Sprintf("the disk of broker %d is full", id)}
+			}
+			d.Records = c.withdraw(d.Records, at.t, at.index, id, false)
+		}
+	}
+	return d
 }
 
 // AssignReplicasToDirs decides on version 0: a broker says in which of its directories it has replicas (KIP-858; Java:

@@ -7,7 +7,8 @@
 // entry is committed and applied on this node. Requests enter through Controller.Do; apis has
 // one row for each API that it decides.
 //
-// Goroutines: one, Controller.loop; everything that Core holds belongs to it.
+// Goroutines: one, Controller.loop; everything that Core holds belongs to it. While it makes a plan,
+// a second one stands in for it: see runBeside.
 // Locks: Controller.mu guards what the quorum has told and the loop has yet to
 // take; deferred.Queue has its own. Both are leaves. Files: none.
 //

@@ -29,6 +29,7 @@ func (c *Core) ElectLeaders(req *kmsg.ElectLeadersRequest) (*kmsg.ElectLeadersRe
 		return ElectLeadersRefused(req, refuse(kerr.InvalidRequest, "election type %d is neither 0 (preferred) nor 1 (unclean)", req.ElectionType)), nil
 	}
 	e := election{core: c, unclean: req.ElectionType == electUnclean, decided: make(map[*metadata.Partition]bool)}
+	e.leaderRacks = c.settings().LeaderRacks
 	if req.Topics == nil {
 		for t := range c.pending.Topics() {
 			resp.Topics = append(resp.Topics, e.all(t))
@@ -53,20 +54,21 @@ func (c *Core) ElectLeaders(req *kmsg.ElectLeadersRequest) (*kmsg.ElectLeadersRe
 
 // election is one request on its way.
 type election struct {
-	core     *Core
-	unclean  bool
-	chosen   *ids.NodeID // for the partition at hand, if the request names a candidate
-	recs     []metadata.Record
-	decided  map[*metadata.Partition]bool // those of recs
-	messages errorMessageBudget
+	core        *Core
+	unclean     bool
+	leaderRacks []string
+	chosen      *ids.NodeID // for the partition at hand, if the request names a candidate
+	recs        []metadata.Record
+	decided     map[*metadata.Partition]bool // those of recs
+	messages    errorMessageBudget
 }
 
 func (e *election) all(t *metadata.Topic) kmsg.ElectLeadersResponseTopic {
 	out := kmsg.NewElectLeadersResponseTopic()
 	out.Topic = t.Name
-	for i := range t.Partitions {
-		if refusal := e.elect(t, int32(i)); refusal == nil || refusal.Code != kerr.ElectionNotNeeded {
-			addElection(&out, int32(i), refusal, &e.messages)
+	for i, p := range t.Partitions {
+		if e.needed(p) {
+			addElection(&out, int32(i), e.elect(t, int32(i)), &e.messages)
 		}
 	}
 	return out
@@ -83,11 +85,22 @@ func (e *election) named(topic string, number int32) *Refusal {
 	return e.elect(t, number)
 }
 
+func (e *election) preferred(p *metadata.Partition) ids.NodeID {
+	return e.core.byPreference(p.Replicas, e.leaderRacks)[0]
+}
+
+func (e *election) needed(p *metadata.Partition) bool {
+	if e.unclean {
+		return p.Leader == ids.NoNode
+	}
+	return p.Leader != e.preferred(p)
+}
+
 // elect decides on one partition that exists.
 func (e *election) elect(t *metadata.Topic, number int32) *Refusal {
 	p := t.Partitions[number]
-	preferred := e.core.byPreference(p.Replicas, e.core.settings().LeaderRacks)[0]
-	if !e.unclean && p.Leader == preferred || e.unclean && p.Leader != ids.NoNode || e.decided[p] {
+	preferred := e.preferred(p)
+	if !e.needed(p) || e.decided[p] {
 		return refuse(kerr.ElectionNotNeeded, "partition %d of topic %q does not need an election", number, t.Name)
 	}
 	if !e.unclean && e.core.pending.InMaintenance(preferred) {

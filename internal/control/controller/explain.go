@@ -10,9 +10,45 @@ import (
 	"github.com/moldau/moldau/internal/security/auth/scram"
 )
 
+// partitionLinesMax is how many partitions of one decision the log names above level DEBUG, beside
+// those that may have lost records. A line for each takes longer than the decision.
+const partitionLinesMax = 1000
+
+// partitionLog writes the lines about the partitions of one decision.
+type partitionLog struct {
+	logger     *slog.Logger
+	lines      int // that were meant to be above DEBUG
+	leaderless int
+}
+
+// levelFor returns the level of the next line.
+func (l *partitionLog) levelFor(wanted slog.Level) slog.Level {
+	if wanted > slog.LevelDebug {
+		l.lines++
+	}
+	if l.lines > partitionLinesMax {
+		return slog.LevelDebug
+	}
+	return wanted
+}
+
+func (l *partitionLog) summarize(why string) {
+	if l.lines <= partitionLinesMax {
+		return
+	}
+	level := slog.LevelInfo
+	if l.leaderless > 0 {
+		level = slog.LevelWarn
+	}
+	l.logger.Log(context.Background(), level, "more partitions changed, which only level DEBUG names",
+		"changed", l.lines, "named", partitionLinesMax, "without_leader", l.leaderless, "why", why)
+}
+
 // explain writes one line for every fence, election and change of in-sync replicas that
 // recs make of the image before, with the reason.
 func explain(logger *slog.Logger, before *metadata.Image, recs []metadata.Record, why string) {
+	partitions := &partitionLog{logger: logger}
+	defer partitions.summarize(why)
 	for _, rec := range recs {
 		switch rec := rec.(type) {
 		case *metadata.RegisterBrokerRecord:
@@ -43,7 +79,7 @@ func explain(logger *slog.Logger, before *metadata.Image, recs []metadata.Record
 			}
 		case *metadata.PartitionChangeRecord:
 			if t, ok := before.TopicByID(rec.TopicID); ok && !explainMove(logger, t, rec, why) {
-				explainPartition(logger, t, rec, why)
+				partitions.explain(t, rec, why)
 			}
 		}
 	}
@@ -65,11 +101,12 @@ func explainBroker(logger *slog.Logger, rec *metadata.BrokerChangeRecord, why st
 
 // explainMove logs rec and returns true, if rec changes the move of a partition.
 func explainMove(logger *slog.Logger, t *metadata.Topic, rec *metadata.PartitionChangeRecord, why string) bool {
+	if rec.Placement == nil {
+		return false
+	}
 	p := t.Partitions[rec.PartitionID]
 	attrs := []any{"topic", t.Name, "partition", rec.PartitionID, "from", originalOf(p), "why", why}
 	switch {
-	case rec.Placement == nil:
-		return false
 	case rec.Placement.Move != nil && rec.Placement.Move.Started:
 		logger.Info("reassignment started", append(attrs, "to", rec.Placement.Move.Target)...)
 	case rec.Placement.Move != nil:
@@ -91,7 +128,7 @@ func onlyCopy(p *metadata.Partition, node ids.NodeID) bool {
 	return len(p.Replicas) == 1 || slices.Equal(originalOf(p), alone) && slices.Equal(p.LastKnownELR, alone)
 }
 
-func explainPartition(logger *slog.Logger, t *metadata.Topic, rec *metadata.PartitionChangeRecord, why string) {
+func (l *partitionLog) explain(t *metadata.Topic, rec *metadata.PartitionChangeRecord, why string) {
 	p := t.Partitions[rec.PartitionID]
 	isr, elr := p.ISR, p.ELR
 	if rec.ISR != nil {
@@ -101,6 +138,7 @@ func explainPartition(logger *slog.Logger, t *metadata.Topic, rec *metadata.Part
 		elr = rec.ELR
 	}
 	level, what := slog.LevelInfo, "in-sync replicas changed"
+	lossy := false
 	switch {
 	case rec.Replicas != nil:
 		level, what = slog.LevelDebug, "replicas changed"
@@ -110,15 +148,23 @@ func explainPartition(logger *slog.Logger, t *metadata.Topic, rec *metadata.Part
 		level, what = slog.LevelDebug, "leader epoch bumped"
 	case rec.Leader == ids.NoNode:
 		level, what = slog.LevelWarn, "partition has no leader"
+		l.leaderless++
 	case rec.Leader != metadata.NoLeaderChange && !onlyCopy(p, rec.Leader) && !slices.Contains(p.ISR, rec.Leader) && !slices.Contains(p.ELR, rec.Leader):
 		level, what = slog.LevelWarn, "leader was not in sync: records may be lost"
+		lossy = true
 	case rec.Leader != metadata.NoLeaderChange:
 		what = "leader is elected"
+	}
+	if !lossy {
+		level = l.levelFor(level)
+	}
+	if !l.logger.Enabled(context.Background(), level) {
+		return
 	}
 	leader, epoch := p.Leader, p.LeaderEpoch
 	if rec.Leader != metadata.NoLeaderChange {
 		leader, epoch = rec.Leader, epoch+1
 	}
-	logger.Log(context.Background(), level, what, "topic", t.Name, "partition", rec.PartitionID, "leader", int32(leader), "before", int32(p.Leader),
+	l.logger.Log(context.Background(), level, what, "topic", t.Name, "partition", rec.PartitionID, "leader", int32(leader), "before", int32(p.Leader),
 		"epoch", int32(epoch), "isr", isr, "elr", elr, "why", why)
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -24,9 +26,24 @@ func TestWarningOfLossDuringAMove(t *testing.T) {
 		p.Move = &metadata.Move{Original: c.original, Target: both, Started: true}
 		var log strings.Builder
 		topic := &metadata.Topic{Name: "t", Partitions: []*metadata.Partition{&p}}
-		explainPartition(slog.New(slog.NewTextHandler(&log, nil)), topic, &metadata.PartitionChangeRecord{Leader: 1, ISR: one}, "heartbeat")
+		full := partitionLog{logger: slog.New(slog.NewTextHandler(&log, nil)), lines: partitionLinesMax} // which must not hide a loss
+		full.explain(topic, &metadata.PartitionChangeRecord{Leader: 1, ISR: one}, "heartbeat")
 		if strings.Contains(log.String(), "records may be lost") != c.warns {
 			t.Errorf("%s: %s", name, &log)
 		}
+	}
+}
+
+func TestALargeDecisionIsSummarized(t *testing.T) {
+	c := coreWithBrokers(t, 1)
+	_, recs := c.CreateTopics(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{newTopic("t", 1500, 1)}})
+	mustAccept(t, c, recs)
+	b, _ := c.pending.Broker(1)
+	var log strings.Builder
+	explain(slog.New(slog.NewTextHandler(&log, nil)), c.pending, c.fence(b), "silence")
+	lines := strings.Split(strings.TrimSpace(log.String()), "\n")
+	last := lines[len(lines)-1]
+	if len(lines) != partitionLinesMax+2 || !strings.Contains(last, "level=WARN") || !strings.Contains(last, "without_leader=1500") {
+		t.Errorf("%d lines, and the last is %s", len(lines), last)
 	}
 }

@@ -29,12 +29,10 @@ func (c *Core) Expire(now time.Time) Decision {
 	if !c.replicates() {
 		return Decision{}
 	}
-	for b := range c.pending.Brokers() {
-		s := c.session(b.ID, now)
-		if _, ok := c.settled(b.ID); !ok || s.silent || !s.over(now, c.config.SessionTimeout) {
-			continue
-		}
-		recs := c.fence(b)
+	silent := c.newlySilent(now)
+	for i, b := range silent {
+		s := c.sessions[b.ID]
+		recs := c.fenceSilent(b, silent[i:])
 		if more := len(recs) - changedAtOnce; more > 0 {
 			recs = recs[more:] // the first, which fences it, comes last
 		} else {
@@ -45,6 +43,17 @@ func (c *Core) Expire(now time.Time) Decision {
 		}
 	}
 	return Decision{}
+}
+
+// newlySilent returns the brokers whose sessions are over, where that has not been decided on.
+func (c *Core) newlySilent(now time.Time) (silent []*metadata.Broker) {
+	for b := range c.pending.Brokers() {
+		s := c.session(b.ID, now)
+		if _, ok := c.settled(b.ID); ok && !s.silent && s.over(now, c.config.SessionTimeout) {
+			silent = append(silent, b)
+		}
+	}
+	return silent
 }
 
 func silence(b *metadata.Broker, s *session, now time.Time) string {
@@ -67,11 +76,14 @@ func (c *Core) settled(id ids.NodeID) (*metadata.Broker, bool) {
 
 // fence fences b, where it is not, and takes it out of the partitions.
 func (c *Core) fence(b *metadata.Broker) []metadata.Record {
-	var recs []metadata.Record
-	if !b.Fenced {
-		recs = append(recs, &metadata.BrokerChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: true, InControlledShutdown: b.InControlledShutdown})
+	return c.withdrawAll(fenceRecords(b), b.ID)
+}
+
+func fenceRecords(b *metadata.Broker) []metadata.Record {
+	if b.Fenced {
+		return nil
 	}
-	return c.withdrawAll(recs, b.ID)
+	return []metadata.Record{&metadata.BrokerChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: true, InControlledShutdown: b.InControlledShutdown}}
 }
 
 // unfence lets b lead and be in sync, and has those partitions elect a leader that have

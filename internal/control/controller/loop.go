@@ -24,14 +24,20 @@ const (
 	entryBytesFull   = 512 << 10
 	// operationsAtOnce bounds how long the loop decides without listening to the quorum.
 	operationsAtOnce = 1000
+	// servingMax bounds that in time: in a large cluster, one request may take a tenth of a second.
+	servingMax = 50 * time.Millisecond
 	// looksPerSession is how often the loop looks for silent brokers in a session time.
 	looksPerSession = 10
 )
 
-// loopState belongs to the goroutine of loop.
+// loopState belongs to the goroutine that is in run.
 type loopState struct {
 	core *Core
 	next *operation // received and not yet served
+
+	looks      *time.Ticker
+	moreSilent chan struct{} // has an element where expire has left brokers for the next turn
+	planning   bool          // see runBeside
 
 	// This node leads in epoch, and has applied everything that earlier leaders committed.
 	leading bool
@@ -67,11 +73,24 @@ type acceptance struct {
 	why     string
 }
 
-// loop runs until Stop. What the quorum told before a request came is taken before it.
+// loop runs until Stop.
 func (c *Controller) loop() {
 	defer close(c.stopped)
-	look := time.NewTicker(c.config.SessionTimeout / looksPerSession)
-	defer look.Stop()
+	c.looks = time.NewTicker(c.config.SessionTimeout / looksPerSession)
+	defer c.looks.Stop()
+	c.run(c.stopping)
+	c.lose("the controller is stopping")
+	if c.next != nil {
+		c.decide(c.next)
+	}
+}
+
+// run takes turns until end is closed. What the quorum told before a request came is taken before it.
+//
+// Heartbeats go first. A turn may be long, and if each heartbeat had to wait for one, the sessions of
+// a few hundred brokers would end.
+func (c *Controller) run(end <-chan struct{}) {
+	ahead := 0 // heartbeats that have gone first since anything else had a chance
 	for {
 		c.takeEvents()
 		if c.next != nil && c.mayDecide() {
@@ -80,27 +99,41 @@ func (c *Controller) loop() {
 			c.serve(o)
 			continue
 		}
-		requests, heartbeats := c.requests, c.heartbeats
-		if !c.mayServe() {
-			requests = nil
-		}
-		if !c.mayDecide() {
-			heartbeats = nil
-		}
-		select {
-		case <-c.stopping:
-			c.lose("the controller is stopping")
-			if c.next != nil {
-				c.decide(c.next)
+		heartbeats, reports, requests := c.openQueues()
+		if ahead++; ahead <= len(c.core.sessions) {
+			select {
+			case c.next = <-heartbeats:
+				continue
+			default:
 			}
+		}
+		ahead = 0
+		select {
+		case <-end:
 			return
 		case <-c.wake:
-		case <-look.C:
+		case <-c.looks.C:
 			c.look()
+		case <-c.moreSilent:
+			c.fenceNow()
 		case c.next = <-requests:
+		case c.next = <-reports:
 		case c.next = <-heartbeats:
 		}
 	}
+}
+
+// openQueues returns nil in place of those whose operations have to wait.
+func (c *Controller) openQueues() (heartbeats, reports, requests <-chan *operation) {
+	switch {
+	case !c.mayDecide():
+		return nil, nil, nil
+	case !c.mayServe():
+		return c.heartbeats, nil, nil
+	case c.planning:
+		return c.heartbeats, c.reports, nil
+	}
+	return c.heartbeats, c.reports, c.requests
 }
 
 // mayDecide tells whether a request can be decided now, or told that this node does not lead.
@@ -111,14 +144,17 @@ func (c *Controller) mayServe() bool {
 	return c.mayDecide() && (!c.leading || len(c.inFlight) < entriesInFlightMax)
 }
 
-// serve decides on o and on everything else that waits already, and proposes it.
+// serve decides on o and, unless it is a heartbeat, on the requests that wait already, and proposes it.
 func (c *Controller) serve(o *operation) {
+	began, alone := time.Now(), o.heartbeatOf != nil
 	for n := 1; o != nil; n++ {
 		c.decide(o)
 		o = nil
-		if n < operationsAtOnce && len(c.inFlight) < entriesInFlightMax {
+		if !alone && n < operationsAtOnce && time.Since(began) < servingMax {
+			_, reports, requests := c.openQueues()
 			select {
-			case o = <-c.requests:
+			case o = <-requests:
+			case o = <-reports:
 			default:
 			}
 		}
@@ -142,6 +178,9 @@ func (c *Controller) decide(o *operation) {
 	}
 	recs, err := c.survive(o)
 	close(o.decided)
+	if err == nil && (!c.leading || c.draining) { // since a plan began
+		err = refuseNotController()
+	}
 	if err == nil {
 		err = c.accept(recs, o.why)
 	}
@@ -182,9 +221,8 @@ func (c *Controller) look() {
 	}
 	now := time.Now()
 	c.decideUnasked(c.core.BeginTimeline()) // after an upgrade
-	c.expire(now)
-	if c.mayServe() {
-		for c.decideUnasked(c.core.Relieve()) {
+	if c.expire(now) && c.mayServe() {
+		for c.decideUnasked(c.core.Relieve()) && !c.entryFull() {
 		}
 		c.decideUnasked(c.core.CreateFirstAdmin()) // after an upgrade
 		c.decideUnasked(c.core.Review(now))
@@ -199,20 +237,40 @@ func (c *Controller) look() {
 
 // moveReplicas takes reassignments a step further.
 func (c *Controller) moveReplicas(now time.Time) {
+	if c.planning {
+		return
+	}
 	plan, err := c.core.AutoBalance(now)
 	if err != nil {
 		c.deps.Logger.Warn("the balancer found no plan and will try again", "err", err)
 	}
+	if !c.leading {
+		return // since the plan began
+	}
 	c.decideUnasked(plan)
-	c.decideUnasked(c.core.RelieveDisks(now))
+	c.decideUnasked(c.core.RelieveDisks(time.Now()))
 	c.decideUnasked(c.core.CompleteMoves())
 	c.decideUnasked(c.core.StartMoves())
 }
 
-// expire fences who is gone or silent.
-func (c *Controller) expire(now time.Time) {
+// expire fences who is gone or silent, and reports whether that is done. It stops at a full entry, so
+// that the other brokers are heard while a rack is fenced.
+func (c *Controller) expire(now time.Time) (done bool) {
 	c.core.Look(now)
 	for !c.draining && c.decideUnasked(c.core.Expire(now)) {
+		if c.entryFull() {
+			signal(c.moreSilent)
+			return false
+		}
+	}
+	return true
+}
+
+// fenceNow is expire between two looks. Where nothing can be decided now, the next look does.
+func (c *Controller) fenceNow() {
+	if c.leading && !c.draining {
+		c.expire(time.Now())
+		c.propose()
 	}
 }
 
@@ -271,8 +329,10 @@ func (c *Controller) await(o *operation) {
 }
 
 // proposeFull proposes the entry being filled where that takes no more. It returns false where the quorum refused it.
-func (c *Controller) proposeFull() bool {
-	return c.entry.Count() < entryRecordsFull && c.entry.SizeBytes() < entryBytesFull || c.propose()
+func (c *Controller) proposeFull() bool { return !c.entryFull() || c.propose() }
+
+func (c *Controller) entryFull() bool {
+	return c.entry.Count() >= entryRecordsFull || c.entry.SizeBytes() >= entryBytesFull
 }
 
 // propose hands the entry being filled to the quorum. Where that refuses it, it returns false, and pending decisions are dropped.
@@ -317,10 +377,12 @@ func (c *Controller) takeEvents() {
 	events := c.mu.events
 	c.mu.events = nil
 	c.mu.Unlock()
+	gone := false
 	for i := range events {
 		switch e := &events[i]; {
 		case e.gone != nil:
-			c.takeGone(e.gone)
+			c.core.Gone(e.gone.node, e.gone.epoch, time.Now())
+			gone = true
 		case e.image != nil:
 			c.core.noteDeleted(e.deleted, e.image.Offset, time.Now())
 			c.takeImage(e.image, e.data)
@@ -328,18 +390,8 @@ func (c *Controller) takeEvents() {
 			c.takeLeader(e.leader, e.epoch)
 		}
 	}
-}
-
-// takeGone fences a broker at once; where nothing can be decided now, the next look does.
-func (c *Controller) takeGone(b *goneBroker) {
-	if !c.leading {
-		return
-	}
-	now := time.Now()
-	c.core.Gone(b.node, b.epoch, now)
-	if !c.draining {
-		c.expire(now)
-		c.propose()
+	if gone && len(c.moreSilent) == 0 { // or they are fenced in their turn
+		c.fenceNow()
 	}
 }
 

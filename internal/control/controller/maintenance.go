@@ -101,7 +101,9 @@ func (c *Core) maintenanceRecords(next metadata.MaintenanceRecord) []metadata.Re
 
 // Demote moves leaderships off the brokers in maintenance mode, wherever another broker is in sync.
 // Where there is more to do than one decision takes, it goes on with the next call.
-func (c *Core) Demote() Decision {
+func (c *Core) Demote() Decision { return unlessFruitless(&c.scans.nothingToDemote, c.demote) }
+
+func (c *Core) demote() Decision {
 	if c.pending.MaintenanceCount() == 0 {
 		return Decision{}
 	}

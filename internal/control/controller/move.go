@@ -140,6 +140,10 @@ type located struct {
 	p     *metadata.Partition
 }
 
+func (at located) name() ids.TopicPartition {
+	return ids.TopicPartition{Topic: at.t.Name, Partition: int32(at.index)}
+}
+
 // partitions yields all partitions, by topic name and number.
 func (c *Core) partitions(yield func(located) bool) {
 	for t := range c.pending.Topics() {

@@ -121,19 +121,19 @@ func (s *spread) over(brokers []*metadata.Broker, i, factor int) {
 		return
 	}
 	leader, round := i%size, i/size
-	left := []*metadata.Broker{brokers[leader]}
-	for j := range size - 1 {
-		left = append(left, brokers[(leader+1+(round+j)%(size-1))%size])
-	}
-	for len(s.replicas) < factor && len(left) > 0 {
-		at := slices.IndexFunc(left, func(b *metadata.Broker) bool { return !slices.Contains(s.racks, rackOf(b)) })
-		if at < 0 {
-			s.racks = s.racks[:0]
-			continue
+	want := min(factor, len(s.replicas)+size)
+	for j := 0; len(s.replicas) < want; j++ {
+		if j == size { // every rack has had its turn
+			j, s.racks = 0, s.racks[:0]
 		}
-		s.replicas = append(s.replicas, left[at].ID)
-		s.racks = append(s.racks, rackOf(left[at]))
-		left = slices.Delete(left, at, at+1)
+		b := brokers[leader]
+		if j > 0 {
+			b = brokers[(leader+1+(round+j-1)%(size-1))%size]
+		}
+		if !slices.Contains(s.racks, rackOf(b)) && !slices.Contains(s.replicas, b.ID) {
+			s.replicas = append(s.replicas, b.ID)
+			s.racks = append(s.racks, rackOf(b))
+		}
 	}
 }
 

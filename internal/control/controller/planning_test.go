@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -9,48 +10,132 @@ import (
 
 	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/balance"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-func TestHeartbeatsAreAnsweredDuringAPlan(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, q := startLeading(t, 0)
-		broker, _ := q.image().Broker(1)
-		beat := func(wantFence bool) *kmsg.BrokerHeartbeatResponse {
-			req := kmsg.NewPtrBrokerHeartbeatRequest()
-			req.BrokerID, req.BrokerEpoch, req.CurrentMetadataOffset, req.WantFence = 1, broker.Epoch, broker.Epoch, wantFence
-			SetUsage(req, Usage{FreeBytes: -1})
-			return ask[*kmsg.BrokerHeartbeatResponse](t.Context(), c, req)
-		}
-		beat(false)
+// liveCluster is a leading controller whose brokers send heartbeats when the test says so.
+type liveCluster struct {
+	t *testing.T
+	c *Controller
+	q *fakeQuorum
+}
 
-		finish, done := make(chan struct{}), make(chan int16)
-		c.planner = func(in balance.Input) ([]balance.Move, error) {
-			<-finish
-			return balance.Plan(in)
+// startLive makes brokers from 1 on, and topic "t" with two replicas.
+func startLive(t *testing.T, brokers int, partitions int32) liveCluster {
+	l := liveCluster{t: t}
+	l.c, l.q = startLeading(t, 0)
+	for id := 2; id <= brokers; id++ {
+		l.register(id)
+		l.beat(ids.NodeID(id))
+	}
+	l.create("t", partitions)
+	return l
+}
+
+func (l liveCluster) create(name string, partitions int32) {
+	req := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{newTopic(name, partitions, 2)}}
+	if code := ask[*kmsg.CreateTopicsResponse](l.t.Context(), l.c, req).Topics[0].ErrorCode; code != 0 {
+		l.t.Error(kerr.ErrorForCode(code))
+	}
+}
+
+func (l liveCluster) register(id int) {
+	resp := ask[*kmsg.BrokerRegistrationResponse](l.t.Context(), l.c, registration(id, 900+id, testID(800+id)))
+	if err := RegistrationError(resp); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func (l liveCluster) beat(brokers ...ids.NodeID) {
+	for _, id := range brokers {
+		b, _ := l.q.image().Broker(id)
+		req := &kmsg.BrokerHeartbeatRequest{BrokerID: int32(id), BrokerEpoch: b.Epoch, CurrentMetadataOffset: b.Epoch}
+		SetUsage(req, Usage{FreeBytes: -1})
+		if resp := ask[*kmsg.BrokerHeartbeatResponse](l.t.Context(), l.c, req); resp.ErrorCode != 0 || resp.IsFenced {
+			l.t.Errorf("broker %d: error %v, fenced %t", id, kerr.ErrorForCode(resp.ErrorCode), resp.IsFenced)
 		}
-		go func() {
-			req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-			balance.Attach(&req.UnknownTags, balance.Command{Action: balance.Balance})
-			done <- ask[*kmsg.AlterPartitionAssignmentsResponse](t.Context(), c, req).ErrorCode
-		}()
-		for range 12 { // two sessions
+	}
+}
+
+// beginDrain returns once the plan for draining broker 1 is under way. finish lets it end.
+func (l liveCluster) beginDrain() (finish func(want *kerr.Error)) {
+	l.beat(1)
+	release, done := make(chan struct{}), make(chan int16)
+	l.c.core.planner = func(in balance.Input) ([]balance.Move, error) {
+		<-release
+		return balance.Plan(in)
+	}
+	go func() {
+		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		balance.Attach(&req.UnknownTags, balance.Command{Action: balance.Drain, Brokers: []ids.NodeID{1}})
+		done <- ask[*kmsg.AlterPartitionAssignmentsResponse](l.t.Context(), l.c, req).ErrorCode
+	}()
+	synctest.Wait()
+	return func(want *kerr.Error) {
+		close(release)
+		take(l.t, done, 1, want)
+		synctest.Wait()
+	}
+}
+
+func (l liveCluster) wantFailedOver(id ids.NodeID) {
+	l.t.Helper()
+	topic, _ := l.q.image().Topic("t")
+	for i, p := range topic.Partitions {
+		if p.Leader == id || slices.Contains(p.ISR, id) {
+			l.t.Errorf("partition %d still counts on broker %d: %+v", i, id, p)
+		}
+	}
+}
+
+func TestAPlanHoldsUpNoFailover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startLive(t, 5, 20)
+		finish := l.beginDrain()
+		go l.create("later", 20)
+
+		gone, _ := l.q.image().Broker(5)
+		l.c.BrokerGone(5, gone.Epoch)
+		synctest.Wait()
+		l.wantFailedOver(5)
+		for range 12 { // two sessions, in which broker 4 is silent
 			time.Sleep(testConfig.SessionTimeout / 6)
-			if resp := beat(false); resp.ErrorCode != 0 || resp.IsFenced {
-				t.Errorf("during the plan: error %v, fenced %t", kerr.ErrorForCode(resp.ErrorCode), resp.IsFenced)
+			l.beat(1, 2, 3)
+		}
+		l.wantFailedOver(4)
+		l.register(6)
+		finish(nil)
+
+		l.wantFailedOver(4)
+		img := l.q.image()
+		if state := img.Balancer(); !slices.Equal(state.Joined, []ids.NodeID{6}) || !slices.Equal(state.Draining, []ids.NodeID{1}) || img.TopicCount() != 2 {
+			t.Errorf("%+v, and %d topics", state, img.TopicCount())
+		}
+		for topic := range img.Topics() {
+			for i, p := range topic.Partitions {
+				if slices.Contains(p.Target(), 1) {
+					t.Errorf("partition %d of %s stays on the drained broker", i, topic.Name)
+				}
 			}
 		}
-		if resp := beat(true); resp.ErrorCode != kerr.RequestTimedOut.Code {
-			t.Errorf("a heartbeat that changes the broker got %v during the plan", kerr.ErrorForCode(resp.ErrorCode))
-		}
-		close(finish)
-		take(t, done, 1, nil)
-
-		time.Sleep(testConfig.SessionTimeout / 2)
-		if broker, _ = q.image().Broker(1); broker.Fenced {
-			t.Error("the broker is fenced after the plan")
-		}
-		if resp := beat(true); resp.ErrorCode != 0 || !resp.IsFenced {
-			t.Errorf("after the plan: error %v, fenced %t", kerr.ErrorForCode(resp.ErrorCode), resp.IsFenced)
-		}
 	})
+}
+
+// Another controller may have changed anything in between.
+func TestAPlanOfAnEarlierEpochIsDropped(t *testing.T) {
+	for _, leadsAgain := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			l := startLive(t, 3, 6)
+			finish := l.beginDrain()
+			l.q.loseTo(0)
+			if leadsAgain {
+				l.q.lead()
+			}
+			synctest.Wait()
+			finish(kerr.NotController)
+			if img := l.q.image(); img.MoveCount() > 0 || len(img.Balancer().Draining) > 0 {
+				t.Errorf("%d moves, %+v", img.MoveCount(), img.Balancer())
+			}
+		})
+	}
 }

@@ -76,17 +76,36 @@ func (c *Core) skipLost(report custody.Report) (recs []metadata.Record) {
 	if !report.RolledBack {
 		return nil
 	}
-	for at := range c.partitions {
-		if p := *at.p; p.LeaderEpoch <= report.LeaderEpoch {
-			p.LeaderEpoch = EpochBeyond(report.LeaderEpoch)
-			recs = append(recs, replacePartition(at.t, at.index, p))
-		}
-	}
+	recs = c.skipLostEpochs(report)
 	if c.pending.NextProducerID() <= report.NextProducerID {
 		recs = append(recs, ProducerIDsBeyond(report.NextProducerID))
 	}
 	recs = append(recs, revokeAllTokens(c.pending)...)
 	return append(recs, PauseCleanup())
+}
+
+// skippedAtOnce bounds the partitions whose epochs one decision raises: about 2 MB of records.
+const skippedAtOnce = 20_000
+
+// refusalStillSkipping comes with records. The registration is to be decided again once they are committed.
+var refusalStillSkipping = refuse(kerr.RequestTimedOut, "the controller is still raising leader epochs after a rollback")
+
+// skipLostEpochs returns up to skippedAtOnce records. Those of a later call go on where they end.
+func (c *Core) skipLostEpochs(report custody.Report) (recs []metadata.Record) {
+	if !report.RolledBack {
+		return nil
+	}
+	beyond := EpochBeyond(report.LeaderEpoch) // the same at the end of the range
+	for at := range c.partitions {
+		if p := *at.p; p.LeaderEpoch <= report.LeaderEpoch && p.LeaderEpoch != beyond {
+			p.LeaderEpoch = beyond
+			recs = append(recs, replacePartition(at.t, at.index, p))
+		}
+		if len(recs) == skippedAtOnce {
+			break
+		}
+	}
+	return recs
 }
 
 // EpochBeyond returns a leader epoch above all that lost decisions may have given out after e.

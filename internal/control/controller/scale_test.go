@@ -3,11 +3,16 @@ package controller
 import (
 	"fmt"
 	"runtime"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/control/custody"
 	"github.com/moldau/moldau/internal/control/metadata"
+	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
 // manyPartitions are ways to ask for n partitions.
@@ -117,6 +122,83 @@ func TestABrokerOfManyPartitionsIsFencedAndComesBack(t *testing.T) {
 	if decisions > topics*partitions/changedAtOnce+1 { // one with each look
 		t.Errorf("that took %d decisions", decisions)
 	}
+}
+
+// beatFor has brokers 1 to n send heartbeats for two sessions, each of which must be granted in time.
+func (l liveCluster) beatFor(n int) {
+	var all sync.WaitGroup
+	for i := range n {
+		all.Go(func() {
+			for range 12 {
+				l.beat(ids.NodeID(i + 1))
+				time.Sleep(testConfig.SessionTimeout / 6)
+			}
+		})
+	}
+	all.Wait()
+}
+
+func TestSlowRequestsHoldUpNoHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startLive(t, 50, 1)
+		var requests sync.WaitGroup
+		for range 30 {
+			requests.Go(func() {
+				l.c.do(t.Context(), &operation{decide: func(*Core) []metadata.Record {
+					time.Sleep(200 * time.Millisecond)
+					return nil
+				}})
+			})
+		}
+		l.beatFor(50)
+		requests.Wait()
+	})
+}
+
+// slowProposals makes each entry cost the loop some time.
+type slowProposals struct{ Quorum }
+
+func (s slowProposals) Propose(epoch ids.LeaderEpoch, data []byte) error {
+	time.Sleep(400 * time.Millisecond)
+	return s.Quorum.Propose(epoch, data)
+}
+
+func TestFencingManyBrokersHoldsUpNoHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startLive(t, 8, 9000) // each broker's partitions fill an entry
+		synctest.Wait()
+		l.c.deps.Quorum = slowProposals{l.q}
+		l.beatFor(2)
+		for id := ids.NodeID(3); id <= 8; id++ {
+			l.wantFailedOver(id)
+		}
+	})
+}
+
+// The epochs of all partitions do not fit one entry.
+func TestABrokerOfALargeClusterRegistersAfterARollback(t *testing.T) {
+	topics := 15
+	if testing.Short() || raceDetector {
+		topics = 3
+	}
+	synctest.Test(t, func(t *testing.T) {
+		l := startLive(t, 2, 1)
+		for i := range topics {
+			l.create(fmt.Sprint("t", i), 9000)
+		}
+		req := registration(3, 903, testID(803))
+		custody.ReportField.Set(&req.UnknownTags, custody.Report{RolledBack: true, LeaderEpoch: 7})
+		if err := RegistrationError(ask[*kmsg.BrokerRegistrationResponse](t.Context(), l.c, req)); err != nil {
+			t.Fatal(err)
+		}
+		for topic := range l.q.image().Topics() {
+			for i, p := range topic.Partitions {
+				if p.LeaderEpoch != EpochBeyond(7) {
+					t.Fatalf("partition %d of %s has epoch %d", i, topic.Name, p.LeaderEpoch)
+				}
+			}
+		}
+	})
 }
 
 func BenchmarkFiveThousandPartitions(b *testing.B) {
