@@ -432,3 +432,6 @@ func splitHostPort(text string) (host string, number int32, err error) {
 	}
 	return host, int32(n), nil
 }
+
+// PacesDisks returns log.pacing.enable.
+func (b *Broker) PacesDisks() bool { return b.values.flag("log.pacing.enable") }

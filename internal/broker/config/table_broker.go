@@ -222,6 +222,8 @@ var generalSettings = []Setting{
 		Doc: "Default of the topic setting message.timestamp.before.max.ms."},
 	{Name: "log.message.timestamp.type", Type: String, Default: "CreateTime", Valid: oneOf("CreateTime", "LogAppendTime"), Mode: ClusterWide,
 		Doc: "Default of the topic setting message.timestamp.type."},
+	{Name: "log.pacing.enable", Type: Boolean, Default: "true", Ours: true,
+		Doc: "Whether a server on Linux writes segments to disk as they grow and frees deleted ones in steps, which keeps latency low. It does not change durability."},
 	{Name: "log.preallocate", Type: Boolean, Default: "false", Mode: ClusterWide,
 		Doc: "Default of the topic setting preallocate."},
 	{Name: "log.retention.bytes", Type: Long, Unit: "bytes", Default: "-1", Mode: ClusterWide,

@@ -28,6 +28,9 @@ func (p Process) StartBroker(ctx context.Context, cfg *config.Broker, logger *sl
 	relaxTimers()
 	limitMemory(memlimit.FromCgroup, logger)
 	deps := systemDeps(logger)
+	if cfg.PacesDisks() {
+		deps.FS = vfs.Paced
+	}
 	deps.LogLevel = level
 	deps.Profiles = profiles()
 	deps.OwnsProcess = true

@@ -19,6 +19,11 @@
 // Once half of the Go scheduler's Ps are blocked in fdatasync, further syncs are submitted to
 // kernel threads with io_submit (ADR 0026), so that a slow disk does not stall other goroutines.
 //
+// # Pacing
+//
+// [Paced] is OS with the same guarantees, but keeps the disk's queue and write cache short: it writes
+// growing files behind their writers, and frees large files in steps (ADR 0084).
+//
 // Mem, Fault, OS and the asynchronous syncs each have one lock, which is a leaf. The package does
 // not support memory mapping or links.
 package vfs

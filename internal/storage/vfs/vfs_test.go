@@ -20,6 +20,7 @@ func everyFS(t *testing.T, test func(t *testing.T, fsys FS, dir string)) {
 		}
 	}
 	t.Run("os", func(t *testing.T) { test(t, OS, t.TempDir()) })
+	t.Run("paced", func(t *testing.T) { test(t, Paced, t.TempDir()) })
 	t.Run("mem", mem(func(f FS) FS { return f }))
 	t.Run("fault", mem(func(f FS) FS { return NewFault(f) }))
 }
@@ -239,7 +240,7 @@ func TestOSFile(t *testing.T) {
 		f, err := fsys.Open(filepath.Join(dir, "f"))
 		must(t, err)
 		defer f.Close()
-		if got := OSFile(f) != nil; got != (fsys == OS) {
+		if got := OSFile(f) != nil; got != (fsys == OS || fsys == Paced) {
 			t.Fatalf("OSFile gives a file: %v", got)
 		}
 	})

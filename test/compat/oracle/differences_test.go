@@ -44,6 +44,7 @@ var differences = []expected{
 	{32, ``, `Configs\{console\.[a-z.]+\}\.`, "the settings of the web console exist only in Moldau"},
 	{32, ``, `Configs\{drained\.log\.dirs\}\.`, "ADR 0081: drains of directories exist only in Moldau"},
 	{32, ``, `Configs\{(debug\.bundle\.enable|expected\.cluster\.id)\}\.`, "ADR 0083: debug bundles and the expected cluster id exist only in Moldau"},
+	{32, ``, `Configs\{log\.pacing\.enable\}\.`, "ADR 0084: paced disks exist only in Moldau"},
 	{32, ``, `Configs\{audit\.[a-z]+\}\.`, "the settings of the audit log exist only in Moldau"},
 	{32, ``, `Configs\{(telemetry\.(max\.series|otlp\.[a-z]+)|metric\.reporters)\}\.`, "ADR 0070: Moldau has settings for client metrics where Apache Kafka has a plugin"},
 	{32, ``, `Configs\{cluster\.secret\.file\}\.`, "ADR 0015: cluster.secret.file exists only in Moldau"},
