@@ -156,6 +156,7 @@ func (s *sustain) load(ctx context.Context, hangUp func()) {
 		others.Go(func() { check(t.follow()) })
 	}
 	producers.Go(func() { check(s.disturb(ctx)) })
+	producers.Go(func() { check(s.changeMetadata(ctx)) })
 	sending, sent := context.WithCancel(ctx)
 	others.Go(func() {
 		if sleep(sending, s.end()+drainLimit) == nil {

@@ -102,7 +102,7 @@ func Report(steps []Step, diskMBs float64) string {
 	}
 	for _, c := range scenarios {
 		m.table(c.name, "side", "step", "offered MB/s", "MB/s", "ack p50, p99, p99.9 ms", "consumer", "client late",
-			"p99 ratio (≤ 1)", "CPU s/GB, brokers; client", "deleted MB", "result")
+			"metadata change", "p99 ratio (≤ 1)", "CPU s/GB, brokers; client", "deleted MB", "result")
 		for _, s := range c.moldau {
 			m.step(s, latencyRatios(s, named(c.kafka, s.Name), p99))
 		}
@@ -123,7 +123,7 @@ func (m *markdown) step(s Step, ratios string) {
 	}
 	cpu := fmt.Sprintf("%.2f; %.2f", cmp.Or(s.Broker, &measure.Use{}).CPUGB, s.Client.CPUGB)
 	m.row(s.Side, s.Name, whole(s.Offered), whole(s.MBs), spread(s.Latency), spread(s.EndToEnd), spread(s.Late),
-		ratios, cpu, whole(s.Deleted), result)
+		spread(s.Metadata), ratios, cpu, whole(s.Deleted), result)
 }
 
 func whole(x float64) string {

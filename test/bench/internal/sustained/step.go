@@ -27,6 +27,7 @@ type Step struct {
 
 	EndToEnd *measure.Quantiles `json:"e2e_us,omitempty"`
 	Late     *measure.Quantiles `json:"client_late_us,omitempty"`
+	Metadata *measure.Quantiles `json:"metadata_change_us,omitempty"`
 
 	Errors     map[string]int `json:"errors,omitempty"`
 	Unsent     int64          `json:"unsent_batches"`
