@@ -386,7 +386,7 @@ fault-link: ## Link three nodes to three Apache Kafka brokers under kills and cu
 	test/fault/link/run.sh
 
 fault-write-back: ## Check on a failing loop device that paced write-back hides no error from a sync; needs root
-	CGO_ENABLED=0 unshare --mount go test -trimpath -tags loopdisk -count=1 -run Pacing ./internal/storage/vfs
+	CGO_ENABLED=0 unshare --mount go test -trimpath -tags loopdisk -count=1 ./internal/storage/vfs
 
 fault-small-disk: ## Write and read a tiered topic of ten times the size of the disk; needs root
 	test/fault/small_disk.sh

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/control/quorum"
 	"github.com/moldau/moldau/internal/kafka/backupapi"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
@@ -29,7 +30,7 @@ func (p Process) StartBroker(ctx context.Context, cfg *config.Broker, logger *sl
 	limitMemory(memlimit.FromCgroup, logger)
 	deps := systemDeps(logger)
 	if cfg.PacesDisks() {
-		deps.FS = vfs.Paced
+		deps.FS = vfs.Paced(quorum.DirName())
 	}
 	deps.LogLevel = level
 	deps.Profiles = profiles()

@@ -22,6 +22,9 @@ import (
 // metadataLog is the partition that holds the Raft log. It also names the log's directory.
 var metadataLog = ids.TopicPartition{Topic: "__cluster_metadata", Partition: 0}
 
+// DirName returns the name of the directory that holds the log, the snapshots and quorum-state.
+func DirName() string { return metadataLog.String() }
+
 // metadataTopicID is the id that Kafka has reserved for it (Uuid.METADATA_TOPIC_ID).
 var metadataTopicID = ids.TopicID{15: 1}
 

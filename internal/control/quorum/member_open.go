@@ -21,7 +21,7 @@ func OpenMember(cfg Config, state StateMachine, send func(Message)) (*Member, er
 		return nil, err
 	}
 	m := &Member{
-		cfg: cfg, dir: filepath.Join(cfg.Dir, metadataLog.String()), state: state, send: send,
+		cfg: cfg, dir: filepath.Join(cfg.Dir, DirName()), state: state, send: send,
 		snapshotMax: snapshotDataBytesMax, loggedDrops: make(map[dropKey]struct{}), routes: make(map[uint64]ids.NodeID),
 	}
 	m.lead.progress = make(map[uint64]replicaProgress[uint64])

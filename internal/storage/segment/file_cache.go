@@ -62,8 +62,9 @@ type cachedFile struct {
 // Handle is a reference-counted open file. Users call Release, never Close.
 type Handle struct {
 	vfs.File
-	refs atomic.Int32 // one for each user, plus one while the cache holds it; closed at 0
-	log  logFile      // reads File; used only for log files
+	refs  atomic.Int32 // one for each user, plus one while the cache holds it; closed at 0
+	log   logFile      // reads File; used only for log files
+	ahead vfs.ReadAhead
 }
 
 func (h *Handle) acquire() bool {

@@ -43,6 +43,7 @@ func (s *Segment) Read(req ReadRequest) (slice Slice, found bool, err error) {
 		h.Release()
 	} else {
 		slice.handle = h
+		h.ahead.After(h.File, slice.span().to, int64(slice.bytes), r.size)
 	}
 	return slice, found, err
 }

@@ -34,6 +34,7 @@ type (
 )
 
 const (
+	opSync       = 2 // IOCB_CMD_FSYNC
 	opDataSync   = 3 // IOCB_CMD_FDSYNC, since Linux 4.18
 	flagNotifyFD = 1 // IOCB_FLAG_RESFD
 
@@ -75,7 +76,7 @@ var theAside = sync.OnceValues(func() (*aside, error) {
 	}
 	probe := os.NewFile(uintptr(fd), "sync")
 	defer probe.Close()
-	return a, a.sync(probe)
+	return a, a.sync(probe, opDataSync)
 })
 
 // SyncsAside tells whether some Ps are left to other goroutines while files are synced, however slow their disk is.
@@ -84,14 +85,15 @@ func SyncsAside() bool {
 	return err == nil
 }
 
-// sync is fdatasync. After an error that is errNotAside nothing has happened.
-func (a *aside) sync(f *os.File) error {
+// sync is fsync or fdatasync. After an error that is errNotAside nothing has happened.
+func (a *aside) sync(f *os.File, op uint16) error {
 	s, err := a.take()
 	if err != nil {
 		return err
 	}
 	err = onFD(f, func(fd int) error {
 		s.request.fd = uint32(fd)
+		s.request.op = op
 		request := &s.request
 		// The kernel has read the request, and holds the file, when this returns.
 		if _, _, errno := unix.RawSyscall(unix.SYS_IO_SUBMIT, a.context, 1, uintptr(unsafe.Pointer(&request))); errno != 0 {
@@ -126,7 +128,7 @@ func (a *aside) take() (*asideSync, error) {
 		return nil, fmt.Errorf("%w: eventfd: %w", errNotAside, err)
 	}
 	s := &asideSync{
-		request: ioRequest{data: uint64(len(a.syncs)), op: opDataSync, flags: flagNotifyFD, notifyFD: uint32(fd)},
+		request: ioRequest{data: uint64(len(a.syncs)), flags: flagNotifyFD, notifyFD: uint32(fd)},
 		done:    os.NewFile(uintptr(fd), "eventfd"),
 	}
 	a.syncs = append(a.syncs, s)
@@ -177,17 +179,27 @@ func (a *aside) ended(events []ioEvent) (int, error) {
 // keeping counts the syncs that keep a P.
 var keeping atomic.Int32
 
-// syncData is fdatasync. As long as half the Ps are left to others it is called here: to have it done aside takes two wake-ups more.
-func syncData(f *os.File) error {
+func syncData(f *os.File) error { return syncHereOrAside(f, unix.Fdatasync, opDataSync) }
+
+func syncNames(dir *os.File) error {
+	if err := syncHereOrAside(dir, unix.Fsync, opSync); err != nil {
+		return &os.PathError{Op: "sync", Path: dir.Name(), Err: err}
+	}
+	return nil
+}
+
+// syncHereOrAside makes the call itself as long as half the Ps are left to others, because a kernel
+// thread takes two more wake-ups.
+func syncHereOrAside(f *os.File, call func(fd int) error, op uint16) error {
 	if keeping.Add(1) > int32(runtime.GOMAXPROCS(0)/2) {
 		keeping.Add(-1)
 		if a, err := theAside(); err == nil {
-			if err := a.sync(f); !errors.Is(err, errNotAside) {
+			if err := a.sync(f, op); !errors.Is(err, errNotAside) {
 				return err
 			}
 		}
 		keeping.Add(1)
 	}
 	defer keeping.Add(-1)
-	return onFD(f, unix.Fdatasync)
+	return onFD(f, call)
 }

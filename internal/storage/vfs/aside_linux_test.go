@@ -73,7 +73,7 @@ func TestAsideSyncs(t *testing.T) {
 				if _, err := f.Write([]byte("more")); err != nil {
 					t.Error(err)
 				}
-				err := a.sync(f)
+				err := a.sync(f, opDataSync)
 				if errors.Is(err, errNotAside) {
 					continue // too many at a time
 				}
@@ -137,7 +137,7 @@ func TestAsideCannot(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	if err := a.sync(w); !errors.Is(err, errNotAside) {
+	if err := a.sync(w, opDataSync); !errors.Is(err, errNotAside) {
 		t.Errorf("a pipe: %v", err)
 	}
 	keeping.Add(1 << 20) // as if all Ps were kept: syncData tries aside first

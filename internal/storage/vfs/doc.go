@@ -21,8 +21,9 @@
 //
 // # Pacing
 //
-// [Paced] is OS with the same guarantees, but keeps the disk's queue and write cache short: it writes
-// growing files behind their writers, and frees large files in steps (ADR 0084).
+// [Paced] returns OS with the same guarantees, but keeps the disk's queue and write cache short: it writes
+// growing files behind their writers, and frees large files in steps (ADR 0084). [ReadAhead] loads a
+// file ahead of its reader.
 //
 // Mem, Fault, OS and the asynchronous syncs each have one lock, which is a leaf. The package does
 // not support memory mapping or links.

@@ -11,6 +11,8 @@ import (
 // syncData is F_FULLFSYNC, which os.File.Sync uses here: plain fsync stops at the drive's cache.
 func syncData(f *os.File) error { return f.Sync() }
 
+func syncNames(dir *os.File) error { return dir.Sync() }
+
 // lockFile needs one lock only: on macOS a flock and Apache Kafka's fcntl lock exclude each other.
 func lockFile(f *os.File) error { return flock(f) }
 

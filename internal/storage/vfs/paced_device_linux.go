@@ -23,10 +23,10 @@ const (
 // device paces the bulk I/O of this process on one file system, so that the disk's queue stays
 // short. A small sync, such as the quorum's, waits for that queue several times (ADR 0084).
 //
-// It has goroutines only while there is work. It blocks only on mutexes, because tests in
-// different synctest bubbles share it.
+// It has goroutines only while there is work.
 type device struct {
-	backlog struct {
+	priority priority
+	backlog  struct {
 		sync.Mutex                // leaf
 		files      []*writeBehind // once for each chunk, oldest first; some may be written already
 		draining   bool           // the goroutine is running
@@ -107,6 +107,7 @@ func (d *device) writeChunk(w *writeBehind) bool {
 	if len(d.window.started) == windowChunks {
 		d.awaitOldestLocked()
 	}
+	d.priority.yield()
 	c.pages.start(c.off, c.n)
 	d.window.started = append(d.window.started, c)
 	return true

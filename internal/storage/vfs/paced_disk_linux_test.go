@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/moldau/moldau/internal/base/synctest"
 )
 
 func command(t *testing.T, name string, args ...string) {
@@ -34,9 +36,9 @@ func mountFailingDisk(t *testing.T) (dir string, repair func()) {
 func TestPacingHidesNoWriteError(t *testing.T) {
 	for name, sync := range map[string]func(t *testing.T, dir string, f File) error{
 		"the writer's descriptor": func(_ *testing.T, _ string, f File) error { return OSFile(f).Sync() },
-		"the file system":         func(_ *testing.T, dir string, _ File) error { return Paced.SyncFS(dir) },
+		"the file system":         func(_ *testing.T, dir string, _ File) error { return paced.SyncFS(dir) },
 		"a file that is opened later": func(t *testing.T, _ string, f File) error {
-			later, err := Paced.OpenExisting(OSFile(f).Name())
+			later, err := paced.OpenExisting(OSFile(f).Name())
 			must(t, err)
 			defer later.Close()
 			return later.Sync()
@@ -45,10 +47,10 @@ func TestPacingHidesNoWriteError(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Cleanup(lostWrites.byFile.Clear)
 			dir, repair := mountFailingDisk(t)
-			lock, err := Paced.Lock(filepath.Join(dir, ".lock"))
+			lock, err := paced.Lock(filepath.Join(dir, ".lock"))
 			must(t, err)
 			defer lock.Close()
-			f, err := Paced.Create(filepath.Join(dir, "segment"))
+			f, err := paced.Create(filepath.Join(dir, "segment"))
 			must(t, err)
 			defer f.Close()
 			const size = 16 * chunkBytes
@@ -83,4 +85,32 @@ func TestPacingWritesOnlyItsRange(t *testing.T) {
 	if got := left * uint64(unix.Getpagesize()); got != 2*chunkBytes {
 		t.Errorf("%d bytes are not written, want the second half", got)
 	}
+}
+
+func TestReadAheadLoadsWhatAFastReaderNeedsNext(t *testing.T) {
+	dir, repair := mountFailingDisk(t)
+	repair()
+	const read, size = 1 << 20, 64 << 20
+	must(t, ReplaceFile(OS, dir, "segment", make([]byte, size)))
+	f, err := OS.Open(filepath.Join(dir, "segment"))
+	must(t, err)
+	defer f.Close()
+	fd := int(OSFile(f).Fd())
+	must(t, unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED))
+	synctest.Test(t, func(t *testing.T) {
+		var ahead ReadAhead
+		cachedAfter := func(off int64) int {
+			ahead.After(f, off, read, size)
+			synctest.Wait()
+			var st unix.Cachestat_t
+			must(t, unix.Cachestat(uint(fd), &unix.CachestatRange{}, &st, 0))
+			return int(st.Cache) * unix.Getpagesize()
+		}
+		if got := cachedAfter(read); got != 0 {
+			t.Errorf("a single read has loaded %d bytes", got)
+		}
+		if got := cachedAfter(2 * read); got != readAheadBytesMax {
+			t.Errorf("the second read has loaded %d bytes", got)
+		}
+	})
 }

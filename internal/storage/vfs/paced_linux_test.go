@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/internal/base/synctest"
 )
@@ -133,10 +134,10 @@ func TestPacedRemovalKeepsTheContentForOtherUsers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			must(t, ReplaceFile(Paced, dir, "segment", content))
+			must(t, ReplaceFile(paced, dir, "segment", content))
 			must(t, os.WriteFile(filepath.Join(dir, "unused"), content, filePerm))
 			read := keep(t, filepath.Join(dir, "segment"))
-			must(t, Paced.RemoveAll(dir))
+			must(t, paced.RemoveAll(dir))
 			if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("the directory is still there: %v", err)
 			}
@@ -145,4 +146,33 @@ func TestPacedRemovalKeepsTheContentForOtherUsers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBulkWritesYieldWithoutStarving(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &countingPages{t: t, disk: new(countingDisk)}
+		w := &writeBehind{pages: p}
+		w.wrote(0, 1<<30)
+		waitBeside := func(urgent time.Duration, chunks int) (waited time.Duration) {
+			go p.disk.priority.run(func() error {
+				time.Sleep(urgent)
+				return nil
+			})
+			synctest.Wait()
+			for range chunks {
+				began := time.Now()
+				p.disk.writeChunk(w)
+				waited += time.Since(began)
+				time.Sleep(10 * time.Millisecond)
+			}
+			time.Sleep(time.Hour)
+			return waited
+		}
+		if got := waitBeside(30*time.Millisecond, 3); got != 30*time.Millisecond+urgentLinger {
+			t.Errorf("waited %v for an operation of 30 ms", got)
+		}
+		if got := waitBeside(time.Minute, 1000); got < 2*time.Second || got > 3*time.Second {
+			t.Errorf("waited %v in 10 s of work, want a fifth of the whole", got)
+		}
+	})
 }

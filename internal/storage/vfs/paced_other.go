@@ -2,5 +2,5 @@
 
 package vfs
 
-// Paced is OS. Only Linux paces write-back and removals.
-var Paced = OS
+// Paced returns OS. Only Linux paces write-back and removals.
+func Paced(urgentDir string) FS { return OS }

@@ -18,9 +18,9 @@ const freeAtOnceBytes = 1 << 20
 // Remove frees a large file in steps, and only a few at a time on its device.
 // Freeing gigabytes at once holds up the disk's other work, above all with online discard. The
 // space is free when it returns, unless the file is still in use.
-func (pacedFS) Remove(name string) error {
+func (p pacedFS) Remove(name string) error {
 	info, err := os.Lstat(name)
-	if err != nil || !info.Mode().IsRegular() || info.Size() <= freeAtOnceBytes || !freesInSteps(name) {
+	if err != nil || !info.Mode().IsRegular() || info.Size() <= freeAtOnceBytes || !freesInSteps(name) || p.priorityIn(filepath.Dir(name)) != nil {
 		return os.Remove(name)
 	}
 	d := deviceFor(DeviceOf(info))
@@ -36,7 +36,7 @@ func (pacedFS) Remove(name string) error {
 		return err
 	}
 	if isLastReference(f) {
-		shrink(f, info.Size())
+		d.shrink(f, info.Size())
 	}
 	return nil
 }
@@ -77,8 +77,9 @@ func isLastReference(f *os.File) bool {
 	return err == nil
 }
 
-func shrink(f *os.File, size int64) {
-	for size = (size - 1) / freeStepBytes * freeStepBytes; size > 0; size -= freeStepBytes {
+func (d *device) shrink(f *os.File, size int64) {
+	for size = (size - 1) / freeStepBytes * freeStepBytes; size >= 0; size -= freeStepBytes {
+		d.priority.yield()
 		if f.Truncate(size) != nil {
 			return
 		}

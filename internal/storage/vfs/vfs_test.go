@@ -20,7 +20,7 @@ func everyFS(t *testing.T, test func(t *testing.T, fsys FS, dir string)) {
 		}
 	}
 	t.Run("os", func(t *testing.T) { test(t, OS, t.TempDir()) })
-	t.Run("paced", func(t *testing.T) { test(t, Paced, t.TempDir()) })
+	t.Run("paced", func(t *testing.T) { test(t, paced, t.TempDir()) })
 	t.Run("mem", mem(func(f FS) FS { return f }))
 	t.Run("fault", mem(func(f FS) FS { return NewFault(f) }))
 }
@@ -240,8 +240,10 @@ func TestOSFile(t *testing.T) {
 		f, err := fsys.Open(filepath.Join(dir, "f"))
 		must(t, err)
 		defer f.Close()
-		if got := OSFile(f) != nil; got != (fsys == OS || fsys == Paced) {
+		if got := OSFile(f) != nil; got != (fsys == OS || fsys == paced) {
 			t.Fatalf("OSFile gives a file: %v", got)
 		}
 	})
 }
+
+var paced = Paced("urgent")
