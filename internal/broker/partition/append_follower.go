@@ -18,6 +18,7 @@ type Position struct {
 	DiskFull  bool // there is no disk space for fetched records
 	Adding    bool // a reassignment is adding this replica, and it is not in sync yet
 	Restoring bool // the replica must not fetch: see PendingRestore
+	SaveStart bool // Start advances after a call of SaveStart
 
 	// A replication throttle limits the fetch to BytesMax, or postpones it by ThrottleDelay. Both
 	// are 0 without a throttle.
@@ -45,12 +46,12 @@ func (p *Partition) Position(epoch ids.LeaderEpoch) (Position, bool) {
 	pos := Position{
 		End:       l.EndOffset(),
 		LastEpoch: l.LatestEpoch(),
-		Start:     l.StartOffset(),
 		Ready:     ready,
 		DiskFull:  l.Full(),
 		Adding:    p.mu.core.isAdding(),
 		Restoring: p.mu.restore.reason != "",
 	}
+	pos.Start, pos.SaveStart = p.savedStart()
 	if limiter != nil {
 		pos.BytesMax, pos.ThrottleDelay = limiter.Allow(time.Now())
 	}
@@ -65,6 +66,7 @@ type FetchedRecords struct {
 	HighWatermark ids.Offset
 	LogStart      ids.Offset
 	Sums          *checksum.Sums // checksums of the received bytes, or nil
+	DeferStart    bool           // leave it to SaveStart to make LogStart durable
 }
 
 // AppendAsFollower appends the fetched batches, and adopts the leader's high watermark and log
@@ -125,7 +127,7 @@ func (p *Partition) replicateLocked(r *FetchedRecords, batches []byte) (hw ids.O
 	p.progress.Unlock()
 	// Advance the start even if the append failed: that frees space on a full disk.
 	if start := min(r.LogStart, hw); start > l.StartOffset() {
-		err = errors.Join(err, l.AdvanceStart(start))
+		err = errors.Join(err, p.adoptStartLocked(start, r.DeferStart))
 	}
 	return hw, hw > before, err
 }

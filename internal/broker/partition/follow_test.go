@@ -228,12 +228,12 @@ func TestAppendAsFollower(t *testing.T) {
 		err            error
 		start, hw, end ids.Offset
 	}{
-		{"records", FetchedRecords{1, 0, batchesAt(0, 1, 2, 3), 4, 0, nil}, nil, 0, 4, 5},
-		{"the same answer again", FetchedRecords{1, 0, batchesAt(0, 1, 2, 3), 5, 0, nil}, ErrStaleResponse, 0, 4, 5},
-		{"of an older epoch", FetchedRecords{0, 5, batchesAt(5, 0, 1), 5, 0, nil}, ErrStaleResponse, 0, 4, 5},
-		{"nothing but a high watermark and a log start", FetchedRecords{1, 5, nil, 9, 1, nil}, nil, 1, 5, 5},
-		{"a batch of a later epoch at the end", FetchedRecords{1, 5, append(batchesAt(5, 1, 1), batchesAt(6, 2, 1)...), 5, 0, nil}, nil, 1, 5, 6},
-		{"damage", FetchedRecords{1, 6, make([]byte, 100), 5, 0, nil}, record.ErrCorrupt, 1, 5, 6},
+		{"records", FetchedRecords{Epoch: 1, From: 0, Batches: batchesAt(0, 1, 2, 3), HighWatermark: 4, LogStart: 0}, nil, 0, 4, 5},
+		{"the same answer again", FetchedRecords{Epoch: 1, From: 0, Batches: batchesAt(0, 1, 2, 3), HighWatermark: 5, LogStart: 0}, ErrStaleResponse, 0, 4, 5},
+		{"of an older epoch", FetchedRecords{Epoch: 0, From: 5, Batches: batchesAt(5, 0, 1), HighWatermark: 5, LogStart: 0}, ErrStaleResponse, 0, 4, 5},
+		{"nothing but a high watermark and a log start", FetchedRecords{Epoch: 1, From: 5, Batches: nil, HighWatermark: 9, LogStart: 1}, nil, 1, 5, 5},
+		{"a batch of a later epoch at the end", FetchedRecords{Epoch: 1, From: 5, Batches: append(batchesAt(5, 1, 1), batchesAt(6, 2, 1)...), HighWatermark: 5, LogStart: 0}, nil, 1, 5, 6},
+		{"damage", FetchedRecords{Epoch: 1, From: 6, Batches: make([]byte, 100), HighWatermark: 5, LogStart: 0}, record.ErrCorrupt, 1, 5, 6},
 	} {
 		err := f.AppendAsFollower(&tc.r)
 		if tc.err == nil && err != nil || tc.err != nil && !errors.Is(err, tc.err) {
@@ -253,7 +253,7 @@ func TestLeaderThatStartsWithinABatch(t *testing.T) {
 	if _, err := f.RestartAsFollower(1, 0, 12); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.AppendAsFollower(&FetchedRecords{1, 12, batchesAt(10, 1, 5, 2), 12, 12, nil}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{Epoch: 1, From: 12, Batches: batchesAt(10, 1, 5, 2), HighWatermark: 12, LogStart: 12}); err != nil {
 		t.Fatal(err)
 	}
 	l := f.Log()
@@ -270,7 +270,7 @@ func TestTruncateAsFollower(t *testing.T) {
 	f.put(t)
 	f.put(t)
 	f.SetState(pair(other, 1))
-	if err := f.AppendAsFollower(&FetchedRecords{1, 2, batchesAt(2, 1, 1, 1), 3, 0, nil}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{Epoch: 1, From: 2, Batches: batchesAt(2, 1, 1, 1), HighWatermark: 3, LogStart: 0}); err != nil {
 		t.Fatal(err)
 	}
 	f.SetState(pair(other, 2))
@@ -290,7 +290,7 @@ func TestLateSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, DurabilityFsync)
 		f.SetState(pair(other, 1))
-		if err := f.AppendAsFollower(&FetchedRecords{1, 0, batchesAt(0, 1, 4), 0, 0, nil}); err != nil {
+		if err := f.AppendAsFollower(&FetchedRecords{Epoch: 1, From: 0, Batches: batchesAt(0, 1, 4), HighWatermark: 0, LogStart: 0}); err != nil {
 			t.Fatal(err)
 		}
 		if pos, ok := f.Position(1); !ok || pos.Ready {
@@ -305,7 +305,7 @@ func TestLateSync(t *testing.T) {
 		}
 		release := f.stall()
 		defer release()
-		if err := f.AppendAsFollower(&FetchedRecords{1, 2, batchesAt(2, 1, 1), 0, 0, nil}); err != nil {
+		if err := f.AppendAsFollower(&FetchedRecords{Epoch: 1, From: 2, Batches: batchesAt(2, 1, 1), HighWatermark: 0, LogStart: 0}); err != nil {
 			t.Fatal(err)
 		}
 		f.onSync(4)
@@ -319,7 +319,7 @@ func TestLateSync(t *testing.T) {
 func TestLeadsWithWhatItReplicated(t *testing.T) {
 	f := newFixture(t, DurabilityOS)
 	f.SetState(pair(other, 1))
-	if err := f.AppendAsFollower(&FetchedRecords{1, 0, batchesAt(0, 1, 4), 1, 0, nil}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{Epoch: 1, From: 0, Batches: batchesAt(0, 1, 4), HighWatermark: 1, LogStart: 0}); err != nil {
 		t.Fatal(err)
 	}
 	f.SetState(pair(self, 2))
@@ -426,7 +426,7 @@ func TestCutNothing(t *testing.T) {
 	f := newFixture(t, DurabilityFsync)
 	defer f.stall()()
 	f.SetState(pair(other, 1))
-	if err := f.AppendAsFollower(&FetchedRecords{1, 0, batchesAt(0, 1, 4), 0, 0, nil}); err != nil {
+	if err := f.AppendAsFollower(&FetchedRecords{Epoch: 1, From: 0, Batches: batchesAt(0, 1, 4), HighWatermark: 0, LogStart: 0}); err != nil {
 		t.Fatal(err)
 	}
 	if lost, err := f.TruncateAsFollower(1, 4, DivergingEpoch{1, 9}); lost || err != nil {
@@ -453,7 +453,7 @@ func TestFollowerKeepsCommittedRecords(t *testing.T) {
 		policy.KeepCommitted = true
 		f.Configure(f.Log().Config(), policy)
 		f.SetState(pair(other, 1))
-		if err := f.AppendAsFollower(&FetchedRecords{1, 0, batchesAt(0, 1, 1, 1, 1), 2, 0, nil}); err != nil {
+		if err := f.AppendAsFollower(&FetchedRecords{Epoch: 1, From: 0, Batches: batchesAt(0, 1, 1, 1, 1), HighWatermark: 2, LogStart: 0}); err != nil {
 			t.Fatal(err)
 		}
 		_, err := c.cut(f.Partition)

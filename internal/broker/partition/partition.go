@@ -81,6 +81,7 @@ type Partition struct {
 
 	// following serializes a follower's appends of fetch responses.
 	following sync.Mutex
+	unsaved   atomic.Pointer[unsavedStart] // nil if there is none; changed with following held
 
 	peers   Peers        // set before the first SetState
 	traffic *Traffic     // set before the partition is used

@@ -95,6 +95,9 @@ func (b *fetchBuilder) add(p *fetchState, pos partition.Position, ok bool) {
 			start:     pos.Start,
 			maxBytes:  b.maxBytes(pos),
 		})
+		if pos.SaveStart { // DeleteRecords may be waiting for the new offset
+			b.retryLater(p, b.now.Add(backoffFirst))
+		}
 	}
 }
 

@@ -122,6 +122,7 @@ func (f *Fetchers) leaderLocked(leader ids.NodeID) *leaderFetcher {
 		l = &leaderFetcher{owner: f, leader: leader, wake: make(chan struct{}, 1), idle: make(chan struct{}, 1)}
 		l.mu.fetcher = NewFetcher(f.cfg.FetcherConfig)
 		l.mu.partitions = make(map[PartitionKey]*partition.Partition)
+		l.mu.saving = make(map[*partition.Partition]bool)
 		f.mu.leaders[leader] = l
 		f.workers.Go(l.run)
 	}

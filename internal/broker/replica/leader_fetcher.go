@@ -29,6 +29,7 @@ type leaderFetcher struct {
 		sync.Mutex // taken before partition.Partition.mu
 		fetcher    *Fetcher
 		partitions map[PartitionKey]*partition.Partition
+		saving     map[*partition.Partition]bool // see saveStartLocked
 	}
 	failing bool // the last request failed; owned by run, or by the response that run waits for
 }
@@ -129,6 +130,9 @@ func (l *leaderFetcher) request() (*kmsg.FetchRequest, time.Time) {
 		pos, ok := p.Position(epoch)
 		if !ok {
 			delete(l.mu.partitions, key) // until the next Follow
+		}
+		if pos.SaveStart {
+			l.saveStartLocked(p)
 		}
 		return pos, ok
 	})

@@ -47,10 +47,12 @@ func (l *leaderFetcher) applyResponse(resp *kmsg.FetchResponse, sums *checksum.S
 	for _, a := range l.mu.fetcher.Response(time.Now(), resp) {
 		if p := l.mu.partitions[a.Key]; p != nil {
 			a.Sums = sums
+			raises := a.LogStart > p.Log().StartOffset()
+			a.DeferStart = raises && a.LogStart < a.From && p.MayDeferStart()
 			todo = append(todo, partitionUpdate{
 				PartitionResponse: a,
 				p:                 p,
-				raisesStart:       a.LogStart > p.Log().StartOffset(),
+				raisesStart:       raises && !a.DeferStart,
 			})
 		}
 	}

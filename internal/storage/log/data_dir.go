@@ -96,6 +96,8 @@ func newDataDir(s *Store, path string) *dataDir {
 		files:              s.files,
 		logger:             s.cfg.Logger,
 		sync:               logCommit{groupCommit: d.commit},
+		deleting:           make(turns, deletionsMax),
+		removing:           make(turns, deletionsMax),
 		failDir:            func(_ string, err error) { d.fail(err) },
 		checkpointStart:    func(*Log) error { return d.logStarts.write() },
 		checkpointRecovery: func(l *Log) error { l.recoveryPoint(); return d.recoveryPoints.write() },

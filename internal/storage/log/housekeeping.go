@@ -43,6 +43,10 @@ const (
 // offset advances share the checkpoint writes.
 const retentionsMax = 256
 
+// deletionsMax limits how many of them change their files at a time. Each such call occupies one of
+// Go's processors, so hundreds of them keep requests waiting.
+const deletionsMax = 4
+
 // housekeeping is the state of the store's one background goroutine, which runs the periodic tasks
 // and removes the directories of deleted logs.
 type housekeeping struct {

@@ -16,6 +16,9 @@ type logEnv struct {
 	logger *slog.Logger
 	sync   syncRequester
 
+	// deleting and removing limit the logs that take segments out, and that remove their files.
+	deleting, removing turns
+
 	// rescanned is set if every open reads all batches of the log. Files that can be rebuilt from
 	// the batches and the caller's topic id are then not synced.
 	rescanned bool

@@ -18,3 +18,14 @@ func inParallel(workers, n int, f func(i int)) {
 	}
 	wg.Wait()
 }
+
+// turns is a semaphore. If it is nil, there is no limit.
+type turns chan struct{}
+
+func (t turns) take() (release func()) {
+	if t == nil {
+		return func() {}
+	}
+	t <- struct{}{}
+	return func() { <-t }
+}

@@ -61,6 +61,7 @@ func (l *Log) removeDroppedFor(delayMs int64, now time.Time) error {
 	if len(due) == 0 {
 		return nil
 	}
+	defer l.env.removing.take()()
 	for i, d := range due {
 		if err := l.removeFiles(d); err != nil {
 			l.mu.Lock()

@@ -47,16 +47,26 @@ func (l *Log) deleteRecordsBelow(start ids.Offset, cfg *Config, nowMs int64) err
 // no files. The offset is durable when it returns, even if another caller raised it and has not
 // finished the checkpoint, or failed to.
 func (l *Log) raiseStart(o ids.Offset, cfg *Config, nowMs int64) error {
-	l.mu.Lock()
-	err := l.Err()
-	if err == nil && o > l.storedStart() {
-		err = l.raiseStoredStartLocked(o, cfg, nowMs)
-	}
-	l.mu.Unlock()
+	err := l.raiseStoredStart(o, cfg, nowMs)
 	if err != nil || o <= ids.Offset(l.checkpointedStart.Load()) {
 		return err
 	}
 	return l.saveStart("raising the log start")
+}
+
+// RaiseStartInMemory is the first step of AdvanceStart, which the caller must call later. It syncs
+// and deletes nothing.
+func (l *Log) RaiseStartInMemory(o ids.Offset) error {
+	return l.raiseStoredStart(o, l.config.Load(), time.Now().UnixMilli())
+}
+
+func (l *Log) raiseStoredStart(o ids.Offset, cfg *Config, nowMs int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.Err(); err != nil || o <= l.storedStart() {
+		return err
+	}
+	return l.raiseStoredStartLocked(o, cfg, nowMs)
 }
 
 // raiseStoredStartLocked raises the stored start offset in memory, and with it the log start offset
@@ -100,6 +110,7 @@ func (l *Log) durableStart() ids.Offset {
 // deleteSegmentsBelowStart deletes the segments that lie entirely below the durable log start
 // offset.
 func (l *Log) deleteSegmentsBelowStart(nowMs int64) error {
+	defer l.env.deleting.take()()
 	start := l.durableStart()
 	segs := *l.segments.Load()
 	if err := l.unlist(segs[:max(segs.floor(start), 0)]); err != nil {
