@@ -3,6 +3,9 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -34,16 +37,33 @@ func (t *Table) Apply(delta *metadata.Delta, img *metadata.Image) {
 			t.leadership.begin()
 		}
 	}
-	for _, r := range delta.ChangedConfigs() {
+	for _, name := range t.affectedBy(delta.ChangedConfigs()) {
+		t.reconfigure(name, img)
+	}
+}
+
+// affectedBy returns the topics whose settings on this broker may depend on the resources, each once.
+func (t *Table) affectedBy(changed []metadata.ConfigResource) (names []string) {
+	for _, r := range changed {
 		switch {
 		case r.Type == metadata.ResourceTopic:
-			t.reconfigure(r.Name, img)
-		case r.Type == metadata.ResourceBroker:
-			for known := range img.Topics() {
-				t.reconfigure(known.Name, img)
-			}
+			names = append(names, r.Name)
+		case r.Type == metadata.ResourceBroker && !t.isOtherBroker(r.Name):
+			return t.topicNames()
 		}
 	}
+	return names
+}
+
+func (t *Table) isOtherBroker(resource string) bool {
+	node, err := strconv.Atoi(resource)
+	return err == nil && node != int(t.cfg.Node)
+}
+
+func (t *Table) topicNames() []string {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return slices.Sorted(maps.Keys(t.mu.byName))
 }
 
 // addTopics adds entries for new topics, and grows those that have gained partitions.

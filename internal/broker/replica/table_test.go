@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -362,5 +363,30 @@ func TestCloseAll(t *testing.T) {
 	f.CloseAll(kerr.NotLeaderForPartition)
 	if told != 2 {
 		t.Errorf("%d of 2 were told", told)
+	}
+}
+
+// A throttled reassignment sets a config on every broker at once.
+func TestBrokerConfigsReconfigureATopicAtMostOnce(t *testing.T) {
+	f := newFixture(t)
+	f.apply(topicOf("t", ids.NewUUID(), self)...)
+	calls := 0
+	f.cfg.Settings = func(img *metadata.Image, topic string) (log.Config, partition.Policy) {
+		calls++
+		return settings(img, topic)
+	}
+	own := fmt.Sprint(self)
+	for _, c := range []struct {
+		resources []string
+		want      int
+	}{{[]string{"98", "99"}, 0}, {[]string{own}, 1}, {[]string{metadata.RollbackResource.Name}, 1}, {[]string{"", own, "99"}, 1}} {
+		var records []metadata.Record
+		for _, name := range c.resources {
+			records = append(records, &metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ResourceBroker, Name: name}, Name: "x", Value: new("1")})
+		}
+		calls = 0
+		if f.apply(records...); calls != c.want {
+			t.Errorf("configs of %q reconfigure the topic %d times, want %d", c.resources, calls, c.want)
+		}
 	}
 }
