@@ -41,15 +41,31 @@ func checkGaps(ctx context.Context, b Broker) (commits int) {
 	if commits == 0 || !b.Lease() {
 		return commits
 	}
-	logs := &group.LogRanges{Asked: time.Now(), Ranges: make(map[ids.TopicPartition]group.LogRange)}
-	for tp, end := range measureEnds(ctx, b, all) {
-		if end.start.TopicID == end.topic {
-			logs.Ranges[tp] = group.LogRange{LogStart: end.start, End: int64(end.highWatermark)}
+	b.Groups.NotifyAll(measureRanges(ctx, b, all))
+	return commits
+}
+
+func measureRanges(ctx context.Context, b Broker, all []group.Summary) *group.LogRanges {
+	ends, img, count := logEnds{}, b.Image(), 0
+	for _, summary := range all {
+		for _, c := range summary.Commits {
+			if end := ends.wantEnd(img, c); end != nil && end.detail == nil {
+				end.detail = new(wire.LogStart)
+				count++
+			}
 		}
 	}
+	logs := &group.LogRanges{Asked: time.Now(), Ranges: make(map[ids.TopicPartition]group.LogRange, count)}
+	ends.ask(ctx, b, logs.Asked)
 	logs.Received = time.Now()
-	b.Groups.NotifyAll(logs)
-	return commits
+	for name, t := range ends {
+		for number, end := range t.ends {
+			if end != nil && end.detail.TopicID == t.topic.ID {
+				logs.Ranges[ids.TopicPartition{Topic: name, Partition: int32(number)}] = group.LogRange{LogStart: *end.detail, End: int64(end.highWatermark)}
+			}
+		}
+	}
+	return logs
 }
 
 // addGaps adds the recent gaps of groups, summed over the partitions of each topic.

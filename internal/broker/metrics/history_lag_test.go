@@ -72,8 +72,8 @@ func TestTotalLagIsUnknownIfAnyIs(t *testing.T) {
 func TestManyGroupsAreMeasuredLessOften(t *testing.T) {
 	s, all := manyGroups(t, 500, 10)
 	first := s.measure(t.Context(), all)
-	if s.skip != 2 || len(s.timed) != 10*busiestMax || len(first.groups) != busiestMax || !(first.groups[0].seconds > 0) {
-		t.Fatalf("%d steps are skipped; %d partitions and %d groups are kept", s.skip, len(s.timed), len(first.groups))
+	if s.skip != 2 || countEnds(s.timed) != 10*busiestMax || len(first.groups) != busiestMax || !(first.groups[0].seconds > 0) {
+		t.Fatalf("%d steps are skipped; %d partitions and %d groups are kept", s.skip, countEnds(s.timed), len(first.groups))
 	}
 	if next := s.sample(t.Context()); next.total != first.total || s.skip != 1 {
 		t.Errorf("the next step has %+v, not %+v", next.total, first.total)
@@ -104,4 +104,15 @@ func TestLagIsWithheldIfItCountsAHiddenTopic(t *testing.T) {
 			t.Errorf("%s, with all rights: %+v", name, h)
 		}
 	}
+}
+
+func countEnds(e logEnds) (n int) {
+	for _, t := range e {
+		for _, end := range t.ends {
+			if end != nil {
+				n++
+			}
+		}
+	}
+	return n
 }

@@ -3,6 +3,7 @@ package metrics
 import (
 	"context"
 	"math"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -30,17 +31,56 @@ const (
 	listOffsetsVersion = 7
 )
 
-// logEnds has what is known of the partitions that groups have committed offsets of.
-type logEnds map[ids.TopicPartition]*logEnd
+// logEnds has what is known of the partitions that groups have committed offsets of, by topic.
+type logEnds map[string]*topicEnds
+
+type topicEnds struct {
+	topic *metadata.Topic
+	ends  []*logEnd // by partition; nil for those that no group has an offset of
+}
 
 type logEnd struct {
-	topic         ids.TopicID
-	leader        ids.NodeID
-	highWatermark ids.Offset    // NoOffset if it was never known
-	start         wire.LogStart // zero if it was never known, as from an older leader
-	fresh         bool          // highWatermark is of this scrape
-	times         map[ids.Offset]recordTime
+	highWatermark ids.Offset     // NoOffset if it was never known
+	start         ids.Offset     // 0 if it was never known, as from an older leader
+	detail        *wire.LogStart // filled in if it is not nil
+	fresh         bool           // highWatermark is of this scrape
+	times         recordTimes
 	asked         []int64 // offsets whose timestamps this scrape asks for
+}
+
+// at returns nil for a partition that is not wanted.
+func (t *topicEnds) at(partition int32) *logEnd {
+	if t == nil || partition < 0 || int(partition) >= len(t.ends) {
+		return nil
+	}
+	return t.ends[partition]
+}
+
+// recordTimes is a map by offset that allocates nothing for its first entry, which is often the only one.
+type recordTimes struct {
+	used   bool
+	offset ids.Offset
+	first  recordTime
+	others map[ids.Offset]recordTime
+}
+
+func (r *recordTimes) get(offset ids.Offset) (recordTime, bool) {
+	if r.used && r.offset == offset {
+		return r.first, true
+	}
+	t, ok := r.others[offset]
+	return t, ok
+}
+
+func (r *recordTimes) set(offset ids.Offset, t recordTime) {
+	switch {
+	case !r.used || r.offset == offset:
+		r.used, r.offset, r.first = true, offset, t
+	case r.others == nil:
+		r.others = map[ids.Offset]recordTime{offset: t}
+	default:
+		r.others[offset] = t
+	}
 }
 
 // recordTime is the timestamp of the first record at or after a committed offset.
@@ -90,107 +130,126 @@ func (e logEnds) ask(ctx context.Context, b Broker, now time.Time) {
 
 // wantEnd notes that the end of a partition is needed. It returns nil if there is no such partition.
 func (e logEnds) wantEnd(img *metadata.Image, c group.Commit) *logEnd {
-	tp := ids.TopicPartition{Topic: c.Topic, Partition: c.Partition}
-	end := e[tp]
-	if end == nil {
-		t, exists := img.Topic(c.Topic)
-		if !exists || int(c.Partition) >= len(t.Partitions) {
+	t := e[c.Topic]
+	if t == nil {
+		topic, exists := img.Topic(c.Topic)
+		if !exists {
 			return nil
 		}
-		end = &logEnd{topic: t.ID, leader: t.Partitions[c.Partition].Leader, highWatermark: ids.NoOffset}
-		e[tp] = end
+		t = &topicEnds{topic: topic, ends: make([]*logEnd, len(topic.Partitions))}
+		e[c.Topic] = t
 	}
-	return end
+	if int(c.Partition) < len(t.ends) && t.ends[c.Partition] == nil {
+		t.ends[c.Partition] = &logEnd{highWatermark: ids.NoOffset}
+	}
+	return t.at(c.Partition)
 }
 
 // want notes that the lag of a committed offset is needed.
 func (e logEnds) want(img *metadata.Image, c group.Commit, before logEnds, now time.Time) {
-	end, old := e.wantEnd(img, c), before[ids.TopicPartition{Topic: c.Topic, Partition: c.Partition}]
+	end := e.wantEnd(img, c)
 	if end == nil {
 		return
 	}
-	if end.times == nil {
-		end.times = map[ids.Offset]recordTime{}
-	}
-	if _, wanted := end.times[c.Offset]; wanted {
+	if _, wanted := end.times.get(c.Offset); wanted {
 		return
 	}
 	var known recordTime
-	if old != nil && old.topic == end.topic {
-		end.highWatermark, end.start, known = old.highWatermark, old.start, old.times[c.Offset]
+	earlier := before[c.Topic]
+	if old := earlier.at(c.Partition); old != nil && earlier.topic.ID == e[c.Topic].topic.ID {
+		end.highWatermark, end.start = old.highWatermark, old.start
+		known, _ = old.times.get(c.Offset)
 	}
 	known.fresh = known.ms != wire.NoRecordTime && now.Sub(known.read) < timestampLifetime
-	end.times[c.Offset] = known
+	end.times.set(c.Offset, known)
 	if !known.fresh {
 		end.asked = append(end.asked, int64(c.Offset))
 	}
 }
 
-// requests returns the request for each leader. Partitions come in the map's random order, so that
+// offsetRequests has a request for each leader.
+type offsetRequests map[ids.NodeID]*kmsg.ListOffsetsRequest
+
+// requests takes the topics in the map's random order, and begins each at a random partition, so that
 // the same ones are not left out every time that a leader runs out of time.
-func (e logEnds) requests() map[ids.NodeID]*kmsg.ListOffsetsRequest {
-	type topicAt struct {
-		leader ids.NodeID
-		topic  string
-	}
-	requests, index := map[ids.NodeID]*kmsg.ListOffsetsRequest{}, map[topicAt]int{}
-	for tp, end := range e {
-		if end.leader == ids.NoNode {
-			continue
+func (e logEnds) requests() offsetRequests {
+	requests := offsetRequests{}
+	for name, t := range e {
+		first := rand.IntN(len(t.ends) + 1)
+		for i := range t.ends {
+			number := (first + i) % len(t.ends)
+			if end := t.ends[number]; end != nil {
+				requests.add(t.topic.Partitions[number].Leader, name, int32(number), end.asked)
+			}
 		}
-		req := requests[end.leader]
-		if req == nil {
-			req = kmsg.NewPtrListOffsetsRequest()
-			req.Version = listOffsetsVersion
-			requests[end.leader] = req
-		}
-		i, listed := index[topicAt{end.leader, tp.Topic}]
-		if !listed {
-			i = len(req.Topics)
-			index[topicAt{end.leader, tp.Topic}] = i
-			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: tp.Topic})
-		}
-		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.Timestamp = tp.Partition, partition.TimestampLatest
-		if len(end.asked) > 0 {
-			wire.SetRecordTimes(&p.UnknownTags, end.asked)
-		}
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
 	}
 	return requests
 }
 
+// add must get the partitions of a topic one after the other.
+func (r offsetRequests) add(leader ids.NodeID, topic string, number int32, timed []int64) {
+	if leader == ids.NoNode {
+		return
+	}
+	req := r[leader]
+	if req == nil {
+		req = kmsg.NewPtrListOffsetsRequest()
+		req.Version = listOffsetsVersion
+		r[leader] = req
+	}
+	if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != topic {
+		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic})
+	}
+	p := kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.Timestamp = number, partition.TimestampLatest
+	if len(timed) > 0 {
+		wire.SetRecordTimes(&p.UnknownTags, timed)
+	}
+	last := &req.Topics[len(req.Topics)-1]
+	last.Partitions = append(last.Partitions, p)
+}
+
 // take changes only the entries of one leader, so it may run for several at once.
 func (e logEnds) take(leader ids.NodeID, resp *kmsg.ListOffsetsResponse, now time.Time) {
-	for _, t := range resp.Topics {
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
-			end := e[ids.TopicPartition{Topic: t.Topic, Partition: p.Partition}]
-			if end == nil || end.leader != leader || p.ErrorCode != 0 {
-				continue
-			}
-			end.highWatermark, end.fresh = ids.Offset(p.Offset), true
-			if start, ok := wire.AttachedLogStart(&p.UnknownTags); ok {
-				end.start = start
-			}
-			times := wire.RecordTimes(&p.UnknownTags)
-			for j := range min(len(times), len(end.asked)) {
-				end.times[ids.Offset(end.asked[j])] = recordTime{times[j], now, true}
+	for _, listed := range resp.Topics {
+		t := e[listed.Topic]
+		for i := range listed.Partitions {
+			p := &listed.Partitions[i]
+			if end := t.at(p.Partition); end != nil && t.topic.Partitions[p.Partition].Leader == leader && p.ErrorCode == 0 {
+				end.take(p, now)
 			}
 		}
+	}
+}
+
+func (e *logEnd) take(p *kmsg.ListOffsetsResponseTopicPartition, now time.Time) {
+	e.highWatermark, e.fresh = ids.Offset(p.Offset), true
+	if start, ok := wire.AttachedLogStart(&p.UnknownTags); ok {
+		e.start = ids.Offset(start.Offset)
+		if e.detail != nil {
+			*e.detail = start
+		}
+	}
+	if len(e.asked) == 0 {
+		return
+	}
+	times := wire.RecordTimes(&p.UnknownTags)
+	for i := range min(len(times), len(e.asked)) {
+		e.times.set(ids.Offset(e.asked[i]), recordTime{ms: times[i], read: now, fresh: true})
 	}
 }
 
 // lag returns NaN for what is not known. fresh is false if a value is missing or of an earlier scrape.
 func (e logEnds) lag(c group.Commit, now time.Time) (records, seconds float64, fresh bool) {
-	end := e[ids.TopicPartition{Topic: c.Topic, Partition: c.Partition}]
+	end := e[c.Topic].at(c.Partition)
 	switch {
 	case end == nil || end.highWatermark == ids.NoOffset:
 		return math.NaN(), math.NaN(), false
 	case end.next(c) >= end.highWatermark:
 		return 0, 0, end.fresh
 	}
-	records, first := float64(end.highWatermark-end.next(c)), end.times[c.Offset]
+	records = float64(end.highWatermark - end.next(c))
+	first, _ := end.times.get(c.Offset)
 	switch {
 	case first.read.IsZero():
 		seconds = math.NaN()
@@ -201,4 +260,4 @@ func (e logEnds) lag(c group.Commit, now time.Time) (records, seconds float64, f
 }
 
 // next returns the first offset that a group can still read.
-func (e *logEnd) next(c group.Commit) ids.Offset { return max(c.Offset, ids.Offset(e.start.Offset)) }
+func (e *logEnd) next(c group.Commit) ids.Offset { return max(c.Offset, e.start) }

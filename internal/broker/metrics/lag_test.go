@@ -2,7 +2,10 @@ package metrics
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -79,4 +82,54 @@ func TestLagKeepsWhatItHasLearned(t *testing.T) {
 		l.createTopic(t)
 		step("another topic has the name", math.NaN(), math.NaN(), false)
 	})
+}
+
+// Each partition ends at 100 plus its number, and the record at an offset is from that second.
+func TestLagOfManyGroupsEqualsThatOfEach(t *testing.T) {
+	const topics, partitions, leaders = 3, 7, 3
+	d := metadata.NewDelta(nil)
+	for topic := range topics {
+		id := ids.NewUUID()
+		err := d.Replay(&metadata.TopicRecord{Name: fmt.Sprint(topic), TopicID: id})
+		for number := range int32(partitions) {
+			err = errors.Join(err, d.Replay(&metadata.PartitionRecord{TopicID: id, PartitionID: number, Partition: metadata.Partition{Leader: ids.NodeID(number % leaders)}}))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	img, r := d.Apply(1, 1), rand.New(rand.NewPCG(1, 2))
+	b := Broker{Image: func() *metadata.Image { return img }, ListOffsets: listNumberedOffsets}
+	var ends logEnds
+	for range 50 {
+		commits := make([]group.Commit, 60)
+		for i := range commits {
+			commits[i] = group.Commit{Topic: fmt.Sprint(r.IntN(topics)), Partition: r.Int32N(partitions), Offset: ids.Offset(r.IntN(5))}
+		}
+		ends = measure(t.Context(), b, []group.Summary{{Commits: commits}}, ends)
+		for _, c := range commits {
+			records, seconds, fresh := ends.lag(c, time.Unix(10, 0))
+			if records != float64(100+c.Partition)-float64(c.Offset) || seconds != float64(10-c.Offset) || !fresh {
+				t.Fatalf("%+v: %v records, %v s, fresh %t", c, records, seconds, fresh)
+			}
+		}
+	}
+}
+
+func listNumberedOffsets(_ context.Context, _ ids.NodeID, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
+	resp := new(kmsg.ListOffsetsResponse)
+	for _, t := range req.Topics {
+		out := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
+		for _, asked := range t.Partitions {
+			p := kmsg.ListOffsetsResponseTopicPartition{Partition: asked.Partition, Offset: 100 + int64(asked.Partition)}
+			times := wire.RecordTimes(&asked.UnknownTags)
+			for i := range times {
+				times[i] *= 1000
+			}
+			wire.SetRecordTimes(&p.UnknownTags, times)
+			out.Partitions = append(out.Partitions, p)
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp, nil
 }

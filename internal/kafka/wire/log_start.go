@@ -2,6 +2,7 @@ package wire
 
 import (
 	"hash/fnv"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -62,7 +63,8 @@ type RejectedFetch struct {
 
 // Attach adds s to a partition of a response.
 func (s LogStart) Attach(partition *kmsg.Tags) {
-	b := kbin.AppendUuid(newExtension(), s.TopicID)
+	const usualBytes = 64 // a scrape has one for each partition
+	b := kbin.AppendUuid(slices.Grow(newExtension(), usualBytes-1), s.TopicID)
 	b = kbin.AppendInt64(b, s.Offset)
 	b = appendList(b, s.Rejected, func(b []byte, f RejectedFetch) []byte {
 		return appendInt64s(b, f.Offset, f.Start, f.End, f.AgeMs)

@@ -12,7 +12,7 @@ build_moldau
 [ -x "$bench" ] || (cd "$root/test/bench" && CGO_ENABLED=0 go build -trimpath -o "$bench" .)
 
 # The functions that run only for metrics.
-metrics_code='internal/broker/metrics|prometheus|Exchange..complete|Server..uptime|Traffic..appended|countSent|NoteError'
+metrics_code='internal/broker/metrics|prometheus|Exchange..complete|Server..uptime|Traffic..appended|countSent|Exchange..RecordError'
 
 requests() { # API
   curl -fsS "$url/metrics" | awk -v name="moldau_request_duration_seconds_count{api=\"$1\",origin=\"client\"}" '$1 == name { n = $2 } END { printf "%.0f", n }'

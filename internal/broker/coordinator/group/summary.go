@@ -44,8 +44,11 @@ func (s *Shard) AppendSummaries(dst []Summary) []Summary {
 
 // commitsOf returns the commits of a group. Those of a topic are adjacent.
 func (s *Shard) commitsOf(group string) []Commit {
-	var commits []Commit
-	img := s.image()
+	count := 0
+	for _, partitions := range s.offsets.groups[group] {
+		count += len(partitions)
+	}
+	commits, img := slices.Grow([]Commit(nil), count), s.image()
 	for name, partitions := range s.offsets.groups[group] {
 		t, exists := img.Topic(name)
 		if !exists {
