@@ -12,15 +12,15 @@ import (
 // partitions it cannot lead because of what happened to its disks.
 func (b *brokerRole) diskReport() wire.DiskReport {
 	report := wire.DiskReport{RollbackUnconfirmed: b.current.Load().RollbackUnconfirmed}
-	img := b.metadata.Image()
-	self, registered := img.Broker(b.cfg.NodeID)
+	hosted := b.metadata.hosted.Load()
+	self, registered := hosted.Image.Broker(b.cfg.NodeID)
 	if !registered {
 		return report
 	}
-	for t := range img.Topics() {
-		for i := range t.Partitions {
-			if disk := b.diskFault(self, t, int32(i)); disk != "" {
-				report.Incomplete = append(report.Incomplete, wire.IncompleteReplica{Topic: t.Name, Partition: int32(i), Disk: disk})
+	for t, numbers := range hosted.Topics() {
+		for _, i := range numbers {
+			if disk := b.diskFault(self, t, i); disk != "" {
+				report.Incomplete = append(report.Incomplete, wire.IncompleteReplica{Topic: t.Name, Partition: i, Disk: disk})
 			}
 		}
 	}

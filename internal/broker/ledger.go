@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"time"
@@ -128,6 +129,7 @@ func (b *brokerRole) keepLedger(context.Context) error {
 // ledgerWriter belongs to the goroutine of keepLedger.
 type ledgerWriter struct {
 	broker   *brokerRole
+	last     custody.Ledger
 	written  map[ids.DirectoryID]writtenLedger
 	at       time.Time
 	stopping ids.UUID                       // see custody.Ledger
@@ -136,7 +138,7 @@ type ledgerWriter struct {
 }
 
 type writtenLedger struct {
-	content string
+	content []byte
 	stamp   int64
 }
 
@@ -152,11 +154,12 @@ func (w *ledgerWriter) pause(done <-chan struct{}) {
 
 func (w *ledgerWriter) write() {
 	b := w.broker
-	img := b.metadata.Image()
-	if !b.needsLedger(img) {
+	hosted := b.metadata.hosted.Load()
+	if !b.needsLedger(hosted.Image) {
 		return
 	}
-	ledger := custody.NewLedger(img, b.cfg.NodeID, b.metadata.incarnation, b.table.Unverified())
+	ledger := w.last.Next(hosted, b.metadata.incarnation, b.table.Unverified())
+	w.last = *ledger
 	ledger.Stopping = w.stopping
 	for _, d := range b.store.Dirs() {
 		ledger.Stamp = w.stamps[d.ID]
@@ -168,7 +171,7 @@ func (w *ledgerWriter) write() {
 // update writes the ledger of one directory, if it has changed.
 func (w *ledgerWriter) update(dir ids.DirectoryID, ledger *custody.Ledger) {
 	content := ledger.Encode()
-	if string(content) == w.written[dir].content {
+	if bytes.Equal(content, w.written[dir].content) {
 		return
 	}
 	err := w.writeTo(dir, content)
@@ -177,7 +180,7 @@ func (w *ledgerWriter) update(dir ids.DirectoryID, ledger *custody.Ledger) {
 		w.broker.deps.Logger.Debug("cannot write the ledger; retrying", "err", err) // the store reports the disk
 		return
 	}
-	w.written[dir] = writtenLedger{content: string(content), stamp: ledger.Stamp}
+	w.written[dir] = writtenLedger{content: content, stamp: ledger.Stamp}
 }
 
 // needsLedger is false below metadata.SafetyVersion, where an earlier release may run that would not keep the ledger up to date.

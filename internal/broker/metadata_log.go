@@ -45,6 +45,7 @@ type followers struct {
 type metadataLog struct {
 	applying  sync.Mutex // held while partitions and coordinators follow
 	image     atomic.Pointer[metadata.Image]
+	hosted    atomic.Pointer[metadata.Hosted] // of image; stored just before it
 	followers followers
 	// expectedCluster is expected.cluster.id, or "". It is set before the first entry.
 	expectedCluster string
@@ -70,6 +71,7 @@ func newMetadataLog(node ids.NodeID, logger *slog.Logger) *metadataLog {
 	m.epoch.Store(-1)
 	m.image.Store(metadata.NewDelta(nil).Apply(0, 0))
 	m.pendingImage.Store(m.image.Load())
+	m.hosted.Store(m.image.Load().HostedBy(node))
 	return m
 }
 
@@ -142,6 +144,7 @@ func (m *metadataLog) Restore(offset ids.Offset, epoch ids.LeaderEpoch, snapshot
 // publish shows the image to everybody. Partitions come first: a client that was told of
 // a topic finds it served.
 func (m *metadataLog) publish(delta *metadata.Delta, img *metadata.Image, data []byte) {
+	hosted := m.hosted.Load().After(delta)
 	first := !m.caughtUp && m.registered(img) // the broker may have found a rollback: see clusterDefaults
 	if first || slices.ContainsFunc(delta.ChangedConfigs(), func(r metadata.ConfigResource) bool { return r.Type == metadata.ResourceBroker }) {
 		m.followers.configs.Reconfigure(img)
@@ -156,6 +159,7 @@ func (m *metadataLog) publish(delta *metadata.Delta, img *metadata.Image, data [
 		}
 	}
 	m.lead(delta, img)
+	m.hosted.Store(hosted)
 	// Commits of remote logs move the position too. The ledger's periodic write is enough for them.
 	if before := m.image.Swap(img).Position(); before.IsZero() || before != img.Position() && !delta.OnlyRemoteLogs() {
 		m.noteChange()

@@ -82,7 +82,7 @@ func (b *brokerRole) exportBroker(context.Context) error {
 		return resp.(*kmsg.ListOffsetsResponse), nil
 	}
 	parts := metrics.Broker{
-		Image: b.metadata.Image, Table: b.table, Server: b.server.Load(), Groups: b.coordinators.groups,
+		Image: b.metadata.Image, Hosted: b.metadata.hosted.Load, Table: b.table, Server: b.server.Load(), Groups: b.coordinators.groups,
 		Transactions: b.coordinators.transactions, Shares: b.coordinators.shares.Local, Queues: b.coordinators.queues,
 		Lease: b.hasValidLease, ListOffsets: listOffsets, QueueLag: b.handlers.QueueLag, Links: b.links,
 	}
@@ -95,7 +95,7 @@ func (b *brokerRole) exportBroker(context.Context) error {
 		r.WatchTelemetry(b.telemetry)
 		r.WatchTiering(metrics.Tiering{
 			Report: func() wire.TieringReport {
-				return b.tieringReport(context.Background(), wire.TieringQuery{Survey: true}, nil)
+				return b.ownTieringReport(context.Background(), wire.TieringQuery{Survey: true}, nil)
 			},
 			Tasks:  b.remote.tasks,
 			Reader: b.remote.reader,

@@ -184,7 +184,7 @@ func TestReplicationMetricsFollowAFailure(t *testing.T) {
 		"moldau_cluster_offline_partitions": 1, `moldau_cluster_brokers{state="fenced"}`: 1, "moldau_controller_isr_shrinks_total": 4,
 		"moldau_controller_unclean_leader_elections_total": 0,
 	}, c.nodes[:]...)
-	if n := catchingUp(c.nodes[(down+1)%3].metadata.Image(), ids.NodeID(down+1)); n != 3 {
+	if n := catchingUp(c.nodes[(down+1)%3].metadata.Image().HostedBy(ids.NodeID(down + 1))); n != 3 {
 		t.Errorf("%d replicas have to catch up, want 3", n)
 	}
 }

@@ -76,7 +76,7 @@ func (b *Broker) servingStatus(inSync bool) (status, message string) {
 	case isBroker && !b.metadata.atWork():
 		return "fenced", "the controller has fenced this broker"
 	case isBroker && inSync:
-		if n := catchingUp(b.metadata.Image(), b.cfg.NodeID); n > 0 {
+		if n := catchingUp(b.metadata.hosted.Load()); n > 0 {
 			return "catching_up", fmt.Sprintf("replicas that are not in sync: %d; moldau partition ls --under-replicated --internal lists them", n)
 		}
 	}
@@ -85,11 +85,11 @@ func (b *Broker) servingStatus(inSync bool) (status, message string) {
 
 // catchingUp counts the replicas of a broker that follow a leader and are not in sync, except those
 // that a move is adding.
-func catchingUp(img *metadata.Image, node ids.NodeID) (n int) {
-	for t := range img.Topics() {
-		for i := range t.Partitions {
+func catchingUp(hosted *metadata.Hosted) (n int) {
+	for t, numbers := range hosted.Topics() {
+		for _, i := range numbers {
 			p := t.Partitions[i]
-			if p.Leader != ids.NoNode && slices.Contains(p.Replicas, node) && !slices.Contains(p.ISR, node) && !p.Filling(node) {
+			if p.Leader != ids.NoNode && !slices.Contains(p.ISR, hosted.Node) && !p.Filling(hosted.Node) {
 				n++
 			}
 		}

@@ -89,7 +89,9 @@ func (m *metadataLog) amend(recs []metadata.Record) error {
 			return fmt.Errorf("preparing the recovered metadata: %w", err)
 		}
 	}
-	m.image.Store(delta.Apply(img.Offset, img.Epoch))
+	amended := delta.Apply(img.Offset, img.Epoch)
+	m.hosted.Store(m.hosted.Load().After(delta))
+	m.image.Store(amended)
 	return nil
 }
 

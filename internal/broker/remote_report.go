@@ -19,6 +19,22 @@ import (
 // tieringReport implements handler.Deps.TieringReport. Unless the query asks for a probe, it makes no
 // request to the bucket.
 func (b *brokerRole) tieringReport(ctx context.Context, query wire.TieringQuery, asked map[ids.TopicPartition]bool) wire.TieringReport {
+	report := b.ownTieringReport(ctx, query, asked)
+	if query.Survey {
+		img := b.metadata.Image()
+		for t := range img.Topics() {
+			for i, p := range t.Partitions {
+				if p.Leader == ids.NoNode {
+					addLeaderless(&report, img, t, int32(i))
+				}
+			}
+		}
+	}
+	return report
+}
+
+// ownTieringReport leaves out the partitions without a leader, for which the whole cluster has to be searched.
+func (b *brokerRole) ownTieringReport(ctx context.Context, query wire.TieringQuery, asked map[ids.TopicPartition]bool) wire.TieringReport {
 	var report wire.TieringReport
 	if b.cfg.Remote.Enabled {
 		report.URL = b.cfg.Remote.URL
@@ -27,20 +43,17 @@ func (b *brokerRole) tieringReport(ctx context.Context, query wire.TieringQuery,
 		}
 		report.Problem = lastingProblem(b.remote.bucketProblem(query.Survey || asked == nil))
 	}
-	img := b.metadata.Image()
+	hosted := b.metadata.hosted.Load()
 	if query.Survey || asked == nil {
-		for t := range img.Topics() {
-			for i := range t.Partitions {
-				b.addTieredReplica(&report, t, int32(i), query.Survey)
-				if query.Survey && t.Partitions[i].Leader == ids.NoNode {
-					addLeaderless(&report, img, t, int32(i))
-				}
+		for t, numbers := range hosted.Topics() {
+			for _, i := range numbers {
+				b.addTieredReplica(&report, t, i, query.Survey)
 			}
 		}
 		return report
 	}
 	for tp := range asked {
-		if t, ok := img.Topic(tp.Topic); ok && tp.Partition >= 0 && int(tp.Partition) < len(t.Partitions) {
+		if t, ok := hosted.Image.Topic(tp.Topic); ok && tp.Partition >= 0 && int(tp.Partition) < len(t.Partitions) {
 			b.addTieredReplica(&report, t, tp.Partition, false)
 		}
 	}

@@ -17,8 +17,10 @@ import (
 )
 
 const (
-	// reconcilePause bounds how often the metadata is scanned for linked topics.
-	reconcilePause = 20 * time.Millisecond
+	// reconcilePause bounds how often the metadata is scanned for linked topics. A large cluster changes all
+	// the time and takes long to scan, so there the pause grows with its partitions.
+	reconcilePause             = 20 * time.Millisecond
+	reconcilePausePerPartition = time.Microsecond
 	// reconcileInterval finds the replicas that were opened without a change of the metadata.
 	reconcileInterval = 5 * time.Second
 )
@@ -71,7 +73,7 @@ func (s *Service) Start() {
 		for {
 			var again <-chan time.Time
 			if s.reconcile() {
-				kclient.Sleep(s.ctx, reconcilePause)
+				kclient.Sleep(s.ctx, max(reconcilePause, time.Duration(s.cfg.Image().PartitionCount())*reconcilePausePerPartition))
 				again = time.After(reconcileInterval)
 			}
 			select {

@@ -19,6 +19,7 @@ import (
 // Broker is the parts of a node that serves clients.
 type Broker struct {
 	Image                        func() *metadata.Image
+	Hosted                       func() *metadata.Hosted
 	Table                        *replica.Table
 	Server                       *server.Server
 	Groups, Transactions, Shares *runtime.Runtime

@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"slices"
 	"strconv"
 	"time"
 
@@ -40,8 +39,8 @@ type census struct {
 
 func (p *partitions) collect(s *samples) {
 	c := census{partitions: p, now: time.Now(), stalls: map[*partition.Partition]stall{}}
-	for t := range p.broker.Image().Topics() {
-		c.countTopic(t)
+	for t, numbers := range p.broker.Hosted().Topics() {
+		c.countTopic(t, numbers)
 	}
 	p.stalls = c.stalls
 	s.add(replicas, c.replicas)
@@ -57,17 +56,14 @@ func (p *partitions) collect(s *samples) {
 	s.addRows(c.partitionRows, p.cfg.SeriesMax, partitionStart, partitionEnd, partitionStable, partitionSize, partitionISR)
 }
 
-func (c *census) countTopic(t *metadata.Topic) {
+func (c *census) countTopic(t *metadata.Topic, numbers []int32) {
 	var traffic *partition.Traffic
 	var size int64
 	var stalled time.Duration
-	for i := range t.Partitions {
+	for _, i := range numbers {
 		state := t.Partitions[i]
-		if !slices.Contains(state.Replicas, c.node) {
-			continue
-		}
 		c.replicas++
-		p, err := c.broker.Table.ByID(t.ID, int32(i))
+		p, err := c.broker.Table.ByID(t.ID, i)
 		if err != nil {
 			c.offline++
 			continue
@@ -79,7 +75,7 @@ func (c *census) countTopic(t *metadata.Topic) {
 		switch state.Leader {
 		case c.node:
 			c.countLed(p, state)
-			if !t.Link.ReadOnly() || c.broker.Links.Current(t, int32(i)) { // or the marker may only be uncopied
+			if !t.Link.ReadOnly() || c.broker.Links.Current(t, i) { // or the marker may only be uncopied
 				stalled = max(stalled, c.stalledFor(p))
 			}
 		case ids.NoNode:

@@ -37,6 +37,10 @@ func registered(incarnation ids.UUID) metadata.Record {
 	return &metadata.RegisterBrokerRecord{BrokerID: self, IncarnationID: incarnation, LogDirs: []ids.DirectoryID{dir}}
 }
 
+func newLedger(img *metadata.Image, incarnation ids.UUID, unverified Set) *Ledger {
+	return new(Ledger).Next(img.HostedBy(self), incarnation, unverified)
+}
+
 func disks(l *Ledger, replicas ...log.Replica) Disks {
 	d := Disks{Node: self, Replicas: replicas}
 	if l != nil {
@@ -49,7 +53,7 @@ func TestFate(t *testing.T) {
 	empty := next(t, &metadata.Image{}, registered(process))
 	away := next(t, empty, &metadata.TopicRecord{Name: "t", TopicID: topic}, on(other))
 	here := next(t, away, on(self))
-	ledger := NewLedger(here, self, process, nil)
+	ledger := newLedger(here, process, nil)
 	for name, c := range map[string]struct {
 		img    *metadata.Image
 		ledger *Ledger
@@ -61,8 +65,8 @@ func TestFate(t *testing.T) {
 		"move lost, and overtaken":     {next(t, next(t, next(t, away))), ledger, SetAside},
 		"creation lost":                {next(t, empty), ledger, SetAside},
 		"moved, without a ledger":      {away, nil, SetAside},
-		"gained after the last ledger": {next(t, away), NewLedger(away, self, process, nil), SetAside},
-		"copied in":                    {next(t, empty), NewLedger(empty, self, process, nil), Keep},
+		"gained after the last ledger": {next(t, away), newLedger(away, process, nil), SetAside},
+		"copied in":                    {next(t, empty), newLedger(empty, process, nil), Keep},
 	} {
 		if got, _ := Assess(c.img, disks(c.ledger, replica)).Fate(c.img, replica); got != c.want {
 			t.Errorf("%s: fate %d, want %d", name, got, c.want)
@@ -72,7 +76,7 @@ func TestFate(t *testing.T) {
 
 func TestIncompleteReplicas(t *testing.T) {
 	here := next(t, &metadata.Image{}, registered(process), &metadata.TopicRecord{Name: "t", TopicID: topic}, on(self))
-	ledger, later := NewLedger(here, self, process, nil), ids.NewUUID()
+	ledger, later := newLedger(here, process, nil), ids.NewUUID()
 	stamped := *ledger
 	stamped.Stamp = 2
 	told := func(stamp int64) metadata.Record {
@@ -84,7 +88,7 @@ func TestIncompleteReplicas(t *testing.T) {
 		want  bool
 	}{
 		"never written":              {next(t, here), disks(ledger), false},
-		"deleted on a lost move":     {next(t, here), disks(NewLedger(next(t, here, on(other)), self, process, nil)), true},
+		"deleted on a lost move":     {next(t, here), disks(newLedger(next(t, here, on(other)), process, nil)), true},
 		"old copy of the disk":       {next(t, here, registered(later)), disks(ledger, replica), true},
 		"crashed after registering":  {next(t, here, registered(later)), disks(ledger.Announce(later), replica), false},
 		"copied before a stamp":      {next(t, here, told(3)), disks(&stamped, replica), true},
@@ -92,7 +96,7 @@ func TestIncompleteReplicas(t *testing.T) {
 		"crashed before it told":     {next(t, here, told(1)), disks(&stamped, replica), false},
 		"crashed again at a start":   {next(t, here, told(2)), disks(stamped.Announce(later), replica), false},
 		"copied during a start":      {next(t, here, registered(later), told(1)), disks(stamped.Announce(later), replica), true},
-		"stamps of a former process": {next(t, here, told(2), registered(later)), disks(NewLedger(here, self, later, nil), replica), false},
+		"stamps of a former process": {next(t, here, told(2), registered(later)), disks(newLedger(here, later, nil), replica), false},
 	} {
 		if got := Assess(c.img, c.disks).Report.Incomplete.Has(topic, 0); got != c.want {
 			t.Errorf("%s: incomplete is %v", name, got)
@@ -111,8 +115,8 @@ func TestLeaderEpochShowsARollbackWithoutALedger(t *testing.T) {
 
 func TestOutdates(t *testing.T) {
 	img := next(t, &metadata.Image{})
-	before := NewLedger(img, self, process, nil).Encode()
-	sameProcess, laterProcess := NewLedger(next(t, img), self, process, nil).Encode(), NewLedger(next(t, img), self, ids.NewUUID(), nil).Encode()
+	before := newLedger(img, process, nil).Encode()
+	sameProcess, laterProcess := newLedger(next(t, img), process, nil).Encode(), newLedger(next(t, img), ids.NewUUID(), nil).Encode()
 	got := []bool{Outdates(laterProcess, before), Outdates(before, laterProcess), Outdates(sameProcess, before), Outdates(laterProcess, nil)}
 	if want := []bool{true, false, false, false}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -121,7 +125,7 @@ func TestOutdates(t *testing.T) {
 
 func FuzzLedger(f *testing.F) {
 	img := next(f, &metadata.Image{}, registered(process), &metadata.TopicRecord{Name: "t", TopicID: topic}, on(self))
-	f.Add(NewLedger(img, self, process, Set{topic: {0}}).Encode())
+	f.Add(newLedger(img, process, Set{topic: {0}}).Encode())
 	f.Add([]byte(`{"version":1,"position":{"timeline":-9223372036854775808}}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		l, err := DecodeLedger(data)
@@ -133,4 +137,20 @@ func FuzzLedger(f *testing.F) {
 			t.Errorf("read %+v, %v; wrote %+v", again, err, l)
 		}
 	})
+}
+
+func TestLedgerThatFollowsEqualsANewOne(t *testing.T) {
+	hosted, ledger := new(metadata.Image).HostedBy(self), new(Ledger)
+	for _, rec := range []metadata.Record{
+		&metadata.TopicRecord{Name: "t", TopicID: topic}, on(self), registered(process),
+		&metadata.PartitionRecord{TopicID: topic, PartitionID: 1}, on(other), on(self), &metadata.RemoveTopicRecord{TopicID: topic},
+	} {
+		hosted = hosted.After(metadata.Between(hosted.Image, next(t, hosted.Image, rec)))
+		ledger = ledger.Next(hosted, process, Set{topic: {0}})
+		plain := newLedger(hosted.Image, process, Set{topic: {0}})
+		plain.encoded = nil
+		if got, want := string(ledger.Encode()), string(plain.Encode()); got != want {
+			t.Errorf("after %+v the ledger is %s, want %s", rec, got, want)
+		}
+	}
 }

@@ -64,34 +64,47 @@ type Ledger struct {
 	// LeaderEpoch is the highest of any partition of the cluster.
 	LeaderEpoch    ids.LeaderEpoch `json:"leader_epoch"`
 	NextProducerID ids.ProducerID  `json:"next_producer_id"`
-	// Replicas are those that the metadata gave this broker, and Partitions the sizes of their topics.
-	Replicas   Set                   `json:"replicas"`
-	Partitions map[ids.TopicID]int32 `json:"partitions"`
 	// Unverified are the replicas that must be compared with their leader before they follow it.
 	Unverified Set `json:"unverified"`
+	Holdings
 }
 
-// NewLedger returns the ledger of a registered broker that has carried out img.
-func NewLedger(img *metadata.Image, node ids.NodeID, incarnation ids.UUID, unverified Set) *Ledger {
-	l := &Ledger{
+// Holdings is the large part of a ledger, which seldom changes. Ledgers share it, and must not change it.
+type Holdings struct {
+	// Replicas are those that the metadata gave this broker, and Partitions the sizes of their topics.
+	Replicas   Set                   `json:"replicas,omitzero"`
+	Partitions map[ids.TopicID]int32 `json:"partitions,omitzero"`
+
+	encoded    []byte // the above as a JSON object; nil if they were read from a file
+	generation int64  // of the metadata.Hosted that they were made of
+}
+
+func newHoldings(hosted *metadata.Hosted) Holdings {
+	h := Holdings{Replicas: Set{}, Partitions: map[ids.TopicID]int32{}, generation: hosted.Generation}
+	for t, numbers := range hosted.Topics() {
+		h.Replicas[t.ID] = numbers
+		h.Partitions[t.ID] = int32(len(t.Partitions))
+	}
+	h.encoded, _ = json.Marshal(h) // no field can fail
+	return h
+}
+
+// Next returns the ledger of a registered broker that has carried out hosted. l is the zero Ledger,
+// or what Next returned for an ancestor of hosted.
+func (l *Ledger) Next(hosted *metadata.Hosted, incarnation ids.UUID, unverified Set) *Ledger {
+	holdings := l.Holdings
+	if holdings.encoded == nil || holdings.generation != hosted.Generation {
+		holdings = newHoldings(hosted)
+	}
+	return &Ledger{
 		Version:        ledgerVersion,
-		Position:       img.Position(),
+		Position:       hosted.Image.Position(),
 		Incarnations:   []ids.UUID{incarnation},
-		NextProducerID: img.NextProducerID(),
-		Replicas:       Set{},
-		Partitions:     map[ids.TopicID]int32{},
+		LeaderEpoch:    hosted.LeaderEpoch,
+		NextProducerID: hosted.Image.NextProducerID(),
 		Unverified:     unverified,
+		Holdings:       holdings,
 	}
-	for t := range img.Topics() {
-		for i, p := range t.Partitions {
-			l.LeaderEpoch = max(l.LeaderEpoch, p.LeaderEpoch)
-			if slices.Contains(p.Replicas, node) {
-				l.Replicas.Add(t.ID, int32(i))
-				l.Partitions[t.ID] = int32(len(t.Partitions))
-			}
-		}
-	}
-	return l
 }
 
 // Announce returns the ledger that must be durable before a process registers. Without it, a crash
@@ -121,8 +134,15 @@ func (l *Ledger) isAfter(other *Ledger) bool {
 
 // Encode returns the content of the file.
 func (l *Ledger) Encode() []byte {
-	data, _ := json.Marshal(l) // no field can fail
-	return append(data, '\n')
+	if l.encoded == nil {
+		data, _ := json.Marshal(l) // no field can fail
+		return append(data, '\n')
+	}
+	rest := *l
+	rest.Holdings = Holdings{}
+	data, _ := json.Marshal(&rest)
+	data[len(data)-1] = ',' // the two objects become one
+	return slices.Concat(data, l.encoded[1:], []byte{'\n'})
 }
 
 // DecodeLedger reads what Encode wrote.

@@ -297,6 +297,7 @@ func (d *Delta) replayTopic(rec *TopicRecord) error {
 // addTopic adds a topic that belongs to the delta from now on.
 func (d *Delta) addTopic(t *Topic) {
 	d.setTopic(t)
+	d.next.toggleName(t.Name)
 	d.next.unified.Set(unifiedKey(t.Name, t.Name), struct{}{})
 	if d.topics[t.ID] == nil {
 		d.topics[t.ID] = new(topicChange)
@@ -412,6 +413,7 @@ func (d *Delta) replayRemoveTopic(rec *RemoveTopicRecord) error {
 // removeTopic removes a topic with its configs and remote logs, and reports whether it had any of those logs.
 func (d *Delta) removeTopic(t *Topic) (hadRemote bool) {
 	byName, byID := d.editTopics()
+	d.next.toggleName(t.Name)
 	byName.Delete(t.Name)
 	byID.Delete(byTopicID(t.ID, nil))
 	d.next.unified.Delete(unifiedKey(t.Name, t.Name))

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"hash/maphash"
 	"iter"
 	"maps"
 	"slices"
@@ -18,16 +19,17 @@ type Image struct {
 	Offset ids.Offset      // of the last entry applied; 0 before the first, which has 1
 	Epoch  ids.LeaderEpoch // of that entry
 
+	hadScramUsers  bool
 	clusterID      string
 	voters         []Voter
 	features       map[string]int16
+	topicsSum      uint64
 	nextProducerID ids.ProducerID
 	partitionCount int
 	balancer       BalancerRecord
 	maintenance    *MaintenanceRecord // nil for no node; replaced, never changed
 	acls           *acl.Set
 	quotas         *Quotas
-	hadScramUsers  bool
 	position       Position
 	timelines      []Position           // the ends of those before the current one, oldest first
 	disks          map[ids.NodeID]Disks // replaced, never changed
@@ -187,6 +189,14 @@ func (img *Image) TopicsFrom(from string) iter.Seq[*Topic] {
 
 // TopicCount returns how many topics there are.
 func (img *Image) TopicCount() int { return img.topics.Len() }
+
+// TopicsSum returns a checksum of the set of topic names. It means nothing to another process.
+func (img *Image) TopicsSum() uint64 { return img.topicsSum }
+
+var topicsSeed = maphash.MakeSeed()
+
+// toggleName adds a name to TopicsSum, or takes it out again.
+func (img *Image) toggleName(name string) { img.topicsSum ^= maphash.String(topicsSeed, name) }
 
 // PartitionCount returns how many partitions all topics have together.
 func (img *Image) PartitionCount() int { return img.partitionCount }
