@@ -38,6 +38,10 @@ func consumerGroupHeartbeat(h *Handlers, x *server.Exchange) {
 		return
 	}
 	toGroup(h, x, req.Group, req, func(resp *kmsg.ConsumerGroupHeartbeatResponse, err error) {
+		if code(err) == kerr.UnknownServerError.Code { // such as an assignment that is too large to store
+			reply(x, &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: code(err), ErrorMessage: message(err)})
+			return
+		}
 		if err != nil {
 			refuse(code(err))
 			return

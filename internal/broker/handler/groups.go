@@ -60,6 +60,7 @@ func (h *Handlers) askGroup(x *server.Exchange, groupID string, message kmsg.Req
 	switch message.(type) {
 	case *kmsg.ConsumerGroupHeartbeatRequest, *kmsg.JoinGroupRequest: // either can have a group's regular expressions resolved
 		if a := h.access(x); a != nil {
+			req.ACLs = a.rules
 			req.MayDescribe = func(topic string) bool { return a.allows(acl.Describe, acl.Topic, topic) }
 		}
 	}

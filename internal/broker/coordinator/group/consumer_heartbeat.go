@@ -338,12 +338,15 @@ func (s *Shard) changeSubscription(ev *event, c *groupChange, before *consumerMe
 		case now == "", g.resolved[now] != nil:
 			bump, reason = true, fmt.Sprintf("member %s changed its subscription regex", m.id)
 		case g.regexes[now] == 0:
-			if _, _, err := compileRegex(now); err != nil {
+			if _, err := compileRegex(now); err != nil {
 				return false, false, "", err
 			}
 		}
 	}
-	s.refreshRegexes(ev, c, client.MayDescribe)
+	if err := g.matched.refusals[now]; err != nil && ev.now.UnixMilli()-g.matched.ms < regexRefusalTime.Milliseconds() {
+		return false, false, "", err
+	}
+	s.refreshRegexes(ev, c, client)
 	return changed, bump, reason, nil
 }
 

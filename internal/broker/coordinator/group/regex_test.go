@@ -2,12 +2,19 @@ package group
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"regexp"
 	goruntime "runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/broker/coordinator/runtime"
+	"github.com/moldau/moldau/internal/kafka/acl"
 )
 
 // An expression that is refused for its size is not compiled to learn that: every heartbeat can bring one.
@@ -22,7 +29,7 @@ func TestCostlyExpressionIsNotCompiled(t *testing.T) {
 	} {
 		var before, after goruntime.MemStats
 		goruntime.ReadMemStats(&before)
-		_, _, err := compileRegex(pattern)
+		_, err := compileRegex(pattern)
 		goruntime.ReadMemStats(&after)
 		if taken := after.TotalAlloc - before.TotalAlloc; errorCode(err) != kerr.InvalidRegularExpression.Code || taken > 4<<20 {
 			t.Errorf("%.10s takes %d bytes: %.100v", pattern, taken, err)
@@ -36,7 +43,7 @@ func TestExpressionOfManyPatterns(t *testing.T) {
 	for i := range 600 {
 		patterns = append(patterns, fmt.Sprintf(`(?:^billing\.invoices-%d\.created$)`, i))
 	}
-	re, _, err := compileRegex(strings.Join(patterns, "|"))
+	re, err := compileRegex(strings.Join(patterns, "|"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +62,7 @@ func TestMatchingEndsWithinATopic(t *testing.T) {
 	for i := range 100 {
 		patterns = append(patterns, fmt.Sprintf("b?a*|x{1000}%d", i))
 	}
-	h.shard.beginMatching("g", patterns, nil, h.now)
+	h.shard.beginMatching("g", patterns, new(Request), h.now)
 	m := h.shard.consumer("g").matching
 	runs := 1
 	for !m.run() {
@@ -91,5 +98,79 @@ func TestHeartbeatDoesNotCopySubscriptions(t *testing.T) {
 		if taken := after.TotalAlloc - before.TotalAlloc; taken > 100_000 {
 			t.Errorf("a heartbeat takes %d bytes where a member subscribes to `%s`", taken, pattern)
 		}
+	}
+}
+
+func TestMatchingByPrefixEqualsAScan(t *testing.T) {
+	names := []string{"A", "Ab", "a", "a.b", "aB", "aa", "ab", "aba", "abb", "b", "ba", "bb"}
+	img, r := imageOf(t, 1, names, nil, nil), rand.New(rand.NewPCG(1, 2))
+	tokens := []string{"a", "a", "b", "B", `\.`, ".*", ".*", "?", "*", "+", "|", "^", "$", "(", ")", "(?i)", "[ab]", "[aA]", "{0}", `\b`}
+	for range 5000 {
+		pattern := ""
+		for range 1 + r.IntN(6) {
+			pattern += tokens[r.IntN(len(tokens))]
+		}
+		if _, err := regexp.Compile(pattern); err != nil {
+			continue
+		}
+		plain := regexp.MustCompile("^(?:" + pattern + ")$")
+		want := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !plain.MatchString(name) })
+		m := regexMatcher{img: img, matches: []patternMatches{{pattern: "b"}, {pattern: pattern}}}
+		if !m.run() || !slices.Equal(m.matches[1].topics, want) {
+			t.Fatalf("%s matches %v, want %v", pattern, m.matches[1].topics, want)
+		}
+	}
+}
+
+// regexGroup returns a group whose member "m" has joined with an expression for all topics.
+func regexGroup(t *testing.T, topics []string, batchMax int) (h *harness, heartbeat func() *Request) {
+	h = newHarness(t)
+	h.image, h.batchMax = imageOf(t, 1, topics, nil, nil), batchMax
+	join := beating("m", 0)
+	join.SubscribedTopicNames, join.SubscribedTopicRegex = []string{}, new(".*")
+	h.handle(request(join))
+	return h, func() *Request {
+		h.wait(regexPause+time.Second, func() {})
+		return request(beating("m", h.shard.consumer("g").members["m"].epoch))
+	}
+}
+
+func TestOnlyTopicsAndACLsHaveARegexMatchedAgain(t *testing.T) {
+	h, heartbeat := regexGroup(t, []string{"a:1"}, 1<<20)
+	acls := new(acl.Set)
+	for i, step := range []struct {
+		topic string
+		acls  *acl.Set
+		want  bool
+	}{{"a:2", nil, false}, {"b:2", nil, true}, {"b:2", acls, true}, {"b:3", acls, false}} {
+		req := heartbeat()
+		h.image, req.ACLs = imageOf(t, h.image.Offset+1, []string{step.topic}, nil, nil), step.acls
+		h.handle(req)
+		if got := h.shard.consumer("g").matching != nil; got != step.want {
+			t.Errorf("step %d: matched again: %t", i, got)
+		}
+	}
+}
+
+func TestRegexThatMatchesTooMuchIsRefusedUntilItFits(t *testing.T) {
+	var topics []string
+	for i := range 20 {
+		topics = append(topics, fmt.Sprint(i, strings.Repeat("x", 200), ":1"))
+	}
+	h, heartbeat := regexGroup(t, topics, 2000)
+	var last *kmsg.ConsumerGroupHeartbeatResponse
+	h.onReply = func(_ runtime.Ticket, response any) { last = response.(*kmsg.ConsumerGroupHeartbeatResponse) }
+	h.handle(heartbeat())
+	if last.ErrorCode != kerr.InvalidRegularExpression.Code || !strings.Contains(*last.ErrorMessage, "matches 20 topics") {
+		t.Fatalf("the response is %+v", last)
+	}
+	h.batchMax = 1 << 20
+	h.wait(regexRefusalTime, func() {})
+	join := beating("m", 0)
+	join.SubscribedTopicRegex = new(".*")
+	h.handle(request(join))
+	h.handle(heartbeat())
+	if last.Assignment == nil || len(last.Assignment.Topics) != len(topics) {
+		t.Errorf("with a higher limit, the response is %+v", last)
 	}
 }

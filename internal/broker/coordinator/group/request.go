@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/coordinator/runtime"
+	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -26,6 +27,7 @@ type Request struct {
 	// MayDescribe reports whether the client may describe a topic; nil allows all. A regular
 	// expression that this request has resolved matches only such topics.
 	MayDescribe func(topic string) bool
+	ACLs        *acl.Set // those that MayDescribe goes by
 
 	// Txn makes an OffsetCommitRequest a TxnOffsetCommit (KIP-447): version 9 one up to v5, and version 10 one of v6.
 	Txn *runtime.Txn
