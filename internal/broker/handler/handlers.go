@@ -130,6 +130,7 @@ type Handlers struct {
 	produceCalls    produceCallPool
 	producerIDs     *producerIDs
 	apiVersions     apiVersionsCache
+	topicLists      topicLists
 	rejectedBatches rejectedByConn
 	writes          recentWrites
 	rejected        rejectedFetches

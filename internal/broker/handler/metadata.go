@@ -2,7 +2,7 @@ package handler
 
 import (
 	"fmt"
-	"runtime"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,15 +38,13 @@ func serveMetadata(h *Handlers, x *server.Exchange) {
 		return
 	}
 	h.catchUp(x)
-	all := req.Topics == nil || x.Version == 0 && len(req.Topics) == 0
 	img, a := h.Image(), h.access(x)
-	h.describeBrokers(img, x.Conn.Listener(), resp)
 	resp.AuthorizedOperations = a.operations(req.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
-	if all {
-		resp.ThrottleMillis = x.ThrottleMillis() // the time to encode throttles the next request
-		x.ReplyBody(encodeAll(x, a, img, resp, req.IncludeTopicAuthorizedOperations), nil)
+	if req.Topics == nil || x.Version == 0 && len(req.Topics) == 0 {
+		h.replyAllTopics(x, a, formOf(x, &req), resp)
 		return
 	}
+	h.describeBrokers(img, x.Conn.Listener(), resp)
 	seen := make(map[topicKey]bool) // grows with the topics that differ: a request may name one millions of times
 	for i := range req.Topics {
 		asked := &req.Topics[i]
@@ -60,24 +58,6 @@ func serveMetadata(h *Handlers, x *server.Exchange) {
 		}
 	}
 	reply(x, resp)
-}
-
-// answersAboutAll bounds how many answers about all topics are made at once. One takes some 200 bytes for each partition of the cluster until it is encoded,
-// and thousands of clients ask together once their broker has gone.
-var answersAboutAll = make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2))
-
-// encodeAll adds all topics that the client may describe to resp, and returns the body of the answer.
-func encodeAll(x *server.Exchange, a *access, img *metadata.Image, resp *kmsg.MetadataResponse, withOperations bool) []byte {
-	answersAboutAll <- struct{}{}
-	defer func() { <-answersAboutAll }()
-	resp.Topics = make([]kmsg.MetadataResponseTopic, 0, img.TopicCount())
-	for t := range img.Topics() {
-		if a.allows(acl.Describe, acl.Topic, t.Name) {
-			resp.Topics = append(resp.Topics, describeTopic(x, a, img, t, withOperations))
-		}
-	}
-	resp.SetVersion(x.Version)
-	return resp.AppendTo(x.Buffer())
 }
 
 // topicKey is a topic as a request names it.
@@ -148,7 +128,7 @@ func (h *Handlers) metadataTopic(x *server.Exchange, a *access, img *metadata.Im
 		out.TopicID, out.ErrorCode = asked.TopicID, kerr.UnknownTopicID.Code
 		if t, ok := img.TopicByID(asked.TopicID); ok {
 			if out.ErrorCode = code(a.check(acl.Describe, acl.Topic, t.Name)); out.ErrorCode == 0 {
-				return describeTopic(x, a, img, t, req.IncludeTopicAuthorizedOperations)
+				return formOf(x, req).describe(a, img, t, nil)
 			}
 		}
 		return out
@@ -158,7 +138,7 @@ func (h *Handlers) metadataTopic(x *server.Exchange, a *access, img *metadata.Im
 		return out
 	}
 	if t, ok := img.Topic(name); ok {
-		return describeTopic(x, a, img, t, req.IncludeTopicAuthorizedOperations)
+		return formOf(x, req).describe(a, img, t, nil)
 	}
 	out.IsInternal = isInternal(name)
 	if req.AllowAutoTopicCreation || x.Version < 4 {
@@ -174,17 +154,28 @@ func (h *Handlers) metadataTopic(x *server.Exchange, a *access, img *metadata.Im
 	return out
 }
 
-func describeTopic(x *server.Exchange, a *access, img *metadata.Image, t *metadata.Topic, withOperations bool) kmsg.MetadataResponseTopic {
+// topicForm is what the description of a topic depends on, besides the metadata and the client's rights.
+type topicForm struct {
+	version        int16
+	listener       string
+	withOperations bool
+}
+
+func formOf(x *server.Exchange, req *kmsg.MetadataRequest) topicForm {
+	return topicForm{version: x.Version, listener: x.Conn.Listener(), withOperations: req.IncludeTopicAuthorizedOperations}
+}
+
+// describe reuses the memory of spare, which is nil or the partitions of an earlier result.
+func (f topicForm) describe(a *access, img *metadata.Image, t *metadata.Topic, spare []kmsg.MetadataResponseTopicPartition) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic = &t.Name
 	out.TopicID = t.ID
 	out.IsInternal = isInternal(t.Name)
-	out.AuthorizedOperations = a.operations(withOperations, acl.Topic, t.Name)
-	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions))
-	for i := range t.Partitions {
-		p := t.Partitions[i]
-		leader, err := reachableLeader(img, p, x.Conn.Listener())
-		if err == kerr.ListenerNotFound && x.Version < 6 {
+	out.AuthorizedOperations = a.operations(f.withOperations, acl.Topic, t.Name)
+	out.Partitions = slices.Grow(spare[:0], len(t.Partitions))[:len(t.Partitions)]
+	for i, p := range t.Partitions {
+		leader, err := reachableLeader(img, p, f.listener)
+		if err == kerr.ListenerNotFound && f.version < 6 {
 			err = kerr.LeaderNotAvailable
 		}
 		out.Partitions[i] = kmsg.MetadataResponseTopicPartition{
@@ -192,9 +183,9 @@ func describeTopic(x *server.Exchange, a *access, img *metadata.Image, t *metada
 			Partition:       int32(i),
 			Leader:          int32(leader),
 			LeaderEpoch:     int32(p.LeaderEpoch),
-			Replicas:        nodes(p.Replicas),
-			ISR:             nodes(p.ISR),
-			OfflineReplicas: offline(img, p, x.Conn.Listener()),
+			Replicas:        appendNodes(out.Partitions[i].Replicas[:0], p.Replicas),
+			ISR:             appendNodes(out.Partitions[i].ISR[:0], p.ISR),
+			OfflineReplicas: offline(img, p, f.listener),
 		}
 	}
 	return out
@@ -236,10 +227,12 @@ func offline(img *metadata.Image, p *metadata.Partition, listener string) []int3
 	return out
 }
 
-func nodes(in []ids.NodeID) []int32 {
-	out := make([]int32, len(in))
-	for i, n := range in {
-		out[i] = int32(n)
+func nodes(in []ids.NodeID) []int32 { return appendNodes([]int32{}, in) }
+
+func appendNodes(dst []int32, in []ids.NodeID) []int32 {
+	dst = slices.Grow(dst, len(in))
+	for _, n := range in {
+		dst = append(dst, int32(n))
 	}
-	return out
+	return dst
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/control/quorum"
+	"github.com/moldau/moldau/internal/kafka/acl"
 )
 
 // slowRequest counts how many are decoded at once.
@@ -50,11 +51,13 @@ func TestLargeRequestsAreDecodedInTurn(t *testing.T) {
 
 // Answers about all topics are made a few at a time, and keep nobody else waiting.
 func TestAnswersAboutAllTopicsAreMadeInTurn(t *testing.T) {
-	b := startBroker(t)
+	b := startSecured(t)
 	defer b.stop()
 	b.create("t", 1)
-	for range cap(answersAboutAll) {
-		answersAboutAll <- struct{}{}
+	b.create("hidden", 1) // so that the answer cannot be shared
+	b.grant(acl.Describe, "t")
+	for range cap(ownLists) {
+		ownLists <- struct{}{}
 	}
 	c, other := b.dial(), b.dial()
 	defer c.close()
@@ -72,8 +75,8 @@ func TestAnswersAboutAllTopicsAreMadeInTurn(t *testing.T) {
 		ask[*kmsg.MetadataResponse](other, one)
 	}
 	free.Store(true)
-	for range cap(answersAboutAll) {
-		<-answersAboutAll
+	for range cap(ownLists) {
+		<-ownLists
 	}
 	if !<-waited {
 		t.Error("answered before there was a place, or without the topic")

@@ -91,7 +91,7 @@ func BenchmarkFetch(b *testing.B) {
 				body := x.Buffer()
 				for i := range sources {
 					body = wire.AppendInt64(body, 0)
-					list[i] = Part{len(body), &sources[i]}
+					list[i] = Part{At: len(body), Source: &sources[i]}
 				}
 				x.ReplyBody(body, list)
 			})

@@ -25,7 +25,7 @@ type Handler interface {
 	Serve(x *Exchange)
 }
 
-// A Source is a range of bytes in a response that is not held in memory, such as a *segment.Slice. It
+// A Source is a range of bytes in a response that is not in its body, such as a *segment.Slice. It
 // is used by one goroutine at a time, and is released exactly once: after it has been sent, or when
 // the response is discarded.
 type Source interface {
@@ -46,6 +46,8 @@ type Source interface {
 type Part struct {
 	At     int
 	Source Source
+	// InMemory has the bytes count against the memory budget while they are sent, like those of the body.
+	InMemory bool
 }
 
 // An Exchange is one request and its response. Java: RequestChannel.Request.

@@ -288,7 +288,7 @@ func TestSlowReadersMakeRoom(t *testing.T) {
 	}{
 		{"slices", memoryBytesMin/chunkBytes[0] + 1, func(x *Exchange) {
 			body := x.Buffer()
-			x.ReplyBody(body, []Part{{len(body), noFile{&fileSource{f, 0, 1 << 20, &released}}}})
+			x.ReplyBody(body, []Part{{At: len(body), Source: noFile{&fileSource{f, 0, 1 << 20, &released}}}})
 		}, 5, 0},
 		{"encoded", memoryBytesMin>>20 + 1, func(x *Exchange) {
 			x.ReplyBody(append(x.Buffer(), pattern(1<<20)...), nil)
@@ -412,7 +412,7 @@ func TestReadersThatKeepNobodyWaiting(t *testing.T) {
 						return
 					}
 					body := append(x.Buffer(), pattern(tc.encoded)...)
-					x.ReplyBody(body, []Part{{len(body), lateSource{noFile{&fileSource{f, 0, rest, &released}}, tc.disk}}})
+					x.ReplyBody(body, []Part{{At: len(body), Source: lateSource{noFile{&fileSource{f, 0, rest, &released}}, tc.disk}}})
 				})
 				nc, other := h.dial(), h.dial()
 				defer nc.Close()

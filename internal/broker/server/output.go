@@ -165,3 +165,14 @@ func (b *buffer) bytes() int {
 	}
 	return n
 }
+
+// heldBytes returns how many of the bytes are in memory.
+func (b *buffer) heldBytes() int {
+	n := len(b.b)
+	for i := range b.parts {
+		if b.parts[i].InMemory {
+			n += b.parts[i].Source.Len()
+		}
+	}
+	return n
+}

@@ -17,7 +17,7 @@ func TestSliceWithoutPipe(t *testing.T) {
 			x.ReplyBody(body, nil)
 			return
 		}
-		x.ReplyBody(body, []Part{{len(body), &fileSource{f, 0, n, new(atomic.Int32)}}})
+		x.ReplyBody(body, []Part{{At: len(body), Source: &fileSource{f, 0, n, new(atomic.Int32)}}})
 	})
 	nc := h.dial()
 	mustWrite(t, nc, request(keyProduce, 1, 1, "")) // the connection is accepted, and no pipe was needed yet

@@ -50,7 +50,7 @@ func (c *Conn) send(out []*buffer, reader bool) {
 		held := 0
 		for _, b := range out {
 			n += b.bytes()
-			held += len(b.b)
+			held += b.heldBytes()
 		}
 		c.memory.charge(held)
 		c.sending.bytes = held

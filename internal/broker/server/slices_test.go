@@ -93,9 +93,9 @@ func TestSlicesInAnswers(t *testing.T) {
 					pos := r.IntN(patternBytesMax - n)
 					s := &fileSource{f, int64(pos), n, &released}
 					if r.IntN(3) == 0 {
-						parts = append(parts, Part{len(body), noFile{s}})
+						parts = append(parts, Part{At: len(body), Source: noFile{s}})
 					} else {
-						parts = append(parts, Part{len(body), s})
+						parts = append(parts, Part{At: len(body), Source: s})
 						if n >= pagesBytesMin {
 							made.files += int64(n)
 						}
@@ -167,7 +167,7 @@ func TestSliceThatComesUpShort(t *testing.T) {
 			suspected := suspects.Load()
 			h := startTCP(t, DefaultConfig(), func(x *Exchange) {
 				body := append(x.Buffer(), pattern(70000)...)
-				x.ReplyBody(body, []Part{{len(body), source(&released)}})
+				x.ReplyBody(body, []Part{{At: len(body), Source: source(&released)}})
 			})
 			nc := h.dial()
 			mustWrite(t, nc, request(keyFetch, 1, 1, ""))
@@ -204,7 +204,7 @@ func TestSlicesOfLostAnswersAreReleased(t *testing.T) {
 		body := x.Buffer()
 		x.Defer()
 		made.Add(1)
-		answering.Go(func() { x.ReplyBody(body, []Part{{len(body), &fileSource{f, 0, 4 << 20, &released}}}) })
+		answering.Go(func() { x.ReplyBody(body, []Part{{At: len(body), Source: &fileSource{f, 0, 4 << 20, &released}}}) })
 	})
 	for range 20 {
 		nc := h.dial()
@@ -231,7 +231,7 @@ func TestSliceToSlowReader(t *testing.T) {
 		var parts []Part
 		body := x.Buffer()
 		for range 2 {
-			parts = append(parts, Part{len(body), &fileSource{f, 5, patternBytesMax - 5, &released}})
+			parts = append(parts, Part{At: len(body), Source: &fileSource{f, 5, patternBytesMax - 5, &released}})
 		}
 		x.ReplyBody(body, parts)
 	})
