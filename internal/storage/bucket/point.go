@@ -118,12 +118,26 @@ func (p *PointPartition) validate() error {
 
 // PutPoint writes a restore point. Everything that it reaches must have been written.
 func (b *Bucket) PutPoint(ctx context.Context, p *Point) error {
+	packed, err := encodePoint(p, documentBytesMax)
+	if err != nil {
+		return err
+	}
+	content := io.NewSectionReader(bytes.NewReader(packed), 0, int64(len(packed)))
+	return b.In(Backup).store.Put(ctx, p.key(), content, checksum.Of(packed))
+}
+
+// encodePoint refuses a point that a reader with that limit would take for damaged.
+func encodePoint(p *Point, bytesMax int) ([]byte, error) {
+	encoded := encodeDocument(kindPoint, p)
+	if len(encoded) > bytesMax {
+		return nil, fmt.Errorf("the restore point takes %d bytes to describe its partitions, and only %d could be read back; set backup.enable=false for some topics",
+			len(encoded), bytesMax)
+	}
 	var packed bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // the level is valid, and a Buffer does not fail
-	_, _ = w.Write(encodeDocument(kindPoint, p))
+	_, _ = w.Write(encoded)
 	_ = w.Close()
-	content := io.NewSectionReader(bytes.NewReader(packed.Bytes()), 0, int64(packed.Len()))
-	return b.In(Backup).store.Put(ctx, p.key(), content, checksum.Of(packed.Bytes()))
+	return packed.Bytes(), nil
 }
 
 // Point downloads a restore point.

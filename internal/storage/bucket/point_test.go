@@ -127,3 +127,14 @@ func TestPinKeepsWhatLaterPointsMayReach(t *testing.T) {
 		}
 	}
 }
+
+func TestPointThatCouldNotBeReadIsRefused(t *testing.T) {
+	p := &Point{Metadata: make([]byte, 10_000)} // far smaller once it is compressed
+	size := len(encodeDocument(kindPoint, p))
+	if _, err := encodePoint(p, size); err != nil {
+		t.Error(err)
+	}
+	if _, err := encodePoint(p, size-1); err == nil {
+		t.Error("a point above the limit was encoded")
+	}
+}
