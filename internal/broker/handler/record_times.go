@@ -16,11 +16,12 @@ import (
 const recordTimesBudget = 250 * time.Millisecond
 
 // ListOffsetsForNode responds to the ListOffsets with which a group coordinator, on this node or
-// another, measures lag. Besides the offsets, the response has a wire.LogStart, and the record timestamps
+// another, measures lag. Besides the offsets, the response has a wire.LogStart or only the log start offset, and the record timestamps
 // that the request asks for with wire.SetRecordTimes, as far as recordTimesBudget allows.
 func (h *Handlers) ListOffsetsForNode(req *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
 	resp := kmsg.NewPtrListOffsetsResponse()
 	query := offsetQuery{version: req.Version, committed: req.IsolationLevel == readCommitted}
+	startOnly := wire.StartOnlyAsked(&req.UnknownTags)
 	var timed []*timesLookup
 	for _, t := range req.Topics {
 		out := kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))}
@@ -32,7 +33,11 @@ func (h *Handlers) ListOffsetsForNode(req *kmsg.ListOffsetsRequest) *kmsg.ListOf
 			if err != nil || findErr != nil {
 				continue
 			}
-			h.logStartOf(p, time.Now()).Attach(&result.UnknownTags)
+			if startOnly {
+				result.Timestamp = int64(p.Log().StartOffset())
+			} else {
+				h.logStartOf(p, time.Now()).Attach(&result.UnknownTags)
+			}
 			if offsets := wire.RecordTimes(&asked.UnknownTags); len(offsets) > 0 {
 				timed = append(timed, &timesLookup{partition: p, offsets: offsets, bound: found.Offset, tags: &result.UnknownTags})
 			}

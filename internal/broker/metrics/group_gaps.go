@@ -56,7 +56,7 @@ func measureRanges(ctx context.Context, b Broker, all []group.Summary) *group.Lo
 		}
 	}
 	logs := &group.LogRanges{Asked: time.Now(), Ranges: make(map[ids.TopicPartition]group.LogRange, count)}
-	ends.ask(ctx, b, logs.Asked)
+	ends.ask(ctx, b, ends.requests(), logs.Asked)
 	logs.Received = time.Now()
 	for name, t := range ends {
 		for number, end := range t.ends {

@@ -98,7 +98,7 @@ func measure(ctx context.Context, b Broker, all []group.Summary, before logEnds)
 			ends.want(img, c, before, now)
 		}
 	}
-	ends.ask(ctx, b, now)
+	ends.ask(ctx, b, ends.requests().forLagOnly(), now)
 	return ends
 }
 
@@ -110,15 +110,15 @@ func measureEnds(ctx context.Context, b Broker, all []group.Summary) logEnds {
 			ends.wantEnd(img, c)
 		}
 	}
-	ends.ask(ctx, b, time.Now())
+	ends.ask(ctx, b, ends.requests().forLagOnly(), time.Now())
 	return ends
 }
 
-func (e logEnds) ask(ctx context.Context, b Broker, now time.Time) {
+func (e logEnds) ask(ctx context.Context, b Broker, requests offsetRequests, now time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	var asking sync.WaitGroup
-	for leader, req := range e.requests() {
+	for leader, req := range requests {
 		asking.Go(func() {
 			if resp, err := b.ListOffsets(ctx, leader, req); err == nil {
 				e.take(leader, resp, now)
@@ -186,6 +186,14 @@ func (e logEnds) requests() offsetRequests {
 	return requests
 }
 
+// forLagOnly spares the leaders the details of a wire.LogStart, which cost more than all the rest.
+func (r offsetRequests) forLagOnly() offsetRequests {
+	for _, req := range r {
+		wire.AskStartOnly(&req.UnknownTags)
+	}
+	return r
+}
+
 // add must get the partitions of a topic one after the other.
 func (r offsetRequests) add(leader ids.NodeID, topic string, number int32, timed []int64) {
 	if leader == ids.NoNode {
@@ -224,7 +232,9 @@ func (e logEnds) take(leader ids.NodeID, resp *kmsg.ListOffsetsResponse, now tim
 
 func (e *logEnd) take(p *kmsg.ListOffsetsResponseTopicPartition, now time.Time) {
 	e.highWatermark, e.fresh = ids.Offset(p.Offset), true
-	if start, ok := wire.AttachedLogStart(&p.UnknownTags); ok {
+	if p.Timestamp >= 0 { // see wire.AskStartOnly
+		e.start = ids.Offset(p.Timestamp)
+	} else if start, ok := wire.AttachedLogStart(&p.UnknownTags); ok {
 		e.start = ids.Offset(start.Offset)
 		if e.detail != nil {
 			*e.detail = start

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"hash/fnv"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -61,10 +60,19 @@ type RejectedFetch struct {
 	AgeMs      int64 // an age, since the clocks of two nodes need not agree
 }
 
+// AskStartOnly makes a node's ListOffsets request for the latest offsets ask for no LogStart. Each partition
+// of the response then has the log start offset as its timestamp. An older leader leaves that at -1.
+func AskStartOnly(request *kmsg.Tags) { request.Set(logStartTag, newExtension()) }
+
+// StartOnlyAsked reports whether AskStartOnly was called for a request.
+func StartOnlyAsked(request *kmsg.Tags) bool {
+	_, asked := openExtension(request, logStartTag)
+	return asked
+}
+
 // Attach adds s to a partition of a response.
 func (s LogStart) Attach(partition *kmsg.Tags) {
-	const usualBytes = 64 // a scrape has one for each partition
-	b := kbin.AppendUuid(slices.Grow(newExtension(), usualBytes-1), s.TopicID)
+	b := kbin.AppendUuid(newExtension(), s.TopicID)
 	b = kbin.AppendInt64(b, s.Offset)
 	b = appendList(b, s.Rejected, func(b []byte, f RejectedFetch) []byte {
 		return appendInt64s(b, f.Offset, f.Start, f.End, f.AgeMs)

@@ -81,7 +81,8 @@ func (r *run) measureRequests() {
 		r.t.Errorf("Metadata has %d topics and %d brokers", len(resp.Topics), len(resp.Brokers))
 	}
 	r.add("size of Metadata of all topics", scale.Bytes(len(r.response)))
-	r.measure("Metadata of all topics", 3, func(int) { r.send(all) })
+	r.measure("Metadata of all topics", 1, func(int) { r.send(all) })
+	r.measure("the same, for each of 20 in a row", 20, func(int) { r.send(all) })
 	r.measure("a scrape", 3, func(int) { r.scrape("moldau_replicas %d", 3*r.partitions()/r.brokers+offsetsPartitions) })
 }
 

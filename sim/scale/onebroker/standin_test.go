@@ -65,9 +65,9 @@ func (c *cluster) lead(_ *server.Exchange, req kmsg.Request) kmsg.Response {
 		time.Sleep(time.Duration(req.MaxWaitMillis) * time.Millisecond)
 		return &kmsg.FetchResponse{SessionID: 1}
 	case *kmsg.ListOffsetsRequest:
-		resp := kmsg.NewPtrListOffsetsResponse()
+		resp, startOnly := kmsg.NewPtrListOffsetsResponse(), wire.StartOnlyAsked(&req.UnknownTags)
 		for _, t := range req.Topics {
-			resp.Topics = append(resp.Topics, emptyLogs(t))
+			resp.Topics = append(resp.Topics, emptyLogs(t, startOnly))
 		}
 		return resp
 	}
@@ -75,11 +75,14 @@ func (c *cluster) lead(_ *server.Exchange, req kmsg.Request) kmsg.Response {
 	return req.ResponseKind()
 }
 
-func emptyLogs(t kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
+func emptyLogs(t kmsg.ListOffsetsRequestTopic, startOnly bool) kmsg.ListOffsetsResponseTopic {
 	out := kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))}
 	for i, p := range t.Partitions {
 		out.Partitions[i].Partition = p.Partition
-		wire.LogStart{TopicID: topicID(topicNumber(t.Topic))}.Attach(&out.Partitions[i].UnknownTags)
+		if !startOnly {
+			out.Partitions[i].Timestamp = -1
+			wire.LogStart{TopicID: topicID(topicNumber(t.Topic))}.Attach(&out.Partitions[i].UnknownTags)
+		}
 	}
 	return out
 }
