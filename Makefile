@@ -111,7 +111,7 @@ sim: ## Simulate the quorum and replication with 200 seeds; SEED=7 replays one, 
 	test/fault/sim/run.sh
 
 sim-scale: ## Measure simulated clusters of up to 200 brokers and a million partitions; needs 4 GB of memory
-	CGO_ENABLED=0 GOMEMLIMIT=3500MiB go test -trimpath -count=1 -timeout 1h -v ./sim/scale -large
+	CGO_ENABLED=0 GOMEMLIMIT=3500MiB go test -trimpath -count=1 -timeout 1h -v -p 1 ./sim/scale/... -large
 
 sim-whole: ## Simulate whole brokers and clients for HOURS=50 of virtual time (about one core-hour)
 	WORLDS=whole HOURS=$(or $(HOURS),50) test/fault/sim/run.sh
@@ -500,6 +500,9 @@ bench-metrics: ## Measure the CPU share of metrics, and scrapes of 10,000 partit
 
 zerocopy: ## Check with strace that a fetch leaves the broker without a copy; needs Python and the right to trace
 	test/bench/zerocopy.sh
+
+bench-sizing: ## Check the model of docs/operate/sizing.md on three nodes
+	test/bench/sizing.sh
 
 weight: ## Measure startup time and memory with many idle partitions and connections
 	test/bench/weight.sh
