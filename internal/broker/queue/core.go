@@ -37,8 +37,8 @@ const (
 	runStates
 )
 
-// A run is adjacent records of one batch that are in the same state. A record with a key is a run
-// of its own if the group orders by key.
+// A run is adjacent records of one batch that are in the same state. A blocked record is a run
+// of its own, since it is released alone.
 type run struct {
 	first, last ids.Offset
 	batch       *Batch
@@ -50,9 +50,7 @@ type run struct {
 	state       runState
 	rejected    bool
 
-	keyed  bool
-	key    uint64
-	behind *run // the next record of the key
+	places []place // of each record, if they are in Core.order; else nil
 }
 
 func (r *run) len() int { return int(r.last - r.first + 1) }
@@ -80,7 +78,7 @@ type Core struct {
 	ready   btree.Map[ids.Offset, *run]
 	dead    btree.Map[ids.Offset, *run]
 	timers  timerHeap
-	tails   map[uint64]*run // the last record of each key whose finish is not committed
+	order   keyOrder
 	records [runStates]int
 	full    bool // WaitingMax was reached, and a tenth of it has not been freed since
 
@@ -97,7 +95,8 @@ type Core struct {
 
 // NewCore returns the core for a stored state, whose Start is known.
 func NewCore(policy *Policy, state share.State) *Core {
-	c := &Core{policy: policy, end: state.Start, delivered: state.Start, restored: state.Batches, tails: make(map[uint64]*run)}
+	c := &Core{policy: policy, end: state.Start, delivered: state.Start, restored: state.Batches}
+	c.order.tails = make(map[uint64]*place)
 	c.report = state.Report
 	c.advance(c.end)
 	return c
@@ -193,6 +192,9 @@ func (c *Core) cut(r *run, first, last ids.Offset) *run {
 func (c *Core) split(r *run, at ids.Offset) *run {
 	rest := *r
 	rest.first, rest.state, r.last = at, untracked, at-1
+	if r.places != nil {
+		r.places, rest.places = r.places[:r.len()], r.places[r.len():]
+	}
 	c.records[r.state] -= rest.len()
 	c.runs.Set(at, &rest)
 	c.move(&rest, r.state)

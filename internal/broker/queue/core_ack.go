@@ -148,7 +148,7 @@ func (c *Core) archive(r *run) {
 	}
 	c.move(r, archiving)
 	c.pending.add(r.stored(share.Archiving))
-	c.pending.archiving = append(c.pending.archiving, r)
+	c.pending.archiving = append(c.pending.archiving, Range{First: r.first, Last: r.last})
 }
 
 func (c *Core) finish(r *run, as share.DeliveryState) {
@@ -156,7 +156,7 @@ func (c *Core) finish(r *run, as share.DeliveryState) {
 	c.runs.Delete(r.first)
 	c.pending.add(r.stored(as))
 	c.pending.finished += r.len()
-	if r.keyed {
+	if r.places != nil {
 		c.pending.keyed = append(c.pending.keyed, r)
 	}
 }

@@ -34,62 +34,83 @@ func (c *Core) hasRoomToWait() bool {
 // Admit adds records of a batch. The entries are in order, and offsets before and between them hold
 // nothing to deliver. It reports false if it has stopped early at WaitingMax.
 func (c *Core) Admit(batch *Batch, entries []Entry, now time.Time) bool {
-	for _, e := range entries {
+	var previous *run
+	for i := range entries {
+		e := &entries[i]
 		for c.Skip(e.First); c.end <= e.Last; {
 			if !c.hasRoomToWait() {
 				return false
 			}
-			c.admitNext(batch, &e, now)
+			previous = c.admitNext(batch, e, previous, now)
 		}
 	}
 	return true
 }
 
-// admitNext admits the records of an entry from end on that have the same stored state.
-func (c *Core) admitNext(batch *Batch, e *Entry, now time.Time) {
-	r := &run{first: c.end, last: e.Last, batch: batch, due: e.NotBefore, keyed: e.Keyed, key: e.Key}
-	r.flight = Extent{From: batch.Base, Next: batch.Next}
+// admitNext admits the records of an entry from end on that have the same stored state, and returns
+// their run. That is previous, which may be nil, if they can join it.
+func (c *Core) admitNext(batch *Batch, e *Entry, previous *run, now time.Time) *run {
+	stored := c.storedUpTo(e.Last)
+	c.advance(stored.Last + 1)
 	if e.Undelayed {
-		c.noteUndelayed(r.first)
+		c.noteUndelayed(stored.First)
 	}
-	stored := share.Available
-	if len(c.restored) > 0 {
-		if b := c.restored[0]; b.First > r.first {
-			r.last = min(r.last, b.First-1)
-		} else {
-			r.last, r.deliveries, stored = min(r.last, b.Last), b.Deliveries, b.State
-		}
+	due := e.NotBefore
+	if stored.Deliveries > 0 { // when its backoff began is not stored, so it begins again
+		due = now.Add(c.policy.backoff(stored.Deliveries))
 	}
-	if r.deliveries > 0 { // when its backoff began is not stored, so it begins again
-		r.due = now.Add(c.policy.backoff(r.deliveries))
+	givenUp := stored.State == share.Archiving
+	var places []place
+	var ahead *place
+	// What was delivered comes first in its key, unless the order was switched on later.
+	if e.Keyed && (!givenUp || c.order.tails[e.Key] == nil) {
+		places, ahead = c.order.enqueue(e.Key)
+	}
+	state := ready
+	switch {
+	case givenUp:
+		state = dead
+	case ahead != nil:
+		state = blocked
+	case due.After(now):
+		state = sleeping
+	}
+	if places != nil && previous.continuesWith(stored, state, due) {
+		previous.last++
+		previous.places = previous.places[:previous.len()]
+		c.records[state]++
+		return previous
+	}
+	r := &run{first: stored.First, last: stored.Last, batch: batch, due: due, deliveries: stored.Deliveries, places: places}
+	r.flight = Extent{From: batch.Base, Next: batch.Next}
+	r.rejected = givenUp && r.deliveries < c.policy.DeliveryLimit
+	if ahead != nil {
+		ahead.behind = r
 	}
 	c.runs.Set(r.first, r)
-	c.advance(r.last + 1)
-	switch {
-	case stored == share.Archiving:
-		r.rejected = r.deliveries < c.policy.DeliveryLimit
-		// It was delivered, so it comes first in its key, unless the order was switched on later.
-		if r.keyed = r.keyed && c.tails[r.key] == nil; r.keyed {
-			c.tails[r.key] = r
-		}
-		c.move(r, dead)
-	case c.enqueue(r):
-		c.move(r, blocked)
-	default:
-		c.offer(r, r.due, now)
-	}
+	c.move(r, state)
+	return r
 }
 
-// enqueue puts a run last in the order of its key, and reports whether another is before it.
-func (c *Core) enqueue(r *run) bool {
-	if !r.keyed {
+// storedUpTo returns the stored state at end, for as far as it stays the same, up to last.
+func (c *Core) storedUpTo(last ids.Offset) share.Batch {
+	if len(c.restored) > 0 {
+		b := c.restored[0]
+		if b.First <= c.end {
+			return share.Batch{First: c.end, Last: min(last, b.Last), State: b.State, Deliveries: b.Deliveries}
+		}
+		last = min(last, b.First-1)
+	}
+	return share.Batch{First: c.end, Last: last, State: share.Available}
+}
+
+// continuesWith reports whether a record with a key can join the run that was admitted just before it.
+// If that has spare capacity for places, the record's place is the first of it.
+func (r *run) continuesWith(next share.Batch, state runState, due time.Time) bool {
+	if r == nil || state == blocked || len(r.places) == cap(r.places) {
 		return false
 	}
-	tail := c.tails[r.key]
-	if c.tails[r.key] = r; tail != nil {
-		tail.behind = r
-	}
-	return tail != nil
+	return r.last+1 == next.First && r.deliveries == next.Deliveries && r.state == state && r.due.Equal(due)
 }
 
 // Skip finishes the offsets from End up to next, which hold nothing to deliver.

@@ -334,7 +334,7 @@ func (w *world) drain() {
 		w.sync()
 		w.wait(10 * time.Second)
 		if state := w.store.do(share.Read, share.State{}); int(state.Start) == len(w.records) && w.write == nil {
-			if len(state.Batches)+w.core.runs.Len()+len(w.core.tails)+len(w.core.timers) > 0 {
+			if len(state.Batches)+w.core.runs.Len()+len(w.core.order.tails)+len(w.core.timers) > 0 {
 				w.Fatalf("something is left behind: %+v", state)
 			}
 			return
@@ -449,6 +449,23 @@ func TestTrimKeepsAcquiredRecords(t *testing.T) {
 	}
 	if c.Trim(100); c.Start() != 100 {
 		t.Errorf("start offset %d, want the log's", c.Start())
+	}
+}
+
+func TestTrimLosesNoDeadLetter(t *testing.T) {
+	policy := testPolicy()
+	policy.DeadLetterTopic = "dlq"
+	c := plainCore(policy, 1, 10)
+	take(c, unlimited)
+	if err := c.Acknowledge("a", []Ack{{0, 9, Reject}}, epoch); err != nil {
+		t.Fatal(err)
+	}
+	c.TakeWrite(epoch)
+	c.Trim(5)
+	c.Written(epoch)
+	letters, _ := c.DeadLetters(10)
+	if c.DeadLettered(letters, nil); c.Start() != 10 {
+		t.Errorf("the letters are %v, and the group is stuck at offset %d", letters, c.Start())
 	}
 }
 

@@ -11,9 +11,9 @@ import (
 // changes is what one write stores, and what follows once it is committed.
 type changes struct {
 	batches   []share.Batch
-	finished  int    // records; each holds a lock until then, which bounds what a failover repeats
-	keyed     []*run // finished; the next record of each key waits until then
-	archiving []*run
+	finished  int     // records; each holds a lock until then, which bounds what a failover repeats
+	keyed     []*run  // finished; the next record of each key waits until then
+	archiving []Range // not runs, which Trim may split meanwhile
 	incidents wire.Incidents
 	reported  bool // the report has changed
 }
@@ -50,14 +50,14 @@ func (c *Core) TakeWrite(now time.Time) share.State {
 // Written tells the core that the last write is committed.
 func (c *Core) Written(now time.Time) {
 	for _, r := range c.writing.keyed {
-		if next := r.behind; next != nil {
-			c.offer(next, next.due, now)
-		} else {
-			delete(c.tails, r.key)
+		for i := range r.places {
+			if next := c.order.dequeue(&r.places[i]); next != nil {
+				c.offer(next, next.due, now)
+			}
 		}
 	}
-	for _, r := range c.writing.archiving {
-		c.move(r, dead)
+	for _, stored := range c.writing.archiving {
+		c.each(&c.runs, stored.First, stored.Last, func(r *run) { c.move(r, dead) })
 	}
 	c.writing = changes{}
 }
