@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,9 +29,9 @@ const (
 	validationMax = 10 * time.Second
 )
 
-// A Batch is one that has passed record.Validate, with what is needed to judge it.
+// A Batch is what a producer has sent for a partition, with what is needed to judge it.
 type Batch struct {
-	record.Batch
+	Records  []byte
 	Topic    string
 	Contract schema.Contract
 	Limits   *record.Limits
@@ -45,21 +46,32 @@ type Batch struct {
 // A Waiter is told that a check is about to wait, and returns a context that ends the wait.
 type Waiter interface{ Context() context.Context }
 
-// Check returns nil if the batch keeps its contract. The error is INVALID_RECORD with the records that
-// do not, or one that producers retry if the registry has not said whether an id is registered.
+// Validate is record.Validate for a topic with a contract. If the batch is valid but for that, the error is
+// INVALID_RECORD with the records that break it, or one that producers retry if the registry has not said
+// whether an id is registered. A batch with known ids is walked, and decompressed, once.
 // A nil Checker is that of a broker without a registry.
-func (c *Checker) Check(w Waiter, b Batch) *record.Error {
+func (c *Checker) Validate(w Waiter, b Batch) (record.Batch, *record.Error) {
 	if c == nil {
-		return &record.Error{Code: kerr.InvalidRecord, Message: fmt.Sprintf("topic %s has a schema contract, but this broker has no schema.registry.url; set that, or remove the contract", b.Topic)}
+		_, invalid := record.Validate(b.Records, b.Limits)
+		message := fmt.Sprintf("topic %s has a schema contract, but this broker has no schema.registry.url; set that, or remove the contract", b.Topic)
+		return nil, cmp.Or(invalid, &record.Error{Code: kerr.InvalidRecord, Message: message})
 	}
-	if c.knownToPass(&b, b.Contract.Key, keyPart, schema.KeyHeader) && c.knownToPass(&b, b.Contract.Value, valuePart, schema.ValueHeader) {
-		return nil
+	p := passes.Get().(*pass)
+	defer p.free()
+	p.begin(c, b)
+	batch, invalid := p.inspection.Validate(b.Records, b.Limits)
+	if err := cmp.Or(invalid, p.end()); err != nil {
+		return nil, err
 	}
+	if err := c.conclude(w, p, batch); err != nil {
+		return nil, err
+	}
+	return batch, nil
+}
+
+// conclude returns the verdict after a first pass. While ids are unknown, it asks and repeats the pass.
+func (c *Checker) conclude(w Waiter, p *pass, batch record.Batch) *record.Error {
 	for asked := false; ; asked = true {
-		p := pass{checker: c, batch: &b, started: time.Now()}
-		if err := p.run(); err != nil {
-			return err
-		}
 		// One round of requests comes before a rejection, so that it names all bad records as a rule.
 		if len(p.violations) > 0 && (asked || len(p.unknown) == 0) {
 			return p.rejection()
@@ -67,33 +79,26 @@ func (c *Checker) Check(w Waiter, b Batch) *record.Error {
 		if len(p.unknown) == 0 {
 			return nil
 		}
-		if err := c.await(w.Context(), b.Arrived.Add(waitMax), p.unknown); err != nil {
+		if err := c.await(w.Context(), p.batch.Arrived.Add(waitMax), p.unknown); err != nil {
 			if len(p.violations) > 0 {
 				return p.rejection()
 			}
 			// Every client retries this code, and knows from it that nothing was written.
 			return &record.Error{Code: kerr.NotEnoughReplicas, Message: err.Error()}
 		}
+		p.begin(c, p.batch)
+		p.inspection.Walk(batch, p.batch.Limits)
+		if err := p.end(); err != nil {
+			return err
+		}
 	}
-}
-
-// knownToPass is the short way for the usual batch, in which all keys or values have one known id.
-func (c *Checker) knownToPass(b *Batch, demand schema.Demand, of part, header string) bool {
-	if demand != schema.RegisteredID {
-		return demand == schema.Anything
-	}
-	tag, _, ok := schema.CutTag(b.SharedPrefix(of == keyPart, header))
-	if !ok {
-		return false
-	}
-	a := c.known(question{b.Topic, of, tag, demand}, b.Arrived)
-	return a != nil && a.reason == ""
 }
 
 // A pass is one walk over the records of a batch, which never waits.
 type pass struct {
 	checker    *Checker
-	batch      *Batch
+	batch      Batch
+	inspection record.Inspection
 	started    time.Time
 	key, value recent
 	violations []record.RecordError
@@ -108,16 +113,31 @@ type recent struct {
 	answer *answer // nil if there is none yet
 }
 
-func (p *pass) run() *record.Error {
-	err := record.Inspect(p.batch.Batch, p.batch.Limits, p.reserveRecord, p.check)
-	if p.memory == nil {
-		return err
-	}
-	p.memory.hold.Release()
-	return cmp.Or(p.memory.refusal(), err)
+var passes = sync.Pool{New: func() any { return new(pass) }}
+
+func (p *pass) free() {
+	*p = pass{}
+	passes.Put(p)
 }
 
-func (p *pass) check(r *record.Record) {
+func (p *pass) begin(c *Checker, b Batch) {
+	*p = pass{checker: c, batch: b, started: time.Now()}
+	p.inspection.Visitor = p
+	p.inspection.Key = record.Exemption{All: b.Contract.Key == schema.Anything, UnlessHeader: schema.KeyHeader}
+	p.inspection.Value = record.Exemption{All: b.Contract.Value == schema.Anything, UnlessHeader: schema.ValueHeader}
+}
+
+// end releases the memory of the walk, and returns why that has not judged every record, or nil.
+func (p *pass) end() *record.Error {
+	if p.memory == nil {
+		return p.inspection.Err
+	}
+	p.memory.hold.Release()
+	return cmp.Or(p.memory.refusal(), p.inspection.Err)
+}
+
+// Visit implements record.Visitor.
+func (p *pass) Visit(r *record.Record) {
 	if demand := p.batch.Contract.Key; demand != schema.Anything && r.Key != nil {
 		if reason := p.judge(&p.key, demand, keyPart, r.LastHeader(schema.KeyHeader), r.Key); reason != "" {
 			p.violate(r, "key", reason)
@@ -149,8 +169,11 @@ func (p *pass) judge(last *recent, demand schema.Demand, of part, header, data [
 		return ""
 	case a.unparsed != nil:
 		return a.reason + ": " + p.batch.explain(a, a.unparsed)
-	case a.reason != "" || demand == schema.RegisteredID:
+	case a.reason != "":
 		return a.reason
+	case demand == schema.RegisteredID:
+		p.exempt(of, tagged[:len(tagged)-len(payload)])
+		return ""
 	case time.Since(p.started) > validationMax:
 		return "was not checked, because those before it took too long; send smaller batches, or simplify the schema"
 	}
@@ -164,6 +187,18 @@ func (p *pass) judge(last *recent, demand schema.Demand, of part, header, data [
 		return fmt.Sprintf("does not decode with %s: %s", tag, p.batch.explain(last.answer, err))
 	}
 	return ""
+}
+
+// exempt lets later keys or values pass unseen if they start with a tag that has passed.
+func (p *pass) exempt(of part, tag []byte) {
+	e := &p.inspection.Value
+	if of == keyPart {
+		e = &p.inspection.Key
+	}
+	if len(tag) == record.PrefixBytes { // a GUID is longer
+		e.HasPrefix = true
+		e.Prefix = [record.PrefixBytes]byte(tag)
+	}
 }
 
 // carriesData reports whether what follows the id in a header is more than Protobuf's message indexes.

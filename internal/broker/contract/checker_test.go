@@ -63,8 +63,26 @@ func check(t *testing.T, c *Checker, demands schema.Contract, codec record.Codec
 	if err != nil {
 		t.Fatal(err)
 	}
-	limits := &record.Limits{MaxMessageBytes: math.MaxInt32}
-	return c.Check(waiter{}, Batch{Batch: built, Topic: "orders", Contract: demands, Limits: limits, Arrived: time.Now()})
+	_, invalid := c.Validate(waiter{}, sent(built, demands))
+	return invalid
+}
+
+func sent(records []byte, demands schema.Contract) Batch {
+	limits := &record.Limits{MaxMessageBytes: 1 << 20, SegmentBytes: math.MaxInt32, LogAppendTime: true, ProduceVersion: 9}
+	return Batch{Records: records, Topic: "orders", Contract: demands, Limits: limits, Arrived: time.Now()}
+}
+
+// checkEach visits every record of a batch whose ids are known.
+func checkEach(c *Checker, demands schema.Contract, batch record.Batch) *record.Error {
+	var p pass
+	p.begin(c, sent(batch, demands))
+	for r := range batch.Records() {
+		p.Visit(&r)
+	}
+	if len(p.violations) > 0 {
+		return p.rejection()
+	}
+	return nil
 }
 
 // checkIDs returns the error code for a batch whose values have the ids.
@@ -179,8 +197,7 @@ func TestRequestsAreBounded(t *testing.T) {
 	})
 }
 
-// Only uncompressed batches can take the short way.
-func TestCompressionDoesNotChangeTheVerdict(t *testing.T) {
+func TestExemptionsDoNotChangeTheVerdict(t *testing.T) {
 	withChecker(t, func(t *testing.T, c *Checker, _ *fakeRegistry) {
 		random := rand.New(rand.NewPCG(1, 2))
 		odd := [][]byte{nil, {}, {0, 0, 0, 0}, schema.AppendID(nil, 1), tagged(2), tagged(200), []byte("plain text")}
@@ -202,15 +219,51 @@ func TestCompressionDoesNotChangeTheVerdict(t *testing.T) {
 				compressed.Append(at, key, value, headers...)
 			}
 			demands := schema.Contract{Key: schema.Demand(random.IntN(2)), Value: schema.Demand(random.IntN(2))}
-			got, want := check(t, c, demands, record.None, plain), check(t, c, demands, record.Snappy, compressed)
+			got := check(t, c, demands, []record.Codec{record.None, record.Snappy}[random.IntN(2)], compressed)
+			want := checkEach(c, demands, plain.MustBuild())
 			if !reflect.DeepEqual(got, want) {
-				t.Fatalf("uncompressed: %v; compressed: %v", got, want)
+				t.Fatalf("got %v, want %v", got, want)
 			} else if got != nil {
 				rejected++
 			}
 		}
 		if rejected < batches/10 || rejected > batches/2 {
 			t.Errorf("%d of %d batches were rejected", rejected, batches)
+		}
+	})
+}
+
+// windows counts the decompressions of zstd batches.
+type windows int
+
+func (w *windows) Charge(int)    { *w++ }
+func (w *windows) Discharge(int) {}
+
+func TestKnownIDsTakeOneDecompression(t *testing.T) {
+	withChecker(t, func(t *testing.T, c *Checker, _ *fakeRegistry) {
+		for _, want := range []windows{2, 1} {
+			built, err := record.NewBuilder().Append(0, nil, tagged(1)).Append(0, nil, tagged(2)).Build(record.Zstd)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var got windows
+			b := sent(built, schema.Contract{Value: schema.RegisteredID})
+			b.Limits.Budget = &got
+			if _, err := c.Validate(waiter{}, b); err != nil || got != want {
+				t.Errorf("%d decompressions, want %d; error %v", got, want, err)
+			}
+		}
+	})
+}
+
+func TestBatchTooLargeToInspectIsRefused(t *testing.T) {
+	withChecker(t, func(t *testing.T, c *Checker, _ *fakeRegistry) {
+		b := record.NewBuilder()
+		for range 200 {
+			b.Append(0, nil, append(tagged(1), make([]byte, 100<<10)...))
+		}
+		if err := check(t, c, schema.Contract{Value: schema.RegisteredID}, record.Zstd, b); err == nil || err.Code != kerr.MessageTooLarge {
+			t.Errorf("got %v", err)
 		}
 	})
 }

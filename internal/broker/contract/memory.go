@@ -35,7 +35,8 @@ func (p *pass) meter() *passMemory {
 	return p.memory
 }
 
-func (p *pass) reserveRecord(bytes int) error {
+// Reserve implements record.Visitor.
+func (p *pass) Reserve(bytes int) error {
 	if bytes < countedRecordBytes {
 		return nil
 	}

@@ -73,14 +73,11 @@ func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now in
 	c.limits = recordLimits(policy, now, c.x.Version)
 	c.limits.Sums = c.x.Sums()
 	c.limits.Budget = c.x
-	batch, invalid := record.Validate(b.records, &c.limits)
+	batch, invalid := c.checkRecords(b, policy.Contract, now)
 	if invalid == nil && batch.ProducerEpoch() == record.DeadLetterEpoch {
 		if _, node := c.x.Conn.Node(); !node {
 			return nil, errForgedDeadLetter
 		}
-	}
-	if invalid == nil && policy.Contract != (schema.Contract{}) {
-		invalid = c.checkContract(b, batch, policy.Contract, now)
 	}
 	if invalid != nil {
 		for _, r := range invalid.Records {
@@ -106,11 +103,14 @@ func (c *produceCall) validate(b *produceBatch, policy *partition.Policy, now in
 	return batch, nil
 }
 
-// checkContract may wait for the schema registry.
-func (c *produceCall) checkContract(b *produceBatch, batch record.Batch, demands schema.Contract, now int64) *record.Error {
+// checkRecords may wait for the schema registry, if the topic has a contract.
+func (c *produceCall) checkRecords(b *produceBatch, demands schema.Contract, now int64) (record.Batch, *record.Error) {
+	if demands == (schema.Contract{}) {
+		return record.Validate(b.records, &c.limits)
+	}
 	defer c.x.Resume()
-	return c.h.Contracts.Check(c.x, contract.Batch{
-		Batch: batch, Topic: b.partition.TopicPartition().Topic, Contract: demands, Limits: &c.limits, Arrived: time.UnixMilli(now),
+	return c.h.Contracts.Validate(c.x, contract.Batch{
+		Records: b.records, Topic: b.partition.TopicPartition().Topic, Contract: demands, Limits: &c.limits, Arrived: time.UnixMilli(now),
 		MayDescribe: c.mayDescribe, User: c.x.Conn.Identity().Principal.Name,
 	})
 }

@@ -70,7 +70,10 @@ func refuse(code *kerr.Error, format string, args ...any) *Error {
 // Like Kafka, it takes the max timestamp from the records, and the timestamp type from the topic.
 // If the header disagrees, it is corrected in place, with its CRC. Validating an uncompressed batch
 // does not allocate.
-func Validate(records []byte, lim *Limits) (Batch, *Error) {
+func Validate(records []byte, lim *Limits) (Batch, *Error) { return validate(records, lim, nil) }
+
+// validate takes nil for no inspection.
+func validate(records []byte, lim *Limits, in *Inspection) (Batch, *Error) {
 	b, err := splitOne(records, lim)
 	if err != nil {
 		return nil, err
@@ -78,7 +81,12 @@ func Validate(records []byte, lim *Limits) (Batch, *Error) {
 	if err := checkHeader(b, lim); err != nil {
 		return nil, err
 	}
-	if err := checkRecords(b, lim); err != nil {
+	err = checkRecords(b, lim, in)
+	if err != nil && in != nil { // an inspection has lower limits, so the batch may still be valid
+		in.Err = err
+		err = checkRecords(b, lim, nil)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if len(b) > int(lim.SegmentBytes) {
@@ -182,12 +190,16 @@ type check struct {
 }
 
 // checkRecords walks the records, with what is left of the header's promises to be kept.
-func checkRecords(b Batch, lim *Limits) *Error {
+func checkRecords(b Batch, lim *Limits, inspection *Inspection) *Error {
 	codec := b.Attributes().Codec()
 	if codec != None {
 		defer startInflating(codec, b.payload(), lim.Budget).release()
 	}
-	s, err := openStream(b, readLimit(b, lim))
+	limit := readLimit(b, lim)
+	if inspection != nil {
+		limit = inflateLimit(len(b.payload()), lim.MaxMessageBytes)
+	}
+	s, err := openStream(b, limit)
 	if err != nil {
 		return refuseRecords(err)
 	}
@@ -196,7 +208,7 @@ func checkRecords(b Batch, lim *Limits) *Error {
 		in.beStrict()
 	}
 	c := check{lim: lim, maxTimestamp: NoTimestamp}
-	if err := c.walk(b, &s); err != nil {
+	if err := c.walk(b, &s, inspection); err != nil {
 		return err
 	}
 	if len(c.bad) > 0 {
@@ -210,7 +222,7 @@ func checkRecords(b Batch, lim *Limits) *Error {
 	return nil
 }
 
-func (c *check) walk(b Batch, s *stream) *Error {
+func (c *check) walk(b Batch, s *stream, in *Inspection) *Error {
 	// The bit of LogAppendTime will be cleared, so the records' own times count from here
 	// on. Kafka judges and keeps the header's instead, which then is nobody's.
 	bit := b.Attributes().LogAppendTime()
@@ -220,7 +232,13 @@ func (c *check) walk(b Batch, s *stream) *Error {
 		sizeMax = c.lim.DecompressedBytesMax
 	}
 	for n := range b.Count() {
-		r, ok := s.next()
+		var r shallow
+		var ok bool
+		if in == nil {
+			r, ok = s.next()
+		} else {
+			r, ok = in.next(b, s)
+		}
 		if !ok {
 			return refuseRecords(fmt.Errorf("record %d: %w", n, s.err))
 		}
