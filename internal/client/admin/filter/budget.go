@@ -170,7 +170,7 @@ func spendOn(args ...any) (any, error) {
 	case map[string]any:
 		size = len(operand) * elementCost
 	}
-	return args[1], args[0].(variables).state.budget.work(size, int64(size)*int64(args[2].(int)))
+	return args[1], args[0].(*variables).state.budget.work(size, int64(size)*int64(args[2].(int)))
 }
 
 // An allowance is what an evaluation may still spend.

@@ -65,6 +65,7 @@ type evaluation struct {
 	loopDeadline time.Time // zero before the first iteration
 	budget       allowance
 	machine      vm.VM
+	variables    variables
 }
 
 // evaluations saves a scan most of the allocations for each record.
@@ -86,7 +87,7 @@ func build(source string, resultType expr.Option, more ...expr.Option) (*Filter,
 	f := &Filter{loopTime: maxLoopTime, budget: math.MaxInt64, asText: map[string]int{}}
 	rewriter := &rewriter{filter: f, source: []rune(source)}
 	opts := []expr.Option{
-		expr.Env(variables{}), resultType, expr.MaxNodes(maxNodes), expr.Patch(rewriter), expr.DisableAllBuiltins(),
+		expr.Env(&variables{}), resultType, expr.MaxNodes(maxNodes), expr.Patch(rewriter), expr.DisableAllBuiltins(),
 		expr.Function(fieldFunc, f.field), expr.Function(stepFunc, f.step), expr.Function("json", decodeArgument, new(func(string) any)),
 		expr.Function("trim", trim, new(func(string) string), new(func(string, string) string)),
 	}
@@ -129,7 +130,7 @@ func (f *Filter) Match(r *kgo.Record) (bool, error) { return f.MatchContext(cont
 // MatchContext is Match for a server. A filter of CompileBounded takes its memory from budget.Memory, for
 // the principal of ctx, and stops when ctx ends.
 func (f *Filter) MatchContext(ctx context.Context, r *kgo.Record) (bool, error) {
-	result, err := f.eval(ctx, r)
+	result, err := f.eval(ctx, r, true)
 	return result == true, err
 }
 
@@ -137,15 +138,18 @@ func (f *Filter) MatchContext(ctx context.Context, r *kgo.Record) (bool, error) 
 func (f *Filter) Uses() (key, value, headers bool) { return f.usesKey, f.usesValue, f.usesHeaders }
 
 // Eval returns the value of the expression for r.
-func (f *Filter) Eval(r *kgo.Record) (any, error) { return f.eval(context.Background(), r) }
+func (f *Filter) Eval(r *kgo.Record) (any, error) { return f.eval(context.Background(), r, false) }
 
-func (f *Filter) eval(ctx context.Context, r *kgo.Record) (any, error) {
+// eval returns a result that may share memory with r if transient is set. The error never does.
+func (f *Filter) eval(ctx context.Context, r *kgo.Record, transient bool) (any, error) {
 	if f.search != nil {
 		return f.search.matches(r), nil
 	}
 	state := evaluations.Get().(*evaluation)
 	defer evaluations.Put(state)
-	state.key, state.value, state.loopDeadline = document{name: "key", raw: r.Key}, document{name: "value", raw: r.Value}, time.Time{}
+	state.key = document{name: "key", raw: r.Key, transient: transient}
+	state.value = document{name: "value", raw: r.Value, transient: transient}
+	state.loopDeadline = time.Time{}
 	state.budget = allowance{left: f.budget, time: f.loopTime}
 	if f.bounded {
 		state.budget.ctx = ctx
@@ -154,7 +158,8 @@ func (f *Filter) eval(ctx context.Context, r *kgo.Record) (any, error) {
 	if err := state.budget.reserve(f.copiedBytes(r)); err != nil {
 		return nil, err
 	}
-	result, err := state.machine.Run(f.program, f.variablesOf(r, state))
+	state.variables = f.variablesOf(r, state)
+	result, err := state.machine.Run(f.program, &state.variables)
 	if state.budget.refused != nil {
 		return nil, state.budget.refused
 	}
@@ -205,7 +210,7 @@ func (f *Filter) variablesOf(r *kgo.Record, state *evaluation) variables {
 
 // field implements $field($env, INDEX).
 func (f *Filter) field(args ...any) (any, error) {
-	state, p := args[0].(variables).state, f.paths[args[1].(int)]
+	state, p := args[0].(*variables).state, f.paths[args[1].(int)]
 	if p.ofKey {
 		return state.key.get(p, &state.budget)
 	}
@@ -214,7 +219,7 @@ func (f *Filter) field(args ...any) (any, error) {
 
 // step implements $step($env), which precedes each iteration of a loop.
 func (f *Filter) step(args ...any) (any, error) {
-	state, now := args[0].(variables).state, time.Now()
+	state, now := args[0].(*variables).state, time.Now()
 	if state.loopDeadline.IsZero() {
 		state.loopDeadline = now.Add(f.loopTime)
 	} else if now.After(state.loopDeadline) {

@@ -7,6 +7,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"unsafe"
 
 	"github.com/tidwall/gjson"
 )
@@ -24,6 +25,15 @@ type document struct {
 	name string
 	raw  []byte // nil for Kafka's null, of which every field is nil
 	root gjson.Result
+	// transient says that no field is used after raw has changed, so fields may share its memory.
+	transient bool
+}
+
+func (d *document) text() string {
+	if d.transient {
+		return unsafe.String(unsafe.SliceData(d.raw), len(d.raw))
+	}
+	return string(d.raw)
 }
 
 // get decodes one field, or the whole document if there are no steps.
@@ -35,7 +45,7 @@ func (d *document) get(p path, b *allowance) (any, error) {
 		if !valid(d.raw) { // gjson finds fields in broken JSON too
 			return nil, fmt.Errorf("the %s is not JSON", d.name)
 		}
-		d.root = gjson.ParseBytes(d.raw)
+		d.root = gjson.Parse(d.text())
 	}
 	at := d.root
 	for _, step := range p.steps {
@@ -49,7 +59,7 @@ func (d *document) get(p path, b *allowance) (any, error) {
 	}
 	switch at.Type {
 	case gjson.Number:
-		return p.number(strings.TrimSpace(at.Raw)), nil
+		return p.number(strings.TrimSpace(at.Raw), at.Num), nil
 	case gjson.JSON:
 		decoder := json.NewDecoder(strings.NewReader(at.Raw))
 		decoder.UseNumber()
@@ -75,7 +85,7 @@ func decodingCost(field gjson.Result) int64 {
 // it gets only text that cannot be nested deeper than encoding/json allows.
 func valid(b []byte) bool {
 	const maxDepth = 10_000
-	if bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) > maxDepth {
+	if len(b) > maxDepth && bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) > maxDepth {
 		return json.Valid(b)
 	}
 	return gjson.ValidBytes(b)
@@ -92,8 +102,11 @@ func decodeArgument(args ...any) (any, error) {
 	return nil, fmt.Errorf("json() takes text, not %T", args[0])
 }
 
-// number converts the JSON number at p.
-func (p path) number(literal string) any {
+// number converts the JSON number at p, for which gjson has found the nearest float.
+func (p path) number(literal string, nearest float64) any {
+	if nearest != math.Trunc(nearest) { // a fraction, which need not be parsed again
+		return nearest
+	}
 	v := number(literal)
 	if _, float := v.(float64); float && p.compared {
 		if n, ok := largeInteger(literal); ok {

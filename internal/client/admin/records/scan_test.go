@@ -314,16 +314,16 @@ func TestCursorWhileTheTopicChanges(t *testing.T) {
 func BenchmarkFilteredScan(b *testing.B) {
 	f := start(b, embedded.Config("log.ack.durability", "os"), embedded.Topic("t", 4))
 	size := f.fill(300_000, 4)
-	compiled, err := filter.Compile(`value.amount > 999 && value.user.country == "DE"`)
+	compiled, err := filter.CompileBounded(`value.amount > 999 && value.user.country == "DE"`)
 	f.check(err)
 	var decoder records.Decoder
-	match := func(r *kgo.Record) (bool, error) { return decoder.Match(context.Background(), compiled, r) }
+	match := func(r *kgo.Record) (bool, error) { return decoder.Match(b.Context(), compiled, r) }
 	for _, direction := range []string{"forward", "backward"} {
 		b.Run(direction, func(b *testing.B) {
 			b.SetBytes(size)
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, scan := f.page(records.Query{Limit: 50, Backward: direction == "backward", Match: match}); scan.Tally().Bytes != size {
+				if _, scan := f.page(records.Query{Limit: 50, Budget: time.Hour, Backward: direction == "backward", Match: match}); scan.Tally().Bytes != size {
 					b.Fatalf("scanned %+v of %d bytes", scan.Tally(), size)
 				}
 			}
