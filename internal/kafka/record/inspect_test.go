@@ -18,7 +18,7 @@ func TestInspectionDoesNotChangeValidation(t *testing.T) {
 	for range 20_000 {
 		builder := NewBuilder()
 		for range 3 {
-			headers := []RecordHeader{{Key: "h"}}[:rng.IntN(2)]
+			headers := []RecordHeader{{Key: "h"}, {Key: ""}}[:rng.IntN(3)]
 			builder.Append(rng.Int64N(300), fields[rng.IntN(3)], fields[rng.IntN(3)], headers...)
 		}
 		b := builder.MustBuild()
