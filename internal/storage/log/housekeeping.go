@@ -47,7 +47,7 @@ const retentionsMax = 256
 // Go's processors, so hundreds of them keep requests waiting.
 const deletionsMax = 4
 
-// housekeeping is the state of the store's one background goroutine, which runs the periodic tasks
+// housekeeping is the state of the store's background goroutine, which runs most periodic tasks
 // and removes the directories of deleted logs.
 type housekeeping struct {
 	mu struct {
@@ -88,7 +88,7 @@ type periodicTask struct {
 	run      func(now time.Time)
 }
 
-// Start starts the housekeeping goroutine.
+// Start starts the periodic tasks.
 func (s *Store) Start() {
 	s.found = nil // do not keep logs in memory after they are deleted or moved
 	s.dropMissing()
@@ -105,9 +105,6 @@ func (s *Store) Start() {
 	c := &s.cfg
 	add(c.RetentionCheckInterval, initialRetentionDelay, s.enforceRetention)
 	add(c.ProducerExpirationInterval, c.ProducerExpirationInterval, s.expireProducers)
-	add(c.FlushCheckInterval, c.FlushCheckInterval, s.flushDue)
-	add(longTailsInterval, longTailsInterval, s.flushLongTails)
-	add(c.RecoveryCheckpointInterval, c.RecoveryCheckpointInterval, func(time.Time) { s.checkpointRecoveryPoints() })
 	add(c.StartOffsetCheckpointInterval, c.StartOffsetCheckpointInterval, func(time.Time) {
 		s.checkpointAll(func(d *dataDir) *checkpointFile { return &d.logStarts })
 	})
@@ -119,9 +116,33 @@ func (s *Store) Start() {
 	cleaning.run = func(now time.Time) { cleaning.interval = s.cleaner.maybeStart(now) }
 	tasks = append(tasks, cleaning)
 	h.stopped.Go(func() { s.runHousekeeping(tasks) })
+
+	// On a saturated disk, a round of removals or of checkpoints takes tens of seconds. Syncs must
+	// wait for neither, and retention must not wait for checkpoints.
+	h.runApart(c.FlushCheckInterval, s.flushDue)
+	h.runApart(longTailsInterval, s.flushLongTails)
+	h.runApart(c.RecoveryCheckpointInterval, func(time.Time) { s.checkpointRecoveryPoints() })
 }
 
-// stop stops the housekeeping goroutine and waits for it to exit.
+// runApart repeats a task on a goroutine of its own, with a pause before each run. Without a positive
+// pause the task never runs.
+func (h *housekeeping) runApart(pause time.Duration, run func(now time.Time)) {
+	if pause <= 0 {
+		return
+	}
+	h.stopped.Go(func() {
+		for {
+			select {
+			case <-h.quit:
+				return
+			case <-time.After(pause):
+				run(time.Now())
+			}
+		}
+	})
+}
+
+// stop stops the periodic tasks and waits for their goroutines to exit.
 func (h *housekeeping) stop() {
 	if h.quit != nil {
 		close(h.quit)
@@ -343,14 +364,16 @@ func (s *Store) checkpointAll(which func(*dataDir) *checkpointFile) {
 
 // removeDropped removes the files of segments that retention, compaction or truncation has deleted.
 func (s *Store) removeDropped(now time.Time) {
-	for l := range s.All() {
+	logs := s.all(nil)
+	inParallel(deletionsMax*len(s.dirs), len(logs), func(i int) {
+		l := logs[i]
 		if l.Err() != nil {
-			continue
+			return
 		}
 		if err := l.removeDropped(now); err != nil {
 			s.cfg.Logger.Warn("removing old segments failed; retrying", "partition", l.tp.String(), "cause", err)
 		}
-	}
+	})
 }
 
 // checkDiskSpace updates the full state of each directory, frees uploaded segments if a disk is

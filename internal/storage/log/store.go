@@ -49,7 +49,7 @@ import (
 // avoid long waits for the disk: a deletion is a rename, and a new log has no directory until its
 // first append.
 //
-// One housekeeping goroutine runs from Start to Close. The goroutines of the cleaner, and of each
+// The periodic tasks run from Start to Close. The goroutines of the cleaner, and of each
 // directory's group commit and stale cleanup, run only while they have work.
 type Store struct {
 	cfg   StoreConfig
