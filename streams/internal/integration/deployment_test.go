@@ -293,12 +293,14 @@ func TestChangelogIsDeletedUnderARunningInstance(t *testing.T) {
 	e.produceKeys(keys)
 	a := e.start(count(), streams.ExactlyOnce())
 	e.must(a.settle())
+	e.produceKeys(keys) // Only a store's first commit reaches the disk at once.
+	e.must(a.settle())
 	_, err := e.admin.DeleteTopic(t.Context(), changelog)
 	e.must(err)
 	e.produceKeys(keys)
 	a.awaitLog("wrote a store to its new changelog")
-	a.wantCounts(2)
-	e.start(count(), streams.ExactlyOnce()).wantCounts(2)
+	a.wantCounts(3)
+	e.start(count(), streams.ExactlyOnce()).wantCounts(3)
 }
 
 func TestDeletedChangelogWithoutACopy(t *testing.T) {

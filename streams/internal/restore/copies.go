@@ -60,8 +60,12 @@ func (l *Local) Rebase(p lineage.StorePartition, to lineage.Copy) error {
 func (l *Local) existing(p lineage.StorePartition) state.Backend {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if memory := l.memory[disk.Partition{Store: p.Store, Partition: p.Number}]; memory != nil {
+	partition := disk.Partition{Store: p.Store, Partition: p.Number}
+	if memory := l.memory[partition]; memory != nil {
 		return memory
+	}
+	if opened := l.onDisk[partition]; opened != nil {
+		return opened // It has commits that the disk lacks.
 	}
 	return l.db.Backend(p.Store, p.Number)
 }
