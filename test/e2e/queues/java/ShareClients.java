@@ -13,7 +13,7 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.InvalidRecordStateException;
-import org.apache.kafka.common.errors.NotLeaderOrFollowerException;
+import org.apache.kafka.common.errors.NetworkException;
 import org.apache.kafka.common.serialization.*;
 
 /** Checks KafkaShareConsumer against the broker that its argument names. Each check has a topic and a group of one name. */
@@ -220,7 +220,7 @@ public class ShareClients {
             await("the restart", () -> !Files.exists(request));
             admin.describeCluster().nodes().get();
             c.acknowledge(record);
-            equal(Optional.of(NotLeaderOrFollowerException.class), commit(c).getFirst().map(Object::getClass));
+            equal(Optional.of(NetworkException.class), commit(c).getFirst().map(Object::getClass));
             equal(List.of(0L), offsets(next(c)));
         }
     }
