@@ -74,7 +74,7 @@ func checkMatches(a ACL, r admin.ACL) error {
 		return a.Of("host").Errorf(`the host %q matches no client; write one IP address, or "*"`, r.Host)
 	case !all && strings.Contains(r.Name, acl.Wildcard) && (r.Resource == acl.Topic || a.Pattern == ""):
 		return a.Of("name").Errorf(`in the name %q, * is no wildcard; write the start of the names with pattern: prefixed, or only "*" for all`, r.Name)
-	case !all && r.Resource == acl.Topic && !topicName.MatchString(r.Name):
+	case !all && r.Resource == acl.Topic && !topicName().MatchString(r.Name):
 		return a.Of("name").Errorf("no topic can have the name %+q; write one name in each rule", r.Name)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -37,10 +38,10 @@ type Topic struct {
 // ID implements apply.Resource.
 func (t Topic) ID() string { return t.Name }
 
-var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
+var topicName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`) })
 
 func (t *Topic) prepare() error {
-	if !topicName.MatchString(t.Name) {
+	if !topicName().MatchString(t.Name) {
 		return t.Of("name").Errorf(`%+q is not a valid topic name; use up to 249 ASCII letters, digits, ".", "_" and "-"`, t.Name)
 	}
 	return convertUnits(t.Of("configs", "config"), t.Configs)

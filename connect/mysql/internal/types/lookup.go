@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect/internal/cdc"
@@ -93,10 +94,10 @@ func (c Column) cellText(text, encoded string) (cell string, ok bool) {
 	return encoded, true
 }
 
-var plainNumber = regexp.MustCompile(`^-?\d{1,100}(\.\d{1,100})?$`)
+var plainNumber = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^-?\d{1,100}(\.\d{1,100})?$`) })
 
 func rescale(text string, scale int) (cell string, ok bool) {
-	if !plainNumber.MatchString(text) {
+	if !plainNumber().MatchString(text) {
 		return "", false
 	}
 	n, _ := new(big.Rat).SetString(text)
