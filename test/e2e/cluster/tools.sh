@@ -149,15 +149,16 @@ replication() { # ID..., that run
   equal "Follower Follower Leader" "$(awk '$1 ~ /^[123]$/ {print $NF}' <<<"$out" | sort | xargs)"
   equal "$*" "$(awk '$1 ~ /^[123]$/ && $4 < 100 && $5 >= 0 && $5 < 5000 {print $1}' <<<"$out" | sort | xargs)"
 }
+directory_id() { sed -n 's/^directory.id=//p' "$(sed -n 's/^log.dirs=//p' "$cluster/node$1.properties")/meta.properties"; }
 # voter_changes removes node 3 from the quorum and adds it again.
 voter_changes() {
   local directory
-  directory=$(sed -n 's/^directory.id=//p' "$(sed -n 's/^log.dirs=//p' "$cluster/node3.properties")/meta.properties")
+  directory=$(directory_id 3)
   refused 'is a voter' kafka_cluster unregister-controller --id 3
   matches 'Unregistered +KRaft controller 3' "$(at kafka-metadata-quorum remove-controller --unregister --controller-id 3 --controller-directory-id "$directory")"
   refused 'VoterNotFound|not a voter' at kafka-metadata-quorum remove-controller --controller-id 3 --controller-directory-id "$directory"
   matches '"id": 3' "$(status | field CurrentObservers)"
-  matches 'Added controller 3' "$(at kafka-metadata-quorum --command-config "$cluster/node3.properties" add-controller)"
+  voter_returns
   refused 'DuplicateVoter|already a voter' at kafka-metadata-quorum --command-config "$cluster/node3.properties" add-controller
   voters
 }
@@ -265,6 +266,14 @@ unregistered() {
   matches 'Broker 3 is no longer registered' "$(kafka_cluster unregister --id 3)"
   endpoints 1:unfenced 2:unfenced
 }
+# voter_leaves takes the stopped node 3 out of the quorum, because Moldau does not unregister a voter.
+voter_leaves() {
+  refused 'is a voter' kafka_cluster unregister --id 3
+  matches 'Removed +KRaft controller 3' "$(at kafka-metadata-quorum remove-controller --controller-id 3 --controller-directory-id "$(directory_id 3)")"
+}
+voter_returns() {
+  matches 'Added controller 3' "$(at kafka-metadata-quorum --command-config "$cluster/node3.properties" add-controller)"
+}
 unregister_unknown() { refused 'not (registered|found)|BrokerIdNotRegistered' kafka_cluster unregister --id 77; }
 
 load_begins() {
@@ -356,9 +365,11 @@ start_node "$leader"
 eventually "controller back: kafka-topics: nothing is amiss" lists_of_whole
 
 stop_node 3
+if [ "$broker" = moldau ]; then check "broker 3 stopped: it has to leave the quorum first" voter_leaves; fi
 eventually "broker 3 stopped: kafka-cluster unregister" unregistered
 start_node 3
 eventually "broker 3 back: kafka-cluster list-endpoints" endpoints 1:unfenced 2:unfenced 3:unfenced
+if [ "$broker" = moldau ]; then check "broker 3 back: it joins the quorum" voter_returns; fi
 eventually "broker 3 back: kafka-topics: nothing is amiss" lists_of_whole
 check "load went through it all, and nothing of it is lost or doubled" load_ends
 eventually "kafka-log-dirs: replicas are of one size" directories_agree
