@@ -74,7 +74,7 @@ export const test = base.extend<Options & Fixtures>({
     setting("MOLDAU_BROKERS");
     const children: ChildProcess[] = [];
     await provide((...args) => {
-      const child = spawn("moldau", args, { stdio: ["pipe", "ignore", "ignore"] });
+      const child = spawn("moldau", args, { stdio: ["pipe", "ignore", "inherit"] });
       children.push(child);
       return child;
     });
