@@ -4,6 +4,7 @@ package pipeline
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -49,6 +50,11 @@ func expected(count int) (orders, entries []row) {
 			}
 		}
 		orders, entries = append(orders, order), append(entries, entry)
+		if count >= 400 && id <= 400 { // The default of tier changes the rows, so capture reads the table again.
+			again := maps.Clone(order)
+			again["tier"] = "basic"
+			orders, entries = append(orders, again), append(entries, entry)
+		}
 	}
 	return orders, entries
 }
