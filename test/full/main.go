@@ -26,7 +26,7 @@ func run() error {
 	r := &runner{command: []string{"make"}, currentBasis: currentBasis}
 	flag.StringVar(&r.dir, "dir", "test/full/results", "where logs and results are kept")
 	flag.IntVar(&r.lanes, "lanes", 1, "how many parts run at once")
-	flag.IntVar(&r.firstPort, "port", 28000, "the first port of several lanes, of which each takes 200")
+	flag.IntVar(&r.firstPort, "port", 28000, "the first port of the lanes, of which each takes 200")
 	flag.DurationVar(&r.timeout, "timeout", 6*time.Hour, "stop a part after this long")
 	flag.BoolVar(&r.keep, "keep", false, "accept passes of other commits and with other variables")
 	only := flag.String("only", "", "run only these parts: comma-separated, and * matches any text")

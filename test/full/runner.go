@@ -112,7 +112,7 @@ func (r *runner) runPart(ctx context.Context, p part, lane int) error {
 	cmd := exec.CommandContext(limited, r.command[0], slices.Concat(r.command[1:], []string{p.target})...)
 	cmd.Stdout = log
 	cmd.Stderr = log
-	if r.lanes > 1 && p.kind == inLane {
+	if p.kind == inLane {
 		cmd.Env = append(os.Environ(), fmt.Sprint("PORT=", r.firstPort+lane*portsPerLane))
 	}
 	fmt.Println("started", p.target)
