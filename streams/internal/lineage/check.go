@@ -67,10 +67,14 @@ func (c *checker) startOf(source *Source) topology.Start {
 	}
 	m := c.facts.Manifest
 	_, exists := c.facts.Topics[source.Topic]
-	if !exists || !slices.Contains(m.Repartitions, source.Topic) || m.Journal == (TopicID{}) || slices.Contains(m.LastRepartitions, source.Topic) {
-		return source.Start
+	switch {
+	case !exists || !source.Internal || slices.Contains(m.LastRepartitions, source.Topic):
+	case slices.Contains(m.Repartitions, source.Topic) && m.Journal != (TopicID{}):
+		return c.checkLeftover(source)
+	case !slices.Contains(m.Repartitions, source.Topic) && c.facts.hasPositions(anyTopic):
+		return topology.Retained // A topology of which a deleted manifest knew may have purged it.
 	}
-	return c.checkLeftover(source)
+	return source.Start
 }
 
 // checkLeftover is for a repartition topic that returns without positions, so that nothing tells
@@ -91,7 +95,7 @@ func (c *checker) checkLeftover(source *Source) topology.Start {
 	if c.accepts(p.id) {
 		return topology.Latest
 	}
-	return topology.Beginning
+	return topology.Retained // The earlier topology has purged what it had processed.
 }
 
 // journaled reports whether the journal has existed since the last start.

@@ -58,18 +58,20 @@ func Refused(findings []Finding) error {
 	return errors.Join(errs...)
 }
 
-// Confirm returns the findings that hold, each ID once. It calls ask for those with a probe.
+// Confirm returns the findings that hold, each ID once for a severity: one partition's warning must not
+// hide another's refusal. It calls ask for those with a probe.
 func Confirm(findings []Finding, ask func(Probe) (bool, error)) (confirmed []Finding, err error) {
-	seen := map[string]bool{}
+	seen := map[Finding]bool{}
 	for _, f := range findings {
-		holds := !seen[f.ID]
+		key := Finding{ID: f.ID, Severity: f.Severity}
+		holds := !seen[key]
 		if holds && f.If != nil {
 			if holds, err = ask(*f.If); err != nil {
 				return nil, err
 			}
 		}
 		if holds {
-			seen[f.ID] = true
+			seen[key] = true
 			confirmed = append(confirmed, f)
 		}
 	}

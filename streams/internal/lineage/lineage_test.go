@@ -174,7 +174,7 @@ func TestRepartitionTopicWithoutPositions(t *testing.T) {
 
 	facts.Manifest.LastRepartitions = nil
 	v := plan.Check(facts)
-	if got := kinds(v.Findings, Refusal); len(v.Unstarted) != 0 || !slices.Equal(got, []string{"leftover-repartition"}) {
+	if got := kinds(v.Findings, Refusal); len(v.Unstarted) != 1 || v.Unstarted[0].Start != topology.Retained || !slices.Equal(got, []string{"leftover-repartition"}) {
 		t.Errorf("got %+v, want a refusal for a topic that returns", v)
 	}
 	for _, f := range v.Findings {
@@ -226,4 +226,29 @@ func FuzzJournal(f *testing.F) {
 		plan.Check(facts)
 		plan.Resume(only, facts)
 	})
+}
+
+func TestWarningDoesNotHideRefusal(t *testing.T) {
+	warning, refusal := Finding{ID: "a", Severity: Warning}, Finding{ID: "a", Severity: Refusal}
+	got, err := Confirm([]Finding{warning, refusal, warning, refusal}, nil)
+	if err != nil || !slices.Equal(got, []Finding{warning, refusal}) {
+		t.Fatalf("got %v, %v", got, err)
+	}
+}
+
+func TestReturningRepartitionStartsAfterItsPurgedRecords(t *testing.T) {
+	const topic = "app-back-repartition"
+	for _, known := range [][]string{{topic}, nil} {
+		plan, facts := afterCommit(t)
+		plan.Sources = append(plan.Sources, &Source{Topic: topic, Internal: true, Partitions: 1})
+		facts.Topics[topic] = Topic{ID: TopicID{9}, Partitions: 1}
+		facts.Manifest.Repartitions = known
+		if got := plan.Check(facts).Unstarted; len(got) != 1 || got[0].Start != topology.Retained {
+			t.Errorf("with %q in the manifest: %v", known, got)
+		}
+		facts.Manifest.LastRepartitions = []string{topic}
+		if got := plan.Check(facts).Unstarted; len(got) != 0 {
+			t.Errorf("a topic in use must start at 0, so that a loss shows: %v", got)
+		}
+	}
 }

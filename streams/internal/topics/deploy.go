@@ -76,9 +76,12 @@ func (p *preparer) ensure(ctx context.Context, s *survey, needs []need) error {
 func (p *preparer) startRecords(ctx context.Context, s *survey) (records []state.Pair, err error) {
 	for _, source := range s.verdict.Unstarted {
 		var listed kadm.ListedOffsets
-		if source.Start == topology.Latest {
+		switch source.Start {
+		case topology.Retained:
+			listed, err = p.admin.ListStartOffsets(ctx, source.Topic)
+		case topology.Latest:
 			listed, err = p.admin.ListCommittedOffsets(ctx, source.Topic)
-		} else {
+		default:
 			listed, err = p.admin.ListOffsetsAfterMilli(ctx, int64(source.Start), source.Topic)
 		}
 		if err = cmp.Or(err, listed.Error()); err != nil {

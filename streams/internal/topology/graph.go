@@ -61,6 +61,9 @@ type Start int64
 const (
 	Beginning Start = 0
 	Latest    Start = -1
+	// Retained is the log start offset at the time of the deployment. For a repartition topic,
+	// Beginning is offset 0.
+	Retained Start = -2
 )
 
 // InternalBatchBytes is the max.message.bytes of changelog and repartition topics: room for the
