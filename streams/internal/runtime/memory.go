@@ -21,7 +21,7 @@ const (
 
 // fixedBytes is set aside, up to half of the budget, for what does not shrink with it: the
 // program's code, the clients and the batches in flight.
-const fixedBytes = 48 << 20
+const fixedBytes = 54 << 20
 
 // share returns the live heap that a share may have. That is half of it, because the garbage
 // collector lets the heap grow to twice what is live.
