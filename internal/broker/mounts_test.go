@@ -32,6 +32,7 @@ func (m mounts) Stat(p string) (os.FileInfo, error)       { return m.of(p).Stat(
 func (m mounts) SyncDir(p string) error                   { return m.of(p).SyncDir(p) }
 func (m mounts) SyncFS(p string) error                    { return m.of(p).SyncFS(p) }
 func (m mounts) Lock(p string) (io.Closer, error)         { return m.of(p).Lock(p) }
+func (m mounts) FreeInodes(p string) (int64, bool)        { return m.of(p).FreeInodes(p) }
 func (m mounts) Usage(p string) (uint64, uint64, error)   { return m.of(p).Usage(p) }
 func (m mounts) Rename(from, to string) error             { return m.of(from).Rename(from, to) }
 func (m mounts) Chmod(p string, mode os.FileMode) error   { return m.of(p).Chmod(p, mode) }

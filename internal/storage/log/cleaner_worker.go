@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"slices"
 	"time"
@@ -63,11 +62,10 @@ func (w *cleaningWorker) choose(now time.Time) *chosenLog {
 			w.handleFailure(l, cleaningStats{}, err)
 			continue
 		}
-		if empty {
-			continue
-		}
-		if _, ok := l.cleaningDue(&p); ok {
+		if _, ok := l.cleaningDue(&p); ok && !empty {
 			due = append(due, candidate{log: l, ratio: p.Ratio()})
+		} else {
+			l.recordCleaning(nil)
 		}
 	}
 	slices.SortFunc(due, func(a, b candidate) int { return cmp.Compare(b.ratio, a.ratio) })
@@ -157,6 +155,7 @@ func (w *cleaningWorker) handleFailure(l *Log, stats cleaningStats, err error) {
 		_ = l.ioError("compacting", err) // takes the directory offline, which logs the error
 	default:
 		l.uncleanable.Store(true)
+		l.recordCleaning(err) // it may come from planning
 		advice := "Restore its directory from a backup or another replica (docs/operate/backup.md#damaged-files)"
 		if errors.Is(err, errSegmentOverflow) {
 			advice = "No data is lost: copy it to a topic with smaller segment.bytes"
@@ -179,14 +178,4 @@ func isDiskFault(err error) bool {
 	var path *fs.PathError
 	var link *os.LinkError
 	return errors.As(err, &path) || errors.As(err, &link)
-}
-
-// freeForCleaning returns the number of bytes that a cleaning may write without using the
-// directory's reserve.
-func (s *Store) freeForCleaning(l *Log) int64 {
-	free, _, err := s.cfg.FS.Usage(l.root)
-	if err != nil {
-		return math.MaxInt64 // a disk fault will surface on the first write
-	}
-	return int64(min(free, math.MaxInt64)) - ResumeReserveFactor*max(0, s.cfg.ReservedBytes)
 }

@@ -50,7 +50,7 @@ type cleaningStats struct {
 // each key, until the offset map is full. The second rewrites all sealed segments from the start of
 // the log up to that point, without the records that the map makes obsolete. It merges small
 // segments into groups, and swaps each new segment in as soon as it is written. The log is thus
-// valid after every group, and the extra disk space is one segment plus the old files that await
+// valid after every group, and the extra disk space is one cleaned segment plus the old files that await
 // removal.
 //
 // Appends and reads continue throughout, because a cleaning reads only sealed segments and takes
@@ -79,6 +79,7 @@ func (l *Log) clean(ctx context.Context, p compact.Plan, limits *cleaningLimits)
 	c.stats.from = p.Dirty
 	c.stats.to = p.Dirty
 	err := c.run(p)
+	l.recordCleaning(err)
 	c.stats.keyless = c.retainer.Keyless
 	c.stats.took = time.Since(began)
 	return c.stats, err
@@ -101,7 +102,7 @@ func (c *cleaner) run(p compact.Plan) error {
 	if err := l.env.fs.SyncDir(l.dir); err != nil {
 		return fmt.Errorf("syncing directory %s: %w", l.dir, err)
 	}
-	if err := c.checkDiskSpace(p); err != nil {
+	if err := c.checkDiskSpace(); err != nil {
 		return err
 	}
 	if err := c.fillMap(p); err != nil {
@@ -150,34 +151,6 @@ func (l *Log) groupsToClean(segs segmentList, end ids.Offset, cfg *Config) ([]in
 		}
 	}
 	return compact.GroupSegments(sizes, end, cfg.compaction()), nil
-}
-
-// checkDiskSpace fails early if there is no space for the first group, before all keys are read in
-// vain. The segments up to the first dirty one are always cleaned.
-func (c *cleaner) checkDiskSpace(p compact.Plan) error {
-	segs := *c.log.segments.Load()
-	segs = segs[:max(0, segs.floor(p.Dirty))+1]
-	counts, err := c.log.groupsToClean(segs, p.End, c.cfg)
-	if err != nil {
-		return err
-	}
-	return c.ensureDiskSpace(segs[:counts[0]].sizeBytes())
-}
-
-// ensureDiskSpace returns an error unless the given number of bytes may be written. If space is
-// short, it first removes the replaced segments without waiting for file.delete.delay.ms. Otherwise
-// the cleaning of a log that is larger than the free space would restart forever.
-func (c *cleaner) ensureDiskSpace(bytes int64) error {
-	if c.limits.freeBytes() >= bytes {
-		return nil
-	}
-	if err := c.log.removeDroppedFor(0, time.Now()); err != nil {
-		return err
-	}
-	if free := c.limits.freeBytes(); free < bytes {
-		return fmt.Errorf("%w: cleaning %d bytes may need as much disk space, and %d are free", errDiskFull, bytes, free)
-	}
-	return nil
 }
 
 // fillMap reads the keys of the dirty range into the offset map, until the map is full.
@@ -270,9 +243,6 @@ func (c *cleaner) cleanGroup(group, rest segmentList, end ids.Offset) error {
 	l := c.log
 	if len(rest) > 0 {
 		end = rest[0].Base()
-	}
-	if err := c.ensureDiskSpace(group.sizeBytes()); err != nil {
-		return err
 	}
 	cleaned := l.newSegment(group[0].Base())
 	cleaned.SetStage(segment.StageCleaned)

@@ -554,8 +554,14 @@ func TestCompactionWithoutRoom(t *testing.T) {
 	more(t, l)
 	limits := plenty()
 	limits.freeBytes = func() int64 { return 10 }
+	if _, _, err := cleanOnce(l, limits); !errors.Is(err, errFull) || l.CompactionErr() == nil {
+		t.Errorf("ten bytes were free: %v, and the log reports %v", err, l.CompactionErr())
+	}
 	if stats, _, err := cleanOnce(l, limits); !errors.Is(err, errFull) || stats.mapBytes != 0 {
-		t.Errorf("ten bytes were free: %v, after reading %d bytes of keys", err, stats.mapBytes)
+		t.Errorf("the next attempt: %v, after reading %d bytes of keys", err, stats.mapBytes)
+	}
+	if _, _, err := cleanOnce(l, plenty()); err != nil || l.CompactionErr() != nil {
+		t.Errorf("with space: %v, and the log reports %v", err, l.CompactionErr())
 	}
 }
 

@@ -118,6 +118,9 @@ func (c *cleaner) flush(cleaned *logSegment, to *segment.Handle) error {
 	if err := c.limits.throttle(c.ctx, n); err != nil {
 		return errCleaningStopped
 	}
+	if err := c.ensureDiskSpace(cleaned.Size(), n); err != nil {
+		return err
+	}
 	if _, err := to.WriteAt(c.out, cleaned.Size()); err != nil {
 		return fmt.Errorf("writing a cleaned segment: %w", err)
 	}

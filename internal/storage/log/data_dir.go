@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -103,12 +104,14 @@ func newDataDir(s *Store, path string) *dataDir {
 		checkpointRecovery: func(l *Log) error { l.recoveryPoint(); return d.recoveryPoints.write() },
 		checkpointCleaned:  func(*Log) error { return d.cleanedOffsets.write() },
 		keepManifests:      s.cfg.KeepManifests,
+		claimInodes:        d.claimInodes,
 		onNoSpace:          d.reportNoSpace,
 		damaged:            d.reportDamage,
 		mayDeleteUploaded:  s.cfg.MayDeleteUploaded,
 		checkUploaded:      s.cfg.CheckUploaded,
 		wakeHousekeeping:   s.housekeeping.wakeUp,
 	}
+	d.space.spareInodes.Store(math.MaxInt64) // until the first check
 	d.recoveryPoints.init(d, recoveryPointCheckpoint, (*Log).lastRecoveryPoint, func(o openOptions) ids.Offset { return o.recoveryPoint })
 	d.logStarts.init(d, logStartCheckpoint, (*Log).storedStart, func(o openOptions) ids.Offset { return o.logStart })
 	d.highWatermarks.init(d, highWatermarkCheckpoint, (*Log).HighWatermark, func(o openOptions) ids.Offset { return o.highWatermark })

@@ -113,6 +113,7 @@ type Log struct {
 	// uncleanable is set after a cleaning has failed on the log's content. The cleaner then skips
 	// the log until the broker restarts.
 	uncleanable atomic.Bool
+	cleaningErr atomic.Pointer[error] // see CompactionErr
 
 	// damageReportedMs is the wall clock time at which a read last reported damage, or 0.
 	damageReportedMs atomic.Int64

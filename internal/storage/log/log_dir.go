@@ -24,6 +24,11 @@ func (l *Log) createDirLocked() error {
 		}
 		return fmt.Errorf("creating the directory of %s: %w: %w", l.tp, kerr.KafkaStorageError, err)
 	}
+	if claim := l.env.claimInodes; claim != nil {
+		if err := claim(); err != nil {
+			return l.ioError("creating the directory", err)
+		}
+	}
 	if err := l.env.fs.MkdirAll(l.dir); err != nil {
 		return l.ioError("creating the directory", err)
 	}

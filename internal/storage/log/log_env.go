@@ -37,6 +37,8 @@ type logEnv struct {
 	checkpointCleaned func(l *Log) error
 	// keepManifests is StoreConfig.KeepManifests. If it is nil, no manifests or hints are written.
 	keepManifests func() bool
+	// claimInodes fails if there are too few for another partition directory. It may be nil.
+	claimInodes func() error
 	// onNoSpace receives the error of a write that found the disk full. It must not block, and may
 	// be nil.
 	onNoSpace func(error)

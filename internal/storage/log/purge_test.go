@@ -1,7 +1,6 @@
 package log
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"time"
@@ -60,13 +59,10 @@ func TestPurgeLimit(t *testing.T) {
 func TestPurgeLimitStopsARunningCleaning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, l := expiredLog(t)
-		limits, groups := plenty(), 0
-		limits.freeBytes = func() int64 { groups++; return 1 << 40 }
-		limits.throttle = func(context.Context, int64) error {
-			if groups > 1 { // the first call is before the keys are mapped
-				l.SetPurgeLimit(0)
-			}
-			return nil
+		limits := plenty()
+		limits.freeBytes = func() int64 { // it is called while a segment is written
+			l.SetPurgeLimit(0)
+			return 1 << 40
 		}
 		if _, _, err := cleanOnce(l, limits); !errors.Is(err, errPurgeHeld) {
 			t.Fatalf("the cleaning ended with %v", err)

@@ -253,6 +253,11 @@ func (s *Store) AnyOffline() bool {
 	return slices.ContainsFunc(s.dirs[:len(s.cfg.Dirs)], func(d *dataDir) bool { return d.err() != nil })
 }
 
+// AnyFull reports whether any directory rejects writes because its disk is full.
+func (s *Store) AnyFull() bool {
+	return slices.ContainsFunc(s.dirs, func(d *dataDir) bool { return d.space.fullPublished.Load() })
+}
+
 // Volume returns the size of the file system that holds a data directory, and the space on it that
 // is available to this process. Both are -1 if they are unknown.
 func (s *Store) Volume(dir string) (totalBytes, usableBytes int64) {

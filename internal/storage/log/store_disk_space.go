@@ -39,10 +39,11 @@ const reserveChunkBytes = 1 << 20
 type diskSpace struct {
 	writeErr      atomic.Pointer[error] // of a write that ran out of space since the last check
 	full          bool
-	reserveHeld   bool        // the reserve file is complete
-	fullPublished atomic.Bool // a copy of full for other goroutines
+	reserveHeld   bool         // the reserve file is complete
+	fullPublished atomic.Bool  // a copy of full for other goroutines
+	spareInodes   atomic.Int64 // see countSpareInodes
 
-	// Free space does not reflect inodes or quotas. If a write fails although enough space seems to
+	// Free space does not reflect quotas. If a write fails although enough space seems to
 	// be free, the directory stays full until fullUntil. The backoff doubles if that soon recurs.
 	fullUntil time.Time
 	backoff   time.Duration
@@ -68,17 +69,22 @@ func (r *diskSpace) check(d *dataDir, now time.Time) {
 		return // a failing disk is detected by the next write
 	}
 	cause := r.writeErr.Swap(nil)
-	enough := unknown || free >= ResumeReserveFactor*reserved
-	short := cause != nil || !unknown && free < reserved
+	inodes := d.countSpareInodes()
+	enough := (unknown || free >= ResumeReserveFactor*reserved) && inodes >= inodesToResume
+	short := cause != nil || inodes < 0 || !unknown && free < reserved
 	switch {
 	case short && !r.full:
 		r.full = true
 		d.env.full.Store(true)
-		if enough {
+		switch {
+		case inodes < inodesToResume:
+			d.store.cfg.Logger.Error("disk is nearly out of inodes: produce requests are rejected until files are removed. Delete topics, or make the disk larger",
+				"dir", d.path, "freeBytes", free, "missingInodes", inodesToResume-inodes)
+		case enough:
 			r.extendBackoff(now)
 			d.store.cfg.Logger.Error("a write ran out of space though the disk does not report being full: produce requests are rejected for a while. Check inodes and quotas",
 				"dir", d.path, "freeBytes", free, "cause", *cause)
-		} else {
+		default:
 			d.store.cfg.Logger.Error("disk is full: produce requests are rejected until space is freed. Delete topics, shorten their retention, or make the disk larger",
 				"dir", d.path, "freeBytes", free, "wantedBytes", ResumeReserveFactor*reserved)
 		}

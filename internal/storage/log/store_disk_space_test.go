@@ -284,3 +284,30 @@ func TestReserveDoesNotCompress(t *testing.T) {
 		closedStore(t, s)
 	}
 }
+
+func TestCompactionFreesAFullDiskThatIsSmallerThanTwoSegments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cfg := smallDisk(8 << 20)
+		cfg.Cleaner = DefaultCleanerConfig
+		s := openedStore(t, cfg)
+		defer closedStore(t, s)
+		s.Start()
+		synctest.Wait()
+		topic := DefaultConfig()
+		topic.CompactPolicy, topic.DeletePolicy, topic.SegmentBytes = true, false, 5<<20
+		l, err := s.Create(partition("t", 0), testTopicID("t"), topic)
+		for err == nil {
+			_, err = l.AppendAsLeader(kv("k="+strings.Repeat("v", 100<<10)), 1)
+		}
+		synctest.Wait()
+		if !s.AnyFull() {
+			t.Fatal(err)
+		}
+		l.SetHighWatermark(l.EndOffset())
+		noError(t, l.Sync())
+		time.Sleep(time.Minute)
+		if s.AnyFull() {
+			t.Fatalf("still full with %d bytes: %v", l.SizeBytes(), l.CompactionErr())
+		}
+	})
+}

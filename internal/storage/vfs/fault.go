@@ -304,6 +304,9 @@ func (f *Fault) Usage(dir string) (free, total uint64, err error) {
 	return f.fs.Usage(dir)
 }
 
+// FreeInodes implements FS.
+func (f *Fault) FreeInodes(dir string) (free int64, limited bool) { return f.fs.FreeInodes(dir) }
+
 // faultFile is an open file of a Fault.
 type faultFile struct {
 	fault *Fault

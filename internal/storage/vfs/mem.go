@@ -356,6 +356,9 @@ func (m *Mem) Usage(dir string) (free, total uint64, err error) {
 	return uint64(max(0, capacity-m.mu.allocated)) * pageBytes, uint64(capacity) * pageBytes, nil
 }
 
+// FreeInodes implements FS.
+func (*Mem) FreeInodes(string) (free int64, limited bool) { return 0, false }
+
 // Lock implements FS.
 func (m *Mem) Lock(name string) (io.Closer, error) {
 	f, err := m.OpenReadWrite(name)

@@ -25,3 +25,5 @@ func usage(dir string) (free, total uint64, err error) {
 	}
 	return st.Bavail * uint64(st.Bsize), st.Blocks * uint64(st.Bsize), nil
 }
+
+func (*osFS) FreeInodes(string) (free int64, limited bool) { return 0, false }

@@ -92,3 +92,12 @@ func usage(dir string) (free, total uint64, err error) {
 	}
 	return st.Bavail * uint64(st.Frsize), st.Blocks * uint64(st.Frsize), nil
 }
+
+// FreeInodes trusts only these file systems. Network and FUSE mounts often report invented numbers.
+func (*osFS) FreeInodes(dir string) (free int64, limited bool) {
+	var st unix.Statfs_t
+	if unix.Statfs(dir, &st) != nil || st.Files == 0 {
+		return 0, false
+	}
+	return int64(st.Ffree), st.Type == unix.EXT4_SUPER_MAGIC || st.Type == unix.XFS_SUPER_MAGIC || st.Type == unix.TMPFS_MAGIC
+}

@@ -39,3 +39,5 @@ func usage(dir string) (free, total uint64, err error) {
 	}
 	return free, total, nil
 }
+
+func (*osFS) FreeInodes(string) (free int64, limited bool) { return 0, false }

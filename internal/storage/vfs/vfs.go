@@ -50,6 +50,9 @@ type FS interface {
 	// Usage returns the free and total bytes of the file system that holds dir, or
 	// errors.ErrUnsupported if it reports a size of 0, as ramfs and some FUSE mounts do.
 	Usage(dir string) (free, total uint64, err error)
+	// FreeInodes returns how many more files the file system that holds dir can have, if it has a
+	// known limit.
+	FreeInodes(dir string) (free int64, limited bool)
 }
 
 // File is an open file. Its methods may be called by several goroutines at once.
