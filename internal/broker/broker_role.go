@@ -227,6 +227,7 @@ func (b *brokerRole) limits() server.Config {
 	limits.IdleMax = b.cfg.ConnectionsMaxIdle
 	limits.ConnectionFilesMax = b.deps.OpenFilesMax / 5 * 4 // logs always have the others
 	limits.ProtectedListener = b.protectedListener()
+	limits.DiskFull = b.store.AnyFull
 	return limits
 }
 

@@ -353,3 +353,21 @@ func expectedAnswers(input []byte) []int32 {
 	}
 	return ids
 }
+
+func TestUnreadResponseIsDroppedWhenADiskIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.DiskFull = func() bool { return true }
+		h := startMem(t, config, func(x *Exchange) {
+			x.ReplyBody(append(x.Buffer(), pattern(1<<20)...), nil)
+		})
+		nc := h.dial()
+		go nc.Write(request(keyMetadata, 1, 1, "x"))
+		time.Sleep(stallTimeout + 3*sweepInterval)
+		if _, err := nc.Read(make([]byte, 1)); err == nil {
+			t.Error("the connection is open")
+		}
+		nc.Close()
+		h.stop()
+	})
+}

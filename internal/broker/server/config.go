@@ -15,6 +15,10 @@ type Config struct {
 	ConnectionMemoryMax int           // the same for Go's memory limit
 	ProtectedListener   string        // the inter-broker listener, if there are several; exempt from max.connections
 	MemoryBytes         int64         // queued.max.request.bytes, for all clients' requests and responses
+
+	// DiskFull reports whether a disk is full. Clients then get less time to read a response, which
+	// may keep a deleted segment on that disk. It must not block, and may be nil.
+	DiskFull func() bool
 }
 
 // ConnectionsMax limits the number of concurrent client connections.

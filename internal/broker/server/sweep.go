@@ -44,13 +44,14 @@ func (s *Server) sweep() {
 			conns = s.appendConns(conns[:0])
 			clientsNeed := s.memory.needed(small)
 			nodesNeed := s.nodeMemory.needed(0)
+			writeStall := s.clientWriteStall()
 			small = 0
 			for i, c := range conns {
 				if _, node := c.Node(); node {
 					// No idle timeout: an open connection shows that the node is alive.
-					c.sweep(now, 0, nodesNeed)
+					c.sweep(now, 0, stallTimeout, nodesNeed)
 				} else {
-					c.sweep(now, s.config.IdleMax, clientsNeed)
+					c.sweep(now, s.config.IdleMax, writeStall, clientsNeed)
 					if kept := c.writeHeld.Load(); kept < uint64(chunkBytes[0]) {
 						small += kept
 					}
@@ -62,9 +63,18 @@ func (s *Server) sweep() {
 	}
 }
 
+// clientWriteStall returns how long a client may leave a response unread. Some consumers read one only
+// as fast as they process it.
+func (s *Server) clientWriteStall() time.Duration {
+	if s.config.DiskFull != nil && s.config.DiskFull() {
+		return stallTimeout
+	}
+	return max(stallTimeout, cmp.Or(s.config.IdleMax, DefaultConfig().IdleMax))
+}
+
 // sweep closes the connection if it has waited too long for its peer. needed is the result of
 // memoryPool.needed.
-func (c *Conn) sweep(now time.Time, idleMax time.Duration, needed uint64) {
+func (c *Conn) sweep(now time.Time, idleMax, writeStall time.Duration, needed uint64) {
 	c.mu.Lock()
 	writing := c.mu.writing
 	responsesPending := writing || len(c.mu.inFlight) > 0 || len(c.mu.out) > 0
@@ -80,11 +90,7 @@ func (c *Conn) sweep(now time.Time, idleMax time.Duration, needed uint64) {
 	}
 	readStall := stallTimeout
 	progress := uint64(1)
-	writeStall := stallTimeout
 	writeProgress := uint64(1)
-	if _, node := c.Node(); !node { // Some consumers read a response only as fast as they process it.
-		writeStall = max(stallTimeout, cmp.Or(idleMax, DefaultConfig().IdleMax))
-	}
 	if needed > 0 {
 		readStall = pressureStallTimeout
 		progress = max(1, c.readHeld.Load()/pressureProgress)
