@@ -213,6 +213,10 @@ func (m *matrix) shareSessionCases(l caseList) {
 			Topics: []kmsg.ShareFetchRequestTopic{{TopicID: m.id(openTopic), Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: 1}}}},
 		}
 	}
+	// Apache Kafka loads the partition's state at the first fetch, and leaves it out of responses until then.
+	first := fetch()
+	first.MaxWaitMillis = 2000
+	m.ask(superUser, 1, first)
 	l[kmsg.ShareFetch] = append(l[kmsg.ShareFetch], matrixCase{ownSession, 0, 0, func() kmsg.Request { return fetch() }})
 	l[kmsg.ShareAcknowledge] = append(l[kmsg.ShareAcknowledge], matrixCase{ownSession, 0, 0, func() kmsg.Request {
 		open := fetch()

@@ -222,6 +222,10 @@ func (s *suite) voters(instead map[int32]string) string {
 
 // wrongAddress gives node 3 the addresses of the two others the wrong way round.
 func (s *suite) wrongAddress(ctx context.Context) (string, error) {
+	// The emptied directory of an earlier scenario has left partitions offline.
+	if err := s.begin(ctx); err != nil {
+		return "", err
+	}
 	c := s.cluster
 	if err := c.Node(3).Stop(); err != nil {
 		return "", err
