@@ -18,13 +18,13 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// DeleteRecords: v0-v2 (KIP-107). The new log start is on the leader's disk, or for a tiered partition in the metadata, before the answer, and the replicas of all brokers at
-// work have it, or the answer is REQUEST_TIMED_OUT.
+// DeleteRecords: v0-v2 (KIP-107). The new log start is on the leader's disk, or for a tiered partition in the metadata, before the answer, and all replicas that are
+// running or electable have it, or the answer is REQUEST_TIMED_OUT.
 func init() {
 	register(API{
 		Key: kmsg.DeleteRecords, Min: 0, Max: 2, serve: deleteRecords,
 		waits:  true,
-		Remark: "the new log start offset is on disk before the response is sent",
+		Remark: "the new log start offset is on the disk of every replica that can be elected cleanly before the response is sent; REQUEST_TIMED_OUT while one of them is down",
 		Rights: "Delete on each topic",
 	})
 }

@@ -12,7 +12,7 @@ import (
 func init() {
 	register(API{
 		Key: kmsg.UnregisterBroker, Min: 0, Max: 0, byController: onCluster(acl.Alter, decide),
-		Remark: "unregistering a running broker returns INVALID_REQUEST; Apache Kafka allows it",
+		Remark: "unregistering a running broker or a voter returns INVALID_REQUEST; Apache Kafka allows it",
 		Rights: "Alter on the cluster",
 	})
 }

@@ -29,9 +29,9 @@ func (s *ISRChange) has(node ids.NodeID) bool {
 }
 
 // mayJoin reports whether a follower is outside the ISR, is eligible, and has every record that may
-// be committed.
+// be committed and none that is deleted.
 func (c *Core) mayJoin(f *follower) bool {
-	return !slices.Contains(c.state.ISR, f.node) && f.end >= c.highWatermark && f.end >= c.leader.epochStart && c.eligible(f)
+	return !slices.Contains(c.state.ISR, f.node) && f.end >= c.highWatermark && f.end >= c.leader.epochStart && !f.untrimmed && c.eligible(f)
 }
 
 // ProposeISR returns the ISR change to send to the controller. It returns false if the ISR needs no

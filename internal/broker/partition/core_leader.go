@@ -40,7 +40,10 @@ type follower struct {
 	start          ids.Offset // its log start offset; NoOffset before its first fetch
 	lastSentOffset ids.Offset // where the last records sent to it began, or NoOffset
 
-	hold *purgeHold // nil unless it is behind
+	untrimmed bool // at its last fetch, it had records that the leader had deleted
+
+	hold  *purgeHold // nil unless it is behind
+	trend lagTrend
 
 	unconfirmed bool // it has not fetched since the leader resumed; see Core.FetchLimit
 
@@ -123,6 +126,7 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 	}
 	c.leader.now = later(c.leader.now, now)
 	f.start = r.Start
+	f.untrimmed = r.Start < start
 	f.unconfirmed = false
 	if r.From <= start && r.Start < start {
 		return false, nil
@@ -135,18 +139,19 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 	}
 	f.brokerEpoch = r.BrokerEpoch
 	f.end = r.From
+	f.trend.observe(int64(c.highWatermark-r.From), c.leader.now)
 	f.lastFetch = c.leader.now
 	f.lastFetchLeaderEnd = c.end
 	return c.leader.pendingISR == nil && c.mayJoin(f) || c.MoveConfirmable(), nil
 }
 
-// LowWatermark returns the lowest log start offset among the replicas on active brokers, or
-// NoOffset if one of them has not fetched yet. start is this replica's. Records below the low
-// watermark are deleted on all of them (KIP-107).
+// LowWatermark returns the lowest log start offset among the replicas that are on active brokers or
+// electable, or NoOffset if one of them has not fetched yet. start is this replica's. Records below
+// the low watermark are deleted on all of them (KIP-107), so no clean election brings them back.
 func (c *Core) LowWatermark(start ids.Offset) ids.Offset {
 	low := start
 	for i := range c.leader.followers {
-		if f := &c.leader.followers[i]; c.isActive(f.node) {
+		if f := &c.leader.followers[i]; c.isActive(f.node) || c.electable(f.node) {
 			low = min(low, f.start)
 		}
 	}

@@ -73,8 +73,8 @@ func (p *Partition) deleteRecords(before ids.Offset, anyPolicy bool) (ids.Offset
 	return l.StartOffset(), err
 }
 
-// LowWatermark returns the offset below which records are deleted on every active replica, and a
-// channel that is closed when it may have changed.
+// LowWatermark returns the offset below which records are deleted on every active or electable
+// replica, and a channel that is closed when it may have changed.
 func (p *Partition) LowWatermark() (low ids.Offset, changed <-chan struct{}, err error) {
 	changed = p.logStarts.watch() // before reading the offsets, so that no change is missed
 	p.mu.RLock()

@@ -412,12 +412,42 @@ func TestLowWatermark(t *testing.T) {
 	standing = NoBrokerEpoch
 	f.ProposeISR() // as when brokers change
 	<-changed
+	low(1) // it is still in the ISR
+	shrunk := pair(self, 1)
+	shrunk.PartitionEpoch, shrunk.ISR, shrunk.ELR = 2, []ids.NodeID{self}, []ids.NodeID{other}
+	f.SetState(shrunk)
+	low(1) // it can still be elected
+	shrunk.PartitionEpoch, shrunk.ELR = 3, nil
+	f.SetState(shrunk)
 	low(2)
 	_, changed, _ = f.LowWatermark()
-	f.SetState(pair(other, 2))
+	f.SetState(pair(other, 4))
 	<-changed
 	if _, _, err := f.LowWatermark(); !errors.Is(err, kerr.NotLeaderForPartition) {
 		t.Fatalf("after the end of its leadership: %v", err)
+	}
+}
+
+func TestFollowerWithDeletedRecordsStaysOutOfTheISR(t *testing.T) {
+	f := newFixture(t, DurabilityOS)
+	f.SetPeers(Peers{ActiveBrokerEpoch: func(ids.NodeID) int64 { return 1 }})
+	f.SetState(pair(self, 1))
+	f.put(t)
+	f.put(t)
+	f.mustFetch(t, 2, 1, 1)
+	alone := pair(self, 1)
+	alone.PartitionEpoch, alone.ISR = 2, []ids.NodeID{self}
+	f.SetState(alone)
+	if _, err := f.DeleteRecords(1); err != nil {
+		t.Fatal(err)
+	}
+	for start := range ids.Offset(2) {
+		if _, err := f.ReadAsFollower(&FollowerRead{Node: other, BrokerEpoch: 1, From: 2, Start: start, CurrentEpoch: 1, LastFetchedEpoch: 1}); err != nil {
+			t.Fatal(err)
+		}
+		if _, proposed := f.ProposeISR(); proposed != (start == 1) {
+			t.Errorf("with log start offset %d: proposed is %v", start, proposed)
+		}
 	}
 }
 

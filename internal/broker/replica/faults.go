@@ -14,8 +14,8 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
-// Faults returns the problems that keep replicas from being fully served, sorted by topic and
-// partition. It does no disk I/O.
+// Faults returns the problems that keep replicas from being fully served or maintained, sorted by
+// topic and partition. It does no disk I/O.
 func (t *Table) Faults() []aside.Fault {
 	faults := t.recordedFaults()
 	for _, p := range t.all() {
@@ -62,6 +62,12 @@ func faultOf(p *partition.Partition) (fault aside.Fault, found bool) {
 	}
 	if p.AwaitsReplicas() {
 		return newFault(tp, aside.Waiting, fmt.Sprintf("its log ends at offset %d, and is known to be committed up to %d", p.Log().EndOffset(), p.Log().HighWatermark())), true
+	}
+	if err := p.Log().CompactionErr(); err != nil {
+		return newFault(tp, aside.Uncompacted, causeText(err)), true
+	}
+	if node, lag, found := p.Outpaced(); found {
+		return newFault(tp, aside.Outpaced, fmt.Sprintf("broker %d is %d offsets behind", node, lag)), true
 	}
 	return fault, false
 }

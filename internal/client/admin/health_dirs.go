@@ -192,6 +192,10 @@ func (h *Health) judgeDir(v *Cluster, b brokerDirs, d kmsg.DescribeLogDirsRespon
 	case isFull(d):
 		h.FullDirs = append(h.FullDirs, TroubledDir{b.broker.NodeID, d.Dir, d.UsableBytes})
 		h.wrong(fmt.Sprintf("%s has %d MiB left: writes are rejected when a disk is full", at, d.UsableBytes>>20), v.freeSpace(b.largest[d.Dir]))
+	case details.Full:
+		h.FullDirs = append(h.FullDirs, TroubledDir{b.broker.NodeID, d.Dir, d.UsableBytes})
+		h.wrong(at+" rejects writes although bytes are free: it is short of inodes or over a quota",
+			"check df -i and the broker's log; delete topics or other files, or make the disk larger")
 	case fillsSoon(details):
 		h.warn(at+" "+growthText(details), v.freeSpace(b.largest[d.Dir]))
 	case freePercent(d) < minFreePercent:
@@ -209,5 +213,6 @@ func (v *Cluster) freeSpace(largest topicSize) string {
 			"once it is uploaded: moldau topic describe %[1]s shows what holds that up", largest.topic, prose.Bytes(largest.bytes))
 	}
 	return fmt.Sprintf("make the disk larger or remove other files from it; or keep less of %s, the largest topic there (%s): "+
-		"moldau topic alter %[1]s -c retention.bytes=BYTES_PER_PARTITION", largest.topic, prose.Bytes(largest.bytes))
+		"moldau topic alter %[1]s -c retention.bytes=BYTES_PER_PARTITION deletes whole segments, and moldau topic trim %[1]s --before end "+
+		"the newest one too; neither applies to a topic that is only compacted", largest.topic, prose.Bytes(largest.bytes))
 }

@@ -38,6 +38,14 @@ var faultKinds = []struct{ kind, severity, what, do string }{
 		do: "start another replica; a lost node can start with its node.id, empty disks and --join. " +
 			"To go on with one copy, run moldau topic alter TOPIC -c min.insync.replicas=1 for each of these topics, and undo that later",
 	},
+	{
+		kind: aside.Uncompacted, severity: CheckWarning, what: "cannot compact",
+		do: "if the disk is short, free space for what remains of one segment; for other causes, the broker's log says what to do",
+	},
+	{
+		kind: aside.Outpaced, severity: CheckWarning, what: "is written faster than a follower copies, so that the follower or its move cannot catch up, in",
+		do: "raise the throttle (docs/operate/scaling.md#throttles), check the follower's disk and network, or cancel the move",
+	},
 }
 
 // judgeFaults reports the replicas that their brokers do not serve whole, which the metadata does not show.

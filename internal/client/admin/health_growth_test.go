@@ -32,3 +32,12 @@ func TestDisksCheckTellsOfGrowth(t *testing.T) {
 		}
 	}
 }
+
+func TestDiskThatRejectsWritesWithBytesFreeIsAProblem(t *testing.T) {
+	var h Health
+	dirs := []kmsg.DescribeLogDirsResponseDir{{TotalBytes: 2 << 30, UsableBytes: 1 << 30}}
+	h.checkDisks(&Cluster{dirs: []brokerDirs{{dirs: dirs, details: []balance.DirReport{{Full: true}}}}}, 10)
+	if got := h.checks[0]; len(h.FullDirs) != 1 || len(got.Problems) != 1 || !strings.Contains(got.Problems[0].What, "inodes") {
+		t.Errorf("%+v", got)
+	}
+}

@@ -66,11 +66,12 @@ func checkDeletable(ctx context.Context, client *kgo.Client, topics []string) er
 	return nil
 }
 
-// ApplyTrim deletes the records, and returns the trims that the brokers have confirmed.
+// ApplyTrim deletes the records, and returns the trims that the brokers have confirmed. It also
+// sends those that the leader already has, because an earlier attempt may not have reached the other replicas.
 func ApplyTrim(ctx context.Context, adm *kadm.Client, plan []Trim) ([]Trim, error) {
 	var offsets kadm.Offsets
 	for _, t := range plan {
-		if t.To > t.From {
+		if t.To > 0 {
 			offsets.AddOffset(t.Topic, t.Partition, t.To, -1)
 		}
 	}
@@ -78,7 +79,9 @@ func ApplyTrim(ctx context.Context, adm *kadm.Client, plan []Trim) ([]Trim, erro
 	done := []Trim{}
 	var failed []TopicPartition
 	for _, t := range plan {
-		if r, ok := results.Lookup(t.Topic, t.Partition); t.To == t.From || ok && r.Err == nil {
+		r, ok := results.Lookup(t.Topic, t.Partition)
+		unconfirmed := !ok || kerr.IsRetriable(r.Err)
+		if t.To == 0 || ok && r.Err == nil || t.To == t.From && !unconfirmed {
 			done = append(done, t)
 		} else {
 			failed, cause = append(failed, t.TopicPartition), cmp.Or(cause, r.Err, error(kerr.LeaderNotAvailable))
@@ -88,7 +91,8 @@ func ApplyTrim(ctx context.Context, adm *kadm.Client, plan []Trim) ([]Trim, erro
 		return done, explainf(cause, "%s cannot be trimmed (%s): the topic is only compacted, or a link keeps it as a copy", prose.FirstNames(failed), ErrorName(cause))
 	}
 	if len(failed) > 0 {
-		return done, explainf(cause, "the trim of %s is not confirmed (%s); check moldau topic describe, then run it again", prose.FirstNames(failed), ErrorName(cause))
+		return done, explainf(cause, "the trim of %s is not confirmed (%s); the records can return until its replicas are in sync; "+
+			"check moldau topic describe, then run it again", prose.FirstNames(failed), ErrorName(cause))
 	}
 	return done, nil
 }
