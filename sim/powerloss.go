@@ -130,15 +130,20 @@ func (j *judge) use(cl *client, v *view, f *findings, c *cut) error {
 	}
 	j.rng.Shuffle(len(known), func(a, b int) { known[a], known[b] = known[b], known[a] })
 	for _, p := range known[:min(3, len(known))] {
-		if err := j.usePartition(cl, p, f, f.topics[p.topic].partitions[p.index]); err != nil {
+		if err := j.usePartition(cl, p, f, f.topics[p.topic].partitions[p.index], c); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (j *judge) usePartition(cl *client, p *partition, f *findings, pv *partitionView) error {
-	last := lastFive(p, func(b *batch) bool { _, there := f.at[b]; return there })
+func (j *judge) usePartition(cl *client, p *partition, f *findings, pv *partitionView, c *cut) error {
+	if p.topic.compacted {
+		if err := f.findEmptied(cl, p, pv, c); err != nil {
+			return err
+		}
+	}
+	last := lastFive(p, f.has)
 	for _, b := range last {
 		if err := checkAgain(cl, b, f.at[b]); err != nil {
 			return err

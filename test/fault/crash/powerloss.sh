@@ -19,7 +19,7 @@ fi
 first=${FIRST:-1} seeds=${SEEDS:-200} omit_seeds=${OMIT_SEEDS:-20} jobs=${JOBS:-2}
 mkdir -p "$results"
 binary=$results/sim.test
-(cd "$root" && go test -trimpath -c -o "$binary" ./sim)
+(cd "$root" && CGO_ENABLED=0 go test -trimpath -c -o "$binary" ./sim && CGO_ENABLED=0 go test -trimpath -c -o "$results/log.test" ./internal/storage/log)
 cd "$root/sim"
 
 # once FILE NAME COMMAND... writes the line of one run. A process that dies counts as a failure that names its last words.
@@ -36,6 +36,7 @@ seed() { once "$results/seed.$1" "workload $1" env GOGC=400 FIRST="$1" SEEDS=1 "
 # A process for each seed: one that is kept for many needs the memory of all their disks.
 first_notice() { # SYNC
   local n
+  by_the_log_alone "$1" && return
   for n in $(seq "$first" $((first + omit_seeds - 1))); do
     if GOGC=400 OMIT="$1" FIRST=$n SEEDS=1 "$binary" -test.run '^TestEverySyncIsNeeded$' -test.v -test.timeout 10m >"$file.seed" 2>&1; then
       grep noticed "$file.seed" && rm "$file.seed" && return
@@ -45,9 +46,10 @@ first_notice() { # SYNC
     fi
   done
   rm -f "$file.seed"
-  by_the_log_alone "$1" || { echo "noticed by none: $1"; return 1; }
+  echo "noticed by none: $1"
+  return 1
 }
-# What takes a rarer accident than a workload has in it, package log brings about.
+# The tests of package log come first: they are quicker, and bring about rarer accidents than a workload has.
 by_the_log_alone() { # SYNC
   local name
   case $1 in
@@ -64,7 +66,7 @@ by_the_log_alone() { # SYNC
   esac
   local passed='^--- PASS'
   case $name in */*) passed='^ \+--- PASS' ;; esac # the test passes where it has no such part
-  (cd "$root" && go test -trimpath -count=1 -v -run "$name" ./internal/storage/log) | grep -q -e "$passed" && echo "noticed by package log: $1"
+  (cd "$root/internal/storage/log" && "$results/log.test" -test.v -test.run "$name") | grep -q -e "$passed" && echo "noticed by package log: $1"
 }
 omit() {
   export file=$results/omit.$(printf %s "$1" | tr -c 'A-Za-z0-9\n' _)
