@@ -137,6 +137,9 @@ func (c *Core) FollowerFetched(r FollowerFetch, start ids.Offset, now time.Time)
 	case f.lastFetchLeaderEnd != ids.NoOffset && r.From >= f.lastFetchLeaderEnd:
 		f.lastCaughtUp = later(f.lastCaughtUp, f.lastFetch)
 	}
+	if r.BrokerEpoch != f.brokerEpoch {
+		f.trend = lagTrend{} // its lag grew while it was down
+	}
 	f.brokerEpoch = r.BrokerEpoch
 	f.end = r.From
 	f.trend.observe(int64(c.highWatermark-r.From), c.leader.now)

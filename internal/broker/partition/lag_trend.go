@@ -16,16 +16,14 @@ type lagTrend struct {
 	growing bool      // between the last two samples
 }
 
-// observe takes the lag at a fetch.
+// observe takes the current lag.
 func (t *lagTrend) observe(lag int64, now time.Time) {
-	if lag <= 0 {
+	switch {
+	case lag <= 0:
 		*t = lagTrend{}
-		return
-	}
-	switch age := now.Sub(t.sampled); {
-	case age >= 2*lagTrendInterval: // it has just fallen behind, or was away
+	case t.sampled.IsZero():
 		*t = lagTrend{sampled: now, lag: lag}
-	case age >= lagTrendInterval:
+	case now.Sub(t.sampled) >= lagTrendInterval:
 		*t = lagTrend{sampled: now, lag: lag, growing: lag > t.lag}
 	}
 }
@@ -39,8 +37,12 @@ func (p *Partition) Outpaced() (node ids.NodeID, lag int64, found bool) {
 	defer p.progress.Unlock()
 	c := &p.mu.core
 	for i := range c.leader.followers {
-		if f := &c.leader.followers[i]; f.trend.growing && c.IsLeader() && c.isActive(f.node) {
-			return f.node, int64(c.highWatermark - f.end), true
+		f := &c.leader.followers[i]
+		lag = int64(c.highWatermark - f.end)
+		trend := f.trend
+		trend.observe(lag, time.Now()) // a throttled follower may pause for minutes between fetches
+		if trend.growing && c.IsLeader() && c.eligible(f) {
+			return f.node, lag, true
 		}
 	}
 	return ids.NoNode, 0, false
