@@ -55,7 +55,11 @@ by_the_log_alone() { # SYNC
   case $1 in
   'Sync of '*/segment-manifest*) name='^TestManifestNeedsItsSync$' ;;
   'Sync of '*/log-hints*) name='^TestHintsNeedTheirSync$' ;;
+  'Sync of '*/.moldau_segments) name='^TestSegmentListNeedsItsSync$' ;;
   log/*removeDurably*) name='^TestHintFollowsALoweredStartOffset$' ;;
+  log/*removeDeletedDir*) name='^TestFormerLogStaysUntilTold$' ;;
+  log/*removeMarker*) name='^TestMovedToADiskThatIsGone$' ;;
+  log/*recordTargetLocked*) name='^TestMovedToADiskThatGoes$' ;;
   'Sync of PARTITION/*.'*) name="^TestEveryKindOfSyncIsNeeded\$/^${1#*/\*.}\$" ;;
   'Sync of FUTURE/*.'*) name="^TestEveryKindOfSyncIsNeeded\$/^${1#*/\*.}-future\$" ;;
   log/*dropFrom*) name='^TestLostFirstSegmentStaysGone$' ;;
