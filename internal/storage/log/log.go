@@ -184,7 +184,7 @@ const noUnstable = math.MaxInt64
 // newLog returns an empty log. It does no I/O.
 func newLog(env *logEnv, root string, tp ids.TopicPartition, id ids.TopicID, cfg Config) *Log {
 	l := &Log{env: env, tp: tp, id: id, root: root, dir: filepath.Join(root, tp.String())}
-	l.config.Store(&cfg)
+	l.config.Store(env.shareConfig(cfg))
 	l.segments.Store(new(segmentList))
 	l.unstable.Store(noUnstable)
 	l.pendingMarker.Store(noUnstable)
@@ -213,7 +213,7 @@ func (l *Log) Config() Config { return *l.config.Load() }
 // If it turns compaction off, or tiering or a link on, no record is compacted away against that after it
 // returns.
 func (l *Log) SetConfig(cfg Config) {
-	old := l.config.Swap(&cfg)
+	old := l.config.Swap(l.env.shareConfig(cfg))
 	if old.CompactPolicy && (!cfg.CompactPolicy || cfg.Tiered && !old.Tiered || cfg.Linked && !old.Linked) {
 		l.mu.Lock()
 		l.stopCleaningLocked()

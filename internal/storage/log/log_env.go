@@ -56,6 +56,19 @@ type logEnv struct {
 	checkUploaded func(l *Log, from, end ids.Offset) Presence
 	// wakeHousekeeping makes the store check its disks now. It does not block, and may be nil.
 	wakeHousekeeping func()
+
+	lastConfig atomic.Pointer[Config] // see shareConfig
+}
+
+// shareConfig returns a copy of cfg that must not be modified. The logs of a topic are configured one
+// after another, and so share one.
+func (e *logEnv) shareConfig(cfg Config) *Config {
+	if last := e.lastConfig.Load(); last != nil && *last == cfg {
+		return last
+	}
+	shared := new(cfg)
+	e.lastConfig.Store(shared)
+	return shared
 }
 
 func (e *logEnv) mayDelete() bool { return e.mayDeleteUploaded != nil && e.mayDeleteUploaded() }
