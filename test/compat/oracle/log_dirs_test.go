@@ -8,7 +8,7 @@ import (
 
 // describeLogDirs asks where partitions lie and how large they are.
 func (s *suite) describeLogDirs() {
-	s.make("dirs", 3)
+	s.make("dirs", 3, "retention.ms", "-1")
 	s.quiet(at(9, s.produceTo("dirs", simple(3).encode(), rich().encode())))
 	name := s.topic("dirs")
 	ask := func(topic string, partitions ...int32) *kmsg.DescribeLogDirsRequest {
@@ -41,7 +41,7 @@ func (s *suite) describeLogDirs() {
 
 // alterReplicaLogDirs asks for moves that have nowhere to go: the broker of the oracle has one directory.
 func (s *suite) alterReplicaLogDirs() {
-	s.make("moved", 2)
+	s.make("moved", 2, "retention.ms", "-1")
 	name := s.topic("moved")
 	here := s.quiet(at(1, kmsg.NewPtrDescribeLogDirsRequest())).(*kmsg.DescribeLogDirsResponse).Dirs[0].Dir
 	move := func(dir, topic string, partitions ...int32) *kmsg.AlterReplicaLogDirsRequest {

@@ -14,7 +14,7 @@ func (s *suite) describeProducers() {
 		return req
 	}
 	idem := s.topic("idem")
-	s.make("producers", 2)
+	s.make("producers", 2, "retention.ms", "-1")
 	several := ask(s.topic("producers"), 1, 0)
 	several.Topics = append(several.Topics, ask(idem, 0).Topics[0], ask(s.topic("nosuch"), 0).Topics[0])
 	s.good(0, "four producers", ask(idem, 0))

@@ -35,7 +35,7 @@ type worker struct {
 // newQueue creates a group, and a topic of the same name with three batches of three records, and
 // returns the first member. configs are the group's.
 func (s *suite) newQueue(version int16, name string, configs ...string) *worker {
-	s.make(name, 1)
+	s.make(name, 1, "retention.ms", "-1")
 	for range 3 {
 		s.quiet(at(9, s.produceTo(name, simple(3).encode())))
 	}
