@@ -4,7 +4,7 @@ import sys
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic
-from aiokafka.errors import TopicAlreadyExistsError
+from aiokafka.errors import KafkaConnectionError, NodeNotReadyError, TopicAlreadyExistsError
 
 import conform
 from conform import PARTITIONS
@@ -16,8 +16,19 @@ async def new_admin(bootstrap):
     return admin
 
 
+async def ask(request, topics):
+    """The admin client leaves it to its application to ask again if a broker is down."""
+    deadline = conform.Deadline()
+    while True:
+        try:
+            return await request(topics)
+        except (KafkaConnectionError, NodeNotReadyError):
+            deadline.check("changing a topic")
+            await asyncio.sleep(0.1)
+
+
 async def create(admin, topic):
-    answer = await admin.create_topics([NewTopic(topic, PARTITIONS, conform.REPLICAS, topic_configs={"retention.ms": "-1"})])
+    answer = await ask(admin.create_topics, [NewTopic(topic, PARTITIONS, conform.REPLICAS, topic_configs={"retention.ms": "-1"})])
     for _, code, message in answer.topic_errors:
         if code == TopicAlreadyExistsError.errno:
             raise TopicAlreadyExistsError(message)
@@ -151,7 +162,7 @@ async def recreate(bootstrap, topic):
     consumer.assign(all_of(topic))
     old, new = conform.Printed("old", conform.OLD_RECORDS), conform.Printed("new", conform.NEW_RECORDS)
     await each(consumer, lambda r: old.done(r.partition, r.offset, r.value))
-    await admin.delete_topics([topic])
+    await ask(admin.delete_topics, [topic])
     while True:
         try:
             await create(admin, topic)
