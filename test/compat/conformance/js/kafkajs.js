@@ -1,6 +1,6 @@
 // The conformance program of KafkaJS; the Go package conform says what its verbs do. KafkaJS reads in groups only.
 const zlib = require('node:zlib');
-const { Kafka, CompressionTypes, CompressionCodecs, logLevel } = require('kafkajs');
+const { Kafka, KafkaJSConnectionError, CompressionTypes, CompressionCodecs, logLevel } = require('kafkajs');
 const conform = require('./conform');
 
 const codecs = { none: CompressionTypes.None, gzip: CompressionTypes.GZIP, snappy: CompressionTypes.Snappy, lz4: CompressionTypes.LZ4, zstd: CompressionTypes.ZSTD };
@@ -52,10 +52,22 @@ async function produce(bootstrap, topic, codec, idempotent, want) {
   await producer.disconnect();
 }
 
+// KafkaJS leaves it to its application to subscribe again if the broker that it asks for metadata is killed.
+async function subscribe(consumer, topic) {
+  const subscription = { topics: [topic], fromBeginning: true };
+  try {
+    await consumer.subscribe(subscription);
+  } catch (e) {
+    if (!(e instanceof KafkaJSConnectionError)) throw e;
+    await consumer.connect();
+    await consumer.subscribe(subscription);
+  }
+}
+
 async function join(kafka, topic, groupId) {
   const consumer = kafka.consumer({ groupId, sessionTimeout: 30000, heartbeatInterval: 500, rebalanceTimeout: 30_000, maxWaitTimeInMs: 200, allowAutoTopicCreation: false });
   await consumer.connect();
-  await consumer.subscribe({ topics: [topic], fromBeginning: true });
+  await subscribe(consumer, topic);
   return consumer;
 }
 
