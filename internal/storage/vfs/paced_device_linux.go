@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -74,6 +75,7 @@ func (d *device) drain() {
 	defer d.backlog.Unlock()
 	for len(d.backlog.files) > 0 {
 		w := d.dequeueLocked()
+		d.dropLocked(w, windowChunks-1)
 		d.backlog.Unlock()
 		d.writeChunks(w, windowChunks) // adjacent chunks save a disk that is behind some seeks
 		d.backlog.Lock()
@@ -86,6 +88,18 @@ func (d *device) dequeueLocked() *writeBehind {
 	d.backlog.files[0] = nil
 	d.backlog.files = d.backlog.files[1:]
 	return w
+}
+
+// dropLocked removes the n oldest chunks of a file from the backlog, or as many as it has. Left there
+// after they are written, they would slow writers before the disk is far behind.
+func (d *device) dropLocked(w *writeBehind, n int) {
+	for range n {
+		i := slices.Index(d.backlog.files, w)
+		if i < 0 {
+			return
+		}
+		d.backlog.files = slices.Delete(d.backlog.files, i, i+1)
+	}
 }
 
 // writeChunks hands up to n chunks of a file to the disk.

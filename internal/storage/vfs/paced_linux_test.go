@@ -98,6 +98,34 @@ func TestWritersAndSyncsWorkOffTheBacklog(t *testing.T) {
 	}
 }
 
+// gatedPages completes one write-back for each value that it receives.
+type gatedPages struct {
+	countingPages
+	completed chan struct{}
+}
+
+func (p *gatedPages) await(_, _ int64) { <-p.completed }
+
+func TestWrittenChunksLeaveTheBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const chunks, written = 400, 300
+		disk := new(countingDisk)
+		p := &gatedPages{countingPages: countingPages{t: t, disk: disk}, completed: make(chan struct{})}
+		defer close(p.completed)
+		w := &writeBehind{pages: p}
+		for i := range int64(chunks) {
+			w.wrote(i*chunkBytes, chunkBytes)
+		}
+		for range written {
+			p.completed <- struct{}{}
+		}
+		synctest.Wait()
+		if n := len(disk.backlog.files); n > chunks-written {
+			t.Errorf("the backlog counts %d chunks, but only %d are unwritten", n, chunks-written)
+		}
+	})
+}
+
 func TestAFileThatIsSyncedAfterEachWriteSkipsTheBacklog(t *testing.T) {
 	p := &countingPages{t: t, disk: new(countingDisk)}
 	p.disk.backlog.draining = true
