@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,9 @@ const (
 	// batchBytesMax is the max.message.bytes of a new topic. It has room for the largest schema, even
 	// if JSON escapes every other character of it.
 	batchBytesMax = 8 << 20
+	// fetchBytesMax bounds the memory of a start. Schemas compress to a tenth or less, and the client
+	// inflates a whole response at once. A larger batch is still returned.
+	fetchBytesMax = 256 << 10
 	// catchUpTimeout bounds one round of CatchUp.
 	catchUpTimeout = 10 * time.Second
 )
@@ -60,6 +64,7 @@ type round struct {
 // ctx ends.
 func Open(ctx context.Context, topic topiclog.Topic) (_ *Store, err error) {
 	topic.Partitions, topic.Configs = 1, map[string]string{"max.message.bytes": fmt.Sprint(batchBytesMax)}
+	topic.Client = append(slices.Clip(topic.Client), kgo.FetchMaxPartitionBytes(fetchBytesMax))
 	s := &Store{topic: topic, machine: state.NewMachine(), turn: make(chan struct{}, 1)}
 	if s.admin, err = kgo.NewClient(topic.Client...); err != nil {
 		return nil, err
