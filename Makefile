@@ -352,7 +352,7 @@ client-metrics: ## Follow the metrics of Java and librdkafka clients into a real
 	test/e2e/monitoring/clients.sh
 
 fault: ## Inject process, network and disk faults into three nodes under load; SEED=7 SECONDS=600 vary it
-	test/fault/run.sh
+	SCHEDULES=0 test/fault/run.sh
 
 SCHEDULES ?= 100
 fault-random: ## Run SCHEDULES=100 random one-minute fault schedules; LIMIT=9m stops early, and the next run resumes
