@@ -35,7 +35,7 @@ need_room() { # GB NAME VALUE
   [ "$free" -ge "$1" ] || die "$work has $free GB free and $1 are needed; free some, or set TMPDIR, or $2 to less than $3"
 }
 
-sound() { ! grep -m 3 -hE 'panic|^fatal error:|invariant broken' "$@" >&2; }
+sound() { ! grep -m 3 -aE 'panic|^fatal error:|invariant broken' <(cat "$@") >&2; }
 
 finish() { # [STATUS]
   local status=${1:-$?} pid
