@@ -33,4 +33,4 @@ transaction.state.log.num.partitions=1" start_kafka "$work/source" "$source_port
     ;;
   *) die "usage: run.sh [bench]" ;;
 esac
-sound "$work/target/moldau.log" "$work"/worker-go.log
+sound "$work/target/moldau.log" "$work"/connect-go.log
