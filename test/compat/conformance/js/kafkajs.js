@@ -1,4 +1,5 @@
 // The conformance program of KafkaJS; the Go package conform says what its verbs do. KafkaJS reads in groups only.
+const { setTimeout: sleep } = require('node:timers/promises');
 const zlib = require('node:zlib');
 const { Kafka, KafkaJSConnectionError, CompressionTypes, CompressionCodecs, logLevel } = require('kafkajs');
 const conform = require('./conform');
@@ -15,17 +16,30 @@ function use() {
 
 const connect = (bootstrap) => { use(); return new Kafka({ clientId: 'conformance', brokers: conform.addresses(bootstrap), logLevel: logLevel.ERROR, logCreator: () => ({ log }) => console.error(log.message, log.error ?? '') }); };
 
+// KafkaJS leaves it to its application to ask again if a broker is killed during an admin call, a subscription or InitProducerId.
+async function ask(request) {
+  const deadline = Date.now() + 10_000;
+  for (;;) {
+    try {
+      return await request();
+    } catch (e) {
+      if (!(e instanceof KafkaJSConnectionError) || Date.now() > deadline) throw e;
+      await sleep(100);
+    }
+  }
+}
+
 async function withAdmin(kafka, use) {
   const admin = kafka.admin();
   await admin.connect();
   try { return await use(admin); } finally { await admin.disconnect(); }
 }
 
-const create = (admin, topic) => admin.createTopics({ waitForLeaders: true, topics: [{ topic, numPartitions: conform.partitions, replicationFactor: conform.replicas, configEntries: [{ name: 'retention.ms', value: '-1' }] }] });
+const create = (admin, topic) => ask(() => admin.createTopics({ waitForLeaders: true, topics: [{ topic, numPartitions: conform.partitions, replicationFactor: conform.replicas, configEntries: [{ name: 'retention.ms', value: '-1' }] }] }));
 
 async function newProducer(kafka, idempotent) {
   const producer = kafka.producer({ idempotent, maxInFlightRequests: 1, allowAutoTopicCreation: false });
-  await producer.connect();
+  await ask(() => producer.connect());
   return producer;
 }
 
@@ -52,22 +66,10 @@ async function produce(bootstrap, topic, codec, idempotent, want) {
   await producer.disconnect();
 }
 
-// KafkaJS leaves it to its application to subscribe again if the broker that it asks for metadata is killed.
-async function subscribe(consumer, topic) {
-  const subscription = { topics: [topic], fromBeginning: true };
-  try {
-    await consumer.subscribe(subscription);
-  } catch (e) {
-    if (!(e instanceof KafkaJSConnectionError)) throw e;
-    await consumer.connect();
-    await consumer.subscribe(subscription);
-  }
-}
-
 async function join(kafka, topic, groupId) {
   const consumer = kafka.consumer({ groupId, sessionTimeout: 30000, heartbeatInterval: 500, rebalanceTimeout: 30_000, maxWaitTimeInMs: 200, allowAutoTopicCreation: false });
   await consumer.connect();
-  await subscribe(consumer, topic);
+  await ask(() => consumer.subscribe({ topics: [topic], fromBeginning: true }));
   return consumer;
 }
 
@@ -150,7 +152,7 @@ async function recreate(bootstrap, topic) {
   await consumer.run({ autoCommit: false, eachMessage: async ({ partition, message }) => steps.take(partition, message.offset, message.value) });
   await old;
   await withAdmin(kafka, async (admin) => {
-    await admin.deleteTopics({ topics: [topic] });
+    await ask(() => admin.deleteTopics({ topics: [topic] }));
     while (!await create(admin, topic)); // false: it exists yet
   });
   console.log('recreated');
