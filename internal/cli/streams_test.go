@@ -69,7 +69,7 @@ func (c *testCluster) expectResetFails(app, text string) {
 func TestStreamsReset(t *testing.T) {
 	t.Parallel()
 	c := startStreamsApp(t)
-	if got := c.ok("", "__complete", "streams", "reset", "").stdout; got != "shop\n:4\n" {
+	if got := c.ok("", "__complete", "streams", "reset", "--timeout=1m", "").stdout; got != "shop\n:4\n" {
 		t.Errorf("completion: %q", got)
 	}
 	want := `NAME                    KIND           RESULT

@@ -41,7 +41,7 @@ func (f *encodeFlags) add(cmd *cobra.Command, conn *remote.Brokers) {
 	remote.AddRegistryFlag(cmd, &f.registry)
 	for _, flag := range []string{"schema", "key-schema"} {
 		_ = cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, _ string) (subjects []string, _ cobra.ShellCompDirective) {
-			conn.Timeout, conn.SecurityFlags.NoPrompt = remote.CompletionTimeout, true
+			conn.Timeout, conn.SecurityFlags.NoPrompt = remote.CompletionTimeout(cmd), true
 			if client, _, _ := conn.Registry(f.registry); client != nil {
 				subjects, _ = client.Subjects(cmd.Context())
 			}

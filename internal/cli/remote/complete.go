@@ -15,14 +15,21 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 )
 
-// CompletionTimeout bounds the wait for a broker while a shell waits for completions.
-const CompletionTimeout = time.Second
+// CompletionTimeout bounds the wait for a server while a shell waits for completions: a second,
+// unless the line being completed has a --timeout.
+func CompletionTimeout(cmd *cobra.Command) time.Duration {
+	timeout, err := cmd.Flags().GetDuration("timeout")
+	if err != nil || !cmd.Flags().Changed("timeout") {
+		return time.Second
+	}
+	return timeout
+}
 
 // CompleteWith offers the names that list returns, except those that are already typed. Names with
 // characters that a terminal would act on are left out, because the shell inserts them unescaped.
 func (f *Brokers) CompleteWith(list func(context.Context, *kgo.Client) ([]string, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-		f.Timeout, f.SecurityFlags.NoPrompt = CompletionTimeout, true
+		f.Timeout, f.SecurityFlags.NoPrompt = CompletionTimeout(cmd), true
 		ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
 		defer cancel()
 		var names []string
@@ -66,9 +73,9 @@ func (f *Brokers) CompleteQueues(cmd *cobra.Command, args []string, typed string
 	})(cmd, args, typed)
 }
 
-// CompleteBrokers offers the ids of the registered brokers, within a second.
+// CompleteBrokers offers the ids of the registered brokers.
 func (f *Brokers) CompleteBrokers(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	f.Timeout = time.Second
+	f.Timeout, f.SecurityFlags.NoPrompt = CompletionTimeout(cmd), true
 	ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
 	defer cancel()
 	var offered []string

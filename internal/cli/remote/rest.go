@@ -166,7 +166,7 @@ func (f *REST) unreachable(where, method string, err error) error {
 // Complete is like Brokers.CompleteWith, for names that the server lists.
 func (f *REST) Complete(list func(context.Context) ([]string, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-		f.Timeout, f.secFlags.NoPrompt = CompletionTimeout, true
+		f.Timeout, f.secFlags.NoPrompt = CompletionTimeout(cmd), true
 		names, _ := list(cmd.Context())
 		return slices.DeleteFunc(names, func(n string) bool { return slices.Contains(args, n) || display.SafeText(n) != n }), cobra.ShellCompDirectiveNoFileComp
 	}
