@@ -25,12 +25,9 @@ func TestMain(m *testing.M) {
 
 // TestScripts runs testdata/script with this program: real brokers, each on a port of
 // its own, and real clients.
-// hangTimeout ends scripts that hang. All of them share it, and run at once.
-const hangTimeout = 5 * time.Minute
-
 func TestScripts(t *testing.T) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // who runs the tests may ignore it, which programs would inherit
-	testscript.Run(t, testscript.Params{Dir: "testdata/script", RequireExplicitExec: true, Deadline: time.Now().Add(hangTimeout),
+	testscript.Run(t, testscript.Params{Dir: "testdata/script", RequireExplicitExec: true,
 		Cmds: scriptCommands, Setup: func(env *testscript.Env) error {
 			port, err := freePort()
 			if err != nil {

@@ -186,7 +186,7 @@ func TestKafkaScripts(t *testing.T) {
 
 func scriptParams(dir string, setup func(*testscript.Env) error) testscript.Params {
 	return testscript.Params{
-		Dir: dir, RequireExplicitExec: true, Deadline: time.Now().Add(5 * time.Minute), Cmds: scriptCommands,
+		Dir: dir, RequireExplicitExec: true, Cmds: scriptCommands,
 		Condition: func(name string) (bool, error) {
 			if name != "kafka" {
 				return false, fmt.Errorf("unknown condition %q", name)

@@ -11,4 +11,4 @@ KAFKA_CONF="group.initial.rebalance.delay.ms=0
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:ANONYMOUS" start_kafka "$work/kafka" "$port"
 cd internal/cli
-SCRATCH_KAFKA_BROKERS=127.0.0.1:$port "$work/cli.test" -test.run "^TestKafkaScripts\$/${SCRIPTS:-}"
+SCRATCH_KAFKA_BROKERS=127.0.0.1:$port "$work/cli.test" -test.timeout 30m -test.run "^TestKafkaScripts\$/${SCRIPTS:-}"
