@@ -47,7 +47,7 @@ func (s *Service) Recommit(ctx context.Context, id string, producer ids.Producer
 		}
 		<-s.recommits
 		switch {
-		case err == nil, errors.Is(err, kerr.ProducerFenced):
+		case err == nil, errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.ConcurrentTransactions):
 			return err
 		case !errors.Is(err, kerr.TransactionalIDNotFound):
 			r.Logger.Warn("a producer commits a transaction that this cluster does not know, and the link's source does not confirm it",
@@ -77,8 +77,13 @@ func (r *runner) committedOnSource(ctx context.Context, id string, producer ids.
 	if len(resp.TransactionStates) != 1 {
 		return kerr.TransactionalIDNotFound
 	}
-	found := resp.TransactionStates[0]
+	return judgeRecommit(resp.TransactionStates[0], producer, epoch)
+}
+
+// judgeRecommit returns nil if the source's state of a transactional id shows that the producer has committed.
+func judgeRecommit(found kmsg.DescribeTransactionsResponseTransactionState, producer ids.ProducerID, epoch ids.ProducerEpoch) error {
 	later := int(found.ProducerEpoch) - int(epoch)
+	ending := found.State == kmsg.TransactionStatePrepareCommit.String() || found.State == kmsg.TransactionStatePrepareAbort.String()
 	switch {
 	case found.ErrorCode != 0:
 		return kerr.ErrorForCode(found.ErrorCode)
@@ -86,6 +91,8 @@ func (r *runner) committedOnSource(ctx context.Context, id string, producer ids.
 		return kerr.TransactionalIDNotFound
 	case found.State == kmsg.TransactionStateCompleteCommit.String() && later <= 1: // a commit may begin an epoch (KIP-890)
 		return nil
+	case ending && later <= 1: // the source is still writing the markers, so the producer has to ask again
+		return kerr.ConcurrentTransactions
 	case later > 0 && found.State != kmsg.TransactionStateCompleteAbort.String(): // the id was used again, as the source would respond
 		return kerr.ProducerFenced
 	}

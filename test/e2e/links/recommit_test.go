@@ -32,7 +32,8 @@ func (s *site) mustEnd(req kmsg.EndTxnRequest, want error) {
 		if err != nil {
 			return err
 		}
-		if got = kerr.ErrorForCode(resp.ErrorCode); kerr.IsRetriable(got) {
+		got = kerr.ErrorForCode(resp.ErrorCode)
+		if kerr.IsRetriable(got) || errors.Is(got, kerr.ConcurrentTransactions) { // as clients do
 			return got
 		}
 		return nil
