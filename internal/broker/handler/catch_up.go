@@ -16,23 +16,34 @@ import (
 // before it names leaders or coordinators, and before it rejects a request for a partition that it may
 // lead by now. Apache Kafka does neither.
 
-// catchUpMax bounds that wait. A broker that is cut off from the quorum responds with what it knows.
-const catchUpMax = 100 * time.Millisecond
+const (
+	// catchUpMax bounds that wait. A broker that is cut off from the quorum responds with what it knows.
+	catchUpMax = 100 * time.Millisecond
+	// confirmCurrentMax bounds it for a client that cannot use stale metadata.
+	confirmCurrentMax = 2 * time.Second
+)
 
 // catchUp waits, for at most catchUpMax, until this broker has every metadata change that was
 // committed before the call.
 func (h *Handlers) catchUp(x *server.Exchange) {
+	h.catchUpWithin(x, catchUpMax)
+}
+
+// catchUpWithin is catchUp with another limit. It reports whether the broker has caught up.
+func (h *Handlers) catchUpWithin(x *server.Exchange, limit time.Duration) bool {
 	if h.CaughtUp == nil {
-		return
+		return true
 	}
 	x.Flush()
 	defer x.Resume()
 	// Do not use the context of x: a broker that is stopping must still name the new leaders.
-	ctx, cancel := context.WithTimeout(context.Background(), catchUpMax)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	if err := h.CaughtUp(ctx); err != nil {
+	err := h.CaughtUp(ctx)
+	if err != nil {
 		h.Logger.Debug("responded with metadata that may be stale", "err", err)
 	}
+	return err == nil
 }
 
 // metadataRetry lets a request catch up with the metadata and retry, once, before it is rejected.

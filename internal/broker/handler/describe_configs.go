@@ -36,6 +36,9 @@ func describeConfigs(h *Handlers, x *server.Exchange) {
 		return
 	}
 	resp := kmsg.NewPtrDescribeConfigsResponse()
+	if asked, _ := linkapi.CurrentField.Get(&req.UnknownTags); asked != nil && *asked {
+		linkapi.CurrentField.Set(&resp.UnknownTags, h.catchUpWithin(x, confirmCurrentMax))
+	}
 	named := again[metadata.ConfigResource]()
 	var messages errorMessageBudget
 	plainGroups, a := 0, h.access(x)

@@ -15,6 +15,10 @@ const (
 	TxnLinkField tagged.Field[string]  = 10_212
 )
 
+// CurrentField in a DescribeConfigs request makes the broker catch up with the controller quorum. In the response it
+// says whether that has succeeded.
+const CurrentField tagged.Field[bool] = 10_213
+
 // Op is what a Command asks for. OpStatus needs the right to describe the cluster, and the others that
 // to alter it.
 type Op string

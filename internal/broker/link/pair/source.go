@@ -60,6 +60,10 @@ func (t *SourceTopic) Config(name string) string {
 // Locate returns the source's cluster id and the named topics, sorted by name. With nil it returns all that the
 // link may describe. It fails if another cluster than the link's source responds.
 func (p *Pair) Locate(ctx context.Context, names []string) (cluster string, topics []SourceTopic, err error) {
+	return p.locateAt(ctx, p.Source, names)
+}
+
+func (p *Pair) locateAt(ctx context.Context, source kmsg.Requestor, names []string) (cluster string, topics []SourceTopic, err error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = false
 	if names != nil {
@@ -68,7 +72,7 @@ func (p *Pair) Locate(ctx context.Context, names []string) (cluster string, topi
 	for i := range names {
 		req.Topics[i].Topic = &names[i]
 	}
-	resp, err := req.RequestWith(ctx, impatient{p.Source})
+	resp, err := req.RequestWith(ctx, impatient{source})
 	if err != nil {
 		return "", nil, p.explainSource(err)
 	}
@@ -131,6 +135,10 @@ func (e explained) Unwrap() error { return e.code }
 
 // Describe sets Configs and Lineage, or Err, of the topics that have no Err yet.
 func (p *Pair) Describe(ctx context.Context, topics []SourceTopic) error {
+	return describeAt(ctx, p.Source, topics)
+}
+
+func describeAt(ctx context.Context, source kmsg.Requestor, topics []SourceTopic) error {
 	for chunk := range slices.Chunk(topics, describedMax) {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		asked := make(map[string]*SourceTopic)
@@ -144,7 +152,7 @@ func (p *Pair) Describe(ctx context.Context, topics []SourceTopic) error {
 		if len(asked) == 0 {
 			continue
 		}
-		resp, err := req.RequestWith(ctx, impatient{p.Source})
+		resp, err := req.RequestWith(ctx, impatient{source})
 		if err != nil {
 			return fmt.Errorf("the source does not describe its topics: %w", err)
 		}
