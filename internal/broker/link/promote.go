@@ -63,10 +63,10 @@ func (p *promotion) choose(ctx context.Context) error {
 	}
 	if r.state() == linkapi.LinkActive && !p.cmd.DryRun {
 		release := r.loops.hold()
-		s := r.survey(ctx)
+		_, err := p.survey(ctx)
 		release()
-		if s.problem != "" {
-			return refused("nothing is promoted: %s; if the source is gone for good, use moldau link failover", s.problem)
+		if err != nil {
+			return refused("nothing is promoted: %v; if the source is gone for good, use moldau link failover", err)
 		}
 	}
 	topics, err := chooseTopics(r.Topics(), p.cmd.Topics)
@@ -146,9 +146,9 @@ func (p *promotion) syncRest(ctx context.Context) error {
 	if r.state() != linkapi.LinkActive {
 		return nil
 	}
-	s := r.survey(ctx)
-	if s.problem != "" {
-		return errors.New(s.problem)
+	s, err := p.survey(ctx)
+	if err != nil {
+		return err
 	}
 	if len(p.cmd.Topics) == 0 {
 		if err := p.addNewTopics(); err != nil {
@@ -160,7 +160,23 @@ func (p *promotion) syncRest(ctx context.Context) error {
 			return fmt.Errorf("topic %s: %s", t.Name, problem)
 		}
 	}
+	if ctx, err = r.Current(ctx); err != nil { // a stale broker shows revoked ACLs
+		return err
+	}
 	return p.checkRest(s, func(f *following) linkapi.Following { return f.sync(ctx, r.Pair) })
+}
+
+// survey asks a broker that is current, because a stale one hides new topics and partitions. The loops must be held.
+func (p *promotion) survey(ctx context.Context) (survey, error) {
+	ctx, err := p.link.Current(ctx)
+	if err != nil {
+		return survey{}, err
+	}
+	s := p.link.survey(ctx)
+	if s.problem != "" {
+		return survey{}, errors.New(s.problem)
+	}
+	return s, nil
 }
 
 // preview checks the topics now, and the rest as of its last round.
@@ -224,10 +240,10 @@ const obstaclesShown = 5
 // ready returns the leaders' progress if nothing stands in the way, and reports on every topic.
 func (p *promotion) ready(ctx context.Context) (map[ids.TopicID][]*progress, error) {
 	g := p.gather(ctx, p.send, inquiry{Topics: p.topics})
-	if err := p.link.CheckSource(ctx); err != nil {
+	sourceEnds, err := p.link.CurrentEnds(ctx, sourcePartitions(topicsOf(g.img, p.topics)))
+	if err != nil {
 		return nil, fmt.Errorf("%w; if the source is gone for good, use moldau link failover", err)
 	}
-	sourceEnds := pair.ListOffsets(ctx, p.link.Source, sourcePartitions(topicsOf(g.img, p.topics)), pair.End)
 	ends := make(map[ids.TopicID][]*progress)
 	var first error
 	p.outcome.Ended = nil

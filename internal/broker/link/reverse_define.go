@@ -113,7 +113,14 @@ func prefixed(prefix string, patterns []string) (all []string) {
 
 // formerCopies returns the source's topics that are or were copies of this cluster's.
 func formerCopies(ctx context.Context, p *pair.Pair) (copies []*pair.SourceTopic, err error) {
-	topics, err := p.CurrentTopics(ctx) // a stale broker shows a topic that has taken over as one that still copies
+	ctx, err = p.Current(ctx) // a stale broker shows a topic that has taken over as one that still copies
+	if err != nil {
+		return nil, err
+	}
+	_, topics, err := p.Locate(ctx, nil)
+	if err == nil {
+		err = p.Describe(ctx, topics)
+	}
 	for i := range topics {
 		if l := topics[i].Lineage; l != nil && l.SourceCluster == p.Image().ClusterID() {
 			copies = append(copies, &topics[i])

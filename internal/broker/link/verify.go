@@ -78,6 +78,10 @@ func (v *verification) describe(ctx context.Context) error {
 	for i, t := range v.topics {
 		names[i] = t.Link.SourceName
 	}
+	ctx, err := v.pair.Current(ctx)
+	if err != nil {
+		return err
+	}
 	_, sources, err := v.pair.Locate(ctx, names)
 	if err == nil {
 		err = v.pair.Describe(ctx, sources)
@@ -247,6 +251,9 @@ func (v *verification) report(ctx context.Context) error {
 		if !t.Loop {
 			*rest = append(*rest, fmt.Sprintf("Topic %s is not copied: %s.", t.SourceName, t.Cause))
 		}
+	}
+	if ctx, err = r.Current(ctx); err != nil {
+		return fmt.Errorf("the verification was not finished: %w", err)
 	}
 	for _, f := range r.followers {
 		*rest = append(*rest, f.Verify(ctx)...)

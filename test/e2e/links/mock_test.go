@@ -30,6 +30,8 @@ type mockSource struct {
 		// fate decides on each request. If it is nil, all are answered.
 		fate     func(broker int, key kmsg.Key) fate
 		ignoring []net.Conn
+		// epoch is the leader epoch in the metadata. The brokers themselves know only epoch 0.
+		epoch int32
 	}
 }
 
@@ -75,6 +77,12 @@ func (m *mockSource) setFate(decide func(broker int, key kmsg.Key) fate) {
 	for _, conn := range m.mu.ignoring {
 		_ = conn.Close() // the client may have given up
 	}
+}
+
+func (m *mockSource) setLeaderEpoch(epoch int32) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.epoch = epoch
 }
 
 // add appends a value in the format that encode gives it.
@@ -157,7 +165,7 @@ func (m *mockSource) respond(broker int, conn net.Conn, req kmsg.Request) (kmsg.
 			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: version})
 		}
 	case *kmsg.MetadataResponse:
-		m.describeCluster(resp)
+		m.describeClusterLocked(resp)
 	case *kmsg.DescribeConfigsResponse:
 		for _, r := range req.(*kmsg.DescribeConfigsRequest).Resources {
 			resp.Resources = append(resp.Resources, kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName})
@@ -170,14 +178,14 @@ func (m *mockSource) respond(broker int, conn net.Conn, req kmsg.Request) (kmsg.
 	return resp, answered
 }
 
-func (m *mockSource) describeCluster(resp *kmsg.MetadataResponse) {
+func (m *mockSource) describeClusterLocked(resp *kmsg.MetadataResponse) {
 	resp.ClusterID = new("mock")
 	for i, topic := range m.topics {
 		id, address := int32(i), m.listeners[i].Addr().(*net.TCPAddr)
 		resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: id, Host: address.IP.String(), Port: int32(address.Port)})
 		resp.Topics = append(resp.Topics, kmsg.MetadataResponseTopic{
 			Topic:      &topic,
-			Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: id, Replicas: []int32{id}, ISR: []int32{id}}},
+			Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: id, LeaderEpoch: m.mu.epoch, Replicas: []int32{id}, ISR: []int32{id}}},
 		})
 	}
 }
@@ -185,7 +193,9 @@ func (m *mockSource) describeCluster(resp *kmsg.MetadataResponse) {
 func (m *mockSource) listOffsetsLocked(req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
 	for _, t := range req.Topics {
 		var p kmsg.ListOffsetsResponseTopicPartition
-		if t.Partitions[0].Timestamp == -1 {
+		if t.Partitions[0].CurrentLeaderEpoch > 0 {
+			p.ErrorCode = kerr.UnknownLeaderEpoch.Code
+		} else if t.Partitions[0].Timestamp == -1 {
 			p.Offset = int64(len(m.mu.logs[t.Topic]))
 		}
 		resp.Topics = append(resp.Topics, kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{p}})

@@ -189,28 +189,6 @@ func TestReverseNamesWhatOnlyThisSideHas(t *testing.T) {
 	mustSay(t, err, "may have been revoked", "--force")
 }
 
-// A broker without its quorum cannot know which topics have taken over.
-func TestReverseDoesNotBelieveAStaleSource(t *testing.T) {
-	t.Parallel()
-	east, west := newSite(t, embedded.Topic("orders", 1)), newSite(t, embedded.Nodes(3))
-	west.link(specFor(east))
-	west.awaitState("orders", linkapi.Copying)
-	cmd := linkapi.Command{Op: linkapi.OpReverse, Spec: specFor(west)}
-	cmd.Spec.Source = west.Addrs()[:1]
-	must(t, west.Crash(2, 3))
-
-	_, err := east.try(cmd)
-	mustSay(t, err, "no broker of the source can confirm that its metadata is current", "moldau cluster health")
-
-	must(t, west.Restart(t.Context(), 2, 3))
-	wait.NoError(t, func() error {
-		_, err := west.try(linkapi.Command{Op: linkapi.OpFailover})
-		return err
-	})
-	east.do(cmd)
-	east.awaitState("orders", linkapi.Copying)
-}
-
 func TestReverseDoesNotDropSchemasUnnoticed(t *testing.T) {
 	t.Parallel()
 	east, west := newSite(t, embedded.SchemaRegistry(), embedded.Topic("orders", 1)), newSite(t, embedded.SchemaRegistry())

@@ -38,7 +38,7 @@ func (f *Follower) readSource(ctx context.Context) (rules []sourceRule, err erro
 	req.Operation = kmsg.ACLOperationAny
 	req.PermissionType = kmsg.ACLPermissionTypeAny
 	linkapi.AskOriginsField.Set(&req.UnknownTags, true)
-	resp, err := req.RequestWith(ctx, f.pair.Source)
+	resp, err := req.RequestWith(ctx, f.pair.Informant(ctx))
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}

@@ -25,7 +25,7 @@ func (p *Pair) SourceBrokers(ctx context.Context) ([]kmsg.MetadataResponseBroker
 	ask := func(seed *kgo.Broker) {
 		req := kmsg.NewPtrMetadataRequest()
 		req.Topics = []kmsg.MetadataRequestTopic{}
-		resp, err := req.RequestWith(ctx, seed)
+		resp, err := req.RequestWith(ctx, impatient{seed})
 		answers <- answer{resp: resp, err: err}
 	}
 	for _, seed := range seeds {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
 
@@ -18,34 +20,74 @@ const (
 	confirmTimeout = 5 * time.Second
 )
 
-// CurrentTopics is Locate and Describe of all topics, and shows every change that the source had committed before the call.
-// Apache Kafka cannot promise that, and its brokers are believed.
-func (p *Pair) CurrentTopics(ctx context.Context) ([]SourceTopic, error) {
-	broker, err := p.currentBroker(ctx)
-	if err != nil {
-		return nil, err
-	}
-	_, topics, err := p.locateAt(ctx, broker, nil)
-	if err != nil {
-		return nil, err
-	}
-	return topics, describeAt(ctx, broker, topics)
-}
+// informantKey holds, in a context, the broker that answers a pair's questions about the source's metadata.
+type informantKey struct{ pair *Pair }
 
-// currentBroker returns a broker of the source that has just caught up with its controller quorum.
-func (p *Pair) currentBroker(ctx context.Context) (kmsg.Requestor, error) {
-	brokers, err := p.SourceBrokers(ctx)
+// Current returns a context under which Locate, Describe and Informant show every change that the source had committed
+// before the call. Without it any broker answers, even one that is cut off from its quorum. That will do for a
+// round that is repeated, but not for a decision. Apache Kafka cannot promise it, and its brokers are believed.
+func (p *Pair) Current(ctx context.Context) (context.Context, error) {
+	brokers, err := p.confirmers(ctx)
 	if err != nil {
 		return nil, err
 	}
+	err = errors.New("it lists no brokers")
 	for _, b := range brokers[:min(len(brokers), confirmersMax)] {
 		broker := p.Source.Broker(int(b.NodeID))
 		if err = confirmCurrent(ctx, broker); err == nil {
-			return broker, nil
+			return context.WithValue(ctx, informantKey{pair: p}, broker), nil
 		}
 		err = fmt.Errorf("broker %d: %w", b.NodeID, err)
 	}
 	return nil, fmt.Errorf("no broker of the source can confirm that its metadata is current; run moldau cluster health there: %w", err)
+}
+
+// confirmers returns the source's brokers. The link's addresses are asked first, because a request to any broker
+// can fail while some are down. Others may still respond when all of those are gone.
+func (p *Pair) confirmers(ctx context.Context) ([]kmsg.MetadataResponseBroker, error) {
+	limited, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	if brokers, err := p.SourceBrokers(limited); err == nil {
+		return brokers, nil
+	}
+	resp, err := p.metadata(ctx, []string{})
+	if err != nil {
+		return nil, err
+	}
+	return resp.Brokers, nil
+}
+
+// Informant returns whom to ask for the source's topics, configs and ACLs.
+func (p *Pair) Informant(ctx context.Context) kmsg.Requestor {
+	if broker, ok := ctx.Value(informantKey{pair: p}).(kmsg.Requestor); ok {
+		return impatient{broker}
+	}
+	return impatient{p.Source}
+}
+
+// CurrentEnds lists the ends of partitions of the source. It names their current leader epochs, so a leader of
+// Apache Kafka, which has no lease, fails instead of giving an old end if it has not heard of its successor.
+func (p *Pair) CurrentEnds(ctx context.Context, partitions []ids.TopicPartition) (map[ids.TopicPartition]Listed, error) {
+	ctx, err := p.Current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	names := make([]string, len(partitions))
+	for i, tp := range partitions {
+		names[i] = tp.Topic
+	}
+	slices.Sort(names)
+	_, topics, err := p.Locate(ctx, slices.Compact(names))
+	if err != nil {
+		return nil, err
+	}
+	epochs := make(map[ids.TopicPartition]int32)
+	for _, t := range topics {
+		for i, partition := range t.Partitions {
+			epochs[ids.TopicPartition{Topic: t.Name, Partition: int32(i)}] = partition.LeaderEpoch
+		}
+	}
+	return listOffsetsAt(ctx, p.Source, partitions, End, epochs), nil
 }
 
 func confirmCurrent(ctx context.Context, broker kmsg.Requestor) error {

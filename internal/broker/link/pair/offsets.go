@@ -31,6 +31,11 @@ var errNotListed = errors.New("the partition's leader does not respond")
 
 // ListOffsets asks the leaders of partitions for an offset. The result has every partition.
 func ListOffsets(ctx context.Context, client *kgo.Client, partitions []ids.TopicPartition, bound Bound) map[ids.TopicPartition]Listed {
+	return listOffsetsAt(ctx, client, partitions, bound, nil)
+}
+
+// listOffsetsAt is ListOffsets in which a partition that has an entry in epochs is answered only by the leader of that epoch.
+func listOffsetsAt(ctx context.Context, client *kgo.Client, partitions []ids.TopicPartition, bound Bound, epochs map[ids.TopicPartition]int32) map[ids.TopicPartition]Listed {
 	listed := make(map[ids.TopicPartition]Listed, len(partitions))
 	req := kmsg.NewPtrListOffsetsRequest()
 	if bound == StableEnd {
@@ -46,6 +51,9 @@ func ListOffsets(ctx context.Context, client *kgo.Client, partitions []ids.Topic
 		asked := kmsg.NewListOffsetsRequestTopicPartition()
 		asked.Partition = tp.Partition
 		asked.Timestamp = int64(bound)
+		if epoch, ok := epochs[tp]; ok {
+			asked.CurrentLeaderEpoch = epoch
+		}
 		t := &req.Topics[at[tp.Topic]]
 		t.Partitions = append(t.Partitions, asked)
 		listed[tp] = Listed{Offset: ids.NoOffset, Err: errNotListed}

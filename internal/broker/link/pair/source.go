@@ -60,10 +60,21 @@ func (t *SourceTopic) Config(name string) string {
 // Locate returns the source's cluster id and the named topics, sorted by name. With nil it returns all that the
 // link may describe. It fails if another cluster than the link's source responds.
 func (p *Pair) Locate(ctx context.Context, names []string) (cluster string, topics []SourceTopic, err error) {
-	return p.locateAt(ctx, p.Source, names)
+	resp, err := p.metadata(ctx, names)
+	if err != nil {
+		return "", nil, err
+	}
+	for i := range resp.Topics {
+		if t := &resp.Topics[i]; t.Topic != nil {
+			topics = append(topics, sourceTopic(t))
+		}
+	}
+	slices.SortFunc(topics, func(a, b SourceTopic) int { return cmp.Compare(a.Name, b.Name) })
+	return *resp.ClusterID, topics, nil
 }
 
-func (p *Pair) locateAt(ctx context.Context, source kmsg.Requestor, names []string) (cluster string, topics []SourceTopic, err error) {
+// metadata returns a response that has a cluster id, which is that of the link's source.
+func (p *Pair) metadata(ctx context.Context, names []string) (*kmsg.MetadataResponse, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = false
 	if names != nil {
@@ -72,24 +83,17 @@ func (p *Pair) locateAt(ctx context.Context, source kmsg.Requestor, names []stri
 	for i := range names {
 		req.Topics[i].Topic = &names[i]
 	}
-	resp, err := req.RequestWith(ctx, impatient{source})
+	resp, err := req.RequestWith(ctx, p.Informant(ctx))
 	if err != nil {
-		return "", nil, p.explainSource(err)
+		return nil, p.explainSource(err)
 	}
 	if resp.ClusterID == nil || resp.Version < 4 {
-		return "", nil, fmt.Errorf("the source is older than Kafka 0.11, or has no cluster id; use the mirror connector: %w", kerr.UnsupportedVersion)
+		return nil, fmt.Errorf("the source is older than Kafka 0.11, or has no cluster id; use the mirror connector: %w", kerr.UnsupportedVersion)
 	}
-	cluster = *resp.ClusterID
-	if p.SourceCluster != "" && cluster != p.SourceCluster {
-		return "", nil, fmt.Errorf("cluster %s responds at the source's address, but the link copies cluster %s; %w", cluster, p.SourceCluster, ErrOtherCluster)
+	if cluster := *resp.ClusterID; p.SourceCluster != "" && cluster != p.SourceCluster {
+		return nil, fmt.Errorf("cluster %s responds at the source's address, but the link copies cluster %s; %w", cluster, p.SourceCluster, ErrOtherCluster)
 	}
-	for i := range resp.Topics {
-		if t := &resp.Topics[i]; t.Topic != nil {
-			topics = append(topics, sourceTopic(t))
-		}
-	}
-	slices.SortFunc(topics, func(a, b SourceTopic) int { return cmp.Compare(a.Name, b.Name) })
-	return cluster, topics, nil
+	return resp, nil
 }
 
 // CheckSource returns an error unless the link's source responds.
@@ -135,10 +139,6 @@ func (e explained) Unwrap() error { return e.code }
 
 // Describe sets Configs and Lineage, or Err, of the topics that have no Err yet.
 func (p *Pair) Describe(ctx context.Context, topics []SourceTopic) error {
-	return describeAt(ctx, p.Source, topics)
-}
-
-func describeAt(ctx context.Context, source kmsg.Requestor, topics []SourceTopic) error {
 	for chunk := range slices.Chunk(topics, describedMax) {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		asked := make(map[string]*SourceTopic)
@@ -152,7 +152,7 @@ func describeAt(ctx context.Context, source kmsg.Requestor, topics []SourceTopic
 		if len(asked) == 0 {
 			continue
 		}
-		resp, err := req.RequestWith(ctx, impatient{source})
+		resp, err := req.RequestWith(ctx, p.Informant(ctx))
 		if err != nil {
 			return fmt.Errorf("the source does not describe its topics: %w", err)
 		}
