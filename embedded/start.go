@@ -45,6 +45,7 @@ func Start(t TB, opts ...Option) *Cluster {
 		if err := c.Close(); err != nil {
 			t.Errorf("%v", err)
 		}
+		c = nil // package testing keeps this function until all parallel tests have ended
 	})
 	return c
 }
