@@ -41,7 +41,7 @@ func withPoints(t *testing.T, test func(*testing.T, *pointsCluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := machine.NewNetwork(1)
 		host := network.Start(pointsHost)
-		t.Cleanup(host.Kill)
+		atEnd(t, host.Kill)
 		c := &pointsCluster{cluster: newCluster(t), network: network, objects: objstore.NewMemory()}
 		c.store = objstore.NewFaulty(c.objects)
 		c.clientOptions = []kgo.Opt{kgo.Dialer(host.Dial)}

@@ -309,6 +309,7 @@ func TestEveryDirectoryFails(t *testing.T) {
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
+	c.NoReserve = false
 	c.settings = []string{"leader.imbalance.check.interval.seconds", "1"}
 	c.start(0, 1, 2)
 	const partitions = 3
@@ -341,6 +342,7 @@ func TestFullDisk(t *testing.T) {
 func TestFullDiskOfTheController(t *testing.T) { inVirtualTime(t, fullDiskOfTheController) }
 
 func fullDiskOfTheController(t *testing.T, c *cluster) {
+	c.NoReserve = false
 	for i := range c.faults {
 		c.faults[i] = vfs.NewFault(c.disks[i])
 	}

@@ -28,12 +28,22 @@ type harness struct {
 
 func newHarness(t *testing.T, settings ...string) harness {
 	c := &inproc.Cluster[*Broker]{New: NewInProcess, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
-	t.Cleanup(func() {
+	c.NoReserve = true // in memory, a reserve costs more than the rest of a node; tests that fill a disk ask for it
+	atEnd(t, func() {
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}
 	})
 	return harness{Cluster: c, t: t, settings: settings}
+}
+
+// atEnd is t.Cleanup for a function that refers to nodes. Package testing keeps the cleanups of parallel tests until
+// all of those have ended, and with them the nodes' disks, which are in memory.
+func atEnd(t *testing.T, cleanup func()) {
+	t.Cleanup(func() {
+		cleanup()
+		cleanup = nil
+	})
 }
 
 func (h *harness) add(id int, roles config.Roles) *testNode {
@@ -87,6 +97,7 @@ func (h *harness) clientAt(addr string, opts ...kgo.Opt) *kgo.Client {
 func newTestBroker(t *testing.T, fsys vfs.FS, settings ...[2]string) *Broker {
 	t.Helper()
 	h := newHarness(t)
+	h.NoReserve = false
 	n := h.add(1, inproc.Combined)
 	n.FS, n.Logger = fsys, slog.New(slog.DiscardHandler)
 	for _, pair := range settings {

@@ -15,8 +15,11 @@ import (
 // dead-letter topic that does not exist. The queue's worker runs until the test ends.
 func startStuckQueue(t *testing.T) *Broker {
 	b := startSingle(t, vfs.NewMem())
-	cl := clientOf(t, b, kgo.DefaultProduceTopic("t"), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(50*time.Millisecond))
+	cl := clientOf(t, b, kgo.DefaultProduceTopic("t"))
 	defer cl.Close()
+	if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, nil, "t"); err != nil {
+		t.Fatal(err)
+	}
 	configs := map[string]*string{"share.auto.offset.reset": new("earliest"), admin.DeadLetterTopicConfig: new("dead")}
 	if err := admin.AlterConfigs(t.Context(), cl, admin.Resource{Kind: admin.GroupResource, Name: "q"}, configs, false); err != nil {
 		t.Fatal(err)

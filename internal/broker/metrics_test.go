@@ -195,7 +195,7 @@ func startSingle(t *testing.T, fsys vfs.FS) *Broker {
 		pairs = append(pairs, [2]string(pair))
 	}
 	b := started(t, fsys, pairs...)
-	t.Cleanup(func() { stopped(t, b) })
+	atEnd(t, func() { stopped(t, b) })
 	return b
 }
 

@@ -30,19 +30,21 @@ type undeleteCluster struct{ *tieredCluster }
 
 func withKeptTopic(t *testing.T, test func(*testing.T, undeleteCluster)) {
 	t.Parallel()
-	inVirtualTime(t, func(t *testing.T, plain *cluster) {
-		c := undeleteCluster{&tieredCluster{cluster: plain}}
-		c.settings = []string{
-			"auto.leader.rebalance.enable", "false", "transaction.state.log.num.partitions", "1",
-			"offsets.topic.num.partitions", "1", "share.coordinator.state.topic.num.partitions", "1",
-		}
-		c.start(0, 1, 2)
-		c.keepDeleted()
-		c.createOn("t", []int32{1, 2, 3}, "max.message.bytes", "5000")
-		c.write(5)
-		c.inSync(0, "t", 3)
-		test(t, c)
-	})
+	inVirtualTime(t, func(t *testing.T, plain *cluster) { test(t, startWithKeptTopic(plain)) })
+}
+
+func startWithKeptTopic(plain *cluster) undeleteCluster {
+	c := undeleteCluster{&tieredCluster{cluster: plain}}
+	c.settings = []string{
+		"auto.leader.rebalance.enable", "false", "transaction.state.log.num.partitions", "1",
+		"offsets.topic.num.partitions", "1", "share.coordinator.state.topic.num.partitions", "1",
+	}
+	c.start(0, 1, 2)
+	c.keepDeleted()
+	c.createOn("t", []int32{1, 2, 3}, "max.message.bytes", "5000")
+	c.write(5)
+	c.inSync(0, "t", 3)
+	return c
 }
 
 func (c undeleteCluster) keepDeleted() {
@@ -219,7 +221,10 @@ func TestUndeleteIgnoresACopyThatWasBehind(t *testing.T) {
 }
 
 func TestShortDiskErasesOldestDeletedTopic(t *testing.T) {
-	withKeptTopic(t, func(t *testing.T, c undeleteCluster) {
+	t.Parallel()
+	inVirtualTime(t, func(t *testing.T, plain *cluster) {
+		plain.NoReserve = false
+		c := startWithKeptTopic(plain)
 		c.createOn("big", []int32{1})
 		c.send(c.producer("big", kgo.ProducerBatchCompression(kgo.NoCompression())), strings.Repeat("x", 500_000))
 		c.remove("big", false)

@@ -26,7 +26,7 @@ func inVirtualTime(t *testing.T, test func(*testing.T, *cluster)) {
 // startHost returns a machine of a simulated network. It must be started first, so that it ends last.
 func startHost(t *testing.T) *machine.Process {
 	host := machine.NewNetwork(1).Start("127.0.0.1")
-	t.Cleanup(host.Kill)
+	atEnd(t, host.Kill)
 	return host
 }
 

@@ -27,6 +27,8 @@ type Cluster[B Broker] struct {
 	// Disposable says that the data need not outlive the process: nothing is synced, and no disk
 	// space is held in reserve.
 	Disposable bool
+	// NoReserve holds no disk space in reserve although the data is not disposable.
+	NoReserve bool
 
 	Nodes    []*Node[B] // in the order of Add
 	releases []func()   // of the ports

@@ -113,7 +113,7 @@ func (n *Node[B]) newRun() (*run[B], error) {
 		Logger: slog.New(muteHandler{n.Logger.Handler(), &r.crashed}),
 		// Half of the descriptors are left to the program that the cluster runs in.
 		OpenFilesMax: vfs.OpenFilesMax() / 2 / len(c.Nodes),
-		NoReserve:    c.Disposable,
+		NoReserve:    c.Disposable || c.NoReserve,
 	})
 	return r, err
 }
