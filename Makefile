@@ -91,8 +91,9 @@ full: ## Run every suite and benchmark (test/full/parts.txt) that has not passed
 test-long: ## Run the Go tests in their long form
 	CGO_ENABLED=0 $(GO_TEST) ./...
 
+# TestEverySyncIsNeeded repeats the workload of TestPowerLossKeepsWhatWasSynced, and would take hours here. test-long runs it.
 race-long: ## Run the long form under the race detector
-	CGO_ENABLED=1 $(GO_TEST) -timeout 2h -race $(RACE_PACKAGES)
+	CGO_ENABLED=1 $(GO_TEST) -timeout 2h -race -skip '^TestEverySyncIsNeeded$$' $(RACE_PACKAGES)
 
 transactions: ## Copy a topic exactly once while nodes crash 200 times
 	CGO_ENABLED=0 $(GO_TEST) -count=1 -run TestReadProcessWrite ./test/e2e/transactions -crashes 200
