@@ -13,6 +13,8 @@ GO_TEST = go test -trimpath -tags invariants -timeout 30m -p $$(($(CORES) + 1)) 
 NO_RACE := sim|sim/cluster|sim/replication|internal/arch|internal/kafka/balance|streams/internal/join|test/streams/oracle|test/connect/oracle
 # Without this, every process that a test starts sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
+# make test and make lint have vetted these packages, and -race would analyze all their imports again.
+RACE_TEST = CGO_ENABLED=1 $(GO_TEST) -race -vet=off
 RACE_PACKAGES = $$(go list ./... | grep -vE '^github.com/moldau/moldau/($(NO_RACE))$$')
 # These tests of internal/storage/log enumerate thousands of cases and need minutes under the race detector.
 # make test runs them without it, and make race-long with it.
@@ -40,7 +42,7 @@ test: ## Run the Go tests in their short form, with invariant checks; needs only
 	CGO_ENABLED=0 $(GO_TEST) -short ./...
 
 race: ## Run the short tests under the race detector; needs a C compiler
-	CGO_ENABLED=1 $(GO_TEST) -race -short -skip '^($(RACE_LONG_ONLY))$$' $(RACE_PACKAGES)
+	$(RACE_TEST) -short -skip '^($(RACE_LONG_ONLY))$$' $(RACE_PACKAGES)
 
 lint: ## Run gofmt, go vet and staticcheck, and type-check for macOS and Windows
 	./.ci/lint
@@ -93,7 +95,7 @@ test-long: ## Run the Go tests in their long form
 
 # TestEverySyncIsNeeded repeats the workload of TestPowerLossKeepsWhatWasSynced, and would take hours here. test-long runs it.
 race-long: ## Run the long form under the race detector
-	CGO_ENABLED=1 $(GO_TEST) -timeout 2h -race -skip '^TestEverySyncIsNeeded$$' $(RACE_PACKAGES)
+	$(RACE_TEST) -timeout 2h -skip '^TestEverySyncIsNeeded$$' $(RACE_PACKAGES)
 
 transactions: ## Copy a topic exactly once while nodes crash 200 times
 	CGO_ENABLED=0 $(GO_TEST) -count=1 -run TestReadProcessWrite ./test/e2e/transactions -crashes 200
