@@ -64,6 +64,7 @@ type env struct {
 func newEnv(t *testing.T, partitions int, opts ...embedded.Option) *env {
 	t.Parallel()
 	opts = append(opts, embedded.Topic("in", partitions), embedded.Topic("out", 1), embedded.Config("group.min.session.timeout.ms", "100"))
+	opts = append(opts, embedded.Config("log.retention.ms", "-1")) // many tests date their records in 1970
 	e := &env{T: t, cluster: embedded.Start(t, opts...)}
 	e.client = e.newClient()
 	e.admin = kadm.NewClient(e.client)
