@@ -161,7 +161,11 @@ func (g *consumerGroup) staticMember(instanceID *string) *consumerMember {
 	if instanceID == nil {
 		return nil
 	}
-	return g.members[g.static[*instanceID]]
+	owner, known := g.static[*instanceID]
+	if !known {
+		return nil
+	}
+	return g.members[owner]
 }
 
 // hasMember tells whether there is a member with an id, or one with an instance id, whose place another may take.

@@ -148,7 +148,7 @@ func FuzzReplayOffset(f *testing.F) {
 		}
 		want := *c
 		if c.expireTimestampMs != noTimestamp {
-			want.leaderEpoch, want.topicID = noLeaderEpoch, [16]byte{}
+			want.leaderEpoch = noLeaderEpoch
 		}
 		replayAll(t, s, writtenAgain(k, c))
 		if got := s.offsets.get(k.Group, k.Topic, k.Partition); got == nil || *got != want {

@@ -45,7 +45,8 @@ func (b *streamsBeat) joinGroup() (err error) {
 func (b *streamsBeat) joinMember() error {
 	g := b.group
 	b.before = g.members[b.req.MemberID]
-	if owner := g.members[g.static[deref(b.req.InstanceID)]]; owner != nil && owner != b.before {
+	ownerID, static := g.static[deref(b.req.InstanceID)]
+	if owner := g.members[ownerID]; static && owner != b.before {
 		if owner.Epoch != epochLeaveStatic || b.before != nil {
 			return refuse(kerr.UnreleasedInstanceID, fmt.Sprintf(
 				"instance id %s belongs to member %s until that leaves or its session ends", *owner.instanceID, owner.id))
