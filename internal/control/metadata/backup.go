@@ -109,7 +109,7 @@ func (d *Delta) replayBackup(rec *BackupRecord) error {
 func (d *Delta) replayBackupTopic(rec *BackupTopicRecord) {
 	if !d.ownBackupTopics {
 		d.ownBackupTopics = true
-		d.next.backupTopics = *edit(&d.base.backupTopics)
+		d.next.backupTopics = d.base.backupTopics.Copy()
 	}
 	if key := string(rec.Topic.ID[:]); rec.Forget {
 		d.next.backupTopics.Delete(key)

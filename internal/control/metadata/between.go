@@ -56,8 +56,8 @@ func sameBrokers(a, b *Image) bool {
 		return false
 	}
 	same := true
-	a.brokers.Scan(func(id ids.NodeID, was *Broker) bool {
-		now, ok := b.brokers.Get(id)
+	a.brokers.Scan(func(key string, was *Broker) bool {
+		now, ok := b.brokers.Get(key)
 		same = ok && (now == was || now.Incarnation == was.Incarnation && now.Epoch == was.Epoch && now.Fenced == was.Fenced &&
 			now.InControlledShutdown == was.InControlledShutdown && slices.Equal(now.OfflineDirs, was.OfflineDirs) && slices.Equal(now.FullDirs, was.FullDirs))
 		return same

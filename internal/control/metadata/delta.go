@@ -6,8 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"github.com/moldau/moldau/internal/base/ordered"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -22,7 +21,7 @@ type Delta struct {
 	next *Image // owned until Apply hands it out; its trees may still be base's, see the flags
 
 	// Which trees of next are edited copies already.
-	ownTopics, ownBrokers, ownConfigs, ownFeatures, ownDeletedRemote, ownBackupTopics, ownRetained bool
+	ownTopics, ownMoving, ownBrokers, ownConfigs, ownFeatures, ownDeletedRemote, ownBackupTopics, ownRetained bool
 
 	// topics holds what became of every topic that this delta touched, by id. The
 	// topics in it belong to the delta and may be changed in place, but their partitions only replaced.
@@ -195,10 +194,10 @@ func (d *Delta) replayFeature(rec *FeatureLevelRecord) {
 	d.next.features[rec.Name] = rec.FeatureLevel
 }
 
-func (d *Delta) editBrokers() *btree.Map[ids.NodeID, *Broker] {
+func (d *Delta) editBrokers() *ordered.Map[*Broker] {
 	if !d.ownBrokers {
 		d.ownBrokers = true
-		d.next.brokers = *edit(&d.base.brokers)
+		d.next.brokers = d.base.brokers.Copy()
 	}
 	return &d.next.brokers
 }
@@ -216,14 +215,14 @@ func (d *Delta) replayRegister(rec *RegisterBrokerRecord) {
 	if before, ok := d.next.Broker(b.ID); ok && before.Incarnation != b.Incarnation {
 		d.setDisks(b.ID, Disks{Aside: d.next.Disks(b.ID).Aside}) // each process stamps from 1
 	}
-	d.editBrokers().Set(b.ID, b)
+	d.editBrokers().Set(brokerKey(b.ID), b)
 }
 
 func (d *Delta) replayUnregister(rec *UnregisterBrokerRecord) error {
 	if _, err := d.registeredBroker(rec.BrokerID, rec.BrokerEpoch); err != nil {
 		return err
 	}
-	d.editBrokers().Delete(rec.BrokerID)
+	d.editBrokers().Delete(brokerKey(rec.BrokerID))
 	d.setDisks(rec.BrokerID, Disks{})
 	return nil
 }
@@ -241,14 +240,14 @@ func (d *Delta) replayBrokerChange(rec *BrokerChangeRecord) error {
 	if rec.FullDirs != nil {
 		changed.FullDirs = orNil(rec.FullDirs)
 	}
-	d.editBrokers().Set(changed.ID, &changed)
+	d.editBrokers().Set(brokerKey(changed.ID), &changed)
 	return nil
 }
 
 // registeredBroker returns the broker of that epoch. One that this very delta
 // registered has none yet.
 func (d *Delta) registeredBroker(id ids.NodeID, epoch int64) (*Broker, error) {
-	b, ok := d.next.brokers.Get(id)
+	b, ok := d.next.Broker(id)
 	if !ok {
 		return nil, fmt.Errorf("broker %d is not registered", id)
 	}
@@ -258,12 +257,12 @@ func (d *Delta) registeredBroker(id ids.NodeID, epoch int64) (*Broker, error) {
 	return b, nil
 }
 
-func (d *Delta) editTopics() (byName *btree.Map[string, *Topic], byID *btree.BTreeG[topicByID]) {
+func (d *Delta) editTopics() (byName *ordered.Map[*Topic], byID topicsByID) {
 	if !d.ownTopics {
 		d.ownTopics = true
-		d.next.topics = *edit(&d.base.topics)
-		d.next.topicsByID = editByID(d.base.topicsByID)
-		d.next.unified = *edit(&d.base.unified)
+		d.next.topics = d.base.topics.Copy()
+		d.next.topicsByID = d.base.topicsByID.copy()
+		d.next.unified = d.base.unified.Copy()
 		d.topics = make(map[ids.TopicID]*topicChange)
 	}
 	return &d.next.topics, d.next.topicsByID
@@ -272,7 +271,7 @@ func (d *Delta) editTopics() (byName *btree.Map[string, *Topic], byID *btree.BTr
 func (d *Delta) setTopic(t *Topic) {
 	byName, byID := d.editTopics()
 	byName.Set(t.Name, t)
-	byID.Set(byTopicID(t.ID, t))
+	byID.set(t)
 }
 
 func (d *Delta) replayTopic(rec *TopicRecord) error {
@@ -415,7 +414,7 @@ func (d *Delta) removeTopic(t *Topic) (hadRemote bool) {
 	byName, byID := d.editTopics()
 	d.next.toggleName(t.Name)
 	byName.Delete(t.Name)
-	byID.Delete(byTopicID(t.ID, nil))
+	byID.delete(t.ID)
 	d.next.unified.Delete(unifiedKey(t.Name, t.Name))
 	d.next.partitionCount -= len(t.Partitions)
 	for i, p := range t.Partitions {
@@ -437,7 +436,7 @@ func (d *Delta) removeTopic(t *Topic) (hadRemote bool) {
 func (d *Delta) setConfig(r ConfigResource, values map[string]string) {
 	if !d.ownConfigs {
 		d.ownConfigs = true
-		d.next.configs = *edit(&d.base.configs)
+		d.next.configs = d.base.configs.Copy()
 		d.configs = make(map[ConfigResource]map[string]string)
 	}
 	d.configs[r] = values

@@ -4,8 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"github.com/moldau/moldau/internal/base/ordered"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -19,7 +18,7 @@ type Hosted struct {
 	// Generation rises when the node gains or loses a replica, or one of its topics gains partitions.
 	Generation int64
 
-	topics btree.Map[string, hostedTopic] // by name; nodes are shared: see edit
+	topics ordered.Map[hostedTopic] // by name; nodes are shared with the Hosted before
 }
 
 type hostedTopic struct {
@@ -39,7 +38,7 @@ func (h *Hosted) After(d *Delta) *Hosted {
 	if len(d.topics) == 0 {
 		return &next
 	}
-	next.topics = *edit(&h.topics)
+	next.topics = h.topics.Copy()
 	for _, c := range d.topics { // first, since a new topic may have the name
 		if c.before != nil && c.now == nil {
 			next.remove(c.before.Name)
@@ -54,7 +53,7 @@ func (h *Hosted) After(d *Delta) *Hosted {
 }
 
 func (h *Hosted) remove(name string) {
-	if _, had := h.topics.Delete(name); had {
+	if h.topics.Delete(name) {
 		h.Generation++
 	}
 }

@@ -80,7 +80,7 @@ func TestHostedEqualsAScan(t *testing.T) {
 }
 
 func TestTopicsSumChangesWithTheNames(t *testing.T) {
-	names := func(img *Image) []string { return img.topics.Keys() }
+	names := func(img *Image) []string { return slices.Sorted(maps.Keys(maps.Collect(img.topics.Scan))) }
 	eachRandomDelta(t, func(d *Delta) {
 		if same := d.base.TopicsSum() == d.next.TopicsSum(); same != slices.Equal(names(d.base), names(d.next)) {
 			t.Fatalf("the sums of %v and %v are equal: %t", names(d.base), names(d.next), same)

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"github.com/moldau/moldau/internal/base/ordered"
 	"github.com/moldau/moldau/internal/kafka/acl"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -37,37 +36,24 @@ type Image struct {
 	backup         Backup
 	links          map[string]*Link // by name; replaced, never changed
 
-	// Nodes of these trees are shared between images: see edit.
-	topics     btree.Map[string, *Topic]              // by name
-	topicsByID *btree.BTreeG[topicByID]               // nil before the first topic
-	unified    btree.Map[string, struct{}]            // the unifiedKey of every topic
-	moving     *btree.Map[string, ids.TopicPartition] // the partitions that have a move, by moveKey; see movingTree
-	brokers    btree.Map[ids.NodeID, *Broker]
-	configs    btree.Map[string, *resourceConfig]           // by ConfigResource.key
-	scram      btree.Map[string, map[int8]*ScramCredential] // by user and mechanism
-	tokens     *btree.Map[string, *Token]                   // see tokenTree
+	// Images share the nodes of these trees, so a Delta changes only copies.
+	topics     ordered.Map[*Topic] // by name
+	topicsByID topicsByID
+	unified    ordered.Map[struct{}]                  // the unifiedKey of every topic
+	moving     ordered.Map[ids.TopicPartition]        // the partitions that have a move, by moveKey
+	brokers    ordered.Map[*Broker]                   // by brokerKey
+	configs    ordered.Map[*resourceConfig]           // by ConfigResource.key
+	scram      ordered.Map[map[int8]*ScramCredential] // by user and mechanism
+	tokens     ordered.Map[*Token]                    // by id
 
 	// Remote logs are kept apart from the topics, so that a commit copies no topic's partitions.
-	remoteLogs    btree.Map[string, *RemoteLogRecord] // by RemotePartition.key
-	deletedRemote btree.Map[string, string]           // topic names by the 16 bytes of the id
-	backupTopics  btree.Map[string, BackupTopic]      // by the 16 bytes of the id
+	remoteLogs    ordered.Map[*RemoteLogRecord] // by RemotePartition.key
+	deletedRemote ordered.Map[string]           // topic names by the 16 bytes of the id
+	backupTopics  ordered.Map[BackupTopic]      // by the 16 bytes of the id
 
-	retained btree.Map[string, *RetainedTopic] // by the 16 bytes of the id
+	retained ordered.Map[*RetainedTopic] // by the 16 bytes of the id
 	// lastRetainedMs is at least the DeletedMs of every retained topic.
 	lastRetainedMs int64
-}
-
-// treeDegree bounds a node of a tree to 31 elements: a change copies one node a level.
-const treeDegree = 16
-
-// edit returns a tree that can be changed without changing m. Nothing is written to
-// m, as the library's own Copy would do, so goroutines may edit the same image.
-func edit[K ids.NodeID | string, V any](m *btree.Map[K, V]) *btree.Map[K, V] {
-	if m.Len() == 0 {
-		return btree.NewMap[K, V](treeDegree)
-	}
-	head := *m
-	return head.Copy()
 }
 
 // Topic is a topic and its partitions, by number.
@@ -211,12 +197,17 @@ func (img *Image) Partition(tp ids.TopicPartition) (*Partition, bool) {
 }
 
 // Broker returns a registered broker.
-func (img *Image) Broker(id ids.NodeID) (*Broker, bool) { return img.brokers.Get(id) }
+func (img *Image) Broker(id ids.NodeID) (*Broker, bool) { return img.brokers.Get(brokerKey(id)) }
+
+// brokerKey sorts as the ids of brokers do, which are not negative.
+func brokerKey(id ids.NodeID) string {
+	return string([]byte{byte(id >> 24), byte(id >> 16), byte(id >> 8), byte(id)})
+}
 
 // Brokers returns all registered brokers in the order of their ids.
 func (img *Image) Brokers() iter.Seq[*Broker] {
 	return func(yield func(*Broker) bool) {
-		img.brokers.Scan(func(_ ids.NodeID, b *Broker) bool { return yield(b) })
+		img.brokers.Scan(func(_ string, b *Broker) bool { return yield(b) })
 	}
 }
 

@@ -153,9 +153,9 @@ func (m *model) check(t *rapid.T, img *Image) {
 		}
 	}
 	if want := slices.Sorted(maps.Keys(m.topics)); !slices.Equal(names, want) || img.TopicCount() != len(want) ||
-		editByID(img.topicsByID).Len() != len(want) || img.PartitionCount() != partitions {
+		img.topicsByID.copy().tree.(*idTree).Len() != len(want) || img.PartitionCount() != partitions {
 		t.Fatalf("topics %v, want %v; %d topics, %d ids, %d partitions, want %d",
-			names, want, img.TopicCount(), editByID(img.topicsByID).Len(), img.PartitionCount(), partitions)
+			names, want, img.TopicCount(), img.topicsByID.copy().tree.(*idTree).Len(), img.PartitionCount(), partitions)
 	}
 	checkMoves(t, img)
 	brokers := map[ids.NodeID]Broker{}

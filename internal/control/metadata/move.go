@@ -1,12 +1,9 @@
 package metadata
 
 import (
-	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
-
-	"github.com/tidwall/btree"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -104,26 +101,19 @@ func Except(nodes, others []ids.NodeID) (rest []ids.NodeID) {
 func (img *Image) CanGrow() bool { return img.features[VersionFeature] >= GrowthVersion }
 
 // MoveCount returns the number of partitions that have a move, started or not.
-func (img *Image) MoveCount() int { return img.movingTree().Len() }
+func (img *Image) MoveCount() int { return img.moving.Len() }
 
 // Moves returns those partitions, by topic name and number.
 func (img *Image) Moves() iter.Seq2[*Topic, int] {
 	return func(yield func(*Topic, int) bool) {
 		var t *Topic
-		img.movingTree().Scan(func(_ string, tp ids.TopicPartition) bool {
+		img.moving.Scan(func(_ string, tp ids.TopicPartition) bool {
 			if t == nil || t.Name != tp.Topic {
 				t, _ = img.Topic(tp.Topic)
 			}
 			return yield(t, int(tp.Partition))
 		})
 	}
-}
-
-var noMoves btree.Map[string, ids.TopicPartition]
-
-// movingTree is behind a pointer, because every entry copies the Image and few change a move.
-func (img *Image) movingTree() *btree.Map[string, ids.TopicPartition] {
-	return cmp.Or(img.moving, &noMoves)
 }
 
 func moveKey(topic string, partition int) string {
@@ -135,8 +125,9 @@ func (d *Delta) noteMove(t *Topic, i int, before, now *Move) {
 	if (before == nil) == (now == nil) {
 		return
 	}
-	if d.next.moving == d.base.moving {
-		d.next.moving = edit(d.base.movingTree())
+	if !d.ownMoving {
+		d.ownMoving = true
+		d.next.moving = d.base.moving.Copy()
 	}
 	if now == nil {
 		d.next.moving.Delete(moveKey(t.Name, i))

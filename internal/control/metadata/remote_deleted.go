@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/tidwall/btree"
-
+	"github.com/moldau/moldau/internal/base/ordered"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -32,10 +31,10 @@ func (img *Image) DeletedRemoteTopics() iter.Seq2[ids.TopicID, string] {
 	}
 }
 
-func (d *Delta) editDeletedRemote() *btree.Map[string, string] {
+func (d *Delta) editDeletedRemote() *ordered.Map[string] {
 	if !d.ownDeletedRemote {
 		d.ownDeletedRemote = true
-		d.next.deletedRemote = *edit(&d.base.deletedRemote)
+		d.next.deletedRemote = d.base.deletedRemote.Copy()
 	}
 	return &d.next.deletedRemote
 }

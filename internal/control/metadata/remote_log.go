@@ -10,8 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"github.com/moldau/moldau/internal/base/ordered"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -155,10 +154,10 @@ func (d *Delta) ChangedRemoteLogs() []RemotePartition {
 // frequent, and concern only the replicas of those partitions.
 func (d *Delta) OnlyRemoteLogs() bool { return len(d.remoteLogs) > 0 && !d.others }
 
-func (d *Delta) editRemoteLogs() *btree.Map[string, *RemoteLogRecord] {
+func (d *Delta) editRemoteLogs() *ordered.Map[*RemoteLogRecord] {
 	if d.remoteLogs == nil {
 		d.remoteLogs = make(map[RemotePartition]struct{})
-		d.next.remoteLogs = *edit(&d.base.remoteLogs)
+		d.next.remoteLogs = d.base.remoteLogs.Copy()
 	}
 	return &d.next.remoteLogs
 }

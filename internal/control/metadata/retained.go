@@ -6,8 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"github.com/moldau/moldau/internal/base/ordered"
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
 
@@ -99,10 +98,10 @@ func (d *Delta) RetainedChanged() bool { return d.ownRetained }
 // ForgottenTopics returns the retained topics that the delta has removed for good.
 func (d *Delta) ForgottenTopics() []*Topic { return d.forgotten }
 
-func (d *Delta) editRetained() *btree.Map[string, *RetainedTopic] {
+func (d *Delta) editRetained() *ordered.Map[*RetainedTopic] {
 	if !d.ownRetained {
 		d.ownRetained = true
-		d.next.retained = *edit(&d.base.retained)
+		d.next.retained = d.base.retained.Copy()
 	}
 	return &d.next.retained
 }

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/tidwall/btree"
-
+	"github.com/moldau/moldau/internal/base/ordered"
 	"github.com/moldau/moldau/internal/kafka/acl"
 )
 
@@ -67,7 +66,7 @@ func (e QuotaEntity) key() string { return string(e.appendTo(nil)) }
 // Quotas is the immutable table of all quotas; nil is the empty one. Every change makes a new table,
 // so a cached lookup is valid for as long as the pointer is the same.
 type Quotas struct {
-	byEntity btree.Map[string, entityQuotas]
+	byEntity ordered.Map[entityQuotas]
 }
 
 type entityQuotas struct {
@@ -103,13 +102,13 @@ func (q *Quotas) With(rec *QuotaRecord) *Quotas {
 	if q == nil {
 		q = new(Quotas)
 	}
-	tree := edit(&q.byEntity)
+	tree := q.byEntity.Copy()
 	if len(values) > 0 {
 		tree.Set(rec.Entity.key(), entityQuotas{rec.Entity, values})
 	} else if tree.Delete(rec.Entity.key()); tree.Len() == 0 {
 		return nil
 	}
-	return &Quotas{*tree}
+	return &Quotas{byEntity: tree}
 }
 
 // HasSecurity reports whether ACLs, SCRAM credentials and quotas may be written.
@@ -151,13 +150,13 @@ func (d *Delta) replayScram(rec *ScramRecord) {
 	if delete(credentials, rec.Mechanism); rec.Credential != nil {
 		credentials[rec.Mechanism] = rec.Credential
 	}
-	users := edit(&d.next.scram)
+	users := d.next.scram.Copy()
 	if len(credentials) > 0 {
 		users.Set(rec.User, credentials)
 	} else {
 		users.Delete(rec.User)
 	}
-	d.next.scram, d.next.hadScramUsers = *users, true
+	d.next.scram, d.next.hadScramUsers = users, true
 }
 
 func (img *Image) yieldSecurity(yield func(Record) bool) bool {

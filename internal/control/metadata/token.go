@@ -1,15 +1,12 @@
 package metadata
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"iter"
 	"slices"
 	"time"
-
-	"github.com/tidwall/btree"
 
 	"github.com/moldau/moldau/internal/kafka/ids"
 )
@@ -46,14 +43,8 @@ type TokenRecord struct{ Token }
 // RemoveTokensRecord removes tokens.
 type RemoveTokensRecord struct{ IDs []string }
 
-// noTokens is never changed.
-var noTokens btree.Map[string, *Token]
-
-// tokenTree returns the tokens by id. Every change copies the Image, so that has only a pointer, nil before the first token.
-func (img *Image) tokenTree() *btree.Map[string, *Token] { return cmp.Or(img.tokens, &noTokens) }
-
 // Token returns the token with an id. It may have expired.
-func (img *Image) Token(id string) (*Token, bool) { return img.tokenTree().Get(id) }
+func (img *Image) Token(id string) (*Token, bool) { return img.tokens.Get(id) }
 
 // TokenByDigest returns the token whose HMAC has this digest. It reads all tokens.
 func (img *Image) TokenByDigest(digest [sha256.Size]byte) (*Token, bool) {
@@ -66,25 +57,25 @@ func (img *Image) TokenByDigest(digest [sha256.Size]byte) (*Token, bool) {
 }
 
 // TokenCount returns the number of Tokens.
-func (img *Image) TokenCount() int { return img.tokenTree().Len() }
+func (img *Image) TokenCount() int { return img.tokens.Len() }
 
 // Tokens returns all tokens in the order of their ids, with the expired ones that are still stored.
 func (img *Image) Tokens() iter.Seq[*Token] {
 	return func(yield func(*Token) bool) {
-		img.tokenTree().Scan(func(_ string, t *Token) bool { return yield(t) })
+		img.tokens.Scan(func(_ string, t *Token) bool { return yield(t) })
 	}
 }
 
 func (d *Delta) replayToken(t Token) {
-	tokens := edit(d.next.tokenTree())
+	tokens := d.next.tokens.Copy()
 	tokens.Set(t.ID, &t)
 	d.next.tokens = tokens
 }
 
 func (d *Delta) replayRemoveTokens(rec *RemoveTokensRecord) error {
-	tokens := edit(d.next.tokenTree())
+	tokens := d.next.tokens.Copy()
 	for _, id := range rec.IDs {
-		if _, existed := tokens.Delete(id); !existed {
+		if !tokens.Delete(id) {
 			return fmt.Errorf("no delegation token has id %s", id)
 		}
 	}

@@ -9,19 +9,29 @@ import (
 
 // Set is an immutable set of rules; nil is the empty one. A change makes a new Set that shares most
 // of its memory, so a cached decision is valid for as long as the pointer is the same.
-type Set struct{ rules *btree.BTreeG[Rule] }
+type Set struct {
+	// rules is a *tree. The interface, and methods that are not inlined, keep every importer from
+	// compiling the tree again: see package ordered.
+	rules any
+}
+
+type tree = btree.BTreeG[Rule]
 
 // With returns s with r added.
+//
+//go:noinline
 func (s *Set) With(r Rule) *Set {
 	next := s.edit()
-	next.rules.Set(r)
+	next.rules.(*tree).Set(r)
 	return next
 }
 
 // Without returns s with r removed.
+//
+//go:noinline
 func (s *Set) Without(r Rule) *Set {
 	next := s.edit()
-	if next.rules.Delete(r); next.Len() == 0 {
+	if next.rules.(*tree).Delete(r); next.Len() == 0 {
 		return nil
 	}
 	return next
@@ -29,35 +39,42 @@ func (s *Set) Without(r Rule) *Set {
 
 func (s *Set) edit() *Set {
 	if s == nil {
-		return &Set{btree.NewBTreeGOptions(less, btree.Options{Degree: 16, NoLocks: true})}
+		return &Set{rules: btree.NewBTreeGOptions(less, btree.Options{Degree: 16, NoLocks: true})}
 	}
-	head := *s.rules // Copy writes to its receiver, which other goroutines are reading
-	return &Set{head.Copy()}
+	head := *s.rules.(*tree) // Copy writes to its receiver, which other goroutines are reading
+	return &Set{rules: head.Copy()}
 }
 
 // Len returns the number of rules.
+//
+//go:noinline
 func (s *Set) Len() int {
 	if s == nil {
 		return 0
 	}
-	return s.rules.Len()
+	return s.rules.(*tree).Len()
 }
 
 // Has reports whether r is in the set.
+//
+//go:noinline
 func (s *Set) Has(r Rule) bool {
 	if s == nil {
 		return false
 	}
-	_, ok := s.rules.Get(r)
+	_, ok := s.rules.(*tree).Get(r)
 	return ok
 }
 
 // All returns the rules, ordered by resource type, pattern type, name and principal.
 func (s *Set) All() iter.Seq[Rule] {
-	return func(yield func(Rule) bool) {
-		if s != nil {
-			s.rules.Scan(yield)
-		}
+	return func(yield func(Rule) bool) { s.scan(yield) }
+}
+
+//go:noinline
+func (s *Set) scan(yield func(Rule) bool) {
+	if s != nil {
+		s.rules.(*tree).Scan(yield)
 	}
 }
 
@@ -65,7 +82,7 @@ func (s *Set) All() iter.Seq[Rule] {
 func (s *Set) from(first Rule) iter.Seq[Rule] {
 	return func(yield func(Rule) bool) {
 		if s != nil {
-			s.rules.Ascend(first, yield)
+			s.rules.(*tree).Ascend(first, yield)
 		}
 	}
 }
@@ -103,7 +120,7 @@ const afterPrincipals = "\xff"
 func (s *Set) longestPrefix(resource ResourceType, name string) string {
 	for s != nil && name != "" {
 		var before Rule
-		s.rules.Descend(Rule{Resource: resource, Pattern: Prefixed, Name: name, Principal: afterPrincipals}, func(r Rule) bool {
+		s.rules.(*tree).Descend(Rule{Resource: resource, Pattern: Prefixed, Name: name, Principal: afterPrincipals}, func(r Rule) bool {
 			before = r
 			return false
 		})
