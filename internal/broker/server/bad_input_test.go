@@ -55,8 +55,8 @@ func TestBadInputIsClosedWithOneLine(t *testing.T) {
 		{name: "refused later", sent: string(request(keyProduce, 1, 1, "refuse me later")), cause: "the handler says no later"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.bug && invariant.Enabled {
-				t.Skip("panics")
+			if c.bug {
+				t.Cleanup(invariant.Suspend())
 			}
 			synctest.Test(t, func(t *testing.T) {
 				h := startMem(t, DefaultConfig(), moody)

@@ -303,9 +303,7 @@ func TestNotControllerWhileNotLeading(t *testing.T) {
 
 // TestPanicOfARequest: who asked is told not to ask again, and the controller goes on.
 func TestPanicOfARequest(t *testing.T) {
-	if invariant.Enabled {
-		t.Skip("panics with the tag invariants")
-	}
+	t.Cleanup(invariant.Suspend())
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := startLeading(t, 0)
 		if refusal := c.do(t.Context(), &operation{decide: func(*Core) []metadata.Record { panic("a bug") }}); refusal == nil || refusal.Code != kerr.UnknownServerError {

@@ -20,8 +20,8 @@ const (
 	reloadPausesMax = 30
 )
 
-// panicError converts a shard's panic value to an error. Builds with invariants panic again
-// instead.
+// panicError converts a shard's panic value to an error. With invariants enabled, it panics
+// again instead.
 func panicError(p any) error {
 	if invariant.Enabled {
 		panic(p)

@@ -13,9 +13,7 @@ import (
 
 // testPanic runs a test with the production handling of shard panics.
 func testPanic(t *testing.T, test func(t *testing.T, f *fixture)) {
-	if invariant.Enabled {
-		t.Skip("panics with the tag invariants")
-	}
+	t.Cleanup(invariant.Suspend())
 	synctest.Test(t, func(t *testing.T) { test(t, newFixture(t, 1, partition.DurabilityAuto)) })
 }
 

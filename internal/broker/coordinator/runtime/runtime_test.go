@@ -356,11 +356,9 @@ func (f *fixture) held() int {
 
 // TestShardThatRepliesToNobody: a mistake of a shard harms nobody.
 func TestShardThatRepliesToNobody(t *testing.T) {
+	t.Cleanup(invariant.Suspend())
 	f := newFixture(t, 1, partition.DurabilityAuto)
 	f.elect(0, 0)
-	if invariant.Enabled {
-		t.Skip("panics with the tag invariants")
-	}
 	f.NotifyAll(put{"a", "1"})
 	f.wantLogged(t, "level=ERROR", "dropped a response", "ticket 0")
 	f.want(t, get{"a"}, "1")
