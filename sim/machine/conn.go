@@ -16,6 +16,7 @@ type conn struct {
 	net     *Network
 	process *Process
 	host    string
+	addr    net.Addr
 	peer    *conn
 	in, out *stream
 
@@ -216,5 +217,5 @@ func (c *conn) setDeadlines(set func()) error {
 	return nil
 }
 
-func (c *conn) LocalAddr() net.Addr  { return address(c.host) }
-func (c *conn) RemoteAddr() net.Addr { return address(c.peer.host) }
+func (c *conn) LocalAddr() net.Addr  { return c.addr }
+func (c *conn) RemoteAddr() net.Addr { return c.peer.addr }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"sync"
 	"syscall"
 	"time"
@@ -160,7 +161,10 @@ func (p *Process) end(dark bool) {
 }
 
 // Listen is a broker's way to listen. The host of the address is the process's.
-func (p *Process) Listen(_, address string) (net.Listener, error) {
+func (p *Process) Listen(_, at string) (net.Listener, error) { return p.listen(at, address(at)) }
+
+// listen takes the calls to address. The listener says that it is at addr.
+func (p *Process) listen(address string, addr net.Addr) (net.Listener, error) {
 	n := p.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -168,22 +172,32 @@ func (p *Process) Listen(_, address string) (net.Listener, error) {
 	case p.ended:
 		return nil, &net.OpError{Op: "listen", Net: "tcp", Err: net.ErrClosed}
 	case n.mu.listeners[address] != nil:
-		return nil, &net.OpError{Op: "listen", Net: "tcp", Err: syscall.EADDRINUSE}
+		return nil, &net.OpError{Op: "listen", Net: "tcp", Addr: addr, Err: os.NewSyscallError("bind", syscall.EADDRINUSE)}
 	}
-	l := &listener{process: p, address: address}
+	l := &listener{process: p, address: address, addr: addr}
 	n.mu.listeners[address] = l
 	n.mu.changed.tell()
 	return l, nil
 }
 
 // Dial connects to an address. It waits as long as nothing comes back from there.
-func (p *Process) Dial(ctx context.Context, _, address string) (net.Conn, error) {
-	host, _, err := net.SplitHostPort(address)
+func (p *Process) Dial(ctx context.Context, _, at string) (net.Conn, error) {
+	host, _, err := net.SplitHostPort(at)
 	if err != nil {
 		return nil, fmt.Errorf("dialling: %w", err)
 	}
+	return p.dial(ctx, call{host: host, address: at, from: address(p.host), to: address(host)})
+}
+
+// call is an attempt to connect.
+type call struct {
+	host, address string   // of the listener
+	from, to      net.Addr // what the two ends say they are
+}
+
+func (p *Process) dial(ctx context.Context, call call) (net.Conn, error) {
 	for begun := time.Now(); ; {
-		c, due, changed, err := p.tryDial(host, address, begun)
+		c, due, changed, err := p.tryDial(call, begun)
 		if c != nil || err != nil {
 			return c, err
 		}
@@ -194,15 +208,16 @@ func (p *Process) Dial(ctx context.Context, _, address string) (net.Conn, error)
 }
 
 // tryDial connects, or tells when to look again: at due, if that is not zero, and when something has changed.
-func (p *Process) tryDial(host, address string, begun time.Time) (c net.Conn, due time.Time, changed <-chan struct{}, err error) {
+func (p *Process) tryDial(call call, begun time.Time) (c net.Conn, due time.Time, changed <-chan struct{}, err error) {
 	n := p.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	host := call.host
 	there, back := n.linkLocked(p.host, host), n.linkLocked(host, p.host)
 	due = begun.Add(there.delay + back.delay)
-	l := n.mu.listeners[address]
+	l := n.mu.listeners[call.address]
 	refused := func(why error) (net.Conn, time.Time, <-chan struct{}, error) {
-		return nil, time.Time{}, nil, &net.OpError{Op: "dial", Net: "tcp", Err: why}
+		return nil, time.Time{}, nil, &net.OpError{Op: "dial", Net: "tcp", Addr: call.to, Err: why}
 	}
 	switch {
 	case p.ended:
@@ -212,10 +227,10 @@ func (p *Process) tryDial(host, address string, begun time.Time) (c net.Conn, du
 	case time.Now().Before(due):
 		return nil, due, n.mu.changed.wait(), nil
 	case l == nil:
-		return refused(syscall.ECONNREFUSED)
+		return refused(os.NewSyscallError("connect", syscall.ECONNREFUSED))
 	}
-	ours := &conn{net: n, process: p, host: p.host, in: &stream{link: back}, out: &stream{link: there}}
-	theirs := &conn{net: n, process: l.process, host: host, in: ours.out, out: ours.in}
+	ours := &conn{net: n, process: p, host: p.host, addr: call.from, in: &stream{link: back}, out: &stream{link: there}}
+	theirs := &conn{net: n, process: l.process, host: host, addr: call.to, in: ours.out, out: ours.in}
 	ours.peer, theirs.peer = theirs, ours
 	n.mu.conns[ours], n.mu.conns[theirs] = struct{}{}, struct{}{}
 	l.backlog = append(l.backlog, theirs)
@@ -227,6 +242,7 @@ func (p *Process) tryDial(host, address string, begun time.Time) (c net.Conn, du
 type listener struct {
 	process *Process
 	address string
+	addr    net.Addr
 	backlog []*conn
 	arrived signal
 }
@@ -267,7 +283,7 @@ func (l *listener) Close() error {
 	return nil
 }
 
-func (l *listener) Addr() net.Addr { return address(l.address) }
+func (l *listener) Addr() net.Addr { return l.addr }
 
 // address is a name in a network.
 type address string
