@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/httpsink"
 	"github.com/moldau/moldau/connect/internal/tlsconfig"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/connect/plugins"
 )
@@ -143,7 +144,7 @@ func listen(c *connect.Connector) (net.Listener, error) {
 		}
 		secure = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
 	}
-	l, err := net.Listen("tcp", c.Config["http.listener"])
+	l, err := sockets.Listen("tcp", c.Config["http.listener"])
 	if err != nil {
 		return nil, httpsink.Invalid("http.listener", "%w; choose an address of this machine with a free port", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/console"
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -100,7 +101,7 @@ func (b *brokerRole) consoleDialer(own string) func(context.Context, string, str
 	}
 	dial := b.deps.Dial
 	if dial == nil {
-		dial = new(net.Dialer).DialContext
+		dial = sockets.Dial
 	}
 	return func(ctx context.Context, network, to string) (net.Conn, error) {
 		if to == own {

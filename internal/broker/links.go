@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/link"
 	"github.com/moldau/moldau/internal/broker/link/pair"
@@ -45,7 +46,7 @@ func (b *brokerRole) newLinks() *link.Service {
 		cfg.AcceptsKerberos = cfg.AcceptsKerberos || listener.Kerberos != nil
 	}
 	if cfg.Dial == nil {
-		cfg.Dial = new(net.Dialer).DialContext
+		cfg.Dial = sockets.Dial
 	}
 	if b.nodes != nil {
 		cfg.Connect = func() (link.SendFunc, func()) {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/console/api"
 	"github.com/moldau/moldau/internal/console/mask"
@@ -96,7 +97,7 @@ func newConsole(cfg Config, fleet []string, rules *mask.Rules) (c *Console, err 
 		cfg.NameOf = func(setting string) string { return setting }
 	}
 	if cfg.Cluster.Dial == nil {
-		cfg.Cluster.Dial = new(net.Dialer).DialContext
+		cfg.Cluster.Dial = sockets.Dial
 	}
 	cfg.Version = cmp.Or(cfg.Version, "unknown")
 	c = &Console{cfg: cfg, fleet: fleet, hosts: slices.Concat(cfg.AllowedHosts, cfg.OwnHosts), recheckInterval: 10 * time.Second}

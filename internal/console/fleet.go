@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
@@ -67,7 +68,7 @@ func fencedDialer(own Config, all []Config) clientsec.DialFunc {
 	}
 	dial := own.Cluster.Dial
 	if dial == nil {
-		dial = new(net.Dialer).DialContext
+		dial = sockets.Dial
 	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if owner, known := owners[canonical(address)]; known && owner != own.Name {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/client/httpserver"
 	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/security/certs"
@@ -81,7 +82,7 @@ func (c Config) complete(at *net.TCPAddr) (Config, error) {
 // peerTransport returns what forwards writes. It uses no proxy, and a new connection each time: only a
 // failure to connect proves that a request has not reached the writer.
 func (c Config) peerTransport() (*http.Transport, error) {
-	transport := &http.Transport{DisableKeepAlives: true}
+	transport := sockets.ForHTTP(&http.Transport{DisableKeepAlives: true})
 	if c.CertFile == "" && c.PeerCAFile == "" {
 		return transport, nil
 	}

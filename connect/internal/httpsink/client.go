@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/tlsconfig"
+	"github.com/moldau/moldau/internal/base/sockets"
 )
 
 const (
@@ -47,7 +47,7 @@ type Client struct {
 func NewClient(c *connect.Connector, opts Options) (*Client, error) {
 	transport := &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
-		DialContext:            (&net.Dialer{Timeout: opts.ConnectTimeout}).DialContext,
+		DialContext:            sockets.DialWithin(opts.ConnectTimeout),
 		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
 		IdleConnTimeout:        time.Minute,
 		MaxResponseHeaderBytes: 256 << 10,

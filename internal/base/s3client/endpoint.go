@@ -13,6 +13,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/moldau/moldau/internal/base/sockets"
 )
 
 // DefaultRegion applies if neither a [Config] nor its endpoint names one.
@@ -85,7 +87,7 @@ func New(c Config) (_ *Bucket, err error) {
 			return nil, err
 		}
 		transport.MaxIdleConns, transport.MaxIdleConnsPerHost = idleConnections, idleConnections
-		b.transport = transport
+		b.transport = sockets.ForHTTP(transport)
 	}
 	var creds *credentials.Credentials
 	if c.Identity != nil {

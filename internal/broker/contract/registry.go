@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/schema"
 	"github.com/moldau/moldau/internal/security/certs"
 	"github.com/moldau/moldau/serde"
@@ -58,7 +59,7 @@ func newRESTRegistry(cfg Config, transport http.RoundTripper, timeout time.Durat
 }
 
 func newTransport(cfg Config) (*http.Transport, error) {
-	transport := &http.Transport{IdleConnTimeout: 10 * time.Second, TLSHandshakeTimeout: attemptTimeout}
+	transport := sockets.ForHTTP(&http.Transport{IdleConnTimeout: 10 * time.Second, TLSHandshakeTimeout: attemptTimeout})
 	if cfg.CAFile == "" {
 		return transport, nil
 	}
@@ -76,7 +77,7 @@ func newTransport(cfg Config) (*http.Transport, error) {
 	transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 		defer cancel()
-		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		conn, err := sockets.Dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
@@ -51,12 +52,24 @@ func (c *Cluster[B]) Add(id int, roles config.Roles) (*Node[B], error) {
 
 // ReserveAddr returns a loopback address that belongs to the cluster until it is closed.
 func (c *Cluster[B]) ReserveAddr() (string, error) {
+	if simulated := sockets.Simulated(); simulated != nil {
+		return unusedAddr(simulated)
+	}
 	addr, release, err := reservePort()
 	if err != nil {
 		return "", fmt.Errorf("reserving a loopback port: %w", err)
 	}
 	c.releases = append(c.releases, release)
 	return addr, nil
+}
+
+// unusedAddr needs no reservation, because a simulated network does not assign a port twice.
+func unusedAddr(network sockets.Network) (string, error) {
+	l, err := network.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
+	}
+	return l.Addr().String(), l.Close()
 }
 
 // placement returns the settings that say where n is and which nodes it forms a cluster with.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/broker/server"
 )
 
@@ -17,18 +18,12 @@ var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
 var errCrashed = errors.New("the node has crashed")
 
-// socket is a TCP listener or connection.
-type socket interface {
-	io.Closer
-	syscall.Conn
-}
-
 // network remembers the sockets of one run of a node, so that a crash can close them all.
 // Connections are not wrapped, because the server's fast paths need a *net.TCPConn.
 type network struct {
 	mu      sync.Mutex
 	isCut   bool
-	sockets []socket
+	sockets []io.Closer // listeners and connections
 }
 
 func (n *network) listen(_, address string) (net.Listener, error) {
@@ -36,7 +31,7 @@ func (n *network) listen(_, address string) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !n.track(l.(socket)) {
+	if !n.track(l) {
 		return nil, errCrashed
 	}
 	return listener{l, n}, nil
@@ -49,18 +44,18 @@ func (n *network) dial(ctx context.Context, network, address string) (net.Conn, 
 	if isCut {
 		return nil, errCrashed
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	conn, err := sockets.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
-	if !n.track(conn.(socket)) {
+	if !n.track(conn) {
 		return nil, errCrashed
 	}
 	return conn, nil
 }
 
 // track remembers s. After cut it closes s and returns false.
-func (n *network) track(s socket) bool {
+func (n *network) track(s io.Closer) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.isCut {
@@ -75,8 +70,13 @@ func (n *network) track(s socket) bool {
 	return true
 }
 
-func isClosed(s socket) bool {
-	raw, err := s.SyscallConn()
+// isClosed is false for simulated sockets, which cannot tell.
+func isClosed(s io.Closer) bool {
+	system, ok := s.(syscall.Conn)
+	if !ok {
+		return false
+	}
+	raw, err := system.SyscallConn()
 	return err != nil || raw.Control(func(uintptr) {}) != nil
 }
 
@@ -102,7 +102,7 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !l.network.track(conn.(socket)) {
+	if !l.network.track(conn) {
 		return nil, net.ErrClosed
 	}
 	return conn, nil

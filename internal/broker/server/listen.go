@@ -7,6 +7,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"github.com/moldau/moldau/internal/base/sockets"
 )
 
 // keepAlive detects peers that have vanished, without probing every idle one every few seconds.
@@ -14,12 +16,11 @@ var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 2 * time.Minute, Interva
 
 // Listen returns a TCP listener on an address of the form host:port.
 func Listen(ctx context.Context, address string) (net.Listener, error) {
-	lc := net.ListenConfig{KeepAliveConfig: keepAlive}
-	l, err := lc.Listen(ctx, "tcp", address)
+	l, err := listen(ctx, net.ListenConfig{KeepAliveConfig: keepAlive}, address)
 	if err != nil {
 		return nil, listenError(address, err)
 	}
-	if tcp := l.(*net.TCPListener); tcp.Addr().(*net.TCPAddr).IP.IsLoopback() {
+	if tcp, ok := l.(*net.TCPListener); ok && tcp.Addr().(*net.TCPAddr).IP.IsLoopback() {
 		disablePacing(tcp)
 	}
 	return l, nil
@@ -28,8 +29,7 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 // MayListen returns the error that Listen would return now. On Linux the port never accepts a
 // connection during the check.
 func MayListen(address string) error {
-	lc := net.ListenConfig{Control: bindOnly}
-	l, err := lc.Listen(context.Background(), "tcp", address)
+	l, err := listen(context.Background(), net.ListenConfig{Control: bindOnly}, address)
 	switch {
 	case errors.Is(err, errBound):
 		return nil
@@ -37,6 +37,13 @@ func MayListen(address string) error {
 		return listenError(address, err)
 	}
 	return l.Close()
+}
+
+func listen(ctx context.Context, config net.ListenConfig, address string) (net.Listener, error) {
+	if simulated := sockets.Simulated(); simulated != nil {
+		return simulated.Listen("tcp", address)
+	}
+	return config.Listen(ctx, "tcp", address)
 }
 
 // errBound aborts a Listen after a successful bind.

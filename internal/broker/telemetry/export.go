@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/server"
 )
@@ -41,7 +42,7 @@ type exporter struct {
 
 func newExporter(cfg config.Telemetry, logger *slog.Logger) *exporter {
 	e := &exporter{cfg: cfg, logger: logger}
-	e.transport = &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: exportLanes, IdleConnTimeout: time.Minute}
+	e.transport = sockets.ForHTTP(&http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: exportLanes, IdleConnTimeout: time.Minute})
 	for i := range e.lanes {
 		e.lanes[i] = make(chan []byte, exportQueueLength/exportLanes)
 	}

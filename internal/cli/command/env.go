@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/cli/display"
 )
 
@@ -98,5 +99,5 @@ func (e *Env) DialTCP(ctx context.Context, address string) (net.Conn, error) {
 	if e.Dial != nil {
 		return e.Dial(ctx, "tcp", address)
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
+	return sockets.Dial(ctx, "tcp", address)
 }

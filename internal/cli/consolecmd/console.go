@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/httpserver"
@@ -232,7 +233,7 @@ func (f *consoleFlags) openListener() (net.Listener, error) {
 	case f.asMe && !address.IP.IsLoopback():
 		return nil, command.Advisedf("with --as-me, whoever reaches --listen %s would act as you; listen on 127.0.0.1, or leave out --as-me", f.listen)
 	}
-	l, err := net.ListenTCP("tcp", address)
+	l, err := sockets.Listen("tcp", address.String())
 	if err != nil {
 		return nil, fmt.Errorf("%w; choose another address with --listen", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/cli/demo"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/security/clientsec"
@@ -36,7 +37,7 @@ func (s *devServices) runDemo(brokers []string, urls devURLs) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	transport := &http.Transport{TLSClientConfig: security.TLSConfig(remote.DevHost)}
+	transport := sockets.ForHTTP(&http.Transport{TLSClientConfig: security.TLSConfig(remote.DevHost)})
 	defer transport.CloseIdleConnections()
 	return demo.Run(s.running, demo.Config{
 		Brokers: brokers, Kafka: security.Options(), RegistryURL: urls.registry, ConnectURL: urls.connect,

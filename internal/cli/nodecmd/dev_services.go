@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/base/settings"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/httpserver"
@@ -49,7 +50,7 @@ func (f *devServiceFlags) listen(reserved []int, logger *slog.Logger) (l net.Lis
 	case f.port == httpPortAuto:
 		l, err = httpserver.ListenNext(remote.DevHost, f.usualPort, reserved...)
 	default:
-		l, err = net.Listen("tcp", remote.DevAddress(f.port))
+		l, err = sockets.Listen("tcp", remote.DevAddress(f.port))
 	}
 	if err != nil {
 		logger.Warn("running without a "+f.noun, "err", fmt.Errorf("%w; choose another port with --%s-port", err, f.name))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/server"
@@ -68,7 +69,7 @@ func systemDeps(logger *slog.Logger) broker.Deps {
 			return server.Listen(context.Background(), address)
 		},
 		MayListen:  server.MayListen,
-		Dial:       new(net.Dialer).DialContext,
+		Dial:       sockets.Dial,
 		Logger:     logger,
 		LeaseClock: leaseClock,
 		OpenS3:     openS3,

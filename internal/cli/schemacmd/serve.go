@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/httpserver"
@@ -88,7 +89,7 @@ func (f *registryServeFlags) run(ctx context.Context, env *command.Env) error {
 	if err := cmp.Or(f.check(), f.connect(env, logger)); err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", f.listen)
+	l, err := sockets.Listen("tcp", f.listen)
 	if err != nil {
 		return fmt.Errorf("%w; choose another address with --listen", err)
 	}

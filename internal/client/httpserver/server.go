@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/security/certs"
 )
 
@@ -144,7 +145,7 @@ func ListenNext(host string, port int, except ...int) (l net.Listener, err error
 		if slices.Contains(except, p) {
 			continue
 		}
-		if l, err = net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(p))); err == nil {
+		if l, err = sockets.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(p))); err == nil {
 			return l, nil
 		}
 	}

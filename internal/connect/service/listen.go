@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/sockets"
 )
 
 // A Listener is an open port of the REST API.
@@ -44,7 +45,7 @@ func listenAt(text string, cfg connect.Config) (Listener, error) {
 	if u.Scheme == "https" && cfg["listeners.https.certificate.file"] == "" {
 		return Listener{}, errors.New("set listeners.https.certificate.file and listeners.https.key.file to PEM files")
 	}
-	l, err := net.Listen("tcp", u.Host)
+	l, err := sockets.Listen("tcp", u.Host)
 	if err != nil {
 		return Listener{}, fmt.Errorf("%w; choose another address", err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/security/certs"
 )
 
@@ -168,7 +169,7 @@ func (e *tokenEndpoint) request(ctx context.Context) (token string, lifetime tim
 	req.SetBasicAuth(e.id, e.secret)
 	client := http.Client{
 		Timeout:   tokenTimeout,
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: (&Security{tls: e.tls}).TLSConfig(e.url.Hostname())},
+		Transport: sockets.ForHTTP(&http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: (&Security{tls: e.tls}).TLSConfig(e.url.Hostname())}),
 		// The secret goes only to the URL that the settings name.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}

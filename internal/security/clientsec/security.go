@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/security/certs"
 )
 
@@ -109,14 +110,17 @@ func (s *Security) TLSConfig(host string) *tls.Config {
 // A DialFunc opens a connection.
 type DialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Options returns the options of a client that dials with package net.
+// Options returns the options of a client that dials with package sockets.
 func (s *Security) Options() []kgo.Opt { return s.OptionsWith(nil, defaultDialTimeout) }
 
 // OptionsWith returns the options of a client that dials with dial, unless that is nil. With TLS,
 // timeout bounds dialing and the handshake together, in place of kgo.DialTimeout.
 func (s *Security) OptionsWith(dial DialFunc, timeout time.Duration) (opts []kgo.Opt) {
+	if dial == nil && sockets.Simulated() != nil {
+		dial = sockets.Dial // otherwise franz-go's own, which callers can still configure
+	}
 	if s.tls != nil {
-		dial = s.dialTLS(dial, timeout)
+		dial = s.DialTLS(dial, timeout)
 	}
 	if dial != nil {
 		opts = append(opts, kgo.Dialer(dial))
@@ -127,9 +131,10 @@ func (s *Security) OptionsWith(dial DialFunc, timeout time.Duration) (opts []kgo
 	return opts
 }
 
-func (s *Security) dialTLS(dial DialFunc, timeout time.Duration) DialFunc {
+// DialTLS returns dial, or sockets.Dial if that is nil, followed by a handshake. s must have TLS.
+func (s *Security) DialTLS(dial DialFunc, timeout time.Duration) DialFunc {
 	if dial == nil {
-		dial = new(net.Dialer).DialContext
+		dial = sockets.Dial
 	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -3,7 +3,6 @@ package confluent
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/security/clientsec"
 	"github.com/moldau/moldau/serde"
@@ -93,8 +93,7 @@ func login(cfg connect.Config, inURL *url.Userinfo) (opts []sr.ClientOpt, _ erro
 }
 
 func newTransport(cfg connect.Config) (*http.Transport, error) {
-	dialer := &net.Dialer{Timeout: dialTimeout}
-	transport := &http.Transport{DialContext: dialer.DialContext, TLSHandshakeTimeout: dialTimeout, IdleConnTimeout: time.Minute}
+	transport := &http.Transport{DialContext: sockets.DialWithin(dialTimeout), TLSHandshakeTimeout: dialTimeout, IdleConnTimeout: time.Minute}
 	settings := clientsec.Select(cfg.Under(ConnectionPrefix))
 	if !settings.Has(clientsec.IsTLS) {
 		if _, set := settings["ssl.endpoint.identification.algorithm"]; !set { // which counts when empty
@@ -104,8 +103,7 @@ func newTransport(cfg connect.Config) (*http.Transport, error) {
 	settings[clientsec.Protocol] = "SSL"
 	security, err := clients.Security(ConnectionPrefix, settings)
 	transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		host, _, _ := net.SplitHostPort(address)
-		return (&tls.Dialer{NetDialer: dialer, Config: security.TLSConfig(host)}).DialContext(ctx, network, address)
+		return security.DialTLS(nil, dialTimeout)(ctx, network, address)
 	}
 	return transport, err
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/connect/iceberg/warehouse"
 )
 
@@ -48,7 +49,7 @@ func newRESTClient(o Options) (*restClient, error) {
 	}
 	c := &restClient{base: base, header: http.Header{}}
 	c.http = &http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: 20 * time.Second},
+		Transport:     sockets.ForHTTP(&http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: 20 * time.Second}),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Timeout:       requestTimeout,
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/security/kerberos"
 )
 
@@ -65,7 +66,7 @@ func newInitiator(c kerberos.Credentials) (_ kerberos.Initiator, err error) {
 	if err != nil {
 		return nil, err
 	}
-	in.kdc = &kdcClient{conf: c.Conf, client: in.Principal(), dial: new(net.Dialer).DialContext}
+	in.kdc = &kdcClient{conf: c.Conf, client: in.Principal(), dial: sockets.Dial}
 	return in, nil
 }
 
