@@ -5,9 +5,9 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"sync"
 	"sync/atomic"
 
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/storage/vfs"
@@ -44,7 +44,7 @@ type Node[B Broker] struct {
 	Logger         *slog.Logger
 
 	cluster *Cluster[B]
-	mu      sync.Mutex
+	mu      chanlock.Mutex
 	run     atomic.Pointer[run[B]] // nil while the node is down; stored with mu held
 	failure error                  // why the node stopped by itself, until Stop reports it
 }
@@ -124,7 +124,7 @@ func (n *Node[B]) watch(r *run[B]) {
 	case <-r.ended:
 	case err := <-r.broker.Failed():
 		if r.crashed.Load() {
-			return // Crash ends it, and to wait for its lock would stop virtual time
+			return // Crash ends it
 		}
 		n.mu.Lock()
 		defer n.mu.Unlock()
