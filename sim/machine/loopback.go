@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // firstPort is where the ports begin that a Loopback assigns, as on Linux.
@@ -15,7 +16,7 @@ const firstPort = 32768
 
 var localhost = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-// Loopback is a machine that reaches only itself, without delay. Its addresses and errors look like
+// Loopback is a machine that reaches only itself. Its addresses and errors look like
 // those of package net, and it assigns no port twice until all are used.
 type Loopback struct {
 	process *Process
@@ -29,6 +30,11 @@ func NewLoopback() *Loopback {
 
 // Close ends all connections and listeners, and allows no new ones.
 func (l *Loopback) Close() { l.process.Kill() }
+
+// SetDelay is Network.SetDelay for all connections. At first there is none.
+func (l *Loopback) SetDelay(delay time.Duration) {
+	l.process.net.SetDelay(localhost.String(), localhost.String(), delay)
+}
 
 // Listen is net.Listen for TCP. A listener on all addresses is reached at 127.0.0.1.
 func (l *Loopback) Listen(network, address string) (net.Listener, error) {

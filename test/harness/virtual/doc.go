@@ -19,5 +19,5 @@
 //   - T.Run and T.Parallel cannot be called inside. Give each subtest its own call of Test, or use Step.
 //
 // The locks of franz-go are channels only with the build tag synctests, which make test sets.
-// Without it, the same tests run on the real clock and on loopback sockets.
+// Without it, the same tests run on the real clock and on loopback sockets, except in Always.
 package virtual

@@ -55,6 +55,13 @@ func Test(t *testing.T, test func(*testing.T)) {
 		test(t)
 		return
 	}
+	Always(t, test)
+}
+
+// Always is Test in virtual time even without the build tag, for a test that sleeps for long, measures
+// time or calls synctest.Wait.
+func Always(t *testing.T, test func(*testing.T)) {
+	t.Helper()
 	initResolver()
 	w := startWatchdog(t.Name())
 	defer w.stop(t)
@@ -79,6 +86,10 @@ func startMachine(t *testing.T) {
 		machines.Delete(bubble)
 	})
 }
+
+// SetDelay makes what is sent on the test's network from now on arrive after one to two delays. It
+// must be called inside Always.
+func SetDelay(delay time.Duration) { sockets.Simulated().(*machine.Loopback).SetDelay(delay) }
 
 // Step stands in for T.Run where the parts of a test share a cluster. A part that calls Fatal ends
 // the whole test.
