@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,16 +19,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/control/custody"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/test/harness/testclient"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func wantError(t *testing.T, err error, want string) {
 	t.Helper()
@@ -47,10 +42,7 @@ func patient(t *testing.T) context.Context {
 
 func client(t *testing.T, b *embedded.Cluster, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(b.Addrs()...), kgo.MetadataMinAge(50*time.Millisecond))...)
-	must(t, err)
-	t.Cleanup(cl.Close)
-	return cl
+	return testclient.New(t, append(opts, kgo.SeedBrokers(b.Addrs()...), kgo.MetadataMinAge(50*time.Millisecond))...)
 }
 
 // produce writes a value to topic "t".
@@ -58,7 +50,7 @@ func produce(t *testing.T, b *embedded.Cluster, value string) {
 	t.Helper()
 	cl := client(t, b, kgo.DefaultProduceTopic("t"))
 	defer cl.Close()
-	must(t, cl.ProduceSync(patient(t), kgo.StringRecord(value)).FirstErr())
+	testclient.Must(t, cl.ProduceSync(patient(t), kgo.StringRecord(value)).FirstErr())
 }
 
 // consume expects these values next in topic "t" for group "g", and commits them.
@@ -73,15 +65,15 @@ func consume(t *testing.T, b *embedded.Cluster, want ...string) {
 	if !slices.Equal(got, want) {
 		t.Fatalf("consumed %q, want %q", got, want)
 	}
-	must(t, cl.CommitUncommittedOffsets(patient(t)))
+	testclient.Must(t, cl.CommitUncommittedOffsets(patient(t)))
 }
 
+// forSizes runs test in virtual time, with one node and with three.
 func forSizes(t *testing.T, test func(t *testing.T, nodes int)) {
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
-			t.Parallel()
-			test(t, nodes)
+			virtual.Parallel(t, func(t *testing.T) { test(t, nodes) })
 		})
 	}
 }
@@ -92,7 +84,7 @@ func TestReadyAtStart(t *testing.T) {
 		b := embedded.Start(t, embedded.Nodes(nodes), embedded.Topic("t", 4))
 		for _, node := range client(t, b).SeedBrokers() {
 			meta, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), node)
-			must(t, err)
+			testclient.Must(t, err)
 			led := map[string]int{}
 			for _, topic := range meta.Topics {
 				for _, p := range topic.Partitions {
@@ -113,18 +105,19 @@ func TestReadyAtStart(t *testing.T) {
 }
 
 func TestConfigsApply(t *testing.T) {
-	t.Parallel()
-	b := embedded.Start(t, embedded.Config("message.max.bytes", "1"), embedded.Config("message.max.bytes", "5000"),
-		embedded.Topic("t", 1), embedded.Topic("t", 1, "cleanup.policy=compact"))
-	described, err := kadm.NewClient(client(t, b)).DescribeTopicConfigs(t.Context(), "t")
-	must(t, err)
-	got := map[string]string{}
-	for _, c := range described[0].Configs {
-		got[c.Key] = c.MaybeValue()
-	}
-	if got["max.message.bytes"] != "5000" || got["cleanup.policy"] != "compact" {
-		t.Errorf("the topic has the configs %v", got)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		b := embedded.Start(t, embedded.Config("message.max.bytes", "1"), embedded.Config("message.max.bytes", "5000"),
+			embedded.Topic("t", 1), embedded.Topic("t", 1, "cleanup.policy=compact"))
+		described, err := kadm.NewClient(client(t, b)).DescribeTopicConfigs(t.Context(), "t")
+		testclient.Must(t, err)
+		got := map[string]string{}
+		for _, c := range described[0].Configs {
+			got[c.Key] = c.MaybeValue()
+		}
+		if got["max.message.bytes"] != "5000" || got["cleanup.policy"] != "compact" {
+			t.Errorf("the topic has the configs %v", got)
+		}
+	})
 }
 
 func TestDataDirReopens(t *testing.T) {
@@ -137,7 +130,7 @@ func TestDataDirReopens(t *testing.T) {
 		produce(t, b, "b")
 		_, err := embedded.New(t.Context(), opts...)
 		wantError(t, err, dir) // it is locked
-		must(t, b.Close())
+		testclient.Must(t, b.Close())
 
 		_, err = embedded.New(t.Context(), embedded.Nodes(4-nodes), embedded.DataDir(dir))
 		wantError(t, err, fmt.Sprintf("use Nodes(%d)", nodes))
@@ -145,48 +138,52 @@ func TestDataDirReopens(t *testing.T) {
 	})
 }
 
-func TestRestartKeepsData(t *testing.T) {
-	forSizes(t, func(t *testing.T, nodes int) {
-		b := embedded.Start(t, embedded.Nodes(nodes), embedded.Topic("t", 1))
-		produce(t, b, "before the crash")
-		must(t, b.Crash())
-		for _, addr := range b.Addrs() {
-			if conn, err := net.Dial("tcp", addr); err == nil {
-				conn.Close()
-				t.Errorf("%s accepts connections after a crash", addr)
-			}
+func TestRestartKeepsData(t *testing.T) { forSizes(t, restartKeepsData) }
+
+// A crash closes the ports of the operating system, and a restart gets them back.
+func TestRealRestartKeepsData(t *testing.T) { restartKeepsData(t, 1) }
+
+func restartKeepsData(t *testing.T, nodes int) {
+	b := embedded.Start(t, embedded.Nodes(nodes), embedded.Topic("t", 1))
+	produce(t, b, "before the crash")
+	testclient.Must(t, b.Crash())
+	for _, addr := range b.Addrs() {
+		if conn, err := sockets.Dial(t.Context(), "tcp", addr); err == nil {
+			conn.Close()
+			t.Errorf("%s accepts connections after a crash", addr)
 		}
-		must(t, b.Restart(patient(t)))
-		produce(t, b, "before the stop")
-		must(t, b.Restart(patient(t)))
-		consume(t, b, "before the crash", "before the stop")
-	})
+	}
+	testclient.Must(t, b.Restart(patient(t)))
+	produce(t, b, "before the stop")
+	testclient.Must(t, b.Restart(patient(t)))
+	consume(t, b, "before the crash", "before the stop")
 }
 
 func TestFailover(t *testing.T) {
-	t.Parallel()
-	b := embedded.Start(t, embedded.Nodes(3), embedded.Topic("t", 1))
-	var want []string
-	for id, down := range []func(...int) error{b.Crash, b.Stop, b.Crash} {
-		must(t, down(id+1))
-		want = append(want, fmt.Sprint("without node ", id+1))
-		produce(t, b, want[id])
-		must(t, b.Restart(patient(t), id+1))
-	}
-	consume(t, b, want...)
+	virtual.Parallel(t, func(t *testing.T) {
+		b := embedded.Start(t, embedded.Nodes(3), embedded.Topic("t", 1))
+		var want []string
+		for id, down := range []func(...int) error{b.Crash, b.Stop, b.Crash} {
+			testclient.Must(t, down(id+1))
+			want = append(want, fmt.Sprint("without node ", id+1))
+			produce(t, b, want[id])
+			testclient.Must(t, b.Restart(patient(t), id+1))
+		}
+		consume(t, b, want...)
 
-	must(t, b.Crash())
-	wantError(t, b.Restart(t.Context(), 1, 1), "only 1 of 3 nodes would run")
-	wantError(t, b.Stop(4), "there is no node 4")
-	must(t, b.Close())
-	wantError(t, b.Restart(t.Context()), "the cluster is closed")
+		testclient.Must(t, b.Crash())
+		wantError(t, b.Restart(t.Context(), 1, 1), "only 1 of 3 nodes would run")
+		wantError(t, b.Stop(4), "there is no node 4")
+		testclient.Must(t, b.Close())
+		wantError(t, b.Restart(t.Context()), "the cluster is closed")
+	})
 }
 
 // files returns the content of each file below dir.
 func files(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	must(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+	testclient.Must(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
@@ -213,52 +210,54 @@ func isSettled(dir string) bool {
 }
 
 func TestCrashWritesNothing(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	b := embedded.Start(t, embedded.DataDir(dir), embedded.Topic("t", 1),
-		embedded.Config("replica.high.watermark.checkpoint.interval.ms", "3600000"))
-	produce(t, b, "a")
-	for ctx := patient(t); !isSettled(dir); time.Sleep(10 * time.Millisecond) {
-		must(t, ctx.Err())
-	}
-	before := files(t, dir)
-	must(t, b.Crash())
-	after := files(t, dir)
-	for path := range after {
-		if was, ok := before[path]; !ok || was != after[path] {
-			t.Errorf("the crash wrote %s", path)
+	virtual.Parallel(t, func(t *testing.T) {
+		dir := t.TempDir()
+		b := embedded.Start(t, embedded.DataDir(dir), embedded.Topic("t", 1),
+			embedded.Config("replica.high.watermark.checkpoint.interval.ms", "3600000"))
+		produce(t, b, "a")
+		for ctx := patient(t); !isSettled(dir); time.Sleep(10 * time.Millisecond) {
+			testclient.Must(t, ctx.Err())
 		}
-	}
-	must(t, b.Restart(patient(t)))
-	must(t, b.Stop())
-	if _, clean := files(t, dir)[filepath.Join(dir, ".kafka_cleanshutdown")]; !clean {
-		t.Error("Stop did not mark a clean shutdown")
-	}
+		before := files(t, dir)
+		testclient.Must(t, b.Crash())
+		after := files(t, dir)
+		for path := range after {
+			if was, ok := before[path]; !ok || was != after[path] {
+				t.Errorf("the crash wrote %s", path)
+			}
+		}
+		testclient.Must(t, b.Restart(patient(t)))
+		testclient.Must(t, b.Stop())
+		if _, clean := files(t, dir)[filepath.Join(dir, ".kafka_cleanshutdown")]; !clean {
+			t.Error("Stop did not mark a clean shutdown")
+		}
+	})
 }
 
 func TestBadOptions(t *testing.T) {
-	t.Parallel()
-	file := filepath.Join(t.TempDir(), "file")
-	must(t, os.WriteFile(file, nil, 0o666))
-	for want, opt := range map[string]embedded.Option{
-		"Nodes(0): the number of nodes must be between 1 and 5": embedded.Nodes(0),
-		"Nodes(6)":                                embedded.Nodes(6),
-		"num.partitions":                          embedded.Config("num.partition", "3"),
-		"log.retention.ms":                        embedded.Config("log.retention.ms", "soon"),
-		`Config("log.dirs"): the cluster sets`:    embedded.Config("log.dirs", "/data"),
-		`Topic("t", 0): the number of partitions`: embedded.Topic("t", 0),
-		`Topic("a b"): `:                          embedded.Topic("a b", 1),
-		`write the config "compact" as`:           embedded.Topic("t", 1, "compact"),
-		"retention.msec":                          embedded.Topic("t", 1, "retention.msec=1"),
-		`DataDir("")`:                             embedded.DataDir(""),
-		"has a comma":                             embedded.DataDir(filepath.Join(t.TempDir(), "a,b")),
-		file:                                      embedded.DataDir(file),
-		"Logger(nil)":                             embedded.Logger(nil),
-	} {
-		_, err := embedded.New(patient(t), opt)
-		t.Log(err)
-		wantError(t, err, want)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "file")
+		testclient.Must(t, os.WriteFile(file, nil, 0o666))
+		for want, opt := range map[string]embedded.Option{
+			"Nodes(0): the number of nodes must be between 1 and 5": embedded.Nodes(0),
+			"Nodes(6)":                                embedded.Nodes(6),
+			"num.partitions":                          embedded.Config("num.partition", "3"),
+			"log.retention.ms":                        embedded.Config("log.retention.ms", "soon"),
+			`Config("log.dirs"): the cluster sets`:    embedded.Config("log.dirs", "/data"),
+			`Topic("t", 0): the number of partitions`: embedded.Topic("t", 0),
+			`Topic("a b"): `:                          embedded.Topic("a b", 1),
+			`write the config "compact" as`:           embedded.Topic("t", 1, "compact"),
+			"retention.msec":                          embedded.Topic("t", 1, "retention.msec=1"),
+			`DataDir("")`:                             embedded.DataDir(""),
+			"has a comma":                             embedded.DataDir(filepath.Join(t.TempDir(), "a,b")),
+			file:                                      embedded.DataDir(file),
+			"Logger(nil)":                             embedded.Logger(nil),
+		} {
+			_, err := embedded.New(patient(t), opt)
+			t.Log(err)
+			wantError(t, err, want)
+		}
+	})
 }
 
 func TestCanceledStart(t *testing.T) {
@@ -293,20 +292,21 @@ func (f *fakeTest) end() string {
 }
 
 func TestLogsOnlyOnFailure(t *testing.T) {
-	t.Parallel()
-	var passing, failing, own fakeTest
-	failing.failed, own.failed = true, true
-	var logs strings.Builder
-	embedded.Start(&passing)
-	embedded.Start(&failing)
-	embedded.Start(&own, embedded.Logger(slog.New(slog.NewTextHandler(&logs, nil))))
-	if out := passing.end(); out != "" {
-		t.Errorf("a passing test shows %q", out)
-	}
-	if out := failing.end(); !strings.Contains(out, "node=1") {
-		t.Errorf("a failing test shows %q", out)
-	}
-	if out := own.end(); out != "" || !strings.Contains(logs.String(), "node=1") {
-		t.Errorf("with a logger, the test shows %q and the logger got %q", out, logs.String())
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		var passing, failing, own fakeTest
+		failing.failed, own.failed = true, true
+		var logs strings.Builder
+		embedded.Start(&passing)
+		embedded.Start(&failing)
+		embedded.Start(&own, embedded.Logger(slog.New(slog.NewTextHandler(&logs, nil))))
+		if out := passing.end(); out != "" {
+			t.Errorf("a passing test shows %q", out)
+		}
+		if out := failing.end(); !strings.Contains(out, "node=1") {
+			t.Errorf("a failing test shows %q", out)
+		}
+		if out := own.end(); out != "" || !strings.Contains(logs.String(), "node=1") {
+			t.Errorf("with a logger, the test shows %q and the logger got %q", out, logs.String())
+		}
+	})
 }

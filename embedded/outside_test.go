@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/test/harness/testclient"
 )
 
 func goCommand(t *testing.T, dir string, args ...string) string {
@@ -23,7 +25,7 @@ func goCommand(t *testing.T, dir string, args ...string) string {
 }
 
 // buildFlags returns the flags that this test was built with. Passing them on runs the other module
-// under the race detector if this one is, and lets it share the build cache.
+// under the race detector if this one is.
 func buildFlags() []string {
 	var flags []string
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -37,13 +39,15 @@ func buildFlags() []string {
 }
 
 // A module outside the repository imports the package and runs twenty tests in parallel.
-func TestOutsideModule(t *testing.T) {
-	t.Parallel()
+func TestRealOutsideModule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles the broker again, for another module")
+	}
 	root, err := filepath.Abs("..")
-	must(t, err)
+	testclient.Must(t, err)
 	read := func(name string) string {
 		content, err := os.ReadFile(filepath.Join(root, name))
-		must(t, err)
+		testclient.Must(t, err)
 		return string(content)
 	}
 	const module = "github.com/moldau/moldau"
@@ -51,9 +55,9 @@ func TestOutsideModule(t *testing.T) {
 	mod := strings.Replace(read("go.mod"), "module "+module, "module example.com/outside", 1) +
 		fmt.Sprintf("\nrequire %s v0.0.0\n\nreplace %[1]s => %q\n", module, root)
 	dir := t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS("testdata/outside")))
-	must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte(mod), 0o666))
-	must(t, os.WriteFile(filepath.Join(dir, "go.sum"), []byte(read("go.sum")), 0o666))
+	testclient.Must(t, os.CopyFS(dir, os.DirFS("testdata/outside")))
+	testclient.Must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte(mod), 0o666))
+	testclient.Must(t, os.WriteFile(filepath.Join(dir, "go.sum"), []byte(read("go.sum")), 0o666))
 
 	args := append([]string{"test", "-v", "-count=1", "-vet=off", "-parallel=20"}, buildFlags()...)
 	t.Log("go", args)
@@ -63,8 +67,7 @@ func TestOutsideModule(t *testing.T) {
 	}
 }
 
-func TestProgramsDoNotLinkTesting(t *testing.T) {
-	t.Parallel()
+func TestRealProgramsDoNotLinkTesting(t *testing.T) {
 	if slices.Contains(strings.Fields(goCommand(t, ".", "list", "-deps", ".")), "testing") {
 		t.Error("package embedded depends on package testing")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/testclient"
 )
 
 // A consumer reads a record that has left the broker's disk.
@@ -59,8 +60,8 @@ func TestDataDirKeepsItsBucket(t *testing.T) {
 		b := embedded.Start(t, embedded.Nodes(nodes), embedded.DataDir(dir), embedded.TieredStorage(),
 			embedded.Topic("t", 1, "remote.storage.enable=true", "local.retention.ms=1"))
 		produce(t, b, "old")
-		must(t, awaitLocalStart(patient(t), client(t, b), "t", 1))
-		must(t, b.Close())
+		testclient.Must(t, awaitLocalStart(patient(t), client(t, b), "t", 1))
+		testclient.Must(t, b.Close())
 
 		_, err := embedded.New(patient(t), embedded.Nodes(nodes+1), embedded.DataDir(dir))
 		wantError(t, err, "the number of nodes cannot change")

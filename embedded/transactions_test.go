@@ -11,22 +11,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/testclient"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // A transaction ends although one of its topics has been deleted, and leaves nothing in a new topic
 // of that name. Every node leads a partition of each topic, so markers are both local and remote.
 func TestTopicDeletedDuringTransaction(t *testing.T) {
-	t.Parallel()
-	b := embedded.Start(t, embedded.Nodes(3))
-	for _, recreated := range []int32{0, 2, 3} { // partitions of the new topic
-		for _, commit := range []bool{true, false} {
-			name := fmt.Sprintf("recreated-%d-commit-%v", recreated, commit)
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				deleteDuringTransaction(t, b, name, recreated, commit)
-			})
+	virtual.Parallel(t, func(t *testing.T) {
+		b := embedded.Start(t, embedded.Nodes(3))
+		for _, recreated := range []int32{0, 2, 3} { // partitions of the new topic
+			for _, commit := range []bool{true, false} {
+				name := fmt.Sprintf("recreated-%d-commit-%v", recreated, commit)
+				virtual.Step(t, name, func(t *testing.T) {
+					deleteDuringTransaction(t, b, name, recreated, commit)
+				})
+			}
 		}
-	}
+	})
 }
 
 func deleteDuringTransaction(t *testing.T, b *embedded.Cluster, id string, recreated int32, commit bool) {
@@ -34,24 +36,24 @@ func deleteDuringTransaction(t *testing.T, b *embedded.Cluster, id string, recre
 	adm := kadm.NewClient(client(t, b))
 	create := func(topic string, partitions int32) {
 		_, err := adm.CreateTopic(ctx, partitions, 3, nil, topic)
-		must(t, err)
+		testclient.Must(t, err)
 	}
 	create(kept, 3)
 	create(deleted, 3)
 	producer := transactionalProducer(t, b, id)
 	writeToEach(t, producer, "first", 3, kept, deleted)
 	_, err := adm.DeleteTopic(ctx, deleted)
-	must(t, err)
+	testclient.Must(t, err)
 	if recreated > 0 {
 		create(deleted, recreated)
 	}
-	must(t, producer.EndTransaction(ctx, kgo.TransactionEndTry(commit)))
+	testclient.Must(t, producer.EndTransaction(ctx, kgo.TransactionEndTry(commit)))
 	awaitTransactionState(t, ctx, adm, id, map[bool]string{true: "CompleteCommit", false: "CompleteAbort"}[commit])
 
 	// The same producer goes on, and its records are readable: no transaction was left open.
 	producer.PurgeTopicsFromClient(deleted)
 	writeToEach(t, producer, "second", 3, kept)
-	must(t, producer.EndTransaction(ctx, kgo.TryCommit))
+	testclient.Must(t, producer.EndTransaction(ctx, kgo.TryCommit))
 	if commit {
 		wantCommitted(t, b, kept, 3, "first", "second")
 	} else {
@@ -59,7 +61,7 @@ func deleteDuringTransaction(t *testing.T, b *embedded.Cluster, id string, recre
 	}
 	if recreated > 0 {
 		writeToEach(t, producer, "third", recreated, deleted)
-		must(t, producer.EndTransaction(ctx, kgo.TryCommit))
+		testclient.Must(t, producer.EndTransaction(ctx, kgo.TryCommit))
 		wantCommitted(t, b, deleted, recreated, "third")
 	}
 }
@@ -79,8 +81,8 @@ func writeToEach(t *testing.T, cl *kgo.Client, value string, partitions int32, t
 			records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: []byte(value)})
 		}
 	}
-	must(t, cl.BeginTransaction())
-	must(t, cl.ProduceSync(patient(t), records...).FirstErr())
+	testclient.Must(t, cl.BeginTransaction())
+	testclient.Must(t, cl.ProduceSync(patient(t), records...).FirstErr())
 }
 
 func awaitTransactionState(t *testing.T, ctx context.Context, adm *kadm.Client, id, want string) {

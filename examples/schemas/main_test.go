@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/streams/streamstest"
 )
 
-func TestSumsOrdersOfBothVersions(t *testing.T) {
+func TestRealRegistrySumsOrdersOfBothVersions(t *testing.T) {
 	url := embedded.Start(t, embedded.SchemaRegistry()).SchemaRegistryURL()
 	client, err := sr.NewClient(sr.URLs(url), sr.HTTPClient(&http.Client{Timeout: time.Minute}))
 	if err != nil {

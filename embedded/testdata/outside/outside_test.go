@@ -1,4 +1,4 @@
-// Package outside is a user's module. TestOutsideModule copies it out of the repository and runs it.
+// Package outside is a user's module. TestRealOutsideModule copies it out of the repository and runs it.
 package outside
 
 import (
